@@ -29,8 +29,7 @@ export async function environments(bed: Bed): Promise<Measure[]> {
   return [
     count('transactions cancelled', run.cancelledPercent, { unit: '%', atMost: 0 }),
     count('reads per batch', run.reads / (POOLS * ROUNDS), { atMost: 1 }),
-    count('requests per plan that a pool waits for', (run.reads + run.transactions) / plans, { atMost: 0.23 }),
-    count('requests per plan, with the records of changes beside them', run.requests / plans),
+    count('requests per plan', run.requests / plans, { atMost: 0.23 }),
     count('write units per placement', run.writeUnits / run.placements, { unit: 'WCU', atMost: 6.6 }),
     count('placements a second, all pools', run.placements / run.seconds, { unit: '/s' }),
   ];

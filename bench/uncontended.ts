@@ -15,10 +15,7 @@ export async function uncontended(bed: Bed): Promise<Measure[]> {
   expectStatuses(run.results, { applied: PLANS });
   const { transactionsPerPlan, writeUnitsPerPlacement } = BOUNDS_UNCONTENDED;
   return [
-    count('requests per plan that the pool waits for', run.paths.flat().length / PLANS, {
-      atMost: transactionsPerPlan,
-    }),
-    count('requests per plan, with the records of changes beside them', run.requests / PLANS),
+    count('requests per plan', run.requests / PLANS, { atMost: transactionsPerPlan }),
     count('reads', run.reads, { atMost: 0 }),
     count('write units per placement', run.writeUnits / run.placements, {
       unit: 'WCU',

@@ -16,6 +16,8 @@ export const PLATFORM = {
   itemBytes: 400 * 1024,
   /** Bytes of an item that one write unit pays for. Source: DynamoDB Developer Guide, "Read and write operations". */
   writeUnitBytes: 1024,
+  /** The same for a consistent read. */
+  readUnitBytes: 4096,
   /** Keys of one BatchGetItem. Source: DynamoDB API Reference, BatchGetItem. */
   batchGetKeys: 100,
   /** Bytes of one SQS message, attributes included. Source: SQS API Reference, CreateQueue (MaximumMessageSize). */
@@ -106,7 +108,7 @@ export const RESULTS = {
    */
   retentionSeconds: 16 * DAY,
   /**
-   * Seconds that the list of nodes changed by a commit is kept. A worker whose snapshot is older reads its pool in
+   * Seconds that the list of nodes changed by an open plan is kept. A worker whose snapshot is older reads its pool in
    * full.
    */
   changesSeconds: 3600,

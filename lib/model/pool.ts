@@ -98,8 +98,10 @@ export interface Pool {
   readonly marks?: Marks | undefined;
   /** The plan that is being applied in several transactions. While it is open, no other plan is committed. */
   readonly open?: OpenPlan | undefined;
-  /** The newest commits of plans, the oldest first. Older ones, and those of open plans, have records of their own. */
+  /** The newest commits of plans, the oldest first. The commit of an open plan has a record of its own instead. */
   readonly recent?: readonly Changes[] | undefined;
+  /** Leads to the commits that have left `recent`. Undefined before the first commit. */
+  readonly log?: ChangeLog | undefined;
   /** Services whose removal is under way. Placements for them are rejected. */
   readonly removedServices?: readonly ServiceId[] | undefined;
   /** The applier reads accounts before it writes them while the index is below this, because nodes were full lately. */
@@ -113,6 +115,16 @@ export interface Changes {
   readonly nodes: readonly NodeId[];
   /** Plans of the commit that have preempted tasks. Their results name the tasks. */
   readonly preempting?: readonly PlanId[] | undefined;
+}
+
+/** The head of a pool's change log. By the growth of its totals a reader knows the price of catching up before it pays it. */
+export interface ChangeLog {
+  /** The plan whose item holds the newest page, and the last commit in that page. */
+  readonly page?: { readonly planId: PlanId; readonly index: number } | undefined;
+  /** The commits that have ever entered `recent`. */
+  readonly commits: number;
+  /** One for each node of each of those commits, and one for each read unit of each page. */
+  readonly reads: number;
 }
 
 interface OpenPlanBase {

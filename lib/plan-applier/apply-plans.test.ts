@@ -109,15 +109,27 @@ describe("the pool's item", () => {
     ]);
   });
 
-  it('stays within one write unit, and the commits that fall out of it get records', async () => {
-    const pool = new PoolInMemory({ nodes: nodesOf(60) });
-    for (const nodeId of names(60)) await pool.results(placing(nodeId, 1, { nodeId }));
-    const { recent = [] } = pool.item;
-    expect([...pool.commits.flatMap(({ records }) => records), ...recent]).toEqual(
-      names(60).map((node, at) => ({ index: at + 2, nodes: [node] })),
+  it.each([
+    [1, 20],
+    [5, 8],
+    [45, 1],
+  ])('stays within one write unit with %i nodes a commit, and loses none of them', async (count, atLeast) => {
+    const pool = new PoolInMemory({ nodes: nodesOf(count) });
+    const nodes = names(count).sort();
+    for (const taskId of names(60)) {
+      await pool.results({ placements: nodes.map((nodeId) => ({ taskId, serviceId: 'logs', nodeId })) });
+      expect(itemBytes(marshall(pool.item))).toBeLessThanOrEqual(1024);
+    }
+    const { recent = [], log } = pool.item;
+    const writes = pool.commits.flatMap((commit) => commit.writes).filter((write) => write.kind === 'result');
+    const pages = writes.flatMap(({ value }) => ('result' in value && value.changes) || []);
+    const uncopied = recent.filter(({ index }) => index > (log?.page?.index ?? 0));
+    expect([...pages.flatMap(({ commits }) => commits), ...uncopied]).toEqual(
+      names(60).map((_, at) => ({ index: at + 2, nodes })),
     );
-    expect(recent.length).toBeGreaterThan(20);
-    expect(itemBytes(marshall(pool.item))).toBeLessThanOrEqual(1024);
+    expect(recent.length).toBeGreaterThanOrEqual(atLeast);
+    expect(log).toMatchObject({ commits: 60, reads: 60 * count + pages.length });
+    expect(pool.commits.filter(({ record }) => record)).toEqual([]);
   });
 });
 

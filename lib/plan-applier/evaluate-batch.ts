@@ -1,5 +1,6 @@
 import { PermanentError } from '../errors.ts';
 import type { NodeId } from '../ids.ts';
+import { logged } from '../model/change-log.ts';
 import type { Changes, Pool } from '../model/pool.ts';
 import { APPLIER, PLATFORM } from '../settings.ts';
 import type { EpochMs } from '../time.ts';
@@ -79,35 +80,26 @@ export function readOf({ pool, missed }: WorkingState): Request | undefined {
 /** The transaction that commits `decisions` at the next index, and leaves no plan open. */
 export function commitOf(state: WorkingState, decisions: readonly Decision[]): CommitRequest {
   const { index, pool } = state;
-  const nodes = state.writes.flatMap((write) => (write.kind === 'account' ? [write.key] : []));
-  const all = [...(pool.recent ?? []), changesOf(index, nodes, decisions)];
-  const from = firstThatFits(pool, all);
   const isCrowded = decisions.some(({ crowded }) => crowded);
-  const change: Partial<Pool> = {
-    index,
-    open: undefined,
-    recent: all.slice(from),
-    crowdedUntil: isCrowded ? index + APPLIER.crowdedCommits : pool.crowdedUntil,
-  };
-  return { type: 'commit', commit: state.commit(change, all.slice(0, from)), outcomes: decisions };
+  const crowdedUntil = isCrowded ? index + APPLIER.crowdedCommits : pool.crowdedUntil;
+  const change = { ...logChanges(state, decisions), index, open: undefined, crowdedUntil };
+  return { type: 'commit', commit: state.commit(change), outcomes: decisions };
+}
+
+/** Adds the commit to the change log. One that writes no result is left out, and readers then read the pool in full. */
+function logChanges(state: WorkingState, outcomes: readonly Outcome[]): Pick<Pool, 'recent' | 'log'> {
+  const { writes } = state;
+  const stored = writes.find((write) => write.kind === 'result')?.value;
+  if (!stored || !('result' in stored)) return {};
+  const nodes = writes.flatMap((write) => (write.kind === 'account' ? [write.key] : []));
+  const { page, ...change } = logged(state.pool, changesOf(state.index, nodes, outcomes), stored.result);
+  if (page) state.put('result', stored.result.planId, { ...stored, changes: page });
+  return change;
 }
 
 export function changesOf(index: number, nodes: readonly NodeId[], outcomes: readonly Outcome[]): Changes {
   const preempting = outcomes.filter(({ result }) => result.preempted).map(({ result }) => result.planId);
   return preempting.length > 0 ? { index, nodes, preempting } : { index, nodes };
-}
-
-/**
- * The position from which `changes` keep the pool's item within one write unit. The newest stays in any case: its record
- * could only be written after the commit, which would add a round trip to every batch.
- */
-function firstThatFits(pool: Pool, changes: readonly Changes[]): number {
-  let bytes = JSON.stringify({ ...pool, open: undefined, recent: changes }).length;
-  let from = 0;
-  for (; from < changes.length - 1 && bytes > PLATFORM.writeUnitBytes; from++) {
-    bytes -= JSON.stringify(changes[from]).length;
-  }
-  return from;
 }
 
 /** Stores the result of a plan whose pool does not exist. Throws PermanentError if something else is under its id. */
@@ -120,7 +112,7 @@ export function rejectWithoutPool({ name, known }: Run, delivery: Delivery, now:
   const writes = [{ kind: 'result', key: planId, before: undefined, value: { result, fingerprint } }] as const;
   return {
     type: 'commit',
-    commit: { name, pool: undefined, writes, records: [], at: now },
+    commit: { name, pool: undefined, writes, at: now },
     outcomes: [{ result, marked: [], withheld: [] }],
   };
 }

@@ -179,7 +179,7 @@ describe.each(SIZES)('a node, $size,', ({ allowance }) => {
       );
       expect(result).toMatchObject({ preempted: preemptions, committed: { placements: 1, stops: 0, preemptions: 1 } });
       expect(pool.task('old')).toMatchObject({ preemptedBy: 'a', desiredState: 'remove' });
-      const changes = [...(pool.item.recent ?? []), ...pool.commits.flatMap(({ records }) => records)];
+      const changes = [...(pool.item.recent ?? []), ...pool.commits.flatMap(({ record }) => record ?? [])];
       expect(changes).toContainEqual({ index: 2, nodes: ['n1'], preempting: ['p1'] });
     });
   });

@@ -90,8 +90,8 @@ export interface Commit {
    */
   readonly pool: { readonly before: Pool; readonly after: Pool } | undefined;
   readonly writes: readonly Write[];
-  /** Earlier commits that the pool's item does not name. They are written beside the transaction, and may be lost. */
-  readonly records: readonly Changes[];
+  /** The changes of an open plan. They are written beside its last part, and may be lost. */
+  readonly record?: Changes | undefined;
   readonly at: EpochMs;
 }
 

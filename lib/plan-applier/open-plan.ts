@@ -116,8 +116,8 @@ function continueDecided(run: Run, state: WorkingState, open: DecidedPlan): Requ
   const whole = fill(groups, 0);
   const part = whole.operations > 0 ? whole : fill(groups.slice(0, 1).flatMap(oneByOne), 1);
   const done = open.done + part.operations;
-  const records = done === open.total ? [changesOf(open.index, changedNodes(decision), [decision])] : [];
-  const commit = part.state.commit({ open: { ...open, done } }, records);
+  const record = done === open.total ? changesOf(open.index, changedNodes(decision), [decision]) : undefined;
+  const commit = part.state.commit({ open: { ...open, done } }, record);
   return readOf(state) ?? { type: 'commit', commit, outcomes: [] };
 }
 

@@ -1,6 +1,7 @@
 import * as z from 'zod/mini';
 import { gzip } from '../gzip.ts';
 import { evalId, nodeId, planId, taskId } from '../ids.ts';
+import type { ChangePage } from '../model/change-log.ts';
 import { clip } from '../schema.ts';
 import { RESULTS } from '../settings.ts';
 import { type EpochMs, isoTime } from '../time.ts';
@@ -78,6 +79,8 @@ export interface StoredResult {
   readonly result: PlanResult;
   /** A hash of the content. It distinguishes a redelivery from another plan with the same id. */
   readonly fingerprint: string;
+  /** A page of the pool's change log that is stored in the same item. It is not read with the result. */
+  readonly changes?: ChangePage | undefined;
 }
 
 export type ResultFields = Pick<PlanResult, 'status'> & Partial<PlanResult>;

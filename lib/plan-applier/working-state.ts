@@ -196,9 +196,9 @@ export class WorkingState {
   }
 
   /** The transaction of all writes, which also makes `change` to the pool's item. */
-  commit(change: Partial<Pool>, records: readonly Changes[] = []): Commit {
+  commit(change: Partial<Pool>, record?: Changes): Commit {
     const pool = { before: this.pool, after: { ...this.pool, marks: this.marks, ...change } };
-    return { name: this.pool.pool, pool, writes: this.writes, records, at: this.now };
+    return { name: this.pool.pool, pool, writes: this.writes, record, at: this.now };
   }
 
   #miss<K extends Kind>(kind: K, key: KeyOf<K>): void {

@@ -38,7 +38,7 @@ export function servicePartition(pool: PoolName, service: ServiceId, partition: 
   return `${pool}#${service}#${partition}`;
 }
 
-/** Key in the Plans table of the list of nodes that the commit with `index` changed. No plan id has a `#`. */
+/** Key in the Plans table of the list of nodes that the open plan of `index` changed. No plan id has a `#`. */
 export function changesKey(pool: PoolName, index: number): string {
   return `${pool}#${index}`;
 }

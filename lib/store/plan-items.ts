@@ -128,7 +128,7 @@ function resultAction(table: string, pool: PoolName, { key, value }: Put<'result
 }
 
 /** The attributes of the pool's item that the applier writes. */
-const POOL_FIELDS = ['index', 'open', 'marks', 'recent', 'crowdedUntil'] as const;
+const POOL_FIELDS = ['index', 'open', 'marks', 'recent', 'log', 'crowdedUntil'] as const;
 
 /** Changes the pool's item if nobody else has moved it on. This is the fence between two appliers of one pool. */
 export function poolAction(table: string, before: Pool, after: Pool): TransactWriteItem {
@@ -169,7 +169,7 @@ export function poolAction(table: string, before: Pool, after: Pool): TransactWr
   };
 }
 
-/** The record of a commit that the pool's item does not name. */
+/** The record of the changes of an open plan. */
 export function changesItem(pool: PoolName, changes: Changes, at: EpochMs): Item {
   return { planId: changesKey(pool, changes.index), ...changes, expiresAt: expiryAfter(at, RESULTS.changesSeconds) };
 }

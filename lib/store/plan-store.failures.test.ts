@@ -63,7 +63,8 @@ describe('a commit', () => {
 
   it('keeps a result for 16 days and a record for an hour, and does not fail with a record', async () => {
     const { pool, commit, store } = await start(faultAt(1, 'denied'));
-    expect(await store.commit({ ...commit, records: [5, 6].map((index) => ({ index, nodes: [] })) })).toBe('committed');
+    expect(await store.commit({ ...commit, record: { index: 5, nodes: [] } })).toBe('committed');
+    await store.commit({ ...commit, record: { index: 6, nodes: [] } });
     const lifeOf = async (planId: string) => {
       const { Item } = await database.client.send(
         new GetCommand({ TableName: database.tables.plans, Key: { planId } }),

@@ -54,11 +54,11 @@ export function planStore(dynamo: DynamoDBDocumentClient, tables: PlanTables, si
     },
     putDocument: (document, at) => putDocument(db, document, at),
     async commit(commit) {
-      const records = putRecords(db, commit);
+      const record = putRecord(db, commit);
       try {
         return await transact(db, commit);
       } finally {
-        await records;
+        await record;
       }
     },
   };
@@ -170,16 +170,11 @@ function hasFailed({ Code }: CancellationReason): boolean {
 }
 
 /** A record that cannot be written is left out: a reader that misses one reads the pool in full. */
-async function putRecords({ dynamo, tables, signal }: PlanDatabase, { name, records, at }: Commit): Promise<void> {
-  const puts = records.map(
-    (changes) =>
-      new PutCommand({
-        TableName: tables.plans,
-        Item: changesItem(name, changes, at),
-        ReturnConsumedCapacity: 'INDEXES',
-      }),
-  );
-  await Promise.allSettled(puts.map((put) => dynamo.send(put, abortable(signal))));
+async function putRecord({ dynamo, tables, signal }: PlanDatabase, { name, record, at }: Commit): Promise<void> {
+  if (!record) return;
+  const Item = changesItem(name, record, at);
+  const put = new PutCommand({ TableName: tables.plans, Item, ReturnConsumedCapacity: 'INDEXES' });
+  await dynamo.send(put, abortable(signal)).catch(() => undefined);
 }
 
 /** The results of `plans`. Those that are missing or damaged are left out. */

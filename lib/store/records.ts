@@ -67,12 +67,17 @@ const openPlanSchema = z.union([
   }),
 ]);
 
-/** The changes of a commit, as the pool's item and the record of the commit hold them. */
+/** The changes of a commit, as the pool's item, a page and the record of an open plan hold them. */
 export const changesSchema = z.object({
   index: z.int(),
   nodes: z.array(nodeId),
   preempting: z.optional(z.array(planId)),
 });
+
+const pageRefSchema = z.optional(z.object({ planId, index: z.int() }));
+
+/** A page of the change log, as the attribute `changes` of a result's item holds it. */
+export const changePageSchema = z.object({ pool: poolName, commits: z.array(changesSchema), previous: pageRefSchema });
 
 const poolItemSchema = z.object({
   pool: poolName,
@@ -82,6 +87,7 @@ const poolItemSchema = z.object({
   marks: z.optional(z.object({ left: z.number(), at: storedMs })),
   open: z.optional(openPlanSchema),
   recent: z.optional(z.array(changesSchema)),
+  log: z.optional(z.object({ page: pageRefSchema, commits: z.int(), reads: z.int() })),
   removedServices: z.optional(z.array(serviceId)),
   crowdedUntil: z.optional(z.int()),
 });
@@ -100,10 +106,10 @@ const storedResultSchema = z.object({ result: planResultSchema, fingerprint: z.s
  * A result is stored as it is under `result`. If it names so many nodes that an item might not hold it, it is
  * compressed. `expiresAt` is the time in epoch seconds after which DynamoDB may delete the item.
  */
-export function resultItem({ result, fingerprint }: StoredResult): Item {
+export function resultItem({ result, fingerprint, changes }: StoredResult): Item {
   const decidedAt = Date.parse(result.appliedAt) as EpochMs;
   const expiresAt = expiryAfter(decidedAt, RESULTS.retentionSeconds);
-  return { planId: result.planId, ...packed(result), fingerprint, expiresAt };
+  return { planId: result.planId, ...packed(result), fingerprint, changes, expiresAt };
 }
 
 /** The result of a plan; undefined while the plan is open. Throws PermanentError if the item is damaged. */

@@ -87,7 +87,13 @@ export function planStoreContract(open: (pool: Pool | 'missing', account: Accoun
   describe('a commit', () => {
     it('changes the pool if its index is as it was read, and shows it otherwise', async () => {
       const { store, pool } = await start();
-      const moved = { index: 8, marks: { left: 3.5, at: NOW }, recent: [{ index: 8, nodes: [N1] }], crowdedUntil: 40 };
+      const moved = {
+        index: 8,
+        marks: { left: 3.5, at: NOW },
+        recent: [{ index: 8, nodes: [N1] }],
+        log: { commits: 7, reads: 9 },
+        crowdedUntil: 40,
+      };
       expect(await store.commit(commitOf(pool, [], moved))).toBe('committed');
       expect(await store.commit(commitOf(pool))).toEqual({ found: [], pool: { ...pool, ...moved } });
       await store.commit(commitOf({ ...pool, ...moved }, [], { index: 9 }));

@@ -48,9 +48,14 @@ beforeAll(async () => {
     reservedPorts: '22',
   });
   await berth.push({ ...PLAN, validForSeconds: 60 });
-  // Enough commits that the first leaves the pool's item.
-  for (let at = 0; at < 45; at++) await berth.push({ planId: `empty-${at}`, pool: 'prod' });
   await bed.applyWaiting();
+  const placements = Array.from({ length: 100 }, (_, slot) => ({ taskId: 't', serviceId: 'big', slot, nodeId: 'n1' }));
+  await berth.push({ planId: 'large', pool: 'prod', placements });
+  // Enough commits that the first leaves the pool's item.
+  for (let at = 0; at < 45; at++) {
+    await berth.push({ planId: `empty-${at}`, pool: 'prod' });
+    await bed.applyWaiting();
+  }
 });
 afterAll(() => bed.stop());
 
@@ -95,11 +100,20 @@ it('the reads of docs/protocol.md answer the items that it describes', async () 
       'port/80': [expect.any(String)],
       'volume/data': [expect.any(String)],
       withdrawn: ['device/gpu', 'port/*/22'],
-      index: 2,
+      index: 3,
     },
     'wake-up': { count: 1, recent: [['n1']] },
-    changes: { index: 2, nodes: ['n1'] },
+    changes: { index: 3, nodes: ['n1'] },
   });
+});
+
+it("the pool's item leads to the commits that have left it, as docs/protocol.md says", async () => {
+  const [, pools] = await documentedItems();
+  const Key = { planId: { S: pools?.[0]?.log.page.planId } };
+  const answer = await bed.connection.dynamo.send(new GetItemCommand({ TableName: bed.connection.tables.plans, Key }));
+  const item = unmarshall(answer.Item ?? {});
+  expect(ITEMS.result.safeParse(item).success).toBe(true);
+  expect(item.changes.commits[0]).toEqual({ index: 2, nodes: ['n1'] });
 });
 
 it('the policy of workers allows the reads of docs/protocol.md', () => {

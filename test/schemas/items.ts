@@ -11,6 +11,7 @@ import { planResultSchema } from '../../lib/plan-applier/result.ts';
 const texts = z.array(z.string());
 const amounts = z.record(z.string(), z.int());
 const changes = z.object({ index: z.int(), nodes: texts, preempting: z.optional(texts) });
+const page = z.optional(z.object({ planId: z.string(), index: z.int() }));
 
 export const ITEMS = {
   result: z.object({
@@ -18,6 +19,7 @@ export const ITEMS = {
     result: z.optional(planResultSchema),
     resultPacked: z.optional(z.string()),
     fingerprint: z.optional(z.string()),
+    changes: z.optional(z.object({ pool: z.string(), commits: z.array(changes), previous: page })),
   }),
   pool: z.object({
     pool: z.string(),
@@ -25,6 +27,7 @@ export const ITEMS = {
     shards: z.int(),
     open: z.optional(z.object({ phase: z.enum(['undecided', 'decided']), index: z.optional(z.int()) })),
     recent: z.optional(z.array(changes)),
+    log: z.optional(z.object({ page, commits: z.int(), reads: z.int() })),
     settings: z.object({ stopRelease: z.enum(['plan', 'terminal']) }),
   }),
   changes,

@@ -9,7 +9,7 @@ export const refOf = (kind: Ref['kind'], key: string) => ({ kind, key }) as Ref;
 
 /** A commit of `writes` that makes `change` to the pool's item. */
 export function commitOf(pool: Pool, writes: readonly Write[] = [], change: Partial<Pool> = {}): Commit {
-  return { name: pool.pool, pool: { before: pool, after: { ...pool, ...change } }, writes, records: [], at: NOW };
+  return { name: pool.pool, pool: { before: pool, after: { ...pool, ...change } }, writes, at: NOW };
 }
 
 /** Writes the result of the plan whose id is the name of the pool. */

@@ -1,7 +1,8 @@
 import type { NodeId, PoolName } from '../../ids.ts';
+import { EMPTY_LOG } from '../../model/change-log.ts';
 import { type Changes, completeIndex, type Pool } from '../../model/pool.ts';
 import { changesKey, wakeUpKey } from '../../store/keys.ts';
-import { changesSchema, poolFromItem } from '../../store/records.ts';
+import { changePageSchema, changesSchema, poolFromItem } from '../../store/records.ts';
 import { type WakeUps, wakeUpsFromItem } from '../../store/wake-up.ts';
 import { batchGet } from '../batch-get.ts';
 import type { Connection } from '../connection.ts';
@@ -33,49 +34,67 @@ export function commitsAfter({ commits }: PoolHead, since: number): Changes[] {
   return commits.filter(({ index }) => index > since);
 }
 
+/** `head` with the commits after `since` that are in the pages of the change log, as far as those are still stored. */
+async function withPages(connection: Connection, head: PoolHead, since: number): Promise<PoolHead> {
+  let { commits } = head;
+  let next = head.pool.log?.page;
+  while (next && next.index > since) {
+    const oldest = commits[0]?.index ?? Number.POSITIVE_INFINITY;
+    if (oldest <= since + 1) break;
+    const [item] = await batchGet(connection, connection.tables.plans, [{ planId: next.planId }]);
+    const page = changePageSchema.safeParse(item?.changes).data;
+    // Another plan may have the id once a result has expired.
+    if (page?.pool !== head.pool.pool || page.commits.at(-1)?.index !== next.index) break;
+    commits = [...page.commits.filter(({ index }) => index < oldest), ...commits];
+    next = page.previous && page.previous.index < next.index ? page.previous : undefined;
+  }
+  return { ...head, commits };
+}
+
 /**
- * `head` with the commits after `since` that have records of their own. An index may have neither an entry nor a record:
- * settings and removals of nodes write none, and records expire.
+ * `head` with all commits after `since` that are stored: in the change log, or in the records of open plans. An index may
+ * be in neither, because settings and removals of nodes move it too, and because items expire.
  */
-export async function withRecords(connection: Connection, head: PoolHead, since: number): Promise<PoolHead> {
-  const known = new Set(head.commits.map(({ index }) => index));
+export async function withEarlierCommits(connection: Connection, head: PoolHead, since: number): Promise<PoolHead> {
+  const { commits } = await withPages(connection, head, since);
+  const known = new Set(commits.map(({ index }) => index));
   const indexes = Array.from({ length: head.index - since }, (_, at) => since + 1 + at);
   const keys = indexes
     .filter((index) => !known.has(index))
     .map((index) => ({ planId: changesKey(head.pool.pool, index) }));
   const items = await batchGet(connection, connection.tables.plans, keys);
   const records = items.flatMap((item) => changesSchema.safeParse(item).data ?? []);
-  return { ...head, commits: [...head.commits, ...records].sort((a, b) => a.index - b.index) };
+  return { ...head, commits: [...commits, ...records].sort((a, b) => a.index - b.index) };
 }
 
-/** The part of the price of a full read that may be spent on records, which can turn out to be of no use. */
-const RECORDS_PART = 0.1;
-
 interface Behind {
-  readonly index: number;
+  /** The pool as the reader has seen it, with the index that it has claimed. */
+  readonly since: Pick<Pool, 'index' | 'log'>;
   /** Nodes that must be read besides those of commits. */
   readonly also: readonly NodeId[];
   /** The number of single items that cost as much as a full read. */
   readonly budget: number;
 }
 
-/** The nodes that a reader at an earlier index must read again. Undefined if they are unknown, or cost more than all. */
+/**
+ * The nodes that a reader at an earlier index must read again. Undefined if they are unknown, or cost more than all. Pages
+ * are read only if they and their nodes are certain to be within the budget.
+ */
 export async function changedNodes(
   connection: Connection,
   head: PoolHead,
-  { index, also, budget }: Behind,
+  { since, also, budget }: Behind,
 ): Promise<Set<NodeId> | undefined> {
-  const nodesOf = (commits: readonly Changes[]) => new Set([...also, ...commits.flatMap(({ nodes }) => nodes)]);
-  const known = commitsAfter(head, index);
-  const records = head.index - index - known.length;
-  if (records < 0 || records > budget * RECORDS_PART) return undefined;
-  // Entries leave the pool's item the oldest first. So a later gap is an index without a record, or a large plan.
-  const oldest = head.commits[0]?.index ?? 0;
-  if (records > 0 && oldest !== index + records + 1) return undefined;
-  const perCommit = known.flatMap(({ nodes }) => nodes).length / Math.max(1, known.length);
-  if (nodesOf(known).size + records * (1 + perCommit) > budget) return undefined;
+  const behind = head.index - since.index;
+  const known = commitsAfter(head, since.index);
+  const named = known.flatMap(({ nodes }) => nodes);
+  const changed = new Set([...also, ...named]);
+  if (known.length === behind) return changed.size <= budget ? changed : undefined;
 
-  const commits = commitsAfter(await withRecords(connection, head, index), index);
-  const nodes = nodesOf(commits);
-  return commits.length === head.index - index && nodes.size <= budget ? nodes : undefined;
+  const [before, now] = [since.log ?? EMPTY_LOG, head.pool.log ?? EMPTY_LOG];
+  const hasGap = now.commits - before.commits !== behind;
+  const furtherReads = now.reads - before.reads - named.length;
+  if (hasGap || changed.size + furtherReads > budget) return undefined;
+  const commits = commitsAfter(await withPages(connection, head, since.index), since.index);
+  return commits.length === behind ? new Set([...also, ...commits.flatMap(({ nodes }) => nodes)]) : undefined;
 }

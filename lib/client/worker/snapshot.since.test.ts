@@ -1,8 +1,13 @@
-import { DeleteCommand, UpdateCommand } from '@aws-sdk/lib-dynamodb';
+import { UpdateCommand } from '@aws-sdk/lib-dynamodb';
 import { describe, expect, it } from 'vitest';
 import { useWorkerBed } from '../../../test/beds/worker.ts';
+import { invocationAt } from '../../../test/support/plans.ts';
 import type { NodeId, PoolName } from '../../ids.ts';
+import { applyPlans } from '../../plan-applier/apply-plans.ts';
+import { readMessage } from '../../plan-applier/plan-message.ts';
 import { accountKey } from '../../store/account-item.ts';
+import type { Item } from '../../store/dynamo.ts';
+import { planStore } from '../../store/plan-store.ts';
 import type { EpochMs } from '../../time.ts';
 import type { PoolSnapshot, SnapshotOptions } from '../index.ts';
 
@@ -20,7 +25,31 @@ async function refreshed(options: SnapshotOptions) {
   expect(shown(snapshot)).toEqual(shown(await bed.berth.snapshot(pool)));
   const keysOf = (table: string) => requests.flatMap(({ input }) => input.RequestItems?.[table]?.Keys ?? []).length;
   const isFull = requests.some(({ operation }) => operation === 'Query');
-  return { snapshot, isFull, nodes: keysOf('Nodes'), records: keysOf('Plans'), requests: requests.length };
+  return { snapshot, isFull, nodes: keysOf('Nodes'), pages: keysOf('Plans'), requests: requests.length };
+}
+
+/** Makes three commits on one node each. The ids are so long that each commit takes a page of the change log. */
+async function fillThreePages() {
+  const { bed, pool } = at();
+  const planIds: string[] = [];
+  for (const nodeId of ['n1', 'n2', 'n3']) {
+    const tasks = ['a', 'b', 'c', 'd', 'e', 'f'].map((taskId) => ({ taskId, serviceId: 'logs', nodeId }));
+    const plans = [
+      { pool, planId: `${pool}-${nodeId}`, placements: tasks },
+      ...tasks.map((task) => ({
+        pool,
+        planId: `${pool}-${nodeId}-${task.taskId}`.padEnd(128, '-'),
+        preemptions: [task],
+      })),
+    ];
+    const { deliveries } = readMessage({ body: JSON.stringify(plans), group: pool, sentAt: bed.now });
+    await applyPlans(deliveries, {
+      store: planStore(bed.database.client, bed.database.tables),
+      ...invocationAt(bed.now),
+    });
+    planIds.push((await bed.berth.pool(pool)).log?.page?.planId ?? '');
+  }
+  return planIds;
 }
 
 /** Changes an account without waking anybody. */
@@ -64,18 +93,38 @@ describe('a snapshot since an earlier one', () => {
     await place('n1');
     await bed.berth.removeNode(pool, 'n9');
     await bed.berth.changePool(pool, { stopRelease: 'terminal' });
-    const { snapshot, records } = await refreshed({ since });
-    expect([find(snapshot, 'n9'), snapshot.settings.stopRelease, records]).toEqual([undefined, 'terminal', 0]);
+    const { snapshot, pages } = await refreshed({ since });
+    expect([find(snapshot, 'n9'), snapshot.settings.stopRelease, pages]).toEqual([undefined, 'terminal', 0]);
   });
 
-  it("reads the record of a commit that has left the pool's item, and the whole pool if the record is missing", async () => {
-    const { worker, pool, place, bed } = at();
-    // The price of a large pool makes records worth reading.
+  it('reads pages of the change log only if they and their nodes cost no more than the whole pool', async () => {
+    const since = await at().worker.snapshot(at().pool);
+    await fillThreePages();
+    expect(await refreshed({ since: { ...since, readUnits: 6 } })).toMatchObject({ isFull: false, pages: 3, nodes: 3 });
+    expect(await refreshed({ since: { ...since, readUnits: 5 } })).toMatchObject({ isFull: true, pages: 0, nodes: 0 });
+  });
+
+  it('reads no page if the change log has a gap', async () => {
+    const { worker, pool, bed } = at();
     const since = { ...(await worker.snapshot(pool)), readUnits: 30 };
-    const { index } = (await place('n5')).result;
-    while ((await bed.berth.pool(pool)).recent?.[0]?.index === index) await place('n6', 1);
-    expect(await refreshed({ since })).toMatchObject({ isFull: false, nodes: 2 });
-    await bed.database.client.send(new DeleteCommand({ TableName: 'Plans', Key: { planId: `${pool}#${index}` } }));
+    await bed.berth.removeNode(pool, 'n9');
+    await fillThreePages();
+    expect(await refreshed({ since })).toMatchObject({ isFull: true, pages: 0 });
+  });
+
+  it.each<[string, (page: Item, planId: string) => unknown]>([
+    ['is gone', () => undefined],
+    ['is damaged', (page) => ({ ...page, commits: 'many' })],
+    ['belongs to another pool', (page) => ({ ...page, pool: 'other' })],
+    ['leads to itself', (page, planId) => ({ ...page, previous: { planId, index: page.commits.at(-1).index } })],
+  ])('is read in full if a page %s', async (_what, changed) => {
+    const { worker, pool, onAnswer } = at();
+    const since = { ...(await worker.snapshot(pool)), readUnits: 30 };
+    const [, second] = await fillThreePages();
+    onAnswer((_request, { Responses }) => {
+      for (const item of Responses?.Plans ?? [])
+        if (item.planId === second) item.changes = changed(item.changes, item.planId);
+    });
     expect(await refreshed({ since })).toMatchObject({ isFull: true, nodes: 0 });
   });
 
@@ -105,7 +154,7 @@ describe('a snapshot since an earlier one', () => {
     const since = await worker.snapshot(pool);
     const nodes = since.nodes.slice(0, since.readUnits + 1);
     await apply({ placements: nodes.map(({ nodeId }) => ({ taskId: nodeId, serviceId: 'logs', nodeId })) });
-    expect(await refreshed({ since })).toMatchObject({ isFull: true, nodes: 0, records: 0 });
+    expect(await refreshed({ since })).toMatchObject({ isFull: true, nodes: 0, pages: 0 });
   });
 
   it('is read in full if the pool was created anew, and rejected if it is of another pool', async () => {

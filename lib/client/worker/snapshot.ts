@@ -167,7 +167,7 @@ async function nodesToRead(
   // A query pays for each 4 KB, a read of single items for each 4 KB of each item.
   const unitsPerAccount = Math.max(1, Math.ceil(since.readUnits / Math.max(1, since.nodes.length)));
   const budget = since.readUnits / unitsPerAccount;
-  return changedNodes(connection, head, { index: since.index, also: [...woken, ...nodes], budget });
+  return changedNodes(connection, head, { since, also: [...woken, ...nodes], budget });
 }
 
 async function nodesOf(reader: PoolReader, { pool, commits }: PoolHead, items: readonly Item[]) {

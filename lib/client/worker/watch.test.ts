@@ -46,6 +46,16 @@ it("watch tells of every commit and preemption since an index, also after they h
   expect(entries.filter(({ kind }) => kind !== 'commit')).toEqual([{ kind: 'preempted', planId, ...task }]);
 });
 
+it('watch tells of a plan of several transactions, between the commits around it', async () => {
+  const { worker, pool, place, apply } = at();
+  const { result } = await place('n0');
+  const placements = Array.from({ length: 100 }, (_, slot) => ({ taskId: 't', serviceId: 'big', slot, nodeId: 'n1' }));
+  await apply({ placements });
+  await place('n2');
+  const { entries } = (await worker.watch(pool, { since: result.index - 1 }).next()).value;
+  expect(entries).toMatchObject([{ nodes: ['n0'] }, { nodes: ['n1'] }, { nodes: ['n2'] }]);
+});
+
 it('watch reads once a second and yields nothing while nothing changes, however old its snapshot is', async () => {
   const { worker, pool, bed, requests, onAnswer } = at();
   const since = await worker.snapshot(pool);

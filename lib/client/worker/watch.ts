@@ -6,7 +6,7 @@ import type { PlanResult } from '../../plan-applier/result.ts';
 import { integer, objectOf, parsed, quantity } from '../../schema.ts';
 import { batchGet } from '../batch-get.ts';
 import { pause } from '../retrying.ts';
-import { commitsAfter, readHead, withRecords } from './changes.ts';
+import { commitsAfter, readHead, withEarlierCommits } from './changes.ts';
 import { outcomeOf } from './results.ts';
 import { checkSince, type NodeView, type PoolReader, type PoolSnapshot, snapshotAt } from './snapshot.ts';
 
@@ -59,7 +59,7 @@ export async function* watchPool(
     const next = performance.now() + options.intervalMs;
     const read = await readHead(connection, name);
     const from = Math.max(last?.index ?? options.since ?? read.index, read.index - MOST_COMMITS);
-    const head = await withRecords(connection, read, from);
+    const head = await withEarlierCommits(connection, read, from);
     const isQuiet = head.index === last?.index && head.wakeUps.count === last.wakeUps;
     const snapshot = await snapshotAt(reader, head, {
       since: last,

@@ -1,8 +1,13 @@
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 
 /** SHA-256 of `text`, encoded as UTF-8. */
 export function sha256(text: string): Buffer {
-  return createHash('sha256').update(text).digest();
+  return hash('sha256', text, 'buffer');
+}
+
+/** The first four bytes of the SHA-256 of `text` as a number, big-endian. A text is cheaper to allocate than a buffer. */
+export function sha256Start(text: string): number {
+  return Number.parseInt(hash('sha256', text).slice(0, 8), 16);
 }
 
 /** `value` as JSON with the names of every object sorted, so that equal values give equal texts. */

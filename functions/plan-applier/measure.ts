@@ -10,6 +10,14 @@ import { classOf, publishReturned, type ReturnClass } from '../returned.ts';
  */
 const MOST_NAMED = 100;
 
+let shared: Metrics | undefined;
+
+/** All lines share one instance, because making one takes 2 % of a batch's CPU time. Each line is filled and published in one go. */
+function sharedMetrics(): Metrics {
+  shared ??= new Metrics({ serviceName: 'plan-applier' });
+  return shared;
+}
+
 /** The plans that got their results in this invocation. */
 export function newOutcomes({ resumed, decided }: Applied): Outcome[] {
   return [...resumed, ...decided.filter(({ stored }) => !stored)];
@@ -77,10 +85,9 @@ export class PoolMeasure {
 
   /** Writes one line in embedded metric format. The pool is the only dimension: never a node, a plan or a code. */
   publish(): void {
-    const metrics = new Metrics({ serviceName: 'plan-applier' });
+    const metrics = sharedMetrics();
     // Anybody can send messages in an invented group. Its name must not become a metric of its own.
     const pool = this.#exists || !this.#doubtful ? this.#pool : 'none';
-    metrics.addDimension('pool', pool);
     for (const [status, count] of this.#plans) metrics.addMetric(`plan.${status}`, MetricUnit.Count, count);
     const counts = {
       'plan.node_rejected': this.#rejected,
@@ -92,6 +99,7 @@ export class PoolMeasure {
     if (this.#score !== undefined) metrics.addMetric('plan.node_score', MetricUnit.Count, this.#score);
     if (this.#rejections.length > 0) metrics.addMetadata('rejections', JSON.stringify(this.#rejections));
     if (!metrics.hasStoredMetrics()) return;
+    metrics.addDimension('pool', pool);
     if (pool !== this.#pool) metrics.addMetadata('group', this.#pool);
     metrics.publishStoredMetrics();
   }
@@ -122,7 +130,7 @@ export class InvocationMeasure {
   publish(): void {
     publishReturned('plan-applier', this.#returned);
     if (this.#unsentEvents === 0 && this.#openSeconds === undefined) return;
-    const metrics = new Metrics({ serviceName: 'plan-applier' });
+    const metrics = sharedMetrics();
     if (this.#openSeconds !== undefined) metrics.addMetric('plan.open_seconds', MetricUnit.Seconds, this.#openSeconds);
     if (this.#unsentEvents > 0) metrics.addMetric('plan.events_unsent', MetricUnit.Count, this.#unsentEvents);
     metrics.publishStoredMetrics();

@@ -1,4 +1,4 @@
-import { sha256 } from '../hash.ts';
+import { sha256Start } from '../hash.ts';
 import type { NodeId } from '../ids.ts';
 
 /**
@@ -6,5 +6,5 @@ import type { NodeId } from '../ids.ts';
  * nodes are found by it.
  */
 export function shardOf(node: NodeId, shards: number): number {
-  return sha256(node).readUInt32BE(0) % shards;
+  return sha256Start(node) % shards;
 }

@@ -12,7 +12,13 @@ type List = (typeof LISTS)[number];
 const anyEntries = z._default(listOf(z.unknown(), BOUNDS.entriesPerList), []);
 
 /** The schema of a plan without its entries, which are checked one by one. */
-const envelopeSchema = z.extend(planSchema, { placements: anyEntries, stops: anyEntries, preemptions: anyEntries });
+const envelopeSchema = z.compile(
+  z.extend(planSchema, { placements: anyEntries, stops: anyEntries, preemptions: anyEntries }),
+);
+
+// A compiled schema checks a valid entry in a quarter of the time. An invalid one goes to the original, for its messages.
+const compiledPlacement = z.compile(plannedPlacementSchema);
+const compiledStop = z.compile(stopSchema);
 
 /**
  * Checks `input`. Returns the plan with every default filled in, or everything that is wrong with it. `group` is the
@@ -28,8 +34,8 @@ export function checkPlan(
   const envelope = envelopeSchema.safeParse(input);
   const problems: Problem[] = envelope.success ? [] : problemsOf(envelope.error, input);
   if (group !== undefined) problems.push(...misdirected(input, group));
-  const placements = checkedEntries(input, 'placements', plannedPlacementSchema, problems);
-  const stops = checkedEntries(input, 'stops', stopSchema, problems);
+  const placements = checkedEntries(input, 'placements', compiledPlacement, problems);
+  const stops = checkedEntries(input, 'stops', compiledStop, problems);
   const preemptions = checkedEntries(input, 'preemptions', preemptionSchema, problems);
   problems.push(...repeatedTasks(input));
   if (envelope.success && problems.length === 0) {

@@ -12,48 +12,66 @@ export interface UpdateExpression {
   readonly values: Readonly<Record<string, unknown>>;
 }
 
+const KEYWORDS = ['SET', 'REMOVE', 'ADD', 'DELETE'] as const;
+
+/** Answers `prefix` with a number. Each text is made once, because a new text is slow as the name of a property. */
+function numbered(prefix: string): (number: number) => string {
+  const texts: string[] = [];
+  return (number) => (texts[number] ??= `${prefix}${number}`);
+}
+
+const NAMES = numbered('#n');
+const VALUES = numbered(':v');
+
+/** Gives each name or value of an expression one placeholder. */
+class Placeholders<T> {
+  readonly meanings: Record<string, T> = {};
+  readonly #known: T[] = [];
+  readonly #textOf: (number: number) => string;
+
+  constructor(textOf: (number: number) => string) {
+    this.#textOf = textOf;
+  }
+
+  of(meaning: T): string {
+    const at = this.#known.indexOf(meaning);
+    if (at >= 0) return this.#textOf(at);
+    const text = this.#textOf(this.#known.push(meaning) - 1);
+    this.meanings[text] = meaning;
+    return text;
+  }
+}
+
 /** An update that is being put together. It has exactly the placeholders that it uses, as DynamoDB demands. */
 class Update {
   readonly conditions: string[] = [];
-  readonly clauses: Record<'SET' | 'REMOVE' | 'ADD' | 'DELETE', string[]> = {
+  readonly clauses: Record<(typeof KEYWORDS)[number], string[]> = {
     SET: [],
     REMOVE: [],
     ADD: [],
     DELETE: [],
   };
-  readonly #names = new Map<string, string>();
-  readonly #values = new Map<unknown, string>();
+  readonly #names = new Placeholders<string>(NAMES);
+  readonly #values = new Placeholders<unknown>(VALUES);
 
   /** The placeholders of an attribute, or of an entry of a map. */
-  path(...names: readonly string[]): string {
-    return names.map((name) => placeholder(this.#names, name, '#n')).join('.');
+  path(name: string, entry?: string): string {
+    return entry === undefined ? this.#names.of(name) : `${this.#names.of(name)}.${this.#names.of(entry)}`;
   }
 
   value(value: unknown): string {
-    return placeholder(this.#values, value, ':v');
+    return this.#values.of(value);
   }
 
   get expression(): UpdateExpression {
-    const clauses = Object.entries(this.clauses).filter(([, parts]) => parts.length > 0);
+    const keywords = KEYWORDS.filter((keyword) => this.clauses[keyword].length > 0);
     return {
-      UpdateExpression: clauses.map(([keyword, parts]) => `${keyword} ${parts.join(', ')}`).join(' '),
+      UpdateExpression: keywords.map((keyword) => `${keyword} ${this.clauses[keyword].join(', ')}`).join(' '),
       ConditionExpression: this.conditions.join(' AND '),
-      names: byPlaceholder(this.#names),
-      values: byPlaceholder(this.#values),
+      names: this.#names.meanings,
+      values: this.#values.meanings,
     };
   }
-}
-
-function placeholder<T>(known: Map<T, string>, of: T, prefix: string): string {
-  const found = known.get(of) ?? `${prefix}${known.size}`;
-  known.set(of, found);
-  return found;
-}
-
-function byPlaceholder<T>(known: ReadonlyMap<T, string>): Record<string, T> {
-  const entries: Record<string, T> = {};
-  for (const [of, name] of known) entries[name] = of;
-  return entries;
 }
 
 const DEMANDS: Readonly<Record<Demand, (update: Update) => string>> = {

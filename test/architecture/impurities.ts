@@ -54,7 +54,7 @@ const MACHINE_DEPENDENT = new Set([
 const FORBIDDEN_IMPORTS = new Set(['systemClock']);
 
 /** Functions of node:crypto that do not depend on chance. */
-const ALLOWED_FROM_CRYPTO = new Set(['createHash']);
+const ALLOWED_FROM_CRYPTO = new Set(['createHash', 'hash']);
 
 /**
  * The places in `source` that make a result depend on anything but arguments: clock, chance, environment, network,

@@ -3,10 +3,9 @@ import type { NodeId } from '../lib/ids.ts';
 import { accountOf } from '../lib/model/account.ts';
 import { nodeSpecSchema } from '../lib/model/node.ts';
 import { type Pool, poolSpecSchema } from '../lib/model/pool.ts';
-import { evaluateBatch } from '../lib/plan-applier/evaluate-batch.ts';
 import type { Found } from '../lib/plan-applier/items.ts';
 import { readMessage } from '../lib/plan-applier/plan-message.ts';
-import { newRun } from '../lib/plan-applier/steps.ts';
+import { newRun, nextStep } from '../lib/plan-applier/steps.ts';
 import { idOf } from '../lib/plan-applier/working-state.ts';
 import type { EpochMs } from '../lib/time.ts';
 import type { Bed } from './bed.ts';
@@ -53,10 +52,10 @@ function decidingAmong(nodes: number): { readonly ms: number; readonly looks: nu
     const { deliveries } = readMessage({ body: JSON.stringify(plans), group: POOL.pool, sentAt: NOW });
     const begin = process.threadCpuUsage();
     // The allowance lets all ten into one commit.
-    const batch = evaluateBatch({ ...newRun(POOL.pool, deliveries, 200), known }, POOL, NOW);
+    const batch = nextStep({ ...newRun(POOL.pool, deliveries, 200), pool: POOL, known }, NOW).request;
     const { user, system } = process.threadCpuUsage(begin);
     times.push((user + system) / 1000);
-    if (batch.type !== 'commit' || batch.outcomes.length < 10) throw new Error('the batch was not decided');
+    if (batch?.type !== 'commit' || batch.outcomes.length < 10) throw new Error('the batch was not decided');
     for (const write of batch.commit.writes) if (write.kind === 'task') known.set(idOf('task', write.key), write);
   }
   return { ms: times.slice(-100).reduce((sum, ms) => sum + ms) / 100, looks: known.looks / times.length };

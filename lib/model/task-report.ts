@@ -1,7 +1,7 @@
 import type { EpochMs } from '../time.ts';
 import type { Exchange } from './account.ts';
 import { holdingOf } from './holding.ts';
-import type { Task } from './task.ts';
+import { NO_SERVICE, placeOfSlot, type SlotKey, type Task } from './task.ts';
 import { compareStates, isTerminal, type TaskState } from './task-states.ts';
 
 /** A new state of a task. */
@@ -48,4 +48,31 @@ export function decideReport(
     appliedPlace: place,
   };
   return { kind: 'write', image, exchange: release ? { gives: [holdingOf(task)], takes: [] } : undefined };
+}
+
+/**
+ * True if the slot is that of a global service on one node, which goes with the node. Attached tasks have no service.
+ */
+function isGlobalSlot(slotKey: SlotKey): boolean {
+  const place = placeOfSlot(slotKey);
+  return place?.nodeId !== undefined && place.serviceId !== NO_SERVICE;
+}
+
+/**
+ * True if a task of a removed node still needs a write: it may be running, it holds resources, or it belongs to a
+ * global service, whose slot on the node is deleted with the node, history included.
+ */
+export function isLeftOnNode({ state, released, slotKey, desiredState }: Omit<Task, 'serviceId'>): boolean {
+  return !isTerminal(state) || !released || (isGlobalSlot(slotKey) && desiredState !== 'remove');
+}
+
+/**
+ * `task` as it is stored after its node is gone. Nobody will run it or report on it any more, so it is orphaned, unless
+ * it has ended. A task of a global service also gets the desired state `remove`.
+ */
+export function orphanedTask(task: Task, now: EpochMs, message: string): Task {
+  const decision = decideReport(task, { state: 'orphaned', message }, now);
+  const image = decision.kind === 'write' ? decision.image : { ...task, version: task.version + 1, released: true };
+  if (!isGlobalSlot(task.slotKey) || task.desiredState === 'remove') return image;
+  return { ...image, desiredState: 'remove', desiredAt: now };
 }

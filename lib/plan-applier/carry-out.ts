@@ -1,18 +1,15 @@
 import { BugError } from '../errors.ts';
-import { type Account, type Exchange, type Holding, madeIneligible } from '../model/account.ts';
-import { isListed } from '../model/claims.ts';
+import { type Account, madeIneligible } from '../model/account.ts';
 import type { Demand } from '../model/conditional-update.ts';
-import { holdingOf } from '../model/holding.ts';
-import type { StopRelease } from '../model/pool.ts';
-import { exchangedVolume, freeVolume, poolVolumesOf } from '../model/pool-volume.ts';
+import { leftOf, type TaskChange } from '../model/holding.ts';
+import type { Pool, StopRelease } from '../model/pool.ts';
 import { emptied, ineligibilityOf, withRejection } from '../model/rejection-window.ts';
-import { slotKeyOf, type Task, taskKeyOf } from '../model/task.ts';
+import { slotKeyOf, type Task, type TaskKey, taskKeyOf } from '../model/task.ts';
+import { orphanedTask } from '../model/task-report.ts';
 import { type DesiredState, isTerminal, laterDesired } from '../model/task-states.ts';
 import { BOUNDS, RESULTS } from '../settings.ts';
-import { orphanedTask } from '../task-reaper/orphan.ts';
-import { expiryAfter } from '../time.ts';
+import { type EpochMs, expiryAfter } from '../time.ts';
 import type { Count, Decision, Group, TaskOperation } from './decision.ts';
-import { differenceOf, leftOf } from './in-place.ts';
 import type { Plan, PlannedPlacement, Preemption, Stop } from './plan.ts';
 import type { WorkingState } from './working-state.ts';
 
@@ -37,31 +34,30 @@ export function takeFenceAndMarks(state: WorkingState, { evalId }: Plan, { fence
 /** Writes the operations on one node: its tasks, its account, and the volumes of the pool that they claim. */
 export function carryOutGroup(state: WorkingState, plan: Plan, { stopRelease }: Decision, group: Group): void {
   const { nodeId, incarnation, operations } = group;
-  const account = state.presume('account', nodeId);
-  const isGone = state.knows('account', nodeId) && (!account || account.incarnation !== incarnation);
+  const entries = operations
+    .filter((operation) => operation.do !== 'count')
+    .map((operation) => entryOf(plan, operation));
+  const node = state.node(nodeId);
+  const isGone = node.account ? node.account.incarnation !== incarnation : node.isGone;
+  const circumstances = { plan, pool: state.pool, now: state.now, stopRelease, isGone };
+  const changes = changesOf(state, entries, circumstances);
+  if (changes.length > 0) state.putTasks(changes, isGone ? undefined : { nodeId, demand: demandOf(group) });
+  for (const operation of operations) if (operation.do === 'count' && !isGone) count(state, node.account, operation);
+}
+
+function changesOf(state: WorkingState, entries: readonly Entry[], circumstances: Circumstances): TaskChange[] {
+  // The second half of an update in place begins with the task that the first half leaves.
+  const changed = new Map<TaskKey, Task>();
   const changes: TaskChange[] = [];
-  for (const operation of operations) {
-    if (operation.do === 'count') {
-      if (!isGone) count(state, state.account(nodeId), operation);
-      continue;
-    }
-    const change = changeOf(state, { plan, stopRelease, isGone }, operation);
-    if (!change) continue;
-    state.put('task', taskKeyOf(change.task), { ...change.task, lastPlanId: plan.planId });
-    changes.push(change);
+  for (const entry of entries) {
+    const key = taskKeyOf(entry.order);
+    const before = changed.get(key) ?? (entry.do === 'place' ? state.presume('task', key) : state.get('task', key));
+    const task = taskAfter(before, entry, circumstances);
+    if (!task) continue;
+    changed.set(key, task);
+    changes.push({ before, after: { ...task, lastPlanId: circumstances.plan.planId } });
   }
-  if (changes.length === 0) return;
-  const exchange: Exchange = {
-    gives: changes.flatMap(({ gives }) => gives ?? []),
-    takes: changes.flatMap(({ takes }) => takes ?? []),
-  };
-  for (const source of poolVolumesOf(exchange)) {
-    state.put('volume', source, exchangedVolume(state.get('volume', source) ?? freeVolume(source), exchange));
-  }
-  if (isGone) return;
-  if (account) withdrawUnlisted(state, account, exchange);
-  // The account is written even if nothing is exchanged: its version tells the agent that its tasks have changed.
-  state.exchange(nodeId, exchange, demandOf(group));
+  return changes;
 }
 
 /** The change that a stop or preemption makes to `task`; undefined if it makes none. */
@@ -75,59 +71,58 @@ export function endingOf(
   return releases || desiredState !== task.desiredState ? { desiredState, releases } : undefined;
 }
 
-interface TaskChange {
-  readonly task: Task;
-  readonly gives?: Holding | undefined;
-  readonly takes?: Holding;
-}
-
 interface Circumstances {
   readonly plan: Plan;
+  readonly pool: Pool;
+  readonly now: EpochMs;
   readonly stopRelease: StopRelease;
   /** True if the node was removed since the decision, even if another one has its name now. */
   readonly isGone: boolean;
 }
 
-function changeOf(
-  state: WorkingState,
-  { plan, stopRelease, isGone }: Circumstances,
-  operation: TaskOperation,
-): TaskChange | undefined {
-  if (operation.do === 'stop') return end(state, entryOf(plan.stops, operation), stopRelease);
-  if (operation.do === 'preempt') return end(state, entryOf(plan.preemptions, operation), stopRelease);
-  const order = entryOf(plan.placements, operation);
-  if (operation.do === 'place') {
-    if (state.presume('task', taskKeyOf(order))) return undefined;
-    const task = newTask(state, plan, order);
-    if (isGone) return { task: orphanedTask(task, state.now, `node ${order.nodeId} was removed`) };
-    return { task, takes: holdingOf(order) };
+/** An operation with the entry of the plan that it names. */
+type Entry =
+  | { readonly do: 'end'; readonly order: Stop | Preemption }
+  | { readonly do: 'place' | 'shrink' | 'update'; readonly order: PlannedPlacement };
+
+function entryOf({ stops, preemptions, placements }: Plan, operation: TaskOperation): Entry {
+  const orderIn = <T>(orders: readonly T[]): T => {
+    const order = orders[operation.entry];
+    if (order === undefined) throw new BugError(`the plan has no entry ${operation.entry} to ${operation.do}`);
+    return order;
+  };
+  if (operation.do === 'stop') return { do: 'end', order: orderIn(stops) };
+  if (operation.do === 'preempt') return { do: 'end', order: orderIn(preemptions) };
+  return { do: operation.do, order: orderIn(placements) };
+}
+
+/** The task as `entry` leaves it; undefined if it is not written. */
+function taskAfter(before: Task | undefined, entry: Entry, circumstances: Circumstances): Task | undefined {
+  const { now, isGone } = circumstances;
+  if (entry.do === 'end') return before && ended(before, entry.order, circumstances);
+  if (entry.do === 'place') {
+    if (before) return undefined;
+    const task = newTask(entry.order, circumstances);
+    return isGone ? orphanedTask(task, now, `node ${task.nodeId} was removed`) : task;
   }
-  const before = state.task(order);
   if (!before || before.released || isGone) return undefined;
-  const task =
-    operation.do === 'shrink' ? { ...before, ...leftOf(before, order) } : updated(state, before, plan, order);
-  return { task, ...differenceOf(before, task) };
+  return entry.do === 'update'
+    ? updated(before, entry.order, circumstances)
+    : { ...before, ...leftOf(before, entry.order) };
 }
 
-function entryOf<T>(entries: readonly T[], operation: TaskOperation): T {
-  const order = entries[operation.entry];
-  if (order === undefined) throw new BugError(`the plan has no entry ${operation.entry} to ${operation.do}`);
-  return order;
-}
-
-function end(state: WorkingState, order: Stop | Preemption, stopRelease: StopRelease): TaskChange | undefined {
-  const before = state.task(order);
-  const ending = before && endingOf(before, order, stopRelease);
-  if (!before || !ending) return undefined;
-  const task: Task = {
-    ...withDesired(state, before, ending.desiredState),
+function ended(before: Task, order: Stop | Preemption, { stopRelease, now }: Circumstances): Task | undefined {
+  const ending = endingOf(before, order, stopRelease);
+  if (!ending) return undefined;
+  return {
+    ...withDesired(before, ending.desiredState, now),
     released: before.released || ending.releases,
     ...('preemptedBy' in order ? { preemptedBy: order.preemptedBy } : {}),
   };
-  return { task, gives: ending.releases ? holdingOf(before) : undefined };
 }
 
-function newTask({ pool, now }: WorkingState, { planId, evalId, priority }: Plan, order: PlannedPlacement): Task {
+function newTask(order: PlannedPlacement, { plan, pool, now }: Circumstances): Task {
+  const { planId, evalId, priority } = plan;
   const { replaces: _checked, desiredState = 'running', ...placement } = order;
   return {
     ...placement,
@@ -150,21 +145,15 @@ function newTask({ pool, now }: WorkingState, { planId, evalId, priority }: Plan
 }
 
 /** An update in place replaces everything that a placement says, also the fields that it leaves out. */
-function updated(state: WorkingState, before: Task, { evalId, priority }: Plan, order: PlannedPlacement): Task {
+function updated(before: Task, order: PlannedPlacement, { plan, now }: Circumstances): Task {
+  const { evalId, priority } = plan;
   const { replaces: _checked, desiredState = 'running', payload, toleratesDrain, ...placement } = order;
-  return { ...withDesired(state, before, desiredState), ...placement, payload, toleratesDrain, evalId, priority };
+  return { ...withDesired(before, desiredState, now), ...placement, payload, toleratesDrain, evalId, priority };
 }
 
-function withDesired({ now }: WorkingState, task: Task, wanted: DesiredState): Task {
+function withDesired(task: Task, wanted: DesiredState, now: EpochMs): Task {
   const desiredState = laterDesired(task.desiredState, wanted);
   return desiredState === task.desiredState ? task : { ...task, desiredState, desiredAt: now };
-}
-
-/** A core or device that the node has stopped listing since the decision must not look listed once it is released. */
-function withdrawUnlisted(state: WorkingState, account: Account, { takes }: Exchange): void {
-  const keys = takes.flatMap(({ claims }) => claims.map(({ key }) => key));
-  const unlisted = keys.filter((key) => isListed(key) && !account.claims.has(key));
-  if (unlisted.length > 0) state.putAccount({ ...account, withdrawn: new Set([...account.withdrawn, ...unlisted]) });
 }
 
 function demandOf({ operations }: Group): Demand {

@@ -10,7 +10,7 @@ import { evaluatePlan, poolNotFound } from './evaluate-plan.ts';
 import type { Plan } from './plan.ts';
 import type { Delivery } from './plan-message.ts';
 import type { CommitRequest, Request, Run } from './run.ts';
-import { idOf, WorkingState } from './working-state.ts';
+import { idOf, type WorkingState } from './working-state.ts';
 
 /** The first pending plan does not fit one transaction. */
 export interface TooLarge {
@@ -24,10 +24,8 @@ export interface TooLarge {
  * full. Answers that transaction, or the read that must come first. Throws PermanentError if the first plan is to be
  * parked.
  */
-export function evaluateBatch(run: Run, pool: Pool, now: EpochMs): Request | TooLarge {
-  const isCrowded = pool.index < (pool.crowdedUntil ?? 0);
-  const reads = run.careful ? 'everything' : isCrowded ? 'accounts' : 'needed';
-  let state = new WorkingState({ pool, known: run.known, now, reads });
+export function evaluateBatch(run: Run, start: WorkingState): Request | TooLarge {
+  let state = start;
   const decisions: Decision[] = [];
   for (const delivery of run.careful ? run.pending.slice(0, 1) : run.pending) {
     const next = state.fork();

@@ -1,11 +1,10 @@
 import type { NodeId } from '../ids.ts';
 import { type Account, type Holding, isSchedulable } from '../model/account.ts';
 import { type Misfit, misfitOf } from '../model/fit.ts';
-import { holdingOf } from '../model/holding.ts';
-import { isLive, type Task, taskKeyOf } from '../model/task.ts';
+import { differenceOf, holdingOf } from '../model/holding.ts';
+import { isLive, type Task } from '../model/task.ts';
 import { isTerminal } from '../model/task-states.ts';
 import { endingOf } from './carry-out.ts';
-import { differenceOf } from './in-place.ts';
 import type { Links, NodePart, Release, Take } from './links.ts';
 import { nodesOf, type Plan } from './plan.ts';
 import type { WorkingState } from './working-state.ts';
@@ -17,15 +16,19 @@ export interface Rejection extends Misfit {
 
 /** The parts of a plan, sorted by node id, so that the same plan is decided in the same way everywhere. */
 export function partsOf(state: WorkingState, plan: Plan): NodePart[] {
+  const { nodes, tasks } = state.lookUp(plan);
   const parts = new Map(
-    nodesOf(plan).map((nodeId) => [nodeId, { nodeId, releases: [] as Release[], takes: [] as Take[] }]),
+    nodesOf(plan).map((nodeId) => [
+      nodeId,
+      { nodeId, isGone: false, ...nodes.get(nodeId), releases: [] as Release[], takes: [] as Take[] },
+    ]),
   );
   for (const [action, orders] of [
     ['stop', plan.stops],
     ['preempt', plan.preemptions],
   ] as const) {
     for (const [entry, order] of orders.entries()) {
-      const task = state.taskToChange(order);
+      const task = tasks.get(order);
       const ending = task && endingOf(task, order, state.pool.settings.stopRelease);
       const holding = task && ending?.releases ? holdingOf(task) : undefined;
       const operation = { do: action, entry };
@@ -34,8 +37,7 @@ export function partsOf(state: WorkingState, plan: Plan): NodePart[] {
   }
   for (const [entry, order] of plan.placements.entries()) {
     const part = parts.get(order.nodeId);
-    const exists = !isGone(state, order.nodeId) && state.presume('task', taskKeyOf(order));
-    const task = exists ? state.taskToChange(order) : undefined;
+    const task = tasks.get(order);
     if (!task || conflictOf(task, order.nodeId)) {
       part?.takes.push({ operation: { do: 'place', entry }, order, task, holding: holdingOf(order) });
       continue;
@@ -54,10 +56,9 @@ export function partsOf(state: WorkingState, plan: Plan): NodePart[] {
  * presumption: everything that it rests on is read.
  */
 export function evaluateNode(state: WorkingState, part: NodePart, links: Links): Rejection | undefined {
-  const { nodeId, takes } = part;
+  const { nodeId, account, isGone, takes } = part;
   if (takes.length === 0) return undefined;
-  if (isGone(state, nodeId)) return { code: 'node-not-found', message: `node ${nodeId} is not in this pool` };
-  const account = state.presume('account', nodeId) && state.account(nodeId);
+  if (isGone) return { code: 'node-not-found', message: `node ${nodeId} is not in this pool` };
   if (account && account.status !== 'ready') {
     return { code: STATUS_CODES[account.status], message: `node ${nodeId} is ${account.status}` };
   }
@@ -68,22 +69,11 @@ export function evaluateNode(state: WorkingState, part: NodePart, links: Links):
     links.slotTaken(part) ??
     (account && misfit(state, account, part, links)) ??
     links.volumeConflict(part);
-  if (rejection) readPart(state, part);
+  if (rejection) state.confirm(takes.map(({ order }) => order));
   return rejection;
 }
 
-/** Looks up everything that was presumed about a part. */
-export function readPart(state: WorkingState, { nodeId, takes }: NodePart): void {
-  if (takes.length === 0) return;
-  state.account(nodeId);
-  for (const { order } of takes) state.task(order);
-}
-
 const STATUS_CODES = { down: 'node-down', disconnected: 'node-disconnected', initializing: 'node-not-ready' } as const;
-
-function isGone(state: WorkingState, node: NodeId): boolean {
-  return state.knows('account', node) && !state.get('account', node);
-}
 
 function isSomething({ resources, claims }: Holding): boolean {
   return claims.length > 0 || Object.keys(resources).length > 0;

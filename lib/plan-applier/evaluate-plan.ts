@@ -4,7 +4,7 @@ import { isTerminal } from '../model/task-states.ts';
 import { boundedProblems, type Problem } from '../schema.ts';
 import type { EpochMs } from '../time.ts';
 import type { Decision, Group, Operation, Scored } from './decision.ts';
-import { evaluateNode, partsOf, type Rejection, readPart } from './evaluate-node.ts';
+import { evaluateNode, partsOf, type Rejection } from './evaluate-node.ts';
 import { Links, type NodePart, type Release } from './links.ts';
 import { nodesOf, type Plan } from './plan.ts';
 import type { Delivery } from './plan-message.ts';
@@ -14,29 +14,41 @@ import type { WorkingState } from './working-state.ts';
 /** The reason in the result of a plan that was abandoned on request. */
 export const BY_OPERATOR = 'an operator asked for it';
 
+/** The fields of a plan's result, and its effect if its nodes were evaluated. */
+type Verdict = ResultFields & { readonly effect?: Omit<Decision, 'result' | 'stopRelease'> };
+
 /** Decides about a delivery on `state`, and writes nothing. Throws PermanentError if an item that it needs is damaged. */
 export function evaluatePlan(state: WorkingState, delivery: Delivery): Decision {
+  const verdict = verdictOn(state, delivery);
+  const decision = decisionOf(state, delivery, verdict);
+  return !verdict.effect || fitsItem(decision.result) ? decision : decisionOf(state, delivery, TOO_LONG);
+}
+
+const TOO_LONG: Verdict = {
+  status: 'invalid',
+  problems: [{ path: '', message: 'its result would be too long to store: split the plan by node' }],
+};
+
+function verdictOn(state: WorkingState, delivery: Delivery): Verdict {
   const { content } = delivery;
-  if ('problems' in content)
-    return withoutEffect(state, delivery, { status: 'invalid', problems: [...content.problems] });
+  if ('problems' in content) return { status: 'invalid', problems: [...content.problems] };
   const { plan } = content;
-  if (isExpired(plan, delivery.receivedAt, state.now)) return withoutEffect(state, delivery, { status: 'expired' });
-  if (delivery.abandoned) return abandoned(state, delivery, BY_OPERATOR);
-  const stale = staleFence(state, plan);
-  if (stale) return rejectedWhole(state, delivery, stale);
+  if (isExpired(plan, delivery.receivedAt, state.now)) return { status: 'expired' };
+  const rejection = delivery.abandoned ? abandonedFor(BY_OPERATOR) : staleFence(state, plan);
+  if (rejection) return rejectedWhole(delivery, rejection);
   const parts = partsOf(state, plan);
   const problems = parts.flatMap(({ releases }) => releases.flatMap((release) => problemOf(state, release) ?? []));
-  if (problems.length === 0) {
-    const decision = evaluateParts(state, delivery, plan, parts);
-    if (fitsItem(decision.result)) return decision;
-    problems.push({ path: '', message: 'its result would be too long to store: split the plan by node' });
-  }
-  return withoutEffect(state, delivery, { status: 'invalid', problems: [...boundedProblems(problems)] });
+  if (problems.length > 0) return { status: 'invalid', problems: boundedProblems(problems) };
+  return evaluateParts(state, plan, parts);
 }
 
 /** The decision that ends a plan without evaluating it. */
 export function abandoned(state: WorkingState, delivery: Delivery, reason: string): Decision {
-  return rejectedWhole(state, delivery, { code: 'abandoned', message: `the plan was abandoned: ${reason}` });
+  return decisionOf(state, delivery, rejectedWhole(delivery, abandonedFor(reason)));
+}
+
+function abandonedFor(reason: string): Rejection {
+  return { code: 'abandoned', message: `the plan was abandoned: ${reason}` };
 }
 
 export function poolNotFound(delivery: Delivery, now: EpochMs): PlanResult {
@@ -78,7 +90,7 @@ function problemOf({ pool }: WorkingState, { operation, order, task }: Release):
   };
 }
 
-function evaluateParts(state: WorkingState, delivery: Delivery, plan: Plan, parts: readonly NodePart[]): Decision {
+function evaluateParts(state: WorkingState, plan: Plan, parts: readonly NodePart[]): Verdict {
   const links = new Links(state, parts);
   const rejections = new Map<NodeId, Rejection>();
   const waiting = new Set(parts);
@@ -95,7 +107,7 @@ function evaluateParts(state: WorkingState, delivery: Delivery, plan: Plan, part
   const passed = parts.filter(({ nodeId }) => !rejections.has(nodeId));
   const isVoid = plan.allAtOnce && rejections.size > 0;
   // The result must name every node that rejects, and no condition checks what was presumed about the others.
-  if (isVoid) for (const part of passed) readPart(state, part);
+  if (isVoid) state.confirm(passed.flatMap(({ takes }) => takes.map(({ order }) => order)));
   const accepted = isVoid ? [] : passed.map((part) => ({ ...part, releases: links.releasesOf(part) }));
   const rejected = parts.flatMap((part) => {
     const rejection = rejections.get(part.nodeId);
@@ -103,39 +115,37 @@ function evaluateParts(state: WorkingState, delivery: Delivery, plan: Plan, part
   });
   const counted = countRejections(state, plan, rejected);
   const isPartial = accepted.some(({ releases, takes }) => releases.length + takes.length > 0);
-  const result = resultOf(delivery, state, {
+  return {
     ...tallyOf(accepted),
     status: rejected.length === 0 ? 'applied' : isPartial ? 'partial' : 'rejected',
     rejectedNodes: rejected.map(({ part, code, message }) => ({ nodeId: part.nodeId, code, message })),
     ineligibleNodes: counted.marked.map(({ nodeId }) => nodeId),
-  });
-  return {
-    ...counted,
-    result,
-    groups: [...groupsOf(state, accepted, links.early), ...counted.groups],
-    stopRelease: state.pool.settings.stopRelease,
-    fence: plan.fence,
-    crowded: rejected.some(({ counts }) => counts),
+    effect: {
+      ...counted,
+      groups: [...groupsOf(accepted, links.early), ...counted.groups],
+      fence: plan.fence,
+      crowded: rejected.some(({ counts }) => counts),
+    },
   };
 }
 
 /** The operations of the accepted parts. Every release comes before the takes that need it. */
-function groupsOf(state: WorkingState, accepted: readonly NodePart[], early: ReadonlySet<Release>): Group[] {
+function groupsOf(accepted: readonly NodePart[], early: ReadonlySet<Release>): Group[] {
   const first: Group[] = [];
   const rest: Group[] = [];
-  for (const { nodeId, releases, takes } of accepted) {
+  for (const part of accepted) {
+    const { releases, takes } = part;
     const changing = releases.filter(({ changes }) => changes);
     const before = changing.filter((release) => early.has(release));
     const after = [...changing.filter((release) => !early.has(release)), ...takes];
-    if (before.length > 0) first.push(groupOf(state, nodeId, before));
-    if (after.length > 0) rest.push(groupOf(state, nodeId, after));
+    if (before.length > 0) first.push(groupOf(part, before));
+    if (after.length > 0) rest.push(groupOf(part, after));
   }
   return [...first, ...rest];
 }
 
-function groupOf(state: WorkingState, nodeId: NodeId, entries: readonly { readonly operation: Operation }[]): Group {
-  const incarnation = state.presume('account', nodeId)?.incarnation;
-  return { nodeId, incarnation, operations: entries.map(({ operation }) => operation) };
+function groupOf({ nodeId, account }: NodePart, entries: readonly { readonly operation: Operation }[]): Group {
+  return { nodeId, incarnation: account?.incarnation, operations: entries.map(({ operation }) => operation) };
 }
 
 function tallyOf(accepted: readonly NodePart[]): Pick<PlanResult, 'committed' | 'alreadyGone' | 'preempted'> {
@@ -166,9 +176,8 @@ function countRejections(
   const withheld: Scored[] = [];
   let { marks } = state;
   for (const { part, counts, code, holder } of rejected) {
-    const { nodeId, takes } = part;
-    const account = counts && tracker.enabled ? state.account(nodeId) : undefined;
-    if (!account) continue;
+    const { nodeId, account, takes } = part;
+    if (!counts || !account || !tracker.enabled) continue;
     const rejection = { at: state.now, planId, evalId, serviceId: takes[0]?.order.serviceId, code, holder };
     const {
       verdict,
@@ -179,28 +188,21 @@ function countRejections(
     if (verdict === 'marked') marked.push({ nodeId, score });
     if (verdict === 'withheld') withheld.push({ nodeId, score });
     const ineligible = verdict === 'marked' ? { score, version: account.version } : undefined;
-    groups.push(groupOf(state, nodeId, [{ operation: { do: 'count', rejection, ineligible } }]));
+    groups.push(groupOf(part, [{ operation: { do: 'count', rejection, ineligible } }]));
   }
   return { groups, marks, marked, withheld };
 }
 
 /** A code of the whole plan stands at each of its nodes. */
-function rejectedWhole(state: WorkingState, delivery: Delivery, { code, message }: Rejection): Decision {
-  const nodes = 'plan' in delivery.content ? nodesOf(delivery.content.plan) : [];
-  return withoutEffect(state, delivery, {
-    status: 'rejected',
-    rejectedNodes: nodes.map((nodeId) => ({ nodeId, code, message })),
-  });
+function rejectedWhole({ content }: Delivery, { code, message }: Rejection): Verdict {
+  const nodes = 'plan' in content ? nodesOf(content.plan) : [];
+  return { status: 'rejected', rejectedNodes: nodes.map((nodeId) => ({ nodeId, code, message })) };
 }
 
-function withoutEffect(state: WorkingState, delivery: Delivery, fields: ResultFields): Decision {
+function decisionOf(state: WorkingState, delivery: Delivery, { effect, ...fields }: Verdict): Decision {
   return {
     result: resultOf(delivery, state, fields),
-    groups: [],
-    marks: state.marks,
-    marked: [],
-    withheld: [],
     stopRelease: state.pool.settings.stopRelease,
-    crowded: false,
+    ...(effect ?? { groups: [], marks: state.marks, marked: [], withheld: [], crowded: false }),
   };
 }

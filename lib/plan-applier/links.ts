@@ -5,10 +5,10 @@ import { exchangedVolume, freeVolume, type PoolVolume, poolVolumesOf, volumeMisf
 import { slotNameOf, type Task, type TaskKey, taskKeyOf, taskOfKey } from '../model/task.ts';
 import type { TaskOperation } from './decision.ts';
 import type { PlannedPlacement, Preemption, Stop } from './plan.ts';
-import type { WorkingState } from './working-state.ts';
+import type { FoundNode, WorkingState } from './working-state.ts';
 
 /** Everything that a plan asks of one node. All of it is committed, or nothing (invariant "Whole"). */
-export interface NodePart {
+export interface NodePart extends FoundNode {
   readonly nodeId: NodeId;
   readonly releases: readonly Release[];
   readonly takes: readonly Take[];

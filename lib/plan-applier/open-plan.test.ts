@@ -110,6 +110,15 @@ describe('an open plan before its commit point', () => {
     expect(await pool.deliver({})).toMatchObject({ resumed: abandonedFor('n2 is damaged'), parked: [], left: [] });
   });
 
+  it('is parked for a damaged item, also if its message comes behind another', async () => {
+    const pool = await leftBefore('decide');
+    pool.damaged.add('account n2');
+    expect(await pool.deliver({}, LARGE)).toMatchObject({
+      decided: [{ result: { status: 'applied' } }],
+      parked: [{ delivery: { planId: 'large' }, reason: 'account n2 is damaged' }],
+    });
+  });
+
   it('is abandoned if its content is lost', async () => {
     const pool = await leftBefore('decide');
     pool.documents.clear();
@@ -173,6 +182,7 @@ describe('an open plan after its commit point', () => {
     pool.beforeNext('part', () => endOld(pool));
     await pool.results(placing('old', 4, { ports: [{ ip: '10.0.0.1', value: 80 }] }));
     expect([pool.freeCpu(), pool.accounts.get('n1')?.claims.size]).toEqual([10, 0]);
+    expect(pool.task('old')).toMatchObject({ version: 9, resources: { cpu: 10 }, ports: [] });
   });
 
   it('does not bring back a core that the node has stopped listing', async () => {

@@ -1,8 +1,7 @@
 import { PermanentError } from '../errors.ts';
 import { sha256 } from '../hash.ts';
-import type { DecidedPlan, OpenPlan, Pool, UndecidedPlan } from '../model/pool.ts';
+import type { DecidedPlan, OpenPlan, UndecidedPlan } from '../model/pool.ts';
 import { APPLIER, PLATFORM } from '../settings.ts';
-import type { EpochMs } from '../time.ts';
 import { carryOut, carryOutGroup, takeFenceAndMarks } from './carry-out.ts';
 import type { Decision, Group } from './decision.ts';
 import { changesOf, commitOf, readOf, type TooLarge } from './evaluate-batch.ts';
@@ -11,7 +10,7 @@ import type { DocumentKind, ValueOf } from './items.ts';
 import { nodesOf, type Plan } from './plan.ts';
 import type { Delivery } from './plan-message.ts';
 import type { CommitRequest, Request, Run } from './run.ts';
-import { type Basis, idOf, WorkingState } from './working-state.ts';
+import type { WorkingState } from './working-state.ts';
 
 /**
  * A plan that does not fit one transaction is a redo log (docs/models/protocol.md). It is stored and opened, decided
@@ -20,36 +19,34 @@ import { type Basis, idOf, WorkingState } from './working-state.ts';
  */
 
 /** Stores the first pending plan, and then opens it. */
-export function openPlan(run: Run, pool: Pool, { delivery, plan }: TooLarge, now: EpochMs): Request {
+export function openPlan(state: WorkingState, { delivery, plan }: TooLarge): Request {
   const content = hashOf(plan);
-  if (!run.known.has(idOf('plan', content))) {
+  if (!state.knows('plan', content))
     return { type: 'put-document', document: { kind: 'plan', key: content, value: plan } };
-  }
   const { planId, fingerprint, receivedAt } = delivery;
-  const state = new WorkingState({ pool, known: run.known, now, reads: 'needed' });
+  const { pool, now } = state;
   state.put('result', planId, { openIn: pool.pool });
   return moveTo(state, { planId, fingerprint, content, receivedAt, openedAt: now, tries: 1, phase: 'undecided' });
 }
 
 /** The next request for the open plan of a pool. Throws PermanentError if a decided plan needs a damaged item. */
-export function continueOpenPlan(run: Run, pool: Pool, open: OpenPlan, now: EpochMs): Request {
-  if (open.phase === 'decided') {
-    return continueDecided(run, new WorkingState({ pool, known: run.known, now, reads: 'accounts' }), open);
-  }
-  const basis: Basis = { pool, known: run.known, now, reads: 'everything' };
-  const [first] = run.pending;
-  const isHeld = first?.planId === open.planId && first.fingerprint === open.fingerprint;
-  if (run.abandon !== undefined || (isHeld && first.abandoned)) return abandon(basis, open, BY_OPERATOR);
+export function continueOpenPlan(run: Run, state: WorkingState, open: OpenPlan): Request {
+  if (open.phase === 'decided') return continueDecided(run, state, open);
+  const delivery = run.pending.find(
+    ({ planId, fingerprint }) => planId === open.planId && fingerprint === open.fingerprint,
+  );
+  if (run.abandon !== undefined || delivery?.abandoned) return abandon(state, open, BY_OPERATOR);
   if (run.tried !== open.planId) {
-    if (open.tries >= APPLIER.decideTries) return abandon(basis, open, `it was not decided in ${open.tries} tries`);
-    return moveTo(new WorkingState(basis), { ...open, tries: open.tries + 1 });
+    if (open.tries >= APPLIER.decideTries) return abandon(state, open, `it was not decided in ${open.tries} tries`);
+    return moveTo(state, { ...open, tries: open.tries + 1 });
   }
   try {
-    return decide(run, new WorkingState(basis), open);
+    return decide(run, state.fork(), open);
   } catch (error) {
     if (!(error instanceof PermanentError)) throw error;
-    const request = abandon(basis, open, error.message);
-    return request.type === 'commit' && isHeld ? { ...request, parks: error.message } : request;
+    const reason = error.message;
+    const request = abandon(state, open, reason);
+    return request.type === 'commit' && delivery ? { ...request, parks: { delivery, reason } } : request;
   }
 }
 
@@ -61,7 +58,7 @@ function decide(run: Run, state: WorkingState, open: UndecidedPlan): Request {
 
   // All accounts are read before any task. A task that is still unreleased later was so when its account was read, so
   // its room counts once. The other way round, the room of a task that ends in between would count twice.
-  for (const node of nodesOf(plan)) state.account(node);
+  for (const node of nodesOf(plan)) state.get('account', node);
   if (state.missed.length > 0) return readMissed(state);
 
   const decision = evaluatePlan(state, deliveryOf(state, open, plan));
@@ -82,8 +79,7 @@ function commitPoint(state: WorkingState, open: UndecidedPlan, plan: Plan, decis
   return { type: 'commit', commit: state.commit({ index, open: decided }), outcomes: [] };
 }
 
-function abandon(basis: Basis, open: UndecidedPlan, reason: string): Request {
-  const state = new WorkingState(basis);
+function abandon(state: WorkingState, open: UndecidedPlan, reason: string): Request {
   // A plan whose content is lost ends too, with a result that names no nodes.
   const isDamaged = state.found('plan', open.content)?.damage !== undefined;
   const plan = isDamaged ? undefined : state.get('plan', open.content);

@@ -54,8 +54,8 @@ export interface CommitRequest {
   readonly commit: Commit;
   /** The plans that get their results. */
   readonly outcomes: readonly Outcome[];
-  /** Set if the first pending plan is parked once this is committed: the reason. */
-  readonly parks?: string | undefined;
+  /** A pending plan that is parked once this is committed. */
+  readonly parks?: Parked | undefined;
 }
 
 export type Request =

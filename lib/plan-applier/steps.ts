@@ -1,14 +1,14 @@
 import { PermanentError } from '../errors.ts';
 import type { PoolName } from '../ids.ts';
-import type { OpenPlan } from '../model/pool.ts';
+import type { OpenPlan, Pool } from '../model/pool.ts';
 import type { EpochMs } from '../time.ts';
 import { evaluateBatch, rejectWithoutPool } from './evaluate-batch.ts';
 import type { Cancelled, Found } from './items.ts';
 import { continueOpenPlan, openPlan } from './open-plan.ts';
 import type { Delivery } from './plan-message.ts';
 import type { PlanResult } from './result.ts';
-import type { Answer, CommitRequest, Request, Run } from './run.ts';
-import { idOf, type Known } from './working-state.ts';
+import type { Answer, CommitRequest, Parked, Request, Run } from './run.ts';
+import { idOf, type Known, type Reads, WorkingState } from './working-state.ts';
 
 /**
  * The applier as two pure functions: `nextStep` says which request a run sends next, and `afterAnswer` what it knows
@@ -37,18 +37,26 @@ export function nextStep(start: Run, now: EpochMs): { readonly run: Run; readonl
     if (pool === undefined) return { run, request: { type: 'read-pool' } };
     const open = pool === 'missing' ? undefined : pool.open;
     if (isOutOfReach(run, open)) return { run };
-    if (pool !== 'missing' && open) return { run, request: continueOpenPlan(run, pool, open, now) };
+    const state =
+      pool === 'missing' ? undefined : new WorkingState({ pool, known: run.known, now, reads: readsFor(run, pool) });
+    if (state && open) return { run, request: continueOpenPlan(run, state, open) };
     const [first] = run.pending;
     if (!first) return { run };
     try {
-      if (pool === 'missing') return { run, request: rejectWithoutPool(run, first, now) };
-      const batch = evaluateBatch(run, pool, now);
-      return { run, request: batch.type === 'too-large' ? openPlan(run, pool, batch, now) : batch };
+      if (!state) return { run, request: rejectWithoutPool(run, first, now) };
+      const batch = evaluateBatch(run, state);
+      return { run, request: batch.type === 'too-large' ? openPlan(state, batch) : batch };
     } catch (error) {
       if (!(error instanceof PermanentError)) throw error;
       run = parkFirst(run, error.message);
     }
   }
+}
+
+function readsFor({ careful }: Run, { open, index, crowdedUntil = 0 }: Pool): Reads {
+  if (open) return open.phase === 'decided' ? 'accounts' : 'everything';
+  if (careful) return 'everything';
+  return index < crowdedUntil ? 'accounts' : 'needed';
 }
 
 /** An operator abandons undecided plans, and leaves every other open plan to the applier. */
@@ -93,7 +101,7 @@ function committed(run: Run, { commit, parks }: CommitRequest): Run {
     tried: after?.open?.planId,
     commits: run.commits + (isTry ? 0 : 1),
   };
-  if (parks !== undefined) next = parkFirst(next, parks);
+  if (parks) next = withParked(next, parks);
   // Parts are built on the items that the decision has read. Every decision is made on fresh reads.
   return after?.open?.phase === 'decided' ? next : forgotten(next);
 }
@@ -130,8 +138,13 @@ function withItems(known: Known, items: readonly Found[]): Known {
 }
 
 function parkFirst(run: Run, reason: string): Run {
-  const [delivery, ...pending] = run.pending;
-  return delivery ? { ...run, pending, parked: [...run.parked, { delivery, reason }] } : run;
+  const [delivery] = run.pending;
+  return delivery ? withParked(run, { delivery, reason }) : run;
+}
+
+function withParked(run: Run, parked: Parked): Run {
+  const pending = run.pending.filter((delivery) => delivery !== parked.delivery);
+  return { ...run, pending, parked: [...run.parked, parked] };
 }
 
 /** Takes the first deliveries off `pending` as long as their results are known. */

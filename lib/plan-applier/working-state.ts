@@ -1,13 +1,17 @@
 import { PermanentError } from '../errors.ts';
 import type { NodeId } from '../ids.ts';
 import { type Account, accountAt, type Exchange, exchanged, isSchedulable } from '../model/account.ts';
+import { isListed } from '../model/claims.ts';
 import { addExchange, type ConditionalChange, type Demand } from '../model/conditional-update.ts';
+import { exchangeOf, type TaskChange } from '../model/holding.ts';
 import type { Changes, Marks, Pool } from '../model/pool.ts';
+import { exchangedVolume, freeVolume, poolVolumesOf } from '../model/pool-volume.ts';
 import { isLive, slotNameOf, type Task, type TaskKey, type TaskRef, taskKeyOf } from '../model/task.ts';
 import { isTerminal } from '../model/task-states.ts';
 import { APPLIER } from '../settings.ts';
 import type { EpochMs } from '../time.ts';
 import type { Commit, Found, KeyOf, Kind, Put, Ref, ValueOf, Write, WrittenKind } from './items.ts';
+import type { Plan } from './plan.ts';
 
 /**
  * The items that were read, or shown by a failed condition, by `idOf`. They may be out of date. An item with a higher
@@ -27,7 +31,20 @@ export type Reads = 'needed' | 'accounts' | 'everything';
 
 const ANY_NODE = '*';
 
-export interface Basis {
+/** A node as a plan finds it. One that has no account here and is not gone was not read, and is presumed to accept. */
+export interface FoundNode {
+  /** As it is now: eligible again if its time has come. */
+  readonly account?: Account | undefined;
+  readonly isGone: boolean;
+}
+
+/** The nodes that a plan asks something of, and the task that each of its entries names, if it exists. */
+export interface FoundItems {
+  readonly nodes: ReadonlyMap<NodeId, FoundNode>;
+  readonly tasks: ReadonlyMap<TaskRef, Task | undefined>;
+}
+
+interface Basis {
   readonly pool: Pool;
   readonly known: Known;
   readonly now: EpochMs;
@@ -106,14 +123,34 @@ export class WorkingState {
     return isRead || this.knows(kind, key) ? this.get(kind, key) : undefined;
   }
 
-  /** The account of a node as it is now: eligible again if its time has come. */
-  account(node: NodeId): Account | undefined {
-    const stored = this.get('account', node);
-    return stored && accountAt(stored, this.now);
+  node(nodeId: NodeId): FoundNode {
+    const stored = this.presume('account', nodeId);
+    if (!stored) return { isGone: this.knows('account', nodeId) };
+    return { account: accountAt(stored, this.now), isGone: false };
   }
 
-  task(ref: TaskRef): Task | undefined {
-    return this.get('task', taskKeyOf(ref));
+  /** Looks up the items that `plan` is evaluated on. Tasks to end are always read. */
+  lookUp({ stops, preemptions, placements }: Plan): FoundItems {
+    const nodes = new Map<NodeId, FoundNode>();
+    const tasks = new Map<TaskRef, Task | undefined>();
+    const endings = [...stops, ...preemptions];
+    for (const order of endings) tasks.set(order, this.#taskToChange(order));
+    for (const { nodeId } of [...placements, ...endings.filter((order) => tasks.get(order))]) {
+      if (!nodes.has(nodeId)) nodes.set(nodeId, this.node(nodeId));
+    }
+    for (const order of placements) {
+      const exists = !nodes.get(order.nodeId)?.isGone && this.presume('task', taskKeyOf(order));
+      if (exists) tasks.set(order, this.#taskToChange(order));
+    }
+    return { nodes, tasks };
+  }
+
+  /** Looks up everything that was presumed about placements that are not committed: no condition would check it. */
+  confirm(placements: readonly TaskRef[]): void {
+    for (const order of placements) {
+      this.get('account', order.nodeId);
+      this.get('task', taskKeyOf(order));
+    }
   }
 
   /**
@@ -121,7 +158,7 @@ export class WorkingState {
    * account is the later one, the task's room would count twice, so an open plan misses the task; an ordinary commit is
    * conditional on it. The other order is left to `readAfterEnds`.
    */
-  taskToChange(ref: TaskRef): Task | undefined {
+  #taskToChange(ref: TaskRef): Task | undefined {
     const key = taskKeyOf(ref);
     const task = this.get('task', key);
     const round = this.#roundOf('task', key);
@@ -167,10 +204,38 @@ export class WorkingState {
   }
 
   /**
+   * Writes tasks of one node, together with the volumes of the pool and the account that follow from them.
+   * `node` is undefined if it is gone.
+   */
+  putTasks(
+    changes: readonly TaskChange[],
+    node: { readonly nodeId: NodeId; readonly demand: Demand } | undefined,
+  ): void {
+    for (const { after } of changes) this.put('task', taskKeyOf(after), after);
+    const exchange = exchangeOf(changes);
+    for (const source of poolVolumesOf(exchange)) {
+      this.put('volume', source, exchangedVolume(this.get('volume', source) ?? freeVolume(source), exchange));
+    }
+    if (!node) return;
+    this.#withdrawUnlisted(node.nodeId, exchange);
+    // The account is written even if nothing is exchanged: its version tells the agent that its tasks have changed.
+    this.#exchange(node.nodeId, exchange, node.demand);
+  }
+
+  /** A core or device that the node has stopped listing since the decision must not look listed once it is released. */
+  #withdrawUnlisted(node: NodeId, { takes }: Exchange): void {
+    const account = this.presume('account', node);
+    if (!account) return;
+    const keys = takes.flatMap(({ claims }) => claims.map(({ key }) => key));
+    const unlisted = keys.filter((key) => isListed(key) && !account.claims.has(key));
+    if (unlisted.length > 0) this.putAccount({ ...account, withdrawn: new Set([...account.withdrawn, ...unlisted]) });
+  }
+
+  /**
    * Applies `exchange` to the account of a node, if it has one. The write is a conditional update where that is possible,
    * because the end of a task, which moves the account's version, does not cancel one.
    */
-  exchange(node: NodeId, exchange: Exchange, demand: Demand): void {
+  #exchange(node: NodeId, exchange: Exchange, demand: Demand): void {
     const id = idOf('account', node);
     const earlier = this.#updates.get(node);
     const isReplaced = this.#isExact || (this.#puts.has(id) && !earlier);

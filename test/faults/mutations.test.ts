@@ -51,7 +51,7 @@ const MUTATIONS: readonly (readonly [Property, string, keyof typeof SEARCHES, Ed
     'No overcommit',
     'a large node takes before it releases',
     'largeNode',
-    ['evaluate-plan', 'groupOf(state, nodeId, after)', 'groupOf(state, nodeId, after.reverse())'],
+    ['evaluate-plan', 'groupOf(part, after)', 'groupOf(part, after.reverse())'],
   ],
   [
     'By the rules',
@@ -59,7 +59,12 @@ const MUTATIONS: readonly (readonly [Property, string, keyof typeof SEARCHES, Ed
     'tooMuch',
     ['carry-out', '!task.released && !isTerminal(task.state) && ', ''],
   ],
-  ['Books add up', 'a part updates a task that has ended', 'largeNode', ['carry-out', '|| before.released ||', '||']],
+  [
+    'Books add up',
+    'a task changes without its account',
+    'largeNode',
+    ['working-state', 'exchangeOf(changes)', 'exchangeOf(changes.slice(1))'],
+  ],
   [
     'One task a slot',
     'a task is placed before another node stops the one that it replaces',

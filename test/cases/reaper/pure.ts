@@ -1,6 +1,6 @@
 import type { PoolName, ServiceId, TaskId } from '../../../lib/ids.ts';
 import type { SlotKey, Task } from '../../../lib/model/task.ts';
-import { isLeftOnNode, orphanedTask } from '../../../lib/task-reaper/orphan.ts';
+import { isLeftOnNode, orphanedTask } from '../../../lib/model/task-report.ts';
 import { phaseOf } from '../../../lib/task-reaper/phase.ts';
 import { reapSlots, type SlotRequest } from '../../../lib/task-reaper/reap-slots.ts';
 import type { SweepPage, SweepReason } from '../../../lib/task-reaper/sweep.ts';

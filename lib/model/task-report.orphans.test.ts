@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { NOW, taskOf } from '../../test/support/builders.ts';
-import type { Task } from '../model/task.ts';
 import type { EpochMs } from '../time.ts';
-import { isLeftOnNode, orphanedTask } from './orphan.ts';
+import type { Task } from './task.ts';
+import { isLeftOnNode, orphanedTask } from './task-report.ts';
 
 const LATER = (NOW + 1000) as EpochMs;
 const replicated = (state: Partial<Task>) => taskOf('t1', {}, state);

@@ -2,11 +2,11 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { steps } from '../../test/models/node-arbitraries.ts';
 import { accountWith, placementOf } from '../../test/support/builders.ts';
-import { exchanged } from '../model/account.ts';
-import { claimsOf } from '../model/claims.ts';
-import type { holdingOf } from '../model/holding.ts';
-import type { Placement } from '../model/placement.ts';
-import { differenceOf, leftOf } from './in-place.ts';
+import { exchanged } from './account.ts';
+import { claimsOf } from './claims.ts';
+import type { holdingOf } from './holding.ts';
+import { differenceOf, leftOf } from './holding.ts';
+import type { Placement } from './placement.ts';
 
 const spec = { cores: [0, 1, 2, 3, 4, 5], devices: ['d0', 'd1', 'd2', 'd3'].map((id) => ({ id })) };
 

@@ -94,6 +94,10 @@ describe('the text for the terminal', () => {
     expect(text).toMatch(/\n {2}and 10 more$/);
   });
 
+  test('says what limits the speed', () => {
+    expect(textOf()).toMatch(/limited by +this machine's CPU/);
+  });
+
   test('names the broken bound', () => {
     const uncontended = { ...exampleRun().facts.uncontended, writeUnitsPerPlacement: 7.2, withinBounds: false };
     expect(textOf({ uncontended })).toMatch(/write units a placement +7.2 {2}at most 6.6: BROKEN/);
@@ -103,6 +107,10 @@ describe('the text for the terminal', () => {
 describe('the page', () => {
   const { facts, summary } = exampleRun();
   const page = workloadPage(summary, facts.replay, facts.workload);
+
+  test('says what limits the speed', () => {
+    expect(page).toContain('Its CPU limits the speed');
+  });
 
   test('has no script and loads nothing', () => {
     expect(page).not.toMatch(/<script|<link|<img|<iframe|@import|url\(|https?:/i);

@@ -218,10 +218,11 @@ describe.each(SIZES)('a plan, $size,', ({ allowance }) => {
   });
 });
 
+// Random characters hardly compress.
+const longest = (at: number) =>
+  `n${[0, 1, 2].map((part) => sha256(`${at} ${part}`).toString('base64url')).join('')}`.slice(0, 128);
+
 it('a result fits its item if the longest ids reject a plan: it keeps nodes and codes, and drops messages', async () => {
-  // Random characters hardly compress.
-  const longest = (at: number) =>
-    `n${[0, 1, 2].map((part) => sha256(`${at} ${part}`).toString('base64url')).join('')}`.slice(0, 128);
   const pool = new PoolInMemory();
   await pool.results({ placements: Array.from({ length: 2_600 }, (_, at) => taskRef(`t${at}`, longest(at))) });
   const stored = pool.plans.get('p1') as StoredResult;
@@ -230,4 +231,16 @@ it('a result fits its item if the longest ids reject a plan: it keeps nodes and 
   expect(rejectedNodes.filter(({ message }) => message !== '')).toHaveLength(50);
   expect(itemBytes(marshall(resultItem(stored)))).toBeLessThan(PLATFORM.itemBytes);
   expect(resultFromItem(resultItem(stored))).toEqual(stored);
+});
+
+it('a plan is invalid, and commits nothing, if no item could hold the list of its preempted tasks', async () => {
+  const preemptions = Array.from({ length: 2_200 }, (_, at) => ({
+    ...taskRef(longest(at)),
+    serviceId: longest(-1 - at),
+  }));
+  const pool = new PoolInMemory({ tasks: preemptions.map(({ taskId, serviceId }) => taskOf(taskId, { serviceId })) });
+  expect(await pool.results({ preemptions })).toMatchObject([
+    { status: 'invalid', problems: [{ message: expect.stringContaining('too long to store') }] },
+  ]);
+  expect([...pool.tasks.values()].some(({ released }) => released)).toBe(false);
 });

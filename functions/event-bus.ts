@@ -11,7 +11,7 @@ export interface BusEvent {
 /** The source of every event. Rules match it with `{"source": ["berth"]}`. */
 const SOURCE = 'berth';
 /** Most entries of one PutEvents. */
-const MOST_ENTRIES = 10;
+export const MOST_ENTRIES = 10;
 
 /** Thrown if events could not be sent, or the bus rejected some of them. */
 export class EventsError extends BerthError {

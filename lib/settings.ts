@@ -75,7 +75,9 @@ export const APPLIER = {
   giveBackMs: 1_000,
   /** Milliseconds that the events of a batch may take before they are stored for later. */
   eventsMs: 2_000,
-  /** Milliseconds for which an environment stores events at once after the bus has failed. */
+  /** Milliseconds that a sound bus takes at most for one request. Longer waits add up towards `eventsMs`. */
+  eventsRequestMs: 100,
+  /** Milliseconds for which an environment stores events at once after the bus has failed or was slow. */
   eventsRestMs: 60_000,
   /** Minutes between two runs of the schedule that resumes open plans and sends stored events. */
   upkeepMinutes: 5,

@@ -22,6 +22,7 @@ beforeEach(() => {
   applier.rejects = () => false;
   // No time limit ends by itself, however slow the machine is.
   vi.spyOn(AbortSignal, 'timeout').mockImplementation(() => new AbortController().signal);
+  vi.spyOn(performance, 'now').mockReturnValue(0);
 });
 
 const ids = (records: readonly { messageId: string }[]) => records.map(({ messageId }) => messageId);
@@ -89,6 +90,30 @@ describe('the event bus', () => {
     await applier.upkeep();
     expect(detailsOf(applier.events)).toEqual([...(await eventsOf(one)), ...(await eventsOf(other))]);
   });
+
+  it.each([
+    { answerMs: 1_900, apart: 'no time', pauseMs: 0, atOnce: 2 },
+    { answerMs: 1_900, apart: 'a minute', pauseMs: APPLIER.eventsRestMs, atOnce: 4 },
+    { answerMs: 700, apart: 'no time', pauseMs: 0, atOnce: 4 },
+  ])(
+    'is waited for by $atOnce of four batches that are $apart apart if it answers in $answerMs ms, and gets all events',
+    async ({ answerMs, pauseMs, atOnce }) => {
+      const pool = await applier.newPool();
+      let elapsed = 0;
+      vi.spyOn(performance, 'now').mockImplementation(() => elapsed);
+      vi.spyOn(Date, 'now').mockImplementation(() => applier.bed.now + elapsed);
+      applier.rejects = () => {
+        elapsed += answerMs;
+        return false;
+      };
+      for (let batch = 0; batch < 4; batch++, elapsed += pauseMs)
+        await applier.invoke([recordOf(pool, planOn(pool, 11))]);
+      expect(applier.events).toHaveLength(atOnce);
+      await applier.startAnew();
+      await applier.upkeep();
+      expect(applier.events).toHaveLength(4);
+    },
+  );
 
   it('gets the event of a plan that an operator has abandoned', async () => {
     const plan = planOn(await applier.newPool(), 1);

@@ -20,6 +20,7 @@ beforeEach(() => {
   keepOutput();
   // No time limit ends by itself, however slow the machine is.
   vi.spyOn(AbortSignal, 'timeout').mockImplementation(() => new AbortController().signal);
+  vi.spyOn(performance, 'now').mockReturnValue(0);
 });
 
 const statusOf = async ({ planId }: { planId: string }) => (await bed.berth.result(planId))?.status;

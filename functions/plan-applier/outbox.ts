@@ -8,20 +8,22 @@ import { deleteUnsent, readUnsent, storeUnsent } from '../../lib/store/applier-u
 import type { PlanDatabase } from '../../lib/store/plan-items.ts';
 import { readResults } from '../../lib/store/plan-store.ts';
 import { type EpochMs, systemClock } from '../../lib/time.ts';
-import { EventsError, putEvents } from '../event-bus.ts';
+import { EventsError, MOST_ENTRIES, putEvents } from '../event-bus.ts';
 
 /** Stored entries that are sent at the same time. */
 const AT_ONCE = 10;
 /** Plans of one stored entry. That is more than a batch has, and fits an item with the longest ids. */
 const MOST_PLANS = 2_000;
 
-/** Sends the events of results, at least once. A pool does not wait for a bus that fails: its events are sent later. */
+/** Sends the events of results, at least once. If the bus fails or is slow, they are stored and sent later. */
 export class Outbox {
   readonly #client: EventBridgeClient;
   readonly #bus: string;
   readonly #logger: Logger;
-  /** The bus is not asked before this time, because it has just failed. */
+  /** The bus is not asked before this time, because it has just failed or was slow. */
   #restsUntil = 0;
+  /** The bus has been late by `ms` in all between these two times of `performance.now`. */
+  #delay = { ms: 0, from: 0, to: 0 };
   /** Plans whose events could not be stored either. The next batch of this environment stores them. */
   readonly #unstored: PlanId[] = [];
 
@@ -51,14 +53,29 @@ export class Outbox {
 
   async #sendNow(events: readonly PlanEvent[]): Promise<boolean> {
     if (systemClock() < this.#restsUntil) return false;
+    const due = performance.now() + Math.ceil(events.length / MOST_ENTRIES) * APPLIER.eventsRequestMs;
     try {
       await putEvents(this.#client, this.#bus, events, AbortSignal.timeout(APPLIER.eventsMs));
+      this.#countDelay(due);
       return true;
     } catch (error) {
       this.#restsUntil = systemClock() + APPLIER.eventsRestMs;
       this.#logger.warn('events are stored, and sent later', { events: events.length, error: error as Error });
       return false;
     }
+  }
+
+  /** A bus that always answers just in time never fails, and would hold up every batch. So its delays add up. */
+  #countDelay(due: number): void {
+    const now = performance.now();
+    if (now <= due) return;
+    const isRecent = now - this.#delay.from < APPLIER.eventsRestMs;
+    const { ms, from, to } = isRecent ? this.#delay : { ms: 0, from: due, to: due };
+    // The pools of a batch wait side by side, and that time counts once.
+    this.#delay = { ms: ms + now - Math.max(due, to), from, to: now };
+    if (this.#delay.ms < APPLIER.eventsMs) return;
+    this.#restsUntil = systemClock() + APPLIER.eventsRestMs;
+    this.#logger.warn('the event bus is slow; the next events are stored, and sent later');
   }
 
   /** Sends stored events, the oldest first, until `deadline`. Answers how many the bus did not take. Throws a StoreError. */

@@ -71,12 +71,18 @@ test('the tracker makes a bad node ineligible at the threshold, and the next pla
   const { account, profile } = await berth.node('tracked', 'bad-0');
   expect(account.eligibility).toBe('ineligible');
   expect(profile?.events.map(({ message }) => message)).toEqual(['made ineligible: rejected 5 times in 300 seconds']);
-  const ofPool = events.filter(({ detail }) => (detail as { pool: string }).pool === 'tracked');
-  expect(ofPool.map(({ detailType }) => detailType)).toEqual([
-    ...Array(5).fill('Plan Rejected'),
-    'Node Made Ineligible',
-  ]);
-  expect(ofPool.at(-1)?.detail).toMatchObject({ nodeId: 'bad-0', planId: 'tracked-try-4' });
+  // On a slow machine the applier leaves events to its schedule, and some may come twice.
+  await engine.functions.get('PlanApplier')?.invoke({ kind: 'PlanUpkeep' });
+  const told = events.flatMap(({ detailType, detail }) => {
+    const { pool, planId, nodeId = '' } = detail as Record<string, string>;
+    return pool === 'tracked' ? `${planId} ${detailType} ${nodeId}`.trim() : [];
+  });
+  expect(new Set(told)).toEqual(
+    new Set([
+      ...[0, 1, 2, 3, 4].map((at) => `tracked-try-${at} Plan Rejected`),
+      'tracked-try-4 Node Made Ineligible bad-0',
+    ]),
+  );
   await expect.poll(() => logged('node made ineligible', 'bad-0')).toBe(true);
 });
 

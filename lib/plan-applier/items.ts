@@ -90,7 +90,7 @@ export interface Commit {
    */
   readonly pool: { readonly before: Pool; readonly after: Pool } | undefined;
   readonly writes: readonly Write[];
-  /** The changes of an open plan. They are written beside its last part, and may be lost. */
+  /** The changes of an open plan. They are written before its last part, and left out if that write fails. */
   readonly record?: Changes | undefined;
   readonly at: EpochMs;
 }

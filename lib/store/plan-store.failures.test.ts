@@ -61,6 +61,17 @@ describe('a commit', () => {
     expect(await store.commit(commit).catch((error) => error)).toMatchObject(expected);
   });
 
+  it('waits for its record, so that no crash or rival ends an open plan without one', async () => {
+    let sent: string[] = [];
+    const meanwhile = async (): Promise<void> => {
+      await new Promise(setImmediate);
+      sent = [...requests];
+    };
+    const { commit, store, requests } = await start(faultAt(1, { meanwhile }));
+    await store.commit({ ...commit, record: { index: 7, nodes: [] } });
+    expect(sent).toEqual(['PutItem']);
+  });
+
   it('keeps a result for 16 days and a record for an hour, and does not fail with a record', async () => {
     const { pool, commit, store } = await start(faultAt(1, 'denied'));
     expect(await store.commit({ ...commit, record: { index: 5, nodes: [] } })).toBe('committed');

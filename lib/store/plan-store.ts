@@ -54,12 +54,9 @@ export function planStore(dynamo: DynamoDBDocumentClient, tables: PlanTables, si
     },
     putDocument: (document, at) => putDocument(db, document, at),
     async commit(commit) {
-      const record = putRecord(db, commit);
-      try {
-        return await transact(db, commit);
-      } finally {
-        await record;
-      }
+      // The record goes first: once the last part is committed, nobody would write it again after a crash.
+      await putRecord(db, commit);
+      return transact(db, commit);
     },
   };
 }

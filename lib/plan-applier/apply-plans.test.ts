@@ -212,6 +212,15 @@ describe('a failure', () => {
     }
   });
 
+  it('by a damaged account does not park a plan whose stop changes nothing there', async () => {
+    const pool = new PoolInMemory();
+    const stops = [taskRef('a')];
+    await pool.deliver(placing('a', 1), { stops });
+    pool.damaged.add('account n1');
+    const applied = await pool.deliver(placing('b', 1), { stops, placements: [placement('c', 1, { nodeId: 'n2' })] });
+    expect(fatesOf(applied)).toEqual({ decided: ['p4'], parked: ['p3: account n1 is damaged'], left: [] });
+  });
+
   it('that is permanent parks the one plan that causes it', async () => {
     const pool = new PoolInMemory();
     pool.before = (_, commit) => commit?.writes.some(({ key }) => key === 'n2') && fail(new PermanentError('never'));

@@ -122,7 +122,7 @@ function evaluateParts(state: WorkingState, plan: Plan, parts: readonly NodePart
     ineligibleNodes: counted.marked.map(({ nodeId }) => nodeId),
     effect: {
       ...counted,
-      groups: [...groupsOf(accepted, links.early), ...counted.groups],
+      groups: [...groupsOf(state, accepted, links.early), ...counted.groups],
       fence: plan.fence,
       crowded: rejected.some(({ counts }) => counts),
     },
@@ -130,21 +130,21 @@ function evaluateParts(state: WorkingState, plan: Plan, parts: readonly NodePart
 }
 
 /** The operations of the accepted parts. Every release comes before the takes that need it. */
-function groupsOf(accepted: readonly NodePart[], early: ReadonlySet<Release>): Group[] {
+function groupsOf(state: WorkingState, accepted: readonly NodePart[], early: ReadonlySet<Release>): Group[] {
   const first: Group[] = [];
   const rest: Group[] = [];
-  for (const part of accepted) {
-    const { releases, takes } = part;
+  for (const { nodeId, releases, takes } of accepted) {
     const changing = releases.filter(({ changes }) => changes);
     const before = changing.filter((release) => early.has(release));
     const after = [...changing.filter((release) => !early.has(release)), ...takes];
-    if (before.length > 0) first.push(groupOf(part, before));
-    if (after.length > 0) rest.push(groupOf(part, after));
+    if (before.length > 0) first.push(groupOf(state, nodeId, before));
+    if (after.length > 0) rest.push(groupOf(state, nodeId, after));
   }
   return [...first, ...rest];
 }
 
-function groupOf({ nodeId, account }: NodePart, entries: readonly { readonly operation: Operation }[]): Group {
+function groupOf(state: WorkingState, nodeId: NodeId, entries: readonly { readonly operation: Operation }[]): Group {
+  const { account } = state.node(nodeId);
   return { nodeId, incarnation: account?.incarnation, operations: entries.map(({ operation }) => operation) };
 }
 
@@ -188,7 +188,7 @@ function countRejections(
     if (verdict === 'marked') marked.push({ nodeId, score });
     if (verdict === 'withheld') withheld.push({ nodeId, score });
     const ineligible = verdict === 'marked' ? { score, version: account.version } : undefined;
-    groups.push(groupOf(part, [{ operation: { do: 'count', rejection, ineligible } }]));
+    groups.push(groupOf(state, nodeId, [{ operation: { do: 'count', rejection, ineligible } }]));
   }
   return { groups, marks, marked, withheld };
 }

@@ -119,6 +119,13 @@ describe('an open plan before its commit point', () => {
     });
   });
 
+  it('reads nothing more once it has met a damaged item', async () => {
+    const pool = poolWith();
+    pool.damaged.add('window n1');
+    await pool.deliver({ ...LARGE, stops: ['x', 'y', 'z'].map((taskId) => taskRef(taskId)) });
+    expect(pool.requests.slice(-2)).toEqual([expect.stringContaining('window'), 'end']);
+  });
+
   it('is abandoned if its content is lost', async () => {
     const pool = await leftBefore('decide');
     pool.documents.clear();

@@ -85,7 +85,8 @@ function abandon(state: WorkingState, open: UndecidedPlan, reason: string): Requ
   const plan = isDamaged ? undefined : state.get('plan', open.content);
   const decision = abandoned(state, deliveryOf(state, open, plan), reason);
   putResult(state, open, decision);
-  return readOf(state) ?? commitOf(state, [decision]);
+  // The items that a failed decision has missed are not needed any more.
+  return state.knows('plan', open.content) ? commitOf(state, [decision]) : readMissed(state);
 }
 
 function continueDecided(run: Run, state: WorkingState, open: DecidedPlan): Request {

@@ -38,7 +38,7 @@ export interface FoundNode {
   readonly isGone: boolean;
 }
 
-/** The nodes that a plan asks something of, and the task that each of its entries names, if it exists. */
+/** The nodes that a plan places tasks on, and the task that each of its entries names, if it exists. */
 export interface FoundItems {
   readonly nodes: ReadonlyMap<NodeId, FoundNode>;
   readonly tasks: ReadonlyMap<TaskRef, Task | undefined>;
@@ -129,16 +129,13 @@ export class WorkingState {
     return { account: accountAt(stored, this.now), isGone: false };
   }
 
-  /** Looks up the items that `plan` is evaluated on. Tasks to end are always read. */
+  /** Looks up the items that `plan` is evaluated on. Tasks to end are always read; their accounts decide nothing. */
   lookUp({ stops, preemptions, placements }: Plan): FoundItems {
     const nodes = new Map<NodeId, FoundNode>();
     const tasks = new Map<TaskRef, Task | undefined>();
-    const endings = [...stops, ...preemptions];
-    for (const order of endings) tasks.set(order, this.#taskToChange(order));
-    for (const { nodeId } of [...placements, ...endings.filter((order) => tasks.get(order))]) {
-      if (!nodes.has(nodeId)) nodes.set(nodeId, this.node(nodeId));
-    }
+    for (const order of [...stops, ...preemptions]) tasks.set(order, this.#taskToChange(order));
     for (const order of placements) {
+      if (!nodes.has(order.nodeId)) nodes.set(order.nodeId, this.node(order.nodeId));
       const exists = !nodes.get(order.nodeId)?.isGone && this.presume('task', taskKeyOf(order));
       if (exists) tasks.set(order, this.#taskToChange(order));
     }

@@ -51,7 +51,7 @@ const MUTATIONS: readonly (readonly [Property, string, keyof typeof SEARCHES, Ed
     'No overcommit',
     'a large node takes before it releases',
     'largeNode',
-    ['evaluate-plan', 'groupOf(part, after)', 'groupOf(part, after.reverse())'],
+    ['evaluate-plan', 'groupOf(state, nodeId, after)', 'groupOf(state, nodeId, after.reverse())'],
   ],
   [
     'By the rules',

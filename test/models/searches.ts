@@ -41,6 +41,15 @@ export const SEARCHES = {
     budget: { crashes: 1, lostAnswers: 1, abandons: 1 },
     large: [{ budget: { crashes: 2, lostAnswers: 2, tornReads: 2, abandons: 1 } }],
   },
+  abandons: {
+    about: 'a large plan and an ordinary one with two appliers, an agent, and an operator who abandons',
+    ...FULL,
+    plans: [A, C],
+    writes: [END_T],
+    ends: ['applied rejected', 'rejected applied'],
+    budget: { rivals: 1, abandons: 1 },
+    large: [{ budget: { ...TWO, abandons: 1 } }],
+  },
   deadLetters: {
     about: 'three plans with dead letters, which are redriven or discarded',
     ...FULL,

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { NodeId, PlanId } from '../ids.ts';
+import type { NodeId, PlanId, TaskId } from '../ids.ts';
 import { eventsOf } from './events.ts';
 import type { PlanResult } from './result.ts';
 
@@ -24,6 +24,20 @@ describe('the events of a result', () => {
   it('are none if nothing was rejected', () => {
     expect(eventsOf(result)).toEqual([]);
     expect(eventsOf({ ...result, status: 'invalid', problems: [{ path: '', message: 'x' }] })).toEqual([]);
+  });
+
+  it('name every preempted task, 30 in an event', () => {
+    const preempted = rejections(60).map(({ nodeId }) => ({ taskId: 't' as TaskId, serviceId: 'batch', nodeId }));
+    expect(eventsOf({ ...result, preempted })).toEqual(
+      [preempted.slice(0, 30), preempted.slice(30)].map((tasks) => ({
+        type: 'Tasks Preempted',
+        detail: { pool: 'prod', planId: 'p1', tasks, index: 8, appliedAt: result.appliedAt },
+      })),
+    );
+  });
+
+  it('tell of a rejected plan that names no node', () => {
+    expect(eventsOf({ ...result, status: 'rejected' })).toMatchObject([{ type: 'Plan Rejected' }]);
   });
 
   it('name the nodes that rejected, and those that were made ineligible', () => {

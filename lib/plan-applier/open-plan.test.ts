@@ -9,6 +9,7 @@ import {
   taskRef,
 } from '../../test/beds/pool-in-memory.ts';
 import { accountWith, PROD, taskOf } from '../../test/support/builders.ts';
+import { PermanentError } from '../errors.ts';
 import type { PlanId, ServiceId } from '../ids.ts';
 import { completeIndex } from '../model/pool.ts';
 import { abandonPlan, resumePool } from './apply-plans.ts';
@@ -132,6 +133,15 @@ describe('an open plan before its commit point', () => {
     expect(await resume(pool)).toMatchObject({ resumed: [{ result: { status: 'rejected' } }], error: undefined });
   });
 
+  it('is abandoned if its content is damaged, and another plan with its id is not parked for that', async () => {
+    const pool = await leftBefore('decide');
+    pool.damaged.add(`plan ${pool.item.open?.content}`);
+    expect(await pool.deliver({ planId: 'large' })).toMatchObject({
+      decided: [{ result: { status: 'rejected' }, differs: true }],
+      parked: [],
+    });
+  });
+
   it('is decided again if the settings change', async () => {
     const pool = poolWith();
     pool.beforeNext('decide', () => {
@@ -175,6 +185,18 @@ describe('an open plan after its commit point', () => {
     else pool.accounts.delete('n2');
     expect((await resume(pool)).resumed).toMatchObject(APPLIED);
     expect([pool.task('b')?.state, pool.task('b')?.released, pool.freeCpu('n2')]).toEqual(expected);
+  });
+
+  it('parks no other plan if the database rejects a part for good', async () => {
+    const pool = await leftBefore('part');
+    pool.before = (request) => request === 'part' && fail(new PermanentError('too large'));
+    expect(await pool.deliver({})).toMatchObject({ parked: [], left: [{}], error: { message: 'too large' } });
+  });
+
+  it('ends even if the item of its result is damaged', async () => {
+    const pool = await leftBefore('end');
+    pool.damaged.add('result large');
+    expect(await pool.deliver({})).toMatchObject({ decided: [{ result: { status: 'applied' } }], resumed: [] });
   });
 
   it('does not release a task again that has ended meanwhile', async () => {

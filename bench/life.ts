@@ -50,10 +50,14 @@ export async function life(bed: Bed): Promise<Measure[]> {
     const pool = `life${at}` as PoolName;
     const plans = (await roomyPool(bed, { pool }, NODES))(BATCH * load.endsPerNode);
     await bed.berth.setService({ pool, serviceId: pool, mode: 'replicated', historyLimit: 1 });
-    // A slot keeps its last task, so the second generation is measured: each of its ends deletes one task.
+    // A slot keeps its last task, so later generations are measured: each of their ends deletes one task. There are two,
+    // because every second batch of plans pays for a page of the change log.
     await live(bed, pool, generation(plans, 'a'), load);
-    const { answer: tasks, usage } = await bed.metered(() => live(bed, pool, generation(plans, 'b'), load));
-    if (tasks !== plans.length * PLACEMENTS)
+    const { answer: tasks, usage } = await bed.metered(async () => {
+      const second = await live(bed, pool, generation(plans, 'b'), load);
+      return second + (await live(bed, pool, generation(plans, 'c'), load));
+    });
+    if (tasks !== 2 * plans.length * PLACEMENTS)
       throw new Error(`${tasks} tasks were reaped: the bench measured something else`);
     const { requests, writeUnits, readUnits } = totalUsage(usage);
     const dollars = (writeUnits * PRICES.writeUnits + readUnits * PRICES.readUnits) / tasks;

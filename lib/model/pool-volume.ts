@@ -21,7 +21,7 @@ export function freeVolume(source: string): PoolVolume {
 /** The sources of the pool volumes that `exchange` releases or takes, each once. */
 export function poolVolumesOf({ gives, takes }: Exchange): string[] {
   const claims = [...gives, ...takes].flatMap((holding) => holding.claims);
-  return [...new Set(claims.flatMap(({ poolVolume }) => poolVolume ?? []))];
+  return claims.length === 0 ? [] : [...new Set(claims.flatMap(({ poolVolume }) => poolVolume ?? []))];
 }
 
 /** The claims of `holdings` on the pool volume `source`. */

@@ -246,6 +246,7 @@ export class WorkingState {
 
   /** True if the writes and the pool's item fit one transaction of `allowance` actions. */
   fits(allowance: number): boolean {
+    if (!this.#isExact && this.#puts.size + this.#updates.size < allowance) return true;
     const { writes } = this;
     if (writes.length + 1 > allowance) return false;
     return !this.#isExact || writes.reduce((sum, write) => sum + bytesOf(write), 0) <= APPLIER.commitBytes;

@@ -40,12 +40,12 @@ export function carryOutGroup(state: WorkingState, plan: Plan, { stopRelease }: 
   const node = state.node(nodeId);
   const isGone = node.account ? node.account.incarnation !== incarnation : node.isGone;
   const circumstances = { plan, pool: state.pool, now: state.now, stopRelease, isGone };
-  const changes = changesOf(state, entries, circumstances);
+  const changes = taskChangesOf(state, entries, circumstances);
   if (changes.length > 0) state.putTasks(changes, isGone ? undefined : { nodeId, demand: demandOf(group) });
   for (const operation of operations) if (operation.do === 'count' && !isGone) count(state, node.account, operation);
 }
 
-function changesOf(state: WorkingState, entries: readonly Entry[], circumstances: Circumstances): TaskChange[] {
+function taskChangesOf(state: WorkingState, entries: readonly Entry[], circumstances: Circumstances): TaskChange[] {
   // The second half of an update in place begins with the task that the first half leaves.
   const changed = new Map<TaskKey, Task>();
   const changes: TaskChange[] = [];

@@ -246,6 +246,7 @@ export class WorkingState {
 
   /** True if the writes and the pool's item fit one transaction of `allowance` actions. */
   fits(allowance: number): boolean {
+    // An account can be in both maps, so their sum is an upper bound. It saves listing the writes after each plan.
     if (!this.#isExact && this.#puts.size + this.#updates.size < allowance) return true;
     const { writes } = this;
     if (writes.length + 1 > allowance) return false;

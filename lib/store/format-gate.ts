@@ -1,0 +1,146 @@
+import { type DynamoDBDocumentClient, GetCommand, PutCommand, QueryCommand, ScanCommand } from '@aws-sdk/lib-dynamodb';
+import { abortable } from '../aws/requests.ts';
+import { BugError, ConflictError } from '../errors.ts';
+import { isId, type NodeId, type PoolName } from '../ids.ts';
+import { accountKey } from './account-item.ts';
+import type { Item } from './dynamo.ts';
+import { orStoreError, storeError } from './errors.ts';
+import { checkFormatOf, FORMAT, FORMAT_KEY, formatOfAccount, formatOfTask } from './format.ts';
+import { accountPartition } from './keys.ts';
+import { readItems } from './node-reads.ts';
+import { allPages } from './pages.ts';
+import type { TableNames } from './tables.ts';
+
+/** Functions and clients check the format once, before their first write. */
+
+interface Database {
+  readonly dynamo: Pick<DynamoDBDocumentClient, 'send'>;
+  readonly tables: Pick<TableNames, 'pools' | 'nodes' | 'tasks'>;
+  readonly signal?: AbortSignal | undefined;
+}
+
+/** The formats of some stored items. Each role may read other items, so each has a sample of its own. */
+export type Sample = (db: Database) => Promise<readonly number[]>;
+
+/** Items of one sample. */
+const SAMPLED = 25;
+
+export function readFormatRecord(db: Database): Promise<Item | undefined> {
+  return readOfPools(db, FORMAT_KEY);
+}
+
+async function readOfPools({ dynamo, tables, signal }: Database, pool: string): Promise<Item | undefined> {
+  const get = new GetCommand({ TableName: tables.pools, Key: { pool }, ConsistentRead: true });
+  return (await orStoreError(dynamo.send(get, abortable(signal)))).Item;
+}
+
+/**
+ * The check of one environment of a function. It throws FormatError, and sends no request once it has passed on a record or
+ * on stored items.
+ */
+export function formatGate(): (db: Database, sample: Sample) => Promise<void> {
+  let hasPassed = false;
+  return async (db, sample) => {
+    if (hasPassed) return;
+    const record = await readFormatRecord(db);
+    const found = record ? [record] : (await sample(db)).map((format) => ({ format }));
+    found.forEach(checkFormatOf);
+    hasPassed = found.length > 0;
+  };
+}
+
+/** The first accounts of each pool. */
+export const someAccounts: Sample = async ({ dynamo, tables, signal }) => {
+  const pools = await allPages((ExclusiveStartKey) =>
+    dynamo.send(
+      new ScanCommand({ TableName: tables.pools, ConsistentRead: true, ExclusiveStartKey }),
+      abortable(signal),
+    ),
+  );
+  const formats: number[] = [];
+  for (const { pool, shards } of pools.filter((item) => isId(item.pool))) {
+    const before = formats.length;
+    for (let shard = 0; shard < shards && formats.length === before; shard++) {
+      const query = new QueryCommand({
+        TableName: tables.nodes,
+        KeyConditionExpression: 'poolShard = :shard',
+        ExpressionAttributeValues: { ':shard': accountPartition(pool, shard) },
+        Limit: SAMPLED,
+      });
+      const { Items = [] } = await orStoreError(dynamo.send(query, abortable(signal)));
+      formats.push(...Items.map(formatOfAccount));
+    }
+  }
+  return formats;
+};
+
+/** The first tasks of the table. */
+export const someTasks: Sample = async ({ dynamo, tables, signal }) => {
+  const scan = new ScanCommand({ TableName: tables.tasks, Limit: SAMPLED });
+  return ((await orStoreError(dynamo.send(scan, abortable(signal)))).Items ?? []).map(formatOfTask);
+};
+
+/** The accounts of some of these nodes, by pool. */
+export function accountsOf(nodes: () => ReadonlyMap<PoolName, readonly NodeId[]>): Sample {
+  return async (db) => {
+    const keys: (readonly [string, Item])[] = [];
+    for (const [pool, ids] of nodes()) {
+      const shards = ids.length === 0 ? undefined : (await readOfPools(db, pool))?.shards;
+      if (!Number.isInteger(shards)) continue;
+      for (const id of [...new Set(ids)].slice(0, SAMPLED)) {
+        keys.push([db.tables.nodes, { ...accountKey(pool, shards, id) }]);
+      }
+    }
+    return (await orStoreError(readItems(db, keys))).map(formatOfAccount);
+  };
+}
+
+const GUARD = 'berthFormatGuard';
+const WRITES = /^(PutItem|UpdateItem|DeleteItem|BatchWriteItem|TransactWriteItems)Command$/;
+
+/** Has the first write of `dynamo` check the format, and record it if the tables have no record yet. */
+export function guardWrites(dynamo: DynamoDBDocumentClient, tables: Database['tables']): void {
+  let checked: Promise<void> | undefined;
+  dynamo.middlewareStack.add(
+    (next, { commandName = '' }) =>
+      async (request) => {
+        if (WRITES.test(commandName) && !isRecord(request.input)) {
+          checked ??= checkAndRecord({ dynamo, tables }).catch((error) => {
+            checked = undefined;
+            throw error;
+          });
+          await checked;
+        }
+        return next(request);
+      },
+    { step: 'initialize', name: GUARD },
+  );
+}
+
+/** Lets `dynamo` write to tables of any format, as a migration must. */
+export function unguardWrites(dynamo: DynamoDBDocumentClient): void {
+  dynamo.middlewareStack.remove(GUARD);
+}
+
+function isRecord(input: object): boolean {
+  return (input as { Item?: Item }).Item?.pool === FORMAT_KEY;
+}
+
+async function checkAndRecord(db: Database): Promise<void> {
+  try {
+    const record = await readFormatRecord(db);
+    if (record) return checkFormatOf(record);
+    for (const format of await someAccounts(db)) checkFormatOf({ format });
+    const Item = { pool: FORMAT_KEY, format: FORMAT };
+    const absent = {
+      ConditionExpression: 'attribute_not_exists(#pool)',
+      ExpressionAttributeNames: { '#pool': 'pool' },
+    };
+    await db.dynamo.send(new PutCommand({ TableName: db.tables.pools, Item, ...absent }));
+  } catch (error) {
+    const failure = storeError(error);
+    if (failure instanceof ConflictError) return checkFormatOf((await readFormatRecord(db)) ?? {});
+    // A role that is limited to some pools learns the format from their items.
+    if (!(failure instanceof BugError && failure.denied)) throw failure;
+  }
+}

@@ -21,7 +21,7 @@ export function serviceCommands(cli: Cli): Command {
 function listCommand(cli: Cli): Command {
   return commandOf('list', 'list all services, and those that were removed lately')
     .option('--pool <pool>', 'list the services of this pool only')
-    .action((options: CommonOptions & Partial<PoolOptions>) =>
+    .action((options: PoolOptions) =>
       cli.run(options, async ({ berth, print }) => {
         const malformed: { readonly key: string; readonly problem: string }[] = [];
         const all = await berth.services({ onMalformed: (record) => malformed.push(record) });
@@ -52,8 +52,10 @@ function listCommand(cli: Cli): Command {
 }
 
 interface PoolOptions extends CommonOptions {
-  readonly pool: string;
+  readonly pool?: string;
 }
+
+const POOL_HELP = 'the pool of the service; to leave it out is deprecated';
 
 interface SetOptions extends PoolOptions {
   readonly mode?: ServiceMode;
@@ -68,7 +70,7 @@ interface SetOptions extends PoolOptions {
 function setCommand(cli: Cli): Command {
   return commandOf('set', 'set a service, or change it; settings that are not named stay')
     .argument('<service>')
-    .requiredOption('--pool <pool>', 'the pool of the service')
+    .option('--pool <pool>', POOL_HELP)
     .option('--mode <mode>', `one of ${SERVICE_MODES.join(', ')}; required for a new service`, mode)
     .option(
       '--history-limit <n>',
@@ -96,11 +98,15 @@ function setCommand(cli: Cli): Command {
       cli.run(
         options,
         async ({ berth, print }) => {
-          const { set, sweepId } = await berth.setService(await specOf(berth, serviceId, options));
+          const { pool } = options;
+          const spec = await specOf(berth, serviceId, options);
+          const { set, sweepId } = await (pool === undefined
+            ? berth.setService(spec)
+            : berth.setService({ pool, ...spec }));
           const ofCluster = (await berth.historyLimit()) ?? HISTORY.limit;
           print({ ...set, sweepId }, () =>
             fields([
-              ['pool', set.pool],
+              ['pool', pool ?? 'every pool'],
               ['service', set.serviceId],
               ['mode', set.mode],
               ['keeps per slot', keepsText(set.historyLimit, ofCluster) + exceptionsText(set)],
@@ -117,10 +123,11 @@ function setCommand(cli: Cli): Command {
 }
 
 /** The service as it is stored, with the changes that the options name. */
-async function specOf(berth: Berth, serviceId: string, options: SetOptions): Promise<ServiceSpecInput> {
-  const before = (await berth.services()).find(
-    (service) => service.pool === options.pool && service.serviceId === serviceId,
+async function specOf(berth: Berth, serviceId: string, options: SetOptions): Promise<Omit<ServiceSpecInput, 'pool'>> {
+  const records = (await berth.services()).filter(
+    (service) => service.pool === (options.pool ?? service.pool) && service.serviceId === serviceId,
   );
+  const before = records.find(({ removedAt }) => removedAt === undefined) ?? records[0];
   const serviceMode = options.mode ?? before?.mode;
   if (serviceMode === undefined) {
     throw new BadInputError(`service ${serviceId} is new: set its mode with --mode ${SERVICE_MODES.join('|')}`);
@@ -129,7 +136,6 @@ async function specOf(berth: Berth, serviceId: string, options: SetOptions): Pro
   const succeeded = own(options.keepSucceeded ?? before?.historyLimits?.succeeded);
   const failed = own(options.keepFailed ?? before?.historyLimits?.failed);
   return {
-    pool: options.pool,
     serviceId,
     mode: serviceMode,
     historyLimit: own(options.historyLimit ?? before?.historyLimit),
@@ -146,12 +152,14 @@ function removeCommand(cli: Cli): Command {
     'remove a service with all its tasks; running tasks go once their agents have stopped them',
   )
     .argument('<service>')
-    .requiredOption('--pool <pool>', 'the pool of the service')
+    .option('--pool <pool>', POOL_HELP)
     .action((serviceId: string, options: PoolOptions) =>
       cli.run(
         options,
         async ({ berth, print }) => {
-          const sweepId = await berth.removeService(options.pool, serviceId);
+          const sweepId = await (options.pool === undefined
+            ? berth.removeService(serviceId)
+            : berth.removeService(options.pool, serviceId));
           print({ pool: options.pool, serviceId, sweepId }, () => `removed; sweep ${sweepId} deletes its tasks`);
           return undefined;
         },
@@ -163,7 +171,7 @@ function removeCommand(cli: Cli): Command {
 function scaleCommand(cli: Cli): Command {
   return commandOf('scale', 'remove slots of a service with all their tasks, history included')
     .argument('<service>')
-    .requiredOption('--pool <pool>', 'the pool of the service')
+    .option('--pool <pool>', POOL_HELP)
     .addOption(
       repeatable(
         new Option('--away <slots>', 'slots to remove, as in 4-9,12; may be repeated'),
@@ -174,7 +182,9 @@ function scaleCommand(cli: Cli): Command {
       cli.run(
         options,
         async ({ berth, print }) => {
-          const sweepId = await berth.scaleService(options.pool, serviceId, away);
+          const sweepId = await (options.pool === undefined
+            ? berth.scaleService(serviceId, away)
+            : berth.scaleService(options.pool, serviceId, away));
           print(
             { pool: options.pool, serviceId, away, sweepId },
             () => `scaled; sweep ${sweepId} deletes the tasks of ${slotsText(away)}`,

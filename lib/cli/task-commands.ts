@@ -11,11 +11,12 @@ export function taskCommands(cli: Cli): Command {
 
 function historyCommand(cli: Cli): Command {
   return commandOf('history', 'show the tasks of a slot, and whether the task reaper would delete each now, and why')
-    .argument('<pool>')
-    .argument('<slot>', 'service#number, or service@node for a global service')
-    .action((pool: string, slot: string, options: CommonOptions) =>
+    .usage('[options] [pool] <slot>')
+    .argument('<pool>', 'the pool of the slot; to leave it out is deprecated')
+    .argument('[slot]', 'service#number, or service@node for a global service')
+    .action((first: string, slot: string | undefined, options: CommonOptions) =>
       cli.run(options, async ({ berth, print }) => {
-        const history = await berth.taskHistory(pool, slot);
+        const history = await (slot === undefined ? berth.taskHistory(first) : berth.taskHistory(first, slot));
         // JSON has no infinity.
         const limit = history.limit === Number.POSITIVE_INFINITY ? -1 : history.limit;
         print({ ...history, limit }, () => historyText(history));

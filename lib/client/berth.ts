@@ -7,18 +7,32 @@ import type { PlanInput } from '../plan-applier/plan.ts';
 import { flag, oneOf, parsed } from '../schema.ts';
 import type { Service, ServiceSpec, ServiceSpecInput } from '../task-reaper/service.ts';
 import type { SweepRecord } from '../task-reaper/sweep.ts';
-import { type AgentCalls, agentCalls } from './agent/calls.ts';
+import { agentCalls, type AgentCalls as ReportingCalls } from './agent/calls.ts';
 import { type Connection, type ConnectOptions, openConnection } from './connection.ts';
-import { type AuditOptions, type AuditReport, audit } from './operator/audit.ts';
+import {
+  type AuditReport,
+  type DeadLetters,
+  type DeadReports,
+  deadLettersWithOldFields,
+  deadReportsWithOldFields,
+  type NodeDetails,
+  type QueueMessages,
+  quarantineWithOldFields,
+  withPlansUnderWay,
+  withRefusals,
+} from './deprecated/answers.ts';
+import { type PoollessReport, reportTaskOf } from './deprecated/report-task.ts';
+import { type PoollessServiceCalls, withPoollessCalls } from './deprecated/services.ts';
+import { type AuditOptions, audit } from './operator/audit.ts';
 import { changeNode } from './operator/change-node.ts';
 import { afterOpenPlan } from './operator/closed-pool.ts';
-import { type DeadLetters, deadLetters } from './operator/dead-letters.ts';
-import { type DeadReports, deadReports } from './operator/dead-reports.ts';
-import { inspectNode, type NodeDetails, type PlanRecord, readPlanRecord } from './operator/inspect.ts';
+import { deadLetters } from './operator/dead-letters.ts';
+import { deadReports } from './operator/dead-reports.ts';
+import { inspectNode, type PlanRecord, readPlanRecord } from './operator/inspect.ts';
 import { scanTasks } from './operator/node-tasks.ts';
 import { abandonOpenPlan, type OpenPlanState, type ResumeOptions, resumeOpenPlan } from './operator/open-plans.ts';
 import { changePool, type PoolChange, readPools, registerPool } from './operator/pools.ts';
-import { type QueueMessages, queueMessages } from './operator/queue-messages.ts';
+import { queueMessages } from './operator/queue-messages.ts';
 import { registerNodes } from './operator/register-nodes.ts';
 import { type RemoveNodeOptions, removeNode } from './operator/remove-node.ts';
 import {
@@ -34,6 +48,7 @@ import {
 } from './services/services.ts';
 import { readSweep, type SweepWaitOptions, waitForSweep } from './services/sweeps.ts';
 import { type SlotHistory, taskHistory } from './services/task-history.ts';
+import { systemTime } from './system-time.ts';
 import { type WorkerCalls, workerCalls } from './worker/calls.ts';
 import { checkAgainstState, type PlanCheck } from './worker/check.ts';
 
@@ -102,8 +117,7 @@ export interface OperatorCalls {
   tasks(pool: string): AsyncIterable<Task>;
 }
 
-/** The calls for services and for the history that their slots keep. */
-export interface HistoryCalls {
+interface PooledHistoryCalls {
   /**
    * Sets a service, in place of its earlier settings: its mode, restart attempts, and how much history its slots keep.
    * Until a service is set, its slots keep the cluster's limit. A lower limit, or the same settings again, begin a sweep
@@ -148,6 +162,17 @@ export interface HistoryCalls {
   taskHistory(pool: string, slot: string): Promise<SlotHistory>;
 }
 
+/** The calls for services and for the history that their slots keep. */
+export type HistoryCalls = PoollessServiceCalls & PooledHistoryCalls;
+
+/**
+ * The calls of the agent of a node. Those for nodes are deprecated here, since they need an operator's rights: an agent
+ * sends a `report` instead.
+ */
+export type AgentCalls = PoollessReport &
+  ReportingCalls &
+  Pick<OperatorCalls, 'registerNode' | 'registerNodes' | 'setNodeStatus'>;
+
 /**
  * Berth for a worker, an agent or an operator's script. Every call is safe beside a running applier and may be
  * repeated. Invalid input throws InvalidInputError with the path of each problem, before anything is sent.
@@ -168,9 +193,11 @@ export function connect(options: ConnectOptions = {}): Berth {
 /** Berth over an open connection. */
 export function berthOver(connection: Connection): Berth {
   const noded = (node: string) => parsed(nodeId, node, 'the id of the node');
+  const agent = agentCalls(connection);
   return {
     ...workerCalls(connection),
-    ...agentCalls(connection),
+    ...agent,
+    reportTask: reportTaskOf(connection, agent.reportTask),
 
     registerNode: (spec) => registerNodes(connection, [spec]),
     registerNodes: (specs, onProgress) => registerNodes(connection, specs, onProgress),
@@ -184,7 +211,7 @@ export function berthOver(connection: Connection): Berth {
     },
     pools: () => readPools(connection),
     async node(pool, node) {
-      return inspectNode(connection, pooled(pool), noded(node));
+      return withRefusals(await inspectNode(connection, pooled(pool), noded(node)));
     },
     async setEligibility(pool, node, input) {
       const eligibility = parsed(oneOf(ELIGIBILITIES), input, 'the eligibility');
@@ -205,14 +232,14 @@ export function berthOver(connection: Connection): Berth {
     resumePlan: async (pool, options) => resumeOpenPlan(connection, pooled(pool), options),
     abandonPlan: async (pool) => abandonOpenPlan(connection, pooled(pool)),
     async audit(pool, options) {
-      return audit(connection, pooled(pool), options);
+      return withPlansUnderWay(await audit(connection, pooled(pool), options), systemTime(connection));
     },
-    quarantine: queueMessages(connection, 'quarantine'),
-    deadReports: deadReports(connection),
-    deadLetters: deadLetters(connection),
+    quarantine: quarantineWithOldFields(queueMessages(connection, 'quarantine')),
+    deadReports: deadReportsWithOldFields(deadReports(connection)),
+    deadLetters: deadLettersWithOldFields(deadLetters(connection)),
     tasks: (pool) => scanTasks(connection, pooled(pool)),
 
-    ...historyCalls(connection),
+    ...withPoollessCalls(connection, historyCalls(connection)),
 
     close() {
       connection.dynamo.destroy();
@@ -223,7 +250,7 @@ export function berthOver(connection: Connection): Berth {
 
 const pooled = (pool: string) => parsed(poolName, pool, 'the name of the pool');
 
-function historyCalls(connection: Connection): HistoryCalls {
+function historyCalls(connection: Connection): PooledHistoryCalls {
   const named = (pool: string, service: string) => ({
     pool: pooled(pool),
     serviceId: parsed(serviceId, service, 'the id of the service'),

@@ -1,6 +1,7 @@
 import { SQSClient } from '@aws-sdk/client-sqs';
 import type { DynamoDBDocumentClient } from '@aws-sdk/lib-dynamodb';
-import type { PoolName } from '../ids.ts';
+import { type PoolName, poolName } from '../ids.ts';
+import { parsed } from '../schema.ts';
 import { dynamoClient } from '../store/dynamo.ts';
 import { QUEUE_ENV, type QueueName, requiredEnv, type TableNames, tableNamesFromEnv } from '../store/tables.ts';
 import { type Clock, systemClock } from '../time.ts';
@@ -29,6 +30,8 @@ export interface Connection {
   readonly systemClock?: Clock;
   /** Numbers of shards of the pools that were read. They never change. */
   readonly shards: Map<PoolName, number>;
+  /** The pool of deprecated calls that name none. */
+  readonly pool?: PoolName;
 }
 
 /** The part of a connection that reads and writes nodes and pools. It knows neither queues nor plans. */
@@ -49,12 +52,17 @@ export interface ConnectOptions {
   readonly env?: Readonly<Record<string, string | undefined>>;
   /** A clock for tests, which is trusted. Default: this machine's, corrected by that of AWS for times that are stored. */
   readonly clock?: Clock;
+  /**
+   * The pool of deprecated calls that name none. Default: they search all pools, which the policy of an agent does not
+   * allow.
+   */
+  readonly pool?: string;
 }
 
 type Env = NonNullable<ConnectOptions['env']>;
 
 /** Throws an error that names the variable if a required one is not set. */
-export function openConnection({ env = process.env, clock = systemClock }: ConnectOptions = {}): Connection {
+export function openConnection({ env = process.env, clock = systemClock, pool }: ConnectOptions = {}): Connection {
   const tables = tableNamesFromEnv(env, ['nodes', 'tasks', 'plans', 'pools']);
   const planQueueUrl = requiredEnv(env, QUEUE_ENV.plans);
   const dynamo = dynamoClient({ ...configOf(env, env.AWS_ENDPOINT_URL_DYNAMODB), maxAttempts: MAX_ATTEMPTS });
@@ -70,6 +78,7 @@ export function openConnection({ env = process.env, clock = systemClock }: Conne
     clock,
     ...(clock === systemClock ? { systemClock: correctedClock(dynamo, clock) } : {}),
     shards: new Map(),
+    ...(pool === undefined ? {} : { pool: parsed(poolName, pool, 'the name of the pool') }),
   };
 }
 

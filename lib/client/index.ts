@@ -13,26 +13,37 @@ export { InvalidInputError, type Problem } from '../schema.ts';
 export type { Service, ServiceMode, ServiceSpecInput } from '../task-reaper/service.ts';
 export type { SweepRecord } from '../task-reaper/sweep.ts';
 export type { ReportInput } from '../task-reporter/report.ts';
-export type { AgentCalls, TaskRefInput, TaskReportInput } from './agent/calls.ts';
+export type { TaskRefInput } from './agent/calls.ts';
 export type { AgentTasks, TasksOfOptions } from './agent/tasks-of.ts';
 export {
+  type AgentCalls,
   type Berth,
   connect,
   type HistoryCalls,
   type OperatorCalls,
 } from './berth.ts';
 export type { ConnectOptions } from './connection.ts';
-export type { AuditOptions, AuditReport, NodeDrift } from './operator/audit.ts';
+export type {
+  AuditReport,
+  DeadLetters,
+  DeadReports,
+  Discarded,
+  NodeDetails,
+  PlanUnderWay,
+  QueueMessage,
+  QueueMessages,
+  Redriven,
+  SetAside,
+  SetAsideMessage,
+} from './deprecated/answers.ts';
+export type { ReportOutcome, TaskReportInput } from './deprecated/report-task.ts';
+export type { AuditOptions, NodeDrift } from './operator/audit.ts';
 export { NodeChangeError } from './operator/change-node.ts';
 export { PlanOpenError } from './operator/closed-pool.ts';
-export type { DeadLetters, Discarded } from './operator/dead-letters.ts';
-export type { DeadReports } from './operator/dead-reports.ts';
-export type { NodeDetails, PlanRecord } from './operator/inspect.ts';
+export type { PlanRecord } from './operator/inspect.ts';
 export { NodeNotFoundError } from './operator/nodes.ts';
 export type { OpenPlanState, ResumeOptions } from './operator/open-plans.ts';
 export { type PoolChange, PoolNotFoundError, PoolShardsError } from './operator/pools.ts';
-export type { QueueMessage } from './operator/queue-message.ts';
-export type { QueueMessages, Redriven } from './operator/queue-messages.ts';
 export { MachineInOtherPoolError } from './operator/register-nodes.ts';
 export { NodeHoldsTasksError, type RemoveNodeOptions } from './operator/remove-node.ts';
 export type { LimitChange, ServicesOptions } from './services/services.ts';

@@ -37,7 +37,10 @@ describe('the events of a result', () => {
   });
 
   it('tell of a rejected plan that names no node', () => {
-    expect(eventsOf({ ...result, status: 'rejected' })).toMatchObject([{ type: 'Plan Rejected' }]);
+    expect(eventsOf({ ...result, status: 'rejected' })).toMatchObject([
+      { type: 'Plan Rejected' },
+      { type: 'Plan Refused' },
+    ]);
   });
 
   it('name the nodes that rejected, and those that were made ineligible', () => {
@@ -51,7 +54,8 @@ describe('the events of a result', () => {
       ineligibleNodes: ['n1' as NodeId],
     });
     const { appliedAt } = result;
-    expect(events).toEqual([
+    expect(events[1]).toEqual({ ...events[0], type: 'Plan Refused' });
+    expect(events.toSpliced(1, 1)).toEqual([
       {
         type: 'Plan Rejected',
         detail: {

@@ -15,7 +15,8 @@ const MOST_NODE_BYTES = 20 * 1024;
  */
 export type PlanEvent =
   | {
-      readonly type: 'Plan Rejected';
+      /** `Plan Refused` is the deprecated name. Both are sent, with the same detail. */
+      readonly type: 'Plan Rejected' | 'Plan Refused';
       readonly detail: {
         readonly planId: PlanId;
         readonly pool: string;
@@ -84,8 +85,8 @@ function rejectionEvents({
   appliedAt,
 }: PlanResult): PlanEvent[] {
   if (status !== 'rejected' && rejectedNodes.length === 0) return [];
-  const rejected: PlanEvent = {
-    type: 'Plan Rejected',
+  const rejected = {
+    type: 'Plan Rejected' as const,
     detail: {
       planId,
       pool,
@@ -101,7 +102,7 @@ function rejectionEvents({
   const ineligible = ineligibleNodes.map(
     (nodeId): PlanEvent => ({ type: 'Node Made Ineligible', detail: { pool, nodeId, planId, index, appliedAt } }),
   );
-  return [rejected, ...ineligible];
+  return [rejected, { ...rejected, type: 'Plan Refused' }, ...ineligible];
 }
 
 function firstOf(nodes: readonly RejectedNode[]): RejectedNode[] {

@@ -79,7 +79,7 @@ test('the tracker makes a bad node ineligible at the threshold, and the next pla
   });
   expect(new Set(told)).toEqual(
     new Set([
-      ...[0, 1, 2, 3, 4].map((at) => `tracked-try-${at} Plan Rejected`),
+      ...[0, 1, 2, 3, 4].flatMap((at) => [`tracked-try-${at} Plan Rejected`, `tracked-try-${at} Plan Refused`]),
       'tracked-try-4 Node Made Ineligible bad-0',
     ]),
   );

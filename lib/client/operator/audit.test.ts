@@ -87,6 +87,7 @@ describe('the audit of a pool', () => {
       homeless: [],
       volumes: [],
       overcommitted: [],
+      plansUnderWay: [],
       openPlan: undefined,
       // The tables of a test are not protected. Some databases say so.
       unprotectedTables: expect.any(Array),

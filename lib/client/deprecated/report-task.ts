@@ -1,0 +1,113 @@
+/** `reportTask` of 7deb614, which named no pool and answered after the write. */
+import * as z from 'zod/mini';
+import { RetryError } from '../../errors.ts';
+import type { PoolName } from '../../ids.ts';
+import { place } from '../../model/placement.ts';
+import { slotKeyOf, type Task } from '../../model/task.ts';
+import { compareStates, isTerminal, TASK_STATES, type TaskState } from '../../model/task-states.ts';
+import { epochMs, objectOf, oneOf, parsed, text } from '../../schema.ts';
+import type * as agent from '../agent/calls.ts';
+import type { Connection } from '../connection.ts';
+import { readTasks } from '../operator/node-tasks.ts';
+import { pause } from '../retrying.ts';
+import { candidatePools, inSeveralPools } from './pools.ts';
+
+const refSchema = objectOf(place);
+const reportSchema = objectOf({
+  state: oneOf(TASK_STATES),
+  at: z.optional(epochMs),
+  reportedAt: z.optional(epochMs),
+  message: z.optional(text(0, 400)),
+});
+type Ref = z.output<typeof refSchema>;
+
+/** The new state of a task; optionally the reason (400 characters) and the agent's own time (milliseconds since 1970). */
+export type TaskReportInput = agent.TaskReportInput & {
+  /** @deprecated Use `reportedAt`. */
+  readonly at?: number | undefined;
+};
+
+/** @deprecated The answer of `reportTask` without a pool. `unchanged`: the report was late or repeated. */
+export type ReportOutcome = 'applied' | 'unchanged' | 'not-found';
+
+export interface PoollessReport {
+  /**
+   * Finds the pool that has the task, sends the report, and waits until it is applied.
+   *
+   * @deprecated Name the `pool` in `task`.
+   */
+  reportTask(
+    task: z.input<typeof refSchema> & { readonly pool?: undefined },
+    report: z.input<typeof reportSchema>,
+  ): Promise<ReportOutcome>;
+}
+
+type Send = agent.AgentCalls['reportTask'];
+
+const WAIT_MS = 60_000;
+const FIRST_PAUSE_MS = 25;
+const LONGEST_PAUSE_MS = 1_000;
+
+/** `reportTask` in both forms. `send` is today's. */
+export function reportTaskOf(
+  connection: Connection,
+  send: Send,
+  waitMs = WAIT_MS,
+): PoollessReport['reportTask'] & Send {
+  const find = taskFinder(connection);
+  async function reportTask(task: Partial<agent.TaskRefInput>, input: TaskReportInput): Promise<unknown> {
+    if (task?.pool !== undefined) {
+      const { at, ...report } = input ?? {};
+      return send(task as agent.TaskRefInput, at === undefined ? input : { reportedAt: at, ...report });
+    }
+    const { pool: _, ...given } = task ?? {};
+    const ref = parsed(refSchema, given, 'the task');
+    const { at, ...report } = { ...parsed(reportSchema, input, 'the report') };
+    // Agents may no longer orphan a task. `failed` ends it too, and counts against the same limit of history.
+    const instead = report.state === 'orphaned' && { state: 'failed', message: report.message ?? 'orphaned' };
+    const sent = { ...report, reportedAt: report.reportedAt ?? at, ...instead } as agent.TaskReportInput;
+    const before = await find(ref);
+    if (before === undefined) return 'not-found';
+    // A task is stored as `assigned`, so this also answers the states up to that one, which cannot be sent.
+    if (hasReached(before, sent.state)) return 'unchanged';
+    await send({ ...ref, pool: before.pool }, sent);
+    return outcomeOf(connection, before, sent.state, waitMs);
+  }
+  return reportTask as PoollessReport['reportTask'] & Send;
+}
+
+function hasReached(task: Task, state: TaskState): boolean {
+  return isTerminal(task.state) || compareStates(state, task.state) <= 0;
+}
+
+/** Listing the pools reads their whole table, so they are listed again only if none of them has the task. */
+function taskFinder(connection: Connection): (ref: Ref) => Promise<Task | undefined> {
+  let pools: readonly PoolName[] = [];
+  const search = async (ref: Ref) => {
+    const keys = pools.map((pool) => ({ slotKey: slotKeyOf(pool, ref), taskId: ref.taskId }));
+    const found = (await readTasks(connection, keys)).filter(({ nodeId }) => nodeId === ref.nodeId);
+    if (found.length > 1) throw inSeveralPools(`task ${ref.taskId}`, found.map(({ pool }) => pool).sort());
+    return found[0];
+  };
+  return async (ref) => {
+    const known = pools.length > 0 ? await search(ref) : undefined;
+    if (known) return known;
+    pools = await candidatePools(connection);
+    return search(ref);
+  };
+}
+
+async function outcomeOf(connection: Connection, task: Task, state: TaskState, waitMs: number): Promise<ReportOutcome> {
+  const deadline = performance.now() + waitMs;
+  for (let ms = FIRST_PAUSE_MS; performance.now() < deadline; ms = Math.min(2 * ms, LONGEST_PAUSE_MS)) {
+    await pause(ms);
+    const [now] = await readTasks(connection, [task]);
+    // The reaper may delete a task as soon as it has ended, and its id may then be used again.
+    if (now?.createdAt !== task.createdAt) return isTerminal(state) ? 'applied' : 'not-found';
+    if (hasReached(now, state)) return now.stateTimes[state] === undefined ? 'unchanged' : 'applied';
+  }
+  throw new RetryError(
+    `the report about task ${task.taskId} was sent, but not applied within ${waitMs} ms; it may take effect yet, and ` +
+      'may be repeated. If it never does, the event Report Rejected says why',
+  );
+}

@@ -16,8 +16,15 @@ it.each([
   expect(spellings.map(readAddress)).toEqual(spellings.map(() => address));
 });
 
-it('a node cannot reserve port 0, and nobody can name a text that is no address', () => {
-  expect(() => accountWith({ reservedPorts: '0-10' })).toThrow('from 1 to 65535');
+it.each([
+  ['0-1023', '1-1023'],
+  ['22,0,0 - 10,100', '22,1 - 10,100'],
+  ['0', ''],
+])('a node that reserves %s is stored with "%s"', (given, stored) => {
+  expect(accountWith({ reservedPorts: given })).toEqual(accountWith({ reservedPorts: stored }));
+});
+
+it('nobody can name a text that is no address', () => {
   expect(() => placementOf('t', { ports: [{ ip: 'eth0', value: 1 }] })).toThrow('an IPv4 or IPv6 address');
   expect(() => accountWith({ addresses: [{ ip: 'eth0' }] })).toThrow('an IPv4 or IPv6 address');
 });

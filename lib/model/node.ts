@@ -3,7 +3,7 @@ import { nodeId, poolName } from '../ids.ts';
 import { flag, integer, listOf, objectOf, oneOf, recordOf, text } from '../schema.ts';
 import { BOUNDS } from '../settings.ts';
 import { addressText } from './address.ts';
-import { parsePortRanges } from './ports.ts';
+import { parsePortRanges, withoutPortZero } from './ports.ts';
 import { resourcesSchema } from './resources.ts';
 
 export const NODE_STATUSES = ['initializing', 'ready', 'disconnected', 'down'] as const;
@@ -13,6 +13,7 @@ export const ELIGIBILITIES = ['eligible', 'ineligible'] as const;
 export type Eligibility = (typeof ELIGIBILITIES)[number];
 
 const portRanges = text(0, 1024).check(
+  z.overwrite(withoutPortZero),
   z.refine((value) => parsePortRanges(value) !== undefined, {
     error: 'ports and ranges of ports from 1 to 65535 are expected, as in "22,80-90"',
   }),

@@ -5,6 +5,12 @@ export const MAX_PORT = 65_535;
 
 export const PROTOCOLS = ['tcp', 'udp', 'sctp'] as const;
 
+/** `text` without port 0, which no task can hold: `0-1023` is `1-1023`. Readers of 6cfb372 would reject it. */
+export function withoutPortZero(text: string): string {
+  const parts = text.split(',').filter((part) => !/^\s*0+\s*(-\s*0+\s*)?$/.test(part));
+  return parts.map((part) => part.replace(/^(\s*)0+(?=\s*-)/, '$11')).join(',');
+}
+
 /**
  * Parses a text like `22,80-90`. Undefined if it is malformed, names a port outside 1..65535, or has a range that runs
  * backwards. An empty text means no ports. Nomad accepts 65536 here and then indexes past its bitmap.

@@ -97,7 +97,7 @@ export function accepted(objects: readonly TickObject[], times: CronTimes): (Acc
     const { name, spec: input } = object;
     const intrusion = intrusionOf(object, objects);
     if (intrusion !== undefined) return intrusion;
-    const read = readSpec(input, times);
+    const read = readSpec(input, times, object.uid !== undefined);
     const claim = 'problems' in read ? claimIn(input) : read.spec;
     const keys = claim === undefined ? [] : poolKeysOf(claim);
     const key = keys.find((one) => owners.has(one));

@@ -51,7 +51,7 @@ export function knownRules(
 ): Pick<LeftMachines, 'lastSpecs' | 'owners'> {
   const valid = (inputs: readonly unknown[]) =>
     inputs.flatMap((input) => {
-      const read = input === undefined ? undefined : readSpec(input, times);
+      const read = input === undefined ? undefined : readSpec(input, times, true);
       return read === undefined || 'problems' in read ? [] : [read.spec];
     });
   const deleted = [...memories].filter(([uid]) => !objects.some((object) => object.uid === uid));

@@ -26,7 +26,7 @@ export async function groupFindings(
   const bounds = { check: 'bounds', subject: object.subject };
   const writers = { check: 'other writers', subject: object.subject };
   const skip = (why: string) => [bounds, writers].map((about) => ({ ...about, ...skipped(why) }));
-  const read = readSpec(object.spec, cronTimes);
+  const read = readSpec(object.spec, cronTimes, true);
   if ('problems' in read) return skip('the object is invalid');
   const { provider, config, replicas, schedules, overrides, buffer } = read.spec;
   const names = nodegroupsOf(config);

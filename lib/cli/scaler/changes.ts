@@ -65,7 +65,7 @@ export function withOverride(override: Override): SpecChange {
 }
 
 function obstacleTo({ replicas, floor, start }: Override, spec: RawSpec): string | undefined {
-  const read = readSpec(spec, cronTimes);
+  const read = readSpec(spec, cronTimes, true);
   if ('problems' in read) {
     const problems = read.problems.map(({ path, message }) => `${path}: ${message}`);
     return `it has no effect until the object is valid: ${problems.join('; ')}`;

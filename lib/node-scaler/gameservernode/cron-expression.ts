@@ -25,8 +25,12 @@ const FIELDS: readonly Field[] = [
 
 const EXPECTED = `five fields (${FIELDS.map(({ name }) => name).join(', ')})`;
 
-/** The problem with `cron`, as a sentence that says what was expected. Undefined: there is none. */
-export function cronProblem(cron: string): string | undefined {
+/**
+ * The problem with `cron`, as a sentence that says what was expected. Undefined: there is none.
+ *
+ * @param isStored true if a cluster has it already. 7deb614 accepted texts with two readings, and they keep its reading.
+ */
+export function cronProblem(cron: string, isStored = false): string | undefined {
   if (/^\s*(CRON_)?TZ=/i.test(cron)) return `expected ${EXPECTED} without a zone: write the zone in timezone`;
   if (/^\s*@/.test(cron)) return `expected ${EXPECTED}: write the times that a name such as @daily stands for`;
   // These are the blanks that the API server knows.
@@ -43,9 +47,8 @@ export function cronProblem(cron: string): string | undefined {
       return `expected in the field for the ${field.name} a range that runs forwards, got "${wrong}": write ${split}`;
     return `expected in the field for the ${field.name} ${expectedOf(field)}, got "${wrong}"`;
   }
-  const [, , days = '', months, weekdays = ''] = fields;
-  if ((hasStarStep(days) && !isUnrestricted(weekdays)) || (hasStarStep(weekdays) && !isUnrestricted(days)))
-    return TWO_READINGS;
+  const [, , days = '', months] = fields;
+  if (!isStored && hasTwoReadings(cron)) return TWO_READINGS;
   return hasDay(fields) ? undefined : `expected a day that exists, got day of month ${days} in month ${months}`;
 }
 
@@ -67,9 +70,14 @@ function unwrapped(part: string, field: Field): string | undefined {
 }
 
 /** Vixie cron takes a field that begins with a star for unrestricted. robfig/cron does so only without a step. */
-const TWO_READINGS =
+export const TWO_READINGS =
   'has two readings: with */n in one day field, crontab starts on days that match both day fields, ' +
   'CronJob and Agones on days that match either. Write 1-31/n or 0-6/n for either, or * in one of the fields';
+
+export function hasTwoReadings(cron: string): boolean {
+  const [, , days = '', , weekdays = ''] = cron.trim().split(/\s+/);
+  return (hasStarStep(days) && !isUnrestricted(weekdays)) || (hasStarStep(weekdays) && !isUnrestricted(days));
+}
 
 function hasStarStep(field: string): boolean {
   return field.split(',').some((part) => part.startsWith('*/') && !isUnrestricted(part));

@@ -3,13 +3,20 @@ import { nearMissOf } from '../../near-miss.ts';
 import { clip, type Problem } from '../../schema.ts';
 import { SCALER } from '../../settings.ts';
 import { GROUP_KEYS } from './config.ts';
+import { hasTwoReadings, TWO_READINGS } from './cron-expression.ts';
 import { isByNodepool } from './original-design.ts';
 import { type GameServerNodeSpec, SPEC_FIELDS } from './spec.ts';
 
 /** What a valid spec says that its author may not mean. */
 export function specWarnings(spec: GameServerNodeSpec): string[] {
   const zones = new Set(abbreviationsIn(spec).map(({ zone, text }) => `timezone ${zone} ${text}`));
-  return [...wholeCluster(spec), ...zones, ...keyWarnings(spec), ...earlyShutdowns(spec)];
+  return [...wholeCluster(spec), ...zones, ...keyWarnings(spec), ...earlyShutdowns(spec), ...twoReadings(spec)];
+}
+
+function twoReadings({ schedules }: GameServerNodeSpec): string[] {
+  return schedules
+    .filter(({ cron }) => hasTwoReadings(cron))
+    .map(({ name }) => `schedule "${name}" starts on days that match either day field, but its cron ${TWO_READINGS}`);
 }
 
 /** A lead is for machines that have to start. A window that makes the pool smaller opens that much earlier too. */

@@ -150,8 +150,10 @@ export type ReadSpec =
 /**
  * Reads the spec of a GameServerNode. Returns every problem instead if there are any, each with the path of the value
  * (`spec.schedules[0].cron`), what was expected and what was found. An object with a problem is not acted on.
+ *
+ * @param isStored true if a cluster has the object already: see `cronProblem`
  */
-export function readSpec(written: unknown, times: CronTimes): ReadSpec {
+export function readSpec(written: unknown, times: CronTimes, isStored = false): ReadSpec {
   const input = withLowerProvider(withoutNulls(written, SPEC_DEPTH));
   const outcome = specSchema.safeParse(input);
   if (!outcome.success) {
@@ -161,11 +163,11 @@ export function readSpec(written: unknown, times: CronTimes): ReadSpec {
   }
   const spec = { ...outcome.data, config: withNodepool(outcome.data.provider, outcome.data.config) };
   const problems = [
-    ...spec.schedules.flatMap((one, at) => scheduleProblems(one, `spec.schedules[${at}]`, times)),
+    ...spec.schedules.flatMap((one, at) => scheduleProblems(one, `spec.schedules[${at}]`, times, isStored)),
     ...spec.overrides.flatMap((one, at) => overrideProblems(one, `spec.overrides[${at}]`)),
     ...nameProblems('spec.schedules', spec.schedules),
     ...nameProblems('spec.overrides', spec.overrides),
-    ...spec.shrinkWindows.flatMap((one, at) => scheduleProblems(one, `spec.shrinkWindows[${at}]`, times)),
+    ...spec.shrinkWindows.flatMap((one, at) => scheduleProblems(one, `spec.shrinkWindows[${at}]`, times, false)),
     ...nameProblems('spec.shrinkWindows', spec.shrinkWindows),
     ...hookProblems(spec),
     ...bufferProblems(spec),
@@ -188,8 +190,13 @@ function withoutNulls(value: unknown, depth: number): unknown {
   return Object.fromEntries(given.map(([field, member]) => [field, withoutNulls(member, depth - 1)]));
 }
 
-function scheduleProblems({ cron, timezone }: CronWindow, path: string, times: CronTimes): Problem[] {
-  const problem = cronProblem(cron);
+function scheduleProblems(
+  { cron, timezone }: CronWindow,
+  path: string,
+  times: CronTimes,
+  isStored: boolean,
+): Problem[] {
+  const problem = cronProblem(cron, isStored);
   return [
     ...(problem === undefined ? [] : [{ path: `${path}.cron`, message: problem }]),
     ...(times.hasZone(timezone)

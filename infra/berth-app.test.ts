@@ -248,7 +248,7 @@ describe('berthApp', () => {
 
 describe('a context value', () => {
   test.each([
-    ['clusters', [{ name: 'game', region: 'eu-central-1' }], '"clusters": [{"name":"game","region":"eu-central-1"}]'],
+    ['Clusters', [{ name: 'game', region: 'eu-central-1' }], '"clusters": [{"name":"game","region":"eu-central-1"}]'],
     ['Prefix', 'Staging', '"prefix": "Staging"'],
     ['alarmTopic', 'arn', '"alarmTopicArn"'],
     ['deletionProtection', 'true', '"deletionProtection": true'],

@@ -2,9 +2,10 @@ import type { App } from 'aws-cdk-lib';
 import { closestMatch } from 'leven';
 import { deploymentOf, deploymentSchema } from './deployment.ts';
 import { DEPLOYMENT_FILE } from './deployment-file.ts';
+import { DEPRECATED_KEYS } from './deprecated-context.ts';
 import { SettingsError } from './rules.ts';
 
-/** The only context value of Berth: the file with the settings of the deployment. */
+/** The context value that names the file with the settings of the deployment. */
 const FILE_KEY = 'settings';
 
 /** Context keys without a colon that belong to the CDK command line (`cdk acknowledge`, `cdk cli-telemetry`). */
@@ -17,12 +18,12 @@ const MOST_SLIPS = 3;
  * The path given with `-c settings=FILE`; undefined if there is none. CDK's own flags, lookups and options have a colon in
  * their names.
  *
- * @throws SettingsError for every other key: a setting that somebody typed would be gone with the next deployment, and with
- * it what it had made; a misspelt one would silently have no effect.
+ * @throws SettingsError for every other key that is not deprecated: a setting that somebody typed would be gone with the
+ * next deployment, and with it what it had made; a misspelt one would silently have no effect.
  */
 export function settingsFileOf(app: App): string | undefined {
   const given = app.node.getAllContext() as Readonly<Record<string, unknown>>;
-  const known = [FILE_KEY, ...CDK_KEYS];
+  const known = [FILE_KEY, ...CDK_KEYS, ...DEPRECATED_KEYS];
   const unknown = Object.keys(given).filter((key) => !key.includes(':') && !known.includes(key));
   if (unknown.length > 0) throw new SettingsError(unknown.map((key) => problemOf(key, given[key])));
   const file = given[FILE_KEY];

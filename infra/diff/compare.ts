@@ -1,6 +1,7 @@
 import { Writable } from 'node:stream';
 import { formatDifferences, fullDiff, type TemplateDiff } from '@aws-cdk/cloudformation-diff';
 import { DEPLOYMENT_FILE } from '../deployment-file.ts';
+import { upgradeWarnings } from './format-1.ts';
 import { type Loss, lossesIn } from './losses.ts';
 import { jobsLeftOut, type LostSetting, lostSettings } from './lost-settings.ts';
 import { reasonToKeep } from './reasons.ts';
@@ -21,6 +22,7 @@ export function compare(before: Templates, after: Templates, file: string): Comp
   const changes: string[] = [];
   const chosen = file === DEPLOYMENT_FILE ? '' : ` -c settings=${file}`;
   const warnings = prefixWarnings(before, after, file);
+  let isUpgrade = false;
   for (const [stack, next] of after) {
     const old = before.get(stack);
     if (old === undefined) {
@@ -29,7 +31,10 @@ export function compare(before: Templates, after: Templates, file: string): Comp
     }
     const diff = fullDiff(comparable(old), comparable(next));
     const settings = lostSettings(settingsOf(old), settingsOf(next));
-    warnings.push(...lossWarnings(lossesIn(diff), settings, { stack, file }));
+    const upgrade = upgradeWarnings(stack, settingsOf(old).prefix, old.Resources, next.Resources);
+    isUpgrade ||= upgrade.length > 0;
+    const losses = lossesIn(diff).filter((loss) => !upgrade.some((one) => one.explains(loss)));
+    warnings.push(...upgrade.map(({ text }) => text), ...lossWarnings(losses, settings, { stack, file }));
     changes.push(diff.isEmpty ? `${stack} does not change.` : `${stack} changes:\n\n${listed(diff)}`);
     if (diff.permissionsBroadened) changes.push(`${stack} has new permissions: see the lines with + under IAM above.`);
   }
@@ -42,7 +47,7 @@ export function compare(before: Templates, after: Templates, file: string): Comp
     ...warnings,
     ...jobHints(before, after, chosen),
     ...protectionHints(before, after, file),
-    verdict,
+    isUpgrade ? 'This is an upgrade from 7deb614. Deploy it by the steps of docs/upgrading.md.' : verdict,
   ];
   return { text: parts.join('\n\n'), loses: warnings.length > 0 };
 }

@@ -14,8 +14,13 @@ export interface Loss {
   readonly text: string;
 }
 
-/** Properties that another one may replace: a queue has either a key of AWS or one of the user. */
-const SUCCESSORS: Readonly<Record<string, string>> = { SqsManagedSseEnabled: 'KmsMasterKeyId' };
+/** Properties that another one may replace: a queue has either a key of AWS or one of the user, and an alarm one metric or several. */
+const SUCCESSORS: Readonly<Record<string, string>> = {
+  SqsManagedSseEnabled: 'KmsMasterKeyId',
+  ...Object.fromEntries(
+    ['Dimensions', 'MetricName', 'Namespace', 'Period', 'Statistic'].map((name) => [name, 'Metrics']),
+  ),
+};
 
 /** All losses among the resources. A change to another value is none, unless AWS replaces the resource for it. */
 export function lossesIn({ resources }: TemplateDiff): Loss[] {

@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { parseDocument } from 'yaml';
 import type { Deployment } from '../deployment.ts';
 import { SETTINGS_KEY } from '../recorded-settings.ts';
+import { settingsOfFormat1 } from './format-1.ts';
 
 /** A resource of a template. */
 export interface TemplateResource {
@@ -39,8 +40,10 @@ export function parseTemplate(text: string): Template | undefined {
   const body = parsed?.TemplateBody ?? parsed;
   if (typeof body === 'string') return parseTemplate(body);
   const template = body as Partial<Template> | undefined;
-  const isOfBerth = template?.Resources && typeof template.Metadata?.[SETTINGS_KEY]?.prefix === 'string';
-  return isOfBerth ? (template as Template) : undefined;
+  if (!template?.Resources) return undefined;
+  if (typeof template.Metadata?.[SETTINGS_KEY]?.prefix === 'string') return template as Template;
+  const settings = settingsOfFormat1(template.Resources);
+  return settings && ({ ...template, Metadata: { [SETTINGS_KEY]: settings } } as Template);
 }
 
 /** The object that `text` holds. Undefined if it holds anything else. */

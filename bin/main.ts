@@ -41,7 +41,12 @@ async function operate(argv: readonly string[]): Promise<number> {
     env: process.env,
     terminal: process.stderr.isTTY ? process.stderr : undefined,
   };
-  return run(argv, io, { version: manifest.version, tools });
+  return run(argv, io, {
+    version: manifest.version,
+    tools,
+    migrateDirectory: async (path, options) =>
+      (await import('../local/migrate-directory.ts')).migrateDirectory(path, options),
+  });
 }
 
 const words = process.argv.slice(2);

@@ -57,8 +57,8 @@ export class PermanentError extends BerthError {
 
 /** The code or the deployment is wrong. Never turned into an answer. */
 export class BugError extends BerthError {
-  static override readonly brand = 'BugError';
-  override readonly name = 'BugError';
+  static override readonly brand: string = 'BugError';
+  override readonly name: string = 'BugError';
   /** True if the caller lacks the right to send the request. */
   readonly denied: boolean;
 

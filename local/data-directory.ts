@@ -2,6 +2,8 @@ import { existsSync, mkdirSync, statSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { lock } from './directory-lock.ts';
 
+export const DATABASE_FILE = 'dynamodb.sqlite';
+
 /** The directory in which one engine keeps its state. */
 export interface DataDirectory {
   readonly path: string;
@@ -30,7 +32,7 @@ export function openDataDirectory(path: string): DataDirectory {
   }
   return {
     path: directory,
-    databaseFile: join(directory, 'dynamodb.sqlite'),
+    databaseFile: join(directory, DATABASE_FILE),
     queuesFile: join(directory, 'queues.jsonl'),
     checkpointsFile: join(directory, 'streams.json'),
     logFile: join(directory, 'engine.log'),

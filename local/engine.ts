@@ -23,7 +23,8 @@ import type { MovableClock } from './functions/movable-clock.ts';
 import { startFunctions } from './functions/start-functions.ts';
 import { clientEnvironment, type EksEndpoints, type Endpoints } from './local-environment.ts';
 import { LogFile, type LogLine } from './log.ts';
-import { startSqs } from './start-sqs.ts';
+import { migrateAtStart } from './migrate-data.ts';
+import { sqsOnDemand } from './start-sqs.ts';
 import { synthesize } from './synthesize.ts';
 import { readCloudAssembly } from './template/cloud-assembly.ts';
 import { defineEventBuses } from './template/event-buses.ts';
@@ -32,8 +33,8 @@ import { checkTypes } from './template/known-types.ts';
 import { defineRoles } from './template/roles.ts';
 import { Resources } from './template/scope.ts';
 
-const REGION = 'us-east-1';
-const ACCOUNT = '000000000000';
+export const REGION = 'us-east-1';
+export const ACCOUNT = '000000000000';
 /** Limit of concurrent invocations of a function: more than a developer's machine has cores. */
 const MAX_CONCURRENCY = 8;
 const GRACE_MS = 10_000;
@@ -116,7 +117,7 @@ export interface Engine {
  * ports are free ones of the loopback address, so several engines can run at a time. If this process ends without `stop`,
  * even by `kill -9`, only the data directory remains.
  *
- * @throws Error when the data directory is in use, there is no DynamoDB for this platform, or the engine does not support a
+ * @throws Error when the data directory is in use or cannot be migrated, there is no DynamoDB for this platform, or the engine does not support a
  * part of the template. Nothing remains then
  */
 export async function startEngine(options: EngineOptions = {}): Promise<Engine> {
@@ -147,10 +148,12 @@ async function start(options: EngineOptions, cleanup: Cleanup): Promise<Engine> 
 
   progress('creating tables and queues');
   const access = options.eks?.access ?? new AccessControl(ACCOUNT);
+  const queues = { endpoint: foreign.sqs, journalFile: data?.queuesFile, clock: options.clock ?? systemClock, access };
+  const startQueues = sqsOnDemand(resources, queues, cleanup);
+  await migrateAtStart({ data, resources, url: dynamodb.url, sqs: startQueues }, progress);
   const streams = await createTables(resources, dynamodb.url, cleanup);
   const meter = await startMeter(resources, { ...options, url: dynamodb.url, streams, access }, cleanup);
-  const queues = { endpoint: foreign.sqs, journalFile: data?.queuesFile, clock: options.clock ?? systemClock, access };
-  const sqs = await startSqs(resources, queues, cleanup);
+  const sqs = await startQueues();
 
   defineEventBuses(resources);
   defineRoles(resources);

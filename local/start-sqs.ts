@@ -27,8 +27,17 @@ export interface Sqs {
   readonly endWaits: (queueName: string) => void;
 }
 
+/** A function that starts SQS at its first call, and answers the same one from then on. */
+export function sqsOnDemand(resources: Resources, options: SqsOptions, cleanup: Cleanup): () => Promise<Sqs> {
+  let started: Promise<Sqs> | undefined;
+  return () => {
+    started ??= startSqs(resources, options, cleanup);
+    return started;
+  };
+}
+
 /** Starts SQS, or uses the one at `endpoint`, and creates the queues of the template. Defines their URLs. */
-export async function startSqs(resources: Resources, options: SqsOptions, cleanup: Cleanup): Promise<Sqs> {
+async function startSqs(resources: Resources, options: SqsOptions, cleanup: Cleanup): Promise<Sqs> {
   const declared = declaredQueues(resources);
   const { url, endWaits } =
     options.endpoint === undefined

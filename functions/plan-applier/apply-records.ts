@@ -12,6 +12,8 @@ import type { QueueRecord } from './records.ts';
 
 /** The handler's side effects besides applying plans. */
 export interface Edges {
+  /** Throws if the tables have a format that the applier does not work on. */
+  checkFormat?(records: readonly QueueRecord[]): Promise<void>;
   /** Puts a message into the quarantine queue. Throws if that fails. */
   quarantine(record: QueueRecord, reason: string): Promise<void>;
   /** Reports the plans that have a result. Never throws: nothing that is told can give a batch back. */
@@ -54,6 +56,7 @@ export async function applyRecords(
  * deliveries in which a message only waited behind others. The count comes first, because a crash writes nothing.
  */
 async function watched(records: readonly QueueRecord[], context: ApplyContext, edges: Edges): Promise<Progress> {
+  await edges.checkFormat?.(records);
   const [first] = records;
   if (!first || first.receives <= APPLIER.uncountedReceives) return apply(records, context, edges);
   const pool = await context.store.readPool(first.group as PoolName);

@@ -9,6 +9,7 @@ import type { ApplyContext, PoolCache } from '../../lib/plan-applier/apply-plans
 import { APPLIER } from '../../lib/settings.ts';
 import { countStall, highestScore, openPools } from '../../lib/store/applier-upkeep.ts';
 import { dynamoClient } from '../../lib/store/dynamo.ts';
+import { accountsOf, formatGate } from '../../lib/store/format-gate.ts';
 import type { PlanDatabase } from '../../lib/store/plan-items.ts';
 import { planStore } from '../../lib/store/plan-store.ts';
 import { makeVisible, quarantine, queueClient, sendResume } from '../../lib/store/queue.ts';
@@ -18,7 +19,7 @@ import { applyRecords, type Edges } from './apply-records.ts';
 import { logApplied, logFailure } from './log.ts';
 import { InvocationMeasure, PoolMeasure } from './measure.ts';
 import { Outbox } from './outbox.ts';
-import { batchResponse, byGroup, planRecord } from './records.ts';
+import { batchResponse, byGroup, nodesNamedIn, planRecord } from './records.ts';
 
 const logger = new Logger({ serviceName: 'plan-applier' });
 const tables = tableNamesFromEnv(process.env, ['nodes', 'tasks', 'plans', 'pools', 'rejections']);
@@ -27,6 +28,7 @@ const quarantineUrl = requiredEnv(process.env, QUEUE_ENV.quarantine);
 const outbox = new Outbox(new EventBridgeClient({ requestHandler }), requiredEnv(process.env, EVENT_BUS_ENV), logger);
 const dynamo = dynamoClient();
 const sqs = queueClient();
+const checkFormat = formatGate();
 const pools: PoolCache = new Map();
 /** When this environment last measured the gauge `plan.node_score` of each pool. */
 const scoredAt = new Map<string, EpochMs>();
@@ -60,6 +62,7 @@ export async function handler(event: SQSEvent | UpkeepEvent, context: Context): 
 
 /** Resumes open plans, whose own messages may be dead letters, and sends the events that were stored. */
 async function upkeep(db: PlanDatabase, deadline: EpochMs, invocation: InvocationMeasure): Promise<SQSBatchResponse> {
+  await checkFormat(db, async () => []);
   const open = await openPools(db);
   const now = systemClock();
   invocation.openFor(Math.max(0, ...open.map(({ openedAt }) => (now - openedAt) / 1000)));
@@ -74,6 +77,11 @@ async function upkeep(db: PlanDatabase, deadline: EpochMs, invocation: Invocatio
 /** The side effects for the records of one pool, besides applying plans. */
 function edgesOf(db: PlanDatabase, measure: PoolMeasure, invocation: InvocationMeasure): Edges {
   return {
+    checkFormat: (records) =>
+      checkFormat(
+        db,
+        accountsOf(() => nodesNamedIn(records)),
+      ),
     async quarantine(record, reason) {
       await quarantine(sqs, quarantineUrl, { ...record, reason }, db.signal);
       logger.error('plan message quarantined', { reason, messageId: record.messageId, pool: record.group });

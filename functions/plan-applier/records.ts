@@ -1,4 +1,6 @@
 import type { SQSBatchResponse, SQSRecord } from 'aws-lambda';
+import type { NodeId, PoolName } from '../../lib/ids.ts';
+import { readMessage } from '../../lib/plan-applier/plan-message.ts';
 import type { EpochMs } from '../../lib/time.ts';
 
 /** The fields of a plan queue record that the applier needs. */
@@ -33,6 +35,18 @@ export function byGroup(records: readonly QueueRecord[]): QueueRecord[][] {
   const groups = new Map<string, QueueRecord[]>();
   for (const record of records) groups.set(record.group, [...(groups.get(record.group) ?? []), record]);
   return [...groups.values()];
+}
+
+/** The nodes that the valid plans of `records` name, by pool. */
+export function nodesNamedIn(records: readonly QueueRecord[]): Map<PoolName, NodeId[]> {
+  const nodes = new Map<PoolName, NodeId[]>();
+  for (const { pool, content } of records.flatMap((record) => readMessage(record).deliveries)) {
+    if (!('plan' in content)) continue;
+    const { placements, stops, preemptions } = content.plan;
+    const named = [...placements, ...stops, ...preemptions].map(({ nodeId }) => nodeId);
+    nodes.set(pool, [...(nodes.get(pool) ?? []), ...named]);
+  }
+  return nodes;
 }
 
 /** The response that returns `failed` to the queue and deletes all other messages. */

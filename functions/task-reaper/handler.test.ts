@@ -38,6 +38,8 @@ describe('the task reaper', () => {
   it('examines each slot of a batch once, however many records name it, and no other slot', async () => {
     const { serviceId, slotKeys } = await slotsWith(3, 3);
     const [a = '', b = '', other = ''] = slotKeys;
+    // The first batch of an environment reads the format record.
+    await reaper.reap([changeOf('prod#none#0')]);
     const requests = noteRequests();
     const records = [a, b, a, a, b, a].map((slotKey) => changeOf(slotKey));
     expect(await failedOf(reaper.reap(records))).toEqual([]);

@@ -5,23 +5,26 @@ import { timeLeft } from '../../lib/aws/time-left.ts';
 import type { PoolName } from '../../lib/ids.ts';
 import { REAPER } from '../../lib/settings.ts';
 import { dynamoClient } from '../../lib/store/dynamo.ts';
+import { formatGate } from '../../lib/store/format-gate.ts';
 import { slotStore } from '../../lib/store/slot-store.ts';
 import { tableNamesFromEnv } from '../../lib/store/tables.ts';
 import { type RecentBooks, reapSlots } from '../../lib/task-reaper/reap-slots.ts';
 import { systemClock } from '../../lib/time.ts';
 import { publishReturned } from '../returned.ts';
 import { classesOf, logMalformed, logSlot, publishReaperMetrics } from '../slot-telemetry.ts';
-import { changedSlots, failuresOf } from './records.ts';
+import { changedSlots, failuresOf, formatsOf } from './records.ts';
 
 const logger = new Logger({ serviceName: 'task-reaper' });
 const tables = tableNamesFromEnv(process.env, ['tasks', 'services', 'nodes', 'pools']);
 const dynamo = dynamoClient();
+const checkFormat = formatGate();
 const shards = new Map<PoolName, number>();
 const recent: RecentBooks = new Map();
 
 /** Deletes tasks of the slots that changed in this batch of the stream. Examines each slot once and reads no others. */
 export async function handler(event: DynamoDBStreamEvent, context: Context): Promise<DynamoDBBatchResponse> {
   const { signal, deadline } = timeLeft(context, REAPER);
+  await checkFormat({ dynamo, tables, signal }, async () => formatsOf(event.Records));
   const { slots, malformed } = changedSlots(event.Records);
   const outcomes = await reapSlots(slots, {
     store: slotStore(dynamo, tables, shards, signal),

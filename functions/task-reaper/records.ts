@@ -1,5 +1,6 @@
 import type { AttributeValue, DynamoDBRecord } from 'aws-lambda';
 import type { SlotKey } from '../../lib/model/task.ts';
+import { formatOfTask } from '../../lib/store/format.ts';
 import type { Malformed, SlotOutcome, SlotRequest } from '../../lib/task-reaper/reap-slots.ts';
 
 /** A slot that records of a batch are about. */
@@ -32,6 +33,13 @@ export function changedSlots(records: readonly DynamoDBRecord[]): {
     });
   }
   return { slots: [...slots.values()], malformed };
+}
+
+/** The formats of the tasks that the records show. */
+export function formatsOf(records: readonly DynamoDBRecord[]): number[] {
+  return records.map(({ dynamodb: { NewImage: task = {} } = {} }) =>
+    formatOfTask({ pool: task.pool?.S, serviceId: task.serviceId?.S, slotKey: task.slotKey?.S }),
+  );
 }
 
 const textOf = (value: AttributeValue | undefined) => (value?.S === undefined || value.S === '' ? undefined : value.S);

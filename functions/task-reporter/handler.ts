@@ -5,6 +5,7 @@ import { requestHandler } from '../../lib/aws/requests.ts';
 import { timeLeft } from '../../lib/aws/time-left.ts';
 import { REPORTER } from '../../lib/reporter-settings.ts';
 import { dynamoClient } from '../../lib/store/dynamo.ts';
+import { formatGate, someAccounts } from '../../lib/store/format-gate.ts';
 import { makeVisible, quarantine, queueClient } from '../../lib/store/queue.ts';
 import { reporterContext } from '../../lib/store/report-store.ts';
 import { EVENT_BUS_ENV, QUEUE_ENV, requiredEnv, tableNamesFromEnv } from '../../lib/store/tables.ts';
@@ -23,6 +24,7 @@ const queueUrl = requiredEnv(process.env, QUEUE_ENV.reports);
 const deadLettersUrl = requiredEnv(process.env, QUEUE_ENV.reportsDead);
 const eventBus = requiredEnv(process.env, EVENT_BUS_ENV);
 const dynamo = dynamoClient();
+const checkFormat = formatGate();
 const bus = new EventBridgeClient({ requestHandler });
 const sqs = queueClient();
 
@@ -40,6 +42,7 @@ export async function handler(
     count: (what, count) => telemetry.count(what, count),
   };
   try {
+    await checkFormat({ dynamo, tables, signal }, someAccounts);
     if ('Records' in event) return await applyRecords(event.Records, context, signal);
     await checkHeartbeats(context);
     return undefined;

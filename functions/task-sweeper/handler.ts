@@ -3,11 +3,13 @@ import { Logger } from '@aws-lambda-powertools/logger';
 import type { Context, SQSBatchResponse, SQSEvent, SQSRecord } from 'aws-lambda';
 import { timeLeft } from '../../lib/aws/time-left.ts';
 import type { PoolName } from '../../lib/ids.ts';
+import { replacedPages } from '../../lib/migration/old-pages.ts';
 import { SWEEPER } from '../../lib/settings.ts';
 import { dynamoClient } from '../../lib/store/dynamo.ts';
+import { formatGate, readFormatRecord, someTasks } from '../../lib/store/format-gate.ts';
 import { makeVisible, quarantine, queueClient } from '../../lib/store/queue.ts';
 import { slotStore } from '../../lib/store/slot-store.ts';
-import { sweepStore } from '../../lib/store/sweep-store.ts';
+import { sendPage, sweepStore } from '../../lib/store/sweep-store.ts';
 import { QUEUE_ENV, requiredEnv, tableNamesFromEnv } from '../../lib/store/tables.ts';
 import type { SweepPage } from '../../lib/task-reaper/sweep.ts';
 import { PageError, type PageOutcome, runPage } from '../../lib/task-reaper/sweep-page.ts';
@@ -22,6 +24,7 @@ const queueUrl = requiredEnv(process.env, QUEUE_ENV.sweep);
 const failuresUrl = requiredEnv(process.env, QUEUE_ENV.reaperFailures);
 const dynamo = dynamoClient();
 const sqs = queueClient();
+const checkFormat = formatGate();
 const shards = new Map<PoolName, number>();
 
 /** Runs the received pages of sweeps, each on its own. */
@@ -60,8 +63,15 @@ function receivesOf({ attributes }: SQSRecord): number {
 }
 
 async function handlePage(record: SQSRecord, deadline: EpochMs, signal: AbortSignal): Promise<void> {
+  const db = { dynamo, tables, signal };
+  await checkFormat(db, someTasks);
+  // The queue's clock is AWS's, like that of the applier. The clock of the client that scales may be wrong by hours.
+  const sentAt = Number(record.attributes.SentTimestamp) as EpochMs;
   const read = readPage(record.body);
   if ('reason' in read) {
+    const replaced = await replacedPages(record.body, sentAt, () => readFormatRecord(db));
+    for (const page of replaced) await sendPage(sqs, queueUrl, page, { signal });
+    if (replaced.length > 0) return;
     const { messageId, body, eventSourceARN } = record;
     await quarantine(
       sqs,
@@ -72,8 +82,6 @@ async function handlePage(record: SQSRecord, deadline: EpochMs, signal: AbortSig
     logger.error('message is no page of a sweep; it is moved to the failure queue', { messageId, reason: read.reason });
     return;
   }
-  // The queue's clock is AWS's, like that of the applier. The clock of the client that scales may be wrong by hours.
-  const sentAt = Number(record.attributes.SentTimestamp) as EpochMs;
   const cascades = read.page.reason === 'scaled-away' || read.page.reason === 'service-removed';
   const page = cascades ? { placedBefore: sentAt, ...read.page } : read.page;
   const receives = receivesOf(record);

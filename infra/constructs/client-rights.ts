@@ -71,6 +71,14 @@ export function operatorStatements(arns: StateArns, jobs: readonly BerthJob[]): 
   ];
 }
 
+/** What `berth migrate` needs besides the permissions of an operator. */
+export function migrationStatements({ tableArn }: StateArns): iam.PolicyStatement[] {
+  return [
+    allow('FindOldItems', (['nodes', 'plans', 'rejections'] as const).map(tableArn), dynamodb('Scan')),
+    allow('DeleteOldKeys', (['tasks', 'services'] as const).map(tableArn), dynamodb('DeleteItem')),
+  ];
+}
+
 /**
  * What `berth scaler` reads. Clusters with a role of their own are left out: that role can end machines, so its trust
  * policy decides who may assume it.

@@ -43,6 +43,11 @@ export const commonSchema = objectOf({
    * need. A new account may have only 10. Default: enough for each job's own limit.
    */
   maxConcurrency: z.optional(integer(10, 1_000_000)),
+  /**
+   * True while `berth migrate` runs: no queue, stream or schedule starts a function, and the tasks have no index by
+   * service, so that the next deployment can make it with another key. Default: false.
+   */
+  upgrading: z.optional(flag),
 });
 
 export type CommonSettings = z.output<typeof commonSchema>;

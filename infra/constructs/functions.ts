@@ -1,4 +1,6 @@
 import type * as kms from 'aws-cdk-lib/aws-kms';
+import { CfnEventSourceMapping } from 'aws-cdk-lib/aws-lambda';
+import { CfnSchedule } from 'aws-cdk-lib/aws-scheduler';
 import type * as sns from 'aws-cdk-lib/aws-sns';
 import type { Construct } from 'constructs';
 import { withinLimits } from './account-limits.ts';
@@ -67,5 +69,14 @@ export function addFunctions(scope: Construct, props: FunctionsProps): void {
     scaler: scaler && { fn: scaler.fn, clusters },
   });
   if (encryptionKey !== undefined) encryptWith(scope, encryptionKey.keyArn);
+  if (props.upgrading) pause(scope);
   acknowledgeServerless(scope);
+}
+
+/** Messages wait in their queues, and are not received. The rules for events of machines go on, since nothing keeps those. */
+function pause(scope: Construct): void {
+  for (const one of scope.node.findAll()) {
+    if (one instanceof CfnEventSourceMapping) one.enabled = false;
+    if (one instanceof CfnSchedule) one.state = 'DISABLED';
+  }
 }

@@ -60,6 +60,13 @@ export interface BerthControlPlaneProps {
    */
   readonly maxConcurrency?: number | undefined;
   /**
+   * True while `berth migrate` runs: no queue, stream or schedule starts a function, and the tasks have no index by
+   * service, so that the next deployment can make it with another key.
+   *
+   * @default false
+   */
+  readonly upgrading?: boolean | undefined;
+  /**
    * Gets a message when an alarm starts and when it ends. A topic of this app gets a policy that lets the account's
    * alarms publish; an imported one must allow that already.
    *

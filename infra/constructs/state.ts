@@ -6,7 +6,7 @@ import type * as kms from 'aws-cdk-lib/aws-kms';
 import * as sqs from 'aws-cdk-lib/aws-sqs';
 import type { Construct } from 'constructs';
 import { PLATFORM } from '../../lib/settings.ts';
-import { TABLES, type TableName } from '../../lib/store/tables.ts';
+import { BY_SERVICE_INDEX, TABLES, type TableName } from '../../lib/store/tables.ts';
 import { acknowledge } from './acknowledge.ts';
 import type { CommonSettings } from './common-settings.ts';
 import { encryptWith } from './encryption.ts';
@@ -95,6 +95,8 @@ class State implements BerthState {
       removalPolicy: KEPT,
     });
     for (const index of definition.indexes) {
+      // CloudFormation cannot change the key of an index, and one update may only create or delete one.
+      if (this.props.upgrading && index.name === BY_SERVICE_INDEX) continue;
       table.addGlobalSecondaryIndex({
         indexName: index.name,
         partitionKey: stringKey(index.partitionKey),

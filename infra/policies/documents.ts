@@ -3,6 +3,7 @@ import { DEFAULT_PREFIX, queuePhysicalName, tablePhysicalName } from '../../lib/
 import {
   agentStatements,
   doctorStatements,
+  migrationStatements,
   operatorStatements,
   scalerOperatorStatements,
   workerStatements,
@@ -40,6 +41,7 @@ export function policyDocuments(): Readonly<Record<string, object>> {
     worker: ofIdentity(workerStatements(ARNS, POOLS)),
     agent: ofIdentity(agentStatements(ARNS, POOLS)),
     operator: ofIdentity(operatorStatements(ARNS, BERTH_JOBS)),
+    migrate: ofIdentity(migrationStatements(ARNS)),
     'scaler-operator': ofIdentity(scalerOperatorStatements(ARNS, PLACE, CLUSTERS)),
     doctor: ofIdentity(doctorStatements(PLACE, eventBusPhysicalName(DEFAULT_PREFIX), CLUSTERS)),
     'scaler-cluster-role': ofIdentity([...reading(PLACE, CLUSTERS), ...changing(PLACE, CLUSTERS)]),

@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import type { AuditReport } from '../client/index.ts';
+import type { AuditReport } from '../client/operator/audit.ts';
 import { type Cli, type CommonOptions, commandOf } from './context.ts';
 import { EXIT, showProgress } from './io.ts';
 import { countedNoun, table, time } from './table.ts';
@@ -25,12 +25,12 @@ export function auditCommand(cli: Cli): Command {
 }
 
 /** True if nothing is left for the operator to do in the pool. Unprotected tables may be wanted, such as in a test account. */
-function isFine({ drifts, unsettled, homeless, volumes, overcommitted }: AuditReport): boolean {
+export function isFine({ drifts, unsettled, homeless, volumes, overcommitted }: AuditReport): boolean {
   const whole = [...drifts, ...volumes].every(({ mended, drift }) => mended && drift.every(({ mendable }) => mendable));
   return whole && unsettled.length + homeless.length + overcommitted.length === 0;
 }
 
-function reportText(report: AuditReport, mend: boolean): string {
+export function reportText(report: AuditReport, mend: boolean): string {
   const { nodes, tasks, unsettled, homeless, overcommitted, openPlan, unprotectedTables } = report;
   const drifts = [...report.drifts, ...report.volumes.map((volume) => ({ ...volume, nodeId: '(pool)' }))];
   const parts = [`read ${countedNoun(nodes, 'node')} and ${countedNoun(tasks, 'unreleased task')}`];

@@ -5,6 +5,7 @@ import { doctorCommand } from './doctor/command.ts';
 import { envCommand } from './env-command.ts';
 import { failureOf } from './failure.ts';
 import { EXIT, type ExitStatus, type Io, readableIo } from './io.ts';
+import { migrateCommand } from './migrate-command.ts';
 import { nodeCommands, snapshotCommand } from './node-commands.ts';
 import { rejectRepeats, withGlobalsMoved } from './options.ts';
 import { planCommands } from './plan-commands.ts';
@@ -56,6 +57,7 @@ export async function run(argv: readonly string[], given: Io, installation?: Ins
   program.addCommand(whyCommand(cli));
   program.addCommand(auditCommand(cli));
   program.addCommand(sweepCommand(cli));
+  program.addCommand(migrateCommand(cli, installation));
   if (installation) program.version(installation.version, '--version', 'show the version');
   for (const tool of installation?.tools ?? []) program.addCommand(listedTool(tool));
   for (const command of everyCommand(program)) {

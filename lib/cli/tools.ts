@@ -1,4 +1,5 @@
 import { Command } from 'commander';
+import type { MigrateOptions, MigrationReport } from '../migration/migrate.ts';
 import { BadInputError } from './io.ts';
 
 /** A command that stands outside of lib and reads its own options, such as `berth up`. */
@@ -13,6 +14,8 @@ export interface Tool {
 export interface Installation {
   readonly version: string;
   readonly tools: readonly Tool[];
+  /** Migrates a data directory of the local engine. */
+  migrateDirectory?(path: string, options: Pick<MigrateOptions, 'dryRun' | 'onProgress'>): Promise<MigrationReport>;
 }
 
 /** Runs the tool that `argv` begins with, or shows its help. Answers undefined if `argv` names none. */

@@ -3,6 +3,7 @@ import type { DynamoDBDocumentClient } from '@aws-sdk/lib-dynamodb';
 import { type PoolName, poolName } from '../ids.ts';
 import { parsed } from '../schema.ts';
 import { dynamoClient } from '../store/dynamo.ts';
+import { guardWrites } from '../store/format-gate.ts';
 import { QUEUE_ENV, type QueueName, requiredEnv, type TableNames, tableNamesFromEnv } from '../store/tables.ts';
 import { type Clock, systemClock } from '../time.ts';
 import { correctedClock } from './system-time.ts';
@@ -66,6 +67,7 @@ export function openConnection({ env = process.env, clock = systemClock, pool }:
   const tables = tableNamesFromEnv(env, ['nodes', 'tasks', 'plans', 'pools']);
   const planQueueUrl = requiredEnv(env, QUEUE_ENV.plans);
   const dynamo = dynamoClient({ ...configOf(env, env.AWS_ENDPOINT_URL_DYNAMODB), maxAttempts: MAX_ATTEMPTS });
+  guardWrites(dynamo, tables);
   return {
     dynamo,
     sqs: sqsClient(env),

@@ -9,6 +9,7 @@ export const FORMAT_KEY = '#format';
 /** Thrown, before anything is written, when the tables have a format that this release does not work on. */
 export class FormatError extends BugError {
   static override readonly brand = 'FormatError';
+  override readonly name = 'FormatError';
   /** The format of the tables, as it is stored. */
   readonly format: unknown;
 
@@ -18,7 +19,6 @@ export class FormatError extends BugError {
       : 'use the release that is deployed, or a later one';
     super(`the tables have format ${JSON.stringify(format)}, and this Berth works on format ${FORMAT}: ${advice}`);
     this.format = format;
-    Object.assign(this, { name: 'FormatError' });
   }
 }
 

@@ -3,8 +3,10 @@ import {
   DescribeTableCommand,
   DescribeTimeToLiveCommand,
   type DynamoDBClient,
+  type GlobalSecondaryIndexDescription,
   ResourceNotFoundException,
   type TableDescription,
+  UpdateTableCommand,
   UpdateTimeToLiveCommand,
   waitUntilTableExists,
 } from '@aws-sdk/client-dynamodb';
@@ -23,9 +25,9 @@ export interface CreatedTable {
 const ACTIVE_SECONDS = 30;
 
 /**
- * Creates `table` if it is missing.
+ * Creates `table` if it is missing, and builds the indexes that it lacks or has with other keys.
  *
- * @throws Error when the table exists with other keys or indexes, because then its data belong to another version of Berth
+ * @throws Error when the table exists with other keys, because then its data belong to another version of Berth
  */
 export async function createTable(client: DynamoDBClient, table: DeclaredTable): Promise<CreatedTable> {
   let found = await describe(client, table.name);
@@ -33,7 +35,9 @@ export async function createTable(client: DynamoDBClient, table: DeclaredTable):
     await client.send(new CreateTableCommand(table.create));
     await waitUntilTableExists({ client, maxWaitTime: ACTIVE_SECONDS }, { TableName: table.name });
     found = await describe(client, table.name);
-  } else if (keysOf(found) !== keysOf(table.create)) {
+  } else if (schemaOf(found) === schemaOf(table.create)) {
+    await rebuildIndexes(client, found, table);
+  } else {
     throw new Error(
       `table ${table.name} has other keys or indexes than this version of Berth: ${keysOf(found)}, expected ` +
         `${keysOf(table.create)}. Use another data directory, or delete this one with all that is in it`,
@@ -45,6 +49,20 @@ export async function createTable(client: DynamoDBClient, table: DeclaredTable):
     (one.KeyType ?? '').localeCompare(other.KeyType ?? ''),
   );
   return { name, streamArn: found?.LatestStreamArn, keys: keys.map((key) => key.AttributeName ?? ''), ttlAttribute };
+}
+
+/** An index holds no data of its own. As on AWS, one request deletes or creates one. */
+async function rebuildIndexes(client: DynamoDBClient, found: TableDescription, table: DeclaredTable): Promise<void> {
+  const { TableName, AttributeDefinitions, GlobalSecondaryIndexes: wanted = [] } = table.create;
+  const present = found.GlobalSecondaryIndexes ?? [];
+  const isIn = (indexes: readonly Index[], index: Index) => indexes.map(indexText).includes(indexText(index));
+  for (const { IndexName } of present.filter((index) => !isIn(wanted, index))) {
+    await client.send(new UpdateTableCommand({ TableName, GlobalSecondaryIndexUpdates: [{ Delete: { IndexName } }] }));
+  }
+  for (const Create of wanted.filter((index) => !isIn(present, index))) {
+    const GlobalSecondaryIndexUpdates = [{ Create }];
+    await client.send(new UpdateTableCommand({ TableName, AttributeDefinitions, GlobalSecondaryIndexUpdates }));
+  }
 }
 
 async function describe(client: DynamoDBClient, name: string): Promise<TableDescription | undefined> {
@@ -64,11 +82,12 @@ async function enableExpiry(client: DynamoDBClient, name: string, attribute: str
   await client.send(new UpdateTimeToLiveCommand({ TableName: name, TimeToLiveSpecification }));
 }
 
-/** The keys and indexes of a table in one line. They cannot be changed once the table has data. */
+type Index = Pick<GlobalSecondaryIndexDescription, 'IndexName' | 'KeySchema'>;
+
+const schemaOf = ({ KeySchema = [] }: Index) => KeySchema.map((key) => key.AttributeName).join('/');
+const indexText = (index: Index) => `${index.IndexName} ${schemaOf(index)}`;
+
+/** The keys and indexes of a table in one line. */
 function keysOf(table: TableDescription | DeclaredTable['create']): string {
-  const schema = (keys: TableDescription['KeySchema']) => (keys ?? []).map((key) => key.AttributeName).join('/');
-  const named = (table.GlobalSecondaryIndexes ?? [])
-    .map((index) => `${index.IndexName} ${schema(index.KeySchema)}`)
-    .sort();
-  return [schema(table.KeySchema), ...named].join(', ');
+  return [schemaOf(table), ...(table.GlobalSecondaryIndexes ?? []).map(indexText).sort()].join(', ');
 }

@@ -12,6 +12,7 @@ import { input } from './input.ts';
 import { large } from './large.ts';
 import { latency } from './latency.ts';
 import { life } from './life.ts';
+import { migration } from './migrate.ts';
 import { pools } from './pools.ts';
 import { ports } from './ports.ts';
 import { push } from './push.ts';
@@ -46,6 +47,7 @@ const BENCHES: Readonly<Record<string, (engine: () => Promise<Bed>, onProgress: 
   reports: async (engine) => reports(await engine()),
   input: async (engine) => input(await engine()),
   reaper: async () => reaper((points) => drawn.push(...points)),
+  migrate: async (_engine, onProgress) => migration(onProgress),
   scaler: async (_engine, onProgress) => scaler(onProgress),
 };
 

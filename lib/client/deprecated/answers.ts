@@ -74,15 +74,15 @@ export interface Discarded extends letters.Discarded {
 
 /** Messages of the quarantine queue, or of the dead-letter queue of the plan queue. */
 export interface QueueMessages extends messages.QueueMessages {
-  list(...args: Parameters<messages.QueueMessages['list']>): Promise<QueueMessage[]>;
-  redrive(...args: Parameters<messages.QueueMessages['redrive']>): Promise<Redriven[]>;
+  list(options?: { readonly limit?: number }): Promise<QueueMessage[]>;
+  redrive(which: 'all' | readonly string[], options?: { readonly again?: boolean }): Promise<Redriven[]>;
 }
 
 /** The dead-letter queue of the plan queue. */
 export interface DeadLetters extends letters.DeadLetters {
   list: QueueMessages['list'];
   redrive: QueueMessages['redrive'];
-  discard(...args: Parameters<letters.DeadLetters['discard']>): Promise<Discarded[]>;
+  discard(which: 'all' | readonly string[], options?: { readonly force?: boolean }): Promise<Discarded[]>;
 }
 
 /** The dead letters of the reports queue. They answer the same types as the other queues. */

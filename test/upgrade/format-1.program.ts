@@ -8,6 +8,7 @@ import {
   type ReportOutcome,
   type SetAside,
   type SetAsideMessage,
+  type Task,
 } from '../../lib/client/index.ts';
 
 type Env = Readonly<Record<string, string | undefined>>;
@@ -37,7 +38,7 @@ export async function main(env: Env): Promise<void> {
 
     const outcomes: ReportOutcome[] = [
       await agent.reportTask(task, { state: 'assigned' }),
-      await agent.reportTask(task, { state: 'running', at: Date.now() }),
+      await agent.reportTask(task, { state: 'running', at: Date.now() as Task['createdAt'] }),
       await agent.reportTask({ ...task, taskId: 'other' }, { state: 'running' }),
       await agent.reportTask(task, { state: 'complete' }),
     ];

@@ -58,7 +58,7 @@ export async function timetablesOf(
   const until = (now + days * DAY_MS) as EpochMs;
   const timetables = outcomes.map(({ name, status, problems }): PoolTimetable => {
     const state = status.conditions.find(({ type }) => type === 'Valid')?.reason ?? '';
-    const read = readSpec(specs.get(name), cronTimes, !isFile);
+    const read = readSpec(specs.get(name), cronTimes, true);
     if (problems.length > 0 || 'problems' in read) return { object: name, state, problems, well: false };
     const { spec } = read;
     const misread = isFile ? misreadZones(spec) : [];

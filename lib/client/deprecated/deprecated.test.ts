@@ -83,7 +83,11 @@ describe('a service without a pool', () => {
     expect((await recordsOf('all')).map(({ historyLimit }) => historyLimit)).toEqual(
       (await bed.berth.pools()).map(() => 3),
     );
-    expect(await bed.berth.taskHistory('all#1')).toMatchObject({ slotKey: 'all#1', limit: 3, tasks: [{}] });
+    expect(await bed.berth.taskHistory('all#1')).toMatchObject({
+      slotKey: 'all#1',
+      limit: 3,
+      tasks: [{ task: { taskId: 'all-1' } }],
+    });
     await bed.berth.removeService('all');
     expect((await recordsOf('all')).filter(({ removedAt }) => removedAt === undefined)).toEqual([]);
   });

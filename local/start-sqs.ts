@@ -7,6 +7,7 @@ import type { Cleanup } from './cleanup.ts';
 import { type CreatedQueue, createQueues } from './create-queues.ts';
 import { checkEndpoint } from './foreign-endpoint.ts';
 import { CREDENTIALS } from './local-environment.ts';
+import { migrateJournal } from './migrate-journal.ts';
 import { declaredQueues } from './template/queues.ts';
 import type { Resources } from './template/scope.ts';
 
@@ -53,6 +54,7 @@ async function startSqs(resources: Resources, options: SqsOptions, cleanup: Clea
 }
 
 async function startOwn(resources: Resources, { journalFile, clock, access }: SqsOptions, cleanup: Cleanup) {
+  if (journalFile !== undefined) await migrateJournal(journalFile);
   const queues = await Queues.open({ ...resources.place, journalFile, clock });
   cleanup.add(() => queues.close());
   const server = await startSqsServer(queues, access);

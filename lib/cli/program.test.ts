@@ -378,6 +378,7 @@ describe('berth', () => {
       'why',
       'audit',
       'sweep',
+      'migrate',
       'help',
     ]);
     expect(help.out).toMatch(/Exit status:\n {2}0 {2}done/);

@@ -160,9 +160,11 @@ const FILES: Readonly<Record<string, Holder['needed']>> = {
 const TRUST = 'scaler-cluster-role-trust';
 /** Policies that belong to a role or a key, and say who may use it. */
 const OF_RESOURCES = [TRUST, 'encryption-key'];
+/** It adds to the operator's. The tests of the migration compare both with the requests that it sends. */
+const MIGRATE = 'migrate';
 
 test('docs/policies has a file for each kind of user, and this test knows all', () => {
-  expect(policyFiles().toSorted()).toEqual([...Object.keys(FILES), ...OF_RESOURCES].toSorted());
+  expect(policyFiles().toSorted()).toEqual([...Object.keys(FILES), ...OF_RESOURCES, MIGRATE].toSorted());
 });
 
 const HOLDERS: readonly Holder[] = [

@@ -1,4 +1,4 @@
-import { cpSync, existsSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { appendFileSync, cpSync, existsSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { UpdateTableCommand } from '@aws-sdk/client-dynamodb';
@@ -54,8 +54,10 @@ async function oldDirectory(): Promise<string> {
   await berth.push(portPlan('waiting', 'n1', '10.0.0.1', 8080));
   const page = { apiVersion: 'berth/v1', kind: 'SweepPage', sweepId: 'old', reason: 'scaled-away', serviceId: 'web' };
   const MessageBody = JSON.stringify({ ...page, slots: [[2, 3]] });
-  await sqs.send(new SendMessageCommand({ QueueUrl: connection.queueUrl('sweep'), MessageBody }));
+  const sent = await sqs.send(new SendMessageCommand({ QueueUrl: connection.queueUrl('sweep'), MessageBody }));
   await stop();
+  const change = { kind: 'received', messageIds: [sent.MessageId], at: Date.now() };
+  appendFileSync(join(dataDir, 'queues.jsonl'), `${JSON.stringify([{ queue: 'Berth-sweep', change }])}\n[{"que`);
   writeFileSync(join(dataDir, 'lock'), JSON.stringify({ pid: process.pid, port: 1, token: 'gone' }));
   return dataDir;
 }

@@ -7,6 +7,7 @@ import { BugError } from '../../lib/errors.ts';
 import { migrate } from '../../lib/migration/migrate.ts';
 import { FORMAT_KEY } from '../../lib/store/format.ts';
 import { type BerthBed, startBerthBed } from '../beds/berth.ts';
+import { lacking, needless, permissionsOf, policyFile } from '../permissions/policies.ts';
 import { dumpOf, HOLDER, portPlan, type Row, rowsIn, sorted, takeOver } from './data-bed.ts';
 
 let bed: BerthBed;
@@ -33,6 +34,7 @@ async function berth(...argv: string[]) {
 async function migration(last = Number.POSITIVE_INFINITY) {
   const connection = openConnection({ env: bed.env });
   const counts = { requests: 0, sweeps: 0 };
+  const sent: Parameters<typeof permissionsOf>[0][number][] = [];
   const request = async <T>(send: () => Promise<T>) => {
     const number = ++counts.requests;
     const answer = number <= last ? await send() : undefined;
@@ -40,11 +42,20 @@ async function migration(last = Number.POSITIVE_INFINITY) {
     return answer as T;
   };
   connection.dynamo.middlewareStack.add((next) => (args) => request(() => next(args)), { step: 'initialize' });
+  connection.dynamo.middlewareStack.add(
+    (next, { commandName = '' }) =>
+      (args) => {
+        const input = JSON.parse(new TextDecoder().decode(Buffer.from((args.request as { body: string }).body)));
+        sent.push({ service: 'dynamodb', operation: commandName.replace(/Command$/, ''), input });
+        return next(args);
+      },
+    { step: 'build' },
+  );
   const sweep = () => request(async () => `sweep-${++counts.sweeps}`);
   const report = await migrate(connection, { beforeChanges: async () => undefined, sweep })
     .catch((error: Error) => (error.message === 'killed' ? undefined : Promise.reject(error)))
     .finally(() => connection.dynamo.destroy());
-  return { ...counts, report };
+  return { ...counts, sent, report };
 }
 
 let plans = 0;
@@ -123,6 +134,13 @@ test('a migration that is killed after any request and run again has the same en
     expect(killed.sweeps + again.sweeps).toBeGreaterThan(0);
     expect(again.report?.audits.map(({ drifts }) => drifts)).toEqual([[], []]);
   }
+});
+
+test('a migration needs the policy of an operator and all of migrate.json, and no more', async () => {
+  await rows.replace(dumpOf(1));
+  const needed = permissionsOf((await migration()).sent);
+  expect(lacking([policyFile('operator'), policyFile('migrate')], needed)).toEqual([]);
+  expect(needless([policyFile('migrate')], needed)).toEqual([]);
 });
 
 test('a task of no service gets a key that a service with the name of its pool had', async () => {

@@ -189,6 +189,17 @@ export const TRACKER_DEFAULTS = {
   markBurst: 10,
 } as const;
 
+/** Which rejections the tracker takes for a lost race. */
+export const RACES = {
+  /** A plan may be sent this long after a commit that its snapshot lacks. A worker that is slower is counted. */
+  excusedSeconds: 10,
+  /** An account remembers commits for longer, since plans may wait in the queue. */
+  keptSeconds: MINUTE,
+  /** Most commits that an account remembers, and most resources and holders of each. */
+  commits: 20,
+  names: 16,
+} as const;
+
 /** Limits for the history of a slot. */
 export const HISTORY = {
   /** Old tasks that a slot keeps if neither its service nor the cluster sets a limit. SwarmKit's default. */

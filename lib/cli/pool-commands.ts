@@ -89,6 +89,7 @@ interface SetOptions extends CommonOptions {
   readonly marksPerHour?: OrDefault<number>;
   readonly markBurst?: OrDefault<number>;
   readonly countAgentRejections?: boolean;
+  readonly countRaces?: boolean;
   readonly agents?: OrDefault<'trusted' | 'verified'>;
   readonly agentRoles?: OrDefault<string[]>;
   readonly heartbeat?: OrDefault<number>;
@@ -164,6 +165,11 @@ function setCommand(cli: Cli): Command {
       'count tasks that agents reject as rejections of their node (default off)',
       (value) => choice(value, ['on', 'off']) === 'on',
     )
+    .option(
+      '--count-races <on|off>',
+      'also count the rejections of workers that have lost a race for the same room (default off)',
+      (value) => choice(value, ['on', 'off']) === 'on',
+    )
     .addHelpText(
       'after',
       '\nThe value `default` resets a setting. A duration is seconds, or has units: 10m, 1h30m, 2d.',
@@ -185,7 +191,7 @@ function setCommand(cli: Cli): Command {
           throw new BadInputError(`no setting is given for pool ${name}; see: berth pool set --help`);
         }
         // One request creates the pool with its settings, so that a wrong setting leaves no pool behind.
-        const created = { pool: name, shards, settings: settingsOf(change) };
+        const created = { pool: name, shards, settings: settingsOf(change), countRaces: options.countRaces };
         const pool = await byOption(exists ? berth.changePool(name, change) : berth.registerPool(created));
         print(pool, () => `${exists ? 'changed' : 'created'}\n${fields(poolPairs(pool))}`);
         return undefined;
@@ -213,12 +219,13 @@ function changeOf(options: SetOptions): PoolChange {
     downAfterSeconds: nullable(options.downAfter),
     orphanAfterSeconds: nullable(options.orphanAfter),
     maxLostPercent: nullable(options.maxLost),
+    countRaces: options.countRaces,
     tracker: Object.keys(tracker).length === 0 ? undefined : tracker,
   });
 }
 
 /** The settings of a new pool. Settings that are to have their default are left out. */
-function settingsOf({ tracker, ...change }: PoolChange): PoolSettingsInput {
+function settingsOf({ tracker, countRaces: _beside, ...change }: PoolChange): PoolSettingsInput {
   return { ...withoutNulls(change), tracker: tracker && withoutNulls(tracker) };
 }
 
@@ -297,7 +304,7 @@ function nullable<T>(value: OrDefault<T> | undefined): T | null | undefined {
   return value === DEFAULT ? null : (value as T | undefined);
 }
 
-function poolPairs({ pool, index, shards, settings, open }: Pool): (readonly [string, Cell | undefined])[] {
+function poolPairs({ pool, index, shards, settings, open, countRaces }: Pool): (readonly [string, Cell | undefined])[] {
   return [
     ['pool', pool],
     ['index', index],
@@ -308,6 +315,7 @@ function poolPairs({ pool, index, shards, settings, open }: Pool): (readonly [st
     ['at most', marksText(settings)],
     ['stopped tasks', stopText(settings)],
     ['rejected tasks', settings.tracker.countAgentRejections ? 'count' : 'do not count'],
+    ['lost races', countRaces ? 'count' : 'do not count'],
     ['agents', agentsText(settings)],
     ['silent nodes', silenceText(settings)],
   ];

@@ -1,3 +1,4 @@
+import { additionsOf } from '../additions.ts';
 import type { NodeId, TaskId } from '../ids.ts';
 import { BOUNDS } from '../settings.ts';
 import type { EpochMs } from '../time.ts';
@@ -69,6 +70,18 @@ export interface Account {
   readonly version: number;
   /** The pool's index at the last commit that changed the account. */
   readonly index: number;
+  /** What the last commits have taken, the oldest first. It may lack any of them, and then excuses fewer rejections. */
+  readonly taken?: readonly Taken[] | undefined;
+}
+
+/** What one commit has taken of a node. */
+export interface Taken {
+  readonly index: number;
+  readonly at: EpochMs;
+  /** The amounts that it has taken beyond what it has released. */
+  readonly amounts: Resources;
+  /** The tasks that got claims, by `holderHash`. */
+  readonly holders?: readonly string[] | undefined;
 }
 
 /** True if nothing has written the node's account between two reads of it. */
@@ -150,6 +163,7 @@ export function accountOf(spec: NodeSpec, before?: Account, incarnation = 'unsto
   const eligibleAt = spec.eligibility === undefined ? before?.eligibleAt : undefined;
   const agent = before && withoutSilence(before).agent;
   return {
+    ...additionsOf(before),
     nodeId: spec.nodeId,
     incarnation: before?.incarnation ?? incarnation,
     machine: machineOf(spec) ?? before?.machine,
@@ -202,6 +216,11 @@ export interface Holding {
   readonly claims: readonly Claim[];
 }
 
+/** The part of a holding by which it is released. */
+export interface Released extends Pick<Holding, 'resources'> {
+  readonly claims: readonly Pick<Claim, 'key' | 'mode' | 'holder'>[];
+}
+
 /**
  * Bytes that the port and volume claims of `holding` take in the account of their node
  * (`BOUNDS.namedClaimBytesPerNode`).
@@ -223,7 +242,10 @@ export function namedBytesIn({ claims, sharers }: Account): number {
  * Applies `exchange` to `account`, releases first. Nothing is checked: the caller has decided already, or repairs the
  * account.
  */
-export function exchanged(account: Account, { gives, takes }: Exchange): Account {
+export function exchanged(
+  account: Account,
+  { gives, takes }: Pick<Exchange, 'takes'> & { readonly gives: readonly Released[] },
+): Account {
   const free: Record<string, number> = { ...account.free };
   const claims = new Map(account.claims);
   const sharers = new Map<ClaimKey, Sharers>(account.sharers);

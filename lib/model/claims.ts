@@ -59,6 +59,11 @@ export function holderOf(ref: TaskRef): string {
   return `${ref.taskId.slice(-SHOWN)}#${hash}`;
 }
 
+/** The part of a holder that tells it from all others. */
+export function holderHash(holder: string): string {
+  return holder.slice(holder.indexOf('#') + 1);
+}
+
 /** The holder's task id as far as the token shows it: `t1`, or `…7M2N6P9RTBK0` for an id that may be longer. */
 export function holderName(holder: string): string {
   const [end = ''] = holder.split('#');

@@ -1,4 +1,4 @@
-import { type Exchange, type Holding, namedBytesOf } from './account.ts';
+import { type Exchange, type Holding, namedBytesOf, type Taken } from './account.ts';
 import { type ClaimKey, isPort, portOf, portsOverlap } from './claims.ts';
 import { sumResources } from './fit.ts';
 
@@ -27,6 +27,8 @@ export interface ConditionalChange {
   readonly joins: ReadonlyMap<ClaimKey, ReadonlySet<string>>;
   /** Tasks that stop sharing. A port must have been shared by each of them. */
   readonly leaves: ReadonlyMap<ClaimKey, ReadonlySet<string>>;
+  /** Replaces what the account remembers of its last commits. */
+  readonly taken?: readonly Taken[] | undefined;
 }
 
 export type Demand = 'there' | 'ready' | 'schedulable';

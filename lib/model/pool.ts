@@ -80,6 +80,8 @@ export const poolSpecSchema = objectOf({
   /** Partitions that the nodes of the pool are spread over. Fixed once the pool is made. Default 8. */
   shards: z._default(integer(1, BOUNDS.shardsMax), POOL_DEFAULTS.shards),
   settings: z._default(poolSettingsSchema, () => poolSettingsSchema.parse({})),
+  /** True if the tracker also counts the rejections of workers that have lost a race. Default false, or as it is stored. */
+  countRaces: z.optional(flag),
 });
 export type PoolSpec = z.output<typeof poolSpecSchema>;
 export type PoolSpecInput = z.input<typeof poolSpecSchema>;
@@ -94,6 +96,8 @@ export interface Pool {
   readonly index: number;
   readonly shards: number;
   readonly settings: PoolSettings;
+  /** True if lost races count as rejections too. It stands beside `settings`, where earlier releases reject new keys. */
+  readonly countRaces?: boolean | undefined;
   /** Undefined if no node was ever made ineligible by rejections. */
   readonly marks?: Marks | undefined;
   /** The plan that is being applied in several transactions. While it is open, no other plan is committed. */

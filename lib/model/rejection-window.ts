@@ -1,3 +1,4 @@
+import { additionsOf } from '../additions.ts';
 import type { NodeId } from '../ids.ts';
 import { type EpochMs, type EpochSeconds, expiryAfter } from '../time.ts';
 import type { Marks, PoolSettings, TrackerSettings } from './pool.ts';
@@ -89,6 +90,7 @@ export function withRejection(
   const codes = window && times.length > 1 ? window.codes : [];
   const count = (codes.find((entry) => entry.code === code)?.count ?? 0) + 1;
   return {
+    ...additionsOf(window),
     nodeId,
     times: times.slice(dropped.length),
     surplus: since === undefined ? undefined : { count: (earlier?.count ?? 0) + dropped.length, since },

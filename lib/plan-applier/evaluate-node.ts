@@ -1,5 +1,5 @@
 import type { NodeId } from '../ids.ts';
-import { type Account, type Holding, isSchedulable } from '../model/account.ts';
+import { type Account, type Exchange, type Holding, isSchedulable } from '../model/account.ts';
 import { type Misfit, misfitOf } from '../model/fit.ts';
 import { differenceOf, holdingOf } from '../model/holding.ts';
 import { isLive, type Task } from '../model/task.ts';
@@ -12,6 +12,8 @@ import type { WorkingState } from './working-state.ts';
 export interface Rejection extends Misfit {
   /** True if it shows that the worker's view of a node in service is wrong. Only then does the tracker count it. */
   readonly counts?: boolean;
+  /** What did not fit the node. */
+  readonly exchange?: Exchange;
 }
 
 /** The parts of a plan, sorted by node id, so that the same plan is decided in the same way everywhere. */
@@ -108,9 +110,10 @@ function removedService({ pool }: WorkingState, { takes }: NodePart): Rejection 
 function misfit(state: WorkingState, account: Account, part: NodePart, links: Links): Rejection | undefined {
   const releases = links.releasesOf(part);
   const gives = releases.flatMap(({ holding }) => holding ?? []);
-  const found = misfitOf(account, { gives, takes: part.takes.map(({ holding }) => holding) });
+  const exchange = { gives, takes: part.takes.map(({ holding }) => holding) };
+  const found = misfitOf(account, exchange);
   if (found) state.readAfterEnds({ kind: 'account', key: part.nodeId });
   // A preemption that fell with a placement on another node says nothing about this one.
   const isAsPlanned = releases.length === part.releases.length;
-  return found && { ...found, counts: isSchedulable(account) && isAsPlanned && !found.ownFault };
+  return found && { ...found, exchange, counts: isSchedulable(account) && isAsPlanned && !found.ownFault };
 }

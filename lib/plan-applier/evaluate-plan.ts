@@ -1,4 +1,5 @@
 import type { NodeId } from '../ids.ts';
+import { isLostRace } from '../model/races.ts';
 import { countRejection } from '../model/rejection-window.ts';
 import { isTerminal } from '../model/task-states.ts';
 import { boundedProblems, clip, type Problem } from '../schema.ts';
@@ -39,7 +40,7 @@ function verdictOn(state: WorkingState, delivery: Delivery): Verdict {
   const parts = partsOf(state, plan);
   const problems = parts.flatMap(({ releases }) => releases.flatMap((release) => problemOf(state, release) ?? []));
   if (problems.length > 0) return { status: 'invalid', problems: boundedProblems(problems) };
-  return evaluateParts(state, plan, parts);
+  return evaluateParts(state, plan, parts, delivery.receivedAt);
 }
 
 /** The decision that ends a plan without evaluating it. */
@@ -101,7 +102,7 @@ function problemOf({ pool }: WorkingState, { operation, order, task }: Release):
   };
 }
 
-function evaluateParts(state: WorkingState, plan: Plan, parts: readonly NodePart[]): Verdict {
+function evaluateParts(state: WorkingState, plan: Plan, parts: readonly NodePart[], sentAt: EpochMs): Verdict {
   const links = new Links(state, parts);
   const rejections = new Map<NodeId, Rejection>();
   const waiting = new Set(parts);
@@ -124,7 +125,7 @@ function evaluateParts(state: WorkingState, plan: Plan, parts: readonly NodePart
     const rejection = rejections.get(part.nodeId);
     return rejection ? [{ ...rejection, part }] : [];
   });
-  const counted = countRejections(state, plan, rejected);
+  const counted = countRejections(state, plan, rejected, sentAt);
   const isPartial = accepted.some(({ releases, takes }) => releases.length + takes.length > 0);
   return {
     ...tallyOf(accepted),
@@ -178,17 +179,19 @@ function tallyOf(accepted: readonly NodePart[]): Pick<PlanResult, 'committed' | 
 /** Counts each rejection that counts, once for its node (invariant "Counted once"). */
 function countRejections(
   state: WorkingState,
-  { planId, evalId }: Plan,
+  { planId, evalId, snapshotIndex }: Plan,
   rejected: readonly (Rejection & { readonly part: NodePart })[],
+  sentAt: EpochMs,
 ): Pick<Decision, 'groups' | 'marks' | 'marked' | 'withheld'> {
   const { tracker } = state.pool.settings;
   const groups: Group[] = [];
   const marked: Scored[] = [];
   const withheld: Scored[] = [];
   let { marks } = state;
-  for (const { part, counts, code, holder } of rejected) {
+  for (const { part, counts, code, holder, exchange } of rejected) {
     const { nodeId, account, takes } = part;
     if (!counts || !account || !tracker.enabled) continue;
+    if (!state.pool.countRaces && exchange && isLostRace(account, exchange, { snapshotIndex, sentAt })) continue;
     const rejection = { at: state.now, planId, evalId, serviceId: takes[0]?.order.serviceId, code, holder };
     const {
       verdict,

@@ -6,6 +6,7 @@ import { addExchange, type ConditionalChange, type Demand } from '../model/condi
 import { exchangeOf, type TaskChange } from '../model/holding.ts';
 import type { Changes, Marks, Pool } from '../model/pool.ts';
 import { exchangedVolume, freeVolume, poolVolumesOf } from '../model/pool-volume.ts';
+import { withTaken } from '../model/races.ts';
 import { isLive, slotNameOf, type Task, type TaskKey, type TaskRef, taskKeyOf } from '../model/task.ts';
 import { isTerminal } from '../model/task-states.ts';
 import { APPLIER } from '../settings.ts';
@@ -238,9 +239,10 @@ export class WorkingState {
     const isReplaced = this.#isExact || (this.#puts.has(id) && !earlier);
     const change = isReplaced ? undefined : addExchange(earlier, exchange, demand);
     const stored = change ? this.presume('account', node) : this.get('account', node);
-    if (stored) this.putAccount(exchanged(accountAt(stored, this.now), exchange));
+    const taken = withTaken((stored ?? earlier)?.taken, exchange, this);
+    if (stored) this.putAccount({ ...exchanged(accountAt(stored, this.now), exchange), ...(taken && { taken }) });
     if (change && (stored ? passesLikeFit(stored, change) : !this.knows('account', node))) {
-      this.#updates.set(node, change);
+      this.#updates.set(node, taken ? { ...change, taken } : change);
     }
   }
 

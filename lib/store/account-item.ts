@@ -1,5 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import * as z from 'zod/mini';
+import { restored, withAdditions } from '../additions.ts';
 import { PermanentError } from '../errors.ts';
 import { type NodeId, nodeId, type PoolName } from '../ids.ts';
 import { type Account, isSchedulable, namedBytesIn } from '../model/account.ts';
@@ -7,6 +8,7 @@ import { agentRecordSchema } from '../model/agent.ts';
 import { type ClaimKey, isPort, portKey, portOf } from '../model/claims.ts';
 import { ELIGIBILITIES, NODE_STATUSES } from '../model/node.ts';
 import { shardOf } from '../model/shard.ts';
+import { checkFormatOf, formatOfAccount } from './format.ts';
 import { accountPartition, heartbeatPartition, profilePartition } from './keys.ts';
 import { fromItem, storedMs } from './stored.ts';
 
@@ -60,7 +62,7 @@ export function accountItem(key: AccountKey, account: Account): Record<string, u
   // A claim on every address asks by the number alone if any address reserves it.
   const reservedNumbers = new Set([...withdrawn].filter(isPort).map((port) => portOf(port).number));
   return {
-    ...plain,
+    ...restored(plain),
     ...key,
     schedulable: isSchedulable(account),
     namedBytes: namedBytesIn(account),
@@ -88,6 +90,8 @@ function mapOf<T>(check: (value: unknown) => boolean, error: string) {
 
 const amounts = mapOf<number>(Number.isSafeInteger, 'whole numbers by name are expected');
 
+const takenSchema = z.object({ index: z.int(), at: storedMs, amounts, holders: z.optional(z.array(z.string())) });
+
 const accountSchema = z.object({
   nodeId,
   incarnation: z.string().check(z.minLength(1)),
@@ -106,12 +110,19 @@ const accountSchema = z.object({
   profile: z.int(),
   version: z.int(),
   index: z.int(),
+  // It decides only whether a rejection counts, so a record that cannot be read is as good as none.
+  taken: z.catch(z.optional(z.array(takenSchema)), undefined),
 });
+
+/** Attributes that `accountItem` computes. */
+const DERIVED = new Set(['poolShard', 'schedulable', 'namedBytes', 'reservedNumbers']);
+const isDerived = (name: string): boolean => DERIVED.has(name) || SETS.test(name);
 
 /** The account in `item`. Throws PermanentError, with the node and the attribute, if the item is damaged. */
 export function accountFromItem(item: Readonly<Record<string, unknown>>): Account {
+  checkFormatOf({ format: formatOfAccount(item) });
   const what = `account of node ${String(item.nodeId)}`;
-  const stored = fromItem(accountSchema, item, what);
+  const stored = withAdditions(fromItem(accountSchema, item, what), item, isDerived);
   const claims = new Map(Object.entries(stored.claims) as [ClaimKey, string][]);
   const sharers = new Map<ClaimKey, Set<string>>();
   const damaged = (name: string) => new PermanentError(`the stored ${what} is malformed: ${name} is no set of claims`);

@@ -90,6 +90,7 @@ export function conditionalUpdate(change: ConditionalChange, index?: number): Up
   update.conditions.push(DEMANDS[change.demand](update));
   update.clauses.SET.push(`${version} = ${version} + ${update.value(1)}`);
   if (index !== undefined) update.clauses.SET.push(`${update.path('index')} = ${update.value(index)}`);
+  if (change.taken) update.clauses.SET.push(`${update.path('taken')} = ${update.value(change.taken)}`);
   addAmounts(update, change);
   addClaims(update, change);
   addSharedVolumes(update, change);

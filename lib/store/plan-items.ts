@@ -1,5 +1,6 @@
 import type { DynamoDBDocumentClient, TransactWriteItem } from '@aws-sdk/lib-dynamodb';
 import * as z from 'zod/mini';
+import { additionsOf, restored, withAdditions } from '../additions.ts';
 import { type PoolName, poolName } from '../ids.ts';
 import type { Changes, Pool } from '../model/pool.ts';
 import { taskOfKey } from '../model/task.ts';
@@ -60,7 +61,7 @@ const PARSERS: { readonly [K in WrittenKind]: (item: Item) => ValueOf<K> } = {
   window: windowFromItem,
   task: taskFromItem,
   volume: volumeFromItem,
-  fence: (item) => fromItem(fenceSchema, item, `item ${String(item.planId)}`),
+  fence: ({ planId, ...item }) => withAdditions(fromItem(fenceSchema, item, `item ${String(planId)}`), item),
   result: (item) => resultFromItem(item) ?? fromItem(placeholderSchema, item, `result of plan ${String(item.planId)}`),
 };
 
@@ -106,7 +107,7 @@ function fenceAction(table: string, { key, before, value }: Put<'fence'>): Trans
   return {
     Put: {
       TableName: table,
-      Item: { planId: fenceKey(key), ...value },
+      Item: { ...restored(additionsOf(before)), planId: fenceKey(key), ...value },
       ConditionExpression: before ? 'fence = :fence AND expiresAt = :expiresAt' : 'attribute_not_exists(planId)',
       ExpressionAttributeValues: before && { ':fence': before.fence, ':expiresAt': before.expiresAt },
       ...SHOW,

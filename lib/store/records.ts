@@ -1,4 +1,5 @@
 import * as z from 'zod/mini';
+import { restored, withAdditions } from '../additions.ts';
 import { BugError, PermanentError } from '../errors.ts';
 import { gunzip, gzip } from '../gzip.ts';
 import { nodeId, type PoolName, planId, poolName, serviceId } from '../ids.ts';
@@ -13,6 +14,7 @@ import { planResultSchema, type StoredResult } from '../plan-applier/result.ts';
 import { RESULTS } from '../settings.ts';
 import { phaseOf } from '../task-reaper/phase.ts';
 import { type EpochMs, expiryAfter } from '../time.ts';
+import { checkFormatOf } from './format.ts';
 import { nodeHistoryKey, poolNodeKey, SERVICE_PARTITIONS, servicePartition } from './keys.ts';
 import { fromItem, storedMs, storedSeconds } from './stored.ts';
 
@@ -29,7 +31,7 @@ export function taskItem({ serviceId, ...task }: Task): Item {
   const phase = phaseOf(task);
   const partition = (task.slot ?? shardOf(task.nodeId, SERVICE_PARTITIONS)) % SERVICE_PARTITIONS;
   return {
-    ...task,
+    ...restored(task),
     ...(serviceId === NO_SERVICE ? {} : { serviceId, poolService: servicePartition(task.pool, serviceId, partition) }),
     poolNode: byNodePartition(task),
     ...(phase === undefined ? {} : { phase }),
@@ -43,7 +45,7 @@ function byNodePartition(task: Omit<Task, 'serviceId'>): string | undefined {
 }
 
 export function taskFromItem({ poolNode: _key, poolService: _partition, phase: _derived, ...item }: Item): Task {
-  return fromItem(taskSchema, { serviceId: NO_SERVICE, ...item }, `task ${String(item.taskId)}`);
+  return withAdditions(fromItem(taskSchema, { serviceId: NO_SERVICE, ...item }, `task ${String(item.taskId)}`), item);
 }
 
 const openPlanFields = {
@@ -84,6 +86,7 @@ const poolItemSchema = z.object({
   index: z.int(),
   shards: z.int(),
   settings: poolSettingsSchema,
+  countRaces: z.optional(z.boolean()),
   marks: z.optional(z.object({ left: z.number(), at: storedMs })),
   open: z.optional(openPlanSchema),
   recent: z.optional(z.array(changesSchema)),
@@ -97,6 +100,7 @@ export function poolItem(pool: Pool): Item {
 }
 
 export function poolFromItem(item: Item): Pool {
+  checkFormatOf(item);
   return fromItem(poolItemSchema, item, `pool ${String(item.pool)}`, BugError);
 }
 
@@ -143,7 +147,7 @@ function unpacked(item: Item): Item {
 }
 
 export function windowItem(pool: PoolName, window: RejectionWindow): Item {
-  return { pool, ...window };
+  return { pool, ...restored(window) };
 }
 
 const windowSchema = z.object({
@@ -165,8 +169,8 @@ const windowSchema = z.object({
   expiresAt: storedSeconds,
 });
 
-export function windowFromItem(item: Item): RejectionWindow {
-  return fromItem(windowSchema, item, `window of node ${String(item.nodeId)}`);
+export function windowFromItem({ pool: _key, ...item }: Item): RejectionWindow {
+  return withAdditions(fromItem(windowSchema, item, `window of node ${String(item.nodeId)}`), item);
 }
 
 const eventsSchema = z.object({ events: z.array(z.object({ at: storedMs, message: z.string() })) });

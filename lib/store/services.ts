@@ -1,4 +1,5 @@
 import * as z from 'zod/mini';
+import { restored, withAdditions } from '../additions.ts';
 import { type ServiceKey, serviceKeyOf } from '../model/task.ts';
 import { clip } from '../schema.ts';
 import type { Malformed, ServiceBook } from '../task-reaper/reap-slots.ts';
@@ -6,7 +7,7 @@ import { historyLimit, type Service, serviceSpecSchema } from '../task-reaper/se
 import type { EpochMs } from '../time.ts';
 import type { Item } from './dynamo.ts';
 import { CLUSTER_KEY } from './keys.ts';
-import { storedMs, storedSeconds } from './stored.ts';
+import { parseStored, storedMs, storedSeconds } from './stored.ts';
 
 /** Services, and the cluster's settings for all of them, as items and back. */
 
@@ -27,7 +28,7 @@ const KEEP_ALL = -1;
 
 /** The key attribute `serviceId` holds `pool#service`. */
 export function serviceItem(service: Service): Item {
-  return { ...service, serviceId: serviceKeyOf(service) };
+  return { ...restored(service), serviceId: serviceKeyOf(service) };
 }
 
 /** The service in `item`, or the problem with it. */
@@ -85,9 +86,14 @@ export function bookOf(items: readonly Item[]): ServiceBook {
   return { services, cleared, clusterLimit, malformed };
 }
 
-function read<S extends z.ZodMiniType>(schema: S, item: Item, what: string, effect: string): z.output<S> | Malformed {
-  const outcome = schema.safeParse(item);
-  if (outcome.success) return outcome.data;
+function read<S extends z.ZodMiniType<object>>(
+  schema: S,
+  item: Item,
+  what: string,
+  effect: string,
+): z.output<S> | Malformed {
+  const outcome = parseStored(schema, item);
+  if (outcome.success) return withAdditions(outcome.data, item, (name) => name === 'serviceId');
   const key = clip(what, 300);
   return { key, problem: clip(`the record is invalid, so ${effect}. ${z.prettifyError(outcome.error)}`, 400) };
 }

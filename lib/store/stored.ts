@@ -7,8 +7,22 @@ import type { Item } from './dynamo.ts';
 export const storedMs = z.custom<EpochMs>((value) => Number.isSafeInteger(value));
 export const storedSeconds = z.custom<EpochSeconds>((value) => Number.isSafeInteger(value));
 
+/** Like `safeParse`, but attributes that the schema does not know are left out, also where it is strict. */
+export function parseStored<S extends z.ZodMiniType>(schema: S, item: unknown): z.util.SafeParseResult<z.output<S>> {
+  const outcome = schema.safeParse(item);
+  const unknown = outcome.error?.issues.filter((issue) => issue.code === 'unrecognized_keys') ?? [];
+  if (unknown.length === 0) return outcome;
+  return schema.safeParse(unknown.reduce((left, { path, keys }) => without(left, path, keys), item));
+}
+
+function without(value: unknown, [next, ...rest]: readonly PropertyKey[], keys: readonly string[]): unknown {
+  if (Array.isArray(value)) return value.map((inner, at) => (at === next ? without(inner, rest, keys) : inner));
+  const entries = Object.entries(value as object).filter(([name]) => next !== undefined || !keys.includes(name));
+  return Object.fromEntries(entries.map(([name, inner]) => [name, name === next ? without(inner, rest, keys) : inner]));
+}
+
 /**
- * Parses `item` by `schema`. If it does not match, throws a `Failure` that names `what`. By default that is a
+ * Parses `item` by `schema`, ignoring unknown attributes. If it does not match, throws a `Failure` that names `what`. By default that is a
  * PermanentError, so that a message that needs the item is parked.
  */
 export function fromItem<S extends z.ZodMiniType>(
@@ -17,7 +31,7 @@ export function fromItem<S extends z.ZodMiniType>(
   what: string,
   Failure: new (message: string) => Error = PermanentError,
 ): z.output<S> {
-  const outcome = schema.safeParse(item);
+  const outcome = parseStored(schema, item);
   if (outcome.success) return outcome.data;
   throw new Failure(`the stored ${what} is malformed: ${z.prettifyError(outcome.error)}`);
 }

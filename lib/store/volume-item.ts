@@ -1,5 +1,6 @@
 import type { TransactWriteItem } from '@aws-sdk/lib-dynamodb';
 import * as z from 'zod/mini';
+import { additionsOf, restored, withAdditions } from '../additions.ts';
 import type { PoolName } from '../ids.ts';
 import type { Holding } from '../model/account.ts';
 import { claimsOnVolume, type PoolVolume, poolVolumesOf } from '../model/pool-volume.ts';
@@ -21,14 +22,16 @@ export function volumeKey(pool: PoolName, source: string): { readonly pool: stri
 }
 
 /** Throws PermanentError if the item is damaged. */
-export function volumeFromItem(item: Item): PoolVolume {
-  const stored = fromItem(volumeSchema, item, `volume ${String(item.pool)}`);
+export function volumeFromItem({ pool: key, ...item }: Item): PoolVolume {
+  const stored = withAdditions(fromItem(volumeSchema, item, `volume ${String(key)}`), item);
   const [writer] = stored.writer ?? [];
   return { ...stored, writer, sharers: stored.sharers ?? new Set() };
 }
 
-export function volumeItem(pool: PoolName, { source, version, writer, sharers }: PoolVolume): Item {
+export function volumeItem(pool: PoolName, volume: PoolVolume): Item {
+  const { source, version, writer, sharers } = volume;
   return {
+    ...restored(additionsOf(volume)),
     ...volumeKey(pool, source),
     source,
     version,

@@ -88,5 +88,6 @@ function changed(account: Account, change: ConditionalChange, index: number | un
     if (left.length > 0) sharers.set(key, new Set(left));
     else sharers.delete(key);
   }
-  return { ...account, free, claims, sharers, version: account.version + 1, index: index ?? account.index };
+  const taken = change.taken && { taken: change.taken };
+  return { ...account, ...taken, free, claims, sharers, version: account.version + 1, index: index ?? account.index };
 }

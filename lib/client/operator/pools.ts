@@ -1,4 +1,5 @@
 import { GetCommand, UpdateCommand } from '@aws-sdk/lib-dynamodb';
+import { additionsOf, restored, withAdditions } from '../../additions.ts';
 import { BerthError } from '../../errors.ts';
 import { isId, type NodeId, type PoolName } from '../../ids.ts';
 import {
@@ -11,9 +12,10 @@ import {
   type TrackerSettings,
 } from '../../model/pool.ts';
 import { parsedWithNulls } from '../../nulls.ts';
-import { InvalidInputError, problemsOf } from '../../schema.ts';
+import { flag, InvalidInputError, parsed, problemsOf } from '../../schema.ts';
 import type { Item } from '../../store/dynamo.ts';
 import { poolFromItem } from '../../store/records.ts';
+import { parseStored } from '../../store/stored.ts';
 import { wakeUp } from '../../store/wake-up.ts';
 import { batchGet } from '../batch-get.ts';
 import type { Connection, NodeConnection } from '../connection.ts';
@@ -102,14 +104,15 @@ export async function poolsShards(
  */
 export async function registerPool({ dynamo, tables }: Connection, input: PoolSpecInput): Promise<Pool> {
   const spec: PoolSpec = parsedWithNulls(poolSpecSchema, input, 'the pool');
+  const races = racesUpdate(spec.countRaces);
   const { Attributes } = await retrying(() =>
     dynamo.send(
       new UpdateCommand({
         TableName: tables.pools,
         Key: { pool: spec.pool },
-        UpdateExpression: 'SET #settings = :settings, #shards = if_not_exists(#shards, :shards) ADD #index :one',
+        UpdateExpression: `SET #settings = :settings, #shards = if_not_exists(#shards, :shards)${races.set} ADD #index :one`,
         ExpressionAttributeNames: { '#index': 'index', '#settings': 'settings', '#shards': 'shards' },
-        ExpressionAttributeValues: { ':settings': spec.settings, ':shards': spec.shards, ':one': 1 },
+        ExpressionAttributeValues: { ':settings': spec.settings, ':shards': spec.shards, ':one': 1, ...races.values },
         ReturnValues: 'ALL_NEW',
       }),
     ),
@@ -123,9 +126,16 @@ export async function registerPool({ dynamo, tables }: Connection, input: PoolSp
   return pool;
 }
 
+function racesUpdate(countRaces: boolean | undefined): { readonly set: string; readonly values: Item } {
+  if (countRaces === undefined) return { set: '', values: {} };
+  return { set: ', countRaces = :races', values: { ':races': countRaces } };
+}
+
 /** Settings to change. One that is left out stays as it is; null restores its default. */
 export interface PoolChange extends Resettable<Omit<PoolSettingsInput, 'tracker'>> {
   readonly tracker?: Resettable<TrackerSettings>;
+  /** True if the tracker also counts the rejections of workers that have lost a race. Default false. */
+  readonly countRaces?: boolean | null;
 }
 
 type Resettable<T> = { readonly [name in keyof T]?: T[name] | null };
@@ -134,22 +144,31 @@ type Resettable<T> = { readonly [name in keyof T]?: T[name] | null };
  * Changes settings of a pool that exists. Safe beside somebody who changes other settings at the same time. The pool's
  * index moves, so that the applier sees the change with its next batch. Throws InvalidInputError, PoolNotFoundError.
  */
-export async function changePool(connection: Connection, name: PoolName, change: PoolChange): Promise<Pool> {
+export async function changePool(
+  connection: Connection,
+  name: PoolName,
+  { countRaces, ...change }: PoolChange,
+): Promise<Pool> {
   const { dynamo, tables } = connection;
+  const races = racesUpdate(countRaces === undefined ? undefined : parsed(flag, countRaces ?? false, 'countRaces'));
   const outcome = await retrying(async () => {
     const before = await getPool(connection, name);
     if (!before) return undefined;
-    const input = changedSettings(before.settings, change);
+    const known = parseStored(poolSettingsSchema, before.settings).data;
+    const input = changedSettings(known ?? before.settings, change);
     const settings = poolSettingsSchema.safeParse(input);
     if (!settings.success) return problemsOf(settings.error, input);
+    const kept = known && withAdditions(known, before.settings);
+    const tracker = { ...additionsOf(kept?.tracker), ...settings.data.tracker };
+    const after = restored({ ...additionsOf(kept), ...settings.data, tracker });
     const { Attributes } = await dynamo.send(
       new UpdateCommand({
         TableName: tables.pools,
         Key: { pool: name },
-        UpdateExpression: 'SET #settings = :settings ADD #index :one',
+        UpdateExpression: `SET #settings = :settings${races.set} ADD #index :one`,
         ConditionExpression: '#settings = :before',
         ExpressionAttributeNames: { '#index': 'index', '#settings': 'settings' },
-        ExpressionAttributeValues: { ':settings': settings.data, ':before': before.settings, ':one': 1 },
+        ExpressionAttributeValues: { ':settings': after, ':before': before.settings, ':one': 1, ...races.values },
         ReturnValues: 'ALL_NEW',
       }),
     );

@@ -19,7 +19,7 @@ import { type ProfileCache, queryAccounts, readProfiles, withCommits } from './p
 
 /** A node as a worker sees it: its account and its profile. */
 export interface NodeView
-  extends Account,
+  extends Omit<Account, 'taken'>,
     Pick<Profile, 'addresses' | 'devices' | 'labels' | 'cores' | 'reservedPorts'> {
   /** True if a new task may be placed on it: it is ready, eligible and not draining. */
   readonly schedulable: boolean;
@@ -78,6 +78,7 @@ export class PoolIndexTimeoutError extends BerthError {
 
 export const WAIT_MS = 10_000;
 const MAX_AGE_MS = 30_000;
+export const maxAgeSchema = z.optional(integer(0, 1_800_000));
 
 const waitSchema = objectOf({
   atLeast: z._default(quantity, 0),
@@ -85,7 +86,7 @@ const waitSchema = objectOf({
 });
 
 const refreshSchema = objectOf({
-  maxAgeMs: z.optional(integer(0, 1_800_000)),
+  maxAgeMs: maxAgeSchema,
   nodes: z.optional(listOf(nodeId, 10_000)),
 });
 type Refresh = z.output<typeof refreshSchema> & Pick<SnapshotOptions, 'since'>;
@@ -196,7 +197,7 @@ async function viewsOf(
     const profile = profiles.get(stored.nodeId) ?? cached[at];
     // An account without a profile belongs to a node that was removed between the two reads.
     if (!profile) return [];
-    const account = accountAt(stored, now);
+    const { taken: _forTheTracker, ...account } = accountAt(stored, now);
     const { addresses, devices, labels, cores, reservedPorts } = profile;
     return { ...account, schedulable: isSchedulable(account), addresses, devices, labels, cores, reservedPorts };
   });

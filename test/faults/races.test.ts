@@ -1,0 +1,141 @@
+import fc from 'fast-check';
+import { describe, expect, it } from 'vitest';
+import { applyPlans } from '../../lib/plan-applier/apply-plans.ts';
+import { readMessage } from '../../lib/plan-applier/plan-message.ts';
+import { RACES } from '../../lib/settings.ts';
+import type { EpochMs } from '../../lib/time.ts';
+import { PoolInMemory, SIZES } from '../beds/pool-in-memory.ts';
+
+let count = 0;
+const task = (nodeId: string, wants: object) => ({
+  taskId: `t${++count}`,
+  serviceId: 'web',
+  slot: count,
+  nodeId,
+  ...wants,
+});
+const cpu = (amount: number) => ({ resources: { cpu: amount } });
+const port = (number: number) => ({ ports: [{ ip: '10.0.0.1', value: number }] });
+const stopOf = ({ taskId, serviceId, slot, nodeId }: ReturnType<typeof task>) => ({ taskId, serviceId, slot, nodeId });
+
+/** Delivers one batch of plans that were sent at `sentAt`, and answers their statuses. */
+async function send(pool: PoolInMemory, plans: object[], sentAt = pool.now) {
+  const deliveries = plans.flatMap((plan) => {
+    const body = JSON.stringify({ planId: `p${++count}`, pool: 'prod', ...plan });
+    return readMessage({ body, group: 'prod', sentAt: sentAt as EpochMs }).deliveries;
+  });
+  pool.requests.length = 0;
+  pool.commits.length = 0;
+  const { decided } = await applyPlans(deliveries, pool.context());
+  expect(decided).toHaveLength(plans.length);
+  return decided.map(({ result }) => result.status);
+}
+
+const place = async (pool: PoolInMemory, wants: object, snapshotIndex = 0) =>
+  (await send(pool, [{ snapshotIndex, placements: [task('n1', wants)] }]))[0];
+const counted = (pool: PoolInMemory, node = 'n1') => pool.windows.get(node)?.times.length ?? 0;
+const ineligible = (pool: PoolInMemory) =>
+  [...pool.accounts.values()].filter(({ eligibility }) => eligibility === 'ineligible').map(({ nodeId }) => nodeId);
+
+describe.each(SIZES)('a rejection, $size,', ({ allowance }) => {
+  const newPool = () => new PoolInMemory({ allowance, nodes: { n1: { cores: [0], maxTasks: 3 } } });
+
+  it.each([
+    ['an amount', cpu(6)],
+    ['a port', port(80)],
+    ['a core', { cores: [0] }],
+    ['a volume', { volumes: [{ source: 'data', mode: 'single-writer' }] }],
+  ])('is excused if %s was taken after the snapshot, and counts if it was taken before', async (_what, wants) => {
+    const pool = newPool();
+    const before = pool.item.index;
+    await place(pool, wants);
+    const after = pool.item.index;
+    expect([await place(pool, wants, before), counted(pool)]).toEqual(['rejected', 0]);
+    await place(pool, cpu(1));
+    expect([await place(pool, wants, after), counted(pool)]).toEqual(['rejected', 1]);
+  });
+
+  it('counts without a snapshot index, and in a pool that counts races', async () => {
+    const pool = newPool();
+    await place(pool, cpu(6));
+    await place(pool, cpu(6), 0);
+    expect(counted(pool)).toBe(1);
+    pool.pool = { ...pool.item, countRaces: true, index: pool.item.index + 1 };
+    await place(pool, cpu(6), 1);
+    expect(counted(pool)).toBe(2);
+  });
+
+  it('counts if the worker has missed the commit for too long, but not if its plan has waited in the queue', async () => {
+    const pool = newPool();
+    await place(pool, cpu(6));
+    const inTime = pool.now + RACES.excusedSeconds * 1000;
+    pool.now += 50_000;
+    await send(pool, [{ snapshotIndex: 1, placements: [task('n1', cpu(6))] }], inTime);
+    expect(counted(pool)).toBe(0);
+    await send(pool, [{ snapshotIndex: 1, placements: [task('n1', cpu(6))] }], inTime + 1);
+    expect(counted(pool)).toBe(1);
+  });
+
+  it('counts if the race explains only a part of what is lacking', async () => {
+    const pool = newPool();
+    await place(pool, { ...cpu(5), ...port(80) });
+    const { index } = pool.item;
+    await place(pool, cpu(2));
+    await place(pool, cpu(6), index);
+    await place(pool, { ...cpu(4), ...port(80) }, index);
+    expect(counted(pool)).toBe(2);
+  });
+});
+
+describe('the tracker', () => {
+  it('ends the loop of a worker whose snapshot is frozen, although the room keeps changing hands', async () => {
+    const pool = new PoolInMemory();
+    for (let round = 0; round < 150 && ineligible(pool).length === 0; round++) {
+      const winner = task('n1', cpu(10));
+      await send(pool, [{ placements: [winner] }]);
+      await place(pool, cpu(10), 1);
+      await send(pool, [{ stops: [stopOf(winner)] }]);
+      pool.now += 400;
+    }
+    expect(ineligible(pool)).toEqual(['n1']);
+    expect(pool.accounts.get('n1')?.taken?.length).toBeLessThanOrEqual(RACES.commits);
+  });
+
+  it('takes out three bad nodes and no healthy one while 16 workers race for 1,000 rounds', async () => {
+    const random = fc.sample(fc.nat(), 4_001);
+    let drawn = 0;
+    const next = (below: number) => ((random[drawn++ % random.length] ?? 0) >> 3) % below;
+    const nodes = {
+      ...Object.fromEntries(['h0', 'h1'].map((name) => [name, {}])),
+      // Each keeps taking other tasks. The workers know nothing of what is wrong with it.
+      port: { reservedPorts: '80', capacity: { cpu: 100 } },
+      held: { capacity: { cpu: 100 } },
+      small: { capacity: { cpu: 5 } },
+    };
+    const pool = new PoolInMemory({ nodes });
+    await send(pool, [{ placements: [task('held', port(80))] }]);
+    const lost: string[] = [];
+    for (let round = 0; round < 1_000; round++) {
+      const snapshotIndex = pool.item.index;
+      const bad = ['port', 'held', 'small'][round % 3] as string;
+      const placed = [task(bad, cpu(1)), task(bad, bad === 'small' ? cpu(8) : port(80))];
+      while (placed.length < 16) placed.push(task(`h${next(2)}`, next(3) === 0 ? port(80) : cpu(1 + next(10))));
+      const statuses: string[] = [];
+      while (statuses.length < placed.length) {
+        const batch = placed.slice(statuses.length, statuses.length + 1 + next(10));
+        statuses.push(
+          ...(await send(
+            pool,
+            batch.map((one) => ({ snapshotIndex, placements: [one] })),
+          )),
+        );
+      }
+      for (const [at, { nodeId }] of placed.entries()) if (statuses[at] === 'rejected') lost.push(nodeId);
+      await send(pool, [{ stops: placed.filter((_one, at) => statuses[at] === 'applied').map(stopOf) }]);
+      pool.tasks.clear();
+      pool.now += 100;
+    }
+    expect(ineligible(pool)).toEqual(['port', 'held', 'small']);
+    expect(lost.filter((node) => /^h\d/.test(node)).length).toBeGreaterThan(5_000);
+  }, 120_000);
+});

@@ -2,7 +2,7 @@ import { AutoScalingClient } from '@aws-sdk/client-auto-scaling';
 import { EKSClient } from '@aws-sdk/client-eks';
 import { fromEnv } from '@aws-sdk/credential-provider-env';
 import { fromTemporaryCredentials } from '@aws-sdk/credential-providers';
-import { providerRequestHandler } from '../../lib/aws/requests.ts';
+import { limitedClient, providerRequestHandler } from '../../lib/aws/requests.ts';
 import { type ClusterSettings, clusterIdOf } from '../../lib/node-scaler/cluster-settings.ts';
 import { type ConnectedCluster, reachThroughEks } from '../../lib/providers/reach-cluster.ts';
 import type { Clock } from '../../lib/time.ts';
@@ -25,10 +25,13 @@ function clientsOf(cluster: ClusterSettings): Clients {
   const { region, roleArn, externalId } = cluster;
   const config = { region, requestHandler: providerRequestHandler, maxAttempts: 3 };
   const taken = roleArn === undefined ? {} : { credentials: roleCredentials({ roleArn, externalId }, config) };
-  const eks = new EKSClient({ ...config, ...taken });
+  const eks = limitedClient(EKSClient, { ...config, ...taken });
   // Taken from the EKS client, which caches them until they expire. Both clients then share one session of another
   // account's role.
-  const made = { eks, autoScaling: new AutoScalingClient({ ...config, credentials: eks.config.credentials }) };
+  const made = {
+    eks,
+    autoScaling: limitedClient(AutoScalingClient, { ...config, credentials: eks.config.credentials }),
+  };
   clients.set(id, made);
   return made;
 }

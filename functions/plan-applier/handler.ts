@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Logger } from '@aws-lambda-powertools/logger';
 import { EventBridgeClient } from '@aws-sdk/client-eventbridge';
 import type { Context, SQSBatchResponse, SQSEvent } from 'aws-lambda';
-import { requestHandler } from '../../lib/aws/requests.ts';
+import { limitedClient, requestHandler } from '../../lib/aws/requests.ts';
 import { timeLeft } from '../../lib/aws/time-left.ts';
 import type { Pool } from '../../lib/model/pool.ts';
 import type { ApplyContext, PoolCache } from '../../lib/plan-applier/apply-plans.ts';
@@ -25,7 +25,11 @@ const logger = new Logger({ serviceName: 'plan-applier' });
 const tables = tableNamesFromEnv(process.env, ['nodes', 'tasks', 'plans', 'pools', 'rejections']);
 const planQueueUrl = requiredEnv(process.env, QUEUE_ENV.plans);
 const quarantineUrl = requiredEnv(process.env, QUEUE_ENV.quarantine);
-const outbox = new Outbox(new EventBridgeClient({ requestHandler }), requiredEnv(process.env, EVENT_BUS_ENV), logger);
+const outbox = new Outbox(
+  limitedClient(EventBridgeClient, {}, requestHandler),
+  requiredEnv(process.env, EVENT_BUS_ENV),
+  logger,
+);
 const dynamo = dynamoClient();
 const sqs = queueClient();
 const checkFormat = formatGate();

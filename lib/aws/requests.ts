@@ -1,3 +1,5 @@
+import { IncomingMessage } from 'node:http';
+
 /** Settings that all requests to AWS share. */
 
 /**
@@ -12,4 +14,41 @@ export const providerRequestHandler = { ...requestHandler, connectionTimeout: 3_
 /** Options of `send` that cancel the request when `signal` is aborted. */
 export function abortable(signal: AbortSignal | undefined): { abortSignal?: AbortSignal } {
   return signal ? { abortSignal: signal } : {};
+}
+
+/** For a client's queues: a read waits a second for messages, and a plan of 1 MiB may have a slow way. */
+export const queueRequestHandler = { ...requestHandler, connectionTimeout: 3_000, requestTimeout: 6_000 } as const;
+
+type Handler = (args: object) => Promise<{ readonly response: unknown }>;
+
+/**
+ * Makes a client of the SDK whose requests have the time-outs of `limits`, up to their last byte. The SDK's own end with
+ * the headers of the answer, so the body gets as long again. A request that times out is sent again.
+ */
+export function limitedClient<Config extends object, Client extends { readonly middlewareStack: object }>(
+  ClientClass: new (config: Config) => Client,
+  config: NoInfer<Config>,
+  limits: { readonly requestTimeout: number } = providerRequestHandler,
+): Client {
+  const client = new ClientClass({ requestHandler: limits, ...config });
+  const limitBody =
+    (next: Handler): Handler =>
+    async (args) => {
+      const answer = await next(args);
+      const { body } = answer.response as { readonly body?: unknown };
+      if (body instanceof IncomingMessage && !body.complete) endAfter(body, limits.requestTimeout);
+      return answer;
+    };
+  const stack = client.middlewareStack as { add(middleware: typeof limitBody, place: object): void };
+  stack.add(limitBody, { step: 'deserialize', priority: 'low', name: 'limitBody' });
+  return client;
+}
+
+function endAfter(body: IncomingMessage, ms: number): void {
+  const timer = setTimeout(() => {
+    if (body.complete) return;
+    body.destroy(Object.assign(new Error(`the answer did not end within ${ms} ms`), { name: 'TimeoutError' }));
+  }, ms);
+  timer.unref();
+  body.once('close', () => clearTimeout(timer));
 }

@@ -25,9 +25,19 @@ export function auditCommand(cli: Cli): Command {
 }
 
 /** True if nothing is left for the operator to do in the pool. Unprotected tables may be wanted, such as in a test account. */
-export function isFine({ drifts, unsettled, homeless, volumes, overcommitted }: AuditReport): boolean {
+export function isFine({
+  drifts,
+  unsettled,
+  homeless,
+  volumes,
+  overcommitted,
+  damagedTasks,
+  damagedNodes,
+}: AuditReport): boolean {
   const whole = [...drifts, ...volumes].every(({ mended, drift }) => mended && drift.every(({ mendable }) => mendable));
-  return whole && unsettled.length + homeless.length + overcommitted.length === 0;
+  return (
+    whole && unsettled.length + homeless.length + overcommitted.length + damagedTasks.length + damagedNodes.length === 0
+  );
 }
 
 export function reportText(report: AuditReport, mend: boolean): string {
@@ -56,6 +66,23 @@ export function reportText(report: AuditReport, mend: boolean): string {
     const rows = homeless.map(({ nodeId, taskId }) => [nodeId, taskId]);
     parts.push(table(['unregistered node', 'task on it'], rows, ''));
     parts.push('to orphan these tasks, run: berth node remove POOL NODE --force');
+  }
+  if (report.damagedTasks.length > 0) {
+    const rows = report.damagedTasks.map(({ slotKey, taskId, nodeId = '?', problem }) => [
+      slotKey,
+      taskId,
+      nodeId,
+      problem.replace(/\s+/g, ' '),
+    ]);
+    parts.push(table(['slot', 'damaged task', 'node', 'problem'], rows, ''));
+    parts.push(
+      'their nodes were not checked: correct or delete these items in the Tasks table, then run: berth audit POOL --mend',
+    );
+  }
+  if (report.damagedNodes.length > 0) {
+    parts.push(
+      `${report.damagedNodes.join(', ')}: the account cannot be read, and was not checked; berth node show POOL NODE names the attribute to correct`,
+    );
   }
   if (overcommitted.length > 0) {
     const rows = overcommitted.map(({ nodeId, resource, free }) => [nodeId, resource, free]);

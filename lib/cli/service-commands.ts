@@ -97,12 +97,14 @@ function setCommand(cli: Cli): Command {
     .action((serviceId: string, options: SetOptions) =>
       cli.run(
         options,
-        async ({ berth, print }) => {
+        async ({ berth, print, io }) => {
           const { pool } = options;
+          const onWait = (): void =>
+            io.err(`service ${serviceId} is being removed; waiting until its old tasks are stopped\n`);
           const spec = await specOf(berth, serviceId, options);
           const { set, sweepId } = await (pool === undefined
             ? berth.setService(spec)
-            : berth.setService({ pool, ...spec }));
+            : berth.setService({ pool, ...spec }, { onWait }));
           const ofCluster = (await berth.historyLimit()) ?? HISTORY.limit;
           print({ ...set, sweepId }, () =>
             fields([

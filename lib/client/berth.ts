@@ -29,7 +29,7 @@ import { afterOpenPlan } from './operator/closed-pool.ts';
 import { deadLetters } from './operator/dead-letters.ts';
 import { deadReports } from './operator/dead-reports.ts';
 import { inspectNode, type PlanRecord, readPlanRecord } from './operator/inspect.ts';
-import { scanTasks } from './operator/node-tasks.ts';
+import { type OnDamaged, scanTasks } from './operator/node-tasks.ts';
 import { abandonOpenPlan, type OpenPlanState, type ResumeOptions, resumeOpenPlan } from './operator/open-plans.ts';
 import { changePool, type PoolChange, readPools, registerPool } from './operator/pools.ts';
 import { queueMessages } from './operator/queue-messages.ts';
@@ -41,6 +41,7 @@ import {
   readServices,
   removeService,
   type ServicesOptions,
+  type SetServiceOptions,
   scaleService,
   setHistoryLimit,
   setService,
@@ -113,8 +114,11 @@ export interface OperatorCalls {
   readonly deadLetters: DeadLetters;
   /** Messages of agents that could not be applied. */
   readonly deadReports: DeadReports;
-  /** Every task of a pool, in no order. Reads the whole table, so it is meant for audits and tests. */
-  tasks(pool: string): AsyncIterable<Task>;
+  /**
+   * Every task of a pool, in no order. Reads the whole table, so it is meant for audits and tests. Without
+   * `onDamaged`, a task that cannot be read throws after all others.
+   */
+  tasks(pool: string, options?: { readonly onDamaged?: OnDamaged }): AsyncIterable<Task>;
 }
 
 interface PooledHistoryCalls {
@@ -123,7 +127,7 @@ interface PooledHistoryCalls {
    * Until a service is set, its slots keep the cluster's limit. A lower limit, or the same settings again, begin a sweep
    * of its slots. A higher limit holds after 30 seconds at the latest. Throws PoolNotFoundError.
    */
-  setService(spec: ServiceSpecInput): Promise<LimitChange<ServiceSpec>>;
+  setService(spec: ServiceSpecInput, options?: SetServiceOptions): Promise<LimitChange<ServiceSpec>>;
   /**
    * Every service that is set, by name. One that was removed recently has `removedAt`. Malformed records are left out
    * and passed to `onMalformed`.
@@ -237,7 +241,7 @@ export function berthOver(connection: Connection): Berth {
     quarantine: quarantineWithOldFields(queueMessages(connection, 'quarantine')),
     deadReports: deadReportsWithOldFields(deadReports(connection)),
     deadLetters: deadLettersWithOldFields(deadLetters(connection)),
-    tasks: (pool) => scanTasks(connection, pooled(pool)),
+    tasks: (pool, options) => scanTasks(connection, pooled(pool), { onDamaged: options?.onDamaged }),
 
     ...withPoollessCalls(connection, historyCalls(connection)),
 
@@ -256,7 +260,7 @@ function historyCalls(connection: Connection): PooledHistoryCalls {
     serviceId: parsed(serviceId, service, 'the id of the service'),
   });
   return {
-    setService: (spec) => setService(connection, spec),
+    setService: (spec, options) => setService(connection, spec, options),
     services: (options) => readServices(connection, options),
     async removeService(pool, service) {
       return removeService(connection, named(pool, service));

@@ -1,5 +1,6 @@
 import { SQSClient } from '@aws-sdk/client-sqs';
 import type { DynamoDBDocumentClient } from '@aws-sdk/lib-dynamodb';
+import { limitedClient, queueRequestHandler } from '../aws/requests.ts';
 import { type PoolName, poolName } from '../ids.ts';
 import { parsed } from '../schema.ts';
 import { dynamoClient } from '../store/dynamo.ts';
@@ -89,7 +90,11 @@ const MAX_ATTEMPTS = 8;
 
 /** The SQS client for `env`. */
 export function sqsClient(env: Env): SQSClient {
-  return new SQSClient({ ...configOf(env, env.AWS_ENDPOINT_URL_SQS), maxAttempts: MAX_ATTEMPTS });
+  return limitedClient(
+    SQSClient,
+    { ...configOf(env, env.AWS_ENDPOINT_URL_SQS), maxAttempts: MAX_ATTEMPTS },
+    queueRequestHandler,
+  );
 }
 
 /**

@@ -1,6 +1,6 @@
 import { createSecureContext } from 'node:tls';
 import { awsError } from '../aws/call-errors.ts';
-import { abortable, providerRequestHandler } from '../aws/requests.ts';
+import { abortable, limitedClient } from '../aws/requests.ts';
 import { CallError } from '../errors.ts';
 import type { HookSettings } from '../node-scaler/cluster-settings.ts';
 import type { Clock } from '../time.ts';
@@ -43,7 +43,7 @@ export function hookCredentials(hooks: readonly HookSettings[], clock: Clock, si
 /** Reads with the caller's own credentials, also for a cluster that has a role. Most deployments never load this SDK. */
 async function readSecret(arn: string, signal: AbortSignal | undefined): Promise<string> {
   const { GetSecretValueCommand, SecretsManagerClient } = await import('@aws-sdk/client-secrets-manager');
-  const client = new SecretsManagerClient({ region: arn.split(':')[3] ?? '', requestHandler: providerRequestHandler });
+  const client = limitedClient(SecretsManagerClient, { region: arn.split(':')[3] ?? '' });
   const { SecretString = '' } = await client
     .send(new GetSecretValueCommand({ SecretId: arn }), abortable(signal))
     .catch((error: unknown) => {

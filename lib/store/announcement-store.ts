@@ -1,4 +1,4 @@
-import { BatchGetCommand, type DynamoDBDocumentClient, UpdateCommand } from '@aws-sdk/lib-dynamodb';
+import { type DynamoDBDocumentClient, UpdateCommand } from '@aws-sdk/lib-dynamodb';
 import { abortable } from '../aws/requests.ts';
 import { ConflictError, RetryError } from '../errors.ts';
 import { gunzip, gzip } from '../gzip.ts';
@@ -8,6 +8,7 @@ import type { Announcement } from '../node-scaler/observation.ts';
 import type { TickNotes } from '../node-scaler/ports.ts';
 import { SCALER } from '../settings.ts';
 import type { EpochMs } from '../time.ts';
+import { batchReadTable } from './batch-read.ts';
 import type { Item } from './dynamo.ts';
 import { orStoreError } from './errors.ts';
 import { scalerKey, scalerMachinesKey } from './keys.ts';
@@ -49,12 +50,10 @@ export async function storeAnnouncements(
 ): Promise<string[]> {
   if (clusters.length === 0 || announcements.length === 0) return [];
   const Keys = clusters.map((cluster) => ({ pool: scalerMachinesKey(cluster) }));
-  const read = new BatchGetCommand({ RequestItems: { [table]: { Keys, ConsistentRead: true } } });
-  const { Responses, UnprocessedKeys } = await orStoreError(dynamo.send(read, abortable(signal)));
-  if (UnprocessedKeys?.[table] !== undefined) throw new RetryError('the machines of some clusters could not be read');
+  const items = await batchReadTable({ dynamo, signal }, table, Keys);
   const concerned: string[] = [];
   for (const cluster of clusters) {
-    const machines = machinesIn(Responses?.[table]?.find(({ pool }) => pool === scalerMachinesKey(cluster)) ?? {});
+    const machines = machinesIn(items.find(({ pool }) => pool === scalerMachinesKey(cluster)) ?? {});
     const own = announcements.filter(({ instance }) => machines.has(instance));
     if (own.length === 0) continue;
     await add({ dynamo, table, signal }, cluster, own);

@@ -7,7 +7,7 @@ import {
   marshall as toItem,
   type unmarshallOptions,
 } from '@aws-sdk/util-dynamodb';
-import { requestHandler } from '../aws/requests.ts';
+import { limitedClient, requestHandler } from '../aws/requests.ts';
 
 export type Item = Record<string, NativeAttributeValue>;
 
@@ -26,7 +26,7 @@ const FROM_ITEM: unmarshallOptions = {
 
 /** DynamoDB's client, with time-outs that a function of 30 seconds can afford. It takes and answers plain values. */
 export function dynamoClient(config: DynamoDBClientConfig = {}): DynamoDBDocumentClient {
-  return documentClient(new DynamoDBClient({ maxAttempts: 3, requestHandler, ...config }));
+  return documentClient(limitedClient(DynamoDBClient, { maxAttempts: 3, ...config }, requestHandler));
 }
 
 /** The document client over `client`, which it ends when it is destroyed. The SDK's own would leave its connections open. */

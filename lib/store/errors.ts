@@ -14,6 +14,9 @@ function table<K>(kinds: Readonly<Record<string, K>>): ReadonlyMap<string, K> {
   return new Map(Object.entries(kinds));
 }
 
+/** SQS cannot use the key that encrypts a queue. */
+const KEY_ERRORS = ['KmsAccessDenied', 'KmsDisabled', 'KmsInvalidState', 'KmsNotFound', 'KmsInvalidKeyUsage'];
+
 /** Names of exceptions (DynamoDB API reference, common errors, SDK). */
 const EXCEPTIONS: ReadonlyMap<string, Kind> = table({
   ConditionalCheckFailedException: 'conflict',
@@ -57,6 +60,7 @@ const EXCEPTIONS: ReadonlyMap<string, Kind> = table({
   // The name that SQS gives it.
   AccessDenied: 'denied',
   UnrecognizedClientException: 'denied',
+  ...Object.fromEntries(KEY_ERRORS.map((name) => [name, 'denied' as const])),
 });
 
 /** Codes of `CancellationReasons` (DynamoDB API reference, TransactWriteItems). */
@@ -197,5 +201,8 @@ function describe(error: unknown): string {
     throttlingReasons?: Reasons;
   };
   const throttled = throttlingReasons.map(({ reason, resource }) => `${reason} on ${resource}`).join(', ');
-  return `${error.name}: ${cancelled || error.message}${throttled && ` (${throttled})`}`;
+  const key = KEY_ERRORS.includes(error.name)
+    ? '; the KMS key of the queue must be enabled, and allow this role kms:GenerateDataKey and kms:Decrypt'
+    : '';
+  return `${error.name}: ${cancelled || error.message}${throttled && ` (${throttled})`}${key}`;
 }

@@ -1,14 +1,9 @@
-import {
-  BatchGetCommand,
-  type DynamoDBDocumentClient,
-  QueryCommand,
-  type QueryCommandInput,
-} from '@aws-sdk/lib-dynamodb';
+import { type DynamoDBDocumentClient, QueryCommand, type QueryCommandInput } from '@aws-sdk/lib-dynamodb';
 import { abortable } from '../aws/requests.ts';
-import { PermanentError, RetryError } from '../errors.ts';
+import { PermanentError } from '../errors.ts';
 import type { NodeId, PoolName } from '../ids.ts';
-import { PLATFORM } from '../settings.ts';
 import type { TaskAddress } from '../task-reporter/ports.ts';
+import { batchRead, type TableKey } from './batch-read.ts';
 import type { Item } from './dynamo.ts';
 import { poolNodeKey } from './keys.ts';
 import { allPages } from './pages.ts';
@@ -42,32 +37,12 @@ export function readPartition(db: Database, index: QueryCommandInput, key: strin
   );
 }
 
-type TableKey = readonly [table: string, key: Item];
-
 /** The items of `keys` that exist, from any tables, by consistent reads. A key may be named twice. */
-export async function readItems({ dynamo, signal }: Database, keys: readonly TableKey[]): Promise<Item[]> {
-  const items: Item[] = [];
-  const waiting = [...new Map(keys.map((key) => [JSON.stringify(key), key])).values()];
-  while (waiting.length > 0) {
-    const asked = waiting.splice(0, PLATFORM.batchGetKeys);
-    const RequestItems: Record<string, { Keys: Item[]; ConsistentRead: true }> = {};
-    for (const [table, key] of asked) {
-      RequestItems[table] ??= { Keys: [], ConsistentRead: true };
-      RequestItems[table].Keys.push(key);
-    }
-    const { Responses = {}, UnprocessedKeys = {} } = await dynamo.send(
-      new BatchGetCommand({ RequestItems }),
-      abortable(signal),
-    );
-    items.push(...Object.values(Responses).flat());
-    const left = Object.entries(UnprocessedKeys).flatMap(([table, { Keys = [] }]) =>
-      Keys.map((key): TableKey => [table, key]),
-    );
-    // DynamoDB leaves keys out when it throttles. If it has left out all, an immediate retry would make it worse.
-    if (left.length === asked.length) throw new RetryError('BatchGetItem: no key was processed', { throttled: true });
-    waiting.push(...left);
-  }
-  return items;
+export async function readItems(
+  { dynamo, signal }: Omit<Database, 'tables'>,
+  keys: readonly TableKey[],
+): Promise<Item[]> {
+  return [...(await batchRead({ dynamo, signal }, keys)).values()].flat();
 }
 
 /** `item` as `parse` reads it; undefined if it is damaged. */

@@ -1,4 +1,4 @@
-import { BatchGetCommand, type DynamoDBDocumentClient, GetCommand, PutCommand } from '@aws-sdk/lib-dynamodb';
+import { type DynamoDBDocumentClient, GetCommand, PutCommand } from '@aws-sdk/lib-dynamodb';
 import { abortable } from '../aws/requests.ts';
 import { BugError, ConflictError, PermanentError, RetryError } from '../errors.ts';
 import { isId, type PlanId, type PoolName } from '../ids.ts';
@@ -6,6 +6,7 @@ import { isLive, slotKeyOfName, taskKeyOf } from '../model/task.ts';
 import type { Cancelled, Commit, Found, PlanStore, Ref, WrittenKind } from '../plan-applier/items.ts';
 import type { PlanResult } from '../plan-applier/result.ts';
 import { APPLIER, PLATFORM } from '../settings.ts';
+import { batchRead, type TableKey } from './batch-read.ts';
 import { chunksOf } from './chunks.ts';
 import { putDocument, readDocument } from './documents.ts';
 import { failedItem, type Item } from './dynamo.ts';
@@ -84,23 +85,11 @@ async function readItems(
   refs: readonly Ref<WrittenKind>[],
 ): Promise<Found[]> {
   const wanted = refs.map((ref) => ({ ref, ...locationOf(home, ref) }));
-  let keys: Record<string, { Keys: Item[]; ConsistentRead: true }> = {};
-  for (const { table, key } of wanted) {
-    keys[tables[table]] ??= { Keys: [], ConsistentRead: true };
-    keys[tables[table]]?.Keys.push(key);
-  }
+  const keys = wanted.map(({ table, key }): TableKey => [tables[table], key]);
+  const found = await batchRead({ dynamo, signal }, keys);
   const items = new Map<string, Item>();
-  for (let left = refs.length; left > 0; ) {
-    const command = new BatchGetCommand({ RequestItems: keys, ReturnConsumedCapacity: 'INDEXES' });
-    const { Responses, UnprocessedKeys } = await orStoreError(dynamo.send(command, abortable(signal)));
-    for (const table of new Set(wanted.map((one) => one.table))) {
-      for (const item of Responses?.[tables[table]] ?? []) items.set(keyText(table, item), item);
-    }
-    keys = (UnprocessedKeys ?? {}) as typeof keys;
-    const unread = Object.values(keys).reduce((sum, { Keys }) => sum + Keys.length, 0);
-    // DynamoDB leaves keys out when it throttles. If it has left out all of them, an immediate retry would make it worse.
-    if (unread === left) throw new RetryError('BatchGetItem: no key was processed', { throttled: true });
-    left = unread;
+  for (const table of new Set(wanted.map((one) => one.table))) {
+    for (const item of found.get(tables[table]) ?? []) items.set(keyText(table, item), item);
   }
   return wanted.map(({ ref, table, key }) => foundIn(ref, items.get(keyText(table, key))));
 }

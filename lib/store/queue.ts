@@ -1,16 +1,13 @@
 import { randomUUID } from 'node:crypto';
 import { ChangeMessageVisibilityBatchCommand, SendMessageCommand, SQSClient } from '@aws-sdk/client-sqs';
-import { abortable, requestHandler } from '../aws/requests.ts';
+import { abortable, limitedClient, requestHandler } from '../aws/requests.ts';
 import { clip } from '../schema.ts';
 import { PLATFORM } from '../settings.ts';
 
 /** The SQS client of a function. */
 export function queueClient(): SQSClient {
-  return new SQSClient({
-    requestHandler,
-    // The URL of a queue names AWS's host even if another endpoint is set.
-    useQueueUrlAsEndpoint: false,
-  });
+  // The URL of a queue names AWS's host even if another endpoint is set.
+  return limitedClient(SQSClient, { useQueueUrlAsEndpoint: false }, requestHandler);
 }
 
 /** A message that could not be used, where it came from, and why. */

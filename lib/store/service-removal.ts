@@ -1,17 +1,20 @@
 import {
   type DynamoDBDocumentClient,
   GetCommand,
+  ScanCommand,
   TransactWriteCommand,
   type TransactWriteItem,
 } from '@aws-sdk/lib-dynamodb';
 import { abortable } from '../aws/requests.ts';
 import { ConflictError } from '../errors.ts';
-import type { ServiceId } from '../ids.ts';
+import { isId, type PoolName, type ServiceId } from '../ids.ts';
 import type { Pool } from '../model/pool.ts';
 import { type ServiceRef, serviceKeyOf } from '../model/task.ts';
 import type { EpochMs } from '../time.ts';
+import { batchReadTable } from './batch-read.ts';
 import type { Item } from './dynamo.ts';
-import { storeError } from './errors.ts';
+import { orStoreError, storeError } from './errors.ts';
+import { allPages } from './pages.ts';
 import { poolFromItem } from './records.ts';
 import type { TableNames } from './tables.ts';
 
@@ -45,6 +48,41 @@ interface RemovalTables {
   readonly signal?: AbortSignal | undefined;
 }
 
+/** The id of a further sweep for the removal in `record`. It begins with that of the first, so that it may end the removal. */
+export function resumedSweepId(record: Item | undefined, unique: string): string {
+  return `${record?.removalId ?? 'removal'}-${unique}`;
+}
+
+/** `SweepStore.readRemovals` in DynamoDB. */
+export async function readRemovals(
+  { dynamo, tables, signal }: RemovalTables,
+  unique: string,
+): Promise<(ServiceRef & { readonly sweepId: string })[]> {
+  const scan = {
+    TableName: tables.pools,
+    FilterExpression: 'size(#names) > :none',
+    ProjectionExpression: '#pool, #names',
+    ExpressionAttributeNames: { '#pool': 'pool', '#names': 'removedServices' },
+    ExpressionAttributeValues: { ':none': 0 },
+  };
+  const pools = await allPages((ExclusiveStartKey) =>
+    orStoreError(dynamo.send(new ScanCommand({ ...scan, ExclusiveStartKey }), abortable(signal))),
+  );
+  const refs = pools.flatMap(({ pool, removedServices }): ServiceRef[] =>
+    isId(pool) && Array.isArray(removedServices)
+      ? removedServices.filter(isId).map((name) => ({ pool: pool as PoolName, serviceId: name as ServiceId }))
+      : [],
+  );
+  const keys = refs.map((ref) => ({ serviceId: serviceKeyOf(ref) }));
+  const records = new Map(
+    (await batchReadTable({ dynamo, signal }, tables.services, keys)).map((item) => [item.serviceId, item]),
+  );
+  return refs.map((ref, at) => ({
+    ...ref,
+    sweepId: resumedSweepId(records.get(serviceKeyOf(ref)), `${unique}-${at}`),
+  }));
+}
+
 /** `SweepStore.endRemoval` in DynamoDB. */
 export async function endRemoval(
   { dynamo, tables, signal }: RemovalTables,
@@ -60,7 +98,7 @@ export async function endRemoval(
     const pool = item && poolFromItem(item);
     if (!pool?.removedServices?.includes(ref.serviceId)) return true;
     const record = (await read(tables.services, key)) ?? {};
-    if ((record.removalId ?? sweepId) !== sweepId) return true;
+    if (!sweepId.startsWith(record.removalId ?? '')) return true;
     if (pool.open) return false;
     const others = pool.removedServices.filter((name) => name !== ref.serviceId);
     const writes = [removedServicesWrite(tables.pools, pool, others, { closed: true })];
@@ -72,7 +110,7 @@ export async function endRemoval(
           Item: { ...record, clearedAt: now },
           ConditionExpression: '#removal = :sweep',
           ExpressionAttributeNames: { '#removal': 'removalId' },
-          ExpressionAttributeValues: { ':sweep': sweepId },
+          ExpressionAttributeValues: { ':sweep': record.removalId },
         },
       });
     }

@@ -1,8 +1,6 @@
 import type { BatchStatementResponse } from '@aws-sdk/client-dynamodb';
 import {
   BatchExecuteStatementCommand,
-  BatchGetCommand,
-  type BatchGetCommandOutput,
   type DynamoDBDocumentClient,
   GetCommand,
   QueryCommand,
@@ -13,7 +11,7 @@ import { abortable } from '../aws/requests.ts';
 import { BugError, ConflictError, RetryError } from '../errors.ts';
 import type { PoolName } from '../ids.ts';
 import type { SlotKey } from '../model/task.ts';
-import { PLATFORM, REAPER } from '../settings.ts';
+import { REAPER } from '../settings.ts';
 import type {
   Malformed,
   SlotContent,
@@ -24,8 +22,8 @@ import type {
 } from '../task-reaper/reap-slots.ts';
 import type { EpochMs } from '../time.ts';
 import { type AccountKey, accountKey } from './account-item.ts';
+import { batchReadTable } from './batch-read.ts';
 import { chunksOf } from './chunks.ts';
-import type { Item } from './dynamo.ts';
 import { writeTaskEnds } from './end-task.ts';
 import { cancellationReasons, orStoreError, statementError, storeError } from './errors.ts';
 import { CLUSTER_KEY } from './keys.ts';
@@ -72,11 +70,8 @@ export function slotStore(
     readSlot: (slotKey) => orStoreError(readSlot(dynamo, tables.tasks, slotKey, signal)),
 
     async readServices(services) {
-      const items: Item[] = [];
-      for (const ids of chunksOf([CLUSTER_KEY, ...services], PLATFORM.batchGetKeys)) {
-        items.push(...(await orStoreError(readServices(dynamo, tables.services, ids, signal))));
-      }
-      return bookOf(items);
+      const keys = [CLUSTER_KEY, ...services].map((serviceId) => ({ serviceId }));
+      return bookOf(await batchReadTable({ dynamo, signal }, tables.services, keys));
     },
 
     async write(writes, now) {
@@ -138,28 +133,6 @@ export function slotStore(
       return failure instanceof ConflictError ? 'changed' : failure;
     }
   }
-}
-
-/** The records of up to 100 services, by a consistent read. */
-async function readServices(
-  dynamo: DynamoDBDocumentClient,
-  table: string,
-  services: readonly string[],
-  signal: AbortSignal | undefined,
-): Promise<Item[]> {
-  const items: Item[] = [];
-  let keys = services.map((serviceId): Item => ({ serviceId }));
-  while (keys.length > 0) {
-    const command = new BatchGetCommand({ RequestItems: { [table]: { Keys: keys, ConsistentRead: true } } });
-    const answer: BatchGetCommandOutput = await dynamo.send(command, abortable(signal));
-    for (const item of answer.Responses?.[table] ?? []) items.push(item);
-    const left = answer.UnprocessedKeys?.[table]?.Keys ?? [];
-    // DynamoDB leaves keys out when it throttles. If it has left out all of them, an immediate retry would make it
-    // worse.
-    if (left.length === keys.length) throw new RetryError('BatchGetItem: no key was processed');
-    keys = left;
-  }
-  return items;
 }
 
 /** Every task of a slot, by a consistent query of its partition. */

@@ -9,6 +9,7 @@ import {
   type ScanCommandOutput,
 } from '@aws-sdk/lib-dynamodb';
 import * as z from 'zod/mini';
+import { restored, withAdditions } from '../additions.ts';
 import { abortable } from '../aws/requests.ts';
 import { BugError, ConflictError } from '../errors.ts';
 import { placeOfSlot, type SlotKey } from '../model/task.ts';
@@ -17,7 +18,7 @@ import type { SweepStore } from '../task-reaper/sweep-page.ts';
 import type { Item } from './dynamo.ts';
 import { orStoreError, storeError } from './errors.ts';
 import { SERVICE_PARTITIONS, servicePartition, sweepKey } from './keys.ts';
-import { endRemoval } from './service-removal.ts';
+import { endRemoval, readRemovals } from './service-removal.ts';
 import { readSlotTasks, SLOT_TASK_ATTRIBUTES } from './slot-item.ts';
 import { fromItem, storedMs, storedSeconds } from './stored.ts';
 import { BY_SERVICE_INDEX, type TableNames } from './tables.ts';
@@ -47,14 +48,15 @@ const recordSchema = z.object({
 function sweepItem({ serviceId, ...record }: SweepRecord): Item {
   return {
     serviceId: sweepKey(record.sweepId),
-    ...record,
+    ...restored(record),
     unknownServices: [...record.unknownServices],
     ...(serviceId === undefined ? {} : { sweptService: serviceId }),
   };
 }
 
 export function sweepFromItem(item: Item): SweepRecord {
-  const { sweptService, ...record } = fromItem(recordSchema, item, `sweep ${String(item.sweepId)}`, BugError);
+  const stored = fromItem(recordSchema, item, `sweep ${String(item.sweepId)}`, BugError);
+  const { sweptService, ...record } = withAdditions(stored, item, (name) => name === 'serviceId');
   return { ...record, ...(sweptService === undefined ? {} : { serviceId: sweptService }) };
 }
 
@@ -147,6 +149,8 @@ export function sweepStore(connection: SweepConnection): Omit<SweepStore, 'readS
         throw failure;
       }
     },
+
+    readRemovals: (unique) => readRemovals(connection, unique),
 
     endRemoval: (service, sweepId, now) => endRemoval(connection, service, sweepId, now),
 

@@ -48,6 +48,8 @@ export interface SweepStore {
    * false while a plan is open, which may still have to write tasks of the service, and after a conflict.
    */
   endRemoval(service: ServiceRef, sweepId: string, now: EpochMs): Promise<boolean>;
+  /** The removals that have not ended, each with the id of a sweep that may end it. `unique` is part of these ids. */
+  readRemovals(unique: string): Promise<readonly (ServiceRef & { readonly sweepId: string })[]>;
   /** Sends a page that can be received after `delaySeconds`. */
   send(page: SweepPage, delaySeconds: number): Promise<void>;
 }
@@ -96,6 +98,7 @@ export async function runPage(page: SweepPage, context: PageContext): Promise<Pa
   const record = (await sweeps.readSweep(page.sweepId)) ?? newSweep(page, clock());
   if (record.page > page.page || record.finishedAt !== undefined) return { kind: 'repeated', record };
 
+  if (page.page === 0 && (page.reason === 'schedule' || page.reason === 'request')) await resumeRemovals(page, sweeps);
   const part = await partOf(page, context);
   const outcomes = await reapSlots(part.requests, { ...context, store: context.slots });
   if (!context.tolerant && outcomes.some(({ error }) => error !== undefined)) throw new PageError(page, outcomes);
@@ -116,6 +119,13 @@ export async function runPage(page: SweepPage, context: PageContext): Promise<Pa
   const after = afterPage(record, { ...counts, unknownServices }, sequel, clock());
   await sweeps.writeSweep(after);
   return { kind: 'done', record: after, outcomes, malformed: part.malformed };
+}
+
+/** Sends a sweep for each removal that has not ended: its own may never have been sent, or may have failed. */
+async function resumeRemovals({ apiVersion, kind, sweepId }: SweepPage, sweeps: SweepStore): Promise<void> {
+  for (const removal of await sweeps.readRemovals(sweepId.slice(-64))) {
+    await sweeps.send({ apiVersion, kind, reason: 'service-removed', page: 0, ...removal }, 0);
+  }
 }
 
 /** Ends the removal of a service if the sweep is one. Answers false if that must wait. */

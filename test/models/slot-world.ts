@@ -214,6 +214,7 @@ export function worldSweeps(world: SlotWorld, slots: SlotStore): SweepStore {
       world.sweeps.set(record.sweepId, record);
       return true;
     },
+    readRemovals: async () => [],
     endRemoval: async () => true,
     async send(next) {
       world.pages.push(next);

@@ -89,7 +89,7 @@ async function registrations(bed: BerthBed, log: RequestLog): Promise<void> {
   expect(await registry.remove(POOL, find('s2'), { force: false })).toBe('held');
   expect(await registry.remove(POOL, find('s2'), { force: true })).toBe(1);
   // A removal reads the whole table if the index of tasks by node stays behind for seconds.
-  for await (const _ of scanTasks(connection, POOL, 's2' as NodeId)) break;
+  for await (const _ of scanTasks(connection, POOL, { node: 's2' as NodeId })) break;
 }
 
 /** Reads a cluster and its groups, and does `change` to each group with one of its instances. */

@@ -34,6 +34,8 @@ export function taskSweeperStatements(resources: Resources, byServiceArn: string
     ...slotStatements(resources),
     allow('Pages', tableArn('tasks'), ['dynamodb:Scan', 'dynamodb:UpdateItem']),
     allow('SlotsOfService', byServiceArn, ['dynamodb:Query']),
+    // A sweep of all slots begins by looking for removals of services that have not ended.
+    allow('Removals', tableArn('pools'), ['dynamodb:Scan']),
     allow('Sweeps', tableArn('services'), ['dynamodb:GetItem', 'dynamodb:PutItem']),
     allowReceiving('ReceivePages', queueArn('sweep')),
     // A page that failed for the first time is delivered again before its visibility time-out ends.

@@ -4,6 +4,7 @@ import {
   paginateListStacks,
 } from '@aws-sdk/client-cloudformation';
 import { DescribeEventBusCommand, EventBridgeClient } from '@aws-sdk/client-eventbridge';
+import { limitedClient } from '../../aws/requests.ts';
 import { configOf } from '../../client/connection.ts';
 import { QUEUE_ENV, TABLES } from '../../store/tables.ts';
 import type { CommandRun } from '../context.ts';
@@ -45,7 +46,7 @@ function isLocalEngine({ AWS_ENDPOINT_URL_DYNAMODB: tables = '', AWS_ENDPOINT_UR
 
 /** The status of each stack by its name. A stack of the user's own has any name, so it is found by one of its tables. */
 async function readStacks(env: Env, prefix: string, table: string): Promise<Map<string, string | undefined>> {
-  const client = new CloudFormationClient(configOf(env, env.AWS_ENDPOINT_URL_CLOUDFORMATION));
+  const client = limitedClient(CloudFormationClient, configOf(env, env.AWS_ENDPOINT_URL_CLOUDFORMATION));
   try {
     const { StackResources = [] } = await client
       .send(new DescribeStackResourcesCommand({ PhysicalResourceId: table }))
@@ -69,7 +70,7 @@ async function readStacks(env: Env, prefix: string, table: string): Promise<Map<
 }
 
 async function hasBus(env: Env, Name: string): Promise<boolean> {
-  const client = new EventBridgeClient(configOf(env, env.AWS_ENDPOINT_URL_EVENTBRIDGE));
+  const client = limitedClient(EventBridgeClient, configOf(env, env.AWS_ENDPOINT_URL_EVENTBRIDGE));
   try {
     return (await client.send(new DescribeEventBusCommand({ Name })).catch(unlessMissing)) !== undefined;
   } finally {

@@ -1,5 +1,6 @@
 import { AutoScalingClient } from '@aws-sdk/client-auto-scaling';
 import { EKSClient } from '@aws-sdk/client-eks';
+import { limitedClient } from '../../aws/requests.ts';
 import { configOf } from '../../client/connection.ts';
 import type { KubernetesApi } from '../../kubernetes/api.ts';
 import { connectToEks } from '../../kubernetes/eks.ts';
@@ -128,8 +129,8 @@ export async function reach(
 /** Clients of EKS and Auto Scaling with the user's credentials. */
 export function groupClients(env: Env, region: string): { eks: EKSClient; autoScaling: AutoScalingClient } {
   return {
-    eks: new EKSClient({ ...configOf(env, env.AWS_ENDPOINT_URL_EKS), region }),
-    autoScaling: new AutoScalingClient({ ...configOf(env, env.AWS_ENDPOINT_URL_AUTO_SCALING), region }),
+    eks: limitedClient(EKSClient, { ...configOf(env, env.AWS_ENDPOINT_URL_EKS), region }),
+    autoScaling: limitedClient(AutoScalingClient, { ...configOf(env, env.AWS_ENDPOINT_URL_AUTO_SCALING), region }),
   };
 }
 

@@ -13,6 +13,11 @@ export type TaskRefInput = z.input<typeof taskRefSchema>;
 /** The new state of a task; optionally the reason (400 characters) and the agent's own time (milliseconds since 1970). */
 export type TaskReportInput = Pick<Extract<ReportInput, { kind: 'task' }>, 'state' | 'message' | 'reportedAt'>;
 
+export interface ReportOptions {
+  /** Ends the call, which throws the reason. The queue may have the message all the same. */
+  readonly signal?: AbortSignal | undefined;
+}
+
 /** The calls of the agent of a node. None of them writes a table; docs/policies/agent.json allows them all. */
 export interface AgentCalls {
   /**
@@ -20,12 +25,12 @@ export interface AgentCalls {
    * queue has the message, which is before it is applied. A late or repeated report changes nothing, and one that does not
    * count is told by the event `Report Rejected`. Needs `BERTH_QUEUE_REPORTS`.
    */
-  report(pool: string, node: string, reports?: readonly ReportInput[]): Promise<void>;
+  report(pool: string, node: string, reports?: readonly ReportInput[], options?: ReportOptions): Promise<void>;
   /** Sends one report about a task, as `report` does. The first end of a task releases its resources. */
-  reportTask(task: TaskRefInput, report: TaskReportInput): Promise<void>;
+  reportTask(task: TaskRefInput, report: TaskReportInput, options?: ReportOptions): Promise<void>;
   /**
-   * The tasks that are to run and to stop on a node. Pass the last answer as `since`: the call is then one read while
-   * nothing changes. A task that is missing from an answer is never a reason to stop it. Throws PoolNotFoundError,
+   * The tasks that are to run and to stop on a node. Pass the last answer as `since`: the call is then mostly one read
+   * while nothing changes. A task that is missing from an answer is never a reason to stop it. Throws PoolNotFoundError,
    * NodeNotFoundError.
    */
   tasksOf(pool: string, node: string, options?: TasksOfOptions): Promise<AgentTasks>;
@@ -33,13 +38,18 @@ export interface AgentCalls {
 
 export function agentCalls(connection: Connection): AgentCalls {
   return {
-    report: (pool, node, reports = []) => sendReports(connection, { pool, nodeId: node, reports }),
-    async reportTask({ pool, nodeId: node, taskId, serviceId, slot }, report) {
-      await sendReports(connection, {
-        pool,
-        nodeId: node,
-        reports: [{ ...report, kind: 'task', taskId, serviceId, slot }],
-      });
+    report: (pool, node, reports = [], options = {}) =>
+      sendReports(connection, { pool, nodeId: node, reports }, options.signal),
+    async reportTask({ pool, nodeId: node, taskId, serviceId, slot }, report, options = {}) {
+      await sendReports(
+        connection,
+        {
+          pool,
+          nodeId: node,
+          reports: [{ ...report, kind: 'task', taskId, serviceId, slot }],
+        },
+        options.signal,
+      );
     },
     async tasksOf(pool, node, options) {
       const name = parsed(poolName, pool, 'the name of the pool');

@@ -1,4 +1,5 @@
 import { SendMessageCommand } from '@aws-sdk/client-sqs';
+import { abortable } from '../../aws/requests.ts';
 import { InvalidInputError, parsed } from '../../schema.ts';
 import { PLATFORM } from '../../settings.ts';
 import { type ReportInput, reportsSchema } from '../../task-reporter/report.ts';
@@ -10,6 +11,7 @@ import { retrying } from '../retrying.ts';
 export async function sendReports(
   { sqs, queueUrl }: Connection,
   message: { readonly pool: string; readonly nodeId: string; readonly reports: readonly ReportInput[] },
+  signal?: AbortSignal,
 ): Promise<void> {
   parsed(reportsSchema, message, 'the message');
   const body = messageBody(message);
@@ -18,5 +20,5 @@ export async function sendReports(
     throw new InvalidInputError('the message', [{ path: 'reports', message: problem }]);
   }
   const command = new SendMessageCommand({ QueueUrl: queueUrl('reports'), MessageBody: body });
-  await retrying(() => sqs.send(command));
+  await retrying(() => sqs.send(command, abortable(signal)), signal);
 }

@@ -1,4 +1,5 @@
 import { GetCommand } from '@aws-sdk/lib-dynamodb';
+import { PermanentError } from '../../errors.ts';
 import type { NodeId, PoolName } from '../../ids.ts';
 import type { Account } from '../../model/account.ts';
 import { addsUp } from '../../model/drift.ts';
@@ -6,11 +7,10 @@ import { holdingOf } from '../../model/holding.ts';
 import { isLive, type Task } from '../../model/task.ts';
 import { isAssigned, isTerminal } from '../../model/task-states.ts';
 import { accountFromItem, accountKey } from '../../store/account-item.ts';
-import { taskKeysOn, unlessDamaged } from '../../store/node-reads.ts';
-import { taskFromItem } from '../../store/records.ts';
+import { taskKeysOn } from '../../store/node-reads.ts';
 import { batchGet } from '../batch-get.ts';
 import type { Connection } from '../connection.ts';
-import { isOn, type StoredTaskKey } from '../operator/node-tasks.ts';
+import { type DamagedTask, isOn, type StoredTaskKey, tasksIn } from '../operator/node-tasks.ts';
 import { NodeNotFoundError } from '../operator/nodes.ts';
 import { poolShards } from '../operator/pools.ts';
 import { retrying } from '../retrying.ts';
@@ -31,31 +31,73 @@ export interface AgentTasks {
    * one, it was orphaned, and its resources may be given to other tasks.
    */
   readonly ended: readonly Task[];
+  /** Tasks that cannot be read, if there are any. One that `since` has stays in `run` or `stop` as it was there. */
+  readonly damaged?: readonly DamagedTask[];
+  /** When `version` was first seen, and when the tasks were last read for it, by the caller's clock. */
+  readonly read?: { readonly first: number; readonly last: number };
 }
 
 export interface TasksOfOptions {
   /** The last answer. Its tasks are read by their keys, so that a lagging index cannot hide their stop. */
   readonly since?: AgentTasks | undefined;
+  /** Ends the call, which throws the reason. */
+  readonly signal?: AbortSignal | undefined;
+}
+
+/**
+ * A stopped task that has released its resources leaves no trace in the account, so nothing shows that the index still
+ * lacks it. The index is therefore asked again for the same version, after pauses that double within these bounds.
+ */
+const AGAIN_MS = { least: 5_000, most: 300_000 } as const;
+
+function isFresh({ read }: AgentTasks, now: number): boolean {
+  if (!read || now < read.last) return false;
+  return now - read.last < Math.min(Math.max(read.last - read.first, AGAIN_MS.least), AGAIN_MS.most);
 }
 
 export async function tasksOf(
   connection: Connection,
   pool: PoolName,
   node: NodeId,
-  { since }: TasksOfOptions = {},
+  { since, signal }: TasksOfOptions = {},
+): Promise<AgentTasks> {
+  try {
+    return await readTasksOf(signal ? endedBy(connection, signal) : connection, pool, node, since);
+  } catch (error) {
+    signal?.throwIfAborted();
+    throw error;
+  }
+}
+
+/** `connection` with requests that `signal` cancels, and that are not tried again afterwards. */
+function endedBy(connection: Connection, abortSignal: AbortSignal): Connection {
+  const send = (command: never): Promise<unknown> =>
+    connection.dynamo.send(command, { abortSignal }).catch((error: unknown) => {
+      throw abortSignal.aborted ? new PermanentError('the call was ended', { cause: error }) : error;
+    });
+  return { ...connection, dynamo: Object.assign(Object.create(connection.dynamo), { send }) };
+}
+
+async function readTasksOf(
+  connection: Connection,
+  pool: PoolName,
+  node: NodeId,
+  since: AgentTasks | undefined,
 ): Promise<AgentTasks> {
   const account = await readAccount(connection, pool, node);
   const version = versionOf(account);
-  if (since?.version === version) return { ...since, ended: [] };
+  const now = connection.clock();
+  const same = since?.version === version ? since : undefined;
+  if (same && isFresh(same, now)) return { ...same, ended: [] };
 
   const known = [...(since?.run ?? []), ...(since?.stop ?? [])];
   const listed = await retrying(() => taskKeysOn(connection, pool, node));
   const keys = new Map([...known, ...listed].map((key) => [nameOf(key), { slotKey: key.slotKey, taskId: key.taskId }]));
   const items = await batchGet(connection, connection.tables.tasks, [...keys.values()]);
   // A damaged task stays as the agent knows it, and does not keep the others from running.
-  const lastKnown = (item: object) => known.find((task) => nameOf(task) === nameOf(item as StoredTaskKey));
-  const tasks = items
-    .flatMap((item) => unlessDamaged(taskFromItem, item) ?? lastKnown(item) ?? [])
+  const damaged: DamagedTask[] = [];
+  const tasks = tasksIn(items, (task) => damaged.push(task))
+    .concat(known.filter((task) => damaged.some((one) => nameOf(one) === nameOf(task))))
     .filter((task) => isOn(task, pool, node))
     .sort((a, b) => a.createdAt - b.createdAt || (nameOf(a) < nameOf(b) ? -1 : 1));
 
@@ -68,6 +110,8 @@ export async function tasksOf(
     run: open.filter(isLive),
     stop: open.filter((task) => !isLive(task)),
     ended: known.filter((task) => !openNames.has(nameOf(task))),
+    ...(damaged.length > 0 ? { damaged } : {}),
+    read: { first: Math.min(same?.read?.first ?? now, now), last: now },
   };
 }
 

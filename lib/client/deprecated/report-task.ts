@@ -55,10 +55,14 @@ export function reportTaskOf(
   waitMs = WAIT_MS,
 ): PoollessReport['reportTask'] & Send {
   const find = taskFinder(connection);
-  async function reportTask(task: Partial<agent.TaskRefInput>, input: TaskReportInput): Promise<unknown> {
+  async function reportTask(
+    task: Partial<agent.TaskRefInput>,
+    input: TaskReportInput,
+    options?: agent.ReportOptions,
+  ): Promise<unknown> {
     if (task?.pool !== undefined) {
       const { at, ...report } = input ?? {};
-      return send(task as agent.TaskRefInput, at === undefined ? input : { reportedAt: at, ...report });
+      return send(task as agent.TaskRefInput, at === undefined ? input : { reportedAt: at, ...report }, options);
     }
     const { pool: _, ...given } = task ?? {};
     const ref = parsed(refSchema, given, 'the task');

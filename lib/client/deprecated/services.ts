@@ -7,7 +7,7 @@ import { BY_SERVICE_INDEX } from '../../store/tables.ts';
 import type { Service, ServiceSpec, ServiceSpecInput } from '../../task-reaper/service.ts';
 import type { Connection } from '../connection.ts';
 import { retrying } from '../retrying.ts';
-import { type LimitChange, readServices } from '../services/services.ts';
+import { type LimitChange, readServices, type SetServiceOptions } from '../services/services.ts';
 import type { SlotHistory } from '../services/task-history.ts';
 import { candidatePools, inSeveralPools } from './pools.ts';
 
@@ -30,7 +30,7 @@ export interface PoollessServiceCalls {
 }
 
 interface PooledCalls {
-  setService(spec: ServiceSpecInput): Promise<LimitChange<ServiceSpec>>;
+  setService(spec: ServiceSpecInput, options?: SetServiceOptions): Promise<LimitChange<ServiceSpec>>;
   removeService(pool: string, service: string): Promise<string>;
   scaleService(pool: string, service: string, away: Slots): Promise<string>;
   taskHistory(pool: string, slot: string): Promise<SlotHistory>;
@@ -44,10 +44,10 @@ export function withPoollessCalls<T extends PooledCalls>(connection: Connection,
   const old = poollessCalls(connection, pooled);
   return {
     ...pooled,
-    setService: (spec: ServiceSpecInput | PoollessSpec) =>
+    setService: (spec: ServiceSpecInput | PoollessSpec, options?: SetServiceOptions) =>
       typeof spec === 'object' && spec !== null && spec.pool === undefined
         ? old.setService(spec)
-        : pooled.setService(spec as ServiceSpecInput),
+        : pooled.setService(spec as ServiceSpecInput, options),
     removeService: (...args: [string] | [string, string]) =>
       args.length === 1 ? old.removeService(...args) : pooled.removeService(...args),
     scaleService: (...args: [string, Slots] | [string, string, Slots]) =>

@@ -1,19 +1,21 @@
 import { TransactWriteCommand } from '@aws-sdk/lib-dynamodb';
-import type { NodeId, PoolName, TaskId } from '../../ids.ts';
+import { isId, type NodeId, type PoolName, type TaskId } from '../../ids.ts';
 import { listed } from '../../listed.ts';
 import { type Account, type Holding, isSameVersion } from '../../model/account.ts';
 import { type Drift, driftOf, mended } from '../../model/drift.ts';
 import { holdingOf } from '../../model/holding.ts';
 import type { OpenPlan, Pool } from '../../model/pool.ts';
 import type { Task } from '../../model/task.ts';
+import { accountFromItem } from '../../store/account-item.ts';
+import { unlessDamaged } from '../../store/node-reads.ts';
 import type { Connection } from '../connection.ts';
 import { pause, retrying } from '../retrying.ts';
 import { systemTime } from '../system-time.ts';
-import { allAccounts } from '../worker/pool-nodes.ts';
+import { queryAccounts } from '../worker/pool-nodes.ts';
 import { auditVolumes, readVolumes, type VolumeDrift } from './audit-volumes.ts';
 import { nodeWrites } from './change-node.ts';
 import { indexMove } from './closed-pool.ts';
-import { isOn, readTasks, type StoredTaskKey, scanTasks, tasksOfNode } from './node-tasks.ts';
+import { type DamagedTask, isOn, readTasks, type StoredTaskKey, scanTasks, tasksOfNode } from './node-tasks.ts';
 import { readAccounts, readNode } from './nodes.ts';
 import { readPool, wakeWorkers } from './pools.ts';
 import { unprotectedTables } from './protection.ts';
@@ -46,6 +48,13 @@ export interface AuditReport {
   readonly unsettled: readonly NodeId[];
   /** Unreleased tasks whose node is not registered. They hold nothing, but count as if they did. */
   readonly homeless: readonly { readonly taskId: TaskId; readonly nodeId: NodeId }[];
+  /**
+   * Tasks that cannot be read. Nobody knows what they hold, so their nodes are not checked, and pool volumes are not
+   * mended.
+   */
+  readonly damagedTasks: readonly DamagedTask[];
+  /** Nodes whose accounts cannot be read. */
+  readonly damagedNodes: readonly NodeId[];
   /** Pool volumes whose items do not match the claims of tasks. */
   readonly volumes: readonly VolumeDrift[];
   /** Resources of which the tasks of a node use more than it has, which a lowered capacity can cause. `free` is negative. */
@@ -69,6 +78,7 @@ const PAUSE_MS = 100;
 interface TaskRead {
   readonly holdings: Map<NodeId, Holding[]>;
   readonly keys: Map<NodeId, StoredTaskKey[]>;
+  readonly damaged: DamagedTask[];
   tasks: number;
 }
 
@@ -85,9 +95,16 @@ export async function audit(
   { mend = false, onProgress = () => undefined }: AuditOptions = {},
 ): Promise<AuditReport> {
   const pool = await readPool(connection, name);
-  const accounts = new Map((await allAccounts(connection, pool)).map((account) => [account.nodeId, account]));
+  const accounts = new Map<NodeId, Account>();
+  const damagedNodes: NodeId[] = [];
+  for (const item of (await queryAccounts(connection, pool)).items) {
+    const account = unlessDamaged(accountFromItem, item);
+    if (account) accounts.set(account.nodeId, account);
+    else damagedNodes.push(item.nodeId);
+  }
   const volumes = await readVolumes(connection, name);
   const first = await readAllTasks(connection, name, onProgress);
+  for (const node of damagedNodes) first.keys.delete(node);
   const suspects = [...accounts.values()].filter((account) => isWrong(account, first));
   const confirmed = new Map<NodeId, { account: Account; holdings: readonly Holding[] }>();
   /** The version of each account for which a read of all tasks has shown a drift. */
@@ -99,7 +116,7 @@ export async function audit(
     for (const [node, before] of open) {
       const account = after.get(node);
       const holdings = read.holdings.get(node) ?? [];
-      if (!account) {
+      if (!account || mayBeOn(read, node)) {
         open.delete(node);
       } else if (!isSameVersion(account, before)) {
         seen.delete(node);
@@ -134,7 +151,14 @@ export async function audit(
     drifts,
     unsettled: [...open.keys()].sort(),
     homeless: await homelessOf(connection, pool, accounts, first),
-    volumes: await auditVolumes(connection, name, { before: volumes, holdings: allOf(first), readAgain, mend }),
+    volumes: await auditVolumes(connection, name, {
+      before: volumes,
+      holdings: allOf(first),
+      readAgain,
+      mend: mend && first.damaged.length === 0,
+    }),
+    damagedTasks: first.damaged,
+    damagedNodes: damagedNodes.sort(),
     overcommitted: [...accounts.values()].flatMap(overcommitsOf),
     openPlan: (await readPool(connection, name)).open,
     unprotectedTables: await unprotectedTables(connection),
@@ -148,9 +172,9 @@ async function readAllTasks(
   onProgress: (tasks: number) => void,
   nodes?: ReadonlyMap<NodeId, unknown>,
 ): Promise<TaskRead> {
-  const found: TaskRead = { holdings: new Map(), keys: new Map(), tasks: 0 };
+  const found: TaskRead = { holdings: new Map(), keys: new Map(), damaged: [], tasks: 0 };
   let count = 0;
-  for await (const task of scanTasks(connection, pool)) {
+  for await (const task of scanTasks(connection, pool, { onDamaged: (one) => found.damaged.push(one) })) {
     onProgress(++count);
     if (task.released || nodes?.has(task.nodeId) === false) continue;
     found.tasks++;
@@ -168,6 +192,11 @@ function append<T>(map: Map<NodeId, T[]>, node: NodeId, value: T): void {
 
 function overcommitsOf({ nodeId, free }: Account): AuditReport['overcommitted'] {
   return Object.entries(free).flatMap(([resource, left]) => (left < 0 ? [{ nodeId, resource, free: left }] : []));
+}
+
+/** True if a task that cannot be read may hold something of `node`. Mending its account would give that away twice. */
+function mayBeOn({ damaged }: TaskRead, node: NodeId): boolean {
+  return damaged.some(({ nodeId }) => !isId(nodeId) || nodeId === node);
 }
 
 function isWrong(account: Account, { holdings }: TaskRead): boolean {

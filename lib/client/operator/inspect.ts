@@ -11,7 +11,7 @@ import type { EpochMs } from '../../time.ts';
 import { batchGet } from '../batch-get.ts';
 import type { Connection } from '../connection.ts';
 import { systemTime } from '../system-time.ts';
-import { tasksOfNode } from './node-tasks.ts';
+import { type DamagedTask, tasksOfNode } from './node-tasks.ts';
 import { NodeNotFoundError, readNode } from './nodes.ts';
 import { readPool } from './pools.ts';
 
@@ -35,6 +35,8 @@ export interface NodeDetails {
   };
   /** Tasks that hold something of the node or run there. They are found by the index, which lags by a moment. */
   readonly tasks: readonly Task[];
+  /** Tasks of the node that cannot be read, if there are any. */
+  readonly damagedTasks?: readonly DamagedTask[];
 }
 
 /** Everything about a node, for an operator. Throws PoolNotFoundError, NodeNotFoundError. */
@@ -44,7 +46,8 @@ export async function inspectNode(connection: Connection, name: PoolName, node: 
   if (!stored || !profile || !events) throw new NodeNotFoundError(name, node);
   const [item] = await batchGet(connection, connection.rejectionsTable(), [{ pool: name, nodeId: node }]);
   const tasks: Task[] = [];
-  for await (const page of tasksOfNode(connection, name, node)) {
+  const damagedTasks: DamagedTask[] = [];
+  for await (const page of tasksOfNode(connection, name, node, { onDamaged: (task) => damagedTasks.push(task) })) {
     tasks.push(...page.filter(({ released, state }) => !released || !isTerminal(state)));
   }
   const now = systemTime(connection);
@@ -57,6 +60,7 @@ export async function inspectNode(connection: Connection, name: PoolName, node: 
     schedulable: isSchedulable(account),
     profile,
     events,
+    ...(damagedTasks.length > 0 ? { damagedTasks } : {}),
     rejections: {
       times: times.toSorted((a, b) => a - b),
       codes: window?.codes ?? [],

@@ -1,6 +1,8 @@
 import { QueryCommand, type QueryCommandOutput } from '@aws-sdk/lib-dynamodb';
+import { PermanentError } from '../../errors.ts';
 import type { NodeId, PoolName, TaskId } from '../../ids.ts';
 import type { SlotKey, Task } from '../../model/task.ts';
+import type { Item } from '../../store/dynamo.ts';
 import { poolNodeKey } from '../../store/keys.ts';
 import { taskFromItem } from '../../store/records.ts';
 import { BY_NODE_INDEX } from '../../store/tables.ts';
@@ -15,6 +17,30 @@ export interface StoredTaskKey {
   readonly taskId: TaskId;
 }
 
+/** A stored task that cannot be read. It may still hold resources of its node. */
+export interface DamagedTask extends StoredTaskKey {
+  /** Undefined if the item does not tell. */
+  readonly nodeId: string | undefined;
+  readonly problem: string;
+}
+
+/** Called for each task that is left out because it cannot be read. */
+export type OnDamaged = (task: DamagedTask) => void;
+
+/** The tasks in `items`, without those that cannot be read: one such task must not hide the others. */
+export function tasksIn(items: readonly Item[], onDamaged: OnDamaged = () => undefined): Task[] {
+  return items.flatMap((item) => {
+    try {
+      return taskFromItem(item);
+    } catch (error) {
+      if (!(error instanceof PermanentError)) throw error;
+      const { slotKey, taskId, nodeId } = item;
+      onDamaged({ slotKey, taskId, nodeId: typeof nodeId === 'string' ? nodeId : undefined, problem: error.message });
+      return [];
+    }
+  });
+}
+
 /** Tasks per page. A node may have had any number of them. */
 const PAGE = 500;
 
@@ -27,7 +53,10 @@ export async function* tasksOfNode(
   connection: NodeConnection,
   pool: PoolName,
   node: NodeId,
-  partition = poolNodeKey,
+  {
+    partition = poolNodeKey,
+    onDamaged,
+  }: { readonly partition?: typeof poolNodeKey; readonly onDamaged?: OnDamaged } = {},
 ): AsyncGenerator<Task[]> {
   const { dynamo, tables } = connection;
   let start: QueryCommandOutput['LastEvaluatedKey'];
@@ -46,7 +75,7 @@ export async function* tasksOfNode(
       ),
     );
     const keys = (page.Items ?? []).map((item) => item as unknown as StoredTaskKey);
-    yield (await readTasks(connection, keys)).filter((task) => isOn(task, pool, node));
+    yield (await readTasks(connection, keys, onDamaged)).filter((task) => isOn(task, pool, node));
     start = page.LastEvaluatedKey;
   } while (start);
 }
@@ -57,13 +86,24 @@ export function isOn(task: Task, pool: PoolName, node: NodeId): boolean {
 }
 
 /** The tasks of `keys` that exist, by consistent reads. */
-export async function readTasks(connection: NodeConnection, keys: readonly StoredTaskKey[]): Promise<Task[]> {
+export async function readTasks(
+  connection: NodeConnection,
+  keys: readonly StoredTaskKey[],
+  onDamaged?: OnDamaged,
+): Promise<Task[]> {
   const own = keys.map(({ slotKey, taskId }) => ({ slotKey, taskId }));
-  return (await batchGet(connection, connection.tables.tasks, own)).map(taskFromItem);
+  return tasksIn(await batchGet(connection, connection.tables.tasks, own), onDamaged);
 }
 
-/** Every task of a pool, or of one node of it, in no order, by a consistent read of the whole table. */
-export async function* scanTasks(connection: NodeConnection, pool: PoolName, node?: NodeId): AsyncGenerator<Task> {
+/**
+ * Every task of a pool, or of one node of it, in no order, by a consistent read of the whole table. Without `onDamaged` a
+ * task that cannot be read throws PermanentError, after all others.
+ */
+export async function* scanTasks(
+  connection: NodeConnection,
+  pool: PoolName,
+  { node, onDamaged }: { readonly node?: NodeId; readonly onDamaged?: OnDamaged | undefined } = {},
+): AsyncGenerator<Task> {
   const [name, value] = node === undefined ? ['pool', pool] : ['poolNode', poolNodeKey(pool, node)];
   const items = scanned(connection, {
     TableName: connection.tables.tasks,
@@ -71,5 +111,10 @@ export async function* scanTasks(connection: NodeConnection, pool: PoolName, nod
     ExpressionAttributeNames: { '#name': name },
     ExpressionAttributeValues: { ':value': value },
   });
-  for await (const item of items) yield taskFromItem(item);
+  let first: DamagedTask | undefined;
+  const note: OnDamaged = (task) => {
+    first ??= task;
+  };
+  for await (const item of items) yield* tasksIn([item], onDamaged ?? note);
+  if (first) throw new PermanentError(first.problem);
 }

@@ -136,8 +136,8 @@ export async function removeNode(
         await pause(READ_PAUSE_MS * read);
       } else {
         const { account } = await readNode(connection, pool, node);
-        const found = await orphanAll(pagesOf(scanTasks(connection, pool, node)));
-        // The whole table has no task of this node, so nobody holds what this version of the account lists.
+        const found = await orphanAll(pagesOf(scanTasks(connection, pool, { node, onDamaged: () => undefined })));
+        // The whole table has no task of this node that can be read, so nobody holds what this version of the account lists.
         if (account && found === 0 && (await deleteSeen(account)) === 'deleted') break;
       }
     }
@@ -147,7 +147,7 @@ export async function removeNode(
   await wakeWorkers(connection, pool, [node]);
   // These tasks had released what they held, but had not reported their end. Nobody will report it any more.
   await orphanAll(tasksOfNode(connection, pool, node));
-  await orphanAll(tasksOfNode(connection, pool, node, nodeHistoryKey));
+  await orphanAll(tasksOfNode(connection, pool, node, { partition: nodeHistoryKey }));
   if (!there && orphaned === 0) throw new NodeNotFoundError(pool, node);
   return orphaned;
 }
@@ -244,9 +244,9 @@ async function deleteNode(
       { Delete: { TableName: connection.rejectionsTable(), Key: { pool, nodeId: node } } },
       indexMove(tables.pools, pool, { force }),
     ];
-    const reportedAt = account.agent?.last?.at;
+    const reportedAt = account.agent?.last?.at ?? 0;
     // Only the node scaler names a revision, and agents do not register its nodes.
-    if (reportedAt !== undefined && revision === undefined) {
+    if (revision === undefined) {
       const removedAt = Math.max(systemTime(connection), reportedAt) as EpochMs;
       writes.push(removalNote(connection.rejectionsTable(), pool, node, removedAt));
     }

@@ -14,24 +14,33 @@ afterAll(() => bed.stop());
 
 const WEB = { serviceId: 'web', mode: 'replicated' } as const;
 
-it.each(['PutItem', 'TransactWriteItems'])(
-  'a call that fails at its %s lets no plan place a task that is then stopped',
-  async (request) => {
-    const p = await newPool(bed);
-    await bed.berth.removeService(p.pool, 'web');
-    const { berth } = faultyBerth(bed, ({ name }) => (name === request ? 'denied' : undefined));
-    await expect(berth.setService({ ...WEB, pool: p.pool })).rejects.toThrow();
-    expect(await p.submit({ placements: [ref(1)] })).toMatchObject({ rejectedNodes: [{ code: 'service-removed' }] });
-    await sweepWaiting(bed);
-    expect((await bed.berth.pool(p.pool)).removedServices).toEqual([]);
-  },
-);
+it('a call that gives up waiting lets no plan place a task that is then stopped', async () => {
+  const p = await newPool(bed);
+  await bed.berth.removeService(p.pool, 'web');
+  await expect(bed.berth.setService({ ...WEB, pool: p.pool }, { waitMs: 0 })).rejects.toThrow('still being removed');
+  expect(await p.submit({ placements: [ref(1)] })).toMatchObject({ rejectedNodes: [{ code: 'service-removed' }] });
+  await sweepWaiting(bed);
+  expect((await bed.berth.pool(p.pool)).removedServices).toEqual([]);
+});
+
+it('a removal that begins right before the write of the call keeps its record', async () => {
+  const p = await newPool(bed);
+  await p.place([1]);
+  const faults = [{ meanwhile: async () => void (await bed.berth.removeService(p.pool, 'web')) }];
+  const { berth } = faultyBerth(bed, ({ name }) => (name === 'PutItem' ? faults.pop() : undefined));
+  await expect(berth.setService({ ...WEB, pool: p.pool }, { waitMs: 0 })).rejects.toThrow('still being removed');
+  await sweepWaiting(bed);
+  expect((await bed.berth.tasksOf(p.pool, 'n1')).run).toEqual([]);
+});
 
 it('a sweep that has read the service as removed spares a task that is placed before it reads the slot', async () => {
   const p = await newPool(bed);
   await p.place([1]);
   await bed.berth.removeService(p.pool, 'web');
   const meanwhile = async () => {
+    // Another sweep of the same removal comes to its end first.
+    await bed.berth.sweep();
+    await sweepWaiting(bed);
     await bed.berth.setService({ ...WEB, pool: p.pool });
     await p.apply({ placements: [{ ...ref(1), taskId: 'new' }] });
   };

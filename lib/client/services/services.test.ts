@@ -358,14 +358,48 @@ describe('the pool of a removed service', () => {
     expect(await isListed()).toBe(false);
   });
 
-  it('lists it after the end of an earlier removal, and no longer once it is set again', async () => {
+  it('lists it after the end of an earlier removal, and sets it again only after the last', async () => {
     const earlier = await bed.berth.removeService('prod', service);
     await bed.berth.removeService('prod', service);
     const db = { dynamo: bed.connection.dynamo, tables: bed.database.tables };
     await endRemoval(db, { pool: PROD, serviceId: service as ServiceId }, earlier, bed.now);
     expect(await isListed()).toBe(true);
-    await bed.berth.setService({ pool: 'prod', serviceId: service, mode: 'global' });
+    const spec = { pool: 'prod', serviceId: service, mode: 'global' } as const;
+    await expect(bed.berth.setService(spec, { waitMs: 0 })).rejects.toThrow('is still being removed');
+    await sweepWaiting(bed);
+    await bed.berth.setService(spec);
     expect(await isListed()).toBe(false);
+  });
+
+  const removeAndLoseTheSweep = async () => {
+    await slotOf(1, OLD, LIVE);
+    await bed.berth.removeService('prod', service);
+    const QueueUrl = bed.queues.sweep;
+    const { Messages } = await bed.sqs.send(new ReceiveMessageCommand({ QueueUrl }));
+    await bed.sqs.send(new DeleteMessageCommand({ QueueUrl, ReceiptHandle: Messages?.[0]?.ReceiptHandle }));
+  };
+
+  it('ends a removal whose command was killed with the next sweep of all slots', async () => {
+    await removeAndLoseTheSweep();
+    await bed.berth.sweep();
+    await sweepWaiting(bed);
+    expect([await isListed(), await left()]).toEqual([false, ['h1 running/remove']]);
+  });
+
+  it('stops the tasks of a removal before the service is set again, even if its command was killed', async () => {
+    await removeAndLoseTheSweep();
+    let isSet = false;
+    const setting = bed.berth.setService({ pool: 'prod', serviceId: service, mode: 'replicated' }).then(() => {
+      isSet = true;
+    });
+    while (!isSet) await Promise.race([setting, sweepWaiting(bed)]);
+    await slotOf(2, LIVE);
+    await sweepWaiting(bed);
+    expect([await isListed(), await left(), await left('#2')]).toEqual([
+      false,
+      ['h1 running/remove'],
+      ['h0 running/running'],
+    ]);
   });
 
   it('must exist, and have room for the name', async () => {

@@ -1,5 +1,6 @@
 import { GetCommand, PutCommand, TransactWriteCommand } from '@aws-sdk/lib-dynamodb';
 import { ulid } from 'ulid';
+import { additionsOf, restored } from '../../additions.ts';
 import { RetryError } from '../../errors.ts';
 import { type ServiceRef, serviceKeyOf } from '../../model/task.ts';
 import { parsedWithNulls } from '../../nulls.ts';
@@ -7,7 +8,7 @@ import { parsed } from '../../schema.ts';
 import { SWEEPER } from '../../settings.ts';
 import type { Item } from '../../store/dynamo.ts';
 import { CLUSTER_KEY } from '../../store/keys.ts';
-import { removedServicesWrite } from '../../store/service-removal.ts';
+import { removedServicesWrite, resumedSweepId } from '../../store/service-removal.ts';
 import { clusterLimitFromItem, readClusterItem, readServiceItem, serviceItem } from '../../store/services.ts';
 import { sendPage } from '../../store/sweep-store.ts';
 import type { Malformed } from '../../task-reaper/reap-slots.ts';
@@ -24,7 +25,7 @@ import { type SlotRange, type SweepPageInput, slotRanges } from '../../task-reap
 import { expiryAfter } from '../../time.ts';
 import type { Connection } from '../connection.ts';
 import { poolShards, readPool } from '../operator/pools.ts';
-import { retrying } from '../retrying.ts';
+import { pause, retrying } from '../retrying.ts';
 import { scanned } from '../scan.ts';
 import { systemTime } from '../system-time.ts';
 
@@ -82,34 +83,91 @@ export async function readServices(
   return services.sort((a, b) => (serviceKeyOf(a) < serviceKeyOf(b) ? -1 : 1));
 }
 
+export interface SetServiceOptions {
+  /** Milliseconds to wait for the end of a removal of the service. Default 300,000. */
+  readonly waitMs?: number;
+  /** Called once if the call begins to wait. */
+  readonly onWait?: () => void;
+}
+
+const REMOVAL_WAIT_MS = 300_000;
+
 /**
  * Sets a service, in place of its earlier settings. Slots that may now keep too much are swept. The same settings again
  * begin another sweep, so that a call that was interrupted can be repeated. There is no sweep only if all slots may
  * certainly keep as much as before.
  */
-export async function setService(connection: Connection, input: ServiceSpecInput): Promise<LimitChange<ServiceSpec>> {
+export async function setService(
+  connection: Connection,
+  input: ServiceSpecInput,
+  options: SetServiceOptions = {},
+): Promise<LimitChange<ServiceSpec>> {
   const spec = parsedWithNulls(serviceSpecSchema, input, 'the service');
   const clusterLimit = await readHistoryLimit(connection);
-  await poolShards(connection, spec.pool);
-  const replaced = await put(connection, serviceItem(spec));
-  // A removal that is under way ends here, so that plans can place for the service at once. The record is written again in
-  // that transaction: if it said `removed` while plans place, a sweep would stop their tasks.
-  await retrying(async () => {
-    const pool = await readPool(connection, spec.pool);
-    if (!pool.removedServices?.includes(spec.serviceId)) return;
-    const others = pool.removedServices.filter((name) => name !== spec.serviceId);
-    const TransactItems = [
-      removedServicesWrite(connection.tables.pools, pool, others),
-      { Put: { TableName: connection.servicesTable(), Item: serviceItem(spec) } },
-    ];
-    await connection.dynamo.send(new TransactWriteCommand({ TransactItems }));
-  });
+  const replaced = await replaceService(connection, spec, options);
   const before = replaced && serviceIn(replaced);
   const sweeps = before === undefined || mayKeepLess(spec, before, clusterLimit);
   const sweepId = sweeps
     ? await startSweep(connection, { reason: 'limit', pool: spec.pool, serviceId: spec.serviceId })
     : undefined;
   return { set: spec, sweepId };
+}
+
+/**
+ * Writes a service once no removal of it is under way, and answers the record that it replaced. The sweep of a removal goes
+ * by that record: replacing it earlier would leave tasks running that were to be stopped.
+ */
+async function replaceService(
+  connection: Connection,
+  spec: ServiceSpec,
+  { waitMs = REMOVAL_WAIT_MS, onWait = () => undefined }: SetServiceOptions,
+): Promise<Item | undefined> {
+  const deadline = performance.now() + waitMs;
+  let isResumed = false;
+  for (let waits = 0; ; waits++) {
+    const before = await readRecord(connection, serviceKeyOf(spec));
+    const { removedServices = [] } = await readPool(connection, spec.pool);
+    if (!removedServices.includes(spec.serviceId)) {
+      const item = serviceItem({ ...additionsOf(before && serviceIn(before)), ...spec });
+      const written = await putUnlessRemoved(connection, item, before?.removalId);
+      if (written) return written.replaced;
+    } else if (!isResumed) {
+      isResumed = true;
+      onWait();
+      // Whoever began the removal may have been killed before it sent the sweep.
+      const { pool, serviceId } = spec;
+      await startSweep(connection, { reason: 'service-removed', pool, serviceId }, resumedSweepId(before, ulid()));
+    }
+    if (performance.now() >= deadline) {
+      throw new RetryError(
+        `service ${spec.serviceId} of pool ${spec.pool} is still being removed after ${waitMs} ms, and was not set; try again when the sweep of its removal has ended`,
+      );
+    }
+    await pause(Math.min(1_000, 50 * 2 ** waits));
+  }
+}
+
+/** Undefined if the service was removed once more since its record had the removal `ended`, or none. */
+function putUnlessRemoved(
+  { dynamo, servicesTable }: Connection,
+  item: Item,
+  ended: string | undefined,
+): Promise<{ readonly replaced: Item | undefined } | undefined> {
+  const command = new PutCommand({
+    TableName: servicesTable(),
+    Item: item,
+    ConditionExpression: 'attribute_not_exists(removalId) OR removalId = :ended',
+    ExpressionAttributeValues: { ':ended': ended ?? '' },
+    ReturnValues: 'ALL_OLD',
+  });
+  return retrying(async () => {
+    try {
+      return { replaced: (await dynamo.send(command)).Attributes };
+    } catch (error) {
+      if (error instanceof Error && error.name === 'ConditionalCheckFailedException') return undefined;
+      throw error;
+    }
+  });
 }
 
 /** True if slots that keep to the limit of `before` may keep too much by `spec`. */
@@ -183,7 +241,9 @@ export async function setHistoryLimit(
   input: number | null,
 ): Promise<LimitChange<number | undefined>> {
   const limit = input === null ? undefined : parsed(historyLimit, input, 'the history limit');
-  const replaced = await put(connection, { serviceId: CLUSTER_KEY, historyLimit: limit });
+  const earlier = await readRecord(connection, CLUSTER_KEY);
+  const additions = restored(additionsOf(earlier && readClusterItem(earlier)));
+  const replaced = await put(connection, { ...additions, serviceId: CLUSTER_KEY, historyLimit: limit });
   const before = replaced && clusterLimitFromItem(replaced);
   const kept = (of: number | undefined) => effectiveLimit({ historyLimit: of, restartMaxAttempts: 0 }, undefined);
   const more = kept(limit) > kept(before) || kept(limit) === Number.POSITIVE_INFINITY;

@@ -5,7 +5,7 @@ import { SERVICE_PARTITIONS, servicePartition } from '../../store/keys.ts';
 import { readPartition } from '../../store/node-reads.ts';
 import { BY_SERVICE_INDEX } from '../../store/tables.ts';
 import { tasksOf } from '../agent/tasks-of.ts';
-import { readTasks, type StoredTaskKey } from '../operator/node-tasks.ts';
+import { type DamagedTask, readTasks, type StoredTaskKey } from '../operator/node-tasks.ts';
 import { pause, retrying } from '../retrying.ts';
 import { headAtLeast, type IndexOptions, type PoolReader, WAIT_MS } from './snapshot.ts';
 
@@ -13,6 +13,8 @@ import { headAtLeast, type IndexOptions, type PoolReader, WAIT_MS } from './snap
 export interface TasksAtIndex {
   readonly index: number;
   readonly tasks: readonly Task[];
+  /** Tasks that cannot be read, if there are any. They may be running, so their slots are not known to be empty. */
+  readonly damaged?: readonly DamagedTask[];
 }
 
 /** Milliseconds between two reads while the by-node index lags. */
@@ -23,7 +25,8 @@ export async function tasksByNode(reader: PoolReader, node: NodeId, options: Ind
   const deadline = performance.now() + timeoutMs;
   const { index } = await headAtLeast(reader, options);
   for (;;) {
-    const { version, run, stop } = await tasksOf(reader.connection, reader.name, node);
+    const { version, run, stop, damaged } = await tasksOf(reader.connection, reader.name, node, { signal });
+    if (damaged) return { index, tasks: [...run, ...stop], damaged };
     if (version !== undefined) return { index, tasks: [...run, ...stop] };
     if (performance.now() >= deadline) {
       throw new RetryError(
@@ -48,5 +51,7 @@ export async function tasksByService(
       retrying(() => readPartition(connection, byService, 'poolService', partition), options.signal),
     ),
   );
-  return { index, tasks: await readTasks(connection, keys.flat() as StoredTaskKey[]) };
+  const damaged: DamagedTask[] = [];
+  const tasks = await readTasks(connection, keys.flat() as StoredTaskKey[], (task) => damaged.push(task));
+  return { index, tasks, ...(damaged.length > 0 ? { damaged } : {}) };
 }

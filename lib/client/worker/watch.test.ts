@@ -56,10 +56,10 @@ it('watch tells of a plan of several transactions, between the commits around it
   expect(entries).toMatchObject([{ nodes: ['n0'] }, { nodes: ['n1'] }, { nodes: ['n2'] }]);
 });
 
-it('watch reads once a second and yields nothing while nothing changes, however old its snapshot is', async () => {
+it('watch reads once a second and yields nothing while nothing changes, as long as its snapshot is younger than maxAgeMs', async () => {
   const { worker, pool, bed, requests, onAnswer } = at();
   const since = await worker.snapshot(pool);
-  bed.now = (bed.now + 3_600_000) as EpochMs;
+  bed.now = (bed.now + 1_000_000) as EpochMs;
   requests.length = 0;
   const stop = new AbortController();
   // Timers fire in their order, however slow the machine is.
@@ -68,7 +68,9 @@ it('watch reads once a second and yields nothing while nothing changes, however 
     if (requests.length >= 2) stop.abort(new Error('enough'));
     else setTimeout(() => (readsInHalfASecond = requests.length), 500);
   });
-  await expect(worker.watch(pool, { since, signal: stop.signal }).next()).rejects.toThrow('enough');
+  await expect(worker.watch(pool, { since, signal: stop.signal, maxAgeMs: 1_800_000 }).next()).rejects.toThrow(
+    'enough',
+  );
   expect(requests.map(({ input }) => Object.keys(input.RequestItems))).toEqual([['Pools'], ['Pools']]);
   expect(readsInHalfASecond).toBe(1);
 });

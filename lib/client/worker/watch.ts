@@ -8,7 +8,7 @@ import { batchGet } from '../batch-get.ts';
 import { pause } from '../retrying.ts';
 import { commitsAfter, readHead, withEarlierCommits } from './changes.ts';
 import { outcomeOf } from './results.ts';
-import { checkSince, type NodeView, type PoolReader, type PoolSnapshot, snapshotAt } from './snapshot.ts';
+import { checkSince, maxAgeSchema, type NodeView, type PoolReader, type PoolSnapshot, snapshotAt } from './snapshot.ts';
 
 /**
  * A difference of a node between two snapshots. `registered`: it is new, or has registered again. `room`: more of a resource
@@ -36,11 +36,20 @@ export interface WatchOptions {
   readonly since?: PoolSnapshot | number;
   /** Milliseconds between two reads while nothing changes, from 10 to 60,000. Default 1,000. */
   readonly intervalMs?: number;
+  /**
+   * Milliseconds after which all nodes are read again, as for a snapshot. That finds a change whose writer was killed
+   * before it woke the workers. Default 30,000.
+   */
+  readonly maxAgeMs?: number;
   /** Ends the iteration, which throws the reason. */
   readonly signal?: AbortSignal;
 }
 
-const optionsSchema = objectOf({ since: z.optional(quantity), intervalMs: z._default(integer(10, 60_000), 1_000) });
+const optionsSchema = objectOf({
+  since: z.optional(quantity),
+  intervalMs: z._default(integer(10, 60_000), 1_000),
+  maxAgeMs: maxAgeSchema,
+});
 
 /** Commits that one update lists, the newest ones. Its snapshot has the effects of all. */
 const MOST_COMMITS = 1_000;
@@ -61,10 +70,7 @@ export async function* watchPool(
     const from = Math.max(last?.index ?? options.since ?? read.index, read.index - MOST_COMMITS);
     const head = await withEarlierCommits(connection, read, from);
     const isQuiet = head.index === last?.index && head.wakeUps.count === last.wakeUps;
-    const snapshot = await snapshotAt(reader, head, {
-      since: last,
-      maxAgeMs: isQuiet ? Number.POSITIVE_INFINITY : undefined,
-    });
+    const snapshot = await snapshotAt(reader, head, { since: last, maxAgeMs: options.maxAgeMs });
     const commits = commitsAfter(head, from);
     const entries: WatchEntry[] = [
       ...commits.map(({ index, nodes }) => ({ kind: 'commit' as const, index, nodes })),

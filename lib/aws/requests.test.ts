@@ -1,0 +1,69 @@
+import { once } from 'node:events';
+import { createServer, type ServerResponse } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { DynamoDBClient, ListTablesCommand } from '@aws-sdk/client-dynamodb';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { connect } from '../client/index.ts';
+import { limitedClient, requestHandler } from './requests.ts';
+
+/** A server that treats its first request by `lose`, and answers all others with `{}`. */
+async function serverThat(lose: (response: ServerResponse) => void) {
+  const seen = { requests: 0, endpoint: '' };
+  const server = createServer((_request, response) => (seen.requests++ === 0 ? lose(response) : response.end('{}')));
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  onTestFinished(() => {
+    server.close().closeAllConnections();
+  });
+  seen.endpoint = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  return seen;
+}
+
+const half = (response: ServerResponse) => response.writeHead(200, { 'content-length': 1_000 }).write('{');
+const LOSSES: [string, (response: ServerResponse) => void][] = [
+  ['no answer', () => undefined],
+  ['half of an answer', half],
+  [
+    'an answer that trickles',
+    (response) => {
+      half(response);
+      const timer = setInterval(() => response.write(' '), 50);
+      response.once('close', () => clearInterval(timer));
+    },
+  ],
+];
+
+describe('a request', () => {
+  it.each(LOSSES)('is sent again after %s', async (_what, lose) => {
+    const seen = await serverThat(lose);
+    const config = {
+      endpoint: seen.endpoint,
+      region: 'us-east-1',
+      credentials: { accessKeyId: 'a', secretAccessKey: 'b' },
+    };
+    const client = limitedClient(
+      DynamoDBClient,
+      { ...config, maxAttempts: 20 },
+      { ...requestHandler, requestTimeout: 300 },
+    );
+    await client.send(new ListTablesCommand({}));
+    expect(seen.requests).toBeGreaterThan(1);
+  });
+
+  it.each(['report', 'tasksOf'] as const)('of %s ends with its signal', async (call) => {
+    const ending = new AbortController();
+    const { endpoint } = await serverThat(() => ending.abort(new Error('enough')));
+    const names = ['TABLE_NODES', 'TABLE_TASKS', 'TABLE_PLANS', 'TABLE_POOLS', 'QUEUE_PLANS', 'QUEUE_REPORTS'];
+    const berth = connect({
+      env: {
+        ...Object.fromEntries(names.map((name) => [`BERTH_${name}`, `${endpoint}/1/${name}`])),
+        AWS_ENDPOINT_URL: endpoint,
+        AWS_REGION: 'us-east-1',
+        AWS_ACCESS_KEY_ID: 'a',
+        AWS_SECRET_ACCESS_KEY: 'b',
+      },
+    });
+    const { signal } = ending;
+    const answer = call === 'report' ? berth.report('p', 'n', [], { signal }) : berth.tasksOf('p', 'n', { signal });
+    await expect(answer).rejects.toThrow('enough');
+  });
+});

@@ -1,0 +1,65 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { BatchGetCommand, type DynamoDBDocumentClient } from '@aws-sdk/lib-dynamodb';
+import { abortable } from '../aws/requests.ts';
+import { RetryError } from '../errors.ts';
+import { PLATFORM } from '../settings.ts';
+import { chunksOf } from './chunks.ts';
+import type { Item } from './dynamo.ts';
+import { orStoreError } from './errors.ts';
+
+export type TableKey = readonly [table: string, key: Item];
+
+interface BatchReader {
+  readonly dynamo: Pick<DynamoDBDocumentClient, 'send'>;
+  readonly signal?: AbortSignal | undefined;
+  /** Runs one request, and may repeat it if it fails. What earlier requests have read is kept. */
+  readonly attempt?: <T>(request: () => Promise<T>) => Promise<T>;
+}
+
+/** Pauses before the rest of a partial answer is asked for. They are short, since a large answer is partial too. */
+const PAUSE_MS = { first: 5, most: 50 } as const;
+
+/**
+ * The items of `keys` that exist, by table, in no order. Each is read consistently, but at its own moment. A key may be
+ * named twice. Throws store errors.
+ */
+export async function batchRead(reader: BatchReader, keys: readonly TableKey[]): Promise<Map<string, Item[]>> {
+  const { attempt = (request) => request() } = reader;
+  const items = new Map<string, Item[]>();
+  const distinct = [...new Map(keys.map((key) => [JSON.stringify(key), key])).values()];
+  for (const chunk of chunksOf(distinct, PLATFORM.batchGetKeys)) {
+    for (let asked: readonly TableKey[] = chunk, answers = 0; asked.length > 0; answers++) {
+      if (answers > 0) await sleep(Math.min(PAUSE_MS.first * 2 ** (answers - 1), PAUSE_MS.most));
+      const { found, left } = await attempt(() => readOnce(reader, asked));
+      for (const [table, more] of found) {
+        if (items.get(table)?.push(...more) === undefined) items.set(table, [...more]);
+      }
+      asked = left;
+    }
+  }
+  return items;
+}
+
+/** `batchRead` for keys of one table. */
+export async function batchReadTable(reader: BatchReader, table: string, keys: readonly object[]): Promise<Item[]> {
+  const named = keys.map((key): TableKey => [table, key]);
+  return (await batchRead(reader, named)).get(table) ?? [];
+}
+
+async function readOnce(
+  { dynamo, signal }: BatchReader,
+  keys: readonly TableKey[],
+): Promise<{ readonly found: readonly [string, Item[]][]; readonly left: readonly TableKey[] }> {
+  const RequestItems: Record<string, { Keys: Item[]; ConsistentRead: true }> = {};
+  for (const [table, key] of keys) {
+    RequestItems[table] ??= { Keys: [], ConsistentRead: true };
+    RequestItems[table].Keys.push(key);
+  }
+  const command = new BatchGetCommand({ RequestItems, ReturnConsumedCapacity: 'INDEXES' });
+  const { Responses = {}, UnprocessedKeys = {} } = await orStoreError(dynamo.send(command, abortable(signal)));
+  const left = Object.entries(UnprocessedKeys).flatMap(([table, { Keys = [] }]) =>
+    Keys.map((key): TableKey => [table, key]),
+  );
+  if (left.length === keys.length) throw new RetryError('BatchGetItem: no key was processed', { throttled: true });
+  return { found: Object.entries(Responses), left };
+}

@@ -11,6 +11,7 @@ import type { PoolMemory } from './memory.ts';
 import type { ClusterSnapshot, GameServerNodeObject, Group, Ledger, PoolState } from './observation.ts';
 import type { ObjectPorts, Provider } from './ports.ts';
 import { invalidStatus, type PoolStatus, unobservedStatus, type ValidReason } from './status.ts';
+import { conditionsIn } from './status-json.ts';
 import { type Answer, answerTo } from './tick-context.ts';
 
 /** Decides which objects a tick acts on, and reads the ledger and the group of each. */
@@ -20,6 +21,9 @@ export interface TickObject extends Pick<GameServerNodeObject, 'name' | 'created
   /** Both are left out for an object that has not been applied yet. */
   readonly uid?: string;
   readonly generation?: number;
+  readonly status?: unknown;
+  /** True to read its cron texts as those of an object that an earlier tick has accepted. */
+  readonly asIfAccepted?: boolean;
   readonly memory?: PoolMemory | undefined;
   /** Set if `spec` is the last valid one: the outcome of the spec that the object has now. */
   readonly mistake?: ObjectOutcome;
@@ -89,6 +93,12 @@ function intrusionOf({ name, spec, memory }: TickObject, objects: readonly TickO
   return undefined;
 }
 
+/** True if an earlier tick has accepted a spec of the object. Those of 7deb614 left no memory, but a status. */
+function keepsOldCron({ status, memory, asIfAccepted = false }: TickObject): boolean {
+  const valid = conditionsIn(status).get('Valid');
+  return asIfAccepted || memory?.lastValid !== undefined || (valid !== undefined && valid.reason !== 'InvalidSpec');
+}
+
 /** If several objects select the same pool, the oldest one gets it (by time, then by name), but not by an edit. */
 export function accepted(objects: readonly TickObject[], times: CronTimes): (Accepted | Settled)[] {
   const owners = new Map<string, string>();
@@ -97,7 +107,7 @@ export function accepted(objects: readonly TickObject[], times: CronTimes): (Acc
     const { name, spec: input } = object;
     const intrusion = intrusionOf(object, objects);
     if (intrusion !== undefined) return intrusion;
-    const read = readSpec(input, times, object.uid !== undefined);
+    const read = readSpec(input, times, keepsOldCron(object));
     const claim = 'problems' in read ? claimIn(input) : read.spec;
     const keys = claim === undefined ? [] : poolKeysOf(claim);
     const key = keys.find((one) => owners.has(one));

@@ -25,8 +25,8 @@ export function timetablesOfFile(
   return cli.runOffline(options, async ({ print, io }) => {
     const file = await readObjectFile(options.file, io);
     const now = systemClock();
-    // As if they were stored: a cron text that 7deb614 accepted has a timetable, and gets a warning.
-    const objects = withApplied([], file.objects, now).map((object) => ({ ...object, uid: object.name }));
+    // A cron text that 7deb614 accepted has a timetable, and gets a warning.
+    const objects = withApplied([], file.objects, now).map((object) => ({ ...object, asIfAccepted: true }));
     const pools = await timetablesOf(objects, { ...asked(wanted, now), isFile: true });
     const missing = missingIn(wanted, pools);
     if (missing !== undefined) {

@@ -39,3 +39,15 @@ export const HEARTBEAT_DEFAULTS = {
   /** Above a third, so that the loss of one of three zones is acted on, and below a half. */
   maxLostPercent: 40,
 } as const;
+
+/** When time does not count as the silence of an agent. Checks run once a minute. */
+export const HEARING = {
+  /** The queue is stuck if nothing that was sent in so many milliseconds is known to be delivered: the last check's probe is due. */
+  lateMs: 90_000,
+  /** A check sends a probe if it knows of no delivery this recent, so that the next one does not take a quiet queue for stuck. */
+  probeAfterMs: 20_000,
+  /** Checks have paused if two are further apart than this. A single one may be dropped. */
+  missedMs: 150_000,
+  /** Spans of such time that are stored one by one. So many fit into one write unit. */
+  gapsKept: 32,
+} as const;

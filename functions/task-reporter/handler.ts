@@ -1,17 +1,18 @@
 import { Logger } from '@aws-lambda-powertools/logger';
 import { EventBridgeClient } from '@aws-sdk/client-eventbridge';
 import type { Context, SQSBatchResponse, SQSEvent, SQSRecord } from 'aws-lambda';
-import { requestHandler } from '../../lib/aws/requests.ts';
+import { limitedClient, requestHandler } from '../../lib/aws/requests.ts';
 import { timeLeft } from '../../lib/aws/time-left.ts';
 import { REPORTER } from '../../lib/reporter-settings.ts';
 import { dynamoClient } from '../../lib/store/dynamo.ts';
 import { formatGate, someAccounts } from '../../lib/store/format-gate.ts';
 import { makeVisible, quarantine, queueClient } from '../../lib/store/queue.ts';
 import { reporterContext } from '../../lib/store/report-store.ts';
+import { reportsQueue } from '../../lib/store/reports-queue.ts';
 import { EVENT_BUS_ENV, QUEUE_ENV, requiredEnv, tableNamesFromEnv } from '../../lib/store/tables.ts';
 import { applyReports } from '../../lib/task-reporter/apply-reports.ts';
 import { checkHeartbeats } from '../../lib/task-reporter/check-heartbeats.ts';
-import type { ReporterContext } from '../../lib/task-reporter/ports.ts';
+import { NotRegisteredYetError, type ReporterContext } from '../../lib/task-reporter/ports.ts';
 import type { ReportMessage } from '../../lib/task-reporter/report-message.ts';
 import { type EpochMs, systemClock } from '../../lib/time.ts';
 import { putEvents } from '../event-bus.ts';
@@ -25,7 +26,7 @@ const deadLettersUrl = requiredEnv(process.env, QUEUE_ENV.reportsDead);
 const eventBus = requiredEnv(process.env, EVENT_BUS_ENV);
 const dynamo = dynamoClient();
 const checkFormat = formatGate();
-const bus = new EventBridgeClient({ requestHandler });
+const bus = limitedClient(EventBridgeClient, {}, requestHandler);
 const sqs = queueClient();
 
 /** Applies a batch of the reports queue, or checks heartbeats if the schedule has invoked it. */
@@ -37,6 +38,12 @@ export async function handler(
   const telemetry = new Telemetry(logger);
   const context: ReporterContext = {
     ...reporterContext({ dynamo, tables, signal }, systemClock),
+    queue: reportsQueue(
+      sqs,
+      queueUrl,
+      (error) => logger.warn('the length of the queue is not known', { error }),
+      signal,
+    ),
     deadline,
     tell: (told) => telemetry.tell(told),
     count: (what, count) => telemetry.count(what, count),
@@ -61,16 +68,18 @@ async function applyRecords(
   const failed = new Map(outcome.failed);
   for (const record of records) {
     const { messageId, body, eventSourceARN: source, attributes } = record;
-    if (outcome.unusable.has(messageId)) {
+    const problem = outcome.unusable.get(messageId) ?? outcome.invalid.get(messageId);
+    if (problem !== undefined) {
       // The copy has this function as its sender, so the reason names the agent.
-      const reason = `sent by ${attributes.SenderId}: ${outcome.unusable.get(messageId)}`;
+      const reason = `sent by ${attributes.SenderId}: ${problem}`;
       await quarantine(sqs, deadLettersUrl, { body, messageId, reason, group: '', source }, signal).catch((error) =>
         failed.set(messageId, error),
       );
     }
     if (failed.has(messageId)) await tryAgainSoon(record, failed.get(messageId), signal);
   }
-  publishReturned('task-reporter', [...failed.values()].map(classOf));
+  const errors = [...failed.values()].filter((error) => !(error instanceof NotRegisteredYetError));
+  publishReturned('task-reporter', errors.map(classOf));
   return { batchItemFailures: [...failed.keys()].map((itemIdentifier) => ({ itemIdentifier })) };
 }
 
@@ -85,7 +94,8 @@ function messageOf({ messageId, body, attributes }: SQSRecord): ReportMessage {
 }
 
 async function tryAgainSoon({ messageId, receiptHandle, attributes }: SQSRecord, error: unknown, signal: AbortSignal) {
-  logger.error('reports failed; they will be delivered again', { messageId, error });
+  if (error instanceof NotRegisteredYetError) logger.info('reports wait for a registration', { messageId, error });
+  else logger.error('reports failed; they will be delivered again', { messageId, error });
   const backOff = REPORTER.firstRetrySeconds * 2 ** (Number(attributes.ApproximateReceiveCount) - 1);
   const seconds = Math.min(backOff, REPORTER.visibilitySeconds);
   await makeVisible(sqs, queueUrl, { receiptHandles: [receiptHandle], seconds }, signal).catch((cause: Error) =>

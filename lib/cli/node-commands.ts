@@ -10,6 +10,7 @@ import { BERTH_LABELS } from '../node-scaler/registration/node-spec.ts';
 import { parsed } from '../schema.ts';
 import { type Cli, type CommandRun, type CommonOptions, commandOf } from './context.ts';
 import { BadInputError, showProgress } from './io.ts';
+import { labelCommand } from './label-command.ts';
 import { readNodes } from './node-files.ts';
 import { type FileOptions, fileOption, filesOf, wholeNumberOption } from './options.ts';
 import { countedNoun, fields, table, time } from './table.ts';
@@ -48,6 +49,7 @@ export function nodeCommands(cli: Cli): Command {
         changeTo: (to) => (berth, pool, node) => berth.setNodeStatus(pool, node, to as 'ready'),
       }),
     )
+    .addCommand(labelCommand(cli))
     .addCommand(registerCommand(cli))
     .addCommand(removeCommand(cli));
 }

@@ -143,6 +143,14 @@ describe('berth node', () => {
     expect(twice.err).toMatch(/twice.jsonl:3: node n1 of pool prod is already described at \S+twice.jsonl:1:/);
   });
 
+  it('sets and removes labels', async () => {
+    const label = (...words: string[]) => berth('node', 'label', 'prod', 'n2', ...words);
+    expect((await label('rack=a=b', 'tier=x-')).out).toBe('node n2: rack=a=b, tier=x-\n');
+    expect((await label('rack-', 'tier-')).out).toBe('node n2: no labels\n');
+    expect(await label('rack')).toMatchObject({ status: 2, err: expect.stringContaining('expected NAME=VALUE') });
+    expect(await label('a=1', 'a-')).toMatchObject({ status: 2, err: expect.stringContaining('named twice') });
+  });
+
   it('changes a node, and says whether that changed anything', async () => {
     expect((await berth('node', 'drain', 'prod', 'n2', 'on')).out).toBe('node n2: drain on\n');
     expect((await berth('node', 'drain', 'prod', 'n2', 'on')).out).toBe('node n2: drain on, as it was\n');

@@ -9,7 +9,7 @@ import { countedNoun, table, time } from './table.ts';
 /** `berth reports`. */
 export function reportCommands(cli: Cli): Command {
   return new Command('reports')
-    .description('manage dead letters of the reports queue')
+    .description('manage reports that are invalid or could not be applied')
     .addCommand(listCommand(cli))
     .addCommand(
       removingCommand(cli, 'redrive', 'apply messages with their first sender and time; remove the cause first'),

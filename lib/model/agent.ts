@@ -11,8 +11,10 @@ export const agentRecordSchema = z.object({
   sender: z.optional(z.string()),
   /** The sender before that one. If it registers the node again, two machines take themselves for this node. */
   formerSender: z.optional(z.string()),
-  /** The last node report that was applied: its sent timestamp, its place, and the end of its message's id. */
+  /** The newest node report that was applied: its sent timestamp, its place, and the end of its message's id. */
   last: z.optional(z.object({ at: epochMs, place: z.int(), message: z.string() })),
+  /** When each field was last set (`field-times.ts`). Older clients drop it when they write the account. */
+  times: z.optional(z.record(z.string(), z.string())),
   /** Set while the node is `disconnected` or `down` because its agent is silent. */
   silence: z.optional(
     z.object({

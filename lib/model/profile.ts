@@ -1,6 +1,7 @@
 import type { NodeId } from '../ids.ts';
 import type { EpochMs } from '../time.ts';
 import type { NodeSpec } from './node.ts';
+import type { Owners } from './owners.ts';
 
 /** An event in the life of a node, for people to read. The last ten are kept. */
 export interface NodeEvent {
@@ -14,10 +15,12 @@ export interface NodeEvent {
  */
 export interface Profile extends Pick<NodeSpec, 'addresses' | 'devices' | 'labels' | 'cores' | 'reservedPorts'> {
   readonly nodeId: NodeId;
-  /** Increased by every registration. The account names the revision that belongs to it. */
+  /** Increased by every registration and change of labels. The account names the revision that belongs to it. */
   readonly revision: number;
   /** null: no limit. */
   readonly maxTasks: number | null;
+  /** Whose the labels and reserved ports are. Read it with `sharesOf`. */
+  readonly owners?: Owners;
   readonly registeredAt: EpochMs;
   readonly events: readonly NodeEvent[];
 }

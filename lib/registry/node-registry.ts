@@ -19,6 +19,7 @@ import {
 } from '../errors.ts';
 import type { NodeId, PoolName } from '../ids.ts';
 import { type Account, accountAt } from '../model/account.ts';
+import { sharesOf } from '../model/owners.ts';
 import type { Profile } from '../model/profile.ts';
 import { TASKS_RESOURCE } from '../model/resources.ts';
 import { isTerminal } from '../model/task-states.ts';
@@ -113,7 +114,8 @@ function registered<T extends { readonly account: Account | undefined; readonly 
     const node: RegisteredNode = {
       nodeId: account.nodeId,
       capacity,
-      labels: profile.labels,
+      // Its own labels only. Otherwise each tick would find those of others, and register the node again.
+      labels: sharesOf(profile).scaler?.labels ?? profile.labels,
       // The status that was registered. Otherwise each tick would make a node ready again whose agent is silent.
       status: account.agent?.silence?.was ?? account.status,
       drain: account.drain,

@@ -1,15 +1,19 @@
 import type { TransactWriteItem } from '@aws-sdk/lib-dynamodb';
 import type { NodeId, PoolName } from '../ids.ts';
-import type { NodeSpec } from '../model/node.ts';
+import { ownersOf } from '../model/owners.ts';
 import type { Pool } from '../model/pool.ts';
 import type { NodeEvent } from '../model/profile.ts';
+import type { Description } from '../model/registration.ts';
 import { REPORTER } from '../reporter-settings.ts';
 import { type EpochMs, expiryAfter } from '../time.ts';
 import { profileKey } from './account-item.ts';
 import { nodeRemovalKey } from './keys.ts';
 
 interface ProfileChange {
+  readonly nodeId: NodeId;
   readonly revision: number;
+  /** The revision that the description was made from, which must still be stored. Default: any. */
+  readonly basedOn?: number | undefined;
   readonly now: EpochMs;
   /** All events of the node. Default: they stay as they are. */
   readonly events?: readonly NodeEvent[] | undefined;
@@ -18,18 +22,18 @@ interface ProfileChange {
 /** Writes the profile of a node. The time of its first registration stays. */
 export function profileWrite(
   table: string,
-  pool: Pool,
-  spec: NodeSpec,
-  { revision, now, events }: ProfileChange,
+  pool: Pick<Pool, 'pool' | 'shards'>,
+  { shares, ...described }: Description,
+  { nodeId, revision, basedOn, now, events }: ProfileChange,
 ): TransactWriteItem {
-  const { nodeId, addresses, devices, labels, cores, reservedPorts, maxTasks } = spec;
-  const values = { addresses, devices, labels, cores, reservedPorts, revision, maxTasks: maxTasks ?? null };
+  const values = { ...described, revision, owners: ownersOf(shares, revision) };
   const names = Object.keys(values);
   return {
     Update: {
       TableName: table,
       Key: profileKey(pool.pool, pool.shards, nodeId),
       UpdateExpression: `SET ${names.map((name) => `#${name} = :${name}`).join(', ')}, #at = if_not_exists(#at, :now), #events = ${events ? ':events' : 'if_not_exists(#events, :events)'}`,
+      ...(basedOn === undefined ? {} : { ConditionExpression: '#revision = :basedOn' }),
       ExpressionAttributeNames: {
         ...Object.fromEntries(names.map((name) => [`#${name}`, name])),
         '#at': 'registeredAt',
@@ -37,6 +41,7 @@ export function profileWrite(
       },
       ExpressionAttributeValues: {
         ...Object.fromEntries(Object.entries(values).map(([name, value]) => [`:${name}`, value])),
+        ...(basedOn === undefined ? {} : { ':basedOn': basedOn }),
         ':now': now,
         ':events': events ?? [],
       },

@@ -1,5 +1,4 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { ConditionalCheckFailedException } from '@aws-sdk/client-dynamodb';
 import {
   type DynamoDBDocumentClient,
   GetCommand,
@@ -11,6 +10,7 @@ import {
 import { abortable } from '../aws/requests.ts';
 import type { NodeId, PoolName } from '../ids.ts';
 import type { Marks, Pool } from '../model/pool.ts';
+import type { Profile } from '../model/profile.ts';
 import type { Task } from '../model/task.ts';
 import { BOUNDS } from '../settings.ts';
 import type {
@@ -28,6 +28,7 @@ import { accountFromItem, accountKey, heartbeatKey, newIncarnation, profileKey }
 import type { Item } from './dynamo.ts';
 import { writeTaskEnds } from './end-task.ts';
 import { orStoreError } from './errors.ts';
+import { readHearing, readProbed, writeHeard, writeHearing, writeProbed } from './hearing-item.ts';
 import { accountPartition, heartbeatPartition, nodeRemovalKey } from './keys.ts';
 import { machinesElsewhere, machineWrites } from './machine-item.ts';
 import { readItems, taskKeysOn, unlessDamaged } from './node-reads.ts';
@@ -45,10 +46,11 @@ interface Database {
   readonly signal?: AbortSignal | undefined;
 }
 
-/** The task reporter over DynamoDB. It has no deadline and tells nobody, until the caller replaces those parts. */
+/** The task reporter over DynamoDB. It has no deadline, an empty queue and tells nobody, until the caller replaces those parts. */
 export function reporterContext(db: Database, clock: Clock): ReporterContext {
   return {
     store: reportStore(db),
+    queue: { backlog: async () => ({ waiting: 0, inFlight: 0 }), send: async () => undefined },
     clock,
     deadline: Number.POSITIVE_INFINITY as EpochMs,
     sleep: (ms) => sleep(ms),
@@ -65,7 +67,12 @@ function reportStore(db: Database): ReportStore {
     read: (pool, wanted) => orStoreError(read(db, pool, wanted)),
     writeTask: (change) => orStoreError(writeTask(db, change)),
     commit: (pool, change, now) => orStoreError(commit(db, pool, change, now)),
-    heard: (pool, node, at) => orStoreError(heard(db, pool, node, at)),
+    heard: ({ pool, shards }, node, at, assumed) =>
+      orStoreError(writeHeard(db, heartbeatKey(pool, shards, node), at, assumed)),
+    probed: (at) => orStoreError(writeProbed(db, at)),
+    readProbed: () => orStoreError(readProbed(db)),
+    readHearing: ({ pool }) => orStoreError(readHearing(db, pool)),
+    writeHearing: ({ pool }, hearing, before) => orStoreError(writeHearing(db, pool, hearing, before)),
     wake: ({ pool }, nodes) => wakeUp(db, pool, nodes, db.signal),
     poolsWithHeartbeats: () => orStoreError(poolsWithHeartbeats(db)),
     readHeard: (pool) => orStoreError(readHeard(db, pool)),
@@ -79,9 +86,11 @@ async function readPool({ dynamo, tables, signal }: Database, pool: PoolName): P
   return Item && poolFromItem(Item);
 }
 
-async function read(db: Database, pool: Pool, { accounts, tasks, windows, removals }: Wanted): Promise<Stored> {
+async function read(db: Database, pool: Pool, wanted: Wanted): Promise<Stored> {
+  const { accounts, profiles, tasks, windows, removals } = wanted;
   const items = await readItems(db, [
     ...accounts.map((node) => [db.tables.nodes, accountKey(pool.pool, pool.shards, node)] as const),
+    ...profiles.map((node) => [db.tables.nodes, profileKey(pool.pool, pool.shards, node)] as const),
     ...tasks.map((address) => [db.tables.tasks, address] as const),
     ...windows.map((nodeId) => [db.tables.rejections, { pool: pool.pool, nodeId }] as const),
     ...removals.map((node) => [db.tables.rejections, nodeRemovalKey(pool.pool, node)] as const),
@@ -94,6 +103,7 @@ async function read(db: Database, pool: Pool, { accounts, tasks, windows, remova
   };
   return {
     account: (node) => parsed(`account ${node}`, accountFromItem),
+    profile: (node) => byName.get(`profile ${node}`) as Profile | undefined,
     window: (node) => parsed(`window ${node}`, windowFromItem),
     removedAt: (node) => byName.get(`removal ${node}`)?.removedAt,
     task: ({ slotKey, taskId }) => parsed(`${slotKey} ${taskId}`, taskFromItem),
@@ -104,6 +114,7 @@ async function read(db: Database, pool: Pool, { accounts, tasks, windows, remova
 function nameOf({ slotKey, taskId, poolShard, nodeId, removedAt }: Item): string {
   if (slotKey) return `${slotKey} ${taskId}`;
   if (removedAt) return `removal ${nodeId}`;
+  if (poolShard?.endsWith('#profile')) return `profile ${nodeId}`;
   return poolShard ? `account ${nodeId}` : `window ${nodeId}`;
 }
 
@@ -161,25 +172,17 @@ async function profileWrites(db: Database, pool: Pool, change: NodeCommit, now: 
   const events = before && [...before, ...change.events].slice(-BOUNDS.nodeEvents);
   if (registration && account) {
     return [
-      profileWrite(db.tables.nodes, pool, registration.spec, { revision: account.profile, now, events }),
+      profileWrite(db.tables.nodes, pool, registration.description, {
+        nodeId,
+        revision: account.profile,
+        basedOn: registration.basedOn,
+        now,
+        events,
+      }),
       ...machineWrites(db.tables.nodes, pool.pool, { before: registration.before, after: account, alone: true }),
     ];
   }
   return before && events ? [eventsWrite(db.tables.nodes, key, { before, events })] : [];
-}
-
-async function heard({ dynamo, tables, signal }: Database, pool: Pool, node: NodeId, heardAt: EpochMs): Promise<void> {
-  const command = new PutCommand({
-    TableName: tables.nodes,
-    Item: { ...heartbeatKey(pool.pool, pool.shards, node), heardAt },
-    ConditionExpression: 'NOT heardAt >= :at',
-    ExpressionAttributeValues: { ':at': heardAt },
-  });
-  try {
-    await dynamo.send(command, abortable(signal));
-  } catch (error) {
-    if (!(error instanceof ConditionalCheckFailedException)) throw error;
-  }
 }
 
 async function poolsWithHeartbeats({ dynamo, tables, signal }: Database): Promise<PoolName[]> {
@@ -200,10 +203,10 @@ async function readHeard(db: Database, { pool, shards }: Pool): Promise<HeardNod
   const ofShard = async (shard: number) => {
     const accounts = await queried(db, db.tables.nodes, ['poolShard', accountPartition(pool, shard)]);
     const heartbeats = await queried(db, db.tables.nodes, ['poolShard', heartbeatPartition(pool, shard)]);
-    const times = new Map<NodeId, EpochMs>(heartbeats.map(({ nodeId, heardAt }) => [nodeId, heardAt]));
+    const times = new Map(heartbeats.map(({ nodeId, heardAt, assumed }) => [nodeId, { heardAt, assumed }]));
     return accounts
       .flatMap((item) => unlessDamaged(accountFromItem, item) ?? [])
-      .map((account) => ({ account, heardAt: times.get(account.nodeId) }));
+      .map((account) => ({ account, heardAt: undefined, ...times.get(account.nodeId) }));
   };
   return (await Promise.all(Array.from({ length: shards }, (_, shard) => ofShard(shard)))).flat();
 }

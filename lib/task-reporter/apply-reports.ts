@@ -1,12 +1,19 @@
 import type { NodeId, PoolName } from '../ids.ts';
 import type { Pool } from '../model/pool.ts';
+import { descriptionOf } from '../model/registration.ts';
 import { isTerminal } from '../model/task-states.ts';
 import { countsAgentRejections, withAgentRejections } from './agent-rejections.ts';
 import { forEachAtOnce, withRetries } from './attempts.ts';
 import { decideNode, type NodeDecision } from './decide-node.ts';
 import { addressOf, decideTasks, endsThatFit, type TasksDecision } from './decide-tasks.ts';
-import { MachineElsewhereError, type ReporterContext, type Stored } from './ports.ts';
-import { type NodeMessage, type ReportMessage, type ReportRejection, readReportMessage } from './report-message.ts';
+import { MachineElsewhereError, NotRegisteredYetError, type ReporterContext, type Stored } from './ports.ts';
+import {
+  type NodeMessage,
+  PROBE,
+  type ReportMessage,
+  type ReportRejection,
+  readReportMessage,
+} from './report-message.ts';
 
 /** The messages of a batch that are not done, by their ids. All others can be deleted. */
 export interface ReportsOutcome {
@@ -14,6 +21,8 @@ export interface ReportsOutcome {
   readonly failed: ReadonlyMap<string, unknown>;
   /** Messages that name no node, with the reason. They can never be applied. */
   readonly unusable: ReadonlyMap<string, string>;
+  /** Messages that are done, but hold an invalid report, with the reason. An operator must get to see them. */
+  readonly invalid: ReadonlyMap<string, string>;
 }
 
 interface Batch extends ReporterContext {
@@ -45,6 +54,14 @@ export async function applyReports(
   const unusable = new Map<string, string>();
   const usable: NodeMessage[] = [];
   for (const message of messages) {
+    if (message.body === PROBE) {
+      await orFail(
+        batch,
+        [message],
+        withRetries(batch, () => batch.store.probed(message.sentAt)),
+      );
+      continue;
+    }
     const read = readReportMessage(message);
     if ('code' in read) {
       unusable.set(message.messageId, read.reason);
@@ -55,7 +72,11 @@ export async function applyReports(
   }
   const pools = groupsBy(usable, 'pool');
   await Promise.all(pools.map(([name, own]) => orFail(batch, own, applyToPool(batch, name, own))));
-  return { failed: batch.failed, unusable };
+  const flawed = usable.filter(({ messageId, invalid }) => invalid.length > 0 && !batch.failed.has(messageId));
+  const reasons = flawed.map(
+    ({ messageId, invalid }) => [messageId, invalid.map(({ reason }) => reason).join('; ')] as const,
+  );
+  return { failed: batch.failed, unusable, invalid: new Map(reasons) };
 }
 
 async function applyToPool(batch: Batch, name: PoolName, messages: readonly NodeMessage[]): Promise<void> {
@@ -85,8 +106,18 @@ function readFor({ store }: Batch, pool: Pool, messages: readonly NodeMessage[])
     reports.some(({ report }) => report.kind === 'task' && report.state === 'rejected'),
   );
   const windows = countsAgentRejections(pool) ? rejecting.map(({ nodeId }) => nodeId) : [];
-  const registering = messages.filter(({ reports }) => reports.some(({ report }) => report.kind === 'registration'));
-  return store.read(pool, { accounts, tasks, windows, removals: registering.map(({ nodeId }) => nodeId) });
+  const nodesWith = (kinds: readonly string[]) =>
+    messages
+      .filter(({ reports }) => reports.some(({ report }) => kinds.includes(report.kind)))
+      .map(({ nodeId }) => nodeId);
+  const profiles = nodesWith(['registration']);
+  return store.read(pool, {
+    accounts,
+    profiles,
+    tasks,
+    windows,
+    removals: nodesWith(['registration', 'status', 'capacity']),
+  });
 }
 
 async function applyToNode(batch: Batch, work: NodeWork): Promise<void> {
@@ -97,6 +128,11 @@ async function applyToNode(batch: Batch, work: NodeWork): Promise<void> {
   const { node, tasks } = round;
   for (const [messageId, error] of tasks.damaged) batch.failed.set(messageId, error);
   for (const message of work.messages) {
+    if (node.early.has(message.messageId) && !batch.failed.has(message.messageId)) {
+      batch.failed.set(message.messageId, new NotRegisteredYetError(work.pool.pool, work.nodeId));
+      // It was told when it first came.
+      if (message.redelivered) continue;
+    }
     tellRejections(batch, message, [...message.invalid, ...node.rejections, ...tasks.rejections]);
   }
 }
@@ -115,8 +151,19 @@ async function runRound(batch: Batch, work: NodeWork): Promise<Round> {
   const { pool, stored } = await stateFor(batch, work);
   const before = stored.account(nodeId);
   const removedAt = stored.removedAt(nodeId);
+  const profile = before && stored.profile(nodeId);
+  const now = batch.clock();
   const node = decideNode(
-    { pool, nodeId, account: before, incarnation: batch.newIncarnation(), machineProblem, removedAt },
+    {
+      pool,
+      nodeId,
+      now,
+      account: before,
+      description: descriptionOf(profile),
+      incarnation: batch.newIncarnation(),
+      machineProblem,
+      removedAt,
+    },
     messages,
   );
   const tasks = decideTasks({ pool: pool.pool, nodeId }, node.taskReports, stored);
@@ -136,8 +183,7 @@ async function runRound(batch: Batch, work: NodeWork): Promise<Round> {
   }
   const ends = endsThatFit(tasks.ends);
   if (account || ends.length > 0) {
-    const now = batch.clock();
-    const registration = node.registration && { spec: node.registration, before };
+    const registration = node.description && { description: node.description, basedOn: profile?.revision, before };
     const commit = { nodeId, account, registration, events: node.nodeEvents, ends };
     const counted = withAgentRejections(commit, pool, stored, now);
     await store.commit(pool, counted.commit, now).catch((error: unknown) => {
@@ -180,7 +226,7 @@ function tellRejections(batch: Batch, message: ReportMessage | NodeMessage, all:
   });
 }
 
-async function orFail({ failed }: Batch, messages: readonly NodeMessage[], work: Promise<void>): Promise<void> {
+async function orFail({ failed }: Batch, messages: readonly ReportMessage[], work: Promise<void>): Promise<void> {
   try {
     await work;
   } catch (error) {

@@ -1,11 +1,14 @@
 import type { NodeId, PoolName } from '../ids.ts';
 import type { Pool } from '../model/pool.ts';
 import { decideReport } from '../model/task-report.ts';
+import { HEARING } from '../reporter-settings.ts';
 import type { EpochMs } from '../time.ts';
 import { forEachAtOnce, withRetries } from './attempts.ts';
 import { endsThatFit } from './decide-tasks.ts';
+import { deliveredUntil, type Evidence, hearingAfter } from './hearing.ts';
 import type { HeardNode, ReporterContext, TaskChange } from './ports.ts';
-import { hasRecentStep, nextStep, poolSilence, type SilenceStep } from './silence.ts';
+import { PROBE } from './report-message.ts';
+import { hasRecentStep, lastHeard, needsWitness, nextStep, poolSilence, type SilenceStep } from './silence.ts';
 
 /** One look at a pool. */
 interface Check extends ReporterContext {
@@ -22,22 +25,46 @@ interface Check extends ReporterContext {
  */
 export async function checkHeartbeats(context: ReporterContext): Promise<void> {
   const pools = await withRetries(context, () => context.store.poolsWithHeartbeats());
-  await forEachAtOnce(pools, (name) => withRetries(context, () => checkPool(context, name)));
+  if (pools.length === 0) return;
+  // The time is taken before the reads, and the queue is read before the nodes: then nobody is overdue whose heartbeat
+  // is applied in between.
+  const now = context.clock();
+  const backlog = await context.queue.backlog();
+  const isEmpty = backlog?.waiting === 0 && backlog.inFlight === 0;
+  const probedAt = isEmpty ? undefined : await withRetries(context, () => context.store.readProbed());
+  const round: Round = { now, backlog, probedAt, needsProbe: false };
+  try {
+    await forEachAtOnce(pools, (name) => withRetries(context, () => checkPool(context, name, round)));
+  } finally {
+    if (round.needsProbe) await context.queue.send(PROBE);
+  }
 }
 
-async function checkPool(context: ReporterContext, name: PoolName): Promise<void> {
+/** One look at all pools. */
+interface Round extends Omit<Evidence, 'heardAt'> {
+  needsProbe: boolean;
+}
+
+async function checkPool(context: ReporterContext, name: PoolName, round: Round): Promise<void> {
   const { store } = context;
+  const { now } = round;
   const pool = await store.readPool(name);
   if (!pool) return;
-  // The time is taken before the read, so that a slow read makes nobody overdue.
-  const check: Check = { ...context, pool, now: context.clock(), written: new Set() };
-  const nodes = await store.readHeard(pool);
-  const silent = poolSilence(pool, nodes, check.now);
+  const [before, nodes] = await Promise.all([store.readHearing(pool), store.readHeard(pool)]);
+  // A later check has overtaken this one.
+  if (before && before.checkedAt > now && before.checkedAt - now < HEARING.missedMs) return;
+  const check: Check = { ...context, pool, now, written: new Set() };
+  const silent = poolSilence(pool, nodes, now);
+  const evidence = { ...round, heardAt: lastHeard(nodes) };
+  round.needsProbe ||= now - deliveredUntil(evidence) > HEARING.probeAfterMs;
+  const state = { isSilent: silent !== undefined, needsWitness: needsWitness(pool, nodes) };
+  const hearing = hearingAfter(before, evidence, state);
+  await store.writeHearing(pool, hearing, before);
   if (silent) context.tell(silent);
   try {
     await forEachAtOnce(nodes, async (node) => {
-      if (hasRecentStep(pool, node.account, check.now)) check.written.add(node.account.nodeId);
-      const step = nextStep(pool, node, check.now, silent !== undefined);
+      if (hasRecentStep(pool, node.account, hearing)) check.written.add(node.account.nodeId);
+      const step = nextStep(pool, node, hearing);
       if (step && context.clock() <= context.deadline) await takeStep(check, node, step);
     });
   } finally {
@@ -48,7 +75,7 @@ async function checkPool(context: ReporterContext, name: PoolName): Promise<void
 async function takeStep(check: Check, node: HeardNode, step: SilenceStep): Promise<void> {
   const { store, pool, now } = check;
   const { nodeId } = node.account;
-  if (step.kind === 'begin') return store.heard(pool, nodeId, now);
+  if (step.kind === 'begin') return store.heard(pool, nodeId, now, true);
   if (step.kind === 'orphan') return orphanTasks(check, node);
   check.written.add(nodeId);
   await store.commit(

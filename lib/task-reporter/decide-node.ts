@@ -1,9 +1,9 @@
 import type { NodeId } from '../ids.ts';
-import { type Account, accountOf, withCapacity } from '../model/account.ts';
-import { type AgentRecord, withoutSilence } from '../model/agent.ts';
-import type { NodeSpec } from '../model/node.ts';
+import { type Account, withCapacity } from '../model/account.ts';
+import { isNews, type ReportTime, stamped, withStatedStatus } from '../model/field-times.ts';
 import type { Pool } from '../model/pool.ts';
 import type { NodeEvent } from '../model/profile.ts';
+import { type Description, registeredByAgent } from '../model/registration.ts';
 import type { EpochMs } from '../time.ts';
 import type { ReporterEvent } from './events.ts';
 import type { NodeReport, TaskReport } from './report.ts';
@@ -16,6 +16,9 @@ export interface ReportedNode {
   readonly pool: Pool;
   readonly nodeId: NodeId;
   readonly account: Account | undefined;
+  /** Its profile. It is read only if a message holds a registration. */
+  readonly description: Description | undefined;
+  readonly now: EpochMs;
   /** The incarnation that the node gets if it is registered for the first time. */
   readonly incarnation: Account['incarnation'];
   /** The reason why the database has rejected the node's registration, if it has. */
@@ -28,8 +31,8 @@ export interface ReportedNode {
 export interface NodeDecision {
   /** The account afterwards: the same object if nothing changes, else its next version. */
   account: Account | undefined;
-  /** The last registration that took effect. */
-  registration?: NodeSpec;
+  /** The profile afterwards, if a registration took effect. */
+  description?: Description;
   /** The newest sign of life. */
   heardAt?: EpochMs;
   /** Node reports that take effect. */
@@ -39,6 +42,8 @@ export interface NodeDecision {
   /** The task reports that come from the right sender, the oldest first. */
   readonly taskReports: Received<TaskReport>[];
   readonly rejections: ReportRejection[];
+  /** The messages with a rejected report that would count after a registration that may still be on its way. */
+  readonly early: Set<string>;
   readonly nodeEvents: NodeEvent[];
   readonly events: ReporterEvent[];
 }
@@ -51,6 +56,7 @@ export function decideNode(node: ReportedNode, messages: readonly NodeMessage[])
     reportsNode: false,
     taskReports: [],
     rejections: [],
+    early: new Set(),
     nodeEvents: [],
     events: [],
   };
@@ -58,9 +64,11 @@ export function decideNode(node: ReportedNode, messages: readonly NodeMessage[])
     const { messageId } = message;
     // An empty message is judged like a report, as a heartbeat.
     for (const received of message.reports.length > 0 ? message.reports : [undefined]) {
-      const problem = problemOf({ ...node, account: decision.account }, message.sender, received);
+      const present = { ...node, account: decision.account };
+      const problem = problemOf(present, message, received);
       if (problem) {
         decision.rejections.push({ messageId, place: received?.place, ...problem });
+        if (received && isEarly(present, received)) decision.early.add(messageId);
         continue;
       }
       enterSignOfLife(decision, node, message);
@@ -78,14 +86,14 @@ export function decideNode(node: ReportedNode, messages: readonly NodeMessage[])
 
 function problemOf(
   { pool, nodeId, account, machineProblem }: ReportedNode,
-  sender: string,
+  { sender, sentAt }: ReportMessage,
   received: Received | undefined,
 ): Pick<ReportRejection, 'code' | 'reason'> | undefined {
   const kind = received?.report.kind;
   const reason =
     kind === 'registration'
       ? registrationProblem(sender, nodeId, pool.settings)
-      : senderProblem(sender, account, pool.settings);
+      : senderProblem(sender, sentAt, account, pool.settings);
   if (reason !== undefined) return { code: 'wrong-sender', reason };
   if (kind === 'registration') {
     return machineProblem === undefined ? undefined : { code: 'machine-taken', reason: machineProblem };
@@ -95,9 +103,17 @@ function problemOf(
   return { code: 'node-not-found', reason: `there is no node ${nodeId} in pool ${pool.pool}; register it first` };
 }
 
-function enterSignOfLife(decision: NodeDecision, { pool }: ReportedNode, { sentAt }: ReportMessage): void {
+/** True if a rejected report may have overtaken the registration that makes it count. */
+function isEarly({ pool, nodeId, account, removedAt }: ReportedNode, { message, report }: Received): boolean {
+  const { sender, sentAt } = message;
+  if (report.kind === 'registration' || (removedAt !== undefined && sentAt <= removedAt)) return false;
+  // An operator may register any sender, but has no reason to come late.
+  return registrationProblem(sender, nodeId, pool.settings) === undefined && isNews(account, 'description', sentAt);
+}
+
+function enterSignOfLife(decision: NodeDecision, { pool, now }: ReportedNode, { sentAt }: ReportMessage): void {
   decision.heardAt = sentAt;
-  const step = decision.account && reconnected(pool, decision.account, sentAt);
+  const step = decision.account && reconnected(pool, decision.account, sentAt, now);
   if (!step) return;
   decision.account = step.account;
   decision.nodeEvents.push(step.nodeEvent);
@@ -107,18 +123,16 @@ function enterSignOfLife(decision: NodeDecision, { pool }: ReportedNode, { sentA
 function enterNodeReport(decision: NodeDecision, node: ReportedNode, received: Received<NodeReport>): void {
   const { message, place, report } = received;
   const before = decision.account;
-  const last = { at: message.sentAt, place, message: message.messageId.slice(-MESSAGE_ID_KEPT) };
+  const time = { at: message.sentAt, place, message: message.messageId.slice(-MESSAGE_ID_KEPT) };
   decision.reportsNode = true;
-  if (!isNewer(last, before?.agent?.last)) return;
   if (node.removedAt !== undefined && message.sentAt <= node.removedAt) return;
 
   const after =
     report.kind === 'registration'
-      ? registered(decision, node, { ...received, report })
-      : before && changed(before, report);
+      ? registered(decision, node, { ...received, report }, time)
+      : before && changed(before, report, time);
   if (!after) return;
-  // The report is noted even if it changes nothing else, because an older one that says the opposite may still come.
-  decision.account = { ...after, agent: { ...after.agent, last } };
+  decision.account = after;
   decision.applied++;
   if (before && before.status !== after.status) {
     decision.nodeEvents.push({ at: message.sentAt, message: `status ${after.status}, was ${before.status}` });
@@ -128,31 +142,34 @@ function enterNodeReport(decision: NodeDecision, node: ReportedNode, received: R
 /** Characters of a message's id that tell it from the other messages of its node and millisecond. */
 const MESSAGE_ID_KEPT = 8;
 
-function isNewer(report: NonNullable<AgentRecord['last']>, last: AgentRecord['last']): boolean {
-  if (!last) return true;
-  if (report.at !== last.at) return report.at > last.at;
-  return report.place === last.place ? report.message !== last.message : report.place > last.place;
-}
-
 type Registration = Extract<NodeReport, { kind: 'registration' }>;
 
-function changed(account: Account, report: Exclude<NodeReport, Registration>): Account {
-  if (report.kind === 'capacity') return withCapacity(account, report.capacity);
-  return { ...withoutSilence(account), status: report.status };
+/** The time is noted even if the value stays, because an older report that says otherwise may still come. */
+function changed(account: Account, report: Exclude<NodeReport, Registration>, time: ReportTime): Account | undefined {
+  if (!isNews(account, report.kind, time)) return undefined;
+  const after =
+    report.kind === 'capacity' ? withCapacity(account, report.capacity) : withStatedStatus(account, report.status);
+  return stamped(after, [report.kind], time);
 }
 
-function registered(decision: NodeDecision, node: ReportedNode, { message, report }: Received<Registration>): Account {
+function registered(
+  decision: NodeDecision,
+  node: ReportedNode,
+  { message, report }: Received<Registration>,
+  time: ReportTime,
+): Account | undefined {
   const { kind: _kind, ...described } = report;
   const { sender } = message;
-  const { nodeId } = node;
+  const { nodeId, incarnation } = node;
   const { pool, settings } = node.pool;
   // Only a verified sender names one machine. Trusted agents may all share a key.
   const machineId = settings.agents === 'verified' ? sender : undefined;
-  decision.registration = { ...described, pool, nodeId, sender, machineId };
-  const account = accountOf(decision.registration, decision.account, node.incarnation);
-  // Revisions begin with the time, so that a node that was removed and registered again is not taken for the old one.
-  if (!decision.account) return { ...account, profile: message.sentAt };
-  const before = decision.account.agent;
+  const present = { account: decision.account, description: decision.description ?? node.description, incarnation };
+  const after = registeredByAgent(present, { ...described, pool, nodeId, sender, machineId }, time);
+  if (!after) return undefined;
+  const { account } = after;
+  decision.description = after.description;
+  const before = decision.account?.agent;
   if (before?.sender === undefined || before.sender === sender) return account;
   // One change of the sender is a new session or a new machine. A change back is two machines.
   if (before.formerSender === sender) {

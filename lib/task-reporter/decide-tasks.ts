@@ -31,7 +31,11 @@ export function addressOf({ pool, nodeId }: NodeName, report: TaskReport): TaskA
 const CLOCKS_APART_MS = 2_000;
 
 /** Applies `reports`, the oldest first, to the tasks of a node. */
-export function decideTasks(node: NodeName, reports: readonly Received<TaskReport>[], stored: Stored): TasksDecision {
+export function decideTasks(
+  node: NodeName,
+  reports: readonly Received<TaskReport>[],
+  stored: Pick<Stored, 'task'>,
+): TasksDecision {
   const changes = new Map<string, TaskChange>();
   const rejections: ReportRejection[] = [];
   const damaged = new Map<string, PermanentError>();
@@ -62,7 +66,7 @@ export function decideTasks(node: NodeName, reports: readonly Received<TaskRepor
   return { ends, advances, rejections, damaged };
 }
 
-function taskOrError(stored: Stored, address: TaskAddress): Task | PermanentError | undefined {
+function taskOrError(stored: Pick<Stored, 'task'>, address: TaskAddress): Task | PermanentError | undefined {
   try {
     return stored.task(address);
   } catch (error) {

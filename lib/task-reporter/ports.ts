@@ -1,19 +1,21 @@
 import { ConflictError } from '../errors.ts';
 import type { NodeId, PoolName } from '../ids.ts';
 import type { Account } from '../model/account.ts';
-import type { NodeSpec } from '../model/node.ts';
 import type { Marks, Pool } from '../model/pool.ts';
-import type { NodeEvent } from '../model/profile.ts';
+import type { NodeEvent, Profile } from '../model/profile.ts';
+import type { Description } from '../model/registration.ts';
 import type { RejectionWindow } from '../model/rejection-window.ts';
 import type { Task } from '../model/task.ts';
 import type { Clock, EpochMs } from '../time.ts';
 import type { ReporterEvent } from './events.ts';
+import type { Backlog, Hearing } from './hearing.ts';
 
 export type TaskAddress = Pick<Task, 'slotKey' | 'taskId'>;
 
 /** The items of a pool that are read together. */
 export interface Wanted {
   readonly accounts: readonly NodeId[];
+  readonly profiles: readonly NodeId[];
   readonly tasks: readonly TaskAddress[];
   readonly windows: readonly NodeId[];
   readonly removals: readonly NodeId[];
@@ -25,6 +27,7 @@ export interface Stored {
   account(node: NodeId): Account | undefined;
   /** Throws PermanentError if the item is damaged. */
   task(address: TaskAddress): Task | undefined;
+  profile(node: NodeId): Profile | undefined;
   window(node: NodeId): RejectionWindow | undefined;
   removedAt(node: NodeId): EpochMs | undefined;
 }
@@ -43,8 +46,10 @@ export interface NodeCommit {
    * place, so that plans that change it meanwhile do not fail the transaction.
    */
   readonly account?: Account | undefined;
-  /** The registration that `account` was made from, and the account before. */
-  readonly registration?: { readonly spec: NodeSpec; readonly before: Account | undefined } | undefined;
+  /** The profile that belongs to `account`, the revision that it was made from, and the account before. */
+  readonly registration?:
+    | { readonly description: Description; readonly basedOn: number | undefined; readonly before: Account | undefined }
+    | undefined;
   /** Added to the events of the node. */
   readonly events: readonly NodeEvent[];
   /** Tasks that end. The store releases what they hold. */
@@ -59,10 +64,21 @@ export interface NodeCommit {
 /** Thrown if the machine of a registration is another node. The node is then decided again without the registration. */
 export class MachineElsewhereError extends ConflictError {}
 
+/** The reason why a message that may have overtaken its node's registration goes back to the queue. Nothing has failed. */
+export class NotRegisteredYetError extends Error {
+  override readonly name = 'NotRegisteredYetError';
+
+  constructor(pool: PoolName, node: NodeId) {
+    super(`node ${node} of pool ${pool} is not registered yet, or not with this sender`);
+  }
+}
+
 /** A node and its last sign of life, which is undefined if none is stored. */
 export interface HeardNode {
   readonly account: Account;
   readonly heardAt: EpochMs | undefined;
+  /** True if `heardAt` is only the time at which a check has first seen the node. */
+  readonly assumed?: boolean | undefined;
 }
 
 /** The tables, as the task reporter needs them. Reads are consistent. Every call throws store errors. */
@@ -74,7 +90,13 @@ export interface ReportStore {
   /** Also throws MachineElsewhereError. */
   commit(pool: Pool, commit: NodeCommit, now: EpochMs): Promise<void>;
   /** Stores a sign of life, unless a later one is stored. */
-  heard(pool: Pool, node: NodeId, at: EpochMs): Promise<void>;
+  heard(pool: Pool, node: NodeId, at: EpochMs, assumed?: true): Promise<void>;
+  /** Stores the time at which a probe was sent, unless a later one is stored. */
+  probed(at: EpochMs): Promise<void>;
+  readProbed(): Promise<EpochMs | undefined>;
+  readHearing(pool: Pool): Promise<Hearing | undefined>;
+  /** Throws ConflictError unless `before` is still stored. */
+  writeHearing(pool: Pool, hearing: Hearing, before: Hearing | undefined): Promise<void>;
   /** Tells those who watch the pool that these nodes have changed. */
   wake(pool: Pool, nodes: readonly NodeId[]): Promise<void>;
   poolsWithHeartbeats(): Promise<PoolName[]>;
@@ -84,9 +106,17 @@ export interface ReportStore {
   readTasksOn(pool: Pool, node: NodeId): Promise<Task[]>;
 }
 
+/** The reports queue, as the checks of heartbeats need it. */
+export interface ReportsQueue {
+  /** Undefined if the queue does not answer. */
+  backlog(): Promise<Backlog | undefined>;
+  send(body: string): Promise<void>;
+}
+
 /** Everything that the task reporter takes from outside. */
 export interface ReporterContext {
   readonly store: ReportStore;
+  readonly queue: ReportsQueue;
   readonly clock: Clock;
   /** Nothing is started after this time. */
   readonly deadline: EpochMs;

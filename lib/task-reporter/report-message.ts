@@ -2,6 +2,7 @@ import type { NodeId, PoolName } from '../ids.ts';
 import { oneLine, type Problem, problemsOf } from '../schema.ts';
 import { PLATFORM, RESULTS } from '../settings.ts';
 import type { EpochMs } from '../time.ts';
+import { mendedEnvelope, mendedReport } from './mend.ts';
 import { envelopeSchema, type Report, reportSchema } from './report.ts';
 
 /** A message of the reports queue. SQS sets everything but the body, so an agent cannot forge it. */
@@ -15,6 +16,12 @@ export interface ReportMessage {
   /** True if the queue has handed it out before. */
   readonly redelivered?: boolean;
 }
+
+/**
+ * The message that a check sends to learn whether the queue delivers. Anybody may send it: it only shows that a message
+ * of that time has come through.
+ */
+export const PROBE = '{"apiVersion":"berth/v1","kind":"Probe"}';
 
 /** A report and its origin. */
 export interface Received<R extends Report = Report> {
@@ -63,7 +70,7 @@ export function readReportMessage(message: ReportMessage): NodeMessage | ReportR
   }
   let input: unknown;
   try {
-    input = JSON.parse(body);
+    input = mendedEnvelope(JSON.parse(body.replace(/^\uFEFF/, '')));
   } catch {
     return rejection('the message is not JSON; send one object with pool, nodeId and reports');
   }
@@ -72,7 +79,7 @@ export function readReportMessage(message: ReportMessage): NodeMessage | ReportR
 
   const reports: Received[] = [];
   const invalid: ReportRejection[] = [];
-  for (const [place, entry] of envelope.data.reports.entries()) {
+  for (const [place, entry] of envelope.data.reports.map(mendedReport).entries()) {
     const checked = reportSchema.safeParse(entry);
     if (checked.success) reports.push({ message, place, report: checked.data });
     else invalid.push(rejection(reasonOf(problemsOf(checked.error, entry, ['reports', place])), place));

@@ -18,6 +18,9 @@ const REPORTED_STATES = [
   'rejected',
 ] as const;
 
+/** Characters of a task's message that are kept. */
+export const MESSAGE_LENGTH = 400;
+
 /** A report about one task of the node. */
 export const taskReportSchema = objectOf({
   kind: z.literal('task'),
@@ -29,7 +32,7 @@ export const taskReportSchema = objectOf({
   /** When that was by the agent's clock, in milliseconds since 1970. It is kept for people and decides nothing. */
   reportedAt: z.optional(epochMs),
   /** The reason, for people to read. At most 400 characters. */
-  message: z.optional(text(0, 400)),
+  message: z.optional(text(0, MESSAGE_LENGTH)),
 });
 export type TaskReport = z.output<typeof taskReportSchema>;
 

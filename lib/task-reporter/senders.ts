@@ -1,6 +1,8 @@
 import type { NodeId } from '../ids.ts';
 import type { Account } from '../model/account.ts';
+import { isNews } from '../model/field-times.ts';
 import type { PoolSettings } from '../model/pool.ts';
+import type { EpochMs } from '../time.ts';
 
 /**
  * Who may report. For a role, `SenderId` is `roleId:session` (SQS API Reference, ReceiveMessage). The session alone
@@ -16,16 +18,20 @@ export function registrationProblem(sender: string, node: NodeId, settings: Pool
 /** The reason why `sender` may not report about a node and its tasks; undefined if it may. */
 export function senderProblem(
   sender: string,
+  sentAt: EpochMs,
   account: Account | undefined,
   settings: PoolSettings,
 ): string | undefined {
   if (settings.agents !== 'verified') return undefined;
   const registered = account?.agent?.sender;
   if (registered === undefined) return 'the node has no registration that names a sender; register it first';
-  const matches = registered.startsWith(ANY_AGENT_ROLE)
-    ? isAgentSession(sender, registered.slice(ANY_AGENT_ROLE.length), settings)
-    : sender === registered;
-  return matches
+  const matches = (named: string | undefined) =>
+    named?.startsWith(ANY_AGENT_ROLE)
+      ? isAgentSession(sender, named.slice(ANY_AGENT_ROLE.length), settings)
+      : sender === named;
+  // A new sender's registration may overtake the last reports of the one before.
+  const wasRegistered = matches(account?.agent?.formerSender) && !isNews(account, 'description', sentAt);
+  return matches(registered) || wasRegistered
     ? undefined
     : `the node is registered with the sender ${registered}; register it again if that has changed`;
 }

@@ -1,11 +1,11 @@
 import type { Account } from '../model/account.ts';
 import { withoutSilence } from '../model/agent.ts';
-import { heldOf } from '../model/held.ts';
 import type { Pool } from '../model/pool.ts';
 import type { NodeEvent } from '../model/profile.ts';
 import { HEARTBEAT_DEFAULTS } from '../reporter-settings.ts';
 import { type EpochMs, isoTime } from '../time.ts';
 import type { ReporterEvent } from './events.ts';
+import { type Hearing, isPaused, secondsHeardSince } from './hearing.ts';
 import type { HeardNode } from './ports.ts';
 
 /** A change of a node's status that silence, or its end, has caused. */
@@ -23,10 +23,11 @@ export type SilenceStep =
   | { readonly kind: 'begin' }
   | { readonly kind: 'orphan' };
 
-/** Brings a silent node back. Undefined if it is not silent, or if the sign of life at `at` is no news. */
-export function reconnected({ pool }: Pool, account: Account, at: EpochMs): StatusStep | undefined {
+/** Brings a silent node back. Undefined if it is not silent, or if the sign of life at `at` is no news or too old. */
+export function reconnected(of: Pool, account: Account, at: EpochMs, now: EpochMs): StatusStep | undefined {
+  const { pool } = of;
   const silence = account.agent?.silence;
-  if (!silence || at <= silence.heardAt) return undefined;
+  if (!silence || at <= silence.heardAt || isOverdue(of, { account, heardAt: at }, now)) return undefined;
   const status = silence.was;
   return {
     kind: 'status',
@@ -40,6 +41,17 @@ function isOverdue({ settings: { heartbeatSeconds } }: Pool, { heardAt }: HeardN
   return heartbeatSeconds !== undefined && heardAt !== undefined && now - heardAt > heartbeatSeconds * 1000;
 }
 
+/** The newest sign of life of any agent. */
+export function lastHeard(nodes: readonly HeardNode[]): EpochMs | undefined {
+  const newest = nodes.reduce((max, { heardAt = 0, assumed }) => (assumed ? max : Math.max(max, heardAt)), 0);
+  return newest === 0 ? undefined : (newest as EpochMs);
+}
+
+/** True if the pool would be silent without any report, so that only a report shows that agents can reach the queue. */
+export function needsWitness({ settings }: Pool, nodes: readonly HeardNode[]): boolean {
+  return settings.maxLostPercent !== 100 && nodes.some(({ account }) => account.status !== 'down');
+}
+
 /**
  * The event that says that too much of a pool is silent; undefined if it is not. It is more likely then that reports do
  * not get through than that so many machines have died. Nodes that are down do not count, or those that nobody removes
@@ -48,49 +60,66 @@ function isOverdue({ settings: { heartbeatSeconds } }: Pool, { heardAt }: HeardN
 export function poolSilence(pool: Pool, all: readonly HeardNode[], now: EpochMs): ReporterEvent | undefined {
   const { maxLostPercent = HEARTBEAT_DEFAULTS.maxLostPercent } = pool.settings;
   const nodes = all.filter(({ account }) => account.status !== 'down');
-  const silent = nodes.filter((node) => isOverdue(pool, node, now)).length;
+  const overdue = nodes.filter((node) => isOverdue(pool, node, now));
+  const silent = overdue.length;
   if (silent * 100 <= maxLostPercent * nodes.length) return undefined;
+  // In a small pool every node is a large share. One loss, or one after another, is no sign of an outage.
+  const isOneLoss = silent <= 2 && overdue.filter(({ account }) => !account.agent?.silence).length <= 1;
+  const isHeard = (node: HeardNode) => node.heardAt !== undefined && !node.assumed && !isOverdue(pool, node, now);
+  if (isOneLoss && all.some(isHeard)) return undefined;
   return { type: 'Pool Silent', detail: { pool: pool.pool, silent, nodes: nodes.length, maxLostPercent } };
 }
 
 /**
- * The next step for a node, if one is due. Each wait counts from the step before, so a node never skips one, however
- * long no check has run. While the pool is silent, nodes only come back.
+ * The next step for a node, if one is due. Each wait counts from the step before, so a node never skips one, and only
+ * while Berth can hear. At other times nodes only come back.
  */
-export function nextStep(pool: Pool, node: HeardNode, now: EpochMs, poolIsSilent: boolean): SilenceStep | undefined {
+export function nextStep(pool: Pool, node: HeardNode, hearing: Hearing): SilenceStep | undefined {
   const { account, heardAt } = node;
+  const now = hearing.checkedAt;
   if (heardAt === undefined) return { kind: 'begin' };
   // A report that was read just before the node was marked has left only its sign of life.
-  const back = reconnected(pool, account, heardAt);
+  const back = reconnected(pool, account, heardAt, now);
   if (back) return back;
-  if (poolIsSilent || !isOverdue(pool, node, now)) return undefined;
+  const {
+    heartbeatSeconds,
+    downAfterSeconds = HEARTBEAT_DEFAULTS.downAfterSeconds,
+    orphanAfterSeconds,
+  } = pool.settings;
+  if (heartbeatSeconds === undefined || isPaused(hearing)) return undefined;
+  const overdueSeconds = secondsHeardSince(hearing, heardAt) - heartbeatSeconds;
+  if (overdueSeconds <= 0) return undefined;
 
   const silence = account.agent?.silence;
   const heard = { account, heardAt };
-  const { downAfterSeconds = HEARTBEAT_DEFAULTS.downAfterSeconds, orphanAfterSeconds } = pool.settings;
   if (!silence) {
     if (account.status !== 'down') return marked(pool, heard, 'disconnected', now);
-    // Somebody has set the node down. Its silence is noted only to begin the wait for its tasks.
-    return orphanAfterSeconds !== undefined && heldOf(account) ? marked(pool, heard, 'down', now) : undefined;
+    // Somebody has set the node down. Its silence is noted only to begin the wait for its tasks. The account does not
+    // show whether it has any: a stopped task may hold nothing.
+    return orphanAfterSeconds === undefined ? undefined : marked(pool, heard, 'down', now);
   }
-  const waitedSeconds = (now - silence.since) / 1000;
+  // A sign of life that came too late to bring the node back still shortens its silence.
+  const waitedSeconds = Math.min(secondsHeardSince(hearing, silence.since), overdueSeconds);
   if (account.status !== 'down')
     return waitedSeconds >= downAfterSeconds ? marked(pool, heard, 'down', now) : undefined;
   return orphanAfterSeconds !== undefined && waitedSeconds >= orphanAfterSeconds ? { kind: 'orphan' } : undefined;
 }
 
-/** Milliseconds for which checks repeat the wake-up of a step. */
-const WAKE_AGAIN_MS = 300_000;
+/** Seconds for which checks repeat the wake-up of a step. */
+const WAKE_AGAIN_SECONDS = 300;
 
 /** True if a check may have taken a step for the node lately. It may have died before it woke the workers. */
 export function hasRecentStep(
-  { settings: { orphanAfterSeconds = 0 } }: Pool,
+  { settings: { orphanAfterSeconds } }: Pool,
   { agent }: Account,
-  now: EpochMs,
+  hearing: Hearing,
 ): boolean {
   const since = agent?.silence?.since;
   if (since === undefined) return false;
-  return [since, since + orphanAfterSeconds * 1000].some((at) => at <= now && now - at <= WAKE_AGAIN_MS);
+  const ages = [(hearing.checkedAt - since) / 1000];
+  if (orphanAfterSeconds !== undefined && !hearing.deaf)
+    ages.push(secondsHeardSince(hearing, since) - orphanAfterSeconds);
+  return ages.some((age) => age >= 0 && age <= WAKE_AGAIN_SECONDS);
 }
 
 function marked(

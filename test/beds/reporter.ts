@@ -5,7 +5,7 @@ import { reporterContext } from '../../lib/store/report-store.ts';
 import { applyReports } from '../../lib/task-reporter/apply-reports.ts';
 import { checkHeartbeats } from '../../lib/task-reporter/check-heartbeats.ts';
 import type { ReporterEvent } from '../../lib/task-reporter/events.ts';
-import type { ReporterContext } from '../../lib/task-reporter/ports.ts';
+import type { ReporterContext, ReportsQueue } from '../../lib/task-reporter/ports.ts';
 import type { ReportMessage } from '../../lib/task-reporter/report-message.ts';
 import type { EpochMs } from '../../lib/time.ts';
 
@@ -35,7 +35,9 @@ export function reporterOver({ dynamo, tables, rejectionsTable, clock }: Connect
   return {
     /** Applies one batch. */
     deliver,
-    checkHeartbeats: async () => (await run(checkHeartbeats)).events,
+    /** Runs one check. Without `queue`, no message waits. */
+    checkHeartbeats: async (queue?: ReportsQueue) =>
+      (await run((context) => checkHeartbeats({ ...context, queue: queue ?? context.queue }))).events,
     /** Applies one report that is sent now. Answers `applied`, `unchanged`, or the code of its rejection. */
     async reportTask({ pool, nodeId, taskId, serviceId, slot }: TaskRefInput, report: TaskReportInput) {
       const reports = [{ kind: 'task', taskId, serviceId, slot, ...report }];

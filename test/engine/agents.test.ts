@@ -187,6 +187,23 @@ it('a report that cannot be applied becomes a dead letter, and is redriven with 
   expect(await berth('reports', 'discard', '--all')).toMatchObject({ status: 0, out: 'discarded 1 message\n' });
 });
 
+it('an invalid report is kept for the operator, and a redrive does not apply its neighbours again', async () => {
+  const reports = [
+    { kind: 'status', status: 'ready' },
+    { kind: 'status', status: 'asleep' },
+  ];
+  const MessageBody = JSON.stringify({ pool: 'prod', nodeId: 'n1', reports });
+  await n1.connection.sqs.send(new SendMessageCommand({ QueueUrl: engine.env.BERTH_QUEUE_REPORTS, MessageBody }));
+  await expect
+    .poll(async () => (await berth('reports', 'list')).out)
+    .toMatch(/:n1: reports\[1\].status: expected one of/);
+  expect(await berth('reports', 'redrive', '--all')).toMatchObject({
+    status: 3,
+    out: expect.stringContaining('its other reports are done'),
+  });
+  expect(await berth('reports', 'discard', '--all')).toMatchObject({ status: 0, out: 'discarded 1 message\n' });
+});
+
 it('a worker learns by watch that a node has died, and places its task anew', async () => {
   // Long times, so that only the test's clock makes a node overdue.
   await berth(

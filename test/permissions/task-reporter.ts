@@ -1,6 +1,7 @@
 import { expect } from 'vitest';
 import { putEvents } from '../../functions/event-bus.ts';
 import { makeVisible, quarantine } from '../../lib/store/queue.ts';
+import { reportsQueue } from '../../lib/store/reports-queue.ts';
 import type { EpochMs } from '../../lib/time.ts';
 import type { BerthBed } from '../beds/berth.ts';
 import { reporterOver, reportMessage } from '../beds/reporter.ts';
@@ -49,6 +50,7 @@ export async function taskReporter(bed: BerthBed, log: RequestLog): Promise<void
     group: '',
     source: 's',
   });
+  await reportsQueue(log.answering('sqs'), 'reports', () => undefined).send('probe');
   await makeVisible(log.answering('sqs'), 'reports', { receiptHandles: ['r'], seconds: 2 });
   await putEvents(log.answering('events'), 'Berth', [
     { type: 'Node Down', detail: { appliedAt: '2027-01-01T00:00:00Z' } },

@@ -116,12 +116,12 @@ describe('a batch of reports', () => {
 });
 
 describe('a node report', () => {
-  it('changes nothing if it is older than the last one, even if that one changed nothing', async () => {
+  it('sets no field that a newer one has set, even if that one changed nothing', async () => {
     const p = await newPool(bed);
     const older = p.message('n1', [registration(5), status('down')]);
     await p.send('n1', [status('ready')]);
-    expect(await bed.deliver(older)).toMatchObject({ applied: 0, codes: [] });
-    expect(await p.account()).toMatchObject({ status: 'ready', free: { cpu: 1000 } });
+    expect(await bed.deliver(older)).toMatchObject({ applied: 1, codes: [] });
+    expect(await p.account()).toMatchObject({ status: 'ready', free: { cpu: 5 } });
   });
 
   it('does not undo the change of an operator when it is delivered again', async () => {

@@ -46,7 +46,7 @@ describe('a silent node', () => {
     await start();
     const last = p.message('n1', [{ kind: 'status', status: 'initializing' }]);
     await bed.deliver(last);
-    expect([await checkAfter(9_999), await checkAfter(9_999), await checkAfter(9_999)]).toEqual([
+    expect([await checkAfter(99), await checkAfter(99), await checkAfter(99)]).toEqual([
       ['Node Disconnected'],
       ['Node Down'],
       [],
@@ -78,17 +78,19 @@ describe('a silent node', () => {
     await start({ orphanAfterSeconds: 600 });
     const failing = faultyBerth(bed, ({ name }) => (name === 'UpdateItem' ? 'denied' : undefined));
     const wakeUps = async () => (await bed.berth.snapshot(p.pool)).wakeUps;
-    const first = await wakeUps();
-    for (const [step, seconds] of [31, 60, 600].entries()) {
+    for (const [step, seconds] of [31, 60, 60].entries()) {
+      if (step === 2) for (let minute = 1; minute <= 9; minute++) await checkAfter(60);
+      const before = await wakeUps();
       await expect(checkAfter(seconds, OTHERS, failing.checkHeartbeats)).rejects.toThrow();
       await checkAfter(1);
-      expect(await wakeUps()).toBe(first + step + 1);
+      expect(await wakeUps()).toBe(before + 1);
     }
-    await checkAfter(999);
+    for (let minute = 1; minute <= 6; minute++) await checkAfter(60);
+    const last = await wakeUps();
     const heartbeat = p.message('n1');
     await failing.deliver(heartbeat);
     await bed.deliver({ ...heartbeat, redelivered: true });
-    expect(await wakeUps()).toBe(first + 4);
+    expect(await wakeUps()).toBe(last + 1);
   });
 
   it('is not marked if it reports between the read and the write of the check', async () => {
@@ -141,7 +143,7 @@ it('half of a pool that falls silent at once is told, and nothing is marked', as
     ['Pool Silent'],
   ]);
   expect((await bed.berth.snapshot(p.pool)).nodes.map(({ status }) => status)).toEqual(Array(4).fill('ready'));
-  expect(await checkAfter(1)).toEqual(['Node Disconnected']);
+  expect([await checkAfter(1), await checkAfter(31)]).toEqual([[], ['Node Disconnected']]);
   // The nodes that were marked before the pool fell silent go no further.
-  expect(await checkAfter(999, ['n3', 'n4'])).toEqual(['Pool Silent']);
+  expect(await checkAfter(99, ['n4'])).toEqual(['Pool Silent']);
 });

@@ -210,7 +210,7 @@ describe('a task report', () => {
     await expect(berth.reportTask({ pool, ...ref('a') }, { state: 'resting' as never })).rejects.toThrow(
       /state: expected one of/,
     );
-    await expect(berth.reportTask({ pool, ...ref('a') }, { state: 'failed', reportedAt: -1 })).rejects.toBeInstanceOf(
+    await expect(berth.reportTask({ pool, ...ref('a') }, { state: 'orphaned' as never })).rejects.toBeInstanceOf(
       InvalidInputError,
     );
     await expect(berth.reportTask({ pool, ...ref('a'), taskId: '' }, { state: 'failed' })).rejects.toThrow(

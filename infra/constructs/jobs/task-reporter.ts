@@ -77,6 +77,7 @@ function statementsOf({ tableArn, queueArn }: FunctionResources, eventBusArn: st
     allow('TasksToOrphan', `${tableArn('tasks')}/index/${BY_NODE_INDEX}`, ['dynamodb:Query']),
     allowReceiving('ReceiveReports', queueArn('reports')),
     allow('ReturnReports', queueArn('reports'), ['sqs:ChangeMessageVisibility']),
+    allow('Probes', queueArn('reports'), ['sqs:SendMessage']),
     allow('UnusableMessages', queueArn('reportsDead'), ['sqs:SendMessage']),
     allow('Events', eventBusArn, ['events:PutEvents']),
   ];

@@ -25,7 +25,7 @@ export function reporterAlarms({ prefix, settings, reporter }: Monitored): Berth
     {
       id: 'ReportsWaiting',
       alarmDescription:
-        'Reports wait for more than a minute: ended tasks keep their resources, and agents seem silent. Read the log of the task reporter.',
+        'Reports wait for more than a minute: ended tasks keep their resources, and dead nodes are not noticed. Read the log of the task reporter.',
       metric: queueMetric(prefix, 'reports', 'ApproximateAgeOfOldestMessage'),
       threshold: 60,
       // Longer than one visibility time-out, for which a message waits after a single crash.
@@ -34,7 +34,7 @@ export function reporterAlarms({ prefix, settings, reporter }: Monitored): Berth
     {
       id: 'ReportsDeadLettered',
       alarmDescription:
-        'Reports could not be applied, or a message names no node: see berth reports list, remove the cause, then berth reports redrive.',
+        'Reports could not be applied, or are invalid: see berth reports list, remove the cause, then berth reports redrive or discard.',
       ...parkedIn(prefix, 'reportsDead'),
     },
     {

@@ -55,8 +55,10 @@ describe('a change of a node', () => {
     const before = await bed.berth.node('prod', node);
     expect(await bed.berth.setDrain('prod', node, false)).toBe(false);
     expect(await bed.berth.setEligibility('prod', node, 'eligible')).toBe(false);
-    expect(await bed.berth.setNodeStatus('prod', node, 'ready')).toBe(false);
     expect(await bed.berth.node('prod', node)).toEqual(before);
+    // Of a status only the time is noted.
+    expect(await bed.berth.setNodeStatus('prod', node, 'ready')).toBe(false);
+    expect((await bed.berth.node('prod', node)).events).toEqual([]);
   });
 
   it('keeps the last ten events of the node', async () => {

@@ -3,6 +3,7 @@ import { BerthError } from '../../errors.ts';
 import type { NodeId, PoolName } from '../../ids.ts';
 import type { Account } from '../../model/account.ts';
 import { decideNodeChange, type NodeChange } from '../../model/change-node.ts';
+import { stamped } from '../../model/field-times.ts';
 import type { NodeEvent } from '../../model/profile.ts';
 import { BOUNDS } from '../../settings.ts';
 import { accountWrite, eventsWrite } from '../../store/writes.ts';
@@ -33,8 +34,16 @@ export async function changeNode(
   const outcome = await retrying(async () => {
     const stored = await readNode(connection, pool, node);
     if (!stored.account) return undefined;
-    const decision = decideNodeChange(stored.account, change, systemTime(connection));
-    if (decision.kind === 'write') await writeNode(connection, stored, decision.image, decision.event);
+    const now = systemTime(connection);
+    const decision = decideNodeChange(stored.account, change, now);
+    if (change.kind === 'status') {
+      // The time is noted even if the status stays, because an older report that says otherwise may still come.
+      const { image = { ...stored.account, version: stored.account.version + 1 }, event } =
+        decision.kind === 'write' ? decision : {};
+      await writeNode(connection, stored, stamped(image, ['status'], now), event);
+    } else if (decision.kind === 'write') {
+      await writeNode(connection, stored, decision.image, decision.event);
+    }
     return decision;
   });
   if (!outcome) throw new NodeNotFoundError(pool, node);
@@ -49,7 +58,7 @@ export async function writeNode(
   connection: NodeConnection,
   stored: StoredNode,
   image: Account,
-  event: NodeEvent,
+  event: NodeEvent | undefined,
 ): Promise<void> {
   await connection.dynamo.send(
     new TransactWriteCommand({ TransactItems: nodeWrites(connection, stored, image, event) }),
@@ -61,9 +70,10 @@ export function nodeWrites(
   { tables }: NodeConnection,
   { accountKey, profileKey, events }: StoredNode,
   image: Account,
-  event: NodeEvent,
+  event: NodeEvent | undefined,
 ): TransactWriteItem[] {
   const account = accountWrite(tables.nodes, accountKey, { kind: 'known', image });
-  const longer = [...(events ?? []), event].slice(-BOUNDS.nodeEvents);
-  return events ? [account, eventsWrite(tables.nodes, profileKey, { before: events, events: longer })] : [account];
+  if (!events || !event) return [account];
+  const longer = [...events, event].slice(-BOUNDS.nodeEvents);
+  return [account, eventsWrite(tables.nodes, profileKey, { before: events, events: longer })];
 }

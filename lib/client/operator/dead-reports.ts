@@ -1,6 +1,7 @@
 import { reporterContext } from '../../store/report-store.ts';
 import { applyReports } from '../../task-reporter/apply-reports.ts';
 import type { ReporterEvent } from '../../task-reporter/events.ts';
+import { readReportMessage } from '../../task-reporter/report-message.ts';
 import type { Connection } from '../connection.ts';
 import { systemTime } from '../system-time.ts';
 import type { QueueMessage } from './queue-message.ts';
@@ -46,7 +47,13 @@ async function remove(
   return [...outcomes, ...missing].map(([messageId, rejection]) => ({ messageId, rejection }));
 }
 
-async function apply(connection: Connection, { messageId, sender = '', at, body }: QueueMessage) {
+async function apply(connection: Connection, { messageId, sender = '', at, body, reason }: QueueMessage) {
+  const message = { messageId, sender, sentAt: at, body };
+  const read = readReportMessage(message);
+  // A copy has another sender and a later time, with which its valid reports would overrule newer ones.
+  if (reason !== undefined && 'invalid' in read && read.invalid.length > 0) {
+    return `${reason}; its other reports are done, so correct the agent and discard the message`;
+  }
   const { dynamo } = connection;
   const tables = { ...connection.tables, rejections: connection.rejectionsTable() };
   const reasons: string[] = [];
@@ -54,7 +61,7 @@ async function apply(connection: Connection, { messageId, sender = '', at, body 
     if (type === 'Report Rejected') reasons.push(...detail.rejections.map(({ reason }) => reason));
   };
   const context = { ...reporterContext({ dynamo, tables }, () => systemTime(connection)), tell };
-  const { failed } = await applyReports([{ messageId, sender, sentAt: at, body }], context);
+  const { failed } = await applyReports([message], context);
   reasons.push(...[...failed.values()].map(String));
   return reasons.length > 0 ? reasons.join('; ') : undefined;
 }

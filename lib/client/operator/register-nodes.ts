@@ -2,9 +2,10 @@ import { TransactWriteCommand, type TransactWriteItem } from '@aws-sdk/lib-dynam
 import { BerthError } from '../../errors.ts';
 import type { NodeId, PoolName } from '../../ids.ts';
 import { listed } from '../../listed.ts';
-import { type Account, accountOf } from '../../model/account.ts';
+import type { Account } from '../../model/account.ts';
 import { machineOf, type NodeSpec, type NodeSpecInput, nodeSpecSchema } from '../../model/node.ts';
 import type { Pool } from '../../model/pool.ts';
+import { descriptionOf, registeredByOperator, registeredByScaler } from '../../model/registration.ts';
 import { parsedWithNulls } from '../../nulls.ts';
 import { InvalidInputError, type Problem } from '../../schema.ts';
 import { accountFromItem, accountKey, newIncarnation } from '../../store/account-item.ts';
@@ -16,6 +17,7 @@ import { accountWrite } from '../../store/writes.ts';
 import type { NodeConnection } from '../connection.ts';
 import { retrying } from '../retrying.ts';
 import { systemTime } from '../system-time.ts';
+import { readNodes } from './nodes.ts';
 import { readPool, wakeWorkers } from './pools.ts';
 
 /** Thrown for nodes whose machines are in another pool. All other nodes of the call are registered. */
@@ -43,7 +45,7 @@ export async function registerNodes(
 }
 
 /**
- * Like `registerNodes`, for a caller that decides by what it has read before. `seen` has the revisions of the profiles
+ * Like `registerNodes`, for the node scaler, which decides by what it has read before. `seen` has the revisions of the profiles
  * that it knows. If a node has another revision, or exists without being in `seen`, somebody else has registered it: it
  * is left as it is. Answers the ids of those nodes.
  */
@@ -123,16 +125,19 @@ async function registerGroup(
   const waiting = new Set(specs);
   const problems: string[] = [];
   const writeSome = async () => {
+    // Only the node scaler keeps what others have said about a node, so only it needs the profiles.
+    const known = seen ? [...waiting].filter((spec) => accounts.has(spec.nodeId) && !isAnothers(spec)) : [];
+    const asked = known.map(({ nodeId }) => ({ pool: pool.pool, shards: pool.shards, node: nodeId }));
+    const profiles = new Map((await readNodes(connection, asked)).map(({ node, profile }) => [node, profile]));
     const now = systemTime(connection);
     const writes: TransactWriteItem[] = [];
     const positions = new Map<NodeSpec, number>();
     const touched = new Set<string>();
     for (const spec of [...waiting].filter((one) => !isAnothers(one))) {
       const before = accounts.get(spec.nodeId);
-      const known = accountOf(spec, before, newIncarnation());
-      // Revisions begin with the time, so that a node that was removed and registered again is not taken for the old
-      // one.
-      const image = before ? known : { ...known, profile: now };
+      const profile = profiles.get(spec.nodeId);
+      const node = { account: before, description: descriptionOf(profile), incarnation: newIncarnation() };
+      const { account: image, description } = (seen ? registeredByScaler : registeredByOperator)(node, spec, now);
       // A transaction can write the item of a machine only once, so its other nodes wait for the next one.
       const machines = [before?.machine, image.machine].filter((machine) => machine !== undefined);
       if (machines.some((machine) => touched.has(machine))) continue;
@@ -140,7 +145,12 @@ async function registerGroup(
       positions.set(spec, writes.length);
       writes.push(
         accountWrite(tables.nodes, accountKey(pool.pool, pool.shards, spec.nodeId), { kind: 'known', image }),
-        profileWrite(tables.nodes, pool, spec, { revision: image.profile, now }),
+        profileWrite(tables.nodes, pool, description, {
+          nodeId: spec.nodeId,
+          revision: image.profile,
+          basedOn: profile?.revision,
+          now,
+        }),
         ...machineWrites(tables.nodes, pool.pool, { before, after: image }),
       );
     }

@@ -1,0 +1,75 @@
+import type { NodeSpec } from './node.ts';
+
+/** Those who give a node labels and reserved ports. Of two labels with one name, that of the later owner counts. */
+const OWNERS = ['agent', 'scaler', 'operator'] as const;
+export type Owner = (typeof OWNERS)[number];
+
+/** The labels and reserved ports of one owner, or of all together. */
+export type Share = Pick<NodeSpec, 'labels' | 'reservedPorts' | 'addresses'>;
+export type Shares = { readonly [owner in Owner]?: Share | undefined };
+
+/** Says whose the labels and reserved ports of a profile are. */
+export interface Owners {
+  /** The revision that this is about. Older clients write a new revision and leave this attribute as it is. */
+  readonly revision: number;
+  /** One owner of everything, which saves a copy; or the share of each. */
+  readonly of: Owner | Shares;
+}
+
+export const NO_SHARE: Share = { labels: {}, reservedPorts: '', addresses: [] };
+
+/** True for the labels by which the node scaler knows its nodes and their machines. */
+export function isScalerLabel(name: string): boolean {
+  return /^berth\/(registered-by|node-uid|instance|machine|drained-by-cordon)$/.test(name);
+}
+
+/** All of `share` as that of `owner`; but labels that name a node scaler are that scaler's. */
+export function soleShare({ labels, reservedPorts, addresses }: Share, owner: Owner): Shares {
+  if (owner === 'scaler' || !Object.hasOwn(labels, 'berth/registered-by')) {
+    return { [owner]: { labels, reservedPorts, addresses } };
+  }
+  return { scaler: { ...NO_SHARE, labels }, [owner]: { labels: {}, reservedPorts, addresses } };
+}
+
+/** The shares of a stored profile. What has no owner is the agent's, or the node scaler's on a node of the scaler. */
+export function sharesOf(
+  profile: (Share & { readonly revision: number; readonly owners?: Owners }) | undefined,
+): Shares {
+  if (!profile) return {};
+  const of = profile.owners?.revision === profile.revision ? profile.owners.of : 'agent';
+  return typeof of === 'string' ? soleShare(profile, of) : of;
+}
+
+/** `shares` as they are stored in the profile of `revision`. */
+export function ownersOf(shares: Shares, revision: number): Owners {
+  const [only, second] = OWNERS.filter((owner) => hasAnything(shares[owner]));
+  return { revision, of: second ? shares : (only ?? 'agent') };
+}
+
+function hasAnything({ labels, reservedPorts, addresses }: Share = NO_SHARE): boolean {
+  return Object.keys(labels).length > 0 || reservedPorts !== '' || addresses.length > 0;
+}
+
+/** The labels and reserved ports of all owners together. */
+export function merged(shares: Shares): Share {
+  const all = OWNERS.flatMap((owner) => shares[owner] ?? []);
+  const addresses: Share['addresses'] = [];
+  for (const share of all) {
+    const ofOthers = addresses.map(({ ip }) => ip);
+    for (const address of share.addresses) {
+      const at = ofOthers.indexOf(address.ip);
+      const reservedPorts = joined([addresses[at]?.reservedPorts, address.reservedPorts]);
+      if (at < 0) addresses.push(address);
+      else if (reservedPorts !== '') addresses[at] = { ip: address.ip, reservedPorts };
+    }
+  }
+  return {
+    labels: Object.fromEntries(all.flatMap(({ labels }) => Object.entries(labels))),
+    reservedPorts: joined(all.map(({ reservedPorts }) => reservedPorts)),
+    addresses,
+  };
+}
+
+function joined(ranges: readonly (string | undefined)[]): string {
+  return [...new Set(ranges.filter((text) => text?.trim()))].join(',');
+}

@@ -1,0 +1,85 @@
+import type { EpochMs } from '../time.ts';
+import { type Account, accountOf } from './account.ts';
+import { isNews, NODE_FIELDS, type ReportTime, stamped, withStatedStatus } from './field-times.ts';
+import type { NodeSpec } from './node.ts';
+import { isScalerLabel, merged, type Share, type Shares, sharesOf, soleShare } from './owners.ts';
+import type { Profile } from './profile.ts';
+
+/** The part of a profile that registrations write. */
+export type Description = Omit<Profile, 'nodeId' | 'registeredAt' | 'events' | 'revision' | 'owners'> & {
+  readonly shares: Shares;
+};
+
+/** A node after a registration. */
+export interface Registration {
+  readonly account: Account;
+  readonly description: Description;
+}
+
+/** A node before a registration, and the incarnation that it gets if it is new. */
+export interface Registering {
+  readonly account: Account | undefined;
+  readonly description: Description | undefined;
+  readonly incarnation: string;
+}
+
+export function descriptionOf(profile: Profile | undefined): Description | undefined {
+  if (!profile) return undefined;
+  const { addresses, devices, labels, cores, reservedPorts, maxTasks } = profile;
+  return { addresses, devices, labels, cores, reservedPorts, maxTasks, shares: sharesOf(profile) };
+}
+
+/** An operator's registration says everything about a node: nothing of other owners stays, and a silence ends. */
+export function registeredByOperator(
+  node: Omit<Registering, 'description'>,
+  spec: NodeSpec,
+  now: EpochMs,
+): Registration {
+  const { account, description } = registered(node, spec, soleShare(spec, 'operator'), now);
+  return { account: stamped(account, NODE_FIELDS, now), description };
+}
+
+/** The node scaler states status, capacity and its own labels. It knows nothing of cores and devices, so they stay. */
+export function registeredByScaler(node: Registering, spec: NodeSpec, now: EpochMs): Registration {
+  const { cores, devices, maxTasks, shares } = node.description ?? { ...spec, shares: {} };
+  const whole = { ...spec, cores, devices, maxTasks: maxTasks ?? undefined };
+  const { account, description } = registered(node, whole, { ...shares, scaler: shareOf(spec) }, now);
+  const stated = withStatedStatus(withStatusOf(node.account, account), spec.status ?? 'ready');
+  return { account: stamped(stated, ['status', 'capacity'], now), description };
+}
+
+/** An agent's registration sets the fields that nobody has set since it was sent. Undefined if there is a newer one. */
+export function registeredByAgent(node: Registering, spec: NodeSpec, time: ReportTime): Registration | undefined {
+  const before = node.account;
+  if (!isNews(before, 'description', time)) return undefined;
+  const capacity = before && !isNews(before, 'capacity', time) ? before.capacity : spec.capacity;
+  // With these an agent could hand its node to a node scaler, or have another machine ended.
+  const labels = Object.fromEntries(Object.entries(spec.labels).filter(([name]) => !isScalerLabel(name)));
+  const shares = { ...node.description?.shares, agent: { ...shareOf(spec), labels } };
+  const { account, description } = registered(node, { ...spec, capacity }, shares, time.at);
+  const kept = withStatusOf(before, account);
+  const stated = isNews(before, 'status', time) ? withStatedStatus(kept, spec.status ?? 'ready') : kept;
+  return { account: stamped(stated, NODE_FIELDS, time), description };
+}
+
+function registered(node: Omit<Registering, 'description'>, spec: NodeSpec, shares: Shares, at: EpochMs): Registration {
+  const together = merged(shares);
+  const account = accountOf({ ...spec, ...together }, node.account, node.incarnation);
+  const { cores, devices, maxTasks = null } = spec;
+  return {
+    // Revisions begin with the time, so that a node that was removed and registered again is not taken for the old one.
+    account: node.account ? account : { ...account, profile: at },
+    description: { ...together, cores, devices, maxTasks, shares },
+  };
+}
+
+function shareOf({ labels, reservedPorts, addresses }: Share): Share {
+  return { labels, reservedPorts, addresses };
+}
+
+/** `account` with the status and the silence of `before`. */
+function withStatusOf(before: Account | undefined, account: Account): Account {
+  if (!before) return account;
+  const silence = before.agent?.silence;
+  return { ...account, status: before.status, ...(silence ? { agent: { ...account.agent, silence } } : {}) };
+}

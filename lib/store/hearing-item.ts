@@ -1,0 +1,84 @@
+import { ConditionalCheckFailedException } from '@aws-sdk/client-dynamodb';
+import { type DynamoDBDocumentClient, GetCommand, PutCommand } from '@aws-sdk/lib-dynamodb';
+import * as z from 'zod/mini';
+import { abortable } from '../aws/requests.ts';
+import type { PoolName } from '../ids.ts';
+import { epochMs } from '../schema.ts';
+import type { Hearing } from '../task-reporter/hearing.ts';
+import type { EpochMs } from '../time.ts';
+import type { TableNames } from './tables.ts';
+
+/** The items of the Nodes table that say who was heard, and when Berth could hear at all. */
+
+interface Database {
+  readonly dynamo: DynamoDBDocumentClient;
+  readonly tables: Pick<TableNames, 'nodes'>;
+  readonly signal?: AbortSignal | undefined;
+}
+
+interface Key {
+  readonly poolShard: string;
+  readonly nodeId: string;
+}
+
+/** No pool's name begins with a `#`. */
+const PROBE_KEY: Key = { poolShard: '#reports', nodeId: 'probe' };
+
+function hearingKey(pool: PoolName): Key {
+  return { poolShard: `${pool}#hearing`, nodeId: 'checks' };
+}
+
+/** Stores a sign of life, unless a later one is stored. */
+export async function writeHeard(db: Database, key: Key, heardAt: EpochMs, assumed?: true): Promise<void> {
+  const command = new PutCommand({
+    TableName: db.tables.nodes,
+    Item: { ...key, heardAt, assumed },
+    ConditionExpression: assumed ? 'attribute_not_exists(heardAt)' : 'NOT heardAt >= :at',
+    ExpressionAttributeValues: assumed ? undefined : { ':at': heardAt },
+  });
+  try {
+    await db.dynamo.send(command, abortable(db.signal));
+  } catch (error) {
+    if (!(error instanceof ConditionalCheckFailedException)) throw error;
+  }
+}
+
+export function writeProbed(db: Database, sentAt: EpochMs): Promise<void> {
+  return writeHeard(db, PROBE_KEY, sentAt);
+}
+
+export async function readProbed(db: Database): Promise<EpochMs | undefined> {
+  return epochMs.safeParse((await read(db, PROBE_KEY))?.heardAt).data;
+}
+
+const hearingSchema = z.object({
+  checkedAt: epochMs,
+  until: epochMs,
+  deaf: z.boolean(),
+  gaps: z.array(z.tuple([z.number(), z.number()])),
+});
+
+/** A damaged item counts as none: the next check then begins anew. */
+export async function readHearing(db: Database, pool: PoolName): Promise<Hearing | undefined> {
+  return hearingSchema.safeParse(await read(db, hearingKey(pool))).data;
+}
+
+/** The first write has no condition, so that it replaces a damaged item. */
+export async function writeHearing(
+  db: Database,
+  pool: PoolName,
+  hearing: Hearing,
+  before: Hearing | undefined,
+): Promise<void> {
+  const condition = before && {
+    ConditionExpression: 'checkedAt = :before',
+    ExpressionAttributeValues: { ':before': before.checkedAt },
+  };
+  const put = { TableName: db.tables.nodes, Item: { ...hearingKey(pool), ...hearing }, ...condition };
+  await db.dynamo.send(new PutCommand(put), abortable(db.signal));
+}
+
+async function read({ dynamo, tables, signal }: Database, Key: Key) {
+  const command = new GetCommand({ TableName: tables.nodes, Key, ConsistentRead: true });
+  return (await dynamo.send(command, abortable(signal))).Item;
+}

@@ -1,0 +1,49 @@
+import { withoutOptionalNulls } from '../nulls.ts';
+import { clip } from '../schema.ts';
+import { envelopeSchema, MESSAGE_LENGTH, reportSchema, taskReportSchema } from './report.ts';
+
+/**
+ * A field that decides nothing never costs a report: it is cut, mended or left out. An agent gets no answer, so an end that
+ * is rejected would hold its resources for ever.
+ */
+
+type Fields = Readonly<Record<string, unknown>>;
+
+function isObject(value: unknown): value is Fields {
+  return typeof value === 'object' && value !== null && !Array.isArray(value);
+}
+
+function onlyFieldsOf({ shape }: { readonly shape: object }, input: Fields): Fields {
+  return Object.fromEntries(Object.entries(input).filter(([name]) => Object.hasOwn(shape, name)));
+}
+
+/** A message without nulls and unknown fields. Its reports are mended one by one. */
+export function mendedEnvelope(input: unknown): unknown {
+  if (!isObject(input)) return input;
+  // Reports under a misspelt name must not pass for a heartbeat.
+  const mayHideReports = input.reports == null && Object.values(input).some(looksLikeReports);
+  return withoutOptionalNulls(envelopeSchema, mayHideReports ? input : onlyFieldsOf(envelopeSchema, input));
+}
+
+function looksLikeReports(value: unknown): boolean {
+  return [value].flat().some((entry) => isObject(entry) && 'kind' in entry);
+}
+
+export function mendedReport(input: unknown): unknown {
+  if (!isObject(input)) return input;
+  const schema = reportSchema.def.options.find(({ shape }) => shape.kind.safeParse(input.kind).success);
+  if (!schema) return input;
+  // An unknown field of a registration may be a misspelt limit, without which the node would take what it must not.
+  if (input.kind === 'registration') return withoutOptionalNulls(schema, input);
+  const known = onlyFieldsOf(schema, input);
+  if (input.kind !== 'task') return withoutOptionalNulls(schema, known);
+  const { message, reportedAt, ...deciding } = known;
+  const { shape } = taskReportSchema;
+  const text = typeof message === 'string' ? clip(message, MESSAGE_LENGTH) : undefined;
+  const time = typeof reportedAt === 'number' ? Math.round(reportedAt) : undefined;
+  return withoutOptionalNulls(schema, {
+    ...deciding,
+    message: shape.message.safeParse(message).data ?? text ?? null,
+    reportedAt: shape.reportedAt.safeParse(time).data ?? null,
+  });
+}

@@ -1,7 +1,5 @@
 import type { Command } from 'commander';
-import { labelNode } from '../client/operator/label-node.ts';
-import { nodeId, poolName } from '../ids.ts';
-import { parsed, shown } from '../schema.ts';
+import { shown } from '../schema.ts';
 import { type Cli, type CommonOptions, commandOf } from './context.ts';
 import { BadInputError, EXIT } from './io.ts';
 
@@ -12,14 +10,9 @@ export function labelCommand(cli: Cli): Command {
     .argument('<node>')
     .argument('<labels...>', 'NAME=VALUE sets a label, NAME- removes it')
     .action((pool: string, node: string, words: string[], options: CommonOptions) =>
-      cli.run(options, async ({ connection, print }) => {
+      cli.run(options, async ({ berth, print }) => {
         const changes = changesOf(words);
-        const { changed, labels } = await labelNode(
-          connection,
-          parsed(poolName, pool, 'the pool'),
-          parsed(nodeId, node, 'the node'),
-          Object.fromEntries(changes),
-        );
+        const { changed, labels } = await berth.labelNode(pool, node, Object.fromEntries(changes));
         const all = Object.entries(labels).map(([name, value]) => `${name}=${value}`);
         const left = Object.keys(labels).filter((name) => changes.get(name) === null);
         const lines = [

@@ -29,6 +29,7 @@ import { afterOpenPlan } from './operator/closed-pool.ts';
 import { deadLetters } from './operator/dead-letters.ts';
 import { deadReports } from './operator/dead-reports.ts';
 import { inspectNode, type PlanRecord, readPlanRecord } from './operator/inspect.ts';
+import { type Labelled, labelNode } from './operator/label-node.ts';
 import { type OnDamaged, scanTasks } from './operator/node-tasks.ts';
 import { abandonOpenPlan, type OpenPlanState, type ResumeOptions, resumeOpenPlan } from './operator/open-plans.ts';
 import { changePool, type PoolChange, readPools, registerPool } from './operator/pools.ts';
@@ -86,6 +87,11 @@ export interface OperatorCalls {
    * true if that changed the node. Throws NodeNotFoundError.
    */
   setDrain(pool: string, node: string, drain: boolean): Promise<boolean>;
+  /**
+   * Sets an operator's labels of a node, and removes those that are null. Registrations by the node's agent and by the
+   * node scaler keep them. Throws NodeNotFoundError, NodeChangeError.
+   */
+  labelNode(pool: string, node: string, labels: Readonly<Record<string, string | null>>): Promise<Labelled>;
   /**
    * Removes a node and answers how many tasks were orphaned. The removal is rejected while tasks hold something of the
    * node. With `force` the node is taken out of service and its tasks are orphaned; after a failure, another call
@@ -224,6 +230,9 @@ export function berthOver(connection: Connection): Berth {
     async setDrain(pool, node, input) {
       const drain = parsed(flag, input, 'the drain');
       return changeNode(connection, pooled(pool), noded(node), { kind: 'drain', drain });
+    },
+    async labelNode(pool, node, labels) {
+      return labelNode(connection, pooled(pool), noded(node), labels);
     },
     async removeNode(pool, node, options) {
       const remove = () => removeNode(connection, pooled(pool), noded(node), options);

@@ -41,6 +41,7 @@ export type { AuditOptions, NodeDrift } from './operator/audit.ts';
 export { NodeChangeError } from './operator/change-node.ts';
 export { PlanOpenError } from './operator/closed-pool.ts';
 export type { PlanRecord } from './operator/inspect.ts';
+export type { Labelled } from './operator/label-node.ts';
 export type { DamagedTask } from './operator/node-tasks.ts';
 export { NodeNotFoundError } from './operator/nodes.ts';
 export type { OpenPlanState, ResumeOptions } from './operator/open-plans.ts';

@@ -1,6 +1,6 @@
 import { UpdateCommand } from '@aws-sdk/lib-dynamodb';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { labelNode } from '../../lib/client/operator/label-node.ts';
+
 import type { NodeId, PoolName } from '../../lib/ids.ts';
 import { isScalerLabel } from '../../lib/model/owners.ts';
 import { BERTH_LABELS } from '../../lib/node-scaler/registration/node-spec.ts';
@@ -22,9 +22,6 @@ const status = (value: string) => ({ kind: 'status', status: value });
 const capacity = (cpu: number) => ({ kind: 'capacity', capacity: { cpu } });
 const registration = (fields: object = {}) => ({ kind: 'registration', capacity: { cpu: 5 }, ...fields });
 const profileOf = async (pool: string, node = 'n1') => (await bed.berth.node(pool, node)).profile;
-
-const label = (pool: string, node: string, labels: object) =>
-  labelNode(bed.connection, pool as PoolName, node as NodeId, labels);
 
 function passMinute(): void {
   bed.now = (bed.now + 60_000) as EpochMs;
@@ -114,7 +111,7 @@ describe('the registration of an agent', () => {
     expect(profile.labels).toEqual({ rack: 'r1', os: 'linux' });
     const ports = [{ ip: '10.0.0.1', value: 22 }];
     expect((await p.submit({ placements: [{ ...ref(1), ports }] }))?.status).toBe('rejected');
-    expect(await label(p.pool, 'n1', { rack: null })).toEqual({
+    expect(await bed.berth.labelNode(p.pool, 'n1', { rack: null })).toEqual({
       changed: true,
       labels: { rack: 'r9', os: 'linux' },
     });
@@ -122,7 +119,7 @@ describe('the registration of an agent', () => {
 
   it('keeps a label that is set between its read and its write', async () => {
     const p = await newPool(bed);
-    const meanwhile = () => label(p.pool, 'n1', { team: 'a' });
+    const meanwhile = () => bed.berth.labelNode(p.pool, 'n1', { team: 'a' });
     await faultyBerth(bed, faultAt(3, { meanwhile })).deliver(p.message('n1', [registration({ labels: { os: 'x' } })]));
     expect((await profileOf(p.pool)).labels).toEqual({ team: 'a', os: 'x' });
   });
@@ -134,7 +131,7 @@ describe('the registration of an agent', () => {
     const spec = { pool: p.pool, nodeId: 'n3', capacity: { cpu: 9 }, labels };
     await registry.register([{ spec }]);
     await p.send('n3', [registration({ cores: [0], labels: { os: 'x', [BERTH_LABELS.instance]: 'i-1' } })]);
-    await label(p.pool, 'n3', { team: 'a' });
+    await bed.berth.labelNode(p.pool, 'n3', { team: 'a' });
     const seen = (await registry.list(p.pool)).find(({ nodeId }) => nodeId === 'n3');
     if (!seen) throw new Error('the node is not listed');
     expect(seen.labels).toEqual(labels);
@@ -149,7 +146,7 @@ describe('the registration of an agent', () => {
     [{ [BERTH_LABELS.registeredBy]: 'c/o' }, { [BERTH_LABELS.registeredBy]: 'c/o' }],
   ])('finds the labels %j of an older client without an owner, and keeps %j', async (labels, kept) => {
     const p = await newPool(bed);
-    await label(p.pool, 'n1', { rack: 'r1' });
+    await bed.berth.labelNode(p.pool, 'n1', { rack: 'r1' });
     await asOlderClient(p.pool, profileKey, 'SET labels = :labels ADD revision :one', { ':labels': labels, ':one': 1 });
     await p.send('n1', [registration()]);
     expect((await profileOf(p.pool)).labels).toEqual(kept);
@@ -159,8 +156,8 @@ describe('the registration of an agent', () => {
 it('an operator cannot set the labels of the node scaler, too many, or those of no node', async () => {
   const { pool } = await newPool(bed);
   const many = Object.fromEntries(Array.from({ length: 65 }, (_, at) => [`l${at}`, '']));
-  await expect(label(pool, 'n1', { [BERTH_LABELS.uid]: null })).rejects.toThrow('use another name');
-  await expect(label(pool, 'n1', many)).rejects.toThrow('64 labels, not 65');
-  await expect(label(pool, 'n9', { a: 'b' })).rejects.toThrow('there is no node n9');
-  expect(await label(pool, 'n1', { none: null })).toEqual({ changed: false, labels: {} });
+  await expect(bed.berth.labelNode(pool, 'n1', { [BERTH_LABELS.uid]: null })).rejects.toThrow('use another name');
+  await expect(bed.berth.labelNode(pool, 'n1', many)).rejects.toThrow('64 labels, not 65');
+  await expect(bed.berth.labelNode(pool, 'n9', { a: 'b' })).rejects.toThrow('there is no node n9');
+  expect(await bed.berth.labelNode(pool, 'n1', { none: null })).toEqual({ changed: false, labels: {} });
 });

@@ -70,7 +70,7 @@ try {
 async function main(args: readonly string[]): Promise<number> {
   const command = new Command('npm run bench --')
     .description('Measures Berth on this machine and compares the figures with their bounds.')
-    .argument('[BENCH...]', `which: ${Object.keys(BENCHES).join(', ')} (default: all)`)
+    .argument('[BENCH...]', `which: ${Object.keys(BENCHES).join(', ')} (default: all but migrate, which takes minutes)`)
     .option('--json <file>', 'also write the figures to this file')
     .option(
       '--draw <file>',
@@ -91,7 +91,7 @@ async function main(args: readonly string[]): Promise<number> {
   if (draw !== undefined && chosen.length > 0 && !chosen.includes('reaper')) {
     command.error('error: --draw draws what the bench reaper measures: name it too');
   }
-  const figures = await run(chosen.length === 0 ? Object.keys(BENCHES) : chosen);
+  const figures = await run(chosen.length === 0 ? Object.keys(BENCHES).filter((name) => name !== 'migrate') : chosen);
   console.log(benchTable(figures));
   if (draw !== undefined) writeFileSync(draw, reaperPage(drawn));
   if (json !== undefined) writeFileSync(json, report(figures));

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { UpdateTableCommand } from '@aws-sdk/client-dynamodb';
 import { SendMessageCommand } from '@aws-sdk/client-sqs';
-import { afterEach, expect, test, vi } from 'vitest';
+import { afterEach, expect, test } from 'vitest';
 import { berthOver } from '../../lib/client/berth.ts';
 import { openConnection } from '../../lib/client/connection.ts';
 import { checkPaused } from '../../lib/migration/migrate.ts';
@@ -19,7 +19,6 @@ afterEach(async () => {
   for (const end of ends.splice(0).reverse()) await end();
 });
 const SLOW = { timeout: 120_000 };
-const PATIENT = { timeout: 60_000, interval: 200 };
 
 async function start(options: EngineOptions) {
   const engine = await startEngine(options);
@@ -106,6 +105,6 @@ test.each([
   await rows.add([...ended.map(({ table, item }) => ({ table, item: { ...item, phase: undefined } })), ...ended]);
   engine.eventSources.resume();
   const functions = ['PlanApplier', 'TaskReaper', 'TaskReporter', 'TaskSweeper'];
-  await vi.waitFor(() => expect([...refused].sort()).toEqual(functions), PATIENT);
+  await expect.poll(() => [...refused].sort()).toEqual(functions);
   expect(await rows.read()).toEqual(sorted(before));
 });

@@ -5,7 +5,7 @@ import { openConnection } from '../../lib/client/connection.ts';
 import { connect } from '../../lib/client/index.ts';
 import { BugError } from '../../lib/errors.ts';
 import { migrate } from '../../lib/migration/migrate.ts';
-import { FORMAT_KEY } from '../../lib/store/format.ts';
+import { FORMAT_KEY, FormatError } from '../../lib/store/format.ts';
 import { type BerthBed, startBerthBed } from '../beds/berth.ts';
 import { lacking, needless, permissionsOf, policyFile } from '../permissions/policies.ts';
 import { dumpOf, HOLDER, portPlan, type Row, rowsIn, sorted, takeOver } from './data-bed.ts';
@@ -187,7 +187,7 @@ describe.each([
     const client = connect({ env: bed.env });
     await expect(client.registerPool({ pool: 'new' })).rejects.toThrow(advice);
     await expect(client.registerNode({ pool: 'games', nodeId: 'n9', capacity: { cpu: 1 } })).rejects.toThrow(advice);
-    await expect(client.setHistoryLimit(9)).rejects.toThrow(advice);
+    await expect(client.setHistoryLimit(9)).rejects.toThrow(FormatError);
     client.close();
     expect(await berth('pool', 'set', 'new', '--create')).toMatchObject({
       status: 1,

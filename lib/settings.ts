@@ -218,7 +218,7 @@ export const REAPER = {
   batchSize: 100,
   /** Seconds that Lambda waits to fill a batch. History may be late, and fewer invocations cost less. */
   batchingWindowSeconds: 2,
-  /** Batches of one shard of the stream that run at once. The records of a slot stay in order. */
+  /** Batches of one shard of the stream that run at once. The records of one task stay in order, but two reapers may meet on a slot. */
   parallelizationFactor: 10,
   /** Retries of a batch before it is reported to the failure queue. The sweep finds the slots that were in it. */
   maxRetries: 20,

@@ -86,6 +86,7 @@ describe('the event bus', () => {
     await applier.startAnew();
     await applier.upkeep();
     expect(valuesOf('plan.events_unsent')).toEqual([3, 3, 6]);
+    expect(valuesOf('plan.events_overdue')).toEqual([6]);
     applier.rejects = () => false;
     await applier.upkeep();
     await applier.upkeep();

@@ -74,7 +74,7 @@ async function upkeep(db: PlanDatabase, deadline: EpochMs, invocation: Invocatio
     logger.info('open plan resumed', { pool, seconds: Math.round((now - openedAt) / 1000) });
     await sendResume(sqs, planQueueUrl, pool, db.signal);
   }
-  invocation.unsent(await outbox.sendStored(db, deadline));
+  invocation.overdue(await outbox.sendStored(db, deadline));
   return batchResponse([]);
 }
 

@@ -109,6 +109,7 @@ export class PoolMeasure {
 export class InvocationMeasure {
   readonly #returned: ReturnClass[] = [];
   #unsentEvents = 0;
+  #overdueEvents = 0;
   #openSeconds: number | undefined;
 
   /** Counts `messages` that go back to the queue because of `error`. */
@@ -122,6 +123,12 @@ export class InvocationMeasure {
     this.#unsentEvents += events;
   }
 
+  /** Counts stored events that the bus has not taken at a later try either, when it had all the time it needs. */
+  overdue(events: number): void {
+    this.#overdueEvents += events;
+    this.unsent(events);
+  }
+
   /** Notes for how long the oldest open plan has been open; 0 if none is. */
   openFor(seconds: number): void {
     this.#openSeconds = seconds;
@@ -133,6 +140,7 @@ export class InvocationMeasure {
     const metrics = sharedMetrics();
     if (this.#openSeconds !== undefined) metrics.addMetric('plan.open_seconds', MetricUnit.Seconds, this.#openSeconds);
     if (this.#unsentEvents > 0) metrics.addMetric('plan.events_unsent', MetricUnit.Count, this.#unsentEvents);
+    if (this.#overdueEvents > 0) metrics.addMetric('plan.events_overdue', MetricUnit.Count, this.#overdueEvents);
     metrics.publishStoredMetrics();
   }
 }

@@ -56,7 +56,7 @@ export function operatorStatements(arns: StateArns, jobs: readonly BerthJob[]): 
     const deployed = names.filter((name) => jobs.includes(JOB_OF_QUEUE[name]));
     return deployed.length === 0 ? [] : [allow(sid, deployed.map(queueArn), sqs('GetQueueUrl', ...actions).toSorted())];
   };
-  const listing = ['ChangeMessageVisibility', 'ReceiveMessage'];
+  const listing = ['ChangeMessageVisibility', 'GetQueueAttributes', 'ReceiveMessage'];
   return [
     table('Pools', 'pools', 'GetItem', 'PutItem', 'Scan', 'UpdateItem'),
     table('Nodes', 'nodes', 'DeleteItem', 'GetItem', 'PutItem', 'Query', 'UpdateItem'),
@@ -67,7 +67,7 @@ export function operatorStatements(arns: StateArns, jobs: readonly BerthJob[]): 
     table('Services', 'services', 'GetItem', 'PutItem', 'Scan'),
     ...queues('SendMessages', ['plans', 'sweep', 'reports'], 'SendMessage'),
     ...queues('SetAside', ['plansDead', 'quarantine', 'reportsDead'], ...listing, 'DeleteMessage'),
-    ...queues('GivenUpPages', ['reaperFailures'], ...listing, 'GetQueueAttributes'),
+    ...queues('GivenUpPages', ['reaperFailures'], ...listing),
   ];
 }
 

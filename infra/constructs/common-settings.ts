@@ -48,6 +48,11 @@ export const commonSchema = objectOf({
    * service, so that the next deployment can make it with another key. Default: false.
    */
   upgrading: z.optional(flag),
+  /**
+   * Write units a second for which the tables of tasks, nodes and plans are warmed up. AWS charges once for each increase,
+   * and never lowers it. Default: what a new table has, 4,000.
+   */
+  warmWriteUnits: z.optional(integer(4_000, 1_000_000)),
 });
 
 export type CommonSettings = z.output<typeof commonSchema>;

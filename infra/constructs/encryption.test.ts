@@ -10,7 +10,12 @@ let state: TemplateJson;
 let functions: TemplateJson;
 beforeAll(() => {
   const clusters = [{ name: 'live', region: 'eu-central-1' }];
-  ({ state, functions } = synthesized({ clusters, encryptionKeyArn: KEY, vpc: { ...VPC, functions: 'all' } }));
+  ({ state, functions } = synthesized({
+    clusters,
+    encryptionKeyArn: KEY,
+    warmWriteUnits: 20_000,
+    vpc: { ...VPC, functions: 'all' },
+  }));
 });
 
 describe('a private deployment', () => {
@@ -24,8 +29,23 @@ describe('a private deployment', () => {
     ['AWS::Lambda::Function', 5, 'KmsKeyArn', KEY],
     ['AWS::Lambda::Function', 5, 'VpcConfig', { SubnetIds: VPC.subnetIds, SecurityGroupIds: VPC.securityGroupIds }],
   ])('has for every %s (%d) the property %s', (type, count, property, value) => {
-    const found = [...byType(state, type), ...byType(functions, type)];
+    const found = [...byType(state, type), ...byType(functions, type)].filter(([id]) => id !== 'DeadEvents');
     expect(found.map(([, { Properties }]) => Properties[property])).toEqual(Array(count).fill(value));
+  });
+
+  test('keeps the events that the bus cannot encrypt in a queue that does not need the key', () => {
+    const [[, bus] = []] = byType(state, 'AWS::Events::EventBus');
+    expect(bus?.Properties.DeadLetterConfig).toEqual({ Arn: { 'Fn::GetAtt': ['DeadEvents', 'Arn'] } });
+    expect(state.Resources.DeadEvents?.Properties.SqsManagedSseEnabled).toBe(true);
+    expect(JSON.stringify(state.Resources.DeadEventsPolicy)).toMatch(
+      /aws:SourceArn.*event-bus\/Berth.*events\.amazonaws/,
+    );
+  });
+
+  test('warms up the tables that every placement writes, with their indexes', () => {
+    const warm = byType(state, 'AWS::DynamoDB::Table').filter(([, { Properties }]) => Properties.WarmThroughput);
+    expect(warm.map(([id]) => id).sort()).toEqual(['Nodes', 'Plans', 'Tasks']);
+    expect(JSON.stringify(state.Resources.Tasks).match(/"WriteUnitsPerSecond":20000/g)).toHaveLength(3);
   });
 
   test('lets each role use the key only through the services whose data it reads or writes', () => {

@@ -93,6 +93,7 @@ export function keyPolicyStatements(
     allowed('Events', 'events', ['kms:Decrypt', 'kms:GenerateDataKey'], {
       StringEquals: { 'kms:EncryptionContext:aws:events:event-bus:arn': arn('events', `event-bus/${bus}`) },
     }),
-    allowed('EventsFindTheKey', 'events', ['kms:DescribeKey'], { StringEquals: { 'aws:SourceAccount': account } }),
+    // As in the EventBridge guide, without a condition: nothing promises that this request names its source.
+    allowed('EventsFindTheKey', 'events', ['kms:DescribeKey'], {}),
   ];
 }

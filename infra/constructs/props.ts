@@ -67,6 +67,13 @@ export interface BerthControlPlaneProps {
    */
   readonly upgrading?: boolean | undefined;
   /**
+   * Write units a second for which the tables of tasks, nodes and plans are warmed up. AWS charges once for each increase,
+   * and never lowers it.
+   *
+   * @default - what a new table has, 4,000
+   */
+  readonly warmWriteUnits?: number | undefined;
+  /**
    * Gets a message when an alarm starts and when it ends. A topic of this app gets a policy that lets the account's
    * alarms publish; an imported one must allow that already.
    *

@@ -1,7 +1,7 @@
-import { type CfnResource, Duration, RemovalPolicy } from 'aws-cdk-lib';
+import { type CfnResource, Duration, RemovalPolicy, Stack } from 'aws-cdk-lib';
 import * as dynamodb from 'aws-cdk-lib/aws-dynamodb';
 import * as events from 'aws-cdk-lib/aws-events';
-import type * as iam from 'aws-cdk-lib/aws-iam';
+import * as iam from 'aws-cdk-lib/aws-iam';
 import type * as kms from 'aws-cdk-lib/aws-kms';
 import * as sqs from 'aws-cdk-lib/aws-sqs';
 import type { Construct } from 'constructs';
@@ -50,6 +50,9 @@ export function addState(scope: Construct, props: StateProps): BerthState {
   return state;
 }
 
+/** The tables that every placement writes. */
+const BUSY_TABLES: readonly TableName[] = ['tasks', 'nodes', 'plans'];
+
 const LAST_QUEUE =
   'Messages end here, as in a dead-letter queue: people read them, and nothing receives them repeatedly.';
 
@@ -83,7 +86,10 @@ class State implements BerthState {
 
   private addTable(name: TableName): void {
     const definition = TABLES[name];
+    const { warmWriteUnits: writeUnitsPerSecond } = this.props;
+    const warm = writeUnitsPerSecond && BUSY_TABLES.includes(name) ? { warmThroughput: { writeUnitsPerSecond } } : {};
     const table = new dynamodb.Table(this.scope, definition.id, {
+      ...warm,
       tableName: tablePhysicalName(this.props.prefix, name),
       partitionKey: stringKey(definition.partitionKey),
       ...(definition.sortKey === undefined ? {} : { sortKey: stringKey(definition.sortKey) }),
@@ -102,6 +108,7 @@ class State implements BerthState {
         partitionKey: stringKey(index.partitionKey),
         sortKey: stringKey(index.sortKey),
         projectionType: dynamodb.ProjectionType.KEYS_ONLY,
+        ...warm,
       });
     }
     this.pinLogicalId(table, definition.id);
@@ -165,7 +172,34 @@ class State implements BerthState {
     });
     bus.applyRemovalPolicy(KEPT);
     this.pinLogicalId(bus, EVENT_BUS_ID);
+    if (this.props.encryptionKey !== undefined) this.addDeadEvents(bus);
     return bus;
+  }
+
+  /** Keeps the events that the bus cannot encrypt or decrypt. The queue has SQS's own key, since the user's has just failed. */
+  private addDeadEvents(bus: events.EventBus): void {
+    const name = eventBusPhysicalName(this.props.prefix);
+    const queue = new sqs.Queue(this.scope, 'DeadEvents', {
+      queueName: `${this.props.prefix}-events-dead`,
+      encryption: sqs.QueueEncryption.SQS_MANAGED,
+      enforceSSL: true,
+      retentionPeriod: Duration.days(14),
+      redriveAllowPolicy: { redrivePermission: sqs.RedrivePermission.DENY_ALL },
+    });
+    // The ARN is composed, because bus and queue refer to each other.
+    const busArn = Stack.of(bus).formatArn({ service: 'events', resource: 'event-bus', resourceName: name });
+    queue.addToResourcePolicy(
+      new iam.PolicyStatement({
+        principals: [new iam.ServicePrincipal('events.amazonaws.com')],
+        actions: ['sqs:SendMessage'],
+        resources: [queue.queueArn],
+        conditions: { ArnEquals: { 'aws:SourceArn': busArn } },
+      }),
+    );
+    for (const id of ['AwsSolutions-SQS3', 'Serverless-SQSRedrivePolicy'])
+      acknowledge(queue, { id, reason: LAST_QUEUE });
+    this.keepQueue(queue, 'DeadEvents');
+    (bus.node.defaultChild as events.CfnEventBus).deadLetterConfig = { arn: queue.queueArn };
   }
 
   /** Allows one queue to have another as its dead-letter queue. Its ARN is composed, because the two refer to each other. */
@@ -188,16 +222,20 @@ class State implements BerthState {
       maxMessageSizeBytes: PLATFORM.messageBytes,
       // A queue that took this one as its dead-letter queue could move messages here without a permission to send them.
       redriveAllowPolicy: { redrivePermission: sqs.RedrivePermission.DENY_ALL },
-      removalPolicy: KEPT,
       ...props,
     });
+    this.keepQueue(queue, logicalId);
+    this.queues.set(name, queue);
+    return queue;
+  }
+
+  private keepQueue(queue: sqs.Queue, logicalId: string): void {
+    queue.applyRemovalPolicy(KEPT);
     this.pinLogicalId(queue, logicalId);
     // A queue that is kept must also keep the policy that rejects plain HTTP.
     const policy = queue.node.findChild('Policy') as sqs.QueuePolicy;
     policy.applyRemovalPolicy(KEPT);
     this.pinLogicalId(policy, `${logicalId}Policy`);
-    this.queues.set(name, queue);
-    return queue;
   }
 
   /** Fixes the logical id, so that moving or renaming a construct cannot replace a resource that holds state. */

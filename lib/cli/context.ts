@@ -57,7 +57,11 @@ export function cliOf(io: Io, finished: (status: ExitStatus) => void): Cli {
           io.err(`berth: this is the Berth at ${endpoint}, not one in AWS, because AWS_ENDPOINT_URL is set\n`);
         }
         const env = await clientEnvironment(io.env, prefix, needs, serviceWatch);
-        const connection = openConnection({ env: connectable(env) });
+        const onUnreceived = (_queue: string, count: number): void =>
+          io.err(
+            `berth: the queue counts about ${count} more messages, which it did not show; run this again in a minute\n`,
+          );
+        const connection = { ...openConnection({ env: connectable(env) }), onUnreceived };
         serviceWatch.observe('dynamodb', connection.dynamo);
         serviceWatch.observe('sqs', connection.sqs);
         berth = berthOver(connection);

@@ -27,6 +27,8 @@ export interface Connection {
    * may find nothing although there are messages.
    */
   readonly pollSeconds: number;
+  /** Called if a read of a queue ends while SQS still counts messages that it has not shown. */
+  readonly onUnreceived?: (queue: QueueName, count: number) => void;
   readonly clock: Clock;
   /** The clock of AWS, if `clock` may differ from it. Read it by `systemTime`. */
   readonly systemClock?: Clock;

@@ -10,6 +10,7 @@ export type { DesiredState, TaskState } from '../model/task-states.ts';
 export type { PlanInput } from '../plan-applier/plan.ts';
 export type { PlanResult } from '../plan-applier/result.ts';
 export { InvalidInputError, type Problem } from '../schema.ts';
+export { FormatError } from '../store/format.ts';
 export type { Service, ServiceMode, ServiceSpecInput } from '../task-reaper/service.ts';
 export type { SweepRecord } from '../task-reaper/sweep.ts';
 export type { ReportInput } from '../task-reporter/report.ts';

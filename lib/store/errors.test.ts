@@ -112,6 +112,7 @@ describe('storeError of an exception', () => {
     expect(storeError(cancelled('ConditionalCheckFailed', 'ThrottlingError'))).toMatchObject({ throttled: true });
     expect(storeError(named('AccessDeniedException'))).toMatchObject({ denied: true });
     expect(storeError(named('ResourceNotFoundException'))).toMatchObject({ denied: false });
+    expect(storeError(named('KmsDisabled'))).toMatchObject({ denied: true, message: expect.stringMatching(/KMS key/) });
   });
 
   it('says which table was throttled and why, in either spelling of the field', () => {

@@ -48,10 +48,10 @@ export function createdAt(record: StreamRecord): EpochMs {
   return (record.dynamodb.ApproximateCreationDateTime * 1000) as EpochMs;
 }
 
-/** The lane of a record. All records of a partition key have the same lane. */
-export function laneOf(record: StreamRecord, partitionKey: string, lanes: number): number {
+/** The lane of a record. Lambda keeps the order of one item only, so two items of one partition may have two lanes. */
+export function laneOf(record: StreamRecord, keys: readonly string[], lanes: number): number {
   if (lanes === 1) return 0;
-  const key = JSON.stringify(record.dynamodb.Keys[partitionKey]);
+  const key = JSON.stringify(keys.map((name) => record.dynamodb.Keys[name]));
   return createHash('md5').update(key).digest().readUInt32BE() % lanes;
 }
 

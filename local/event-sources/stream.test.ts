@@ -151,32 +151,27 @@ describe('batches', () => {
   // Each invocation waits for the other. If only one ran at a time, it would time out.
   const MEETING = `${BUNDLE_FILES}
     export const handler = async ({ Records: [{ dynamodb: { Keys } }] }) => {
-      leave('met-' + Keys.p.S);
+      leave('met-' + Keys.s.S);
       await until(() => found('met-') === 2);
     };`;
 
   test('of different lanes run at the same time', async () => {
     await bed.start({ handler: MEETING, mapping: { ParallelizationFactor: 10, BatchSize: 1 } });
-    // These keys have different lanes.
-    await bed.put('a/1', 'b/1');
+    // These items of one partition have different lanes.
+    await bed.put('a/1', 'a/3');
     await bed.work();
     expect(bed.problems()).toEqual([]);
   });
 
-  test('keep the order of each partition key, whatever its lane', async () => {
+  test('keep the order of each item, whatever its lane', async () => {
     await bed.start({ mapping: { ParallelizationFactor: 10, BatchSize: 2 } });
-    const keys = Array.from('abcdefghijkl');
-    for (let s = 1; s <= 5; s += 1) await bed.put(...keys.map((p) => `${p}/${s}${s === 2 ? ' once' : ''}`));
+    const items = Array.from('abcdefghijkl', (p) => `${p}/1`);
+    const marks = ['first', 'once', 'third', 'fourth', 'fifth'];
+    for (const mark of marks) await bed.put(...items.map((item) => `${item} ${mark}`));
     await bed.work();
-    for (const p of keys) {
-      const firsts = new Set(
-        bed
-          .got()
-          .flat()
-          .map((id) => id.split(' ')[0])
-          .filter((id) => id.startsWith(p)),
-      );
-      expect([...firsts]).toEqual(numbered(5, p));
+    const firsts = [...new Set(bed.got().flat())];
+    for (const item of items) {
+      expect(firsts.filter((id) => id.startsWith(item))).toEqual(marks.map((mark) => `${item} ${mark}`));
     }
     expect(bed.counts().PolledEventCount).toBe(60);
   });

@@ -40,7 +40,7 @@ export class StreamEventSource extends EventSource {
   /** Key of its checkpoints. */
   readonly #id: string;
   readonly #mapping: StreamMapping;
-  readonly #partitionKey: string;
+  readonly #keys: readonly string[];
   /** The positions at which an earlier engine stopped. */
   readonly #positions: Positions;
   readonly #function: FunctionRunner;
@@ -63,7 +63,7 @@ export class StreamEventSource extends EventSource {
     if (table === undefined) throw templateError(declared, `no table of the template has the stream ${sourceArn}`);
     this.#id = `${declared.stack.name}/${declared.logicalId}`;
     this.#mapping = streamMapping(resources, declaredMapping);
-    this.#partitionKey = table.keys[0] ?? '';
+    this.#keys = table.keys;
     this.#positions = checkpoints.positions(this.#id, sourceArn) ?? {};
     this.#function = functionOf(context, declared, functionName);
     this.#reader = new StreamReader(streams.client, sourceArn, this.#positions);
@@ -139,7 +139,7 @@ export class StreamEventSource extends EventSource {
         progress.done(SequenceNumber);
         continue;
       }
-      const lane = lanes[laneOf(record, this.#partitionKey, parallelizationFactor)];
+      const lane = lanes[laneOf(record, this.#keys, parallelizationFactor)];
       if (lane !== undefined) passed.push([record, lane]);
     }
     for (const [record, lane] of passed) lane.add(record);

@@ -114,8 +114,8 @@ function upkeepAlarms({ prefix, settings }: Monitored): BerthAlarm[] {
     {
       id: 'EventsNotSent',
       alarmDescription:
-        'The event bus did not take events of the plan applier. They are stored and sent again every five minutes: read the log of the applier.',
-      metric: ownMetric(prefix, 'plan.events_unsent', { service: 'plan-applier' }),
+        'The event bus did not take stored events of the plan applier at a later try. They are sent again every five minutes: read the log of the applier.',
+      metric: ownMetric(prefix, 'plan.events_overdue', { service: 'plan-applier' }),
       threshold: 1,
       evaluationPeriods: 1,
     },

@@ -43,7 +43,7 @@ test('the functions stack has these alarms', () => {
     PlanApplierFailing: 'errors + returned >= 1, 2 of 8, notBreaching',
     ReaperFailing: 'reaperErrors + sweeperErrors + returned >= 1, 2 of 14, notBreaching',
     PlanOpenTooLong: 'plan.open_seconds >= 300, 1 of 6, notBreaching',
-    EventsNotSent: 'plan.events_unsent >= 1, 1 of 1, notBreaching',
+    EventsNotSent: 'plan.events_overdue >= 1, 1 of 1, notBreaching',
     FunctionsNotStarted:
       `${throttled('Applier', 'Reaper', 'Sweeper')} + IF(polledPlans > 10 * invokedPlans, 1, 0) + ` +
       'IF(polledPages > 10 * invokedPages, 1, 0) + IF(failedRecords > 10 * invokedRecords, 1, 0) >= 1, 2 of 8, notBreaching',

@@ -77,6 +77,23 @@ describe('the quarantine queue', () => {
     expect(await bed.berth.quarantine.list({ limit: 1 })).toHaveLength(1);
   });
 
+  it.each([
+    [2, 1, []],
+    [3, 0, [1]],
+  ])('after %d empty answers lists %d messages, and tells of those it did not get', async (empty, listed, told) => {
+    await park('hidden');
+    let left = empty;
+    const send = (command: never) =>
+      (command as object) instanceof ReceiveMessageCommand && left-- > 0 ? Promise.resolve({}) : bed.sqs.send(command);
+    const counts: number[] = [];
+    const berth = berthOver({
+      ...bed.connection,
+      sqs: { send } as never,
+      onUnreceived: (_, count) => counts.push(count),
+    });
+    expect([(await berth.quarantine.list()).length, counts]).toEqual([listed, told]);
+  });
+
   it('lists more messages than one receive answers', async () => {
     for (let at = 0; at < 23; at++) await park(`message ${at}`);
     expect(new Set((await bed.berth.quarantine.list()).map(({ body }) => body)).size).toBe(23);

@@ -1,11 +1,13 @@
 import {
   ChangeMessageVisibilityBatchCommand,
   DeleteMessageCommand,
+  GetQueueAttributesCommand,
   type Message,
   ReceiveMessageCommand,
   type ReceiveMessageCommandInput,
   SendMessageCommand,
 } from '@aws-sdk/client-sqs';
+import { BugError } from '../../errors.ts';
 import { InvalidInputError } from '../../schema.ts';
 import { PLATFORM } from '../../settings.ts';
 import { isoTime } from '../../time.ts';
@@ -213,15 +215,34 @@ export async function borrow<T>(
   };
   const receive = new ReceiveMessageCommand({ QueueUrl, WaitTimeSeconds: pollSeconds, ...RECEIVE });
   try {
-    while (received.length < limit) {
+    for (let empty = 0; received.length < limit; ) {
       const { Messages = [] } = await retrying(() => sqs.send(receive));
-      if (Messages.length === 0) break;
       received.push(...Messages);
+      if (Messages.length > 0) continue;
+      // A FIFO queue also counts the messages behind those that are held, and shows none of them.
+      const left = queue === 'plansDead' && received.length > 0 ? 0 : await countWaiting(connection, QueueUrl);
+      if (left > 0 && ++empty < EMPTY_READS) continue;
+      if (left > 0) connection.onUnreceived?.(queue, left);
+      break;
     }
     return await use(entriesOf(received).slice(0, limit), remove, hold);
   } finally {
     // A message that cannot be returned is back when its visibility timeout ends.
     await changeVisibility(connection, QueueUrl, heldBack(), 0);
+  }
+}
+
+/** A read may answer nothing although there are messages. The count lags too, so it is believed only so many times. */
+const EMPTY_READS = 3;
+
+/** About how many messages can be received. 0 for a caller whose policy does not let it ask. */
+async function countWaiting({ sqs }: Connection, QueueUrl: string): Promise<number> {
+  const command = new GetQueueAttributesCommand({ QueueUrl, AttributeNames: ['ApproximateNumberOfMessages'] });
+  try {
+    return Number((await retrying(() => sqs.send(command))).Attributes?.ApproximateNumberOfMessages ?? 0);
+  } catch (error) {
+    if (error instanceof BugError && error.denied) return 0;
+    throw error;
   }
 }
 

@@ -1,12 +1,12 @@
 import { GetCommand, PutCommand } from '@aws-sdk/lib-dynamodb';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { type BerthBed, startBerthBed } from '../../test/beds/berth.ts';
-import { PROD } from '../../test/support/builders.ts';
-import type { EvalId, NodeId } from '../ids.ts';
-import type { PlanInput } from '../plan-applier/plan.ts';
-import { accountKey } from './account-item.ts';
-import type { Item } from './dynamo.ts';
-import { fenceKey, poolVolumeKey } from './keys.ts';
+import { type BerthBed, startBerthBed } from '../test/beds/berth.ts';
+import { PROD } from '../test/support/builders.ts';
+import type { EvalId, NodeId } from './ids.ts';
+import type { PlanInput } from './plan-applier/plan.ts';
+import { accountKey } from './store/account-item.ts';
+import type { Item } from './store/dynamo.ts';
+import { fenceKey, poolVolumeKey } from './store/keys.ts';
 
 let bed: BerthBed;
 beforeAll(async () => {

@@ -14,7 +14,7 @@ export type NodeField = (typeof NODE_FIELDS)[number];
 export type ReportTime = NonNullable<AgentRecord['last']>;
 
 /** A text that sorts as the times do. It is short, because each placement pays for the size of the account. */
-export function stampOf(time: ReportTime | EpochMs): string {
+function stampOf(time: ReportTime | EpochMs): string {
   if (typeof time === 'number') return String(time).padStart(13, '0');
   return `${stampOf(time.at)}.${String(time.place).padStart(2, '0')}.${time.message}`;
 }

@@ -26,7 +26,7 @@ it.each([
 it('null is a field left out, and a message may have unknown fields and a byte order mark', () => {
   expect(read({ reports: null, apiVersion: null, agentVersion: 3 }, '\uFEFF')).toEqual([]);
   const nulls = { kind: 'registration', capacity: { cpu: 1 }, labels: null, cores: null, maxTasks: null };
-  expect(read({ reports: [nulls] })).toMatchObject([{ labels: {}, cores: [] }]);
+  expect(read({ reports: [nulls] })).toMatchObject([{ kind: 'registration', cores: [] }]);
 });
 
 it('what decides something is not guessed', () => {

@@ -205,17 +205,17 @@ it('an invalid report is kept for the operator, and a redrive does not apply its
 });
 
 it('a worker learns by watch that a node has died, and places its task anew', async () => {
-  // Long times, so that only the test's clock makes a node overdue.
+  // So long that only the test's clock makes a node overdue, and so short that the checks do not seem to have paused.
   await berth(
     'pool',
     'set',
     'prod',
     '--heartbeat',
-    '3600',
+    '90',
     '--down-after',
-    '3600',
+    '90',
     '--orphan-after',
-    '3600',
+    '90',
     '--max-lost',
     '50',
   );
@@ -225,8 +225,8 @@ it('a worker learns by watch that a node has died, and places its task anew', as
   await n1.reportTask({ pool: 'prod', ...lost }, { state: 'running' });
   await applied();
   told();
-  const anHourLater = async () => {
-    pass(3_601);
+  const aStepLater = async () => {
+    pass(91);
     await n2.report('prod', 'n2');
     await applied();
     await engine.functions.get(REPORTER)?.invoke({ kind: 'HeartbeatCheck' });
@@ -235,14 +235,14 @@ it('a worker learns by watch that a node has died, and places its task anew', as
     .watch('prod', { since: await operator.snapshot('prod'), intervalMs: 10 })
     [Symbol.asyncIterator]();
   for (const status of ['disconnected', 'down']) {
-    await anHourLater();
+    await aStepLater();
     expect((await updates.next()).value).toMatchObject({
       entries: [{ kind: 'status', nodeId: 'n1' }],
       snapshot: { nodes: [{ status }, { status: 'ready' }] },
     });
   }
   await apply({ stops: [lost], placements: [web(5, 'anew', 'n2')] });
-  await anHourLater();
+  await aStepLater();
   expect(await historyOf('web#5')).toEqual({ lost: 'orphaned', anew: 'assigned' });
   expect(told().map(([type]) => type)).toEqual(['Node Disconnected', 'Node Down', 'Tasks Orphaned']);
   expect((await n1.tasksOf('prod', 'n1', { since })).ended).toMatchObject([lost]);

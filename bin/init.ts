@@ -5,13 +5,17 @@ import { rejectRepeats } from '../lib/cli/options.ts';
 import { PACKAGE_ROOT } from '../lib/installation/root.ts';
 import { printable } from '../lib/schema.ts';
 
-/** `berth init DIR`. Answers the exit status. */
-export function init(argv: readonly string[]): ExitStatus {
-  const command = new Command('berth init')
+export function initCommand(name: string): Command {
+  return new Command(name)
     .description('Writes a small CDK app that deploys Berth. It overwrites no file.')
     .argument('<dir>', 'folder of the new app')
     .option('--from <source>', 'path or git URL from which the app installs Berth (default: that of this Berth)')
     .exitOverride(({ exitCode }) => process.exit(exitCode === 0 ? EXIT.done : EXIT.badInput));
+}
+
+/** `berth init DIR`. Answers the exit status. */
+export function init(argv: readonly string[]): ExitStatus {
+  const command = initCommand('berth init');
   rejectRepeats(command);
   const [directory = ''] = command.parse(argv, { from: 'user' }).args;
   try {

@@ -67,7 +67,7 @@ export function parseOptions(argv: readonly string[], name = 'npm run demo --'):
   }
 }
 
-function demoCommand(name: string): Command {
+export function demoCommand(name: string): Command {
   const scaler =
     'show an evening and a night of the node scaler instead, with a simulated EKS: a pool grows from 3 nodes to 12 and shrinks again';
   return new Command(name)

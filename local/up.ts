@@ -36,17 +36,26 @@ export async function up(argv: readonly string[], name: string): Promise<never> 
   process.exit();
 }
 
+export function upCommand(name: string): Command {
+  return (
+    new Command(name)
+      .description('Starts Berth on this machine: DynamoDB, SQS, the functions as they are deployed. Ctrl-C ends it.')
+      .option('--data <dir>', 'keep tables and queues in this directory (default: in memory, gone at the end)')
+      // Not --env-file, which is an option of Node itself.
+      .option('--write-env <file>', 'write the environment variables for clients to this file')
+      .option(
+        '--kubeconfig <file>',
+        'simulate a cluster for the node scaler too, and write its kubeconfig to this file',
+      )
+      .option('--no-agones', 'with --kubeconfig: the cluster has ordinary pods instead of Agones and games')
+      .option('--quiet', 'print no lines of log')
+      .helpOption('-h, --help', 'show this help')
+      .allowExcessArguments(false)
+  );
+}
+
 function optionsOf(argv: readonly string[], name: string): Options {
-  const command = new Command(name)
-    .description('Starts Berth on this machine: DynamoDB, SQS, the functions as they are deployed. Ctrl-C ends it.')
-    .option('--data <dir>', 'keep tables and queues in this directory (default: in memory, gone at the end)')
-    // Not --env-file, which is an option of Node itself.
-    .option('--write-env <file>', 'write the environment variables for clients to this file')
-    .option('--kubeconfig <file>', 'simulate a cluster for the node scaler too, and write its kubeconfig to this file')
-    .option('--no-agones', 'with --kubeconfig: the cluster has ordinary pods instead of Agones and games')
-    .option('--quiet', 'print no lines of log')
-    .helpOption('-h, --help', 'show this help')
-    .allowExcessArguments(false);
+  const command = upCommand(name);
   rejectRepeats(command);
   const options = command.parse(argv, { from: 'user' }).opts<Options>();
   if (!options.agones && options.kubeconfig === undefined) {

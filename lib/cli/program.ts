@@ -1,6 +1,6 @@
 import { Command } from 'commander';
 import { auditCommand } from './audit-command.ts';
-import { cliOf } from './context.ts';
+import { type Cli, cliOf } from './context.ts';
 import { doctorCommand } from './doctor/command.ts';
 import { envCommand } from './env-command.ts';
 import { failureOf } from './failure.ts';
@@ -40,6 +40,28 @@ export async function run(argv: readonly string[], given: Io, installation?: Ins
   const cli = cliOf(io, (outcome) => {
     status = outcome;
   });
+  const program = programOf(cli, installation);
+  for (const command of everyCommand(program)) {
+    command
+      .exitOverride()
+      .configureOutput({ writeOut: io.out, writeErr: io.err })
+      .helpOption('-h, --help', 'show this help')
+      .allowExcessArguments(false)
+      .showHelpAfterError('(add --help to see the usage)');
+    rejectRepeats(command);
+  }
+  try {
+    await program.parseAsync(withGlobalsMoved(program, argv), { from: 'user' });
+    return status;
+  } catch (error) {
+    const failure = failureOf(error);
+    if (failure.message !== '') io.err(`berth: ${failure.message}\n`);
+    return failure.status;
+  }
+}
+
+/** The tree of all commands. */
+export function programOf(cli: Cli, installation?: Installation): Command {
   const program = new Command('berth')
     .description('Operates Berth: its pools, nodes, plans, task history and node pools.')
     .addHelpText('after', HELP)
@@ -60,26 +82,10 @@ export async function run(argv: readonly string[], given: Io, installation?: Ins
   program.addCommand(migrateCommand(cli, installation));
   if (installation) program.version(installation.version, '--version', 'show the version');
   for (const tool of installation?.tools ?? []) program.addCommand(listedTool(tool));
-  for (const command of everyCommand(program)) {
-    command
-      .exitOverride()
-      .configureOutput({ writeOut: io.out, writeErr: io.err })
-      .helpOption('-h, --help', 'show this help')
-      .allowExcessArguments(false)
-      .showHelpAfterError('(add --help to see the usage)');
-    rejectRepeats(command);
-  }
-  try {
-    await program.parseAsync(withGlobalsMoved(program, argv), { from: 'user' });
-    return status;
-  } catch (error) {
-    const failure = failureOf(error);
-    if (failure.message !== '') io.err(`berth: ${failure.message}\n`);
-    return failure.status;
-  }
+  return program;
 }
 
-function* everyCommand(command: Command): Generator<Command> {
+export function* everyCommand(command: Command): Generator<Command> {
   yield command;
   for (const inner of command.commands) yield* everyCommand(inner);
 }

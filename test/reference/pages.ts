@@ -1,0 +1,25 @@
+import { commandsPage } from './commands.ts';
+import { eventSections } from './events.ts';
+import { page } from './markdown.ts';
+import { metricSections } from './metrics.ts';
+import { settingsPage } from './settings.ts';
+
+function signalsPage(): string {
+  return page('Metrics and events', [
+    '## Metrics',
+    "The namespace is the deployment's prefix. Every metric has the dimension `service`, which the headings give. Most counts are written only when they are not 0.",
+    'A metric with the dimension `class` leaves `continues` out of its sum without a class. A pool of the node scaler has the metric of a problem only while the problem lasts.',
+    ...metricSections(),
+    '## Events',
+    'The bus has the name of the prefix, and the `source` is `berth`. Every `detail` has `appliedAt`, in RFC 3339. A field with `?` may be missing.',
+    'An event of the plan applier may come twice, or late if the bus was away. It is lost only if bus and database both fail, which is logged. An event of the task reporter is lost if the function dies or the bus fails right after the write.',
+    ...eventSections(),
+  ]);
+}
+
+/** The generated pages by their paths. */
+export const REFERENCE: Readonly<Record<string, () => string>> = {
+  'docs/reference-commands.md': commandsPage,
+  'docs/reference-settings.md': settingsPage,
+  'docs/reference-metrics.md': signalsPage,
+};

@@ -1,0 +1,65 @@
+import { schemaText } from '../schemas/schemas.ts';
+import { code, page, plain, type Row, table } from './markdown.ts';
+
+/** The parts of a JSON Schema that the page shows. */
+interface Setting {
+  readonly type?: string;
+  readonly description?: string;
+  readonly default?: unknown;
+  readonly enum?: readonly string[];
+  readonly minimum?: number;
+  readonly exclusiveMinimum?: number;
+  readonly maximum?: number;
+  readonly maxItems?: number;
+  readonly items?: Setting;
+  readonly properties?: Readonly<Record<string, Setting>>;
+  readonly required?: readonly string[];
+}
+
+const number = (value: number): string => value.toLocaleString('en-US');
+
+function valuesOf({
+  type = 'any',
+  enum: choices,
+  items,
+  maxItems,
+  minimum,
+  exclusiveMinimum,
+  maximum,
+}: Setting): string {
+  if (choices) return choices.map(code).join(', ');
+  if (items) return `list${maxItems === undefined ? '' : ` of at most ${maxItems}`}: ${valuesOf(items)}`;
+  if (maximum === undefined) return type;
+  if (exclusiveMinimum !== undefined) return `above ${number(exclusiveMinimum)}, at most ${number(maximum)}`;
+  return minimum === undefined ? `at most ${number(maximum)}` : `${number(minimum)} to ${number(maximum)}`;
+}
+
+/** A row for each setting of an object, each followed by the settings inside it. */
+export function settingRows({ properties = {}, required = [] }: Setting, path = ''): Row[] {
+  return Object.entries(properties).flatMap(([name, setting]) => {
+    const { description = '', items } = setting;
+    const inner = settingRows(items ?? setting, `${path}${name}${items ? '[]' : ''}.`);
+    if (description === '' && setting.properties) return inner;
+    const isUntold = setting.default !== undefined && !setting.properties && !/\bDefault\b/.test(description);
+    const meaning = [
+      plain(description),
+      isUntold ? `Default: ${code(JSON.stringify(setting.default))}.` : '',
+      required.includes(name) ? 'Required.' : '',
+    ];
+    return [[code(`${path}${name}`), valuesOf(setting), meaning.filter(Boolean).join(' ')], ...inner];
+  });
+}
+
+export function settingsPage(): string {
+  const tableOf = (name: string): string =>
+    table(['setting', 'values', 'meaning'], settingRows(JSON.parse(schemaText(name))));
+  return page('Settings', [
+    'The fields of a GameServerNode are in [gameservernode.md](gameservernode.md).',
+    '## A deployment',
+    'These stand in `berth.json` ([schema](schemas/deployment.schema.json)). [deploy.md](deploy.md#settings) says how to choose them.',
+    tableOf('deployment'),
+    '## A pool',
+    '[`berth pool set`](reference-commands.md#berth-pool-set) changes these ([schema](schemas/pool.schema.json)).',
+    tableOf('pool'),
+  ]);
+}

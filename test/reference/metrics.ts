@@ -22,6 +22,7 @@ const MEANINGS: Readonly<Record<string, Meaning>> = {
   'plan.quarantined': ['`pool`', 'messages that went to the quarantine queue'],
   'plan.returned': [RETURNED, 'messages that went back to the queue'],
   'plan.events_unsent': ['none', 'events that the bus has not taken'],
+  'plan.events_overdue': ['none', 'stored events that the bus has not taken at a later try either'],
   'plan.open_seconds': ['none', 'the age of the oldest open plan, every five minutes'],
   'reaper.tasks_deleted': ['`rule`', 'deleted tasks, by `history`, `removable`, `orphaned` or `expired`'],
   'reaper.tasks_marked': ['none', 'tasks that were marked for removal'],

@@ -13,10 +13,8 @@ import { totalUsage } from '../local/dynamodb/usage.ts';
 import { roomyPool, VirtualApplier } from './applier.ts';
 import type { Bed } from './bed.ts';
 import { count, type Measure } from './figure.ts';
+import { PRICES } from './prices.ts';
 import { invokeReporter, type Placed, reportsOn } from './reporter.ts';
-
-/** Dollars for a million units of DynamoDB on demand in us-east-1, since November 2024. */
-const PRICES = { writeUnits: 0.625, readUnits: 0.125 } as const;
 
 const NODES = nodeNames(BATCH * PLACEMENTS);
 
@@ -60,7 +58,7 @@ export async function life(bed: Bed): Promise<Measure[]> {
     if (tasks !== 2 * plans.length * PLACEMENTS)
       throw new Error(`${tasks} tasks were reaped: the bench measured something else`);
     const { requests, writeUnits, readUnits } = totalUsage(usage);
-    const dollars = (writeUnits * PRICES.writeUnits + readUnits * PRICES.readUnits) / tasks;
+    const dollars = (1e6 * (writeUnits * PRICES.writeUnit + readUnits * PRICES.readUnit)) / tasks;
     figures.push(
       count(`write units a task, ${load.title}`, writeUnits / tasks, { unit: 'WCU', atMost: load.atMost.writeUnits }),
       count(`requests a task, ${load.title}`, requests / tasks, { atMost: load.atMost.requests }),

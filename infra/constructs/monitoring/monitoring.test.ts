@@ -67,8 +67,8 @@ test('the functions stack has these alarms', () => {
   }
 });
 
-test('docs/deploy.md says for each alarm how long it takes to ring, and what to do', () => {
-  const page = readFileSync(fromProjectRoot('docs/deploy.md'), 'utf8');
+test('docs/monitoring.md says for each alarm how long it takes to ring, and what to do', () => {
+  const page = readFileSync(fromProjectRoot('docs/monitoring.md'), 'utf8');
   const [, table = ''] = page.split('## When an alarm goes off');
   const rows = table.split('\n').flatMap((line) => /^\| `(\w+)(?: …)?` \| [^|]+ \| [^|]+ \|$/.exec(line)?.[1] ?? []);
   const names = alarmsOf(withScaler).map(([id]) =>

@@ -37,7 +37,7 @@ export const IDLE_UNITS = {
 
 export const REFRESH_SECONDS = 300;
 
-export const sum = (values: readonly number[]): number => values.reduce((total, value) => total + value, 0);
+const sum = (values: readonly number[]): number => values.reduce((total, value) => total + value, 0);
 export const together = (cost: Cost): number => sum(Object.values(cost));
 
 const unitsCost = ({ readUnits = 0, writeUnits = 0 }): number =>

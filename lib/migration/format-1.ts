@@ -81,6 +81,9 @@ export function newAccount(item: Item, holdings: readonly Holding[]): Item | und
   return accountItem({ poolShard: item.poolShard, nodeId: item.nodeId }, whole);
 }
 
+/** A damaged account gains only an incarnation. Without one, every reader of its pool would refuse the tables' format. */
+export const damagedAccount = (item: Item): Item => ({ ...item, incarnation: INCARNATION });
+
 /** Addresses were compared as they were written. */
 const spelled = (address: string) => readAddress(address) ?? ANY_ADDRESS;
 

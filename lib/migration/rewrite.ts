@@ -1,6 +1,5 @@
 import {
   DeleteCommand,
-  GetCommand,
   PutCommand,
   QueryCommand,
   type QueryCommandOutput,
@@ -19,6 +18,7 @@ import { poolNodeKey } from '../store/keys.ts';
 import { taskItem } from '../store/records.ts';
 import { BY_NODE_INDEX } from '../store/tables.ts';
 import {
+  damagedAccount,
   isOldAccount,
   isOldService,
   isOldSweep,
@@ -40,7 +40,7 @@ import type { OnProgress, Survey } from './survey.ts';
 export async function rewrite(connection: Connection, found: Survey, onProgress: OnProgress): Promise<void> {
   await rewriteServices(connection, found);
   for await (const item of scanned(connection, { TableName: connection.rejectionsTable() })) {
-    if (isOldWindow(item)) await put(connection, connection.rejectionsTable(), newWindow(item));
+    if (isOldWindow(item)) await put(connection, connection.rejectionsTable(), newWindow(item), 'codes');
   }
   await rewriteAccounts(connection, found, onProgress);
   let moved = 0;
@@ -53,20 +53,31 @@ export async function rewrite(connection: Connection, found: Survey, onProgress:
   if (found.attached > 0) await moveTasks(connection, () => true, onMoved);
 }
 
-async function put({ dynamo }: Connection, TableName: string, Item: Item): Promise<void> {
-  await retrying(() => dynamo.send(new PutCommand({ TableName, Item })));
+/**
+ * Writes an item unless the stored one has the attribute `newOnly`. Another run may have overtaken this one, and the
+ * functions may have resumed since.
+ */
+async function put({ dynamo }: Connection, TableName: string, Item: Item, newOnly: string): Promise<void> {
+  const command = new PutCommand({
+    TableName,
+    Item,
+    ConditionExpression: 'attribute_not_exists(#new)',
+    ExpressionAttributeNames: { '#new': newOnly },
+  });
+  await retrying(() =>
+    dynamo.send(command).catch((error: Error) => {
+      if (error.name !== 'ConditionalCheckFailedException') throw error;
+    }),
+  );
 }
 
 /** A service goes to each pool in which it has tasks, or to every pool if it has none. */
 async function rewriteServices(connection: Connection, { pools, services }: Survey): Promise<void> {
   const { dynamo } = connection;
   const TableName = connection.servicesTable();
-  const putIfAbsent = async (item: Item) => {
-    const get = new GetCommand({ TableName, Key: { serviceId: item.serviceId }, ConsistentRead: true });
-    if (!(await retrying(() => dynamo.send(get))).Item) await put(connection, TableName, item);
-  };
+  const putIfAbsent = (item: Item) => put(connection, TableName, item, 'serviceId');
   for await (const item of scanned(connection, { TableName })) {
-    if (isOldSweep(item)) await put(connection, TableName, newSweep(item));
+    if (isOldSweep(item)) await put(connection, TableName, newSweep(item), 'unknownSlots');
     if (!isOldService(item) || pools.length === 0) continue;
     const { serviceId } = item;
     for (const pool of services.get(serviceId)?.keys() ?? pools.map((one) => one.pool)) {
@@ -86,8 +97,8 @@ async function rewriteAccounts(connection: Connection, { old, notes }: Survey, o
     if (!isOldAccount(item)) continue;
     const [pool] = item.poolShard.split('#');
     const account = newAccount(item, await holdingsOn(connection, pool, item.nodeId));
-    if (account) await put(connection, TableName, account);
-    else notes.add('damaged accounts stay as they are', `${pool} ${item.nodeId}`);
+    await put(connection, TableName, account ?? damagedAccount(item), 'incarnation');
+    if (!account) notes.add('damaged accounts stay as they are', `${pool} ${item.nodeId}`);
     onProgress('accounts written', ++done, old.accounts);
   }
 }

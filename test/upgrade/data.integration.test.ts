@@ -159,6 +159,36 @@ test('a task of no service gets a key that a service with the name of its pool h
   ]);
 });
 
+test('a damaged account of format 1 harms only its node, and no later run migrates again', async () => {
+  const isAccount = ({ item }: Row) => item.nodeId === 'n2' && /^games#\d+$/.test(item.poolShard);
+  await rows.replace(dumpOf(1).map((row) => (isAccount(row) ? { ...row, item: { ...row.item, free: 'x' } } : row)));
+  expect((await migration()).report?.notes).toContain('damaged accounts stay as they are: games n2');
+  expect((await migration()).report).toMatchObject({ from: 2 });
+  expect((await bed.berth.snapshot('games')).nodes.map(({ nodeId }) => nodeId)).toEqual(['n1']);
+  expect((await rows.read()).find(isAccount)?.item).toMatchObject({ free: 'x' });
+});
+
+test('a migration that another has overtaken undoes nothing that was written since', async () => {
+  await rows.replace(dumpOf(1));
+  const connection = openConnection({ env: bed.env });
+  let isOvertaken = false;
+  connection.dynamo.middlewareStack.add(
+    (next) => async (args) => {
+      const { Item } = args.input as { Item?: Row['item'] };
+      if (!isOvertaken && Item?.capacity && Item.nodeId === 'n1' && Item.poolShard.startsWith('games')) {
+        isOvertaken = true;
+        await migration();
+        await bed.berth.setDrain('games', 'n1', true);
+      }
+      return next(args);
+    },
+    { step: 'initialize' },
+  );
+  await migrate(connection, { beforeChanges: async () => undefined, sweep: async () => 's' });
+  connection.dynamo.destroy();
+  expect((await bed.berth.node('games', 'n1')).account.drain).toBe(true);
+});
+
 test('a migration refuses while an old plan is half done, and says how to finish it', async () => {
   const before = [...dumpOf(1), { table: 'plans' as const, item: { planId: 'big', version: 2, progress: {} } }];
   await rows.replace(before);

@@ -1,8 +1,11 @@
 import { RACES } from '../settings.ts';
 import type { EpochMs } from '../time.ts';
 import { type Account, type Exchange, exchanged, type Released, type Taken } from './account.ts';
-import { type Claim, type ClaimKey, holderHash } from './claims.ts';
+import { type Claim, type ClaimKey, claimsWithout, holderHash } from './claims.ts';
 import { misfitOf, sumResources } from './fit.ts';
+import { holdingOf } from './holding.ts';
+import { amountOf } from './resources.ts';
+import type { Task } from './task.ts';
 
 /**
  * Workers that plan at the same time ask for the same room, and all but one are rejected. That says nothing against the
@@ -41,20 +44,32 @@ function bounded(list: readonly Taken[], now: EpochMs): readonly Taken[] {
   return kept.length > RACES.commits ? [...kept.slice(0, 2), ...kept.slice(2 - RACES.commits)] : kept;
 }
 
+/** A plan that was rejected. */
+interface Loser {
+  readonly snapshotIndex: number;
+  readonly sentAt: EpochMs;
+  /** The tasks that it stops or preempts on the node. */
+  readonly stops: readonly Task[];
+}
+
 /**
  * True if `exchange`, which does not fit `account`, would fit without the commits after `snapshotIndex`, and the worker
  * has missed none of them for longer than `RACES.excusedSeconds` when it sent its plan.
  */
-export function isLostRace(
-  account: Account,
-  exchange: Exchange,
-  { snapshotIndex, sentAt }: { readonly snapshotIndex: number; readonly sentAt: EpochMs },
-): boolean {
+export function isLostRace(account: Account, exchange: Exchange, { snapshotIndex, sentAt, stops }: Loser): boolean {
   const missed = (account.taken ?? []).filter(({ index }) => index > snapshotIndex);
   if (snapshotIndex === 0 || missed.length === 0) return false;
   if (missed.some(({ at }) => at < sentAt - RACES.excusedSeconds * 1000)) return false;
-  const before = exchanged(account, { gives: [heldBy(account, missed)], takes: [] });
-  return misfitOf(before, exchange) === undefined;
+  // A commit that stopped the same task has handed that task's room on, and so has not noted it as taken.
+  const handedOn = stops
+    .filter((task) => task.released && missed.some(({ at }) => at === task.desiredAt))
+    .map(holdingOf);
+  const passed = handedOn.flatMap(({ claims }) => claims);
+  const takes = exchange.takes.map((take) => ({ ...take, claims: claimsWithout(take.claims, passed) }));
+  const { free, ...before } = exchanged(account, { gives: [heldBy(account, missed), ...handedOn], takes: [] });
+  // What was taken may have been released since, and is then counted twice.
+  const capped = Object.entries(free).map(([name, left]) => [name, Math.min(left, amountOf(account.capacity, name))]);
+  return misfitOf({ ...before, free: Object.fromEntries(capped) }, { ...exchange, takes }) === undefined;
 }
 
 /** Everything that `commits` have taken, as if one task held it. */

@@ -191,7 +191,8 @@ function countRejections(
   for (const { part, counts, code, holder, exchange } of rejected) {
     const { nodeId, account, takes } = part;
     if (!counts || !account || !tracker.enabled) continue;
-    if (!state.pool.countRaces && exchange && isLostRace(account, exchange, { snapshotIndex, sentAt })) continue;
+    const stops = part.releases.flatMap(({ task }) => task ?? []);
+    if (!state.pool.countRaces && exchange && isLostRace(account, exchange, { snapshotIndex, sentAt, stops })) continue;
     const rejection = { at: state.now, planId, evalId, serviceId: takes[0]?.order.serviceId, code, holder };
     const {
       verdict,

@@ -76,6 +76,36 @@ describe.each(SIZES)('a rejection, $size,', ({ allowance }) => {
     expect(counted(pool)).toBe(1);
   });
 
+  it.each([
+    ['an amount', cpu(10)],
+    ['a port', port(80)],
+  ])('is excused if another worker has got %s by stopping the same task, but not afterwards', async (_what, wants) => {
+    const pool = newPool();
+    const victim = task('n1', wants);
+    await send(pool, [{ placements: [victim] }]);
+    const replace = async (snapshotIndex: number) => {
+      pool.now += 100;
+      const [status] = await send(pool, [{ snapshotIndex, stops: [stopOf(victim)], placements: [task('n1', wants)] }]);
+      return [status, counted(pool)];
+    };
+    const before = pool.item.index;
+    expect(await replace(before)).toEqual(['applied', 0]);
+    expect(await replace(before)).toEqual(['rejected', 0]);
+    const after = pool.item.index;
+    pool.now += 100;
+    await place(pool, cpu(0));
+    expect(await replace(after)).toEqual(['rejected', 1]);
+  });
+
+  it('counts if the node is too small, although tasks have come and gone since the snapshot', async () => {
+    const pool = newPool();
+    const { index } = pool.item;
+    const passing = task('n1', cpu(6));
+    await send(pool, [{ placements: [passing] }]);
+    await send(pool, [{ stops: [stopOf(passing)] }]);
+    expect([await place(pool, cpu(11), index), counted(pool)]).toEqual(['rejected', 1]);
+  });
+
   it('counts if the race explains only a part of what is lacking', async () => {
     const pool = newPool();
     await place(pool, { ...cpu(5), ...port(80) });

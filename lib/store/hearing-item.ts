@@ -54,6 +54,7 @@ export async function readProbed(db: Database): Promise<EpochMs | undefined> {
 const hearingSchema = z.object({
   checkedAt: epochMs,
   until: epochMs,
+  delivered: z.optional(epochMs),
   deaf: z.boolean(),
   gaps: z.array(z.tuple([z.number(), z.number()])),
 });

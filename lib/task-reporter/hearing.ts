@@ -9,6 +9,8 @@ export interface Hearing {
   readonly checkedAt: EpochMs;
   /** Heartbeats that were sent up to this time are known to get through. */
   readonly until: EpochMs;
+  /** The time up to which the queue was known to deliver. It still vouches for a next check that finds no evidence. */
+  readonly delivered?: EpochMs | undefined;
   /** True if the check has found the pool silent or the queue stuck. Nobody knows when that ends before the next one. */
   readonly deaf: boolean;
   /** The spans that do not count, the oldest first. */
@@ -52,14 +54,15 @@ interface PoolState {
 /** The hearing after a check. */
 export function hearingAfter(before: Hearing | undefined, evidence: Evidence, pool: PoolState): Hearing {
   const { now, heardAt = 0 } = evidence;
-  const delivered = deliveredUntil(evidence);
+  const delivered = Math.max(deliveredUntil(evidence), Math.min(now, before?.delivered ?? 0)) as EpochMs;
   const until = (pool.needsWitness ? Math.min(delivered, heardAt) : delivered) as EpochMs;
   const deaf = pool.isSilent || now - delivered > HEARING.lateMs;
-  if (!before) return { checkedAt: now, until, deaf, gaps: [[0, deaf ? now : now - HEARING.missedMs]] };
+  if (!before) return { checkedAt: now, until, delivered, deaf, gaps: [[0, deaf ? now : now - HEARING.missedMs]] };
   const isGap = deaf || before.deaf || now - before.checkedAt > HEARING.missedMs;
   return {
     checkedAt: now,
     until: Math.max(until, before.until) as EpochMs,
+    delivered,
     deaf,
     gaps: isGap ? withGap(before.gaps, [before.until, now]) : before.gaps,
   };

@@ -38,3 +38,11 @@ it('what decides something is not guessed', () => {
   ];
   expect(read({ reports })).toMatchObject(Array(3).fill({ code: 'invalid' }));
 });
+
+it('an end in the wrong place is no heartbeat, and an unknown field with a kind costs no heartbeat', () => {
+  const { kind: _kind, ...bare } = END;
+  expect(read(bare)).toContain('unknown field');
+  expect(read({ tasks: [bare] })).toContain('tasks: unknown field');
+  expect(read({ reports: [], Reports: [END] })).toContain('Reports: unknown field');
+  expect(read({ host: { kind: 'vm' } })).toEqual([]);
+});

@@ -20,18 +20,23 @@ function onlyFieldsOf({ shape }: { readonly shape: object }, input: Fields): Fie
 /** A message without nulls and unknown fields. Its reports are mended one by one. */
 export function mendedEnvelope(input: unknown): unknown {
   if (!isObject(input)) return input;
-  // Reports under a misspelt name must not pass for a heartbeat.
-  const mayHideReports = input.reports == null && Object.values(input).some(looksLikeReports);
+  // Reports under a misspelt name, or under none, must not pass for a heartbeat.
+  const isHeartbeat = [input.reports ?? []].flat().length === 0;
+  const mayHideReports = isHeartbeat && [input, ...Object.values(input).flat()].some(looksLikeReport);
   return withoutOptionalNulls(envelopeSchema, mayHideReports ? input : onlyFieldsOf(envelopeSchema, input));
 }
 
-function looksLikeReports(value: unknown): boolean {
-  return [value].flat().some((entry) => isObject(entry) && 'kind' in entry);
+function looksLikeReport(value: unknown): boolean {
+  return isObject(value) && ('taskId' in value || schemaOf(value) !== undefined);
+}
+
+function schemaOf({ kind }: Fields): (typeof reportSchema.def.options)[number] | undefined {
+  return reportSchema.def.options.find(({ shape }) => shape.kind.safeParse(kind).success);
 }
 
 export function mendedReport(input: unknown): unknown {
   if (!isObject(input)) return input;
-  const schema = reportSchema.def.options.find(({ shape }) => shape.kind.safeParse(input.kind).success);
+  const schema = schemaOf(input);
   if (!schema) return input;
   // An unknown field of a registration may be a misspelt limit, without which the node would take what it must not.
   if (input.kind === 'registration') return withoutOptionalNulls(schema, input);

@@ -66,6 +66,15 @@ it.each([0, 500])(
   },
 );
 
+it('a dead node is noticed if other pools have a message under way at every second check', async () => {
+  await start(1, { maxLostPercent: 100 });
+  for (let round = 0; round < 4; round++) {
+    await minutes(1);
+    await minutes(1, [], queueOf(0, true));
+  }
+  expect(await statuses()).toBe('down');
+});
+
 it('time in which the pool is silent brings no node closer to down', async () => {
   await start(5);
   await minutes(2, [3, 4, 5]);

@@ -37,7 +37,23 @@ export function sharesOf(
 ): Shares {
   if (!profile) return {};
   const of = profile.owners?.revision === profile.revision ? profile.owners.of : 'agent';
-  return typeof of === 'string' ? soleShare(profile, of) : of;
+  if (!isMap(of)) return soleShare(sound(profile), OWNERS.includes(of) ? of : 'agent');
+  return Object.fromEntries(
+    Object.entries(of).map(([owner, share]) => [owner, sound(isMap(share) ? share : NO_SHARE)]),
+  );
+}
+
+/** A damaged part counts as empty, so that the next registration repairs the profile. */
+function sound({ labels, reservedPorts, addresses }: Share): Share {
+  return {
+    labels: isMap(labels) ? labels : {},
+    reservedPorts: typeof reservedPorts === 'string' ? reservedPorts : '',
+    addresses: Array.isArray(addresses) ? addresses.filter(isMap) : [],
+  };
+}
+
+function isMap<T>(value: T): value is T & object {
+  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
 /** `shares` as they are stored in the profile of `revision`. */

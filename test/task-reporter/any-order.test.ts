@@ -35,6 +35,19 @@ function asOlderClient(pool: string, keyOf: typeof accountKey, UpdateExpression:
   return bed.database.client.send(new UpdateCommand({ ...update, ...names }));
 }
 
+it.each([
+  ['REMOVE labels, addresses', undefined],
+  ['SET reservedPorts = :x', { ':x': 7 }],
+])('a registration repairs a damaged profile (%s), and the end beside it counts', async (damage, values) => {
+  const p = await newPool(bed);
+  await p.place([1]);
+  await asOlderClient(p.pool, profileKey, damage, values);
+  passMinute();
+  await p.send('n1', [registration({ labels: { rack: 'r1' } }), taskReport(1, 'failed')]);
+  expect(await p.task(1)).toMatchObject({ state: 'failed' });
+  expect(await profileOf(p.pool)).toMatchObject({ labels: { rack: 'r1' }, addresses: [], reservedPorts: '' });
+});
+
 describe('a late report', () => {
   it('counts in what no newer one says', async () => {
     const p = await newPool(bed);

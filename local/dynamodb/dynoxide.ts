@@ -37,7 +37,10 @@ export async function startDynoxide(directory: string, file?: string): Promise<D
   ]);
   const failed = process
     .endedByItself()
-    .then((status) => new Error(`the local DynamoDB ended with status ${status}: ${process.output}`));
+    .then(
+      (status) =>
+        new Error(`the local DynamoDB ended with status ${status}: ${process.output}${adviceOn(process.output, file)}`),
+    );
   try {
     await Promise.race([listening(url), failed.then((error) => Promise.reject(error))]);
     if (file !== undefined) indexStreams(file);
@@ -109,4 +112,10 @@ async function listening(url: string): Promise<void> {
     if (Date.now() > deadline) throw new Error(`the local DynamoDB does not answer at ${url} after ${START_MS} ms`);
     await delay(10);
   }
+}
+
+/** The database's own message names no file, and suggests a key that Berth never has. */
+function adviceOn(output: string, file: string | undefined): string {
+  if (!output.includes('not a valid SQLite database')) return '';
+  return `\n${file} is damaged or no database: restore it from a copy, or use another data directory`;
 }

@@ -85,6 +85,13 @@ test('the engine migrates an old directory, keeps a copy, and loses no message',
   await expect(migrateDirectory(join(dataDir, 'none'), {})).rejects.toThrow('has no tables of Berth');
 });
 
+test('a file that is no database is named, with what to do', async () => {
+  const dataDir = mkdtempSync(join(tmpdir(), 'berth-old-'));
+  ends.push(() => rmSync(dataDir, { recursive: true }));
+  writeFileSync(join(dataDir, 'dynamodb.sqlite'), 'no database '.repeat(1_000));
+  await expect(migrateDirectory(dataDir, {})).rejects.toThrow('dynamodb.sqlite is damaged or no database: restore');
+});
+
 test.each([
   ['format 1 without a record', dumpOf(1), 'run berth migrate'],
   ['a later format', [...dumpOf(2), { table: 'pools' as const, item: { pool: FORMAT_KEY, format: 3 } }], 'format 3'],

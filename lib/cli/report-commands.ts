@@ -17,11 +17,15 @@ export function reportCommands(cli: Cli): Command {
     .addCommand(removingCommand(cli, 'discard', 'delete messages for good'));
 }
 
+/** The copy of an invalid message has the task reporter as its sender, so its reason begins with the agent. */
+const OF_A_COPY = /^sent by (\S+): (.*)$/s;
+
 function listCommand(cli: Cli): Command {
   const list = async ({ berth, print }: CommandRun) => {
     const messages = await berth.deadReports.list();
     const rows = messages.map(({ messageId, sender = '-', at, reason = 'received too often', body }) => {
-      return [messageId, sender, time(at), clip(reason, 100), clip(body, 60)];
+      const [, agent = sender, problem = reason] = OF_A_COPY.exec(reason) ?? [];
+      return [messageId, agent, time(at), clip(problem, 300), clip(body, 60)];
     });
     print(messages, () => table(['message', 'sender', 'sent', 'reason', 'begins with'], rows, 'no dead letters'));
     return undefined;

@@ -185,6 +185,19 @@ describe('berth sweep and berth task history', () => {
     expect((await berth('sweep', '--show', sweepId)).out).toMatch(/^sweep +\w+\nreason +request\n/);
   });
 
+  it('show what the agent said of a task, on one line', async () => {
+    const crashed = { ...task('t9'), slot: 9 };
+    await bed.berth.push({ planId: 'plan-t9', pool: 'prod', placements: [crashed] });
+    await bed.applyWaiting();
+    expect((await berth('task', 'history', 'prod', 'api#9')).out).not.toContain('MESSAGE');
+    await bed.reportTask({ pool: 'prod', ...crashed }, { state: 'failed', message: 'out of\nmemory' });
+    expect((await berth('task', 'history', 'prod', 'api#9')).out).toMatch(/\nTASK +MESSAGE\nt9 +out of.+memory\n/);
+  });
+
+  it('list the pool as the optional argument', async () => {
+    expect((await berth('task', '--help')).out).toContain('history [options] [pool] <slot>');
+  });
+
   it('reject an invalid slot', async () => {
     expect(await berth('task', 'history', 'prod', 'api')).toMatchObject({
       status: 2,

@@ -100,7 +100,7 @@ function setCommand(cli: Cli): Command {
         async ({ berth, print, io }) => {
           const { pool } = options;
           const onWait = (): void =>
-            io.err(`service ${serviceId} is being removed; waiting until its old tasks are stopped\n`);
+            io.err(`service ${serviceId} is being removed; waiting until its old tasks are told to stop\n`);
           const spec = await specOf(berth, serviceId, options);
           const { set, sweepId } = await (pool === undefined
             ? berth.setService(spec)

@@ -1,12 +1,21 @@
-import { Command } from 'commander';
+import { Command, Help } from 'commander';
 import type { SlotHistory } from '../client/index.ts';
+import { InvalidInputError } from '../schema.ts';
 import { type Cli, type CommonOptions, commandOf } from './context.ts';
+import { BadInputError } from './io.ts';
 import { exceptionsText } from './service-commands.ts';
 import { table, time } from './table.ts';
 
 /** `berth task`. */
 export function taskCommands(cli: Cli): Command {
-  return new Command('task').description('show the tasks of slots').addCommand(historyCommand(cli));
+  const history = historyCommand(cli);
+  // Commander lists a command by its arguments, of which only the last can be optional.
+  const subcommandTerm = (one: Command) =>
+    one === history ? `history ${one.usage()}` : new Help().subcommandTerm(one);
+  return new Command('task')
+    .description('show the tasks of slots')
+    .configureHelp({ subcommandTerm })
+    .addCommand(history);
 }
 
 function historyCommand(cli: Cli): Command {
@@ -16,13 +25,21 @@ function historyCommand(cli: Cli): Command {
     .argument('[slot]', 'service#number, or service@node for a global service')
     .action((first: string, slot: string | undefined, options: CommonOptions) =>
       cli.run(options, async ({ berth, print }) => {
-        const history = await (slot === undefined ? berth.taskHistory(first) : berth.taskHistory(first, slot));
+        const history = await (slot === undefined
+          ? berth.taskHistory(first).catch(withUsage)
+          : berth.taskHistory(first, slot));
         // JSON has no infinity.
         const limit = history.limit === Number.POSITIVE_INFINITY ? -1 : history.limit;
         print({ ...history, limit }, () => historyText(history));
         return undefined;
       }),
     );
+}
+
+/** The error of a slot that is in several pools, with the way to name one. */
+function withUsage(error: unknown): never {
+  const problem = error instanceof InvalidInputError ? error.problems.find(({ path }) => path === 'pool') : undefined;
+  throw problem ? new BadInputError(`${problem.message}, as in berth task history POOL SLOT`) : error;
 }
 
 function historyText({ slotKey, service, limit, tasks, malformed }: SlotHistory): string {
@@ -36,6 +53,8 @@ function historyText({ slotKey, service, limit, tasks, malformed }: SlotHistory)
   ]);
   const head = ['task', 'state', 'desired', 'since', '', 'why'];
   const parts = [table(head, rows, `there is no task in slot ${slotKey}`)];
+  const messages = tasks.flatMap(({ task }) => (task.message ? [[task.taskId, task.message]] : []));
+  if (messages.length > 0) parts.push(table(['task', 'message'], messages, ''));
   if (malformed.length > 0) {
     const problems = malformed.map(({ key, problem }) => [key, problem]);
     parts.push(table(['malformed, and kept', 'problem'], problems, ''));

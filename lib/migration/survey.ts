@@ -86,7 +86,8 @@ export async function survey(connection: Connection, onProgress: OnProgress): Pr
     if (!isOldTask(item)) return;
     const [task, name] = [newTask(item), `${item.slotKey} ${item.taskId}`];
     if (!task) return notes.add('damaged tasks stay as they are', name);
-    if (hasNamedAddress(item)) notes.add('a port whose address is a name is held on every address by', name);
+    if (hasNamedAddress(item))
+      notes.add('these tasks have a port whose address is a name, such as eth0; it is held on 0.0.0.0', name);
     old.tasks++;
     if (task.serviceId === NO_SERVICE) return void attached++;
     const modes = services.get(task.serviceId) ?? new Map<PoolName, ServiceMode>();

@@ -175,7 +175,7 @@ it('a report that cannot be applied becomes a dead letter, and is redriven with 
   while ((await sqs.send(new ReceiveMessageCommand({ QueueUrl }))).Messages?.length);
   engine.eventSources.resume(REPORTER);
 
-  expect((await berth('reports', 'list')).out).toMatch(/sent by AROA\w+:n1: the message is not JSON/);
+  expect((await berth('reports', 'list')).out).toMatch(/ AROA\w+:n1 +20\S+Z +the message is not JSON/);
   await setPriority(50);
   expect(await berth('reports', 'redrive', '--all')).toMatchObject({
     status: 3,
@@ -196,7 +196,7 @@ it('an invalid report is kept for the operator, and a redrive does not apply its
   await n1.connection.sqs.send(new SendMessageCommand({ QueueUrl: engine.env.BERTH_QUEUE_REPORTS, MessageBody }));
   await expect
     .poll(async () => (await berth('reports', 'list')).out)
-    .toMatch(/:n1: reports\[1\].status: expected one of/);
+    .toMatch(/:n1 +20\S+Z +reports\[1\].status: expected one of .*, got "asleep"/);
   expect(await berth('reports', 'redrive', '--all')).toMatchObject({
     status: 3,
     out: expect.stringContaining('its other reports are done'),

@@ -3,6 +3,7 @@ import { DescribeEventBusCommand, EventBridgeClient } from '@aws-sdk/client-even
 import { mockClient } from 'aws-sdk-client-mock';
 import { afterAll, beforeEach, describe, expect, it } from 'vitest';
 import { clientEnvironment } from '../../../local/local-environment.ts';
+import { startBerthBed } from '../../../test/beds/berth.ts';
 import { berthCommand } from '../../../test/support/command.ts';
 import { deploymentFindings } from './deployment.ts';
 import { boundsVerdict, ruleVerdicts, writerVerdicts } from './group-verdicts.ts';
@@ -68,6 +69,13 @@ describe('the deployment', () => {
       'problem',
       'ok',
     ]);
+  });
+
+  it('has one heading, also if no tick has run', async () => {
+    const bed = await startBerthBed();
+    const { out } = await berthCommand(bed.env, ['doctor']).finally(() => bed.stop());
+    expect(out).toMatch(/stacks[\s\S]*ticks/);
+    expect(out.match(/^\S+$/gm)).toHaveLength(1);
   });
 
   it('must be named', async () => {

@@ -18,8 +18,8 @@ export async function examine(run: CommandRun, options: OverOptions): Promise<Ex
   const named = isNamed ? await clustersOf(run, { ...options, withGroups: true }) : knownClusters(env);
   const findings: Finding[] = [];
   const add = (more: readonly Finding[]) => {
+    if (!options.json) run.io.out(partText(more, findings.at(-1)?.subject));
     findings.push(...more);
-    if (!options.json) run.io.out(partText(more));
   };
   add(await deploymentFindings(env, prefix));
   const clusters = await reading(async () =>
@@ -44,9 +44,10 @@ export async function examine(run: CommandRun, options: OverOptions): Promise<Ex
   return count('unread') > 0 ? EXIT.failed : EXIT.done;
 }
 
-function partText(findings: readonly Finding[]): string {
+/** The lines of `findings`, which follow those about the subject `before`. */
+function partText(findings: readonly Finding[], before: string | undefined): string {
   const lines = findings.flatMap(({ outcome, check, subject, message, mend }, at) => [
-    ...(subject === findings[at - 1]?.subject ? [] : [lineOf(subject)]),
+    ...(subject === (findings[at - 1]?.subject ?? before) ? [] : [lineOf(subject)]),
     `  ${outcome.padEnd(9)}${check.padEnd(15)}${lineOf(message)}`,
     ...(mend === undefined ? [] : [`${'mend: '.padStart(26)}${lineOf(mend)}`]),
   ]);

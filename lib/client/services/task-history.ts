@@ -3,6 +3,7 @@ import { NO_SERVICE, placeOfSlot, serviceKeyOf, slotKeyOfName } from '../../mode
 import { InvalidInputError, shown } from '../../schema.ts';
 import { CLUSTER_KEY } from '../../store/keys.ts';
 import { bookOf } from '../../store/services.ts';
+import type { SlotItem } from '../../store/slot-item.ts';
 import { readSlot } from '../../store/slot-store.ts';
 import { type Malformed, type StoredSlotTask, serviceIn } from '../../task-reaper/reap-slots.ts';
 import { decideSlot, type KeepReason, REASONS, type ReapRule, type SlotService } from '../../task-reaper/retention.ts';
@@ -13,7 +14,10 @@ import { systemTime } from '../system-time.ts';
 
 /** The decision about one task of a slot, and its reason. */
 export interface TaskVerdict {
-  readonly task: Pick<StoredSlotTask, 'taskId' | 'state' | 'desiredState' | 'appliedAt' | 'released'>;
+  readonly task: Pick<StoredSlotTask, 'taskId' | 'state' | 'desiredState' | 'appliedAt' | 'released'> & {
+    /** What the agent said in its last report. */
+    readonly message?: string;
+  };
   /** `goes`: the task reaper deletes it the next time it works on the slot. */
   readonly verdict: 'goes' | 'stays';
   readonly rule: ReapRule | KeepReason;
@@ -55,11 +59,12 @@ export async function taskHistory(connection: Connection, pool: PoolName, slot: 
     service,
     limit: decision.limit,
     tasks: decision.verdicts.map((verdict) => {
-      const { taskId, state, desiredState, appliedAt, released } = verdict.task;
+      const { taskId, state, desiredState, appliedAt, released, item } = verdict.task as SlotItem;
+      const said = typeof item.message === 'string' ? { message: item.message } : {};
       const goes = 'reap' in verdict;
       const rule = goes ? verdict.reap : verdict.keep;
       return {
-        task: { taskId, state, desiredState, appliedAt, released },
+        task: { taskId, state, desiredState, appliedAt, released, ...said },
         verdict: goes ? 'goes' : 'stays',
         rule,
         why: REASONS[rule],

@@ -33,10 +33,10 @@ module.exports = {
     only(
       'infra',
       [
-        '^lib/(settings|reporter-settings|schema|nulls|shell|store/tables|node-scaler/cluster-settings)\\.ts$',
+        '^lib/(settings|reporter-settings|schema|nulls|shell|store/tables|aws/requests|node-scaler/cluster-settings)\\.ts$',
         '^lib/(input|installation)/',
       ],
-      'Settings, their schemas and reader, tables and the place of the build are all that infra and lib share.',
+      'Settings, their schemas and reader, tables, time-outs and the place of the build are all that infra and lib share.',
     ),
     only(
       'local',

@@ -255,7 +255,7 @@ describe('a page of a sweep with a slot that fails', () => {
     const page = pageOf();
     const requests = noteRequests(({ input: { Limit } }) => (Number(Limit) > 10 ? throttled() : undefined));
     for (const receives of [1, 2, 3, SMALLEST]) await sweeper.sweep([messageOf(page, receives)]);
-    const scans = requests.filter(({ name }) => name === 'Scan');
+    const scans = requests.filter(({ name, input }) => name === 'Scan' && input.TableName === 'Tasks');
     expect(scans.map(({ input }) => input.Limit)).toEqual([1000, 500, 250, 10]);
     expect(await recordOf(page)).toMatchObject({ page: 1, tasks: 10 });
   });

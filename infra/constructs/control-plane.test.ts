@@ -138,15 +138,15 @@ describe('two control planes with a key, a topic, a VPC and a cluster of the sam
       const name = p.TableName ?? p.QueueName ?? p.Name ?? p.RoleName ?? p.DashboardName;
       return name === undefined ? [] : [JSON.stringify([Type, name])];
     });
-    expect(new Set(names).size).toBe(2 * 18);
-    expect(names).toHaveLength(2 * 18);
+    expect(new Set(names).size).toBe(2 * 19);
+    expect(names).toHaveLength(2 * 19);
     expect(JSON.stringify(template)).not.toMatch(/Token\[|token-\d/);
     expect(JSON.stringify(template).match(/"Sid":"[^"]*[^"A-Za-z0-9][^"]*"/g)).toBeNull();
   });
 
   test('encrypt their own queues only, and let the services use key and topic', () => {
     const plain = byType(template, 'AWS::SQS::Queue').filter(([, queue]) => !queue.Properties?.KmsMasterKeyId);
-    expect(plain.map(([id]) => id)).toEqual([expect.stringMatching(/^Unrelated/)]);
+    expect(plain.map(([id]) => id)).toEqual([expect.stringMatching(/^Unrelated/), 'BerthDeadEvents', 'TwobDeadEvents']);
     const key = JSON.stringify(byType(template, 'AWS::KMS::Key'));
     for (const part of ['"logs."', ':event-bus/Berth"', ':event-bus/Two-b"']) expect(key).toContain(part);
     expect(JSON.stringify(byType(template, 'AWS::SNS::TopicPolicy'))).toContain('cloudwatch.amazonaws.com');
@@ -185,6 +185,7 @@ test('the key and the role of a worker may be in another stack, which then needs
     'BerthPlanDeadLetterQueue',
     'BerthPlanQueue',
     'BerthQuarantineQueue',
+    'BerthDeadEvents',
   ]);
   expect(JSON.stringify(template)).not.toMatch(/reaper|sweep|report(er|s)\b|scaler/i);
 });

@@ -15,6 +15,8 @@ async function audited(report: Partial<AuditReport>): Promise<{ text: string; st
     volumes: [],
     overcommitted: [],
     openPlan: undefined,
+    damagedTasks: [],
+    damagedNodes: [],
     unprotectedTables: [],
   };
   const found = { text: '', status: undefined as unknown };

@@ -270,7 +270,7 @@ describe('berth node show, audit and node remove', () => {
       /RECENT REJECTIONS\n1 of 2 in 300 s; the pool may make 10.0 more nodes ineligible now\n20\d\d-/,
     );
     expect(out).toMatch(/s1-t +web +1 +assigned +running +20\S+ +cpu 100\n/);
-    expect((await berth('node', 'show', 'prod', 'n2')).out).toMatch(/EVENTS\nTIME +EVENT\n\S+ +drain begun\n/);
+    expect((await berth('node', 'show', 'prod', 'n2')).out).toMatch(/EVENTS\nTIME +EVENT\n(.+\n)*\S+ +drain begun\n/);
     const details = await parsed('node', 'show', 'prod', 'n1');
     expect(details.account.claims).toEqual({});
     expect(details).toMatchObject({

@@ -24,7 +24,7 @@ it.each([
   ['capacity', []],
   ['claims', undefined],
   ['status', 'asleep'],
-  ['incarnation', undefined],
+  ['incarnation', ''],
   ['version', 1.5],
   ['withdrawn', ['core/0']],
   ['reservedRanges', { '*': [1] }],

@@ -35,11 +35,10 @@ beforeAll(async () => {
     for (const [name, value] of Object.entries(Variables)) process.env[name] = String(value);
   }
   const context = { getRemainingTimeInMillis: () => 30_000 } as Context;
-  const rejects = vi
-    .spyOn(DynamoDBDocumentClient.prototype, 'send')
-    .mockImplementation(() =>
-      Promise.reject(Object.assign(new Error('not authorized'), { name: 'AccessDeniedException' })),
-    );
+  const rejects = vi.spyOn(DynamoDBDocumentClient.prototype, 'send').mockImplementation(async ({ input }) => {
+    if ((input as { Key?: { pool?: string } }).Key?.pool === '#format') return { Item: { format: 2 } };
+    throw Object.assign(new Error('not authorized'), { name: 'AccessDeniedException' });
+  });
   const linesOf = async (invoke: () => Promise<unknown>): Promise<Lines> => {
     const output = keepOutput();
     await invoke();

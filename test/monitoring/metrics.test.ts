@@ -61,7 +61,7 @@ function written(write: () => void): Set<string> {
 const applier = () => {
   const measure = new InvocationMeasure();
   measure.returned(new Error('not now'), 1);
-  measure.unsent(1);
+  measure.overdue(1);
   measure.openFor(0);
   measure.publish();
 };

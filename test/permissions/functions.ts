@@ -108,7 +108,8 @@ function contextWith(log: RequestLog, tasks: readonly Task[], service: Service) 
   const account = accountWith({ cores: many.cores }, tasks);
   const answer = (command: unknown) => {
     if (command instanceof QueryCommand) return { Items: items };
-    if (command instanceof ScanCommand) return { Items: items, LastEvaluatedKey: { slotKey: 'web#1' } };
+    if (command instanceof ScanCommand && command.input.TableName === TABLES.tasks)
+      return { Items: items, LastEvaluatedKey: { slotKey: 'web#1' } };
     if (command instanceof GetCommand) {
       if (command.input.TableName === TABLES.pools) return { Item: poolItem(poolOf('prod')) };
       const key = accountKey('prod' as PoolName, 2, account.nodeId);

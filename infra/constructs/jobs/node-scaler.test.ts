@@ -136,5 +136,5 @@ describe('the VPC of the node scaler', () => {
 });
 
 test('the functions stack outputs the clusters for the berth command', () => {
-  expect(Object.values(scaler.json.Outputs ?? {})).toEqual([{ Description: 'BERTH_CLUSTERS', Value: CLUSTERS_JSON }]);
+  expect(scaler.json.Outputs?.Clusters).toEqual({ Description: 'BERTH_CLUSTERS', Value: CLUSTERS_JSON });
 });

@@ -116,6 +116,12 @@ test('the role of the task sweeper has exactly these permissions', () => {
               Resource: tableArn('Berth-Tasks/index/by-service'),
             },
             {
+              Sid: 'Removals',
+              Effect: 'Allow',
+              Action: 'dynamodb:Scan',
+              Resource: tableArn('Berth-Pools'),
+            },
+            {
               Sid: 'Sweeps',
               Effect: 'Allow',
               Action: ['dynamodb:GetItem', 'dynamodb:PutItem'],

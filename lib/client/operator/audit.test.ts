@@ -90,6 +90,8 @@ describe('the audit of a pool', () => {
       plansUnderWay: [],
       openPlan: undefined,
       // The tables of a test are not protected. Some databases say so.
+      damagedTasks: [],
+      damagedNodes: [],
       unprotectedTables: expect.any(Array),
     });
     expect(reported).toEqual([1, 2]);

@@ -26,7 +26,7 @@ export function queryAccounts(connection: NodeConnection, { pool, shards }: Shar
 }
 
 /** All accounts of a pool. */
-export async function allAccounts(connection: NodeConnection, pool: Sharded): Promise<Account[]> {
+async function allAccounts(connection: NodeConnection, pool: Sharded): Promise<Account[]> {
   return (await queryAccounts(connection, pool)).items.map(accountFromItem);
 }
 

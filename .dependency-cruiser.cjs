@@ -3,7 +3,7 @@
 const TEST = '\\.test\\.ts$|^test/';
 
 /** Decides from data to data: no clock, no SDK, no randomness, no environment. */
-const PURE = '^lib/([^/]+\\.ts$|(model|plan-applier|task-reaper|task-reporter|node-scaler)/)';
+const PURE = '^lib/([^/]+\\.ts$|(model|plan-applier|task-reaper|task-reporter|node-scaler|scheduler)/)';
 const ADAPTERS = '^lib/(store|client|migration|input|installation|registry|cli|cron|kubernetes|aws|providers)/';
 /** The one package that pure code may import: zod checks shapes and reads nothing from outside. */
 const PURE_PACKAGES = 'node_modules/zod/';
@@ -33,7 +33,7 @@ module.exports = {
     only(
       'infra',
       [
-        '^lib/(settings|reporter-settings|schema|nulls|shell|store/tables|aws/requests|node-scaler/cluster-settings)\\.ts$',
+        '^lib/(settings|reporter-settings|scheduler-settings|schema|nulls|shell|store/tables|aws/requests|node-scaler/cluster-settings)\\.ts$',
         '^lib/(input|installation)/',
       ],
       'Settings, their schemas and reader, tables, time-outs and the place of the build are all that infra and lib share.',

@@ -203,7 +203,10 @@ async function start(options: EngineOptions, cleanup: Cleanup): Promise<Engine> 
     env,
     agentEnv: (session) => ({ ...env, AWS_ACCESS_KEY_ID: agentKey(access, session) }),
     get tables() {
-      return tableNamesFromEnv(env, Object.keys(TABLES) as TableName[]);
+      return tableNamesFromEnv(
+        env,
+        (Object.keys(TABLES) as TableName[]).filter((name) => name !== 'scheduler' || env[TABLES[name].env]),
+      );
     },
     queues: new Map(sqs.queues.map((queue) => [queue.name, queue])),
     meter,

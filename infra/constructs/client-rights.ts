@@ -2,7 +2,7 @@ import type * as iam from 'aws-cdk-lib/aws-iam';
 import type { ClusterSettings } from '../../lib/node-scaler/cluster-settings.ts';
 import { BY_NODE_INDEX, BY_SERVICE_INDEX, type QueueName, type TableName } from '../../lib/store/tables.ts';
 import { allow } from './berth-function.ts';
-import { type BerthJob, JOB_OF_QUEUE } from './job-names.ts';
+import { type DeployedJob, JOB_OF_QUEUE } from './job-names.ts';
 import { type AccountPlace, reading } from './jobs/node-scaler-policy.ts';
 import type { StateArns } from './names.ts';
 
@@ -47,7 +47,7 @@ export function agentStatements(arns: StateArns, pools: readonly string[]): iam.
 }
 
 /** All that the `berth` command does outside of clusters, in a deployment with `jobs`. */
-export function operatorStatements(arns: StateArns, jobs: readonly BerthJob[]): iam.PolicyStatement[] {
+export function operatorStatements(arns: StateArns, jobs: readonly DeployedJob[]): iam.PolicyStatement[] {
   if (!jobs.includes('plan-applier')) return [];
   const { tableArn, queueArn } = arns;
   const table = (sid: string, name: TableName, ...actions: string[]) =>

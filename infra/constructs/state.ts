@@ -10,7 +10,7 @@ import { BY_SERVICE_INDEX, TABLES, type TableName } from '../../lib/store/tables
 import { acknowledge } from './acknowledge.ts';
 import type { CommonSettings } from './common-settings.ts';
 import { encryptWith } from './encryption.ts';
-import { JOB_OF_TABLE, jobsOf } from './job-names.ts';
+import { deployedJobs, JOB_OF_TABLE } from './job-names.ts';
 import { addNodeScalerRole } from './jobs/node-scaler-role.ts';
 import {
   EVENT_BUS_ID,
@@ -68,7 +68,7 @@ class State implements BerthState {
     this.scope = scope;
     this.props = props;
     const { prefix, settings, encryptionKey } = props;
-    const jobs = jobsOf(props);
+    const jobs = deployedJobs(props);
     for (const name of Object.keys(TABLES) as TableName[]) {
       if (jobs.includes(JOB_OF_TABLE[name])) this.addTable(name);
     }

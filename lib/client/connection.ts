@@ -1,11 +1,12 @@
 import { SQSClient } from '@aws-sdk/client-sqs';
 import type { DynamoDBDocumentClient } from '@aws-sdk/lib-dynamodb';
 import { limitedClient, queueRequestHandler } from '../aws/requests.ts';
+import { BerthError } from '../errors.ts';
 import { type PoolName, poolName } from '../ids.ts';
 import { parsed } from '../schema.ts';
 import { dynamoClient } from '../store/dynamo.ts';
 import { guardWrites } from '../store/format-gate.ts';
-import { QUEUE_ENV, type QueueName, requiredEnv, type TableNames, tableNamesFromEnv } from '../store/tables.ts';
+import { QUEUE_ENV, type QueueName, requiredEnv, TABLES, type TableNames, tableNamesFromEnv } from '../store/tables.ts';
 import { type Clock, systemClock } from '../time.ts';
 import { correctedClock } from './system-time.ts';
 
@@ -21,6 +22,8 @@ export interface Connection {
    */
   readonly rejectionsTable: () => string;
   readonly servicesTable: () => string;
+  /** Throws a NoSchedulerError if the environment names no such table. */
+  readonly schedulerTable: () => string;
   readonly queueUrl: (queue: Exclude<QueueName, 'plans'>) => string;
   /**
    * Seconds for which a read of a queue waits for more messages. Without waiting, SQS asks only some of its servers and
@@ -42,6 +45,19 @@ export interface Connection {
 export interface NodeConnection extends Pick<Connection, 'rejectionsTable' | 'clock' | 'systemClock' | 'shards'> {
   readonly dynamo: Pick<DynamoDBDocumentClient, 'send'>;
   readonly tables: Pick<TableNames, 'nodes' | 'tasks' | 'pools'>;
+}
+
+/** Thrown by a call that needs the scheduler, in a deployment or an environment without it. */
+export class NoSchedulerError extends BerthError {
+  static override readonly brand = 'NoSchedulerError';
+  override readonly name = 'NoSchedulerError';
+
+  constructor(options?: ErrorOptions) {
+    super(
+      `this Berth has no scheduler, or ${TABLES.scheduler.env} does not name its table: deploy with "scheduler": true in berth.json, or run berth up --dev`,
+      options,
+    );
+  }
 }
 
 export interface ConnectOptions {
@@ -78,6 +94,10 @@ export function openConnection({ env = process.env, clock = systemClock, pool }:
     planQueueUrl,
     rejectionsTable: () => tableNamesFromEnv(env, ['rejections']).rejections,
     servicesTable: () => tableNamesFromEnv(env, ['services']).services,
+    schedulerTable() {
+      if (!env[TABLES.scheduler.env]) throw new NoSchedulerError();
+      return tableNamesFromEnv(env, ['scheduler']).scheduler;
+    },
     queueUrl: (queue) => requiredEnv(env, QUEUE_ENV[queue]),
     pollSeconds: 1,
     clock,

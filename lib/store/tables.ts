@@ -3,7 +3,7 @@
  * reads and writes them. Names of keys and indexes are defined only here; `keys.ts` has the formats of their values.
  */
 
-export type TableName = 'nodes' | 'tasks' | 'plans' | 'rejections' | 'pools' | 'services' | 'scaler';
+export type TableName = 'nodes' | 'tasks' | 'plans' | 'rejections' | 'pools' | 'services' | 'scaler' | 'scheduler';
 
 export interface IndexDefinition {
   readonly name: string;
@@ -65,12 +65,31 @@ export const TABLES: { readonly [name in TableName]: TableDefinition } = {
     env: 'BERTH_TABLE_SERVICES',
   },
   scaler: { id: 'Scaler', partitionKey: 'pool', indexes: [], ttl: 'expiresAt', env: 'BERTH_TABLE_SCALER' },
+  scheduler: {
+    id: 'Scheduler',
+    partitionKey: 'poolKind',
+    sortKey: 'name',
+    indexes: [],
+    stream: 'new-and-old-images',
+    env: 'BERTH_TABLE_SCHEDULER',
+  },
 };
 
 /** Physical names of the tables, as a function finds them in its environment. */
 export type TableNames = { readonly [name in TableName]: string };
 
-export type QueueName = 'plans' | 'plansDead' | 'quarantine' | 'sweep' | 'reaperFailures' | 'reports' | 'reportsDead';
+export type QueueName =
+  | 'plans'
+  | 'plansDead'
+  | 'quarantine'
+  | 'sweep'
+  | 'reaperFailures'
+  | 'reports'
+  | 'reportsDead'
+  | 'evaluations'
+  | 'evaluationsDead'
+  | 'schedulerTimers'
+  | 'schedulerFailures';
 
 /** Logical id and suffix of the physical name of each queue. Never change one: the stack would replace the queue. */
 export const QUEUE_IDS: { readonly [name in QueueName]: { readonly logicalId: string; readonly suffix: string } } = {
@@ -81,6 +100,10 @@ export const QUEUE_IDS: { readonly [name in QueueName]: { readonly logicalId: st
   reaperFailures: { logicalId: 'ReaperFailureQueue', suffix: 'reaper-failures' },
   reports: { logicalId: 'ReportQueue', suffix: 'reports' },
   reportsDead: { logicalId: 'ReportDeadLetterQueue', suffix: 'reports-dead' },
+  evaluations: { logicalId: 'EvaluationQueue', suffix: 'evaluations.fifo' },
+  evaluationsDead: { logicalId: 'EvaluationDeadLetterQueue', suffix: 'evaluations-dead.fifo' },
+  schedulerTimers: { logicalId: 'SchedulerTimerQueue', suffix: 'scheduler-timers' },
+  schedulerFailures: { logicalId: 'SchedulerFailureQueue', suffix: 'scheduler-failures' },
 };
 
 /** Environment variables with the URLs of the queues. */
@@ -92,6 +115,10 @@ export const QUEUE_ENV = {
   reaperFailures: 'BERTH_QUEUE_REAPER_FAILURES',
   reports: 'BERTH_QUEUE_REPORTS',
   reportsDead: 'BERTH_QUEUE_REPORTS_DEAD',
+  evaluations: 'BERTH_QUEUE_EVALUATIONS',
+  evaluationsDead: 'BERTH_QUEUE_EVALUATIONS_DEAD',
+  schedulerTimers: 'BERTH_QUEUE_SCHEDULER_TIMERS',
+  schedulerFailures: 'BERTH_QUEUE_SCHEDULER_FAILURES',
 } as const satisfies { readonly [name in QueueName]: string };
 
 /** All physical names begin with this, unless another prefix is set. */

@@ -1,16 +1,11 @@
 import * as z from 'zod/mini';
 import { poolName, serviceId } from '../ids.ts';
+import { SERVICE_MODES } from '../model/definition.ts';
 import { integer, objectOf, oneOf, quantity } from '../schema.ts';
 import { HISTORY } from '../settings.ts';
 import type { EpochMs, EpochSeconds } from '../time.ts';
 
-/** SwarmKit's four modes: a number of slots, or one task on each node; tasks of jobs run to their end once. */
-export const SERVICE_MODES = ['replicated', 'global', 'replicated-job', 'global-job'] as const;
-export type ServiceMode = (typeof SERVICE_MODES)[number];
-
-export function isJob(mode: ServiceMode): boolean {
-  return mode === 'replicated-job' || mode === 'global-job';
-}
+export { isJob, SERVICE_MODES, type ServiceMode } from '../model/definition.ts';
 
 const ATTEMPTS = 'a whole number from 0 on';
 

@@ -1,0 +1,103 @@
+import * as z from 'zod/mini';
+import { sha256 } from '../hash.ts';
+import { type EvalId, poolName, serviceId } from '../ids.ts';
+import { epochMs, flag, integer, listOf, objectOf, oneOf, quantity, text } from '../schema.ts';
+import { BOUNDS } from '../settings.ts';
+import { type ServiceRef, serviceKeyOf } from './task.ts';
+import { templateHash } from './template.ts';
+
+/** A definition says how the scheduler keeps a service running. Only the client writes it. Its defaults are Swarm's. */
+
+/** SwarmKit's four modes: a number of slots, or one task on each node; tasks of jobs run to their end once. */
+export const SERVICE_MODES = ['replicated', 'global', 'replicated-job', 'global-job'] as const;
+export type ServiceMode = (typeof SERVICE_MODES)[number];
+
+export function isJob(mode: ServiceMode): boolean {
+  return mode === 'replicated-job' || mode === 'global-job';
+}
+
+export const MAX_REPLICAS = 10_000;
+
+/** The labels by which an agent describes its machine. A constraint names them as they are, and others as `node.labels.NAME`. */
+export const MACHINE_LABELS = {
+  hostname: 'node.hostname',
+  role: 'node.role',
+  os: 'node.platform.os',
+  arch: 'node.platform.arch',
+} as const;
+
+const seconds = z.number({ error: 'seconds' }).check(z.gte(0), z.lte(31_536_000));
+const label = text(1, BOUNDS.labelLength);
+
+/** `key` is `node.id`, or the name of a label of the node. A missing label satisfies only `!=`. */
+const constraintSchema = objectOf({ key: label, is: oneOf(['==', '!=']), value: text(0, BOUNDS.labelLength) });
+export type Constraint = z.output<typeof constraintSchema>;
+
+const rolloutSchema = objectOf({
+  /** Slots that move at once; 0 for as many as the scheduler allows. */
+  parallelism: z._default(integer(0, MAX_REPLICAS), 1),
+  delaySeconds: z._default(seconds, 0),
+  monitorSeconds: z._default(seconds, 5),
+  order: z._default(oneOf(['stop-first', 'start-first']), 'stop-first'),
+  /** A rollback that fails pauses, unless this is `continue`. */
+  failureAction: z._default(oneOf(['pause', 'continue', 'rollback']), 'pause'),
+  maxFailureRatio: z._default(z.number().check(z.gte(0), z.lte(1)), 0),
+});
+export type RolloutPolicy = z.output<typeof rolloutSchema>;
+
+const restartSchema = objectOf({
+  condition: z._default(oneOf(['any', 'on-failure', 'none']), 'any'),
+  /** The first delay. It doubles with each failure in a row. */
+  delaySeconds: z._default(seconds, 5),
+  /** Most restarts in a row; 0 for no limit. */
+  maxAttempts: z._default(integer(0, 1_000_000), 0),
+  /** A task that has run this long ends a row of failures. Default: ten minutes, and never for a job. */
+  windowSeconds: z.optional(seconds),
+});
+
+/** What a user says about a service, besides its template. */
+export const policySchema = objectOf({
+  mode: z._default(oneOf(SERVICE_MODES), 'replicated'),
+  /** Not used by the global modes. */
+  replicas: z._default(integer(0, MAX_REPLICAS), 1),
+  constraints: z._default(listOf(constraintSchema, 64), []),
+  /** Keys as in constraints, over whose values the tasks are spread, the most important first. */
+  spread: z._default(listOf(label, 8), []),
+  maxReplicasPerNode: z.optional(integer(1, MAX_REPLICAS)),
+  restart: z._default(restartSchema, () => restartSchema.parse({})),
+  update: z._default(rolloutSchema, () => rolloutSchema.parse({})),
+  rollback: z._default(rolloutSchema, () => rolloutSchema.parse({})),
+  /** A slot's move fails if its new task does not run within this time. */
+  progressDeadlineSeconds: z._default(seconds, 600),
+  priority: z._default(integer(0, BOUNDS.priorityMax), 50),
+  /** True if a slot with a named volume may change its node, where the volume is empty. */
+  movable: z._default(flag, false),
+});
+export type ServicePolicy = z.output<typeof policySchema>;
+export type ServicePolicyInput = z.input<typeof policySchema>;
+
+export const definitionSchema = objectOf({
+  pool: poolName,
+  serviceId,
+  ...policySchema.shape,
+  /** The file's stack, by which `apply --prune` finds its services. */
+  stack: z.optional(text(1, BOUNDS.idLength)),
+  template: templateHash,
+  /** The template that it had before, for `service rollback`. */
+  previousTemplate: z.optional(templateHash),
+  /** The `jobIteration` of a job's tasks. It grows with each change of `template`. */
+  run: z._default(quantity, 0),
+  /** True once it is removed: the scheduler places nothing more, stops its tasks, and then deletes it. */
+  removed: z.optional(flag),
+  /** Grows with every write. It begins with the time, so that a service that is defined again repeats none. */
+  version: z.int(),
+  changedAt: epochMs,
+});
+export type Definition = z.output<typeof definitionSchema>;
+
+/** The `evalId` of every plan and task of the scheduler ends with this. */
+export const SCHEDULER_EVAL_SUFFIX = '/berth';
+
+export function evalIdOf(ref: ServiceRef): EvalId {
+  return `${sha256(serviceKeyOf(ref)).toString('hex', 0, 16)}${SCHEDULER_EVAL_SUFFIX}` as EvalId;
+}

@@ -1,0 +1,54 @@
+import type { EpochMs } from '../time.ts';
+import type { ServiceMode } from './definition.ts';
+import type { TaskState } from './task-states.ts';
+
+/** How far the scheduler has come with a service. It is plain JSON. */
+export interface ServiceStatus {
+  readonly pool: string;
+  readonly serviceId: string;
+  readonly mode: ServiceMode;
+  /** The version of the definition, and the hash of its template. */
+  readonly version: number;
+  readonly template: string;
+  readonly condition: ServiceCondition;
+  /** The condition in a sentence, with its cause. */
+  readonly summary: string;
+  /** Slots that there are to be; those that run, or of a job have completed; and those of them that have `template`. */
+  readonly desired: number;
+  readonly running: number;
+  readonly updated: number;
+  readonly slots: readonly SlotStatus[];
+}
+
+/**
+ * `pending`: the scheduler has not seen this version of the definition yet. `starting`, `updating`, `rolling-back` and
+ * `removing` end by themselves. `blocked`: a slot has no node. `failing`: a slot waits for a restart, or has used up its
+ * attempts. `running`, `complete`, `paused` and `rolled-back` last.
+ */
+export type ServiceCondition =
+  | 'pending'
+  | 'starting'
+  | 'updating'
+  | 'rolling-back'
+  | 'removing'
+  | 'running'
+  | 'complete'
+  | 'blocked'
+  | 'failing'
+  | 'paused'
+  | 'rolled-back';
+
+export interface SlotStatus {
+  /** `web#3`, or `logs@n1`. */
+  readonly slot: string;
+  /** Its newest live task, or else its newest one. Undefined if it has none. */
+  readonly task?: {
+    readonly taskId: string;
+    readonly nodeId: string;
+    readonly state: TaskState;
+    readonly template: string;
+    readonly since: EpochMs;
+  };
+  /** Why it does not run the service's template, as a sentence. Undefined if it does. */
+  readonly reason?: string;
+}

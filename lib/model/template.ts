@@ -1,0 +1,144 @@
+import * as z from 'zod/mini';
+import { canonicalJson, sha256 } from '../hash.ts';
+import { flag, integer, listOf, objectOf, oneOf, recordOf, text } from '../schema.ts';
+import { BOUNDS } from '../settings.ts';
+import { addressText } from './address.ts';
+import { MAX_PORT, PROTOCOLS } from './ports.ts';
+import { resourcesSchema } from './resources.ts';
+
+/**
+ * A template says what the tasks of a service run. It never changes, and is named by its hash. Every agent of the pool can
+ * read it, so it names secrets and holds none. Agents fill in placeholders such as `{{.Task.Slot}}`.
+ */
+
+/** Most bytes of a template's JSON. */
+export const TEMPLATE_BYTES = 256 * 1024;
+
+export const DRIVERS = ['container', 'process'] as const;
+export type DriverName = (typeof DRIVERS)[number];
+
+/** The label by which a node says that its agent has a driver. Its value is `true`. */
+export function driverLabel(driver: DriverName): string {
+  return `berth.driver.${driver}`;
+}
+
+const name = text(1, 256);
+const path = text(1, 4_096);
+const words = listOf(text(0, 131_072), 1_000);
+const pairs = recordOf(name, text(0, 131_072), 1_000, 'texts by name');
+const seconds = z.number({ error: 'seconds' }).check(z.gte(0), z.lte(31_536_000));
+const fileMode = z.optional(integer(0, 0o7777));
+
+export const templateSchema = objectOf({
+  driver: z._default(oneOf(DRIVERS), 'container'),
+  /** Needed for a container. */
+  image: z.optional(text(1, 1_024)),
+  /** A process runs the words of `entrypoint` and then those of `command`, without a shell. */
+  entrypoint: z.optional(words),
+  command: z.optional(words),
+  environment: z._default(pairs, {}),
+  user: z.optional(name),
+  workingDir: z.optional(path),
+  hostname: z.optional(name),
+  labels: z._default(pairs, {}),
+  tty: z._default(flag, false),
+  readOnly: z._default(flag, false),
+  capDrop: z._default(listOf(name, 64), []),
+  /** `published` is a port of the node. Without `hostIp` it is claimed on all addresses of the node. */
+  ports: z._default(
+    listOf(
+      objectOf({
+        published: integer(1, MAX_PORT),
+        target: integer(1, MAX_PORT),
+        protocol: z._default(oneOf(PROTOCOLS), 'tcp'),
+        hostIp: z.optional(addressText),
+      }),
+      BOUNDS.portsPerTask,
+    ),
+    [],
+  ),
+  /** A `volume` with a `source` is a named one, which pins its slot to a node. `size` is in bytes, for `tmpfs`. */
+  mounts: z._default(
+    listOf(
+      objectOf({
+        type: oneOf(['volume', 'bind', 'tmpfs']),
+        source: z.optional(path),
+        target: path,
+        readOnly: z._default(flag, false),
+        size: z.optional(integer(1, Number.MAX_SAFE_INTEGER)),
+      }),
+      64,
+    ),
+    [],
+  ),
+  /** Bridges of the node, which its agent makes. */
+  networks: z._default(listOf(objectOf({ name, aliases: z._default(listOf(name, 16), []) }), 16), []),
+  configs: z._default(listOf(objectOf({ target: path, content: text(0, TEMPLATE_BYTES), mode: fileMode }), 64), []),
+  /** The agent finds each by its name. `target` is an absolute path in the container. */
+  secrets: z._default(listOf(objectOf({ name, target: path, mode: fileMode }), 64), []),
+  healthcheck: z.optional(
+    objectOf({
+      /** The words of a command that runs beside the task. A check by a shell is `/bin/sh`, `-c` and its line. */
+      command: words,
+      intervalSeconds: z._default(seconds, 30),
+      timeoutSeconds: z._default(seconds, 30),
+      retries: z._default(integer(1, 1_000), 3),
+      startPeriodSeconds: z._default(seconds, 0),
+      /** The interval until the first success. */
+      startIntervalSeconds: z._default(seconds, 1),
+    }),
+  ),
+  logging: z.optional(objectOf({ driver: z.optional(name), options: z._default(pairs, {}) })),
+  stopSignal: z._default(name, 'SIGTERM'),
+  stopGraceSeconds: z._default(seconds, 10),
+  /** What each task reserves on its node: `cpu` in thousandths of a core, `memory` in MiB, others such as `gpu` by name. */
+  reservations: z._default(resourcesSchema(BOUNDS.resourcesPerTask), {}),
+  /** What the runtime enforces, in the same units. */
+  limits: z._default(
+    objectOf({
+      cpu: z.optional(integer(1, 1_000_000_000)),
+      memory: z.optional(integer(1, 1_000_000_000)),
+      pids: z.optional(integer(1, 1_000_000_000)),
+    }),
+    {},
+  ),
+  /** Decides nothing. Another value makes another template, and so restarts all tasks. */
+  forced: z.optional(name),
+});
+export type Template = z.output<typeof templateSchema>;
+export type TemplateInput = z.input<typeof templateSchema>;
+
+export const templateHash = z.string().check(z.regex(/^[0-9a-f]{32}$/, { error: 'the hash of a template' }));
+
+export function hashOfTemplate(template: Template): string {
+  return sha256(canonicalJson(template)).toString('hex', 0, 16);
+}
+
+/** What the scheduler tells the agent, and its own later evaluations, in the `payload` of a task. */
+const payloadSchema = z.object({
+  template: templateHash,
+  /** Grows with each task of the slot. */
+  sequence: z.int(),
+  /** Tasks of the slot that have failed in a row before this one. */
+  failures: z.int(),
+  /** The agent waits this long before it starts the task. */
+  delaySeconds: z.number(),
+});
+export type ScheduledPayload = z.output<typeof payloadSchema>;
+
+const PAYLOAD_PREFIX = '#berth ';
+
+/** To a shell the payload is a comment, so an agent that takes it for a command line runs nothing. */
+export function payloadText(payload: ScheduledPayload): string {
+  return `${PAYLOAD_PREFIX}${JSON.stringify(payload)}`;
+}
+
+/** Undefined for the payload of another worker. */
+export function scheduledPayload(payload: string | undefined): ScheduledPayload | undefined {
+  if (!payload?.startsWith(PAYLOAD_PREFIX)) return undefined;
+  try {
+    return payloadSchema.safeParse(JSON.parse(payload.slice(PAYLOAD_PREFIX.length))).data;
+  } catch {
+    return undefined;
+  }
+}

@@ -1,0 +1,22 @@
+import * as z from 'zod/mini';
+import { nodeId, poolName, serviceId } from '../ids.ts';
+import { epochMs } from '../schema.ts';
+
+/**
+ * An evaluation says where to look, never what to do. With `serviceId` it is about that service, and otherwise about the
+ * pool. One that names nothing more makes the scheduler compare the definition with its record.
+ */
+export const evaluationSchema = z.object({
+  pool: poolName,
+  serviceId: z.optional(serviceId),
+  /** Names of slots whose tasks have run, ended or been stopped. */
+  slots: z.optional(z.array(z.string())),
+  /** Nodes that have come or gone, or changed their status, drain, eligibility or profile. */
+  nodes: z.optional(z.array(nodeId)),
+  /** Nodes that have only gained room. */
+  room: z.optional(z.array(nodeId)),
+  /** True to look at all slots, or at all services of the pool. */
+  all: z.optional(z.boolean()),
+  /** The `wakeAt` that this message proves due. */
+  due: z.optional(epochMs),
+});

@@ -1,0 +1,72 @@
+import type * as z from 'zod/mini';
+import type { NodeId, PoolName } from '../ids.ts';
+import type { Account } from '../model/account.ts';
+import type { Definition } from '../model/definition.ts';
+import type { Pool } from '../model/pool.ts';
+import type { Profile } from '../model/profile.ts';
+import type { ServiceRef, Task } from '../model/task.ts';
+import type { Template } from '../model/template.ts';
+import type { PlanInput } from '../plan-applier/plan.ts';
+import type { PlanResult } from '../plan-applier/result.ts';
+import type { Clock, EpochMs } from '../time.ts';
+import type { evaluationSchema } from './evaluation.ts';
+import type { Blocked, SchedulerRecord } from './record.ts';
+
+export type Evaluation = z.output<typeof evaluationSchema>;
+
+/** A node of a snapshot. */
+export type SchedulerNode = Omit<Account, 'taken'> & Pick<Profile, 'labels' | 'addresses'>;
+
+export interface SchedulerSnapshot extends Pick<Pool, 'index' | 'settings' | 'removedServices'> {
+  readonly nodes: readonly SchedulerNode[];
+}
+
+/** The reads and writes of the scheduler. Every read is consistent, and every failure is a store error. */
+export interface SchedulerStore {
+  /** One request. Throws PermanentError if an item is damaged. */
+  readService(
+    ref: ServiceRef,
+  ): Promise<{ readonly definition: Definition | undefined; readonly record: SchedulerRecord | undefined }>;
+  /** No request after the first for a hash. */
+  readTemplate(pool: PoolName, hash: string): Promise<Template | undefined>;
+  /** Damaged items are left out. */
+  readDefinitions(pool: PoolName): Promise<Definition[]>;
+  readBlocked(pool: PoolName): Promise<Blocked[]>;
+  /**
+   * Stores `record` if the stored one has the version `before`; undefined means none. Answers false otherwise. `blocked`
+   * is written in the same transaction: null deletes it, and undefined leaves it.
+   */
+  writeRecord(
+    ref: ServiceRef,
+    record: SchedulerRecord,
+    before: number | undefined,
+    blocked?: Blocked | null,
+  ): Promise<boolean>;
+  /** Deletes the definition, if it still has this version, with its record and what is blocked. */
+  deleteService(definition: Definition): Promise<boolean>;
+  /** One request for each name (`slotNameOf`). A slot that has a damaged task is answered as `damaged`. */
+  readSlots(pool: PoolName, names: readonly string[]): Promise<Map<string, readonly Task[] | 'damaged'>>;
+  /** The tasks of a node that have not ended, of all workers; none if the node is gone. */
+  readTasksOfNode(pool: PoolName, node: NodeId): Promise<readonly Task[]>;
+  /** Refreshes the cached snapshot, and reads `nodes` again in any case. Undefined if there is no such pool. */
+  snapshot(
+    pool: PoolName,
+    options?: { readonly atLeast?: number; readonly nodes?: readonly string[] },
+  ): Promise<SchedulerSnapshot | undefined>;
+  /** Sends a plan, and waits. Undefined if it has no result after `waitMs`; it may take effect later. Keeps the order of calls. */
+  submit(plan: PlanInput, waitMs: number): Promise<PlanResult | undefined>;
+  /** Queues an evaluation, at once or after up to 900 seconds. It arrives at least once. */
+  send(evaluation: Evaluation, delaySeconds?: number): Promise<void>;
+}
+
+export interface SchedulerContext {
+  readonly store: SchedulerStore;
+  readonly clock: Clock;
+  /** No new round begins after this time. */
+  readonly deadline: EpochMs;
+  readonly random: () => number;
+  /** A random id for a plan or a task. */
+  readonly newId: () => string;
+  /** Tells the log what was decided. */
+  readonly log: (message: string, fields: Readonly<Record<string, unknown>>) => void;
+}

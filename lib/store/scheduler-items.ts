@@ -1,0 +1,73 @@
+import { restored, withAdditions } from '../additions.ts';
+import type { PoolName } from '../ids.ts';
+import { type Definition, definitionSchema } from '../model/definition.ts';
+import type { ServiceRef } from '../model/task.ts';
+import { type Template, templateSchema } from '../model/template.ts';
+import { type Blocked, blockedSchema, recordSchema, type SchedulerRecord } from '../scheduler/record.ts';
+import type { Item } from './dynamo.ts';
+import { fromItem } from './stored.ts';
+
+/**
+ * The items of the Scheduler table. Each kind has a partition for each pool, so that agents can be allowed the templates
+ * of their pool and nothing else.
+ */
+
+export const SCHEDULER_KINDS = ['definitions', 'templates', 'records', 'blocked'] as const;
+export type SchedulerKind = (typeof SCHEDULER_KINDS)[number];
+
+export interface SchedulerKey {
+  readonly poolKind: string;
+  /** The id of a service, or the hash of a template. */
+  readonly name: string;
+}
+
+export function schedulerPartition(pool: PoolName, kind: SchedulerKind): string {
+  return `${pool}#${kind}`;
+}
+
+export function schedulerKey(pool: PoolName, kind: SchedulerKind, name: string): SchedulerKey {
+  return { poolKind: schedulerPartition(pool, kind), name };
+}
+
+export function definitionItem(definition: Definition): Item {
+  return { ...restored(definition), ...schedulerKey(definition.pool, 'definitions', definition.serviceId) };
+}
+
+/** Throws PermanentError if the item is damaged, like the other readers here. */
+export function definitionFromItem({ poolKind: _partition, name, ...item }: Item): Definition {
+  return withAdditions(fromItem(definitionSchema, item, `definition of service ${String(name)}`), item);
+}
+
+/** As one text, since the names of variables and labels are the user's. */
+export function templateItem(pool: PoolName, hash: string, template: Template): Item {
+  return { ...schedulerKey(pool, 'templates', hash), json: JSON.stringify(template) };
+}
+
+export function templateFromItem({ name, json }: Item): Template {
+  return fromItem(templateSchema, parsedOrInvalid(json), `template ${String(name)}`);
+}
+
+function parsedOrInvalid(json: unknown): Item {
+  try {
+    return JSON.parse(String(json));
+  } catch {
+    // No schema accepts this, so the error names the template.
+    return [];
+  }
+}
+
+export function recordItem({ pool, serviceId }: ServiceRef, record: SchedulerRecord): Item {
+  return { ...restored(record), ...schedulerKey(pool, 'records', serviceId) };
+}
+
+export function recordFromItem({ poolKind: _partition, name, ...item }: Item): SchedulerRecord {
+  return withAdditions(fromItem(recordSchema, item, `record of service ${String(name)}`), item);
+}
+
+export function blockedItem(pool: PoolName, blocked: Blocked): Item {
+  return { ...blocked, ...schedulerKey(pool, 'blocked', blocked.serviceId) };
+}
+
+export function blockedFromItem(item: Item): Blocked {
+  return fromItem(blockedSchema, item, `blocked slots of service ${String(item.name)}`);
+}

@@ -1,0 +1,105 @@
+import {
+  type DynamoDBDocumentClient,
+  PutCommand,
+  TransactWriteCommand,
+  type TransactWriteItem,
+} from '@aws-sdk/lib-dynamodb';
+import { abortable } from '../aws/requests.ts';
+import { ConflictError, RetryError } from '../errors.ts';
+import type { PoolName } from '../ids.ts';
+import type { Template } from '../model/template.ts';
+import type { SchedulerStore } from '../scheduler/ports.ts';
+import { batchReadTable } from './batch-read.ts';
+import type { Item } from './dynamo.ts';
+import { cancellationReasons, storeError } from './errors.ts';
+import { unlessDamaged } from './node-reads.ts';
+import { queried } from './pages.ts';
+import {
+  blockedFromItem,
+  blockedItem,
+  definitionFromItem,
+  recordFromItem,
+  recordItem,
+  type SchedulerKind,
+  schedulerKey,
+  schedulerPartition,
+  templateFromItem,
+} from './scheduler-items.ts';
+import { unchanged } from './writes.ts';
+
+export interface SchedulerTable {
+  readonly dynamo: DynamoDBDocumentClient;
+  readonly table: string;
+  readonly signal?: AbortSignal | undefined;
+  /** Templates that were read, by pool and hash. They never change. */
+  readonly templates: Map<string, Template>;
+}
+
+/** Templates that a process keeps. Each may have 256 KiB. */
+const KEPT_TEMPLATES = 200;
+
+export type SchedulerItems = Pick<
+  SchedulerStore,
+  'readService' | 'readTemplate' | 'readDefinitions' | 'readBlocked' | 'writeRecord' | 'deleteService'
+>;
+
+/** The reads and writes of the Scheduler table. */
+export function schedulerItems(db: SchedulerTable): SchedulerItems {
+  const { table: TableName, templates } = db;
+  const all = async <T>(pool: PoolName, kind: SchedulerKind, parse: (item: Item) => T): Promise<T[]> => {
+    const items = await queried(db, TableName, ['poolKind', schedulerPartition(pool, kind)]);
+    return items.flatMap((item) => unlessDamaged(parse, item) ?? []);
+  };
+  return {
+    async readService({ pool, serviceId }) {
+      const keys = [schedulerKey(pool, 'definitions', serviceId), schedulerKey(pool, 'records', serviceId)];
+      const items = await batchReadTable(db, TableName, keys);
+      const [definition, record] = keys.map(({ poolKind }) => items.find((item) => item.poolKind === poolKind));
+      return { definition: definition && definitionFromItem(definition), record: record && recordFromItem(record) };
+    },
+    async readTemplate(pool, hash) {
+      const name = `${pool}#${hash}`;
+      if (templates.has(name)) return templates.get(name);
+      const [item] = await batchReadTable(db, TableName, [schedulerKey(pool, 'templates', hash)]);
+      if (!item) return undefined;
+      const template = templateFromItem(item);
+      if (templates.size >= KEPT_TEMPLATES) templates.clear();
+      templates.set(name, template);
+      return template;
+    },
+    readDefinitions: (pool) => all(pool, 'definitions', definitionFromItem),
+    readBlocked: (pool) => all(pool, 'blocked', blockedFromItem),
+    writeRecord(ref, record, before, blocked) {
+      const Put = { TableName, Item: recordItem(ref, record), ...unchanged('name', before ?? 0) };
+      if (blocked === undefined) return isWritten(db.dynamo.send(new PutCommand(Put), abortable(db.signal)));
+      const Key = schedulerKey(ref.pool, 'blocked', ref.serviceId);
+      const beside = blocked
+        ? { Put: { TableName, Item: blockedItem(ref.pool, blocked) } }
+        : { Delete: { TableName, Key } };
+      return transact(db, [{ Put }, beside]);
+    },
+    deleteService: ({ pool, serviceId, version }) =>
+      transact(db, [
+        { Delete: { TableName, Key: schedulerKey(pool, 'definitions', serviceId), ...unchanged('name', version) } },
+        { Delete: { TableName, Key: schedulerKey(pool, 'records', serviceId) } },
+        { Delete: { TableName, Key: schedulerKey(pool, 'blocked', serviceId) } },
+      ]),
+  };
+}
+
+function transact({ dynamo, signal }: SchedulerTable, TransactItems: TransactWriteItem[]): Promise<boolean> {
+  return isWritten(dynamo.send(new TransactWriteCommand({ TransactItems }), abortable(signal)));
+}
+
+/** False if a condition has failed. A write that has merely met another one is to be tried again. */
+async function isWritten(request: Promise<unknown>): Promise<boolean> {
+  try {
+    await request;
+    return true;
+  } catch (error) {
+    const codes = cancellationReasons(error)?.map(({ Code }) => Code) ?? [(error as Error).name];
+    if (codes.some((code) => code?.startsWith('ConditionalCheckFailed'))) return false;
+    const failure = storeError(error);
+    throw failure instanceof ConflictError ? new RetryError(failure.message, { cause: error }) : failure;
+  }
+}

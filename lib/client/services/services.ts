@@ -27,6 +27,7 @@ import type { Connection } from '../connection.ts';
 import { poolShards, readPool } from '../operator/pools.ts';
 import { pause, retrying } from '../retrying.ts';
 import { scanned } from '../scan.ts';
+import { markRemoved } from '../scheduled/definitions.ts';
 import { systemTime } from '../system-time.ts';
 
 /** The outcome of setting a service or the cluster's limit. */
@@ -40,7 +41,7 @@ export interface LimitChange<T> {
  * The service as it is set. Undefined if it never was, or if its record cannot be read and must be set anew. A removed
  * service has `removedAt`.
  */
-async function readService(connection: Connection, ref: ServiceRef): Promise<Service | undefined> {
+export async function readService(connection: Connection, ref: ServiceRef): Promise<Service | undefined> {
   const item = await readRecord(connection, serviceKeyOf(ref));
   return item && serviceIn(item);
 }
@@ -189,6 +190,7 @@ function mayKeepLess(spec: ServiceSpec, before: Service, clusterLimit: number | 
 export async function removeService(connection: Connection, ref: ServiceRef): Promise<string> {
   const before = await readService(connection, ref);
   await poolShards(connection, ref.pool);
+  await markRemoved(connection, ref);
   const now = systemTime(connection);
   const removalId = ulid();
   const service: Service = {

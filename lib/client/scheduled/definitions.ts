@@ -1,0 +1,109 @@
+import { PutCommand } from '@aws-sdk/lib-dynamodb';
+import { BerthError, BugError } from '../../errors.ts';
+import type { PoolName } from '../../ids.ts';
+import type { Definition } from '../../model/definition.ts';
+import type { ServiceRef } from '../../model/task.ts';
+import type { Template } from '../../model/template.ts';
+import {
+  definitionFromItem,
+  definitionItem,
+  schedulerKey,
+  templateItem,
+} from '../../store/scheduler-items.ts';
+import { type SchedulerItems, schedulerItems } from '../../store/scheduler-table.ts';
+import { unchanged } from '../../store/writes.ts';
+import { batchGet } from '../batch-get.ts';
+import { type Connection, NoSchedulerError } from '../connection.ts';
+import { retrying } from '../retrying.ts';
+import { systemTime } from '../system-time.ts';
+
+/** Thrown when the scheduler has no definition of a service. */
+export class ServiceNotFoundError extends BerthError {
+  static override readonly brand = 'ServiceNotFoundError';
+  override readonly name = 'ServiceNotFoundError';
+
+  constructor({ pool, serviceId }: ServiceRef) {
+    super(
+      `the scheduler has no service ${serviceId} in pool ${pool}; a service of a file is named STACK_SERVICE (berth service status --pool ${pool} lists them)`,
+    );
+  }
+}
+
+/** Thrown when a service cannot be changed in the way that was asked for. */
+export class ServiceChangeError extends BerthError {
+  static override readonly brand = 'ServiceChangeError';
+  override readonly name = 'ServiceChangeError';
+}
+
+/** Reads the Scheduler table. Throws NoSchedulerError if there is none. */
+export async function reading<T>(connection: Connection, read: (items: SchedulerItems) => Promise<T>): Promise<T> {
+  const items = schedulerItems({ dynamo: connection.dynamo, table: connection.schedulerTable(), templates: new Map() });
+  return ofTable(retrying(() => read(items)));
+}
+
+async function ofTable<T>(request: Promise<T>): Promise<T> {
+  try {
+    return await request;
+  } catch (error) {
+    const isMissing = error instanceof BugError && error.message.startsWith('ResourceNotFoundException');
+    throw isMissing ? new NoSchedulerError({ cause: error }) : error;
+  }
+}
+
+export async function readDefinition(connection: Connection, ref: ServiceRef): Promise<Definition | undefined> {
+  const key = schedulerKey(ref.pool, 'definitions', ref.serviceId);
+  const [item] = await ofTable(batchGet(connection, connection.schedulerTable(), [key]));
+  return item && definitionFromItem(item);
+}
+
+/** A template that is written again is the same, so there is no condition. */
+export async function writeTemplate(
+  { dynamo, schedulerTable }: Connection,
+  pool: PoolName,
+  hash: string,
+  template: Template,
+): Promise<void> {
+  const command = new PutCommand({ TableName: schedulerTable(), Item: templateItem(pool, hash, template) });
+  await retrying(() => dynamo.send(command));
+}
+
+export type DefinitionFields = Omit<Definition, 'version' | 'changedAt'>;
+
+/** Undefined if the stored definition is no longer `before`. The table's stream tells the scheduler. */
+export function writeDefinition(
+  connection: Connection,
+  fields: DefinitionFields,
+  before: Definition | undefined,
+): Promise<Definition | undefined> {
+  const changedAt = systemTime(connection);
+  const definition = { ...fields, version: before ? before.version + 1 : changedAt, changedAt };
+  const command = new PutCommand({
+    TableName: connection.schedulerTable(),
+    Item: definitionItem(definition),
+    ...unchanged('name', before?.version ?? 0),
+  });
+  return retrying(async () => {
+    try {
+      await connection.dynamo.send(command);
+      return definition;
+    } catch (error) {
+      if (error instanceof Error && error.name === 'ConditionalCheckFailedException') return undefined;
+      throw error;
+    }
+  });
+}
+
+/**
+ * Marks the definition of a service as removed, if it has one. Removing a service needs neither the scheduler nor the right
+ * to read its table, which a role with the policy of an earlier release lacks.
+ */
+export async function markRemoved(connection: Connection, ref: ServiceRef): Promise<void> {
+  for (;;) {
+    const before = await readDefinition(connection, ref).catch((error: unknown) => {
+      if (error instanceof NoSchedulerError || (error instanceof BugError && error.denied)) return undefined;
+      throw error;
+    });
+    if (!before || before.removed) return;
+    if (await writeDefinition(connection, { ...before, removed: true }, before)) return;
+  }
+}

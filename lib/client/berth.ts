@@ -36,6 +36,7 @@ import { changePool, type PoolChange, readPools, registerPool } from './operator
 import { queueMessages } from './operator/queue-messages.ts';
 import { registerNodes } from './operator/register-nodes.ts';
 import { type RemoveNodeOptions, removeNode } from './operator/remove-node.ts';
+import { type SchedulerCalls, schedulerCalls } from './scheduled/calls.ts';
 import {
   type LimitChange,
   readHistoryLimit,
@@ -187,7 +188,7 @@ export type AgentCalls = PoollessReport &
  * Berth for a worker, an agent or an operator's script. Every call is safe beside a running applier and may be
  * repeated. Invalid input throws InvalidInputError with the path of each problem, before anything is sent.
  */
-export interface Berth extends WorkerCalls, AgentCalls, OperatorCalls, HistoryCalls {
+export interface Berth extends WorkerCalls, AgentCalls, OperatorCalls, HistoryCalls, SchedulerCalls {
   /** Closes the connections. */
   close(): void;
 }
@@ -204,8 +205,10 @@ export function connect(options: ConnectOptions = {}): Berth {
 export function berthOver(connection: Connection): Berth {
   const noded = (node: string) => parsed(nodeId, node, 'the id of the node');
   const agent = agentCalls(connection);
+  const worker = workerCalls(connection);
   return {
-    ...workerCalls(connection),
+    ...worker,
+    ...schedulerCalls({ connection, worker }),
     ...agent,
     reportTask: reportTaskOf(connection, agent.reportTask),
 

@@ -5,8 +5,10 @@ export type { Eligibility, NodeSpecInput, NodeStatus } from '../model/node.ts';
 export type { OpenPlan, Pool, PoolSettings, PoolSpecInput } from '../model/pool.ts';
 export type { NodeEvent } from '../model/profile.ts';
 export type { Resources } from '../model/resources.ts';
+export type { ServiceCondition, ServiceStatus, SlotStatus } from '../model/service-status.ts';
 export type { Task } from '../model/task.ts';
 export type { DesiredState, TaskState } from '../model/task-states.ts';
+export type { TemplateInput } from '../model/template.ts';
 export type { PlanInput } from '../plan-applier/plan.ts';
 export type { PlanResult } from '../plan-applier/result.ts';
 export { InvalidInputError, type Problem } from '../schema.ts';
@@ -23,7 +25,7 @@ export {
   type HistoryCalls,
   type OperatorCalls,
 } from './berth.ts';
-export type { ConnectOptions } from './connection.ts';
+export { type ConnectOptions, NoSchedulerError } from './connection.ts';
 export type {
   AuditReport,
   DeadLetters,
@@ -49,6 +51,11 @@ export type { OpenPlanState, ResumeOptions } from './operator/open-plans.ts';
 export { type PoolChange, PoolNotFoundError, PoolShardsError } from './operator/pools.ts';
 export { MachineInOtherPoolError } from './operator/register-nodes.ts';
 export { NodeHoldsTasksError, type RemoveNodeOptions } from './operator/remove-node.ts';
+export type { Applied, ApplyOptions, ServiceChange } from './scheduled/apply.ts';
+export type { SchedulerCalls } from './scheduled/calls.ts';
+export { ServiceChangeError, ServiceNotFoundError } from './scheduled/definitions.ts';
+export type { FieldChange } from './scheduled/difference.ts';
+export type { ScheduledServiceInput } from './scheduled/spec.ts';
 export type { LimitChange, ServicesOptions, SetServiceOptions } from './services/services.ts';
 export { SweepFailedError, SweepStalledError, SweepTimeoutError, type SweepWaitOptions } from './services/sweeps.ts';
 export type { SlotHistory, TaskVerdict } from './services/task-history.ts';

@@ -1,9 +1,11 @@
+import { ulid } from 'ulid';
 import { additionsOf } from '../../additions.ts';
 import type { PoolName, ServiceId } from '../../ids.ts';
 import { type Definition, isJob, policySchema, SCHEDULER_EVAL_SUFFIX } from '../../model/definition.ts';
 import type { Pool, PoolSettingsInput } from '../../model/pool.ts';
 import { isLive } from '../../model/task.ts';
 import { hashOfTemplate, type Template } from '../../model/template.ts';
+import { HEARTBEAT_DEFAULTS } from '../../reporter-settings.ts';
 import { InvalidInputError, parsed } from '../../schema.ts';
 import type { Connection } from '../connection.ts';
 import { PoolNotFoundError, readPool, registerPool } from '../operator/pools.ts';
@@ -80,7 +82,9 @@ export async function apply(
   options: ApplyOptions = {},
 ): Promise<Applied> {
   const { connection } = client;
-  const services = parsed(scheduledServicesSchema, input, 'the list of services');
+  const services = parsed(scheduledServicesSchema, input, 'the list of services').map((service) =>
+    options.force ? { ...service, template: { ...service.template, forced: ulid() } } : service,
+  );
   const stacks = new Set(services.flatMap(({ stack }) => stack ?? []));
   if (options.prune && stacks.size === 0) {
     throw new InvalidInputError('the list of services', [{ path: '', message: 'prune needs a service with a stack' }]);
@@ -90,13 +94,12 @@ export async function apply(
     if (options.create && error instanceof PoolNotFoundError) return undefined;
     throw error;
   });
-  const forced = options.force ? crypto.randomUUID() : undefined;
   // Every service is judged before the first is written.
   const steps: Step[] = [];
   for (const service of services) {
     const before = defined.find(({ serviceId }) => serviceId === service.serviceId);
     if (pool && !before) await refuseForeign(client, pool, service.serviceId);
-    steps.push(await stepOf(connection, name, service, before, forced));
+    steps.push(await stepOf(connection, name, service, before));
   }
   const pruned = defined.filter(
     ({ serviceId, stack, removed }) =>
@@ -107,7 +110,7 @@ export async function apply(
     if (!pool) await registerPool(connection, { pool: name, settings: NEW_POOL });
     // A service that was renamed needs the ports of its earlier self.
     for (const { serviceId } of pruned) await removeService(connection, { pool: name, serviceId });
-    for (const step of steps) await carryOut(connection, step, forced, options);
+    for (const step of steps) await carryOut(connection, step, options);
   }
   const removals = pruned.map(
     ({ serviceId }): ServiceChange => ({ serviceId, action: 'remove', replacesTasks: false, fields: [] }),
@@ -130,7 +133,6 @@ async function stepOf(
   pool: PoolName,
   service: ScheduledService,
   before: Definition | undefined,
-  forced: string | undefined,
 ): Promise<Step> {
   const { serviceId } = service;
   const live = before?.removed ? undefined : before;
@@ -141,7 +143,7 @@ async function stepOf(
   }
   const old = live && (await reading(connection, (items) => items.readTemplate(pool, live.template)));
   // The mark of an earlier `force` stays, or the next call would replace the tasks once more.
-  const mark = forced ?? service.template.forced ?? old?.forced;
+  const mark = service.template.forced ?? old?.forced;
   const template = { ...service.template, ...(mark === undefined ? {} : { forced: mark }) };
   const hash = hashOfTemplate(template);
   const isSame = hash === live?.template;
@@ -165,19 +167,14 @@ function comparable(definition: DefinitionFields, template: Template | undefined
 }
 
 /** The definition comes last, since it starts the scheduler. A call that was interrupted can be repeated. */
-async function carryOut(
-  connection: Connection,
-  first: Step,
-  forced: string | undefined,
-  { onWait }: ApplyOptions,
-): Promise<void> {
+async function carryOut(connection: Connection, first: Step, { onWait }: ApplyOptions): Promise<void> {
   for (let step = first; ; ) {
     const { service, before, after, template, change } = step;
     await setRetention(connection, after, () => onWait?.(after.serviceId));
     if (change.action === 'unchanged') return;
     await writeTemplate(connection, after.pool, after.template, template);
     if (await writeDefinition(connection, after, before)) return;
-    step = await stepOf(connection, after.pool, service, await readDefinition(connection, after), forced);
+    step = await stepOf(connection, after.pool, service, await readDefinition(connection, after));
   }
 }
 
@@ -204,7 +201,7 @@ async function poolWarnings({ worker }: Scheduled, { pool, settings }: Pool): Pr
   }
   const count = (await worker.snapshot(pool)).nodes.filter(({ status }) => status !== 'down').length;
   const share = Math.ceil(100 / count);
-  if (count < 2 || share <= (settings.maxLostPercent ?? 40)) return [];
+  if (count < 2 || share <= (settings.maxLostPercent ?? HEARTBEAT_DEFAULTS.maxLostPercent)) return [];
   return [
     `pool ${pool} takes one dead node of its ${count} for an outage, and does not replace its tasks; run: berth pool set ${pool} --max-lost ${share}`,
   ];

@@ -4,12 +4,7 @@ import type { PoolName } from '../../ids.ts';
 import type { Definition } from '../../model/definition.ts';
 import type { ServiceRef } from '../../model/task.ts';
 import type { Template } from '../../model/template.ts';
-import {
-  definitionFromItem,
-  definitionItem,
-  schedulerKey,
-  templateItem,
-} from '../../store/scheduler-items.ts';
+import { definitionFromItem, definitionItem, schedulerKey, templateItem } from '../../store/scheduler-items.ts';
 import { type SchedulerItems, schedulerItems } from '../../store/scheduler-table.ts';
 import { unchanged } from '../../store/writes.ts';
 import { batchGet } from '../batch-get.ts';

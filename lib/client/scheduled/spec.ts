@@ -51,7 +51,8 @@ function* templateFaults(template: Template): Generator<Fault> {
   if (driver === 'container' && image === undefined) {
     yield [['image'], 'a container needs an image, which Berth does not build: push one, and name it'];
   }
-  if (driver === 'process' && entrypoint.length + command.length === 0) yield [['command'], 'a process needs a command'];
+  if (driver === 'process' && entrypoint.length + command.length === 0)
+    yield [['command'], 'a process needs a command'];
   if (driver === 'process' && Object.values(limits).some((limit) => limit !== undefined)) {
     yield [['limits'], 'nothing enforces limits on a process: use reservations, or a container'];
   }

@@ -1,0 +1,130 @@
+import { afterAll, beforeAll, expect, it } from 'vitest';
+import { type BerthBed, startBerthBed } from '../../../test/beds/berth.ts';
+import { sweepWaiting } from '../../../test/beds/sweep-waiting.ts';
+import { faultyBerth } from '../../../test/doubles/faulty-berth.ts';
+import { newPool } from '../../../test/task-reporter/pool.ts';
+import type { ServiceRef } from '../../model/task.ts';
+import { connect, NoSchedulerError, PoolNotFoundError, type ScheduledServiceInput } from '../index.ts';
+import { readDefinition } from './definitions.ts';
+
+let bed: BerthBed;
+beforeAll(async () => {
+  bed = await startBerthBed();
+});
+afterAll(() => bed.stop());
+
+const api = (more: Partial<ScheduledServiceInput> = {}): ScheduledServiceInput => ({
+  serviceId: 'api',
+  template: { image: 'api:1', environment: { A: '1', B: '2' } },
+  ...more,
+});
+const defined = (pool: string, serviceId = 'api') => readDefinition(bed.connection, { pool, serviceId } as ServiceRef);
+
+function countingWrites() {
+  const writes: string[] = [];
+  const { berth } = faultyBerth(bed, ({ name }) => void (/Put|Update|Transact/.test(name) && writes.push(name)));
+  return { berth, writes };
+}
+
+it('writes nothing for a service that returns with reordered variables, nor in a dry run', async () => {
+  const { pool } = await newPool(bed);
+  expect((await bed.berth.apply(pool, [api()])).changes).toMatchObject([{ action: 'create' }]);
+  const { berth, writes } = countingWrites();
+  const again = await berth.apply(pool, [api({ template: { environment: { B: '2', A: '1' }, image: 'api:1' } })]);
+  const dry = await berth.apply(pool, [api({ replicas: 2 })], { dryRun: true });
+  await berth.apply('missing', [api()], { dryRun: true, create: true });
+  expect([again, dry].map(({ changes }) => changes[0]?.action)).toEqual(['unchanged', 'update']);
+  expect(writes).toEqual([]);
+});
+
+it('answers the difference without the values of variables', async () => {
+  const { pool } = await newPool(bed);
+  await bed.berth.apply(pool, [api()]);
+  const template = { image: 'api:2', environment: { A: 'hunter2', C: 'hunter3' } };
+  const { changes } = await bed.berth.apply(pool, [api({ replicas: 3, template })]);
+  expect(changes[0]).toMatchObject({ action: 'update', replacesTasks: true });
+  expect(changes[0]?.fields).toEqual([
+    { path: 'replicas', change: 'changed', from: '1', to: '3' },
+    { path: 'template.environment.A', change: 'changed' },
+    { path: 'template.environment.B', change: 'removed' },
+    { path: 'template.environment.C', change: 'added' },
+    { path: 'template.image', change: 'changed', from: '"api:1"', to: '"api:2"' },
+  ]);
+});
+
+it('runs a job again by force, once, and keeps its history settings', async () => {
+  const { pool } = await newPool(bed);
+  await bed.berth.setService({ pool, serviceId: 'api', mode: 'replicated', historyLimit: 9 });
+  const job = api({ mode: 'replicated-job', restart: { maxAttempts: 2 } });
+  await bed.berth.apply(pool, [job]);
+  await bed.berth.apply(pool, [job], { force: true });
+  expect((await bed.berth.apply(pool, [job])).changes[0]?.action).toBe('unchanged');
+  expect(await defined(pool)).toMatchObject({ run: 2 });
+  expect((await bed.berth.services()).find((service) => service.pool === pool)).toMatchObject({
+    mode: 'replicated-job',
+    restartMaxAttempts: 2,
+    jobIteration: 2,
+    historyLimit: 9,
+  });
+});
+
+it('builds on a change that somebody makes just before its write', async () => {
+  const { pool } = await newPool(bed);
+  await bed.berth.apply(pool, [api()]);
+  let between: Awaited<ReturnType<typeof defined>>;
+  const meanwhile = async () => {
+    await bed.berth.apply(pool, [api({ template: { image: 'api:2' } })]);
+    between = await defined(pool);
+  };
+  const faults = [{ meanwhile }];
+  const { berth } = faultyBerth(bed, ({ name }) => (name === 'PutItem' ? faults.pop() : undefined));
+  await berth.apply(pool, [api({ template: { image: 'api:3' } })]);
+  expect(await defined(pool)).toMatchObject({ run: 3, previousTemplate: between?.template });
+});
+
+it("applies nothing if one service is another worker's, changes its mode or could never run", async () => {
+  const p = await newPool(bed);
+  await p.place([1]);
+  await bed.berth.apply(p.pool, [api()]);
+  const { berth, writes } = countingWrites();
+  const beside = (service: ScheduledServiceInput) => berth.apply(p.pool, [api({ serviceId: 'first' }), service]);
+  await expect(beside(api({ serviceId: 'web' }))).rejects.toThrow('belongs to another worker');
+  await expect(beside(api({ mode: 'global' }))).rejects.toThrow('cannot become global');
+  await expect(beside(api({ template: {} }))).rejects.toThrow('[1].template.image: a container needs an image');
+  await expect(beside(api({ serviceId: 'first' }))).rejects.toThrow('listed twice');
+  expect(writes).toEqual([]);
+});
+
+it('prunes its own stack only, and defines a removed service again', async () => {
+  const { pool } = await newPool(bed);
+  const [a, b, c] = [api({ stack: 's' }), api({ serviceId: 'b', stack: 's' }), api({ serviceId: 'c', stack: 't' })];
+  await bed.berth.apply(pool, [a, b, c]);
+  const { changes } = await bed.berth.apply(pool, [a], { prune: true });
+  expect(changes.map(({ serviceId, action }) => `${action} ${serviceId}`)).toEqual(['unchanged api', 'remove b']);
+  expect([(await defined(pool, 'b'))?.removed, (await defined(pool, 'c'))?.removed]).toEqual([true, undefined]);
+  await sweepWaiting(bed);
+  expect((await bed.berth.apply(pool, [b])).changes[0]?.action).toBe('create');
+  expect((await defined(pool, 'b'))?.removed).toBeUndefined();
+});
+
+it('creates a pool that notices dead nodes, and warns of one that does not', async () => {
+  await expect(bed.berth.apply('made', [api()])).rejects.toThrow(PoolNotFoundError);
+  expect(await bed.berth.apply('made', [api()], { create: true })).toMatchObject({ createdPool: true });
+  expect((await bed.berth.pool('made')).settings).toMatchObject({ heartbeatSeconds: 90, orphanAfterSeconds: 3_600 });
+  await bed.berth.registerNodes(['a', 'b'].map((nodeId) => ({ pool: 'made', nodeId, capacity: { cpu: 1 } })));
+  const warnings = async () => (await bed.berth.apply('made', [api()])).warnings.join();
+  expect(await warnings()).toBe('');
+  await bed.berth.changePool('made', { maxLostPercent: null });
+  expect(await warnings()).toContain('--max-lost 50');
+  await bed.berth.changePool('made', { heartbeatSeconds: null });
+  expect(await warnings()).toContain('--heartbeat');
+});
+
+it.each([undefined, 'not-deployed'])('removes a service although the Scheduler table is %s', async (table) => {
+  const { pool } = await newPool(bed);
+  const berth = connect({ env: { ...bed.env, BERTH_TABLE_SCHEDULER: table } });
+  await expect(berth.apply(pool, [api()])).rejects.toThrow(NoSchedulerError);
+  await berth.removeService(pool, 'api');
+  expect((await berth.pool(pool)).removedServices).toEqual(['api']);
+  berth.close();
+});

@@ -1,9 +1,12 @@
 import type * as z from 'zod/mini';
 import { nodeId, poolName } from '../../ids.ts';
 import type { taskRefSchema } from '../../model/task.ts';
+import { type Template, templateHash } from '../../model/template.ts';
 import { parsed } from '../../schema.ts';
+import { schedulerItems } from '../../store/scheduler-table.ts';
 import type { ReportInput } from '../../task-reporter/report.ts';
 import type { Connection } from '../connection.ts';
+import { retrying } from '../retrying.ts';
 import { sendReports } from './send-reports.ts';
 import { type AgentTasks, type TasksOfOptions, tasksOf } from './tasks-of.ts';
 
@@ -34,9 +37,15 @@ export interface AgentCalls {
    * NodeNotFoundError.
    */
   tasksOf(pool: string, node: string, options?: TasksOfOptions): Promise<AgentTasks>;
+  /**
+   * What the scheduler's tasks with this hash in their payload run. Undefined if the pool has no such template. A template
+   * never changes, so it is read once. Needs `BERTH_TABLE_SCHEDULER`, or throws NoSchedulerError.
+   */
+  template(pool: string, hash: string): Promise<Template | undefined>;
 }
 
 export function agentCalls(connection: Connection): AgentCalls {
+  const templates = new Map<string, Template>();
   return {
     report: (pool, node, reports = [], options = {}) =>
       sendReports(connection, { pool, nodeId: node, reports }, options.signal),
@@ -54,6 +63,12 @@ export function agentCalls(connection: Connection): AgentCalls {
     async tasksOf(pool, node, options) {
       const name = parsed(poolName, pool, 'the name of the pool');
       return tasksOf(connection, name, parsed(nodeId, node, 'the id of the node'), options);
+    },
+    async template(pool, hash) {
+      const name = parsed(poolName, pool, 'the name of the pool');
+      const checked = parsed(templateHash, hash, 'the hash');
+      const items = schedulerItems({ dynamo: connection.dynamo, table: connection.schedulerTable(), templates });
+      return retrying(() => items.readTemplate(name, checked));
     },
   };
 }

@@ -1,0 +1,25 @@
+/** Lets one loop sleep until it is needed. A ring while the loop is awake ends its next sleep at once. */
+export class Bell {
+  #hasRung = false;
+  #wake: (() => void) | undefined;
+
+  readonly ring = (): void => {
+    this.#hasRung = true;
+    this.#wake?.();
+  };
+
+  async sleep(ms: number, signal?: AbortSignal): Promise<void> {
+    await new Promise<void>((resolve) => {
+      const wake = (): void => {
+        clearTimeout(timer);
+        signal?.removeEventListener('abort', wake);
+        this.#wake = undefined;
+        resolve();
+      };
+      const timer = setTimeout(wake, this.#hasRung || signal?.aborted ? 0 : Math.max(ms, 0));
+      signal?.addEventListener('abort', wake);
+      this.#wake = wake;
+    });
+    this.#hasRung = false;
+  }
+}

@@ -1,0 +1,177 @@
+import type { ReportInput, Task } from '../client/index.ts';
+import { groupBy } from '../group-by.ts';
+import { compareStates } from '../model/task-states.ts';
+import { scheduledPayload } from '../model/template.ts';
+import { AGENT } from './options.ts';
+import type { End, Sighting, TaskRecord } from './record.ts';
+
+/** The decisions of an agent, from data to data. */
+
+export type Step =
+  | { readonly do: 'wait'; readonly until?: number }
+  | { readonly do: 'load' | 'prepare' | 'start' | 'check' | 'kill' }
+  | { readonly do: 'adopt'; readonly handle: string }
+  | { readonly do: 'signal' | 'finish'; readonly end: End };
+
+/** What an agent knows of a task besides its record. A restart forgets it. */
+export interface Progress {
+  readonly isPrepared?: boolean;
+  /** Why the task cannot run here. */
+  readonly rejection?: string;
+  readonly checkedAt?: number;
+  /** Health checks that have failed in a row, and count. */
+  readonly failedChecks?: number;
+}
+
+export interface Situation {
+  readonly record: TaskRecord;
+  readonly progress: Progress;
+  /** Undefined if the runtime does not answer, which proves nothing. */
+  readonly sighting: Sighting | undefined;
+  /** The node's tasks that have no end yet. */
+  readonly others: readonly TaskRecord[];
+  /** False until Berth has answered this agent: what an earlier one has stored may be out of date. */
+  readonly isInformed: boolean;
+  /** True if the agent ends, and its tasks with it. */
+  readonly isLeaving: boolean;
+  readonly now: number;
+}
+
+const WAIT: Step = { do: 'wait' };
+
+export function nextStep(situation: Situation): Step {
+  const { record, progress, sighting } = situation;
+  const stop = stopOf(situation);
+  if (!record.template) {
+    if (stop && (!wasStarted(record) || progress.rejection || situation.isLeaving)) return { do: 'finish', end: stop };
+    return progress.rejection ? beforeStart(situation) : { do: 'load' };
+  }
+  if (!sighting) return stop && !wasStarted(record) ? { do: 'finish', end: stop } : WAIT;
+  switch (sighting.is) {
+    case 'running':
+      if (stop) return whileStopping(situation, stop);
+      return record.handle === undefined ? { do: 'adopt', handle: sighting.handle } : whileRunning(situation);
+    case 'exited': {
+      const state = sighting.status === 0 ? 'complete' : 'failed';
+      const own: End = { state, message: `exit status ${sighting.status}` };
+      // A task that heeds its stop signal exits with 0, and is not complete for that.
+      return { do: 'finish', end: stop && (record.stopping || record.wanted !== 'run') ? stop : own };
+    }
+    case 'absent':
+      if (stop) return { do: 'finish', end: stop };
+      if (!wasStarted(record)) return beforeStart(situation);
+      if (progress.rejection) return { do: 'finish', end: { state: 'rejected', message: progress.rejection } };
+      return { do: 'finish', end: { state: 'shutdown', message: 'it has vanished from the node' } };
+  }
+}
+
+function stopOf({ record, isLeaving }: Situation): End | undefined {
+  if (record.stopping) return record.stopping.end;
+  if (record.wanted !== 'run') return { state: 'shutdown', message: 'stopped' };
+  return isLeaving ? { state: 'shutdown', message: 'the agent was stopped' } : undefined;
+}
+
+function wasStarted({ startedAt, task }: TaskRecord): boolean {
+  return startedAt !== undefined || compareStates(task.state, 'starting') >= 0;
+}
+
+/** The time `ms` after `since`, or now if the clock was set back past `since`. */
+function after(since: number, ms: number, now: number): number {
+  return now < since ? now : since + ms;
+}
+
+function beforeStart({ record, progress, others, isInformed, now }: Situation): Step {
+  if (!isInformed) return WAIT;
+  if (!progress.isPrepared && !progress.rejection) return { do: 'prepare' };
+  // A rejection waits too, or a missing image would make new tasks as fast as they can be placed.
+  const until = after(record.seenAt, (scheduledPayload(record.task.payload)?.delaySeconds ?? 0) * 1000, now);
+  if (now < until) return { do: 'wait', until };
+  if (progress.rejection) return { do: 'finish', end: { state: 'rejected', message: progress.rejection } };
+  if (record.task.desiredState === 'ready') return WAIT;
+  return others.some((other) => (other.stopping || other.wanted !== 'run') && collide(record, other))
+    ? WAIT
+    : { do: 'start' };
+}
+
+function collide(a: TaskRecord, b: TaskRecord): boolean {
+  const ports = ({ task, template }: TaskRecord): number[] => [
+    ...task.ports.map(({ value }) => value),
+    ...(template?.ports.map(({ published }) => published) ?? []),
+  ];
+  const volumes = ({ template }: TaskRecord): string[] =>
+    template?.mounts.flatMap(({ type, source }) => (type === 'volume' && source ? [source] : [])) ?? [];
+  const excludes = (claim: Task['volumes'][number]): boolean =>
+    b.task.volumes.some(({ source, mode }) => source === claim.source && [mode, claim.mode].includes('single-writer'));
+  return (
+    ports(a).some((port) => ports(b).includes(port)) ||
+    volumes(a).some((volume) => volumes(b).includes(volume)) ||
+    a.task.volumes.some(excludes)
+  );
+}
+
+function whileStopping({ record, now }: Situation, end: End): Step {
+  if (!record.stopping) return { do: 'signal', end };
+  const until = after(record.stopping.at, (record.template?.stopGraceSeconds ?? 0) * 1000, now);
+  return now < until ? { do: 'wait', until } : { do: 'kill' };
+}
+
+function whileRunning({ record, progress, now }: Situation): Step {
+  const check = record.template?.healthcheck;
+  if (!check) return WAIT;
+  const { checkedAt, failedChecks = 0 } = progress;
+  if (failedChecks >= check.retries) {
+    return { do: 'signal', end: { state: 'failed', message: `its health check has failed ${failedChecks} times` } };
+  }
+  if (checkedAt === undefined) return { do: 'check' };
+  const seconds = record.healthy ? check.intervalSeconds : Math.min(check.startIntervalSeconds, check.intervalSeconds);
+  const until = after(checkedAt, Math.max(seconds * 1000, AGENT.soonestPollMs), now);
+  return now < until ? { do: 'wait', until } : { do: 'check' };
+}
+
+/**
+ * The failures in a row after one more. Until its first success a task is checked more often, but only one failure in each
+ * `interval` beyond the start period counts, so that it has as long to come up as under Docker.
+ */
+export function failuresAfter({ template, startedAt = 0, healthy }: TaskRecord, before: number, now: number): number {
+  const check = template?.healthcheck;
+  if (healthy || !check) return before + 1;
+  const beyond = (now - startedAt) / 1000 - check.startPeriodSeconds;
+  return beyond >= (before + 1) * check.intervalSeconds ? before + 1 : before;
+}
+
+export type TaskReport = Extract<ReportInput, { kind: 'task' }>;
+
+/** The state that a task has on this node, if it has one that is worth a report. */
+export function reportOf({ task, template, handle, healthy, end }: TaskRecord): TaskReport | undefined {
+  const about = { kind: 'task', serviceId: task.serviceId, slot: task.slot, taskId: task.taskId } as const;
+  if (end) return { ...about, ...end };
+  if (handle === undefined) return undefined;
+  return { ...about, state: healthy || !template?.healthcheck ? 'running' : 'starting', message: handle };
+}
+
+/** The report that Berth does not show yet. */
+export function owedReport(record: TaskRecord): TaskReport | undefined {
+  const report = record.wanted === 'gone' ? undefined : reportOf(record);
+  return report && compareStates(report.state, record.task.state) > 0 ? report : undefined;
+}
+
+/** One change is mostly followed by another, so the pause grows with the time since the last. */
+export function pollPause(sinceChangeMs: number): number {
+  return Math.min(Math.max(sinceChangeMs / 20, AGENT.soonestPollMs), AGENT.pollMs);
+}
+
+export function heartbeatPause(heartbeatSeconds = Number.POSITIVE_INFINITY): number {
+  return Math.min(AGENT.heartbeatMs, (heartbeatSeconds * 1000) / 3);
+}
+
+export function newestFirst(records: Iterable<TaskRecord>): TaskRecord[] {
+  return [...records].sort((a, b) => b.task.createdAt - a.task.createdAt || b.seenAt - a.seenAt);
+}
+
+/** The records that may be deleted with their logs. One whose end Berth has not seen is never among them. */
+export function surplusOf(records: Iterable<TaskRecord>): TaskRecord[] {
+  const isDone = ({ wanted, end }: TaskRecord): boolean => wanted === 'gone' && end !== undefined;
+  const all = newestFirst(records);
+  const old = [...groupBy(all, ({ task }) => task.slotKey).values()].flatMap((slot) => slot.slice(AGENT.keptOfSlot));
+  return [...new Set([...old.filter(isDone), ...all.filter(isDone).slice(AGENT.keptOfNode)])];
+}

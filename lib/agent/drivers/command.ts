@@ -1,0 +1,56 @@
+import { type SpawnOptions, spawn } from 'node:child_process';
+import { sendSignal } from '../pids.ts';
+
+export interface Outcome {
+  /** Undefined if the command was killed, also for its time or its output. */
+  readonly status: number | undefined;
+  readonly output: Buffer;
+  /** The end of its error output. */
+  readonly errors: string;
+}
+
+export interface CommandOptions extends Pick<SpawnOptions, 'cwd' | 'env'> {
+  /** Default: a minute. */
+  readonly timeoutMs?: number;
+  /** Kills the command. The call then throws the reason. */
+  readonly signal?: AbortSignal | undefined;
+  /** Most bytes of output. With 0 the output is dropped. Default 16 MiB. */
+  readonly mostBytes?: number;
+}
+
+/** Runs a program without a shell. It has a group of its own, so that a time-out ends its children too. */
+export function runCommand(program: string, words: readonly string[], options: CommandOptions = {}): Promise<Outcome> {
+  const { timeoutMs = 60_000, mostBytes = 16 * 1024 * 1024, signal, ...rest } = options;
+  return new Promise((resolve, reject) => {
+    signal?.throwIfAborted();
+    const pipe = mostBytes === 0 ? 'ignore' : 'pipe';
+    const child = spawn(program, words, { ...rest, detached: true, stdio: ['ignore', pipe, pipe] });
+    const chunks: Buffer[] = [];
+    let bytes = 0;
+    let errors = '';
+    let isKilled = false;
+    const kill = (): void => {
+      if (child.pid !== undefined && !isKilled) sendSignal(-child.pid, 'SIGKILL');
+      isKilled = true;
+      child.stdout?.destroy();
+      child.stderr?.destroy();
+    };
+    const timer = setTimeout(kill, Math.min(timeoutMs, 2 ** 31 - 1));
+    signal?.addEventListener('abort', kill);
+    child.stdout?.on('data', (chunk: Buffer) => {
+      bytes += chunk.length;
+      if (bytes > mostBytes) kill();
+      else chunks.push(chunk);
+    });
+    child.stderr?.on('data', (chunk: Buffer) => {
+      errors = `${errors}${chunk}`.slice(-2_000);
+    });
+    child.on('error', reject);
+    child.on('close', (status) => {
+      clearTimeout(timer);
+      signal?.removeEventListener('abort', kill);
+      if (signal?.aborted) return reject(signal.reason);
+      resolve({ status: isKilled ? undefined : (status ?? undefined), output: Buffer.concat(chunks), errors: errors.trim() });
+    });
+  });
+}

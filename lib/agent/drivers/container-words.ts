@@ -1,0 +1,90 @@
+import type { Template } from '../../model/template.ts';
+import { AGENT } from '../options.ts';
+import type { Launch } from './driver.ts';
+
+/** The words of `docker create`. Each option is one word with its value, so that no value can become an option. */
+
+/** Marks the containers of one node. */
+export const NODE_LABEL = 'berth.node';
+
+export interface ContainerPlace {
+  /** The template's mounts with their real sources, and the files of its secrets and configs. */
+  readonly mounts: Template['mounts'];
+  /** The file with the text of `environmentFile`. */
+  readonly envFile: string;
+  /** The address on which ports without one are published. Default: all. */
+  readonly address: string | undefined;
+}
+
+/** A file keeps values out of the list of processes, but it holds only short ones of one line. */
+function fitsFile([name, value]: readonly [string, string]): boolean {
+  return /^[\w.-]+$/.test(name) && !/[\r\n]/.test(value) && value.length < 16_000;
+}
+
+export function environmentFile({ environment }: Template): string {
+  return Object.entries(environment).filter(fitsFile).map(([name, value]) => `${name}=${value}\n`).join('');
+}
+
+export function createWords({ name, task, template }: Launch, place: ContainerPlace): string[] {
+  const { limits, logging, networks, entrypoint, command = [] } = template;
+  const labels = {
+    ...template.labels,
+    [NODE_LABEL]: `${task.pool}#${task.nodeId}`,
+    'berth.slot': task.slotKey,
+    'berth.task': task.taskId,
+  };
+  const logDriver = logging?.driver ?? 'json-file';
+  const rotation = ['json-file', 'local'].includes(logDriver) ? { 'max-size': `${AGENT.logBytes}`, 'max-file': '2' } : {};
+  const options: Record<string, string | number | undefined | readonly string[]> = {
+    name,
+    label: pairs(Object.entries(labels)),
+    'env-file': place.envFile,
+    env: pairs(Object.entries(template.environment).filter((pair) => !fitsFile(pair))),
+    user: template.user,
+    workdir: template.workingDir,
+    hostname: template.hostname,
+    'cap-drop': template.capDrop,
+    publish: template.ports.map(({ published, target, protocol, hostIp = place.address }) => {
+      const ip = hostIp?.includes(':') ? `[${hostIp}]` : hostIp;
+      return `${ip === undefined ? '' : `${ip}:`}${published}:${target}/${protocol}`;
+    }),
+    mount: place.mounts.map(mountText),
+    network: networks[0]?.name,
+    'network-alias': networks[0]?.aliases,
+    'log-driver': logDriver,
+    'log-opt': pairs(Object.entries({ ...rotation, ...logging?.options })),
+    'stop-signal': template.stopSignal,
+    cpus: limits.cpu && limits.cpu / 1000,
+    memory: limits.memory && `${limits.memory}m`,
+    'pids-limit': limits.pids,
+    // The option takes one word. An empty one clears the entrypoint of the image.
+    entrypoint: entrypoint && (entrypoint[0] ?? ''),
+  };
+  return [
+    'create',
+    ...Object.entries(options).flatMap(([option, values]) => [values ?? []].flat().map((value) => `--${option}=${value}`)),
+    ...(template.tty ? ['--tty'] : []),
+    ...(template.readOnly ? ['--read-only'] : []),
+    '--no-healthcheck',
+    '--',
+    template.image ?? '',
+    ...(entrypoint?.slice(1) ?? []),
+    ...command,
+  ];
+}
+
+function pairs(entries: readonly (readonly [string, string])[]): string[] {
+  return entries.map((pair) => pair.join('='));
+}
+
+/** The option is a line of CSV, in which a comma of a path would begin another field. */
+function mountText({ type, source, target, readOnly, size }: Template['mounts'][number]): string {
+  const fields = [
+    `type=${type}`,
+    ...(source === undefined || type === 'tmpfs' ? [] : [`source=${source}`]),
+    `target=${target}`,
+    ...(readOnly ? ['readonly'] : []),
+    ...(size !== undefined && type === 'tmpfs' ? [`tmpfs-size=${size}`] : []),
+  ];
+  return fields.map((field) => (/[",\r\n]/.test(field) ? `"${field.replaceAll('"', '""')}"` : field)).join(',');
+}

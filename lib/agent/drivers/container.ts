@@ -1,0 +1,136 @@
+import { type ChildProcess, spawn } from 'node:child_process';
+import { rm, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import type { Template } from '../../model/template.ts';
+import type { AgentOptions } from '../options.ts';
+import { type Sighting, TaskRejection } from '../record.ts';
+import { taskDir } from '../state.ts';
+import { allowedSource, writeTaskFiles } from '../task-files.ts';
+import { type CommandOptions, runCommand } from './command.ts';
+import { createWords, environmentFile, NODE_LABEL } from './container-words.ts';
+import type { Driver } from './driver.ts';
+import { findProgram } from './process.ts';
+
+const PULL_MS = 30 * 60_000;
+const LOOK_MS = 10_000;
+
+/** The command that runs containers, if there is one. */
+export function runtimeOf(asked = 'none', env: NodeJS.ProcessEnv = process.env): string | undefined {
+  const runtime = asked === 'auto' ? env.BERTH_RUNTIME || 'auto' : asked;
+  if (runtime === 'auto') return ['docker', 'podman'].find((program) => findProgram(program, env.PATH));
+  return runtime === 'none' ? undefined : runtime;
+}
+
+/** Networks that are being made. Two requests at once can make two of one name, also by two agents of one process. */
+const networksUnderWay = new Map<string, Promise<void>>();
+
+/** `onExit` is called when a container may have ended. */
+export function containerDriver(runtime: string, options: AgentOptions, onExit: () => void): Driver {
+  const ours = `--filter=label=${NODE_LABEL}=${options.pool}#${options.node}`;
+  let events: ChildProcess | undefined;
+
+  async function list(signal?: AbortSignal): Promise<Map<string, Sighting>> {
+    const words = ['ps', '--all', ours, '--format={{.Names}} {{.Status}}'];
+    const { status, output, errors } = await runCommand(runtime, words, { timeoutMs: LOOK_MS, signal });
+    if (status !== 0) throw new Error(errors || `${runtime} does not answer`);
+    return sightingsIn(`${output}`);
+  }
+
+  /** Answers why a command has failed, or undefined if it has not. Throws if the runtime itself is away. */
+  async function failureOf(words: readonly string[], limits: CommandOptions = {}): Promise<string | undefined> {
+    const { status, errors } = await runCommand(runtime, words, limits);
+    if (status === 0) return undefined;
+    await list(limits.signal);
+    const lines = errors.split('\n').filter((line) => line.trim() && !/--help|^Error: failed to start/.test(line));
+    return lines.at(-1) ?? `${runtime} ${words[0]} has failed`;
+  }
+
+  async function must(words: readonly string[], limits?: CommandOptions): Promise<void> {
+    const failure = await failureOf(words, limits);
+    if (failure !== undefined) throw new TaskRejection(failure);
+  }
+
+  async function makeNetwork(name: string): Promise<void> {
+    // The others would share the network of the machine, or of another container.
+    if (!/^\w[\w.-]*$/.test(name) || name === 'host') throw new TaskRejection(`${name} is no name of a bridge network`);
+    const make = async (): Promise<void> => {
+      if ((await failureOf(['network', 'inspect', name])) !== undefined) await must(['network', 'create', name]);
+    };
+    const making = networksUnderWay.get(name) ?? make().finally(() => networksUnderWay.delete(name));
+    networksUnderWay.set(name, making);
+    await making;
+  }
+
+  /** An event only brings the next look forward, so none that is lost does harm. */
+  function followEvents(): void {
+    const child = spawn(runtime, ['events', ours, '--filter=event=die'], { stdio: ['ignore', 'pipe', 'ignore'] });
+    events = child;
+    child.stdout.on('data', onExit);
+    child.on('error', () => undefined);
+    child.on('close', () => {
+      if (events === child) events = undefined;
+    });
+  }
+
+  function close(): void {
+    events?.kill('SIGKILL');
+    events = undefined;
+  }
+
+  return {
+    async look(names) {
+      const sightings = await list();
+      if (names.length > 0 && !events) followEvents();
+      return sightings;
+    },
+    async prepare(launch, signal) {
+      const { name, template } = launch;
+      const mounts: Template['mounts'] = [];
+      for (const mount of template.mounts) {
+        const isBind = mount.type === 'bind';
+        mounts.push(isBind ? { ...mount, source: await allowedSource(mount.source ?? '', options.allowMounts) } : mount);
+      }
+      for (const file of await writeTaskFiles(name, template, options)) mounts.push({ type: 'bind', ...file, readOnly: true });
+      for (const network of template.networks) await makeNetwork(network.name);
+      const envFile = join(taskDir(options.stateDir, name), 'env');
+      await writeFile(envFile, environmentFile(template), { mode: 0o600 });
+      const words = createWords(launch, { mounts, envFile, address: options.address });
+      const failure = await failureOf(words, { timeoutMs: PULL_MS, signal }).finally(() => rm(envFile, { force: true }));
+      // An earlier agent may have made it.
+      if (failure !== undefined && !(await list(signal)).has(name)) throw new TaskRejection(failure);
+      for (const { name: network, aliases } of template.networks.slice(1)) {
+        const lack = await failureOf(['network', 'connect', ...aliases.map((alias) => `--alias=${alias}`), network, name]);
+        if (lack !== undefined && !/already/.test(lack)) throw new TaskRejection(lack);
+      }
+    },
+    async start({ name }) {
+      await must(['start', name]);
+      return `container ${name}`;
+    },
+    async isHealthy({ name, template: { healthcheck } }, signal) {
+      const timeoutMs = (healthcheck?.timeoutSeconds ?? 0) * 1000 || 30_000;
+      const words = ['exec', name, ...(healthcheck?.command ?? [])];
+      return (await failureOf(words, { timeoutMs, mostBytes: 0, signal })) === undefined;
+    },
+    async signal(name, signal) {
+      // It fails for a container that has ended meanwhile, which the next look shows.
+      await failureOf(['kill', `--signal=${signal}`, name]);
+    },
+    async remove(name) {
+      await failureOf(['rm', '--force', '--volumes', name]);
+    },
+    close,
+  };
+}
+
+/** Reads lines such as `NAME Up 2 minutes` and `NAME Exited (1) 3 seconds ago`. */
+export function sightingsIn(listing: string): Map<string, Sighting> {
+  const sightings = new Map<string, Sighting>();
+  for (const [, name = '', status = ''] of listing.matchAll(/^(\S+) (.*)$/gm)) {
+    const exit = /^Exited \((-?\d+)\)/.exec(status)?.[1];
+    if (exit !== undefined) sightings.set(name, { is: 'exited', status: Number(exit) });
+    else if (/^(Created|Dead|Initialized)/i.test(status)) sightings.set(name, { is: 'absent' });
+    else sightings.set(name, { is: 'running', handle: `container ${name}` });
+  }
+  return sightings;
+}

@@ -1,0 +1,191 @@
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import * as fs from 'node:fs';
+import { constants } from 'node:os';
+import { join, resolve } from 'node:path';
+import type { Duplex } from 'node:stream';
+import { pipeline } from 'node:stream/promises';
+import { scheduledPayload, type Template } from '../../model/template.ts';
+import { addressOf } from '../machine.ts';
+import { AGENT, type AgentOptions } from '../options.ts';
+import { isAlive, type ProcessId, processId, sendSignal } from '../pids.ts';
+import { type Sighting, TaskRejection } from '../record.ts';
+import { createWhole, readJson, readText, taskDir } from '../state.ts';
+import { configsDirOf, secretsDirOf, writeTaskFiles } from '../task-files.ts';
+import { runCommand } from './command.ts';
+import type { Driver, Launch } from './driver.ts';
+
+/**
+ * The wrapper leads the task's group, outlives the agent, writes the exit status to `$0`, and kills what the task leaves.
+ * The task tells its pid, and runs only after the agent has stored that and answered. So no process runs without a pid file,
+ * whenever the agent is killed. The wrapper survives the group's signals by a handler, which a child does not inherit.
+ */
+const WRAPPER = `trap : HUP INT QUIT ABRT USR1 USR2 PIPE ALRM TERM
+/bin/sh -c 'echo $$ >&3; read -r berth_go <&3 || kill -KILL 0; exec "$@" 3>&-' berth "$@"
+echo $? >"$0"
+kill -KILL 0`;
+
+const SYSTEM_PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
+
+interface PidFile {
+  readonly wrapper: ProcessId;
+  readonly main: ProcessId;
+}
+
+/** The files with the output of a process, the older first. */
+export function logFilesOf(stateDir: string, name: string): [string, string] {
+  return [join(taskDir(stateDir, name), 'log.1'), join(taskDir(stateDir, name), 'log')];
+}
+
+/** `onExit` is called when a task of this agent ends. Those of an earlier agent are found by `look`. */
+export function processDriver(options: AgentOptions, onExit: () => void): Driver {
+  const { stateDir } = options;
+  const fileOf = (name: string, file: string): string => join(taskDir(stateDir, name), file);
+  const pidsOf = (name: string): PidFile | undefined => readJson(fileOf(name, 'pid'));
+  const isAttached = ({ task }: Launch): boolean => !!options.attachPayloads && !scheduledPayload(task.payload);
+
+  function surroundings(launch: Launch): { cwd: string; env: NodeJS.ProcessEnv } {
+    if (isAttached(launch)) return { cwd: process.cwd(), env: process.env };
+    const { name, template } = launch;
+    const env = {
+      PATH: SYSTEM_PATH,
+      BERTH_ADDRESS: addressOf(options),
+      ...(template.secrets.length > 0 ? { BERTH_SECRETS_DIR: secretsDirOf(stateDir, name) } : {}),
+      ...(template.configs.length > 0 ? { BERTH_CONFIGS_DIR: configsDirOf(stateDir, name) } : {}),
+      ...template.environment,
+    };
+    return { cwd: resolve(fileOf(name, 'work'), template.workingDir ?? '.'), env };
+  }
+
+  function sight(name: string): Sighting {
+    const pids = pidsOf(name);
+    if (!pids) return { is: 'absent' };
+    // The status is read last, because the wrapper writes it just before it ends.
+    const runs = isAlive(pids.wrapper) || isAlive(pids.main);
+    if (runs) return { is: 'running', handle: `pid ${pids.main.pid}` };
+    const status = readText(fileOf(name, 'status'))?.trim();
+    return status ? { is: 'exited', status: Number(status) } : { is: 'absent' };
+  }
+
+  return {
+    async look(names) {
+      // A full disk must not hide the tasks.
+      for (const name of names) await rotate(...logFilesOf(stateDir, name)).catch(() => undefined);
+      return new Map(names.map((name) => [name, sight(name)]));
+    },
+    async prepare(launch) {
+      const { name, template } = launch;
+      if (!options.allowProcesses) throw new TaskRejection('this agent runs no processes: start it with --allow-processes');
+      rejectUnenforced(template);
+      signalNumber(template.stopSignal);
+      fs.mkdirSync(fileOf(name, 'work'), { recursive: true });
+      const { cwd, env } = surroundings(launch);
+      if (!fs.existsSync(cwd)) throw new TaskRejection(`its working directory ${cwd} does not exist`);
+      const [program = ''] = wordsOf(template);
+      if (!findProgram(program, env.PATH, cwd)) {
+        throw new TaskRejection(`the program ${JSON.stringify(program)} is not found: give its whole path, or set PATH`);
+      }
+      await writeTaskFiles(name, template, options);
+    },
+    async start(launch) {
+      const { name, template } = launch;
+      const log = isAttached(launch) ? undefined : fs.openSync(logFilesOf(stateDir, name)[1], 'a', 0o600);
+      // A shell may drop variables whose names it cannot use.
+      const odd = Object.entries(template.environment).filter(([key]) => !/^[A-Za-z_]\w*$/.test(key));
+      const env = odd.length > 0 ? ['/usr/bin/env', '--', ...odd.map((pair) => pair.join('='))] : [];
+      try {
+        const child = spawn('/bin/sh', ['-c', WRAPPER, fileOf(name, 'status'), ...env, ...wordsOf(template)], {
+          ...surroundings(launch),
+          detached: true,
+          stdio: ['ignore', log ?? 'inherit', log ?? 'inherit', 'pipe'],
+        });
+        await once(child, 'spawn');
+        child.on('exit', onExit).unref();
+        return `pid ${await release(child.pid as number, child.stdio[3] as Duplex, fileOf(name, 'pid'))}`;
+      } finally {
+        if (log !== undefined) fs.closeSync(log);
+      }
+    },
+    async isHealthy(launch, signal) {
+      const { command: [program = '', ...words] = [], timeoutSeconds = 0 } = launch.template.healthcheck ?? {};
+      const limits = { timeoutMs: timeoutSeconds * 1000 || 30_000, mostBytes: 0, signal };
+      const outcome = await runCommand(program, words, { ...surroundings(launch), ...limits }).catch(() => undefined);
+      signal.throwIfAborted();
+      return outcome?.status === 0;
+    },
+    async signal(name, signal) {
+      const pids = pidsOf(name);
+      if (!pids) return;
+      const [wrapperLives, mainLives] = [isAlive(pids.wrapper), isAlive(pids.main)];
+      const number = signalNumber(signal);
+      // The wrapper is spared a kill, so that it collects the task's process. It then kills the rest of the group.
+      if (number === constants.signals.SIGKILL && wrapperLives && mainLives) sendSignal(pids.main.pid, number);
+      else if (wrapperLives || mainLives) sendSignal(-pids.wrapper.pid, number);
+    },
+    remove: async () => undefined,
+    close: () => undefined,
+  };
+}
+
+/** Stores the pids of a task that waits in its wrapper, and lets it run. If that fails, the task ends without running. */
+async function release(wrapperPid: number, line: Duplex, pidFile: string): Promise<number> {
+  try {
+    const [told] = await Promise.race([once(line, 'data'), once(line, 'end')]);
+    const [wrapper, main] = [processId(wrapperPid), told && processId(Number(`${told}`))];
+    if (!wrapper || !main) throw new TaskRejection('its shell has ended before the start');
+    if (!createWhole(pidFile, { wrapper, main })) throw new TaskRejection('it has been started before');
+    await new Promise((written) => line.on('error', written).write('\n', written));
+    return main.pid;
+  } finally {
+    line.destroy();
+  }
+}
+
+function wordsOf({ entrypoint = [], command = [] }: Template): string[] {
+  return [...entrypoint, ...command];
+}
+
+/** A task that asks to be confined does not run without that. */
+function rejectUnenforced({ limits, mounts, user, readOnly, capDrop }: Template): void {
+  const asked = {
+    limits: Object.values(limits).some((limit) => limit !== undefined),
+    volumes: mounts.length > 0,
+    user: user !== undefined,
+    read_only: readOnly,
+    cap_drop: capDrop.length > 0,
+  };
+  const keys = Object.entries(asked).flatMap(([key, isAsked]) => (isAsked ? [key] : []));
+  if (keys.length > 0) throw new TaskRejection(`a process cannot have ${keys.join(', ')}: remove that, or use a container`);
+}
+
+function signalNumber(signal: string): number {
+  const name = signal.toUpperCase().replace(/^(SIG)?/, 'SIG') as NodeJS.Signals;
+  const number = /^\d+$/.test(signal) ? Number(signal) : constants.signals[name];
+  if (!(number > 0 && number < 65)) throw new TaskRejection(`${signal} is no signal: use one such as SIGTERM`);
+  return number;
+}
+
+/** The file that a shell would run for `program`. */
+export function findProgram(program: string, path = SYSTEM_PATH, cwd = '.'): string | undefined {
+  const files = (program.includes('/') ? ['.'] : path.split(':')).map((dir) => resolve(cwd, dir, program));
+  return files.find((file) => {
+    try {
+      fs.accessSync(file, fs.constants.X_OK);
+      return fs.statSync(file).isFile();
+    } catch {
+      return false;
+    }
+  });
+}
+
+/** The task keeps its file open and appends to it, so the file is copied and then emptied. */
+async function rotate(older: string, current: string): Promise<void> {
+  const size = fs.statSync(current, { throwIfNoEntry: false })?.size ?? 0;
+  if (size < AGENT.logBytes) return;
+  try {
+    const last = fs.createReadStream(current, { start: size - AGENT.logBytes, end: size - 1 });
+    await pipeline(last, fs.createWriteStream(older, { mode: 0o600 }));
+  } finally {
+    fs.truncateSync(current);
+  }
+}

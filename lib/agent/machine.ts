@@ -1,0 +1,33 @@
+import { availableParallelism, hostname, networkInterfaces, totalmem } from 'node:os';
+import type { ReportInput } from '../client/index.ts';
+import { MACHINE_LABELS } from '../model/definition.ts';
+import { type DriverName, driverLabel } from '../model/template.ts';
+import type { AgentOptions } from './options.ts';
+import { architecture } from './templates.ts';
+
+/** The address that was given, or the machine's first that others can reach. */
+export function addressOf({ address }: Pick<AgentOptions, 'address'>): string {
+  if (address !== undefined) return address;
+  const own = Object.entries(networkInterfaces())
+    .filter(([name]) => !/^(docker|br-|veth|podman|cni|virbr)/.test(name))
+    .flatMap(([, addresses]) => addresses ?? [])
+    .filter((one) => !one.internal && !/^(169\.254\.|fe80:)/.test(one.address));
+  return (own.find(({ family }) => family === 'IPv4') ?? own[0])?.address ?? '127.0.0.1';
+}
+
+export function registrationOf(options: AgentOptions, drivers: readonly DriverName[]): ReportInput {
+  return {
+    kind: 'registration',
+    // A limit on the agent's own memory is none on its containers, so the whole machine counts.
+    capacity: { cpu: availableParallelism() * 1000, memory: Math.floor(totalmem() / 2 ** 20), ...options.capacity },
+    addresses: [{ ip: addressOf(options) }],
+    labels: {
+      [MACHINE_LABELS.hostname]: hostname(),
+      [MACHINE_LABELS.role]: 'worker',
+      [MACHINE_LABELS.os]: process.platform,
+      [MACHINE_LABELS.arch]: architecture(),
+      ...options.labels,
+      ...Object.fromEntries(drivers.map((driver) => [driverLabel(driver), 'true'])),
+    },
+  };
+}

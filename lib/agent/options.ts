@@ -1,0 +1,63 @@
+import type { Berth } from '../client/index.ts';
+
+/** The pace and the bounds of an agent. */
+export const AGENT = {
+  /** Between two questions for the node's tasks: at rest, and just after a change. */
+  pollMs: 2_000,
+  soonestPollMs: 100,
+  heartbeatMs: 30_000,
+  /** A report that its task does not show is sent again after this time, which doubles up to `longestRepeatMs`. */
+  repeatMs: 10_000,
+  longestRepeatMs: 300_000,
+  /** A step that has failed, or a kill without effect, is tried again after this time. */
+  retryMs: 1_000,
+  /** How long a new agent waits for the one that holds its state directory. */
+  lockWaitMs: 5_000,
+  /** How long an agent that leaves tries to send its last reports. */
+  leaveMs: 5_000,
+  /** Tasks that are prepared or started at once. */
+  parallelStarts: 8,
+  /** Ended tasks whose logs are kept: of a slot, and of the node. */
+  keptOfSlot: 5,
+  keptOfNode: 200,
+  logBytes: 10 * 1024 * 1024,
+  secretBytes: 1024 * 1024,
+} as const;
+
+export interface AgentOptions {
+  readonly berth: Pick<Berth, 'pool' | 'report' | 'tasksOf' | 'template'>;
+  readonly pool: string;
+  readonly node: string;
+  /** Where the agent remembers its tasks. It is made if it is missing, and serves one agent at a time. */
+  readonly stateDir: string;
+  /** Ends the agent. Its tasks go on, unless `endTasks` is set. */
+  readonly signal: AbortSignal;
+  /** Gets a line for each change of a task, and for each new problem. */
+  readonly log: (line: string) => void;
+  /** Gets the problems in place of `log`. */
+  readonly warn?: ((line: string) => void) | undefined;
+  /**
+   * The command that runs containers, such as `docker`. `auto` takes `BERTH_RUNTIME`, or else the first of docker and podman
+   * that is installed. Default `none`.
+   */
+  readonly runtime?: string | undefined;
+  /** Runs processes, and the shell payloads of other workers, as the agent's own user. Default false. */
+  readonly allowProcesses?: boolean | undefined;
+  /** Directories in which containers may have bind mounts. Default: none. */
+  readonly allowMounts?: readonly string[] | undefined;
+  /** A directory with one file for each secret. */
+  readonly secretsDir?: string | undefined;
+  /** A shell command that prints the secret whose name is `$1`. It is asked for those that `secretsDir` lacks. */
+  readonly secretCommand?: string | undefined;
+  /** The address of the node, on which containers then publish their ports. Default: the machine's first, and all. */
+  readonly address?: string | undefined;
+  readonly labels?: Readonly<Record<string, string>> | undefined;
+  /** Amounts beside, or in place of, the `cpu` and `memory` that the agent finds, such as `{ gpu: 2 }`. */
+  readonly capacity?: Readonly<Record<string, number>> | undefined;
+  /** When the agent ends, it stops its tasks and reports its node as `down`. Default false. */
+  readonly endTasks?: boolean | undefined;
+  /** The agent ends when its node is removed. Default: it registers the node again. */
+  readonly endWhenRemoved?: boolean | undefined;
+  /** Shell payloads get the agent's environment, directory and output, and a stop kills them at once. Default false. */
+  readonly attachPayloads?: boolean | undefined;
+}

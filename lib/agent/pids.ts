@@ -1,0 +1,51 @@
+import { spawnSync } from 'node:child_process';
+import { readFileSync } from 'node:fs';
+import { codeOf } from './problems.ts';
+
+/** A pid alone names no process, because it is used again. */
+export interface ProcessId {
+  readonly pid: number;
+  /** The id of the boot, and the time at which the process started. */
+  readonly birth: string;
+}
+
+let bootId: string | undefined;
+
+/** Undefined if no process has this pid, or only a zombie. */
+export function processId(pid: number): ProcessId | undefined {
+  const birth = process.platform === 'linux' ? birthInProc(pid) : birthByPs(pid);
+  return birth === undefined ? undefined : { pid, birth };
+}
+
+export function isAlive({ pid, birth }: ProcessId): boolean {
+  return processId(pid)?.birth === birth;
+}
+
+function birthInProc(pid: number): string | undefined {
+  bootId ??= readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim();
+  try {
+    const stat = readFileSync(`/proc/${pid}/stat`, 'utf8');
+    // The name before them may hold spaces and brackets. These are the fields 3 and 22 of proc(5).
+    const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
+    return fields[0] === 'Z' || fields[0] === 'X' ? undefined : `${bootId} ${fields[19]}`;
+  } catch (error) {
+    if (codeOf(error) === 'ENOENT' || codeOf(error) === 'ESRCH') return undefined;
+    throw error;
+  }
+}
+
+function birthByPs(pid: number): string | undefined {
+  const env = { PATH: '/bin:/usr/bin', TZ: 'UTC' };
+  const { stdout, error } = spawnSync('ps', ['-o', 'stat=', '-o', 'lstart=', '-p', `${pid}`], { encoding: 'utf8', env });
+  if (error) throw error;
+  return /^\s*[^Z\s]\S*\s+(.*\S)/.exec(stdout)?.[1];
+}
+
+/** A negative pid names a group. It is no error if the process has ended. */
+export function sendSignal(pid: number, signal: string | number): void {
+  try {
+    process.kill(pid, signal);
+  } catch (error) {
+    if (codeOf(error) !== 'ESRCH') throw error;
+  }
+}

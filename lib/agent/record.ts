@@ -1,0 +1,49 @@
+import type { Task } from '../client/index.ts';
+import { sha256 } from '../hash.ts';
+import type { Template } from '../model/template.ts';
+
+export interface End {
+  readonly state: 'complete' | 'shutdown' | 'failed' | 'rejected';
+  readonly message: string;
+}
+
+/** What an agent remembers of a task, also over its own restart. Times are milliseconds by the machine's clock. */
+export interface TaskRecord {
+  /** The name of its directory, and of its container. */
+  readonly name: string;
+  /** The task as Berth last showed it. */
+  readonly task: Task;
+  /** `gone`: Berth has ended or deleted it. */
+  readonly wanted: 'run' | 'stop' | 'gone';
+  /** The start delay counts from here. */
+  readonly seenAt: number;
+  /** What it runs, with the placeholders filled in. */
+  readonly template?: Template;
+  /** Stored before the start, so that no crash can lead to a second one. */
+  readonly startedAt?: number;
+  /** Known once it has started: the message of its reports. */
+  readonly handle?: string;
+  /** True after the first success of its health check. */
+  readonly healthy?: boolean;
+  /** When it got its stop signal, and the end that it then has, whatever its exit status. */
+  readonly stopping?: { readonly at: number; readonly end: End };
+  /** Set once nothing of it runs. */
+  readonly end?: End;
+}
+
+/** What a driver sees of a task. `absent` is also a container that was made and never started. */
+export type Sighting =
+  | { readonly is: 'absent' }
+  | { readonly is: 'running'; readonly handle: string }
+  | { readonly is: 'exited'; readonly status: number };
+
+/** The time of creation is part of the hash, because the id of a deleted task may be used again. */
+export function nameOfTask({ slotKey, taskId, createdAt, serviceId, slot }: Task): string {
+  const readable = [serviceId.replace(/[^\w.-]/g, '_').slice(0, 30), slot].filter((part) => part || part === 0);
+  return ['berth', ...readable, sha256(`${slotKey} ${taskId} ${createdAt}`).toString('hex', 0, 8)].join('-');
+}
+
+/** Thrown if this node cannot run a task. The message goes into the report, so it holds no secret. */
+export class TaskRejection extends Error {
+  override readonly name = 'TaskRejection';
+}

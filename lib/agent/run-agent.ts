@@ -1,0 +1,192 @@
+import { setMaxListeners } from 'node:events';
+import { resolve } from 'node:path';
+import { type AgentTasks, NodeNotFoundError, PoolNotFoundError } from '../client/index.ts';
+import type { DriverName } from '../model/template.ts';
+import { parsed } from '../schema.ts';
+import { reportsSchema } from '../task-reporter/report.ts';
+import { Bell } from './bell.ts';
+import { heartbeatPause, pollPause } from './decide.ts';
+import { containerDriver, runtimeOf } from './drivers/container.ts';
+import { processDriver } from './drivers/process.ts';
+import { registrationOf } from './machine.ts';
+import { AGENT, type AgentOptions } from './options.ts';
+import { Problems, reasonOf } from './problems.ts';
+import { Reporter } from './reporter.ts';
+import { claimForNode, lockState } from './state.ts';
+import { type Drivers, Supervisor } from './supervisor.ts';
+
+export type { AgentOptions };
+
+/**
+ * Registers a node and runs its tasks, until `signal` aborts. It outlasts every outage of Berth and of the container runtime.
+ * Throws InvalidInputError for a bad name, label, address or amount, and PermanentError if it cannot have the state directory.
+ */
+export async function runAgent(given: AgentOptions): Promise<void> {
+  const { pool, node } = given;
+  parsed(reportsSchema, { pool, nodeId: node, reports: [registrationOf(given, [])] }, 'the node');
+  const stateDir = resolve(given.stateDir);
+  const unlock = await lockState(stateDir, given.signal);
+  const ended = new AbortController();
+  const end = (): void => ended.abort();
+  setMaxListeners(0, ended.signal);
+  given.signal.addEventListener('abort', end);
+  try {
+    const runtime = runtimeOf(given.runtime);
+    claimForNode(stateDir, { pool, node, runtime });
+    if (!given.signal.aborted) await new Agent({ ...given, stateDir, signal: ended.signal }, runtime, end).run();
+  } finally {
+    end();
+    given.signal.removeEventListener('abort', end);
+    unlock();
+  }
+}
+
+/** Loops that never wait for each other: a slow image holds up no heartbeat, and a slow queue no stop. */
+class Agent {
+  readonly #options: AgentOptions;
+  readonly #end: () => void;
+  readonly #bells = { tasks: new Bell(), questions: new Bell(), reports: new Bell() };
+  readonly #problems: Problems;
+  readonly #drivers: Drivers;
+  readonly #supervisor: Supervisor;
+  readonly #reporter: Reporter;
+  #answer: AgentTasks;
+  #hasNode = false;
+  #hasContainers: boolean;
+  #changedAt = performance.now();
+  #registration = { at: 0, tries: 0 };
+
+  constructor(options: AgentOptions, runtime: string | undefined, end: () => void) {
+    const { tasks: bell, reports } = this.#bells;
+    const problems = new Problems(options.warn ?? options.log);
+    const drivers: Drivers = { process: processDriver(options, bell.ring) };
+    if (runtime !== undefined) drivers.container = containerDriver(runtime, options, bell.ring);
+    this.#options = options;
+    this.#end = end;
+    this.#problems = problems;
+    this.#drivers = drivers;
+    this.#supervisor = new Supervisor({ options, drivers, problems, bell, onNews: reports.ring });
+    this.#reporter = new Reporter(options);
+    this.#answer = this.#supervisor.storedAnswer;
+    // A runtime that is away for now does not cost the node its label, and with it its tasks.
+    this.#hasContainers =
+      runtime !== undefined && this.#supervisor.records.some(({ template, end }) => template?.driver === 'container' && !end);
+  }
+
+  async run(): Promise<void> {
+    const { tasks, questions, reports } = this.#bells;
+    try {
+      await this.#unlessEnded(this.#findRuntime()).catch(() => undefined);
+      this.#register();
+      await Promise.all([
+        this.#repeat('run the tasks', tasks, () => this.#supervisor.round()),
+        this.#repeat('read the tasks', questions, () => this.#ask()),
+        this.#repeat('send reports', reports, () => this.#report()),
+        this.#repeat('read the pool', new Bell(), () => this.#review()),
+      ]);
+      if (this.#options.endTasks) await this.#leave();
+    } finally {
+      await this.#supervisor.close();
+      for (const driver of Object.values(this.#drivers)) driver.close();
+    }
+  }
+
+  /** Calls `step`, which answers the pause after it, until the agent ends. */
+  async #repeat(what: string, bell: Bell, step: () => Promise<number>): Promise<void> {
+    const { signal } = this.#options;
+    while (!signal.aborted) {
+      let pause: number = AGENT.pollMs;
+      try {
+        pause = await step();
+        this.#problems.over(what);
+      } catch (error) {
+        if (!signal.aborted) this.#problems.met(what, error);
+      }
+      await bell.sleep(pause, signal);
+    }
+  }
+
+  async #ask(): Promise<number> {
+    const { berth, pool, node, signal, endWhenRemoved } = this.#options;
+    const since = this.#reporter.isInDoubt ? { ...this.#answer, version: undefined } : this.#answer;
+    const began = performance.now();
+    try {
+      this.#answer = await berth.tasksOf(pool, node, { since, signal });
+      this.#hasNode = true;
+      this.#registration.tries = 0;
+      if (this.#supervisor.learn(this.#answer)) this.#changedAt = performance.now();
+      if (since.version === undefined) {
+        this.#reporter.readAt = began;
+        this.#bells.reports.ring();
+      }
+    } catch (error) {
+      // A registration that was sent before its pool existed has not counted.
+      if (error instanceof PoolNotFoundError) this.#registration = { at: Number.NEGATIVE_INFINITY, tries: 0 };
+      if (!(error instanceof NodeNotFoundError)) throw error;
+      if (this.#hasNode && endWhenRemoved) this.#end();
+      else this.#registerAgain(error);
+    }
+    return pollPause(performance.now() - this.#changedAt);
+  }
+
+  #registerAgain(error: NodeNotFoundError): void {
+    const { at, tries } = this.#registration;
+    if (performance.now() - at >= Math.min(AGENT.pollMs * 2 ** tries, AGENT.heartbeatMs)) this.#register();
+    if (tries > 3) throw new Error(`${error.message}; the event Report Rejected tells why a registration does not count`);
+  }
+
+  #register(): void {
+    const drivers: DriverName[] = [];
+    if (this.#hasContainers) drivers.push('container');
+    if (this.#options.allowProcesses) drivers.push('process');
+    this.#reporter.tell(registrationOf(this.#options, drivers));
+    this.#registration = { at: performance.now(), tries: this.#registration.tries + 1 };
+    this.#bells.reports.ring();
+  }
+
+  async #report(): Promise<number> {
+    if (await this.#reporter.send(this.#supervisor.records, this.#options.signal)) {
+      this.#changedAt = performance.now();
+      this.#bells.questions.ring();
+    }
+    return this.#reporter.msToHeartbeat;
+  }
+
+  /** Follows what changes rarely: the heartbeat that the pool needs, and a runtime that starts after the agent. */
+  async #review(): Promise<number> {
+    const { berth, pool } = this.#options;
+    const { settings } = await this.#unlessEnded(berth.pool(pool));
+    this.#reporter.heartbeatMs = heartbeatPause(settings.heartbeatSeconds);
+    this.#bells.reports.ring();
+    if (await this.#unlessEnded(this.#findRuntime())) this.#register();
+    return 2 * AGENT.heartbeatMs;
+  }
+
+  /** True if the runtime answers for the first time. */
+  async #findRuntime(): Promise<boolean> {
+    if (this.#hasContainers) return false;
+    this.#hasContainers = (await this.#drivers.container?.look([]).catch(() => undefined)) !== undefined;
+    return this.#hasContainers;
+  }
+
+  async #leave(): Promise<void> {
+    const { warn, log } = this.#options;
+    await this.#supervisor.endAll();
+    // The node goes out of service first, so that workers place the successors elsewhere.
+    this.#reporter.tell({ kind: 'status', status: 'down' });
+    await this.#reporter
+      .send(this.#supervisor.records, AbortSignal.timeout(AGENT.leaveMs))
+      .catch((error: unknown) => (warn ?? log)(`the last reports were not sent: ${reasonOf(error)}`));
+  }
+
+  /** For calls that take no signal. */
+  #unlessEnded<T>(work: Promise<T>): Promise<T> {
+    const { signal } = this.#options;
+    return new Promise((done, fail) => {
+      const abort = (): void => fail(signal.reason);
+      if (signal.aborted) abort();
+      signal.addEventListener('abort', abort);
+      work.then(done, fail).finally(() => signal.removeEventListener('abort', abort));
+    });
+  }
+}

@@ -1,0 +1,135 @@
+import * as fs from 'node:fs';
+import { dirname, join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { PermanentError } from '../client/index.ts';
+import { AGENT } from './options.ts';
+import { isAlive, type ProcessId, processId } from './pids.ts';
+import { codeOf } from './problems.ts';
+import type { TaskRecord } from './record.ts';
+
+/** The state directory: `node.json`, `lock.N`, and `tasks/NAME/` with `record.json` and the files of its driver. */
+
+export interface NodeState {
+  readonly pool: string;
+  readonly node: string;
+  /** The command that runs its containers. */
+  readonly runtime?: string | undefined;
+}
+
+/** Makes a directory for this user alone. One of another user is rejected: its files would say what to kill. */
+export function makePrivateDir(dir: string): void {
+  fs.mkdirSync(dir, { recursive: true, mode: 0o700 });
+  const user = process.getuid?.();
+  if (user !== undefined && [fs.lstatSync(dir).uid, fs.statSync(dir).uid].some((uid) => uid !== user)) {
+    throw new PermanentError(`${dir} belongs to another user: run the agent as that user, or give it another directory`);
+  }
+}
+
+export function taskDir(stateDir: string, name: string): string {
+  return join(stateDir, 'tasks', name);
+}
+
+/** Undefined if the file is missing. */
+export function readText(file: string): string | undefined {
+  try {
+    return fs.readFileSync(file, 'utf8');
+  } catch (error) {
+    if (codeOf(error) === 'ENOENT' || codeOf(error) === 'ENOTDIR') return undefined;
+    throw error;
+  }
+}
+
+/** Undefined also for a file that a loss of power has cut short. */
+export function readJson<T>(file: string): T | undefined {
+  const text = readText(file);
+  try {
+    return text === undefined ? undefined : (JSON.parse(text) as T);
+  } catch {
+    return undefined;
+  }
+}
+
+/** Replaces a file at once. A durable one is on the disk when this returns. */
+function writeJson(file: string, value: unknown, isDurable: boolean): void {
+  fs.mkdirSync(dirname(file), { recursive: true, mode: 0o700 });
+  fs.writeFileSync(`${file}.new`, JSON.stringify(value), { mode: 0o600, flush: isDurable });
+  fs.renameSync(`${file}.new`, file);
+  if (!isDurable || process.platform === 'win32') return;
+  const dir = fs.openSync(dirname(file), 'r');
+  try {
+    fs.fsyncSync(dir);
+  } finally {
+    fs.closeSync(dir);
+  }
+}
+
+export function saveRecord(stateDir: string, record: TaskRecord): void {
+  writeJson(join(taskDir(stateDir, record.name), 'record.json'), record, record.startedAt !== undefined);
+}
+
+/** A damaged record is left out. Its task comes again with Berth's answer, and its driver finds it by its name. */
+export function readRecords(stateDir: string): TaskRecord[] {
+  if (!fs.existsSync(join(stateDir, 'tasks'))) return [];
+  return fs.readdirSync(join(stateDir, 'tasks')).flatMap((name) => {
+    const record = readJson<TaskRecord>(join(taskDir(stateDir, name), 'record.json'));
+    return record?.name === name && record.task ? [record] : [];
+  });
+}
+
+export function readNodeState(stateDir: string): NodeState | undefined {
+  return readJson(join(stateDir, 'node.json'));
+}
+
+/** Throws if the directory has open tasks of another node, which this agent would take for orphans. */
+export function claimForNode(stateDir: string, state: NodeState): void {
+  const other = readRecords(stateDir).find(
+    ({ task, end }) => !end && (task.pool !== state.pool || task.nodeId !== state.node),
+  )?.task;
+  if (other) {
+    throw new PermanentError(
+      `${stateDir} has tasks of node ${other.nodeId} of pool ${other.pool}: start the agent as that node, or give it another state directory`,
+    );
+  }
+  const runtime = state.runtime ?? readNodeState(stateDir)?.runtime;
+  writeJson(join(stateDir, 'node.json'), { ...state, runtime }, false);
+}
+
+/**
+ * Locks the directory, and answers the function that unlocks it. The lock with the highest number counts while its process
+ * lives. A dead one is outbid and never replaced, so that two agents cannot both take it over.
+ */
+export async function lockState(stateDir: string, signal: AbortSignal): Promise<() => void> {
+  makePrivateDir(stateDir);
+  const fileOf = (number: number): string => join(stateDir, `lock.${number}`);
+  const numbers = (): number[] => fs.readdirSync(stateDir).flatMap((name) => /^lock\.(\d+)$/.exec(name)?.slice(1).map(Number) ?? []);
+  for (const deadline = performance.now() + AGENT.lockWaitMs; ; await sleep(100)) {
+    const last = Math.max(0, ...numbers());
+    const holder = readJson<ProcessId>(fileOf(last));
+    if (holder && isAlive(holder)) {
+      if (performance.now() < deadline && !signal.aborted) continue;
+      throw new PermanentError(
+        `another agent (pid ${holder.pid}) uses ${stateDir}: end it, or give this one another state directory`,
+      );
+    }
+    if (!createWhole(fileOf(last + 1), processId(process.pid)) || Math.max(...numbers()) > last + 1) continue;
+    for (const number of numbers()) if (number <= last) fs.rmSync(fileOf(number), { force: true });
+    return () => {
+      if (fs.existsSync(fileOf(last + 1))) fs.truncateSync(fileOf(last + 1));
+    };
+  }
+}
+
+/** Creates a file with its whole content at once. False if it exists. */
+export function createWhole(file: string, value: unknown): boolean {
+  const draft = `${file}.${process.pid}.new`;
+  fs.writeFileSync(draft, JSON.stringify(value), { mode: 0o600 });
+  try {
+    fs.linkSync(draft, file);
+    return true;
+  } catch (error) {
+    if (codeOf(error) === 'EEXIST') return false;
+    throw error;
+  } finally {
+    fs.rmSync(draft);
+  }
+}

@@ -1,0 +1,271 @@
+import { rm } from 'node:fs/promises';
+import { type AgentTasks, BerthError, RetryError, type Task } from '../client/index.ts';
+import type { DriverName } from '../model/template.ts';
+import type { Bell } from './bell.ts';
+import { failuresAfter, nextStep, type Progress, reportOf, type Step, surplusOf } from './decide.ts';
+import type { Driver, Launch } from './drivers/driver.ts';
+import { AGENT, type AgentOptions } from './options.ts';
+import { type Problems, reasonOf } from './problems.ts';
+import { type End, nameOfTask, type Sighting, type TaskRecord, TaskRejection } from './record.ts';
+import { readRecords, saveRecord, taskDir } from './state.ts';
+import { removeSecrets } from './task-files.ts';
+import { templateOf } from './templates.ts';
+
+export type Drivers = Partial<Record<DriverName, Driver>>;
+
+interface Entry {
+  record: TaskRecord;
+  progress: Progress;
+  /** The step that is under way. A task takes one at a time. */
+  busy?: { readonly step: Step['do']; readonly done: Promise<void>; readonly cancel: AbortController } | undefined;
+  /** No step is taken before this time of `performance.now`. */
+  restsUntil?: number;
+}
+
+export interface SupervisorParts {
+  readonly options: AgentOptions;
+  readonly drivers: Drivers;
+  readonly problems: Problems;
+  /** Rung when a round is due. */
+  readonly bell: Bell;
+  /** Called when a task has a new state to report. */
+  readonly onNews: () => void;
+}
+
+/** Brings the tasks of the node to what Berth last wanted. It never waits for Berth, so an outage holds nothing up. */
+export class Supervisor {
+  readonly #parts: SupervisorParts;
+  readonly #entries = new Map<string, Entry>();
+  #isInformed = false;
+  #isLeaving = false;
+
+  constructor(parts: SupervisorParts) {
+    this.#parts = parts;
+    for (const record of readRecords(parts.options.stateDir)) this.#entries.set(record.name, { record, progress: {} });
+  }
+
+  get records(): TaskRecord[] {
+    return [...this.#entries.values()].map(({ record }) => record);
+  }
+
+  /** The last answer, as far as it is stored. Berth reads these tasks by their keys, so one that it leaves out has ended. */
+  get storedAnswer(): AgentTasks {
+    const tasks = (wanted: TaskRecord['wanted']): Task[] =>
+      this.records.flatMap((record) => (record.wanted === wanted ? [record.task] : []));
+    return { version: undefined, run: tasks('run'), stop: tasks('stop'), ended: [] };
+  }
+
+  /** Takes an answer to a question that named every open task. True if something is wanted that was not before. */
+  learn({ run, stop }: AgentTasks): boolean {
+    let isNew = !this.#isInformed;
+    this.#isInformed = true;
+    const unlisted = new Set(this.#entries.values());
+    for (const task of [...stop, ...run]) {
+      const name = nameOfTask(task);
+      const wanted = stop.includes(task) ? 'stop' : 'run';
+      const known = this.#entries.get(name);
+      const entry: Entry = known ?? { record: { name, task, wanted, seenAt: Date.now() }, progress: {} };
+      this.#entries.set(name, entry);
+      unlisted.delete(entry);
+      if (known?.record.task.version === task.version) continue;
+      isNew ||= known?.record.task.desiredState !== task.desiredState;
+      this.#note(entry, { task, wanted });
+    }
+    for (const entry of unlisted) {
+      if (entry.record.wanted === 'gone') continue;
+      isNew = true;
+      this.#note(entry, { wanted: 'gone' });
+    }
+    if (isNew) this.#parts.bell.ring();
+    return isNew;
+  }
+
+  /** Looks at the tasks, and begins the next step of each. Answers the milliseconds until the next round is due. */
+  async round(): Promise<number> {
+    const open = [...this.#entries.values()].filter(({ record }) => !record.end);
+    for (const { record, busy } of open) {
+      const isUnwanted = record.wanted !== 'run' || this.#isLeaving;
+      if (isUnwanted && (busy?.step === 'prepare' || busy?.step === 'check')) busy.cancel.abort();
+    }
+    // A look says nothing about a task whose step may have ended in the middle of it.
+    const idle = open.filter(({ busy }) => !busy);
+    const sightings = await this.#look(idle.map(({ record }) => record));
+    const others = this.records.filter(({ end }) => !end);
+    const shared = { others, isInformed: this.#isInformed, isLeaving: this.#isLeaving, now: Date.now() };
+    let starts = open.filter(({ busy }) => busy?.step === 'start' || busy?.step === 'prepare').length;
+    let pause: number = AGENT.pollMs;
+    for (const entry of idle) {
+      const { record, progress, restsUntil = 0 } = entry;
+      const step = nextStep({ ...shared, record, progress, sighting: sightings.get(record.name) });
+      const rest = step.do === 'finish' ? 0 : restsUntil - performance.now();
+      if (rest > 0) pause = Math.min(pause, rest);
+      else if (step.do === 'wait') pause = Math.min(pause, (step.until ?? Number.POSITIVE_INFINITY) - shared.now);
+      else if (step.do !== 'prepare' || starts++ < AGENT.parallelStarts) this.#begin(entry, step);
+    }
+    for (const { name } of surplusOf(this.records)) this.#forget(this.#entries.get(name) as Entry);
+    return pause;
+  }
+
+  /** Stops every task, and removes the containers. It gives up on those of a runtime that does not answer. */
+  async endAll(): Promise<void> {
+    this.#isLeaving = true;
+    const open = (): TaskRecord[] => this.records.filter(({ end }) => !end);
+    const grace = Math.max(0, ...open().map(({ template }) => template?.stopGraceSeconds ?? 0));
+    const deadline = performance.now() + grace * 1000 + AGENT.leaveMs;
+    while (open().length > 0 && performance.now() < deadline) {
+      await this.#parts.bell.sleep(Math.min(await this.round(), AGENT.soonestPollMs));
+    }
+    await Promise.allSettled(this.records.map((record) => this.#driverOf(record)?.remove(record.name)));
+  }
+
+  /** Waits for the steps that are under way, but for none that can be done again later. */
+  async close(): Promise<void> {
+    const steps = [...this.#entries.values()].flatMap(({ busy }) => busy ?? []);
+    for (const { cancel } of steps) cancel.abort();
+    await Promise.all(steps.flatMap(({ step, done }) => (step === 'load' ? [] : [done])));
+  }
+
+  #driverOf({ template }: TaskRecord): Driver | undefined {
+    return template && this.#parts.drivers[template.driver];
+  }
+
+  async #look(records: readonly TaskRecord[]): Promise<Map<string, Sighting>> {
+    const { drivers, problems } = this.#parts;
+    const sightings = new Map<string, Sighting>();
+    for (const [kind, driver] of Object.entries(drivers)) {
+      const names = records.flatMap(({ name, template }) => (template?.driver === kind ? [name] : []));
+      if (names.length === 0) continue;
+      try {
+        const seen = await driver.look(names);
+        for (const name of names) sightings.set(name, seen.get(name) ?? { is: 'absent' });
+        problems.over(`look at each ${kind}`);
+      } catch (error) {
+        problems.met(`look at each ${kind}`, error);
+      }
+    }
+    return sightings;
+  }
+
+  #begin(entry: Entry, step: Step): void {
+    const { problems, bell } = this.#parts;
+    const what = `${step.do} ${entry.record.task.slotKey}`;
+    const cancel = new AbortController();
+    const done = this.#take(entry, step, cancel.signal)
+      .then(() => problems.over(what))
+      .catch((error: unknown) => {
+        if (cancel.signal.aborted) return;
+        if (step.do === 'load' || step.do === 'prepare') {
+          // A fault of the node's own files, or a right that is missing, does not pass by itself.
+          const isLasting = error instanceof TaskRejection || (error instanceof BerthError && !(error instanceof RetryError));
+          if (isLasting || (step.do === 'prepare' && error instanceof Error && 'code' in error)) {
+            entry.progress = { rejection: reasonOf(error) };
+            return;
+          }
+        }
+        problems.met(what, error);
+        entry.restsUntil = performance.now() + AGENT.retryMs;
+      })
+      .finally(() => {
+        entry.busy = undefined;
+        bell.ring();
+      });
+    entry.busy = { step: step.do, done, cancel };
+  }
+
+  async #take(entry: Entry, step: Step, signal: AbortSignal): Promise<void> {
+    const { options, drivers } = this.#parts;
+    if (step.do === 'finish') return this.#finish(entry, step.end);
+    if (step.do === 'load') {
+      const template = await templateOf(entry.record.task, options);
+      signal.throwIfAborted();
+      if (!drivers[template.driver]) throw new TaskRejection('this agent runs no containers: install Docker, or see --runtime');
+      return this.#note(entry, { template });
+    }
+    const launch = entry.record as Launch;
+    const driver = this.#driverOf(entry.record) as Driver;
+    switch (step.do) {
+      case 'prepare':
+        await driver.prepare(launch, signal);
+        entry.progress = { isPrepared: true };
+        return;
+      case 'start':
+        return this.#start(entry, driver);
+      case 'adopt':
+        entry.progress = {};
+        return this.#note(entry, {
+          handle: step.handle,
+          startedAt: entry.record.startedAt ?? Date.now(),
+          healthy: launch.task.state === 'running',
+        });
+      case 'check': {
+        const isHealthy = await driver.isHealthy(launch, signal);
+        const failedChecks = isHealthy ? 0 : failuresAfter(entry.record, entry.progress.failedChecks ?? 0, Date.now());
+        entry.progress = { checkedAt: Date.now(), failedChecks };
+        if (isHealthy && !entry.record.healthy) this.#note(entry, { healthy: true });
+        return;
+      }
+      case 'signal':
+        this.#note(entry, { stopping: { at: Date.now(), end: step.end } });
+        return driver.signal(launch.name, launch.template.stopSignal);
+      case 'kill':
+        entry.restsUntil = performance.now() + AGENT.retryMs;
+        return driver.signal(launch.name, 'SIGKILL');
+    }
+  }
+
+  async #start(entry: Entry, driver: Driver): Promise<void> {
+    const startedAt = Date.now();
+    try {
+      saveRecord(this.#parts.options.stateDir, { ...entry.record, startedAt });
+      entry.record = { ...entry.record, startedAt };
+      this.#note(entry, { handle: await driver.start(entry.record as Launch) });
+    } catch (error) {
+      // It may run all the same. The next look decides, and it has this end unless it is seen to run.
+      entry.progress = { rejection: reasonOf(error) };
+    }
+  }
+
+  async #finish(entry: Entry, end: End): Promise<void> {
+    const { record } = entry;
+    this.#note(entry, { end });
+    await removeSecrets(this.#parts.options.stateDir, record.name);
+    // A container that was not seen to start has no log, and a start that is still on its way must find none.
+    if (record.handle === undefined && end.state !== 'complete' && end.state !== 'failed') {
+      await this.#driverOf(record)?.remove(record.name);
+    }
+  }
+
+  #forget(entry: Entry): void {
+    const { options, problems } = this.#parts;
+    const { record } = entry;
+    if (entry.busy || (entry.restsUntil ?? 0) > performance.now()) return;
+    const forget = async (): Promise<void> => {
+      await this.#driverOf(record)?.remove(record.name);
+      await rm(taskDir(options.stateDir, record.name), { recursive: true, force: true });
+      this.#entries.delete(record.name);
+    };
+    const done = forget().catch((error: unknown) => {
+      problems.met('delete old tasks', error);
+      entry.restsUntil = performance.now() + AGENT.heartbeatMs;
+      entry.busy = undefined;
+    });
+    entry.busy = { step: 'finish', done, cancel: new AbortController() };
+  }
+
+  /** Changes a record. A full disk keeps no task from being stopped or reported. */
+  #note(entry: Entry, change: Partial<TaskRecord>): void {
+    const { options, problems, onNews } = this.#parts;
+    const before = reportOf(entry.record);
+    entry.record = { ...entry.record, ...change };
+    try {
+      saveRecord(options.stateDir, entry.record);
+      problems.over('store the state');
+    } catch (error) {
+      problems.met('store the state', (error as NodeJS.ErrnoException).code ?? error);
+    }
+    const report = reportOf(entry.record);
+    if (!report || report.state === before?.state) return;
+    options.log(`${entry.record.task.slotKey} ${report.state} ${report.message}`);
+    onNews();
+  }
+}

@@ -1,0 +1,56 @@
+import { hostname } from 'node:os';
+import type { Task } from '../client/index.ts';
+import { scheduledPayload, type Template, templateSchema } from '../model/template.ts';
+import type { AgentOptions } from './options.ts';
+import { TaskRejection } from './record.ts';
+
+/** What a task runs: the scheduler's template, or one that hands another worker's payload to a shell. */
+export async function templateOf(task: Task, options: AgentOptions): Promise<Template> {
+  const scheduled = scheduledPayload(task.payload);
+  if (!scheduled) {
+    if (!task.payload) throw new TaskRejection('its payload cannot be started: it has none');
+    const stop = options.attachPayloads ? { stopSignal: 'SIGKILL', stopGraceSeconds: 1 } : {};
+    return templateSchema.parse({ driver: 'process', command: ['/bin/sh', '-c', task.payload], ...stop });
+  }
+  const template = await options.berth.template(task.pool, scheduled.template);
+  if (!template) throw new TaskRejection(`its template ${scheduled.template} does not exist: apply the file again`);
+  return withPlaceholders(template, task, options.labels?.['node.hostname'] ?? hostname());
+}
+
+/** Fills in Swarm's placeholders. Other text in double braces stays as it is. */
+export function withPlaceholders(template: Template, task: Task, host: string): Template {
+  // As in Swarm, the node stands for the slot in a global service.
+  const slot = `${task.slot ?? task.nodeId}`;
+  const values = new Map([
+    ['Service.ID', task.serviceId],
+    ['Service.Name', task.serviceId],
+    ['Node.ID', task.nodeId],
+    ['Node.Hostname', host],
+    ['Node.Platform.OS', process.platform],
+    ['Node.Platform.Architecture', architecture()],
+    ['Task.ID', task.taskId],
+    ['Task.Name', `${task.serviceId}.${slot}.${task.taskId}`],
+    ['Task.Slot', slot],
+  ]);
+  const fill = (text: string): string =>
+    text.replace(/\{\{\s*\.([\w.]+)\s*\}\}/g, (whole, name: string) => values.get(name) ?? whole);
+  const fillAll = (pairs: Record<string, string>): Record<string, string> =>
+    Object.fromEntries(Object.entries(pairs).map(([name, value]) => [name, fill(value)]));
+  return {
+    ...template,
+    ...(template.hostname === undefined ? {} : { hostname: fill(template.hostname) }),
+    environment: fillAll(template.environment),
+    labels: fillAll(template.labels),
+    mounts: template.mounts.map((mount) => ({
+      ...mount,
+      ...(mount.source === undefined ? {} : { source: fill(mount.source) }),
+      target: fill(mount.target),
+    })),
+  };
+}
+
+/** In the words of `uname -m`, which Swarm's constraints use. */
+export function architecture(): string {
+  const names: Record<string, string> = { x64: 'x86_64', arm64: 'aarch64' };
+  return names[process.arch] ?? process.arch;
+}

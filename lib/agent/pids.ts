@@ -36,7 +36,10 @@ function birthInProc(pid: number): string | undefined {
 
 function birthByPs(pid: number): string | undefined {
   const env = { PATH: '/bin:/usr/bin', TZ: 'UTC' };
-  const { stdout, error } = spawnSync('ps', ['-o', 'stat=', '-o', 'lstart=', '-p', `${pid}`], { encoding: 'utf8', env });
+  const { stdout, error } = spawnSync('ps', ['-o', 'stat=', '-o', 'lstart=', '-p', `${pid}`], {
+    encoding: 'utf8',
+    env,
+  });
   if (error) throw error;
   return /^\s*[^Z\s]\S*\s+(.*\S)/.exec(stdout)?.[1];
 }

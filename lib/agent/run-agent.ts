@@ -70,7 +70,8 @@ class Agent {
     this.#answer = this.#supervisor.storedAnswer;
     // A runtime that is away for now does not cost the node its label, and with it its tasks.
     this.#hasContainers =
-      runtime !== undefined && this.#supervisor.records.some(({ template, end }) => template?.driver === 'container' && !end);
+      runtime !== undefined &&
+      this.#supervisor.records.some(({ template, end }) => template?.driver === 'container' && !end);
   }
 
   async run(): Promise<void> {
@@ -132,7 +133,8 @@ class Agent {
   #registerAgain(error: NodeNotFoundError): void {
     const { at, tries } = this.#registration;
     if (performance.now() - at >= Math.min(AGENT.pollMs * 2 ** tries, AGENT.heartbeatMs)) this.#register();
-    if (tries > 3) throw new Error(`${error.message}; the event Report Rejected tells why a registration does not count`);
+    if (tries > 3)
+      throw new Error(`${error.message}; the event Report Rejected tells why a registration does not count`);
   }
 
   #register(): void {

@@ -21,7 +21,9 @@ export function makePrivateDir(dir: string): void {
   fs.mkdirSync(dir, { recursive: true, mode: 0o700 });
   const user = process.getuid?.();
   if (user !== undefined && [fs.lstatSync(dir).uid, fs.statSync(dir).uid].some((uid) => uid !== user)) {
-    throw new PermanentError(`${dir} belongs to another user: run the agent as that user, or give it another directory`);
+    throw new PermanentError(
+      `${dir} belongs to another user: run the agent as that user, or give it another directory`,
+    );
   }
 }
 
@@ -101,7 +103,8 @@ export function claimForNode(stateDir: string, state: NodeState): void {
 export async function lockState(stateDir: string, signal: AbortSignal): Promise<() => void> {
   makePrivateDir(stateDir);
   const fileOf = (number: number): string => join(stateDir, `lock.${number}`);
-  const numbers = (): number[] => fs.readdirSync(stateDir).flatMap((name) => /^lock\.(\d+)$/.exec(name)?.slice(1).map(Number) ?? []);
+  const numbers = (): number[] =>
+    fs.readdirSync(stateDir).flatMap((name) => /^lock\.(\d+)$/.exec(name)?.slice(1).map(Number) ?? []);
   for (const deadline = performance.now() + AGENT.lockWaitMs; ; await sleep(100)) {
     const last = Math.max(0, ...numbers());
     const holder = readJson<ProcessId>(fileOf(last));

@@ -1,5 +1,5 @@
 import { rm } from 'node:fs/promises';
-import { type AgentTasks, BerthError, RetryError, type Task } from '../client/index.ts';
+import { type AgentTasks, BugError, type Task } from '../client/index.ts';
 import type { DriverName } from '../model/template.ts';
 import type { Bell } from './bell.ts';
 import { failuresAfter, nextStep, type Progress, reportOf, type Step, surplusOf } from './decide.ts';
@@ -30,6 +30,13 @@ export interface SupervisorParts {
   readonly bell: Bell;
   /** Called when a task has a new state to report. */
   readonly onNews: () => void;
+}
+
+/** True for what does not pass by itself: a right or a setting that is missing, or a fault of the node's own files. */
+function isLasting(error: unknown): boolean {
+  if (error instanceof BugError) return error.denied;
+  const { name, path } = error as NodeJS.ErrnoException;
+  return error instanceof TaskRejection || name === 'NoSchedulerError' || path !== undefined;
 }
 
 /** Brings the tasks of the node to what Berth last wanted. It never waits for Berth, so an outage holds nothing up. */
@@ -154,13 +161,9 @@ export class Supervisor {
       .then(() => problems.over(what))
       .catch((error: unknown) => {
         if (cancel.signal.aborted) return;
-        if (step.do === 'load' || step.do === 'prepare') {
-          // A fault of the node's own files, or a right that is missing, does not pass by itself.
-          const isLasting = error instanceof TaskRejection || (error instanceof BerthError && !(error instanceof RetryError));
-          if (isLasting || (step.do === 'prepare' && error instanceof Error && 'code' in error)) {
-            entry.progress = { rejection: reasonOf(error) };
-            return;
-          }
+        if ((step.do === 'load' || step.do === 'prepare') && isLasting(error)) {
+          entry.progress = { rejection: reasonOf(error) };
+          return;
         }
         problems.met(what, error);
         entry.restsUntil = performance.now() + AGENT.retryMs;
@@ -178,7 +181,8 @@ export class Supervisor {
     if (step.do === 'load') {
       const template = await templateOf(entry.record.task, options);
       signal.throwIfAborted();
-      if (!drivers[template.driver]) throw new TaskRejection('this agent runs no containers: install Docker, or see --runtime');
+      if (!drivers[template.driver])
+        throw new TaskRejection('this agent runs no containers: install Docker, or see --runtime');
       return this.#note(entry, { template });
     }
     const launch = entry.record as Launch;

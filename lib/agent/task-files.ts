@@ -40,10 +40,12 @@ export async function writeTaskFiles(name: string, template: Template, options: 
   const secrets = secretsDirOf(options.stateDir, name);
   if (template.secrets.length > 0) {
     const memory = await statfs(MEMORY).catch(() => undefined);
-    if (memory?.type !== TMPFS_MAGIC) throw new TaskRejection(`secrets need a tmpfs at ${MEMORY}, which this node lacks`);
+    if (memory?.type !== TMPFS_MAGIC)
+      throw new TaskRejection(`secrets need a tmpfs at ${MEMORY}, which this node lacks`);
     makePrivateDir(secrets);
   }
-  for (const secret of template.secrets) await write(secrets, secret.target, await readSecret(secret.name, options), secret.mode);
+  for (const secret of template.secrets)
+    await write(secrets, secret.target, await readSecret(secret.name, options), secret.mode);
   const configs = configsDirOf(options.stateDir, name);
   if (template.configs.length > 0) await mkdir(configs, { recursive: true, mode: 0o700 });
   for (const { target, content, mode } of template.configs) await write(configs, target, content, mode);
@@ -68,12 +70,17 @@ async function readSecret(name: string, { secretsDir, secretCommand, signal }: A
     }
   }
   if (secretCommand === undefined) {
-    throw new TaskRejection(`this node has no secret ${name}: give its agent --secrets-dir with that file, or --secret-command`);
+    throw new TaskRejection(
+      `this node has no secret ${name}: give its agent --secrets-dir with that file, or --secret-command`,
+    );
   }
   const words = ['-c', secretCommand, 'berth', name];
   const { status, output } = await runCommand('/bin/sh', words, { signal, mostBytes: AGENT.secretBytes });
   // What the command has printed is left out, because it may be the secret.
-  if (status !== 0) throw new TaskRejection(`--secret-command has failed for the secret ${name}: ${status === undefined ? 'it took too long or printed over 1 MiB' : `exit status ${status}`}`);
+  if (status !== 0)
+    throw new TaskRejection(
+      `--secret-command has failed for the secret ${name}: ${status === undefined ? 'it took too long or printed over 1 MiB' : `exit status ${status}`}`,
+    );
   return output;
 }
 

@@ -50,7 +50,11 @@ export function runCommand(program: string, words: readonly string[], options: C
       clearTimeout(timer);
       signal?.removeEventListener('abort', kill);
       if (signal?.aborted) return reject(signal.reason);
-      resolve({ status: isKilled ? undefined : (status ?? undefined), output: Buffer.concat(chunks), errors: errors.trim() });
+      resolve({
+        status: isKilled ? undefined : (status ?? undefined),
+        output: Buffer.concat(chunks),
+        errors: errors.trim(),
+      });
     });
   });
 }

@@ -22,7 +22,10 @@ function fitsFile([name, value]: readonly [string, string]): boolean {
 }
 
 export function environmentFile({ environment }: Template): string {
-  return Object.entries(environment).filter(fitsFile).map(([name, value]) => `${name}=${value}\n`).join('');
+  return Object.entries(environment)
+    .filter(fitsFile)
+    .map(([name, value]) => `${name}=${value}\n`)
+    .join('');
 }
 
 export function createWords({ name, task, template }: Launch, place: ContainerPlace): string[] {
@@ -34,7 +37,9 @@ export function createWords({ name, task, template }: Launch, place: ContainerPl
     'berth.task': task.taskId,
   };
   const logDriver = logging?.driver ?? 'json-file';
-  const rotation = ['json-file', 'local'].includes(logDriver) ? { 'max-size': `${AGENT.logBytes}`, 'max-file': '2' } : {};
+  const rotation = ['json-file', 'local'].includes(logDriver)
+    ? { 'max-size': `${AGENT.logBytes}`, 'max-file': '2' }
+    : {};
   const options: Record<string, string | number | undefined | readonly string[]> = {
     name,
     label: pairs(Object.entries(labels)),
@@ -62,7 +67,9 @@ export function createWords({ name, task, template }: Launch, place: ContainerPl
   };
   return [
     'create',
-    ...Object.entries(options).flatMap(([option, values]) => [values ?? []].flat().map((value) => `--${option}=${value}`)),
+    ...Object.entries(options).flatMap(([option, values]) =>
+      [values ?? []].flat().map((value) => `--${option}=${value}`),
+    ),
     ...(template.tty ? ['--tty'] : []),
     ...(template.readOnly ? ['--read-only'] : []),
     '--no-healthcheck',

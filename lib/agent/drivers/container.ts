@@ -88,18 +88,29 @@ export function containerDriver(runtime: string, options: AgentOptions, onExit: 
       const mounts: Template['mounts'] = [];
       for (const mount of template.mounts) {
         const isBind = mount.type === 'bind';
-        mounts.push(isBind ? { ...mount, source: await allowedSource(mount.source ?? '', options.allowMounts) } : mount);
+        mounts.push(
+          isBind ? { ...mount, source: await allowedSource(mount.source ?? '', options.allowMounts) } : mount,
+        );
       }
-      for (const file of await writeTaskFiles(name, template, options)) mounts.push({ type: 'bind', ...file, readOnly: true });
+      for (const file of await writeTaskFiles(name, template, options))
+        mounts.push({ type: 'bind', ...file, readOnly: true });
       for (const network of template.networks) await makeNetwork(network.name);
       const envFile = join(taskDir(options.stateDir, name), 'env');
       await writeFile(envFile, environmentFile(template), { mode: 0o600 });
       const words = createWords(launch, { mounts, envFile, address: options.address });
-      const failure = await failureOf(words, { timeoutMs: PULL_MS, signal }).finally(() => rm(envFile, { force: true }));
+      const failure = await failureOf(words, { timeoutMs: PULL_MS, signal }).finally(() =>
+        rm(envFile, { force: true }),
+      );
       // An earlier agent may have made it.
       if (failure !== undefined && !(await list(signal)).has(name)) throw new TaskRejection(failure);
       for (const { name: network, aliases } of template.networks.slice(1)) {
-        const lack = await failureOf(['network', 'connect', ...aliases.map((alias) => `--alias=${alias}`), network, name]);
+        const lack = await failureOf([
+          'network',
+          'connect',
+          ...aliases.map((alias) => `--alias=${alias}`),
+          network,
+          name,
+        ]);
         if (lack !== undefined && !/already/.test(lack)) throw new TaskRejection(lack);
       }
     },

@@ -75,7 +75,8 @@ export function processDriver(options: AgentOptions, onExit: () => void): Driver
     },
     async prepare(launch) {
       const { name, template } = launch;
-      if (!options.allowProcesses) throw new TaskRejection('this agent runs no processes: start it with --allow-processes');
+      if (!options.allowProcesses)
+        throw new TaskRejection('this agent runs no processes: start it with --allow-processes');
       rejectUnenforced(template);
       signalNumber(template.stopSignal);
       fs.mkdirSync(fileOf(name, 'work'), { recursive: true });
@@ -83,7 +84,9 @@ export function processDriver(options: AgentOptions, onExit: () => void): Driver
       if (!fs.existsSync(cwd)) throw new TaskRejection(`its working directory ${cwd} does not exist`);
       const [program = ''] = wordsOf(template);
       if (!findProgram(program, env.PATH, cwd)) {
-        throw new TaskRejection(`the program ${JSON.stringify(program)} is not found: give its whole path, or set PATH`);
+        throw new TaskRejection(
+          `the program ${JSON.stringify(program)} is not found: give its whole path, or set PATH`,
+        );
       }
       await writeTaskFiles(name, template, options);
     },
@@ -155,7 +158,8 @@ function rejectUnenforced({ limits, mounts, user, readOnly, capDrop }: Template)
     cap_drop: capDrop.length > 0,
   };
   const keys = Object.entries(asked).flatMap(([key, isAsked]) => (isAsked ? [key] : []));
-  if (keys.length > 0) throw new TaskRejection(`a process cannot have ${keys.join(', ')}: remove that, or use a container`);
+  if (keys.length > 0)
+    throw new TaskRejection(`a process cannot have ${keys.join(', ')}: remove that, or use a container`);
 }
 
 function signalNumber(signal: string): number {

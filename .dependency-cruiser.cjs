@@ -4,7 +4,7 @@ const TEST = '\\.test\\.ts$|^test/';
 
 /** Decides from data to data: no clock, no SDK, no randomness, no environment. */
 const PURE = '^lib/([^/]+\\.ts$|(model|plan-applier|task-reaper|task-reporter|node-scaler|scheduler)/)';
-const ADAPTERS = '^lib/(store|client|migration|input|installation|registry|cli|cron|kubernetes|aws|providers)/';
+const ADAPTERS = '^lib/(store|client|agent|migration|input|installation|registry|cli|cron|kubernetes|aws|providers)/';
 /** The one package that pure code may import: zod checks shapes and reads nothing from outside. */
 const PURE_PACKAGES = 'node_modules/zod/';
 /** A hash is a pure function of its input; nothing else of node:crypto is (test/architecture/purity.test.ts). */
@@ -46,7 +46,11 @@ module.exports = {
     only('demo', ['^lib/', '^sim/', '^local/'], 'The demo is a user of the client and of the engine.'),
     only('bin', ['^lib/', '^local/', '^demo/', '^infra/init/'], 'The command never loads the CDK.'),
     only('build', ['^lib/', '^infra/'], 'The build names what it bundles by paths, and synthesizes the app.'),
-    only('examples', ['^lib/client/index\\.ts$'], 'An example imports what a user imports: the client.'),
+    only(
+      'examples',
+      ['^lib/(client/index|agent/run-agent)\\.ts$'],
+      'An example imports what a user imports: the client and the agent.',
+    ),
     only(
       'bench',
       ['^lib/', '^functions/', '^infra/', '^sim/', '^local/', '^demo/'],
@@ -72,6 +76,13 @@ module.exports = {
       severity: 'error',
       from: { path: '^(lib|functions)/', pathNot: ['^lib/cli/', TEST] },
       to: { path: '^lib/cli/' },
+    },
+    {
+      name: 'agent-uses-the-client',
+      comment: 'The agent reaches Berth as a user does, so it needs no right that docs/policies/agent.json lacks.',
+      severity: 'error',
+      from: { path: '^lib/agent/', pathNot: TEST },
+      to: { path: '^lib/(store|aws|client)/', pathNot: '^lib/client/index\\.ts$' },
     },
     {
       name: 'store-below-client',

@@ -8,7 +8,7 @@ import { fromPackageRoot } from '../lib/installation/root.ts';
 import { bundleInto } from './bundle.ts';
 
 /** What `exports` of package.json offers: the name of each bundle, and its source. */
-const ENTRIES = { client: 'lib/client/index.ts', cdk: 'infra/constructs/index.ts' };
+const ENTRIES = { client: 'lib/client/index.ts', agent: 'lib/agent/run-agent.ts', cdk: 'infra/constructs/index.ts' };
 
 /**
  * Compiles what users import, with its types. Packages stay outside, so that a program has one copy of each. There is a

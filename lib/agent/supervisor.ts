@@ -177,17 +177,19 @@ export class Supervisor {
 
   async #take(entry: Entry, step: Step, signal: AbortSignal): Promise<void> {
     const { options, drivers } = this.#parts;
-    if (step.do === 'finish') return this.#finish(entry, step.end);
-    if (step.do === 'load') {
-      const template = await templateOf(entry.record.task, options);
-      signal.throwIfAborted();
-      if (!drivers[template.driver])
-        throw new TaskRejection('this agent runs no containers: install Docker, or see --runtime');
-      return this.#note(entry, { template });
-    }
     const launch = entry.record as Launch;
     const driver = this.#driverOf(entry.record) as Driver;
     switch (step.do) {
+      case 'wait':
+        return;
+      case 'finish':
+        return this.#finish(entry, step.end);
+      case 'load': {
+        const template = await templateOf(entry.record.task, options);
+        signal.throwIfAborted();
+        if (drivers[template.driver]) return this.#note(entry, { template });
+        throw new TaskRejection('this agent runs no containers: install Docker, or see --runtime');
+      }
       case 'prepare':
         await driver.prepare(launch, signal);
         entry.progress = { isPrepared: true };

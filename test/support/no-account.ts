@@ -13,6 +13,8 @@ export const NO_ACCOUNT = {
   CDK_NOTICES: 'false',
   // The discard port, where nothing listens: a client without the endpoint of an emulator fails at once.
   AWS_ENDPOINT_URL: 'http://127.0.0.1:9',
+  // An agent would otherwise ask the machine's own Docker.
+  BERTH_RUNTIME: 'none',
   // The SDK warns of the end of Node 20 on every start, which hides what a test prints. Lambda runs a newer Node.
   AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED: 'true',
 };

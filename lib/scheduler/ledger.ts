@@ -1,0 +1,73 @@
+import { RetryError } from '../errors.ts';
+import { canonicalJson } from '../hash.ts';
+import type { Definition } from '../model/definition.ts';
+import type { SchedulerContext } from './ports.ts';
+import { type Progress, progressOf, recordOf } from './progress.ts';
+import { recordSchema, type SchedulerRecord } from './record.ts';
+
+/** The record of a service during one evaluation: as it is stored, and as it is to be. */
+export class Ledger {
+  progress: Progress;
+  readonly #context: SchedulerContext;
+  readonly #definition: Definition;
+  #stored: SchedulerRecord;
+  #exists: boolean;
+
+  constructor(context: SchedulerContext, definition: Definition, record: SchedulerRecord | undefined) {
+    this.#context = context;
+    this.#definition = definition;
+    this.#exists = record !== undefined;
+    // Versions begin with the time, so that the record of a service that is defined again repeats none.
+    this.#stored = record ?? recordSchema.parse({ version: context.clock() });
+    this.progress = progressOf(this.#stored, definition.template);
+  }
+
+  /** A fence above all that were used, and at least the time, so that it is high enough after a restore too. */
+  raiseFence(): number {
+    this.progress.fence = Math.max(this.progress.fence + 1, this.#context.clock());
+    return this.progress.fence;
+  }
+
+  get hasNewNeeds(): boolean {
+    return !isSame(recordOf(this.progress).needs, this.#stored.needs);
+  }
+
+  /** Stores the record if it has changed. Throws RetryError if another evaluation has written it meanwhile. */
+  async save(): Promise<void> {
+    const { progress, hasNewNeeds } = this;
+    const { pool, serviceId } = this.#definition;
+    if (hasNewNeeds) {
+      progress.untold = true;
+      progress.blockedSince = progress.blocked.size > 0 ? (progress.blockedSince ?? this.#context.clock()) : undefined;
+    }
+    const record = recordOf(progress);
+    if (isSame(record, this.#stored)) return;
+    const { needs, blockedSince: since, version } = record;
+    const blocked = since === undefined ? null : { serviceId, since, needs };
+    const next = { ...record, version: version + 1 };
+    const before = this.#exists ? version : undefined;
+    if (
+      !(await this.#context.store.writeRecord({ pool, serviceId }, next, before, hasNewNeeds ? blocked : undefined))
+    ) {
+      throw new RetryError(`another evaluation of service ${serviceId} has written its record`);
+    }
+    progress.version = next.version;
+    this.#stored = next;
+    this.#exists = true;
+  }
+
+  /**
+   * Has the pool evaluated after the blocked slots were stored, since room may have appeared just before. If this is
+   * killed half way, `untold` makes the repeated evaluation do it.
+   */
+  async tellPool(): Promise<void> {
+    if (!this.progress.untold) return;
+    await this.#context.store.send({ pool: this.#definition.pool });
+    this.progress.untold = undefined;
+    await this.save();
+  }
+}
+
+function isSame(a: unknown, b: unknown): boolean {
+  return canonicalJson(a) === canonicalJson(b);
+}

@@ -1,0 +1,30 @@
+import type { Definition } from '../../model/definition.ts';
+import { type DriverName, driverLabel } from '../../model/template.ts';
+import type { SchedulerNode } from '../ports.ts';
+
+type Labelled = Pick<SchedulerNode, 'nodeId' | 'labels'>;
+
+/** The value that a constraint or a spread preference compares. */
+export function attributeOf({ nodeId, labels }: Labelled, key: string): string | undefined {
+  if (key === 'node.id') return nodeId;
+  return Object.hasOwn(labels, key) ? labels[key] : undefined;
+}
+
+/** The first constraint that the node breaks, as a reason. */
+export function brokenConstraint({ constraints }: Pick<Definition, 'constraints'>, node: Labelled): string | undefined {
+  const broken = constraints.find(({ key, is, value }) => (attributeOf(node, key) === value) !== (is === '=='));
+  return broken && `the constraint ${broken.key} ${broken.is} ${broken.value} is not met`;
+}
+
+/** Why the node is of the wrong kind for the service, whatever its state and room. */
+export function mismatchOf(definition: Definition, driver: DriverName, node: Labelled): string | undefined {
+  if (attributeOf(node, driverLabel(driver)) !== 'true') return `no agent with the ${driver} driver runs there`;
+  return brokenConstraint(definition, node);
+}
+
+/** Why the node takes no new task of the service at present. */
+export function closureOf({ mode }: Pick<Definition, 'mode'>, node: SchedulerNode): string | undefined {
+  if (node.status !== 'ready') return `the node is ${node.status}`;
+  if (node.drain && mode !== 'global') return 'the node is draining';
+  return node.eligibility === 'eligible' ? undefined : 'the node is ineligible';
+}

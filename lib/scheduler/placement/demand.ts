@@ -1,0 +1,54 @@
+import { sha256 } from '../../hash.ts';
+import type { NodeId, ServiceId, TaskId } from '../../ids.ts';
+import type { Account } from '../../model/account.ts';
+import { volumeKey } from '../../model/claims.ts';
+import type { Definition, ServiceMode } from '../../model/definition.ts';
+import type { Placement } from '../../model/placement.ts';
+import type { Template } from '../../model/template.ts';
+import { BOUNDS } from '../../settings.ts';
+
+export function isGlobal(mode: ServiceMode): boolean {
+  return mode === 'global' || mode === 'global-job';
+}
+
+/** The volume that every task of the service claims and none mounts, so that a snapshot counts its tasks on each node. */
+function markerOf(serviceId: ServiceId): string {
+  const marker = `berth/${serviceId}`;
+  return marker.length <= BOUNDS.idLength ? marker : `berth/${sha256(serviceId).toString('hex')}`;
+}
+
+export function markersOn({ sharers }: Pick<Account, 'sharers'>, serviceId: ServiceId): number {
+  return sharers.get(volumeKey(markerOf(serviceId)))?.size ?? 0;
+}
+
+/** True if tasks of this template keep data on their node, so that their slots must stay there. */
+export function isPinning({ movable }: Pick<Definition, 'movable'>, template: Template | undefined): boolean {
+  return !movable && template !== undefined && template.mounts.some(({ type, source }) => type === 'volume' && source);
+}
+
+/** What a task of `template` asks of its node. */
+export function demandOf(
+  { serviceId, mode, run }: Definition,
+  template: Template,
+  place: { readonly taskId: TaskId; readonly slot: number | undefined; readonly nodeId: NodeId },
+): Placement {
+  return {
+    taskId: place.taskId,
+    serviceId,
+    ...(place.slot === undefined ? {} : { slot: place.slot }),
+    nodeId: place.nodeId,
+    resources: template.reservations,
+    ports: template.ports.map(({ published, protocol, hostIp }) => ({
+      ip: hostIp ?? '0.0.0.0',
+      value: published,
+      protocol,
+      label: '',
+      ignoreCollision: false,
+    })),
+    cores: [],
+    devices: [],
+    volumes: [{ source: markerOf(serviceId), mode: 'multi-writer' }],
+    jobIteration: run,
+    ...(mode === 'global' ? { toleratesDrain: true } : {}),
+  };
+}

@@ -1,0 +1,146 @@
+import type { NodeId } from '../../ids.ts';
+import type { Definition } from '../../model/definition.ts';
+import type { Placement } from '../../model/placement.ts';
+import { amountOf, TASKS_RESOURCE } from '../../model/resources.ts';
+import type { Task } from '../../model/task.ts';
+import type { Template } from '../../model/template.ts';
+import type { SchedulerNode } from '../ports.ts';
+import type { Exclusion } from '../record.ts';
+import { attributeOf } from './constraints.ts';
+import { markersOn } from './demand.ts';
+import { type Leaving, type Nodes, obstacleOn, take } from './room.ts';
+
+export interface Request extends Leaving {
+  readonly template: Template;
+  /** The only node that will do. */
+  readonly pin?: NodeId | undefined;
+  /** Nodes to take only if no other will do. */
+  readonly avoid?: readonly NodeId[] | undefined;
+}
+
+/** Best fit looks at this many of the equally good nodes, so that services which plan at once seldom meet on one. */
+const CANDIDATES = 4;
+const EXAMPLES = 3;
+
+/** Chooses nodes for the tasks of one service, and enters them in `nodes`. */
+export class Placer {
+  readonly #nodes: Nodes;
+  readonly #definition: Definition;
+  readonly #random: () => number;
+  /** Obstacles for a task that replaces none. An entry holds until its node changes, and so is another object. */
+  readonly #obstacles = new Map<Template, WeakMap<SchedulerNode, string | undefined>>();
+  /** For each node its groups: one for each spread preference, and last the node itself. */
+  readonly #groups = new Map<NodeId, { tasks: number }[]>();
+
+  constructor(nodes: Nodes, definition: Definition, random: () => number) {
+    this.#nodes = nodes;
+    this.#definition = definition;
+    this.#random = random;
+  }
+
+  choose(request: Request): NodeId | undefined {
+    const leaving = leavingOf(request);
+    this.#count(leaving, -1);
+    let best: SchedulerNode[] = [];
+    let bestRank: number[] = [];
+    for (const node of this.#considered(request)) {
+      const rank = [request.avoid?.includes(node.nodeId) ? 1 : 0, ...this.#groupsOf(node.nodeId).map(tasksOf)];
+      const order = best.length === 0 ? -1 : compare(rank, bestRank);
+      if (order > 0 || this.#obstacle(node, request, leaving) !== undefined) continue;
+      if (order < 0) [best, bestRank] = [[], rank];
+      best.push(node);
+    }
+    this.#count(leaving, 1);
+    return this.#bestFit(best, request.template)?.nodeId;
+  }
+
+  /** Why `choose` finds no node, the most frequent reason first. */
+  explain(request: Request): Exclusion[] {
+    const leaving = leavingOf(request);
+    const byReason = new Map<string, Exclusion>();
+    for (const node of this.#considered(request)) {
+      const reason = this.#obstacle(node, request, leaving);
+      if (reason === undefined) continue;
+      const exclusion = byReason.get(reason) ?? { reason, nodes: 0, examples: [] };
+      if (exclusion.nodes++ < EXAMPLES && !request.pin) exclusion.examples.push(node.nodeId);
+      byReason.set(reason, exclusion);
+    }
+    if (request.pin && byReason.size === 0) return [{ reason: 'the node is gone', nodes: 1, examples: [] }];
+    return [...byReason.values()].sort((a, b) => b.nodes - a.nodes);
+  }
+
+  take(placement: Placement, request: Leaving, preempted: readonly Task[] = []): void {
+    this.#count(leavingOf(request), -1);
+    for (const group of this.#groupsOf(placement.nodeId)) group.tasks++;
+    take(this.#nodes, placement, [...(request.releases ?? []), ...preempted]);
+  }
+
+  #considered({ pin }: Request): Iterable<SchedulerNode> {
+    return pin === undefined ? this.#nodes.values() : [this.#nodes.get(pin) ?? []].flat();
+  }
+
+  #obstacle(node: SchedulerNode, request: Request, leaving: readonly Task[]): string | undefined {
+    const { template } = request;
+    if (leaving.some(({ nodeId }) => nodeId === node.nodeId)) {
+      return obstacleOn(node, this.#definition, template, request);
+    }
+    const known = this.#obstacles.get(template) ?? new WeakMap();
+    this.#obstacles.set(template, known);
+    if (!known.has(node)) known.set(node, obstacleOn(node, this.#definition, template));
+    return known.get(node);
+  }
+
+  #count(tasks: readonly Task[], change: number): void {
+    for (const { nodeId } of tasks) for (const group of this.#groupsOf(nodeId)) group.tasks += change;
+  }
+
+  #groupsOf(nodeId: NodeId): readonly { tasks: number }[] {
+    if (this.#groups.size === 0) this.#group();
+    return this.#groups.get(nodeId) ?? [];
+  }
+
+  #group(): void {
+    const { spread, serviceId } = this.#definition;
+    const byPath = new Map<string, { tasks: number }>();
+    for (const node of this.#nodes.values()) {
+      const values = spread.map((key) => attributeOf(node, key) ?? '');
+      const shared = values.map((_, depth) => {
+        const path = JSON.stringify(values.slice(0, depth + 1));
+        const group = byPath.get(path) ?? { tasks: 0 };
+        byPath.set(path, group);
+        return group;
+      });
+      const groups = [...shared, { tasks: 0 }];
+      for (const group of groups) group.tasks += markersOn(node, serviceId);
+      this.#groups.set(node.nodeId, groups);
+    }
+  }
+
+  #bestFit(nodes: SchedulerNode[], { reservations }: Template): SchedulerNode | undefined {
+    const reserved = Object.keys(reservations).filter((name) => amountOf(reservations, name) > 0);
+    const shareLeft = ({ free, capacity }: SchedulerNode, name: string) =>
+      (amountOf(free, name) - amountOf(reservations, name)) / amountOf(capacity, name);
+    const cost = (node: SchedulerNode) =>
+      reserved.length === 0
+        ? amountOf(node.capacity, TASKS_RESOURCE) - amountOf(node.free, TASKS_RESOURCE)
+        : reserved.reduce((sum, name) => sum + shareLeft(node, name), 0);
+    const drawn: SchedulerNode[] = [];
+    while (drawn.length < CANDIDATES && nodes.length > 0) {
+      drawn.push(...nodes.splice(Math.floor(this.#random() * nodes.length), 1));
+    }
+    return drawn.sort((a, b) => cost(a) - cost(b))[0];
+  }
+}
+
+function tasksOf(group: { readonly tasks: number }): number {
+  return group.tasks;
+}
+
+function leavingOf({ releases = [], beside = [] }: Leaving): Task[] {
+  return [...releases, ...beside].filter(({ released }) => !released);
+}
+
+function compare(a: readonly number[], b: readonly number[]): number {
+  const at = a.findIndex((value, index) => value !== b[index]);
+  return at < 0 ? 0 : (a[at] ?? 0) - (b[at] ?? 0);
+}

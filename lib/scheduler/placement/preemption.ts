@@ -1,0 +1,84 @@
+import type { NodeId } from '../../ids.ts';
+import type { Definition } from '../../model/definition.ts';
+import { amountOf } from '../../model/resources.ts';
+import type { Task } from '../../model/task.ts';
+import type { Template } from '../../model/template.ts';
+import type { SchedulerNode } from '../ports.ts';
+import { closureOf, mismatchOf } from './constraints.ts';
+import { isPinning, markersOn } from './demand.ts';
+import type { Request } from './placer.ts';
+import { type Nodes, obstacleOn } from './room.ts';
+
+/** A service preempts those whose priority is at least this much lower, as in Nomad. */
+export const PRIORITY_GAP = 10;
+
+/** A service with the template of its definition. */
+export interface Rival {
+  readonly definition: Definition;
+  readonly template: Template | undefined;
+}
+
+/** A live task that may be preempted, with the present priority of its service. */
+export interface Victim {
+  readonly task: Task;
+  readonly priority: number;
+}
+
+export function isOutranked(lower: Definition, by: Definition): boolean {
+  return lower.priority <= by.priority - PRIORITY_GAP;
+}
+
+/**
+ * The nodes where preemption promises room, those with the lowest victims first. It judges by markers and definitions
+ * alone; only the tasks of a node can tell for sure.
+ */
+export function prospectsOf(
+  nodes: Iterable<SchedulerNode>,
+  definition: Definition,
+  template: Template,
+  rivals: readonly Rival[],
+): NodeId[] {
+  const weaker = rivals.filter((rival) => !isPinning(rival.definition, rival.template));
+  const { serviceId, maxReplicasPerNode = Number.POSITIVE_INFINITY } = definition;
+  const prospects = [...nodes].flatMap((node) => {
+    const present = weaker.filter((rival) => markersOn(node, rival.definition.serviceId) > 0);
+    if (present.length === 0 || mismatchOf(definition, template.driver, node) || closureOf(definition, node)) return [];
+    const heldBy = (rival: Rival, name: string) =>
+      markersOn(node, rival.definition.serviceId) * amountOf(rival.template?.reservations ?? {}, name);
+    const isShort = Object.entries(template.reservations).some(
+      ([name, amount]) => present.reduce((sum, rival) => sum + heldBy(rival, name), amountOf(node.free, name)) < amount,
+    );
+    // These may still do, with the room of a predecessor or of tasks that have an older template. So they come last.
+    const own = markersOn(node, serviceId);
+    const isDoubtful = isShort || own >= maxReplicasPerNode || (own > 0 && template.ports.length > 0);
+    const lowest = Math.min(...present.map((rival) => rival.definition.priority));
+    return [{ nodeId: node.nodeId, doubt: Number(isDoubtful), lowest }];
+  });
+  return prospects.sort((a, b) => a.doubt - b.doubt || a.lowest - b.lowest).map(({ nodeId }) => nodeId);
+}
+
+/** The node where the lowest and then the fewest victims make room. Undefined if they do so nowhere. */
+export function preemptionFor(
+  nodes: Nodes,
+  definition: Definition,
+  request: Request,
+  victims: ReadonlySet<Victim>,
+): { readonly nodeId: NodeId; readonly victims: readonly Victim[] } | undefined {
+  const options = [...new Set([...victims].map(({ task }) => task.nodeId))].flatMap((nodeId) => {
+    const node = nodes.get(nodeId);
+    if (!node || (request.pin ?? nodeId) !== nodeId) return [];
+    const makesRoom = (some: readonly Victim[]) => {
+      const releases = [...(request.releases ?? []), ...some.map(({ task }) => task)];
+      return obstacleOn(node, definition, request.template, { ...request, releases }) === undefined;
+    };
+    let needed = [...victims].filter(({ task }) => task.nodeId === nodeId).sort((a, b) => b.priority - a.priority);
+    if (!makesRoom(needed)) return [];
+    // Spare each that the others make up for, the highest first.
+    for (const victim of needed) {
+      const others = needed.filter((other) => other !== victim);
+      if (makesRoom(others)) needed = others;
+    }
+    return [{ nodeId, victims: needed, highest: needed[0]?.priority ?? 0 }];
+  });
+  return options.sort((a, b) => a.highest - b.highest || a.victims.length - b.victims.length)[0];
+}

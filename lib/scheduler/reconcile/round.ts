@@ -1,0 +1,70 @@
+import type { NodeId } from '../../ids.ts';
+import type { Definition } from '../../model/definition.ts';
+import type { StopRelease } from '../../model/pool.ts';
+import type { Task } from '../../model/task.ts';
+import type { Template } from '../../model/template.ts';
+import type { PlannedPlacement, Preemption, Stop } from '../../plan-applier/plan.ts';
+import type { Lack } from '../needs.ts';
+import type { Placer } from '../placement/placer.ts';
+import type { Victim } from '../placement/preemption.ts';
+import type { Nodes } from '../placement/room.ts';
+import type { Progress } from '../progress.ts';
+import type { Extent } from './rollout.ts';
+import type { SlotTask } from './slot-view.ts';
+
+/** What one round of an evaluation has read. */
+export interface Facts {
+  readonly definition: Definition;
+  readonly now: number;
+  readonly stopRelease: StopRelease;
+  /** Those of the rollout, of the last stable one, and of the slots' tasks. */
+  readonly templates: ReadonlyMap<string, Template>;
+  /** Draining nodes on which only global tasks are left. */
+  readonly drained: ReadonlySet<NodeId>;
+  /** Nodes that have rejected a plan of this evaluation. */
+  readonly rejecting: readonly NodeId[];
+  readonly random: () => number;
+  readonly newId: () => string;
+}
+
+/** A round while it decides. Each slot sees what those before it have taken. */
+export interface Round extends Facts {
+  readonly progress: Progress;
+  readonly nodes: Nodes;
+  readonly extent: Extent;
+  readonly placer: Placer;
+  readonly victims: Set<Victim>;
+}
+
+export interface Slot {
+  readonly key: number;
+  readonly name: string;
+  /** The node of a global service's slot. */
+  readonly nodeId: NodeId | undefined;
+  /** The oldest first. */
+  readonly tasks: readonly SlotTask[];
+}
+
+/** What is to happen to a slot. Its orders go into one plan. */
+export interface Step {
+  readonly placement?: PlannedPlacement;
+  readonly stops?: readonly Stop[];
+  readonly preemptions?: readonly Preemption[];
+  /** It is to move, and it is not its turn. */
+  readonly waits?: boolean;
+  readonly lack?: Lack;
+  /** It needs another look after the plan. */
+  readonly again?: boolean;
+}
+
+export function hasOrders({ placement, stops = [] }: Step): boolean {
+  return placement !== undefined || stops.length > 0;
+}
+
+export function refOf({ taskId, serviceId, slot, nodeId }: Task): Omit<Stop, 'desiredState'> {
+  return { taskId, serviceId, ...(slot === undefined ? {} : { slot }), nodeId };
+}
+
+export function stopsOf(tasks: readonly Task[], desiredState: Stop['desiredState'] = 'shutdown'): Stop[] {
+  return tasks.map((task) => ({ ...refOf(task), desiredState }));
+}

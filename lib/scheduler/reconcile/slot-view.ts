@@ -1,0 +1,57 @@
+import type { NodeId } from '../../ids.ts';
+import type { Definition } from '../../model/definition.ts';
+import type { Task } from '../../model/task.ts';
+import { isPast, isTerminal } from '../../model/task-states.ts';
+import { type ScheduledPayload, scheduledPayload } from '../../model/template.ts';
+import type { SchedulerNode } from '../ports.ts';
+
+/** A task with what its payload says. */
+export type SlotTask = Task & ScheduledPayload;
+
+/** The task of another worker in one of our slots is one with a template that nobody wants. */
+const FOREIGN: ScheduledPayload = { template: '', sequence: 0, failures: 0, delaySeconds: 0 };
+
+/** The tasks of a slot, the oldest first. */
+export function slotTasksOf(tasks: readonly Task[]): SlotTask[] {
+  return tasks
+    .map((task) => ({ ...task, ...(scheduledPayload(task.payload) ?? FOREIGN) }))
+    .sort((a, b) => a.sequence - b.sequence || a.createdAt - b.createdAt);
+}
+
+/** True if nobody has stopped the task. If it has ended, its end is not acknowledged, and the reaper keeps it. */
+export function isWanted({ desiredState }: Task): boolean {
+  return !isPast(desiredState, 'complete');
+}
+
+type Statuses = ReadonlyMap<NodeId, Pick<SchedulerNode, 'status'>>;
+
+/** True if the task has not ended, and its node is not down or gone. */
+export function mayRun(task: Task, nodes: Statuses): boolean {
+  return !isTerminal(task.state) && (nodes.get(task.nodeId)?.status ?? 'down') !== 'down';
+}
+
+/** True if the task has ended by its own doing, and not because it was lost with its node or stopped. */
+export function hasExited({ state }: Task): boolean {
+  return state === 'complete' || state === 'failed' || state === 'rejected';
+}
+
+/** Milliseconds for which the task has run, up to its end or to `now`. Undefined if it never ran. */
+export function ranFor(task: Task, now: number): number | undefined {
+  const { running } = task.stateTimes;
+  return running === undefined ? undefined : Math.max(0, (isTerminal(task.state) ? task.appliedAt : now) - running);
+}
+
+export function isOfRun(task: SlotTask, { run, template }: Definition): boolean {
+  return task.jobIteration === run && task.template === template;
+}
+
+/** True if the task has done its slot's part of the job's present run. */
+export function completesRun(task: SlotTask, definition: Definition): boolean {
+  return task.state === 'complete' && task.desiredState !== 'remove' && isOfRun(task, definition);
+}
+
+/** How a task has ended, as the end of a sentence. */
+export function endOf({ state, nodeId, message }: Task): string {
+  const verb = state === 'failed' ? 'failed' : state === 'complete' ? 'exited' : `was ${state}`;
+  return `${verb} on ${nodeId}${message ? `: ${message.slice(0, 300)}` : ''}`;
+}

@@ -1,0 +1,88 @@
+import type { NodeId } from '../ids.ts';
+import { type Definition, isJob } from '../model/definition.ts';
+import { isLive } from '../model/task.ts';
+import type { Lack } from './needs.ts';
+import { brokenConstraint } from './placement/constraints.ts';
+import type { Nodes } from './placement/room.ts';
+import type { SchedulerNode } from './ports.ts';
+import type { Progress } from './progress.ts';
+import { restartAfter } from './reconcile/restart.ts';
+import { completesRun, endOf, hasExited, isOfRun, isWanted, mayRun, type SlotTask } from './reconcile/slot-view.ts';
+
+export interface ServiceView {
+  readonly definition: Definition;
+  readonly progress: Progress;
+  readonly nodes: Nodes;
+  readonly nodesByKey: ReadonlyMap<number, SchedulerNode>;
+}
+
+/** How a slot stands. `ended`: it has exited with 0, and is not to be restarted. */
+export interface Standing {
+  readonly kind: 'running' | 'complete' | 'ended' | 'starting' | 'moving' | 'blocked' | 'failing';
+  readonly reason?: string;
+}
+
+export function standingOf(view: ServiceView, key: number, tasks: readonly SlotTask[]): Standing {
+  const { definition, progress, nodes } = view;
+  const job = isJob(definition.mode);
+  if (job && (progress.done.has(key) || tasks.some((task) => completesRun(task, definition)))) {
+    return { kind: 'complete' };
+  }
+  const lack = progress.blocked.get(key);
+  if (lack) return { kind: 'blocked', reason: explain(lack, view.nodesByKey.get(lack.home ?? 0)?.nodeId) };
+  const head = tasks.findLast(isWanted);
+  if (!head || (job && !isOfRun(head, definition))) {
+    const { stalledBy, stalls } = progress;
+    return starting(stalls > 0 && stalledBy ? `It waits for a task: ${stalledBy}.` : 'It waits for a task.');
+  }
+  if (head.template !== definition.template) return outdated(progress, key, head);
+  if (hasExited(head)) return afterExit(head, definition);
+  if (!mayRun(head, nodes)) return starting(`Its task was lost with node ${head.nodeId}, and is to be replaced.`);
+  if (head.state !== 'running') return beforeRunning(head, tasks);
+  const node = nodes.get(head.nodeId);
+  const broken = node && !job && brokenConstraint(definition, node);
+  if (broken) return { kind: 'moving', reason: `It is to leave ${head.nodeId}, where ${broken}.` };
+  return tasks.filter(isLive).length > 1 ? { kind: 'moving' } : { kind: 'running' };
+}
+
+function starting(reason: string): Standing {
+  return { kind: 'starting', reason };
+}
+
+function explain({ exclusions, pinned, moving }: Lack, home: NodeId | undefined): string {
+  const what = moving ? 'its next task' : 'it';
+  if (pinned) return `Only ${home ?? 'the node with its volume'} can take ${what}, and ${exclusions[0]?.reason}.`;
+  if (exclusions.length === 0) return 'The pool has no nodes. Start berth agent on a machine.';
+  const reasons = exclusions.map(({ reason, nodes, examples }) => {
+    const more = nodes > examples.length ? ` and ${nodes - examples.length} more` : '';
+    return `${reason} (${examples.join(', ')}${more})`;
+  });
+  return `No node can take ${what}: ${reasons.join('; ')}.`;
+}
+
+function outdated({ rollout, failed }: Progress, key: number, head: SlotTask): Standing {
+  const state = head.state === 'running' ? 'It runs' : `Its task is ${head.state}, and has`;
+  if (rollout.state === 'paused')
+    return { kind: 'moving', reason: `${state} an earlier template: the update is paused.` };
+  if (rollout.target === head.template) return { kind: 'moving', reason: `${state} the template of the rollback.` };
+  if (failed.has(key)) return { kind: 'failing', reason: `${state} an earlier template, because its update failed.` };
+  return { kind: 'moving', reason: `${state} an earlier template until its turn comes.` };
+}
+
+function afterExit(task: SlotTask, definition: Definition): Standing {
+  const restart = restartAfter(task, definition);
+  const { maxAttempts, condition } = definition.restart;
+  const end = `Its task ${endOf(task)}.`;
+  if (restart === 'exhausted') return { kind: 'failing', reason: `${end} Its ${maxAttempts} restarts are used up.` };
+  if (restart !== 'not-wanted') return { kind: 'failing', reason: `${end} It is to be restarted.` };
+  const reason = `${end} The restart condition is ${condition}.`;
+  return { kind: task.state === 'complete' ? 'ended' : 'failing', reason };
+}
+
+function beforeRunning(task: SlotTask, tasks: readonly SlotTask[]): Standing {
+  if (task.desiredState === 'ready') return starting('Its task waits for the one before it to end.');
+  if (task.failures === 0) return starting(`Its task is ${task.state} on ${task.nodeId}.`);
+  const exited = tasks.findLast(hasExited);
+  const restart = `Restart ${task.failures} follows on ${task.nodeId} after ${task.delaySeconds} seconds.`;
+  return { kind: 'failing', reason: exited ? `Its task ${endOf(exited)}. ${restart}` : restart };
+}

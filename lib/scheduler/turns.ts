@@ -1,0 +1,38 @@
+import type { Definition } from '../model/definition.ts';
+import type { Progress } from './progress.ts';
+import { freeMoves, replicasOf } from './reconcile/rollout.ts';
+import { ascending } from './slot-keys.ts';
+
+const SLOTS_PER_ROUND = 100;
+const LONGEST_BACK_OFF_SECONDS = 60;
+export const LONGEST_TIMER_SECONDS = 900;
+
+export interface Turn {
+  /** Slots that the message has named, or that were unsettled. */
+  readonly named: ReadonlySet<number>;
+  readonly now: number;
+  /** Rounds in a row that had nothing to order. */
+  readonly quiet: number;
+}
+
+/** The slots of the next round. Moves come first, so that a failure is known before another move begins. */
+export function nextSlots(progress: Progress, definition: Definition, { named, now, quiet }: Turn): number[] {
+  const { moves, todo, waiting, urgent } = progress;
+  for (const [slot, { ended, checkAt }] of moves) if (ended && checkAt <= now) moves.delete(slot);
+  const due = [...moves.values()].filter(({ slot, checkAt }) => checkAt <= now || todo.has(slot));
+  // Waiting slots may turn out to be right or blocked, so each round that finds none to move tries twice as many.
+  const turns = Math.max(0, freeMoves(definition, progress)) * 2 ** Math.min(quiet, 7);
+  const next = ascending(urgent.size > 0 ? urgent : waiting).filter((slot) => !moves.has(slot));
+  const replicas = replicasOf(definition);
+  const rest = ascending(todo);
+  const surplus = rest.filter((slot) => slot > replicas).reverse();
+  const ordered = [...due.map(({ slot }) => slot), ...named, ...next.slice(0, turns), ...surplus, ...rest];
+  return [...new Set(ordered)].slice(0, SLOTS_PER_ROUND);
+}
+
+/** When the service needs an evaluation although nothing has happened. */
+export function nextWake({ moves, stalls }: Progress, now: number): number | undefined {
+  // A stalled service has not looked at its moves, so their times may have passed.
+  if (stalls > 0) return now + Math.min(2 ** (stalls - 1), LONGEST_BACK_OFF_SECONDS) * 1000;
+  return moves.size > 0 ? Math.min(...[...moves.values()].map(({ checkAt }) => checkAt)) : undefined;
+}

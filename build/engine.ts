@@ -15,11 +15,12 @@ export async function buildEngine(folder: string): Promise<void> {
   await bundleInto(folder, [
     { entryPoints: ['local/functions/environment-worker.ts'], outfile: join(folder, 'environment-worker.mjs') },
   ]);
-  await writeAssembly(join(folder, 'assembly'));
+  await writeAssembly(join(folder, 'assembly'), {});
+  await writeAssembly(join(folder, 'assembly-with-scheduler'), { scheduler: true });
 }
 
 /** The same templates as those of `cdk synth`. Their assets are not copied, but named by their paths below `dist`. */
-async function writeAssembly(folder: string): Promise<void> {
+async function writeAssembly(folder: string, settings: { readonly scheduler?: boolean }): Promise<void> {
   // Imported here because the CDK takes a second to load.
   const { berthApp } = await import('../infra/berth-app.ts');
   const outdir = mkdtempSync(join(tmpdir(), 'berth-assembly-'));
@@ -30,7 +31,7 @@ async function writeAssembly(folder: string): Promise<void> {
     // The CDK command line may have started this build, and its context is not the engine's.
     for (const name of Object.keys(process.env)) if (/^(CDK_|npm_config_call$)/.test(name)) delete process.env[name];
     const context = { 'aws:cdk:disable-asset-staging': true };
-    berthApp({ outdir, context, checks: false, deployment: { clusters: CLUSTERS } }).synth();
+    berthApp({ outdir, context, checks: false, deployment: { clusters: CLUSTERS, ...settings } }).synth();
     mkdirSync(folder);
     for (const file of readdirSync(outdir).filter((name) => KEPT.test(name))) {
       const content: unknown = JSON.parse(readFileSync(join(outdir, file), 'utf8'), relative);

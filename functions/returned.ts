@@ -28,6 +28,7 @@ const METRICS = {
   'plan-applier': 'plan.returned',
   'task-reaper': 'reaper.returned',
   'task-reporter': 'report.returned',
+  scheduler: 'scheduler.returned',
 } as const;
 
 /**

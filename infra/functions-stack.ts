@@ -6,7 +6,7 @@ import { clustersJson } from '../lib/node-scaler/cluster-settings.ts';
 import { CLUSTERS_ENV } from '../lib/store/tables.ts';
 import { addAccessEntries } from './constructs/access-entries.ts';
 import { addFunctions } from './constructs/functions.ts';
-import { nodeScalerRoleName, tasksStreamExport } from './constructs/names.ts';
+import { nodeScalerRoleName, streamExport } from './constructs/names.ts';
 import type { Settings } from './constructs/settings.ts';
 import type { Deployment } from './deployment.ts';
 import { recordSettings } from './recorded-settings.ts';
@@ -26,7 +26,7 @@ export class FunctionsStack extends Stack {
       ...deployment,
       settings,
       vpc,
-      tasksStreamArn: Fn.importValue(tasksStreamExport(prefix)),
+      streamArnOf: (table) => Fn.importValue(streamExport(prefix, table)),
       alarmTopic: alarmTopicArn === undefined ? undefined : sns.Topic.fromTopicArn(this, 'AlarmTopic', alarmTopicArn),
       encryptionKey: encryptionKeyArn === undefined ? undefined : kms.Key.fromKeyArn(this, 'Key', encryptionKeyArn),
     });

@@ -2,7 +2,7 @@ import { CfnOutput, Stack } from 'aws-cdk-lib';
 import * as kms from 'aws-cdk-lib/aws-kms';
 import type { Construct } from 'constructs';
 import { EVENT_BUS_ENV, QUEUE_ENV, QUEUE_IDS, TABLES } from '../lib/store/tables.ts';
-import { STATE_DESCRIPTION, tasksStreamExport } from './constructs/names.ts';
+import { STATE_DESCRIPTION, streamExport } from './constructs/names.ts';
 import type { Settings } from './constructs/settings.ts';
 import { addState, type BerthState } from './constructs/state.ts';
 import type { Deployment } from './deployment.ts';
@@ -26,11 +26,11 @@ export class StateStack extends Stack {
       // stack, and so not create it again.
       terminationProtection: deployment.deletionProtection,
     });
-    const { prefix, deletionProtection, encryptionKeyArn, jobs } = deployment;
+    const { prefix, deletionProtection, encryptionKeyArn, jobs, scheduler } = deployment;
     const encryptionKey =
       encryptionKeyArn === undefined ? undefined : kms.Key.fromKeyArn(this, 'Key', encryptionKeyArn);
     this.addOutputs(prefix, addState(this, { ...deployment, settings, encryptionKey, logicalIdPrefix: '' }));
-    recordSettings(this, { prefix, deletionProtection, encryptionKeyArn, jobs });
+    recordSettings(this, { prefix, deletionProtection, encryptionKeyArn, jobs, scheduler });
   }
 
   private addOutputs(prefix: string, { tables, queues, eventBus, nodeScalerRole }: BerthState): void {
@@ -39,9 +39,9 @@ export class StateStack extends Stack {
       new CfnOutput(this, `${id}TableName`, { description: env, value: table.tableName });
       if (table.tableStreamArn === undefined) continue;
       new CfnOutput(this, `${id}StreamArn`, {
-        description: 'ARN of the stream of tasks, which cannot be derived from a name',
+        description: `ARN of the stream of ${name}, which cannot be derived from a name`,
         value: table.tableStreamArn,
-        exportName: tasksStreamExport(prefix),
+        exportName: streamExport(prefix, name),
       });
     }
     for (const [name, queue] of queues) {

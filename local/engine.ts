@@ -44,6 +44,8 @@ export interface EngineOptions {
   readonly dataDir?: string | undefined;
   /** Directory of a cloud assembly, as `synthesize` writes it. Default: that of the build. */
   readonly assembly?: string | undefined;
+  /** True to run the build's assembly with `"scheduler": true`. Default false. */
+  readonly scheduler?: boolean | undefined;
   /** Functions whose event sources wait for `eventSources.resume`. Default: none. */
   readonly paused?: 'all' | readonly string[] | undefined;
   /** Milliseconds for which `stop` waits for running invocations before it ends them. Default 10,000. */
@@ -142,7 +144,7 @@ async function start(options: EngineOptions, cleanup: Cleanup): Promise<Engine> 
   const database = { endpoint: foreign.dynamodb, temporary, file: data?.databaseFile };
   const dynamodb = await startDynamoDb(database, cleanup);
 
-  const assembly = options.assembly ?? (await synthesized(temporary, progress));
+  const assembly = options.assembly ?? (await synthesized(temporary, options, progress));
   const resources = new Resources(readCloudAssembly(assembly), { region: REGION, account: ACCOUNT });
   checkTypes(resources.stacks);
 
@@ -205,7 +207,7 @@ async function start(options: EngineOptions, cleanup: Cleanup): Promise<Engine> 
     get tables() {
       return tableNamesFromEnv(
         env,
-        (Object.keys(TABLES) as TableName[]).filter((name) => name !== 'scheduler' || env[TABLES[name].env]),
+        (Object.keys(TABLES) as TableName[]).filter((name) => name !== 'scheduler' || TABLES[name].env in env),
       );
     },
     queues: new Map(sqs.queues.map((queue) => [queue.name, queue])),
@@ -245,10 +247,14 @@ function startLog(options: EngineOptions, data: DataDirectory | undefined, clean
   };
 }
 
-async function synthesized(temporary: string, progress: (step: string) => void): Promise<string> {
+async function synthesized(
+  temporary: string,
+  { scheduler = false }: EngineOptions,
+  progress: (step: string) => void,
+): Promise<string> {
   progress('reading the templates and the functions');
   const directory = join(temporary, 'assembly');
-  await synthesize(directory);
+  await synthesize(directory, { scheduler });
   return directory;
 }
 

@@ -2,7 +2,7 @@ import type { CommonSettings } from './common-settings.ts';
 import { jobsOf } from './job-names.ts';
 import type { Settings } from './settings.ts';
 
-type Limits = Pick<CommonSettings, 'jobs' | 'maxMemoryMiB' | 'maxConcurrency'>;
+type Limits = Pick<CommonSettings, 'jobs' | 'scheduler' | 'maxMemoryMiB' | 'maxConcurrency'>;
 
 /** The least limit that Lambda accepts for the mapping of a queue. Source: Lambda API Reference, ScalingConfig. */
 const LEAST_OF_QUEUE = 2;
@@ -27,7 +27,7 @@ function withMemory(settings: Settings, { maxMemoryMiB }: Limits): Settings {
     ...one,
     memoryMiB: Math.min(one.memoryMiB, maxMemoryMiB),
   });
-  const { applier, reaper, sweeper, reporter, scaler } = settings;
+  const { applier, reaper, sweeper, reporter, scaler, scheduler } = settings;
   return {
     ...settings,
     applier: capped(applier),
@@ -35,20 +35,26 @@ function withMemory(settings: Settings, { maxMemoryMiB }: Limits): Settings {
     sweeper: capped(sweeper),
     reporter: capped(reporter),
     scaler: capped(scaler),
+    scheduler: capped(scheduler),
   };
 }
 
 /**
- * The reaper gets a fifth. The applier and the reporter share the rest two to one, as their own limits do. Reserved
+ * The reaper gets a fifth, and the scheduler a tenth. The applier and the reporter share the rest two to one, as their own limits do. Reserved
  * concurrency cannot do this: Lambda keeps 100 unreserved, which is more than a new account has.
  */
 function withConcurrency(settings: Settings, limits: Limits): Settings {
   const { maxConcurrency: all } = limits;
   if (all === undefined) return settings;
-  const { applier, reaper, sweeper, reporter } = settings;
+  const { applier, reaper, sweeper, reporter, scheduler } = settings;
   const jobs = jobsOf(limits);
   const perShard = between(1, Math.floor(all / 5 / SHARDS), reaper.parallelizationFactor);
-  const rest = all - UNMAPPED - (jobs.includes('task-reaper') ? SHARDS * perShard + sweeper.maxConcurrency : 0);
+  const evaluations = between(LEAST_OF_QUEUE, Math.floor(all / 10), scheduler.maxConcurrency);
+  const rest =
+    all -
+    UNMAPPED -
+    (limits.scheduler ? evaluations : 0) -
+    (jobs.includes('task-reaper') ? SHARDS * perShard + sweeper.maxConcurrency : 0);
   const reports = between(LEAST_OF_QUEUE, Math.floor(rest / 3), reporter.maxConcurrency);
   const plans = between(LEAST_OF_QUEUE, rest - (jobs.includes('task-reporter') ? reports : 0), applier.maxConcurrency);
   return {
@@ -56,6 +62,7 @@ function withConcurrency(settings: Settings, limits: Limits): Settings {
     applier: { ...applier, maxConcurrency: plans },
     reaper: { ...reaper, parallelizationFactor: perShard },
     reporter: { ...reporter, maxConcurrency: reports },
+    scheduler: { ...scheduler, maxConcurrency: evaluations },
   };
 }
 

@@ -46,6 +46,11 @@ export function agentStatements(arns: StateArns, pools: readonly string[]): iam.
   ];
 }
 
+/** What `berth agent` needs besides: the templates of its pools, and no other item of that table. */
+export function templateStatements({ tableArn }: StateArns, pools: readonly string[]): iam.PolicyStatement[] {
+  return [allow('ReadTemplates', tableArn('scheduler'), dynamodb('BatchGetItem'), within(pools, '#templates'))];
+}
+
 /** All that the `berth` command does outside of clusters, in a deployment with `jobs`. */
 export function operatorStatements(arns: StateArns, jobs: readonly DeployedJob[]): iam.PolicyStatement[] {
   if (!jobs.includes('plan-applier')) return [];
@@ -65,6 +70,7 @@ export function operatorStatements(arns: StateArns, jobs: readonly DeployedJob[]
     table('Results', 'plans', 'GetItem', 'PutItem'),
     table('Rejections', 'rejections', 'DeleteItem', 'PutItem'),
     table('Services', 'services', 'GetItem', 'PutItem', 'Scan'),
+    ...(jobs.includes('scheduler') ? [table('Definitions', 'scheduler', 'PutItem', 'Query')] : []),
     ...queues('SendMessages', ['plans', 'sweep', 'reports'], 'SendMessage'),
     ...queues('SetAside', ['plansDead', 'quarantine', 'reportsDead'], ...listing, 'DeleteMessage'),
     ...queues('GivenUpPages', ['reaperFailures'], ...listing),

@@ -31,6 +31,8 @@ export const commonSchema = objectOf({
    * reporter need the plan applier.
    */
   jobs: z.optional(listOf(oneOf(BERTH_JOBS), BERTH_JOBS.length).check(z.minLength(1, { error: 'at least one job' }))),
+  /** True adds the scheduler, which keeps the services of `berth apply` running. Default: false. */
+  scheduler: z.optional(flag),
   /**
    * `essential` keeps all alarms, but has no dashboard, and the node scaler writes a metric only while it tells of a
    * problem. Default: `full`.
@@ -86,6 +88,10 @@ function jobProblems(settings: CommonSettings): Problem[] {
     else if (job !== 'node-scaler' && !jobs.includes('plan-applier')) {
       add(`jobs[${at}]`, `${job} works on the tasks that plans make: add "plan-applier", or take it out`);
     }
+  }
+  const needed = (['plan-applier', 'task-reaper', 'task-reporter'] as const).filter((job) => !jobs.includes(job));
+  if (settings.scheduler && needed.length > 0) {
+    add('scheduler', `it needs ${needed.join(' and ')}: add that to jobs, or take the scheduler out`);
   }
   if (!jobs.includes('node-scaler')) {
     if (clusters.length > 0)

@@ -16,12 +16,13 @@ import {
   doctorStatements,
   operatorStatements,
   scalerOperatorStatements,
+  templateStatements,
   workerStatements,
 } from './client-rights.ts';
 import type { CommonSettings } from './common-settings.ts';
 import { keyPolicyStatements, keyStatements } from './encryption.ts';
 import { addFunctions } from './functions.ts';
-import { type BerthJob, jobsOf } from './job-names.ts';
+import { type BerthJob, deployedJobs, jobsOf } from './job-names.ts';
 import { stateArns } from './names.ts';
 import { addNetwork } from './network.ts';
 import type { BerthControlPlaneProps, BerthGrantOptions } from './props.ts';
@@ -65,8 +66,8 @@ export class BerthControlPlane extends Construct {
     const common = { ...this.settings, settings: settingsWith(), encryptionKey };
     const [state, functions] = [new Construct(this, 'State'), new Construct(this, 'Functions')];
     this.state = addState(state, { ...common, logicalIdPrefix: this.prefix.replaceAll('-', '') });
-    const tasksStreamArn = this.state.tables.get('tasks')?.tableStreamArn;
-    addFunctions(functions, { ...common, vpc, alarmTopic, tasksStreamArn });
+    const streamArnOf = (table: TableName): string => this.state.tables.get(table)?.tableStreamArn as string;
+    addFunctions(functions, { ...common, vpc, alarmTopic, streamArnOf });
     // These refer to the state by names, so CloudFormation cannot see their order.
     const users = [lambda.CfnFunction, scheduler.CfnSchedule, iam.CfnManagedPolicy];
     for (const one of functions.node.findAll()) {
@@ -110,7 +111,8 @@ export class BerthControlPlane extends Construct {
   /** The variables by which `connect()` of an agent finds this Berth. */
   get agentEnvironment(): Record<string, string> {
     this.need('task-reporter', 'agentEnvironment');
-    return this.environmentOf(CLIENT_TABLES, ['plans', 'reports']);
+    const tables: readonly TableName[] = this.settings.scheduler ? [...CLIENT_TABLES, 'scheduler'] : CLIENT_TABLES;
+    return this.environmentOf(tables, ['plans', 'reports']);
   }
 
   /** The variables for the `berth` command and the operator's calls: all tables, queues and clusters. */
@@ -131,13 +133,15 @@ export class BerthControlPlane extends Construct {
   /** Lets `grantee` read the nodes and tasks of pools, and send reports. It can write no table. */
   grantAgent(grantee: iam.IGrantable, options: BerthGrantOptions = {}): iam.Grant {
     this.need('task-reporter', 'grantAgent');
-    return this.grant(grantee, agentStatements(stateArns(this, this.prefix), this.poolsOf(options, 'grantAgent')));
+    const [arns, pools] = [stateArns(this, this.prefix), this.poolsOf(options, 'grantAgent')];
+    const ofTemplates = this.settings.scheduler ? templateStatements(arns, pools) : [];
+    return this.grant(grantee, [...agentStatements(arns, pools), ...ofTemplates]);
   }
 
   /** Lets `grantee` use the `berth` command on the deployed jobs. Inside of a cluster, the cluster's own rules decide. */
   grantOperator(grantee: iam.IGrantable): iam.Grant {
     const arns = stateArns(this, this.prefix);
-    const jobs = jobsOf(this.settings);
+    const jobs = deployedJobs(this.settings);
     return this.grant(grantee, [
       ...operatorStatements(arns, jobs),
       ...(jobs.includes('node-scaler') ? scalerOperatorStatements(arns, Stack.of(this), this.settings.clusters) : []),

@@ -3,6 +3,7 @@ import { CfnEventSourceMapping } from 'aws-cdk-lib/aws-lambda';
 import { CfnSchedule } from 'aws-cdk-lib/aws-scheduler';
 import type * as sns from 'aws-cdk-lib/aws-sns';
 import type { Construct } from 'constructs';
+import type { TableName } from '../../lib/store/tables.ts';
 import { withinLimits } from './account-limits.ts';
 import type { VpcSettings } from './berth-function.ts';
 import type { CommonSettings } from './common-settings.ts';
@@ -10,6 +11,7 @@ import { encryptWith } from './encryption.ts';
 import { jobsOf } from './job-names.ts';
 import { NodeScaler } from './jobs/node-scaler.ts';
 import { PlanApplier } from './jobs/plan-applier.ts';
+import { Scheduler } from './jobs/scheduler.ts';
 import { TaskReaper } from './jobs/task-reaper.ts';
 import { TaskReporter } from './jobs/task-reporter.ts';
 import { TaskSweeper } from './jobs/task-sweeper.ts';
@@ -25,8 +27,8 @@ export interface FunctionsVpc extends VpcSettings {
 
 interface FunctionsProps extends CommonSettings {
   readonly settings: Settings;
-  /** Needed if there is a task reaper. All other state is found by the prefix. */
-  readonly tasksStreamArn: string | undefined;
+  /** Asked only for streams that a job reads. All other state is found by the prefix. */
+  readonly streamArnOf: (table: TableName) => string;
   readonly vpc: FunctionsVpc | undefined;
   readonly alarmTopic: sns.ITopic | undefined;
   readonly encryptionKey: kms.IKey | undefined;
@@ -37,20 +39,20 @@ interface FunctionsProps extends CommonSettings {
  * must hold nothing of the user's. The ids below it make the logical ids, so they never change.
  */
 export function addFunctions(scope: Construct, props: FunctionsProps): void {
-  const { prefix, clusters, vpc, alarmTopic, encryptionKey, tasksStreamArn: streamArn } = props;
+  const { prefix, clusters, vpc, alarmTopic, encryptionKey, streamArnOf } = props;
   const jobs = jobsOf(props);
   const settings = withinLimits(props.settings, props);
   const schedules = new Schedules(scope, 'Schedules', { prefix });
   const common = { prefix, settings, schedules, vpc: vpc?.functions === 'all' ? vpc : undefined };
   const planApplier = jobs.includes('plan-applier') ? new PlanApplier(scope, 'PlanApplier', common) : undefined;
-  const history =
-    jobs.includes('task-reaper') && streamArn !== undefined
-      ? {
-          reaper: new TaskReaper(scope, 'TaskReaper', { ...common, streamArn }),
-          sweeper: new TaskSweeper(scope, 'TaskSweeper', common),
-        }
-      : undefined;
+  const history = jobs.includes('task-reaper')
+    ? {
+        reaper: new TaskReaper(scope, 'TaskReaper', { ...common, streamArn: streamArnOf('tasks') }),
+        sweeper: new TaskSweeper(scope, 'TaskSweeper', common),
+      }
+    : undefined;
   const reporter = jobs.includes('task-reporter') ? new TaskReporter(scope, 'TaskReporter', common) : undefined;
+  const scheduler = props.scheduler ? new Scheduler(scope, 'Scheduler', { ...common, streamArnOf }) : undefined;
   const registers = planApplier !== undefined;
   const isEssential = props.monitoring === 'essential';
   const scaler =
@@ -65,6 +67,7 @@ export function addFunctions(scope: Construct, props: FunctionsProps): void {
     planApplier,
     history,
     reporter,
+    scheduler,
     schedules,
     scaler: scaler && { fn: scaler.fn, clusters },
   });

@@ -49,9 +49,9 @@ export function dashboardName(prefix: string, region: string): string {
   return `${prefix}-${region}`;
 }
 
-/** Name under which the state stack exports the ARN of the tasks' stream, the only thing that no name leads to. */
-export function tasksStreamExport(prefix: string): string {
-  return `${prefix}-TasksStreamArn`;
+/** Name under which the state stack exports the ARN of a table's stream, the only thing that no name leads to. */
+export function streamExport(prefix: string, table: TableName): string {
+  return `${tablePhysicalName(prefix, table)}StreamArn`;
 }
 
 /** Description of each state stack, by which `npm run diff` finds all Berths of an account and region. */

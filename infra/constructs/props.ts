@@ -67,6 +67,12 @@ export interface BerthControlPlaneProps {
    */
   readonly upgrading?: boolean | undefined;
   /**
+   * True adds the scheduler, which keeps the services of `berth apply` running.
+   *
+   * @default false
+   */
+  readonly scheduler?: boolean | undefined;
+  /**
    * Write units a second for which the tables of tasks, nodes and plans are warmed up. AWS charges once for each increase,
    * and never lowers it.
    *

@@ -1,4 +1,5 @@
 import { REPORTER } from '../../lib/reporter-settings.ts';
+import { FORWARDER, SCHEDULER } from '../../lib/scheduler-settings.ts';
 import { printable } from '../../lib/schema.ts';
 import { APPLIER, QUEUES, REAPER, RESULTS, SCALER, SWEEPER } from '../../lib/settings.ts';
 
@@ -13,6 +14,8 @@ export interface Settings {
   readonly sweeper: Numbers<typeof SWEEPER>;
   readonly reporter: Numbers<typeof REPORTER>;
   readonly scaler: Numbers<typeof SCALER>;
+  readonly scheduler: Numbers<typeof SCHEDULER>;
+  readonly forwarder: Numbers<typeof FORWARDER>;
 }
 
 export type SettingsOverrides = { readonly [G in keyof Settings]?: Partial<Settings[G]> };
@@ -27,6 +30,8 @@ export function settingsWith(overrides: SettingsOverrides = {}): Settings {
     sweeper: { ...SWEEPER, ...overrides.sweeper },
     reporter: { ...REPORTER, ...overrides.reporter },
     scaler: { ...SCALER, ...overrides.scaler },
+    scheduler: { ...SCHEDULER, ...overrides.scheduler },
+    forwarder: { ...FORWARDER, ...overrides.forwarder },
   };
 }
 

@@ -78,6 +78,7 @@ class State implements BerthState {
     }
     if (jobs.includes('task-reaper')) this.addSweepQueues(settings);
     if (jobs.includes('task-reporter')) this.addReportQueues(settings);
+    if (jobs.includes('scheduler')) this.addSchedulerQueues(settings);
     if (jobs.includes('node-scaler')) {
       this.nodeScalerRole = addNodeScalerRole(scope, prefix, encryptionKey?.keyArn);
       this.pinLogicalId(this.nodeScalerRole, 'NodeScalerRole');
@@ -88,13 +89,15 @@ class State implements BerthState {
     const definition = TABLES[name];
     const { warmWriteUnits: writeUnitsPerSecond } = this.props;
     const warm = writeUnitsPerSecond && BUSY_TABLES.includes(name) ? { warmThroughput: { writeUnitsPerSecond } } : {};
+    // Only the scheduler reads the changes of nodes.
+    const hasStream = definition.stream !== undefined || (name === 'nodes' && this.props.scheduler);
     const table = new dynamodb.Table(this.scope, definition.id, {
       ...warm,
       tableName: tablePhysicalName(this.props.prefix, name),
       partitionKey: stringKey(definition.partitionKey),
       ...(definition.sortKey === undefined ? {} : { sortKey: stringKey(definition.sortKey) }),
       ...(definition.ttl === undefined ? {} : { timeToLiveAttribute: definition.ttl }),
-      ...(definition.stream === undefined ? {} : { stream: dynamodb.StreamViewType.NEW_AND_OLD_IMAGES }),
+      ...(hasStream ? { stream: dynamodb.StreamViewType.NEW_AND_OLD_IMAGES } : {}),
       billingMode: dynamodb.BillingMode.PAY_PER_REQUEST,
       pointInTimeRecoverySpecification: { pointInTimeRecoveryEnabled: true },
       deletionProtection: this.props.deletionProtection,
@@ -163,6 +166,33 @@ class State implements BerthState {
       visibilityTimeout: Duration.seconds(reporter.visibilitySeconds),
       deadLetterQueue: { queue: dead, maxReceiveCount: reporter.maxReceives },
     });
+  }
+
+  private addSchedulerQueues({ scheduler, forwarder }: Settings): void {
+    const retentionPeriod = Duration.seconds(scheduler.retentionSeconds);
+    const kept = { retentionPeriod: Duration.days(14) };
+    const dead = this.addQueue('evaluationsDead', {
+      ...HIGH_THROUGHPUT_FIFO,
+      ...kept,
+      redriveAllowPolicy: this.onlyFrom('evaluations'),
+    });
+    this.addQueue('evaluations', {
+      ...HIGH_THROUGHPUT_FIFO,
+      retentionPeriod,
+      visibilityTimeout: Duration.seconds(scheduler.visibilitySeconds),
+      deadLetterQueue: { queue: dead, maxReceiveCount: scheduler.maxReceives },
+    });
+    // For records of the streams and for timers that the forwarder has failed on too often.
+    const failures = this.addQueue('schedulerFailures', {
+      ...kept,
+      redriveAllowPolicy: this.onlyFrom('schedulerTimers'),
+    });
+    this.addQueue('schedulerTimers', {
+      retentionPeriod,
+      visibilityTimeout: Duration.seconds(forwarder.visibilitySeconds),
+      deadLetterQueue: { queue: failures, maxReceiveCount: forwarder.maxRetries },
+    });
+    for (const last of [dead, failures]) acknowledge(last, { id: 'Serverless-SQSRedrivePolicy', reason: LAST_QUEUE });
   }
 
   /** Kept like the tables and queues, since users attach rules to it. */

@@ -21,12 +21,18 @@ const PROPERTIES: Readonly<Record<string, string>> = {
 /** The settings of `before` that `after` lacks. A setting with another value has changed and is not lost. */
 export function lostSettings(before: RecordedSettings, after: RecordedSettings): LostSetting[] {
   // Without its limits a deployment loses nothing, and without `jobs` it has all.
-  const { clusters = [], jobs: _, maxMemoryMiB: _memory, maxConcurrency: _concurrency, ...others } = before;
+  const { clusters = [], scheduler, jobs: _, maxMemoryMiB: _memory, maxConcurrency: _concurrency, ...others } = before;
   const lost = Object.entries(others)
     .filter(([name, value]) => value && !after[name as keyof Deployment])
     .map(([name, value]) => settingOf(name, value, PROPERTIES[name] ?? String(value)));
   if (before.vpc?.functions === 'all' && after.vpc?.functions === 'node-scaler') {
     lost.push(settingOf('vpc', before.vpc, 'VpcConfig'));
+  }
+  if (scheduler && !after.scheduler) {
+    lost.push({
+      line: '"scheduler": true',
+      explains: ({ text }) => /Scheduler|Evaluation|ChangesNotForwarded|Stream/i.test(text),
+    });
   }
   const gone = lostClusters(clusters, after.clusters ?? []);
   return [...lost, ...(gone === undefined ? [] : [gone]), ...lostJobs(before, after)];

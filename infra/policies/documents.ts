@@ -6,6 +6,7 @@ import {
   migrationStatements,
   operatorStatements,
   scalerOperatorStatements,
+  templateStatements,
   workerStatements,
 } from '../constructs/client-rights.ts';
 import { keyPolicyStatements, type Place } from '../constructs/encryption.ts';
@@ -39,8 +40,8 @@ export function policyDocuments(): Readonly<Record<string, object>> {
   });
   return {
     worker: ofIdentity(workerStatements(ARNS, POOLS)),
-    agent: ofIdentity(agentStatements(ARNS, POOLS)),
-    operator: ofIdentity(operatorStatements(ARNS, BERTH_JOBS)),
+    agent: ofIdentity([...agentStatements(ARNS, POOLS), ...templateStatements(ARNS, POOLS)]),
+    operator: ofIdentity(operatorStatements(ARNS, [...BERTH_JOBS, 'scheduler'])),
     migrate: ofIdentity(migrationStatements(ARNS)),
     'scaler-operator': ofIdentity(scalerOperatorStatements(ARNS, PLACE, CLUSTERS)),
     doctor: ofIdentity(doctorStatements(PLACE, eventBusPhysicalName(DEFAULT_PREFIX), CLUSTERS)),

@@ -25,7 +25,7 @@ export interface CreatedTable {
 const ACTIVE_SECONDS = 30;
 
 /**
- * Creates `table` if it is missing, and builds the indexes that it lacks or has with other keys.
+ * Creates `table` if it is missing, builds the indexes that it lacks or has with other keys, and adds a stream.
  *
  * @throws Error when the table exists with other keys, because then its data belong to another version of Berth
  */
@@ -37,6 +37,11 @@ export async function createTable(client: DynamoDBClient, table: DeclaredTable):
     found = await describe(client, table.name);
   } else if (schemaOf(found) === schemaOf(table.create)) {
     await rebuildIndexes(client, found, table);
+    const { TableName, StreamSpecification } = table.create;
+    if (StreamSpecification?.StreamEnabled && !found.StreamSpecification?.StreamEnabled) {
+      await client.send(new UpdateTableCommand({ TableName, StreamSpecification }));
+      found = await describe(client, table.name);
+    }
   } else {
     throw new Error(
       `table ${table.name} has other keys or indexes than this version of Berth: ${keysOf(found)}, expected ` +

@@ -67,6 +67,7 @@ export class ClientCalls {
   async agent(): Promise<void> {
     await this.#berth.reportTask({ pool: 'prod', ...(await this.#placed()) }, { state: 'running' });
     await this.#berth.tasksOf('prod', 'n1');
+    await this.#berth.template('prod', '0'.repeat(32));
   }
 
   async operator(): Promise<void> {
@@ -107,6 +108,7 @@ export class ClientCalls {
     await this.#bed.sqs.send(new SendMessageCommand({ ...letter, MessageDeduplicationId: 'd' }));
     await this.#berth.setService({ pool: 'prod', serviceId: 'web', mode: 'replicated' });
     await this.#berth.services();
+    await this.#berth.apply('prod', [{ serviceId: 'kept', stack: 's', template: { image: 'web' } }], { prune: true });
     await this.#berth.scaleService('prod', 'web', [[900, 901]]);
     await this.#berth.removeService('prod', 'web');
     await this.#berth.setHistoryLimit(3);

@@ -21,6 +21,7 @@ import {
   rolePolicies,
 } from './policies.ts';
 import { RequestLog } from './request-log.ts';
+import { scheduler } from './scheduler.ts';
 import { taskReporter } from './task-reporter.ts';
 
 const OTHER_ROLE = 'arn:aws:iam::444455556666:role/Berth';
@@ -33,7 +34,7 @@ let bed: BerthBed;
 let templates: { state: TemplateJson; functions: TemplateJson };
 
 beforeAll(async () => {
-  templates = synthesized({ clusters: CLUSTERS });
+  templates = synthesized({ clusters: CLUSTERS, scheduler: true });
   bed = await startBerthBed();
   await bed.berth.registerPool({ pool: 'prod', shards: 1 });
   const nodes = Array.from({ length: 20 }, (_, n) => ({ pool: 'prod', nodeId: `n${n}`, capacity: { cpu: 1000 } }));
@@ -117,6 +118,16 @@ const FUNCTIONS: readonly Holder[] = [
     name: 'the task reporter',
     policies: () => rolePolicies(templates.functions, 'TaskReporterRole'),
     needed: async () => [...(await neededBy((log) => taskReporter(bed, log))), ...LAMBDA, ...polling('Berth-reports')],
+  },
+  {
+    name: 'the scheduler',
+    policies: () => rolePolicies(templates.functions, 'SchedulerRole'),
+    needed: async () => [
+      ...(await neededBy((log) => scheduler(bed, log))),
+      ...LAMBDA,
+      ...polling('Berth-evaluations.fifo'),
+      ...onBehalf(['sqs:ChangeMessageVisibility'], queueArn('Berth-evaluations.fifo')),
+    ],
   },
   {
     name: 'the node scaler',

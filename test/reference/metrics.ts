@@ -37,6 +37,7 @@ const MEANINGS: Readonly<Record<string, Meaning>> = {
   'report.applied': ['none', 'changes of tasks and nodes'],
   'report.rejected': ['none', 'rejected reports'],
   'report.conflicts': ['none', 'writes that met another write'],
+  'scheduler.returned': [RETURNED, 'evaluations that went back to the queue'],
   'report.returned': [RETURNED, 'messages that went back to the queue'],
   'report.events_unsent': ['none', 'events that the bus has not taken'],
   'report.tasks_orphaned': ['none', 'tasks that were orphaned because their agent is silent'],

@@ -30,6 +30,7 @@ export interface Monitored {
   readonly planApplier: Consumer | undefined;
   readonly history: HistoryKeepers | undefined;
   readonly reporter: Consumer | undefined;
+  readonly scheduler?: { readonly fn: lambda.IFunction; readonly forwarder: lambda.IFunction } | undefined;
   readonly schedules: { readonly groupName: string };
   /** The node scaler and its clusters, if it is deployed. */
   readonly scaler?: { readonly fn: lambda.IFunction; readonly clusters: readonly ClusterSettings[] } | undefined;

@@ -8,6 +8,7 @@ import { alarmsOf, type Monitored } from './alarms.ts';
 import { rowsOf } from './dashboard.ts';
 import { scalerAlarms, scalerRows } from './node-scaler.ts';
 import type { BerthAlarm } from './parts.ts';
+import { schedulerAlarms } from './scheduler.ts';
 import { reporterAlarms, reporterRows } from './task-reporter.ts';
 
 interface MonitoringProps extends Monitored {
@@ -32,6 +33,7 @@ export class Monitoring extends Construct {
     const declared = [
       ...alarmsOf(props),
       ...reporterAlarms(props),
+      ...schedulerAlarms(props),
       ...(scaler === undefined ? [] : scalerAlarms(prefix, { ...scaler, isEssential }, tick)),
     ];
     const alarms = declared.map((alarm) => this.addAlarm(alarm));

@@ -1,0 +1,59 @@
+import { Logger } from '@aws-lambda-powertools/logger';
+import { ScanCommand } from '@aws-sdk/lib-dynamodb';
+import type { Context, DynamoDBRecord, DynamoDBStreamEvent, SQSEvent, SQSRecord } from 'aws-lambda';
+import { abortable } from '../../lib/aws/requests.ts';
+import { timeLeft } from '../../lib/aws/time-left.ts';
+import { isId } from '../../lib/ids.ts';
+import type { Evaluation } from '../../lib/scheduler/ports.ts';
+import { mergedEvaluations } from '../../lib/scheduler/triggers.ts';
+import { FORWARDER } from '../../lib/scheduler-settings.ts';
+import { chunksOf } from '../../lib/store/chunks.ts';
+import { dynamoClient } from '../../lib/store/dynamo.ts';
+import { evaluationIn, sendEvaluation } from '../../lib/store/evaluation-queue.ts';
+import { allPages } from '../../lib/store/pages.ts';
+import { queueClient } from '../../lib/store/queue.ts';
+import { QUEUE_ENV, requiredEnv, tableNamesFromEnv } from '../../lib/store/tables.ts';
+import { evaluationAfter } from './records.ts';
+
+const logger = new Logger({ serviceName: 'scheduler-forwarder' });
+const tables = tableNamesFromEnv(process.env, ['pools']);
+const url = requiredEnv(process.env, QUEUE_ENV.evaluations);
+const dynamo = dynamoClient();
+const sqs = queueClient();
+
+const SENT_AT_ONCE = 20;
+
+/**
+ * Turns changes, timers and the hourly pass into evaluations. A failure fails the whole batch, since an evaluation that
+ * comes twice does no harm.
+ */
+export async function handler(
+  event: DynamoDBStreamEvent | SQSEvent | { readonly kind: 'SchedulerPass' },
+  lambda: Context,
+): Promise<void> {
+  const { signal } = timeLeft(lambda, FORWARDER);
+  const evaluations =
+    'Records' in event ? event.Records.flatMap((record) => evaluationOf(record) ?? []) : await allPools(signal);
+  for (const some of chunksOf(mergedEvaluations(evaluations), SENT_AT_ONCE)) {
+    await Promise.all(some.map((evaluation) => sendEvaluation({ sqs, url, signal }, evaluation)));
+  }
+}
+
+function evaluationOf(record: DynamoDBRecord | SQSRecord): Evaluation | undefined {
+  if (!('body' in record)) return evaluationAfter(record);
+  const evaluation = evaluationIn(record.body);
+  if (!evaluation) logger.error('timer is no evaluation, and is dropped', { body: record.body.slice(0, 400) });
+  return evaluation;
+}
+
+async function allPools(signal: AbortSignal): Promise<Evaluation[]> {
+  const scan = {
+    TableName: tables.pools,
+    ProjectionExpression: '#pool',
+    ExpressionAttributeNames: { '#pool': 'pool' },
+  };
+  const items = await allPages((ExclusiveStartKey) =>
+    dynamo.send(new ScanCommand({ ...scan, ExclusiveStartKey }), abortable(signal)),
+  );
+  return items.filter(({ pool }) => isId(pool)).map(({ pool }) => ({ pool, all: true }));
+}

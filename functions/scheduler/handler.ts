@@ -1,0 +1,71 @@
+import { Logger } from '@aws-lambda-powertools/logger';
+import type { Context, SQSBatchResponse, SQSEvent, SQSRecord } from 'aws-lambda';
+import { ulid } from 'ulid';
+import { timeLeft } from '../../lib/aws/time-left.ts';
+import { openConnection } from '../../lib/client/connection.ts';
+import { PermanentError } from '../../lib/errors.ts';
+import { groupBy } from '../../lib/group-by.ts';
+import { evaluate } from '../../lib/scheduler/evaluate.ts';
+import type { SchedulerContext } from '../../lib/scheduler/ports.ts';
+import { mergedEvaluations } from '../../lib/scheduler/triggers.ts';
+import { SCHEDULER } from '../../lib/scheduler-settings.ts';
+import { evaluationIn } from '../../lib/store/evaluation-queue.ts';
+import { unguardWrites } from '../../lib/store/format-gate.ts';
+import { makeVisible } from '../../lib/store/queue.ts';
+import { systemClock } from '../../lib/time.ts';
+import { classOf, publishReturned, type ReturnClass } from '../returned.ts';
+import { schedulerStores } from './store.ts';
+
+const logger = new Logger({ serviceName: 'scheduler' });
+const connection = openConnection();
+// It writes only its own table, after a snapshot, which checks the format.
+unguardWrites(connection.dynamo);
+const storeFor = schedulerStores(connection);
+
+/** Runs a batch of the evaluations queue: the groups side by side, and the messages of a group as one evaluation. */
+export async function handler(event: SQSEvent, lambda: Context): Promise<SQSBatchResponse> {
+  const { signal, deadline } = timeLeft(lambda, SCHEDULER);
+  const context: SchedulerContext = {
+    store: storeFor(signal),
+    clock: systemClock,
+    deadline,
+    random: Math.random,
+    newId: () => ulid(),
+    log: (message, fields) => logger.info(message, { ...fields }),
+  };
+  const failed: SQSRecord[] = [];
+  const returned: ReturnClass[] = [];
+  const groups = groupBy(event.Records, ({ attributes }) => attributes.MessageGroupId ?? '');
+  await Promise.all(
+    [...groups.values()].map(async (records) => {
+      try {
+        await evaluateAll(records, context);
+      } catch (error) {
+        logger.error('evaluation failed; it will be delivered again', {
+          evaluation: records[0]?.body.slice(0, 400),
+          error,
+        });
+        failed.push(...records);
+        returned.push(classOf(error));
+        await tryAgainSoon(records);
+      }
+    }),
+  );
+  publishReturned('scheduler', returned);
+  return { batchItemFailures: failed.map(({ messageId }) => ({ itemIdentifier: messageId })) };
+}
+
+async function evaluateAll(records: readonly SQSRecord[], context: SchedulerContext): Promise<void> {
+  const evaluations = records.flatMap(({ body }) => evaluationIn(body) ?? []);
+  for (const evaluation of mergedEvaluations(evaluations)) await evaluate(evaluation, context);
+  if (evaluations.length < records.length) throw new PermanentError('a message of this group is no evaluation');
+}
+
+async function tryAgainSoon(records: readonly SQSRecord[]): Promise<void> {
+  const receives = Number(records[0]?.attributes.ApproximateReceiveCount ?? 1);
+  const seconds = Math.min(SCHEDULER.firstRetrySeconds * 2 ** (receives - 1), SCHEDULER.visibilitySeconds);
+  const receiptHandles = records.map(({ receiptHandle }) => receiptHandle);
+  await makeVisible(connection.sqs, connection.queueUrl('evaluations'), { receiptHandles, seconds }).catch(
+    (error: Error) => logger.warn('evaluations are delivered again only after their visibility time-out', { error }),
+  );
+}

@@ -1,0 +1,71 @@
+import type { Connection } from '../../lib/client/connection.ts';
+import { NodeNotFoundError, PlanTimeoutError, PoolNotFoundError, type PoolSnapshot } from '../../lib/client/index.ts';
+import { workerCalls } from '../../lib/client/worker/calls.ts';
+import type { PoolName } from '../../lib/ids.ts';
+import { slotKeyOfName, type Task } from '../../lib/model/task.ts';
+import type { Template } from '../../lib/model/template.ts';
+import type { SchedulerStore } from '../../lib/scheduler/ports.ts';
+import { chunksOf } from '../../lib/store/chunks.ts';
+import { sendEvaluation, sendTimer } from '../../lib/store/evaluation-queue.ts';
+import { unlessDamaged } from '../../lib/store/node-reads.ts';
+import { queried } from '../../lib/store/pages.ts';
+import { taskFromItem } from '../../lib/store/records.ts';
+import { schedulerItems } from '../../lib/store/scheduler-table.ts';
+
+/** Queries of slots that are under way at the same time. */
+const SLOTS_AT_ONCE = 25;
+/** Pools whose snapshots an environment keeps. */
+const KEPT_SNAPSHOTS = 16;
+
+/**
+ * The scheduler as an ordinary worker. The answer makes the store of one invocation; snapshots and templates last as long
+ * as the environment.
+ */
+export function schedulerStores(connection: Connection): (signal?: AbortSignal) => SchedulerStore {
+  const { dynamo, sqs, tables } = connection;
+  const worker = workerCalls(connection);
+  const templates = new Map<string, Template>();
+  const snapshots = new Map<PoolName, PoolSnapshot>();
+  return (signal) => {
+    const ending = signal ? { signal } : {};
+    const readSlot = async (pool: PoolName, name: string): Promise<[string, Task[] | 'damaged']> => {
+      const items = await queried({ dynamo, signal }, tables.tasks, ['slotKey', slotKeyOfName(pool, name)]);
+      const tasks = items.flatMap((item) => unlessDamaged(taskFromItem, item) ?? []);
+      return [name, tasks.length < items.length ? 'damaged' : tasks];
+    };
+    return {
+      ...schedulerItems({ dynamo, table: connection.schedulerTable(), signal, templates }),
+      async readSlots(pool, names) {
+        const slots = new Map<string, Task[] | 'damaged'>();
+        for (const some of chunksOf(names, SLOTS_AT_ONCE)) {
+          for (const slot of await Promise.all(some.map((name) => readSlot(pool, name)))) slots.set(...slot);
+        }
+        return slots;
+      },
+      readTasksOfNode: async (pool, node) =>
+        (await unless(NodeNotFoundError, worker.tasksByNode(pool, node, ending)))?.tasks ?? [],
+      async snapshot(pool, options) {
+        const since = snapshots.get(pool);
+        const snapshot = await unless(PoolNotFoundError, worker.snapshot(pool, { ...options, ...ending, since }));
+        if (!since && snapshots.size >= KEPT_SNAPSHOTS) snapshots.clear();
+        if (snapshot) snapshots.set(pool, snapshot);
+        return snapshot;
+      },
+      submit: (plan, timeoutMs) => unless(PlanTimeoutError, worker.submit(plan, { timeoutMs, ...ending })),
+      send: (evaluation, delaySeconds = 0) =>
+        delaySeconds > 0
+          ? sendTimer({ sqs, url: connection.queueUrl('schedulerTimers'), signal }, evaluation, delaySeconds)
+          : sendEvaluation({ sqs, url: connection.queueUrl('evaluations'), signal }, evaluation),
+    };
+  };
+}
+
+/** The answer of `call`; undefined if it throws an `Expected`. */
+async function unless<T>(Expected: new (...args: never[]) => Error, call: Promise<T>): Promise<T | undefined> {
+  try {
+    return await call;
+  } catch (error) {
+    if (error instanceof Expected) return undefined;
+    throw error;
+  }
+}

@@ -1,0 +1,65 @@
+import { beforeAll, expect, test } from 'vitest';
+import { byType, synthesized, type TemplateJson } from '../../../test/beds/synthesized.ts';
+import { commonProblems, commonSchema } from '../common-settings.ts';
+
+type Templates = { state: TemplateJson; functions: TemplateJson };
+let plain: Templates;
+let scheduled: Templates;
+beforeAll(() => {
+  plain = synthesized({});
+  scheduled = synthesized({ scheduler: true, maxConcurrency: 10, maxMemoryMiB: 512 });
+});
+
+const own = (type: string) => byType(scheduled.functions, type).filter(([id]) => id.startsWith('Scheduler'));
+
+test('a deployment without the scheduler has nothing of it', () => {
+  expect(JSON.stringify(plain)).not.toMatch(/-Scheduler|evaluations|NodesStream/);
+  expect(plain.state.Resources.Nodes?.Properties.StreamSpecification).toBeUndefined();
+});
+
+test('the scheduler adds its table and queues, and changes no other state than the stream of nodes', () => {
+  const { Resources: before } = plain.state;
+  const changed = Object.entries(scheduled.state.Resources).filter(
+    ([id, resource]) =>
+      resource.Type !== 'AWS::SQS::QueuePolicy' && JSON.stringify(resource) !== JSON.stringify(before[id]),
+  );
+  expect(changed.map(([id]) => id).sort()).toEqual([
+    'EvaluationDeadLetterQueue',
+    'EvaluationQueue',
+    'Nodes',
+    'Scheduler',
+    'SchedulerFailureQueue',
+    'SchedulerTimerQueue',
+  ]);
+});
+
+test('its functions may call themselves, and keep to the limits of the account', () => {
+  const functions = own('AWS::Lambda::Function').map(([, { Properties }]) => [
+    Properties.RecursiveLoop,
+    Properties.MemorySize,
+  ]);
+  expect(functions).toEqual([
+    ['Allow', 512],
+    ['Allow', 256],
+  ]);
+  const limits = own('AWS::Lambda::EventSourceMapping').flatMap(([, { Properties }]) => Properties.ScalingConfig ?? []);
+  expect(limits).toEqual([{ MaximumConcurrency: 2 }, { MaximumConcurrency: 2 }]);
+});
+
+test('it writes no table but its own', () => {
+  const statements = own('AWS::IAM::Role').flatMap(([, { Properties }]) =>
+    (Properties.Policies as { PolicyDocument: { Statement: object[] } }[]).flatMap(
+      ({ PolicyDocument }) => PolicyDocument.Statement,
+    ),
+  );
+  const writing = statements
+    .map((one) => JSON.stringify(one))
+    .filter((text) => /dynamodb:(Put|Update|Delete|PartiQL|BatchWrite)/.test(text));
+  expect(writing.map((text) => text.match(/table\/[\w-]+/g))).toEqual([['table/Berth-Scheduler']]);
+});
+
+test('it is rejected without the jobs that it stands on', () => {
+  expect(commonProblems(commonSchema.parse({ scheduler: true, jobs: ['plan-applier', 'task-reaper'] }))).toEqual([
+    { path: 'scheduler', message: 'it needs task-reporter: add that to jobs, or take the scheduler out' },
+  ]);
+});

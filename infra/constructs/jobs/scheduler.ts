@@ -1,0 +1,153 @@
+import { Duration } from 'aws-cdk-lib';
+import type * as iam from 'aws-cdk-lib/aws-iam';
+import * as lambda from 'aws-cdk-lib/aws-lambda';
+import { SqsDlq } from 'aws-cdk-lib/aws-lambda-event-sources';
+import { Construct } from 'constructs';
+import { acknowledge } from '../acknowledge.ts';
+import { allow, allowReceiving, BerthFunction, type FunctionResources, type VpcSettings } from '../berth-function.ts';
+import { workerStatements } from '../client-rights.ts';
+import { tablePhysicalName } from '../names.ts';
+import type { Schedules } from '../schedules.ts';
+import type { Settings } from '../settings.ts';
+
+/** The tables whose changes start evaluations. */
+const SCHEDULER_STREAMS = ['tasks', 'nodes', 'scheduler'] as const;
+type Streamed = (typeof SCHEDULER_STREAMS)[number];
+
+interface SchedulerProps {
+  readonly prefix: string;
+  readonly settings: Settings;
+  readonly vpc: VpcSettings | undefined;
+  readonly schedules: Schedules;
+  readonly streamArnOf: (table: Streamed) => string;
+}
+
+const OURS = { evalId: { S: [{ suffix: '/berth' }] } };
+const ACCOUNT = { incarnation: { S: [{ exists: true }] } };
+
+/** The records that may start an evaluation. No filter can compare two images, so the forwarder does the rest. */
+const FILTERS: Readonly<Record<Streamed, readonly object[]>> = {
+  tasks: [
+    { eventName: ['MODIFY'], dynamodb: { OldImage: OURS } },
+    { eventName: ['REMOVE'], dynamodb: { OldImage: { ...OURS, desiredState: { S: ['ready', 'running'] } } } },
+  ],
+  nodes: [{ dynamodb: { NewImage: ACCOUNT } }, { eventName: ['REMOVE'], dynamodb: { OldImage: ACCOUNT } }],
+  scheduler: [
+    { eventName: ['INSERT', 'MODIFY'], dynamodb: { Keys: { poolKind: { S: [{ suffix: '#definitions' }] } } } },
+  ],
+};
+
+/** The scheduler, which runs evaluations, and the forwarder, which makes them of changes and timers. */
+export class Scheduler extends Construct {
+  readonly fn: lambda.Function;
+  readonly forwarder: lambda.Function;
+
+  constructor(scope: Construct, id: string, props: SchedulerProps) {
+    super(scope, id);
+    this.fn = this.addScheduler(props);
+    this.forwarder = addForwarder(new Construct(scope, `${id}Forwarder`), props);
+    // Each writes to a queue that starts it again. Lambda would end that chain after 16 invocations.
+    for (const fn of [this.fn, this.forwarder]) {
+      (fn.node.defaultChild as lambda.CfnFunction).recursiveLoop = lambda.RecursiveLoop.ALLOW;
+    }
+  }
+
+  private addScheduler({ prefix, settings: { scheduler }, vpc }: SchedulerProps): lambda.Function {
+    const made = new BerthFunction(this, 'Scheduler', {
+      prefix,
+      name: 'scheduler',
+      description: 'Berth: keeps the services of berth apply running, by plans like any worker',
+      memoryMiB: scheduler.memoryMiB,
+      timeoutSeconds: scheduler.timeoutSeconds,
+      tables: ['nodes', 'tasks', 'plans', 'pools', 'scheduler'],
+      queues: ['plans', 'evaluations', 'schedulerTimers'],
+      vpc,
+      statements: (resources) => [
+        ...workerStatements(resources, ['*']),
+        allow('ReadSlots', resources.tableArn('tasks'), ['dynamodb:Query']),
+        allow(
+          'Own',
+          resources.tableArn('scheduler'),
+          ['BatchGetItem', 'DeleteItem', 'PutItem', 'Query'].map((name) => `dynamodb:${name}`),
+        ),
+        allowReceiving('ReceiveEvaluations', resources.queueArn('evaluations')),
+        allow('ReturnEvaluations', resources.queueArn('evaluations'), ['sqs:ChangeMessageVisibility']),
+        allow('GoOn', [resources.queueArn('evaluations'), resources.queueArn('schedulerTimers')], ['sqs:SendMessage']),
+      ],
+    });
+    made.fn.addEventSourceMapping('Evaluations', {
+      eventSourceArn: made.queueArn('evaluations'),
+      batchSize: 10,
+      maxConcurrency: scheduler.maxConcurrency,
+      reportBatchItemFailures: true,
+    });
+    return made.fn;
+  }
+}
+
+function addForwarder(scope: Construct, props: SchedulerProps): lambda.Function {
+  const { prefix, settings, vpc, schedules, streamArnOf } = props;
+  const { forwarder } = settings;
+  const made = new BerthFunction(scope, 'Forwarder', {
+    prefix,
+    name: 'scheduler-forwarder',
+    description: 'Berth: tells the scheduler which tasks, nodes and services have changed',
+    memoryMiB: forwarder.memoryMiB,
+    timeoutSeconds: forwarder.timeoutSeconds,
+    tables: ['pools'],
+    queues: ['evaluations'],
+    vpc,
+    statements: (resources) => forwarderStatements(resources, streamArnOf),
+  });
+  for (const table of SCHEDULER_STREAMS) {
+    const streams = `table/${tablePhysicalName(prefix, table)}/stream/*`;
+    acknowledge(made.node.findChild('Role'), {
+      id: `AwsSolutions-IAM5[Resource::arn:<AWS::Partition>:dynamodb:<AWS::Region>:<AWS::AccountId>:${streams}]`,
+      reason: 'The permission to list the streams of one table covers all of its streams.',
+    });
+    made.fn.addEventSourceMapping(table, {
+      eventSourceArn: streamArnOf(table),
+      startingPosition: lambda.StartingPosition.TRIM_HORIZON,
+      batchSize: forwarder.batchSize,
+      retryAttempts: forwarder.maxRetries,
+      maxRecordAge: Duration.seconds(forwarder.maxRecordAgeSeconds),
+      bisectBatchOnError: true,
+      reportBatchItemFailures: true,
+      onFailure: new SqsDlq(made.queue('schedulerFailures')),
+      filters: FILTERS[table].map((pattern) => ({ pattern: JSON.stringify(pattern) })),
+    });
+  }
+  made.fn.addEventSourceMapping('Timers', {
+    eventSourceArn: made.queueArn('schedulerTimers'),
+    batchSize: 10,
+    maxConcurrency: forwarder.maxConcurrency,
+    reportBatchItemFailures: true,
+  });
+  schedules.add(scope, 'HourlyPass', {
+    description: 'Berth: has the scheduler look at every slot, in case a change was lost',
+    expression: 'rate(1 hour)',
+    targetArn: made.fn.functionArn,
+    permission: allow('Pass', made.fn.functionArn, ['lambda:InvokeFunction']),
+    input: { apiVersion: 'berth/v1', kind: 'SchedulerPass' },
+    retryPolicy: { maximumRetryAttempts: 10, maximumEventAgeInSeconds: 1_800 },
+  });
+  return made.fn;
+}
+
+function forwarderStatements(
+  { tableArn, queueArn }: FunctionResources,
+  streamArnOf: SchedulerProps['streamArnOf'],
+): iam.PolicyStatement[] {
+  const streams = SCHEDULER_STREAMS.map((table) => streamArnOf(table));
+  return [
+    allow('ReadStreams', streams, ['dynamodb:DescribeStream', 'dynamodb:GetRecords', 'dynamodb:GetShardIterator']),
+    allow(
+      'ListStreams',
+      SCHEDULER_STREAMS.map((table) => `${tableArn(table)}/stream/*`),
+      ['dynamodb:ListStreams'],
+    ),
+    allow('AllPools', tableArn('pools'), ['dynamodb:Scan']),
+    allowReceiving('ReceiveTimers', queueArn('schedulerTimers')),
+    allow('Forward', [queueArn('evaluations'), queueArn('schedulerFailures')], ['sqs:SendMessage']),
+  ];
+}

@@ -1,0 +1,40 @@
+/** The numbers of the scheduler's functions and queues, each with its reason. */
+
+const DAY = 86_400;
+const TIMEOUT = 50;
+
+export const SCHEDULER = {
+  /** Seconds that one invocation may take. */
+  timeoutSeconds: TIMEOUT,
+  /** Snapshots of large pools are cached, and ranking their nodes takes CPU. */
+  memoryMiB: 1_024,
+  /** No round begins when fewer milliseconds are left: it may wait ten seconds for a barrier, and ten for its plans. */
+  reserveMs: 28_000,
+  /** A running request is aborted when this many milliseconds are left until the time-out. */
+  abortMs: 1_500,
+  /** Invocations at the same time. They wait for the plan applier, so they must leave it room. */
+  maxConcurrency: 8,
+  /** Little more than one invocation: a service is not looked at while the message of a killed one is hidden. */
+  visibilitySeconds: TIMEOUT + 10,
+  /** Seconds until an evaluation that failed comes again. They double with each receive, up to the visibility time-out. */
+  firstRetrySeconds: 1,
+  /** Receives before an evaluation becomes a dead letter, and no longer holds up its service. The hourly pass makes up for it. */
+  maxReceives: 10,
+  retentionSeconds: 4 * DAY,
+} as const;
+
+export const FORWARDER = {
+  timeoutSeconds: 10,
+  memoryMiB: 256,
+  reserveMs: 0,
+  abortMs: 500,
+  /** Records of a stream in one batch. There is no batching window, which would hold every restart back. */
+  batchSize: 500,
+  /** Retries of a batch of a stream before it is reported to the dead-letter queue. */
+  maxRetries: 20,
+  /** Seconds after which a record is dropped. The hourly pass has looked at its slot by then. */
+  maxRecordAgeSeconds: 7_200,
+  /** Invocations for timers at the same time: the least that Lambda accepts. */
+  maxConcurrency: 2,
+  visibilitySeconds: 60,
+} as const;

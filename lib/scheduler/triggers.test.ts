@@ -1,0 +1,60 @@
+import { expect, it } from 'vitest';
+import { accountWith, PROD } from '../../test/support/builders.ts';
+import type { Evaluation } from './ports.ts';
+import { afterNodeChange, afterTaskChange, mergedEvaluations, type TaskImage } from './triggers.ts';
+
+const task = (text: string) => {
+  const [state, desiredState] = text.split('/');
+  return { slotKey: 'prod#web#3', state, desiredState } as TaskImage;
+};
+
+it.each([
+  ['assigned/running', 'running/running', true],
+  ['running/running', 'failed/running', true],
+  ['running/shutdown', 'shutdown/shutdown', true],
+  ['running/running', 'running/shutdown', true],
+  ['failed/running', undefined, true],
+  ['assigned/running', 'starting/running', false],
+  ['assigned/ready', 'assigned/running', false],
+  ['failed/shutdown', 'failed/remove', false],
+  ['failed/shutdown', undefined, false],
+])('a task that goes from %s to %s has its slot evaluated: %s', (before, after, matters) => {
+  const evaluation = afterTaskChange(task(before), after === undefined ? undefined : task(after));
+  expect(evaluation).toEqual(matters ? { pool: 'prod', serviceId: 'web', slots: ['web#3'] } : undefined);
+});
+
+const node = { ...accountWith({ capacity: { cpu: 10 } }), free: { cpu: 5 }, namedBytes: 40 };
+
+it.each([
+  [{ status: 'down' }, 'nodes'],
+  [{ drain: true }, 'nodes'],
+  [{ eligibility: 'ineligible' }, 'nodes'],
+  [{ profile: 2 }, 'nodes'],
+  [{ incarnation: 'another' }, 'nodes'],
+  [{ free: { cpu: 6 } }, 'room'],
+  [{ namedBytes: 0 }, 'room'],
+  [{ free: { cpu: 4 }, namedBytes: 80 }, undefined],
+] as const)('a node that gets %o is named among the %s of its pool', (change, list) => {
+  expect(afterNodeChange(PROD, node, { ...node, ...change })).toEqual(list && { pool: 'prod', [list]: ['n1'] });
+});
+
+it('a node that comes or goes is named', () => {
+  const named = { pool: 'prod', nodes: ['n1'] };
+  expect([afterNodeChange(PROD, undefined, node), afterNodeChange(PROD, node, undefined)]).toEqual([named, named]);
+});
+
+it('the evaluations of a group become one that looks everywhere they would', () => {
+  const web = { pool: 'prod', serviceId: 'web' };
+  const evaluations = [
+    { ...web, slots: ['web#1'], due: 7 },
+    { pool: 'prod', room: ['n1'] },
+    { ...web, slots: ['web#1', 'web#2'], all: true, due: 5 },
+    { ...web, pool: 'test' },
+    { pool: 'prod', nodes: ['n2'] },
+  ] as unknown as Evaluation[];
+  expect(mergedEvaluations(evaluations)).toEqual([
+    { ...web, slots: ['web#1', 'web#2'], all: true, due: 7 },
+    { pool: 'prod', room: ['n1'], nodes: ['n2'] },
+    { ...web, pool: 'test' },
+  ]);
+});

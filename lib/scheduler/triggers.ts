@@ -1,0 +1,74 @@
+import { groupBy } from '../group-by.ts';
+import type { PoolName, ServiceId } from '../ids.ts';
+import type { Account } from '../model/account.ts';
+import { evalIdOf } from '../model/definition.ts';
+import { amountOf } from '../model/resources.ts';
+import { NO_SERVICE, placeOfSlot } from '../model/task.ts';
+import { isTerminal, type TaskState } from '../model/task-states.ts';
+import type { EpochMs } from '../time.ts';
+import type { Evaluation } from './ports.ts';
+
+/** Which evaluations follow from the changes of tasks and nodes. */
+
+export interface TaskImage {
+  readonly slotKey: string;
+  readonly state: TaskState;
+  readonly desiredState: string;
+}
+
+/** A task matters when it runs, ends or is stopped, and when it is deleted while its slot still counted on it. */
+export function afterTaskChange(before: TaskImage, after: TaskImage | undefined): Evaluation | undefined {
+  const isStopped = ({ desiredState }: TaskImage): boolean => desiredState === 'shutdown' || desiredState === 'remove';
+  const matters = after
+    ? (after.state !== before.state && (after.state === 'running' || isTerminal(after.state))) ||
+      (isStopped(after) && !isStopped(before))
+    : !isStopped(before);
+  const place = placeOfSlot(before.slotKey);
+  if (!matters || !place || place.serviceId === NO_SERVICE) return undefined;
+  return { pool: place.pool, serviceId: place.serviceId, slots: [before.slotKey.slice(place.pool.length + 1)] };
+}
+
+const NODE_STATE = ['incarnation', 'status', 'eligibility', 'eligibleAt', 'drain', 'profile'] as const;
+
+export type NodeImage = Pick<Account, 'nodeId' | 'free' | (typeof NODE_STATE)[number]> & {
+  /** The bytes that claims on ports and volumes take, which fall when one is released. */
+  readonly namedBytes: number;
+};
+
+export function afterNodeChange(
+  pool: PoolName,
+  before: NodeImage | undefined,
+  after: NodeImage | undefined,
+): Evaluation | undefined {
+  const nodeId = (after ?? before)?.nodeId;
+  if (nodeId === undefined) return undefined;
+  if (!before || !after || NODE_STATE.some((field) => before[field] !== after[field])) return { pool, nodes: [nodeId] };
+  const hasMore = Object.entries(after.free).some(([name, amount]) => amount > amountOf(before.free, name));
+  return hasMore || after.namedBytes < before.namedBytes ? { pool, room: [nodeId] } : undefined;
+}
+
+/** The message group of an evaluation. Those of one group run one after the other. */
+export function groupOfEvaluation({ pool, serviceId }: { pool: PoolName; serviceId?: ServiceId | undefined }): string {
+  return serviceId === undefined ? pool : evalIdOf({ pool, serviceId });
+}
+
+/** One evaluation for each group, which looks everywhere that those of the group would. */
+export function mergedEvaluations(evaluations: readonly Evaluation[]): Evaluation[] {
+  return [...groupBy(evaluations, groupOfEvaluation).values()].map((group) => {
+    const union = <T>(of: (one: Evaluation) => readonly T[] | undefined): T[] | undefined => {
+      const all = new Set(group.flatMap((one) => of(one) ?? []));
+      return all.size > 0 ? [...all] : undefined;
+    };
+    const dues = group.flatMap(({ due }) => due ?? []);
+    const { pool, serviceId } = group[0] as Evaluation;
+    return {
+      pool,
+      serviceId,
+      slots: union(({ slots }) => slots),
+      nodes: union(({ nodes }) => nodes),
+      room: union(({ room }) => room),
+      all: group.some(({ all }) => all) || undefined,
+      due: dues.length > 0 ? (Math.max(...dues) as EpochMs) : undefined,
+    };
+  });
+}

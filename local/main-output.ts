@@ -1,4 +1,4 @@
-import { relative } from 'node:path';
+import { join, relative } from 'node:path';
 import { fromPackageRoot } from '../lib/installation/root.ts';
 import { shellWord } from '../lib/shell.ts';
 import type { Engine } from './engine.ts';
@@ -17,6 +17,8 @@ interface WrittenFiles {
   readonly kubeconfig?: string | undefined;
   /** False if that cluster has no Agones. */
   readonly agones?: boolean;
+  /** The folder with the state of the agents of `--dev`. */
+  readonly agents?: string | undefined;
 }
 
 /** Writes variables so that both a shell (`. FILE`) and `node --env-file` can read them. */
@@ -30,7 +32,7 @@ function sourced(file: string): string {
 }
 
 /** The text that `berth up` prints when the engine is ready. */
-export function summary(engine: Started, { env: envFile, kubeconfig, agones = true }: WrittenFiles): string {
+export function summary(engine: Started, { env: envFile, kubeconfig, agones = true, agents }: WrittenFiles): string {
   const sources = engine.eventSources.all.map(({ source, functionName }) => `${source} -> ${functionName}`);
   const where = [
     ['DynamoDB', engine.endpoints.dynamodb],
@@ -45,7 +47,15 @@ export function summary(engine: Started, { env: envFile, kubeconfig, agones = tr
       : [`For clients, run: . ${sourced(envFile)}`];
   const pools = kubeconfig === undefined ? [] : [...aboutPools(kubeconfig, agones), ''];
   const table = where.map(([name, value]) => `${name?.padEnd(11)}${value}`);
-  return [...table, '', ...env, '', ...pools, 'Ctrl-C ends it.'].join('\n');
+  return [
+    ...table,
+    '',
+    ...env,
+    '',
+    ...pools,
+    ...(agents === undefined ? [] : [...aboutDev(agents), '']),
+    'Ctrl-C ends it.',
+  ].join('\n');
 }
 
 function whereStateIs({ dataDir, foreign: { dynamodb, sqs } }: Started): string {
@@ -53,6 +63,17 @@ function whereStateIs({ dataDir, foreign: { dynamodb, sqs } }: Started): string 
   if (dynamodb === undefined && sqs === undefined) return own;
   const at = (variable: string, url: string | undefined) => (url === undefined ? own : `at ${url} (${variable})`);
   return `tables ${at(ENDPOINT_ENV.dynamodb, dynamodb)}; queues ${at(ENDPOINT_ENV.sqs, sqs)}`;
+}
+
+function aboutDev(agents: string): string[] {
+  const example = relative(process.cwd(), fromPackageRoot('examples/compose.yaml'));
+  return [
+    'The pool dev has three nodes on this machine. Whoever reaches these ports can run programs here as you. To try:',
+    '',
+    `  berth apply -f ${shellWord(example)} --pool dev`,
+    '  berth service status --pool dev',
+    `  berth agent logs SLOT --state-dir ${shellWord(join(agents, 'dev-1'))}`,
+  ];
 }
 
 function aboutPools(kubeconfig: string, agones: boolean): string[] {

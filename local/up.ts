@@ -1,8 +1,10 @@
 import { writeFileSync } from 'node:fs';
 import { Command } from 'commander';
 import { rejectRepeats } from '../lib/cli/options.ts';
+import { systemClock } from '../lib/time.ts';
 import type { SimulatedEks } from '../sim/eks/simulated-eks.ts';
 import { openDataDirectory } from './data-directory.ts';
+import type { DevPool } from './dev.ts';
 import type { Engine } from './engine.ts';
 import { writeKubeconfig } from './kubeconfig-file.ts';
 import { formatLogLine } from './log.ts';
@@ -15,6 +17,8 @@ interface Options {
   readonly writeEnv?: string;
   readonly kubeconfig?: string;
   readonly agones: boolean;
+  readonly dev?: true;
+  readonly scheduler: boolean;
   readonly quiet?: true;
 }
 
@@ -40,6 +44,11 @@ export function upCommand(name: string): Command {
   return (
     new Command(name)
       .description('Starts Berth on this machine: DynamoDB, SQS, the functions as they are deployed. Ctrl-C ends it.')
+      .option(
+        '--dev',
+        'add the pool dev with three agents, which run processes and containers here and end them at the end',
+      )
+      .option('--no-scheduler', 'leave out the scheduler, as a deployment does by default')
       .option('--data <dir>', 'keep tables and queues in this directory (default: in memory, gone at the end)')
       // Not --env-file, which is an option of Node itself.
       .option('--write-env <file>', 'write the environment variables for clients to this file')
@@ -61,6 +70,7 @@ function optionsOf(argv: readonly string[], name: string): Options {
   if (!options.agones && options.kubeconfig === undefined) {
     command.error('error: --no-agones is about the simulated cluster: add --kubeconfig FILE');
   }
+  if (options.dev && !options.scheduler) command.error('error: --dev needs the scheduler: leave out --no-scheduler');
   return options;
 }
 
@@ -93,15 +103,29 @@ async function run(options: Options, stopRequested: Promise<void>): Promise<numb
     dataDir,
     eks: cluster?.endpoints,
     schedules: true,
+    scheduler: options.scheduler,
     onProgress: progress,
     onLog: (entry) => {
       const line = readableLine(entry.line);
       if (options.quiet === undefined && line !== undefined) console.log(formatLogLine({ ...entry, line }));
     },
   });
+  const dev = options.dev && (await startDev(engine, options, progress));
   if (writeEnv !== undefined) writeFileSync(writeEnv, `${exportLines(engine.env).join('\n')}\n`);
-  progress(`ready\n\n${summary(engine, { env: writeEnv, kubeconfig, agones })}\n`);
-  return await untilStopped(engine, cluster, stopRequested);
+  progress(`ready\n\n${summary(engine, { env: writeEnv, kubeconfig, agones, agents: dev?.stateDir })}\n`);
+  return await untilStopped(engine, cluster, dev, stopRequested);
+}
+
+async function startDev(engine: Engine, { quiet }: Options, progress: (step: string) => void): Promise<DevPool> {
+  progress('starting three agents');
+  const { startDevPool } = await import('./dev.ts');
+  const log = (source: string, line: string): void => {
+    if (!quiet) console.log(formatLogLine({ at: systemClock(), source, stream: 'stdout', line }));
+  };
+  return startDevPool({ env: engine.env, dataDir: engine.dataDir, log }).catch(async (error: unknown) => {
+    await engine.stop();
+    throw error;
+  });
 }
 
 async function startCluster(
@@ -120,11 +144,13 @@ async function startCluster(
 async function untilStopped(
   engine: Engine,
   cluster: SimulatedEks | undefined,
+  dev: DevPool | undefined,
   stopRequested: Promise<void>,
 ): Promise<number> {
-  const failure = await Promise.race([stopRequested, engine.failed]);
+  const failure = await Promise.race([stopRequested, engine.failed, ...(dev ? [dev.failed] : [])]);
   if (failure !== undefined) console.error(failure.message);
   console.log('stopping');
+  await dev?.stop();
   await engine.stop();
   await cluster?.close();
   console.log('stopped');

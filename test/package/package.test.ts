@@ -1,6 +1,6 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
@@ -21,7 +21,7 @@ beforeAll(async () => {
   [plain, withCdk] = [join(folder, 'plain project'), join(folder, 'cdk')];
   const source = `file:${await pack(folder)}`;
   await installInto(plain, source);
-  await installInto(withCdk, source, { packages: ['aws-cdk-lib', 'constructs', '@types/node'] });
+  await installInto(withCdk, source, { packages: ['aws-cdk-lib', 'constructs', '@types/node', 'esbuild'] });
 });
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
@@ -182,6 +182,16 @@ describe('berth init', () => {
       cause: { code: 2 },
     });
   });
+});
+
+it('the example with a group of agents is synthesized, with a hook and a function that drains', async () => {
+  for (const name of ['agents.mjs', 'leave.mjs']) cpSync(fromPackageRoot(`examples/cdk/${name}`), join(withCdk, name));
+  cpSync(join(folder, 'berth-0.1.0.tgz'), join(withCdk, 'berth-0.1.0.tgz'));
+  await runIn(withCdk, ['node', 'agents.mjs'], { CDK_OUTDIR: 'agents' });
+  const template = readFileSync(join(withCdk, 'agents/Services.template.json'), 'utf8');
+  for (const part of ['autoscaling:EC2_INSTANCE_TERMINATING', 'BERTH_TABLE_SCHEDULER=', 'prod#templates']) {
+    expect(template).toContain(part);
+  }
 });
 
 describe('the types', () => {

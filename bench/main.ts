@@ -21,6 +21,7 @@ import { reaperPage } from './reaper-page.ts';
 import { rejected } from './rejected.ts';
 import { reports } from './reports.ts';
 import { scaler } from './scaler.ts';
+import { services } from './services.ts';
 import { snapshot } from './snapshot.ts';
 import { start } from './start.ts';
 import { benchTable } from './table.ts';
@@ -47,6 +48,7 @@ const BENCHES: Readonly<Record<string, (engine: () => Promise<Bed>, onProgress: 
   reports: async (engine) => reports(await engine()),
   input: async (engine) => input(await engine()),
   reaper: async () => reaper((points) => drawn.push(...points)),
+  services: async (_engine, onProgress) => services(onProgress),
   migrate: async (_engine, onProgress) => migration(onProgress),
   scaler: async (_engine, onProgress) => scaler(onProgress),
 };

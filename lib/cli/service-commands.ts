@@ -1,17 +1,22 @@
-import { Command, InvalidArgumentError, Option } from 'commander';
+import { Command, InvalidArgumentError } from 'commander';
 import type { Berth, ServiceMode, ServiceSpecInput } from '../client/index.ts';
 import { HISTORY } from '../settings.ts';
 import { SERVICE_MODES } from '../task-reaper/service.ts';
 import { type Cli, type CommonOptions, commandOf } from './context.ts';
 import { BadInputError } from './io.ts';
-import { repeatable, secondsOption } from './options.ts';
+import { secondsOption } from './options.ts';
+import { scaleCommand } from './service-scale-command.ts';
+import { endpointsCommand, rollbackCommand, statusCommand } from './service-scheduled-commands.ts';
 import { fields, table, time } from './table.ts';
 
 /** `berth service`. */
 export function serviceCommands(cli: Cli): Command {
   return new Command('service')
-    .description('manage services, which tell the task reaper how much history to keep')
+    .description('manage services: those that the scheduler keeps running, and how much history each keeps')
     .addCommand(listCommand(cli))
+    .addCommand(statusCommand(cli))
+    .addCommand(endpointsCommand(cli))
+    .addCommand(rollbackCommand(cli))
     .addCommand(setCommand(cli))
     .addCommand(removeCommand(cli))
     .addCommand(scaleCommand(cli))
@@ -170,34 +175,6 @@ function removeCommand(cli: Cli): Command {
     );
 }
 
-function scaleCommand(cli: Cli): Command {
-  return commandOf('scale', 'remove slots of a service with all their tasks, history included')
-    .argument('<service>')
-    .option('--pool <pool>', POOL_HELP)
-    .addOption(
-      repeatable(
-        new Option('--away <slots>', 'slots to remove, as in 4-9,12; may be repeated'),
-        ranges,
-      ).makeOptionMandatory(),
-    )
-    .action((serviceId: string, { away, ...options }: PoolOptions & { readonly away: [number, number][] }) =>
-      cli.run(
-        options,
-        async ({ berth, print }) => {
-          const sweepId = await (options.pool === undefined
-            ? berth.scaleService(serviceId, away)
-            : berth.scaleService(options.pool, serviceId, away));
-          print(
-            { pool: options.pool, serviceId, away, sweepId },
-            () => `scaled; sweep ${sweepId} deletes the tasks of ${slotsText(away)}`,
-          );
-          return undefined;
-        },
-        ['sweep'],
-      ),
-    );
-}
-
 function defaultCommand(cli: Cli): Command {
   return commandOf('default', 'set how many old tasks a slot keeps unless its service says otherwise; or show it')
     .option('--history-limit <n>', 'old tasks that a slot keeps: 0 none, -1 all, `default` for 5', limit)
@@ -239,27 +216,6 @@ function limit(value: string): number | typeof DEFAULT {
 function count(value: string): number {
   if (!/^\d{1,20}$/.test(value)) throw new InvalidArgumentError('A whole number from 0 on is expected.');
   return Number(value);
-}
-
-function ranges(value: string, earlier: [number, number][] = []): [number, number][] {
-  const more = value.split(',').map((part): [number, number] => {
-    const [, from, to = from] = /^(\d{1,15})(?:-(\d{1,15}))?$/.exec(part.trim()) ?? [];
-    if (from === undefined) throw new InvalidArgumentError('Slot numbers and ranges are expected, as in 4-9,12.');
-    // `1,000-1,200` would remove the slots 1, 0 to 1 and 200.
-    if (/(?<!\d)0\d/.test(part)) {
-      throw new InvalidArgumentError(
-        `${part.trim()} has a leading zero. A comma separates slots: write 1000, not 1,000, and 7, not 07.`,
-      );
-    }
-    return [Number(from), Number(to)];
-  });
-  return [...earlier, ...more];
-}
-
-/** `slot 3`, `slots 4-9, 12`. */
-function slotsText(away: readonly (readonly [number, number])[]): string {
-  const text = away.map(([from, to]) => (from === to ? `${from}` : `${from}-${to}`)).join(', ');
-  return `${/^\d+$/.test(text) ? 'slot' : 'slots'} ${text}`;
 }
 
 function keepsText(own: number | undefined, ofCluster: number): string {

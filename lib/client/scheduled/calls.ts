@@ -1,20 +1,64 @@
-import { poolName } from '../../ids.ts';
+import { poolName, serviceId } from '../../ids.ts';
+import type { ServiceStatus } from '../../model/service-status.ts';
 import { parsed } from '../../schema.ts';
 import { type Applied, type ApplyOptions, apply, type Scheduled } from './apply.ts';
+import { rollbackService, scaleReplicas } from './change.ts';
 import type { ScheduledServiceInput } from './spec.ts';
+import {
+  type Endpoint,
+  type ServiceWaitOptions,
+  serviceEndpoints,
+  serviceStatus,
+  serviceStatuses,
+  waitForServices,
+} from './status.ts';
 
-/** The calls for services that Berth's own scheduler keeps running. Each throws NoSchedulerError if there is none. */
+/**
+ * The calls for services that Berth's own scheduler keeps running. Each throws NoSchedulerError if there is none, and
+ * ServiceNotFoundError for a service that was not applied.
+ */
 export interface SchedulerCalls {
   /**
    * Defines services, or changes them, and answers the difference. Nothing is written for one that is unchanged. It does
    * not wait for their tasks. Throws PoolNotFoundError, and ServiceChangeError for another worker's service or another mode.
    */
   apply(pool: string, services: readonly ScheduledServiceInput[], options?: ApplyOptions): Promise<Applied>;
+  /**
+   * Waits until each service is `complete`, `paused` or `rolled-back`, has been `running` for the `monitorSeconds` of its
+   * updates, or stays `blocked` or `failing`. Answers their statuses. Throws ServiceTimeoutError.
+   */
+  waitForServices(pool: string, services: readonly string[], options?: ServiceWaitOptions): Promise<ServiceStatus[]>;
+  /** How far a service has come, with a reason for every slot that does not run. */
+  serviceStatus(pool: string, service: string): Promise<ServiceStatus>;
+  /** The same for every service of a pool, by name. */
+  serviceStatuses(pool: string): Promise<ServiceStatus[]>;
+  /**
+   * Sets the number of replicas until the next `apply`, and answers true if that changed it. Throws ServiceChangeError for
+   * a global service.
+   */
+  scaleReplicas(pool: string, service: string, replicas: number): Promise<boolean>;
+  /**
+   * Updates a service to the template that it ran before. Its other settings stay. Unlike other calls, a second one undoes
+   * the first. Throws ServiceChangeError if there was no other template.
+   */
+  rollbackService(pool: string, service: string): Promise<void>;
+  /** The address and port of each task that runs and is not told to stop, on a node that is not down. */
+  serviceEndpoints(pool: string, service: string): Promise<Endpoint[]>;
 }
 
 export function schedulerCalls(client: Scheduled): SchedulerCalls {
+  const { connection } = client;
   const pooled = (pool: string) => parsed(poolName, pool, 'the name of the pool');
+  const idOf = (service: string) => parsed(serviceId, service, 'the id of the service');
+  const named = (pool: string, service: string) => ({ pool: pooled(pool), serviceId: idOf(service) });
   return {
     apply: async (pool, services, options) => apply(client, pooled(pool), services, options),
+    waitForServices: async (pool, services, options) =>
+      waitForServices(client, pooled(pool), services.map(idOf), options),
+    serviceStatus: async (pool, service) => serviceStatus(client, named(pool, service)),
+    serviceStatuses: async (pool) => serviceStatuses(client, pooled(pool)),
+    scaleReplicas: async (pool, service, replicas) => scaleReplicas(connection, named(pool, service), replicas),
+    rollbackService: async (pool, service) => rollbackService(connection, named(pool, service)),
+    serviceEndpoints: async (pool, service) => serviceEndpoints(client, named(pool, service)),
   };
 }

@@ -1,0 +1,70 @@
+import { type Command, InvalidArgumentError, Option } from 'commander';
+import { type Cli, type CommandRun, type CommonOptions, commandOf } from './context.ts';
+import { BadInputError, type ExitStatus } from './io.ts';
+import { repeatable, wholeNumberOption } from './options.ts';
+import { type WaitOptions, waited, withWaitOptions } from './service-waiting.ts';
+
+interface ScaleOptions extends CommonOptions, WaitOptions {
+  readonly pool?: string;
+  readonly away?: [number, number][];
+  readonly replicas?: number;
+}
+
+/** `berth service scale`. */
+export function scaleCommand(cli: Cli): Command {
+  const command = commandOf('scale', 'set the replicas of a service, or remove slots with all their tasks, history included')
+    .argument('<service>')
+    .option('--pool <pool>', 'the pool of the service; to leave it out with --away is deprecated')
+    .option('--replicas <n>', 'tasks that the scheduler keeps running, until the next apply', wholeNumberOption)
+    .addOption(
+      repeatable(
+        new Option('--away <slots>', "slots of your own worker's service to remove, as in 4-9,12; may be repeated"),
+        ranges,
+      ).conflicts(['replicas', 'detach', 'timeout']),
+    );
+  return withWaitOptions(command).action((serviceId: string, options: ScaleOptions) => {
+    const { pool, away, replicas } = options;
+    if (away) return cli.run(options, (run) => scaleAway(run, pool, serviceId, away), ['sweep']);
+    if (replicas === undefined) throw new BadInputError('one of --replicas <n> and --away <slots> is required');
+    if (pool === undefined) throw new BadInputError('--replicas needs --pool <pool>');
+    const scale = async (run: CommandRun): Promise<ExitStatus> => {
+      const changed = await run.berth.scaleReplicas(pool, serviceId, replicas);
+      const { services, text, status } = await waited(run, pool, [serviceId], options);
+      run.print({ pool, serviceId, replicas, changed, services }, () => text);
+      return status;
+    };
+    return cli.run(options, scale, ['sweep']);
+  });
+}
+
+async function scaleAway(
+  { berth, print }: CommandRun,
+  pool: string | undefined,
+  serviceId: string,
+  away: [number, number][],
+): Promise<undefined> {
+  const sweepId = await (pool === undefined ? berth.scaleService(serviceId, away) : berth.scaleService(pool, serviceId, away));
+  print({ pool, serviceId, away, sweepId }, () => `scaled; sweep ${sweepId} deletes the tasks of ${slotsText(away)}`);
+}
+
+function ranges(value: string, earlier: [number, number][] = []): [number, number][] {
+  const more = value.split(',').map((part): [number, number] => {
+    const [, from, to = from] = /^(\d{1,15})(?:-(\d{1,15}))?$/.exec(part.trim()) ?? [];
+    if (from === undefined) throw new InvalidArgumentError('Slot numbers and ranges are expected, as in 4-9,12.');
+    // `1,000-1,200` would remove the slots 1, 0 to 1 and 200.
+    if (/(?<!\d)0\d/.test(part)) {
+      throw new InvalidArgumentError(
+        `${part.trim()} has a leading zero. A comma separates slots: write 1000, not 1,000, and 7, not 07.`,
+      );
+    }
+    return [Number(from), Number(to)];
+  });
+  return [...earlier, ...more];
+}
+
+/** `slot 3`, `slots 4-9, 12`. */
+function slotsText(away: readonly (readonly [number, number])[]): string {
+  const text = away.map(([from, to]) => (from === to ? `${from}` : `${from}-${to}`)).join(', ');
+  return `${/^\d+$/.test(text) ? 'slot' : 'slots'} ${text}`;
+}
+

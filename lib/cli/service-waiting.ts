@@ -1,0 +1,64 @@
+import type { Command } from 'commander';
+import type { ServiceStatus } from '../client/index.ts';
+import type { CommandRun } from './context.ts';
+import { EXIT, type ExitStatus } from './io.ts';
+import { secondsOption } from './options.ts';
+import { table } from './table.ts';
+
+/** How the commands that change a service wait for it, and show it. */
+
+export interface WaitOptions {
+  readonly detach?: true;
+  readonly timeout?: number;
+}
+
+export function withWaitOptions(command: Command): Command {
+  return command
+    .option('--detach', 'do not wait for the tasks')
+    .option('--timeout <duration>', 'fail if the tasks take longer; the scheduler goes on (default: no limit)', secondsOption);
+}
+
+export interface Waited {
+  /** Empty if the command has not waited. */
+  readonly services: readonly ServiceStatus[];
+  readonly text: string;
+  readonly status: ExitStatus;
+}
+
+/** Progress goes to the standard error, a line for each step, so that the log of a pipeline shows it too. */
+export async function waited(
+  { berth, io }: CommandRun,
+  pool: string,
+  names: readonly string[],
+  { detach, timeout = Number.POSITIVE_INFINITY }: WaitOptions,
+): Promise<Waited> {
+  if (detach) return { services: [], text: `follow it with: berth service status --pool ${pool}`, status: EXIT.done };
+  const onProgress = ({ serviceId, summary }: ServiceStatus): void => io.err(`${serviceId}: ${summary}\n`);
+  const services = await berth.waitForServices(pool, names, { onProgress, timeoutMs: timeout * 1_000 });
+  const isWell = services.every(({ condition }) => condition === 'running' || condition === 'complete');
+  return { services, text: statusesText(services), status: isWell ? EXIT.done : EXIT.no };
+}
+
+/** Reasons that are shown for one service in a list of services. */
+const REASONS = 5;
+
+export function statusesText(statuses: readonly ServiceStatus[]): string {
+  const overview = table(
+    ['service', 'mode', 'condition', 'running', 'up to date'],
+    statuses.map(({ serviceId, mode, condition, desired, running, updated }) => [
+      serviceId,
+      mode,
+      condition,
+      `${running}/${desired}`,
+      updated,
+    ]),
+    'the scheduler has no service in this pool; define some with: berth apply',
+  );
+  const troubles = statuses.flatMap(({ pool, serviceId, condition, summary, slots }) => {
+    if (condition === 'running' || condition === 'complete') return [];
+    const reasons = slots.flatMap(({ slot, reason }) => (reason === undefined ? [] : `  ${slot}: ${reason}`));
+    const more = `  and ${reasons.length - REASONS} more: berth service status ${serviceId} --pool ${pool}`;
+    return [`${serviceId}: ${summary}`, ...reasons.slice(0, REASONS), ...(reasons.length > REASONS ? [more] : [])].join('\n');
+  });
+  return [overview, ...troubles].join('\n\n');
+}

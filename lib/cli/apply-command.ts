@@ -54,7 +54,8 @@ export function applyCommand(cli: Cli): Command {
 }
 
 async function readFile(io: Io, { file = DEFAULT_FILES.find(existsSync), stack }: ApplyOptions): Promise<ComposeFile> {
-  if (file === undefined) throw new BadInputError('there is no compose.yaml here: name the file with -f, --file <file>');
+  if (file === undefined)
+    throw new BadInputError('there is no compose.yaml here: name the file with -f, --file <file>');
   const bytes = await bytesOf(file, io, FILE_KINDS.compose.bytes);
   const { readCompose } = await import('../compose/read.ts');
   const read = readCompose(bytes, { name: nameOfFile(file), directory: dirname(file), env: io.env, stack });
@@ -69,11 +70,16 @@ async function applyFile(
 ): Promise<ExitStatus> {
   const { berth, io, print } = run;
   const { pool, create = false, dryRun = false, prune = false, force = false } = options;
-  const onWait = (service: string): void => io.err(`service ${service} is being removed; waiting for the end of that\n`);
-  const applied = await berth.apply(pool, file.services, { create, dryRun, prune, force, onWait }).catch((cause: unknown) => {
-    if (!(cause instanceof PoolNotFoundError)) throw cause;
-    throw new NotThereError(`there is no pool ${pool}; correct the name (berth pool list), or add --create`, { cause });
-  });
+  const onWait = (service: string): void =>
+    io.err(`service ${service} is being removed; waiting for the end of that\n`);
+  const applied = await berth
+    .apply(pool, file.services, { create, dryRun, prune, force, onWait })
+    .catch((cause: unknown) => {
+      if (!(cause instanceof PoolNotFoundError)) throw cause;
+      throw new NotThereError(`there is no pool ${pool}; correct the name (berth pool list), or add --create`, {
+        cause,
+      });
+    });
   for (const warning of applied.warnings) io.err(`warning: ${warning}\n`);
   if (!options.json) io.out(`${differenceText(applied)}\n`);
   const names = file.services.map(({ serviceId }) => serviceId);

@@ -39,7 +39,7 @@ export async function readDocuments<T>(
   return taken;
 }
 
-async function bytesOf(file: string, io: Io, most: number): Promise<Buffer> {
+export async function bytesOf(file: string, io: Io, most: number): Promise<Buffer> {
   const name = nameOfFile(file);
   try {
     return file === '-' ? await streamBytes(io.input, most, name) : fileBytes(file, most);

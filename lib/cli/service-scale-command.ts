@@ -12,7 +12,10 @@ interface ScaleOptions extends CommonOptions, WaitOptions {
 
 /** `berth service scale`. */
 export function scaleCommand(cli: Cli): Command {
-  const command = commandOf('scale', 'set the replicas of a service, or remove slots with all their tasks, history included')
+  const command = commandOf(
+    'scale',
+    'set the replicas of a service, or remove slots with all their tasks, history included',
+  )
     .argument('<service>')
     .option('--pool <pool>', 'the pool of the service; to leave it out with --away is deprecated')
     .option('--replicas <n>', 'tasks that the scheduler keeps running, until the next apply', wholeNumberOption)
@@ -43,7 +46,9 @@ async function scaleAway(
   serviceId: string,
   away: [number, number][],
 ): Promise<undefined> {
-  const sweepId = await (pool === undefined ? berth.scaleService(serviceId, away) : berth.scaleService(pool, serviceId, away));
+  const sweepId = await (pool === undefined
+    ? berth.scaleService(serviceId, away)
+    : berth.scaleService(pool, serviceId, away));
   print({ pool, serviceId, away, sweepId }, () => `scaled; sweep ${sweepId} deletes the tasks of ${slotsText(away)}`);
 }
 
@@ -67,4 +72,3 @@ function slotsText(away: readonly (readonly [number, number])[]): string {
   const text = away.map(([from, to]) => (from === to ? `${from}` : `${from}-${to}`)).join(', ');
   return `${/^\d+$/.test(text) ? 'slot' : 'slots'} ${text}`;
 }
-

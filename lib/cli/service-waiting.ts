@@ -15,7 +15,11 @@ export interface WaitOptions {
 export function withWaitOptions(command: Command): Command {
   return command
     .option('--detach', 'do not wait for the tasks')
-    .option('--timeout <duration>', 'fail if the tasks take longer; the scheduler goes on (default: no limit)', secondsOption);
+    .option(
+      '--timeout <duration>',
+      'fail if the tasks take longer; the scheduler goes on (default: no limit)',
+      secondsOption,
+    );
 }
 
 export interface Waited {
@@ -58,7 +62,9 @@ export function statusesText(statuses: readonly ServiceStatus[]): string {
     if (condition === 'running' || condition === 'complete') return [];
     const reasons = slots.flatMap(({ slot, reason }) => (reason === undefined ? [] : `  ${slot}: ${reason}`));
     const more = `  and ${reasons.length - REASONS} more: berth service status ${serviceId} --pool ${pool}`;
-    return [`${serviceId}: ${summary}`, ...reasons.slice(0, REASONS), ...(reasons.length > REASONS ? [more] : [])].join('\n');
+    return [`${serviceId}: ${summary}`, ...reasons.slice(0, REASONS), ...(reasons.length > REASONS ? [more] : [])].join(
+      '\n',
+    );
   });
   return [overview, ...troubles].join('\n\n');
 }

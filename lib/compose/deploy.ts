@@ -23,7 +23,9 @@ export function deployOf(deploy: Field, restart: Field): { policy: ServicePolicy
     mode,
     replicas: fields.replicas.integer(),
     constraints: placement.constraints.items().flatMap((one) => one.as(CONSTRAINT, constraintIn) ?? []),
-    spread: placement.preferences.items().flatMap((one) => one.fields('spread').spread.required().as(KEYS, keyIn) ?? []),
+    spread: placement.preferences
+      .items()
+      .flatMap((one) => one.fields('spread').spread.required().as(KEYS, keyIn) ?? []),
     maxReplicasPerNode: placement.max_replicas_per_node.integer() || undefined,
     restart: fields.restart_policy.isThere ? restartPolicyOf(fields.restart_policy) : plainRestart,
     update: rolloutOf(fields.update_config, ['pause', 'continue', 'rollback']),
@@ -65,7 +67,10 @@ function restartPolicyOf(policy: Field): ServicePolicyInput['restart'] {
   });
 }
 
-function rolloutOf(config: Field, actions: readonly ('pause' | 'continue' | 'rollback')[]): ServicePolicyInput['update'] {
+function rolloutOf(
+  config: Field,
+  actions: readonly ('pause' | 'continue' | 'rollback')[],
+): ServicePolicyInput['update'] {
   const fields = config.fields('parallelism', 'delay', 'monitor', 'order', 'failure_action', 'max_failure_ratio');
   return given({
     parallelism: fields.parallelism.integer(),

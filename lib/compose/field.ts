@@ -36,7 +36,10 @@ export class Field {
 
   at(key: string | number): Field {
     const isOwn = typeof this.value === 'object' && Object.hasOwn(this.value as object, key);
-    return new Field(isOwn ? (this.value as Record<string, unknown>)[key] : undefined, this.reading, [...this.#path, key]);
+    return new Field(isOwn ? (this.value as Record<string, unknown>)[key] : undefined, this.reading, [
+      ...this.#path,
+      key,
+    ]);
   }
 
   refuse(message: string): undefined {
@@ -92,7 +95,8 @@ export class Field {
 
   text(): string | undefined {
     if (!this.isThere) return undefined;
-    if (typeof this.value === 'object') return this.expected('a text (put it in quotes if it has ": " or begins with {)');
+    if (typeof this.value === 'object')
+      return this.expected('a text (put it in quotes if it has ": " or begins with {)');
     try {
       const text = interpolated(String(this.value), this.variables());
       return text.includes('\0') ? this.refuse('has the character U+0000, which no program can be given') : text;
@@ -122,7 +126,8 @@ export class Field {
   }
 
   flag(): boolean | undefined {
-    const flagOf = (text: string) => (/^(true|yes|on|y)$/i.test(text) ? true : /^(false|no|off|n)$/i.test(text) ? false : undefined);
+    const flagOf = (text: string) =>
+      /^(true|yes|on|y)$/i.test(text) ? true : /^(false|no|off|n)$/i.test(text) ? false : undefined;
     return this.as('true or false', flagOf);
   }
 
@@ -131,7 +136,9 @@ export class Field {
   }
 
   number(): number | undefined {
-    return this.as('a number, such as 0.5', (text) => (/^(\d{1,15}|\d{0,15}\.\d{1,15})$/.test(text) ? Number(text) : undefined));
+    return this.as('a number, such as 0.5', (text) =>
+      /^(\d{1,15}|\d{0,15}\.\d{1,15})$/.test(text) ? Number(text) : undefined,
+    );
   }
 
   seconds(): number | undefined {
@@ -151,7 +158,8 @@ export class Field {
   /** The permissions of a file. As in Compose, `0440` and "440" are octal, and a bare 288 is not. */
   fileMode(): number | undefined {
     if (typeof this.value === 'number') return this.integer();
-    const octal = (text: string) => (/^(0o?)?[0-7]{1,4}$/.test(text) ? Number.parseInt(text.replace('o', ''), 8) : undefined);
+    const octal = (text: string) =>
+      /^(0o?)?[0-7]{1,4}$/.test(text) ? Number.parseInt(text.replace('o', ''), 8) : undefined;
     return this.as('permissions, such as 0440', octal);
   }
 
@@ -168,7 +176,9 @@ export class Field {
 /** Every unit is a power of 1,024, as in Docker. */
 export function bytesIn(text: string): number | undefined {
   const [, count, unit = ''] = /^(\d{1,15}(?:\.\d{1,9})?) ?(?:([kmgt])i?)?b?$/i.exec(text) ?? [];
-  return count === undefined ? undefined : Math.ceil(Number(count) * 1_024 ** ['', ...'kmgt'].indexOf(unit.toLowerCase()));
+  return count === undefined
+    ? undefined
+    : Math.ceil(Number(count) * 1_024 ** ['', ...'kmgt'].indexOf(unit.toLowerCase()));
 }
 
 /** `fields` without those that are undefined, so that the defaults of a schema apply. */

@@ -17,7 +17,9 @@ export function mountsOf(volumes: Field, tmpfs: Field, stack: Stack): Mount[] {
     return [mount];
   };
   return [
-    ...volumes.items().flatMap((field) => checked(field, field.isMap ? longMount(field, stack) : shortMount(field, stack))),
+    ...volumes
+      .items()
+      .flatMap((field) => checked(field, field.isMap ? longMount(field, stack) : shortMount(field, stack))),
     ...tmpfs.oneOrMore().flatMap((field) => checked(field, field.as('a path, as in /tmp or /tmp:size=64m', tmpfsIn))),
   ];
 }

@@ -116,7 +116,10 @@ const NAME_EXPECTED = 'a name of up to 63 letters, digits and _ . -, which begin
 function stackName(field: Field, { stack, directory }: ComposeOptions): string {
   const named = stack ?? (field.reading.variables.get('COMPOSE_PROJECT_NAME') || undefined);
   if (named === undefined && field.isThere) return field.as(NAME_EXPECTED, (text) => NAME.exec(text)?.[0]) ?? 'stack';
-  const ofDirectory = basename(resolve(directory)).toLowerCase().replace(/[^\w-]/g, '').replace(/^[_-]+/, '');
+  const ofDirectory = basename(resolve(directory))
+    .toLowerCase()
+    .replace(/[^\w-]/g, '')
+    .replace(/^[_-]+/, '');
   const name = named ?? ofDirectory;
   if (NAME.test(name)) return name;
   throw new BadInputError(`the stack cannot be called "${oneLine(name, 80)}": give --stack ${NAME_EXPECTED}`);
@@ -162,7 +165,9 @@ function warnOfSiblings({ template }: ScheduledService, field: Field, isSibling:
   const hosts = { environment: [...values, ...hostsIn(values)], command: hostsIn(template.command ?? []) };
   for (const [key, named] of Object.entries(hosts)) {
     for (const sibling of named.filter(isSibling)) {
-      field.at(key).warn(`seems to name the service ${sibling}, which is found only if a task of it runs on the same node`);
+      field
+        .at(key)
+        .warn(`seems to name the service ${sibling}, which is found only if a task of it runs on the same node`);
     }
   }
 }

@@ -16,7 +16,18 @@ const IGNORED = {
 } as const;
 
 /** What only a container has. */
-const OF_CONTAINERS = ['image', 'user', 'hostname', 'tty', 'tmpfs', 'read_only', 'cap_drop', 'volumes', 'networks', 'logging'] as const;
+const OF_CONTAINERS = [
+  'image',
+  'user',
+  'hostname',
+  'tty',
+  'tmpfs',
+  'read_only',
+  'cap_drop',
+  'volumes',
+  'networks',
+  'logging',
+] as const;
 
 const KEYS = [
   ...(Object.keys(IGNORED) as (keyof typeof IGNORED)[]),
@@ -95,7 +106,9 @@ function networksOf(service: string, networks: Field, stack: Stack): TemplateInp
     : networks.items().map((field) => ({ name: declared(stack, 'networks', field), aliases: [] }));
   if (joined.length === 0) joined.push({ name: stack.networks.get('default'), aliases: [] });
   return joined
-    .flatMap(({ name, aliases }) => (name === undefined ? [] : [{ name, aliases: [...new Set([service, ...aliases])] }]))
+    .flatMap(({ name, aliases }) =>
+      name === undefined ? [] : [{ name, aliases: [...new Set([service, ...aliases])] }],
+    )
     .sort((a, b) => (a.name < b.name ? -1 : 1));
 }
 
@@ -145,7 +158,9 @@ function wordsOf(field: Field): string[] | undefined {
     } else if (sign === quote || (quote === undefined && /["']/.test(sign))) {
       [word, quote] = [word ?? '', quote === undefined ? sign : undefined];
     } else if (quote === undefined && /[;&|<>]/.test(sign)) {
-      return field.refuse(`no shell runs this line, so ${sign} means nothing: write [sh, -c, "…"], or put it in quotes`);
+      return field.refuse(
+        `no shell runs this line, so ${sign} means nothing: write [sh, -c, "…"], or put it in quotes`,
+      );
     } else word = (word ?? '') + sign;
   }
   if (quote !== undefined) return field.refuse('a quote is not closed');

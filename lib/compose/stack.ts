@@ -22,7 +22,10 @@ export function stackOf(name: string, top: Sections, readFile: ReadFile): Stack 
   return {
     name,
     volumes: each(top.volumes, (field, key) => volumeName(field, key, name)),
-    networks: new Map([['default', `${name}_default`], ...each(top.networks, (field, key) => networkName(field, key, name))]),
+    networks: new Map([
+      ['default', `${name}_default`],
+      ...each(top.networks, (field, key) => networkName(field, key, name)),
+    ]),
     secrets: each(top.secrets, secretName),
     configs: each(top.configs, (field) => configContent(field, readFile)),
     readFile,

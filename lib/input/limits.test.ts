@@ -9,9 +9,9 @@ it('docs/limits.md has every limit, with its value', () => {
   const rows = [...PAGE.matchAll(/^\| (.+) \| ([\d,]+)( KiB| MiB)? \|$/gm)];
   const factor = (unit?: string) => (unit === undefined ? 1 : unit === ' KiB' ? 1024 : 1024 ** 2);
   const shown = rows.map(([, what, number = '', unit]) => [what, Number(number.replaceAll(',', '')) * factor(unit)]);
-  const { plans, nodes, settings, manifests, kubeconfig, ...otherKinds } = FILE_KINDS;
+  const { plans, nodes, settings, manifests, kubeconfig, compose, ...otherKinds } = FILE_KINDS;
   expect(otherKinds).toEqual({});
-  expect(shown).toHaveLength(Object.keys(INPUT_LIMITS).length + 7);
+  expect(shown).toHaveLength(Object.keys(INPUT_LIMITS).length + 8);
   expect(Object.fromEntries(shown)).toEqual({
     'a file of plans': plans.bytes,
     'one plan, as JSON without blanks': plans.each,
@@ -21,6 +21,7 @@ it('docs/limits.md has every limit, with its value', () => {
     'a file of GameServerNodes': manifests.bytes,
     'Kubernetes objects of one command': INPUT_LIMITS.objects,
     'a kubeconfig, and each file that it names': kubeconfig.bytes,
+    'a Compose file, and each file that it names': compose.bytes,
     'documents of a file': INPUT_LIMITS.documents,
     'levels of nesting': INPUT_LIMITS.depth,
     'a file in YAML': INPUT_LIMITS.yamlBytes,

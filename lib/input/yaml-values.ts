@@ -70,16 +70,19 @@ export class YamlValues {
   #scalarOf(node: Scalar.Parsed): unknown {
     this.#size += node.source.length;
     const isBare = node.type === 'PLAIN' && node.tag === undefined && node.value !== null;
-    return isBare && this.#source.kind.dialect === 'manifest' ? asKubectlReads(node.source) : node.value;
+    const { dialect } = this.#source.kind;
+    if (dialect === 'compose' && typeof node.value === 'number' && `${node.value}` !== node.source) return node.source;
+    return isBare && dialect === 'manifest' ? asKubectlReads(node.source) : node.value;
   }
 
   #objectOf({ items }: YAMLMap.Parsed, depth: number): object {
     const fields = new Map<string, unknown>();
     const own = new Set<string>();
+    const overrides = this.#source.kind.dialect === 'manifest' || this.#source.kind.dialect === 'kubeconfig';
     for (const { key, value } of items) {
       if (isScalar(key) && key.type === 'PLAIN' && key.value === '<<') {
         for (const [name, merged] of this.#merged(key, this.#valueOf(value, depth))) {
-          if (this.#source.kind.dialect !== 'berth' || !fields.has(name)) fields.set(name, merged);
+          if (overrides || !fields.has(name)) fields.set(name, merged);
         }
         continue;
       }

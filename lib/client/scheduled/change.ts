@@ -1,10 +1,10 @@
 import { type Definition, MAX_REPLICAS } from '../../model/definition.ts';
 import type { ServiceRef } from '../../model/task.ts';
+import type { SchedulerRecord } from '../../scheduler/record.ts';
 import { integer, parsed } from '../../schema.ts';
 import type { Connection } from '../connection.ts';
 import { setRetention } from './apply.ts';
 import { reading, ServiceChangeError, ServiceNotFoundError, writeDefinition } from './definitions.ts';
-import type { SchedulerRecord } from '../../scheduler/record.ts';
 
 /** Answers true if that changed the service. */
 export function scaleReplicas(connection: Connection, ref: ServiceRef, input: number): Promise<boolean> {

@@ -102,7 +102,8 @@ export async function waitForServices(
       const { status, definition } = seen;
       if (gist(status) !== gist(latest.get(serviceId))) onProgress?.(status);
       latest.set(serviceId, status);
-      if (waiting.isOver(status, definition.update.monitorSeconds, systemTime(client.connection))) left.delete(serviceId);
+      if (waiting.isOver(status, definition.update.monitorSeconds, systemTime(client.connection)))
+        left.delete(serviceId);
     }
     if (left.size === 0) return services.flatMap((serviceId) => latest.get(serviceId) ?? []);
     const waited = performance.now() - began;

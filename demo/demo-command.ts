@@ -28,6 +28,11 @@ async function demo(options: DemoOptions): Promise<number> {
     const { agentsDemo } = await import('./agents.ts');
     return agentsDemo(signal);
   }
+  if (options.services) {
+    const signal = stopSignal();
+    const { servicesDemo } = await import('./services-demo.ts');
+    return servicesDemo(signal);
+  }
   if (options.officeHours) {
     const signal = stopSignal();
     const { officeHoursDemo } = await import('./office-hours-demo.ts');

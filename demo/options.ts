@@ -15,6 +15,8 @@ export interface DemoOptions {
   readonly scaler: boolean;
   /** True: the demo shows agents that run a service as processes. */
   readonly agents?: boolean;
+  /** True: the demo shows the scheduler and the agents with a web server. */
+  readonly services?: boolean;
   /** True: the demo shows a week of the node scaler on a cluster without Agones. */
   readonly officeHours?: boolean;
   /** The kubeconfig of the node scaler's simulated cluster is written to this file. */
@@ -99,6 +101,12 @@ export function demoCommand(name: string): Command {
         '--office-hours',
         'show a week of the node scaler instead, without Agones: 10 nodes by day and none at night, and what that saves',
       ).conflicts(['nodes', 'tasks', 'workers', 'seed', 'badNodes', 'scaler', 'agents']),
+    )
+    .addOption(
+      new Option(
+        '--services',
+        'show the scheduler instead: a rollout, a crash, a lost node and a bad release that rolls back',
+      ).conflicts(['nodes', 'tasks', 'workers', 'seed', 'badNodes', 'scaler', 'agents', 'officeHours', 'json', 'report', 'quiet']),
     )
     .option('--kubeconfig <file>', 'with --scaler: write a kubeconfig of the simulated cluster to this file')
     .option('--json <file>', 'write the summary to this file')

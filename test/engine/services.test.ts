@@ -1,0 +1,61 @@
+import { afterAll, beforeAll, expect, it } from 'vitest';
+import { askAll, underRequests } from '../../demo/services/requests.ts';
+import { SERVICE, startWebPool, type WebPool } from '../../demo/services/web-pool.ts';
+import { type Engine, startEngine } from '../../local/engine.ts';
+import { berthCommand } from '../support/command.ts';
+
+/** The client, the scheduler and four agents together, with real processes. The tests build on each other. */
+
+let engine: Engine;
+let web: WebPool;
+beforeAll(async () => {
+  engine = await startEngine({ scheduler: true });
+  web = await startWebPool(engine, { pool: 'web', shards: 1 }, 4);
+  await expect.poll(async () => (await web.berth.snapshot('web')).nodes.length, { timeout: 60_000 }).toBe(4);
+}, 120_000);
+afterAll(async () => {
+  await web?.stop();
+  await engine?.stop();
+}, 60_000);
+
+async function released(version: string) {
+  await web.berth.apply('web', [web.release(version)]);
+  return (await web.berth.waitForServices('web', [SERVICE], { timeoutMs: 150_000 }))[0]?.condition;
+}
+const versions = async () => (await askAll(web)).map(({ version }) => version);
+const berth = (line: string, input = '') => berthCommand(engine.env, [...line.split(' '), '--pool=web'], input);
+const SLOW = { timeout: 300_000 };
+
+it('updates three servers start-first, and three answer at every moment', SLOW, async () => {
+  expect(await released('v1')).toBe('running');
+  const { outcome, rounds } = await underRequests(web, released('v2'));
+  expect(outcome).toBe('running');
+  expect(new Set(rounds.map(({ length }) => length))).toEqual(new Set([3, 4]));
+  expect(await versions()).toEqual(['v2', 'v2', 'v2']);
+});
+
+it('rolls a broken version back by itself, and touches no server', SLOW, async () => {
+  const before = await askAll(web);
+  const { outcome, rounds } = await underRequests(web, released('broken'));
+  expect(outcome).toBe('rolled-back');
+  for (const round of rounds) expect(round).toEqual(before);
+  expect(await berth('service rollback web')).toMatchObject({ status: 0 });
+  expect(await askAll(web)).toEqual(before);
+});
+
+it('says which port blocks a fifth replica, and scales down again', SLOW, async () => {
+  const [{ port } = { port: 0 }] = await web.berth.serviceEndpoints('web', SERVICE);
+  expect(await berth('service scale web --replicas 5')).toMatchObject({ status: 3 });
+  expect((await berth('service status web')).out).toMatch(new RegExp(`^web#\\d .*${port}`, 'm'));
+  expect(await berth('service scale web --replicas 1')).toMatchObject({ status: 0 });
+  expect((await berth('service endpoints web')).out.match(/^127\.0\.0\.\d:\d+/gm)).toHaveLength(1);
+});
+
+it('runs the job of a file to its end, and removes it', SLOW, async () => {
+  const file = 'services: { once: { x-berth: { driver: process }, command: "true", deploy: { mode: replicated-job } } }';
+  const { status, out } = await berth('apply -f - --stack s', file);
+  expect([status, out]).toEqual([0, expect.stringMatching(/^\+ s_once: create\n.*s_once +replicated-job +complete/s)]);
+  await berth('service remove s_once');
+  const names = async () => (await web.berth.serviceStatuses('web')).map(({ serviceId }) => serviceId);
+  await expect.poll(names, { timeout: 90_000, interval: 500 }).toEqual(['web']);
+});

@@ -106,7 +106,19 @@ export function demoCommand(name: string): Command {
       new Option(
         '--services',
         'show the scheduler instead: a rollout, a crash, a lost node and a bad release that rolls back',
-      ).conflicts(['nodes', 'tasks', 'workers', 'seed', 'badNodes', 'scaler', 'agents', 'officeHours', 'json', 'report', 'quiet']),
+      ).conflicts([
+        'nodes',
+        'tasks',
+        'workers',
+        'seed',
+        'badNodes',
+        'scaler',
+        'agents',
+        'officeHours',
+        'json',
+        'report',
+        'quiet',
+      ]),
     )
     .option('--kubeconfig <file>', 'with --scaler: write a kubeconfig of the simulated cluster to this file')
     .option('--json <file>', 'write the summary to this file')

@@ -12,7 +12,8 @@ beforeAll(async () => {
 afterAll(() => bed.stop());
 
 const berth = (line: string, input = '') => berthCommand(bed.env, line.split(' '), input);
-const file = (tag: string) => `name: s\nservices:\n  web:\n    image: web:${tag}\n    environment: [KEY=secret-${tag}]\n`;
+const file = (tag: string) =>
+  `name: s\nservices:\n  web:\n    image: web:${tag}\n    environment: [KEY=secret-${tag}]\n`;
 
 it('checks the example without a deployment, and finds nothing to warn of', async () => {
   const words = ['apply', '--check', '-f', fromPackageRoot('examples/compose.yaml')];
@@ -24,7 +25,10 @@ it('creates nothing for a bad file, a dry run or a misspelt pool', async () => {
   const bad = await berth('apply -f - --pool none --create', `${file('1')}    port: 80`);
   expect(bad).toMatchObject({ status: 2, err: expect.stringContaining('standard input:6: services.web.port') });
   expect((await berth('apply -f - --pool none --create --dry-run', file('1'))).out).toContain('+ pool none: create');
-  expect(await berth('apply -f - --pool none', file('1'))).toMatchObject({ status: 1, err: expect.stringContaining('--create') });
+  expect(await berth('apply -f - --pool none', file('1'))).toMatchObject({
+    status: 1,
+    err: expect.stringContaining('--create'),
+  });
   expect(await bed.berth.pools()).toEqual([]);
 });
 
@@ -32,12 +36,17 @@ it('shows the difference, scales and rolls back', async () => {
   const applied = async (tag: string) => (await berth('apply -f - --pool p --create --detach', file(tag))).out;
   await applied('1');
   expect((await berth('service rollback s_web --pool p')).err).toContain('no other template');
-  expect(await applied('2')).toMatch(/^~ s_web: update, with new tasks\n +environment.KEY: changed\n +image: "web:1" -> "web:2"\n/);
+  expect(await applied('2')).toMatch(
+    /^~ s_web: update, with new tasks\n +environment.KEY: changed\n +image: "web:1" -> "web:2"\n/,
+  );
   await berth('service rollback s_web --pool p --detach');
   await berth('service scale s_web --pool p --replicas 4 --detach');
   expect(await applied('1')).toMatch(/^~ s_web: update\n +replicas: 4 -> 1\nfollow/);
   expect((await berth('service status --pool p')).out).toMatch(/s_web +replicated +pending +0\/1/);
-  expect(await berth('apply -f - --pool p --timeout 0', file('1'))).toMatchObject({ status: 1, err: expect.stringContaining('goes on') });
+  expect(await berth('apply -f - --pool p --timeout 0', file('1'))).toMatchObject({
+    status: 1,
+    err: expect.stringContaining('goes on'),
+  });
   expect((await berth('service endpoints web --pool p')).err).toContain('STACK_SERVICE');
 });
 

@@ -1,4 +1,5 @@
 import { Command } from 'commander';
+import { applyCommand } from './apply-command.ts';
 import { auditCommand } from './audit-command.ts';
 import { type Cli, cliOf } from './context.ts';
 import { doctorCommand } from './doctor/command.ts';
@@ -31,7 +32,8 @@ Exit status:
   2  the command line, a file or the environment is wrong; nothing was sent
   3  done, and the answer is no: a plan that was not applied in full, an
      account that drifted, a message that stays, a slot that a sweep left out,
-     a node pool that is not as it should be`;
+     a node pool that is not as it should be, a service that is blocked, failing,
+     paused or rolled back`;
 
 /** Runs the command line `argv`, without the names of the interpreter and the script, and answers the exit status. */
 export async function run(argv: readonly string[], given: Io, installation?: Installation): Promise<ExitStatus> {
@@ -69,6 +71,7 @@ export function programOf(cli: Cli, installation?: Installation): Command {
     .addCommand(nodeCommands(cli))
     .addCommand(snapshotCommand(cli))
     .addCommand(planCommands(cli))
+    .addCommand(applyCommand(cli))
     .addCommand(serviceCommands(cli))
     .addCommand(taskCommands(cli))
     .addCommand(scalerCommands(cli));

@@ -56,6 +56,7 @@ export type { SchedulerCalls } from './scheduled/calls.ts';
 export { ServiceChangeError, ServiceNotFoundError } from './scheduled/definitions.ts';
 export type { FieldChange } from './scheduled/difference.ts';
 export type { ScheduledServiceInput } from './scheduled/spec.ts';
+export { type Endpoint, ServiceTimeoutError, type ServiceWaitOptions } from './scheduled/status.ts';
 export type { LimitChange, ServicesOptions, SetServiceOptions } from './services/services.ts';
 export { SweepFailedError, SweepStalledError, SweepTimeoutError, type SweepWaitOptions } from './services/sweeps.ts';
 export type { SlotHistory, TaskVerdict } from './services/task-history.ts';

@@ -52,7 +52,8 @@ it('says which port blocks a fifth replica, and scales down again', SLOW, async 
 });
 
 it('runs the job of a file to its end, and removes it', SLOW, async () => {
-  const file = 'services: { once: { x-berth: { driver: process }, command: "true", deploy: { mode: replicated-job } } }';
+  const file =
+    'services: { once: { x-berth: { driver: process }, command: "true", deploy: { mode: replicated-job } } }';
   const { status, out } = await berth('apply -f - --stack s', file);
   expect([status, out]).toEqual([0, expect.stringMatching(/^\+ s_once: create\n.*s_once +replicated-job +complete/s)]);
   await berth('service remove s_once');

@@ -8,7 +8,8 @@ function endOf(...phases: (readonly [condition: string, seconds: number, updated
   let second = 0;
   for (const [condition, seconds, updated] of phases) {
     const status = { condition, updated, slots: [{ task: { since: second * 1_000 } }] } as unknown as ServiceStatus;
-    for (const end = second + seconds; second < end; second++) if (waiting.isOver(status, 5, second * 1_000)) return second;
+    for (const end = second + seconds; second < end; second++)
+      if (waiting.isOver(status, 5, second * 1_000)) return second;
   }
   return undefined;
 }
@@ -18,7 +19,10 @@ it('waits until the tasks have run for the time of monitoring', () => {
 });
 
 it('does not take a task that crashes again and again for a running one', () => {
-  const crash = [['running', 1, 1], ['failing', 10, 0]] as const;
+  const crash = [
+    ['running', 1, 1],
+    ['failing', 10, 0],
+  ] as const;
   expect(endOf(...crash, ...crash, ...crash)).toBe(21);
 });
 

@@ -19,13 +19,10 @@ interface Seen {
 
 async function look({ connection, worker }: Scheduled, ref: ServiceRef, pool: PoolSnapshot): Promise<Seen | undefined> {
   // The tasks are read last, so that they are no older than what the record says of them.
-  const [{ definition, record }, allBlocked] = await reading(connection, (items) =>
-    Promise.all([items.readService(ref), items.readBlocked(ref.pool)]),
-  );
+  const { definition, record } = await reading(connection, (items) => items.readService(ref));
   if (!definition) return undefined;
   const { tasks } = await worker.tasksByService(ref.pool, ref.serviceId);
-  const blocked = allBlocked.find(({ serviceId }) => serviceId === ref.serviceId);
-  const status = statusOf({ definition, record, blocked, tasks, nodes: pool.nodes, now: systemTime(connection) });
+  const status = statusOf({ definition, record, tasks, nodes: pool.nodes, now: systemTime(connection) });
   return { definition, status };
 }
 
@@ -144,7 +141,7 @@ export async function serviceEndpoints({ connection, worker }: Scheduled, ref: S
       const { taskId, nodeId } = task;
       const [node, payload] = [up.get(nodeId), scheduledPayload(task.payload)];
       if (!node || !payload) continue;
-      const ofNode = node.addresses[0] ?? node.labels[MACHINE_LABELS.hostname] ?? nodeId;
+      const ofNode = node.addresses[0]?.ip ?? node.labels[MACHINE_LABELS.hostname] ?? nodeId;
       const { ports = [] } = (await items.readTemplate(ref.pool, payload.template)) ?? {};
       for (const { published: port, target, protocol, hostIp } of ports) {
         const address = hostIp === undefined || readAddress(hostIp) === ANY_ADDRESS ? ofNode : hostIp;

@@ -39,7 +39,7 @@ describe('the pages of docs', () => {
     const [first = ''] = words;
     const length = first.startsWith('-')
       ? 0
-      : [...TOOLS, 'audit', 'sweep', 'snapshot', 'why', 'env', 'doctor'].includes(first)
+      : [...TOOLS, 'apply', 'audit', 'sweep', 'snapshot', 'why', 'env', 'doctor'].includes(first)
         ? 1
         : 2;
     const path = words.slice(0, length);

@@ -375,6 +375,7 @@ describe('berth', () => {
       'node',
       'snapshot',
       'plan',
+      'apply',
       'service',
       'task',
       'scaler',

@@ -70,7 +70,9 @@ export function operatorStatements(arns: StateArns, jobs: readonly DeployedJob[]
     table('Results', 'plans', 'GetItem', 'PutItem'),
     table('Rejections', 'rejections', 'DeleteItem', 'PutItem'),
     table('Services', 'services', 'GetItem', 'PutItem', 'Scan'),
-    ...(jobs.includes('scheduler') ? [table('Definitions', 'scheduler', 'PutItem', 'Query')] : []),
+    ...(jobs.includes('scheduler')
+      ? [allow('Definitions', tableArn('scheduler'), dynamodb('BatchGetItem', 'PutItem', 'Query'))]
+      : []),
     ...queues('SendMessages', ['plans', 'sweep', 'reports'], 'SendMessage'),
     ...queues('SetAside', ['plansDead', 'quarantine', 'reportsDead'], ...listing, 'DeleteMessage'),
     ...queues('GivenUpPages', ['reaperFailures'], ...listing),

@@ -1,4 +1,5 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { JOB_OF_QUEUE } from '../../infra/constructs/job-names.ts';
 import { nodeScalerStatements } from '../../infra/constructs/jobs/node-scaler-policy.ts';
 import { nodeScalerRoleName } from '../../infra/constructs/names.ts';
 import { DEFAULT_PREFIX, QUEUE_IDS, queuePhysicalName, TABLES } from '../../lib/store/tables.ts';
@@ -124,6 +125,8 @@ const FUNCTIONS: readonly Holder[] = [
     policies: () => rolePolicies(templates.functions, 'SchedulerRole'),
     needed: async () => [
       ...(await neededBy((log) => scheduler(bed, log))),
+      // It has the policy of a worker.
+      ...(await neededBy((log) => new ClientCalls(bed, log).worker())),
       ...LAMBDA,
       ...polling('Berth-evaluations.fifo'),
       ...onBehalf(['sqs:ChangeMessageVisibility'], queueArn('Berth-evaluations.fifo')),
@@ -136,10 +139,10 @@ const FUNCTIONS: readonly Holder[] = [
   },
 ];
 
-/** The command finds queues by their names. */
-const QUEUE_URLS = (Object.keys(QUEUE_IDS) as (keyof typeof QUEUE_IDS)[]).flatMap((queue) =>
-  onBehalf(['sqs:GetQueueUrl'], queueArn(queuePhysicalName(DEFAULT_PREFIX, queue))),
-);
+/** The command finds queues by their names. It uses none of the scheduler's. */
+const QUEUE_URLS = (Object.keys(QUEUE_IDS) as (keyof typeof QUEUE_IDS)[])
+  .filter((queue) => JOB_OF_QUEUE[queue] !== 'scheduler')
+  .flatMap((queue) => onBehalf(['sqs:GetQueueUrl'], queueArn(queuePhysicalName(DEFAULT_PREFIX, queue))));
 
 /** The files of docs/policies by name, each with those who get its permissions. */
 const FILES: Readonly<Record<string, Holder['needed']>> = {

@@ -16,6 +16,12 @@ export interface LostSetting {
 const PROPERTIES: Readonly<Record<string, string>> = {
   deletionProtection: 'DeletionProtectionEnabled',
   vpc: 'VpcConfig',
+  warmWriteUnits: 'WarmThroughput',
+};
+
+/** What a setting makes besides properties. */
+const MADE: Readonly<Record<string, RegExp>> = {
+  encryptionKeyArn: /DeadEvents|-events-dead|EventBus.*DeadLetterConfig/,
 };
 
 /** The settings of `before` that `after` lacks. A setting with another value has changed and is not lost. */
@@ -54,7 +60,7 @@ function lostJobs(before: RecordedSettings, after: RecordedSettings): LostSettin
 function settingOf(name: string, value: unknown, mark: string): LostSetting {
   return {
     line: `"${name}": ${JSON.stringify(value)}`,
-    explains: ({ kind, text }) => kind === 'reduced' && text.includes(mark),
+    explains: ({ kind, text }) => (kind === 'reduced' && text.includes(mark)) || MADE[name]?.test(text) === true,
   };
 }
 

@@ -1,3 +1,4 @@
+import { progressText } from '../lib/cli/service-waiting.ts';
 import type { ServiceCondition, ServiceStatus } from '../lib/client/index.ts';
 import { pause } from '../lib/client/retrying.ts';
 import { type Engine, startEngine } from '../local/engine.ts';
@@ -68,7 +69,7 @@ async function play(run: Run): Promise<void> {
 }
 
 async function release({ web, signal }: Run, version: string, expected: ServiceCondition): Promise<void> {
-  const onProgress = ({ summary }: ServiceStatus): void => print(`    ${summary}`);
+  const onProgress = (status: ServiceStatus): void => print(`    ${progressText(status)}`);
   await web.berth.apply(web.pool, [web.release(version)]);
   for (const until = performance.now() + STEP_MS; ; ) {
     const timeoutMs = until - performance.now();

@@ -37,10 +37,14 @@ export async function waited(
   { detach, timeout = Number.POSITIVE_INFINITY }: WaitOptions,
 ): Promise<Waited> {
   if (detach) return { services: [], text: `follow it with: berth service status --pool ${pool}`, status: EXIT.done };
-  const onProgress = ({ serviceId, summary }: ServiceStatus): void => io.err(`${serviceId}: ${summary}\n`);
+  const onProgress = (status: ServiceStatus): void => io.err(`${status.serviceId}: ${progressText(status)}\n`);
   const services = await berth.waitForServices(pool, names, { onProgress, timeoutMs: timeout * 1_000 });
   const isWell = services.every(({ condition }) => condition === 'running' || condition === 'complete');
   return { services, text: statusesText(services), status: isWell ? EXIT.done : EXIT.no };
+}
+
+export function progressText({ condition, summary, updated }: ServiceStatus): string {
+  return condition === 'updating' ? `${summary} ${updated} up to date.` : summary;
 }
 
 /** Reasons that are shown for one service in a list of services. */

@@ -1,4 +1,4 @@
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import { askAll, underRequests } from '../../demo/services/requests.ts';
 import { SERVICE, startWebPool, type WebPool } from '../../demo/services/web-pool.ts';
 import { type Engine, startEngine } from '../../local/engine.ts';
@@ -11,7 +11,10 @@ let web: WebPool;
 beforeAll(async () => {
   engine = await startEngine({ scheduler: true });
   web = await startWebPool(engine, { pool: 'web', shards: 1 }, 4);
-  await expect.poll(async () => (await web.berth.snapshot('web')).nodes.length, { timeout: 60_000 }).toBe(4);
+  await vi.waitUntil(async () => (await web.berth.snapshot('web')).nodes.length === 4, {
+    timeout: 60_000,
+    interval: 250,
+  });
 }, 120_000);
 afterAll(async () => {
   await web?.stop();

@@ -128,3 +128,21 @@ it.each([undefined, 'not-deployed'])('removes a service although the Scheduler t
   expect((await berth.pool(pool)).removedServices).toEqual(['api']);
   berth.close();
 });
+
+it('removes a service with a role that may not read the Scheduler table', async () => {
+  const { pool } = await newPool(bed);
+  const { berth } = faultyBerth(bed, ({ name }) => (name === 'BatchGetItem' ? 'denied' : undefined));
+  await berth.removeService(pool, 'api');
+  expect((await berth.pool(pool)).removedServices).toEqual(['api']);
+});
+
+it('rolls back once, although the answer to its write is lost', async () => {
+  const { pool } = await newPool(bed);
+  await bed.berth.apply(pool, [api()]);
+  const first = await defined(pool);
+  await bed.berth.apply(pool, [api({ template: { image: 'api:2' } })]);
+  const faults = ['lost-after' as const];
+  const { berth } = faultyBerth(bed, ({ name }) => (name === 'PutItem' ? faults.pop() : undefined));
+  await berth.rollbackService(pool, 'api');
+  expect(await defined(pool)).toMatchObject({ template: first?.template, run: 3 });
+});

@@ -1,15 +1,15 @@
 import type { NodeId, PoolName, ServiceId, TaskId } from '../ids.ts';
 import { type Definition, SCHEDULER_EVAL_SUFFIX } from '../model/definition.ts';
 import { slotNameOf } from '../model/task.ts';
-import { lacksOf } from './needs.ts';
 import { demandOf, isGlobal } from './placement/demand.ts';
 import { Placer } from './placement/placer.ts';
 import { prospectsOf } from './placement/preemption.ts';
 import { type Nodes, nodesAt } from './placement/room.ts';
 import type { Evaluation, SchedulerContext, SchedulerNode } from './ports.ts';
 import { readRivals, readTemplates } from './reads.ts';
-import type { Blocked } from './record.ts';
-import { byKey, isNumbered, keyOfNode } from './slot-keys.ts';
+import { lacksOf } from './state/needs.ts';
+import type { Blocked } from './state/record.ts';
+import { byKey, isNumbered, keyOfNode } from './state/slot-keys.ts';
 import { LONGEST_TIMER_SECONDS } from './turns.ts';
 
 /** Blocked slots of one service that are woken at once. When they are placed, the pool is evaluated again. */

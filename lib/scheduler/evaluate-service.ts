@@ -9,13 +9,13 @@ import { isGlobal } from './placement/demand.ts';
 import { nodesAt } from './placement/room.ts';
 import { type Batch, batchesOf } from './plans.ts';
 import type { Evaluation, SchedulerContext, SchedulerSnapshot } from './ports.ts';
-import { forget } from './progress.ts';
 import { readDrained, readTemplates, readVictims } from './reads.ts';
 import { type Decision, decide } from './reconcile/decide.ts';
 import { conclude, notice, sweep } from './reconcile/rollout.ts';
 import type { Facts, Slot } from './reconcile/round.ts';
 import { isWanted, slotTasksOf } from './reconcile/slot-view.ts';
-import { byKey, isNumbered, keyOfName, keyOfNode } from './slot-keys.ts';
+import { forget } from './state/progress.ts';
+import { byKey, isNumbered, keyOfName, keyOfNode } from './state/slot-keys.ts';
 import { LONGEST_TIMER_SECONDS, nextSlots, nextWake } from './turns.ts';
 
 const RESULT_WAIT_MS = 10_000;

@@ -2,8 +2,8 @@ import { RetryError } from '../errors.ts';
 import { canonicalJson } from '../hash.ts';
 import type { Definition } from '../model/definition.ts';
 import type { SchedulerContext } from './ports.ts';
-import { type Progress, progressOf, recordOf } from './progress.ts';
-import { recordSchema, type SchedulerRecord } from './record.ts';
+import { type Progress, progressOf, recordOf } from './state/progress.ts';
+import { recordSchema, type SchedulerRecord } from './state/record.ts';
 
 /** The record of a service during one evaluation: as it is stored, and as it is to be. */
 export class Ledger {

@@ -1,21 +1,19 @@
 import type * as z from 'zod/mini';
 import type { NodeId, PoolName } from '../ids.ts';
-import type { Account } from '../model/account.ts';
 import type { Definition } from '../model/definition.ts';
 import type { Pool } from '../model/pool.ts';
-import type { Profile } from '../model/profile.ts';
 import type { ServiceRef, Task } from '../model/task.ts';
 import type { Template } from '../model/template.ts';
 import type { PlanInput } from '../plan-applier/plan.ts';
 import type { PlanResult } from '../plan-applier/result.ts';
 import type { Clock, EpochMs } from '../time.ts';
 import type { evaluationSchema } from './evaluation.ts';
-import type { Blocked, SchedulerRecord } from './record.ts';
+import type { SchedulerNode } from './state/node.ts';
+import type { Blocked, SchedulerRecord } from './state/record.ts';
 
 export type Evaluation = z.output<typeof evaluationSchema>;
 
-/** A node of a snapshot. */
-export type SchedulerNode = Omit<Account, 'taken'> & Pick<Profile, 'labels' | 'addresses'>;
+export type { SchedulerNode };
 
 export interface SchedulerSnapshot extends Pick<Pool, 'index' | 'settings' | 'removedServices'> {
   readonly nodes: readonly SchedulerNode[];

@@ -2,11 +2,11 @@ import type { NodeId, PoolName } from '../ids.ts';
 import { type Definition, evalIdOf } from '../model/definition.ts';
 import { isLive } from '../model/task.ts';
 import { scheduledPayload, type Template } from '../model/template.ts';
-import type { Lack } from './needs.ts';
 import { isPinning } from './placement/demand.ts';
 import { isOutranked, PRIORITY_GAP, prospectsOf, type Rival, type Victim } from './placement/preemption.ts';
 import type { SchedulerNode, SchedulerStore } from './ports.ts';
-import { keyOfNode } from './slot-keys.ts';
+import type { Lack } from './state/needs.ts';
+import { keyOfNode } from './state/slot-keys.ts';
 
 /** The most nodes whose tasks a round reads to find victims. */
 const NODES_TO_PREEMPT = 8;

@@ -1,13 +1,13 @@
 import type { NodeId } from '../ids.ts';
 import { type Definition, isJob } from '../model/definition.ts';
 import { isLive } from '../model/task.ts';
-import type { Lack } from './needs.ts';
-import { brokenConstraint } from './placement/constraints.ts';
+import { brokenConstraint, closureOf } from './placement/constraints.ts';
 import type { Nodes } from './placement/room.ts';
 import type { SchedulerNode } from './ports.ts';
-import type { Progress } from './progress.ts';
 import { restartAfter } from './reconcile/restart.ts';
 import { completesRun, endOf, hasExited, isOfRun, isWanted, mayRun, type SlotTask } from './reconcile/slot-view.ts';
+import type { Lack } from './state/needs.ts';
+import type { Progress } from './state/progress.ts';
 
 export interface ServiceView {
   readonly definition: Definition;
@@ -31,6 +31,11 @@ export function standingOf(view: ServiceView, key: number, tasks: readonly SlotT
   const lack = progress.blocked.get(key);
   if (lack) return { kind: 'blocked', reason: explain(lack, view.nodesByKey.get(lack.home ?? 0)?.nodeId) };
   const head = tasks.findLast(isWanted);
+  const own = view.nodesByKey.get(key);
+  const closure = own && closureOf(definition, own);
+  if (closure && head && (job ? !isOfRun(head, definition) : head.template !== progress.rollout.target)) {
+    return { kind: 'blocked', reason: `It keeps its earlier task, because ${closure}.` };
+  }
   if (!head || (job && !isOfRun(head, definition))) {
     const { stalledBy, stalls } = progress;
     return starting(stalls > 0 && stalledBy ? `It waits for a task: ${stalledBy}.` : 'It waits for a task.');

@@ -7,13 +7,13 @@ import { mismatchOf } from './placement/constraints.ts';
 import { isGlobal } from './placement/demand.ts';
 import { nodesAt } from './placement/room.ts';
 import type { SchedulerNode } from './ports.ts';
-import { progressOf } from './progress.ts';
 import { replicasOf } from './reconcile/rollout.ts';
 import { isOpenToGlobal } from './reconcile/slot.ts';
-import { isWanted, mayRun, type SlotTask, slotTasksOf } from './reconcile/slot-view.ts';
-import { type Blocked, recordSchema, type SchedulerRecord } from './record.ts';
-import { byKey, range } from './slot-keys.ts';
+import { isOfRun, isWanted, mayRun, type SlotTask, slotTasksOf } from './reconcile/slot-view.ts';
 import { type ServiceView, type Standing, standingOf } from './slot-status.ts';
+import { progressOf } from './state/progress.ts';
+import { type Blocked, recordSchema, type SchedulerRecord } from './state/record.ts';
+import { byKey, range } from './state/slot-keys.ts';
 
 export interface StatusInput {
   readonly definition: Definition;
@@ -88,9 +88,13 @@ function slotsOf(view: ServiceView, bySlot: ReadonlyMap<string, readonly SlotTas
     const wanted = bySlot.get(name)?.filter(isWanted) ?? [];
     const driver = progress.seen?.version === version ? progress.driver : undefined;
     const matches = (driver ? [driver] : DRIVERS).some((one) => !mismatchOf(definition, one, node));
-    const isKept = wanted.some((task) => mayRun(task, nodes) || task.state === 'complete');
+    const isKept = wanted.some(
+      (task) =>
+        (mayRun(task, nodes) && matches) ||
+        (isJob(mode) && isOfRun(task, definition) && (mayRun(task, nodes) || task.state === 'complete')),
+    );
     const isOpen = isOpenToGlobal(mode, node) && (!node.drain || wanted.length > 0);
-    return progress.blocked.has(key) || (matches && (isOpen || isKept)) ? [[key, name]] : [];
+    return progress.blocked.has(key) || (matches && isOpen) || isKept ? [[key, name]] : [];
   });
 }
 

@@ -1,7 +1,7 @@
 import type { Definition } from '../model/definition.ts';
-import type { Progress } from './progress.ts';
 import { freeMoves, replicasOf } from './reconcile/rollout.ts';
-import { ascending } from './slot-keys.ts';
+import type { Progress } from './state/progress.ts';
+import { ascending } from './state/slot-keys.ts';
 
 const SLOTS_PER_ROUND = 100;
 const LONGEST_BACK_OFF_SECONDS = 60;

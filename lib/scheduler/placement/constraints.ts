@@ -1,6 +1,6 @@
 import type { Definition } from '../../model/definition.ts';
 import { type DriverName, driverLabel } from '../../model/template.ts';
-import type { SchedulerNode } from '../ports.ts';
+import type { SchedulerNode } from '../state/node.ts';
 
 type Labelled = Pick<SchedulerNode, 'nodeId' | 'labels'>;
 

@@ -3,7 +3,7 @@ import type { Definition } from '../../model/definition.ts';
 import { amountOf } from '../../model/resources.ts';
 import type { Task } from '../../model/task.ts';
 import type { Template } from '../../model/template.ts';
-import type { SchedulerNode } from '../ports.ts';
+import type { SchedulerNode } from '../state/node.ts';
 import { closureOf, mismatchOf } from './constraints.ts';
 import { isPinning, markersOn } from './demand.ts';
 import type { Request } from './placer.ts';

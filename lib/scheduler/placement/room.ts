@@ -7,7 +7,7 @@ import type { Placement } from '../../model/placement.ts';
 import type { Task } from '../../model/task.ts';
 import type { Template } from '../../model/template.ts';
 import type { EpochMs } from '../../time.ts';
-import type { SchedulerNode } from '../ports.ts';
+import type { SchedulerNode } from '../state/node.ts';
 import { closureOf, mismatchOf } from './constraints.ts';
 import { demandOf, markersOn } from './demand.ts';
 

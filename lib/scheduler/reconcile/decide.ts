@@ -4,8 +4,8 @@ import { isGlobal } from '../placement/demand.ts';
 import { Placer } from '../placement/placer.ts';
 import type { Victim } from '../placement/preemption.ts';
 import { nodesAt } from '../placement/room.ts';
-import type { SchedulerNode } from '../ports.ts';
-import { copyOf, type Progress } from '../progress.ts';
+import type { SchedulerNode } from '../state/node.ts';
+import { copyOf, type Progress } from '../state/progress.ts';
 import { type Facts, hasOrders, type Round, type Slot, type Step } from './round.ts';
 import { decideSlot } from './slot.ts';
 

@@ -1,5 +1,5 @@
 import { isTerminal } from '../../model/task-states.ts';
-import type { Move } from '../record.ts';
+import type { Move } from '../state/record.ts';
 import { FRESH } from './restart.ts';
 import { countFailure, freeMoves, policyOf } from './rollout.ts';
 import { type Round, type Slot, type Step, stopsOf } from './round.ts';
@@ -41,7 +41,7 @@ export function followMove(round: Round, slot: Slot): Step | 'dropped' | undefin
 
   if (!newest || wanted.length === 1) {
     if (!move) return undefined;
-    if (isBegun) return void settle(round, slot, move, judge(round, move, newest));
+    if (isBegun) return void settle(round, slot, move, judgeAlone(round, slot, move));
     progress.moves.delete(slot.key);
     return 'dropped';
   }
@@ -73,6 +73,14 @@ function judge({ definition, progress, now, nodes }: Round, move: Move, task: Sl
   // A task that is lost with its node says nothing about its template. Its successor takes over the move.
   const checkAt = move.since + progressDeadlineSeconds * 1000;
   return now < checkAt ? { checkAt } : { failure: `did not run within ${progressDeadlineSeconds} seconds` };
+}
+
+/** Where a stopped task keeps its room, a move lasts until it has given it up, because the next move may need it. */
+function judgeAlone(round: Round, { tasks }: Slot, move: Move): Verdict {
+  const verdict = judge(round, move, tasks.find(isWanted));
+  const checkAt = move.since + round.definition.progressDeadlineSeconds * 1000;
+  const isHeld = tasks.some((task) => !isWanted(task) && !task.released && mayRun(task, round.nodes));
+  return verdict === 'passed' && isHeld && round.now < checkAt ? { checkAt } : verdict;
 }
 
 function settle(round: Round, { key, name }: Slot, move: Move, verdict: Verdict): void {

@@ -1,9 +1,9 @@
 import { canonicalJson, sha256 } from '../../hash.ts';
 import { type Definition, isJob, type RolloutPolicy } from '../../model/definition.ts';
 import { isGlobal } from '../placement/demand.ts';
-import type { Progress } from '../progress.ts';
-import type { Rollout } from '../record.ts';
-import { keyOfNode, range } from '../slot-keys.ts';
+import type { Progress } from '../state/progress.ts';
+import type { Rollout } from '../state/record.ts';
+import { keyOfNode, range } from '../state/slot-keys.ts';
 
 /** At most this many slots move at once, so that restarts always get their turn. */
 const MOST_MOVES = 50;
@@ -40,7 +40,7 @@ export function notice(progress: Progress, definition: Definition, nodes: Nodes)
   const policy = sha256(canonicalJson(rest)).toString('hex', 0, 12);
   if (seen?.policy !== policy) sweep(progress, definition, nodes);
   else for (const slot of between(seen.replicas, replicas)) progress.todo.add(slot);
-  if (template !== progress.rollout.template) {
+  if (template !== progress.rollout.template || (isJob(mode) && progress.rollout.state !== 'complete')) {
     begin(progress, { template, target: template, state: isJob(mode) ? 'complete' : 'updating' });
   }
   if (seen?.run !== run || !isJob(mode)) progress.done.clear();

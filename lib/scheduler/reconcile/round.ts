@@ -4,11 +4,11 @@ import type { StopRelease } from '../../model/pool.ts';
 import type { Task } from '../../model/task.ts';
 import type { Template } from '../../model/template.ts';
 import type { PlannedPlacement, Preemption, Stop } from '../../plan-applier/plan.ts';
-import type { Lack } from '../needs.ts';
 import type { Placer } from '../placement/placer.ts';
 import type { Victim } from '../placement/preemption.ts';
 import type { Nodes } from '../placement/room.ts';
-import type { Progress } from '../progress.ts';
+import type { Lack } from '../state/needs.ts';
+import type { Progress } from '../state/progress.ts';
 import type { Extent } from './rollout.ts';
 import type { SlotTask } from './slot-view.ts';
 

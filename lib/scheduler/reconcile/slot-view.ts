@@ -3,7 +3,7 @@ import type { Definition } from '../../model/definition.ts';
 import type { Task } from '../../model/task.ts';
 import { isPast, isTerminal } from '../../model/task-states.ts';
 import { type ScheduledPayload, scheduledPayload } from '../../model/template.ts';
-import type { SchedulerNode } from '../ports.ts';
+import type { SchedulerNode } from '../state/node.ts';
 
 /** A task with what its payload says. */
 export type SlotTask = Task & ScheduledPayload;

@@ -1,8 +1,8 @@
 import { isJob } from '../../model/definition.ts';
 import { brokenConstraint, mismatchOf } from '../placement/constraints.ts';
 import { isGlobal, isPinning } from '../placement/demand.ts';
-import type { SchedulerNode } from '../ports.ts';
-import type { Move } from '../record.ts';
+import type { SchedulerNode } from '../state/node.ts';
+import type { Move } from '../state/record.ts';
 import { beginMove, followMove } from './move.ts';
 import { FRESH, restartAfter } from './restart.ts';
 import { replicasOf } from './rollout.ts';
@@ -14,6 +14,9 @@ import { lastOf, pinOf, release, succeed } from './successor.ts';
 export function decideSlot(round: Round, slot: Slot): Step {
   const { definition, progress } = round;
   const node = slot.nodeId && round.nodes.get(slot.nodeId);
+  // The slot of a node goes with it, so there the task alone is the proof.
+  const isComplete = isJob(definition.mode) && slot.tasks.some((task) => completesRun(task, definition));
+  if (isComplete && !node) progress.done.add(slot.key);
   const step = node ? unlessGlobalRuns(round, slot, node) : undefined;
   if (step || (!node && slot.key > replicasOf(definition))) {
     progress.moves.delete(slot.key);
@@ -65,8 +68,6 @@ function decideJobSlot(round: Round, slot: Slot): Step {
   const { template } = definition;
   const wanted = slot.tasks.filter(isWanted);
   if (slot.tasks.some((task) => completesRun(task, definition))) {
-    // The slot of a node goes with it, so there the task alone is the proof.
-    if (!slot.nodeId) progress.done.add(slot.key);
     return { stops: stopsOf(wanted.filter((task) => !completesRun(task, definition) && !slot.nodeId)) };
   }
   if (progress.done.has(slot.key)) return { stops: stopsOf(wanted) };

@@ -6,7 +6,7 @@ import { payloadText } from '../../model/template.ts';
 import { demandOf, isPinning } from '../placement/demand.ts';
 import type { Request } from '../placement/placer.ts';
 import { preemptionFor } from '../placement/preemption.ts';
-import { keyOfNode } from '../slot-keys.ts';
+import { keyOfNode } from '../state/slot-keys.ts';
 import type { Restart } from './restart.ts';
 import { type Round, refOf, type Slot, type Step, stopsOf } from './round.ts';
 import { isWanted, mayRun, type SlotTask } from './slot-view.ts';

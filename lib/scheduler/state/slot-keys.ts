@@ -1,5 +1,5 @@
-import { sha256 } from '../hash.ts';
-import { MAX_REPLICAS } from '../model/definition.ts';
+import { sha256 } from '../../hash.ts';
+import { MAX_REPLICAS } from '../../model/definition.ts';
 
 /**
  * Within its service a slot is a number: its own, or for a global service a hash of its node's id, which lies above all

@@ -1,0 +1,5 @@
+import type { Account } from '../../model/account.ts';
+import type { Profile } from '../../model/profile.ts';
+
+/** A node of a snapshot. */
+export type SchedulerNode = Omit<Account, 'taken'> & Pick<Profile, 'labels' | 'addresses'>;

@@ -1,0 +1,102 @@
+import * as z from 'zod/mini';
+import { serviceId } from '../../ids.ts';
+import { DRIVERS } from '../../model/template.ts';
+
+/** Slots as `setText` writes them. */
+const slots = z._default(z.string().check(z.regex(/^[\d,-]*$/)), '');
+
+/** A slot on its way to a new task. It counts against `parallelism` for as long as it is listed. */
+const moveSchema = z.object({
+  slot: z.int(),
+  /** An `update` belongs to the rollout. A `relocation` leaves a node that drains or breaks a constraint. */
+  kind: z.enum(['update', 'relocation']),
+  template: z.string(),
+  /** The new task has this sequence number, or a higher one. */
+  sequence: z.int(),
+  since: z.number(),
+  /** When to look at it even if nothing happens. */
+  checkAt: z.number(),
+  /** True if it only waits out the delay before the next move, until `checkAt`. */
+  ended: z.optional(z.boolean()),
+});
+export type Move = z.output<typeof moveSchema>;
+
+const rolloutSchema = z.object({
+  /** The template of the definition. */
+  template: z.string(),
+  /** The template that slots move to: another one after a rollback. */
+  target: z.string(),
+  state: z.enum(['updating', 'complete', 'paused', 'rolling-back', 'rolled-back']),
+  /** True once a slot has moved to `target`. */
+  proven: z.optional(z.boolean()),
+  /** The failure that has paused it or turned it back. */
+  cause: z.optional(z.string()),
+});
+export type Rollout = z.output<typeof rolloutSchema>;
+
+const exclusionSchema = z.object({ reason: z.string(), nodes: z.int(), examples: z.array(z.string()) });
+/** One reason why nodes cannot take a task, with their number and up to three of them. */
+export type Exclusion = z.output<typeof exclusionSchema>;
+
+/** Blocked slots that lack the same thing. */
+const needSchema = z.object({
+  template: z.string(),
+  /** True if each slot can only be on its home. */
+  pinned: z.boolean(),
+  /** True if each slot has a task on its home, and waits to move. */
+  moving: z.boolean(),
+  slots,
+  /** The key of each numbered slot's home, in the order of `slots`. Empty if they have none. */
+  homes: z.array(z.int()),
+  exclusions: z.array(exclusionSchema),
+});
+export type Need = z.output<typeof needSchema>;
+
+/** What the scheduler remembers of a service between evaluations. Only it writes this. */
+export const recordSchema = z.object({
+  /** Grows with every write. */
+  version: z.int(),
+  /** The highest fence that a plan may have been sent with. */
+  fence: z._default(z.int(), 0),
+  /** The definition that the rest belongs to. `policy` hashes everything but the number of replicas. */
+  seen: z.optional(
+    z.object({ version: z.int(), policy: z.string(), replicas: z.int(), global: z.boolean(), run: z.int() }),
+  ),
+  /** The driver of the rollout's target, by which a global service's status knows its nodes. */
+  driver: z.optional(z.enum(DRIVERS)),
+  /** The highest slot that the service ever had. */
+  extent: z._default(z.int(), 0),
+  /** Slots with a plan whose result is not known. */
+  unsettled: slots,
+  /** Slots that are still to be looked at. */
+  todo: slots,
+  /** Slots that wait for their turn to move, and those that have it before all others. */
+  waiting: slots,
+  urgent: slots,
+  /** Slots whose move has failed in this rollout. */
+  failed: slots,
+  /** Slots of a job that were seen complete in this run. */
+  done: slots,
+  moves: z._default(z.array(moveSchema), []),
+  rollout: z.optional(rolloutSchema),
+  /** The last template that completed a rollout. */
+  stable: z.optional(z.string()),
+  needs: z._default(z.array(needSchema), []),
+  blockedSince: z.optional(z.number()),
+  /** True from a change of `needs` until the pool's evaluation is queued. */
+  untold: z.optional(z.boolean()),
+  /** Evaluations in a row whose plans came to nothing, and the last reason. */
+  stalls: z._default(z.int(), 0),
+  stalledBy: z.optional(z.string()),
+  /** The time of a timer that has been sent. */
+  wakeAt: z.optional(z.number()),
+});
+export type SchedulerRecord = z.output<typeof recordSchema>;
+
+/** The slots of a service that have no node, and why. It repeats a part of the record, for the pool's evaluation. */
+export const blockedSchema = z.object({
+  serviceId,
+  since: z._default(z.number(), 0),
+  needs: z._default(z.array(needSchema), []),
+});
+export type Blocked = z.output<typeof blockedSchema>;

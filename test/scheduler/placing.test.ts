@@ -1,0 +1,168 @@
+import { describe, expect, it } from 'vitest';
+import type { Evaluation } from '../../lib/scheduler/ports.ts';
+import type { EpochMs } from '../../lib/time.ts';
+import { Bed } from './bed.ts';
+import { PORT_80, VOLUME, withWeb } from './services.ts';
+
+describe('placing', () => {
+  it('spreads over preferences first, and then over nodes', async () => {
+    const zone = (name: string) => ({ labels: { zone: name } });
+    const nodes = { a1: zone('a'), a2: zone('a'), a3: zone('a'), b1: zone('b') };
+    const bed = await withWeb({ replicas: 6, spread: ['zone'] }, { nodes });
+    expect(bed.where('web')).toEqual(['a1', 'a2', 'a3', 'b1', 'b1', 'b1']);
+    expect(bed.status('web')).toMatchObject({ condition: 'running', desired: 6, running: 6, updated: 6 });
+  });
+
+  it('takes the best fit, and without reservations the node with fewest tasks', async () => {
+    const bed = await withWeb({ cpu: 2 }, { nodes: { big: { capacity: { cpu: 100 } }, small: {} } });
+    bed.define('other');
+    await bed.run();
+    expect([bed.where('web'), bed.where('other')]).toEqual([['small'], ['big']]);
+  });
+
+  it('needs the driver, the constraints and named resources, and says what each node lacks', async () => {
+    const gpu = { capacity: { gpu: 1 } };
+    const nodes = {
+      n1: gpu,
+      n2: {},
+      n3: { ...gpu, labels: { disk: 'hdd' } },
+      n4: { labels: { 'berth.driver.container': 'no' } },
+    };
+    const constraints = [{ key: 'disk', is: '!=', value: 'hdd' } as const];
+    const bed = await withWeb({ replicas: 2, reservations: { gpu: 1 }, constraints }, { nodes });
+    expect(bed.where('web')).toEqual(['n1']);
+    expect(bed.status('web').slots[1]?.reason).toBe(
+      'No node can take it: less than 1 of gpu is free (n1, n2); the constraint disk != hdd is not met (n3); no agent with the container driver runs there (n4).',
+    );
+  });
+
+  it('blocks the third replica of a port on two nodes, until a node comes', async () => {
+    const bed = await withWeb({ replicas: 3, ports: PORT_80 });
+    expect(bed.status('web')).toMatchObject({ condition: 'blocked', running: 2 });
+    expect(bed.status('web').summary).toContain('port 80/tcp on 0.0.0.0 is taken (n1, n2)');
+    bed.register('n3');
+    await bed.run();
+    expect(bed.where('web')).toEqual(['n1', 'n2', 'n3']);
+    expect(bed.blocked.size).toBe(0);
+  });
+
+  it.each([false, true])('finds room that appears just before blocking is stored (killed then: %s)', async (killed) => {
+    const bed = new Bed({ nodes: 1 });
+    bed.define('web', { cpu: 20 });
+    const message = bed.receive().find(({ serviceId }) => serviceId) as Evaluation;
+    bed.beforeCall = async (call) => {
+      if (call !== 'writeRecord') return;
+      bed.beforeCall = (next) => next === 'send' && killed && Promise.reject(new Error('killed'));
+      bed.register('n2', { capacity: { cpu: 20 } });
+      bed.receive();
+    };
+    await bed.evaluate(message).catch(() => bed.send(message));
+    bed.beforeCall = () => undefined;
+    expect((await bed.run()).where('web')).toEqual(['n2']);
+  });
+
+  it('backs off to a minute while every plan is rejected', async () => {
+    const bed = new Bed();
+    const times: number[] = [];
+    bed.transport = async (plan) => {
+      times.push(bed.now);
+      return bed.apply({ ...plan, placements: plan.placements?.map((order) => ({ ...order, nodeId: 'gone' })) });
+    };
+    bed.define('web');
+    await bed.run(200);
+    expect(times.slice(1).map((at, before) => (at - Number(times[before])) / 1000)).toEqual([
+      0, 0, 1, 2, 4, 8, 16, 32, 60, 60,
+    ]);
+    expect(bed.status('web').summary).toContain('node gone is not in this pool');
+    bed.transport = (plan) => bed.apply(plan);
+    expect((await bed.run(60)).running('web')).toEqual(['v1']);
+    expect(bed.queue).toEqual([]);
+  });
+
+  it('wakes of a hundred services only those that fit, by priority and then by age', async () => {
+    const bed = new Bed({ nodes: 0, settings: { tracker: { threshold: 3 } } });
+    for (let at = 0; at < 100; at++) {
+      bed.define(`s${at}`, { cpu: 5, priority: at === 70 ? 55 : 50 });
+      for (const message of bed.receive()) if (message.serviceId) await bed.evaluate(message);
+      bed.now++;
+    }
+    bed.register('n1');
+    for (const message of bed.receive()) await bed.evaluate(message);
+    expect(bed.queue.map(({ evaluation }) => evaluation.serviceId).sort()).toEqual(['s0', 's70']);
+    await bed.run();
+    expect(bed.sent).toHaveLength(2);
+    expect(bed.accounts.get('n1')?.eligibility).toBe('eligible');
+  });
+
+  it.each(['replicated', 'global'] as const)(
+    'places a %s slot when its node is eligible again by itself',
+    async (mode) => {
+      const bed = await withWeb({ mode, replicas: 0 }, { nodes: 0 });
+      bed.register('n1');
+      bed.changeNode('n1', { eligibility: 'ineligible', eligibleAt: (bed.now + 2_000_000) as EpochMs });
+      bed.define('web', { replicas: 1 });
+      expect((await bed.run(1_999)).status('web').summary).toContain('the node is ineligible');
+      expect((await bed.run(1)).running('web')).toEqual(['v1']);
+    },
+  );
+
+  it('keeps a slot with a volume on its node, through a drain, an outage and scaling to zero', async () => {
+    const bed = await withWeb({ mounts: VOLUME });
+    const [home = ''] = bed.where('web');
+    bed.changeNode(home, { drain: true });
+    expect((await bed.run(60)).history('web')).toHaveLength(1);
+    bed.changeNode(home, { drain: false, status: 'down' });
+    expect((await bed.run()).status('web').summary).toContain(`Only ${home} can take it, and the node is down.`);
+    bed.define('web', { replicas: 0 });
+    await bed.run();
+    bed.define('web', { replicas: 1 });
+    expect((await bed.run()).where('web')).toEqual([]);
+    bed.changeNode(home, { status: 'ready' });
+    expect((await bed.run()).where('web')).toEqual([home]);
+    bed.define('web', { movable: true });
+    bed.changeNode(home, { drain: true });
+    expect((await bed.run(60)).where('web')).not.toContain(home);
+  });
+});
+
+describe('preemption', () => {
+  async function full(settings = {}) {
+    const bed = new Bed({ nodes: 1, settings });
+    bed.define('low', { priority: 10, cpu: 2, replicas: 2 });
+    bed.define('middle', { priority: 40, cpu: 3 });
+    bed.define('near', { priority: 41, cpu: 3 });
+    return bed.run();
+  }
+  const counts = (bed: Bed) => ['web', 'low', 'middle', 'near'].map((name) => bed.running(name).length);
+
+  it.each([
+    [2, [1, 1, 1, 1]],
+    [4, [1, 0, 1, 1]],
+    [5, [1, 1, 0, 1]],
+    [7, [1, 0, 0, 1]],
+    [8, [0, 2, 1, 1]],
+  ])('for %i cpu stops the lowest, none needlessly, and nothing in vain', async (cpu, expected) => {
+    const bed = await full();
+    bed.define('web', { cpu });
+    expect(counts(await bed.run())).toEqual(expected);
+    bed.remove('web');
+    expect(counts(await bed.run())).toEqual([0, 2, 1, 1]);
+  });
+
+  it('spares pinned tasks, and pools whose stops release late', async () => {
+    const pinned = new Bed({ nodes: 1 });
+    pinned.define('low', { priority: 0, cpu: 10, mounts: VOLUME });
+    for (const bed of [await pinned.run(), await full({ stopRelease: 'terminal' })]) {
+      bed.define('web', { cpu: 2 });
+      expect((await bed.run()).status('web').condition).toBe('blocked');
+    }
+  });
+
+  it('begins when an end has made it worth while', async () => {
+    const bed = await full();
+    bed.define('web', { cpu: 10 });
+    await bed.run();
+    bed.remove('near');
+    expect(counts(await bed.run())).toEqual([1, 0, 0, 0]);
+  });
+});

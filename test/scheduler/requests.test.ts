@@ -1,0 +1,68 @@
+import { describe, expect, it } from 'vitest';
+import type { ServiceId } from '../../lib/ids.ts';
+import type { EpochMs } from '../../lib/time.ts';
+import { PROD } from '../support/builders.ts';
+import { sized } from '../support/tries.ts';
+import { Bed } from './bed.ts';
+import { withWeb } from './services.ts';
+
+const WEB = { pool: PROD, serviceId: 'web' as ServiceId };
+
+/** The calls of `action`, without templates, which are cached. */
+async function callsOf(bed: Bed, action: () => Promise<unknown>) {
+  bed.calls.length = 0;
+  await action();
+  return bed.calls.filter((call) => call !== 'readTemplate');
+}
+
+describe('the calls of the store', () => {
+  it.each([10, sized(300, 10_000)])('are the same for one restart at %i replicas', async (replicas) => {
+    const bed = await withWeb({ replicas }, { nodes: Math.ceil(replicas / 100) });
+    bed.report(bed.live('web#7')[0], 'failed');
+    expect(await callsOf(bed, () => bed.evaluate({ ...WEB, slots: ['web#7'] }))).toEqual([
+      'readService',
+      'readSlots',
+      'snapshot',
+      'writeRecord',
+      'submit',
+      'writeRecord',
+    ]);
+  });
+
+  it('include no write for a slot that is right, nor in the hourly pass', async () => {
+    const bed = await withWeb({ replicas: 3, cpu: 10 });
+    const calls = await callsOf(bed, () => bed.evaluate({ ...WEB, slots: ['web#1'] }));
+    expect(calls).toEqual(['readService', 'readSlots', 'snapshot']);
+    expect((await callsOf(bed, () => bed.pass())).filter((call) => /write|submit/.test(call))).toEqual([]);
+  });
+
+  it('are at most 1,200 for creating 1,000 replicas, with at most 25 slots a plan', async () => {
+    const bed = new Bed({ nodes: 3 });
+    bed.define('web', { replicas: 1_000 });
+    expect((await callsOf(bed, () => bed.evaluate(WEB))).length).toBeLessThanOrEqual(1_200);
+    expect(bed.live('web')).toHaveLength(1_000);
+    expect(Math.max(...bed.sent.map(({ placements = [] }) => placements.length))).toBe(25);
+  });
+
+  it('cover only the difference when replicas change', async () => {
+    const bed = await withWeb({ replicas: 30 });
+    bed.define('web', { replicas: 32 });
+    expect((await callsOf(bed, () => bed.evaluate(WEB))).filter((call) => call === 'readSlots')).toHaveLength(2);
+  });
+
+  it('are one for a pool without definitions', async () => {
+    const bed = new Bed();
+    bed.send({ pool: PROD, all: true });
+    expect(await callsOf(bed, () => bed.run())).toEqual(['readDefinitions']);
+  });
+
+  it('end at the deadline, and another evaluation goes on', async () => {
+    const bed = new Bed();
+    bed.define('web', { replicas: 150 });
+    bed.receive();
+    await bed.evaluate(WEB, { deadline: bed.now as EpochMs });
+    expect(bed.live('web')).toHaveLength(100);
+    for (const message of bed.receive()) await bed.evaluate(message);
+    expect(bed.live('web')).toHaveLength(150);
+  });
+});

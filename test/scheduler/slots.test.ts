@@ -1,0 +1,165 @@
+import { describe, expect, it } from 'vitest';
+import type { PlanInput } from '../../lib/plan-applier/plan.ts';
+import { Bed } from './bed.ts';
+import { extremes, START_FIRST, withWeb } from './services.ts';
+
+describe('restarts', () => {
+  it('leave a task complete that exits with 0 under on-failure, whatever the reaper does', async () => {
+    const bed = await withWeb({ restart: { condition: 'on-failure' } });
+    bed.report(bed.live('web')[0], 'complete');
+    (await bed.run(60)).reap();
+    expect((await bed.pass()).history('web')).toHaveLength(1);
+    expect(bed.status('web').condition).toBe('complete');
+  });
+
+  it('run four tasks for three attempts if the delay equals the window, and begin afresh after an update', async () => {
+    const bed = await withWeb({ image: 'bad1', restart: { maxAttempts: 3, delaySeconds: 10, windowSeconds: 10 } });
+    await bed.run(1_000);
+    expect(bed.history('web').map(({ delaySeconds }) => delaySeconds)).toEqual([0, 10, 20, 40]);
+    expect(bed.status('web')).toMatchObject({ condition: 'failing', summary: expect.stringContaining('used up') });
+    bed.reap();
+    bed.define('web', { image: 'bad2' });
+    expect((await bed.run(1_000)).history('web').map(({ failures }) => failures)).toEqual([0, 1, 2, 3, 0, 1, 2, 3]);
+  });
+
+  it('wait at most five minutes, and start over after a task has run for the window', async () => {
+    const bed = await withWeb({ restart: { delaySeconds: 100 } });
+    for (const seconds of [100, 200, 300, 300 + 600, 0]) {
+      bed.report(bed.live('web')[0], 'failed');
+      await bed.run(seconds);
+    }
+    expect(bed.history('web').map(({ delaySeconds }) => delaySeconds)).toEqual([0, 100, 200, 300, 300, 100]);
+  });
+
+  it('send the third task elsewhere if one node fails them all', async () => {
+    const bed = new Bed({ nodes: { faulty: {}, sound: { capacity: { cpu: 100 } } } });
+    bed.agent = (task, usual) => (usual === 'running' && task.nodeId === 'faulty' ? 'failed' : usual);
+    bed.define('web', { cpu: 1 });
+    expect((await bed.run(60)).history('web').map(({ nodeId }) => nodeId)).toEqual(['faulty', 'faulty', 'sound']);
+  });
+
+  it('leave a damaged slot alone, and tend the others', async () => {
+    const bed = new Bed();
+    bed.damaged.add('web#1');
+    bed.define('web', { replicas: 2 });
+    expect((await bed.run()).live('web').map(({ slot }) => slot)).toEqual([2]);
+  });
+});
+
+describe('scaling and removal', () => {
+  it('removes the highest slots', async () => {
+    const bed = await withWeb({ replicas: 4 });
+    bed.define('web', { replicas: 2 });
+    expect(bed.status('web').condition).toBe('pending');
+    (await bed.run()).reap();
+    expect([...bed.tasks.values()].map(({ slot }) => slot).sort()).toEqual([1, 2]);
+  });
+
+  it.each(['replicated', 'global'] as const)('deletes a %s service after it has stopped its tasks', async (mode) => {
+    const bed = await withWeb({ mode, replicas: 3 });
+    bed.remove('web');
+    expect(bed.status('web').condition).toBe('removing');
+    (await bed.run()).reap();
+    expect([bed.tasks.size, bed.definitions.size, bed.records.size]).toEqual([0, 0, 0]);
+  });
+
+  it('follows a change of mode', async () => {
+    const bed = await withWeb({ replicas: 3 });
+    bed.define('web', { mode: 'global' });
+    expect((await bed.run()).live('web').map(({ slot }) => slot)).toEqual([undefined, undefined]);
+    bed.define('web', { mode: 'replicated', replicas: 1 });
+    expect((await bed.run()).live('web').map(({ slot }) => slot)).toEqual([1]);
+  });
+
+  it('makes a delayed plan stale that arrives after scaling to zero', async () => {
+    const bed = new Bed();
+    bed.transport = async () => undefined;
+    bed.define('web');
+    await bed.run();
+    bed.transport = (plan) => bed.apply(plan);
+    bed.define('web', { replicas: 0 });
+    await bed.run();
+    expect((await bed.apply(bed.sent[0] as PlanInput)).rejectedNodes).toMatchObject([{ code: 'stale-evaluation' }]);
+    expect(bed.tasks.size).toBe(0);
+  });
+});
+
+describe('nodes', () => {
+  it.each([
+    ['stop-first', {}, 2],
+    ['start-first', START_FIRST, 3],
+  ])('give up their replicas one by one in a drain, %s', async (_order, update, least) => {
+    const bed = await withWeb({ replicas: 3, update }, { nodes: 1 });
+    bed.changeNode('n1', { drain: true });
+    expect((await bed.run(60)).history('web')).toHaveLength(3);
+    expect(bed.status('web').condition).toBe('blocked');
+    const running = extremes(bed, () => bed.running('web').length);
+    bed.register('n2');
+    expect((await bed.run(4)).where('web').filter((node) => node === 'n2')).toHaveLength(1);
+    expect((await bed.run(11)).where('web')).toEqual(['n2', 'n2', 'n2']);
+    expect(running.least).toBe(least);
+  });
+
+  it('keep their tasks while disconnected, lose them when down, and stop them on their return', async () => {
+    const bed = await withWeb({ replicas: 2, restart: { condition: 'none' } });
+    bed.changeNode('n1', { status: 'disconnected' });
+    expect((await bed.run(60)).where('web')).toEqual(['n1', 'n2']);
+    bed.changeNode('n1', { status: 'down' });
+    expect((await bed.run()).running('web')).toHaveLength(3);
+    bed.changeNode('n1', { status: 'ready' });
+    expect((await bed.run()).running('web')).toHaveLength(2);
+    expect(bed.live('web')).toMatchObject(Array(2).fill({ nodeId: 'n2', failures: 0, delaySeconds: 0 }));
+  });
+
+  it('keep a global task to the end of a drain, and get it back afterwards', async () => {
+    const bed = await withWeb({ replicas: 2, cpu: 6 });
+    bed.define('logs', { mode: 'global' });
+    bed.changeNode('n1', { drain: true });
+    expect((await bed.run(60)).where('logs')).toEqual(['n1', 'n2']);
+    bed.register('n3');
+    expect((await bed.run(60)).where('logs')).toEqual(['n2', 'n3']);
+    expect(bed.status('logs')).toMatchObject({ condition: 'running', desired: 2 });
+    bed.changeNode('n1', { drain: false });
+    expect((await bed.run()).where('logs')).toEqual(['n1', 'n2', 'n3']);
+  });
+
+  it('lose their tasks with the label that a constraint asks for', async () => {
+    const ssd = { labels: { disk: 'ssd' } };
+    const constraints = [{ key: 'disk', is: '==', value: 'ssd' } as const];
+    const bed = await withWeb({ replicas: 2, constraints }, { nodes: { n1: ssd, n2: ssd } });
+    bed.define('logs', { mode: 'global', constraints });
+    (await bed.run()).register('n1');
+    await bed.run(60);
+    expect([bed.where('web'), bed.where('logs')]).toEqual([['n2', 'n2'], ['n2']]);
+  });
+});
+
+describe.each(['replicated-job', 'global-job'] as const)('a %s', (mode) => {
+  it('runs nothing again when its history is swept, and runs anew with a new template', async () => {
+    const bed = await withWeb({ mode, replicas: 2 });
+    bed.report(bed.live('web')[0], 'failed');
+    expect((await bed.run(5)).status('web')).toMatchObject({ condition: 'starting', running: 0 });
+    for (const task of bed.live('web')) bed.report(task, 'complete');
+    (await bed.run()).reap();
+    expect((await bed.pass()).history('web')).toHaveLength(3);
+    expect(bed.status('web')).toMatchObject({ condition: 'complete', running: 2 });
+    bed.define('web', { image: 'v2' });
+    expect((await bed.run()).running('web')).toEqual(['v2', 'v2']);
+  });
+
+  it('finishes on a node that drains', async () => {
+    const bed = await withWeb({ mode, replicas: 2 });
+    bed.changeNode('n1', { drain: true });
+    expect((await bed.run(60)).where('web')).toEqual(['n1', 'n2']);
+  });
+});
+
+it('does not run the complete slot of a job again that is scaled down and up', async () => {
+  const bed = await withWeb({ mode: 'replicated-job' });
+  bed.report(bed.live('web')[0], 'complete');
+  for (const replicas of [0, 1]) {
+    bed.define('web', { replicas });
+    (await bed.run()).reap();
+  }
+  expect(bed.history('web')).toHaveLength(1);
+});

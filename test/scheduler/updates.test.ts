@@ -1,0 +1,171 @@
+import { describe, expect, it } from 'vitest';
+import { extremes, PORT_80, START_FIRST, withWeb } from './services.ts';
+
+describe('an update', () => {
+  it('is none if variables are reordered, or a changed constraint still matches', async () => {
+    const bed = await withWeb({ replicas: 2, environment: { A: '1', B: '2' } });
+    bed.define('web', { environment: { B: '2', A: '1' }, constraints: [{ key: 'node.id', is: '!=', value: 'n9' }] });
+    expect((await bed.run(60)).history('web')).toHaveLength(2);
+    expect(bed.status('web').condition).toBe('running');
+  });
+
+  it('moves `parallelism` slots after each monitor and delay, and ends with the last monitor', async () => {
+    const bed = await withWeb({ replicas: 4, update: { parallelism: 2, delaySeconds: 10 } });
+    bed.define('web', { image: 'v2' });
+    expect((await bed.run(14)).running('web')).toEqual(['v2', 'v2', 'v1', 'v1']);
+    expect((await bed.run(5)).status('web')).toMatchObject({ condition: 'updating', updated: 4 });
+    expect((await bed.run(1)).status('web').condition).toBe('running');
+  });
+
+  it('needs no timer without a monitor', async () => {
+    const bed = await withWeb({ replicas: 20, update: { monitorSeconds: 0 } });
+    bed.define('web', { image: 'v2' });
+    expect((await bed.run()).status('web')).toMatchObject({ condition: 'running', updated: 20 });
+  });
+
+  it('believes a timer that comes before its time by the clock', async () => {
+    const bed = await withWeb();
+    bed.define('web', { image: 'v2' });
+    await bed.run();
+    for (const { evaluation } of bed.queue.filter(({ at }) => at <= bed.now + 5_000)) await bed.evaluate(evaluation);
+    expect(bed.status('web').condition).toBe('running');
+  });
+
+  it.each(['plan', 'terminal'] as const)('reuses the room on a full node, released by %s', async (stopRelease) => {
+    const bed = await withWeb({ replicas: 2, cpu: 10, ports: PORT_80 }, { settings: { stopRelease } });
+    const running = extremes(bed, () => bed.running('web').length);
+    bed.define('web', { image: 'v2' });
+    expect((await bed.run(10)).running('web')).toEqual(['v2', 'v2']);
+    expect(running).toEqual({ least: 1, most: 2 });
+  });
+
+  it('fails if the old task never stops, and its successor waits', async () => {
+    const bed = await withWeb({ replicas: 2, progressDeadlineSeconds: 1_000 });
+    bed.agent = (_task, usual) => (usual === 'shutdown' ? undefined : usual);
+    bed.define('web', { image: 'v2' });
+    expect((await bed.run(999)).status('web').condition).toBe('updating');
+    expect((await bed.run(1)).status('web').summary).toContain('the new task of web#1 did not run within 1000 seconds');
+    expect(bed.live('web#1')).toMatchObject([{ desiredState: 'ready' }]);
+    expect(bed.running('web')).toEqual(['v1', 'v1']);
+  });
+
+  it('stops nothing without room for the successor, and goes on when room comes', async () => {
+    const bed = await withWeb({ cpu: 5 }, { nodes: 1 });
+    bed.define('other', { cpu: 5 });
+    await bed.run();
+    bed.define('web', { image: 'v2', cpu: 8 });
+    expect((await bed.run(60)).status('web')).toMatchObject({ condition: 'blocked', running: 1, updated: 0 });
+    bed.remove('other');
+    expect((await bed.run(5)).status('web')).toMatchObject({ condition: 'running', updated: 1 });
+  });
+
+  it('keeps a bad release from spreading while it is paused, and a newer one takes over its slot first', async () => {
+    const bed = await withWeb({ replicas: 3 });
+    bed.agent = (task, usual) =>
+      usual === 'running' && bed.imageOf(task) === 'v2' && task.slot === 2 ? 'failed' : usual;
+    bed.define('web', { image: 'v2' });
+    expect((await bed.run(6)).status('web').condition).toBe('paused');
+    bed.report(bed.live('web#3')[0], 'failed');
+    bed.define('web', { replicas: 4 });
+    expect((await bed.run(5)).running('web')).toEqual(['v2', 'v1', 'v1']);
+    bed.define('web', { image: 'v3' });
+    expect((await bed.run()).running('web')).toEqual(['v2', 'v3', 'v1', 'v1']);
+    expect((await bed.run(20)).status('web')).toMatchObject({ condition: 'running', updated: 4 });
+  });
+
+  it('tolerates failures up to its ratio', async () => {
+    const bed = await withWeb({ replicas: 4, update: { maxFailureRatio: 0.25 } });
+    bed.define('web', { image: 'bad' });
+    expect((await bed.run(60)).running('web')).toEqual(['v1', 'v1']);
+  });
+
+  it('rolls a global service node by node', async () => {
+    const bed = await withWeb({ mode: 'global' }, { nodes: 3 });
+    const running = extremes(bed, () => bed.running('web').length);
+    bed.define('web', { image: 'v2' });
+    expect((await bed.run(15)).status('web')).toMatchObject({ condition: 'running', updated: 3 });
+    expect(running.least).toBe(2);
+  });
+
+  it('says that a global slot keeps its task on an ineligible node, and moves it later', async () => {
+    const bed = await withWeb({ mode: 'global' });
+    bed.changeNode('n1', { eligibility: 'ineligible' });
+    bed.define('web', { image: 'v2' });
+    expect((await bed.run(60)).status('web')).toMatchObject({ condition: 'blocked', running: 2, updated: 1 });
+    bed.changeNode('n1', { eligibility: 'eligible' });
+    expect((await bed.run(5)).status('web')).toMatchObject({ condition: 'running', updated: 2 });
+  });
+});
+
+describe('start-first', () => {
+  it('leaves one task if the old one crashes meanwhile', async () => {
+    const bed = await withWeb({ update: START_FIRST });
+    bed.define('web', { image: 'v2' });
+    bed.report((await bed.run(1)).live('web')[0], 'failed');
+    expect((await bed.run(60)).running('web')).toEqual(['v2']);
+    expect(bed.history('web')).toHaveLength(2);
+  });
+
+  it('leaves the old task untouched if its successor dies within the monitor', async () => {
+    const bed = await withWeb({ update: START_FIRST });
+    const old = bed.live('web');
+    bed.define('web', { image: 'v2' });
+    bed.report((await bed.run(4)).live('web')[1], 'failed', 'exit status 1');
+    expect((await bed.run(60)).live('web')).toEqual(old);
+    expect(bed.status('web')).toMatchObject({ condition: 'paused', summary: expect.stringContaining('exit status 1') });
+  });
+
+  it('completes under max_replicas_per_node, with all replicas running at every moment', async () => {
+    const bed = await withWeb({ replicas: 2, maxReplicasPerNode: 1, update: START_FIRST });
+    const running = extremes(bed, () => bed.running('web').length);
+    bed.define('web', { image: 'v2' });
+    expect((await bed.run(10)).running('web')).toEqual(['v2', 'v2']);
+    expect([running, bed.where('web')]).toEqual([{ least: 2, most: 3 }, ['n1', 'n2']]);
+  });
+
+  it.each(['plan', 'terminal'] as const)(
+    'is never called blocked while one spare node is passed on (%s)',
+    async (stopRelease) => {
+      const update = { ...START_FIRST, parallelism: 2 };
+      const bed = await withWeb({ replicas: 3, ports: PORT_80, update }, { nodes: 4, settings: { stopRelease } });
+      const conditions = new Set<string>();
+      bed.beforeCall = () => conditions.add(bed.status('web').condition);
+      bed.define('web', { image: 'v2' });
+      expect((await bed.run(15)).running('web')).toEqual(['v2', 'v2', 'v2']);
+      expect([...conditions]).toEqual(['pending', 'updating', 'running']);
+    },
+  );
+
+  it('is blocked without room, and never falls back to stop-first', async () => {
+    const bed = await withWeb({ replicas: 2, ports: PORT_80, update: START_FIRST });
+    bed.define('web', { image: 'v2' });
+    expect((await bed.run(1_000)).status('web')).toMatchObject({ condition: 'blocked', running: 2, updated: 0 });
+  });
+});
+
+describe('a rollback', () => {
+  const update = { failureAction: 'rollback' } as const;
+
+  it('returns to the last template that completed a rollout', async () => {
+    const bed = await withWeb({ replicas: 3, update });
+    for (const image of ['v2', 'bad1', 'bad2']) {
+      bed.define('web', { image });
+      expect((await bed.run(60)).running('web')).toEqual(['v2', 'v2', 'v2']);
+    }
+    expect(bed.status('web')).toMatchObject({ condition: 'rolled-back', running: 3, updated: 0 });
+  });
+
+  it('pauses if it fails too', async () => {
+    const bed = await withWeb({ replicas: 2, update });
+    bed.agent = (_task, usual) => (usual === 'running' ? 'failed' : usual);
+    bed.define('web', { image: 'v2' });
+    expect((await bed.run(60)).status('web').summary).toMatch(/paused.*; in the rollback the new task of web#1 failed/);
+    expect(bed.history('web#2')).toHaveLength(1);
+  });
+
+  it('pauses if no template ever ran', async () => {
+    const bed = await withWeb({ image: 'bad1', update });
+    bed.define('web', { image: 'bad2' });
+    expect((await bed.run()).status('web').summary).toContain('there is no template to roll back to');
+  });
+});

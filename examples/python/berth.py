@@ -17,6 +17,8 @@ from botocore.exceptions import BotoCoreError, ClientError
 ENDS = {"complete", "shutdown", "failed", "rejected", "orphaned"}
 STOPS = {"shutdown", "remove"}
 SERVICE_PARTITIONS = 8
+# The index may show a task late, so it is asked again for the same version, after pauses that double within these seconds.
+AGAIN_LEAST, AGAIN_MOST = 5, 300
 
 # A loop goes on after these errors. Every call may be repeated.
 AWS_ERRORS = (BotoCoreError, ClientError, TimeoutError)
@@ -63,6 +65,8 @@ class Pool:
         if not item:
             sys.exit(f"there is no pool {name}; create it with: berth pool set {name} --create")
         self.shards = item["shards"]
+        # By node: when its version was first seen, and when its tasks were last read.
+        self._reads = {}
 
     def snapshot(self, at_least=0):
         """Returns an index, and the accounts of all nodes by id with every commit up to that index."""
@@ -124,12 +128,16 @@ class Pool:
         """Returns a version and the node's tasks that have not ended. Pass both to the next call; at first None and []."""
         account = self._account(node)
         current = account and (account["incarnation"], account["version"])
-        if current and current == version:
-            return version, known
+        now = first = time.monotonic()
+        if current and current == version and node in self._reads:
+            first, last = self._reads[node]
+            if now - last < min(max(last - first, AGAIN_LEAST), AGAIN_MOST):
+                return version, known
         listed = self._query("TASKS", "poolNode", f"{self.name}#{node}", IndexName="by-node")
         # The index may lag, so known tasks are read by their keys.
         tasks = [task for task in self._tasks(map(key_of, [*listed, *known])) if task["nodeId"] == node]
         is_whole = account and adds_up(account, tasks) and self._account(node) == account
+        self._reads[node] = first, now
         return current if is_whole else None, [task for task in tasks if task["state"] not in ENDS]
 
     def _account(self, node):

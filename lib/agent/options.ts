@@ -1,4 +1,5 @@
 import type { Berth } from '../client/index.ts';
+import type { DriverName } from '../model/template.ts';
 
 /** The pace and the bounds of an agent. */
 export const AGENT = {
@@ -36,6 +37,8 @@ export interface AgentOptions {
   readonly log: (line: string) => void;
   /** Gets the problems in place of `log`. */
   readonly warn?: ((line: string) => void) | undefined;
+  /** Called when the node is first seen to be registered, with the drivers that it has. */
+  readonly onRegistered?: ((drivers: readonly DriverName[]) => void) | undefined;
   /**
    * The command that runs containers, such as `docker`. `auto` takes `BERTH_RUNTIME`, or else the first of docker and podman
    * that is installed. Default `none`.

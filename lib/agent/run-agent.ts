@@ -113,6 +113,7 @@ class Agent {
     const began = performance.now();
     try {
       this.#answer = await berth.tasksOf(pool, node, { since, signal });
+      if (!this.#hasNode) this.#options.onRegistered?.(this.#driverNames());
       this.#hasNode = true;
       this.#registration.tries = 0;
       if (this.#supervisor.learn(this.#answer)) this.#changedAt = performance.now();
@@ -137,11 +138,15 @@ class Agent {
       throw new Error(`${error.message}; the event Report Rejected tells why a registration does not count`);
   }
 
-  #register(): void {
+  #driverNames(): DriverName[] {
     const drivers: DriverName[] = [];
     if (this.#hasContainers) drivers.push('container');
     if (this.#options.allowProcesses) drivers.push('process');
-    this.#reporter.tell(registrationOf(this.#options, drivers));
+    return drivers;
+  }
+
+  #register(): void {
+    this.#reporter.tell(registrationOf(this.#options, this.#driverNames()));
     this.#registration = { at: performance.now(), tries: this.#registration.tries + 1 };
     this.#bells.reports.ring();
   }

@@ -16,11 +16,13 @@ export interface CommandOptions extends Pick<SpawnOptions, 'cwd' | 'env'> {
   readonly signal?: AbortSignal | undefined;
   /** Most bytes of output. With 0 the output is dropped. Default 16 MiB. */
   readonly mostBytes?: number;
+  /** The error output is part of `output`. Default false. */
+  readonly mergesErrors?: boolean;
 }
 
 /** Runs a program without a shell. It has a group of its own, so that a time-out ends its children too. */
 export function runCommand(program: string, words: readonly string[], options: CommandOptions = {}): Promise<Outcome> {
-  const { timeoutMs = 60_000, mostBytes = 16 * 1024 * 1024, signal, ...rest } = options;
+  const { timeoutMs = 60_000, mostBytes = 16 * 1024 * 1024, mergesErrors, signal, ...rest } = options;
   return new Promise((resolve, reject) => {
     signal?.throwIfAborted();
     const pipe = mostBytes === 0 ? 'ignore' : 'pipe';
@@ -37,11 +39,13 @@ export function runCommand(program: string, words: readonly string[], options: C
     };
     const timer = setTimeout(kill, Math.min(timeoutMs, 2 ** 31 - 1));
     signal?.addEventListener('abort', kill);
-    child.stdout?.on('data', (chunk: Buffer) => {
+    const collect = (chunk: Buffer): void => {
       bytes += chunk.length;
       if (bytes > mostBytes) kill();
       else chunks.push(chunk);
-    });
+    };
+    child.stdout?.on('data', collect);
+    if (mergesErrors) child.stderr?.on('data', collect);
     child.stderr?.on('data', (chunk: Buffer) => {
       errors = `${errors}${chunk}`.slice(-2_000);
     });

@@ -1,0 +1,89 @@
+import { execFile } from 'node:child_process';
+import { copyFileSync, mkdirSync, mkdtempSync, symlinkSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { promisify } from 'node:util';
+import { findProgram } from '../lib/agent/drivers/process.ts';
+import { shellWord } from '../lib/shell.ts';
+import { GuardedProcess } from '../local/guarded-process.ts';
+
+const run = promisify(execFile);
+
+/** An image of BusyBox that is made on the spot. Its registry is the daemon's own loopback, so no pull leaves the machine. */
+export const IMAGE = '127.0.0.1:9/busybox:local';
+
+const START_MS = 30_000;
+
+export interface Dockerd {
+  /** A docker command that talks to this daemon, whatever the environment says. It will do as an agent's `runtime`. */
+  readonly command: string;
+  readonly version: string;
+  /** Ends the daemon with all its containers, and removes its files. */
+  stop(): Promise<void>;
+}
+
+/** Thrown if this machine lacks a program or a right that a daemon needs. */
+export class NoDockerdError extends Error {
+  override readonly name = 'NoDockerdError';
+}
+
+/** Runs a docker command, and answers its output. */
+export async function docker(command: string, ...words: string[]): Promise<string> {
+  return (await run(command, words)).stdout.trim();
+}
+
+/**
+ * Starts a dockerd with its own socket, data, network, processes and `/run`, so that it touches no Docker of the machine.
+ * It ends when this process ends. Needs root.
+ */
+export async function startDockerd(): Promise<Dockerd> {
+  const path = `${process.env.PATH}:/usr/sbin:/sbin`;
+  const missing = ['dockerd', 'containerd', 'docker', 'busybox', 'unshare', 'ip'].filter((name) => !findProgram(name, path));
+  if (missing.length > 0) {
+    throw new NoDockerdError(`${missing.join(', ')} (Debian: apt-get install docker.io containerd busybox-static iproute2)`);
+  }
+  const dir = mkdtempSync(join(tmpdir(), 'berth-dockerd-'));
+  const [command, config, host] = [join(dir, 'docker'), join(dir, 'daemon.json'), `unix://${dir}/docker.sock`];
+  const client = [findProgram('docker', path) as string, `--config=${dir}/client`, `--host=${host}`];
+  writeFileSync(command, `#!/bin/sh\nunset DOCKER_CONTEXT\nexec ${client.map(shellWord).join(' ')} "$@"\n`, { mode: 0o700 });
+  const settings = { hosts: [host], 'data-root': `${dir}/data`, iptables: false, 'log-level': 'warn' };
+  writeFileSync(config, JSON.stringify(settings));
+  // The shell stays as the first process, which collects those that lose their parent.
+  const inside = `mount -t tmpfs run /run && { [ ! -d /etc/docker ] || mount -t tmpfs etc /etc/docker; } &&
+    ip link set lo up && dockerd --config-file "$0"; exit`;
+  const apart = ['unshare', '--net', '--mount', '--pid', '--mount-proc', '--fork', '--kill-child'];
+  const daemon = new GuardedProcess(dir, ['env', `PATH=${path}`, ...apart, 'sh', '-c', inside, config]);
+  let hasEnded = false;
+  void daemon.endedByItself().then(() => {
+    hasEnded = true;
+  });
+  try {
+    for (const deadline = performance.now() + START_MS; !hasEnded && performance.now() < deadline; await sleep(100)) {
+      const version = await docker(command, 'version', '--format={{.Server.Version}}').catch(() => undefined);
+      if (version === undefined) continue;
+      await importImage(command, dir, findProgram('busybox', path) as string);
+      return { command, version, stop: () => daemon.stop() };
+    }
+    throw new NoDockerdError(`dockerd that starts (${daemon.output.split('\n').at(-1) || 'it does not answer'})`);
+  } catch (error) {
+    await daemon.stop();
+    throw error;
+  }
+}
+
+async function importImage(command: string, dir: string, busybox: string): Promise<void> {
+  const isDynamic = await run('ldd', [busybox]).then(
+    () => true,
+    () => false,
+  );
+  if (isDynamic) throw new NoDockerdError('static BusyBox (Debian: apt-get install busybox-static)');
+  const root = join(dir, 'image');
+  for (const folder of ['bin', 'tmp']) mkdirSync(join(root, folder), { recursive: true });
+  copyFileSync(busybox, join(root, 'bin/busybox'));
+  for (const name of (await run(busybox, ['--list'])).stdout.split('\n')) {
+    if (name && name !== 'busybox') symlinkSync('busybox', join(root, 'bin', name));
+  }
+  await run('tar', ['-cf', `${root}.tar`, '-C', root, '.']);
+  await docker(command, 'import', `${root}.tar`, IMAGE);
+}

@@ -1,0 +1,102 @@
+import { statSync } from 'node:fs';
+import { homedir, hostname } from 'node:os';
+import { join } from 'node:path';
+import { findProgram } from '../agent/drivers/process.ts';
+import { logsOf, slotsIn } from '../agent/logs.ts';
+import { type AgentOptions, runAgent } from '../agent/run-agent.ts';
+import { connect } from '../client/index.ts';
+import { QUEUE_ENV, TABLES } from '../store/tables.ts';
+import type { Cli, CommonOptions } from './context.ts';
+import { clientEnvironment, connectable } from './environment.ts';
+import { BadInputError, type Io, NotThereError } from './io.ts';
+
+type Passed = 'address' | 'capacity' | 'runtime' | 'allowProcesses' | 'secretsDir' | 'secretCommand';
+
+interface ServeOptions extends CommonOptions, Pick<AgentOptions, Passed | 'endTasks' | 'endWhenRemoved'> {
+  readonly pool?: string;
+  readonly node?: string;
+  readonly stateDir?: string;
+  readonly label?: Record<string, string>;
+  readonly allowMount?: readonly string[];
+}
+
+const ENDING_SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
+
+/** Runs `berth agent`. Unlike other commands it waits for ever for a service that does not answer. */
+export async function serveAsAgent({ io }: Cli, options: ServeOptions): Promise<void> {
+  const { pool, node = hostname(), runtime = 'auto', allowMount = [], secretsDir } = options;
+  if (pool === undefined) throw new BadInputError('the pool is missing: name it, as in berth agent --pool prod');
+  for (const dir of allowMount) expectDirectory('--allow-mount', dir);
+  if (secretsDir !== undefined) expectDirectory('--secrets-dir', secretsDir);
+  if (runtime !== 'auto' && runtime !== 'none' && !findProgram(runtime, io.env.PATH)) {
+    throw new BadInputError(`--runtime ${runtime}: there is no such program; name docker, podman or none`);
+  }
+  const stateDir = options.stateDir ?? defaultStateDir(io);
+  const berth = connect({ env: await agentEnvironment(io, options.prefix) });
+  const ended = new AbortController();
+  const end = (): void => ended.abort();
+  for (const signal of ENDING_SIGNALS) process.on(signal, end);
+  const print = (line: string): string => `${options.json ? JSON.stringify({ message: line }) : line}\n`;
+  try {
+    await runAgent({
+      ...options,
+      berth,
+      pool,
+      node,
+      stateDir,
+      runtime,
+      labels: options.label,
+      allowMounts: allowMount,
+      signal: ended.signal,
+      log: (line) => io.out(print(line)),
+      warn: (line) => io.err(`berth: ${line}\n`),
+      onRegistered: (drivers) =>
+        io.out(print(`node ${node} of pool ${pool} runs ${drivers.join(' and ') || 'no'} tasks; its state is in ${stateDir}`)),
+    });
+  } finally {
+    for (const signal of ENDING_SIGNALS) process.off(signal, end);
+    berth.close();
+  }
+}
+
+/** Runs `berth agent logs`. */
+export function showLogs(
+  cli: Cli,
+  slot: string,
+  options: CommonOptions & { readonly stateDir?: string; readonly tail: number },
+): Promise<void> {
+  return cli.runOffline(options, async ({ io, print }) => {
+    const stateDir = options.stateDir ?? defaultStateDir(io);
+    const tasks = await logsOf(stateDir, slot, options.tail);
+    if (tasks.length === 0) {
+      const slots = slotsIn(stateDir);
+      const advice = slots.length > 0 ? `it has ${slots.join(', ')}` : "run this on the task's node, with its agent's --state-dir";
+      throw new NotThereError(`${stateDir} has no task of the slot ${slot}: ${advice}`);
+    }
+    const texts = tasks.map(({ taskId, state, message, output }) =>
+      `== task ${taskId}: ${state}${message ? `, ${message}` : ''}\n${output}`.replace(/\n$/, ''),
+    );
+    print({ slot, tasks }, () => texts.join('\n'));
+    return undefined;
+  });
+}
+
+function defaultStateDir({ env }: Io): string {
+  if (process.getuid?.() === 0) return '/var/lib/berth';
+  return join(env.XDG_STATE_HOME || join(homedir(), '.local', 'state'), 'berth');
+}
+
+function expectDirectory(option: string, dir: string): void {
+  if (statSync(dir, { throwIfNoEntry: false })?.isDirectory()) return;
+  throw new BadInputError(`${option} ${dir}: there is no such directory; make it first`);
+}
+
+/** An agent needs fewer variables than an operator. */
+async function agentEnvironment({ env }: Io, prefix: string | undefined): Promise<Io['env']> {
+  if (prefix !== undefined) return clientEnvironment(env, prefix, ['reports'], { observe: () => undefined });
+  const missing = [TABLES.nodes.env, TABLES.tasks.env, TABLES.pools.env, QUEUE_ENV.reports].filter((name) => !env[name]);
+  if (missing.length === 0) return connectable(env);
+  throw new BadInputError(
+    `${missing.join(', ')} ${missing.length === 1 ? 'is' : 'are'} not set: set the variables that berth env --agent prints`,
+  );
+}

@@ -1,0 +1,267 @@
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { existsSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { Readable } from 'node:stream';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { logsOf } from '../../lib/agent/logs.ts';
+import { AGENT } from '../../lib/agent/options.ts';
+import { readRecords, taskDir } from '../../lib/agent/state.ts';
+import { run } from '../../lib/cli/program.ts';
+import { type AgentBed, runs, startAgentBed, until } from './bed.ts';
+
+let bed: AgentBed;
+beforeAll(async () => {
+  bed = await startAgentBed();
+});
+afterAll(() => bed.stop());
+
+const shell = (line: string, rest = {}) => ({ driver: 'process' as const, command: ['sh', '-c', line], ...rest });
+const outputOf = async (stateDir: string, slot = 'web#1') => (await logsOf(stateDir, slot, 100)).at(-1)?.output;
+
+async function command(...words: string[]) {
+  const printed = { out: '', err: '' };
+  const [out, err] = (['out', 'err'] as const).map((to) => (text: string) => {
+    printed[to] += text;
+  });
+  return { status: await run(words, { out: out!, err: err!, input: Readable.from([]), env: bed.env }), ...printed };
+}
+
+// These tests mostly wait, each in a pool of its own.
+describe.concurrent('an agent with processes', () => {
+  it('registers its machine, without the label of a runtime that does not answer', async (test) => {
+    const node = await bed.newNode({ runtime: 'false', address: '127.0.0.2', capacity: { gpu: 2 } }, test);
+    node.start({ labels: { rack: 'r1' } });
+    await until(node.account).toMatchObject({ capacity: { gpu: 2, cpu: expect.any(Number) } });
+    const { profile } = await bed.berth.node(node.pool, 'n1');
+    expect(JSON.stringify(profile?.addresses)).toContain('127.0.0.2');
+    expect(profile?.labels).toEqual({
+      rack: 'r1',
+      'berth.driver.process': 'true',
+      'node.role': 'worker',
+      'node.hostname': expect.any(String),
+      'node.platform.os': process.platform,
+      'node.platform.arch': expect.any(String),
+    });
+    expect(node.lines).toEqual([]);
+  });
+
+  it('reports how tasks end, and gives them nothing of its own environment', async (test) => {
+    const node = await bed.newNode({ address: '127.0.0.2' }, test);
+    node.start();
+    const environment = { SLOT: '{{.Service.Name}} {{ .Task.Slot }} {{.Other}}', 'odd.name': 'two\nlines' };
+    await node.place('a', { driver: 'process', command: ['env'], environment });
+    await node.place('b', `sleep 600 & echo $! > ${node.dir}/child; exit 7`);
+    await node.reaches('a', 'complete');
+    await node.reaches('b', 'failed', 'exit status 7');
+    const output = await outputOf(node.stateDir);
+    for (const line of ['SLOT=web 1 {{.Other}}', 'odd.name=two\nlines', 'BERTH_ADDRESS=127.0.0.2']) {
+      expect(output).toContain(`${line}\n`);
+    }
+    expect(output).not.toContain('AWS_');
+    expect(runs(Number(readFileSync(`${node.dir}/child`, 'utf8')))).toBe(false);
+  });
+
+  it('rejects what it cannot run, after the start delay', async (test) => {
+    const node = await bed.newNode({}, test);
+    const first = node.start({ allowProcesses: false });
+    await node.place('shell', node.notePid);
+    await node.reaches('shell', 'rejected', expect.stringContaining('--allow-processes'));
+    await first.stop();
+    node.start();
+    const cases = {
+      'is not found': { driver: 'process' as const, command: ['no-such-program'] },
+      'cannot have limits': shell(node.notePid, { limits: { memory: 10 } }),
+      'has no secret': shell(node.notePid, { secrets: [{ name: 'key', target: '/key' }] }),
+      'is no name of a secret': shell(node.notePid, { secrets: [{ name: '../key', target: '/key' }] }),
+      'runs no containers': { image: 'nginx' },
+    };
+    for (const [at, [reason, template]] of Object.entries(cases).entries()) {
+      await node.place(`t${at}`, template, { delaySeconds: at === 0 ? 2 : 0 });
+      await node.reaches(`t${at}`, 'rejected', expect.stringContaining(reason));
+    }
+    const delayed = await node.task('t0');
+    expect(delayed!.appliedAt - delayed!.createdAt).toBeGreaterThanOrEqual(2000);
+    expect(node.pids()).toEqual([]);
+  });
+
+  it('starts a ready task only when it is wanted and a stopping one has given up its port', async (test) => {
+    const node = await bed.newNode({}, test);
+    node.start();
+    const ports = [{ published: 8080, target: 8080 }];
+    await node.place('old', shell(`trap '' TERM; ${node.notePid}; exec sleep 600`, { ports, stopGraceSeconds: 2 }));
+    await until(node.pids).toHaveLength(1);
+    const next = shell(`! kill -0 ${node.pids()[0]}`, { ports });
+    await node.place('new', next, { desiredState: 'ready' });
+    await until(() => readRecords(node.stateDir).filter(({ template }) => template)).toHaveLength(2);
+    await node.stop('old');
+    await node.place('new', next, { desiredState: 'running' });
+    await node.reaches('old', 'shutdown');
+    await until(async () => (await node.task('new'))?.released).toBe(true);
+    await node.reaches('new', 'complete');
+  });
+
+  it('takes a task over after a restart, and then leaves no process of it', async (test) => {
+    const node = await bed.newNode({}, test);
+    const first = node.start();
+    await node.place('a', `trap 'exit 0' TERM; ${node.notePid}; sh -c '${node.notePid}; exec sleep 600' & wait`);
+    await node.reaches('a', 'running');
+    await until(node.pids).toHaveLength(2);
+    await first.stop();
+    expect(node.pids().filter(runs)).toHaveLength(2);
+    node.start();
+    await node.stop('a');
+    await node.reaches('a', 'shutdown');
+    expect(node.pids().map(runs)).toEqual([false, false]);
+  });
+
+  it("sends no signal to another process that has a task's pid", async (test) => {
+    const node = await bed.newNode({}, test);
+    const first = node.start();
+    await node.place('a', `${node.notePid}; exec sleep 600`);
+    await node.reaches('a', 'running');
+    await first.stop();
+    const file = join(taskDir(node.stateDir, readRecords(node.stateDir)[0]!.name), 'pid');
+    const { wrapper, main } = JSON.parse(readFileSync(file, 'utf8'));
+    process.kill(-wrapper.pid, 'SIGKILL');
+    const other = spawn('sleep', ['600'], { detached: true });
+    writeFileSync(file, JSON.stringify({ wrapper: { ...wrapper, pid: other.pid }, main: { ...main, pid: other.pid } }));
+    await node.stop('a');
+    node.start();
+    await node.reaches('a', 'shutdown');
+    other.kill('SIGUSR1');
+    expect(other.signalCode ?? (await once(other, 'exit'))[1]).toBe('SIGUSR1');
+  });
+
+  it('keeps tasks and their ends through an outage, and repeats a report that is lost', async (test) => {
+    const node = await bed.newNode({}, test);
+    let isAway = false;
+    const unlessAway = <A extends unknown[], T>(call: (...args: A) => Promise<T>) => (...args: A) =>
+      isAway ? Promise.reject(new Error('no route')) : call(...args);
+    node.start({ berth: { ...bed.berth, tasksOf: unlessAway(bed.berth.tasksOf), report: unlessAway(bed.berth.report) } });
+    await node.place('long', `${node.notePid}; exec sleep 600`);
+    await node.place('job', `until [ -e ${node.dir}/go ]; do sleep 0.1; done`);
+    await Promise.all([node.reaches('long', 'running'), node.reaches('job', 'running')]);
+    isAway = true;
+    writeFileSync(`${node.dir}/go`, '');
+    await until(() => node.lines).toContain('cannot send reports, trying again: no route');
+    const lost = node.holdReports();
+    isAway = false;
+    await until(() => lost.messages).toHaveLength(1);
+    lost.messages.length = 0;
+    await lost.release();
+    await node.reaches('job', 'complete');
+    expect(node.pids().map(runs)).toEqual([true]);
+  });
+
+  it('registers again when its node is removed, and stops the orphans', async (test) => {
+    const node = await bed.newNode({}, test);
+    node.start();
+    await node.place('a', `${node.notePid}; exec sleep 600`);
+    await node.reaches('a', 'running');
+    await bed.berth.removeNode(node.pool, 'n1', { force: true });
+    await until(node.account).toMatchObject({ status: 'ready' });
+    await until(() => node.pids().map(runs)).toEqual([false]);
+  });
+
+  it('reports running after the first good health check, and fails the task after bad ones', async (test) => {
+    const node = await bed.newNode({}, test);
+    node.start();
+    const file = (name: string) => `${node.dir}/${name}`;
+    const command = ['sh', '-c', `test -e ${file('up')} -a ! -e ${file('ill')}`];
+    const healthcheck = { command, intervalSeconds: 0.2, startPeriodSeconds: 600, retries: 2 };
+    await node.place('a', shell(`${node.notePid}; exec sleep 600`, { healthcheck }));
+    await node.reaches('a', 'starting');
+    writeFileSync(file('up'), '');
+    await node.reaches('a', 'running');
+    writeFileSync(file('ill'), '');
+    await node.reaches('a', 'failed', 'its health check has failed 2 times');
+    expect(node.pids().map(runs)).toEqual([false]);
+  });
+
+  it.runIf(process.platform === 'linux')('lets no secret into a table, message, argument, log or its state', async (test) => {
+    const node = await bed.newNode({}, test);
+    const secretsDir = join(node.dir, 'secrets');
+    mkdirSync(secretsDir);
+    writeFileSync(join(secretsDir, 'a'), 'hidden-1');
+    writeFileSync(join(node.dir, 'b'), 'hidden-2');
+    node.start({ secretsDir, secretCommand: `cat ${node.dir}/b; cat ${node.dir}/b >&2; test "$1" = b` });
+    await until(node.account).toBeDefined();
+    const reports = node.holdReports();
+    const secrets = (...names: string[]) => names.map((name) => ({ name, target: `/run/secrets/${name}` }));
+    const line = `cat $BERTH_SECRETS_DIR/* $BERTH_CONFIGS_DIR/c > ${node.dir}/got; echo $BERTH_SECRETS_DIR; ${node.notePid}; exec sleep 600`;
+    await node.place('a', shell(line, { secrets: secrets('a', 'b'), configs: [{ target: '/etc/c', content: '!' }] }));
+    await node.place('b', shell('true', { secrets: secrets('c') }));
+    await until(() => `${node.pids().length} ${reports.messages.map(({ body }) => body)}`).toMatch(/^1 .*rejected/);
+    await reports.release();
+    expect(readFileSync(`${node.dir}/got`, 'utf8')).toBe('hidden-1hidden-2!');
+    const [record] = readRecords(node.stateDir).filter(({ task }) => task.taskId === 'a');
+    const { wrapper } = JSON.parse(readFileSync(join(taskDir(node.stateDir, record!.name), 'pid'), 'utf8'));
+    const files = [
+      ...readdirSync(node.stateDir, { recursive: true, encoding: 'utf8' }).map((file) => join(node.stateDir, file)),
+      ...['cmdline', 'environ'].map((file) => `/proc/${wrapper.pid}/${file}`),
+    ].filter((file) => !file.endsWith('.new') && statSync(file).isFile());
+    const tasks = await bed.berth.tasksByService(node.pool, 'web');
+    const texts = files.map((file) => readFileSync(file, 'utf8'));
+    expect(JSON.stringify([tasks, reports.messages, node.lines, texts])).not.toContain('hidden');
+    const memory = (await outputOf(node.stateDir))!.trim();
+    expect([memory.startsWith('/dev/shm/'), existsSync(memory)]).toEqual([true, true]);
+    await node.stop('a');
+    await until(() => existsSync(memory)).toBe(false);
+  });
+
+  it('keeps two files of a log, and shows the last five tasks of a slot', async (test) => {
+    const node = await bed.newNode({}, test);
+    node.start();
+    for (const id of [1, 2, 3, 4, 5, 6]) {
+      await node.place(`t${id}`, `echo first; echo last of ${id} >&2`, { slot: 1 });
+      await node.reaches(`t${id}`, 'complete');
+    }
+    await until(() => readRecords(node.stateDir)).toHaveLength(5);
+    const { out } = await command('agent', 'logs', 'web#1', '--state-dir', node.stateDir, '--tail', '1');
+    expect(out).toBe([2, 3, 4, 5, 6].map((id) => `== task t${id}: complete, exit status 0\nlast of ${id}\n`).join(''));
+    expect(await command('agent', 'logs', 'web', '--state-dir', node.stateDir)).toMatchObject({
+      status: 1,
+      err: expect.stringContaining('it has web#1'),
+    });
+    await node.place('loud', `head -c ${AGENT.logBytes + 5} /dev/zero; exec sleep 600`);
+    await node.reaches('loud', 'running');
+    const { name } = readRecords(node.stateDir).find(({ task }) => task.taskId === 'loud')!;
+    const sizeOf = (file: string) => statSync(join(taskDir(node.stateDir, name), file), { throwIfNoEntry: false })?.size;
+    await until(() => [sizeOf('log.1'), sizeOf('log')! <= 5]).toEqual([AGENT.logBytes, true]);
+  });
+
+  it('shares its state directory with no other agent and no other node', async (test) => {
+    const node = await bed.newNode({}, test);
+    const first = node.start();
+    await node.place('a', 'exec sleep 600');
+    await node.reaches('a', 'running');
+    await expect(node.start().done).rejects.toThrow(`another agent (pid ${process.pid})`);
+    await first.stop();
+    await expect(node.start({ node: 'n2' }).done).rejects.toThrow('has tasks of node n1');
+  });
+
+  it('ends its tasks with itself if it is told to', async (test) => {
+    const node = await bed.newNode({}, test);
+    const agent = node.start({ endTasks: true });
+    await node.place('a', `${node.notePid}; exec sleep 600`);
+    await until(node.pids).toHaveLength(1);
+    await agent.stop();
+    expect(node.pids().map(runs)).toEqual([false]);
+    await node.reaches('a', 'shutdown', 'the agent was stopped');
+    await until(node.account).toMatchObject({ status: 'down' });
+  });
+});
+
+it.each([
+  ['', 'the pool is missing'],
+  ['--pool p --label rack', 'NAME=VALUE is expected'],
+  ['--pool p --capacity gpu=many', 'A whole number is expected'],
+  ['--pool p --address nowhere', 'an IPv4 or IPv6 address'],
+  ['--pool p --allow-mount /no/such', 'there is no such directory'],
+  ['--pool p --runtime no-such', 'there is no such program'],
+  ['--prefix a/b --pool p', '--prefix a/b: expected'],
+])('berth agent %s says: %s', async (words, problem) => {
+  const { status, err } = await command('agent', ...words.split(' ').filter(Boolean));
+  expect([status, err]).toEqual([2, expect.stringContaining(problem)]);
+});

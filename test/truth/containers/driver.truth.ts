@@ -1,0 +1,133 @@
+import { mkdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { docker, IMAGE } from '../../../bench/dockerd.ts';
+import { logsOf } from '../../../lib/agent/logs.ts';
+import { readRecords } from '../../../lib/agent/state.ts';
+import { type AgentBed, startAgentBed, until } from '../../agent/bed.ts';
+
+const runtime = process.env.TRUTH_DOCKER as string;
+
+let bed: AgentBed;
+beforeAll(async () => {
+  bed = await startAgentBed();
+});
+afterAll(() => bed.stop());
+
+const shell = (line: string, rest = {}) => ({ image: IMAGE, command: ['sh', '-c', line], stopGraceSeconds: 1, ...rest });
+const SERVE = 'echo hello > /tmp/index.html; exec httpd -f -p 80 -h /tmp';
+const outputOf = async (stateDir: string, slot: string) => (await logsOf(stateDir, slot, 100)).at(-1)?.output;
+const nameOf = (stateDir: string, id: string) => readRecords(stateDir).find(({ task }) => task.taskId === id)!.name;
+const inspect = async (name: string) => JSON.parse(await docker(runtime, 'inspect', name))[0];
+
+describe.concurrent('the container driver', () => {
+  it('gives a container all that its template says', async (test) => {
+    const node = await bed.newNode({ runtime }, test);
+    const shared = join(node.dir, 'a,"b"');
+    mkdirSync(shared);
+    writeFileSync(join(shared, 'file'), 'bound ');
+    writeFileSync(join(node.dir, 'key'), 'hidden');
+    node.start({ secretsDir: node.dir, allowMounts: [shared] });
+    const line = 'cat /in/file /etc/c; wc -c < /run/secrets/key; echo "$ONE|$TWO|$(hostname)|$(id -u)|$PWD"; touch /x || exit 3';
+    await node.place('a', {
+      image: IMAGE,
+      entrypoint: ['sh', '-c'],
+      command: [`exec 2>/dev/null; ${line}`],
+      environment: { ONE: ' "a" #b', TWO: 'two\nlines', DOCKER_HOST: 'nowhere' },
+      ...{ hostname: 'h{{.Task.Slot}}', user: '7', workingDir: '/bin', readOnly: true, capDrop: ['ALL'] },
+      mounts: [
+        { type: 'bind', source: shared, target: '/in', readOnly: true },
+        { type: 'volume', source: 'data-{{.Task.Slot}}', target: '/data' },
+        { type: 'tmpfs', target: '/tmp', size: 65_536 },
+      ],
+      configs: [{ target: '/etc/c', content: 'config ' }],
+      secrets: [{ name: 'key', target: '/run/secrets/key' }],
+      limits: { cpu: 500, memory: 32, pids: 50 },
+    });
+    await node.reaches('a', 'failed', 'exit status 3');
+    expect(await outputOf(node.stateDir, 'web#1')).toBe('bound config 6\n "a" #b|two\nlines|h1|7|/bin\n');
+    const container = await inspect(nameOf(node.stateDir, 'a'));
+    expect(container.HostConfig).toMatchObject({
+      ...{ Memory: 32 * 2 ** 20, NanoCpus: 5e8, PidsLimit: 50, CapDrop: ['ALL'], ReadonlyRootfs: true },
+      LogConfig: { Config: { 'max-file': '2' } },
+    });
+    expect(container.Mounts).toContainEqual(expect.objectContaining({ Name: 'data-1' }));
+    expect(JSON.stringify(container)).not.toContain('hidden');
+    expect((await bed.berth.node(node.pool, 'n1')).profile?.labels).toMatchObject({ 'berth.driver.container': 'true' });
+  });
+
+  it('publishes on its address, resolves aliases, and rejects a port that is taken', async (test) => {
+    const node = await bed.newNode({ runtime, address: '127.0.0.2' }, test);
+    node.start();
+    // The ports are those of the daemon's own network.
+    const ports = [{ published: 8080, target: 80 }];
+    const networks = [{ name: 'front' }, { name: 'back', aliases: ['api'] }];
+    const healthcheck = { command: ['wget', '-qO-', 'http://127.0.0.1'] };
+    await node.place('server', shell(SERVE, { ports, networks, healthcheck }));
+    await node.reaches('server', 'running');
+    const get = (ip: string) => docker(runtime, 'run', '--rm', '--network=host', IMAGE, 'wget', '-qO-', `http://${ip}:8080`);
+    expect(await get('127.0.0.2')).toBe('hello');
+    await expect(get('127.0.0.3')).rejects.toThrow('refused');
+    await node.place('client', shell('wget -qO- http://api', { networks: [{ name: 'back' }] }));
+    await node.place('second', shell(SERVE, { ports }));
+    await node.reaches('client', 'complete');
+    await node.reaches('second', 'rejected', expect.stringContaining('already allocated'));
+  });
+
+  it('rejects a missing image, a mount that is not allowed and the network of the machine', async (test) => {
+    const node = await bed.newNode({ runtime }, test);
+    mkdirSync(join(node.dir, 'allowed'));
+    symlinkSync(node.dir, join(node.dir, 'allowed/link'));
+    node.start({ allowMounts: [join(node.dir, 'allowed')] });
+    await node.place('image', { image: '127.0.0.1:9/missing' });
+    await node.place('mount', shell('true', { mounts: [{ type: 'bind', source: `${node.dir}/allowed/link`, target: '/in' }] }));
+    await node.place('network', shell('true', { networks: [{ name: 'host' }] }));
+    await node.reaches('image', 'rejected', expect.stringContaining('127.0.0.1:9'));
+    await node.reaches('mount', 'rejected', expect.stringContaining('--allow-mount'));
+    await node.reaches('network', 'rejected', expect.stringContaining('no name of a bridge'));
+  });
+
+  it('kills a container that is unhealthy or ignores its signal', async (test) => {
+    const node = await bed.newNode({ runtime }, test);
+    node.start();
+    await node.place('ill', shell('sleep 600', { healthcheck: { command: ['false'], intervalSeconds: 0.5, retries: 2 } }));
+    await node.place('deaf', shell('exec sleep 600'));
+    await node.reaches('deaf', 'running');
+    await node.stop('deaf');
+    await Promise.all([node.reaches('ill', 'failed', expect.stringContaining('health')), node.reaches('deaf', 'shutdown')]);
+    for (const id of ['ill', 'deaf']) expect((await inspect(nameOf(node.stateDir, id))).State.ExitCode).toBe(137);
+  });
+
+  it('adopts by name, also without its state, and starts no container again', async (test) => {
+    const node = await bed.newNode({ runtime }, test);
+    const first = node.start();
+    const ids = ['stays', 'exits', 'vanishes'];
+    for (const id of ids) await node.place(id, shell('echo started; exec sleep 600'));
+    for (const id of ids) await node.reaches(id, 'running');
+    await first.stop();
+    await docker(runtime, 'kill', nameOf(node.stateDir, 'exits'));
+    await docker(runtime, 'rm', '--force', nameOf(node.stateDir, 'vanishes'));
+    rmSync(node.stateDir, { recursive: true });
+    node.start();
+    await node.reaches('exits', 'failed', 'exit status 137');
+    await node.reaches('vanishes', 'shutdown', expect.stringContaining('vanished'));
+    for (const slot of ['web#1', 'web#2']) await until(() => outputOf(node.stateDir, slot)).toBe('started\n');
+    expect((await inspect(nameOf(node.stateDir, 'stays'))).State.Running).toBe(true);
+  });
+
+  it('concludes nothing while the runtime does not answer', async (test) => {
+    const node = await bed.newNode({ runtime }, test);
+    const [flaky, away] = [join(node.dir, 'docker'), join(node.dir, 'away')];
+    writeFileSync(flaky, `#!/bin/sh\n[ -e ${away} ] && echo away >&2 && exit 1\nexec ${runtime} "$@"\n`, { mode: 0o700 });
+    node.start({ runtime: flaky });
+    const healthcheck = { command: ['true'], intervalSeconds: 0.5, retries: 1 };
+    await node.place('a', shell('exec sleep 600', { healthcheck }));
+    await node.reaches('a', 'running');
+    writeFileSync(away, '');
+    await node.place('b', shell('true'));
+    await until(() => node.lines).toContain('cannot look at each container, trying again: away');
+    rmSync(away);
+    await node.reaches('b', 'complete');
+    expect(await node.task('a')).toMatchObject({ state: 'running' });
+  });
+});

@@ -39,14 +39,20 @@ export async function docker(command: string, ...words: string[]): Promise<strin
  */
 export async function startDockerd(): Promise<Dockerd> {
   const path = `${process.env.PATH}:/usr/sbin:/sbin`;
-  const missing = ['dockerd', 'containerd', 'docker', 'busybox', 'unshare', 'ip'].filter((name) => !findProgram(name, path));
+  const missing = ['dockerd', 'containerd', 'docker', 'busybox', 'unshare', 'ip'].filter(
+    (name) => !findProgram(name, path),
+  );
   if (missing.length > 0) {
-    throw new NoDockerdError(`${missing.join(', ')} (Debian: apt-get install docker.io containerd busybox-static iproute2)`);
+    throw new NoDockerdError(
+      `${missing.join(', ')} (Debian: apt-get install docker.io containerd busybox-static iproute2)`,
+    );
   }
   const dir = mkdtempSync(join(tmpdir(), 'berth-dockerd-'));
   const [command, config, host] = [join(dir, 'docker'), join(dir, 'daemon.json'), `unix://${dir}/docker.sock`];
   const client = [findProgram('docker', path) as string, `--config=${dir}/client`, `--host=${host}`];
-  writeFileSync(command, `#!/bin/sh\nunset DOCKER_CONTEXT\nexec ${client.map(shellWord).join(' ')} "$@"\n`, { mode: 0o700 });
+  writeFileSync(command, `#!/bin/sh\nunset DOCKER_CONTEXT\nexec ${client.map(shellWord).join(' ')} "$@"\n`, {
+    mode: 0o700,
+  });
   const settings = { hosts: [host], 'data-root': `${dir}/data`, iptables: false, 'log-level': 'warn' };
   writeFileSync(config, JSON.stringify(settings));
   // The shell stays as the first process, which collects those that lose their parent.

@@ -27,12 +27,21 @@ export function logsOf(stateDir: string, slot: string, lines: number): Promise<T
   const logs = records.slice(0, AGENT.keptOfSlot).map(async (record) => {
     const report = reportOf(record);
     const output = await outputOf(stateDir, record, lines).catch((error) => `(no log: ${reasonOf(error)})\n`);
-    return { taskId: record.task.taskId, state: report?.state ?? 'waiting', message: report?.message ?? undefined, output };
+    return {
+      taskId: record.task.taskId,
+      state: report?.state ?? 'waiting',
+      message: report?.message ?? undefined,
+      output,
+    };
   });
   return Promise.all(logs.reverse());
 }
 
-async function outputOf(stateDir: string, { name, template, startedAt, end }: TaskRecord, lines: number): Promise<string> {
+async function outputOf(
+  stateDir: string,
+  { name, template, startedAt, end }: TaskRecord,
+  lines: number,
+): Promise<string> {
   const hasExited = end?.state === 'complete' || end?.state === 'failed';
   if ((startedAt === undefined && !hasExited) || lines === 0) return '';
   if (template?.driver === 'container') {
@@ -42,7 +51,10 @@ async function outputOf(stateDir: string, { name, template, startedAt, end }: Ta
     return `${(await runCommand(runtime, ['logs', `--tail=${lines}`, name], limits)).output}`;
   }
   const text = (await Promise.all(logFilesOf(stateDir, name).map(endOfFile))).join('');
-  return text.split(/(?<=\n)/).slice(-lines).join('');
+  return text
+    .split(/(?<=\n)/)
+    .slice(-lines)
+    .join('');
 }
 
 /** A log grows without a bound while no agent runs. */

@@ -17,7 +17,10 @@ export function agentCommands(cli: Cli): Command {
     .option('--pool <name>', 'the pool of the node (required)')
     .option('--node <id>', 'the id of the node (default: the name of the host)')
     .option('--state-dir <dir>', STATE_DIR)
-    .option('--address <ip>', "the node's address, on which alone containers then publish (default: the machine's first)")
+    .option(
+      '--address <ip>',
+      "the node's address, on which alone containers then publish (default: the machine's first)",
+    )
     .addOption(pairsOption('--label <name=value>', 'a label of the node; may be repeated', String))
     .addOption(
       pairsOption(

@@ -51,7 +51,11 @@ export async function serveAsAgent({ io }: Cli, options: ServeOptions): Promise<
       log: (line) => io.out(print(line)),
       warn: (line) => io.err(`berth: ${line}\n`),
       onRegistered: (drivers) =>
-        io.out(print(`node ${node} of pool ${pool} runs ${drivers.join(' and ') || 'no'} tasks; its state is in ${stateDir}`)),
+        io.out(
+          print(
+            `node ${node} of pool ${pool} runs ${drivers.join(' and ') || 'no'} tasks; its state is in ${stateDir}`,
+          ),
+        ),
     });
   } finally {
     for (const signal of ENDING_SIGNALS) process.off(signal, end);
@@ -70,7 +74,8 @@ export function showLogs(
     const tasks = await logsOf(stateDir, slot, options.tail);
     if (tasks.length === 0) {
       const slots = slotsIn(stateDir);
-      const advice = slots.length > 0 ? `it has ${slots.join(', ')}` : "run this on the task's node, with its agent's --state-dir";
+      const advice =
+        slots.length > 0 ? `it has ${slots.join(', ')}` : "run this on the task's node, with its agent's --state-dir";
       throw new NotThereError(`${stateDir} has no task of the slot ${slot}: ${advice}`);
     }
     const texts = tasks.map(({ taskId, state, message, output }) =>
@@ -94,7 +99,9 @@ function expectDirectory(option: string, dir: string): void {
 /** An agent needs fewer variables than an operator. */
 async function agentEnvironment({ env }: Io, prefix: string | undefined): Promise<Io['env']> {
   if (prefix !== undefined) return clientEnvironment(env, prefix, ['reports'], { observe: () => undefined });
-  const missing = [TABLES.nodes.env, TABLES.tasks.env, TABLES.pools.env, QUEUE_ENV.reports].filter((name) => !env[name]);
+  const missing = [TABLES.nodes.env, TABLES.tasks.env, TABLES.pools.env, QUEUE_ENV.reports].filter(
+    (name) => !env[name],
+  );
   if (missing.length === 0) return connectable(env);
   throw new BadInputError(
     `${missing.join(', ')} ${missing.length === 1 ? 'is' : 'are'} not set: set the variables that berth env --agent prints`,

@@ -13,5 +13,7 @@ it('berth env prints what a client needs, and no credentials', async () => {
   expect(worker).toMatchObject({ BERTH_TABLE_NODES: 'Mine-Nodes' });
   expect(() => connect({ env: worker }).close()).not.toThrow();
   const { out } = await berthCommand(env, ['env', '--prefix', 'Mine', '--agent']);
-  expect(out).toMatch(/^(export BERTH_\w+=\S+\n){5}export BERTH_QUEUE_REPORTS=\S+Mine-reports\S*\n$/);
+  expect(out).toMatch(
+    /^(export BERTH_\w+=\S+\n){5}export BERTH_QUEUE_REPORTS=\S+Mine-reports\S*\n.*=Mine-Scheduler\n$/,
+  );
 });

@@ -90,9 +90,10 @@ export function withGlobalsMoved(program: Command, argv: readonly string[]): str
       moved.push(...rest.splice(0, word.includes('=') ? 1 : 1 + values));
       continue;
     }
+    const isRunnable = command.options.some(({ long }) => long === '--json');
     command = command.commands.find((inner) => inner.name() === word || inner.aliases().includes(word));
     // Without a command they mean nothing. The help or the error that follows is about the command.
-    if (command === undefined) return [...names, ...rest];
+    if (command === undefined) return [...names, ...(isRunnable ? moved : []), ...rest];
     names.push(...rest.splice(0, 1));
   }
   return [...names, ...moved, ...rest];

@@ -1,4 +1,5 @@
 import { Command } from 'commander';
+import { agentCommands } from './agent-commands.ts';
 import { applyCommand } from './apply-command.ts';
 import { auditCommand } from './audit-command.ts';
 import { type Cli, cliOf } from './context.ts';
@@ -77,6 +78,7 @@ export function programOf(cli: Cli, installation?: Installation): Command {
     .addCommand(scalerCommands(cli));
   for (const command of queueMessageCommands(cli)) program.addCommand(command);
   program.addCommand(reportCommands(cli));
+  program.addCommand(agentCommands(cli));
   program.addCommand(doctorCommand(cli));
   program.addCommand(envCommand(cli));
   program.addCommand(whyCommand(cli));

@@ -2,13 +2,11 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { Readable } from 'node:stream';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { logsOf } from '../../lib/agent/logs.ts';
 import { AGENT } from '../../lib/agent/options.ts';
 import { readRecords, taskDir } from '../../lib/agent/state.ts';
-import { run } from '../../lib/cli/program.ts';
-import { type AgentBed, runs, startAgentBed, until } from './bed.ts';
+import { berthCommand } from '../support/command.ts';
+import { type AgentBed, nameOf, outputOf, runs, startAgentBed, until } from './bed.ts';
 
 let bed: AgentBed;
 beforeAll(async () => {
@@ -17,15 +15,9 @@ beforeAll(async () => {
 afterAll(() => bed.stop());
 
 const shell = (line: string, rest = {}) => ({ driver: 'process' as const, command: ['sh', '-c', line], ...rest });
-const outputOf = async (stateDir: string, slot = 'web#1') => (await logsOf(stateDir, slot, 100)).at(-1)?.output;
+const fileOf = (stateDir: string, id: string, file: string) => join(taskDir(stateDir, nameOf(stateDir, id)), file);
 
-async function command(...words: string[]) {
-  const printed = { out: '', err: '' };
-  const [out, err] = (['out', 'err'] as const).map((to) => (text: string) => {
-    printed[to] += text;
-  });
-  return { status: await run(words, { out: out!, err: err!, input: Readable.from([]), env: bed.env }), ...printed };
-}
+const command = (...words: string[]) => berthCommand(bed.env, words);
 
 // These tests mostly wait, each in a pool of its own.
 describe.concurrent('an agent with processes', () => {
@@ -81,7 +73,7 @@ describe.concurrent('an agent with processes', () => {
       await node.reaches(`t${at}`, 'rejected', expect.stringContaining(reason));
     }
     const delayed = await node.task('t0');
-    expect(delayed!.appliedAt - delayed!.createdAt).toBeGreaterThanOrEqual(2000);
+    expect(Number(delayed?.appliedAt) - Number(delayed?.createdAt)).toBeGreaterThanOrEqual(2000);
     expect(node.pids()).toEqual([]);
   });
 
@@ -121,7 +113,7 @@ describe.concurrent('an agent with processes', () => {
     await node.place('a', `${node.notePid}; exec sleep 600`);
     await node.reaches('a', 'running');
     await first.stop();
-    const file = join(taskDir(node.stateDir, readRecords(node.stateDir)[0]!.name), 'pid');
+    const file = fileOf(node.stateDir, 'a', 'pid');
     const { wrapper, main } = JSON.parse(readFileSync(file, 'utf8'));
     process.kill(-wrapper.pid, 'SIGKILL');
     const other = spawn('sleep', ['600'], { detached: true });
@@ -136,9 +128,13 @@ describe.concurrent('an agent with processes', () => {
   it('keeps tasks and their ends through an outage, and repeats a report that is lost', async (test) => {
     const node = await bed.newNode({}, test);
     let isAway = false;
-    const unlessAway = <A extends unknown[], T>(call: (...args: A) => Promise<T>) => (...args: A) =>
-      isAway ? Promise.reject(new Error('no route')) : call(...args);
-    node.start({ berth: { ...bed.berth, tasksOf: unlessAway(bed.berth.tasksOf), report: unlessAway(bed.berth.report) } });
+    const unlessAway =
+      <A extends unknown[], T>(call: (...args: A) => Promise<T>) =>
+      (...args: A) =>
+        isAway ? Promise.reject(new Error('no route')) : call(...args);
+    node.start({
+      berth: { ...bed.berth, tasksOf: unlessAway(bed.berth.tasksOf), report: unlessAway(bed.berth.report) },
+    });
     await node.place('long', `${node.notePid}; exec sleep 600`);
     await node.place('job', `until [ -e ${node.dir}/go ]; do sleep 0.1; done`);
     await Promise.all([node.reaches('long', 'running'), node.reaches('job', 'running')]);
@@ -179,36 +175,38 @@ describe.concurrent('an agent with processes', () => {
     expect(node.pids().map(runs)).toEqual([false]);
   });
 
-  it.runIf(process.platform === 'linux')('lets no secret into a table, message, argument, log or its state', async (test) => {
-    const node = await bed.newNode({}, test);
-    const secretsDir = join(node.dir, 'secrets');
-    mkdirSync(secretsDir);
-    writeFileSync(join(secretsDir, 'a'), 'hidden-1');
-    writeFileSync(join(node.dir, 'b'), 'hidden-2');
-    node.start({ secretsDir, secretCommand: `cat ${node.dir}/b; cat ${node.dir}/b >&2; test "$1" = b` });
-    await until(node.account).toBeDefined();
-    const reports = node.holdReports();
-    const secrets = (...names: string[]) => names.map((name) => ({ name, target: `/run/secrets/${name}` }));
-    const line = `cat $BERTH_SECRETS_DIR/* $BERTH_CONFIGS_DIR/c > ${node.dir}/got; echo $BERTH_SECRETS_DIR; ${node.notePid}; exec sleep 600`;
-    await node.place('a', shell(line, { secrets: secrets('a', 'b'), configs: [{ target: '/etc/c', content: '!' }] }));
-    await node.place('b', shell('true', { secrets: secrets('c') }));
-    await until(() => `${node.pids().length} ${reports.messages.map(({ body }) => body)}`).toMatch(/^1 .*rejected/);
-    await reports.release();
-    expect(readFileSync(`${node.dir}/got`, 'utf8')).toBe('hidden-1hidden-2!');
-    const [record] = readRecords(node.stateDir).filter(({ task }) => task.taskId === 'a');
-    const { wrapper } = JSON.parse(readFileSync(join(taskDir(node.stateDir, record!.name), 'pid'), 'utf8'));
-    const files = [
-      ...readdirSync(node.stateDir, { recursive: true, encoding: 'utf8' }).map((file) => join(node.stateDir, file)),
-      ...['cmdline', 'environ'].map((file) => `/proc/${wrapper.pid}/${file}`),
-    ].filter((file) => !file.endsWith('.new') && statSync(file).isFile());
-    const tasks = await bed.berth.tasksByService(node.pool, 'web');
-    const texts = files.map((file) => readFileSync(file, 'utf8'));
-    expect(JSON.stringify([tasks, reports.messages, node.lines, texts])).not.toContain('hidden');
-    const memory = (await outputOf(node.stateDir))!.trim();
-    expect([memory.startsWith('/dev/shm/'), existsSync(memory)]).toEqual([true, true]);
-    await node.stop('a');
-    await until(() => existsSync(memory)).toBe(false);
-  });
+  it.runIf(process.platform === 'linux')(
+    'lets no secret into a table, message, argument, log or its state',
+    async (test) => {
+      const node = await bed.newNode({}, test);
+      const secretsDir = join(node.dir, 'secrets');
+      mkdirSync(secretsDir);
+      writeFileSync(join(secretsDir, 'a'), 'hidden-1');
+      writeFileSync(join(node.dir, 'b'), 'hidden-2');
+      node.start({ secretsDir, secretCommand: `cat ${node.dir}/b; cat ${node.dir}/b >&2; test "$1" = b` });
+      await until(node.account).toBeDefined();
+      const reports = node.holdReports();
+      const secrets = (...names: string[]) => names.map((name) => ({ name, target: `/run/secrets/${name}` }));
+      const line = `cat $BERTH_SECRETS_DIR/* $BERTH_CONFIGS_DIR/c > ${node.dir}/got; echo $BERTH_SECRETS_DIR; ${node.notePid}; exec sleep 600`;
+      await node.place('a', shell(line, { secrets: secrets('a', 'b'), configs: [{ target: '/etc/c', content: '!' }] }));
+      await node.place('b', shell('true', { secrets: secrets('c') }));
+      await until(() => `${node.pids().length} ${reports.messages.map(({ body }) => body)}`).toMatch(/^1 .*rejected/);
+      await reports.release();
+      expect(readFileSync(`${node.dir}/got`, 'utf8')).toBe('hidden-1hidden-2!');
+      const { wrapper } = JSON.parse(readFileSync(fileOf(node.stateDir, 'a', 'pid'), 'utf8'));
+      const files = [
+        ...readdirSync(node.stateDir, { recursive: true, encoding: 'utf8' }).map((file) => join(node.stateDir, file)),
+        ...['cmdline', 'environ'].map((file) => `/proc/${wrapper.pid}/${file}`),
+      ].filter((file) => !file.endsWith('.new') && statSync(file).isFile());
+      const tasks = await bed.berth.tasksByService(node.pool, 'web');
+      const texts = files.map((file) => readFileSync(file, 'utf8'));
+      expect(JSON.stringify([tasks, reports.messages, node.lines, texts])).not.toContain('hidden');
+      const memory = `${await outputOf(node.stateDir)}`.trim();
+      expect([memory.startsWith('/dev/shm/'), existsSync(memory)]).toEqual([true, true]);
+      await node.stop('a');
+      await until(() => existsSync(memory)).toBe(false);
+    },
+  );
 
   it('keeps two files of a log, and shows the last five tasks of a slot', async (test) => {
     const node = await bed.newNode({}, test);
@@ -226,9 +224,8 @@ describe.concurrent('an agent with processes', () => {
     });
     await node.place('loud', `head -c ${AGENT.logBytes + 5} /dev/zero; exec sleep 600`);
     await node.reaches('loud', 'running');
-    const { name } = readRecords(node.stateDir).find(({ task }) => task.taskId === 'loud')!;
-    const sizeOf = (file: string) => statSync(join(taskDir(node.stateDir, name), file), { throwIfNoEntry: false })?.size;
-    await until(() => [sizeOf('log.1'), sizeOf('log')! <= 5]).toEqual([AGENT.logBytes, true]);
+    const sizeOf = (file: string) => statSync(fileOf(node.stateDir, 'loud', file), { throwIfNoEntry: false })?.size;
+    await until(() => [sizeOf('log.1'), Number(sizeOf('log')) <= 5]).toEqual([AGENT.logBytes, true]);
   });
 
   it('shares its state directory with no other agent and no other node', async (test) => {

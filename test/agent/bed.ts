@@ -3,8 +3,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { DeleteMessageCommand, ReceiveMessageCommand } from '@aws-sdk/client-sqs';
 import { expect, onTestFinished, type TestContext } from 'vitest';
+import { logsOf } from '../../lib/agent/logs.ts';
 import { processId } from '../../lib/agent/pids.ts';
 import { type AgentOptions, runAgent } from '../../lib/agent/run-agent.ts';
+import { readRecords } from '../../lib/agent/state.ts';
 import { berthOver } from '../../lib/client/berth.ts';
 import { openConnection } from '../../lib/client/connection.ts';
 import { hashOfTemplate, payloadText, type TemplateInput, templateSchema } from '../../lib/model/template.ts';
@@ -14,7 +16,10 @@ import { reportMessage } from '../beds/reporter.ts';
 
 export type AgentBed = Awaited<ReturnType<typeof startAgentBed>>;
 
-export const until = <T>(read: () => T) => expect.poll(read, { interval: 50, timeout: 60_000 });
+export const until = <T>(read: () => T) => expect.poll(read, { interval: 100, timeout: 60_000 });
+export const outputOf = async (stateDir: string, slot = 'web#1') => (await logsOf(stateDir, slot, 100)).at(-1)?.output;
+export const nameOf = (stateDir: string, id: string) =>
+  `${readRecords(stateDir).find(({ task }) => task.taskId === id)?.name}`;
 export const runs = (pid: number) => processId(pid) !== undefined;
 
 /** Berth without functions, on the real clock. Reports are applied as they come, unless a test holds those of its pool back. */
@@ -91,7 +96,12 @@ export async function startAgentBed() {
       atEnd: (stop: () => Promise<void>) => stops.push(stop),
       /** Places a task with a shell payload, or with a template as the scheduler does. */
       async place(taskId: string, what: string | TemplateInput, { delaySeconds = 0, ...rest }: Placing = {}) {
-        const ref = placed.get(taskId) ?? { taskId, serviceId: 'web', slot: rest.slot ?? placed.size + 1, nodeId: 'n1' };
+        const ref = placed.get(taskId) ?? {
+          taskId,
+          serviceId: 'web',
+          slot: rest.slot ?? placed.size + 1,
+          nodeId: 'n1',
+        };
         placed.set(taskId, ref);
         let payload = what;
         if (typeof what !== 'string') {

@@ -17,7 +17,9 @@ describe.concurrent.each([
   async function newNode(test: TestContext) {
     const node = await bed.newNode({}, test);
     const start = () => {
-      const child = spawn(program, [...words, node.pool, 'n1'], { env: { ...process.env, ...bed.env, TMPDIR: node.dir } });
+      const child = spawn(program, [...words, node.pool, 'n1'], {
+        env: { ...process.env, ...bed.env, TMPDIR: node.dir },
+      });
       const exited = once(child, 'exit');
       const agent = {
         child,

@@ -2,6 +2,7 @@ import { vi } from 'vitest';
 import { PRICES, PRICES_OF } from '../../bench/prices.ts';
 import { InvocationMeasure } from '../../functions/plan-applier/measure.ts';
 import type { DeploymentInput } from '../../infra/deployment.ts';
+import { AGENT } from '../../lib/agent/options.ts';
 import { REPORTER } from '../../lib/reporter-settings.ts';
 import { synthesized, type TemplateJson } from '../beds/synthesized.ts';
 import { type Row, table } from '../reference/markdown.ts';
@@ -76,6 +77,7 @@ function deploymentTables(): Record<string, string> {
 }
 
 const PACES: readonly AgentPace[] = [
+  { pollSeconds: AGENT.pollMs / 1000, heartbeatSeconds: AGENT.heartbeatMs / 1000 },
   { pollSeconds: 1, heartbeatSeconds: 10 },
   { pollSeconds: 1 },
   { pollSeconds: 5, heartbeatSeconds: 20 },

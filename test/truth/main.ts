@@ -10,7 +10,7 @@ import { tallyOf } from '../architecture/tally.ts';
 import { forgetAccount, NO_ACCOUNT } from '../support/no-account.ts';
 import { has } from '../support/tools.ts';
 import { comparisonsOf } from './comparisons.ts';
-import type { Part, Running } from './part.ts';
+import { LeftOutError, type Part, type Running } from './part.ts';
 import { countsOf, type Outcome, summaryTable } from './summary.ts';
 
 const FOLDER = 'test/truth';
@@ -30,11 +30,12 @@ async function allParts(): Promise<Part[]> {
 async function run(part: Part): Promise<Outcome> {
   const { name, beside } = part;
   const progress = (text: string) => console.log(`${name}: ${text}`);
-  const missing = part.needs.filter((tool) => !has(tool)).map((tool) => tool.name);
-  if (missing.length > 0) {
+  const leftOut = (missing: string[]): Outcome => {
     progress(`left out, since this machine has no ${missing.join(', no ')}`);
     return { part: name, beside, kind: 'left out', missing };
-  }
+  };
+  const missing = part.needs.filter((tool) => !has(tool)).map((tool) => tool.name);
+  if (missing.length > 0) return leftOut(missing);
   try {
     const running = await part.start(progress);
     try {
@@ -44,6 +45,7 @@ async function run(part: Part): Promise<Outcome> {
       await running.stop();
     }
   } catch (error) {
+    if (error instanceof LeftOutError) return leftOut([error.message]);
     console.error(`${name}: broke off: ${error instanceof Error ? error.message : error}`);
     return { part: name, beside, kind: 'broke off' };
   }

@@ -3,6 +3,9 @@ import type { Tool } from '../support/tools.ts';
 /** Tells the user what happens now, in a few words such as `installing moto 5.2.5`. */
 export type Progress = (text: string) => void;
 
+/** Thrown by a start that this machine cannot make. The message names what it lacks. */
+export class LeftOutError extends Error {}
+
 /** The servers that the tests of a part talk to. */
 export interface Running {
   /** Environment variables for the tests, such as the address of a server. */

@@ -2,9 +2,7 @@ import { mkdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { docker, IMAGE } from '../../../bench/dockerd.ts';
-import { logsOf } from '../../../lib/agent/logs.ts';
-import { readRecords } from '../../../lib/agent/state.ts';
-import { type AgentBed, startAgentBed, until } from '../../agent/bed.ts';
+import { type AgentBed, nameOf, outputOf, startAgentBed, until } from '../../agent/bed.ts';
 
 const runtime = process.env.TRUTH_DOCKER as string;
 
@@ -14,10 +12,13 @@ beforeAll(async () => {
 });
 afterAll(() => bed.stop());
 
-const shell = (line: string, rest = {}) => ({ image: IMAGE, command: ['sh', '-c', line], stopGraceSeconds: 1, ...rest });
+const shell = (line: string, rest = {}) => ({
+  image: IMAGE,
+  command: ['sh', '-c', line],
+  stopGraceSeconds: 1,
+  ...rest,
+});
 const SERVE = 'echo hello > /tmp/index.html; exec httpd -f -p 80 -h /tmp';
-const outputOf = async (stateDir: string, slot: string) => (await logsOf(stateDir, slot, 100)).at(-1)?.output;
-const nameOf = (stateDir: string, id: string) => readRecords(stateDir).find(({ task }) => task.taskId === id)!.name;
 const inspect = async (name: string) => JSON.parse(await docker(runtime, 'inspect', name))[0];
 
 describe.concurrent('the container driver', () => {
@@ -28,7 +29,8 @@ describe.concurrent('the container driver', () => {
     writeFileSync(join(shared, 'file'), 'bound ');
     writeFileSync(join(node.dir, 'key'), 'hidden');
     node.start({ secretsDir: node.dir, allowMounts: [shared] });
-    const line = 'cat /in/file /etc/c; wc -c < /run/secrets/key; echo "$ONE|$TWO|$(hostname)|$(id -u)|$PWD"; touch /x || exit 3';
+    const line =
+      'cat /in/file /etc/c; wc -c < /run/secrets/key; echo "$ONE|$TWO|$(hostname)|$(id -u)|$PWD"; touch /x || exit 3';
     await node.place('a', {
       image: IMAGE,
       entrypoint: ['sh', '-c'],
@@ -65,7 +67,8 @@ describe.concurrent('the container driver', () => {
     const healthcheck = { command: ['wget', '-qO-', 'http://127.0.0.1'] };
     await node.place('server', shell(SERVE, { ports, networks, healthcheck }));
     await node.reaches('server', 'running');
-    const get = (ip: string) => docker(runtime, 'run', '--rm', '--network=host', IMAGE, 'wget', '-qO-', `http://${ip}:8080`);
+    const get = (ip: string) =>
+      docker(runtime, 'run', '--rm', '--network=host', IMAGE, 'wget', '-qO-', `http://${ip}:8080`);
     expect(await get('127.0.0.2')).toBe('hello');
     await expect(get('127.0.0.3')).rejects.toThrow('refused');
     await node.place('client', shell('wget -qO- http://api', { networks: [{ name: 'back' }] }));
@@ -80,7 +83,10 @@ describe.concurrent('the container driver', () => {
     symlinkSync(node.dir, join(node.dir, 'allowed/link'));
     node.start({ allowMounts: [join(node.dir, 'allowed')] });
     await node.place('image', { image: '127.0.0.1:9/missing' });
-    await node.place('mount', shell('true', { mounts: [{ type: 'bind', source: `${node.dir}/allowed/link`, target: '/in' }] }));
+    await node.place(
+      'mount',
+      shell('true', { mounts: [{ type: 'bind', source: `${node.dir}/allowed/link`, target: '/in' }] }),
+    );
     await node.place('network', shell('true', { networks: [{ name: 'host' }] }));
     await node.reaches('image', 'rejected', expect.stringContaining('127.0.0.1:9'));
     await node.reaches('mount', 'rejected', expect.stringContaining('--allow-mount'));
@@ -90,11 +96,17 @@ describe.concurrent('the container driver', () => {
   it('kills a container that is unhealthy or ignores its signal', async (test) => {
     const node = await bed.newNode({ runtime }, test);
     node.start();
-    await node.place('ill', shell('sleep 600', { healthcheck: { command: ['false'], intervalSeconds: 0.5, retries: 2 } }));
+    await node.place(
+      'ill',
+      shell('sleep 600', { healthcheck: { command: ['false'], intervalSeconds: 0.5, retries: 2 } }),
+    );
     await node.place('deaf', shell('exec sleep 600'));
     await node.reaches('deaf', 'running');
     await node.stop('deaf');
-    await Promise.all([node.reaches('ill', 'failed', expect.stringContaining('health')), node.reaches('deaf', 'shutdown')]);
+    await Promise.all([
+      node.reaches('ill', 'failed', expect.stringContaining('health')),
+      node.reaches('deaf', 'shutdown'),
+    ]);
     for (const id of ['ill', 'deaf']) expect((await inspect(nameOf(node.stateDir, id))).State.ExitCode).toBe(137);
   });
 
@@ -118,7 +130,9 @@ describe.concurrent('the container driver', () => {
   it('concludes nothing while the runtime does not answer', async (test) => {
     const node = await bed.newNode({ runtime }, test);
     const [flaky, away] = [join(node.dir, 'docker'), join(node.dir, 'away')];
-    writeFileSync(flaky, `#!/bin/sh\n[ -e ${away} ] && echo away >&2 && exit 1\nexec ${runtime} "$@"\n`, { mode: 0o700 });
+    writeFileSync(flaky, `#!/bin/sh\n[ -e ${away} ] && echo away >&2 && exit 1\nexec ${runtime} "$@"\n`, {
+      mode: 0o700,
+    });
     node.start({ runtime: flaky });
     const healthcheck = { command: ['true'], intervalSeconds: 0.5, retries: 1 };
     await node.place('a', shell('exec sleep 600', { healthcheck }));

@@ -24,6 +24,7 @@ import { scaler } from './scaler.ts';
 import { services } from './services.ts';
 import { snapshot } from './snapshot.ts';
 import { start } from './start.ts';
+import { swarm } from './swarm.ts';
 import { benchTable } from './table.ts';
 import { uncontended } from './uncontended.ts';
 
@@ -49,9 +50,13 @@ const BENCHES: Readonly<Record<string, (engine: () => Promise<Bed>, onProgress: 
   input: async (engine) => input(await engine()),
   reaper: async () => reaper((points) => drawn.push(...points)),
   services: async (_engine, onProgress) => services(onProgress),
+  swarm: async (_engine, onProgress) => swarm(onProgress),
   migrate: async (_engine, onProgress) => migration(onProgress),
   scaler: async (_engine, onProgress) => scaler(onProgress),
 };
+
+/** These take minutes, and `swarm` needs root and Docker. */
+const ONLY_BY_NAME = ['migrate', 'swarm'];
 
 /** The steps of the reaper's experiment. */
 const drawn: ReaperPoint[] = [];
@@ -72,7 +77,7 @@ try {
 async function main(args: readonly string[]): Promise<number> {
   const command = new Command('npm run bench --')
     .description('Measures Berth on this machine and compares the figures with their bounds.')
-    .argument('[BENCH...]', `which: ${Object.keys(BENCHES).join(', ')} (default: all but migrate, which takes minutes)`)
+    .argument('[BENCH...]', `which: ${Object.keys(BENCHES).join(', ')} (default: all but ${ONLY_BY_NAME.join(' and ')}, which take minutes)`)
     .option('--json <file>', 'also write the figures to this file')
     .option(
       '--draw <file>',
@@ -93,7 +98,7 @@ async function main(args: readonly string[]): Promise<number> {
   if (draw !== undefined && chosen.length > 0 && !chosen.includes('reaper')) {
     command.error('error: --draw draws what the bench reaper measures: name it too');
   }
-  const figures = await run(chosen.length === 0 ? Object.keys(BENCHES).filter((name) => name !== 'migrate') : chosen);
+  const figures = await run(chosen.length === 0 ? Object.keys(BENCHES).filter((name) => !ONLY_BY_NAME.includes(name)) : chosen);
   console.log(benchTable(figures));
   if (draw !== undefined) writeFileSync(draw, reaperPage(drawn));
   if (json !== undefined) writeFileSync(json, report(figures));

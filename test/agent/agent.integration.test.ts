@@ -63,7 +63,7 @@ describe.concurrent('an agent with processes', () => {
     node.start();
     const cases = {
       'is not found': { driver: 'process' as const, command: ['no-such-program'] },
-      'cannot have limits': shell(node.notePid, { limits: { memory: 10 } }),
+      'is no signal': shell(node.notePid, { stopSignal: 'SIGNONE' }),
       'has no secret': shell(node.notePid, { secrets: [{ name: 'key', target: '/key' }] }),
       'is no name of a secret': shell(node.notePid, { secrets: [{ name: '../key', target: '/key' }] }),
       'runs no containers': { image: 'nginx' },

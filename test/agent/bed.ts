@@ -2,7 +2,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { DeleteMessageCommand, ReceiveMessageCommand } from '@aws-sdk/client-sqs';
-import { expect, onTestFinished, type TestContext } from 'vitest';
+import { type Assertion, expect, type TestContext, vi } from 'vitest';
 import { logsOf } from '../../lib/agent/logs.ts';
 import { processId } from '../../lib/agent/pids.ts';
 import { type AgentOptions, runAgent } from '../../lib/agent/run-agent.ts';
@@ -16,7 +16,18 @@ import { reportMessage } from '../beds/reporter.ts';
 
 export type AgentBed = Awaited<ReturnType<typeof startAgentBed>>;
 
-export const until = <T>(read: () => T) => expect.poll(read, { interval: 100, timeout: 60_000 });
+/** Like `expect.poll`, which cannot tell to which of several concurrent tests it belongs. */
+export function until(read: () => unknown) {
+  const options = { interval: 100, timeout: 180_000 };
+  return new Proxy({} as Promisify<Assertion>, {
+    get:
+      (_target, matcher: 'toBe') =>
+      (...expected: [unknown]) =>
+        vi.waitFor(async () => expect(await read())[matcher](...expected), options),
+  });
+}
+type Promisify<T> = { [K in keyof T]: (...expected: unknown[]) => Promise<void> };
+
 export const outputOf = async (stateDir: string, slot = 'web#1') => (await logsOf(stateDir, slot, 100)).at(-1)?.output;
 export const nameOf = (stateDir: string, id: string) =>
   `${readRecords(stateDir).find(({ task }) => task.taskId === id)?.name}`;
@@ -47,7 +58,7 @@ export async function startAgentBed() {
   let applying: Promise<unknown> = Promise.resolve();
 
   /** A new pool, with a state directory for its node `n1`. What is started on it ends with the test. */
-  async function newNode(defaults: Partial<AgentOptions> = {}, context?: TestContext) {
+  async function newNode(defaults: Partial<AgentOptions>, { onTestFinished }: TestContext) {
     const pool = `p${count++}`;
     const dir = mkdtempSync(join(tmpdir(), 'berth-agent-test-'));
     const [stateDir, pidFile] = [join(dir, 'state'), join(dir, 'pids')];
@@ -80,7 +91,7 @@ export async function startAgentBed() {
     };
     const task = async (id: string) => (await berth.tasksByService(pool, 'web')).tasks.find((one) => one.taskId === id);
     const pids = () => readFileSync(pidFile, 'utf8').split('\n').filter(Boolean).map(Number);
-    (context?.onTestFinished ?? onTestFinished)(async () => {
+    onTestFinished(async () => {
       for (const stop of stops.reverse()) await stop();
       // One more agent ends what the others have left.
       const last = start({ endTasks: true, onRegistered: () => void last.stop() });

@@ -1,0 +1,50 @@
+import { expect, it } from 'vitest';
+import { idleNodeCost } from '../../test/monitoring/cost.ts';
+import { payloadText, templateSchema } from '../model/template.ts';
+import { failuresAfter, heartbeatPause, nextStep, pollPause, type Situation, surplusOf } from './decide.ts';
+import type { TaskRecord } from './record.ts';
+
+const template = templateSchema.parse({ mounts: [{ type: 'volume', source: 'data', target: '/data' }] });
+const marker = [{ source: 'berth/web', mode: 'multi-writer' }];
+const recordOf = (rest = {}, task = {}) =>
+  ({
+    ...{ name: 'a', wanted: 'run', seenAt: 1000, template, ...rest },
+    task: { state: 'assigned', desiredState: 'running', ports: [], volumes: marker, ...task },
+  }) as unknown as TaskRecord;
+const delayed = recordOf({}, { payload: payloadText({ template: '0'.repeat(32), sequence: 2, failures: 1, delaySeconds: 5 }) });
+
+it.each<[string, Partial<Situation>, object]>([
+  ['starts a prepared task', {}, { do: 'start' }],
+  ['starts nothing by a stored answer', { isInformed: false }, { do: 'wait' }],
+  ['leaves a ready task prepared', { record: recordOf({}, { desiredState: 'ready' }) }, { do: 'wait' }],
+  ['waits out the start delay', { record: delayed }, { do: 'wait', until: 6000 }],
+  ['does not wait for a clock that was set back', { record: delayed, now: 0 }, { do: 'start' }],
+  ['waits for the volume of a stopping task', { others: [recordOf({ wanted: 'stop' })] }, { do: 'wait' }],
+  ['does not wait for one that stays', { others: [recordOf()] }, { do: 'start' }],
+  ['does not wait for a marker', { others: [recordOf({ wanted: 'stop', template: undefined })] }, { do: 'start' }],
+  ['never starts what Berth shows as running', { record: recordOf({}, { state: 'running' }) }, { end: { state: 'shutdown' } }],
+  ['waits for a runtime before it reports a stop', { record: recordOf({ wanted: 'stop', startedAt: 1 }), sighting: undefined }, { do: 'wait' }],
+])('an agent %s', (_name, situation, step) => {
+  const usual = { record: recordOf(), progress: { isPrepared: true }, others: [], isInformed: true, isLeaving: false };
+  expect(nextStep({ ...usual, sighting: { is: 'absent' }, now: 2000, ...situation })).toMatchObject(step);
+});
+
+it('a task that comes up has its start period and an interval for each retry, however often it is checked', () => {
+  const healthcheck = { command: ['x'], intervalSeconds: 30, startPeriodSeconds: 10 };
+  const record = recordOf({ startedAt: 0, template: templateSchema.parse({ healthcheck }) });
+  let [failures, seconds] = [0, 0];
+  while (failures < 3) failures = failuresAfter(record, failures, ++seconds * 1000);
+  expect(seconds).toBe(100);
+});
+
+it('an agent keeps 200 ended tasks, and every one whose end Berth has not seen', () => {
+  const ended = (at: number) => recordOf({ end: {}, wanted: at === 0 ? 'run' : 'gone' }, { slotKey: at, createdAt: at });
+  expect(surplusOf(Array.from({ length: 202 }, (_, at) => ended(at)))).toEqual([ended(1)]);
+});
+
+it('an agent asks sooner after a change, and costs less than half a dollar a month at rest', () => {
+  expect([0, 5000, 3_600_000].map(pollPause)).toEqual([100, 250, 2000]);
+  expect([15, 600].map(heartbeatPause)).toEqual([5000, 30_000]);
+  const cost = idleNodeCost({ pollSeconds: pollPause(3_600_000) / 1000, heartbeatSeconds: heartbeatPause() / 1000 });
+  expect(Object.values(cost).reduce((sum, part) => sum + part)).toBeLessThan(0.5);
+});

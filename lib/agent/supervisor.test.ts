@@ -1,0 +1,97 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { setImmediate as turn } from 'node:timers/promises';
+import fc from 'fast-check';
+import { expect, it } from 'vitest';
+import type { Task } from '../client/index.ts';
+import { Bell } from './bell.ts';
+import { owedReport } from './decide.ts';
+import type { Driver } from './drivers/driver.ts';
+import type { AgentOptions } from './options.ts';
+import { Problems } from './problems.ts';
+import { nameOfTask, type Sighting } from './record.ts';
+import { Supervisor } from './supervisor.ts';
+
+const ACTS = ['round', 'answer', 'report', 'stop', 'orphan', 'exit', 'vanish', 'away', 'kill', 'kill-before', 'kill-after'];
+const act = fc.oneof(fc.constantFrom('round', 'round', 'answer'), fc.constantFrom(...ACTS));
+const histories = fc.array(fc.tuple(act, fc.nat(2)), { minLength: 20, maxLength: 50 });
+
+/** Three tasks as Berth shows them, and a runtime that would start anything again. */
+function worldIn(stateDir: string) {
+  const tasks = [0, 1, 2].map((slot) => {
+    const ref = { pool: 'p', serviceId: 's', slot, slotKey: `p#s#${slot}`, taskId: 't', createdAt: 0, version: 0 };
+    return { ...ref, state: 'assigned', desiredState: 'running', payload: 'x', ports: [], volumes: [] } as unknown as Task;
+  });
+  const names = tasks.map(nameOfTask);
+  const world = { tasks, names, starts: [] as string[], seen: new Map<string, Sighting>(), isAway: false, kill: '' };
+  const isOpen = ({ state }: Task) => state === 'assigned' || state === 'running';
+  const change = (at: number, to: Partial<Task>) => {
+    const task = tasks[at] as Task;
+    if (isOpen(task)) tasks[at] = { ...task, ...to, version: task.version + 1 };
+  };
+  const driver = {
+    look: async () => (world.isAway ? Promise.reject(new Error('away')) : new Map(world.seen)),
+    prepare: async () => undefined,
+    remove: async () => undefined,
+    async start({ name }: { name: string }) {
+      if (world.kill !== 'kill-before') {
+        world.starts.push(name);
+        world.seen.set(name, { is: 'running', handle: name });
+      }
+      if (world.kill === '') return name;
+      world.kill = 'kill';
+      return new Promise(() => undefined);
+    },
+    async signal(name: string) {
+      const task = tasks[names.indexOf(name)] as Task;
+      if (isOpen(task) && task.desiredState === 'running') world.starts.push('a wanted task was stopped');
+      if (world.seen.get(name)?.is === 'running') world.seen.set(name, { is: 'exited', status: 0 });
+    },
+  } as unknown as Driver;
+  const options = { stateDir, log: () => undefined } as unknown as AgentOptions;
+  const parts = { options, drivers: { process: driver }, problems: new Problems(() => undefined), bell: new Bell() };
+  const newAgent = () => new Supervisor({ ...parts, onNews: () => undefined });
+  let agent = newAgent();
+
+  async function take(what: string, at = 0) {
+    const name = names[at] as string;
+    const open = (wanted: string) => tasks.filter((task) => isOpen(task) && task.desiredState === wanted);
+    if (what === 'round') await agent.round().then(() => turn());
+    if (what === 'answer') agent.learn({ version: '', run: open('running'), stop: open('shutdown'), ended: [] });
+    if (what === 'stop') change(at, { desiredState: 'shutdown' });
+    if (what === 'orphan') change(at, { state: 'orphaned' });
+    if (what === 'exit' && world.seen.get(name)?.is === 'running') world.seen.set(name, { is: 'exited', status: 1 });
+    if (what === 'vanish') world.seen.delete(name);
+    if (what === 'away') world.isAway = !world.isAway;
+    if (what === 'report') {
+      const report = agent.records.map(owedReport).find((one) => one?.slot === at);
+      if (report) change(at, { state: report.state });
+    }
+    if (what.startsWith('kill')) world.kill = what;
+    if (world.kill === 'kill') [agent, world.kill] = [newAgent(), ''];
+  }
+  return Object.assign(world, { take });
+}
+
+it('no task starts twice or is stopped unasked, and Berth comes to show what runs, wherever the agent is killed', async () => {
+  const property = fc.asyncProperty(histories, async (history) => {
+    const stateDir = mkdtempSync(join(tmpdir(), 'berth-agent-test-'));
+    try {
+      const world = worldIn(stateDir);
+      for (const [what, at] of history) await world.take(what, at);
+      Object.assign(world, { isAway: false, kill: '' });
+      for (const what of ['answer', 'round', 'round', 'round', 'round']) await world.take(what);
+      for (const at of [0, 1, 2]) await world.take('report', at);
+      expect(world.starts.toSorted()).toEqual(world.names.filter((name) => world.starts.includes(name)).sort());
+      for (const [at, { state }] of world.tasks.entries()) {
+        expect(world.seen.get(world.names[at] as string)?.is === 'running').toBe(state === 'running');
+        // Only the stop signal makes these tasks exit with 0.
+        expect(['assigned', 'complete']).not.toContain(state);
+      }
+    } finally {
+      rmSync(stateDir, { recursive: true });
+    }
+  });
+  await fc.assert(property, { numRuns: process.env.FULL_SIZE ? 2000 : 100 });
+});

@@ -77,7 +77,10 @@ try {
 async function main(args: readonly string[]): Promise<number> {
   const command = new Command('npm run bench --')
     .description('Measures Berth on this machine and compares the figures with their bounds.')
-    .argument('[BENCH...]', `which: ${Object.keys(BENCHES).join(', ')} (default: all but ${ONLY_BY_NAME.join(' and ')}, which take minutes)`)
+    .argument(
+      '[BENCH...]',
+      `which: ${Object.keys(BENCHES).join(', ')} (default: all but ${ONLY_BY_NAME.join(' and ')}, which take minutes)`,
+    )
     .option('--json <file>', 'also write the figures to this file')
     .option(
       '--draw <file>',
@@ -98,7 +101,9 @@ async function main(args: readonly string[]): Promise<number> {
   if (draw !== undefined && chosen.length > 0 && !chosen.includes('reaper')) {
     command.error('error: --draw draws what the bench reaper measures: name it too');
   }
-  const figures = await run(chosen.length === 0 ? Object.keys(BENCHES).filter((name) => !ONLY_BY_NAME.includes(name)) : chosen);
+  const figures = await run(
+    chosen.length === 0 ? Object.keys(BENCHES).filter((name) => !ONLY_BY_NAME.includes(name)) : chosen,
+  );
   console.log(benchTable(figures));
   if (draw !== undefined) writeFileSync(draw, reaperPage(drawn));
   if (json !== undefined) writeFileSync(json, report(figures));

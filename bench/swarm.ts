@@ -35,18 +35,30 @@ interface Side {
   stop(): Promise<unknown>;
 }
 
-const STEPS = { start: `start ${REPLICAS} replicas`, replace: 'replace a killed one', roll: `roll out a change, ${PARALLELISM} at a time` };
+const STEPS = {
+  start: `start ${REPLICAS} replicas`,
+  replace: 'replace a killed one',
+  roll: `roll out a change, ${PARALLELISM} at a time`,
+};
 type Seconds = Record<keyof typeof STEPS, number>;
 
 export async function swarm(onProgress: (step: string) => void): Promise<Measure[]> {
   const { command, stop } = await startDockerd();
   try {
-    const hasSwarm = await docker(command, 'swarm', 'init', '--advertise-addr=127.0.0.1', '--listen-addr=127.0.0.1').then(
+    const hasSwarm = await docker(
+      command,
+      'swarm',
+      'init',
+      '--advertise-addr=127.0.0.1',
+      '--listen-addr=127.0.0.1',
+    ).then(
       () => true,
       () => false,
     );
     const other = hasSwarm ? 'Swarm' : 'docker run';
-    const theirs = await measure(command, hasSwarm ? swarmSide(command) : plainSide(command), (step) => onProgress(`${other}: ${step}`));
+    const theirs = await measure(command, hasSwarm ? swarmSide(command) : plainSide(command), (step) =>
+      onProgress(`${other}: ${step}`),
+    );
     const ours = await measure(command, await berthSide(command), (step) => onProgress(`Berth: ${step}`));
     return (Object.keys(STEPS) as (keyof Seconds)[]).flatMap((step) => [
       clock(`${STEPS[step]}: ${other}`, theirs[step], { unit: 's' }),
@@ -106,11 +118,20 @@ async function measure(command: string, side: Side, onProgress: (step: string) =
 }
 
 function swarmSide(command: string): Side {
-  const service = (verb: string, ...words: string[]) => docker(command, 'service', verb, '--detach', '--no-resolve-image', ...words);
+  const service = (verb: string, ...words: string[]) =>
+    docker(command, 'service', verb, '--detach', '--no-resolve-image', ...words);
   const policies = ['--restart-delay=0s', '--update-monitor=0s', `--update-parallelism=${PARALLELISM}`];
   return {
     create: (name, replicas, mark) =>
-      service('create', `--name=${name}`, `--replicas=${replicas}`, `--container-label=${LABEL}=${mark}`, ...policies, IMAGE, ...COMMAND),
+      service(
+        'create',
+        `--name=${name}`,
+        `--replicas=${replicas}`,
+        `--container-label=${LABEL}=${mark}`,
+        ...policies,
+        IMAGE,
+        ...COMMAND,
+      ),
     update: (name, mark) => service('update', `--container-label-add=${LABEL}=${mark}`, name),
     remove: (name) => docker(command, 'service', 'rm', name),
     stop: () => docker(command, 'swarm', 'leave', '--force'),

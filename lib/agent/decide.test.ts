@@ -11,7 +11,10 @@ const recordOf = (rest = {}, task = {}) =>
     ...{ name: 'a', wanted: 'run', seenAt: 1000, template, ...rest },
     task: { state: 'assigned', desiredState: 'running', ports: [], volumes: marker, ...task },
   }) as unknown as TaskRecord;
-const delayed = recordOf({}, { payload: payloadText({ template: '0'.repeat(32), sequence: 2, failures: 1, delaySeconds: 5 }) });
+const delayed = recordOf(
+  {},
+  { payload: payloadText({ template: '0'.repeat(32), sequence: 2, failures: 1, delaySeconds: 5 }) },
+);
 
 it.each<[string, Partial<Situation>, object]>([
   ['starts a prepared task', {}, { do: 'start' }],
@@ -22,8 +25,16 @@ it.each<[string, Partial<Situation>, object]>([
   ['waits for the volume of a stopping task', { others: [recordOf({ wanted: 'stop' })] }, { do: 'wait' }],
   ['does not wait for one that stays', { others: [recordOf()] }, { do: 'start' }],
   ['does not wait for a marker', { others: [recordOf({ wanted: 'stop', template: undefined })] }, { do: 'start' }],
-  ['never starts what Berth shows as running', { record: recordOf({}, { state: 'running' }) }, { end: { state: 'shutdown' } }],
-  ['waits for a runtime before it reports a stop', { record: recordOf({ wanted: 'stop', startedAt: 1 }), sighting: undefined }, { do: 'wait' }],
+  [
+    'never starts what Berth shows as running',
+    { record: recordOf({}, { state: 'running' }) },
+    { end: { state: 'shutdown' } },
+  ],
+  [
+    'waits for a runtime before it reports a stop',
+    { record: recordOf({ wanted: 'stop', startedAt: 1 }), sighting: undefined },
+    { do: 'wait' },
+  ],
 ])('an agent %s', (_name, situation, step) => {
   const usual = { record: recordOf(), progress: { isPrepared: true }, others: [], isInformed: true, isLeaving: false };
   expect(nextStep({ ...usual, sighting: { is: 'absent' }, now: 2000, ...situation })).toMatchObject(step);
@@ -38,7 +49,8 @@ it('a task that comes up has its start period and an interval for each retry, ho
 });
 
 it('an agent keeps 200 ended tasks, and every one whose end Berth has not seen', () => {
-  const ended = (at: number) => recordOf({ end: {}, wanted: at === 0 ? 'run' : 'gone' }, { slotKey: at, createdAt: at });
+  const ended = (at: number) =>
+    recordOf({ end: {}, wanted: at === 0 ? 'run' : 'gone' }, { slotKey: at, createdAt: at });
   expect(surplusOf(Array.from({ length: 202 }, (_, at) => ended(at)))).toEqual([ended(1)]);
 });
 

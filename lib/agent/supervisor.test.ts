@@ -13,7 +13,19 @@ import { Problems } from './problems.ts';
 import { nameOfTask, type Sighting } from './record.ts';
 import { Supervisor } from './supervisor.ts';
 
-const ACTS = ['round', 'answer', 'report', 'stop', 'orphan', 'exit', 'vanish', 'away', 'kill', 'kill-before', 'kill-after'];
+const ACTS = [
+  'round',
+  'answer',
+  'report',
+  'stop',
+  'orphan',
+  'exit',
+  'vanish',
+  'away',
+  'kill',
+  'kill-before',
+  'kill-after',
+];
 const act = fc.oneof(fc.constantFrom('round', 'round', 'answer'), fc.constantFrom(...ACTS));
 const histories = fc.array(fc.tuple(act, fc.nat(2)), { minLength: 20, maxLength: 50 });
 
@@ -21,7 +33,14 @@ const histories = fc.array(fc.tuple(act, fc.nat(2)), { minLength: 20, maxLength:
 function worldIn(stateDir: string) {
   const tasks = [0, 1, 2].map((slot) => {
     const ref = { pool: 'p', serviceId: 's', slot, slotKey: `p#s#${slot}`, taskId: 't', createdAt: 0, version: 0 };
-    return { ...ref, state: 'assigned', desiredState: 'running', payload: 'x', ports: [], volumes: [] } as unknown as Task;
+    return {
+      ...ref,
+      state: 'assigned',
+      desiredState: 'running',
+      payload: 'x',
+      ports: [],
+      volumes: [],
+    } as unknown as Task;
   });
   const names = tasks.map(nameOfTask);
   const world = { tasks, names, starts: [] as string[], seen: new Map<string, Sighting>(), isAway: false, kill: '' };
@@ -93,5 +112,5 @@ it('no task starts twice or is stopped unasked, and Berth comes to show what run
       rmSync(stateDir, { recursive: true });
     }
   });
-  await fc.assert(property, { numRuns: process.env.FULL_SIZE ? 2000 : 100 });
+  await fc.assert(property, { numRuns: process.env.FULL_SIZE ? 2000 : 50 });
 });

@@ -64,7 +64,9 @@ export function statusesText(statuses: readonly ServiceStatus[]): string {
   );
   const troubles = statuses.flatMap(({ pool, serviceId, condition, summary, slots }) => {
     if (condition === 'running' || condition === 'complete') return [];
-    const reasons = slots.flatMap(({ slot, reason }) => (reason === undefined ? [] : `  ${slot}: ${reason}`));
+    const reasons = slots.flatMap(({ slot, reason }) =>
+      reason === undefined || summary.includes(`${slot}: ${reason}`) ? [] : `  ${slot}: ${reason}`,
+    );
     const more = `  and ${reasons.length - REASONS} more: berth service status ${serviceId} --pool ${pool}`;
     return [`${serviceId}: ${summary}`, ...reasons.slice(0, REASONS), ...(reasons.length > REASONS ? [more] : [])].join(
       '\n',

@@ -4,7 +4,8 @@ const TEST = '\\.test\\.ts$|^test/';
 
 /** Decides from data to data: no clock, no SDK, no randomness, no environment. */
 const PURE = '^lib/([^/]+\\.ts$|(model|plan-applier|task-reaper|task-reporter|node-scaler|scheduler)/)';
-const ADAPTERS = '^lib/(store|client|agent|migration|input|installation|registry|cli|cron|kubernetes|aws|providers)/';
+const ADAPTERS =
+  '^lib/(store|client|agent|migration|input|compose|installation|registry|cli|cron|kubernetes|aws|providers)/';
 /** The one package that pure code may import: zod checks shapes and reads nothing from outside. */
 const PURE_PACKAGES = 'node_modules/zod/';
 /** A hash is a pure function of its input; nothing else of node:crypto is (test/architecture/purity.test.ts). */

@@ -1,4 +1,4 @@
-import { afterAll, beforeAll, expect, it, vi } from 'vitest';
+import { afterAll, beforeAll, expect, it } from 'vitest';
 import { askAll, underRequests } from '../../demo/services/requests.ts';
 import { SERVICE, startWebPool, type WebPool } from '../../demo/services/web-pool.ts';
 import { type Engine, startEngine } from '../../local/engine.ts';
@@ -11,10 +11,6 @@ let web: WebPool;
 beforeAll(async () => {
   engine = await startEngine({ scheduler: true });
   web = await startWebPool(engine, { pool: 'web', shards: 1 }, 4);
-  await vi.waitUntil(async () => (await web.berth.snapshot('web')).nodes.length === 4, {
-    timeout: 60_000,
-    interval: 250,
-  });
 }, 120_000);
 afterAll(async () => {
   await web?.stop();
@@ -30,6 +26,7 @@ const berth = (line: string, input = '') => berthCommand(engine.env, [...line.sp
 const SLOW = { timeout: 300_000 };
 
 it('updates three servers start-first, and three answer at every moment', SLOW, async () => {
+  await expect.poll(async () => (await web.berth.snapshot('web')).nodes.length).toBe(4);
   expect(await released('v1')).toBe('running');
   const { outcome, rounds } = await underRequests(web, released('v2'));
   expect(outcome).toBe('running');
@@ -61,5 +58,5 @@ it('runs the job of a file to its end, and removes it', SLOW, async () => {
   expect([status, out]).toEqual([0, expect.stringMatching(/^\+ s_once: create\n.*s_once +replicated-job +complete/s)]);
   await berth('service remove s_once');
   const names = async () => (await web.berth.serviceStatuses('web')).map(({ serviceId }) => serviceId);
-  await expect.poll(names, { timeout: 90_000, interval: 500 }).toEqual(['web']);
+  await expect.poll(names).toEqual(['web']);
 });

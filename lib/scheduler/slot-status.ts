@@ -75,7 +75,7 @@ function outdated({ rollout, failed }: Progress, key: number, head: SlotTask): S
 }
 
 function afterExit(task: SlotTask, definition: Definition): Standing {
-  const restart = restartAfter(task, definition);
+  const restart = restartAfter(task, definition, task.appliedAt);
   const { maxAttempts, condition } = definition.restart;
   const end = `Its task ${endOf(task)}.`;
   if (restart === 'exhausted') return { kind: 'failing', reason: `${end} Its ${maxAttempts} restarts are used up.` };

@@ -66,6 +66,11 @@ export class History extends Bed {
       this.define(serviceId, { ...this.#kinds.get(serviceId), replicas: 3, cpu: 2 });
     }
     this.transport = (plan) => this.#carry(plan);
+    const { agent } = this;
+    this.agent = (task, usual) => {
+      const isAtWork = task.state === 'running' && isJob(this.#kinds.get(task.serviceId)?.mode ?? 'replicated');
+      return isAtWork && dice.oneIn(3) ? 'complete' : agent(task, usual);
+    };
   }
 
   async play(steps: number): Promise<this> {
@@ -131,6 +136,7 @@ export class History extends Bed {
     const dice = this.#dice;
     if (dice.oneIn(6)) return this.send(message, dice.pick([1, 10]));
     if (dice.oneIn(6)) this.send(message, dice.pick([0, 5, 60]));
+    let hasHung = false;
     let abandon = (): void => undefined;
     const abandoned = new Promise<void>((resolve) => {
       abandon = resolve;
@@ -141,7 +147,8 @@ export class History extends Bed {
         if (this.#isCalm) return perform(...args);
         if (dice.oneIn(40)) throw new Killed();
         // It hangs before a write, and goes on after its message was delivered again.
-        if (name === 'writeRecord' && args[2] !== undefined && dice.oneIn(30)) {
+        if (name === 'writeRecord' && args[2] !== undefined && !hasHung && dice.oneIn(30)) {
+          hasHung = true;
           this.send(message);
           await new Promise<void>((resume) => {
             this.#hanging.push(() => Promise.all([resume(), running]));

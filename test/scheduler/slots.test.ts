@@ -31,6 +31,13 @@ describe('restarts', () => {
     expect(bed.history('web').map(({ delaySeconds }) => delaySeconds)).toEqual([0, 100, 200, 300, 300, 100]);
   });
 
+  it('start over after a task that has run for the window is lost', async () => {
+    const bed = await withWeb();
+    bed.report(bed.live('web')[0], 'failed');
+    bed.changeNode((await bed.run(700)).where('web')[0] ?? '', { status: 'down' });
+    expect((await bed.run()).history('web').map(({ failures }) => failures)).toEqual([0, 1, 0]);
+  });
+
   it('send the third task elsewhere if one node fails them all', async () => {
     const bed = new Bed({ nodes: { faulty: {}, sound: { capacity: { cpu: 100 } } } });
     bed.agent = (task, usual) => (usual === 'running' && task.nodeId === 'faulty' ? 'failed' : usual);

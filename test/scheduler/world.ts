@@ -161,7 +161,9 @@ export class World extends PoolInMemory {
     for (const slot of this.#slots.values()) {
       const tasks = [...slot.values()];
       const definition = this.definitions.get(tasks[0]?.serviceId ?? '');
-      const strict = { restartMaxAttempts: 0, historyLimit: 0, ttlSecondsAfterFinished: 0 };
+      // A time to live would delete a pin, which no stream tells. Only the hourly pass finds that.
+      const isPinned = this.#setups.get(definition?.serviceId ?? '')?.mounts?.length;
+      const strict = { restartMaxAttempts: 0, historyLimit: 0, ttlSecondsAfterFinished: isPinned ? undefined : 0 };
       const service = definition ? { ...definition, ...strict, jobIteration: definition.run } : 'removed';
       for (const verdict of decideSlot(tasks, service, 0, this.now as EpochMs).verdicts) {
         if ('reap' in verdict) this.tasks.delete(taskKeyOf(verdict.task));

@@ -27,7 +27,7 @@ export interface Leaving {
   readonly beside?: readonly Task[] | undefined;
 }
 
-export function heldOn(nodeId: NodeId, tasks: readonly Task[] = []): Task[] {
+function heldOn(nodeId: NodeId, tasks: readonly Task[] = []): Task[] {
   return tasks.filter((task) => task.nodeId === nodeId && !task.released);
 }
 

@@ -15,9 +15,13 @@ export interface Restart {
 export const FRESH: Restart = { failures: 0, delaySeconds: 0, elsewhere: false };
 
 /** How `task` is followed by another of its template, or why it is not. */
-export function restartAfter(task: SlotTask, { restart, mode }: Definition): Restart | 'not-wanted' | 'exhausted' {
+export function restartAfter(
+  task: SlotTask,
+  { restart, mode }: Definition,
+  now: number,
+): Restart | 'not-wanted' | 'exhausted' {
   const window = restart.windowSeconds || (isJob(mode) ? Number.POSITIVE_INFINITY : WINDOW_SECONDS);
-  const before = (ranFor(task, task.desiredAt) ?? 0) >= window * 1000 ? 0 : task.failures;
+  const before = (ranFor(task, now) ?? 0) >= window * 1000 ? 0 : task.failures;
   if (!hasExited(task) || task.desiredState === 'shutdown') return { ...FRESH, failures: before };
   if (restart.condition === 'none' || (restart.condition === 'on-failure' && task.state === 'complete')) {
     return 'not-wanted';

@@ -98,7 +98,7 @@ export function countFailure(
   }
 }
 
-export function isUnderWay({ state }: Rollout): boolean {
+function isUnderWay({ state }: Rollout): boolean {
   return state === 'updating' || state === 'rolling-back';
 }
 

@@ -134,6 +134,6 @@ function templateToRestart({ progress, templates }: Round, slot: Slot): string {
 /** Fills a slot that has no task which may run. An end without a successor stays unacknowledged. */
 function restart(round: Round, slot: Slot, template: string): Step {
   const last = lastOf(slot);
-  const how = last?.template === template ? restartAfter(last, round.definition) : FRESH;
+  const how = last?.template === template ? restartAfter(last, round.definition, round.now) : FRESH;
   return typeof how === 'string' ? {} : succeed(round, slot, { ...how, template });
 }

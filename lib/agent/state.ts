@@ -7,7 +7,7 @@ import { isAlive, type ProcessId, processId } from './pids.ts';
 import { codeOf } from './problems.ts';
 import type { TaskRecord } from './record.ts';
 
-/** The state directory: `node.json`, `lock.N`, and `tasks/NAME/` with `record.json` and the files of its driver. */
+/** The state directory holds the node's name, a lock, and for each task a directory with its record and its driver's files. */
 
 export interface NodeState {
   readonly pool: string;

@@ -18,7 +18,7 @@ export async function templateOf(task: Task, options: AgentOptions): Promise<Tem
 }
 
 /** Fills in Swarm's placeholders. Other text in double braces stays as it is. */
-export function withPlaceholders(template: Template, task: Task, host: string): Template {
+function withPlaceholders(template: Template, task: Task, host: string): Template {
   // As in Swarm, the node stands for the slot in a global service.
   const slot = `${task.slot ?? task.nodeId}`;
   const values = new Map([

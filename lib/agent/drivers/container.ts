@@ -13,6 +13,8 @@ import { findProgram } from './process.ts';
 
 const PULL_MS = 30 * 60_000;
 const LOOK_MS = 10_000;
+/** How long a listing serves, unless a container starts or ends. Each step would otherwise wait for a new one. */
+const FRESH_MS = 1_500;
 
 /** The command that runs containers, if there is one. */
 export function runtimeOf(asked = 'none', env: NodeJS.ProcessEnv = process.env): string | undefined {
@@ -28,6 +30,10 @@ const networksUnderWay = new Map<string, Promise<void>>();
 export function containerDriver(runtime: string, options: AgentOptions, onExit: () => void): Driver {
   const ours = `--filter=label=${NODE_LABEL}=${options.pool}#${options.node}`;
   let events: ChildProcess | undefined;
+  let listing: { readonly at: number; readonly sightings: Promise<Map<string, Sighting>> } | undefined;
+  const outdate = (): void => {
+    listing = undefined;
+  };
 
   async function list(signal?: AbortSignal): Promise<Map<string, Sighting>> {
     const words = ['ps', '--all', ours, '--format={{.Names}} {{.Status}}'];
@@ -65,7 +71,7 @@ export function containerDriver(runtime: string, options: AgentOptions, onExit: 
   function followEvents(): void {
     const child = spawn(runtime, ['events', ours, '--filter=event=die'], { stdio: ['ignore', 'pipe', 'ignore'] });
     events = child;
-    child.stdout.on('data', onExit);
+    child.stdout.on('data', outdate).on('data', onExit);
     child.on('error', () => undefined);
     child.on('close', () => {
       if (events === child) events = undefined;
@@ -79,7 +85,8 @@ export function containerDriver(runtime: string, options: AgentOptions, onExit: 
 
   return {
     async look(names) {
-      const sightings = await list();
+      if (!listing || performance.now() - listing.at > FRESH_MS) listing = { at: performance.now(), sightings: list() };
+      const sightings = await listing.sightings;
       if (names.length > 0 && !events) followEvents();
       return sightings;
     },
@@ -115,7 +122,7 @@ export function containerDriver(runtime: string, options: AgentOptions, onExit: 
       }
     },
     async start({ name }) {
-      await must(['start', name]);
+      await must(['start', name]).finally(outdate);
       return `container ${name}`;
     },
     async isHealthy({ name, template: { healthcheck } }, signal) {
@@ -135,7 +142,7 @@ export function containerDriver(runtime: string, options: AgentOptions, onExit: 
 }
 
 /** Reads lines such as `NAME Up 2 minutes` and `NAME Exited (1) 3 seconds ago`. */
-export function sightingsIn(listing: string): Map<string, Sighting> {
+function sightingsIn(listing: string): Map<string, Sighting> {
   const sightings = new Map<string, Sighting>();
   for (const [, name = '', status = ''] of listing.matchAll(/^(\S+) (.*)$/gm)) {
     const exit = /^Exited \((-?\d+)\)/.exec(status)?.[1];

@@ -8,6 +8,7 @@ import { deciding } from './deciding.ts';
 import { environments } from './environments.ts';
 import { type Figure, figureStatusOf, type Measure } from './figure.ts';
 import { full } from './full.ts';
+import { idleAgent } from './idle-agent.ts';
 import { input } from './input.ts';
 import { large } from './large.ts';
 import { latency } from './latency.ts';
@@ -50,13 +51,14 @@ const BENCHES: Readonly<Record<string, (engine: () => Promise<Bed>, onProgress: 
   input: async (engine) => input(await engine()),
   reaper: async () => reaper((points) => drawn.push(...points)),
   services: async (_engine, onProgress) => services(onProgress),
+  agent: async (engine) => idleAgent(await engine()),
   swarm: async (_engine, onProgress) => swarm(onProgress),
   migrate: async (_engine, onProgress) => migration(onProgress),
   scaler: async (_engine, onProgress) => scaler(onProgress),
 };
 
 /** These take minutes, and `swarm` needs root and Docker. */
-const ONLY_BY_NAME = ['migrate', 'swarm'];
+const ONLY_BY_NAME = ['agent', 'swarm', 'migrate'];
 
 /** The steps of the reaper's experiment. */
 const drawn: ReaperPoint[] = [];
@@ -79,7 +81,7 @@ async function main(args: readonly string[]): Promise<number> {
     .description('Measures Berth on this machine and compares the figures with their bounds.')
     .argument(
       '[BENCH...]',
-      `which: ${Object.keys(BENCHES).join(', ')} (default: all but ${ONLY_BY_NAME.join(' and ')}, which take minutes)`,
+      `which: ${Object.keys(BENCHES).join(', ')} (default: all but ${ONLY_BY_NAME.join(', ')}, which take minutes)`,
     )
     .option('--json <file>', 'also write the figures to this file')
     .option(

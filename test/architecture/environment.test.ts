@@ -18,6 +18,7 @@ it('tests get no credentials, profile or endpoint of a real account', async () =
     'AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED',
     'AWS_SECRET_ACCESS_KEY',
     'AWS_SHARED_CREDENTIALS_FILE',
+    'BERTH_RUNTIME',
     'CDK_DISABLE_CLI_TELEMETRY',
     'CDK_DISABLE_VERSION_CHECK',
     'CDK_NOTICES',

@@ -6,7 +6,7 @@ import { connect, PoolNotFoundError } from '../lib/client/index.ts';
 import { pause } from '../lib/client/retrying.ts';
 
 /** The pool of `berth up --dev`. */
-export const DEV_POOL = 'dev';
+const DEV_POOL = 'dev';
 
 /** Each has a loopback address of its own, so that all can publish the same port. Only Linux has those without a set-up. */
 const NODES = [1, 2, 3].map((at) => ({

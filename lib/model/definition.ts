@@ -73,7 +73,6 @@ export const policySchema = objectOf({
   /** True if a slot with a named volume may change its node, where the volume is empty. */
   movable: z._default(flag, false),
 });
-export type ServicePolicy = z.output<typeof policySchema>;
 export type ServicePolicyInput = z.input<typeof policySchema>;
 
 export const definitionSchema = objectOf({

@@ -56,7 +56,13 @@ function deployed(clusters: number, settings: DeploymentInput = {}): Deployed {
 function deploymentTables(): Record<string, string> {
   const jobs: DeploymentInput['jobs'] = ['node-scaler'];
   const [none, one, two] = [deployed(0), deployed(1), deployed(2)];
-  const columns = [none, one, deployed(1, { jobs }), deployed(1, { jobs, monitoring: 'essential' })];
+  const columns = [
+    none,
+    deployed(0, { scheduler: true }),
+    one,
+    deployed(1, { jobs }),
+    deployed(1, { jobs, monitoring: 'essential' }),
+  ];
   const costs = columns.map(({ cost }) => cost());
   const rows = [
     ...Object.keys(none.cost()).map((what) => [what, ...costs.map((cost) => dollars(cost[what] ?? Number.NaN))]),
@@ -70,7 +76,11 @@ function deploymentTables(): Record<string, string> {
     'the buffer of a pool': beyondOne(one.cost([{ buffer: { wanted: 1, free: 1, sessions: 1 } }])),
   };
   return {
-    rest: table(['dollars a month', 'default', 'with a cluster', 'node scaler alone', 'alone, `essential`'], rows, 1),
+    rest: table(
+      ['dollars a month', 'default', 'with the scheduler', 'with a cluster', 'node scaler alone', 'alone, `essential`'],
+      rows,
+      1,
+    ),
     clusters: table(['', 'dollars a month'], rowsOf(further), 1),
     private: table(['', 'dollars a month'], rowsOf(privateCost(one.template)), 1),
   };

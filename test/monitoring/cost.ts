@@ -51,6 +51,7 @@ const all = (template: TemplateJson, type: string) => byType(template, type).map
 export function runsAMonth(expression: string): number {
   const [, minutes] = /^rate\((\d+) minutes?\)$/.exec(expression) ?? [];
   if (minutes !== undefined) return MINUTES / Number(minutes);
+  if (expression === 'rate(1 hour)') return HOURS;
   if (/^cron\(\d+ \d+ \* \* \? \*\)$/.test(expression)) return HOURS / 24;
   throw new Error(`test/monitoring/cost.ts cannot count the runs of ${expression}`);
 }

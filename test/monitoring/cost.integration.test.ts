@@ -66,7 +66,7 @@ it('a read a second is 2,628,000 read units a month, and no heartbeats cost noth
 
 it('a schedule of an unknown form is not taken for free', () => {
   expect([runsAMonth('rate(5 minutes)'), runsAMonth('cron(17 3 * * ? *)')]).toEqual([8760, 730 / 24]);
-  expect(() => runsAMonth('rate(1 hour)')).toThrow('cannot count');
+  expect(() => runsAMonth('rate(1 day)')).toThrow('cannot count');
 });
 
 it('a stale table is replaced, and nothing around it', () => {

@@ -6,7 +6,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { AGENT } from '../../lib/agent/options.ts';
 import { readRecords, taskDir } from '../../lib/agent/state.ts';
 import { berthCommand } from '../support/command.ts';
-import { type AgentBed, nameOf, outputOf, runs, startAgentBed, until } from './bed.ts';
+import { type AgentBed, nameOf, outputOf, runs, startAgentBed } from './bed.ts';
 
 let bed: AgentBed;
 beforeAll(async () => {
@@ -24,7 +24,7 @@ describe.concurrent('an agent with processes', () => {
   it('registers its machine, without the label of a runtime that does not answer', async (test) => {
     const node = await bed.newNode({ runtime: 'false', address: '127.0.0.2', capacity: { gpu: 2 } }, test);
     node.start({ labels: { rack: 'r1' } });
-    await until(node.account).toMatchObject({ capacity: { gpu: 2, cpu: expect.any(Number) } });
+    await node.until(node.account).toMatchObject({ capacity: { gpu: 2, cpu: expect.any(Number) } });
     const { profile } = await bed.berth.node(node.pool, 'n1');
     expect(JSON.stringify(profile?.addresses)).toContain('127.0.0.2');
     expect(profile?.labels).toEqual({
@@ -82,14 +82,14 @@ describe.concurrent('an agent with processes', () => {
     node.start();
     const ports = [{ published: 8080, target: 8080 }];
     await node.place('old', shell(`trap '' TERM; ${node.notePid}; exec sleep 600`, { ports, stopGraceSeconds: 2 }));
-    await until(node.pids).toHaveLength(1);
+    await node.until(node.pids).toHaveLength(1);
     const next = shell(`! kill -0 ${node.pids()[0]}`, { ports });
     await node.place('new', next, { desiredState: 'ready' });
-    await until(() => readRecords(node.stateDir).filter(({ template }) => template)).toHaveLength(2);
+    await node.until(() => readRecords(node.stateDir).filter(({ template }) => template)).toHaveLength(2);
     await node.stop('old');
     await node.place('new', next, { desiredState: 'running' });
     await node.reaches('old', 'shutdown');
-    await until(async () => (await node.task('new'))?.released).toBe(true);
+    await node.until(async () => (await node.task('new'))?.released).toBe(true);
     await node.reaches('new', 'complete');
   });
 
@@ -98,7 +98,7 @@ describe.concurrent('an agent with processes', () => {
     const first = node.start();
     await node.place('a', `trap 'exit 0' TERM; ${node.notePid}; sh -c '${node.notePid}; exec sleep 600' & wait`);
     await node.reaches('a', 'running');
-    await until(node.pids).toHaveLength(2);
+    await node.until(node.pids).toHaveLength(2);
     await first.stop();
     expect(node.pids().filter(runs)).toHaveLength(2);
     node.start();
@@ -140,10 +140,10 @@ describe.concurrent('an agent with processes', () => {
     await Promise.all([node.reaches('long', 'running'), node.reaches('job', 'running')]);
     isAway = true;
     writeFileSync(`${node.dir}/go`, '');
-    await until(() => node.lines).toContain('cannot send reports, trying again: no route');
+    await node.until(() => node.lines).toContain('cannot send reports, trying again: no route');
     const lost = node.holdReports();
     isAway = false;
-    await until(() => lost.messages).toHaveLength(1);
+    await node.until(() => lost.messages).toHaveLength(1);
     lost.messages.length = 0;
     await lost.release();
     await node.reaches('job', 'complete');
@@ -156,8 +156,8 @@ describe.concurrent('an agent with processes', () => {
     await node.place('a', `${node.notePid}; exec sleep 600`);
     await node.reaches('a', 'running');
     await bed.berth.removeNode(node.pool, 'n1', { force: true });
-    await until(node.account).toMatchObject({ status: 'ready' });
-    await until(() => node.pids().map(runs)).toEqual([false]);
+    await node.until(node.account).toMatchObject({ status: 'ready' });
+    await node.until(() => node.pids().map(runs)).toEqual([false]);
   });
 
   it('reports running after the first good health check, and fails the task after bad ones', async (test) => {
@@ -184,13 +184,15 @@ describe.concurrent('an agent with processes', () => {
       writeFileSync(join(secretsDir, 'a'), 'hidden-1');
       writeFileSync(join(node.dir, 'b'), 'hidden-2');
       node.start({ secretsDir, secretCommand: `cat ${node.dir}/b; cat ${node.dir}/b >&2; test "$1" = b` });
-      await until(node.account).toBeDefined();
+      await node.until(node.account).toBeDefined();
       const reports = node.holdReports();
       const secrets = (...names: string[]) => names.map((name) => ({ name, target: `/run/secrets/${name}` }));
       const line = `cat $BERTH_SECRETS_DIR/* $BERTH_CONFIGS_DIR/c > ${node.dir}/got; echo $BERTH_SECRETS_DIR; ${node.notePid}; exec sleep 600`;
       await node.place('a', shell(line, { secrets: secrets('a', 'b'), configs: [{ target: '/etc/c', content: '!' }] }));
       await node.place('b', shell('true', { secrets: secrets('c') }));
-      await until(() => `${node.pids().length} ${reports.messages.map(({ body }) => body)}`).toMatch(/^1 .*rejected/);
+      await node
+        .until(() => `${node.pids().length} ${reports.messages.map(({ body }) => body)}`)
+        .toMatch(/^1 .*rejected/);
       await reports.release();
       expect(readFileSync(`${node.dir}/got`, 'utf8')).toBe('hidden-1hidden-2!');
       const { wrapper } = JSON.parse(readFileSync(fileOf(node.stateDir, 'a', 'pid'), 'utf8'));
@@ -204,7 +206,7 @@ describe.concurrent('an agent with processes', () => {
       const memory = `${await outputOf(node.stateDir)}`.trim();
       expect([memory.startsWith('/dev/shm/'), existsSync(memory)]).toEqual([true, true]);
       await node.stop('a');
-      await until(() => existsSync(memory)).toBe(false);
+      await node.until(() => existsSync(memory)).toBe(false);
     },
   );
 
@@ -215,7 +217,7 @@ describe.concurrent('an agent with processes', () => {
       await node.place(`t${id}`, `echo first; echo last of ${id} >&2`, { slot: 1 });
       await node.reaches(`t${id}`, 'complete');
     }
-    await until(() => readRecords(node.stateDir)).toHaveLength(5);
+    await node.until(() => readRecords(node.stateDir)).toHaveLength(5);
     const { out } = await command('agent', 'logs', 'web#1', '--state-dir', node.stateDir, '--tail', '1');
     expect(out).toBe([2, 3, 4, 5, 6].map((id) => `== task t${id}: complete, exit status 0\nlast of ${id}\n`).join(''));
     expect(await command('agent', 'logs', 'web', '--state-dir', node.stateDir)).toMatchObject({
@@ -225,7 +227,7 @@ describe.concurrent('an agent with processes', () => {
     await node.place('loud', `head -c ${AGENT.logBytes + 5} /dev/zero; exec sleep 600`);
     await node.reaches('loud', 'running');
     const sizeOf = (file: string) => statSync(fileOf(node.stateDir, 'loud', file), { throwIfNoEntry: false })?.size;
-    await until(() => [sizeOf('log.1'), Number(sizeOf('log')) <= 5]).toEqual([AGENT.logBytes, true]);
+    await node.until(() => [sizeOf('log.1'), Number(sizeOf('log')) <= 5]).toEqual([AGENT.logBytes, true]);
   });
 
   it('shares its state directory with no other agent and no other node', async (test) => {
@@ -242,11 +244,11 @@ describe.concurrent('an agent with processes', () => {
     const node = await bed.newNode({}, test);
     const agent = node.start({ endTasks: true });
     await node.place('a', `${node.notePid}; exec sleep 600`);
-    await until(node.pids).toHaveLength(1);
+    await node.until(node.pids).toHaveLength(1);
     await agent.stop();
     expect(node.pids().map(runs)).toEqual([false]);
     await node.reaches('a', 'shutdown', 'the agent was stopped');
-    await until(node.account).toMatchObject({ status: 'down' });
+    await node.until(node.account).toMatchObject({ status: 'down' });
   });
 });
 

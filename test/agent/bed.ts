@@ -2,7 +2,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { DeleteMessageCommand, ReceiveMessageCommand } from '@aws-sdk/client-sqs';
-import { type Assertion, expect, type TestContext, vi } from 'vitest';
+import type { TestContext } from 'vitest';
 import { logsOf } from '../../lib/agent/logs.ts';
 import { processId } from '../../lib/agent/pids.ts';
 import { type AgentOptions, runAgent } from '../../lib/agent/run-agent.ts';
@@ -15,18 +15,6 @@ import { startBerthBed } from '../beds/berth.ts';
 import { reportMessage } from '../beds/reporter.ts';
 
 export type AgentBed = Awaited<ReturnType<typeof startAgentBed>>;
-
-/** Like `expect.poll`, which cannot tell to which of several concurrent tests it belongs. */
-export function until(read: () => unknown) {
-  const options = { interval: 100, timeout: 180_000 };
-  return new Proxy({} as Promisify<Assertion>, {
-    get:
-      (_target, matcher: 'toBe') =>
-      (...expected: [unknown]) =>
-        vi.waitFor(async () => expect(await read())[matcher](...expected), options),
-  });
-}
-type Promisify<T> = { [K in keyof T]: (...expected: unknown[]) => Promise<void> };
 
 export const outputOf = async (stateDir: string, slot = 'web#1') => (await logsOf(stateDir, slot, 100)).at(-1)?.output;
 export const nameOf = (stateDir: string, id: string) =>
@@ -58,7 +46,9 @@ export async function startAgentBed() {
   let applying: Promise<unknown> = Promise.resolve();
 
   /** A new pool, with a state directory for its node `n1`. What is started on it ends with the test. */
-  async function newNode(defaults: Partial<AgentOptions>, { onTestFinished }: TestContext) {
+  async function newNode(defaults: Partial<AgentOptions>, { expect, onTestFinished }: TestContext) {
+    // The global `expect` cannot tell to which of several concurrent tests a poll belongs.
+    const until = <T>(read: () => T) => expect.poll(read, { interval: 100 });
     const pool = `p${count++}`;
     const dir = mkdtempSync(join(tmpdir(), 'berth-agent-test-'));
     const [stateDir, pidFile] = [join(dir, 'state'), join(dir, 'pids')];
@@ -100,7 +90,7 @@ export async function startAgentBed() {
       rmSync(dir, { recursive: true, force: true });
     });
     return {
-      ...{ pool, dir, stateDir, lines, start, account, apply, task, pids },
+      ...{ pool, dir, stateDir, lines, start, account, apply, task, pids, until },
       /** A line of shell by which a task notes its pid. */
       notePid: `echo $$ >> ${pidFile}`,
       /** Runs `stop` when the test ends, before the node's tasks are ended. */

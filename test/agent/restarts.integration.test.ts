@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { afterAll, beforeAll, describe, expect, it, type TestContext } from 'vitest';
 import { pythonWithBoto3 } from '../support/python.ts';
-import { type AgentBed, runs, startAgentBed, until } from './bed.ts';
+import { type AgentBed, runs, startAgentBed } from './bed.ts';
 
 let bed: AgentBed;
 beforeAll(async () => {
@@ -57,30 +57,30 @@ describe.concurrent.each([
   it('does not run a job again whose reports still wait in the queue', async (test) => {
     const node = await newNode(test);
     const first = node.start();
-    await until(node.account).toBeDefined();
+    await node.until(node.account).toBeDefined();
     const { messages } = node.holdReports();
     const ends = () => messages.filter(({ body }) => body.includes('"complete"'));
     await node.place('job', node.notePid);
-    await until(ends).toHaveLength(1);
+    await node.until(ends).toHaveLength(1);
     await first.end();
-    await until(() => messages.at(-1)?.body).toContain('"down"');
+    await node.until(() => messages.at(-1)?.body).toContain('"down"');
     messages.length = 0;
     node.start();
-    await until(ends).toHaveLength(1);
+    await node.until(ends).toHaveLength(1);
     expect(node.pids()).toHaveLength(1);
   });
 
   it('does not stay out of service when its predecessor leaves late', async (test) => {
     const node = await newNode(test);
     const first = node.start();
-    await until(node.account).toBeDefined();
+    await node.until(node.account).toBeDefined();
     first.child.kill('SIGSTOP');
     const second = node.start();
-    await until(() => second.output).toMatch(/other agent/);
+    await node.until(() => second.output).toMatch(/other agent/);
     const { messages, release } = node.holdReports();
     await first.end();
-    if (name === 'TypeScript') return until(() => second.child.exitCode).toBe(1);
-    await until(() => messages.at(-1)?.body).toContain('registration');
+    if (name === 'TypeScript') return node.until(() => second.child.exitCode).toBe(1);
+    await node.until(() => messages.at(-1)?.body).toContain('registration');
     await release();
     expect(await node.account()).toMatchObject({ status: 'ready' });
   });

@@ -2,7 +2,7 @@ import { mkdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { docker, IMAGE } from '../../../bench/dockerd.ts';
-import { type AgentBed, nameOf, outputOf, startAgentBed, until } from '../../agent/bed.ts';
+import { type AgentBed, nameOf, outputOf, startAgentBed } from '../../agent/bed.ts';
 
 const runtime = process.env.TRUTH_DOCKER as string;
 
@@ -123,7 +123,7 @@ describe.concurrent('the container driver', () => {
     node.start();
     await node.reaches('exits', 'failed', 'exit status 137');
     await node.reaches('vanishes', 'shutdown', expect.stringContaining('vanished'));
-    for (const slot of ['web#1', 'web#2']) await until(() => outputOf(node.stateDir, slot)).toBe('started\n');
+    for (const slot of ['web#1', 'web#2']) await node.until(() => outputOf(node.stateDir, slot)).toBe('started\n');
     expect((await inspect(nameOf(node.stateDir, 'stays'))).State.Running).toBe(true);
   });
 
@@ -139,7 +139,7 @@ describe.concurrent('the container driver', () => {
     await node.reaches('a', 'running');
     writeFileSync(away, '');
     await node.place('b', shell('true'));
-    await until(() => node.lines).toContain('cannot look at each container, trying again: away');
+    await node.until(() => node.lines).toContain('cannot look at each container, trying again: away');
     rmSync(away);
     await node.reaches('b', 'complete');
     expect(await node.task('a')).toMatchObject({ state: 'running' });

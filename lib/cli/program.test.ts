@@ -382,6 +382,7 @@ describe('berth', () => {
       'quarantine',
       'dead-letters',
       'reports',
+      'agent',
       'doctor',
       'env',
       'why',

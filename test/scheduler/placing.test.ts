@@ -158,6 +158,25 @@ describe('preemption', () => {
     }
   });
 
+  it('spares a task whose template cannot be read, since it may be pinned', async () => {
+    const bed = new Bed({ nodes: 1 });
+    bed.define('low', { priority: 0, cpu: 10, mounts: VOLUME });
+    (await bed.run()).templates.clear();
+    bed.define('web', { cpu: 2, ports: PORT_80 });
+    expect(counts(await bed.run())).toEqual([0, 1, 0, 0]);
+  });
+
+  it('finds the ninth node, if only there a lower service holds the port', async () => {
+    const bed = new Bed({ nodes: 9 });
+    bed.define('low', { mode: 'global', priority: 10 });
+    bed.define('near', { replicas: 8, ports: PORT_80, constraints: [{ key: 'node.id', is: '!=', value: 'n9' }] });
+    await bed.run();
+    bed.define('middle', { priority: 20, ports: PORT_80 });
+    await bed.run();
+    bed.define('web', { ports: PORT_80 });
+    expect(counts(await bed.run())).toEqual([1, 9, 0, 8]);
+  });
+
   it('begins when an end has made it worth while', async () => {
     const bed = await full();
     bed.define('web', { cpu: 10 });

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { extremes, PORT_80, START_FIRST, withWeb } from './services.ts';
+import { extremes, PORT_80, START_FIRST, VOLUME, withWeb } from './services.ts';
 
 describe('an update', () => {
   it('is none if variables are reordered, or a changed constraint still matches', async () => {
@@ -15,6 +15,28 @@ describe('an update', () => {
     expect((await bed.run(14)).running('web')).toEqual(['v2', 'v2', 'v1', 'v1']);
     expect((await bed.run(5)).status('web')).toMatchObject({ condition: 'updating', updated: 4 });
     expect((await bed.run(1)).status('web').condition).toBe('running');
+  });
+
+  it.each(['pause', 'rollback'] as const)(
+    'begins afresh after a %s, if the service is removed and defined before the scheduler looks',
+    async (failureAction) => {
+      const bed = await withWeb({ replicas: 3, update: { failureAction } });
+      bed.define('web', { image: 'bad' });
+      await bed.run(20);
+      bed.agent = (_task, usual) => usual;
+      bed.remove('web');
+      bed.define('web');
+      expect((await bed.run(100)).status('web')).toMatchObject({ condition: 'running', updated: 3 });
+    },
+  );
+
+  it('keeps the pin of a task whose template cannot be read', async () => {
+    const bed = await withWeb({ mounts: VOLUME });
+    const [home = ''] = bed.where('web');
+    bed.templates.clear();
+    bed.define('web', { image: 'v2' });
+    bed.changeNode(home, { drain: true });
+    expect((await bed.run(60)).where('web')).toEqual([home]);
   });
 
   it('needs no timer without a monitor', async () => {

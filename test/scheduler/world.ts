@@ -123,7 +123,7 @@ export class World extends PoolInMemory {
     const template = templateSchema.parse({ reservations, ...part(templateSchema.shape) });
     const hash = hashOfTemplate(template);
     this.templates.set(hash, template);
-    const run = (before?.run ?? 0) + Number(before !== undefined && before.template !== hash);
+    const run = (before?.run ?? 0) + Number(before !== undefined && (before.removed || before.template !== hash));
     this.#store({ ...part(definitionSchema.shape), pool: PROD, serviceId, template: hash, run });
   }
 

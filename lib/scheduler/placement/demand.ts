@@ -21,9 +21,9 @@ export function markersOn({ sharers }: Pick<Account, 'sharers'>, serviceId: Serv
   return sharers.get(volumeKey(markerOf(serviceId)))?.size ?? 0;
 }
 
-/** True if tasks of this template keep data on their node, so that their slots must stay there. */
+/** True if tasks of this template keep data on their node, so that their slots must stay there. One that cannot be read may. */
 export function isPinning({ movable }: Pick<Definition, 'movable'>, template: Template | undefined): boolean {
-  return !movable && template !== undefined && template.mounts.some(({ type, source }) => type === 'volume' && source);
+  return !movable && (template?.mounts.some(({ type, source }) => type === 'volume' && source) ?? true);
 }
 
 /** What a task of `template` asks of its node. */

@@ -48,9 +48,12 @@ export function prospectsOf(
     const isShort = Object.entries(template.reservations).some(
       ([name, amount]) => present.reduce((sum, rival) => sum + heldBy(rival, name), amountOf(node.free, name)) < amount,
     );
+    const freed = new Set(present.flatMap((rival) => rival.template?.ports.map(({ published }) => published) ?? []));
+    const ports = template.ports.filter(({ published }) => !freed.has(published));
+    const isTaken = obstacleOn(node, definition, { ...template, reservations: {}, ports }) !== undefined;
     // These may still do, with the room of a predecessor or of tasks that have an older template. So they come last.
     const own = markersOn(node, serviceId);
-    const isDoubtful = isShort || own >= maxReplicasPerNode || (own > 0 && template.ports.length > 0);
+    const isDoubtful = isShort || isTaken || own >= maxReplicasPerNode || (own > 0 && template.ports.length > 0);
     const lowest = Math.min(...present.map((rival) => rival.definition.priority));
     return [{ nodeId: node.nodeId, doubt: Number(isDoubtful), lowest }];
   });

@@ -40,7 +40,9 @@ export function notice(progress: Progress, definition: Definition, nodes: Nodes)
   const policy = sha256(canonicalJson(rest)).toString('hex', 0, 12);
   if (seen?.policy !== policy) sweep(progress, definition, nodes);
   else for (const slot of between(seen.replicas, replicas)) progress.todo.add(slot);
-  if (template !== progress.rollout.template || (isJob(mode) && progress.rollout.state !== 'complete')) {
+  // Changes may be seen together. A template that has come back, as after a removal, gets another try.
+  const isAnother = template !== progress.rollout.template || (seen !== undefined && seen.run !== run);
+  if (isAnother || (isJob(mode) && progress.rollout.state !== 'complete')) {
     begin(progress, { template, target: template, state: isJob(mode) ? 'complete' : 'updating' });
   }
   if (seen?.run !== run || !isJob(mode)) progress.done.clear();

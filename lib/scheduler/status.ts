@@ -22,6 +22,10 @@ export interface StatusInput {
   readonly blocked?: Blocked | undefined;
   /** All tasks of the service. They may lag behind the record. */
   readonly tasks: readonly Task[];
+  /** The ids of the tasks that cannot be read, by the names of their slots. */
+  readonly damaged?: ReadonlyMap<string, string>;
+  /** True if the definition's template is missing or damaged. */
+  readonly lacksTemplate?: boolean;
   readonly nodes: readonly SchedulerNode[];
   readonly now: EpochMs;
 }
@@ -32,7 +36,8 @@ interface Row extends Standing {
 }
 
 /** Says how far the scheduler has come with a service, and explains every slot that is not running. */
-export function statusOf({ definition, record, tasks, nodes: snapshot, now }: StatusInput): ServiceStatus {
+export function statusOf(input: StatusInput): ServiceStatus {
+  const { definition, record, tasks, damaged, nodes: snapshot, now } = input;
   const { pool, serviceId, mode, version, template } = definition;
   const nodes = nodesAt(snapshot, now);
   const progress = progressOf(record ?? recordSchema.parse({ version: 0 }), template);
@@ -44,6 +49,10 @@ export function statusOf({ definition, record, tasks, nodes: snapshot, now }: St
   const rows = slotsOf(view, bySlot).map(([key, slot]): Row => {
     const own = bySlot.get(slot) ?? [];
     bySlot.delete(slot);
+    if (damaged?.has(slot)) {
+      const reason = `Its task ${damaged.get(slot)} is damaged, so the slot is left alone: restore that item, or delete it.`;
+      return { slot, tasks: own, kind: 'failing', reason };
+    }
     return { slot, tasks: own, ...standingOf(view, key, own) };
   });
   const leaving = [...bySlot]
@@ -62,7 +71,7 @@ export function statusOf({ definition, record, tasks, nodes: snapshot, now }: St
   const running = rows.filter((row) => counted(row)).length;
   const tally = `${running} of ${rows.length} ${isJob(mode) ? 'complete' : 'running'}`;
   const isShrinking = leaving.some((row) => row.tasks.some(isLive));
-  const [condition, cause] = conditionOf(view, rows, isShrinking);
+  const [condition, cause] = damageOf(input, rows) ?? conditionOf(view, rows, isShrinking);
   return {
     pool,
     serviceId,
@@ -96,6 +105,17 @@ function slotsOf(view: ServiceView, bySlot: ReadonlyMap<string, readonly SlotTas
     const isOpen = isOpenToGlobal(mode, node) && (!node.drain || wanted.length > 0);
     return progress.blocked.has(key) || (matches && isOpen) || isKept ? [[key, name]] : [];
   });
+}
+
+/** Damage comes before all else, since waiting does not end it. */
+function damageOf(
+  { definition, damaged, lacksTemplate }: StatusInput,
+  rows: readonly Row[],
+): [ServiceCondition, string] | undefined {
+  if (definition.removed) return undefined;
+  if (lacksTemplate) return ['failing', 'Its template is missing or damaged, so no task starts: apply its file again.'];
+  const row = rows.find(({ slot }) => damaged?.has(slot));
+  return row && ['failing', `${row.slot}: ${row.reason}`];
 }
 
 function conditionOf(

@@ -41,7 +41,10 @@ const KEPT_TEMPLATES = 200;
 export type SchedulerItems = Pick<
   SchedulerStore,
   'readService' | 'readTemplate' | 'readDefinitions' | 'readBlocked' | 'writeRecord' | 'deleteService'
->;
+> & {
+  /** The items of the pool's definitions as they are stored, the damaged ones too. */
+  readDefinitionItems(pool: PoolName): Promise<Item[]>;
+};
 
 /** The reads and writes of the Scheduler table. */
 export function schedulerItems(db: SchedulerTable): SchedulerItems {
@@ -61,13 +64,15 @@ export function schedulerItems(db: SchedulerTable): SchedulerItems {
       const name = `${pool}#${hash}`;
       if (templates.has(name)) return templates.get(name);
       const [item] = await batchReadTable(db, TableName, [schedulerKey(pool, 'templates', hash)]);
-      if (!item) return undefined;
-      const template = templateFromItem(item);
+      // A damaged template counts as missing: it then stops no other service, and `apply` writes it again.
+      const template = item && unlessDamaged(templateFromItem, item);
+      if (!template) return undefined;
       if (templates.size >= KEPT_TEMPLATES) templates.clear();
       templates.set(name, template);
       return template;
     },
     readDefinitions: (pool) => all(pool, 'definitions', definitionFromItem),
+    readDefinitionItems: (pool) => all(pool, 'definitions', (item) => item),
     readBlocked: (pool) => all(pool, 'blocked', blockedFromItem),
     writeRecord(ref, record, before, blocked) {
       const Put = { TableName, Item: recordItem(ref, record), ...unchanged('name', before ?? 0) };

@@ -1,9 +1,11 @@
+import { PutCommand } from '@aws-sdk/lib-dynamodb';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { type BerthBed, startBerthBed } from '../../../test/beds/berth.ts';
 import { sweepWaiting } from '../../../test/beds/sweep-waiting.ts';
 import { faultyBerth } from '../../../test/doubles/faulty-berth.ts';
 import { newPool } from '../../../test/task-reporter/pool.ts';
 import type { ServiceRef } from '../../model/task.ts';
+import { queried } from '../../store/pages.ts';
 import { connect, NoSchedulerError, PoolNotFoundError, type ScheduledServiceInput } from '../index.ts';
 import { readDefinition } from './definitions.ts';
 
@@ -145,4 +147,40 @@ it('rolls back once, although the answer to its write is lost', async () => {
   const { berth } = faultyBerth(bed, ({ name }) => (name === 'PutItem' ? faults.pop() : undefined));
   await berth.rollbackService(pool, 'api');
   expect(await defined(pool)).toMatchObject({ template: first?.template, run: 3 });
+});
+
+const put = (TableName: string, Item: Record<string, unknown>) =>
+  bed.connection.dynamo.send(new PutCommand({ TableName, Item }));
+
+it.each(['definition', 'record', 'template'])('tells of a damaged %s, and of the other services', async (kind) => {
+  const { pool } = await newPool(bed);
+  await bed.berth.apply(pool, [api(), api({ serviceId: 'other', template: { image: 'other' } })]);
+  const name = kind === 'template' ? (await defined(pool))?.template : 'api';
+  await put(bed.connection.schedulerTable(), { poolKind: `${pool}#${kind}s`, name, version: 'x' });
+  expect(await bed.berth.serviceStatuses(pool)).toMatchObject([
+    { serviceId: 'api', condition: 'failing', summary: expect.stringMatching(`${kind} .*apply`) },
+    { serviceId: 'other', condition: 'pending' },
+  ]);
+});
+
+it('writes a damaged template again', async () => {
+  const { pool } = await newPool(bed);
+  await bed.berth.apply(pool, [api()]);
+  const name = (await defined(pool))?.template ?? '';
+  await put(bed.connection.schedulerTable(), { poolKind: `${pool}#templates`, name, json: '{' });
+  expect((await bed.berth.apply(pool, [api()])).changes).toMatchObject([{ action: 'update', replacesTasks: false }]);
+  expect(await bed.berth.template(pool, name)).toMatchObject({ image: 'api:1' });
+});
+
+it('tells of a slot with a damaged task', async () => {
+  const p = await newPool(bed);
+  await bed.berth.apply(p.pool, [api({ serviceId: 'web' })]);
+  await p.place([1]);
+  const TableName = bed.connection.tables.tasks;
+  const [task] = await queried(bed.connection, TableName, ['slotKey', `${p.pool}#web#1`]);
+  await put(TableName, { ...task, state: 'x' });
+  expect(await bed.berth.serviceStatus(p.pool, 'web')).toMatchObject({
+    condition: 'failing',
+    slots: [{ reason: expect.stringContaining('is damaged') }],
+  });
 });

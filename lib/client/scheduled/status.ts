@@ -1,11 +1,12 @@
-import { BerthError } from '../../errors.ts';
+import { BerthError, PermanentError } from '../../errors.ts';
 import type { PoolName, ServiceId } from '../../ids.ts';
 import { ANY_ADDRESS, readAddress } from '../../model/address.ts';
-import { type Definition, MACHINE_LABELS } from '../../model/definition.ts';
+import { type Definition, MACHINE_LABELS, SERVICE_MODES } from '../../model/definition.ts';
 import type { ServiceCondition, ServiceStatus } from '../../model/service-status.ts';
 import { isLive, type ServiceRef, slotNameOf } from '../../model/task.ts';
 import { scheduledPayload, type Template } from '../../model/template.ts';
 import { statusOf } from '../../scheduler/status.ts';
+import { oneLine } from '../../schema.ts';
 import { pause } from '../retrying.ts';
 import { systemTime } from '../system-time.ts';
 import type { PoolSnapshot } from '../worker/snapshot.ts';
@@ -17,12 +18,31 @@ interface Seen {
   readonly status: ServiceStatus;
 }
 
-async function look({ connection, worker }: Scheduled, ref: ServiceRef, pool: PoolSnapshot): Promise<Seen | undefined> {
+/** `sound` has the templates that earlier looks have found. They are not read again. */
+async function look(
+  { connection, worker }: Scheduled,
+  ref: ServiceRef,
+  pool: PoolSnapshot,
+  sound = new Set<string>(),
+): Promise<Seen | undefined> {
   // The tasks are read last, so that they are no older than what the record says of them.
   const { definition, record } = await reading(connection, (items) => items.readService(ref));
   if (!definition) return undefined;
-  const { tasks } = await worker.tasksByService(ref.pool, ref.serviceId);
-  const status = statusOf({ definition, record, tasks, nodes: pool.nodes, now: systemTime(connection) });
+  const { template } = definition;
+  const lacksTemplate =
+    !sound.has(template) && !(await reading(connection, (items) => items.readTemplate(ref.pool, template)));
+  if (!lacksTemplate) sound.add(template);
+  const { tasks, damaged: unread = [] } = await worker.tasksByService(ref.pool, ref.serviceId);
+  const damaged = new Map(unread.map(({ slotKey, taskId }) => [slotKey.slice(ref.pool.length + 1), taskId]));
+  const status = statusOf({
+    definition,
+    record,
+    tasks,
+    damaged,
+    lacksTemplate,
+    nodes: pool.nodes,
+    now: systemTime(connection),
+  });
   return { definition, status };
 }
 
@@ -35,11 +55,34 @@ export async function serviceStatus(client: Scheduled, ref: ServiceRef): Promise
 export async function serviceStatuses(client: Scheduled, pool: PoolName): Promise<ServiceStatus[]> {
   const snapshot = await client.worker.snapshot(pool);
   const statuses: ServiceStatus[] = [];
-  for (const definition of await reading(client.connection, (items) => items.readDefinitions(pool))) {
-    const seen = await look(client, definition, snapshot);
-    if (seen) statuses.push(seen.status);
+  for (const { name, mode } of await reading(client.connection, (items) => items.readDefinitionItems(pool))) {
+    const ref = { pool, serviceId: name as ServiceId };
+    try {
+      const seen = await look(client, ref, snapshot);
+      if (seen) statuses.push(seen.status);
+    } catch (error) {
+      if (!(error instanceof PermanentError)) throw error;
+      statuses.push(unreadable(ref, mode, error));
+    }
   }
   return statuses;
+}
+
+/** Stands for a service whose definition or record is damaged, so that the list shows it and all the others. */
+function unreadable(ref: ServiceRef, mode: unknown, { message }: Error): ServiceStatus {
+  const remedy = 'Restore that item of the Scheduler table, or delete it and run berth apply --force.';
+  return {
+    ...ref,
+    mode: SERVICE_MODES.find((known) => known === mode) ?? 'replicated',
+    version: 0,
+    template: '',
+    condition: 'failing',
+    summary: `The scheduler cannot tend it, because ${oneLine(message, 300)}. ${remedy}`,
+    desired: 0,
+    running: 0,
+    updated: 0,
+    slots: [],
+  };
 }
 
 /** Thrown when services have not come to rest in time. The scheduler goes on with them. */
@@ -90,11 +133,12 @@ export async function waitForServices(
   const began = performance.now();
   const left = new Map(services.map((serviceId) => [serviceId, new Waiting()]));
   const latest = new Map<ServiceId, ServiceStatus>();
+  const sound = new Set<string>();
   const gist = (status: ServiceStatus | undefined) => JSON.stringify({ ...status, slots: undefined });
   for (let snapshot: PoolSnapshot | undefined; ; ) {
     snapshot = await client.worker.snapshot(pool, { since: snapshot });
     for (const [serviceId, waiting] of left) {
-      const seen = await look(client, { pool, serviceId }, snapshot);
+      const seen = await look(client, { pool, serviceId }, snapshot, sound);
       if (!seen) throw new ServiceNotFoundError({ pool, serviceId });
       const { status, definition } = seen;
       if (gist(status) !== gist(latest.get(serviceId))) onProgress?.(status);

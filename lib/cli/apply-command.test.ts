@@ -1,7 +1,10 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { type BerthBed, startBerthBed } from '../../test/beds/berth.ts';
 import { berthCommand } from '../../test/support/command.ts';
+import { readDefinition, reading } from '../client/scheduled/definitions.ts';
 import { fromPackageRoot } from '../installation/root.ts';
+import type { ServiceRef } from '../model/task.ts';
+import { recordSchema } from '../scheduler/record.ts';
 
 /** No scheduler runs here. test/engine/services.test.ts has the commands that wait for it. */
 
@@ -48,6 +51,18 @@ it('shows the difference, scales and rolls back', async () => {
     err: expect.stringContaining('goes on'),
   });
   expect((await berth('service endpoints web --pool p')).err).toContain('STACK_SERVICE');
+});
+
+it('fails if somebody applies another release while it waits', async () => {
+  const idle = (tag: string) => `${file(tag)}    deploy: { replicas: 0 }\n`;
+  const ref = { pool: 'race', serviceId: 's_web' } as ServiceRef;
+  const first = berth('apply -f - --pool race --create', idle('1'));
+  await expect.poll(() => readDefinition(bed.connection, ref), { timeout: 20_000 }).toBeDefined();
+  await berth('apply -f - --pool race --detach', idle('2'));
+  const seen = { version: (await readDefinition(bed.connection, ref))?.version, policy: '', replicas: 0, run: 2 };
+  const record = recordSchema.parse({ version: 1, seen: { ...seen, global: false } });
+  await reading(bed.connection, (items) => items.writeRecord(ref, record, undefined, undefined));
+  expect(await first).toMatchObject({ status: 3, err: expect.stringContaining('somebody else has changed s_web') });
 });
 
 it.each(['--pool p', '--replicas 1', '--pool p --replicas 1 --away 2', '--pool p --replicas 10001'])(

@@ -84,9 +84,13 @@ async function applyFile(
   if (!options.json) io.out(`${differenceText(applied)}\n`);
   const names = file.services.map(({ serviceId }) => serviceId);
   const { services, text, status } = dryRun ? DRY : await waited(run, pool, names, options);
-  const warnings = [...file.warnings, ...applied.warnings];
+  const overtaken = services
+    .filter((now) => applied.changes.some((own) => own.serviceId === now.serviceId && own.template !== now.template))
+    .map(({ serviceId }) => `somebody else has changed ${serviceId} meanwhile, so it does not run what this file says`);
+  for (const warning of overtaken) io.err(`warning: ${warning}\n`);
+  const warnings = [...file.warnings, ...applied.warnings, ...overtaken];
   print({ stack: file.stack, dryRun, ...applied, warnings, services }, () => text);
-  return status;
+  return overtaken.length > 0 ? EXIT.no : status;
 }
 
 const DRY: Waited = { services: [], text: 'this was a dry run, and nothing was changed', status: EXIT.done };

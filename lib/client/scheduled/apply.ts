@@ -40,6 +40,8 @@ export interface ServiceChange {
   readonly action: 'create' | 'update' | 'unchanged' | 'remove';
   /** True if an update replaces its tasks, because their template has changed. */
   readonly replacesTasks: boolean;
+  /** The hash of the template that was applied, as a status has it. A removal has none. */
+  readonly template?: string;
   /** What an update changes. */
   readonly fields: readonly FieldChange[];
 }
@@ -158,7 +160,13 @@ async function stepOf(
   };
   const fields = live ? differences(comparable(live, old), comparable(after, template)) : [];
   const action = !live ? 'create' : fields.length > 0 || !isSame ? 'update' : 'unchanged';
-  return { service, before, after, template, change: { serviceId, action, replacesTasks: !!live && !isSame, fields } };
+  return {
+    service,
+    before,
+    after,
+    template,
+    change: { serviceId, action, replacesTasks: !!live && !isSame, template: hash, fields },
+  };
 }
 
 function comparable(definition: DefinitionFields, template: Template | undefined): object {

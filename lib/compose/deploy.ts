@@ -45,7 +45,7 @@ function keyIn(text: string): string | undefined {
 function constraintIn(text: string): Constraint | undefined {
   const at = text.search(/[=!]=/);
   const [key, value] = [keyIn(text.slice(0, at).trim()), text.slice(at + 2).trim()];
-  if (at < 0 || key === undefined || /^=|^$/.test(value)) return undefined;
+  if (at < 0 || key === undefined || /^=|^$/.test(value) || /\p{Cc}/u.test(key + value)) return undefined;
   return { key, is: text[at] === '=' ? '==' : '!=', value };
 }
 

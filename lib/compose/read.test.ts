@@ -212,3 +212,14 @@ volumes: [/var/run/docker.sock:/s]`;
     ].map((pattern) => expect.stringMatching(pattern)),
   );
 });
+
+it.each([
+  ['services: { web: { image: "web:1\\n" } }', 'web.image: expected the name of an image'],
+  ['services: { web: { image: --privileged } }', 'web.image: expected the name of an image'],
+  [web('environment: { "A=B": c }'), 'web.environment: the name of a variable'],
+  [web('stop_signal: SIGTREM'), 'expected a signal'],
+  [web('deploy: { placement: { constraints: ["node.id == a\\e[2J"] } }'), 'constraints[0]: expected'],
+  [web('deploy: { update_config: { max_failure_ratio: 20 } }'), 'expected a number from 0 to 1'],
+])('refuses what would fail only on a node: %j', (text, problem) => {
+  expect(problemsOf(text)).toEqual([expect.stringContaining(problem)]);
+});

@@ -1,3 +1,4 @@
+import { constants } from 'node:os';
 import type { ScheduledServiceInput } from '../client/scheduled/spec.ts';
 import { DRIVERS, type TemplateInput } from '../model/template.ts';
 import { deployOf } from './deploy.ts';
@@ -138,7 +139,9 @@ function environmentOf(files: Field, environment: Field, stack: Stack): Record<s
 
 function signalIn(text: string): string | undefined {
   const name = /^(?:SIG)?([A-Z][A-Z\d+]{1,9})$/.exec(text.toUpperCase())?.[1];
-  return name && `SIG${name}`;
+  // The nodes run Linux, whose further signals this machine may not know.
+  const isKnown = name && (`SIG${name}` in constants.signals || /^(PWR|POLL|STKFLT|RTM(IN|AX)(\+\d+)?)$/.test(name));
+  return isKnown ? `SIG${name}` : undefined;
 }
 
 /** A list as it is, or a line that is split as a shell would. No shell runs it. */

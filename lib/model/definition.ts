@@ -41,7 +41,7 @@ const rolloutSchema = objectOf({
   order: z._default(oneOf(['stop-first', 'start-first']), 'stop-first'),
   /** A rollback that fails pauses, unless this is `continue`. */
   failureAction: z._default(oneOf(['pause', 'continue', 'rollback']), 'pause'),
-  maxFailureRatio: z._default(z.number().check(z.gte(0), z.lte(1)), 0),
+  maxFailureRatio: z._default(z.number({ error: 'a number from 0 to 1' }).check(z.gte(0), z.lte(1)), 0),
 });
 export type RolloutPolicy = z.output<typeof rolloutSchema>;
 

@@ -51,6 +51,12 @@ function* templateFaults(template: Template): Generator<Fault> {
   if (driver === 'container' && image === undefined) {
     yield [['image'], 'a container needs an image, which Berth does not build: push one, and name it'];
   }
+  if (image !== undefined && /^-|[\s\p{Cc}]/u.test(image)) {
+    yield [['image'], 'expected the name of an image, which has no spaces or line breaks and does not begin with -'];
+  }
+  if (Object.keys(template.environment).some((name) => /[=\p{Cc}]/u.test(name))) {
+    yield [['environment'], 'the name of a variable cannot have = or a line break: write NAME: value'];
+  }
   if (driver === 'process' && entrypoint.length + command.length === 0)
     yield [['command'], 'a process needs a command'];
   if (driver === 'process' && Object.values(limits).some((limit) => limit !== undefined)) {

@@ -1,3 +1,4 @@
+import { setMaxListeners } from 'node:events';
 import type { Context } from 'aws-lambda';
 import { type EpochMs, systemClock } from '../time.ts';
 
@@ -15,8 +16,11 @@ export function timeLeft(
   { abortMs, reserveMs }: { readonly abortMs: number; readonly reserveMs: number },
 ): TimeLeft {
   const remaining = context.getRemainingTimeInMillis();
+  const signal = AbortSignal.timeout(Math.max(1, remaining - abortMs));
+  // Each request under way listens to it, and Node would log the eleventh as a leak.
+  setMaxListeners(0, signal);
   return {
-    signal: AbortSignal.timeout(Math.max(1, remaining - abortMs)),
+    signal,
     deadline: (systemClock() + remaining - reserveMs) as EpochMs,
   };
 }

@@ -58,7 +58,14 @@ describe('berth service', () => {
     expect((await parsed('service', 'list')).services[0]).not.toHaveProperty('historyLimit');
     const removed = await berth('service', 'remove', 'web', '--pool=prod');
     expect(removed.out).toMatch(/^removed; sweep \w+ deletes its tasks\n$/);
+    expect(removed.err).toBe('');
     expect((await berth('service', 'list')).out).toMatch(/web +replicated .* 20\d\d-.*Z\n/);
+  });
+
+  it('warns when it removes a name that is not set, also the second time', async () => {
+    const warned = { status: 0, err: expect.stringMatching(/^warning: no service wbe was set.*STACK_SERVICE/) };
+    expect(await berth('service', 'remove', 'wbe', '--pool=prod')).toMatchObject(warned);
+    expect(await berth('service', 'remove', 'wbe', '--pool=prod')).toMatchObject(warned);
   });
 
   it('lists a malformed service with its problem, and can set it again', async () => {
@@ -114,6 +121,7 @@ describe('berth service', () => {
     ],
     [['set', 'we#b', '--pool=prod', '--mode', 'global'], /serviceId: expected a text of 1 to 128 characters/],
     [['scale', 'web', '--pool=prod'], /required option '--away <slots>' not specified/],
+    [['scale', 'web=3', '--pool=prod'], /write it as: berth service scale web --replicas 3\n/],
     [['scale', 'web', '--pool=prod', '--away', 'all'], /Slot numbers and ranges are expected, as in 4-9,12/],
     [['scale', 'web', '--pool=prod', '--away', '9-4'], /the smaller first/],
   ])('rejects invalid options: %j', async (words, message) => {

@@ -163,10 +163,21 @@ function removeCommand(cli: Cli): Command {
     .action((serviceId: string, options: PoolOptions) =>
       cli.run(
         options,
-        async ({ berth, print }) => {
+        async ({ berth, io, print }) => {
+          // The tasks of a worker need no service that is set, so an unknown name is no error. Nor is a list that is denied.
+          const services = await berth.services().catch(() => undefined);
+          const isKnown = services?.some(
+            (one) =>
+              one.serviceId === serviceId && one.removedAt === undefined && one.pool === (options.pool ?? one.pool),
+          );
           const sweepId = await (options.pool === undefined
             ? berth.removeService(serviceId)
             : berth.removeService(options.pool, serviceId));
+          if (isKnown === false) {
+            io.err(
+              `warning: no service ${serviceId} was set, so this removes only tasks that a worker placed under that name; a service of a file is named STACK_SERVICE (berth service list)\n`,
+            );
+          }
           print({ pool: options.pool, serviceId, sweepId }, () => `removed; sweep ${sweepId} deletes its tasks`);
           return undefined;
         },

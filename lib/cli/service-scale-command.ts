@@ -28,8 +28,14 @@ export function scaleCommand(cli: Cli): Command {
   return withWaitOptions(command).action((serviceId: string, options: ScaleOptions) => {
     const { pool, away, replicas } = options;
     if (away) return cli.run(options, (run) => scaleAway(run, pool, serviceId, away), ['sweep']);
-    if (replicas === undefined)
-      throw new BadInputError("required option '--away <slots>' not specified, nor '--replicas <n>'");
+    if (replicas === undefined) {
+      const [, name, count] = /^(.+)=(\d+)$/.exec(serviceId) ?? [];
+      throw new BadInputError(
+        name === undefined
+          ? "required option '--away <slots>' not specified, nor '--replicas <n>'"
+          : `${serviceId} is Swarm's form; write it as: berth service scale ${name} --replicas ${count}`,
+      );
+    }
     if (pool === undefined) throw new BadInputError('--replicas needs --pool <pool>');
     const scale = async (run: CommandRun): Promise<ExitStatus> => {
       const changed = await run.berth.scaleReplicas(pool, serviceId, replicas);

@@ -2,7 +2,7 @@ import type { Command } from 'commander';
 import type { ServiceStatus } from '../client/index.ts';
 import { type Cli, type CommandRun, type CommonOptions, commandOf } from './context.ts';
 import type { ExitStatus } from './io.ts';
-import { statusesText, type WaitOptions, waited, withWaitOptions } from './service-waiting.ts';
+import { logsAdvice, statusesText, type WaitOptions, waited, withWaitOptions } from './service-waiting.ts';
 import { table, time } from './table.ts';
 
 /** The commands of `berth service` that need the scheduler. */
@@ -32,7 +32,8 @@ export function statusCommand(cli: Cli): Command {
     );
 }
 
-function slotsText({ serviceId, summary, slots }: ServiceStatus): string {
+function slotsText(status: ServiceStatus): string {
+  const { serviceId, summary, slots } = status;
   const rows = slots.map(({ slot, task, reason = '' }) => [
     slot,
     task?.nodeId ?? '-',
@@ -41,7 +42,8 @@ function slotsText({ serviceId, summary, slots }: ServiceStatus): string {
     task?.template.slice(0, 8) ?? '-',
     reason,
   ]);
-  return `${serviceId}: ${summary}\n\n${table(['slot', 'node', 'state', 'since', 'template', 'reason'], rows, 'no slots')}`;
+  const slotTable = table(['slot', 'node', 'state', 'since', 'template', 'reason'], rows, 'no slots');
+  return [`${serviceId}: ${summary}`, slotTable, ...logsAdvice(status)].join('\n\n');
 }
 
 export function endpointsCommand(cli: Cli): Command {

@@ -47,6 +47,12 @@ export function progressText({ condition, summary, updated }: ServiceStatus): st
   return condition === 'updating' ? `${summary} ${updated} up to date.` : summary;
 }
 
+/** Where the output of failed tasks is. Empty for a service whose trouble has left none. */
+export function logsAdvice({ serviceId, condition }: ServiceStatus): string[] {
+  const hasFailed = condition === 'failing' || condition === 'paused' || condition === 'rolled-back';
+  return hasFailed ? [`For a task's output, run on its node: berth agent logs ${serviceId}`] : [];
+}
+
 /** Reasons that are shown for one service in a list of services. */
 const REASONS = 5;
 
@@ -62,15 +68,19 @@ export function statusesText(statuses: readonly ServiceStatus[]): string {
     ]),
     'the scheduler has no service in this pool; define some with: berth apply',
   );
-  const troubles = statuses.flatMap(({ pool, serviceId, condition, summary, slots }) => {
+  const troubles = statuses.flatMap((status) => {
+    const { pool, serviceId, condition, summary, slots } = status;
     if (condition === 'running' || condition === 'complete') return [];
     const reasons = slots.flatMap(({ slot, reason }) =>
       reason === undefined || summary.includes(`${slot}: ${reason}`) ? [] : `  ${slot}: ${reason}`,
     );
     const more = `  and ${reasons.length - REASONS} more: berth service status ${serviceId} --pool ${pool}`;
-    return [`${serviceId}: ${summary}`, ...reasons.slice(0, REASONS), ...(reasons.length > REASONS ? [more] : [])].join(
-      '\n',
-    );
+    return [
+      `${serviceId}: ${summary}`,
+      ...reasons.slice(0, REASONS),
+      ...(reasons.length > REASONS ? [more] : []),
+      ...logsAdvice(status).map((line) => `  ${line}`),
+    ].join('\n');
   });
   return [overview, ...troubles].join('\n\n');
 }

@@ -1,4 +1,4 @@
-import { join, relative } from 'node:path';
+import { relative } from 'node:path';
 import { fromPackageRoot } from '../lib/installation/root.ts';
 import { shellWord } from '../lib/shell.ts';
 import type { Engine } from './engine.ts';
@@ -72,7 +72,7 @@ function aboutDev(agents: string): string[] {
     '',
     `  berth apply -f ${shellWord(example)} --pool dev`,
     '  berth service status --pool dev',
-    `  berth agent logs SLOT --state-dir ${shellWord(join(agents, 'dev-1'))}`,
+    `  berth agent logs hello_web --state-dir ${shellWord(agents)}`,
   ];
 }
 

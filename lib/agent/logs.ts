@@ -1,4 +1,6 @@
+import { existsSync, readdirSync, statSync } from 'node:fs';
 import { open } from 'node:fs/promises';
+import { join } from 'node:path';
 import { slotNameOf } from '../model/task.ts';
 import { newestFirst, reportOf } from './decide.ts';
 import { runCommand } from './drivers/command.ts';
@@ -10,31 +12,61 @@ import { readNodeState, readRecords } from './state.ts';
 
 export interface TaskLog {
   readonly taskId: string;
+  readonly slot: string;
+  readonly nodeId: string;
   /** The state on this node, which Berth may not show yet. */
   readonly state: string;
   readonly message: string | undefined;
   readonly output: string;
 }
 
-/** The names of the slots that have tasks in a state directory. */
-export function slotsIn(stateDir: string): string[] {
-  return [...new Set(readRecords(stateDir).map(({ task }) => slotNameOf(task)))].sort();
+/** The directory itself if an agent has used it, or else those in it that agents have used, as of `berth up --dev`. */
+function stateDirsAt(dir: string): string[] {
+  const isUsed = (one: string): boolean => existsSync(join(one, 'tasks'));
+  if (isUsed(dir)) return [dir];
+  if (!statSync(dir, { throwIfNoEntry: false })?.isDirectory()) return [];
+  return readdirSync(dir)
+    .map((name) => join(dir, name))
+    .filter((one) => isUsed(one) && readNodeState(one) !== undefined);
 }
 
-/** The last tasks of a slot on this node, the oldest first, each with its last `lines`. It needs neither agent nor AWS. */
-export function logsOf(stateDir: string, slot: string, lines: number): Promise<TaskLog[]> {
-  const records = newestFirst(readRecords(stateDir).filter(({ task }) => slotNameOf(task) === slot));
-  const logs = records.slice(0, AGENT.keptOfSlot).map(async (record) => {
-    const report = reportOf(record);
-    const output = await outputOf(stateDir, record, lines).catch((error) => `(no log: ${reasonOf(error)})\n`);
-    return {
-      taskId: record.task.taskId,
-      state: report?.state ?? 'waiting',
-      message: report?.message ?? undefined,
-      output,
-    };
-  });
-  return Promise.all(logs.reverse());
+/** The names of the slots that have tasks in a state directory. */
+export function slotsIn(stateDir: string): string[] {
+  const records = stateDirsAt(stateDir).flatMap(readRecords);
+  return [...new Set(records.map(({ task }) => slotNameOf(task)))].sort();
+}
+
+/**
+ * The last tasks on this machine of a slot, or of each slot of a service, the oldest first, each with its last `lines`.
+ * It needs neither agent nor AWS.
+ */
+export async function logsOf(stateDir: string, name: string, lines: number): Promise<TaskLog[]> {
+  const dirs = new Map(
+    stateDirsAt(stateDir).flatMap((dir) => readRecords(dir).map((record) => [record, dir] as const)),
+  );
+  const records = [...dirs.keys()].filter(({ task }) => slotNameOf(task) === name || task.serviceId === name);
+  const slots = [...new Set(records.map(({ task }) => slotNameOf(task)))];
+  const logs: TaskLog[] = [];
+  for (const slot of slots.sort(new Intl.Collator('en', { numeric: true }).compare)) {
+    const last = newestFirst(records.filter(({ task }) => slotNameOf(task) === slot)).slice(0, AGENT.keptOfSlot);
+    logs.push(
+      ...(await Promise.all(last.reverse().map((record) => logOf(dirs.get(record) ?? stateDir, record, lines)))),
+    );
+  }
+  return logs;
+}
+
+async function logOf(stateDir: string, record: TaskRecord, lines: number): Promise<TaskLog> {
+  const { task } = record;
+  const report = reportOf(record);
+  return {
+    taskId: task.taskId,
+    slot: slotNameOf(task),
+    nodeId: task.nodeId,
+    state: report?.state ?? 'waiting',
+    message: report?.message ?? undefined,
+    output: await outputOf(stateDir, record, lines).catch((error) => `(no log: ${reasonOf(error)})\n`),
+  };
 }
 
 async function outputOf(

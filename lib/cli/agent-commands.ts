@@ -6,8 +6,11 @@ const STATE_DIR = 'where the agent remembers its tasks (default: /var/lib/berth 
 
 /** `berth agent` and `berth agent logs`. */
 export function agentCommands(cli: Cli): Command {
-  const logs = commandOf('logs', "show the output of a slot's last five tasks on this machine")
-    .argument('<slot>', 'such as web#3, or logs@n1 for a global service')
+  const logs = commandOf(
+    'logs',
+    "show the output of a slot's last five tasks on this machine, or of each slot of a service",
+  )
+    .argument('<slot>', 'a service such as web, or one slot: web#3, or logs@n1 of a global service')
     .option('--state-dir <dir>', STATE_DIR)
     .option('--tail <lines>', 'lines of each task', wholeNumberOption, 100)
     .action(async (slot: string, _options: unknown, command: Command) =>

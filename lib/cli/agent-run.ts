@@ -4,11 +4,13 @@ import { join } from 'node:path';
 import { findProgram } from '../agent/drivers/process.ts';
 import { logsOf, slotsIn } from '../agent/logs.ts';
 import { type AgentOptions, runAgent } from '../agent/run-agent.ts';
+import { readRecords } from '../agent/state.ts';
 import { connect } from '../client/index.ts';
 import { QUEUE_ENV, TABLES } from '../store/tables.ts';
 import type { Cli, CommonOptions } from './context.ts';
 import { clientEnvironment, connectable } from './environment.ts';
 import { BadInputError, type Io, NotThereError } from './io.ts';
+import { countedNoun } from './table.ts';
 
 type Passed = 'address' | 'capacity' | 'runtime' | 'allowProcesses' | 'secretsDir' | 'secretCommand';
 
@@ -50,17 +52,30 @@ export async function serveAsAgent({ io }: Cli, options: ServeOptions): Promise<
       signal: ended.signal,
       log: (line) => io.out(print(line)),
       warn: (line) => io.err(`berth: ${line}\n`),
-      onRegistered: (drivers) =>
-        io.out(
-          print(
-            `node ${node} of pool ${pool} runs ${drivers.join(' and ') || 'no'} tasks; its state is in ${stateDir}`,
-          ),
-        ),
+      onRegistered: (drivers) => io.out(print(startText({ pool, node, stateDir }, drivers))),
     });
+    io.out(print(endText(stateDir)));
   } finally {
     for (const signal of ENDING_SIGNALS) process.off(signal, end);
     berth.close();
   }
+}
+
+export function startText(
+  { pool, node, stateDir }: Pick<AgentOptions, 'pool' | 'node' | 'stateDir'>,
+  drivers: readonly string[],
+): string {
+  const what =
+    drivers.length > 0
+      ? `${drivers.join(' and ')} tasks`
+      : 'no tasks: it has no container runtime that answers (--runtime), and may run no processes (--allow-processes)';
+  return `node ${node} of pool ${pool} runs ${what}; its state is in ${stateDir}`;
+}
+
+export function endText(stateDir: string): string {
+  const left = readRecords(stateDir).filter(({ startedAt, end }) => startedAt !== undefined && !end).length;
+  if (left === 0) return 'the agent has ended, and no task runs';
+  return `the agent has ended, and leaves ${countedNoun(left, 'task')} running for the next one; an agent with --end-tasks stops its tasks when it ends`;
 }
 
 /** Runs `berth agent logs`. */
@@ -76,10 +91,13 @@ export function showLogs(
       const slots = slotsIn(stateDir);
       const advice =
         slots.length > 0 ? `it has ${slots.join(', ')}` : "run this on the task's node, with its agent's --state-dir";
-      throw new NotThereError(`${stateDir} has no task of the slot ${slot}: ${advice}`);
+      throw new NotThereError(`${stateDir} has no task of ${slot}: ${advice}`);
     }
-    const texts = tasks.map(({ taskId, state, message, output }) =>
-      `== task ${taskId}: ${state}${message ? `, ${message}` : ''}\n${output}`.replace(/\n$/, ''),
+    const texts = tasks.map(({ taskId, nodeId, state, message, output, ...task }) =>
+      `== ${task.slot} on ${nodeId}, task ${taskId}: ${state}${message ? `, ${message}` : ''}\n${output}`.replace(
+        /\n$/,
+        '',
+      ),
     );
     print({ slot, tasks }, () => texts.join('\n'));
     return undefined;

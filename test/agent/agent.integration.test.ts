@@ -219,8 +219,10 @@ describe.concurrent('an agent with processes', () => {
     }
     await node.until(() => readRecords(node.stateDir)).toHaveLength(5);
     const { out } = await command('agent', 'logs', 'web#1', '--state-dir', node.stateDir, '--tail', '1');
-    expect(out).toBe([2, 3, 4, 5, 6].map((id) => `== task t${id}: complete, exit status 0\nlast of ${id}\n`).join(''));
-    expect(await command('agent', 'logs', 'web', '--state-dir', node.stateDir)).toMatchObject({
+    expect(out).toBe(
+      [2, 3, 4, 5, 6].map((id) => `== web#1 on n1, task t${id}: complete, exit status 0\nlast of ${id}\n`).join(''),
+    );
+    expect(await command('agent', 'logs', 'wbe', '--state-dir', node.stateDir)).toMatchObject({
       status: 1,
       err: expect.stringContaining('it has web#1'),
     });

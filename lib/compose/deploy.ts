@@ -22,7 +22,7 @@ export function deployOf(deploy: Field, restart: Field): { policy: ServicePolicy
   const policy = given({
     mode,
     replicas: fields.replicas.integer(),
-    constraints: placement.constraints.items().flatMap((one) => one.as(CONSTRAINT, constraintIn) ?? []),
+    constraints: placement.constraints.items().flatMap((one) => constraintOf(one) ?? []),
     spread: placement.preferences
       .items()
       .flatMap((one) => one.fields('spread').spread.required().as(KEYS, keyIn) ?? []),
@@ -40,6 +40,15 @@ const CONSTRAINT = `${KEYS}, then == or !=, and a value`;
 
 function keyIn(text: string): string | undefined {
   return NODE_KEYS.find((key) => key === text.toLowerCase()) ?? /^node\.labels\.(\S+)$/i.exec(text)?.[1];
+}
+
+function constraintOf(field: Field): Constraint | undefined {
+  const constraint = field.as(CONSTRAINT, constraintIn);
+  const { key, is, value = '' } = constraint ?? {};
+  if (key === 'node.role' && value.toLowerCase() === (is === '==' ? 'manager' : 'worker')) {
+    field.warn('there are no managers: every node is a worker, unless its agent has --label node.role=manager');
+  }
+  return constraint;
 }
 
 function constraintIn(text: string): Constraint | undefined {

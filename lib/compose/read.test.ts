@@ -223,3 +223,14 @@ it.each([
 ])('refuses what would fail only on a node: %j', (text, problem) => {
   expect(problemsOf(text)).toEqual([expect.stringContaining(problem)]);
 });
+
+it.each([
+  ['node.role == manager', 1],
+  ['node.role != worker', 1],
+  ['node.role == worker', 0],
+  ['node.role != manager', 0],
+  ['node.labels.role == manager', 0],
+])('warns of the constraint %s, which needs a manager, %i times', (constraint, times) => {
+  const { warnings } = read(web(`deploy: { placement: { constraints: [${constraint}] } }`));
+  expect(warnings).toEqual(Array(times).fill(expect.stringMatching(/:4: .*no managers/)));
+});

@@ -101,7 +101,11 @@ it('prunes its own stack only, and defines a removed service again', async () =>
   const { pool } = await newPool(bed);
   const [a, b, c] = [api({ stack: 's' }), api({ serviceId: 'b', stack: 's' }), api({ serviceId: 'c', stack: 't' })];
   await bed.berth.apply(pool, [a, b, c]);
-  const { changes } = await bed.berth.apply(pool, [a], { prune: true });
+  const left = /^the stack also has b: .*--prune$/;
+  expect((await bed.berth.apply(pool, [a])).warnings).toContainEqual(expect.stringMatching(left));
+  expect((await defined(pool, 'b'))?.removed).toBeUndefined();
+  const { changes, warnings } = await bed.berth.apply(pool, [a], { prune: true });
+  expect(warnings).not.toContainEqual(expect.stringMatching(left));
   expect(changes.map(({ serviceId, action }) => `${action} ${serviceId}`)).toEqual(['unchanged api', 'remove b']);
   expect([(await defined(pool, 'b'))?.removed, (await defined(pool, 'c'))?.removed]).toEqual([true, undefined]);
   await sweepWaiting(bed);

@@ -6,7 +6,7 @@ import type { Pool, PoolSettingsInput } from '../../model/pool.ts';
 import { isLive } from '../../model/task.ts';
 import { hashOfTemplate, type Template } from '../../model/template.ts';
 import { HEARTBEAT_DEFAULTS } from '../../reporter-settings.ts';
-import { InvalidInputError, parsed } from '../../schema.ts';
+import { clip, InvalidInputError, parsed } from '../../schema.ts';
 import type { Connection } from '../connection.ts';
 import { PoolNotFoundError, readPool, registerPool } from '../operator/pools.ts';
 import { readService, removeService, setService } from '../services/services.ts';
@@ -51,7 +51,7 @@ export interface Applied {
   readonly pool: string;
   readonly createdPool: boolean;
   readonly changes: readonly ServiceChange[];
-  /** Sentences about settings of the pool that work against its services. */
+  /** Sentences about settings of the pool that work against its services, and about services that `prune` would remove. */
   readonly warnings: readonly string[];
 }
 
@@ -103,11 +103,12 @@ export async function apply(
     if (pool && !before) await refuseForeign(client, pool, service.serviceId);
     steps.push(await stepOf(connection, name, service, before));
   }
-  const pruned = defined.filter(
+  const left = defined.filter(
     ({ serviceId, stack, removed }) =>
-      options.prune && !removed && stack && stacks.has(stack) && !services.some((one) => one.serviceId === serviceId),
+      !removed && stack && stacks.has(stack) && !services.some((one) => one.serviceId === serviceId),
   );
-  const warnings = pool ? await poolWarnings(client, pool) : [];
+  const pruned = options.prune ? left : [];
+  const warnings = [...(pool ? await poolWarnings(client, pool) : []), ...(options.prune ? [] : leftWarnings(left))];
   if (!options.dryRun) {
     if (!pool) await registerPool(connection, { pool: name, settings: NEW_POOL });
     // A service that was renamed needs the ports of its earlier self.
@@ -118,6 +119,12 @@ export async function apply(
     ({ serviceId }): ServiceChange => ({ serviceId, action: 'remove', replacesTasks: false, fields: [] }),
   );
   return { pool: name, createdPool: !pool, changes: [...steps.map(({ change }) => change), ...removals], warnings };
+}
+
+function leftWarnings(left: readonly { readonly serviceId: ServiceId }[]): string[] {
+  if (left.length === 0) return [];
+  const names = clip(left.map(({ serviceId }) => serviceId).join(', '), 200);
+  return [`the stack also has ${names}: what is not in the file goes on running, unless you apply with --prune`];
 }
 
 async function refuseForeign({ worker }: Scheduled, pool: Pool, serviceId: ServiceId): Promise<void> {

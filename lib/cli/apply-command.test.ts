@@ -57,7 +57,7 @@ it('fails if somebody applies another release while it waits', async () => {
   const idle = (tag: string) => `${file(tag)}    deploy: { replicas: 0 }\n`;
   const ref = { pool: 'race', serviceId: 's_web' } as ServiceRef;
   const first = berth('apply -f - --pool race --create', idle('1'));
-  await expect.poll(() => readDefinition(bed.connection, ref), { timeout: 20_000 }).toBeDefined();
+  await expect.poll(() => readDefinition(bed.connection, ref)).toBeDefined();
   await berth('apply -f - --pool race --detach', idle('2'));
   const seen = { version: (await readDefinition(bed.connection, ref))?.version, policy: '', replicas: 0, run: 2 };
   const record = recordSchema.parse({ version: 1, seen: { ...seen, global: false } });

@@ -60,7 +60,7 @@ describe('a control plane in a stack without env', () => {
   let template: TemplateJson;
   beforeAll(() => {
     stack = new Stack(strangersApp(), 'Mine');
-    berth = new BerthControlPlane(stack, 'Berth', { clusters });
+    berth = new BerthControlPlane(stack, 'Berth', { clusters, scheduler: true });
     berth.grantWorker(roleIn(stack, 'Worker'), { pools: ['prod'] });
     berth.grantAgent(roleIn(stack, 'Agent'), { pools: ['prod'] });
     berth.grantOperator(roleIn(stack, 'Operator'));
@@ -71,7 +71,7 @@ describe('a control plane in a stack without env', () => {
     const typesOf = (resources: TemplateJson['Resources'][]) =>
       resources.flatMap(Object.values).map(({ Type }) => Type);
     const own = Object.fromEntries(Object.entries(template.Resources).filter(([id]) => id.startsWith('Berth')));
-    const { state, functions } = synthesized({ clusters });
+    const { state, functions } = synthesized({ clusters, scheduler: true });
     expect(typesOf([own]).toSorted()).toEqual(typesOf([state.Resources, functions.Resources]).toSorted());
     expect(JSON.stringify(template)).not.toMatch(/Fn::ImportValue|"Export"/);
   });
@@ -83,7 +83,7 @@ describe('a control plane in a stack without env', () => {
     for (const id of state) expect(template.Resources[id]?.DeletionPolicy).toBe('RetainExceptOnCreate');
     const users = ['AWS::Lambda::Function', 'AWS::Scheduler::Schedule', 'AWS::IAM::ManagedPolicy'];
     const found = users.flatMap((type) => byType(template, type));
-    expect(found).toHaveLength(10);
+    expect(found).toHaveLength(13);
     for (const [, one] of found) expect(dependenciesOf(one)).toEqual(expect.arrayContaining(state));
   });
 

@@ -71,9 +71,8 @@ test('docs/monitoring.md says for each alarm how long it takes to ring, and what
   const page = readFileSync(fromProjectRoot('docs/monitoring.md'), 'utf8');
   const [, table = ''] = page.split('## When an alarm goes off');
   const rows = table.split('\n').flatMap((line) => /^\| `(\w+)(?: …)?` \| [^|]+ \| [^|]+ \|$/.exec(line)?.[1] ?? []);
-  const names = alarmsOf(withScaler).map(([id]) =>
-    id.replace(/^Monitoring(.*).{8}$/, '$1').replace('eucentral1game', ''),
-  );
+  const alarms = new Map([...alarmsOf(withScaler), ...alarmsOf(synthesized({ scheduler: true }).functions)]);
+  const names = [...alarms].map(([id]) => id.replace(/^Monitoring(.*).{8}$/, '$1').replace('eucentral1game', ''));
   expect(rows.toSorted()).toEqual(names.toSorted());
 });
 

@@ -16,6 +16,9 @@ const LOOK_MS = 10_000;
 /** How long a listing serves, unless a container starts or ends. Each step would otherwise wait for a new one. */
 const FRESH_MS = 1_500;
 
+/** The daemon tells of an end before its listing shows it, so an event is followed by several looks. */
+const AFTER_EVENT_MS = [50, 250, 750];
+
 /** The command that runs containers, if there is one. */
 export function runtimeOf(asked = 'none', env: NodeJS.ProcessEnv = process.env): string | undefined {
   const runtime = asked === 'auto' ? env.BERTH_RUNTIME || 'auto' : asked;
@@ -71,7 +74,13 @@ export function containerDriver(runtime: string, options: AgentOptions, onExit: 
   function followEvents(): void {
     const child = spawn(runtime, ['events', ours, '--filter=event=die'], { stdio: ['ignore', 'pipe', 'ignore'] });
     events = child;
-    child.stdout.on('data', outdate).on('data', onExit);
+    const lookAgain = (): void => {
+      outdate();
+      onExit();
+    };
+    child.stdout.on('data', () => {
+      for (const ms of AFTER_EVENT_MS) setTimeout(lookAgain, ms).unref();
+    });
     child.on('error', () => undefined);
     child.on('close', () => {
       if (events === child) events = undefined;

@@ -1,11 +1,28 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
 import { AutoScalingClient, CompleteLifecycleActionCommand } from '@aws-sdk/client-auto-scaling';
 import { mockClient } from 'aws-sdk-client-mock';
+import { build } from 'esbuild';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { fromPackageRoot } from '../../lib/installation/root.ts';
 import { startBerthBed } from '../beds/berth.ts';
 
-// The example imports the package by its name.
-vi.mock('berth', () => import('../../lib/client/index.ts'));
+/** The function as the app bundles it, with this checkout as the package `berth`. The SDK stays that of the test. */
+async function bundledFunction() {
+  const folder = mkdtempSync(fromPackageRoot('node_modules/.leave-'));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const outfile = join(folder, 'leave.mjs');
+  await build({
+    entryPoints: [fromPackageRoot('examples/cdk/leave.mjs')],
+    alias: { berth: fromPackageRoot('lib/client/index.ts') },
+    bundle: true,
+    packages: 'external',
+    platform: 'node',
+    format: 'esm',
+    outfile,
+  });
+  return import(outfile);
+}
 
 it('the function of examples/cdk lets a machine end once its tasks have left, and then removes its node', async () => {
   const bed = await startBerthBed();
@@ -16,7 +33,7 @@ it('the function of examples/cdk lets a machine end once its tasks have left, an
     await bed.stop();
   });
   for (const [name, value] of Object.entries({ ...bed.env, POOL: 'prod' })) vi.stubEnv(name, value);
-  const { handler } = await import(fromPackageRoot('examples/cdk/leave.mjs'));
+  const { handler } = await bundledFunction();
   const tell = (type: string) =>
     handler({ 'detail-type': type, detail: { EC2InstanceId: 'i-1' } }, { getRemainingTimeInMillis: () => 900_000 });
   const task = { taskId: 't', serviceId: 'web', slot: 1, nodeId: 'i-1' };

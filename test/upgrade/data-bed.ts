@@ -35,7 +35,7 @@ export function sorted(rows: readonly Row[]): Row[] {
 export function rowsIn(dynamo: DynamoDBDocumentClient, tables: TableNames) {
   const read = async () => {
     const rows: Row[] = [];
-    for (const table of Object.keys(TABLES) as TableName[]) {
+    for (const table of Object.keys(tables) as TableName[]) {
       const items = scanned({ dynamo } as unknown as NodeConnection, { TableName: tables[table] });
       for await (const item of items) rows.push({ table, item });
     }

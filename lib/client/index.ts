@@ -6,6 +6,7 @@ export type { Eligibility, NodeSpecInput, NodeStatus } from '../model/node.ts';
 export type { PlanInput } from '../model/plan.ts';
 export type { OpenPlan, Pool, PoolSettings, PoolSpecInput } from '../model/pool.ts';
 export type { NodeEvent } from '../model/profile.ts';
+export type { Release } from '../model/release.ts';
 export type { Resources } from '../model/resources.ts';
 export type { PlanResult } from '../model/result.ts';
 export type { Service, ServiceMode, ServiceSpecInput } from '../model/service.ts';

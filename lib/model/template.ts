@@ -29,6 +29,58 @@ const words = listOf(text(0, 131_072), 1_000);
 const pairs = recordOf(name, text(0, 131_072), 1_000, 'texts by name');
 const seconds = z.number({ error: 'seconds' }).check(z.gte(0), z.lte(31_536_000));
 const fileMode = z.optional(integer(0, 0o7777));
+/** -1 is no limit. */
+const ulimit = integer(-1, Number.MAX_SAFE_INTEGER);
+
+/** `suid` and `dev` are missing on purpose, because they grant privileges. */
+export const TMPFS_OPTION =
+  /^(exec|noexec|nosuid|nodev|a?sync|(no|rel|norel|strict|nodir)?atime|mode=[0-7]{1,5}|[ug]id=\d{1,10}|nr_inodes=\d{1,12}[kmg]?)$/;
+const tmpfsOption = z
+  .string()
+  .check(z.regex(TMPFS_OPTION, { error: 'an option of tmpfs, such as noexec or mode=1777' }));
+const word = z.string().check(z.regex(/^[\w.][\w.:-]{0,252}$/, { error: 'a name without spaces' }));
+
+const ULIMITS = [
+  ...(['core', 'cpu', 'data', 'fsize', 'locks', 'memlock', 'msgqueue', 'nice'] as const),
+  ...(['nofile', 'nproc', 'rss', 'rtprio', 'rttime', 'sigpending', 'stack'] as const),
+] as const;
+
+/**
+ * The keys that agents of the first releases do not know (`template-keys.ts`). None has a default, because that would change
+ * the hash of every template. All of them need a container.
+ */
+export const newerKeys = {
+  /** Runs Docker's init process as process 1, which forwards signals and reaps orphans. */
+  init: z.optional(flag),
+  stdinOpen: z.optional(flag),
+  noNewPrivileges: z.optional(flag),
+  /** The size of `/dev/shm` in bytes. */
+  shmSize: z.optional(integer(1, Number.MAX_SAFE_INTEGER)),
+  ulimits: z.optional(listOf(objectOf({ name: oneOf(ULIMITS), soft: ulimit, hard: ulimit }), ULIMITS.length)),
+  /** Lines of `/etc/hosts`. The address `host-gateway` stands for the node, as in Docker. */
+  extraHosts: z.optional(
+    listOf(
+      objectOf({
+        host: word,
+        address: z.union([z.literal('host-gateway'), addressText], { error: 'an IP address, or host-gateway' }),
+      }),
+      256,
+    ),
+  ),
+  dns: z.optional(listOf(addressText, 16)),
+  dnsSearch: z.optional(listOf(word, 32)),
+  dnsOptions: z.optional(listOf(word, 16)),
+  /** Replaces the times of the image's own health check. It is not used together with `healthcheck`. */
+  imageHealthcheck: z.optional(
+    objectOf({
+      intervalSeconds: z.optional(seconds),
+      timeoutSeconds: z.optional(seconds),
+      retries: z.optional(integer(1, 1_000)),
+      startPeriodSeconds: z.optional(seconds),
+      startIntervalSeconds: z.optional(seconds),
+    }),
+  ),
+};
 
 export const templateSchema = objectOf({
   driver: z._default(oneOf(DRIVERS), 'container'),
@@ -67,6 +119,8 @@ export const templateSchema = objectOf({
         target: path,
         readOnly: z._default(flag, false),
         size: z.optional(integer(1, Number.MAX_SAFE_INTEGER)),
+        /** Further options of a `tmpfs`, as mount(8) writes them: `noexec`, `mode=1777`, `uid=1000`. */
+        options: z.optional(listOf(tmpfsOption, 16)),
       }),
       64,
     ),
@@ -103,6 +157,7 @@ export const templateSchema = objectOf({
     }),
     {},
   ),
+  ...newerKeys,
   /** Decides nothing. Another value makes another template, and so restarts all tasks. */
   forced: z.optional(name),
 });
@@ -124,6 +179,10 @@ const payloadSchema = z.object({
   failures: z.int(),
   /** The agent waits this long before it starts the task. */
   delaySeconds: z.number(),
+  /** Tasks of the slot that were lost in a row without being stopped. */
+  interruptions: z.optional(z.number()),
+  /** How long this task must run before its slot counts as healthy again. */
+  probationSeconds: z.optional(z.number()),
 });
 export type ScheduledPayload = z.output<typeof payloadSchema>;
 

@@ -2,6 +2,7 @@ import * as z from 'zod/mini';
 import { nodeId, poolName, taskId } from '../ids.ts';
 import { NODE_STATUSES, nodeSpecSchema } from '../model/node.ts';
 import { place } from '../model/placement.ts';
+import { imageDigest } from '../model/release.ts';
 import { epochMs, listOf, objectOf, oneOf, text } from '../schema.ts';
 import { REPORTER } from '../settings/reporter.ts';
 
@@ -33,6 +34,8 @@ export const taskReportSchema = objectOf({
   reportedAt: z.optional(epochMs),
   /** The reason, for people to read. At most 400 characters. */
   message: z.optional(text(0, MESSAGE_LENGTH)),
+  /** The registry's digest of the image that was pulled for a task of the scheduler. The first one of a release is kept. */
+  imageDigest: z.optional(imageDigest),
 });
 export type TaskReport = z.output<typeof taskReportSchema>;
 

@@ -1,7 +1,9 @@
 import type * as z from 'zod/mini';
+import type { Release } from '../../model/release.ts';
 import type { taskRefSchema } from '../../model/task.ts';
 import { type Template, templateHash } from '../../model/template.ts';
 import { parsed } from '../../schema.ts';
+import { readRelease } from '../../store/release-item.ts';
 import { schedulerItems } from '../../store/scheduler-table.ts';
 import type { ReportInput } from '../../task-reporter/report.ts';
 import type { Connection } from '../connection.ts';
@@ -14,7 +16,10 @@ import { type AgentTasks, type TasksOfOptions, tasksOf } from './tasks-of.ts';
 export type TaskRefInput = z.input<typeof taskRefSchema>;
 
 /** The new state of a task; optionally the reason (400 characters) and the agent's own time (milliseconds since 1970). */
-export type TaskReportInput = Pick<Extract<ReportInput, { kind: 'task' }>, 'state' | 'message' | 'reportedAt'>;
+export type TaskReportInput = Pick<
+  Extract<ReportInput, { kind: 'task' }>,
+  'state' | 'message' | 'reportedAt' | 'imageDigest'
+>;
 
 export interface ReportOptions {
   /** Ends the call, which throws the reason. The queue may have the message all the same. */
@@ -42,6 +47,12 @@ export interface AgentCalls {
    * never changes, so it is read once. Needs `BERTH_TABLE_SCHEDULER`, or throws NoSchedulerError.
    */
   template(pool: string, hash: string): Promise<Template | undefined>;
+  /**
+   * What is known about the template with this hash beyond its content: the digest of its image, once an agent has reported
+   * one, and whether the image's own stop signal and health check apply. Every call reads the table. Needs
+   * `BERTH_TABLE_SCHEDULER`, or throws NoSchedulerError.
+   */
+  release(pool: string, hash: string): Promise<Release>;
 }
 
 export function agentCalls(connection: Connection): AgentCalls {
@@ -69,6 +80,12 @@ export function agentCalls(connection: Connection): AgentCalls {
       const checked = parsed(templateHash, hash, 'the hash');
       const items = schedulerItems({ dynamo: connection.dynamo, table: connection.schedulerTable(), templates });
       return retrying(() => items.readTemplate(name, checked));
+    },
+    async release(pool, hash) {
+      const name = checkedPool(pool);
+      const checked = parsed(templateHash, hash, 'the hash');
+      const db = { dynamo: connection.dynamo, table: connection.schedulerTable() };
+      return retrying(() => readRelease(db, name, checked));
     },
   };
 }

@@ -1,0 +1,21 @@
+import { expect, test } from 'vitest';
+import { type TemplateInput, templateSchema } from './template.ts';
+import { needsNewerAgent, TEMPLATE_KEYS_LABELS } from './template-keys.ts';
+
+const templateOf = (input: TemplateInput) => templateSchema.parse({ image: 'shop:1', ...input });
+
+test('any agent may run a template without newer keys', () => {
+  expect(needsNewerAgent(templateOf({ mounts: [{ type: 'tmpfs', target: '/tmp', size: 1 }] }), {})).toBe(false);
+});
+
+test.each<TemplateInput>([
+  { init: true },
+  { init: false },
+  { shmSize: 1 },
+  { dns: ['10.0.0.2'] },
+  { imageHealthcheck: { retries: 1 } },
+  { mounts: [{ type: 'tmpfs', target: '/tmp', options: ['exec'] }] },
+])('only an agent with the label may run %j', (input) => {
+  expect(needsNewerAgent(templateOf(input), { 'berth.driver.container': 'true' })).toBe(true);
+  expect(needsNewerAgent(templateOf(input), TEMPLATE_KEYS_LABELS)).toBe(false);
+});

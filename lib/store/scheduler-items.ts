@@ -12,7 +12,7 @@ import { fromItem } from './stored.ts';
  * of their pool and nothing else.
  */
 
-export const SCHEDULER_KINDS = ['definitions', 'templates', 'records', 'blocked'] as const;
+export const SCHEDULER_KINDS = ['definitions', 'templates', 'records', 'blocked', 'notices', 'volumes'] as const;
 export type SchedulerKind = (typeof SCHEDULER_KINDS)[number];
 
 export interface SchedulerKey {

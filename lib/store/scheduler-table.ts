@@ -97,7 +97,7 @@ function transact({ dynamo, signal }: SchedulerTable, TransactItems: TransactWri
 }
 
 /** False if a condition has failed. A write that has merely met another one is to be tried again. */
-async function isWritten(request: Promise<unknown>): Promise<boolean> {
+export async function isWritten(request: Promise<unknown>): Promise<boolean> {
   try {
     await request;
     return true;

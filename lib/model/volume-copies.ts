@@ -1,0 +1,82 @@
+import * as z from 'zod/mini';
+import { type NodeId, nodeId, type ServiceId, serviceId } from '../ids.ts';
+import type { Template } from './template.ts';
+
+/**
+ * Where the data of a named volume is. A volume is local, so its name can have one copy on each node. This outlives tasks,
+ * services and rollbacks. The scheduler adds to it, and only a user takes a copy away.
+ */
+
+/** A service that has run with the copy on a node. */
+const useSchema = z.object({
+  nodeId,
+  serviceId,
+  /** The slots whose data this copy is. Empty for a global service, and after a `movable` slot has left. */
+  slots: z.array(z.int()),
+});
+export type VolumeUse = z.output<typeof useSchema>;
+
+export const volumeCopiesSchema = z.object({
+  name: z.string(),
+  /** Grows with every write. 0 stands for a volume that is not stored. */
+  version: z.int(),
+  /** The oldest first. */
+  uses: z._default(z.array(useSchema), []),
+  /** While there is no copy: where services have placed the tasks that are about to make one. */
+  claims: z._default(z.array(z.object({ nodeId, serviceId, at: z.number() })), []),
+  /** Copies that were given up. Tasks that started before then do not bring them back. */
+  forgotten: z._default(z.array(z.object({ nodeId, at: z.number() })), []),
+});
+export type VolumeCopies = z.output<typeof volumeCopiesSchema>;
+
+export function unknownVolume(name: string): VolumeCopies {
+  return { name, version: 0, uses: [], claims: [], forgotten: [] };
+}
+
+/**
+ * The named volumes of one slot. Placeholders for the service and the slot are filled in. The others stay, because their
+ * values are not known before a task is placed.
+ */
+export function volumeNamesOf({ mounts }: Pick<Template, 'mounts'>, service: ServiceId, slot?: number): string[] {
+  const fill = (source: string): string =>
+    source.replace(/\{\{\s*\.(Service\.ID|Service\.Name|Task\.Slot)\s*\}\}/g, (whole, name: string) =>
+      name === 'Task.Slot' ? `${slot ?? whole}` : service,
+    );
+  return [...new Set(mounts.flatMap(({ type, source }) => (type === 'volume' && source ? [fill(source)] : [])))];
+}
+
+export function nodesWithCopy({ uses }: VolumeCopies): NodeId[] {
+  return [...new Set(uses.map((use) => use.nodeId))];
+}
+
+/** The node whose copy a slot has used last. */
+export function homeOfSlot({ uses }: VolumeCopies, service: ServiceId, slot: number): NodeId | undefined {
+  return uses.find((use) => use.serviceId === service && use.slots.includes(slot))?.nodeId;
+}
+
+/** `volume` after a task has started with it; the same object if that is no news. A global slot has no number. */
+export function withUse(
+  volume: VolumeCopies,
+  task: { readonly nodeId: NodeId; readonly serviceId: ServiceId; readonly slot?: number | undefined },
+): VolumeCopies {
+  const { slot } = task;
+  const isOwn = (use: VolumeUse): boolean => use.serviceId === task.serviceId;
+  const known = volume.uses.find((use) => isOwn(use) && use.nodeId === task.nodeId);
+  if (known && (slot === undefined || known.slots.includes(slot))) return volume;
+  const here = known ?? { nodeId: task.nodeId, serviceId: task.serviceId, slots: [] };
+  const uses = (known ? volume.uses : [...volume.uses, here]).map((use) => {
+    if (slot === undefined || !isOwn(use)) return use;
+    return { ...use, slots: use === here ? [...use.slots, slot] : use.slots.filter((other) => other !== slot) };
+  });
+  return { ...volume, uses, claims: [] };
+}
+
+/** `volume` after a user has given up its copy on `node`. The slots that used it may then start with an empty volume. */
+export function withoutCopy(volume: VolumeCopies, node: NodeId, now: number): VolumeCopies {
+  const isElsewhere = (entry: { readonly nodeId: NodeId }): boolean => entry.nodeId !== node;
+  return {
+    ...volume,
+    uses: volume.uses.filter(isElsewhere),
+    forgotten: [...volume.forgotten.filter(isElsewhere), { nodeId: node, at: now }],
+  };
+}

@@ -1,0 +1,47 @@
+import { PutCommand } from '@aws-sdk/lib-dynamodb';
+import { abortable } from '../aws/requests.ts';
+import { sha256 } from '../hash.ts';
+import type { PoolName } from '../ids.ts';
+import { restored, withAdditions } from '../model/additions.ts';
+import { unknownVolume, type VolumeCopies, volumeCopiesSchema } from '../model/volume-copies.ts';
+import { batchReadTable } from './batch-read.ts';
+import type { Item } from './dynamo.ts';
+import { queried } from './pages.ts';
+import { type SchedulerKey, schedulerKey, schedulerPartition } from './scheduler-items.ts';
+import { isWritten, type SchedulerTable } from './scheduler-table.ts';
+import { fromItem } from './stored.ts';
+import { unchanged } from './writes.ts';
+
+/** The items of the Scheduler table that say where named volumes are. Reads throw PermanentError for a damaged one. */
+
+type Table = Omit<SchedulerTable, 'templates'>;
+
+/** A name can be longer than a key may be, so the key is its hash. */
+function keyOf(pool: PoolName, name: string): SchedulerKey {
+  return schedulerKey(pool, 'volumes', sha256(name).toString('hex', 0, 16));
+}
+
+function volumeFromItem({ poolKind: _partition, name: _hash, volume: name, ...rest }: Item): VolumeCopies {
+  const item = { ...rest, name };
+  return withAdditions(fromItem(volumeCopiesSchema, item, `record of volume ${String(name)}`), item);
+}
+
+/** One for each name, in their order. A volume that is not stored has no copies. */
+export async function readVolumes(db: Table, pool: PoolName, names: readonly string[]): Promise<VolumeCopies[]> {
+  const keys = [...new Set(names)].map((name) => keyOf(pool, name));
+  const stored = (await batchReadTable(db, db.table, keys)).map(volumeFromItem);
+  return names.map((name) => stored.find((volume) => volume.name === name) ?? unknownVolume(name));
+}
+
+/** Also those whose copies were all given up. */
+export async function readAllVolumes(db: Table, pool: PoolName): Promise<VolumeCopies[]> {
+  return (await queried(db, db.table, ['poolKind', schedulerPartition(pool, 'volumes')])).map(volumeFromItem);
+}
+
+/** Stores the next version of `volume`. Answers false if somebody else has written it since it was read. */
+export function writeVolume(db: Table, pool: PoolName, volume: VolumeCopies): Promise<boolean> {
+  const { name, version } = volume;
+  const Item = { ...restored(volume), ...keyOf(pool, name), volume: name, version: version + 1 };
+  const command = new PutCommand({ TableName: db.table, Item, ...unchanged('name', version) });
+  return isWritten(db.dynamo.send(command, abortable(db.signal)));
+}

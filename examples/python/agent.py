@@ -16,6 +16,7 @@ from pathlib import Path
 from berth import AWS_ERRORS, STOPS, Pool, key_of, name_of, setting
 
 CAPACITY = {"cpu": 1000, "memory": 1024}
+REGISTRATION = {"kind": "registration", "capacity": CAPACITY}
 HEARTBEAT_SECONDS = 10
 REPORTS_PER_MESSAGE = 100
 
@@ -62,8 +63,9 @@ class Agent:
         self.started = {key_of(entry["task"]): entry for entry in stored}
         self.tasks = [entry["task"] for entry in stored]
         self.ended = set()
-        self.unsent = [{"kind": "registration", "capacity": CAPACITY}]
+        self.unsent = [REGISTRATION]
         self.sent_at = 0
+        self.had_node = False
         # This agent cannot learn how the process of an earlier one ends, so it ends it.
         for entry in stored:
             if entry.get("birth") and "end" not in entry and birth_of(entry["pid"]) == entry["birth"]:
@@ -76,6 +78,16 @@ class Agent:
         draft.write_text(json.dumps(list(self.started.values()), default=str))
         draft.replace(self.file)
 
+    def check_node(self):
+        """Ends the agent if its node was removed. Repeats a registration that has had no effect."""
+        if self.version or self.pool.has_node(self.node):
+            self.had_node = True
+        elif self.had_node:
+            print(f"node {self.node} was removed from pool {self.pool.name}, so its agent ends", file=sys.stderr)
+            sys.exit()
+        elif not self.unsent and time.monotonic() - self.sent_at > HEARTBEAT_SECONDS / 2:
+            self.unsent.append(REGISTRATION)
+
     def step(self):
         self.version, self.tasks = self.pool.tasks_of(self.node, self.version, self.tasks)
         listed = {key_of(task) for task in self.tasks}
@@ -85,6 +97,7 @@ class Agent:
         self.ended &= listed
         born = {(key_of(task), task["createdAt"]) for task in self.tasks}
         self.started = {key: entry for key, entry in self.started.items() if (key, entry["task"]["createdAt"]) in born}
+        self.check_node()
         # Stops come first, because a new task may need the port of an old one.
         for task in sorted(self.tasks, key=lambda task: task["desiredState"] not in STOPS):
             if key_of(task) not in self.ended:

@@ -16,6 +16,8 @@ from botocore.exceptions import BotoCoreError, ClientError
 
 ENDS = {"complete", "shutdown", "failed", "rejected", "orphaned"}
 STOPS = {"shutdown", "remove"}
+# What these programs need of a stored task.
+TASK_FIELDS = {"nodeId": str, "state": str, "desiredState": str, "released": bool, "resources": dict, "createdAt": int}
 SERVICE_PARTITIONS = 8
 # The index may show a task late, so it is asked again for the same version, after pauses that double within these seconds.
 AGAIN_LEAST, AGAIN_MOST = 5, 300
@@ -54,6 +56,14 @@ def name_of(task):
     return {"serviceId": "", **{field: task[field] for field in ("serviceId", "slot", "taskId") if field in task}}
 
 
+def is_sound(task):
+    """False if a stored task is damaged, so that it cannot be used."""
+    has_fields = all(isinstance(task.get(field), kind) for field, kind in TASK_FIELDS.items())
+    if not has_fields or not isinstance(task.get("payload", ""), str):
+        return False
+    return all(isinstance(amount, int) for amount in task["resources"].values())
+
+
 class Pool:
     """One pool of the Berth that the environment names."""
 
@@ -67,6 +77,7 @@ class Pool:
         self.shards = item["shards"]
         # By node: when its version was first seen, and when its tasks were last read.
         self._reads = {}
+        self._damaged = set()
 
     def snapshot(self, at_least=0):
         """Returns an index, and the accounts of all nodes by id with every commit up to that index."""
@@ -112,7 +123,7 @@ class Pool:
         raise TimeoutError(f"plan {plan_id} has no result yet")
 
     def tasks_of_service(self, service):
-        """All tasks of a service, history included. One that was placed just now may be missing."""
+        """All tasks of a service, history included. One that was placed just now may be missing, and so is a damaged one."""
         return self._tasks(
             key_of(item)
             for part in range(SERVICE_PARTITIONS)
@@ -135,10 +146,14 @@ class Pool:
                 return version, known
         listed = self._query("TASKS", "poolNode", f"{self.name}#{node}", IndexName="by-node")
         # The index may lag, so known tasks are read by their keys.
-        tasks = [task for task in self._tasks(map(key_of, [*listed, *known])) if task["nodeId"] == node]
+        tasks = [task for task in self._tasks(map(key_of, [*listed, *known]), known) if task["nodeId"] == node]
         is_whole = account and adds_up(account, tasks) and self._account(node) == account
         self._reads[node] = first, now
         return current if is_whole else None, [task for task in tasks if task["state"] not in ENDS]
+
+    def has_node(self, node):
+        """False until the node's registration is applied, and after its removal."""
+        return self._account(node) is not None
 
     def _account(self, node):
         shard = int.from_bytes(hashlib.sha256(node.encode()).digest()[:4], "big") % self.shards
@@ -154,7 +169,8 @@ class Pool:
         )
         return [plain(item) for page in pages for item in page["Items"]]
 
-    def _tasks(self, keys):
+    def _tasks(self, keys, known=()):
+        """Reads tasks by their keys. A damaged one must not hide the others: it stays as it is in `known`, or is left out."""
         table = setting("BERTH_TABLE_TASKS")
         left = [{"slotKey": slot, "taskId": task} for slot, task in set(keys)]
         tasks = []
@@ -165,7 +181,11 @@ class Pool:
             if throttled:
                 time.sleep(0.2)
             left = throttled + left[100:]
-        return tasks
+        damaged = {key_of(task) for task in tasks if not is_sound(task)}
+        for slot, task in damaged - self._damaged:
+            print(f"task {task} of {slot} is damaged; check the pool with: berth audit {self.name}", file=sys.stderr)
+        self._damaged |= damaged
+        return [task for task in tasks if key_of(task) not in damaged] + [task for task in known if key_of(task) in damaged]
 
 
 def adds_up(account, tasks):

@@ -131,6 +131,7 @@ export async function startAgentBed() {
   return {
     berth,
     env: bed.env,
+    dynamo: bed.connection.dynamo,
     newNode,
     async stop() {
       ended.abort();

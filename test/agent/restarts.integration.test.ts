@@ -1,5 +1,6 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { UpdateCommand } from '@aws-sdk/lib-dynamodb';
 import { afterAll, beforeAll, describe, expect, it, type TestContext } from 'vitest';
 import { pythonWithBoto3 } from '../support/python.ts';
 import { type AgentBed, runs, startAgentBed } from './bed.ts';
@@ -68,6 +69,33 @@ describe.concurrent.each([
     node.start();
     await node.until(ends).toHaveLength(1);
     expect(node.pids()).toHaveLength(1);
+  });
+
+  it('keeps a task running whose item is damaged, and starts the next one', async (test) => {
+    const node = await newNode(test);
+    node.start();
+    await node.place('a', `${node.notePid}; exec sleep 600`);
+    await node.reaches('a', 'running');
+    await bed.dynamo.send(
+      new UpdateCommand({
+        TableName: bed.env.BERTH_TABLE_TASKS,
+        Key: { slotKey: `${node.pool}#web#1`, taskId: 'a' },
+        UpdateExpression: 'REMOVE desiredState',
+      }),
+    );
+    await node.place('b', `${node.notePid}; exec sleep 600`);
+    await node.reaches('b', 'running');
+    await node.until(() => node.pids().map(runs)).toEqual([true, true]);
+  });
+
+  it('ends with its tasks when its node is removed', async (test) => {
+    const node = await newNode(test);
+    const { child } = node.start();
+    await node.place('a', `${node.notePid}; exec sleep 600`);
+    await node.reaches('a', 'running');
+    await bed.berth.removeNode(node.pool, 'n1', { force: true });
+    await node.until(() => child.exitCode).toBe(0);
+    expect(node.pids().map(runs)).toEqual([false]);
   });
 
   it('does not stay out of service when its predecessor leaves late', async (test) => {

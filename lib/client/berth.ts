@@ -54,6 +54,7 @@ import {
 import { readSweep, type SweepWaitOptions, waitForSweep } from './retention/sweeps.ts';
 import { type SlotHistory, taskHistory } from './retention/task-history.ts';
 import { type SchedulerCalls, schedulerCalls } from './services/calls.ts';
+import { withOwnedSettings } from './services/owned-settings.ts';
 import { type OnDamaged, scanTasks } from './stored/node-tasks.ts';
 import { readPools } from './stored/pools.ts';
 import { systemTime } from './system-time.ts';
@@ -142,7 +143,8 @@ interface PooledHistoryCalls {
   /**
    * Sets a service, in place of its earlier settings: its mode, restart attempts, and how much history its slots keep.
    * Until a service is set, its slots keep the cluster's limit. A lower limit, or the same settings again, begin a sweep
-   * of its slots. A higher limit holds after 30 seconds at the latest. Throws PoolNotFoundError.
+   * of its slots. A higher limit holds after 30 seconds at the latest. Throws PoolNotFoundError. A service that
+   * the scheduler runs keeps its mode, restart attempts and job iteration: other values throw ServiceChangeError.
    */
   setService(spec: ServiceSpecInput, options?: SetServiceOptions): Promise<LimitChange<ServiceSpec>>;
   /**
@@ -285,7 +287,7 @@ export function berthOver(connection: Connection): Berth {
 
 function historyCalls(connection: Connection): PooledHistoryCalls {
   return {
-    setService: (spec, options) => setService(connection, spec, options),
+    setService: async (spec, options) => setService(connection, await withOwnedSettings(connection, spec), options),
     services: (options) => readServices(connection, options),
     async removeService(pool, service) {
       return removeService(connection, checkedServiceRef(pool, service));

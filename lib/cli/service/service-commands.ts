@@ -1,7 +1,9 @@
 import { Command, InvalidArgumentError } from 'commander';
 import { readEveryService } from '../../client/answers/status/status.ts';
-import type { Berth, ServiceMode, ServiceSpecInput } from '../../client/index.ts';
+import type { ServiceMode, ServiceSpecInput } from '../../client/index.ts';
 import { type Loss, lossOfHistory } from '../../client/removal/losses.ts';
+import { readOwnedSettings, withOwnedSettings } from '../../client/services/owned-settings.ts';
+import { isId } from '../../ids.ts';
 import { historyLimit as limitSchema, SERVICE_MODES, serviceSpecSchema } from '../../model/service.ts';
 import { NO_SERVICE, type ServiceRef, serviceKeyOf } from '../../model/task.ts';
 import { parsedWithNulls } from '../../nulls.ts';
@@ -120,7 +122,7 @@ function setCommand(cli: Cli): Command {
           const { pool, dryRun } = options;
           const onWait = (): void =>
             io.err(`service ${serviceId} is being removed; waiting until its old tasks are told to stop\n`);
-          const spec = await specOf(berth, serviceId, options);
+          const spec = await specOf(run, serviceId, options);
           const count = () => lossOfSpec(run, pool, spec);
           if (dryRun) return printDryRun(run, { pool, ...spec }, await count());
           const goes = await counted(count);
@@ -148,27 +150,39 @@ function setCommand(cli: Cli): Command {
 }
 
 /** The service as it is stored, with the changes that the options name. */
-async function specOf(berth: Berth, serviceId: string, options: SetOptions): Promise<Omit<ServiceSpecInput, 'pool'>> {
+async function specOf(
+  { berth, connection }: CommandRun,
+  serviceId: string,
+  options: SetOptions,
+): Promise<Omit<ServiceSpecInput, 'pool'>> {
   const records = (await berth.services()).filter(
     (service) => service.pool === (options.pool ?? service.pool) && service.serviceId === serviceId,
   );
   const before = records.find(({ removedAt }) => removedAt === undefined) ?? records[0];
-  const serviceMode = options.mode ?? before?.mode;
+  const pool = options.pool ?? before?.pool;
+  // The definition comes first, because an earlier release let the stored settings differ from it.
+  const owned =
+    isId(pool) && isId(serviceId) ? await readOwnedSettings(connection, { pool, serviceId } as ServiceRef) : undefined;
+  const kept = owned ?? before;
+  const serviceMode = options.mode ?? kept?.mode;
   if (serviceMode === undefined) {
     throw new BadInputError(`service ${serviceId} is new: set its mode with --mode ${SERVICE_MODES.join('|')}`);
   }
   const own = (value: number | typeof DEFAULT | undefined) => (value === DEFAULT ? undefined : value);
   const succeeded = own(options.keepSucceeded ?? before?.historyLimits?.succeeded);
   const failed = own(options.keepFailed ?? before?.historyLimits?.failed);
-  return {
+  const spec = {
     serviceId,
     mode: serviceMode,
     historyLimit: own(options.historyLimit ?? before?.historyLimit),
     historyLimits: (succeeded ?? failed) === undefined ? undefined : { succeeded, failed },
     ttlSecondsAfterFinished: own(options.ttlSecondsAfterFinished ?? before?.ttlSecondsAfterFinished),
-    restartMaxAttempts: options.restartMaxAttempts ?? before?.restartMaxAttempts ?? 0,
-    jobIteration: options.jobIteration ?? before?.jobIteration ?? 0,
+    restartMaxAttempts: options.restartMaxAttempts ?? kept?.restartMaxAttempts ?? 0,
+    jobIteration: options.jobIteration ?? kept?.jobIteration ?? 0,
   };
+  // A dry run refuses what the real one would.
+  if (options.dryRun && pool !== undefined) await withOwnedSettings(connection, { ...spec, pool });
+  return spec;
 }
 
 function defaultCommand(cli: Cli): Command {

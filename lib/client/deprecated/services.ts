@@ -8,6 +8,7 @@ import { BY_SERVICE_INDEX } from '../../store/tables.ts';
 import type { Connection } from '../connection.ts';
 import { type LimitChange, readServices, type SetServiceOptions } from '../retention/services.ts';
 import type { SlotHistory } from '../retention/task-history.ts';
+import { withOwnedSettings } from '../services/owned-settings.ts';
 import { retrying } from '../stored/retrying.ts';
 import { candidatePools, inSeveralPools } from './pools.ts';
 
@@ -64,6 +65,8 @@ function poollessCalls(connection: Connection, pooled: PooledCalls): PoollessSer
       const service = named(spec.serviceId);
       const pools = await somePools(connection);
       await poolsWithRecord(connection, pools, service);
+      // A pool that refuses the change must do so before another one is changed.
+      for (const pool of pools) await withOwnedSettings(connection, { ...spec, pool });
       const used = await poolsWithTasks(connection, pools, service);
       return inEach([...used, ...pools], (pool) => pooled.setService({ ...spec, pool }));
     },

@@ -91,15 +91,20 @@ export function writeDefinition(
 }
 
 /**
- * Marks the definition of a service as removed, if it has one. Removing a service needs neither the scheduler nor the right
- * to read its table, which a role with the policy of an earlier release lacks.
+ * Setting or removing a service needs neither the scheduler nor the right to read its table, which a role with the policy
+ * of an earlier release lacks. Without them, the service counts as not defined.
  */
+export function readDefinitionIfAllowed(connection: Connection, ref: ServiceRef): Promise<Definition | undefined> {
+  return readDefinition(connection, ref).catch((error: unknown) => {
+    if (error instanceof NoSchedulerError || (error instanceof BugError && error.denied)) return undefined;
+    throw error;
+  });
+}
+
+/** Marks the definition of a service as removed, if it has one. */
 export async function markRemoved(connection: Connection, ref: ServiceRef): Promise<void> {
   for (;;) {
-    const before = await readDefinition(connection, ref).catch((error: unknown) => {
-      if (error instanceof NoSchedulerError || (error instanceof BugError && error.denied)) return undefined;
-      throw error;
-    });
+    const before = await readDefinitionIfAllowed(connection, ref);
     if (!before || before.removed) return;
     if (await writeDefinition(connection, { ...before, removed: true }, before)) return;
   }

@@ -10,7 +10,7 @@ import { formatGate, someAccounts } from '../../lib/store/format-gate.ts';
 import { makeVisible, quarantine, queueClient } from '../../lib/store/queue.ts';
 import { reporterContext } from '../../lib/store/report-store.ts';
 import { reportsQueue } from '../../lib/store/reports-queue.ts';
-import { EVENT_BUS_ENV, QUEUE_ENV, requiredEnv, tableNamesFromEnv } from '../../lib/store/tables.ts';
+import { EVENT_BUS_ENV, QUEUE_ENV, requiredEnv, TABLES, tableNamesFromEnv } from '../../lib/store/tables.ts';
 import { applyReports } from '../../lib/task-reporter/apply-reports.ts';
 import { checkHeartbeats } from '../../lib/task-reporter/check-heartbeats.ts';
 import { copyReasonText } from '../../lib/task-reporter/copy-reason.ts';
@@ -24,7 +24,10 @@ import { classOf, publishReturned } from '../returned.ts';
 import { Telemetry } from './telemetry.ts';
 
 const logger = new Logger({ serviceName: 'task-reporter' });
-const tables = tableNamesFromEnv(process.env, ['nodes', 'tasks', 'pools', 'rejections']);
+const tables = {
+  ...tableNamesFromEnv(process.env, ['nodes', 'tasks', 'pools', 'rejections']),
+  scheduler: process.env[TABLES.scheduler.env],
+};
 const queueUrl = requiredEnv(process.env, QUEUE_ENV.reports);
 const deadLettersUrl = requiredEnv(process.env, QUEUE_ENV.reportsDead);
 const eventBus = requiredEnv(process.env, EVENT_BUS_ENV);

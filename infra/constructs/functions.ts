@@ -58,7 +58,9 @@ export function addFunctions(scope: Construct, props: FunctionsProps): void {
         sweeper: new TaskSweeper(scope, 'TaskSweeper', common),
       }
     : undefined;
-  const reporter = jobs.includes('task-reporter') ? new TaskReporter(scope, 'TaskReporter', common) : undefined;
+  const reporter = jobs.includes('task-reporter')
+    ? new TaskReporter(scope, 'TaskReporter', { ...common, hasScheduler: props.scheduler === true })
+    : undefined;
   const scheduler = props.scheduler ? new Scheduler(scope, 'Scheduler', { ...common, streamArnOf }) : undefined;
   const registers = planApplier !== undefined;
   const isEssential = props.monitoring === 'essential';

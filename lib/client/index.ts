@@ -86,11 +86,12 @@ export { PoolInUseError, type RemovePoolOptions } from './removal/remove-pool.ts
 export type { LimitChange, ServicesOptions, SetServiceOptions } from './retention/services.ts';
 export { SweepFailedError, SweepStalledError, SweepTimeoutError, type SweepWaitOptions } from './retention/sweeps.ts';
 export type { SlotHistory, TaskVerdict } from './retention/task-history.ts';
-export type { Applied, ApplyOptions, ServiceChange } from './services/apply.ts';
+export type { Applied, ApplyOptions } from './services/apply.ts';
 export type { SchedulerCalls } from './services/calls.ts';
 export type { FieldChange } from './services/difference.ts';
 export type { ScheduledServiceInput } from './services/spec.ts';
 export { type Endpoint, ServiceTimeoutError, type ServiceWaitOptions } from './services/status.ts';
+export type { ServiceChange } from './services/step.ts';
 export { ServiceChangeError, ServiceNotFoundError } from './stored/definitions.ts';
 export type { DamagedTask } from './stored/node-tasks.ts';
 export { NodeNotFoundError } from './stored/nodes.ts';

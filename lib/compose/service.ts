@@ -64,6 +64,10 @@ export function serviceOf(name: string, service: Field, stack: Stack): Scheduled
     serviceId: `${stack.name}_${name}`,
     stack: stack.name,
     template,
+    imageDefaults: {
+      stopSignal: template.stopSignal === undefined,
+      healthcheck: !fields.healthcheck.isMap || template.healthcheck !== undefined,
+    },
     ...policy,
     ...given({
       priority: own.priority.integer(),

@@ -1,3 +1,5 @@
+import { PutCommand, UpdateCommand } from '@aws-sdk/lib-dynamodb';
+import { abortable } from '../aws/requests.ts';
 import type { PoolName } from '../ids.ts';
 import { imageDigest, type Release } from '../model/release.ts';
 import { batchReadTable } from './batch-read.ts';
@@ -29,4 +31,40 @@ function releaseFromItem(item: Item = {}): Release {
 export async function readRelease(db: Table, pool: PoolName, hash: string): Promise<Release> {
   const [item] = await batchReadTable(db, db.table, [releaseKey(pool, hash)]);
   return releaseFromItem(item);
+}
+
+/** Stores a new release. Answers false if another call has stored it already, and then changes nothing. */
+export function createRelease(db: Table, pool: PoolName, hash: string, release: Release): Promise<boolean> {
+  const Item = { ...releaseKey(pool, hash), ...release };
+  const command = new PutCommand({
+    TableName: db.table,
+    Item,
+    ConditionExpression: 'NOT #uses = :yes',
+    ExpressionAttributeNames: { '#uses': 'usesImageDefaults' },
+    ExpressionAttributeValues: { ':yes': true },
+  });
+  return isWritten(db.dynamo.send(command, abortable(db.signal)));
+}
+
+/** Stores the digest of a release, unless it has one. The reporter's role may set this attribute and no other. */
+export async function storeFirstDigest(db: Table, pool: PoolName, hash: string, digest: string): Promise<void> {
+  const command = new UpdateCommand({
+    TableName: db.table,
+    Key: releaseKey(pool, hash),
+    UpdateExpression: 'SET #digest = :digest',
+    ConditionExpression: 'attribute_not_exists(#digest)',
+    ExpressionAttributeNames: { '#digest': 'digest' },
+    ExpressionAttributeValues: { ':digest': digest },
+  });
+  await isWritten(db.dynamo.send(command, abortable(db.signal)));
+}
+
+async function isWritten(request: Promise<unknown>): Promise<boolean> {
+  try {
+    await request;
+    return true;
+  } catch (error) {
+    if (error instanceof Error && error.name === 'ConditionalCheckFailedException') return false;
+    throw error;
+  }
 }

@@ -35,6 +35,7 @@ import { readItems, taskKeysOn, unlessDamaged } from './node-reads.ts';
 import { allPages, queried } from './pages.ts';
 import { eventsFromItem, poolFromItem, taskFromItem, windowFromItem } from './records.ts';
 import { profileWrite } from './registration.ts';
+import { storeFirstDigest } from './release-item.ts';
 import { isRemovedPool } from './removed-pool.ts';
 import type { TableNames } from './tables.ts';
 import { wakeUp } from './wake-up.ts';
@@ -42,7 +43,9 @@ import { eventsWrite, taskWrite, windowWrite } from './writes.ts';
 
 interface Database {
   readonly dynamo: DynamoDBDocumentClient;
-  readonly tables: Pick<TableNames, 'nodes' | 'tasks' | 'pools' | 'rejections'>;
+  readonly tables: Pick<TableNames, 'nodes' | 'tasks' | 'pools' | 'rejections'> & {
+    readonly scheduler?: string | undefined;
+  };
   /** Cancels requests when the invocation runs out of time. */
   readonly signal?: AbortSignal | undefined;
 }
@@ -67,6 +70,10 @@ function reportStore(db: Database): ReportStore {
     readPool: (name) => orStoreError(readPool(db, name)),
     read: (pool, wanted) => orStoreError(read(db, pool, wanted)),
     writeTask: (change) => orStoreError(writeTask(db, change)),
+    async storeDigest({ pool }, template, digest) {
+      const table = db.tables.scheduler;
+      if (table) await orStoreError(storeFirstDigest({ ...db, table }, pool, template, digest));
+    },
     commit: (pool, change, now) => orStoreError(commit(db, pool, change, now)),
     heard: ({ pool, shards }, node, at, assumed) =>
       orStoreError(writeHeard(db, heartbeatKey(pool, shards, node), at, assumed)),

@@ -182,6 +182,14 @@ async function runRound(batch: Batch, work: NodeWork): Promise<Round> {
   if (pool.settings.heartbeatSeconds !== undefined && before && node.heardAt !== undefined) {
     await store.heard(pool, nodeId, node.heardAt);
   }
+  // Whoever sees a task run finds its digest. If that write fails, the states are still written, and the message returns.
+  for (const [template, { digest, messageId }] of tasks.digests) {
+    await orFail(
+      batch,
+      [{ messageId }],
+      withRetries(batch, () => store.storeDigest(pool, template, digest)),
+    );
+  }
   const ends = endsThatFit(tasks.ends);
   if (account || ends.length > 0) {
     const registration = node.description && { description: node.description, basedOn: profile?.revision, before };
@@ -228,7 +236,11 @@ function tellRejections(batch: Batch, message: ReportMessage | NodeMessage, all:
   });
 }
 
-async function orFail({ failed }: Batch, messages: readonly ReportMessage[], work: Promise<void>): Promise<void> {
+async function orFail(
+  { failed }: Batch,
+  messages: readonly Pick<ReportMessage, 'messageId'>[],
+  work: Promise<void>,
+): Promise<void> {
   try {
     await work;
   } catch (error) {

@@ -3,6 +3,7 @@ import type { NodeId, PoolName } from '../ids.ts';
 import { slotKeyOf, type Task } from '../model/task.ts';
 import { decideReport } from '../model/task-report.ts';
 import { isTerminal } from '../model/task-states.ts';
+import { scheduledPayload } from '../model/template.ts';
 import { PLATFORM } from '../settings/settings.ts';
 import type { Stored, TaskAddress, TaskChange } from './ports.ts';
 import type { TaskReport } from './report.ts';
@@ -20,6 +21,8 @@ export interface TasksDecision {
   readonly advances: readonly TaskChange[];
   /** Tasks that these very reports have ended already. Whoever wrote that may have died before it told anybody. */
   readonly endedBefore: readonly Task[];
+  /** The first digest that was reported for each template, by its hash. */
+  readonly digests: ReadonlyMap<string, { readonly digest: string; readonly messageId: string }>;
   readonly rejections: readonly ReportRejection[];
   /** The errors of damaged tasks, by the id of the message that reports on them. */
   readonly damaged: ReadonlyMap<string, PermanentError>;
@@ -42,6 +45,7 @@ export function decideTasks(
   const rejections: ReportRejection[] = [];
   const endedBefore: Task[] = [];
   const damaged = new Map<string, PermanentError>();
+  const digests = new Map<string, { digest: string; messageId: string }>();
   for (const { message, place, report } of reports) {
     const { messageId, sentAt } = message;
     const address = addressOf(node, report);
@@ -58,6 +62,10 @@ export function decideTasks(
       rejections.push({ messageId, place, code: 'task-not-found', reason });
     } else {
       if (isTerminal(before.state) && before.appliedAt === sentAt) endedBefore.push(before);
+      // The template is that of the stored task, so an agent can only speak for a release that was placed on its node.
+      const digest = report.imageDigest;
+      const template = digest && scheduledPayload(before.payload)?.template;
+      if (digest && template && !digests.has(template)) digests.set(template, { digest, messageId });
       const key = `${address.slotKey} ${address.taskId}`;
       const decision = decideReport(changes.get(key)?.image ?? before, { ...report, place }, sentAt);
       if (decision.kind === 'write')
@@ -67,7 +75,7 @@ export function decideTasks(
   const all = [...changes.values()];
   const ends = all.filter(({ image }) => isTerminal(image.state));
   const advances = all.filter(({ image }) => !isTerminal(image.state));
-  return { ends, advances, endedBefore, rejections, damaged };
+  return { ends, advances, endedBefore, digests, rejections, damaged };
 }
 
 function taskOrError(stored: Pick<Stored, 'task'>, address: TaskAddress): Task | PermanentError | undefined {

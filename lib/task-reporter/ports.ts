@@ -87,6 +87,8 @@ export interface ReportStore {
   read(pool: Pool, wanted: Wanted): Promise<Stored>;
   /** One plain conditional write. */
   writeTask(change: TaskChange): Promise<void>;
+  /** Stores the digest of the template with this hash, unless one is stored, or the deployment has no scheduler. */
+  storeDigest(pool: Pool, template: string, digest: string): Promise<void>;
   /** Also throws MachineElsewhereError. */
   commit(pool: Pool, commit: NodeCommit, now: EpochMs): Promise<void>;
   /** Stores a sign of life, unless a later one is stored. */

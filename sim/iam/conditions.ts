@@ -39,7 +39,7 @@ const OPERATORS: ReadonlyMap<string, Operator> = new Map([
 const KEYS: readonly RegExp[] = [
   /^aws:(ResourceTag|PrincipalTag)\/.+$/,
   /^aws:(PrincipalArn|PrincipalAccount|RequestedRegion|SecureTransport|SourceAccount|SourceArn)$/,
-  /^dynamodb:LeadingKeys$/,
+  /^dynamodb:(LeadingKeys|Attributes|ReturnValues)$/,
   /^lambda:SourceFunctionArn$/,
   /^sts:ExternalId$/,
 ];

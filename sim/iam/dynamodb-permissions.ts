@@ -26,12 +26,27 @@ export function dynamodbPermissions({ operation, input }: ServiceRequest, place:
     const isBatch = operation === 'BatchGetItem' || operation === 'BatchWriteItem';
     const ofTable = ({ table }: RequestedAction) => actions.filter((other) => other.table === table);
     const judged = isBatch ? actions.filter((one) => ofTable(one)[0] === one) : actions;
-    return judged.map((one) => permissionOf(one, ofTable(one), place));
+    const permissions = judged.map((one) => permissionOf(one, ofTable(one), place));
+    if (operation !== 'UpdateItem') return permissions;
+    return permissions.map((one) => ({ ...one, keys: { ...one.keys, ...keysOfUpdate(input) } }));
   }
   if (!OF_TABLE.has(operation)) {
     throw new Error(`the permissions of dynamodb:${operation} are not known; add them to sim/iam`);
   }
   return [{ action: `dynamodb:${operation}`, resource: arnOf(String(input.TableName), undefined, place), keys: {} }];
+}
+
+/** The attributes that an update names, and what it asks for. Only `UpdateItem` has these keys here. */
+function keysOfUpdate(input: Attributes): Permission['keys'] {
+  const names = (input.ExpressionAttributeNames ?? {}) as Attributes;
+  const expressions = `${input.UpdateExpression ?? ''} ${input.ConditionExpression ?? ''}`;
+  const words = expressions.match(/(?<![:.#\w])#?[a-z_]\w*\b(?!\()|#\w+/gi) ?? [];
+  const named = words.filter((word) => !/^(SET|REMOVE|ADD|DELETE|AND|OR|NOT|BETWEEN|IN)$/i.test(word));
+  const attributes = [...Object.keys(input.Key ?? {}), ...named.map((word) => String(names[word] ?? word))];
+  return {
+    'dynamodb:Attributes': [...new Set(attributes)],
+    'dynamodb:ReturnValues': String(input.ReturnValues ?? 'NONE'),
+  };
 }
 
 function permissionOf(

@@ -16,12 +16,15 @@ export function reportMessage(body: unknown, sentAt: number, sender = 'anybody')
 }
 
 /** The task reporter without its queue and its function, over the tables of a client. It never pauses. */
-export function reporterOver({ dynamo, tables, rejectionsTable, clock }: Connection) {
+export function reporterOver({ dynamo, tables, rejectionsTable, clock, env }: Connection) {
   const run = async <T>(job: (context: ReporterContext) => Promise<T>) => {
     const events: ReporterEvent[] = [];
     const counts = { applied: 0, conflicts: 0 };
     const outcome = await job({
-      ...reporterContext({ dynamo, tables: { ...tables, rejections: rejectionsTable() } }, clock),
+      ...reporterContext(
+        { dynamo, tables: { ...tables, rejections: rejectionsTable(), scheduler: env?.BERTH_TABLE_SCHEDULER } },
+        clock,
+      ),
       sleep: async () => undefined,
       tell: (event) => events.push(event),
       count(what, count) {

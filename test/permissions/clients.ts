@@ -70,6 +70,7 @@ export class ClientCalls {
     await this.#berth.reportTask({ pool: 'prod', ...(await this.#placed()) }, { state: 'running' });
     await this.#berth.tasksOf('prod', 'n1');
     await this.#berth.template('prod', '0'.repeat(32));
+    await this.#berth.release('prod', '0'.repeat(32));
     await this.#berth.pool('prod', { node: 'n1' });
     await this.#startWithPrefix();
     await this.#askRemovedPool();

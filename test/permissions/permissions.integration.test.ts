@@ -283,6 +283,20 @@ describe.each(['agent', 'worker'])('docs/policies/%s.json', (name) => {
   });
 });
 
+test.each([
+  ['prod#templates', 'SET digest = :d', 'NONE', true],
+  ['prod#templates', 'SET digest = :d', 'ALL_OLD', false],
+  ['prod#templates', 'SET digest = :d, #json = :d', 'NONE', false],
+  ['prod#templates', 'REMOVE usesImageDefaults', 'NONE', false],
+  ['prod#definitions', 'SET digest = :d', 'NONE', false],
+])('the task reporter may update %s with "%s", and get %s: %s', (poolKind, UpdateExpression, ReturnValues, may) => {
+  const ExpressionAttributeNames = { '#json': 'json' };
+  const Key = { poolKind, name: 'x' };
+  const input = { TableName: 'Scheduler', Key, UpdateExpression, ExpressionAttributeNames, ReturnValues };
+  const needed = permissionsOf([{ service: 'dynamodb', operation: 'UpdateItem', input }]);
+  expect(lacking(rolePolicies(templates.functions, 'TaskReporterRole'), needed)).toHaveLength(may ? 0 : 1);
+});
+
 test('docs/policies/viewer.json allows only reads, and receives no message', () => {
   const actions = [policyFile('viewer').Statement].flat().flatMap(({ Action }) => Action);
   expect(actions.filter((action) => !/:(BatchGet|Get|Describe|Query$|Scan$)/.test(action))).toEqual([]);

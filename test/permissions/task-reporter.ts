@@ -1,5 +1,6 @@
 import { expect } from 'vitest';
 import { putEvents } from '../../functions/event-bus.ts';
+import { payloadText } from '../../lib/model/template.ts';
 import { makeVisible, quarantine } from '../../lib/store/queue.ts';
 import { reportsQueue } from '../../lib/store/reports-queue.ts';
 import type { EpochMs } from '../../lib/time.ts';
@@ -19,12 +20,13 @@ export async function demandingReports(bed: BerthBed, pool: string): Promise<obj
   const cores = Array.from({ length: 30 }, (_, core) => core);
   await bed.berth.registerNode({ pool, nodeId: 'n1', capacity: {}, cores });
   const task = (slot: number) => ({ serviceId: 'web', slot, taskId: `t${slot}` });
-  const placements = [{ ...task(1), cores }, task(2), task(3)].map((one) => ({ ...one, nodeId: 'n1' }));
+  const payload = payloadText({ template: '0'.repeat(32), sequence: 1, failures: 0, delaySeconds: 0 });
+  const placements = [{ ...task(1), cores }, task(2), task(3)].map((one) => ({ ...one, nodeId: 'n1', payload }));
   await bed.berth.push({ planId: pool, pool, placements });
   await bed.applyWaiting();
   const reports = [
     { kind: 'task', ...task(1), state: 'failed' },
-    { kind: 'task', ...task(2), state: 'running' },
+    { kind: 'task', ...task(2), state: 'running', imageDigest: `sha256:${'0'.repeat(64)}` },
     { kind: 'task', ...task(3), state: 'rejected' },
   ];
   return [

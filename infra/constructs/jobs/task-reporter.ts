@@ -14,6 +14,8 @@ interface TaskReporterProps {
   readonly eventDays?: number | undefined;
   readonly vpc: VpcSettings | undefined;
   readonly schedules: Schedules;
+  /** True if the deployment has the scheduler, for whose releases the reporter stores digests. */
+  readonly hasScheduler: boolean;
 }
 
 /** A check of heartbeats is dropped when the next one is due. */
@@ -27,7 +29,7 @@ export class TaskReporter extends Construct {
   constructor(
     scope: Construct,
     id: string,
-    { prefix, settings: { reporter }, schedules, vpc, eventDays }: TaskReporterProps,
+    { prefix, settings: { reporter }, schedules, vpc, eventDays, hasScheduler }: TaskReporterProps,
   ) {
     super(scope, id);
     const eventBus = eventBusPhysicalName(prefix);
@@ -38,12 +40,15 @@ export class TaskReporter extends Construct {
       description: 'Berth: applies the reports of agents, and notices agents that fall silent',
       memoryMiB: reporter.memoryMiB,
       timeoutSeconds: reporter.timeoutSeconds,
-      tables: ['nodes', 'tasks', 'pools', 'rejections'],
+      tables: ['nodes', 'tasks', 'pools', 'rejections', ...(hasScheduler ? (['scheduler'] as const) : [])],
       queues: ['reports', 'reportsDead'],
       environment: { [EVENT_BUS_ENV]: eventBus },
       events: { days: eventDays },
       vpc,
-      statements: (resources) => statementsOf(resources, eventBusArn),
+      statements: (resources) => [
+        ...statementsOf(resources, eventBusArn),
+        ...(hasScheduler ? [digestStatement(resources)] : []),
+      ],
     });
     this.fn = made.fn;
     this.source = this.fn.addEventSourceMapping('Reports', {
@@ -66,7 +71,16 @@ export class TaskReporter extends Construct {
   }
 }
 
-/** All permissions of the task reporter besides logs and traces. */
+/** The reporter may set the digest of a release. It can neither read nor change a template or a definition. */
+function digestStatement({ tableArn }: FunctionResources): iam.PolicyStatement {
+  return allow('Digests', tableArn('scheduler'), ['dynamodb:UpdateItem'], {
+    'ForAllValues:StringLike': { 'dynamodb:LeadingKeys': ['*#templates'] },
+    'ForAllValues:StringEquals': { 'dynamodb:Attributes': ['poolKind', 'name', 'digest'] },
+    StringEqualsIfExists: { 'dynamodb:ReturnValues': 'NONE' },
+  });
+}
+
+/** The permissions of the task reporter in every deployment, besides logs and traces. */
 function statementsOf({ tableArn, queueArn }: FunctionResources, eventBusArn: string): iam.PolicyStatement[] {
   return [
     allow('Pools', tableArn('pools'), ['dynamodb:GetItem', 'dynamodb:UpdateItem']),

@@ -114,8 +114,8 @@ const DRY: Waited = { services: [], text: 'this was a dry run, and nothing was c
 const SIGNS = { create: '+', update: '~', unchanged: '=', remove: '-' } as const;
 
 function differenceText({ pool, createdPool, changes }: Applied, pruned: Pruned): string {
-  const lines = changes.flatMap(({ serviceId, action, replacesTasks, fields }) => [
-    `${SIGNS[action]} ${serviceId}: ${action}${replacesTasks ? ', with new tasks' : ''}`,
+  const lines = changes.flatMap(({ serviceId, action, replacesTasks, retries, fields }) => [
+    `${SIGNS[action]} ${serviceId}: ${action}${replacesTasks ? ', with new tasks' : ''}${retries ? ', which retries the paused rollout' : ''}`,
     ...(action === 'remove' ? [`    with ${lossText(pruned[serviceId])}`] : []),
     ...fields.map((field) => `    ${fieldText(field)}`),
   ]);

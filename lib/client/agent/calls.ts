@@ -3,11 +3,11 @@ import type { Release } from '../../model/release.ts';
 import type { taskRefSchema } from '../../model/task.ts';
 import { type Template, templateHash } from '../../model/template.ts';
 import { parsed } from '../../schema.ts';
-import { readRelease } from '../../store/release-item.ts';
 import { schedulerItems } from '../../store/scheduler-table.ts';
 import type { ReportInput } from '../../task-reporter/report.ts';
 import type { Connection } from '../connection.ts';
 import { checkedNode, checkedPool } from '../names.ts';
+import { releaseOf } from '../stored/definitions.ts';
 import { retrying } from '../stored/retrying.ts';
 import { sendReports } from './send-reports.ts';
 import { type AgentTasks, type TasksOfOptions, tasksOf } from './tasks-of.ts';
@@ -81,11 +81,6 @@ export function agentCalls(connection: Connection): AgentCalls {
       const items = schedulerItems({ dynamo: connection.dynamo, table: connection.schedulerTable(), templates });
       return retrying(() => items.readTemplate(name, checked));
     },
-    async release(pool, hash) {
-      const name = checkedPool(pool);
-      const checked = parsed(templateHash, hash, 'the hash');
-      const db = { dynamo: connection.dynamo, table: connection.schedulerTable() };
-      return retrying(() => readRelease(db, name, checked));
-    },
+    release: async (pool, hash) => releaseOf(connection, checkedPool(pool), parsed(templateHash, hash, 'the hash')),
   };
 }

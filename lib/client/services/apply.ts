@@ -1,11 +1,9 @@
 import { ulid } from 'ulid';
 import type { PoolName, ServiceId } from '../../ids.ts';
-import { additionsOf } from '../../model/additions.ts';
-import { type Definition, isJob, policySchema, SCHEDULER_EVAL_SUFFIX } from '../../model/definition.ts';
+import { isJob, SCHEDULER_EVAL_SUFFIX } from '../../model/definition.ts';
 import type { Pool, PoolSettingsInput } from '../../model/pool.ts';
 import { isLive } from '../../model/task.ts';
-import { hashOfTemplate, type Template } from '../../model/template.ts';
-import { clip, InvalidInputError, parsed } from '../../schema.ts';
+import { clip, InvalidInputError } from '../../schema.ts';
 import { HEARTBEAT_DEFAULTS } from '../../settings/reporter.ts';
 import type { Connection } from '../connection.ts';
 import { registerPool } from '../operator/pools.ts';
@@ -16,12 +14,14 @@ import {
   reading,
   ServiceChangeError,
   writeDefinition,
+  writeRelease,
   writeTemplate,
 } from '../stored/definitions.ts';
 import { PoolNotFoundError, readPool } from '../stored/pools.ts';
 import type { WorkerCalls } from '../worker/calls.ts';
-import { differences, type FieldChange } from './difference.ts';
-import { type ScheduledService, type ScheduledServiceInput, scheduledServicesSchema } from './spec.ts';
+import { differences } from './difference.ts';
+import { checkedServices, type ScheduledServiceInput } from './spec.ts';
+import { type ServiceChange, type Step, stepOf } from './step.ts';
 
 export interface ApplyOptions {
   /** Creates the pool if it is missing, with settings by which the tasks of a dead machine are replaced. */
@@ -34,17 +34,6 @@ export interface ApplyOptions {
   readonly force?: boolean;
   /** Called once for a service whose earlier removal must end first. */
   readonly onWait?: (serviceId: string) => void;
-}
-
-export interface ServiceChange {
-  readonly serviceId: string;
-  readonly action: 'create' | 'update' | 'unchanged' | 'remove';
-  /** True if an update replaces its tasks, because their template has changed. */
-  readonly replacesTasks: boolean;
-  /** The hash of the template that was applied, as a status has it. A removal has none. */
-  readonly template?: string;
-  /** What an update changes. */
-  readonly fields: readonly FieldChange[];
 }
 
 /** The difference between what was there and what was applied. */
@@ -69,15 +58,6 @@ export interface Scheduled {
   readonly worker: Pick<WorkerCalls, 'snapshot' | 'tasksByService'>;
 }
 
-/** What applying one service comes to. */
-interface Step {
-  readonly service: ScheduledService;
-  readonly before: Definition | undefined;
-  readonly after: DefinitionFields;
-  readonly template: Template;
-  readonly change: ServiceChange;
-}
-
 export async function apply(
   client: Scheduled,
   name: PoolName,
@@ -85,7 +65,7 @@ export async function apply(
   options: ApplyOptions = {},
 ): Promise<Applied> {
   const { connection } = client;
-  const services = parsed(scheduledServicesSchema, input, 'the list of services').map((service) =>
+  const services = checkedServices(input).map((service) =>
     options.force ? { ...service, template: { ...service.template, forced: ulid() } } : service,
   );
   const stacks = new Set(services.flatMap(({ stack }) => stack ?? []));
@@ -110,16 +90,21 @@ export async function apply(
   );
   const pruned = options.prune ? left : [];
   const warnings = [...(pool ? await poolWarnings(client, pool) : []), ...(options.prune ? [] : leftWarnings(left))];
+  const changes = new Map(steps.map((step) => [step, step.change]));
   if (!options.dryRun) {
     if (!pool) await registerPool(connection, { pool: name, settings: NEW_POOL });
     // A service that was renamed needs the ports of its earlier self.
     for (const { serviceId } of pruned) await removeService(connection, { pool: name, serviceId });
-    for (const step of steps) await carryOut(connection, step, options);
+    // A global service needs room on every node, whereas the others can go wherever room is left.
+    const rank = ({ service }: Step): number => (service.mode.startsWith('global') ? 0 : 1);
+    for (const step of steps.toSorted((a, b) => rank(a) - rank(b))) {
+      changes.set(step, await carryOut(connection, step, options));
+    }
   }
   const removals = pruned.map(
     ({ serviceId }): ServiceChange => ({ serviceId, action: 'remove', replacesTasks: false, fields: [] }),
   );
-  return { pool: name, createdPool: !pool, changes: [...steps.map(({ change }) => change), ...removals], warnings };
+  return { pool: name, createdPool: !pool, changes: [...changes.values(), ...removals], warnings };
 }
 
 function leftWarnings(left: readonly { readonly serviceId: ServiceId }[]): string[] {
@@ -138,60 +123,27 @@ async function refuseForeign({ worker }: Scheduled, pool: Pool, serviceId: Servi
   );
 }
 
-async function stepOf(
-  connection: Connection,
-  pool: PoolName,
-  service: ScheduledService,
-  before: Definition | undefined,
-): Promise<Step> {
-  const { serviceId } = service;
-  const live = before?.removed ? undefined : before;
-  if (live && live.mode !== service.mode) {
-    throw new ServiceChangeError(
-      `service ${serviceId} is ${live.mode}, and cannot become ${service.mode}; remove it first: berth service remove ${serviceId} --pool ${pool}`,
-    );
-  }
-  const old = live && (await reading(connection, (items) => items.readTemplate(pool, live.template)));
-  // The mark of an earlier `force` stays, or the next call would replace the tasks once more.
-  const mark = service.template.forced ?? old?.forced;
-  const template = { ...service.template, ...(mark === undefined ? {} : { forced: mark }) };
-  const hash = hashOfTemplate(template);
-  const isSame = hash === live?.template;
-  const previousTemplate = isSame ? live.previousTemplate : live?.template;
-  const after: DefinitionFields = {
-    ...additionsOf(live),
-    ...service,
-    pool,
-    template: hash,
-    ...(previousTemplate === undefined ? {} : { previousTemplate }),
-    run: (before?.run ?? 0) + (isSame ? 0 : 1),
-  };
-  const fields = live ? differences(comparable(live, old), comparable(after, template)) : [];
-  const action = !live ? 'create' : fields.length > 0 || !isSame ? 'update' : 'unchanged';
-  return {
-    service,
-    before,
-    after,
-    template,
-    change: { serviceId, action, replacesTasks: !!live && !isSame, template: hash, fields },
-  };
-}
-
-function comparable(definition: DefinitionFields, template: Template | undefined): object {
-  const names = [...Object.keys(policySchema.shape), 'stack'] as (keyof DefinitionFields)[];
-  return { ...Object.fromEntries(names.map((name) => [name, definition[name]])), template };
-}
-
-/** The definition comes last, since it starts the scheduler. A call that was interrupted can be repeated. */
-async function carryOut(connection: Connection, first: Step, { onWait }: ApplyOptions): Promise<void> {
+/**
+ * The definition comes last, since it starts the scheduler. A call that was interrupted can be repeated. Answers the change
+ * that was planned, with the template that the service has in the end.
+ */
+async function carryOut(connection: Connection, first: Step, { onWait }: ApplyOptions): Promise<ServiceChange> {
   for (let step = first; ; ) {
-    const { service, before, after, template, change } = step;
+    const { after, change } = step;
     await setRetention(connection, after, () => onWait?.(after.serviceId));
-    if (change.action === 'unchanged') return;
-    await writeTemplate(connection, after.pool, after.template, template);
-    if (await writeDefinition(connection, after, before)) return;
-    step = await stepOf(connection, after.pool, service, await readDefinition(connection, after));
+    if (change.action === 'unchanged' || (await write(connection, step))) {
+      return { ...first.change, template: after.template };
+    }
+    step = await stepOf(connection, after.pool, step.service, await readDefinition(connection, after));
   }
+}
+
+/** Answers false if somebody else has written the release or the definition meanwhile. */
+async function write(connection: Connection, { before, after, chosen }: Step): Promise<boolean> {
+  // A template without a release would pass for one that an earlier version of Berth has applied.
+  if (chosen.isNew && !(await writeRelease(connection, after.pool, after.template, chosen.release))) return false;
+  await writeTemplate(connection, after.pool, after.template, chosen.template);
+  return (await writeDefinition(connection, after, before)) !== undefined;
 }
 
 /** Tells the task reaper the mode, attempts and run of a service, unless it knows them. Its history settings stay. */

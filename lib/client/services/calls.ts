@@ -18,8 +18,9 @@ import {
  */
 export interface SchedulerCalls {
   /**
-   * Defines services, or changes them, and answers the difference. Nothing is written for one that is unchanged. It does
-   * not wait for their tasks. Throws PoolNotFoundError, and ServiceChangeError for another worker's service or another mode.
+   * Defines services, or changes them, and answers the difference. Nothing is written for one that is unchanged, unless
+   * its rollout is paused, which is then tried again. It does not wait for their tasks.
+   * Throws PoolNotFoundError, and ServiceChangeError for another worker's service or another mode.
    */
   apply(pool: string, services: readonly ScheduledServiceInput[], options?: ApplyOptions): Promise<Applied>;
   /**

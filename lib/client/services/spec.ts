@@ -2,7 +2,7 @@ import * as z from 'zod/mini';
 import { serviceId } from '../../ids.ts';
 import { policySchema } from '../../model/definition.ts';
 import { TEMPLATE_BYTES, type Template, templateSchema } from '../../model/template.ts';
-import { listOf, objectOf, text } from '../../schema.ts';
+import { flag, listOf, objectOf, parsed, text } from '../../schema.ts';
 import { BOUNDS } from '../../settings/settings.ts';
 
 const fieldsSchema = objectOf({
@@ -10,6 +10,11 @@ const fieldsSchema = objectOf({
   /** Services of one stack are pruned together. */
   stack: z.optional(text(1, BOUNDS.idLength)),
   template: templateSchema,
+  /**
+   * Whether the image's `STOPSIGNAL` and `HEALTHCHECK` apply. By default each does, unless the template has a `stopSignal`
+   * or a `healthcheck`. A signal other than SIGTERM and a check of the template always take precedence.
+   */
+  imageDefaults: z.optional(objectOf({ stopSignal: z.optional(flag), healthcheck: z.optional(flag) })),
   ...policySchema.shape,
 });
 export type ScheduledService = z.output<typeof fieldsSchema>;
@@ -27,7 +32,7 @@ export const scheduledServiceSchema = fieldsSchema.check(
 /** Most services of one `apply`. */
 export const MAX_SERVICES = 500;
 
-export const scheduledServicesSchema = listOf(scheduledServiceSchema, MAX_SERVICES).check(
+const scheduledServicesSchema = listOf(scheduledServiceSchema, MAX_SERVICES).check(
   z.superRefine((services, context) => {
     services.forEach(({ serviceId }, at) => {
       if (services.findIndex((other) => other.serviceId === serviceId) === at) return;
@@ -35,6 +40,18 @@ export const scheduledServicesSchema = listOf(scheduledServiceSchema, MAX_SERVIC
     });
   }),
 );
+
+/** Throws InvalidInputError. */
+export function checkedServices(input: readonly ScheduledServiceInput[]): ScheduledService[] {
+  return parsed(scheduledServicesSchema, input, 'the list of services').map((service, at) => {
+    // The schema fills in SIGTERM, after which nobody could tell that the template was silent.
+    if (input[at]?.template.stopSignal !== undefined) return service;
+    return {
+      ...service,
+      imageDefaults: { ...service.imageDefaults, stopSignal: service.imageDefaults?.stopSignal ?? true },
+    };
+  });
+}
 
 /** What is wrong with fields that are each valid. Such a service could never run. */
 function* faultsOf({ mode, template, update, rollback }: ScheduledService): Generator<Fault> {

@@ -2,8 +2,10 @@ import { PutCommand } from '@aws-sdk/lib-dynamodb';
 import { BerthError, BugError } from '../../errors.ts';
 import type { PoolName } from '../../ids.ts';
 import type { Definition } from '../../model/definition.ts';
+import type { Release } from '../../model/release.ts';
 import type { ServiceRef } from '../../model/task.ts';
 import type { Template } from '../../model/template.ts';
+import { createRelease, readRelease } from '../../store/release-item.ts';
 import { definitionFromItem, definitionItem, schedulerKey, templateItem } from '../../store/scheduler-items.ts';
 import { type SchedulerItems, schedulerItems } from '../../store/scheduler-table.ts';
 import { unchanged } from '../../store/writes.ts';
@@ -62,6 +64,22 @@ export async function writeTemplate(
 ): Promise<void> {
   const command = new PutCommand({ TableName: schedulerTable(), Item: templateItem(pool, hash, template) });
   await retrying(() => dynamo.send(command));
+}
+
+export function releaseOf({ dynamo, schedulerTable }: Connection, pool: PoolName, hash: string): Promise<Release> {
+  const db = { dynamo, table: schedulerTable() };
+  return retrying(() => readRelease(db, pool, hash));
+}
+
+/** Answers false if the template has a release already. */
+export function writeRelease(
+  { dynamo, schedulerTable }: Connection,
+  pool: PoolName,
+  hash: string,
+  release: Release,
+): Promise<boolean> {
+  const db = { dynamo, table: schedulerTable() };
+  return retrying(() => createRelease(db, pool, hash, release));
 }
 
 export type DefinitionFields = Omit<Definition, 'version' | 'changedAt'>;

@@ -1,0 +1,209 @@
+import { PutCommand } from '@aws-sdk/lib-dynamodb';
+import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
+import { type BerthBed, startBerthBed } from '../../../test/beds/berth.ts';
+import { reporterOver } from '../../../test/beds/reporter.ts';
+import { newPool, ref, taskReport } from '../../../test/task-reporter/pool.ts';
+import type { PoolName } from '../../ids.ts';
+import { definitionSchema } from '../../model/definition.ts';
+import { usesImageHealthcheck, usesImageStopSignal } from '../../model/release.ts';
+import type { ServiceRef } from '../../model/task.ts';
+import { hashOfTemplate, payloadText, templateSchema } from '../../model/template.ts';
+import { recordSchema } from '../../scheduler/record.ts';
+import type { ApplyOptions, ScheduledServiceInput } from '../index.ts';
+import { readDefinition, reading, writeDefinition, writeTemplate } from '../stored/definitions.ts';
+
+let bed: BerthBed;
+beforeAll(async () => {
+  bed = await startBerthBed();
+});
+afterAll(() => bed.stop());
+
+const digestOf = (digit: number): string => `sha256:${String(digit).repeat(64)}`;
+const api = (tag: string, more: Partial<ScheduledServiceInput> = {}): ScheduledServiceInput => ({
+  serviceId: 'api',
+  template: { image: `api:${tag}` },
+  ...more,
+});
+
+/** A pool in which the test plays the scheduler and the agents. */
+async function newBed() {
+  const p = await newPool(bed);
+  const pool = p.pool as PoolName;
+  const service = { pool, serviceId: 'api' } as ServiceRef;
+  let [slots, version] = [0, 0];
+  const defined = async () => definitionSchema.parse({ ...(await readDefinition(bed.connection, service)) });
+  const placeTask = async (template: string): Promise<number> => {
+    const payload = payloadText({ template, sequence: 1, failures: 0, delaySeconds: 0 });
+    await p.apply({ placements: [{ ...ref(++slots), payload }] });
+    return slots;
+  };
+  return {
+    ...p,
+    pool,
+    defined,
+    placeTask,
+    async applied(input: ScheduledServiceInput, options?: ApplyOptions) {
+      const [change] = (await bed.berth.apply(pool, [input], options)).changes;
+      return { ...change, template: change?.template ?? '' };
+    },
+    pulled: async (template: string, imageDigest: unknown, node = 'n1') =>
+      p.send(node, [{ ...taskReport(await placeTask(template), 'running'), imageDigest }]),
+    digest: async (template: string) => (await bed.berth.release(pool, template)).digest,
+    async recorded(state: 'complete' | 'paused', stable: string) {
+      const { template, run } = await defined();
+      const seen = { version: 1, policy: '', replicas: 1, global: false, run };
+      const rollout = { template, target: template, state };
+      const record = recordSchema.parse({ version: version + 1, seen, rollout, stable });
+      await reading(bed.connection, (items) => items.writeRecord(service, record, version++, undefined));
+    },
+    /** Whether the image's stop signal and health check apply. */
+    async defaults(hash: string) {
+      const template = templateSchema.parse(await bed.berth.template(pool, hash));
+      const release = await bed.berth.release(pool, hash);
+      return [usesImageStopSignal(template, release), usesImageHealthcheck(template, release)];
+    },
+  };
+}
+
+it('keeps the first digest, and an unchanged service stays unchanged', async () => {
+  const p = await newBed();
+  const { template } = await p.applied(api('latest'));
+  await p.pulled(template, digestOf(1));
+  expect(await p.pulled(template, digestOf(2))).toMatchObject({ applied: 1, failed: new Map() });
+  expect(await p.applied(api('latest'))).toMatchObject({ action: 'unchanged', template });
+  expect(await bed.berth.release(p.pool, template)).toEqual({ digest: digestOf(1), usesImageDefaults: true });
+});
+
+it('stores no digest that names a repository, or that comes from another node', async () => {
+  const p = await newBed();
+  const { template } = await p.applied(api('latest'));
+  for (const wrong of [`evil/api@${digestOf(1)}`, `${digestOf(1)}\n`, 'latest', 7]) {
+    expect(await p.pulled(template, wrong)).toMatchObject({ applied: 1 });
+  }
+  expect(await p.pulled(template, digestOf(1), 'n2')).toMatchObject({ codes: ['task-not-found'] });
+  expect(await p.digest(template)).toBeUndefined();
+  const Item = { poolKind: `${p.pool}#templates`, name: `${template}#release`, digest: `evil/api@${digestOf(1)}` };
+  await bed.connection.dynamo.send(new PutCommand({ TableName: bed.connection.schedulerTable(), Item }));
+  expect(await p.digest(template)).toBeUndefined();
+});
+
+it('stores the digest of a repeated report', async () => {
+  const p = await newBed();
+  const { template } = await p.applied(api('latest'));
+  await p.pulled(template, undefined);
+  await p.send('n1', [{ ...taskReport(1, 'preparing'), imageDigest: digestOf(1) }]);
+  expect(await p.digest(template)).toBe(digestOf(1));
+});
+
+it('applies the state of a report whose digest cannot be stored, and has the message return', async () => {
+  const p = await newBed();
+  const slot = await p.placeTask((await p.applied(api('latest'))).template);
+  const reporter = reporterOver({ ...bed.connection, env: { BERTH_TABLE_SCHEDULER: 'missing' } });
+  const message = p.message('n1', [{ ...taskReport(slot, 'failed'), imageDigest: digestOf(1) }]);
+  expect([...(await reporter.deliver(message)).failed.keys()]).toEqual([message.messageId]);
+  expect(await p.task(slot)).toMatchObject({ state: 'failed', released: true });
+});
+
+it('resolves the tag again by force, and a rollback restores the earlier build', async () => {
+  const p = await newBed();
+  const first = await p.applied(api('latest'));
+  await p.pulled(first.template, digestOf(1));
+  const second = await p.applied(api('latest'), { force: true });
+  expect(await p.digest(second.template)).toBeUndefined();
+  await p.pulled(second.template, digestOf(2));
+  await bed.berth.rollbackService(p.pool, 'api');
+  expect(await p.digest((await p.defined()).template)).toBe(digestOf(1));
+  expect(await p.applied(api('latest'))).toMatchObject({ action: 'unchanged' });
+});
+
+it('resolves an earlier tag again, unless its tasks still run', async () => {
+  const p = await newBed();
+  const first = await p.applied(api('latest'));
+  await p.pulled(first.template, digestOf(1));
+  const second = await p.applied(api('2'));
+  await p.pulled(second.template, digestOf(2));
+  await p.recorded('complete', second.template);
+  const third = await p.applied(api('latest'));
+  expect(third.fields?.map(({ path }) => path)).toEqual(['template.image']);
+  expect(await bed.berth.release(p.pool, third.template)).toEqual({ usesImageDefaults: true });
+  expect(await p.applied(api('latest'))).toMatchObject({ action: 'unchanged' });
+  await p.recorded('paused', second.template);
+  expect(await p.applied(api('2'))).toMatchObject({ action: 'update', template: second.template });
+});
+
+it("does not give a new service the build of another one's release", async () => {
+  const p = await newBed();
+  const first = await p.applied(api('latest'));
+  await p.pulled(first.template, digestOf(1));
+  expect(await p.digest((await p.applied(api('latest', { serviceId: 'later' }))).template)).toBeUndefined();
+});
+
+it('tells an explicit SIGTERM and a disabled check from silence, and replaces the tasks when that changes', async () => {
+  const p = await newBed();
+  expect(await p.defaults((await p.applied(api('1'))).template)).toEqual([true, true]);
+  const own = api('1', { imageDefaults: { stopSignal: false, healthcheck: false } });
+  const changed = await p.applied(own);
+  expect(changed).toMatchObject({ replacesTasks: true, fields: [{ path: 'imageDefaults.healthcheck' }, {}] });
+  expect(await p.defaults(changed.template)).toEqual([false, false]);
+  expect(await p.applied(own)).toMatchObject({ action: 'unchanged' });
+  const named = await p.applied(api('2', { template: { image: 'api:2', stopSignal: 'SIGTERM' } }));
+  expect(await p.defaults(named.template)).toEqual([false, true]);
+});
+
+it('keeps two services apart that differ only in the defaults of their image', async () => {
+  const p = await newBed();
+  const both = [api('1'), api('1', { serviceId: 'b', imageDefaults: { healthcheck: false } })];
+  const { changes } = await bed.berth.apply(p.pool, both);
+  expect(await Promise.all(changes.map(({ template = '' }) => p.defaults(template)))).toEqual([
+    [true, true],
+    [true, false],
+  ]);
+});
+
+it('changes nothing if a template that was read is applied again', async () => {
+  const p = await newBed();
+  const template = templateSchema.parse(await bed.berth.template(p.pool, (await p.applied(api('1'))).template));
+  expect(await p.applied(api('1', { template }))).toMatchObject({ action: 'unchanged' });
+});
+
+it("keeps the stop signal and checks of an earlier version's release, also after a rollback", async () => {
+  const p = await newBed();
+  const template = templateSchema.parse(api('1').template);
+  const hash = hashOfTemplate(template);
+  await writeTemplate(bed.connection, p.pool, hash, template);
+  const fields = definitionSchema.parse({ pool: p.pool, serviceId: 'api', template: hash, version: 1, changedAt: 1 });
+  await writeDefinition(bed.connection, fields, undefined);
+  expect(await p.applied(api('1'))).toMatchObject({ action: 'unchanged', template: hash });
+  expect(await p.applied(api('1', { replicas: 2 }))).toMatchObject({ replacesTasks: false });
+  expect(await p.defaults((await p.applied(api('1', { serviceId: 'later' }))).template)).toEqual([true, true]);
+  expect(await p.defaults((await p.applied(api('2'))).template)).toEqual([true, true]);
+  await bed.berth.rollbackService(p.pool, 'api');
+  expect([(await p.defined()).template, await p.defaults(hash)]).toEqual([hash, [false, false]]);
+});
+
+it('retries a paused rollout once, with the same template', async () => {
+  const p = await newBed();
+  const first = await p.applied(api('1'));
+  await p.recorded('complete', first.template);
+  expect(await p.applied(api('1'))).toMatchObject({ action: 'unchanged' });
+  const { template } = await p.applied(api('2'));
+  await p.recorded('paused', first.template);
+  const retry = { action: 'update', retries: true, replacesTasks: false, fields: [], template };
+  expect(await p.applied(api('2'), { dryRun: true })).toMatchObject(retry);
+  expect(await p.applied(api('2'))).toMatchObject(retry);
+  expect(await p.applied(api('2'))).toMatchObject({ action: 'unchanged' });
+  expect(await p.defined()).toMatchObject({ run: 3, template, previousTemplate: first.template });
+});
+
+it('writes global services first, and answers the changes in the order that was given', async () => {
+  const p = await newBed();
+  const sent = vi.spyOn(bed.connection.dynamo, 'send');
+  onTestFinished(() => sent.mockRestore());
+  const { changes } = await bed.berth.apply(p.pool, [api('1'), api('2', { serviceId: 'logs', mode: 'global' })]);
+  const items = sent.mock.calls.map(([command]) => (command instanceof PutCommand ? command.input.Item : undefined));
+  const written = items.filter((item) => item?.poolKind === `${p.pool}#definitions`).map((item) => item?.name);
+  expect([written, changes.map(({ serviceId }) => serviceId)]).toEqual([
+    ['logs', 'api'],
+    ['api', 'logs'],
+  ]);
+});

@@ -2,10 +2,19 @@
 export class Bell {
   #hasRung = false;
   #wake: (() => void) | undefined;
+  readonly #echoes: Bell[] = [];
+
+  /** A bell for another loop, which rings whenever this one does. */
+  echo(): Bell {
+    const echo = new Bell();
+    this.#echoes.push(echo);
+    return echo;
+  }
 
   readonly ring = (): void => {
     this.#hasRung = true;
     this.#wake?.();
+    for (const echo of this.#echoes) echo.ring();
   };
 
   async sleep(ms: number, signal?: AbortSignal): Promise<void> {

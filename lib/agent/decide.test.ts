@@ -1,7 +1,16 @@
 import { expect, it } from 'vitest';
 import { idleNodeCost } from '../../test/tools/cost/cost.ts';
 import { payloadText, templateSchema } from '../model/template.ts';
-import { failuresAfter, heartbeatPause, nextStep, owedReport, pollPause, type Situation, surplusOf } from './decide.ts';
+import {
+  failuresAfter,
+  heartbeatPause,
+  mayPrepare,
+  nextStep,
+  owedReport,
+  pollPause,
+  type Situation,
+  surplusOf,
+} from './decide.ts';
 import type { TaskRecord } from './record.ts';
 
 const template = templateSchema.parse({ mounts: [{ type: 'volume', source: 'data', target: '/data' }] });
@@ -57,6 +66,11 @@ it.each<[string, Partial<Situation>, object]>([
     { do: 'finish', end: stopped },
   ],
   [
+    'does not call a task complete that a restart has ended',
+    { sighting: { is: 'exited', status: 0, interruption: 'Docker was restarted' } },
+    { do: 'finish', end: { state: 'shutdown' } },
+  ],
+  [
     'waits out the start delay before a rejection',
     { record: delayed, progress: rejected },
     { do: 'wait', until: 6000 },
@@ -87,6 +101,12 @@ it.each([
   });
   const situation = { record, progress: { checkedAt: 1000 }, others: [], isInformed: true, isLeaving: false };
   expect(nextStep({ ...situation, sighting: running, now: 1500 })).toEqual({ do: 'wait', until });
+});
+
+it('eight tasks are prepared at once, but slow ones hold up only their own service', () => {
+  const underWay = Array(8).fill({ serviceId: 'slow', since: 0 });
+  expect([mayPrepare('web', underWay.slice(1), 0), mayPrepare('web', underWay, 0)]).toEqual([true, false]);
+  expect([mayPrepare('web', underWay, 3000), mayPrepare('slow', underWay, 3000)]).toEqual([true, false]);
 });
 
 it('an agent owes only the reports that Berth does not show yet', () => {

@@ -51,18 +51,20 @@ export function nextStep(situation: Situation): Step {
     case 'running':
       if (stop) return whileStopping(situation, stop);
       return record.handle === undefined ? { do: 'adopt', handle: sighting.handle } : whileRunning(situation);
-    case 'exited': {
-      const state = sighting.status === 0 ? 'complete' : 'failed';
-      const own: End = { state, message: `exit status ${sighting.status}` };
+    case 'exited':
       // A task that heeds its stop signal exits with 0, and is not complete for that.
-      return { do: 'finish', end: stop && (record.stopping || record.wanted !== 'run') ? stop : own };
-    }
+      return { do: 'finish', end: stop && (record.stopping || record.wanted !== 'run') ? stop : endOf(sighting) };
     case 'absent':
       if (stop) return { do: 'finish', end: stop };
       if (!wasStarted(record)) return beforeStart(situation);
       if (progress.rejection) return { do: 'finish', end: { state: 'rejected', message: progress.rejection } };
       return { do: 'finish', end: { state: 'shutdown', message: 'it has vanished from the node' } };
   }
+}
+
+function endOf({ status, interruption }: Extract<Sighting, { is: 'exited' }>): End {
+  if (interruption) return { state: 'shutdown', message: `${interruption} (exit status ${status})` };
+  return { state: status === 0 ? 'complete' : 'failed', message: `exit status ${status}` };
 }
 
 function stopOf({ record, isLeaving }: Situation): End | undefined {
@@ -75,7 +77,7 @@ function wasStarted({ startedAt, task }: TaskRecord): boolean {
   return startedAt !== undefined || compareStates(task.state, 'starting') >= 0;
 }
 
-/** The time `ms` after `since`, or now if the clock was set back past `since`. */
+/** The time `ms` after `since`, or now if `since` is from an earlier boot whose clock was ahead. */
 function after(since: number, ms: number, now: number): number {
   return now < since ? now : since + ms;
 }
@@ -111,7 +113,7 @@ function collide(a: TaskRecord, b: TaskRecord): boolean {
 
 function whileStopping({ record, now }: Situation, end: End): Step {
   if (!record.stopping) return { do: 'signal', end };
-  const until = after(record.stopping.at, (record.template?.stopGraceSeconds ?? 0) * 1000, now);
+  const until = record.stopping.at + (record.template?.stopGraceSeconds ?? 0) * 1000;
   return now < until ? { do: 'wait', until } : { do: 'kill' };
 }
 
@@ -153,6 +155,31 @@ export function reportOf({ task, template, handle, healthy, end }: TaskRecord): 
 export function owedReport(record: TaskRecord): TaskReport | undefined {
   const report = record.wanted === 'gone' ? undefined : reportOf(record);
   return report && compareStates(report.state, record.task.state) > 0 ? report : undefined;
+}
+
+/**
+ * The report of the start, for a task that has ended before Berth has heard of that. Without it the scheduler would take the
+ * task for one that never ran, and so never wrote to its volumes.
+ */
+export function owedStart(record: TaskRecord): TaskReport | undefined {
+  const { task, handle, startedAt, end } = record;
+  if (!end || compareStates(task.state, 'starting') >= 0) return undefined;
+  const hasExited = end.state === 'complete' || end.state === 'failed';
+  const mayHaveRun = handle !== undefined || hasExited || (startedAt !== undefined && end.state !== 'rejected');
+  if (!mayHaveRun) return undefined;
+  return { kind: 'task', serviceId: task.serviceId, slot: task.slot, taskId: task.taskId, state: 'starting' };
+}
+
+/** A task that is being prepared or started. */
+export interface StartUnderWay {
+  readonly serviceId: string;
+  readonly since: number;
+}
+
+/** True if another task of a service may be prepared. The slow pulls of other services take no place. */
+export function mayPrepare(serviceId: string, underWay: readonly StartUnderWay[], now: number): boolean {
+  const counted = underWay.filter((one) => one.serviceId === serviceId || now - one.since < AGENT.slowStartMs);
+  return counted.length < AGENT.parallelStarts;
 }
 
 /** One change is mostly followed by another, so the pause grows with the time since the last. */

@@ -1,7 +1,8 @@
+import { existsSync } from 'node:fs';
 import { availableParallelism, hostname, networkInterfaces, totalmem } from 'node:os';
 import type { ReportInput } from '../client/index.ts';
 import { MACHINE_LABELS } from '../model/definition.ts';
-import { type DriverName, driverLabel } from '../model/template.ts';
+import { runCommand } from './drivers/command.ts';
 import type { AgentOptions } from './options.ts';
 import { architecture } from './templates.ts';
 
@@ -15,7 +16,14 @@ export function addressOf({ address }: Pick<AgentOptions, 'address'>): string {
   return (own.find(({ family }) => family === 'IPv4') ?? own[0])?.address ?? '127.0.0.1';
 }
 
-export function registrationOf(options: AgentOptions, drivers: readonly DriverName[]): ReportInput {
+/** True while systemd shuts the machine down. It may stop tasks before it stops the agent or Docker. */
+export async function isMachineStopping(): Promise<boolean> {
+  if (!existsSync('/run/systemd/system')) return false;
+  const outcome = await runCommand('systemctl', ['is-system-running'], { timeoutMs: 2_000 }).catch(() => undefined);
+  return `${outcome?.output}`.trim() === 'stopping';
+}
+
+export function registrationOf(options: AgentOptions, driverLabels: Readonly<Record<string, string>>): ReportInput {
   return {
     kind: 'registration',
     // A limit on the agent's own memory is none on its containers, so the whole machine counts.
@@ -27,7 +35,7 @@ export function registrationOf(options: AgentOptions, drivers: readonly DriverNa
       [MACHINE_LABELS.os]: process.platform,
       [MACHINE_LABELS.arch]: architecture(),
       ...options.labels,
-      ...Object.fromEntries(drivers.map((driver) => [driverLabel(driver), 'true'])),
+      ...driverLabels,
     },
   };
 }

@@ -18,6 +18,13 @@ export const AGENT = {
   leaveMs: 5_000,
   /** Tasks that are prepared or started at once. */
   parallelStarts: 8,
+  /** A task that has been preparing for this long holds up only the tasks of its own service. */
+  slowStartMs: 3_000,
+  /** Between two probes of the container runtime. */
+  probeMs: 5_000,
+  /** After this much silence of the runtime, the node reports it as `unresponsive`, and then as `down`. */
+  unresponsiveMs: 15_000,
+  runtimeDownMs: 120_000,
   /** Ended tasks whose logs are kept: of a slot, and of the node. */
   keptOfSlot: 5,
   keptOfNode: 200,

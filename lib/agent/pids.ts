@@ -9,7 +9,13 @@ export interface ProcessId {
   readonly birth: string;
 }
 
-let bootId: string | undefined;
+let boot: string | undefined;
+
+/** Changes with each start of the machine. */
+export function bootId(): string {
+  boot ??= process.platform === 'linux' ? readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim() : birthByPs(1);
+  return boot ?? '';
+}
 
 /** Undefined if no process has this pid, or only a zombie. */
 export function processId(pid: number): ProcessId | undefined {
@@ -22,12 +28,12 @@ export function isAlive({ pid, birth }: ProcessId): boolean {
 }
 
 function birthInProc(pid: number): string | undefined {
-  bootId ??= readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim();
+  const boot = bootId();
   try {
     const stat = readFileSync(`/proc/${pid}/stat`, 'utf8');
     // The name before them may hold spaces and brackets. These are the fields 3 and 22 of proc(5).
     const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
-    return fields[0] === 'Z' || fields[0] === 'X' ? undefined : `${bootId} ${fields[19]}`;
+    return fields[0] === 'Z' || fields[0] === 'X' ? undefined : `${boot} ${fields[19]}`;
   } catch (error) {
     if (codeOf(error) === 'ENOENT' || codeOf(error) === 'ESRCH') return undefined;
     throw error;

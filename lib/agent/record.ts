@@ -7,7 +7,7 @@ export interface End {
   readonly message: string;
 }
 
-/** What an agent remembers of a task, also over its own restart. Times are milliseconds by the machine's clock. */
+/** What an agent remembers of a task, also over its own restart. Times are those of `openClock`. */
 export interface TaskRecord {
   /** The name of its directory, and of its container. */
   readonly name: string;
@@ -35,7 +35,12 @@ export interface TaskRecord {
 export type Sighting =
   | { readonly is: 'absent' }
   | { readonly is: 'running'; readonly handle: string }
-  | { readonly is: 'exited'; readonly status: number };
+  | {
+      readonly is: 'exited';
+      readonly status: number;
+      /** What has ended it from outside, such as a restart of the machine. Its status then says nothing about its work. */
+      readonly interruption?: string | undefined;
+    };
 
 /** The time of creation is part of the hash, because the id of a deleted task may be used again. */
 export function nameOfTask({ slotKey, taskId, createdAt, serviceId, slot }: Task): string {

@@ -1,6 +1,6 @@
 import type { ReportInput } from '../client/index.ts';
 import { REPORTER } from '../settings/reporter.ts';
-import { owedReport } from './decide.ts';
+import { owedReport, owedStart } from './decide.ts';
 import { AGENT, type AgentOptions } from './options.ts';
 import type { TaskRecord } from './record.ts';
 
@@ -9,6 +9,15 @@ interface Sent {
   /** When it is sent again, if a read after that time does not show it. */
   readonly againAt: number;
   readonly repeats: number;
+}
+
+/** Removes as many groups of reports as fit into one message. No group is split, because messages can overtake each other. */
+function takeMessage(groups: ReportInput[][]): ReportInput[] {
+  const message: ReportInput[] = [];
+  while (groups[0] && message.length + groups[0].length <= REPORTER.reportsPerMessage) {
+    message.push(...(groups.shift() ?? []));
+  }
+  return message;
 }
 
 /** Sends what Berth does not show yet, and heartbeats. Times are those of `performance.now`. */
@@ -44,7 +53,7 @@ export class Reporter {
     const { berth, pool, node } = this.#options;
     const sent = new Map<string, Sent>();
     const ofNode = this.#ofNode;
-    const due = ofNode ? [ofNode] : [];
+    const due: ReportInput[][] = ofNode ? [[ofNode]] : [];
     let isNew = ofNode !== undefined;
     for (const record of records) {
       const report = owedReport(record);
@@ -58,11 +67,12 @@ export class Reporter {
       const repeats = same ? same.repeats + 1 : 0;
       const againAt = performance.now() + Math.min(AGENT.repeatMs * 2 ** repeats, AGENT.longestRepeatMs);
       sent.set(record.name, { state: report.state, againAt, repeats });
-      due.push(report);
+      const start = owedStart(record);
+      due.push(start ? [start, report] : [report]);
       isNew ||= !same;
     }
     while (due.length > 0 || this.msToHeartbeat <= 0) {
-      await berth.report(pool, node, due.splice(0, REPORTER.reportsPerMessage), { signal });
+      await berth.report(pool, node, takeMessage(due), { signal });
       this.#sentAt = performance.now();
     }
     if (this.#ofNode === ofNode) this.#ofNode = undefined;

@@ -1,7 +1,8 @@
 import { setMaxListeners } from 'node:events';
 import { resolve } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { type AgentTasks, NodeNotFoundError, PoolNotFoundError } from '../client/index.ts';
-import type { DriverName } from '../model/template.ts';
+import { DRIVERS, type DriverName, driverLabel } from '../model/template.ts';
 import { parsed } from '../schema.ts';
 import { reportsSchema } from '../task-reporter/report.ts';
 import { Bell } from './bell.ts';
@@ -12,6 +13,7 @@ import { registrationOf } from './machine.ts';
 import { AGENT, type AgentOptions } from './options.ts';
 import { Problems, reasonOf } from './problems.ts';
 import { Reporter } from './reporter.ts';
+import { RuntimeWatch } from './runtime-watch.ts';
 import { claimForNode, lockState } from './state.ts';
 import { type Drivers, Supervisor } from './supervisor.ts';
 
@@ -23,7 +25,7 @@ export type { AgentOptions };
  */
 export async function runAgent(given: AgentOptions): Promise<void> {
   const { pool, node } = given;
-  parsed(reportsSchema, { pool, nodeId: node, reports: [registrationOf(given, [])] }, 'the node');
+  parsed(reportsSchema, { pool, nodeId: node, reports: [registrationOf(given, {})] }, 'the node');
   const stateDir = resolve(given.stateDir);
   const unlock = await lockState(stateDir, given.signal);
   const ended = new AbortController();
@@ -50,9 +52,9 @@ class Agent {
   readonly #drivers: Drivers;
   readonly #supervisor: Supervisor;
   readonly #reporter: Reporter;
+  readonly #runtime: RuntimeWatch | undefined;
   #answer: AgentTasks;
   #hasNode = false;
-  #hasContainers: boolean;
   #changedAt = performance.now();
   #registration = { at: 0, tries: 0 };
 
@@ -60,27 +62,34 @@ class Agent {
     const { tasks: bell, reports } = this.#bells;
     const problems = new Problems(options.warn ?? options.log);
     const drivers: Drivers = { process: processDriver(options, bell.ring) };
-    if (runtime !== undefined) drivers.container = containerDriver(runtime, options, bell.ring);
+    const container = runtime === undefined ? undefined : containerDriver(runtime, options, bell.ring);
+    if (container) drivers.container = container;
+    const onWork = (driver: DriverName): void => (driver === 'container' ? this.#runtime?.noteAnswer() : undefined);
     this.#options = options;
     this.#end = end;
     this.#problems = problems;
     this.#drivers = drivers;
-    this.#supervisor = new Supervisor({ options, drivers, problems, bell, onNews: reports.ring });
+    this.#supervisor = new Supervisor({ options, drivers, problems, bell, onNews: reports.ring, onWork });
     this.#reporter = new Reporter(options);
     this.#answer = this.#supervisor.storedAnswer;
-    // A runtime that is away for now does not cost the node its label, and with it its tasks.
-    this.#hasContainers =
-      runtime !== undefined &&
-      this.#supervisor.records.some(({ template, end }) => template?.driver === 'container' && !end);
+    const hasContainers = this.#supervisor.records.some(
+      ({ template, end }) => template?.driver === 'container' && !end,
+    );
+    this.#runtime = container && new RuntimeWatch(container.probe, hasContainers, () => this.#reportRuntime());
   }
 
   async run(): Promise<void> {
     const { tasks, questions, reports } = this.#bells;
     try {
-      await this.#unlessEnded(this.#findRuntime()).catch(() => undefined);
+      // The first registration should say whether the node runs containers.
+      const patience = sleep(AGENT.unresponsiveMs, undefined, { ref: false });
+      await this.#unlessEnded(Promise.race([this.#runtime?.tick(), patience])).catch(() => undefined);
       this.#register();
       await Promise.all([
-        this.#repeat('run the tasks', tasks, () => this.#supervisor.round()),
+        ...DRIVERS.map((driver) =>
+          this.#repeat(`run each ${driver}`, tasks.echo(), () => this.#unlessEnded(this.#supervisor.round(driver))),
+        ),
+        this.#repeat('watch the runtime', new Bell(), () => this.#watchRuntime()),
         this.#repeat('read the tasks', questions, () => this.#ask()),
         this.#repeat('send reports', reports, () => this.#report()),
         this.#repeat('read the pool', new Bell(), () => this.#review()),
@@ -140,13 +149,15 @@ class Agent {
 
   #driverNames(): DriverName[] {
     const drivers: DriverName[] = [];
-    if (this.#hasContainers) drivers.push('container');
+    if (this.#runtime?.health) drivers.push('container');
     if (this.#options.allowProcesses) drivers.push('process');
     return drivers;
   }
 
   #register(): void {
-    this.#reporter.tell(registrationOf(this.#options, this.#driverNames()));
+    const health = { container: this.#runtime?.health ?? 'true', process: 'true' };
+    const labels = Object.fromEntries(this.#driverNames().map((driver) => [driverLabel(driver), health[driver]]));
+    this.#reporter.tell(registrationOf(this.#options, labels));
     this.#registration = { at: performance.now(), tries: this.#registration.tries + 1 };
     this.#bells.reports.ring();
   }
@@ -159,21 +170,27 @@ class Agent {
     return this.#reporter.msToHeartbeat;
   }
 
-  /** Follows what changes rarely: the heartbeat that the pool needs, and a runtime that starts after the agent. */
+  /** Follows the heartbeat that the pool needs. */
   async #review(): Promise<number> {
     const { berth, pool, node } = this.#options;
     const { settings } = await this.#unlessEnded(berth.pool(pool, { node }));
     this.#reporter.heartbeatMs = heartbeatPause(settings.heartbeatSeconds);
     this.#bells.reports.ring();
-    if (await this.#unlessEnded(this.#findRuntime())) this.#register();
     return 2 * AGENT.heartbeatMs;
   }
 
-  /** True if the runtime answers for the first time. */
-  async #findRuntime(): Promise<boolean> {
-    if (this.#hasContainers) return false;
-    this.#hasContainers = (await this.#drivers.container?.look([]).catch(() => undefined)) !== undefined;
-    return this.#hasContainers;
+  async #watchRuntime(): Promise<number> {
+    void this.#runtime?.tick();
+    return AGENT.retryMs;
+  }
+
+  #reportRuntime(): void {
+    if (this.#options.signal.aborted) return;
+    const health = this.#runtime?.health;
+    if (health === 'true') this.#problems.over('use the container runtime');
+    else this.#problems.met('use the container runtime', `it does not answer, and is reported as ${health}`);
+    this.#register();
+    this.#bells.tasks.ring();
   }
 
   async #leave(): Promise<void> {

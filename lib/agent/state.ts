@@ -43,7 +43,11 @@ export function readText(file: string): string | undefined {
 
 /** Undefined also for a file that a loss of power has cut short. */
 export function readJson<T>(file: string): T | undefined {
-  const text = readText(file);
+  return jsonIn(readText(file));
+}
+
+/** Undefined for what is not JSON. */
+export function jsonIn<T>(text: string | undefined): T | undefined {
   try {
     return text === undefined ? undefined : (JSON.parse(text) as T);
   } catch {
@@ -52,7 +56,7 @@ export function readJson<T>(file: string): T | undefined {
 }
 
 /** Replaces a file at once. A durable one is on the disk when this returns. */
-function writeJson(file: string, value: unknown, isDurable: boolean): void {
+export function writeJson(file: string, value: unknown, isDurable: boolean): void {
   fs.mkdirSync(dirname(file), { recursive: true, mode: 0o700 });
   fs.writeFileSync(`${file}.new`, JSON.stringify(value), { mode: 0o600, flush: isDurable });
   fs.renameSync(`${file}.new`, file);
@@ -72,10 +76,12 @@ export function saveRecord(stateDir: string, record: TaskRecord): void {
 /** A damaged record is left out. Its task comes again with Berth's answer, and its driver finds it by its name. */
 export function readRecords(stateDir: string): TaskRecord[] {
   if (!fs.existsSync(join(stateDir, 'tasks'))) return [];
-  return fs.readdirSync(join(stateDir, 'tasks')).flatMap((name) => {
-    const record = readJson<TaskRecord>(join(taskDir(stateDir, name), 'record.json'));
-    return record?.name === name && record.task ? [record] : [];
-  });
+  return fs.readdirSync(join(stateDir, 'tasks')).flatMap((name) => readRecord(stateDir, name) ?? []);
+}
+
+export function readRecord(stateDir: string, name: string): TaskRecord | undefined {
+  const record = readJson<TaskRecord>(join(taskDir(stateDir, name), 'record.json'));
+  return record?.name === name && record.task ? record : undefined;
 }
 
 export function readNodeState(stateDir: string): NodeState | undefined {

@@ -2,9 +2,11 @@ import { rm } from 'node:fs/promises';
 import { type AgentTasks, BugError, type Task } from '../client/index.ts';
 import type { DriverName } from '../model/template.ts';
 import type { Bell } from './bell.ts';
-import { failuresAfter, nextStep, type Progress, reportOf, type Step, surplusOf } from './decide.ts';
+import { type Clock, openClock } from './clock.ts';
+import { failuresAfter, mayPrepare, nextStep, type Progress, reportOf, type Step, surplusOf } from './decide.ts';
 import type { Driver, Launch } from './drivers/driver.ts';
 import { removeSecrets } from './drivers/task-files.ts';
+import { isMachineStopping } from './machine.ts';
 import { AGENT, type AgentOptions } from './options.ts';
 import { type Problems, reasonOf } from './problems.ts';
 import { type End, nameOfTask, type Sighting, type TaskRecord, TaskRejection } from './record.ts';
@@ -17,7 +19,14 @@ interface Entry {
   record: TaskRecord;
   progress: Progress;
   /** The step that is under way. A task takes one at a time. */
-  busy?: { readonly step: Step['do']; readonly done: Promise<void>; readonly cancel: AbortController } | undefined;
+  busy?:
+    | {
+        readonly step: Step['do'];
+        readonly since: number;
+        readonly done: Promise<void>;
+        readonly cancel: AbortController;
+      }
+    | undefined;
   /** No step is taken before this time of `performance.now`. */
   restsUntil?: number;
 }
@@ -30,6 +39,8 @@ export interface SupervisorParts {
   readonly bell: Bell;
   /** Called when a task has a new state to report. */
   readonly onNews: () => void;
+  /** Called when a driver has prepared or started a task. */
+  readonly onWork?: (driver: DriverName) => void;
 }
 
 /** True for what does not pass by itself: a right or a setting that is missing, or a fault of the node's own files. */
@@ -43,12 +54,19 @@ function isLasting(error: unknown): boolean {
 export class Supervisor {
   readonly #parts: SupervisorParts;
   readonly #entries = new Map<string, Entry>();
+  readonly #now: Clock;
   #isInformed = false;
   #isLeaving = false;
+  #isClosed = false;
 
   constructor(parts: SupervisorParts) {
     this.#parts = parts;
-    for (const record of readRecords(parts.options.stateDir)) this.#entries.set(record.name, { record, progress: {} });
+    this.#now = openClock(parts.options.stateDir);
+    for (const stored of readRecords(parts.options.stateDir)) {
+      // An older agent has stored the time of day, which may have been set back since.
+      const stopping = stored.stopping && { ...stored.stopping, at: Math.min(stored.stopping.at, this.#now()) };
+      this.#entries.set(stored.name, { record: stopping ? { ...stored, stopping } : stored, progress: {} });
+    }
   }
 
   get records(): TaskRecord[] {
@@ -71,7 +89,7 @@ export class Supervisor {
       const name = nameOfTask(task);
       const wanted = stop.includes(task) ? 'stop' : 'run';
       const known = this.#entries.get(name);
-      const entry: Entry = known ?? { record: { name, task, wanted, seenAt: Date.now() }, progress: {} };
+      const entry: Entry = known ?? { record: { name, task, wanted, seenAt: this.#now() }, progress: {} };
       this.#entries.set(name, entry);
       unlisted.delete(entry);
       if (known?.record.task.version === task.version) continue;
@@ -87,29 +105,45 @@ export class Supervisor {
     return isNew;
   }
 
-  /** Looks at the tasks, and begins the next step of each. Answers the milliseconds until the next round is due. */
-  async round(): Promise<number> {
-    const open = [...this.#entries.values()].filter(({ record }) => !record.end);
+  /**
+   * Looks at the tasks, and begins the next step of each. Answers the milliseconds until the next round is due.
+   * With `driver` it takes only the tasks of that one, so that a runtime that hangs holds up no process.
+   */
+  async round(driver?: DriverName): Promise<number> {
+    const isTaken = ({ template }: TaskRecord): boolean => !driver || driver === (template?.driver ?? 'process');
+    const open = [...this.#entries.values()].filter(({ record }) => !record.end && isTaken(record));
     for (const { record, busy } of open) {
       const isUnwanted = record.wanted !== 'run' || this.#isLeaving;
       if (isUnwanted && (busy?.step === 'prepare' || busy?.step === 'check')) busy.cancel.abort();
     }
     // A look says nothing about a task whose step may have ended in the middle of it.
     const idle = open.filter(({ busy }) => !busy);
+    const wasLeaving = this.#isLeaving;
     const sightings = await this.#look(idle.map(({ record }) => record));
     const others = this.records.filter(({ end }) => !end);
-    const shared = { others, isInformed: this.#isInformed, isLeaving: this.#isLeaving, now: Date.now() };
-    let starts = open.filter(({ busy }) => busy?.step === 'start' || busy?.step === 'prepare').length;
+    const shared = { others, isInformed: this.#isInformed, isLeaving: this.#isLeaving, now: this.#now() };
+    const starts = open.flatMap(({ record, busy }) =>
+      busy?.step === 'start' || busy?.step === 'prepare'
+        ? [{ serviceId: record.task.serviceId, since: busy.since }]
+        : [],
+    );
     let pause: number = AGENT.pollMs;
     for (const entry of idle) {
+      // The agent has ended during the look, or the last rounds of an agent that leaves have overtaken it.
+      if (this.#isClosed || wasLeaving !== this.#isLeaving) break;
       const { record, progress, restsUntil = 0 } = entry;
       const step = nextStep({ ...shared, record, progress, sighting: sightings.get(record.name) });
       const rest = step.do === 'finish' ? 0 : restsUntil - performance.now();
       if (rest > 0) pause = Math.min(pause, rest);
       else if (step.do === 'wait') pause = Math.min(pause, (step.until ?? Number.POSITIVE_INFINITY) - shared.now);
-      else if (step.do !== 'prepare' || starts++ < AGENT.parallelStarts) this.#begin(entry, step);
+      else if (step.do !== 'prepare') this.#begin(entry, step);
+      else if (mayPrepare(record.task.serviceId, starts, shared.now)) {
+        starts.push({ serviceId: record.task.serviceId, since: shared.now });
+        this.#begin(entry, step);
+      }
     }
-    for (const { name } of surplusOf(this.records)) this.#forget(this.#entries.get(name) as Entry);
+    for (const { name } of this.#isClosed ? [] : surplusOf(this.records))
+      this.#forget(this.#entries.get(name) as Entry);
     return pause;
   }
 
@@ -127,6 +161,7 @@ export class Supervisor {
 
   /** Waits for the steps that are under way, but for none that can be done again later. */
   async close(): Promise<void> {
+    this.#isClosed = true;
     const steps = [...this.#entries.values()].flatMap(({ busy }) => busy ?? []);
     for (const { cancel } of steps) cancel.abort();
     await Promise.all(steps.flatMap(({ step, done }) => (step === 'load' ? [] : [done])));
@@ -147,7 +182,7 @@ export class Supervisor {
         for (const name of names) sightings.set(name, seen.get(name) ?? { is: 'absent' });
         problems.over(`look at each ${kind}`);
       } catch (error) {
-        problems.met(`look at each ${kind}`, error);
+        if (!this.#isClosed) problems.met(`look at each ${kind}`, error);
       }
     }
     return sightings;
@@ -172,7 +207,7 @@ export class Supervisor {
         entry.busy = undefined;
         bell.ring();
       });
-    entry.busy = { step: step.do, done, cancel };
+    entry.busy = { step: step.do, since: this.#now(), done, cancel };
   }
 
   async #take(entry: Entry, step: Step, signal: AbortSignal): Promise<void> {
@@ -193,6 +228,7 @@ export class Supervisor {
       case 'prepare':
         await driver.prepare(launch, signal);
         entry.progress = { isPrepared: true };
+        this.#parts.onWork?.(launch.template.driver);
         return;
       case 'start':
         return this.#start(entry, driver);
@@ -200,18 +236,18 @@ export class Supervisor {
         entry.progress = {};
         return this.#note(entry, {
           handle: step.handle,
-          startedAt: entry.record.startedAt ?? Date.now(),
+          startedAt: entry.record.startedAt ?? this.#now(),
           healthy: launch.task.state === 'running',
         });
       case 'check': {
         const isHealthy = await driver.isHealthy(launch, signal);
-        const failedChecks = isHealthy ? 0 : failuresAfter(entry.record, entry.progress.failedChecks ?? 0, Date.now());
-        entry.progress = { checkedAt: Date.now(), failedChecks };
+        const failedChecks = isHealthy ? 0 : failuresAfter(entry.record, entry.progress.failedChecks ?? 0, this.#now());
+        entry.progress = { checkedAt: this.#now(), failedChecks };
         if (isHealthy && !entry.record.healthy) this.#note(entry, { healthy: true });
         return;
       }
       case 'signal':
-        this.#note(entry, { stopping: { at: Date.now(), end: step.end } });
+        this.#note(entry, { stopping: { at: this.#now(), end: step.end } });
         return driver.signal(launch.name, launch.template.stopSignal);
       case 'kill':
         entry.restsUntil = performance.now() + AGENT.retryMs;
@@ -220,11 +256,12 @@ export class Supervisor {
   }
 
   async #start(entry: Entry, driver: Driver): Promise<void> {
-    const startedAt = Date.now();
+    const startedAt = this.#now();
     try {
       saveRecord(this.#parts.options.stateDir, { ...entry.record, startedAt });
       entry.record = { ...entry.record, startedAt };
       this.#note(entry, { handle: await driver.start(entry.record as Launch) });
+      this.#parts.onWork?.((entry.record as Launch).template.driver);
     } catch (error) {
       // It may run all the same. The next look decides, and it has this end unless it is seen to run.
       entry.progress = { rejection: reasonOf(error) };
@@ -233,10 +270,12 @@ export class Supervisor {
 
   async #finish(entry: Entry, end: End): Promise<void> {
     const { record } = entry;
-    this.#note(entry, { end });
+    const hasExited = end.state === 'complete' || end.state === 'failed';
+    const isInterrupted = hasExited && !record.stopping && (await isMachineStopping());
+    this.#note(entry, { end: isInterrupted ? { state: 'shutdown', message: 'the machine was shut down' } : end });
     await removeSecrets(this.#parts.options.stateDir, record.name);
     // A container that was not seen to start has no log, and a start that is still on its way must find none.
-    if (record.handle === undefined && end.state !== 'complete' && end.state !== 'failed') {
+    if (record.handle === undefined && !hasExited) {
       await this.#driverOf(record)?.remove(record.name);
     }
   }
@@ -255,7 +294,7 @@ export class Supervisor {
       entry.restsUntil = performance.now() + AGENT.heartbeatMs;
       entry.busy = undefined;
     });
-    entry.busy = { step: 'finish', done, cancel: new AbortController() };
+    entry.busy = { step: 'finish', since: this.#now(), done, cancel: new AbortController() };
   }
 
   /** Changes a record. A full disk keeps no task from being stopped or reported. */

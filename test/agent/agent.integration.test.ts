@@ -4,6 +4,7 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSy
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { AGENT } from '../../lib/agent/options.ts';
+import { bootId } from '../../lib/agent/pids.ts';
 import { readRecords, taskDir } from '../../lib/agent/state.ts';
 import { berthCommand } from '../support/command.ts';
 import { type AgentBed, nameOf, outputOf, runs, startAgentBed } from './bed.ts';
@@ -105,6 +106,45 @@ describe.concurrent('an agent with processes', () => {
     await node.stop('a');
     await node.reaches('a', 'shutdown');
     expect(node.pids().map(runs)).toEqual([false, false]);
+  });
+
+  it.runIf(process.platform === 'linux')(
+    'tells a task that a shutdown has ended from one that has finished',
+    async (test) => {
+      const node = await bed.newNode({}, test);
+      const first = node.start();
+      const ids = ['server', 'job'];
+      await node.place('server', `trap 'exit 0' TERM; ${node.notePid}; sleep 600 & wait`);
+      await node.place('job', `${node.notePid}; until [ -e ${node.dir}/go ]; do sleep 0.1; done`);
+      await node.place('tidy', `trap '' TERM; kill 0`);
+      await node.reaches('tidy', 'complete');
+      await node.until(node.pids).toHaveLength(2);
+      await first.stop();
+      const files = ids.map((id) => fileOf(node.stateDir, id, 'pid'));
+      const wrappers = files.map((file) => JSON.parse(readFileSync(file, 'utf8')).wrapper.pid);
+      writeFileSync(`${node.dir}/go`, '');
+      process.kill(-wrappers[0], 'SIGTERM');
+      await node.until(() => wrappers.filter(runs)).toEqual([]);
+      for (const file of files) writeFileSync(file, readFileSync(file, 'utf8').replaceAll(bootId(), 'earlier'));
+      node.start();
+      await node.reaches('server', 'shutdown', 'the machine was restarted (exit status 0)');
+      await node.reaches('job', 'complete');
+    },
+  );
+
+  it('runs processes while its container runtime hangs', async (test) => {
+    const node = await bed.newNode({}, test);
+    const [runtime, hangs] = [join(node.dir, 'docker'), join(node.dir, 'hangs')];
+    const script = `case $1 in create) touch ${hangs};; ps) until [ ! -e ${hangs} -o -e ${hangs}.over ]; do echo >> ${hangs}; sleep 0.2; done;; esac`;
+    writeFileSync(runtime, `#!/bin/sh\n${script}\n`, { mode: 0o700 });
+    node.start({ runtime });
+    await node.place('container', { image: 'any' });
+    await node.until(() => existsSync(hangs) && statSync(hangs).size > 0).toBe(true);
+    await node.place('process', 'true');
+    await node.reaches('process', 'complete');
+    expect(node.lines.join()).not.toContain('cannot look');
+    writeFileSync(`${hangs}.over`, '');
+    await node.reaches('container', 'shutdown');
   });
 
   it("sends no signal to another process that has a task's pid", async (test) => {

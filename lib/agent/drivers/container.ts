@@ -4,15 +4,16 @@ import { join } from 'node:path';
 import type { Template } from '../../model/template.ts';
 import type { AgentOptions } from '../options.ts';
 import { type Sighting, TaskRejection } from '../record.ts';
-import { taskDir } from '../state.ts';
+import { jsonIn, taskDir } from '../state.ts';
 import { type CommandOptions, runCommand } from './command.ts';
 import { createWords, environmentFile, NODE_LABEL } from './container-words.ts';
-import type { Driver } from './driver.ts';
+import { type DefaultBridge, hasDaemonRestarted, hasDaemonRun, RESTARTED, storeDaemonRun } from './daemon-runs.ts';
+import type { ContainerDriver } from './driver.ts';
 import { findProgram } from './process.ts';
 import { allowedSource, writeTaskFiles } from './task-files.ts';
 
 const PULL_MS = 30 * 60_000;
-const LOOK_MS = 10_000;
+const LOOK_MS = 60_000;
 /** How long a listing serves, unless a container starts or ends. Each step would otherwise wait for a new one. */
 const FRESH_MS = 1_500;
 
@@ -30,15 +31,16 @@ export function runtimeOf(asked = 'none', env: NodeJS.ProcessEnv = process.env):
 const networksUnderWay = new Map<string, Promise<void>>();
 
 /** `onExit` is called when a container may have ended. */
-export function containerDriver(runtime: string, options: AgentOptions, onExit: () => void): Driver {
+export function containerDriver(runtime: string, options: AgentOptions, onExit: () => void): ContainerDriver {
   const ours = `--filter=label=${NODE_LABEL}=${options.pool}#${options.node}`;
+  const closed = new AbortController();
   let events: ChildProcess | undefined;
   let listing: { readonly at: number; readonly sightings: Promise<Map<string, Sighting>> } | undefined;
   const outdate = (): void => {
     listing = undefined;
   };
 
-  async function list(signal?: AbortSignal): Promise<Map<string, Sighting>> {
+  async function list(signal = closed.signal): Promise<Map<string, Sighting>> {
     const words = ['ps', '--all', ours, '--format={{.Names}} {{.Status}}'];
     const { status, output, errors } = await runCommand(runtime, words, { timeoutMs: LOOK_MS, signal });
     if (status !== 0) throw new Error(errors || `${runtime} does not answer`);
@@ -57,6 +59,15 @@ export function containerDriver(runtime: string, options: AgentOptions, onExit: 
   async function must(words: readonly string[], limits?: CommandOptions): Promise<void> {
     const failure = await failureOf(words, limits);
     if (failure !== undefined) throw new TaskRejection(failure);
+  }
+
+  async function defaultBridge(): Promise<DefaultBridge> {
+    const limits = { timeoutMs: LOOK_MS, signal: closed.signal };
+    const { status, output } = await runCommand(runtime, ['network', 'inspect', 'bridge'], limits);
+    if (status === 0) return jsonIn<DefaultBridge[]>(`${output}`)?.[0] ?? {};
+    // Podman has no such network.
+    await list();
+    return {};
   }
 
   async function makeNetwork(name: string): Promise<void> {
@@ -88,15 +99,28 @@ export function containerDriver(runtime: string, options: AgentOptions, onExit: 
   }
 
   function close(): void {
+    closed.abort();
     events?.kill('SIGKILL');
     events = undefined;
   }
 
   return {
+    async probe() {
+      await list();
+    },
     async look(names) {
       if (!listing || performance.now() - listing.at > FRESH_MS) listing = { at: performance.now(), sightings: list() };
-      const sightings = await listing.sightings;
-      if (names.length > 0 && !events) followEvents();
+      const sightings = new Map(await listing.sightings);
+      if (!events && !closed.signal.aborted) followEvents();
+      let bridge: DefaultBridge | undefined;
+      for (const name of names) {
+        const seen = sightings.get(name);
+        if (!seen || seen.is === 'absent' || (seen.is === 'running' && hasDaemonRun(options.stateDir, name))) continue;
+        bridge ??= await defaultBridge();
+        if (seen.is === 'running') storeDaemonRun(options.stateDir, name, bridge);
+        else if (hasDaemonRestarted(options.stateDir, name, bridge))
+          sightings.set(name, { ...seen, interruption: RESTARTED });
+      }
       return sightings;
     },
     async prepare(launch, signal) {
@@ -131,6 +155,7 @@ export function containerDriver(runtime: string, options: AgentOptions, onExit: 
       }
     },
     async start({ name }) {
+      storeDaemonRun(options.stateDir, name, await defaultBridge());
       await must(['start', name]).finally(outdate);
       return `container ${name}`;
     },

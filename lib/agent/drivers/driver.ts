@@ -24,3 +24,8 @@ export interface Driver {
   remove(name: string): Promise<void>;
   close(): void;
 }
+
+export interface ContainerDriver extends Driver {
+  /** Asks the runtime for its containers. Throws if it does not answer. */
+  probe(): Promise<void>;
+}

@@ -8,7 +8,7 @@ import { pipeline } from 'node:stream/promises';
 import { scheduledPayload, type Template } from '../../model/template.ts';
 import { addressOf } from '../machine.ts';
 import { AGENT, type AgentOptions } from '../options.ts';
-import { isAlive, type ProcessId, processId, sendSignal } from '../pids.ts';
+import { bootId, isAlive, type ProcessId, processId, sendSignal } from '../pids.ts';
 import { type Sighting, TaskRejection } from '../record.ts';
 import { createWhole, readJson, readText, taskDir } from '../state.ts';
 import { runCommand } from './command.ts';
@@ -19,8 +19,10 @@ import { configsDirOf, secretsDirOf, writeTaskFiles } from './task-files.ts';
  * The wrapper leads the task's group, outlives the agent, writes the exit status to `$0`, and kills what the task leaves.
  * The task tells its pid, and runs only after the agent has stored that and answered. So no process runs without a pid file,
  * whenever the agent is killed. The wrapper survives the group's signals by a handler, which a child does not inherit.
+ * It notes SIGTERM and SIGHUP, which a shutdown sends to all processes, so that a later agent knows why the task has ended.
  */
-const WRAPPER = `trap : HUP INT QUIT ABRT USR1 USR2 PIPE ALRM TERM
+const WRAPPER = `trap : INT QUIT ABRT USR1 USR2 PIPE ALRM
+trap 'true >"$0.signalled"' HUP TERM
 /bin/sh -c 'echo $$ >&3; read -r berth_go <&3 || kill -KILL 0; exec "$@" 3>&-' berth "$@"
 echo $? >"$0"
 kill -KILL 0`;
@@ -30,6 +32,8 @@ const SYSTEM_PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bi
 interface PidFile {
   readonly wrapper: ProcessId;
   readonly main: ProcessId;
+  /** Set since the wrapper notes signals. */
+  readonly notesSignals?: boolean;
 }
 
 /** The files with the output of a process, the older first. */
@@ -57,14 +61,30 @@ export function processDriver(options: AgentOptions, onExit: () => void): Driver
     return { cwd: resolve(fileOf(name, 'work'), template.workingDir ?? '.'), env };
   }
 
+  /** The tasks that this agent has started or seen running. */
+  const watched = new Set<string>();
+
+  function interruptionOf(name: string, { wrapper, notesSignals }: PidFile): string | undefined {
+    const isSignalled = fs.existsSync(fileOf(name, 'status.signalled'));
+    const hasRebooted = process.platform === 'linux' && !wrapper.birth.startsWith(bootId());
+    if (hasRebooted) return isSignalled || !notesSignals ? 'the machine was restarted' : undefined;
+    // While the agent goes on, the signal is no shutdown. It may be the task's own `kill 0`.
+    return isSignalled && (!watched.has(name) || options.signal.aborted) ? 'it was stopped with the agent' : undefined;
+  }
+
   function sight(name: string): Sighting {
     const pids = pidsOf(name);
     if (!pids) return { is: 'absent' };
     // The status is read last, because the wrapper writes it just before it ends.
     const runs = isAlive(pids.wrapper) || isAlive(pids.main);
-    if (runs) return { is: 'running', handle: `pid ${pids.main.pid}` };
+    if (runs) {
+      watched.add(name);
+      return { is: 'running', handle: `pid ${pids.main.pid}` };
+    }
     const status = readText(fileOf(name, 'status'))?.trim();
-    return status ? { is: 'exited', status: Number(status) } : { is: 'absent' };
+    return status
+      ? { is: 'exited', status: Number(status), interruption: interruptionOf(name, pids) }
+      : { is: 'absent' };
   }
 
   return {
@@ -103,6 +123,7 @@ export function processDriver(options: AgentOptions, onExit: () => void): Driver
           stdio: ['ignore', log ?? 'inherit', log ?? 'inherit', 'pipe'],
         });
         await once(child, 'spawn');
+        watched.add(name);
         child.on('exit', onExit).unref();
         return `pid ${await release(child.pid as number, child.stdio[3] as Duplex, fileOf(name, 'pid'))}`;
       } finally {
@@ -125,7 +146,7 @@ export function processDriver(options: AgentOptions, onExit: () => void): Driver
       if (number === constants.signals.SIGKILL && wrapperLives && mainLives) sendSignal(pids.main.pid, number);
       else if (wrapperLives || mainLives) sendSignal(-pids.wrapper.pid, number);
     },
-    remove: async () => undefined,
+    remove: async (name) => void watched.delete(name),
     close: () => undefined,
   };
 }
@@ -136,7 +157,8 @@ async function release(wrapperPid: number, line: Duplex, pidFile: string): Promi
     const [told] = await Promise.race([once(line, 'data'), once(line, 'end')]);
     const [wrapper, main] = [processId(wrapperPid), told && processId(Number(`${told}`))];
     if (!wrapper || !main) throw new TaskRejection('its shell has ended before the start');
-    if (!createWhole(pidFile, { wrapper, main })) throw new TaskRejection('it has been started before');
+    if (!createWhole(pidFile, { wrapper, main, notesSignals: true }))
+      throw new TaskRejection('it has been started before');
     await new Promise((written) => line.on('error', written).write('\n', written));
     return main.pid;
   } finally {

@@ -1,0 +1,30 @@
+import { join } from 'node:path';
+import { bootId } from './pids.ts';
+import { readJson, writeJson } from './state.ts';
+
+/** Milliseconds that only grow, whatever happens to the time of day. */
+export type Clock = () => number;
+
+interface StoredClock {
+  readonly boot: string;
+  /** What the clock is ahead of the system's monotonic clock. */
+  readonly offset: number;
+}
+
+/**
+ * The clock of a state directory. The first agent after a boot sets it to the time of day, so that it can be compared with
+ * times that were stored earlier. Later agents continue it, because all processes of a boot share one monotonic clock.
+ */
+export function openClock(stateDir: string): Clock {
+  const file = join(stateDir, 'clock.json');
+  const stored = readJson<StoredClock>(file);
+  const system = Number(process.hrtime.bigint() / 1_000_000n);
+  const offset = stored?.boot === bootId() ? stored.offset : Date.now() - system;
+  const origin = offset + system - performance.now();
+  try {
+    if (offset !== stored?.offset) writeJson(file, { boot: bootId(), offset } satisfies StoredClock, false);
+  } catch {
+    // On a full disk the next agent starts from the time of day.
+  }
+  return () => Math.round(origin + performance.now());
+}

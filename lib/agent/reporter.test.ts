@@ -1,0 +1,31 @@
+import { expect, it } from 'vitest';
+import type { ReportInput } from '../client/index.ts';
+import type { AgentOptions } from './options.ts';
+import type { TaskRecord } from './record.ts';
+import { Reporter } from './reporter.ts';
+
+async function messagesFor(...records: object[]): Promise<string[][]> {
+  const messages: string[][] = [];
+  const report = async (_pool: string, _node: string, reports: ReportInput[]) =>
+    messages.push(reports.map((one) => (one.kind === 'task' ? one.state : one.kind)));
+  const whole = records.map((record, at) => ({ name: `${at}`, wanted: 'run', task: { state: 'assigned' }, ...record }));
+  const reporter = new Reporter({ berth: { report } } as unknown as AgentOptions);
+  await reporter.send(whole as unknown as TaskRecord[], new AbortController().signal);
+  return messages;
+}
+
+it.each([
+  [{ handle: 'h', end: { state: 'shutdown' } }, ['starting', 'shutdown']],
+  [{ startedAt: 1, end: { state: 'shutdown' } }, ['starting', 'shutdown']],
+  [{ end: { state: 'failed' } }, ['starting', 'failed']],
+  [{ handle: 'h', end: { state: 'failed' }, task: { state: 'running' } }, ['failed']],
+  [{ startedAt: 1, end: { state: 'rejected' } }, ['rejected']],
+  [{ end: { state: 'shutdown' } }, ['shutdown']],
+])('the end of a task follows its start, if it may have run and Berth does not know (%j)', async (record, states) => {
+  expect(await messagesFor(record)).toEqual([states]);
+});
+
+it('a start and its end are never in different messages', async () => {
+  const messages = await messagesFor(...Array(99).fill({ handle: 'h' }), { handle: 'h', end: { state: 'complete' } });
+  expect(messages[1]).toEqual(['starting', 'complete']);
+});

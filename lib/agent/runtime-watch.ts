@@ -1,0 +1,76 @@
+import { AGENT } from './options.ts';
+
+/** The value of the node's label `berth.driver.container`. */
+export type RuntimeHealth = 'true' | 'unresponsive' | 'down';
+
+/** Follows whether the container runtime answers. Times are those of `performance.now`. */
+export class RuntimeWatch {
+  readonly #probe: () => Promise<unknown>;
+  readonly #onChange: () => void;
+  #health: RuntimeHealth | undefined;
+  #silentMs = 0;
+  #firstFailureAt: number | undefined;
+  #probing: Promise<void> | undefined;
+  #probeAt = 0;
+  #tickedAt = performance.now();
+
+  /** A node with containers keeps its label while the runtime is away, or it would lose its tasks at once. */
+  constructor(probe: () => Promise<unknown>, hasContainers: boolean, onChange: () => void) {
+    this.#probe = probe;
+    this.#onChange = onChange;
+    this.#health = hasContainers ? 'unresponsive' : undefined;
+  }
+
+  /** Undefined until the runtime has answered for the first time. */
+  get health(): RuntimeHealth | undefined {
+    return this.#health;
+  }
+
+  /** A runtime that completes other work is busy, however long a probe takes. */
+  readonly noteAnswer = (): void => {
+    this.#silentMs = 0;
+    this.#firstFailureAt = undefined;
+  };
+
+  /** Counts the silence, and starts a probe if one is due. The answer settles with the probe that is under way. */
+  tick(): Promise<void> | undefined {
+    const now = performance.now();
+    // Time in which the agent itself did not run, as on a machine that swaps, says nothing about the runtime.
+    if (this.#probing !== undefined)
+      this.#noteSilence(this.#silentMs + Math.min(now - this.#tickedAt, 2 * AGENT.retryMs));
+    else if (now >= this.#probeAt) this.#probing = this.#ask(now);
+    this.#tickedAt = now;
+    return this.#probing;
+  }
+
+  async #ask(began: number): Promise<void> {
+    const hasAnswered = await this.#probe().then(
+      () => true,
+      () => false,
+    );
+    const now = performance.now();
+    this.#probing = undefined;
+    if (hasAnswered) {
+      this.noteAnswer();
+      // Only a prompt answer brings the node back, so a runtime that is always slow does not come and go.
+      if (this.#health === undefined || now - began < AGENT.unresponsiveMs) this.#change('true');
+    } else {
+      this.#firstFailureAt ??= now - this.#silentMs;
+      this.#noteSilence(Math.max(this.#silentMs, now - this.#firstFailureAt));
+    }
+    const isSettled = this.#health === undefined || (hasAnswered && this.#health === 'true');
+    this.#probeAt = now + (isSettled ? AGENT.probeMs : 0);
+  }
+
+  #noteSilence(ms: number): void {
+    this.#silentMs = ms;
+    if (this.#health !== undefined && ms >= AGENT.runtimeDownMs) this.#change('down');
+    else if (this.#health === 'true' && ms >= AGENT.unresponsiveMs) this.#change('unresponsive');
+  }
+
+  #change(health: RuntimeHealth): void {
+    if (health === this.#health) return;
+    this.#health = health;
+    this.#onChange();
+  }
+}

@@ -72,7 +72,10 @@ export function operatorStatements(arns: StateArns, jobs: readonly DeployedJob[]
     table('Rejections', 'rejections', 'DeleteItem', 'PutItem'),
     table('Services', 'services', 'GetItem', 'PutItem', 'Scan'),
     ...(jobs.includes('scheduler')
-      ? [allow('Definitions', tableArn('scheduler'), dynamodb('BatchGetItem', 'PutItem', 'Query'))]
+      ? [
+          allow('Definitions', tableArn('scheduler'), dynamodb('BatchGetItem', 'PutItem', 'Query')),
+          allow('VolumesOfRemovedPools', tableArn('scheduler'), dynamodb('DeleteItem'), within(['*'], '#volumes')),
+        ]
       : []),
     history,
     ...queues('SendMessages', ['plans', 'sweep', 'reports'], 'SendMessage'),

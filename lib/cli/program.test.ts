@@ -378,6 +378,7 @@ describe('berth', () => {
       'plan',
       'apply',
       'service',
+      'volume',
       'task',
       'scaler',
       'quarantine',

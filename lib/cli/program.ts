@@ -28,6 +28,7 @@ import { statusCommand } from './status/status-command.ts';
 import { whyCommand } from './status/why-command.ts';
 import { sweepCommand } from './task/sweep-command.ts';
 import { taskCommands } from './task/task-commands.ts';
+import { volumeCommands } from './volume/volume-commands.ts';
 
 const HELP = `
 The tables and queues are found by the variables BERTH_*, which the local engine
@@ -99,6 +100,7 @@ export function programOf(cli: Cli, installation?: Installation): Command {
     .addCommand(planCommands(cli))
     .addCommand(applyCommand(cli))
     .addCommand(serviceCommands(cli))
+    .addCommand(volumeCommands(cli))
     .addCommand(taskCommands(cli))
     .addCommand(scalerCommands(cli));
   for (const command of queueMessageCommands(cli)) program.addCommand(command);

@@ -58,6 +58,7 @@ import { withOwnedSettings } from './services/owned-settings.ts';
 import { type OnDamaged, scanTasks } from './stored/node-tasks.ts';
 import { readPools } from './stored/pools.ts';
 import { systemTime } from './system-time.ts';
+import { type VolumeCalls, volumeCalls } from './volumes/calls.ts';
 import { type WorkerCalls, workerCalls } from './worker/calls.ts';
 import { checkAgainstState, type PlanCheck } from './worker/check.ts';
 
@@ -207,6 +208,7 @@ export interface Berth
     HistoryCalls,
     EventCalls,
     SchedulerCalls,
+    VolumeCalls,
     ReadCalls {
   /** Closes the connections. */
   close(): void;
@@ -227,6 +229,7 @@ export function berthOver(connection: Connection): Berth {
   return {
     ...worker,
     ...schedulerCalls({ connection, worker }),
+    ...volumeCalls({ connection, worker }),
     ...eventCalls({ connection, worker }),
     ...readCalls(connection, worker),
     ...agent,

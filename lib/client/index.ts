@@ -96,6 +96,9 @@ export { ServiceChangeError, ServiceNotFoundError } from './stored/definitions.t
 export type { DamagedTask } from './stored/node-tasks.ts';
 export { NodeNotFoundError } from './stored/nodes.ts';
 export { PoolNotFoundError } from './stored/pools.ts';
+export type { ForgetVolumeOptions, VolumeCalls } from './volumes/calls.ts';
+export { type ForgottenVolume, VolumeInUseError, VolumeNotFoundError } from './volumes/forget.ts';
+export type { VolumeCopy, VolumeList, VolumeSummary } from './volumes/list.ts';
 export type { WorkerCalls } from './worker/calls.ts';
 export { type PlanCheck, PlanUnusableError } from './worker/check.ts';
 export {

@@ -1,5 +1,6 @@
-import { PutCommand } from '@aws-sdk/lib-dynamodb';
+import { DeleteCommand, PutCommand } from '@aws-sdk/lib-dynamodb';
 import { abortable } from '../aws/requests.ts';
+import { PermanentError } from '../errors.ts';
 import { sha256 } from '../hash.ts';
 import type { PoolName } from '../ids.ts';
 import { restored, withAdditions } from '../model/additions.ts';
@@ -33,9 +34,32 @@ export async function readVolumes(db: Table, pool: PoolName, names: readonly str
   return names.map((name) => stored.find((volume) => volume.name === name) ?? unknownVolume(name));
 }
 
-/** Also those whose copies were all given up. */
-export async function readAllVolumes(db: Table, pool: PoolName): Promise<VolumeCopies[]> {
-  return (await queried(db, db.table, ['poolKind', schedulerPartition(pool, 'volumes')])).map(volumeFromItem);
+function readVolumeItems(db: Table, pool: PoolName): Promise<Item[]> {
+  return queried(db, db.table, ['poolKind', schedulerPartition(pool, 'volumes')]);
+}
+
+/** Also those whose copies were all given up. With `onDamaged`, a damaged one is left out. */
+export async function readAllVolumes(
+  db: Table,
+  pool: PoolName,
+  onDamaged?: (problem: string) => void,
+): Promise<VolumeCopies[]> {
+  return (await readVolumeItems(db, pool)).flatMap((item) => {
+    try {
+      return volumeFromItem(item);
+    } catch (error) {
+      if (!onDamaged || !(error instanceof PermanentError)) throw error;
+      onDamaged(error.message);
+      return [];
+    }
+  });
+}
+
+/** Deletes the records of a pool's volumes, the damaged ones too. */
+export async function deleteAllVolumes(db: Table, pool: PoolName): Promise<void> {
+  for (const { poolKind, name } of await readVolumeItems(db, pool)) {
+    await db.dynamo.send(new DeleteCommand({ TableName: db.table, Key: { poolKind, name } }), abortable(db.signal));
+  }
 }
 
 /** Stores the next version of `volume`. Answers false if somebody else has written it since it was read. */

@@ -19,6 +19,7 @@ const WATCHED = [
   'service show',
   'service status',
   'service endpoints',
+  'volume list',
   'task list',
   'task show',
   'task history',

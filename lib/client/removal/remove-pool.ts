@@ -1,16 +1,18 @@
 import { UpdateCommand } from '@aws-sdk/lib-dynamodb';
-import { BerthError } from '../../errors.ts';
+import { BerthError, BugError } from '../../errors.ts';
 import type { PoolName } from '../../ids.ts';
 import type { Pool } from '../../model/pool.ts';
 import { queried } from '../../store/pages.ts';
 import { someNodes, unmarking } from '../../store/removed-pool.ts';
 import { schedulerPartition } from '../../store/scheduler-items.ts';
+import { deleteAllVolumes } from '../../store/volume-copies.ts';
 import { type Connection, NoSchedulerError } from '../connection.ts';
 import { readServices } from '../retention/services.ts';
 import { reading } from '../stored/definitions.ts';
 import { scanTasks } from '../stored/node-tasks.ts';
 import { readPool } from '../stored/pools.ts';
 import { retrying } from '../stored/retrying.ts';
+import { withVolumeTable } from '../volumes/stored.ts';
 
 /** Thrown when a pool is not removed because something is left in it. */
 export class PoolInUseError extends BerthError {
@@ -47,9 +49,21 @@ export async function removePool(
     throw new PoolInUseError(name, ['a plan or a change of a moment ago: stop its sender, and try again']);
   }
   const late = await registeredIn(connection, pool);
-  if (late.length === 0) return;
+  if (late.length === 0) return deleteVolumeRecords(connection, name);
   await retrying(() => connection.dynamo.send(unmarking(connection.tables, name)));
   throw new PoolInUseError(name, late);
+}
+
+/**
+ * This comes last, so that a refused removal loses no volume. A role with the policy of an earlier release may not delete the
+ * records. They then stay, and `berth volume forget` gives them up if the pool is created again.
+ */
+async function deleteVolumeRecords(connection: Connection, pool: PoolName): Promise<void> {
+  try {
+    await withVolumeTable(connection, (db) => deleteAllVolumes(db, pool));
+  } catch (error) {
+    if (!(error instanceof NoSchedulerError || (error instanceof BugError && error.denied))) throw error;
+  }
 }
 
 /** False if the index has moved. A request that is sent again finds its own mark. */

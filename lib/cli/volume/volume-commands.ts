@@ -1,0 +1,76 @@
+import { Command } from 'commander';
+import type { VolumeCopy, VolumeList } from '../../client/index.ts';
+import { clip } from '../../schema.ts';
+import { type Cli, type CommonOptions, commandOf } from '../frame/context.ts';
+import { DRY_RUN, type DryRunOptions } from '../frame/loss-text.ts';
+import { table } from '../frame/table.ts';
+
+interface PoolOptions extends CommonOptions {
+  readonly pool: string;
+}
+
+/** `berth volume`. */
+export function volumeCommands(cli: Cli): Command {
+  return new Command('volume')
+    .description("show where the data of the scheduler's named volumes is, or give a copy up")
+    .addCommand(listCommand(cli))
+    .addCommand(forgetCommand(cli));
+}
+
+function listCommand(cli: Cli): Command {
+  return commandOf('list', 'list the nodes that have a copy of each named volume, and the slots that use it')
+    .requiredOption('--pool <pool>', 'the pool of the volumes')
+    .action((options: PoolOptions) =>
+      cli.run(options, async ({ berth, print }) => {
+        const list = await berth.volumes(options.pool);
+        print({ pool: options.pool, ...list }, () => listText(list));
+        return undefined;
+      }),
+    );
+}
+
+function listText({ volumes, damaged }: VolumeList): string {
+  const rows = volumes.flatMap(({ name, copies }) =>
+    copies.map((copy) => [name, copy.nodeId, copy.nodeStatus, usersText(copy)]),
+  );
+  return [
+    table(['volume', 'node', 'node status', 'used by'], rows, 'no task has started with a named volume'),
+    ...damaged.map((problem) => `damaged: ${problem}`),
+  ].join('\n\n');
+}
+
+/** The slots, and the services that have none on this node. */
+function usersText({ services, slots }: VolumeCopy): string {
+  const others = services.filter((service) => !slots.some((slot) => slot.startsWith(`${service}#`)));
+  return clip([...slots, ...others].join(', '), 200);
+}
+
+function forgetCommand(cli: Cli): Command {
+  return commandOf(
+    'forget',
+    'give up a volume, so that its slots may start elsewhere with an empty one; deletes no data',
+  )
+    .argument('<volume>')
+    .requiredOption('--pool <pool>', 'the pool of the volume')
+    .option('--node <node>', 'give up only the copy on this node; default: every copy')
+    .option(...DRY_RUN)
+    .action((volume: string, options: PoolOptions & DryRunOptions & { readonly node?: string }) =>
+      cli.run(options, async ({ berth, print }) => {
+        const { pool, node, dryRun } = options;
+        const { copies } = await berth.forgetVolume(pool, volume, { node, dryRun });
+        print({ pool, volume, copies, dryRun }, () => forgottenText(volume, copies, dryRun === true));
+        return undefined;
+      }),
+    );
+}
+
+function forgottenText(volume: string, copies: readonly VolumeCopy[], dryRun: boolean): string {
+  if (copies.length === 0) return `nothing to forget: volume ${volume} was already given up`;
+  const verb = dryRun ? 'would forget' : 'forgot';
+  return [
+    ...copies.map((copy) => `${verb} volume ${volume} on node ${copy.nodeId}, used by ${usersText(copy)}`),
+    dryRun
+      ? 'No data would be deleted. These slots could then start on another node, without this data.'
+      : `No data was deleted. These slots can now start on another node, without this data. To delete it, run on each of these nodes: docker volume rm ${volume}`,
+  ].join('\n');
+}

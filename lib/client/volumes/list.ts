@@ -1,0 +1,61 @@
+import type { NodeId, PoolName } from '../../ids.ts';
+import type { NodeStatus } from '../../model/node.ts';
+import { slotNameOf } from '../../model/task.ts';
+import { nodesWithCopy, type VolumeCopies } from '../../model/volume-copies.ts';
+import { readAllVolumes } from '../../store/volume-copies.ts';
+import type { Connection } from '../connection.ts';
+import type { WorkerCalls } from '../worker/calls.ts';
+import { withVolumeTable } from './stored.ts';
+
+/** The data of a named volume on one node. */
+export interface VolumeCopy {
+  readonly nodeId: string;
+  /** `removed` if the pool no longer has the node. */
+  readonly nodeStatus: NodeStatus | 'removed';
+  /** The services that have run with this copy, also those that were removed since. */
+  readonly services: readonly string[];
+  /** The slots whose data this copy is, such as `db#1`. Global services have none, and a `movable` slot may have left. */
+  readonly slots: readonly string[];
+}
+
+export interface VolumeSummary {
+  readonly name: string;
+  readonly copies: readonly VolumeCopy[];
+}
+
+export interface VolumeList {
+  /** Sorted by name, and the copies of each by node. */
+  readonly volumes: readonly VolumeSummary[];
+  /** A sentence for each record that cannot be read. */
+  readonly damaged: readonly string[];
+}
+
+export async function listVolumes(
+  connection: Connection,
+  worker: Pick<WorkerCalls, 'snapshot'>,
+  pool: PoolName,
+): Promise<VolumeList> {
+  const statuses = new Map((await worker.snapshot(pool)).nodes.map(({ nodeId, status }) => [nodeId, status]));
+  const damaged = new Set<string>();
+  const stored = await withVolumeTable(connection, (db) => readAllVolumes(db, pool, (problem) => damaged.add(problem)));
+  const volumes = stored
+    .filter(({ uses }) => uses.length > 0)
+    .sort((a, b) => (a.name < b.name ? -1 : 1))
+    .map((volume) => ({
+      name: volume.name,
+      copies: nodesWithCopy(volume)
+        .sort()
+        .map((node) => copyOn(volume, node, statuses.get(node))),
+    }));
+  return { volumes, damaged: [...damaged] };
+}
+
+export function copyOn(volume: VolumeCopies, nodeId: NodeId, status: NodeStatus | undefined): VolumeCopy {
+  const uses = volume.uses.filter((use) => use.nodeId === nodeId);
+  return {
+    nodeId,
+    nodeStatus: status ?? 'removed',
+    services: uses.map(({ serviceId }) => serviceId),
+    slots: uses.flatMap((use) => use.slots.toSorted((a, b) => a - b).map((slot) => slotNameOf({ ...use, slot }))),
+  };
+}

@@ -2,23 +2,25 @@ import { type Constraint, MACHINE_LABELS, SERVICE_MODES, type ServicePolicyInput
 import type { TemplateInput } from '../model/template.ts';
 import { type Field, given } from './field.ts';
 
-/** The section `deploy` of a service, and `restart`, which stands in for its `restart_policy`. */
+/** The section `deploy` of a service, and the keys of the service that stand in for parts of it. */
 
+export const DEPLOY_KEYS = ['deploy', 'restart', 'cpus', 'mem_limit', 'mem_reservation', 'pids_limit'] as const;
+type DeployFields = Readonly<Record<(typeof DEPLOY_KEYS)[number], Field>>;
 type Resources = Pick<TemplateInput, 'reservations' | 'limits'>;
 
-export function deployOf(deploy: Field, restart: Field): { policy: ServicePolicyInput; resources: Resources } {
-  const fields = deploy.fields(
-    ...(['mode', 'replicas', 'placement', 'resources', 'labels', 'endpoint_mode'] as const),
+export function deployOf(service: DeployFields): { policy: ServicePolicyInput; resources: Resources } {
+  const fields = service.deploy.fields(
+    ...(['mode', 'replicas', 'placement', 'resources'] as const),
     ...(['restart_policy', 'update_config', 'rollback_config'] as const),
   );
-  fields.labels.ignore('only tasks have labels');
-  fields.endpoint_mode.ignore('there is no virtual address; berth service endpoints lists those of the tasks');
-  const mode = fields.mode.oneOf(SERVICE_MODES);
+  const mode = fields.mode.unlessEmpty().oneOf(SERVICE_MODES);
   if (mode?.startsWith('global') && fields.replicas.isThere) {
     fields.replicas.refuse('a global service has one task on each node: take it out');
   }
   const placement = fields.placement.fields('constraints', 'preferences', 'max_replicas_per_node');
-  const plainRestart = restart.as('no, always, unless-stopped, on-failure or on-failure:3', restartIn);
+  const plainRestart = service.restart
+    .unlessEmpty()
+    .as('no, always, unless-stopped, on-failure or on-failure:3', restartIn);
   const policy = given({
     mode,
     replicas: fields.replicas.integer(),
@@ -31,7 +33,7 @@ export function deployOf(deploy: Field, restart: Field): { policy: ServicePolicy
     update: rolloutOf(fields.update_config, ['pause', 'continue', 'rollback']),
     rollback: rolloutOf(fields.rollback_config, ['pause', 'continue']),
   });
-  return { policy, resources: resourcesOf(fields.resources) };
+  return { policy, resources: resourcesOf(fields.resources, service) };
 }
 
 const NODE_KEYS: readonly string[] = ['node.id', ...Object.values(MACHINE_LABELS)];
@@ -68,7 +70,7 @@ function restartIn(text: string): ServicePolicyInput['restart'] {
 function restartPolicyOf(policy: Field): ServicePolicyInput['restart'] {
   const { condition, delay, max_attempts, window } = policy.fields('condition', 'delay', 'max_attempts', 'window');
   return given({
-    condition: condition.oneOf(['any', 'on-failure', 'none']),
+    condition: condition.unlessEmpty().oneOf(['any', 'on-failure', 'none']),
     delaySeconds: delay.seconds(),
     maxAttempts: max_attempts.integer(),
     // To Swarm a window of 0 is none.
@@ -85,31 +87,48 @@ function rolloutOf(
     parallelism: fields.parallelism.integer(),
     delaySeconds: fields.delay.seconds(),
     monitorSeconds: fields.monitor.seconds(),
-    order: fields.order.oneOf(['stop-first', 'start-first']),
-    failureAction: fields.failure_action.oneOf(actions),
+    order: fields.order.unlessEmpty().oneOf(['stop-first', 'start-first']),
+    failureAction: fields.failure_action.unlessEmpty().oneOf(actions),
     maxFailureRatio: fields.max_failure_ratio.number(),
   });
 }
 
-function resourcesOf(resources: Field): Resources {
+function resourcesOf(resources: Field, service: DeployFields): Resources {
   const both = resources.fields('limits', 'reservations');
   const limits = both.limits.fields('cpus', 'memory', 'pids');
   const reserved = both.reservations.fields('cpus', 'memory', 'generic_resources', 'devices');
   const named = [...reserved.generic_resources.items().map(genericResource), ...reserved.devices.items().map(device)];
-  const reservations = new Map(Object.entries(amountsOf(reserved)));
+  const amounts = given({
+    cpu: cpuOf(reserved.cpus),
+    memory: either(reserved.memory, service.mem_reservation, memoryOf),
+  });
+  const reservations = new Map<string, number>(Object.entries(amounts));
   for (const [name, count] of named) if (name && count) reservations.set(name, (reservations.get(name) ?? 0) + count);
   return {
-    limits: { ...amountsOf(limits), ...given({ pids: limits.pids.integer() || undefined }) },
+    limits: given({
+      cpu: either(limits.cpus, service.cpus, cpuOf),
+      memory: either(limits.memory, service.mem_limit, memoryOf),
+      pids: either(limits.pids, service.pids_limit, (field) => Math.max(field.limit() ?? 0, 0) || undefined),
+    }),
     reservations: Object.fromEntries(reservations),
   };
 }
 
-/** In Berth's units, rounded up. 0 is no amount. */
-function amountsOf({ cpus, memory }: Readonly<Record<'cpus' | 'memory', Field>>): { cpu?: number; memory?: number } {
-  return given({
-    cpu: Math.ceil(Math.round((cpus.number() ?? 0) * 1e6) / 1e3) || undefined,
-    memory: Math.ceil((memory.bytes() ?? 0) / 2 ** 20) || undefined,
-  });
+/** An amount that may stand in `deploy.resources` or directly in the service. As in Compose, the two must agree. */
+function either(deployed: Field, plain: Field, read: (field: Field) => number | undefined): number | undefined {
+  const [one, other] = [read(deployed), read(plain.unlessEmpty())];
+  if (one && other && one !== other) plain.refuse('differs from the value in deploy.resources: keep one of the two');
+  return one ?? other;
+}
+
+/** In thousandths of a core, rounded up. 0 is no amount. */
+function cpuOf(field: Field): number | undefined {
+  return Math.ceil(Math.round((field.number() ?? 0) * 1e6) / 1e3) || undefined;
+}
+
+/** In MiB, rounded up. 0 is no amount. */
+function memoryOf(field: Field): number | undefined {
+  return Math.ceil((field.bytes() ?? 0) / 2 ** 20) || undefined;
 }
 
 type Named = [name: string | undefined, count: number | undefined];
@@ -123,5 +142,6 @@ function genericResource(field: Field): Named {
 function device(field: Field): Named {
   const { capabilities, count } = field.fields('capabilities', 'count', 'driver');
   if (!capabilities.texts().includes('gpu')) capabilities.refuse('only [gpu] is supported: use generic_resources');
-  return ['gpu', count.required().integer()];
+  if (count.isThere && count.text() !== 'all') return ['gpu', count.integer()];
+  return ['gpu', count.refuse('expected a number of GPUs, because they are reserved before the node is chosen')];
 }

@@ -1,11 +1,20 @@
 import { interpolated, VariableError, type Variables } from './variables.ts';
 
-const ENTRY = /[ \t]*(?:export[ \t]+)?([\w.[\]-]+)[ \t]*(?:([=:])[ \t]*|(?=\n|$))/y;
-const ESCAPES: Readonly<Record<string, string>> = { n: '\n', r: '\r', t: '\t', '"': '"', '\\': '\\', $: '$$' };
+/** Compose also skips a no-break space, which comes with text that was pasted from a web page. */
+const BLANKS = '[ \\t\\v\\f\\u0085\\u00a0]*';
+const START = `${BLANKS}(?:export[ \\t]+)?`;
+const ENTRY = new RegExp(`${START}([\\p{L}\\p{N}_.[\\]-]+)${BLANKS}(?:([=:])${BLANKS}|(?=\\n|$))`, 'uy');
+const RAW_ENTRY = new RegExp(`${START}([^\\s\\u0085=]+)${BLANKS}(?:(=)|(?=\\n|$))`, 'uy');
+const ESCAPES: Readonly<Record<string, string>> = {
+  ...{ a: '\x07', b: '\b', f: '\f', n: '\n', r: '\r', t: '\t', v: '\v' },
+  ...{ '"': '"', '\\': '\\', $: '$$' },
+};
 
 export interface EnvFileOptions {
   /** They take precedence over the file's own in its values, and give a value to a name that stands alone. */
   readonly variables: Variables;
+  /** The variables of earlier files. The file's own take precedence over them. */
+  readonly earlier?: ReadonlyMap<string, string> | undefined;
   /** True if values are taken as they stand, with quotes and dollar signs. */
   readonly raw?: boolean | undefined;
   /** The message never has the line's text, which may be a password. */
@@ -13,19 +22,27 @@ export interface EnvFileOptions {
 }
 
 /** The variables of a `.env` file, by the rules of Compose. */
-export function readEnvFile(content: string, { variables, raw, onProblem }: EnvFileOptions): Map<string, string> {
+export function readEnvFile(content: string, options: EnvFileOptions): Map<string, string> {
+  const { variables, earlier, raw, onProblem } = options;
+  const entry = raw ? RAW_ENTRY : ENTRY;
   const text = content.replace(/\r\n?/g, '\n');
   const found = new Map<string, string>();
-  const known: Variables = { ...variables, get: (name) => variables.get(name) ?? found.get(name) };
+  const known: Variables = {
+    ...variables,
+    get: (name) => variables.get(name) ?? found.get(name) ?? earlier?.get(name),
+  };
   const lineEnd = (from: number): number => (text.indexOf('\n', from) + 1 || text.length + 1) - 1;
   for (let at = 0, line = 1; at < text.length; line++) {
     let end = lineEnd(at);
     try {
       if (/^\s*(#|$)/.test(text.slice(at, end))) continue;
-      ENTRY.lastIndex = at;
-      const [, name, equals] = ENTRY.exec(text) ?? [];
-      if (name === undefined) throw new VariableError('expected NAME=value, or a comment that begins with #');
-      const start = ENTRY.lastIndex;
+      entry.lastIndex = at;
+      const [, name, equals] = entry.exec(text) ?? [];
+      if (name === undefined) {
+        onProblem(line, 'expected NAME=value, or a comment that begins with #');
+        continue;
+      }
+      const start = entry.lastIndex;
       const quote = !raw && equals && /["']/.test(text[start] ?? '') ? closingQuote(text, start) : undefined;
       if (quote !== undefined) {
         end = lineEnd(quote);
@@ -54,6 +71,10 @@ function closingQuote(text: string, start: number): number {
 function valueIn(written: string, isQuoted: boolean, variables: Variables): string {
   if (!isQuoted) return interpolated((written.split(' #', 1)[0] ?? '').trimEnd(), variables);
   if (written.startsWith("'")) return written.slice(1).replaceAll("\\'", "'");
-  const unescaped = written.slice(1).replace(/\\(.)/gs, (whole, sign: string) => ESCAPES[sign] ?? whole);
+  const unescaped = written
+    .slice(1)
+    .replace(/\\(0[0-3][0-7]{2}|.)/gs, (whole, sign: string) =>
+      sign.length > 1 ? String.fromCharCode(Number.parseInt(sign, 8)) : (ESCAPES[sign] ?? whole),
+    );
   return interpolated(unescaped, variables);
 }

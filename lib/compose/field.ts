@@ -1,11 +1,21 @@
-import { type Problem, pathText, shown } from '../schema.ts';
+import { Tagged, untagged } from '../input/tagged.ts';
+import { pathText, shown } from '../schema.ts';
+import type { Findings, SourceFile } from './findings.ts';
+import { asksForNothing, otherKey } from './other-keys.ts';
 import { interpolated, VariableError, type Variables } from './variables.ts';
 
-/** What reading a file has found, and the variables that it goes by. */
+/** What reading the files has found, and the variables that it goes by. */
 export interface Reading {
-  readonly problems: Problem[];
-  readonly warnings: Problem[];
+  readonly problems: Findings;
+  readonly warnings: Findings;
   readonly variables: Omit<Variables, 'onUnset'>;
+}
+
+interface Place {
+  readonly file: SourceFile;
+  readonly path: readonly (string | number)[];
+  /** The entries of a value that was merged from several files. */
+  readonly parts?: ReadonlyMap<string | number, Field>;
 }
 
 const UNIT_SECONDS = { h: 3_600, m: 60, s: 1, ms: 1e-3, us: 1e-6, µs: 1e-6, ns: 1e-9 } as const;
@@ -18,12 +28,19 @@ const DURATION_PART = /(\d{1,12}(?:\.\d{1,9})?)(h|ms|m|s|us|µs|ns)/g;
 export class Field {
   readonly value: unknown;
   readonly reading: Reading;
-  readonly #path: readonly (string | number)[];
+  readonly #tag: Tagged['tag'] | undefined;
+  readonly #place: Place;
 
-  constructor(value: unknown, reading: Reading, path: readonly (string | number)[] = []) {
-    this.value = value ?? undefined;
+  constructor(value: unknown, reading: Reading, place: Place) {
+    this.value = untagged(value) ?? undefined;
     this.reading = reading;
-    this.#path = path;
+    this.#tag = value instanceof Tagged ? value.tag : undefined;
+    this.#place = place;
+  }
+
+  /** True if it replaces what earlier files have here. */
+  get isOverride(): boolean {
+    return this.#tag === '!override';
   }
 
   get isThere(): boolean {
@@ -35,19 +52,45 @@ export class Field {
   }
 
   at(key: string | number): Field {
+    const { file, path, parts } = this.#place;
     const isOwn = typeof this.value === 'object' && Object.hasOwn(this.value as object, key);
-    return new Field(isOwn ? (this.value as Record<string, unknown>)[key] : undefined, this.reading, [
-      ...this.#path,
-      key,
-    ]);
+    const value = isOwn ? (this.value as Record<string, unknown>)[key] : undefined;
+    return parts?.get(key) ?? new Field(value, this.reading, { file, path: [...path, key] });
+  }
+
+  /** A field in this place with other entries, each of which keeps its own place. Names with `!reset` stay. */
+  withEntries(parts: ReadonlyMap<string, Field>): Field {
+    const resets = this.resetNames().map((name) => [name, new Tagged('!reset', null)]);
+    const values = [...parts].map(([name, { value }]) => [name, value]);
+    return new Field(Object.fromEntries([...resets, ...values]), this.reading, { ...this.#place, parts });
+  }
+
+  /** A list in this place, whose entries each keep their own place. */
+  withItems(items: readonly Field[]): Field {
+    const values = items.map(({ value }) => value);
+    return new Field(values, this.reading, { ...this.#place, parts: new Map(items.entries()) });
+  }
+
+  /** A field in this place with a text whose variables are already filled in. */
+  withText(text: string | undefined): Field {
+    return new Field(text?.split('$').join('$$'), this.reading, this.#place);
+  }
+
+  /** This field, or a missing one if its text is empty, as that of a variable with an empty default is. */
+  unlessEmpty(): Field {
+    return typeof this.value === 'string' && this.text() === '' ? this.withText(undefined) : this;
+  }
+
+  note(findings: Findings, message: string): undefined {
+    if (!findings.hasMore) findings.add({ file: this.#place.file, path: pathText(this.#place.path), message });
   }
 
   refuse(message: string): undefined {
-    this.reading.problems.push({ path: pathText(this.#path), message });
+    this.note(this.reading.problems, message);
   }
 
   warn(message: string): undefined {
-    this.reading.warnings.push({ path: pathText(this.#path), message });
+    this.note(this.reading.warnings, message);
   }
 
   /** Warns if the value is there. */
@@ -66,24 +109,39 @@ export class Field {
     return this;
   }
 
-  /** Its names and values, in the order of the file. */
+  /** Its names and values, in the order of the file. Those with `!reset` are left out. */
   entries(): [string, Field][] {
     if (this.isThere && !this.isMap) this.refuse('expected names with values, as in `name: value`');
+    return this.#allEntries().filter(([, field]) => field.#tag !== '!reset');
+  }
+
+  resetNames(): string[] {
+    return this.#allEntries().flatMap(([name, field]) => (field.#tag === '!reset' ? [name] : []));
+  }
+
+  #allEntries(): [string, Field][] {
     return this.isMap ? Object.keys(this.value as object).map((name) => [name, this.at(name)]) : [];
   }
 
-  /** Its fields of these names. Any other one is refused, except an extension. */
+  /** Its fields of these names. Any other one is refused or ignored with its reason, except an extension. */
   fields<const K extends string>(...names: readonly K[]): Record<K, Field> {
     for (const [name, field] of this.entries()) {
       if (names.includes(name as K)) continue;
-      if (name === 'x-berth') field.ignore('it belongs directly under a service');
-      else if (!name.startsWith('x-')) field.refuse('is not supported: take it out, or check its spelling');
+      const other = otherKey(this.#place.path, name);
+      if (other?.isIgnored) field.ignore(other.reason);
+      else if (other) {
+        if (!asksForNothing(name, field.unlessEmpty().value)) field.refuse(`is refused: ${other.reason}`);
+      } else if (name === 'x-berth') field.ignore('it belongs directly under a service');
+      else if (!name.startsWith('x-')) field.refuse('is not a known key here: check its spelling and its indentation');
     }
     return Object.fromEntries(names.map((name) => [name, this.at(name)])) as Record<K, Field>;
   }
 
   items(): Field[] {
-    if (Array.isArray(this.value)) return this.value.map((_, at) => this.at(at).required());
+    if (Array.isArray(this.value)) {
+      const items = this.value.map((_, at) => this.at(at));
+      return items.filter((item) => item.#tag !== '!reset').map((item) => item.required());
+    }
     if (this.isThere) this.refuse('expected a list, whose entries each begin with "- "');
     return [];
   }
@@ -133,6 +191,13 @@ export class Field {
 
   integer(): number | undefined {
     return this.as('a whole number', (text) => (/^\d{1,15}$/.test(text) ? Number(text) : undefined));
+  }
+
+  /** A whole number, or -1 for no limit. */
+  limit(): number | undefined {
+    return this.as('a whole number, or -1 for no limit', (text) =>
+      /^(-1|\d{1,15})$/.test(text) ? Number(text) : undefined,
+    );
   }
 
   number(): number | undefined {

@@ -1,6 +1,7 @@
 import { posix } from 'node:path';
-import type { TemplateInput } from '../model/template.ts';
+import { TEMPLATE_BYTES, type TemplateInput, TMPFS_OPTION } from '../model/template.ts';
 import { bytesIn, type Field, given } from './field.ts';
+import { ALWAYS_COPIED, NO_CONSISTENCY, NO_PROPAGATION, NO_RELABELING } from './other-keys.ts';
 import { declared, type Stack } from './stack.ts';
 
 /** The files that a task sees: volumes, binds, tmpfs, configs and secrets. */
@@ -20,37 +21,68 @@ export function mountsOf(volumes: Field, tmpfs: Field, stack: Stack): Mount[] {
     ...volumes
       .items()
       .flatMap((field) => checked(field, field.isMap ? longMount(field, stack) : shortMount(field, stack))),
-    ...tmpfs.oneOrMore().flatMap((field) => checked(field, field.as('a path, as in /tmp or /tmp:size=64m', tmpfsIn))),
+    ...tmpfs.oneOrMore().flatMap((field) => checked(field, tmpfsOf(field))),
   ];
 }
 
-function tmpfsIn(text: string): Mount | undefined {
-  const [, target, written] = /^([^:]+)(?::size=(.+))?$/.exec(text) ?? [];
-  const size = written === undefined ? undefined : bytesIn(written);
-  return target && (size || !written) ? { type: 'tmpfs', target, ...given({ size }) } : undefined;
+function tmpfsOf(field: Field): Mount | undefined {
+  const [target, written, ...more] = field.text()?.split(':') ?? [];
+  if (target === undefined) return undefined;
+  if (target === '' || more.length > 0) return field.expected('a path, as in /tmp or /tmp:size=64m');
+  const mount: Mount = { type: 'tmpfs', target };
+  const options = new Set<string>();
+  for (const option of written ? written.split(',') : []) {
+    const size = option.startsWith('size=') ? bytesIn(option.slice('size='.length)) : undefined;
+    if (size) mount.size = size;
+    else if (option === 'ro' || option === 'rw') mount.readOnly = option === 'ro';
+    else if (TMPFS_OPTION.test(option)) options.add(option);
+    else if (option === 'suid' || option === 'dev')
+      field.refuse(`is refused: ${option} could give the task privileges`);
+    else return field.expected('options such as size=64m, mode=1777, uid=1000, noexec or ro, with commas between them');
+  }
+  return options.size > 0 ? { ...mount, options: [...options] } : mount;
 }
 
 function shortMount(field: Field, stack: Stack): Mount | undefined {
-  const [source, target, options = 'rw', ...more] = field.text()?.split(':') ?? [];
+  const [source, target, written = 'rw', ...more] = field.text()?.split(':') ?? [];
   if (source === undefined) return undefined;
   if (target === undefined) return { type: 'volume', target: source };
-  if (more.length > 0 || !/^r[ow]$/.test(options)) return field.expected('SOURCE:TARGET, or SOURCE:TARGET:ro');
+  const options = written.split(',');
+  if (more.length > 0 || !options.every((option) => isVolumeOption(field, option))) {
+    return field.expected('SOURCE:TARGET, or SOURCE:TARGET:ro');
+  }
   const type = /^[./~]/.test(source) ? 'bind' : 'volume';
   const found = type === 'bind' ? boundPath(field, source) : declared(stack, 'volumes', field, source);
-  return { type, target, readOnly: options === 'ro', ...given({ source: found }) };
+  const readOnly = options.findLast((option) => option === 'ro' || option === 'rw') === 'ro';
+  return { type, target, readOnly, ...given({ source: found }) };
+}
+
+/** Notes the options that Docker knows and Berth does not act on. */
+function isVolumeOption(field: Field, option: string): boolean {
+  if (/^(cached|delegated|consistent)$/.test(option)) field.warn(`${option} is ignored: ${NO_CONSISTENCY}`);
+  else if (/^[zZ]$/.test(option)) field.warn(`${option} is ignored: ${NO_RELABELING}`);
+  else if (/^r?(shared|slave)$/.test(option)) field.refuse(`${option} is refused: ${NO_PROPAGATION}`);
+  else if (option === 'nocopy') field.refuse(`nocopy is refused: ${ALWAYS_COPIED}`);
+  else return /^(ro|rw|r?private)$/.test(option);
+  return true;
 }
 
 function longMount(field: Field, stack: Stack): Mount | undefined {
-  const fields = field.fields('type', 'source', 'target', 'read_only', 'tmpfs');
+  const fields = field.fields('type', 'source', 'target', 'read_only', 'tmpfs', 'bind', 'volume');
+  // This notes their keys, of which Berth acts on none.
+  for (const options of [fields.bind, fields.volume]) options.fields();
+  const tmpfs = fields.tmpfs.fields('size', 'mode');
+  const mode = tmpfs.mode.fileMode();
   const type = fields.type.required().oneOf(['volume', 'bind', 'tmpfs']);
   const target = fields.target.required().text();
   const rest = given({
     source:
       type === 'bind'
         ? boundPath(fields.source, fields.source.required().text())
-        : type && declared(stack, 'volumes', fields.source),
+        : type && declared(stack, 'volumes', fields.source.unlessEmpty()),
     readOnly: fields.read_only.flag(),
-    size: fields.tmpfs.fields('size').size.bytes(),
+    size: tmpfs.size.bytes(),
+    options: type === 'tmpfs' && mode !== undefined ? [`mode=${mode.toString(8)}`] : undefined,
   });
   return type && target !== undefined ? { type, target, ...rest } : undefined;
 }
@@ -74,13 +106,19 @@ interface GrantedFile {
 }
 
 export function grantedFiles(list: Field, section: 'configs' | 'secrets', stack: Stack): GrantedFile[] {
-  return list.items().flatMap((field) => {
+  const files = list.items().flatMap((field) => {
     const long = field.isMap ? field.fields('source', 'target', 'mode') : undefined;
-    const source = long?.source.required() ?? field;
-    const key = source.text();
-    const value = declared(stack, section, source, key);
-    const target = posix.resolve(section === 'secrets' ? '/run/secrets' : '/', long?.target.text() ?? key ?? '');
+    const value = declared(stack, section, long?.source.required() ?? field);
     const mode = long?.mode.fileMode();
-    return value === undefined ? [] : [{ value, target, ...given({ mode }) }];
+    return value === undefined ? [] : [{ value, target: grantTarget(field, section), ...given({ mode }) }];
   });
+  // Many uses of one config stand for gigabytes, which must not reach the checks that measure a template.
+  if (files.reduce((sum, { value }) => sum + value.length, 0) <= TEMPLATE_BYTES) return files;
+  return list.refuse(`they stand for too much text: a service has at most ${TEMPLATE_BYTES} bytes`) ?? [];
+}
+
+/** The path in the container of one entry of a service's `configs` or `secrets`. */
+export function grantTarget(field: Field, section: 'configs' | 'secrets'): string {
+  const written = field.isMap ? field.at('target').text() || field.at('source').text() : field.text();
+  return posix.resolve(section === 'secrets' ? '/run/secrets' : '/', written ?? '');
 }

@@ -7,18 +7,35 @@ type Port = NonNullable<TemplateInput['ports']>[number];
 
 const SHORT = /^(?:(?:\[(.+)\]|(.+)):(?=[\d-]*:))?(?:([\d-]*):)?([\d-]+)(?:\/(\w+))?$/;
 const UNNUMBERED = 'Berth chooses no port of the node: name one, as in "8080:80"';
+/** Leaves room for ports that several files repeat. */
+const MAX_ENTRIES = 4 * BOUNDS.portsPerTask;
+const TOO_MANY = `a task has at most ${BOUNDS.portsPerTask} ports`;
 const INGRESS =
   'there is no routing mesh, so it is published only on the nodes that run a task, one task on each; to say so, write the long form with mode: host';
 
+/** A port that is repeated counts once, as in Compose. */
 export function portsOf(ports: Field): Port[] {
-  return ports.items().flatMap((port) => (port.isMap ? longPort(port) : shortPorts(port)) ?? []);
+  const found = new Map<string, Port>();
+  const items = ports.items();
+  // Each entry may stand for a whole range, so a long list is not even read.
+  if (items.length > MAX_ENTRIES) return ports.refuse(TOO_MANY) ?? [];
+  for (const field of items) {
+    for (const port of [(field.isMap ? longPort(field) : shortPorts(field)) ?? []].flat()) {
+      found.set(`${port.hostIp ?? '0.0.0.0'} ${port.published} ${port.target} ${port.protocol ?? 'tcp'}`, port);
+    }
+    if (found.size > BOUNDS.portsPerTask) return ports.refuse(TOO_MANY) ?? [];
+  }
+  return [...found.values()];
 }
 
 function longPort(port: Field): Port | undefined {
   const fields = port.fields('target', 'published', 'host_ip', 'protocol', 'mode', 'name', 'app_protocol');
   const target = fields.target.required().as('a port', portIn);
-  const rest = given({ protocol: fields.protocol.oneOf(PROTOCOLS), hostIp: fields.host_ip.text() });
-  if (fields.mode.oneOf(['host', 'ingress']) !== 'host') port.warn(INGRESS);
+  const rest = given({
+    protocol: fields.protocol.unlessEmpty().oneOf(PROTOCOLS),
+    hostIp: fields.host_ip.unlessEmpty().text(),
+  });
+  if (fields.mode.unlessEmpty().oneOf(['host', 'ingress']) !== 'host') port.warn(INGRESS);
   if (/^0?$|-/.test(fields.published.text() ?? '')) return port.refuse(UNNUMBERED);
   const published = fields.published.as('a port', portIn);
   return target && published ? { target, published, ...rest } : undefined;
@@ -35,7 +52,7 @@ function shortPorts(port: Field): Port[] | undefined {
   if (published.count !== targets.count) {
     return port.refuse(targets.count === 1 ? UNNUMBERED : 'the two ranges differ in length');
   }
-  if (targets.count > BOUNDS.portsPerTask) return port.refuse(`a task has at most ${BOUNDS.portsPerTask} ports`);
+  if (targets.count > BOUNDS.portsPerTask) return port.refuse(TOO_MANY);
   port.warn(INGRESS);
   return Array.from({ length: targets.count }, (_, at) => ({
     published: published.first + at,

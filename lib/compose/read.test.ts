@@ -1,32 +1,6 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: this is Compose's syntax.
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { afterAll, expect, it } from 'vitest';
-import { readCompose } from './read.ts';
-
-const root = mkdtempSync(join(tmpdir(), 'berth-compose-'));
-afterAll(() => rmSync(root, { recursive: true }));
-
-function read(text: string | Buffer, files: Record<string, string> = {}, env: Record<string, string> = {}) {
-  const directory = join(mkdtempSync(join(root, 'at-')), 'My Shop');
-  mkdirSync(directory);
-  for (const [name, content] of Object.entries(files)) writeFileSync(join(directory, name), content);
-  return readCompose(Buffer.from(text), { name: 'c.yaml', directory, env });
-}
-
-/** A file whose service has `lines` from line 4 on. */
-const web = (lines: string, top = '') => `services:\n  web:\n    image: web:1\n${lines.replace(/^/gm, '    ')}\n${top}`;
-const templateOf = (...input: Parameters<typeof read>) => read(...input).services[0]?.template;
-
-function problemsOf(...input: Parameters<typeof read>): string[] {
-  try {
-    read(...input);
-    return [];
-  } catch (error) {
-    return (error as Error).message.split('\n').slice(1);
-  }
-}
+import { expect, it } from 'vitest';
+import { problemsOf, read, templateOf, web } from '../../test/support/compose.ts';
 
 it('reads how a task is stopped', () => {
   const template = templateOf(web('stop_signal: SIGINT\nstop_grace_period: 1m30s'));
@@ -185,7 +159,7 @@ it.each([
   [web('ports: ["80:80"]\ndeploy:\n  mode: global\n  update_config:\n    order: start-first'), ':8: .*use stop-first'],
   [web('ports: ["80:80", "127.0.0.1:80:81"]'), ':4: .*published twice'],
   [web('x-berth: { driver: process }\ncommand: a'), ':3: .*needs a container'],
-  [web('healthcheck: { interval: 5s }'), ':4: .*has no `test`'],
+  ['services: { a: { x-berth: { driver: process }, command: a, healthcheck: { retries: 1 } } }', 'has no `test`'],
   [web('hostname: ${a/b/c}'), ':4: .*a variable is written'],
   [web('environment: { __proto__: x }'), ':4: .*cannot be used'],
   ['services:\n  web:\n    build: .', ':2: .*needs an image'],

@@ -1,121 +1,107 @@
 import { basename, resolve } from 'node:path';
 import { MAX_SERVICES, type ScheduledService, scheduledServiceSchema } from '../client/services/spec.ts';
-import { BadInputError, decoded, fileBytes, whyUnreadable } from '../input/bytes.ts';
-import { type InputDocument, onlyDocumentIn } from '../input/documents.ts';
-import { FILE_KINDS, INPUT_LIMITS } from '../input/limits.ts';
-import { oneLine, type Problem, problemsOf } from '../schema.ts';
-import { readEnvFile } from './env-file.ts';
+import { BadInputError } from '../input/bytes.ts';
+import { onlyDocumentIn } from '../input/documents.ts';
+import { FILE_KINDS } from '../input/limits.ts';
+import { oneLine, problemsOf } from '../schema.ts';
 import { Field, type Reading } from './field.ts';
+import { Findings } from './findings.ts';
+import { merged } from './merge.ts';
+import { envFileWarnings, fileReader, invalid, type Project, variablesOf } from './project.ts';
 import { serviceOf } from './service.ts';
-import { type ReadFile, type Stack, stackOf } from './stack.ts';
+import { type Stack, stackOf } from './stack.ts';
+import { awaitedBy, warnOfRestarts, warnOfSiblings } from './warnings.ts';
 
-export interface ComposeOptions {
+export interface ComposeOptions extends Project {
   /** Stands for the file in messages. */
   readonly name: string;
-  /** Where `.env` is, and where relative paths begin. */
-  readonly directory: string;
-  /** These variables take precedence over those of `.env`. */
-  readonly env: Readonly<Record<string, string | undefined>>;
   /** Default: `COMPOSE_PROJECT_NAME`, the file's `name`, or that of its directory. */
   readonly stack?: string | undefined;
+  /** Further files, which are merged into the first one in this order. */
+  readonly overrides?: readonly { readonly name: string; readonly bytes: Buffer }[];
 }
 
 export interface ComposeFile {
   readonly stack: string;
   readonly services: readonly ScheduledService[];
-  /** Lines such as `compose.yaml:7: services.web.build: is ignored: …`. */
+  /** Lines about what the file says, such as `compose.yaml:7: services.web.build: is ignored: …`. */
   readonly warnings: readonly string[];
+  /** Lines about what the file leaves out, where Berth has another default than Compose. */
+  readonly defaultWarnings: readonly string[];
 }
 
 /** The services of a Compose file. Throws BadInputError, which lists every problem with its line. */
 export function readCompose(bytes: Buffer, options: ComposeOptions): ComposeFile {
-  const document = onlyDocumentIn(bytes, options.name, FILE_KINDS.compose);
-  const reading: Reading = { problems: [], warnings: [], variables: variablesOf(options) };
-  const file = new Field(document.value, reading);
-  const top = file.fields('version', 'name', 'services', 'volumes', 'networks', 'secrets', 'configs');
-  const stack = stackOf(stackName(top.name, options), top, fileReader(options.directory));
-  const entries = top.services.entries().filter(([name]) => !name.startsWith('x-'));
-  if (entries.length === 0 || entries.length > MAX_SERVICES) {
-    top.services.refuse(`expected 1 to ${MAX_SERVICES} services, got ${entries.length}`);
+  const documents = [{ name: options.name, bytes }, ...(options.overrides ?? [])].map((file, order) => ({
+    ...onlyDocumentIn(file.bytes, file.name, FILE_KINDS.compose),
+    name: file.name,
+    order,
+  }));
+  const rootsFor = (reading: Reading): Field[] =>
+    documents.map((file) => new Field(file.value, reading, { file, path: [] }));
+  const outer = variablesOf(options, options.name);
+  const unnamed: Reading = { problems: new Findings(), warnings: new Findings(), variables: outer };
+  const names = rootsFor(unnamed).map((root) => root.at('name'));
+  const name = stackName(names, outer, options);
+  const get = (key: string) => (key === 'COMPOSE_PROJECT_NAME' ? name : outer.get(key));
+  const reading = { ...unnamed, variables: { ...outer, get } };
+  const top = rootsFor(reading)
+    .reduce((earlier, later) => merged(earlier, later))
+    .fields('version', 'name', 'services', 'volumes', 'networks', 'secrets', 'configs');
+  const defaults = new Findings();
+  const services = servicesOf(top.services, stackOf(name, top, fileReader(options.directory)), defaults);
+  const problems = reading.problems.lines();
+  if (problems.length > 0) throw invalid(documents.map((file) => file.name).join(' with '), problems);
+  const warnings = [...envFileWarnings(outer), ...reading.warnings.lines()];
+  return { stack: name, services, warnings, defaultWarnings: defaults.lines() };
+}
+
+function servicesOf(section: Field, stack: Stack, defaults: Findings): ScheduledService[] {
+  const all = section.entries();
+  if (all.length === 0 || all.length > MAX_SERVICES) {
+    section.refuse(`expected 1 to ${MAX_SERVICES} services, got ${all.length}`);
   }
+  const entries = inActiveProfiles(all.slice(0, MAX_SERVICES));
   const names = new Set(entries.map(([name]) => name));
-  const services = entries.slice(0, MAX_SERVICES).flatMap(([name, field]) => {
-    const service = checkedService(name, field, stack);
-    if (service) warnOfSiblings(service, field, (other) => other !== name && names.has(other));
-    return service ?? [];
+  const awaited = awaitedBy(entries.map(([, field]) => field));
+  return entries.flatMap(([name, field]) => {
+    const service = section.reading.problems.hasMore ? undefined : checkedService(name, field, stack);
+    if (!service) return [];
+    warnOfSiblings(service, field, (other) => other !== name && names.has(other));
+    warnOfRestarts(service, field, awaited.has(name), defaults);
+    return [service];
   });
-  const problems = linesOf(reading.problems, document, options.name);
-  if (problems.length > 0) throw invalid(options.name, problems);
-  return { stack: stack.name, services, warnings: linesOf(reading.warnings, document, options.name) };
 }
 
-/** Most problems or warnings that are listed. */
-const LISTED = 200;
-
-function linesOf(problems: readonly Problem[], { lineOf }: InputDocument, name: string): string[] {
-  const distinct = [...new Map(problems.map((one) => [`${one.path} ${one.message}`, one])).values()];
-  const lines = distinct
-    .slice(0, LISTED)
-    .map((problem) => ({ ...problem, line: lineOf(problem.path) }))
-    .sort((a, b) => a.line - b.line)
-    .map(({ line, path, message }) => oneLine(`${name}:${line}: ${path && `${path}: `}${message}`, 1_000));
-  return distinct.length > LISTED ? [...lines, `and ${distinct.length - LISTED} more`] : lines;
-}
-
-function invalid(name: string, lines: readonly string[]): BadInputError {
-  return new BadInputError(`${name} cannot be applied, and nothing was changed:\n${lines.join('\n')}`);
-}
-
-function textOf(path: string): string {
-  return decoded(fileBytes(path, FILE_KINDS.compose.bytes), path);
-}
-
-function fileReader(directory: string): ReadFile {
-  const texts = new Map<string, string>();
-  return (field, optional) => {
-    const written = field.text();
-    if (written === undefined) return undefined;
-    const path = resolve(directory, written);
-    try {
-      const text = texts.get(path) ?? textOf(path);
-      texts.set(path, text);
-      const { room } = field.reading.variables;
-      room.left -= text.length;
-      return room.left < 0 ? field.refuse('the files and variables stand for too much text: use fewer of them') : text;
-    } catch (error) {
-      const isMissing = (error as NodeJS.ErrnoException).code === 'ENOENT';
-      return optional && isMissing ? undefined : field.refuse(`cannot read ${path}: ${whyUnreadable(error)}`);
-    }
+/** If no service is active, the file is refused, and all are checked so that every problem is listed. */
+function inActiveProfiles(services: readonly [string, Field][]): readonly [string, Field][] {
+  const isActive = (service: Field): boolean => {
+    const active = (service.reading.variables.get('COMPOSE_PROFILES') ?? '').split(',').map((one) => one.trim());
+    const profiles = service.at('profiles').texts();
+    return profiles.length === 0 || active.includes('*') || profiles.some((one) => active.includes(one));
   };
-}
-
-function variablesOf({ directory, env, name }: ComposeOptions): Reading['variables'] {
-  const path = resolve(directory, '.env');
-  const room = { left: INPUT_LIMITS.aliasedSize };
-  const outer = (key: string) => (Object.hasOwn(env, key) ? env[key] : undefined);
-  let text = '';
-  try {
-    text = textOf(path);
-  } catch (error) {
-    // Python's virtual environments are often directories of this name.
-    const isNone = ['ENOENT', 'EISDIR'].includes((error as NodeJS.ErrnoException).code ?? '');
-    if (!isNone) throw new BadInputError(`cannot read ${path}: ${whyUnreadable(error)}`, { cause: error });
+  const left = new Set(services.filter(([, service]) => !isActive(service)));
+  const isEmpty = left.size === services.length;
+  for (const [, service] of left) {
+    const profiles = service.at('profiles');
+    if (isEmpty) profiles.refuse('no service is in an active profile: name one of these in COMPOSE_PROFILES');
+    else profiles.warn('the service is left out, because COMPOSE_PROFILES names none of its profiles');
   }
-  const problems: string[] = [];
-  const own = readEnvFile(text, {
-    variables: { get: outer, onUnset: () => undefined, room },
-    onProblem: (line, message) => problems.push(`${path}:${line}: ${message}`),
-  });
-  if (problems.length > 0) throw invalid(name, problems.slice(0, LISTED));
-  return { get: (key) => outer(key) ?? own.get(key), room };
+  return isEmpty ? services : services.filter((entry) => !left.has(entry));
 }
 
 const NAME = /^[A-Za-z\d][\w.-]{0,62}$/;
 const NAME_EXPECTED = 'a name of up to 63 letters, digits and _ . -, which begins with a letter or a digit';
 
-function stackName(field: Field, { stack, directory }: ComposeOptions): string {
-  const named = stack ?? (field.reading.variables.get('COMPOSE_PROJECT_NAME') || undefined);
-  if (named === undefined && field.isThere) return field.as(NAME_EXPECTED, (text) => NAME.exec(text)?.[0]) ?? 'stack';
+/** `names` has the `name` of each file. The last one counts. */
+function stackName(
+  names: readonly Field[],
+  { get }: Reading['variables'],
+  { stack, directory }: ComposeOptions,
+): string {
+  const named = stack ?? (get('COMPOSE_PROJECT_NAME') || undefined);
+  const field = named === undefined ? names.findLast((one) => one.unlessEmpty().isThere) : undefined;
+  if (field) return field.as(NAME_EXPECTED, (text) => NAME.exec(text)?.[0]) ?? 'stack';
   const ofDirectory = basename(resolve(directory))
     .toLowerCase()
     .replace(/[^\w-]/g, '')
@@ -129,7 +115,9 @@ function stackName(field: Field, { stack, directory }: ComposeOptions): string {
 const PLACES: readonly (readonly [RegExp, string])[] = [
   [/^template\.(limits|reservations)/, 'deploy.resources.$1'],
   [/^template\.mounts.*/, 'volumes'],
-  [/^template\.(ports|networks)\[.*/, '$1'],
+  [/^template\.(ports|networks|ulimits|extraHosts)\[.*/, '$1'],
+  [/^template\.dnsOptions/, 'dns_opt'],
+  [/^template\.imageHealthcheck/, 'healthcheck'],
   [/^template\.stopGraceSeconds/, 'stop_grace_period'],
   [/^template\.?/, ''],
   [/^(update|rollback)/, 'deploy.$1_config'],
@@ -163,20 +151,4 @@ function checkedService(name: string, field: Field, stack: Stack): ScheduledServ
     at.refuse(message);
   }
   return data;
-}
-
-/** A sibling's name as a host: after `://` or `@`, before a port, or as the whole value of a variable. */
-const HOSTS = /(?<=:\/\/|@)[\w.-]+|(?<![\w./-])[\w.-]+(?=:\d)/g;
-
-function warnOfSiblings({ template }: ScheduledService, field: Field, isSibling: (name: string) => boolean): void {
-  const values = Object.values(template.environment);
-  const hostsIn = (texts: readonly string[]) => texts.flatMap((text) => text.match(HOSTS) ?? []);
-  const hosts = { environment: [...values, ...hostsIn(values)], command: hostsIn(template.command ?? []) };
-  for (const [key, named] of Object.entries(hosts)) {
-    for (const sibling of named.filter(isSibling)) {
-      field
-        .at(key)
-        .warn(`seems to name the service ${sibling}, which is found only if a task of it runs on the same node`);
-    }
-  }
 }

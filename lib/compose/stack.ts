@@ -11,8 +11,14 @@ export interface Stack {
   readonly readFile: ReadFile;
 }
 
-/** The text of a file that `field` names. A file that cannot be read is a problem of `field`, unless it is missing and `optional`. */
-export type ReadFile = (field: Field, optional?: boolean) => string | undefined;
+/**
+ * The text of a file that `field` names. It `isConverted` if the file was UTF-16 or had a byte order mark. A file that cannot
+ * be read is a problem of `field`, unless it is missing and `optional`.
+ */
+export type ReadFile = (
+  field: Field,
+  optional?: boolean,
+) => { readonly text: string; readonly isConverted: boolean } | undefined;
 
 type Sections = Readonly<Record<'volumes' | 'networks' | 'secrets' | 'configs', Field>>;
 
@@ -45,24 +51,27 @@ function isExternal(field: Field): boolean {
 }
 
 function nameOf(field: Field, key: string, prefix: string): string {
-  return field.at('name').text() ?? field.at('external').at('name').text() ?? (isExternal(field) ? key : prefix + key);
+  return (
+    field.at('name').unlessEmpty().text() ??
+    field.at('external').at('name').unlessEmpty().text() ??
+    (isExternal(field) ? key : prefix + key)
+  );
 }
 
 function volumeName(field: Field, key: string, stack: string): string {
-  const { driver, driver_opts, labels } = field.fields('name', 'external', 'driver', 'driver_opts', 'labels');
+  const { driver, driver_opts } = field.fields('name', 'external', 'driver', 'driver_opts');
   const plain = 'a volume is a plain one of its node: mount other storage on the nodes, and bind its path';
-  if ((driver.text() ?? 'local') !== 'local') driver.refuse(plain);
+  if ((driver.text() || 'local') !== 'local') driver.refuse(plain);
   if (driver_opts.isThere) driver_opts.refuse(plain);
-  labels.ignore('volumes get no labels');
   return nameOf(field, key, `${stack}_`);
 }
 
 function networkName(field: Field, key: string, stack: string): string {
-  const { driver, external, labels } = field.fields('name', 'external', 'driver', 'attachable', 'labels');
+  const { driver, external } = field.fields('name', 'external', 'driver', 'attachable');
   const bridge = 'it becomes a bridge on each node, and does not reach tasks on other nodes';
-  if (driver.oneOf(['bridge', 'overlay']) === 'overlay') driver.warn(`there is no overlay network: ${bridge}`);
+  if (driver.unlessEmpty().oneOf(['bridge', 'overlay']) === 'overlay')
+    driver.warn(`there is no overlay network: ${bridge}`);
   if (isExternal(field)) external.warn(`unless a node has this network, ${bridge}`);
-  labels.ignore('networks get no labels');
   return nameOf(field, key, `${stack}_`);
 }
 
@@ -82,6 +91,10 @@ function configContent(field: Field, readFile: ReadFile): string | undefined {
   if ([file, content, environment].filter(({ isThere }) => isThere).length !== 1) {
     return field.refuse('expected one of `file`, `content` and `environment`');
   }
-  if (file.isThere) return readFile(file);
-  return content.text() ?? environment.as('a variable that is set', field.reading.variables.get);
+  if (!file.isThere) return content.text() ?? environment.as('a variable that is set', field.reading.variables.get);
+  const read = readFile(file);
+  if (read?.isConverted) {
+    file.warn(`tasks get ${file.value} as UTF-8 without a byte order mark, so its bytes change: save it in that form`);
+  }
+  return read?.text;
 }

@@ -11,7 +11,7 @@ it('docs/reference-files.md has every limit, with its value', () => {
   const shown = rows.map(([, what, number = '', unit]) => [what, Number(number.replaceAll(',', '')) * factor(unit)]);
   const { plans, nodes, settings, manifests, kubeconfig, compose, ...otherKinds } = FILE_KINDS;
   expect(otherKinds).toEqual({});
-  expect(shown).toHaveLength(Object.keys(INPUT_LIMITS).length + 8);
+  expect(shown).toHaveLength(Object.keys(INPUT_LIMITS).length + 9);
   expect(Object.fromEntries(shown)).toEqual({
     'a file of plans': plans.bytes,
     'one plan, as JSON without blanks': plans.each,
@@ -22,6 +22,7 @@ it('docs/reference-files.md has every limit, with its value', () => {
     'Kubernetes objects of one command': INPUT_LIMITS.objects,
     'a kubeconfig, and each file that it names': kubeconfig.bytes,
     'a Compose file, and each file that it names': compose.bytes,
+    'tokens of a Compose file in YAML': compose.tokens,
     'documents of a file': INPUT_LIMITS.documents,
     'levels of nesting': INPUT_LIMITS.depth,
     'a file in YAML': INPUT_LIMITS.yamlBytes,

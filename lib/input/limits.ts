@@ -33,13 +33,16 @@ export interface FileKind {
   readonly bytes: number;
   /** Most bytes of one document, as JSON without blanks. Default: those of the file. */
   readonly each?: number;
+  /** Most tokens of the file, if it is YAML. Default: `INPUT_LIMITS.yamlTokens`. */
+  readonly tokens?: number;
   /** True if a list at the top stands for its entries. */
   readonly lists?: true;
   /**
    * - `berth`: YAML 1.2, whose values are those of JSON. What begins as JSON has to be JSON.
    * - `manifest`: as kubectl reads it. `yes` is true, `010` is 8, and `<<` overrides the fields before it.
    * - `kubeconfig`: `<<` as in a manifest, values as in YAML 1.2, so that a context may be called `no`.
-   * - `compose`: YAML 1.2, but a number that would lose its spelling, such as `1.10` or `0440`, is a text.
+   * - `compose`: YAML 1.2, but a number that would lose its spelling, such as `1.10` or `0440`, is a text. A
+   *   value with `!reset` or `!override` is `Tagged`.
    */
   readonly dialect: 'berth' | 'manifest' | 'kubeconfig' | 'compose';
 }
@@ -50,5 +53,5 @@ export const FILE_KINDS = {
   settings: { what: 'settings', bytes: 400 * KIB, dialect: 'berth' },
   manifests: { what: 'Kubernetes objects', bytes: 2 * MIB, dialect: 'manifest' },
   kubeconfig: { what: 'a kubeconfig', bytes: 8 * MIB, dialect: 'kubeconfig' },
-  compose: { what: 'a Compose file', bytes: MIB, dialect: 'compose' },
+  compose: { what: 'a Compose file', bytes: MIB, tokens: 300_000, dialect: 'compose' },
 } as const satisfies Record<string, FileKind>;

@@ -2,6 +2,7 @@ import { type Alias, isAlias, isCollection, isScalar, isSeq, type ParsedNode, ty
 import { tooDeepText, twiceText } from '../json-syntax.ts';
 import { INPUT_LIMITS } from './limits.ts';
 import { type Source, TextError } from './source.ts';
+import { Tagged, untagged } from './tagged.ts';
 
 interface Anchored {
   readonly value: unknown;
@@ -42,6 +43,11 @@ export class YamlValues {
     if (isScalar(node)) value = this.#scalarOf(node);
     else if (isSeq(node)) value = node.items.map((item) => this.#valueOf(item, depth + 1));
     else value = this.#objectOf(node, depth + 1);
+    if (this.#source.kind.dialect === 'compose' && (node.tag === '!reset' || node.tag === '!override')) {
+      // The parser takes every scalar with a tag of its own for a text.
+      const isNull = isScalar(node) && node.type === 'PLAIN' && /^(|~|null|Null|NULL)$/.test(node.source);
+      value = new Tagged(node.tag, isNull ? null : value);
+    }
     if (node.anchor) this.#anchors.set(node.anchor, { value, size: this.#size - size, height: this.#deepest - depth });
     this.#deepest = Math.max(deepest, this.#deepest);
     return value;
@@ -112,7 +118,7 @@ export class YamlValues {
   /** The fields that `<<` brings. Of several objects the first one wins. */
   #merged(key: ParsedNode, merged: unknown): Map<string, unknown> {
     const fields = new Map<string, unknown>();
-    for (const one of Array.isArray(merged) ? merged : [merged]) {
+    for (const one of [untagged(merged)].flat().map(untagged)) {
       if (typeof one !== 'object' || one === null || Array.isArray(one)) {
         throw this.#error(key, '<< merges objects only: write an alias of one, as in <<: *name');
       }

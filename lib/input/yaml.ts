@@ -24,8 +24,9 @@ export function yamlDocuments(source: Source): Found[] {
 }
 
 /** Counts before anything is built, so that a text past a limit costs neither time nor memory. */
-function rejectLarge({ name, text }: Source): void {
-  const { yamlBytes, yamlTokens } = INPUT_LIMITS;
+function rejectLarge({ name, text, kind }: Source): void {
+  const { yamlBytes } = INPUT_LIMITS;
+  const yamlTokens = kind.tokens ?? INPUT_LIMITS.yamlTokens;
   const advice = 'split it, or write it as JSON';
   if (Buffer.byteLength(text) > yamlBytes) {
     throw new FileError(name, `is longer than ${yamlBytes} bytes of YAML; ${advice}`);

@@ -15,6 +15,9 @@ import { resourcesSchema } from './resources.ts';
 /** Most bytes of a template's JSON. */
 export const TEMPLATE_BYTES = 256 * 1024;
 
+/** Most characters of a word or of a value. */
+export const TEXT_LENGTH = 131_072;
+
 export const DRIVERS = ['container', 'process'] as const;
 export type DriverName = (typeof DRIVERS)[number];
 
@@ -25,8 +28,8 @@ export function driverLabel(driver: DriverName): string {
 
 const name = text(1, 256);
 const path = text(1, 4_096);
-const words = listOf(text(0, 131_072), 1_000);
-const pairs = recordOf(name, text(0, 131_072), 1_000, 'texts by name');
+const words = listOf(text(0, TEXT_LENGTH), 1_000);
+const pairs = recordOf(name, text(0, TEXT_LENGTH), 1_000, 'texts by name');
 const seconds = z.number({ error: 'seconds' }).check(z.gte(0), z.lte(31_536_000));
 const fileMode = z.optional(integer(0, 0o7777));
 /** -1 is no limit. */
@@ -40,7 +43,7 @@ const tmpfsOption = z
   .check(z.regex(TMPFS_OPTION, { error: 'an option of tmpfs, such as noexec or mode=1777' }));
 const word = z.string().check(z.regex(/^[\w.][\w.:-]{0,252}$/, { error: 'a name without spaces' }));
 
-const ULIMITS = [
+export const ULIMITS = [
   ...(['core', 'cpu', 'data', 'fsize', 'locks', 'memlock', 'msgqueue', 'nice'] as const),
   ...(['nofile', 'nproc', 'rss', 'rtprio', 'rttime', 'sigpending', 'stack'] as const),
 ] as const;

@@ -24,6 +24,13 @@ it('checks the example without a deployment, and finds nothing to warn of', asyn
   expect(await berthCommand({ PATH: '/bin' }, words)).toEqual({ status: 0, out, err: '' });
 });
 
+it('merges several files, and warns of a service without a restart policy', async () => {
+  const words = ['apply', '--check', '--json', '-f', fromPackageRoot('examples/compose.yaml'), '-f', '-'];
+  const { out, err } = await berthCommand({ PATH: '/bin' }, words, 'services: { db: { image: db } }');
+  const warning = expect.stringContaining('standard input:1: services.db: has no `restart`');
+  expect([JSON.parse(out), err]).toMatchObject([{ services: ['hello_web', 'hello_db'], warnings: [warning] }, warning]);
+});
+
 it('creates nothing for a bad file, a dry run or a misspelt pool', async () => {
   const bad = await berth('apply -f - --pool none --create', `${file('1')}    port: 80`);
   expect(bad).toMatchObject({ status: 2, err: expect.stringContaining('standard input:6: services.web.port') });

@@ -1,4 +1,3 @@
-import { existsSync } from 'node:fs';
 import { dirname } from 'node:path';
 import type { Command } from 'commander';
 import { type Applied, type FieldChange, PoolNotFoundError } from '../../client/index.ts';
@@ -10,11 +9,12 @@ import { type Cli, type CommandRun, type CommonOptions, commandOf } from '../fra
 import { bytesOf, nameOfFile } from '../frame/input.ts';
 import { BadInputError, EXIT, type ExitStatus, type Io, NotThereError } from '../frame/io.ts';
 import { counted, lossText, serviceNamed } from '../frame/loss-text.ts';
+import { fileOption } from '../frame/options.ts';
 import { countedNoun } from '../frame/table.ts';
 import { type Waited, type WaitOptions, waited, withWaitOptions } from './service-waiting.ts';
 
 interface ApplyOptions extends CommonOptions, WaitOptions {
-  readonly file?: string;
+  readonly file?: readonly string[];
   readonly pool?: string;
   readonly stack?: string;
   readonly check?: true;
@@ -24,12 +24,13 @@ interface ApplyOptions extends CommonOptions, WaitOptions {
   readonly force?: true;
 }
 
-const DEFAULT_FILES = ['compose.yaml', 'compose.yml', 'docker-compose.yaml', 'docker-compose.yml'];
+/** The services of the files, and every warning about them. */
+type StackFile = Omit<ComposeFile, 'defaultWarnings'>;
 
 /** `berth apply`. */
 export function applyCommand(cli: Cli): Command {
   const command = commandOf('apply', 'run the services of a Compose file: show the difference, roll it out, and wait')
-    .option('-f, --file <file>', 'the Compose file; - for standard input (default: compose.yaml)')
+    .addOption(fileOption('a Compose file, which is merged into those before it (default: compose.yaml)'))
     .option('--pool <pool>', 'the pool in which they run')
     .option('--stack <name>', 'services are named STACK_SERVICE (default: the `name` in the file, or of its directory)')
     .option('--check', 'only check the file; this needs no deployment')
@@ -55,19 +56,31 @@ export function applyCommand(cli: Cli): Command {
   });
 }
 
-async function readFile(io: Io, { file = DEFAULT_FILES.find(existsSync), stack }: ApplyOptions): Promise<ComposeFile> {
-  if (file === undefined)
-    throw new BadInputError('there is no compose.yaml here: name the file with -f, --file <file>');
-  const bytes = await bytesOf(file, io, FILE_KINDS.compose.bytes);
-  const { readCompose } = await import('../../compose/read.ts');
-  const read = readCompose(bytes, { name: nameOfFile(file), directory: dirname(file), env: io.env, stack });
-  for (const warning of read.warnings) io.err(`warning: ${warning}\n`);
-  return read;
+async function readFile(io: Io, { file: named = [], stack }: ApplyOptions): Promise<StackFile> {
+  const [{ readCompose }, { defaultFile }] = await Promise.all([
+    import('../../compose/read.ts'),
+    import('../../compose/project.ts'),
+  ]);
+  const [given, ...later] = named;
+  if (named.indexOf('-') < named.lastIndexOf('-'))
+    throw new BadInputError('standard input is named twice: name it once');
+  const first = given === undefined ? defaultFile({ directory: '.', env: io.env }) : { file: given, warnings: [] };
+  for (const warning of first.warnings) io.err(`warning: ${warning}\n`);
+  const load = async (file: string) => ({
+    name: nameOfFile(file),
+    bytes: await bytesOf(file, io, FILE_KINDS.compose.bytes),
+  });
+  const { name, bytes } = await load(first.file);
+  const overrides = await Promise.all(later.map(load));
+  const read = readCompose(bytes, { name, directory: dirname(first.file), env: io.env, stack, overrides });
+  const warnings = [...read.warnings, ...read.defaultWarnings];
+  for (const warning of warnings) io.err(`warning: ${warning}\n`);
+  return { stack: read.stack, services: read.services, warnings: [...first.warnings, ...warnings] };
 }
 
 async function applyFile(
   run: CommandRun,
-  file: ComposeFile,
+  file: StackFile,
   options: ApplyOptions & { readonly pool: string },
 ): Promise<ExitStatus> {
   const { berth, io, print } = run;
@@ -99,7 +112,7 @@ async function applyFile(
 /** What goes with each service that `--prune` removes. */
 type Pruned = Readonly<Record<string, Loss | undefined>>;
 
-async function prunedBy({ berth, connection }: CommandRun, pool: string, file: ComposeFile): Promise<Pruned> {
+async function prunedBy({ berth, connection }: CommandRun, pool: string, file: StackFile): Promise<Pruned> {
   // The apply that follows tells of every error.
   const tried = await berth.apply(pool, file.services, { dryRun: true, prune: true }).catch(() => undefined);
   const pruned = new Map<string, Loss | undefined>();

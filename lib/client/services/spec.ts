@@ -1,7 +1,8 @@
 import * as z from 'zod/mini';
 import { serviceId } from '../../ids.ts';
 import { policySchema } from '../../model/definition.ts';
-import { TEMPLATE_BYTES, type Template, templateSchema } from '../../model/template.ts';
+import { TEMPLATE_BYTES, TEXT_LENGTH, type Template, templateSchema } from '../../model/template.ts';
+import { newerKeysOf } from '../../model/template-keys.ts';
 import { flag, listOf, objectOf, parsed, text } from '../../schema.ts';
 import { BOUNDS } from '../../settings/settings.ts';
 
@@ -79,6 +80,13 @@ function* templateFaults(template: Template): Generator<Fault> {
   if (driver === 'process' && Object.values(limits).some((limit) => limit !== undefined)) {
     yield [['limits'], 'nothing enforces limits on a process: use reservations, or a container'];
   }
+  for (const key of driver === 'process' ? newerKeysOf(template) : []) {
+    yield [key.split('.'), 'needs a container: take it out, or the driver `process`'];
+  }
+  if (template.healthcheck && template.imageHealthcheck) {
+    yield [['imageHealthcheck'], "the template's own healthcheck replaces the image's: keep one of the two"];
+  }
+  yield* textFaults(template);
   for (const [at, { published, protocol, hostIp }] of ports.entries()) {
     const clashes = (other: Template['ports'][number]) =>
       other.published === published &&
@@ -89,5 +97,43 @@ function* templateFaults(template: Template): Generator<Fault> {
   const bytes = Buffer.byteLength(JSON.stringify(template));
   if (bytes > TEMPLATE_BYTES) {
     yield [[], `it has ${bytes} bytes with its variables and configs, and at most ${TEMPLATE_BYTES} are allowed`];
+  }
+}
+
+/** Linux starts no program with a longer argument or variable: 128 KiB, with the zero that ends it. */
+const MAX_ARGUMENT_BYTES = 131_071;
+
+/** Texts that would not reach the task as they are, or that would begin a new line in a status or a log. */
+function* textFaults(template: Template): Generator<Fault> {
+  const { environment, labels, logging, entrypoint, command, healthcheck, mounts, configs, secrets } = template;
+  // The schema has already refused a value that is longer than any text may be.
+  const variables = Object.entries(environment).flatMap((pair) => (pair[1].length > TEXT_LENGTH ? [] : pair.join('=')));
+  const passed = { environment: variables, entrypoint, command, healthcheck: healthcheck?.command };
+  for (const [key, texts = []] of Object.entries(passed)) {
+    if (texts.some((one) => Buffer.byteLength(one) > MAX_ARGUMENT_BYTES)) {
+      const what = key === 'environment' ? 'a variable with its name' : 'a word';
+      yield [[key], `expected ${what} to have at most ${MAX_ARGUMENT_BYTES} bytes, which Linux allows: use a config`];
+    }
+    if (texts.some((one) => one.includes('\0')))
+      yield [[key], 'has the character U+0000, which no program can be given'];
+  }
+  for (const [key, pairs = {}] of Object.entries({ labels, logging: logging?.options })) {
+    if (Object.keys(pairs).some((name) => name.includes('='))) yield [[key], 'a name cannot have =: write NAME: value'];
+  }
+  const lines = {
+    user: [template.user],
+    hostname: [template.hostname],
+    workingDir: [template.workingDir],
+    capDrop: template.capDrop,
+    logging: [logging?.driver],
+    mounts: mounts.flatMap(({ source, target }) => [source, target]),
+    networks: template.networks.flatMap(({ name, aliases }) => [name, ...aliases]),
+    configs: configs.map(({ target }) => target),
+    secrets: secrets.flatMap(({ name, target }) => [name, target]),
+  };
+  for (const [key, texts] of Object.entries(lines)) {
+    if (texts.some((one = '') => /[\p{Cc}\u2028\u2029]/u.test(one))) {
+      yield [[key], 'a name or a path cannot have a line break or another control character'];
+    }
   }
 }

@@ -1,0 +1,135 @@
+/** The keys of the Compose specification that Berth does not act on, each with its reason. Any other key is a slip. */
+
+export interface OtherKey {
+  /** False if the task would have other rights, data or limits than the file says. */
+  readonly isIgnored: boolean;
+  readonly reason: string;
+}
+
+/** Reasons by section and by the names of keys, which are separated by blanks. `*` is a name or a position. */
+type Reasons = Readonly<Record<string, Readonly<Record<string, string>>>>;
+
+export const NO_RELABELING = 'Berth changes no SELinux labels; label the path on the nodes';
+export const NO_CONSISTENCY = 'it only has an effect in Docker Desktop';
+export const NO_PROPAGATION = 'it would let mounts pass between the task and its node';
+export const ALWAYS_COPIED = 'a new volume always starts with what the image has at that path';
+
+const IGNORED: Reasons = {
+  'services.*': {
+    build: 'Berth builds no images; push one, and name it in `image`',
+    depends_on: 'services start together, so a task must wait for what it needs',
+    'links external_links': 'names resolve only between the tasks of one node',
+    expose: 'only `ports` are published',
+    container_name: 'each task has a name of its own',
+    platform: 'each node pulls the image for its own platform; choose nodes with a constraint on node.platform.arch',
+    'pull_policy pull_refresh_after': 'a tag is resolved once for each release; apply with --force to resolve it again',
+    'develop attach': 'it only has an effect in the docker compose command',
+    annotations: 'containers get no annotations; use `labels`',
+  },
+  'services.*.deploy': {
+    labels: 'only tasks have labels',
+    endpoint_mode: 'there is no virtual address; berth service endpoints lists those of the tasks',
+  },
+  'services.*.volumes.*': { consistency: NO_CONSISTENCY },
+  'services.*.volumes.*.bind': {
+    selinux: NO_RELABELING,
+    create_host_path: 'Berth creates no path on a node, so the path must exist there',
+  },
+  'services.*.volumes.*.volume': { labels: 'volumes get no labels' },
+  'volumes.*': { labels: 'volumes get no labels' },
+  'networks.*': { labels: 'networks get no labels' },
+  'secrets.*': { labels: 'secrets get no labels' },
+  'configs.*': { labels: 'configs get no labels' },
+};
+
+const GRANT = { 'uid gid': 'Berth does not change the owner of the file; let the task read it with `mode`' };
+const FIXED_ADDRESS = 'each task gets its addresses from the bridge of its node; use the name of the service';
+
+const REFUSED: Reasons = {
+  '': {
+    include: 'Berth reads no file that another one includes; name each with -f, and they are merged',
+    models: 'Berth runs no AI models; run the model as a service',
+  },
+  'services.*': {
+    privileged: 'it would give the task full control of its node',
+    cap_add: "it would give the task capabilities beyond Docker's default set",
+    'devices device_cgroup_rules': 'it would give the task devices of its node; reserve a GPU in deploy.resources',
+    group_add: "it would give the task the rights of other groups, which may be the node's; set `user` instead",
+    'pid ipc uts cgroup userns_mode': 'it would let the task share a namespace with its node or another container',
+    network_mode: 'a task can join only bridges, not the network of its node or another container; publish `ports`',
+    sysctls: 'it would let the task change settings of the kernel',
+    cgroup_parent: "it would take the task out of the node's limits",
+    'oom_kill_disable oom_score_adj': "it could make the kernel kill the node's other processes in place of this task",
+    'runtime isolation': "it would change how the task is isolated; tasks use the default runtime of the node's Docker",
+    use_api_socket: "it would give the task Docker's socket and the node's registry logins",
+    credential_spec: 'it is for Windows containers, and the nodes run Linux',
+    volumes_from: 'another container may be on another node; name the volumes in `volumes`',
+    volume_driver: 'a volume is a plain one of its node; mount other storage on the nodes, and bind its path',
+    extends: 'share settings with a YAML anchor and <<, or name several files with -f',
+    scale: 'write deploy.replicas instead',
+    gpus: 'write deploy.resources.reservations.devices with a count instead, so that the GPUs are reserved',
+    'cpu_count cpu_percent cpu_period cpu_quota cpu_shares cpu_rt_period cpu_rt_runtime cpuset':
+      'limit and reserve processors with `cpus` in deploy.resources',
+    'memswap_limit mem_swappiness': 'swap cannot be set; limit `memory` in deploy.resources',
+    'blkio_config storage_opt': 'Berth limits only processors, memory and processes, in deploy.resources',
+    domainname: 'write the full name in `hostname` instead',
+    mac_address: FIXED_ADDRESS,
+    label_file: 'write the labels in `labels` instead',
+    'pre_start post_start pre_stop': 'Berth runs no hooks; run the command from the entrypoint of the image',
+    'provider models': 'Berth runs only containers and processes',
+  },
+  'services.*.networks.*': {
+    'ipv4_address ipv6_address link_local_ips mac_address': FIXED_ADDRESS,
+    'priority gw_priority interface_name driver_opts': "a task joins its networks with Docker's defaults",
+  },
+  'services.*.volumes.*': { image: 'only volumes, binds and tmpfs can be mounted' },
+  'services.*.volumes.*.bind': {
+    propagation: NO_PROPAGATION,
+    recursive: "a bind always has Docker's default, which includes the mounts below its path",
+  },
+  'services.*.volumes.*.volume': { nocopy: ALWAYS_COPIED, subpath: 'only a whole volume can be mounted' },
+  'services.*.configs.*': GRANT,
+  'services.*.secrets.*': GRANT,
+  'services.*.deploy.resources.limits': {
+    'devices generic_resources': 'write it under `reservations` instead',
+  },
+  'services.*.deploy.resources.reservations.devices.*': {
+    device_ids: 'the agent chooses the devices of a task; write `count` instead',
+    options: 'the driver of a device gets no options',
+  },
+  'networks.*': {
+    internal: 'every bridge reaches the outside, so its tasks would have more access than the file says',
+    'driver_opts ipam enable_ipv4 enable_ipv6':
+      "Berth makes a bridge with Docker's defaults; create the network on each node, and mark it `external`",
+  },
+  'secrets.*': {
+    'driver driver_opts template_driver': 'each agent finds a secret by its --secrets-dir or --secret-command',
+  },
+  'configs.*': { template_driver: 'a config is copied as it is; write variables in its `content` instead' },
+};
+
+function entriesOf(reasons: Reasons, isIgnored: boolean): [string, OtherKey][] {
+  return Object.entries(reasons).flatMap(([section, keys]) =>
+    Object.entries(keys).flatMap(([names, reason]) =>
+      names.split(' ').map((name): [string, OtherKey] => [`${section} ${name}`, { isIgnored, reason }]),
+    ),
+  );
+}
+
+const OTHER_KEYS = new Map([...entriesOf(IGNORED, true), ...entriesOf(REFUSED, false)]);
+
+/** `path` with `*` for the names that the user chooses, and for positions in lists. */
+function sectionOf(path: readonly (string | number)[]): string {
+  const isChosen = (at: number): boolean => at === 1 || (at === 3 && path[2] === 'networks');
+  return path.map((part, at) => (typeof part === 'number' || isChosen(at) ? '*' : part)).join('.');
+}
+
+export function otherKey(path: readonly (string | number)[], name: string): OtherKey | undefined {
+  return OTHER_KEYS.get(`${sectionOf(path)} ${name}`);
+}
+
+/** True if the value asks for nothing, as `privileged: false` and `cap_add: []` do. */
+export function asksForNothing(name: string, value: unknown): boolean {
+  if (typeof value === 'boolean') return value === (name === 'enable_ipv4');
+  return value === undefined || (typeof value === 'object' && Object.keys(value ?? {}).length === 0);
+}

@@ -1,0 +1,45 @@
+import { expect, it } from 'vitest';
+import { inDirectory, read, web } from '../../test/support/compose.ts';
+import { defaultFile } from './project.ts';
+
+const found = (files: Record<string, string>, env = {}) =>
+  inDirectory(files, (directory) => defaultFile({ directory, env }));
+
+it('prefers the files that Compose prefers, and names the others', () => {
+  expect(found({ 'compose.yml': '' })).toEqual({ file: 'compose.yml', warnings: [] });
+  expect(found({ 'docker-compose.yaml': '', 'docker-compose.yml': '' })).toEqual({
+    file: 'docker-compose.yml',
+    warnings: [expect.stringMatching(/docker-compose.yml is read, and not docker-compose.yaml/)],
+  });
+});
+
+it.each([
+  'compose.override.yaml',
+  'compose.override.yml',
+  'docker-compose.override.yaml',
+  'docker-compose.override.yml',
+])('says how to merge %s', (name) => {
+  expect(found({ 'compose.yaml': '', [name]: '' }).warnings).toEqual([
+    expect.stringContaining(`-f compose.yaml -f ${name}`),
+  ]);
+});
+
+it('names the variables by which Compose would read other files', () => {
+  const warning = [expect.stringMatching(/COMPOSE_FILE is ignored.*prod.yaml/)];
+  expect(found({ 'compose.yaml': '', '.env': 'COMPOSE_FILE=prod.yaml' }).warnings).toEqual(warning);
+  expect(found({ 'compose.yaml': '' }, { COMPOSE_FILE: 'prod.yaml' }).warnings).toEqual(warning);
+  expect(found({ 'compose.yaml': '' }, { COMPOSE_FILE: 'compose.yaml' }).warnings).toEqual([]);
+  expect(() => found({}, { COMPOSE_FILE: 'prod.yaml' })).toThrow('COMPOSE_FILE is ignored');
+  expect(read(web(''), {}, { COMPOSE_ENV_FILES: 'a' }).warnings).toEqual([
+    expect.stringContaining('COMPOSE_ENV_FILES'),
+  ]);
+});
+
+it.each([
+  [Buffer.from('\uFEFFa', 'utf16le'), 1],
+  [Buffer.from('\uFEFFa'), 1],
+  [Buffer.from('ä\r\n'), 0],
+])('warns of a config whose bytes %o change %i times', (bytes, times) => {
+  const { warnings } = read(web('configs: [c]', 'configs: { c: { file: c.ini } }'), { 'c.ini': bytes });
+  expect(warnings).toEqual(Array(times).fill(expect.stringMatching(/c.ini as UTF-8/)));
+});

@@ -1,0 +1,115 @@
+import { existsSync } from 'node:fs';
+import { resolve } from 'node:path';
+import { BadInputError, decoded, fileBytes, whyUnreadable } from '../input/bytes.ts';
+import { FILE_KINDS, INPUT_LIMITS } from '../input/limits.ts';
+import { oneLine } from '../schema.ts';
+import { readEnvFile } from './env-file.ts';
+import type { Reading } from './field.ts';
+import { LISTED } from './findings.ts';
+import type { ReadFile } from './stack.ts';
+
+/** The directory of a Compose file: its default files, its `.env`, and the files that it names. */
+
+export interface Project {
+  /** Where `.env` is, and where relative paths begin. */
+  readonly directory: string;
+  /** These variables take precedence over those of `.env`. */
+  readonly env: Readonly<Record<string, string | undefined>>;
+}
+
+/** In the order in which Compose prefers them. */
+const DEFAULT_FILES = ['compose.yaml', 'compose.yml', 'docker-compose.yml', 'docker-compose.yaml'];
+const OVERRIDE_FILES = ['compose', 'docker-compose'].flatMap((stem) => [
+  `${stem}.override.yml`,
+  `${stem}.override.yaml`,
+]);
+
+/** The name of the file to read if none is given, and warnings of what Compose would read besides. Throws BadInputError. */
+export function defaultFile(project: Project): { readonly file: string; readonly warnings: string[] } {
+  const present = (names: readonly string[]) => names.filter((name) => existsSync(resolve(project.directory, name)));
+  const [file, ...others] = present(DEFAULT_FILES);
+  const named = variablesOf(project, file ?? 'the stack').get('COMPOSE_FILE');
+  const ofVariable = named && `COMPOSE_FILE is ignored: to apply ${oneLine(named, 200)}, name each file with -f`;
+  if (file === undefined) {
+    const missing = 'there is no compose.yaml here: name the file with -f, --file <file>';
+    throw new BadInputError(ofVariable ? `${missing}. ${ofVariable}` : missing);
+  }
+  const warnings = [
+    ...(ofVariable && named !== file ? [`${file} is read, and ${ofVariable}`] : []),
+    ...(others.length > 0 ? [`${file} is read, and not ${others.join(' or ')}: choose one with -f`] : []),
+    ...present(OVERRIDE_FILES).map(
+      (override) =>
+        `${override} is not read, although Compose would merge it: to merge it, add -f ${file} -f ${override}`,
+    ),
+  ];
+  return { file, warnings };
+}
+
+/** Warns of the variables by which Compose would take its variables from other files. */
+export function envFileWarnings({ get }: Reading['variables']): string[] {
+  const isDisabled = /^(1|t|true)$/i.test(get('COMPOSE_DISABLE_ENV_FILE') ?? '');
+  return [
+    ...(get('COMPOSE_ENV_FILES') ? ['COMPOSE_ENV_FILES'] : []),
+    ...(isDisabled ? ['COMPOSE_DISABLE_ENV_FILE'] : []),
+  ].map(
+    (name) => `${name} is ignored: variables come from the environment, and then from the .env next to the first file`,
+  );
+}
+
+export function invalid(name: string, lines: readonly string[]): BadInputError {
+  return new BadInputError(`${name} cannot be applied, and nothing was changed:\n${lines.join('\n')}`);
+}
+
+/** `name` stands for the Compose file in messages. Throws BadInputError. */
+export function variablesOf({ directory, env }: Project, name: string): Reading['variables'] {
+  const path = resolve(directory, '.env');
+  const room = { left: INPUT_LIMITS.aliasedSize };
+  const outer = (key: string) => (Object.hasOwn(env, key) ? env[key] : undefined);
+  let text = '';
+  try {
+    text = contentOf(path).text;
+  } catch (error) {
+    // Python's virtual environments are often directories of this name.
+    const isNone = ['ENOENT', 'EISDIR'].includes((error as NodeJS.ErrnoException).code ?? '');
+    if (!isNone) throw new BadInputError(`cannot read ${path}: ${whyUnreadable(error)}`, { cause: error });
+  }
+  const problems: string[] = [];
+  const own = readEnvFile(text, {
+    variables: { get: outer, onUnset: () => undefined, room },
+    onProblem(line, message) {
+      if (problems.push(`${path}:${line}: ${message}`) >= LISTED) throw invalid(name, problems);
+    },
+  });
+  if (problems.length > 0) throw invalid(name, problems);
+  return { get: (key) => outer(key) ?? own.get(key), room };
+}
+
+type Content = NonNullable<ReturnType<ReadFile>>;
+
+function contentOf(path: string): Content {
+  const bytes = fileBytes(path, FILE_KINDS.compose.bytes);
+  const text = decoded(bytes, path);
+  return { text, isConverted: !bytes.equals(Buffer.from(text)) };
+}
+
+export function fileReader(directory: string): ReadFile {
+  const contents = new Map<string, Content>();
+  return (field, optional) => {
+    const written = field.text();
+    if (written === undefined) return undefined;
+    const path = resolve(directory, written);
+    const { room } = field.reading.variables;
+    try {
+      const content = room.left < 0 ? undefined : (contents.get(path) ?? contentOf(path));
+      room.left -= content?.text.length ?? 0;
+      if (!content || room.left < 0) {
+        return field.refuse('the files and variables stand for too much text: use fewer of them');
+      }
+      contents.set(path, content);
+      return content;
+    } catch (error) {
+      const isMissing = (error as NodeJS.ErrnoException).code === 'ENOENT';
+      return optional && isMissing ? undefined : field.refuse(`cannot read ${path}: ${whyUnreadable(error)}`);
+    }
+  };
+}

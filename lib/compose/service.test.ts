@@ -1,0 +1,138 @@
+// biome-ignore-all lint/suspicious/noTemplateCurlyInString: this is Compose's syntax.
+import { expect, it } from 'vitest';
+import { problemsOf, read, templateOf, web } from '../../test/support/compose.ts';
+import { newerKeysOf } from '../model/template-keys.ts';
+
+it('passes plain keys to the template', () => {
+  const lines = `shm_size: 2gb
+init: true
+stdin_open: true
+security_opt: ["no-new-privileges:true"]
+ulimits: { nofile: { soft: 4096, hard: 8192 }, memlock: -1 }
+extra_hosts: ["v6=[::1]", "node:host-gateway"]
+dns: 10.0.0.2
+dns_search: [corp.example]
+dns_opt: ["ndots:2"]
+cpus: 0.5
+mem_limit: 1g
+mem_reservation: 64m
+pids_limit: 200
+tmpfs: /tmp:ro,exec,size=64m,uid=1000
+volumes: [{ type: tmpfs, target: /run, tmpfs: { mode: 01777 } }]
+healthcheck: { interval: 5s }`;
+  expect(templateOf(web(lines))).toMatchObject({
+    ...{ shmSize: 2 ** 31, init: true, stdinOpen: true, noNewPrivileges: true },
+    ulimits: [
+      { name: 'memlock', soft: -1, hard: -1 },
+      { name: 'nofile', soft: 4096, hard: 8192 },
+    ],
+    extraHosts: [
+      { host: 'node', address: 'host-gateway' },
+      { host: 'v6', address: '::1' },
+    ],
+    ...{ dns: ['10.0.0.2'], dnsSearch: ['corp.example'], dnsOptions: ['ndots:2'] },
+    limits: { cpu: 500, memory: 1_024, pids: 200 },
+    reservations: { memory: 64 },
+    mounts: [{ options: ['mode=1777'] }, { readOnly: true, size: 2 ** 26, options: ['exec', 'uid=1000'] }],
+    imageHealthcheck: { intervalSeconds: 5 },
+  });
+});
+
+it('leaves out what is empty or asks for nothing, so that any agent can run the task', () => {
+  const empty = ['restart', 'user', 'hostname', 'working_dir', 'stop_signal', 'dns', 'mem_limit', 'network_mode'];
+  const lines = `${empty.map((key) => `${key}: \${NONE:-}`).join('\n')}
+init: false\nulimits: {}\nprivileged: false\ncap_add: []\npids_limit: -1\nhealthcheck: { disable: false }`;
+  const { services } = read(web(lines));
+  expect(services).toEqual(read(web('')).services);
+  expect(services.flatMap(({ template }) => newerKeysOf(template))).toEqual([]);
+  expect(templateOf(web('logging: { driver: "" }'))?.logging).toEqual({ options: {} });
+});
+
+it.each([
+  ['', true, true],
+  ['stop_signal: SIGTERM\nhealthcheck: { disable: true }', false, false],
+  ['healthcheck: { test: [NONE] }', true, false],
+])("says for %j whether the image's signal and check apply", (lines, stopSignal, healthcheck) => {
+  expect(read(web(lines)).services[0]?.imageDefaults).toEqual({ stopSignal, healthcheck });
+});
+
+it.each([
+  ['platform: linux/amd64', 'own platform'],
+  ['pull_policy: always', '--force'],
+  ['volumes: ["/a:/a:ro,cached"]', 'Docker Desktop'],
+  ['volumes: ["/a:/a:z"]', 'SELinux'],
+  ['volumes: [{ type: bind, source: /a, target: /a, bind: { selinux: z } }]', 'SELinux'],
+  [String.raw`command: grep "a\.b"`, 'backslash'],
+  [String.raw`command: "notify Jean\u00a0Dupont"`, 'U+00A0'],
+])('warns of %j', (lines, warning) => {
+  expect(read(web(lines)).warnings).toEqual([expect.stringContaining(warning)]);
+});
+
+it.each([
+  ['privileged: true', 'full control'],
+  ['cap_add: [NET_ADMIN]', 'capabilities'],
+  ['security_opt: ["seccomp:unconfined"]', 'confinement'],
+  ['network_mode: host', 'only bridges'],
+  ['tmpfs: /tmp:suid', 'privileges'],
+  ['volumes: ["/a:/a:rshared"]', 'mounts pass'],
+  ['networks: { default: { ipv4_address: 10.0.0.1 } }', 'bridge of its node'],
+  ['scale: 2', 'deploy.replicas'],
+  ['enviroment: { A: b }', 'check its spelling'],
+  ['deploy: { privileged: true }', 'check its spelling'],
+  ['profiles: [tools]', 'COMPOSE_PROFILES'],
+  ['mem_limit: 1g\ndeploy: { resources: { limits: { memory: 2g } } }', 'keep one'],
+  ['deploy: { resources: { reservations: { devices: [{ capabilities: [gpu], count: all }] } } }', 'number of GPUs'],
+  ['ulimits: { nofile: { soft: 2, hard: 1 } }', 'above the hard limit'],
+  ['ulimits: { files: 1 }', 'expected one of core'],
+  ['dns: [dns.example]', 'web.dns[0]: expected'],
+  ['extra_hosts: [db]', 'NAME=ADDRESS'],
+  ['extra_hosts: ["db=other"]', 'web.extra_hosts: expected'],
+  [String.raw`volumes: ["/a\nb:/data"]`, 'line break'],
+  [String.raw`working_dir: "/a\nb"`, 'line break'],
+  ['labels: { "a=b": c }', 'cannot have ='],
+])('refuses %j with its own reason', (lines, reason) => {
+  expect(problemsOf(web(lines))).toEqual([expect.stringContaining(reason)]);
+});
+
+it('refuses a variable with which Linux would start no program', () => {
+  expect(problemsOf(web(`environment: { V: ${'x'.repeat(131_069)} }`))).toEqual([]);
+  for (const value of ['x'.repeat(131_070), 'ä'.repeat(66_000)]) {
+    expect(problemsOf(web(`environment: { V: ${value} }`))).toEqual([expect.stringContaining('131071 bytes')]);
+  }
+});
+
+it('leaves out a service whose profiles are not active', () => {
+  const text = web('', '  wipe: { image: a, profiles: [tools] }');
+  expect(read(text)).toMatchObject({ services: [{}], warnings: [expect.stringMatching(/wipe.profiles: .*left out/)] });
+  expect(read(text, {}, { COMPOSE_PROFILES: 'a,tools' }).services).toHaveLength(2);
+});
+
+const AWAITING =
+  '  b: { image: b, restart: always, depends_on: { web: { condition: service_completed_successfully } } }';
+
+it.each([
+  ['', '', 1],
+  ['restart: ""', '', 1],
+  ['restart: always', '', 0],
+  ['deploy: { replicas: 2 }', '', 0],
+  ['deploy: { replicas: 2 }', AWAITING, 1],
+  ['deploy: { mode: replicated-job }', AWAITING, 0],
+  ['restart: "no"', AWAITING, 0],
+])('warns of the restarts of %j beside %j %i times', (lines, other, times) => {
+  const warning = expect.stringMatching(/services.web: .*replicated-job/);
+  expect(read(web(lines, other)).defaultWarnings).toEqual(Array(times).fill(warning));
+});
+
+it("lets an env file see the stack's variables, then the service's, then its own, then earlier files", () => {
+  const files = { a: 'A=a\nB=a\nC=a\nD=a', b: 'A=b\nB=b\nC=b\nALL=$A $B $C $D $COMPOSE_PROJECT_NAME' };
+  const template = templateOf(web('env_file: [a, b]\nenvironment: [A=own, B=own]'), files, { A: 'shell' });
+  expect(template?.environment.ALL).toBe('shell own b a myshop');
+});
+
+it('reads the escapes, spaces and names of an env file as Compose does', () => {
+  const files = { a: `${String.raw`A="\a\b\f\v\0101\\0101\08"`}\nB=\u00a0b\nGRÖSSE=1`, raw: 'C=  two = "x" ' };
+  expect(templateOf(web('env_file: [a, { path: raw, format: raw }]'), files)?.environment).toEqual({
+    ...{ A: '\x07\b\f\vA\\0101\\08', B: 'b', GRÖSSE: '1', C: '  two = "x" ' },
+  });
+  expect(problemsOf(web('env_file: a'), { a: String.raw`A="\0000"` })).toEqual([expect.stringContaining('U+0000')]);
+});

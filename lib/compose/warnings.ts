@@ -1,0 +1,49 @@
+import type { ScheduledService } from '../client/services/spec.ts';
+import { isJob } from '../model/definition.ts';
+import type { Field } from './field.ts';
+import type { Findings } from './findings.ts';
+
+/** Warnings of valid services that would behave in another way under Compose. */
+
+/** A sibling's name as a host: after `://` or `@`, before a port, or as the whole value of a variable. */
+const HOSTS = /(?<=:\/\/|@)[\w.-]+|(?<![\w./-])[\w.-]+(?=:\d)/g;
+
+export function warnOfSiblings(
+  { template }: ScheduledService,
+  field: Field,
+  isSibling: (name: string) => boolean,
+): void {
+  const values = Object.values(template.environment);
+  const hostsIn = (texts: readonly string[]) => texts.flatMap((text) => text.match(HOSTS) ?? []);
+  const hosts = { environment: [...values, ...hostsIn(values)], command: hostsIn(template.command ?? []) };
+  for (const [key, named] of Object.entries(hosts)) {
+    for (const sibling of named.filter(isSibling)) {
+      field
+        .at(key)
+        .warn(`seems to name the service ${sibling}, which is found only if a task of it runs on the same node`);
+    }
+  }
+}
+
+/** The names of the services whose end one of `services` waits for. */
+export function awaitedBy(services: readonly Field[]): Set<string> {
+  const dependencies = services.map((service) => service.at('depends_on')).filter(({ isMap }) => isMap);
+  const awaited = dependencies
+    .flatMap((field) => field.entries())
+    .filter(([, field]) => field.at('condition').value === 'service_completed_successfully');
+  return new Set(awaited.map(([name]) => name));
+}
+
+/** Compose runs a service without `restart` once. Berth restarts it, as Swarm does. */
+export function warnOfRestarts(service: ScheduledService, field: Field, isAwaited: boolean, findings: Findings): void {
+  const deploy = field.at('deploy');
+  const isChosen = deploy.at('restart_policy').isThere
+    ? deploy.at('restart_policy').at('condition').unlessEmpty().isThere
+    : field.at('restart').unlessEmpty().isThere;
+  if (isChosen || isJob(service.mode) || (deploy.isThere && !isAwaited)) return;
+  const why = isAwaited ? 'another service waits for its end, but it has no `restart`' : 'has no `restart`';
+  field.note(
+    findings,
+    `${why}, so Berth starts it again whenever it ends, whereas Compose would not: write \`restart: always\`, or to run it once, \`mode: replicated-job\` under \`deploy\``,
+  );
+}

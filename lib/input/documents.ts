@@ -48,7 +48,8 @@ export function* documentsIn(bytes: Buffer, name: string, kind: FileKind): Gener
       throw new BadInputError(`${where} is ${size} bytes as JSON; ${kind.what} has at most ${kind.each}: split it`);
     }
     const first = line;
-    yield { where, line, value, lineOf: (path) => first + lineEndsIn(text, one.start, offsetOf(one, path)) };
+    const offsetOf = offsetsIn(one);
+    yield { where, line, value, lineOf: (path) => first + lineEndsIn(text, one.start, offsetOf(path)) };
   }
 }
 
@@ -91,14 +92,22 @@ function mayBeYaml({ name, text, kind }: Source): boolean {
   return kind.dialect !== 'berth' || /\.ya?ml$/i.test(name) || /^[\s[]*\{\s*\w+: /.test(text) || /^---/m.test(text);
 }
 
-function offsetOf(found: Found, wanted: string): number {
-  let [offset, best] = [found.start, ''];
-  found.walk((parts, at) => {
-    const path = pathText(parts);
-    if (path.length <= best.length || !wanted.startsWith(path) || /^[^.[]/.test(wanted.slice(path.length))) return;
-    [offset, best] = [at, path];
-  });
-  return offset;
+/** Finds the offset of a path. The document is walked only once, however many problems it has. */
+function offsetsIn(found: Found): (path: string) => number {
+  const offsets = new Map<string, number>();
+  return (wanted) => {
+    if (offsets.size === 0) {
+      found.walk((parts, at) => {
+        const path = pathText(parts);
+        if (!offsets.has(path)) offsets.set(path, at);
+      });
+    }
+    for (let end = wanted.length; end > 0; end--) {
+      const offset = /^[.[]?$/.test(wanted.charAt(end)) ? offsets.get(wanted.slice(0, end)) : undefined;
+      if (offset !== undefined) return offset;
+    }
+    return found.start;
+  };
 }
 
 function lineEndsIn(text: string, from: number, to: number): number {

@@ -33,7 +33,7 @@ export const scheduledServiceSchema = fieldsSchema.check(
 /** Most services of one `apply`. */
 export const MAX_SERVICES = 500;
 
-const scheduledServicesSchema = listOf(scheduledServiceSchema, MAX_SERVICES).check(
+export const scheduledServicesSchema = listOf(scheduledServiceSchema, MAX_SERVICES).check(
   z.superRefine((services, context) => {
     services.forEach(({ serviceId }, at) => {
       if (services.findIndex((other) => other.serviceId === serviceId) === at) return;

@@ -43,6 +43,11 @@ export const SLOT_HISTORIES = many(1_000, 10_000);
 
 export const SLOT_HISTORIES_MS = 600_000 + SLOT_HISTORIES * 1_000;
 
+/** Histories of what the users of the scheduler see, which take some fifty milliseconds each. */
+export const USER_HISTORIES = many(200, 5_000);
+
+export const USER_HISTORIES_MS = 600_000 + USER_HISTORIES * 1_000;
+
 /** Histories of ticks of the scaler. */
 export const TICK_HISTORIES = many(700, 5_000);
 

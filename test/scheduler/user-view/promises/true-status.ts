@@ -1,0 +1,59 @@
+import {
+  accepts,
+  type Container,
+  type Facts,
+  hasFailed,
+  isExpected,
+  type Service,
+  seemsToServe,
+  slotsOf,
+  type Watcher,
+} from '../facts.ts';
+
+/** Promise 4: the status is true. */
+export class TrueStatus implements Watcher {
+  readonly #facts: Facts;
+
+  constructor(facts: Facts) {
+    this.#facts = facts;
+  }
+
+  *settled(): Iterable<string> {
+    for (const service of this.#facts.services.values()) {
+      if (service.isRemoved) continue;
+      const { name, mode, replicas } = service.sketch;
+      const { running, condition } = this.#facts.shownStatus(service);
+      const isJob = mode === 'replicated-job';
+      const hasFinished = ({ end, release }: Container) => end === 'finished' && release === service.release;
+      const real = slotsOf(service.containers.filter(isJob ? hasFinished : seemsToServe)).size;
+      if (running > real) yield `${name} shows ${running} ${isJob ? 'complete' : 'running'}, and has ${real}`;
+      if (condition !== 'running' && condition !== 'complete') continue;
+      if (mode !== 'global' && real < replicas) yield `${name} is shown as ${condition} with ${real} of ${replicas}`;
+      if (mode !== 'global' && running < replicas) yield `${name} is shown as ${condition}, and counts only ${running}`;
+      const flaw = isJob ? undefined : this.#flawOf(service);
+      if (flaw) yield `${name} is shown as ${condition}, though ${flaw}`;
+    }
+  }
+
+  #flawOf(service: Service): string | undefined {
+    const expected = service.containers.filter(isExpected);
+    const unknown = expected.find(({ machine }) => machine.known === 'silent');
+    if (unknown) return `${unknown.slot} is on the silent ${unknown.machine.name}`;
+    const outdated = expected.find(({ release }) => release !== service.release);
+    if (outdated) return `${outdated.slot} has the earlier release r${outdated.release.number}`;
+    const looping = expected.find(isInCrashLoop);
+    if (looping) return `${looping.slot} is in a crash loop`;
+    if (service.sketch.mode !== 'global') return undefined;
+    const lacking = [...this.#facts.machines.values()].find(
+      (machine) => accepts(machine, service) && !expected.some((one) => one.machine === machine && seemsToServe(one)),
+    );
+    return lacking && `${lacking.name} has no running task`;
+  }
+}
+
+/** True if its release has made the two tasks before it fail, and so will make it fail too. */
+function isInCrashLoop({ previous, release, service }: Container): boolean {
+  return [previous, previous?.previous].every(
+    (one) => one?.release === release && hasFailed(one) && !one.isDoomed && (one.endedAt ?? 0) > service.changedAt,
+  );
+}

@@ -1,0 +1,24 @@
+import { expect, it } from 'vitest';
+import { RUN_SEED, USER_HISTORIES, USER_HISTORIES_MS } from '../../support/tries.ts';
+import { type PromiseName, play } from './history.ts';
+import { reportOf } from './report.ts';
+import { drawStory } from './story.ts';
+
+// To play one history again: SEED=… HISTORIES=1 npx vitest run test/scheduler/user-view
+it('random histories keep the five promises, and recover when the faults end', {
+  timeout: USER_HISTORIES_MS,
+}, async () => {
+  const seeds = new Map<PromiseName, number[]>();
+  for (let seed = RUN_SEED; seed < RUN_SEED + USER_HISTORIES; seed++) {
+    const { breaches } = await play(drawStory(seed)).catch((cause: unknown) => {
+      throw new Error(`the history with seed ${seed} has thrown an error`, { cause });
+    });
+    for (const promise of breaches.keys()) seeds.set(promise, [...(seeds.get(promise) ?? []), seed]);
+  }
+  const reports: string[] = [];
+  for (const [promise, broken] of seeds) {
+    const head = `"${promise}" is broken in ${broken.length} of ${USER_HISTORIES} histories, such as ${broken.slice(0, 8).join(', ')}`;
+    reports.push(`${head}\n${await reportOf(broken[0] as number, promise)}`);
+  }
+  expect([...seeds.keys()], reports.join('\n\n')).toEqual([]);
+});

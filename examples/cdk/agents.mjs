@@ -47,6 +47,13 @@ const group = new autoscaling.AutoScalingGroup(stack, 'Agents', {
   launchTemplate: new ec2.LaunchTemplate(stack, 'Machine', {
     instanceType: new ec2.InstanceType('t3.small'),
     machineImage: ec2.MachineImage.latestAmazonLinux2023(),
+    // The default of 8 GiB is too small for the system, two releases of each image, and the logs.
+    blockDevices: [
+      {
+        deviceName: '/dev/xvda',
+        volume: ec2.BlockDeviceVolume.ebs(30, { volumeType: ec2.EbsDeviceVolumeType.GP3, encrypted: true }),
+      },
+    ],
     securityGroup: new ec2.SecurityGroup(stack, 'Machines', { vpc }),
     role,
     userData,

@@ -226,7 +226,12 @@ it('the example with a group of agents is synthesized, with a hook and a functio
   cpSync(join(folder, 'berth-0.1.0.tgz'), join(withCdk, 'berth-0.1.0.tgz'));
   await runIn(withCdk, ['node', 'agents.mjs'], { CDK_OUTDIR: 'agents' });
   const template = readFileSync(join(withCdk, 'agents/Services.template.json'), 'utf8');
-  for (const part of ['autoscaling:EC2_INSTANCE_TERMINATING', 'BERTH_TABLE_SCHEDULER=', 'prod#templates']) {
+  for (const part of [
+    'autoscaling:EC2_INSTANCE_TERMINATING',
+    'BERTH_TABLE_SCHEDULER=',
+    'prod#templates',
+    '"VolumeSize": 30',
+  ]) {
     expect(template).toContain(part);
   }
 });

@@ -113,6 +113,13 @@ it('prunes its own stack only, and defines a removed service again', async () =>
   expect((await defined(pool, 'b'))?.removed).toBeUndefined();
 });
 
+it('warns of a volume that another service can spread over several nodes', async () => {
+  const template = { image: 'api:1', mounts: [{ type: 'volume' as const, source: 'data', target: '/data' }] };
+  const services = [api({ template, replicas: 2 }), api({ template, serviceId: 'backup' })];
+  const { warnings } = await bed.berth.apply('shared', services, { create: true, dryRun: true });
+  expect(warnings).toEqual([expect.stringContaining('service backup mounts volume data, which service api')]);
+});
+
 it('creates a pool that notices dead nodes, and warns of one that does not', async () => {
   await expect(bed.berth.apply('made', [api()])).rejects.toThrow(PoolNotFoundError);
   expect(await bed.berth.apply('made', [api()], { create: true })).toMatchObject({ createdPool: true });

@@ -18,6 +18,7 @@ import {
   writeTemplate,
 } from '../stored/definitions.ts';
 import { PoolNotFoundError, readPool } from '../stored/pools.ts';
+import { volumeWarnings } from '../volumes/warnings.ts';
 import type { WorkerCalls } from '../worker/calls.ts';
 import { differences } from './difference.ts';
 import { checkedServices, type ScheduledServiceInput } from './spec.ts';
@@ -41,7 +42,7 @@ export interface Applied {
   readonly pool: string;
   readonly createdPool: boolean;
   readonly changes: readonly ServiceChange[];
-  /** Sentences about settings of the pool that work against its services, and about services that `prune` would remove. */
+  /** Sentences about settings of the pool that work against its services, services that `prune` would remove, and volumes. */
   readonly warnings: readonly string[];
 }
 
@@ -89,7 +90,16 @@ export async function apply(
       !removed && stack && stacks.has(stack) && !services.some((one) => one.serviceId === serviceId),
   );
   const pruned = options.prune ? left : [];
-  const warnings = [...(pool ? await poolWarnings(client, pool) : []), ...(options.prune ? [] : leftWarnings(left))];
+  const warnings = [
+    ...(pool ? await poolWarnings(client, pool) : []),
+    ...(options.prune ? [] : leftWarnings(left)),
+    ...(await volumeWarnings(
+      connection,
+      name,
+      services,
+      pruned.map(({ serviceId }) => serviceId),
+    )),
+  ];
   const changes = new Map(steps.map((step) => [step, step.change]));
   if (!options.dryRun) {
     if (!pool) await registerPool(connection, { pool: name, settings: NEW_POOL });

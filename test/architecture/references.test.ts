@@ -14,6 +14,10 @@ const gaps = readJson<KnownGaps>('test/architecture/known-gaps.json');
 /** Names of files that are not in the repository: users write them, tools make them, or SwarmKit has them. */
 const ELSEWHERE = new Set([
   'try.mjs',
+  'compose.yml',
+  'compose.override.yaml',
+  'docker-compose.yml',
+  'docker-compose.yaml',
   'cdk.context.json',
   'index.mjs',
   'api/types.proto',

@@ -20,7 +20,7 @@ export function inDirectory<T>(files: Files, use: (directory: string) => T): T {
   }
 }
 
-/** Reads `c.yaml`. Further texts are merged into it as `1.yaml`, `2.yaml` and so on. */
+/** Reads the first text as a Compose file, and merges the further ones into it. */
 export function read(texts: string | string[], files: Files = {}, env: Record<string, string> = {}): ComposeFile {
   const [first = '', ...later] = [texts].flat();
   const overrides = later.map((text, at) => ({ name: `${at + 1}.yaml`, bytes: Buffer.from(text) }));

@@ -1,5 +1,6 @@
 import type { Connection } from '../../lib/client/connection.ts';
 import { NodeNotFoundError, PlanTimeoutError, PoolNotFoundError, type PoolSnapshot } from '../../lib/client/index.ts';
+import { systemTime } from '../../lib/client/system-time.ts';
 import { workerCalls } from '../../lib/client/worker/calls.ts';
 import type { PoolName } from '../../lib/ids.ts';
 import { slotKeyOfName, type Task } from '../../lib/model/task.ts';
@@ -7,10 +8,12 @@ import type { Template } from '../../lib/model/template.ts';
 import type { SchedulerStore } from '../../lib/scheduler/ports.ts';
 import { chunksOf } from '../../lib/store/chunks.ts';
 import { sendEvaluation, sendTimer } from '../../lib/store/evaluation-queue.ts';
+import { readUnheard } from '../../lib/store/hearing-item.ts';
 import { unlessDamaged } from '../../lib/store/node-reads.ts';
 import { queried } from '../../lib/store/pages.ts';
 import { taskFromItem } from '../../lib/store/records.ts';
 import { schedulerItems } from '../../lib/store/scheduler-table.ts';
+import { readVolumes, writeVolume } from '../../lib/store/volume-copies.ts';
 
 /** Queries of slots that are under way at the same time. */
 const SLOTS_AT_ONCE = 25;
@@ -33,8 +36,12 @@ export function schedulerStores(connection: Connection): (signal?: AbortSignal) 
       const tasks = items.flatMap((item) => unlessDamaged(taskFromItem, item) ?? []);
       return [name, tasks.length < items.length ? 'damaged' : tasks];
     };
+    const db = { dynamo, table: connection.schedulerTable(), signal };
     return {
-      ...schedulerItems({ dynamo, table: connection.schedulerTable(), signal, templates }),
+      ...schedulerItems({ ...db, templates }),
+      readVolumes: (pool, names) => readVolumes(db, pool, names),
+      writeVolume: (pool, volume) => writeVolume(db, pool, volume),
+      readUnheard: (pool) => readUnheard({ dynamo, tables, signal }, pool, systemTime(connection)),
       async readSlots(pool, names) {
         const slots = new Map<string, Task[] | 'damaged'>();
         for (const some of chunksOf(names, SLOTS_AT_ONCE)) {

@@ -21,13 +21,16 @@ export interface ServiceStatus {
   readonly desired: number;
   readonly running: number;
   readonly updated: number;
+  /** Slots whose task is on a silent node, or has a silent runtime. They do not count as running. Undefined if none is. */
+  readonly unknown?: number;
   readonly slots: readonly SlotStatus[];
 }
 
 /**
  * `pending`: the scheduler has not seen this version of the definition yet. `starting`, `updating`, `rolling-back` and
- * `removing` end by themselves. `blocked`: a slot has no node. `failing`: a slot waits for a restart, or has used up its
- * attempts. `running`, `complete`, `paused` and `rolled-back` last.
+ * `removing` end by themselves. `blocked`: a slot has no node. `failing`: a slot waits for a restart, keeps crashing, or has
+ * used up its attempts. `unknown`: the node of a slot, or its container runtime, is silent.
+ * `running`, `complete`, `paused` and `rolled-back` last.
  */
 export type ServiceCondition =
   | 'pending'
@@ -39,6 +42,7 @@ export type ServiceCondition =
   | 'complete'
   | 'blocked'
   | 'failing'
+  | 'unknown'
   | 'paused'
   | 'rolled-back';
 
@@ -55,4 +59,6 @@ export interface SlotStatus {
   };
   /** Why it does not run the service's template, as a sentence. Undefined if it does. */
   readonly reason?: string;
+  /** True if the state of `task` is only the last one that was reported, because its node or runtime is silent. */
+  readonly unknown?: boolean;
 }

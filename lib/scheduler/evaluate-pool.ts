@@ -1,15 +1,17 @@
 import type { NodeId, PoolName, ServiceId, TaskId } from '../ids.ts';
 import { type Definition, SCHEDULER_EVAL_SUFFIX } from '../model/definition.ts';
 import { slotNameOf } from '../model/task.ts';
+import type { Template } from '../model/template.ts';
 import { demandOf, isGlobal } from './placement/demand.ts';
+import type { Hold } from './placement/holds.ts';
 import { Placer } from './placement/placer.ts';
 import { prospectsOf } from './placement/preemption.ts';
 import { type Nodes, nodesAt } from './placement/room.ts';
 import type { Evaluation, SchedulerContext, SchedulerNode } from './ports.ts';
-import { readRivals, readTemplates } from './reads.ts';
-import { lacksOf } from './state/needs.ts';
+import { readHolds, readRivals, readTemplates } from './reads.ts';
+import { type Lack, lacksOf } from './state/needs.ts';
 import type { Blocked } from './state/record.ts';
-import { byKey, isNumbered, keyOfNode } from './state/slot-keys.ts';
+import { byKey, isNumbered } from './state/slot-keys.ts';
 import { LONGEST_TIMER_SECONDS } from './turns.ts';
 
 /** Blocked slots of one service that are woken at once. When they are placed, the pool is evaluated again. */
@@ -31,6 +33,7 @@ interface PoolView {
   readonly nodesByKey: ReadonlyMap<number, SchedulerNode>;
   readonly changed: readonly NodeId[];
   readonly mayPreempt: boolean;
+  readonly holds: readonly Hold[];
 }
 
 /** Finds the services that a change of nodes concerns, and has them evaluated. It writes nothing, and sends no plan. */
@@ -61,13 +64,14 @@ export async function evaluatePool(evaluation: Evaluation, context: SchedulerCon
 
   const mayPreempt = snapshot.settings.stopRelease === 'plan';
   const nodesByKey = byKey(blocked.length > 0 ? snapshot.nodes : []);
-  const view = { context, definitions, nodes, nodesByKey, changed, mayPreempt };
+  const holds = blocked.length > 0 ? await readHolds(store, pool, definitions, await store.readNotices(pool)) : [];
+  const view = { context, definitions, nodes, nodesByKey, changed, mayPreempt, holds };
   const queue = blocked
     .flatMap((item) =>
       definitions.filter((d) => d.serviceId === item.serviceId && !d.removed).map((d) => ({ item, d })),
     )
     .sort((a, b) => b.d.priority - a.d.priority || a.item.since - b.item.since);
-  for (const { item, d } of queue) await wake(view, d, item, calls.get(d.serviceId) as Call);
+  for (const { item, d } of queue) await wakeBlockedSlots(view, d, item, calls.get(d.serviceId) as Call);
 
   const messages = [...calls].flatMap(([serviceId, call]) => messagesOf(pool, serviceId, call));
   await Promise.all(messages.map((message) => store.send(message)));
@@ -75,41 +79,76 @@ export async function evaluatePool(evaluation: Evaluation, context: SchedulerCon
 }
 
 /** Names only as many blocked slots as fit, because the races of all would make healthy nodes ineligible. */
-async function wake(view: PoolView, definition: Definition, { needs }: Blocked, call: Call): Promise<void> {
-  const { context, nodes, nodesByKey, changed } = view;
-  const { pool, serviceId } = definition;
+async function wakeBlockedSlots(view: PoolView, definition: Definition, { needs }: Blocked, call: Call): Promise<void> {
+  const { context, nodes, changed } = view;
   const hashes = needs.map(({ template }) => template);
-  const templates = await readTemplates(context.store, pool, hashes);
+  const templates = await readTemplates(context.store, definition.pool, hashes);
   const rivals = view.mayPreempt ? await readRivals(context.store, definition, view.definitions) : [];
-  const changedKeys = new Set(changed.map(keyOfNode));
   const changedNodes = changed.flatMap((nodeId) => nodes.get(nodeId) ?? []);
-  const placer = new Placer(nodes, definition, context.random);
-  let woken = 0;
+  const waker = new Waker(view, definition, call);
   for (const need of needs) {
     const template = templates.get(need.template);
     if (!template) continue;
-    const prospects = new Set(prospectsOf(changedNodes, definition, template, rivals));
-    let isFull = false;
-    for (const [slot, { pinned, moving, home = 0 }] of lacksOf([need])) {
-      const homeId = nodesByKey.get(home)?.nodeId;
-      const pin = pinned ? homeId : undefined;
-      const name = (nodeId: NodeId | undefined) => {
-        if (isNumbered(slot)) call.slots.add(`${serviceId}#${slot}`);
-        if (nodeId) call.nodes.add(nodeId);
-      };
-      const isTried: boolean = woken < MOST_WOKEN && (pinned ? pin !== undefined : !isFull);
-      const nodeId: NodeId | undefined = isTried ? placer.choose({ template, pin }) : undefined;
-      if (nodeId) {
-        placer.take(demandOf(definition, template, { taskId: `woken-${woken++}` as TaskId, slot, nodeId }), {});
-        name(nodeId);
+    const left = waker.wakeThoseThatFit(lacksOf([need]), template);
+    waker.wakeThoseThatMayFit(left, new Set(prospectsOf(changedNodes, definition, template, rivals)));
+  }
+}
+
+/** Chooses the blocked slots of one service that are to be looked at. */
+class Waker {
+  readonly #view: PoolView;
+  readonly #definition: Definition;
+  readonly #call: Call;
+  readonly #placer: Placer;
+  #woken = 0;
+
+  constructor(view: PoolView, definition: Definition, call: Call) {
+    this.#view = view;
+    this.#definition = definition;
+    this.#call = call;
+    this.#placer = new Placer(view.nodes, definition, view.context.random, view.holds);
+  }
+
+  /** Takes free room for each slot that finds some, and answers the others. All of `lacks` lack the same. */
+  wakeThoseThatFit(lacks: ReadonlyMap<number, Lack>, template: Template): Map<number, Lack> {
+    const left = new Map<number, Lack>();
+    for (const [slot, lack] of lacks) {
+      const pin = lack.pinned ? this.#homeOf(lack) : undefined;
+      // If one slot that can go anywhere finds no room, neither does the next.
+      const isTried = this.#woken < MOST_WOKEN && (lack.pinned ? pin !== undefined : left.size === 0);
+      const nodeId = isTried ? this.#placer.choose({ template, pin }) : undefined;
+      if (!nodeId) {
+        left.set(slot, lack);
         continue;
       }
-      isFull = true;
-      // Only the service can tell whether the room of its own task, or that of its victims, makes up the rest.
-      const prospect = [...prospects].find((id) => !pinned || id === pin);
-      if (prospect) prospects.delete(prospect);
-      if (prospect || (moving && changedKeys.has(home))) name(prospect ?? homeId);
+      const taskId = `woken-${this.#woken++}` as TaskId;
+      this.#placer.take(demandOf(this.#definition, template, { taskId, slot, nodeId }), {});
+      this.#name(slot, nodeId);
     }
+    return left;
+  }
+
+  /** Only the service can tell whether the room of its own task, or that of its victims, makes up the rest. */
+  wakeThoseThatMayFit(lacks: ReadonlyMap<number, Lack>, prospects: Set<NodeId>): void {
+    const changed = new Set(this.#view.changed);
+    for (const [slot, lack] of lacks) {
+      const home = this.#homeOf(lack);
+      const prospect = [...prospects].find((nodeId) => !lack.pinned || nodeId === home);
+      if (prospect) {
+        prospects.delete(prospect);
+        this.#name(slot, prospect);
+      } else if (lack.moving && home && changed.has(home)) this.#name(slot, home);
+    }
+  }
+
+  #homeOf({ home = 0 }: Lack): NodeId | undefined {
+    return this.#view.nodesByKey.get(home)?.nodeId;
+  }
+
+  /** The slot of a global service is named by its node. */
+  #name(slot: number, nodeId: NodeId): void {
+    if (isNumbered(slot)) this.#call.slots.add(`${this.#definition.serviceId}#${slot}`);
+    this.#call.nodes.add(nodeId);
   }
 }
 

@@ -1,27 +1,31 @@
-import { PermanentError } from '../errors.ts';
+import { groupBy } from '../group-by.ts';
 import type { NodeId, ServiceId } from '../ids.ts';
 import { type Definition, evalIdOf } from '../model/definition.ts';
 import type { PlanResult } from '../model/result.ts';
-import { isTerminal } from '../model/task-states.ts';
 import type { EpochMs } from '../time.ts';
-import { Ledger } from './ledger.ts';
 import { isGlobal } from './placement/demand.ts';
 import { nodesAt } from './placement/room.ts';
 import { type Batch, batchesOf } from './plans.ts';
-import type { Evaluation, SchedulerContext, SchedulerSnapshot } from './ports.ts';
-import { readDrained, readTemplates, readVictims } from './reads.ts';
+import type { Evaluation, SchedulerContext } from './ports.ts';
+import { RoundReader, type RoundReading } from './read-round.ts';
+import { readNeighbours, readVictims } from './reads.ts';
+import { forgetOldMoves, noteCalm } from './reconcile/budget.ts';
 import { type Decision, decide } from './reconcile/decide.ts';
-import { conclude, notice, sweep } from './reconcile/rollout.ts';
-import type { Facts, Slot } from './reconcile/round.ts';
-import { isWanted, slotTasksOf } from './reconcile/slot-view.ts';
-import { forget } from './state/progress.ts';
-import { byKey, isNumbered, keyOfName, keyOfNode } from './state/slot-keys.ts';
+import { adoptDefinition, finishRollout, queueAllSlots } from './reconcile/rollout.ts';
+import type { Facts, Neighbours, Slot } from './reconcile/round.ts';
+import { hasExited, isWanted } from './reconcile/slot-view.ts';
+import { forgetOldSuspects } from './reconcile/suspects.ts';
+import { RecordKeeper } from './record-keeper.ts';
+import { endPauses, forgetSlot, requeue, setUnsettled } from './state/progress.ts';
+import { keyOfName, keyOfNode } from './state/slot-keys.ts';
 import { LONGEST_TIMER_SECONDS, nextSlots, nextWake } from './turns.ts';
+import { startedTasksOf, withClaims, withStartedTasks, writeVolumes } from './volumes.ts';
 
 const RESULT_WAIT_MS = 10_000;
 /** Rounds whose plans are all rejected before an evaluation backs off. The first are taken for lost races. */
 const QUICK_TRIES = 3;
 const MOST_ROUNDS = 200;
+const NO_NEIGHBOURS: Neighbours = { holds: [], suspects: [], unheard: new Set() };
 
 export async function evaluateService(
   evaluation: Evaluation,
@@ -29,34 +33,30 @@ export async function evaluateService(
   context: SchedulerContext,
 ): Promise<void> {
   const { definition, record } = await context.store.readService({ pool: evaluation.pool, serviceId });
-  if (definition)
-    await new ServiceEvaluation(evaluation, context, definition, new Ledger(context, definition, record)).run();
+  if (!definition) return;
+  await new ServiceEvaluation(evaluation, context, definition, new RecordKeeper(context, definition, record)).run();
 }
 
 /** `more`: work is left that could go on at once. `stalled`: plans come to nothing. */
-type Outcome = 'rest' | 'more' | 'stalled' | 'no-pool';
+type EvaluationEnd = 'rest' | 'more' | 'stalled' | 'no-pool';
 
 class ServiceEvaluation {
   readonly #evaluation: Evaluation;
   readonly #context: SchedulerContext;
   readonly #definition: Definition;
-  readonly #ledger: Ledger;
+  readonly #record: RecordKeeper;
+  readonly #reader: RoundReader;
   /** Slots that go before the rest of `todo`. */
   readonly #named = new Set<number>();
-  /** Nodes that the next snapshot is to read again, and the index that it must have. */
-  readonly #doubted: Set<NodeId>;
-  #index = 0;
   readonly #rejecting = new Set<NodeId>();
-  #snapshot: SchedulerSnapshot | undefined;
-  #size: number;
+  #neighbours: Neighbours | undefined;
 
-  constructor(evaluation: Evaluation, context: SchedulerContext, definition: Definition, ledger: Ledger) {
+  constructor(evaluation: Evaluation, context: SchedulerContext, definition: Definition, record: RecordKeeper) {
     this.#evaluation = evaluation;
     this.#context = context;
     this.#definition = definition;
-    this.#ledger = ledger;
-    this.#doubted = new Set([...(evaluation.nodes ?? []), ...(evaluation.room ?? [])]);
-    this.#size = definition.replicas;
+    this.#record = record;
+    this.#reader = new RoundReader(context, definition, this.#changedNodes);
   }
 
   /** A timer proves its time due, whatever the clock says. */
@@ -64,68 +64,79 @@ class ServiceEvaluation {
     return Math.max(this.#context.clock(), this.#evaluation.due ?? 0);
   }
 
+  get #changedNodes(): NodeId[] {
+    return [...(this.#evaluation.nodes ?? []), ...(this.#evaluation.room ?? [])];
+  }
+
   async run(): Promise<void> {
     const { store } = this.#context;
     const { pool, serviceId, removed } = this.#definition;
-    const outcome = (await this.#takeIn()) ?? (await this.#barrier()) ?? (await this.#rounds());
-    if (removed && (outcome === 'rest' || outcome === 'no-pool')) {
+    const end = (await this.#queueSlots()) ?? (await this.#sendBarrier()) ?? (await this.#playRounds());
+    if (removed && (end === 'rest' || end === 'no-pool')) {
       // The room that its blocked slots were to get is free for others.
       await store.send({ pool });
       if (await store.deleteService(this.#definition)) return;
     }
-    if (outcome === 'no-pool') return;
-    const { progress } = this.#ledger;
-    if (outcome === 'stalled') progress.stalls++;
+    if (end === 'no-pool') return;
+    const { progress } = this.#record;
+    if (end === 'stalled') progress.stalls++;
     else [progress.stalls, progress.stalledBy] = [0, undefined];
-    conclude(progress, this.#definition, this.#size);
+    finishRollout(progress);
+    noteCalm(progress, this.#now);
     await this.#setTimer();
-    await this.#ledger.save();
-    await this.#ledger.tellPool();
-    if (outcome === 'more') await store.send({ pool, serviceId });
+    await this.#record.save();
+    await this.#record.tellPool();
+    if (end === 'more') await store.send({ pool, serviceId });
   }
 
   /** Enters what the message and a changed definition ask for in `todo`, which every later write stores. */
-  async #takeIn(): Promise<Outcome | undefined> {
-    const { progress } = this.#ledger;
+  async #queueSlots(): Promise<EvaluationEnd | undefined> {
+    const { progress } = this.#record;
     const { slots = [], all } = this.#evaluation;
     const { serviceId, mode, version } = this.#definition;
     const isNew = progress.seen?.version !== version;
-    if ((isNew || all) && (isGlobal(mode) || progress.seen?.global) && !(await this.#refresh())) return 'no-pool';
-    const nodes = this.#snapshot?.nodes ?? [];
-    if (isNew) notice(progress, this.#definition, nodes);
-    if (all) sweep(progress, this.#definition, nodes);
-    const ofNodes = isGlobal(mode) ? [...(this.#evaluation.nodes ?? []), ...(this.#evaluation.room ?? [])] : [];
-    const named = [...slots.flatMap((name) => keyOfName(serviceId, name) ?? []), ...ofNodes.map(keyOfNode)];
-    for (const slot of [...progress.unsettled, ...named]) {
-      this.#named.add(slot);
-      progress.todo.add(slot);
-    }
+    const needsNodes = (isNew || all) && (isGlobal(mode) || progress.seen?.global);
+    if (needsNodes && !(await this.#reader.refresh())) return 'no-pool';
+    const nodes = this.#reader.snapshot?.nodes ?? [];
+    forgetOldMoves(progress, this.#now);
+    forgetOldSuspects(progress, this.#now);
+    if (isNew) adoptDefinition(progress, this.#definition, nodes);
+    if (all) queueAllSlots(progress, this.#definition, nodes);
+    const ofNodes = isGlobal(mode) ? this.#changedNodes.map(keyOfNode) : [];
+    const named = slots.flatMap((name) => keyOfName(serviceId, name) ?? []);
+    for (const slot of [...progress.unsettled, ...named, ...ofNodes]) this.#named.add(slot);
+    requeue(progress, this.#named);
     return undefined;
   }
 
   /** Once an empty plan with a higher fence is applied, no earlier plan can take effect any more. */
-  async #barrier(): Promise<Outcome | undefined> {
-    const { progress } = this.#ledger;
+  async #sendBarrier(): Promise<EvaluationEnd | undefined> {
+    const { progress } = this.#record;
     if (progress.unsettled.size === 0) return undefined;
     const [result] = await this.#submit([{ slots: [], orders: {} }]);
     if (result?.status !== 'applied') return result?.problems[0]?.path === 'pool' ? 'no-pool' : 'stalled';
-    progress.unsettled.clear();
+    setUnsettled(progress, [...progress.unsettled], false);
     return undefined;
   }
 
-  async #rounds(): Promise<Outcome> {
+  async #playRounds(): Promise<EvaluationEnd> {
     const { clock, deadline } = this.#context;
+    const record = this.#record;
     let [fruitless, quiet] = [0, 0];
     for (let round = 0; ; round++) {
-      const keys = nextSlots(this.#ledger.progress, this.#definition, { named: this.#named, now: this.#now, quiet });
+      endPauses(record.progress, this.#now);
+      const keys = nextSlots(record.progress, this.#definition, { named: this.#named, now: this.#now, quiet });
       if (keys.length === 0) return 'rest';
       if (round >= MOST_ROUNDS || (round > 0 && clock() >= deadline)) return fruitless > 0 ? 'stalled' : 'more';
-      if (this.#ledger.hasNewNeeds) await this.#ledger.save();
-      const decision = await this.#decide(keys);
-      if (!decision) return 'no-pool';
+      if (record.hasNewNeeds) await record.save();
+      const reading = await this.#reader.read(keys, record.progress);
+      if (!reading) return 'no-pool';
+      for (const key of keys) if (!reading.slots.some((slot) => slot.key === key)) forgetSlot(record.progress, key);
+      const decision = await this.#decideWithVolumes(reading);
+      if (!decision) continue;
+      await this.#remindOfSlots(reading.slots, decision);
       for (const key of keys) this.#named.delete(key);
-      this.#ledger.progress = decision.progress;
-      this.#size = decision.size;
+      record.progress = decision.progress;
       const batches = batchesOf(decision.steps);
       quiet = batches.length === 0 ? quiet + 1 : 0;
       if (batches.length === 0) continue;
@@ -136,117 +147,115 @@ class ServiceEvaluation {
     }
   }
 
-  async #refresh(): Promise<SchedulerSnapshot | undefined> {
-    const nodes = [...this.#doubted];
-    this.#doubted.clear();
-    this.#snapshot = await this.#context.store.snapshot(this.#definition.pool, { atLeast: this.#index, nodes });
-    return this.#snapshot;
-  }
-
-  /** Reads the slots, and after them the nodes, so that no task is on a node that is too new for the snapshot. */
-  async #decide(keys: readonly number[]): Promise<Decision | undefined> {
+  /**
+   * Volumes are stored before any plan, which may have the tasks deleted that they are known from. Undefined if another
+   * service has changed one meanwhile, so that the round must be read again.
+   */
+  async #decideWithVolumes(reading: RoundReading): Promise<Decision | undefined> {
     const { store, random, newId } = this.#context;
+    const { slots, snapshot, templates, drained } = reading;
     const definition = this.#definition;
-    const { pool } = definition;
-    const { progress } = this.#ledger;
-    if (!keys.every(isNumbered) && !this.#snapshot && !(await this.#refresh())) return undefined;
-    const slots = await this.#readSlots(keys);
-    const tasks = slots.flatMap((slot) => slot.tasks);
-    for (const task of tasks) if (isWanted(task) && isTerminal(task.state)) this.#doubted.add(task.nodeId);
-    const { target } = progress.rollout;
-    const moving = [...progress.moves.values()];
-    const hashes = [target, progress.stable, ...[...tasks, ...moving].map(({ template }) => template)];
-    let [snapshot, templates] = await Promise.all([this.#refresh(), readTemplates(store, pool, hashes)]);
-    const known = new Set(snapshot?.nodes.map(({ nodeId }) => nodeId));
-    for (const task of tasks) if (!isTerminal(task.state) && !known.has(task.nodeId)) this.#doubted.add(task.nodeId);
-    if (snapshot && this.#doubted.size > 0) snapshot = await this.#refresh();
-    if (!snapshot) return undefined;
-    if (!definition.removed && !templates.has(target)) {
-      throw new PermanentError(
-        `template ${target} of service ${definition.serviceId} is missing: apply its file again`,
-      );
-    }
-
+    const { pool, serviceId } = definition;
     const now = this.#now;
-    const byId = nodesAt(snapshot.nodes, now as EpochMs);
-    const nodes = [...byId.values()];
-    const present = slots.filter(({ nodeId }) => nodeId === undefined || byId.has(nodeId));
-    for (const key of keys) if (!present.some((slot) => slot.key === key)) forget(progress, key);
-    const draining = present.flatMap(({ nodeId }) => (nodeId && byId.get(nodeId)?.drain ? [nodeId] : []));
-    const drained = await readDrained(store, pool, definition.mode === 'global' ? draining : []);
+    const volumes = withStartedTasks(reading.volumes, startedTasksOf(slots), templates);
     const { stopRelease } = snapshot.settings;
     const rejecting = [...this.#rejecting];
-    const facts: Facts = { definition, now, stopRelease, templates, drained, rejecting, random, newId };
-    const decision = decide(facts, progress, present, { nodes });
-    const lacks = stopRelease === 'plan' ? [...decision.steps.values()].flatMap(({ lack }) => lack ?? []) : [];
-    const victims = await readVictims(store, definition, lacks, { nodes, templates });
-    return victims.length > 0 ? decide(facts, progress, present, { nodes, victims }) : decision;
+    const facts = { definition, now, stopRelease, templates, volumes, drained, rejecting, random, newId };
+    const decision = await this.#decide(facts, reading);
+    const claimed = withClaims(volumes, decision.steps.values(), { serviceId, templates, now });
+    return (await writeVolumes(store, pool, reading.volumes, claimed)) ? decision : undefined;
   }
 
-  /** Leaves out damaged slots, and those of nodes that are gone. */
-  async #readSlots(keys: readonly number[]): Promise<Slot[]> {
-    const { pool, serviceId } = this.#definition;
-    const nodes = byKey(keys.every(isNumbered) ? [] : (this.#snapshot?.nodes ?? []));
-    const places = keys.flatMap((key): Omit<Slot, 'tasks'>[] => {
-      if (isNumbered(key)) return [{ key, name: `${serviceId}#${key}`, nodeId: undefined }];
-      const nodeId = nodes.get(key)?.nodeId;
-      return nodeId ? [{ key, name: `${serviceId}@${nodeId}`, nodeId }] : [];
-    });
-    const names = places.map(({ name }) => name);
-    const read = await this.#context.store.readSlots(pool, names);
-    return places.flatMap((place) => {
-      const tasks = read.get(place.name) ?? [];
-      if (tasks !== 'damaged') return [{ ...place, tasks: slotTasksOf(tasks) }];
-      this.#context.log('a slot with a damaged task is left alone', { pool, slot: place.name });
-      return [];
-    });
+  /** Most rounds choose no node, so the rest of the pool is read only when a first decision shows that it matters. */
+  async #decide(known: Omit<Facts, 'neighbours'>, { slots, snapshot }: RoundReading): Promise<Decision> {
+    const { store } = this.#context;
+    const { definition, templates, stopRelease, now } = known;
+    const nodes = [...nodesAt(snapshot.nodes, now as EpochMs).values()];
+    const facts = (): Facts => ({ ...known, neighbours: this.#neighbours ?? NO_NEIGHBOURS });
+    const { progress } = this.#record;
+    let decision = decide(facts(), progress, slots, { nodes });
+    if (!this.#neighbours && !isGlobal(definition.mode) && choosesNodes(decision, slots)) {
+      this.#neighbours = await readNeighbours(store, definition.pool);
+      const { holds, suspects, unheard } = this.#neighbours;
+      if (holds.length + suspects.length + unheard.size > 0) decision = decide(facts(), progress, slots, { nodes });
+    }
+    const lacks = stopRelease === 'plan' ? [...decision.steps.values()].flatMap(({ lack }) => lack ?? []) : [];
+    const victims = await readVictims(store, definition, lacks, { nodes, templates });
+    return victims.length > 0 ? decide(facts(), progress, slots, { nodes, victims }) : decision;
+  }
+
+  /** Sends a timer that names the slots which need another look. Like the service's own, it goes before the record. */
+  async #remindOfSlots(slots: readonly Slot[], { steps }: Decision): Promise<void> {
+    const now = this.#now;
+    const reminded = slots.filter(({ key }) => steps.get(key)?.lookAt !== undefined);
+    const bySeconds = groupBy(reminded, ({ key }) => Math.ceil(((steps.get(key)?.lookAt ?? now) - now) / 1000));
+    await Promise.all(
+      [...bySeconds].map(([seconds, some]) =>
+        this.#sendTimer(now + seconds * 1000, { slots: some.map(({ name }) => name) }),
+      ),
+    );
   }
 
   /** Stores that plans may be on their way, sends them, and enters the results that arrive. */
   async #submit(batches: readonly Batch[]): Promise<(PlanResult | undefined)[]> {
     const { store, newId, log } = this.#context;
     const { pool, serviceId, priority } = this.#definition;
-    const { progress } = this.#ledger;
-    for (const { slots } of batches) for (const slot of slots) progress.unsettled.add(slot);
-    const fence = this.#ledger.raiseFence();
-    await this.#ledger.save();
-    const snapshotIndex = this.#snapshot?.index ?? 0;
+    const { progress } = this.#record;
+    for (const { slots } of batches) setUnsettled(progress, slots, true);
+    const fence = this.#record.raiseFence();
+    await this.#record.save();
+    const snapshotIndex = this.#reader.snapshot?.index ?? 0;
     const common = { pool, evalId: evalIdOf(this.#definition), fence, priority, snapshotIndex, allAtOnce: true };
     const results = await Promise.all(
       batches.map(({ orders }) => store.submit({ planId: newId(), ...common, ...orders }, RESULT_WAIT_MS)),
     );
-    for (const [at, { slots }] of batches.entries()) {
-      const result = results[at];
-      if (result?.status !== 'applied') progress.stalledBy = refusalOf(result);
-      if (!result) continue;
-      this.#index = Math.max(this.#index, result.index);
-      for (const slot of slots) progress.unsettled.delete(slot);
-      if (result.status === 'applied') continue;
-      for (const slot of slots) progress.todo.add(slot);
-      for (const { nodeId } of result.rejectedNodes)
-        for (const set of [this.#doubted, this.#rejecting]) set.add(nodeId);
-    }
+    for (const [at, { slots }] of batches.entries()) this.#enterResult(slots, results[at]);
     const applied = results.filter((result) => result?.status === 'applied').length;
     const refusal = applied < results.length ? progress.stalledBy : undefined;
     log('plans sent', { pool, serviceId, fence, plans: results.length, applied, refusal });
     return results;
   }
 
+  #enterResult(slots: readonly number[], result: PlanResult | undefined): void {
+    const { progress } = this.#record;
+    if (result?.status !== 'applied') progress.stalledBy = rejectionOf(result);
+    if (!result) return;
+    this.#reader.noteResult(result);
+    setUnsettled(progress, slots, false);
+    if (result.status !== 'applied') requeue(progress, slots);
+    for (const { nodeId } of result.rejectedNodes) this.#rejecting.add(nodeId);
+  }
+
   /** The timer is sent before its time is stored. One too many does no harm, and none can be missing. */
   async #setTimer(): Promise<void> {
-    const { progress } = this.#ledger;
-    const { pool, serviceId } = this.#definition;
+    const { progress } = this.#record;
     const now = this.#now;
     if (progress.wakeAt !== undefined && progress.wakeAt <= now) progress.wakeAt = undefined;
     const wanted = nextWake(progress, now);
     if (wanted === undefined || wanted >= (progress.wakeAt ?? Number.POSITIVE_INFINITY)) return;
+    progress.wakeAt = await this.#sendTimer(wanted);
+  }
+
+  /** Answers the time for which the timer was set, which is as near to `wanted` as the queue allows. */
+  async #sendTimer(wanted: number, about: Pick<Evaluation, 'slots'> = {}): Promise<EpochMs> {
+    const { pool, serviceId } = this.#definition;
+    const now = this.#now;
     const due = Math.ceil(Math.min(Math.max(wanted, now + 1), now + LONGEST_TIMER_SECONDS * 1000)) as EpochMs;
-    await this.#context.store.send({ pool, serviceId, due }, Math.ceil((due - now) / 1000));
-    progress.wakeAt = due;
+    await this.#context.store.send({ pool, serviceId, ...about, due }, Math.ceil((due - now) / 1000));
+    return due;
   }
 }
 
-function refusalOf(result: PlanResult | undefined): string {
+/** True if a slot gets a new task, lacks room for one, or has a failed task whose node may be to blame. */
+function choosesNodes({ steps }: Decision, slots: readonly Slot[]): boolean {
+  return slots.some(({ key, tasks }) => {
+    const { placement, lack } = steps.get(key) ?? {};
+    const isNew = placement !== undefined && !tasks.some(({ taskId }) => taskId === placement.taskId);
+    return isNew || lack !== undefined || (tasks.filter(isWanted).length > 1 && tasks.some(hasExited));
+  });
+}
+
+function rejectionOf(result: PlanResult | undefined): string {
   if (!result) return 'a plan has no result yet';
   return (result.rejectedNodes[0] ?? result.problems[0])?.message ?? `a plan was ${result.status}`;
 }

@@ -7,10 +7,11 @@ import type { Pool } from '../model/pool.ts';
 import type { PlanResult } from '../model/result.ts';
 import type { ServiceRef, Task } from '../model/task.ts';
 import type { Template } from '../model/template.ts';
+import type { VolumeCopies } from '../model/volume-copies.ts';
 import type { Clock, EpochMs } from '../time.ts';
 import type { evaluationSchema } from './evaluation.ts';
 import type { SchedulerNode } from './state/node.ts';
-import type { Blocked, SchedulerRecord } from './state/record.ts';
+import type { Blocked, Notice, SchedulerRecord } from './state/record.ts';
 
 export type Evaluation = z.output<typeof evaluationSchema>;
 
@@ -31,17 +32,24 @@ export interface SchedulerStore {
   /** Damaged items are left out. */
   readDefinitions(pool: PoolName): Promise<Definition[]>;
   readBlocked(pool: PoolName): Promise<Blocked[]>;
+  readNotices(pool: PoolName): Promise<Notice[]>;
+  /** Nodes whose agents are overdue, but which stay `ready` because too much of the pool is silent. */
+  readUnheard(pool: PoolName): Promise<readonly NodeId[]>;
+  /** One for each name. Throws PermanentError if an item is damaged. */
+  readVolumes(pool: PoolName, names: readonly string[]): Promise<VolumeCopies[]>;
+  /** Stores the next version of a volume. Answers false if somebody else has written it since it was read. */
+  writeVolume(pool: PoolName, volume: VolumeCopies): Promise<boolean>;
   /**
    * Stores `record` if the stored one has the version `before`; undefined means none. Answers false otherwise. `blocked`
-   * is written in the same transaction: null deletes it, and undefined leaves it.
+   * and `notice` are written in the same transaction: null deletes one, and undefined leaves it.
    */
   writeRecord(
     ref: ServiceRef,
     record: SchedulerRecord,
     before: number | undefined,
-    blocked?: Blocked | null,
+    beside?: { readonly blocked?: Blocked | null | undefined; readonly notice?: Notice | null | undefined },
   ): Promise<boolean>;
-  /** Deletes the definition, if it still has this version, with its record and what is blocked. */
+  /** Deletes the definition, if it still has this version, with its record, its notice and what is blocked. */
   deleteService(definition: Definition): Promise<boolean>;
   /** One request for each name (`slotNameOf`). A slot that has a damaged task is answered as `damaged`. */
   readSlots(pool: PoolName, names: readonly string[]): Promise<Map<string, readonly Task[] | 'damaged'>>;

@@ -2,10 +2,13 @@ import type { NodeId, PoolName } from '../ids.ts';
 import { type Definition, evalIdOf } from '../model/definition.ts';
 import { isLive } from '../model/task.ts';
 import { scheduledPayload, type Template } from '../model/template.ts';
-import { isPinning } from './placement/demand.ts';
-import { isOutranked, PRIORITY_GAP, prospectsOf, type Rival, type Victim } from './placement/preemption.ts';
+import { isOutranked, isPinning, PRIORITY_GAP } from './placement/demand.ts';
+import { type Hold, holdsOf, isHolder } from './placement/holds.ts';
+import { prospectsOf, type Rival, type Victim } from './placement/preemption.ts';
 import type { SchedulerNode, SchedulerStore } from './ports.ts';
+import type { Neighbours } from './reconcile/round.ts';
 import type { Lack } from './state/needs.ts';
+import type { Notice } from './state/record.ts';
 import { keyOfNode } from './state/slot-keys.ts';
 
 /** The most nodes whose tasks a round reads to find victims. */
@@ -30,6 +33,28 @@ export async function readDrained(
 ): Promise<Set<NodeId>> {
   const tasks = await Promise.all(draining.map((nodeId) => store.readTasksOfNode(pool, nodeId)));
   return new Set(draining.filter((_, at) => tasks[at]?.every((task) => task.released || task.toleratesDrain)));
+}
+
+/** The room that global and pinned slots need on their nodes. */
+export async function readHolds(
+  store: SchedulerStore,
+  pool: PoolName,
+  definitions: readonly Definition[],
+  notices: readonly Notice[],
+): Promise<Hold[]> {
+  const holders = definitions.filter((definition) => isHolder(definition, notices));
+  const hashes = holders.map(({ template }) => template);
+  return holdsOf(holders, await readTemplates(store, pool, hashes), notices);
+}
+
+export async function readNeighbours(store: SchedulerStore, pool: PoolName): Promise<Neighbours> {
+  const [definitions, notices, unheard] = await Promise.all([
+    store.readDefinitions(pool),
+    store.readNotices(pool),
+    store.readUnheard(pool),
+  ]);
+  const holds = await readHolds(store, pool, definitions, notices);
+  return { holds, suspects: notices.flatMap(({ suspects }) => suspects), unheard: new Set(unheard) };
 }
 
 /** The services that `definition` may preempt. */

@@ -1,2 +1,10 @@
 /** What the store and the client need of the scheduler's stored state. */
-export { type Blocked, blockedSchema, recordSchema, type SchedulerRecord } from './state/record.ts';
+export { rollbackTargetsOf } from './reconcile/good-release.ts';
+export {
+  type Blocked,
+  blockedSchema,
+  type Notice,
+  noticeSchema,
+  recordSchema,
+  type SchedulerRecord,
+} from './state/record.ts';

@@ -1,10 +1,12 @@
 import type { NodeId } from '../ids.ts';
 import { type Definition, isJob } from '../model/definition.ts';
 import { isLive } from '../model/task.ts';
-import { brokenConstraint, closureOf } from './placement/constraints.ts';
+import { isTerminal } from '../model/task-states.ts';
+import { closureOf } from './placement/constraints.ts';
 import type { Nodes } from './placement/room.ts';
 import type { SchedulerNode } from './ports.ts';
-import { restartAfter } from './reconcile/restart.ts';
+import { hasCrashed, hasFinished, isOnProbation, restartAfter } from './reconcile/restart.ts';
+import { brokenRule } from './reconcile/situation.ts';
 import { completesRun, endOf, hasExited, isOfRun, isWanted, mayRun, type SlotTask } from './reconcile/slot-view.ts';
 import type { Lack } from './state/needs.ts';
 import type { Progress } from './state/progress.ts';
@@ -14,11 +16,18 @@ export interface ServiceView {
   readonly progress: Progress;
   readonly nodes: Nodes;
   readonly nodesByKey: ReadonlyMap<number, SchedulerNode>;
+  readonly unheard: ReadonlySet<string>;
+  readonly now: number;
+}
+
+/** True if nothing is known of the tasks on a node at present. */
+export function isSilent({ nodes, unheard }: ServiceView, nodeId: NodeId): boolean {
+  return nodes.get(nodeId)?.status === 'disconnected' || unheard.has(nodeId);
 }
 
 /** How a slot stands. `ended`: it has exited with 0, and is not to be restarted. */
 export interface Standing {
-  readonly kind: 'running' | 'complete' | 'ended' | 'starting' | 'moving' | 'blocked' | 'failing';
+  readonly kind: 'running' | 'complete' | 'ended' | 'starting' | 'moving' | 'blocked' | 'failing' | 'unknown';
   readonly reason?: string;
 }
 
@@ -33,6 +42,13 @@ export function standingOf(view: ServiceView, key: number, tasks: readonly SlotT
   const head = tasks.findLast(isWanted);
   const own = view.nodesByKey.get(key);
   const closure = own && closureOf(definition, own);
+  if (head && mayRun(head, nodes) && isSilent(view, head.nodeId)) return unknownOn(view, head);
+  if (closure && !(head && (mayRun(head, nodes) || isOver(head, definition)))) {
+    return {
+      kind: 'blocked',
+      reason: `It gets no task, because ${closure}.${head && hasExited(head) ? ` Its last one ${endOf(head)}.` : ''}`,
+    };
+  }
   if (closure && head && (job ? !isOfRun(head, definition) : head.template !== progress.rollout.target)) {
     return { kind: 'blocked', reason: `It keeps its earlier task, because ${closure}.` };
   }
@@ -42,12 +58,42 @@ export function standingOf(view: ServiceView, key: number, tasks: readonly SlotT
   }
   if (head.template !== definition.template) return outdated(progress, key, head);
   if (hasExited(head)) return afterExit(head, definition);
+  if (hasCrashed(head, definition))
+    return { kind: 'failing', reason: `Its task ${endOf(head)}. It is to be replaced.` };
   if (!mayRun(head, nodes)) return starting(`Its task was lost with node ${head.nodeId}, and is to be replaced.`);
-  if (head.state !== 'running') return beforeRunning(head, tasks);
+  if (head.state !== 'running') return beforeRunning(head, tasks, definition);
+  if (isInCrashLoop(head, view.now)) return afterCrashes(head, tasks);
   const node = nodes.get(head.nodeId);
-  const broken = node && !job && brokenConstraint(definition, node);
+  const broken = node && !job && brokenRule(definition, node, tasks);
   if (broken) return { kind: 'moving', reason: `It is to leave ${head.nodeId}, where ${broken}.` };
   return tasks.filter(isLive).length > 1 ? { kind: 'moving' } : { kind: 'running' };
+}
+
+function isOver(task: SlotTask, definition: Definition): boolean {
+  return hasExited(task) && typeof restartAfter(task, definition, task.appliedAt) === 'string';
+}
+
+function unknownOn({ nodes }: ServiceView, { nodeId, state }: SlotTask): Standing {
+  const silence = nodes.get(nodeId)?.hasSilentRuntime
+    ? `The container runtime of ${nodeId} does not answer`
+    : `Node ${nodeId} is silent`;
+  return { kind: 'unknown', reason: `${silence}, so the state of its task is unknown. It was ${state}.` };
+}
+
+function crashesBefore({ failures, interruptions = 0 }: SlotTask): number {
+  return failures + interruptions;
+}
+
+/** One crash may be an accident. After two in a row, running for a moment is no recovery. */
+function isInCrashLoop(task: SlotTask, now: number): boolean {
+  return crashesBefore(task) > 1 && isOnProbation(task, now);
+}
+
+function afterCrashes(task: SlotTask, tasks: readonly SlotTask[]): Standing {
+  const crashed = tasks.findLast((other) => other !== task && isTerminal(other.state));
+  const last = crashed ? ` The last one ${endOf(crashed)}.` : '';
+  const proof = `It counts as healthy once it has run for ${task.probationSeconds} seconds.`;
+  return { kind: 'failing', reason: `It runs again after ${crashesBefore(task)} failed tasks.${last} ${proof}` };
 }
 
 function starting(reason: string): Standing {
@@ -79,15 +125,18 @@ function afterExit(task: SlotTask, definition: Definition): Standing {
   const { maxAttempts, condition } = definition.restart;
   const end = `Its task ${endOf(task)}.`;
   if (restart === 'exhausted') return { kind: 'failing', reason: `${end} Its ${maxAttempts} restarts are used up.` };
-  if (restart !== 'not-wanted') return { kind: 'failing', reason: `${end} It is to be restarted.` };
+  if (restart !== 'not-wanted')
+    return { kind: hasFinished(task, definition) ? 'starting' : 'failing', reason: `${end} It is to be restarted.` };
   const reason = `${end} The restart condition is ${condition}.`;
   return { kind: task.state === 'complete' ? 'ended' : 'failing', reason };
 }
 
-function beforeRunning(task: SlotTask, tasks: readonly SlotTask[]): Standing {
+function beforeRunning(task: SlotTask, tasks: readonly SlotTask[], definition: Definition): Standing {
   if (task.desiredState === 'ready') return starting('Its task waits for the one before it to end.');
-  if (task.failures === 0) return starting(`Its task is ${task.state} on ${task.nodeId}.`);
-  const exited = tasks.findLast(hasExited);
-  const restart = `Restart ${task.failures} follows on ${task.nodeId} after ${task.delaySeconds} seconds.`;
-  return { kind: 'failing', reason: exited ? `Its task ${endOf(exited)}. ${restart}` : restart };
+  const ended = tasks.findLast((other) => isTerminal(other.state));
+  const hasFailed = task.failures > 0 && !(ended && hasFinished(ended, definition));
+  if (!hasFailed && task.probationSeconds === undefined)
+    return starting(`Its task is ${task.state} on ${task.nodeId}.`);
+  const restart = `Restart ${crashesBefore(task)} follows on ${task.nodeId} after ${task.delaySeconds} seconds.`;
+  return { kind: 'failing', reason: ended ? `Its task ${endOf(ended)}. ${restart}` : restart };
 }

@@ -7,13 +7,15 @@ import { mismatchOf } from './placement/constraints.ts';
 import { isGlobal } from './placement/demand.ts';
 import { nodesAt } from './placement/room.ts';
 import type { SchedulerNode } from './ports.ts';
-import { replicasOf } from './reconcile/rollout.ts';
-import { isOpenToGlobal } from './reconcile/slot.ts';
+import { budgetOf, casualtiesOf } from './reconcile/budget.ts';
+import { replicasOf, slotsFor } from './reconcile/replicas.ts';
+import { isUnderWay, undecidedSlots } from './reconcile/rollout.ts';
+import { isOpenToGlobal } from './reconcile/situation.ts';
 import { isOfRun, isWanted, mayRun, type SlotTask, slotTasksOf } from './reconcile/slot-view.ts';
-import { type ServiceView, type Standing, standingOf } from './slot-status.ts';
-import { progressOf } from './state/progress.ts';
+import { isSilent, type ServiceView, type Standing, standingOf } from './slot-status.ts';
+import { type Progress, progressOf } from './state/progress.ts';
 import { type Blocked, recordSchema, type SchedulerRecord } from './state/record.ts';
-import { byKey, range } from './state/slot-keys.ts';
+import { byKey } from './state/slot-keys.ts';
 
 export interface StatusInput {
   readonly definition: Definition;
@@ -27,10 +29,13 @@ export interface StatusInput {
   /** True if the definition's template is missing or damaged. */
   readonly lacksTemplate?: boolean;
   readonly nodes: readonly SchedulerNode[];
+  /** Nodes whose agents are overdue, but which stay `ready` because too much of the pool is silent. */
+  readonly unheard?: readonly string[];
   readonly now: EpochMs;
 }
 
 interface Row extends Standing {
+  readonly key?: number;
   readonly slot: string;
   readonly tasks: readonly SlotTask[];
 }
@@ -42,10 +47,17 @@ type Cause = string | Row;
 export function statusOf(input: StatusInput): ServiceStatus {
   const { definition, record, tasks, damaged, nodes: snapshot, now } = input;
   const { pool, serviceId, mode, version, template } = definition;
-  const nodes = nodesAt(snapshot, now);
   const progress = progressOf(record ?? recordSchema.parse({ version: 0 }), template);
+  const nodes = nodesAt(snapshot, now, progress.driver);
   if (progress.seen?.run !== definition.run) progress.done.clear();
-  const view = { definition, progress, nodes, nodesByKey: byKey([...nodes.values()]) };
+  const view = {
+    definition,
+    progress,
+    nodes,
+    nodesByKey: byKey([...nodes.values()]),
+    unheard: new Set(input.unheard),
+    now,
+  };
   const bySlot = new Map<string, SlotTask[]>();
   for (const task of slotTasksOf(tasks)) bySlot.set(slotNameOf(task), [...(bySlot.get(slotNameOf(task)) ?? []), task]);
 
@@ -56,7 +68,7 @@ export function statusOf(input: StatusInput): ServiceStatus {
       const reason = `Its task ${damaged.get(slot)} is damaged, so the slot is left alone: restore that item, or delete it.`;
       return { slot, tasks: own, kind: 'failing', reason };
     }
-    return { slot, tasks: own, ...standingOf(view, key, own) };
+    return { key, slot, tasks: own, ...standingOf(view, key, own) };
   });
   const leaving = [...bySlot]
     .filter(([, own]) => own.some((task) => mayRun(task, nodes)))
@@ -69,10 +81,14 @@ export function statusOf(input: StatusInput): ServiceStatus {
             isLive(task) &&
             task.state === 'running' &&
             mayRun(task, nodes) &&
+            !isSilent(view, task.nodeId) &&
             (hash ?? task.template) === task.template,
         );
   const running = rows.filter((row) => counted(row)).length;
-  const tally = `${running} of ${rows.length} ${isJob(mode) ? 'complete' : 'running'}`;
+  const isUnknown = (row: Row): boolean =>
+    !counted(row) && row.tasks.some((task) => isLive(task) && mayRun(task, nodes) && isSilent(view, task.nodeId));
+  const unknown = rows.filter(isUnknown).length;
+  const tally = `${running} of ${rows.length} ${isJob(mode) ? 'complete' : 'running'}${unknown > 0 ? `, ${unknown} unknown` : ''}`;
   const isShrinking = leaving.some((row) => row.tasks.some(isLive));
   const [condition, why] = damageOf(input, rows) ?? conditionOf(view, rows, isShrinking);
   const cause = typeof why === 'object' ? why.reason && `${why.slot}: ${why.reason}` : why;
@@ -89,7 +105,8 @@ export function statusOf(input: StatusInput): ServiceStatus {
     desired: rows.length,
     running,
     updated: rows.filter((row) => counted(row, template)).length,
-    slots: [...rows, ...leaving].map(slotStatusOf),
+    ...(unknown > 0 ? { unknown } : {}),
+    slots: [...rows, ...leaving].map((row) => slotStatusOf(row, isUnknown(row))),
   };
 }
 
@@ -97,7 +114,8 @@ export function statusOf(input: StatusInput): ServiceStatus {
 function slotsOf(view: ServiceView, bySlot: ReadonlyMap<string, readonly SlotTask[]>): [number, string][] {
   const { definition, progress, nodes } = view;
   const { serviceId, mode, removed, version } = definition;
-  if (removed || !isGlobal(mode)) return range(1, replicasOf(definition)).map((key) => [key, `${serviceId}#${key}`]);
+  if (removed || !isGlobal(mode))
+    return slotsFor(replicasOf(definition), progress).map((key) => [key, `${serviceId}#${key}`]);
   return [...view.nodesByKey].flatMap(([key, node]): [number, string][] => {
     const name = `${serviceId}@${node.nodeId}`;
     const wanted = bySlot.get(name)?.filter(isWanted) ?? [];
@@ -109,7 +127,9 @@ function slotsOf(view: ServiceView, bySlot: ReadonlyMap<string, readonly SlotTas
         (isJob(mode) && isOfRun(task, definition) && (mayRun(task, nodes) || task.state === 'complete')),
     );
     const isOpen = isOpenToGlobal(mode, node) && (!node.drain || wanted.length > 0);
-    return progress.blocked.has(key) || (matches && isOpen) || isKept ? [[key, name]] : [];
+    // A node that goes on serving other services lacks this one, although it takes no new task.
+    const isMissing = node.hasSilentRuntime || (node.status === 'ready' && !node.drain && wanted.length > 0);
+    return progress.blocked.has(key) || (matches && (isOpen || isMissing)) || isKept ? [[key, name]] : [];
   });
 }
 
@@ -138,12 +158,15 @@ function conditionOf(
   // Slots that lack room may get it from the moves and stops that are still to come.
   const isBusy = moves.size + waiting.size + todo.size + progress.unsettled.size > 0;
   const [blocked, failing, starting] = [first('blocked'), first('failing'), first('starting')];
+  const held = holdUpOf(definition, progress, rows);
+  if (held) return held;
   if (blocked !== undefined && !isBusy) return ['blocked', blocked];
   if (rollout.state === 'rolling-back')
     return ['rolling-back', `The update is rolling back, because ${rollout.cause}.`];
   if (rollout.state === 'updating' || moves.size + waiting.size > 0)
     return ['updating', 'Slots are moving to new tasks.'];
   if (failing !== undefined) return ['failing', failing];
+  if (first('unknown') !== undefined) return ['unknown', first('unknown')];
   if (starting !== undefined || blocked !== undefined) return ['starting', starting ?? blocked];
   if (isShrinking || first('moving') !== undefined) return ['updating', first('moving') ?? 'Slots are being given up.'];
   if (first('running') !== undefined) return isJob(definition.mode) ? ['starting', 'Its tasks run.'] : ['running'];
@@ -151,7 +174,24 @@ function conditionOf(
   return [rows.length > 0 || isJob(definition.mode) ? 'complete' : 'running'];
 }
 
-function slotStatusOf({ slot, tasks, reason }: Row): SlotStatus {
+/** The condition of a service whose moves wait for a slot that was moved earlier, and is not healthy. */
+function holdUpOf(
+  definition: Definition,
+  progress: Progress,
+  rows: readonly Row[],
+): [ServiceCondition, Cause] | undefined {
+  const { moves, waiting, rollout } = progress;
+  if ([...moves.values()].some(({ ended }) => !ended)) return undefined;
+  const isHeld = waiting.size > 0 && budgetOf(definition, progress).isSpent;
+  const culprits = new Set(isHeld ? casualtiesOf(progress) : isUnderWay(rollout) ? undecidedSlots(progress) : []);
+  const row = rows.find(({ key = 0 }) => culprits.has(key));
+  if (!row) return undefined;
+  const { kind, slot, reason = 'It was restarted, and has not stayed up for long enough yet.' } = row;
+  const condition = kind === 'blocked' || kind === 'failing' || kind === 'unknown' ? kind : 'updating';
+  return [condition, isHeld ? `No further replica is stopped until ${slot} is healthy. ${reason}` : { ...row, reason }];
+}
+
+function slotStatusOf({ slot, tasks, reason }: Row, isUnknown: boolean): SlotStatus {
   const shown = tasks.findLast(isLive) ?? tasks.at(-1);
   const task = shown && {
     taskId: shown.taskId,
@@ -160,5 +200,5 @@ function slotStatusOf({ slot, tasks, reason }: Row): SlotStatus {
     template: shown.template,
     since: shown.appliedAt,
   };
-  return { slot, ...(task ? { task } : {}), ...(reason ? { reason } : {}) };
+  return { slot, ...(task ? { task } : {}), ...(reason ? { reason } : {}), ...(isUnknown ? { unknown: true } : {}) };
 }

@@ -1,10 +1,10 @@
 import { expect, it } from 'vitest';
-import type { Definition } from '../model/definition.ts';
+import { type Definition, policySchema } from '../model/definition.ts';
 import { type Progress, progressOf } from './state/progress.ts';
 import { recordSchema } from './state/record.ts';
 import { nextSlots, nextWake } from './turns.ts';
 
-const definition = { mode: 'replicated', replicas: 9, update: { parallelism: 1 } } as Definition;
+const definition = policySchema.parse({ replicas: 9 }) as Definition;
 const progressWith = (record: object): Progress => progressOf(recordSchema.parse({ version: 1, ...record }), 'v1');
 const moves = [{ slot: 5, kind: 'update', template: 'v1', sequence: 2, since: 0, checkAt: 1000 }];
 

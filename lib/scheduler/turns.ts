@@ -1,5 +1,6 @@
 import type { Definition } from '../model/definition.ts';
-import { freeMoves, replicasOf } from './reconcile/rollout.ts';
+import { budgetOf, hasTurn } from './reconcile/budget.ts';
+import { isSurplus } from './reconcile/replicas.ts';
 import type { Progress } from './state/progress.ts';
 import { ascending } from './state/slot-keys.ts';
 
@@ -17,15 +18,14 @@ export interface Turn {
 
 /** The slots of the next round. Moves come first, so that a failure is known before another move begins. */
 export function nextSlots(progress: Progress, definition: Definition, { named, now, quiet }: Turn): number[] {
-  const { moves, todo, waiting, urgent } = progress;
-  for (const [slot, { ended, checkAt }] of moves) if (ended && checkAt <= now) moves.delete(slot);
+  const { moves, todo, waiting } = progress;
+  const budget = budgetOf(definition, progress);
   const due = [...moves.values()].filter(({ slot, checkAt }) => checkAt <= now || todo.has(slot));
   // Waiting slots may turn out to be right or blocked, so each round that finds none to move tries twice as many.
-  const turns = Math.max(0, freeMoves(definition, progress)) * 2 ** Math.min(quiet, 7);
-  const next = ascending(urgent.size > 0 ? urgent : waiting).filter((slot) => !moves.has(slot));
-  const replicas = replicasOf(definition);
+  const turns = Math.max(0, budget.forDown) * 2 ** Math.min(quiet, 7);
+  const next = ascending(waiting).filter((slot) => hasTurn(slot, budget, progress));
   const rest = ascending(todo);
-  const surplus = rest.filter((slot) => slot > replicas).reverse();
+  const surplus = rest.filter((slot) => isSurplus(slot, definition, progress)).reverse();
   const ordered = [...due.map(({ slot }) => slot), ...named, ...next.slice(0, turns), ...surplus, ...rest];
   return [...new Set(ordered)].slice(0, SLOTS_PER_ROUND);
 }

@@ -2,10 +2,11 @@ import { ConditionalCheckFailedException } from '@aws-sdk/client-dynamodb';
 import { type DynamoDBDocumentClient, GetCommand, PutCommand } from '@aws-sdk/lib-dynamodb';
 import * as z from 'zod/mini';
 import { abortable } from '../aws/requests.ts';
-import type { PoolName } from '../ids.ts';
+import { type NodeId, nodeId, type PoolName } from '../ids.ts';
 import { epochMs } from '../schema.ts';
 import type { Hearing } from '../task-reporter/hearing.ts';
 import type { EpochMs } from '../time.ts';
+import { batchReadTable } from './batch-read.ts';
 import type { TableNames } from './tables.ts';
 
 /** The items of the Nodes table that say who was heard, and when Berth could hear at all. */
@@ -57,11 +58,22 @@ const hearingSchema = z.object({
   delivered: z.optional(epochMs),
   deaf: z.boolean(),
   gaps: z.array(z.tuple([z.number(), z.number()])),
+  unheard: z.optional(z.array(nodeId)),
 });
 
 /** A damaged item counts as none: the next check then begins anew. */
 export async function readHearing(db: Database, pool: PoolName): Promise<Hearing | undefined> {
   return hearingSchema.safeParse(await read(db, hearingKey(pool))).data;
+}
+
+/** Checks stop when a pool's heartbeats are turned off. What the last one found counts for this long. */
+const UNHEARD_MS = 300_000;
+
+/** The nodes whose agents are overdue, but which the last check has not marked, because Berth could not hear. */
+export async function readUnheard(db: Database, pool: PoolName, now: EpochMs): Promise<readonly NodeId[]> {
+  const [item] = await batchReadTable(db, db.tables.nodes, [hearingKey(pool)]);
+  const hearing = hearingSchema.safeParse(item).data;
+  return hearing && now < hearing.checkedAt + UNHEARD_MS ? (hearing.unheard ?? []) : [];
 }
 
 /** The first write has no condition, so that it replaces a damaged item. */

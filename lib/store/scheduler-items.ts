@@ -3,7 +3,14 @@ import { restored, withAdditions } from '../model/additions.ts';
 import { type Definition, definitionSchema } from '../model/definition.ts';
 import type { ServiceRef } from '../model/task.ts';
 import { type Template, templateSchema } from '../model/template.ts';
-import { type Blocked, blockedSchema, recordSchema, type SchedulerRecord } from '../scheduler/record.ts';
+import {
+  type Blocked,
+  blockedSchema,
+  type Notice,
+  noticeSchema,
+  recordSchema,
+  type SchedulerRecord,
+} from '../scheduler/record.ts';
 import type { Item } from './dynamo.ts';
 import { fromItem } from './stored.ts';
 
@@ -70,4 +77,12 @@ export function blockedItem(pool: PoolName, blocked: Blocked): Item {
 
 export function blockedFromItem(item: Item): Blocked {
   return fromItem(blockedSchema, item, `blocked slots of service ${String(item.name)}`);
+}
+
+export function noticeItem(pool: PoolName, notice: Notice): Item {
+  return { ...notice, ...schedulerKey(pool, 'notices', notice.serviceId) };
+}
+
+export function noticeFromItem(item: Item): Notice {
+  return fromItem(noticeSchema, item, `notice of service ${String(item.name)}`);
 }

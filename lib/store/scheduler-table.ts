@@ -18,6 +18,8 @@ import {
   blockedFromItem,
   blockedItem,
   definitionFromItem,
+  noticeFromItem,
+  noticeItem,
   recordFromItem,
   recordItem,
   type SchedulerKind,
@@ -40,7 +42,7 @@ const KEPT_TEMPLATES = 200;
 
 export type SchedulerItems = Pick<
   SchedulerStore,
-  'readService' | 'readTemplate' | 'readDefinitions' | 'readBlocked' | 'writeRecord' | 'deleteService'
+  'readService' | 'readTemplate' | 'readDefinitions' | 'readBlocked' | 'readNotices' | 'writeRecord' | 'deleteService'
 > & {
   /** The items of the pool's definitions as they are stored, the damaged ones too. */
   readDefinitionItems(pool: PoolName): Promise<Item[]>;
@@ -74,20 +76,26 @@ export function schedulerItems(db: SchedulerTable): SchedulerItems {
     readDefinitions: (pool) => all(pool, 'definitions', definitionFromItem),
     readDefinitionItems: (pool) => all(pool, 'definitions', (item) => item),
     readBlocked: (pool) => all(pool, 'blocked', blockedFromItem),
-    writeRecord(ref, record, before, blocked) {
+    readNotices: (pool) => all(pool, 'notices', noticeFromItem),
+    writeRecord(ref, record, before, { blocked, notice } = {}) {
       const Put = { TableName, Item: recordItem(ref, record), ...unchanged('name', before ?? 0) };
-      if (blocked === undefined) return isWritten(db.dynamo.send(new PutCommand(Put), abortable(db.signal)));
-      const Key = schedulerKey(ref.pool, 'blocked', ref.serviceId);
-      const beside = blocked
-        ? { Put: { TableName, Item: blockedItem(ref.pool, blocked) } }
-        : { Delete: { TableName, Key } };
-      return transact(db, [{ Put }, beside]);
+      const write = (kind: SchedulerKind, Item: Item | null | undefined): TransactWriteItem[] => {
+        if (Item === null) return [{ Delete: { TableName, Key: schedulerKey(ref.pool, kind, ref.serviceId) } }];
+        return Item ? [{ Put: { TableName, Item } }] : [];
+      };
+      const beside = [
+        ...write('blocked', blocked && blockedItem(ref.pool, blocked)),
+        ...write('notices', notice && noticeItem(ref.pool, notice)),
+      ];
+      if (beside.length > 0) return transact(db, [{ Put }, ...beside]);
+      return isWritten(db.dynamo.send(new PutCommand(Put), abortable(db.signal)));
     },
     deleteService: ({ pool, serviceId, version }) =>
       transact(db, [
         { Delete: { TableName, Key: schedulerKey(pool, 'definitions', serviceId), ...unchanged('name', version) } },
         { Delete: { TableName, Key: schedulerKey(pool, 'records', serviceId) } },
         { Delete: { TableName, Key: schedulerKey(pool, 'blocked', serviceId) } },
+        { Delete: { TableName, Key: schedulerKey(pool, 'notices', serviceId) } },
       ]),
   };
 }

@@ -8,7 +8,15 @@ import { endsThatFit } from './decide-tasks.ts';
 import { deliveredUntil, type Evidence, hearingAfter } from './hearing.ts';
 import type { HeardNode, ReporterContext, TaskChange } from './ports.ts';
 import { PROBE } from './report-message.ts';
-import { hasRecentStep, lastHeard, needsWitness, nextStep, poolSilence, type SilenceStep } from './silence.ts';
+import {
+  hasRecentStep,
+  lastHeard,
+  needsWitness,
+  nextStep,
+  poolSilence,
+  type SilenceStep,
+  withUnheard,
+} from './silence.ts';
 
 /** One look at a pool. */
 interface Check extends ReporterContext {
@@ -58,7 +66,7 @@ async function checkPool(context: ReporterContext, name: PoolName, round: Round)
   const evidence = { ...round, heardAt: lastHeard(nodes) };
   round.needsProbe ||= now - deliveredUntil(evidence) > HEARING.probeAfterMs;
   const state = { isSilent: silent !== undefined, needsWitness: needsWitness(pool, nodes) };
-  const hearing = hearingAfter(before, evidence, state);
+  const hearing = withUnheard(pool, nodes, hearingAfter(before, evidence, state));
   await store.writeHearing(pool, hearing, before);
   if (silent) context.tell(silent);
   try {

@@ -1,3 +1,4 @@
+import type { NodeId } from '../ids.ts';
 import { HEARING, REPORTER } from '../settings/reporter.ts';
 import type { EpochMs } from '../time.ts';
 
@@ -15,6 +16,8 @@ export interface Hearing {
   readonly deaf: boolean;
   /** The spans that do not count, the oldest first. */
   readonly gaps: readonly Gap[];
+  /** Nodes that are overdue, and are not marked because the time does not count. */
+  readonly unheard?: readonly NodeId[] | undefined;
 }
 
 type Gap = readonly [from: number, to: number];

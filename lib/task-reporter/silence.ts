@@ -41,6 +41,21 @@ function isOverdue({ settings: { heartbeatSeconds } }: Pool, { heardAt }: HeardN
   return heartbeatSeconds !== undefined && heardAt !== undefined && now - heardAt > heartbeatSeconds * 1000;
 }
 
+/** The most bytes that the ids of unheard nodes may take in the item of a hearing. */
+const UNHEARD_BYTES = 200_000;
+
+/** `hearing` with the nodes that are overdue, if it keeps them from being marked. */
+export function withUnheard(pool: Pool, nodes: readonly HeardNode[], hearing: Hearing): Hearing {
+  if (!isPaused(hearing)) return hearing;
+  const overdue = nodes.filter((node) => node.account.status === 'ready' && isOverdue(pool, node, hearing.checkedAt));
+  let bytes = 0;
+  const unheard = overdue.flatMap(({ account: { nodeId } }) => {
+    bytes += Buffer.byteLength(nodeId) + 1;
+    return bytes <= UNHEARD_BYTES ? [nodeId] : [];
+  });
+  return unheard.length > 0 ? { ...hearing, unheard } : hearing;
+}
+
 /** The newest sign of life of any agent. */
 export function lastHeard(nodes: readonly HeardNode[]): EpochMs | undefined {
   const newest = nodes.reduce((max, { heardAt = 0, assumed }) => (assumed ? max : Math.max(max, heardAt)), 0);

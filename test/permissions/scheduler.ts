@@ -21,6 +21,9 @@ export async function scheduler(bed: BerthBed, log: RequestLog): Promise<void> {
   const definition = (await store.readService(ref)).definition as Definition;
   await store.readTemplate(pool, definition.template);
   await store.readDefinitions(pool);
+  await store.readNotices(pool);
+  await store.readUnheard(pool);
+  for (const volume of await store.readVolumes(pool, ['data'])) await store.writeVolume(pool, volume);
   await store.snapshot(pool);
   const plan = { planId: ulid(), pool, placements: [{ taskId: 't', serviceId, slot: 1, nodeId: 'n1' }] };
   await store.submit(plan, 500);
@@ -29,7 +32,7 @@ export async function scheduler(bed: BerthBed, log: RequestLog): Promise<void> {
   await store.snapshot(pool);
   await store.readSlots(pool, ['web#1']);
   await store.readTasksOfNode(pool, 'n1' as NodeId);
-  await store.writeRecord(ref, { version: 1 } as never, undefined, null);
+  await store.writeRecord(ref, { version: 1 } as never, undefined, { blocked: null, notice: null });
   await store.deleteService(definition);
   await store.send({ pool });
   await store.send({ pool }, 1);

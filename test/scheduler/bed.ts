@@ -1,13 +1,15 @@
+import type { NodeId } from '../../lib/ids.ts';
 import type { HistoryEvent } from '../../lib/model/history.ts';
 import type { PlanInput } from '../../lib/model/plan.ts';
 import type { PlanResult } from '../../lib/model/result.ts';
 import { isLive } from '../../lib/model/task.ts';
 import type { TaskState } from '../../lib/model/task-states.ts';
 import { isTerminal } from '../../lib/model/task-states.ts';
+import { unknownVolume, volumeCopiesSchema } from '../../lib/model/volume-copies.ts';
 import { evaluate } from '../../lib/scheduler/evaluate.ts';
 import type { Evaluation, SchedulerContext, SchedulerStore } from '../../lib/scheduler/ports.ts';
 import type { SlotTask } from '../../lib/scheduler/reconcile/slot-view.ts';
-import { blockedSchema, recordSchema } from '../../lib/scheduler/record.ts';
+import { blockedSchema, noticeSchema, recordSchema } from '../../lib/scheduler/record.ts';
 import { mergedEvaluations } from '../../lib/scheduler/triggers.ts';
 import type { EpochMs } from '../../lib/time.ts';
 import { PROD } from '../support/builders.ts';
@@ -44,16 +46,29 @@ export class Bed extends World {
       readTemplate: async (_pool, hash) => this.templates.get(hash),
       readDefinitions: async () => [...this.definitions.values()],
       readBlocked: async () => [...this.blocked.values()],
-      writeRecord: async ({ serviceId }, record, before, blocked) => {
+      readNotices: async () => [...this.notices.values()],
+      readUnheard: async () => [...this.unheard] as NodeId[],
+      readVolumes: async (_pool, names) => names.map((name) => this.volumeCopies.get(name) ?? unknownVolume(name)),
+      writeVolume: async (_pool, volume) => {
+        if ((this.volumeCopies.get(volume.name)?.version ?? 0) !== volume.version) return false;
+        this.volumeCopies.set(
+          volume.name,
+          volumeCopiesSchema.parse(stored({ ...volume, version: volume.version + 1 })),
+        );
+        return true;
+      },
+      writeRecord: async ({ serviceId }, record, before, { blocked, notice } = {}) => {
         if (this.records.get(serviceId)?.version !== before) return false;
         this.records.set(serviceId, recordSchema.parse(stored(record)));
         if (blocked) this.blocked.set(serviceId, blockedSchema.parse(stored(blocked)));
         if (blocked === null) this.blocked.delete(serviceId);
+        if (notice) this.notices.set(serviceId, noticeSchema.parse(stored(notice)));
+        if (notice === null) this.notices.delete(serviceId);
         return true;
       },
       deleteService: async ({ serviceId, version }) => {
         if (this.definitions.get(serviceId)?.version !== version) return false;
-        for (const items of [this.definitions, this.records, this.blocked]) items.delete(serviceId);
+        for (const items of [this.definitions, this.records, this.blocked, this.notices]) items.delete(serviceId);
         return true;
       },
       readSlots: async (_pool, names) =>

@@ -5,6 +5,7 @@ import type { PlanResult } from '../../lib/model/result.ts';
 import { isLive, slotNameOf, type Task } from '../../lib/model/task.ts';
 import { isTerminal } from '../../lib/model/task-states.ts';
 import type { Evaluation, SchedulerStore } from '../../lib/scheduler/ports.ts';
+import { setOf } from '../../lib/scheduler/state/slot-keys.ts';
 import { Dice } from '../models/plan-histories.ts';
 import { Bed } from './bed.ts';
 import { PORT_80, VOLUME } from './services.ts';
@@ -216,7 +217,8 @@ export class History extends Bed {
   }
 
   async #carry(plan: PlanInput): Promise<PlanResult | undefined> {
-    if (!this.#hasBarrier && ordersOf(plan).length === 0) return { status: 'applied', index: 0 } as PlanResult;
+    if (!this.#hasBarrier && ordersOf(plan).length === 0)
+      return { status: 'applied', index: 0, rejectedNodes: [] } as unknown as PlanResult;
     if (this.#isCalm) return this.#applyWatched(plan);
     const fate = this.#dice.pick(['late', 'unanswered', 'twice', ...Array<'prompt'>(7).fill('prompt')]);
     if (fate === 'late' || fate === 'twice') this.#late.push(plan);
@@ -276,7 +278,9 @@ export class History extends Bed {
       const task = this.placed.get(taskId) as Task;
       const hasPassed = this.now >= (task.stateTimes.running ?? Infinity) + (update?.monitorSeconds ?? 0) * 1000;
       const isOver = hasPassed || !this.#isHealthy(task) || this.now >= since + DEADLINE_SECONDS * 1000;
-      const isGivenUp = (task.slot ?? 0) > (this.records.get(serviceId)?.seen?.replicas ?? 0);
+      const { seen, vacated = '' } = this.records.get(serviceId) ?? {};
+      const gaps = setOf(vacated);
+      const isGivenUp = gaps.has(task.slot ?? 0) || (task.slot ?? 0) > (seen?.replicas ?? 0) + gaps.size;
       return slot[0] === serviceId && !isOver && !isGivenUp && aim === this.#aimOf(serviceId);
     });
     if (!isJob(mode) && moving.length > (update?.parallelism ?? 1)) {

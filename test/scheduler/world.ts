@@ -1,3 +1,5 @@
+import { isDeepStrictEqual } from 'node:util';
+import type { NodeId } from '../../lib/ids.ts';
 import { accountOf, exchanged, namedBytesIn } from '../../lib/model/account.ts';
 import { type Definition, definitionSchema, type ServicePolicyInput } from '../../lib/model/definition.ts';
 import type { NodeSpecInput } from '../../lib/model/node.ts';
@@ -8,10 +10,11 @@ import { isLive, slotNameOf, type Task, taskKeyOf } from '../../lib/model/task.t
 import { decideReport, isLeftOnNode, orphanedTask } from '../../lib/model/task-report.ts';
 import { isTerminal, type TaskState } from '../../lib/model/task-states.ts';
 import { hashOfTemplate, type Template, type TemplateInput, templateSchema } from '../../lib/model/template.ts';
+import { type VolumeCopies, withoutCopy } from '../../lib/model/volume-copies.ts';
 import type { Found, Ref } from '../../lib/plan-applier/items.ts';
 import type { Evaluation, SchedulerNode } from '../../lib/scheduler/ports.ts';
 import { type SlotTask, slotTasksOf } from '../../lib/scheduler/reconcile/slot-view.ts';
-import type { Blocked, SchedulerRecord } from '../../lib/scheduler/record.ts';
+import type { Blocked, Notice, SchedulerRecord } from '../../lib/scheduler/record.ts';
 import { statusOf } from '../../lib/scheduler/status.ts';
 import { afterNodeChange, afterTaskChange } from '../../lib/scheduler/triggers.ts';
 import { decideSlot } from '../../lib/task-reaper/retention.ts';
@@ -48,6 +51,10 @@ export class World extends PoolInMemory {
   readonly templates = new Map<string, Template>();
   readonly records = new Map<string, SchedulerRecord>();
   readonly blocked = new Map<string, Blocked>();
+  readonly notices = new Map<string, Notice>();
+  readonly volumeCopies = new Map<string, VolumeCopies>();
+  /** Nodes that are silent, but stay `ready` because too much of the pool is. */
+  readonly unheard = new Set<string>();
   queue: { readonly at: number; readonly evaluation: Evaluation }[] = [];
   /** Every task that was ever placed, as it was last. */
   readonly placed = new Map<string, SlotTask>();
@@ -113,23 +120,33 @@ export class World extends PoolInMemory {
     }));
   }
 
-  /** Defines a service, or changes what `change` names. */
+  /** Defines a service, or changes what `change` names. Without a change it tries a paused release again. */
   define(serviceId: string, change: ServiceSetup = {}): void {
     const before = this.definitions.get(serviceId);
     const setup = { image: 'v1', ...this.#setups.get(serviceId), ...change };
+    const isSame = isDeepStrictEqual(setup, this.#setups.get(serviceId));
     this.#setups.set(serviceId, setup);
     const part = (shape: object) => Object.fromEntries(Object.entries(setup).filter(([name]) => name in shape));
     const reservations = setup.cpu === undefined ? {} : { cpu: setup.cpu };
     const template = templateSchema.parse({ reservations, ...part(templateSchema.shape) });
     const hash = hashOfTemplate(template);
     this.templates.set(hash, template);
-    const run = (before?.run ?? 0) + Number(before !== undefined && (before.removed || before.template !== hash));
+    const isRetry = isSame && this.records.get(serviceId)?.rollout?.state === 'paused';
+    const run =
+      (before?.run ?? 0) + Number(before !== undefined && (before.removed || before.template !== hash || isRetry));
     this.#store({ ...part(definitionSchema.shape), pool: PROD, serviceId, template: hash, run });
   }
 
   remove(serviceId: string): void {
     const definition = this.definitions.get(serviceId);
     if (definition) this.#store({ ...definition, removed: true });
+  }
+
+  /** Gives up the copy of a volume on a node, as `berth volume forget` does. */
+  forgetCopy(name: string, nodeId: string): void {
+    const volume = this.volumeCopies.get(name) as VolumeCopies;
+    this.volumeCopies.set(name, { ...withoutCopy(volume, nodeId as NodeId, this.now), version: volume.version + 1 });
+    for (const definition of [...this.definitions.values()]) this.#store(definition);
   }
 
   #store(fields: object): void {
@@ -212,6 +229,7 @@ export class World extends PoolInMemory {
       record: this.records.get(serviceId),
       tasks: tasks.filter((task) => task.serviceId === serviceId),
       nodes: this.nodes,
+      unheard: [...this.unheard],
       now: this.now as EpochMs,
     });
   }

@@ -25,7 +25,7 @@ export interface SchedulerCalls {
   apply(pool: string, services: readonly ScheduledServiceInput[], options?: ApplyOptions): Promise<Applied>;
   /**
    * Waits until each service is `complete`, `paused` or `rolled-back`, has been `running` for the `monitorSeconds` of its
-   * updates, or stays `blocked` or `failing`. Answers their statuses. Throws ServiceTimeoutError.
+   * updates, or stays `blocked`, `failing` or `unknown`. Answers their statuses. Throws ServiceTimeoutError.
    */
   waitForServices(pool: string, services: readonly string[], options?: ServiceWaitOptions): Promise<ServiceStatus[]>;
   /** How far a service has come, with a reason for every slot that does not run. */
@@ -38,11 +38,11 @@ export interface SchedulerCalls {
    */
   scaleReplicas(pool: string, service: string, replicas: number): Promise<boolean>;
   /**
-   * Updates a service to the template that it ran before. Its other settings stay. Unlike other calls, a second one undoes
+   * Updates a service to the last other template that stayed up. Its other settings stay. Unlike other calls, a second one undoes
    * the first. Throws ServiceChangeError if there was no other template.
    */
   rollbackService(pool: string, service: string): Promise<void>;
-  /** The address and port of each task that runs and is not told to stop, on a node that is not down. */
+  /** The address and port of each task that runs and is not told to stop, on a node that is not down and whose runtime answers. */
   serviceEndpoints(pool: string, service: string): Promise<Endpoint[]>;
 }
 

@@ -1,6 +1,6 @@
 import { type Definition, MAX_REPLICAS } from '../../model/definition.ts';
 import type { ServiceRef } from '../../model/task.ts';
-import type { SchedulerRecord } from '../../scheduler/record.ts';
+import { rollbackTargetsOf, type SchedulerRecord } from '../../scheduler/record.ts';
 import { integer, parsed } from '../../schema.ts';
 import type { Connection } from '../connection.ts';
 import { reading, ServiceChangeError, ServiceNotFoundError, writeDefinition } from '../stored/definitions.ts';
@@ -19,8 +19,7 @@ export function scaleReplicas(connection: Connection, ref: ServiceRef, input: nu
 
 export async function rollbackService(connection: Connection, ref: ServiceRef): Promise<void> {
   await change(connection, ref, (before, record) => {
-    // After two bad releases in a row, the previous template is a bad one.
-    const template = [record?.stable, before.previousTemplate].find((hash) => hash && hash !== before.template);
+    const [template] = rollbackTargetsOf(before, record);
     if (!template) throw new ServiceChangeError(`service ${ref.serviceId} has had no other template to go back to`);
     return { ...before, template, previousTemplate: before.template, run: before.run + 1 };
   });

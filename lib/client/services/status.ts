@@ -5,10 +5,12 @@ import { type Definition, MACHINE_LABELS, SERVICE_MODES } from '../../model/defi
 import type { ServiceCondition, ServiceStatus } from '../../model/service-status.ts';
 import { isLive, type ServiceRef, slotNameOf } from '../../model/task.ts';
 import { scheduledPayload, type Template } from '../../model/template.ts';
+import { runtimeStatusOf } from '../../scheduler/placement/constraints.ts';
 import { statusOf } from '../../scheduler/status.ts';
 import { oneLine } from '../../schema.ts';
 import { readDefinition, reading, ServiceNotFoundError } from '../stored/definitions.ts';
 import { pause } from '../stored/retrying.ts';
+import { unheardNodes } from '../stored/unheard.ts';
 import { systemTime } from '../system-time.ts';
 import type { PoolSnapshot } from '../worker/snapshot.ts';
 import type { Scheduled } from './apply.ts';
@@ -34,6 +36,7 @@ async function look(
   if (!lacksTemplate) sound.add(template);
   const { tasks, damaged: unread = [] } = await worker.tasksByService(ref.pool, ref.serviceId);
   const damaged = new Map(unread.map(({ slotKey, taskId }) => [slotKey.slice(ref.pool.length + 1), taskId]));
+  const unheard = await unheardNodes(connection, pool);
   const status = statusOf({
     definition,
     record,
@@ -41,6 +44,7 @@ async function look(
     damaged,
     lacksTemplate,
     nodes: pool.nodes,
+    unheard,
     now: systemTime(connection),
   });
   return { definition, status };
@@ -108,6 +112,7 @@ const PATIENCE_MS: Partial<Record<ServiceCondition, number>> = {
   'rolled-back': 0,
   blocked: 5_000,
   failing: 20_000,
+  unknown: 20_000,
 };
 
 /** Follows one service, and says when waiting longer is of no use. */
@@ -188,7 +193,8 @@ export async function serviceEndpoints({ connection, worker }: Scheduled, ref: S
       const [node, payload] = [up.get(nodeId), scheduledPayload(task.payload)];
       if (!node || !payload) continue;
       const ofNode = node.addresses[0]?.ip ?? node.labels[MACHINE_LABELS.hostname] ?? nodeId;
-      const { ports = [] } = (await items.readTemplate(ref.pool, payload.template)) ?? {};
+      const { ports = [], driver = 'container' } = (await items.readTemplate(ref.pool, payload.template)) ?? {};
+      if ((runtimeStatusOf(node, driver) ?? 'ready') !== 'ready') continue;
       for (const { published: port, target, protocol, hostIp } of ports) {
         const address = hostIp === undefined || readAddress(hostIp) === ANY_ADDRESS ? ofNode : hostIp;
         endpoints.push({ slot: slotNameOf(task), taskId, nodeId, address, port, target, protocol });

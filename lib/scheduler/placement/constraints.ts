@@ -1,4 +1,5 @@
 import type { Definition } from '../../model/definition.ts';
+import type { NodeStatus } from '../../model/node.ts';
 import { type DriverName, driverLabel } from '../../model/template.ts';
 import type { SchedulerNode } from '../state/node.ts';
 
@@ -16,14 +17,33 @@ export function brokenConstraint({ constraints }: Pick<Definition, 'constraints'
   return broken && `the constraint ${broken.key} ${broken.is} ${broken.value} is not met`;
 }
 
+/** An agent changes the label of a driver while its runtime does not answer. For that driver the node then has this status. */
+const STATUS_BY_LABEL: ReadonlyMap<string | undefined, NodeStatus> = new Map([
+  ['true', 'ready'],
+  ['unresponsive', 'disconnected'],
+  ['down', 'down'],
+]);
+
+/** Undefined if the node's agent has no such driver. */
+export function runtimeStatusOf(node: Labelled, driver: DriverName): NodeStatus | undefined {
+  return STATUS_BY_LABEL.get(attributeOf(node, driverLabel(driver)));
+}
+
+/** The node as tasks of `driver` find it: a silent runtime counts like a silent agent. */
+export function asSeenBy(driver: DriverName, node: SchedulerNode): SchedulerNode {
+  const status = runtimeStatusOf(node, driver) ?? 'ready';
+  return status === 'ready' || node.status === 'down' ? node : { ...node, status, hasSilentRuntime: true };
+}
+
 /** Why the node is of the wrong kind for the service, whatever its state and room. */
 export function mismatchOf(definition: Definition, driver: DriverName, node: Labelled): string | undefined {
-  if (attributeOf(node, driverLabel(driver)) !== 'true') return `no agent with the ${driver} driver runs there`;
+  if (!runtimeStatusOf(node, driver)) return `no agent with the ${driver} driver runs there`;
   return brokenConstraint(definition, node);
 }
 
 /** Why the node takes no new task of the service at present. */
 export function closureOf({ mode }: Pick<Definition, 'mode'>, node: SchedulerNode): string | undefined {
+  if (node.hasSilentRuntime) return 'its container runtime does not answer';
   if (node.status !== 'ready') return `the node is ${node.status}`;
   if (node.drain && mode !== 'global') return 'the node is draining';
   return node.eligibility === 'eligible' ? undefined : 'the node is ineligible';

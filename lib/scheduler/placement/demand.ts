@@ -11,6 +11,13 @@ export function isGlobal(mode: ServiceMode): boolean {
   return mode === 'global' || mode === 'global-job';
 }
 
+/** A service preempts those whose priority is at least this much lower, as in Nomad. */
+export const PRIORITY_GAP = 10;
+
+export function isOutranked(lower: Definition, by: Definition): boolean {
+  return lower.priority <= by.priority - PRIORITY_GAP;
+}
+
 /** The volume that every task of the service claims and none mounts, so that a snapshot counts its tasks on each node. */
 export function markerOf(serviceId: ServiceId): string {
   const marker = `berth/${serviceId}`;

@@ -8,14 +8,17 @@ import type { SchedulerNode } from '../state/node.ts';
 import type { Exclusion } from '../state/record.ts';
 import { attributeOf } from './constraints.ts';
 import { markersOn } from './demand.ts';
-import { type Leaving, type Nodes, obstacleOn, take } from './room.ts';
+import { type Hold, holdAgainst } from './holds.ts';
+import { type Leaving, type Nodes, type Obstacle, obstacleOn, take } from './room.ts';
 
 export interface Request extends Leaving {
   readonly template: Template;
   /** The only node that will do. */
   readonly pin?: NodeId | undefined;
-  /** Nodes to take only if no other will do. */
-  readonly avoid?: readonly NodeId[] | undefined;
+  /** Groups of nodes to take only if no other will do, the worst first. */
+  readonly avoid?: readonly ReadonlySet<NodeId>[] | undefined;
+  /** A node to take, however the tasks are spread. */
+  readonly prefer?: NodeId | undefined;
 }
 
 /** Best fit looks at this many of the equally good nodes, so that services which plan at once seldom meet on one. */
@@ -27,15 +30,17 @@ export class Placer {
   readonly #nodes: Nodes;
   readonly #definition: Definition;
   readonly #random: () => number;
-  /** Obstacles for a task that replaces none. An entry holds until its node changes, and so is another object. */
-  readonly #obstacles = new Map<Template, WeakMap<SchedulerNode, string | undefined>>();
+  readonly #holds: readonly Hold[];
+  /** Obstacles for a task that replaces none, and could go anywhere. An entry holds until its node changes, and so is another object. */
+  readonly #obstacles = new Map<Template, WeakMap<SchedulerNode, Obstacle | undefined>>();
   /** For each node its groups: one for each spread preference, and last the node itself. */
   readonly #groups = new Map<NodeId, { tasks: number }[]>();
 
-  constructor(nodes: Nodes, definition: Definition, random: () => number) {
+  constructor(nodes: Nodes, definition: Definition, random: () => number, holds: readonly Hold[] = []) {
     this.#nodes = nodes;
     this.#definition = definition;
     this.#random = random;
+    this.#holds = holds;
   }
 
   choose(request: Request): NodeId | undefined {
@@ -44,7 +49,7 @@ export class Placer {
     let best: SchedulerNode[] = [];
     let bestRank: number[] = [];
     for (const node of this.#considered(request)) {
-      const rank = [request.avoid?.includes(node.nodeId) ? 1 : 0, ...this.#groupsOf(node.nodeId).map(tasksOf)];
+      const rank = this.#rank(node, request);
       const order = best.length === 0 ? -1 : compare(rank, bestRank);
       if (order > 0 || this.#obstacle(node, request, leaving) !== undefined) continue;
       if (order < 0) [best, bestRank] = [[], rank];
@@ -59,13 +64,14 @@ export class Placer {
     const leaving = leavingOf(request);
     const byReason = new Map<string, Exclusion>();
     for (const node of this.#considered(request)) {
-      const reason = this.#obstacle(node, request, leaving);
-      if (reason === undefined) continue;
-      const exclusion = byReason.get(reason) ?? { reason, nodes: 0, examples: [] };
+      const obstacle = this.#obstacle(node, request, leaving);
+      if (!obstacle) continue;
+      const exclusion = byReason.get(obstacle.reason) ?? { ...obstacle, nodes: 0, examples: [] };
       if (exclusion.nodes++ < EXAMPLES && !request.pin) exclusion.examples.push(node.nodeId);
-      byReason.set(reason, exclusion);
+      byReason.set(obstacle.reason, exclusion);
     }
-    if (request.pin && byReason.size === 0) return [{ reason: 'the node is gone', nodes: 1, examples: [] }];
+    if (request.pin && byReason.size === 0)
+      return [{ code: 'gone', reason: 'the node is gone', nodes: 1, examples: [] }];
     return [...byReason.values()].sort((a, b) => b.nodes - a.nodes);
   }
 
@@ -79,14 +85,24 @@ export class Placer {
     return pin === undefined ? this.#nodes.values() : [this.#nodes.get(pin) ?? []].flat();
   }
 
-  #obstacle(node: SchedulerNode, request: Request, leaving: readonly Task[]): string | undefined {
-    const { template } = request;
-    if (leaving.some(({ nodeId }) => nodeId === node.nodeId)) {
-      return obstacleOn(node, this.#definition, template, request);
+  /** The lowest rank is the best. */
+  #rank({ nodeId }: SchedulerNode, { avoid = [], prefer }: Request): number[] {
+    const avoided = avoid.map((group) => Number(group.has(nodeId)));
+    return [...avoided, Number(nodeId !== prefer), ...this.#groupsOf(nodeId).map(tasksOf)];
+  }
+
+  #obstacle(node: SchedulerNode, request: Request, leaving: readonly Task[]): Obstacle | undefined {
+    const { template, pin } = request;
+    const definition = this.#definition;
+    // Holds take no room from a slot that has it already, or that has no other node either.
+    if (pin || leaving.some(({ nodeId }) => nodeId === node.nodeId)) {
+      return obstacleOn(node, definition, template, request);
     }
     const known = this.#obstacles.get(template) ?? new WeakMap();
     this.#obstacles.set(template, known);
-    if (!known.has(node)) known.set(node, obstacleOn(node, this.#definition, template));
+    if (!known.has(node)) {
+      known.set(node, obstacleOn(node, definition, template) ?? holdAgainst(node, definition, template, this.#holds));
+    }
     return known.get(node);
   }
 

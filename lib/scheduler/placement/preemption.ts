@@ -9,9 +9,6 @@ import { isPinning, markersOn } from './demand.ts';
 import type { Request } from './placer.ts';
 import { type Nodes, obstacleOn } from './room.ts';
 
-/** A service preempts those whose priority is at least this much lower, as in Nomad. */
-export const PRIORITY_GAP = 10;
-
 /** A service with the template of its definition. */
 export interface Rival {
   readonly definition: Definition;
@@ -22,10 +19,6 @@ export interface Rival {
 export interface Victim {
   readonly task: Task;
   readonly priority: number;
-}
-
-export function isOutranked(lower: Definition, by: Definition): boolean {
-  return lower.priority <= by.priority - PRIORITY_GAP;
 }
 
 /**

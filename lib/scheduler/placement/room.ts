@@ -5,17 +5,20 @@ import { type Misfit, misfitOf } from '../../model/fit.ts';
 import { holdingOf } from '../../model/holding.ts';
 import type { Placement } from '../../model/placement.ts';
 import type { Task } from '../../model/task.ts';
-import type { Template } from '../../model/template.ts';
+import type { DriverName, Template } from '../../model/template.ts';
+import { needsNewerAgent, newerKeysOf } from '../../model/template-keys.ts';
 import type { EpochMs } from '../../time.ts';
 import type { SchedulerNode } from '../state/node.ts';
-import { closureOf, mismatchOf } from './constraints.ts';
+import { asSeenBy, closureOf, mismatchOf } from './constraints.ts';
 import { demandOf, markersOn } from './demand.ts';
 
 /** Nodes by id. Placements that have been decided are entered, so that later ones see what is left. */
 export type Nodes = Map<NodeId, SchedulerNode>;
 
-export function nodesAt(nodes: readonly SchedulerNode[], now: EpochMs): Nodes {
-  const sorted = nodes.toSorted((a, b) => (a.nodeId < b.nodeId ? -1 : 1));
+/** With `driver`, the nodes are as tasks of that driver find them. */
+export function nodesAt(nodes: readonly SchedulerNode[], now: EpochMs, driver?: DriverName): Nodes {
+  const seen = nodes.map((node) => (driver ? asSeenBy(driver, node) : node));
+  const sorted = seen.sort((a, b) => (a.nodeId < b.nodeId ? -1 : 1));
   return new Map(sorted.map((node) => [node.nodeId, accountAt(node, now) as SchedulerNode]));
 }
 
@@ -31,24 +34,60 @@ function heldOn(nodeId: NodeId, tasks: readonly Task[] = []): Task[] {
   return tasks.filter((task) => task.nodeId === nodeId && !task.released);
 }
 
-/** Why `node` cannot take a task, in words that are the same for all nodes with that reason. */
+/** A task that a node is asked to take. */
+interface Candidate extends Leaving {
+  readonly node: SchedulerNode;
+  readonly definition: Definition;
+  readonly template: Template;
+}
+
+/** Why a node cannot take a task. The reason has the same words for all nodes that it holds for. */
+export interface Obstacle {
+  readonly code: string;
+  readonly reason: string;
+}
+
+/** What a node must pass. The lasting reasons come first, because only the first one is shown. */
+const FILTERS: readonly { readonly code: string; readonly explain: (candidate: Candidate) => string | undefined }[] = [
+  { code: 'mismatch', explain: ({ node, definition, template }) => mismatchOf(definition, template.driver, node) },
+  {
+    code: 'closed',
+    explain: ({ node, definition, template }) => closureOf(definition, asSeenBy(template.driver, node)),
+  },
+  { code: 'old-agent', explain: oldAgentOf },
+  { code: 'replicas-per-node', explain: replicaLimitOf },
+  { code: 'no-room', explain: shortageOf },
+];
+
 export function obstacleOn(
   node: SchedulerNode,
   definition: Definition,
   template: Template,
   { releases, beside }: Leaving = {},
-): string | undefined {
-  const { nodeId } = node;
-  const { serviceId, maxReplicasPerNode: most } = definition;
-  const refusal = mismatchOf(definition, template.driver, node) ?? closureOf(definition, node);
-  if (refusal) return refusal;
-  const freed = heldOn(nodeId, releases);
-  const own = [...freed, ...heldOn(nodeId, beside)].filter((task) => task.serviceId === serviceId);
-  if (most !== undefined && markersOn(node, serviceId) - own.length >= most) {
-    return `max_replicas_per_node (${most}) is reached`;
+): Obstacle | undefined {
+  const candidate = { node, definition, template, releases, beside };
+  for (const { code, explain } of FILTERS) {
+    const reason = explain(candidate);
+    if (reason !== undefined) return { code, reason };
   }
+  return undefined;
+}
+
+function oldAgentOf({ node, template }: Candidate): string | undefined {
+  if (!needsNewerAgent(template, node.labels)) return undefined;
+  return `the agent must be upgraded, and use Docker's API, to apply ${newerKeysOf(template).join(', ')}`;
+}
+
+function replicaLimitOf({ node, definition, releases = [], beside = [] }: Candidate): string | undefined {
+  const { serviceId, maxReplicasPerNode: most = Number.POSITIVE_INFINITY } = definition;
+  const own = heldOn(node.nodeId, [...releases, ...beside]).filter((task) => task.serviceId === serviceId);
+  return markersOn(node, serviceId) - own.length >= most ? `max_replicas_per_node (${most}) is reached` : undefined;
+}
+
+function shortageOf({ node, definition, template, releases }: Candidate): string | undefined {
+  const { nodeId } = node;
   const demand = demandOf(definition, template, { taskId: 'new' as TaskId, slot: 0, nodeId });
-  const misfit = misfitOf(node, { gives: freed.map(holdingOf), takes: [holdingOf(demand)] });
+  const misfit = misfitOf(node, { gives: heldOn(nodeId, releases).map(holdingOf), takes: [holdingOf(demand)] });
   return misfit && reasonOf(misfit, template);
 }
 

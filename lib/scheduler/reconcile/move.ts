@@ -1,108 +1,141 @@
-import { isTerminal } from '../../model/task-states.ts';
+import { dropMove, enterMove, finishMove, openMoveOf } from '../state/progress.ts';
 import type { Move } from '../state/record.ts';
-import { FRESH } from './restart.ts';
-import { countFailure, freeMoves, policyOf } from './rollout.ts';
+import { budgetOf, hasTurn, policyOf } from './budget.ts';
+import { FRESH, restartAfter } from './restart.ts';
+import { countFailure } from './rollout.ts';
 import { type Round, type Slot, type Step, stopsOf } from './round.ts';
 import { endOf, hasExited, isWanted, mayRun, ranFor, type SlotTask } from './slot-view.ts';
-import { nextSequence, succeed } from './successor.ts';
+import { nextSequence, pinsOf, placeSuccessor } from './successor.ts';
 
 /** A relocation that has failed keeps its turn for this long, so that the next try does not follow at once. */
 const RETRY_MS = 30_000;
 
-/** Begins a move if it is the slot's turn. `hasTurn` says that it has just given up another one. */
-export function beginMove(round: Round, slot: Slot, aim: Pick<Move, 'kind' | 'template'>, hasTurn: boolean): Step {
+export type Aim = Pick<Move, 'kind' | 'template'>;
+
+/** Begins a move if it is the slot's turn. One that has just given up another move keeps the turn of that one. */
+export function beginMove(round: Round, slot: Slot, aim: Aim, hasDropped: boolean): Step {
   const { definition, progress, nodes, now } = round;
-  const { moves, urgent } = progress;
-  const isNext = freeMoves(definition, progress) > 0 && (urgent.size === 0 || urgent.has(slot.key));
-  if (moves.has(slot.key) || !(hasTurn || isNext)) return { waits: true };
+  const budget = budgetOf(definition, progress);
+  if (!hasTurn(slot.key, budget, progress) && !(hasDropped && !budget.isSpent)) return { waits: true };
   const present = slot.tasks.find((task) => isWanted(task) && mayRun(task, nodes));
   const startFirst = policyOf(definition, progress.rollout).order === 'start-first' && present?.state === 'running';
   const newest = slot.tasks.at(-1);
   const elsewhere = aim.kind === 'relocation' && newest !== undefined && hasExited(newest);
-  const step = succeed(round, slot, { ...FRESH, template: aim.template, startFirst, elsewhere });
+  const step = placeSuccessor(round, slot, { ...FRESH, template: aim.template, startFirst, elsewhere });
   if (step.lack) return step;
   const checkAt = now + definition.progressDeadlineSeconds * 1000;
-  moves.set(slot.key, { ...aim, slot: slot.key, sequence: nextSequence(round, slot), since: now, checkAt });
+  enterMove(progress, { ...aim, slot: slot.key, sequence: nextSequence(round, slot), since: now, checkAt });
   return step;
 }
 
-/**
- * Follows the slot's move, and ends it if it has succeeded or failed. Answers with a step while the slot has two tasks.
- * A move whose plan took no effect, or whose template is no longer the target, is dropped.
- */
-export function followMove(round: Round, slot: Slot): Step | 'dropped' | undefined {
-  const { progress, nodes } = round;
-  const listed = progress.moves.get(slot.key);
-  const move = listed?.ended ? undefined : listed;
+export type Followed =
+  /** The slot has at most one task, and its move, if it had one, goes on or has ended. */
+  | { readonly is: 'single' }
+  /** The plan of its move took no effect, or the template is no longer the target. */
+  | { readonly is: 'dropped' }
+  /** The slot has two tasks, and this step deals with them. */
+  | { readonly is: 'double'; readonly step: Step };
+
+/** Follows the slot's move, and ends it if it has passed or failed. */
+export function followMove(round: Round, slot: Slot): Followed {
+  const { progress } = round;
+  const move = openMoveOf(progress, slot.key);
   const wanted = slot.tasks.filter(isWanted);
-  const newest = wanted.at(-1);
   const isSuperseded = move?.kind === 'update' && move.template !== progress.rollout.target;
-  const isBegun = move !== undefined && !isSuperseded && (newest?.sequence ?? move.sequence) >= move.sequence;
-
-  if (!newest || wanted.length === 1) {
-    if (!move) return undefined;
-    if (isBegun) return void settle(round, slot, move, judgeAlone(round, slot, move));
-    progress.moves.delete(slot.key);
-    return 'dropped';
-  }
-
-  const keepOnly = (kept: SlotTask): Step => ({ stops: stopsOf(wanted.filter((task) => task !== kept)), again: true });
-  const old = wanted.slice(0, -1).findLast((task) => mayRun(task, nodes));
-  if (!old) return keepOnly(newest);
-  if (!isBegun) return keepOnly(old);
-  const verdict = judge(round, move, newest);
-  // The move is ended by the next look, which knows that the old task was stopped.
-  if (verdict === 'passed' && mayRun(newest, nodes)) return keepOnly(newest);
-  if (verdict === 'passed') return keepOnly(old);
-  settle(round, slot, move, verdict);
-  return 'failure' in verdict || !mayRun(newest, nodes) ? keepOnly(old) : {};
+  const hasEffect = move !== undefined && (wanted.at(-1)?.sequence ?? move.sequence) >= move.sequence;
+  const begun = hasEffect && !isSuperseded ? move : undefined;
+  if (wanted.length > 1) return { is: 'double', step: chooseTask(round, slot, wanted, begun) };
+  if (begun) enterVerdict(round, slot, begun, judgeAlone(round, slot, begun));
+  if (begun || !move) return { is: 'single' };
+  dropMove(progress, slot.key);
+  return { is: 'dropped' };
 }
 
-type Verdict = 'passed' | { readonly failure: string } | { readonly checkAt: number };
+/** Decides which of the tasks of a start-first move stays. */
+function chooseTask(round: Round, slot: Slot, wanted: readonly SlotTask[], move: Move | undefined): Step {
+  const { nodes } = round;
+  const keepOnly = (kept: SlotTask): Step => ({ stops: stopsOf(wanted.filter((task) => task !== kept)), again: true });
+  const newest = wanted.at(-1) as SlotTask;
+  const old = wanted.slice(0, -1).findLast((task) => mayRun(task, nodes));
+  if (!old) return keepOnly(newest);
+  if (!move) return keepOnly(old);
+  if (deservesSecondTry(round, slot, move, newest)) {
+    const second = placeSuccessor(round, slot, {
+      ...FRESH,
+      template: move.template,
+      startFirst: true,
+      elsewhere: true,
+    });
+    if (second.placement) return { ...second, stops: stopsOf([newest]) };
+  }
+  const verdict = judge(round, move, newest);
+  // The move is ended by the next look, which knows that the old task was stopped.
+  if (verdict.is === 'passed') return keepOnly(mayRun(newest, nodes) ? newest : old);
+  enterVerdict(round, slot, move, verdict);
+  return mayRun(newest, nodes) && verdict.is === 'open' ? {} : keepOnly(old);
+}
+
+/** True if the first task of an update has failed, the fault may be its node's, and the slot can go to another. */
+function deservesSecondTry(round: Round, slot: Slot, move: Move, task: SlotTask): boolean {
+  const { neighbours, progress, nodes } = round;
+  const isSuspect = [...neighbours.suspects, ...progress.suspects].some(({ nodeId }) => nodeId === task.nodeId);
+  const blamesNode = task.state === 'rejected' || (task.state === 'failed' && isSuspect);
+  const isFree = !slot.nodeId && nodes.size > 1 && pinsOf(round, slot, move.template).length === 0;
+  return move.kind === 'update' && task.sequence === move.sequence && blamesNode && isFree;
+}
+
+type Verdict =
+  | { readonly is: 'passed' }
+  | { readonly is: 'failed'; readonly cause: string }
+  | { readonly is: 'open'; readonly checkAt: number };
+
+const PASSED: Verdict = { is: 'passed' };
 
 function judge({ definition, progress, now, nodes }: Round, move: Move, task: SlotTask | undefined): Verdict {
   const monitor = policyOf(definition, progress.rollout).monitorSeconds * 1000;
-  const { progressDeadlineSeconds } = definition;
   const ran = task && ranFor(task, now);
   if (task && hasExited(task)) {
-    return ran !== undefined && ran >= monitor && monitor > 0 ? 'passed' : { failure: endOf(task) };
+    const isDone = task.state === 'complete' && definition.restart.condition !== 'any';
+    const hasOutlived = monitor > 0 && (ran ?? 0) >= monitor;
+    return isDone || hasOutlived ? PASSED : { is: 'failed', cause: endOf(task) };
   }
-  if (task && ran !== undefined && !isTerminal(task.state) && mayRun(task, nodes)) {
-    return ran >= monitor ? 'passed' : { checkAt: (task.stateTimes.running ?? now) + monitor };
+  if (task && ran !== undefined && mayRun(task, nodes)) {
+    return ran >= monitor ? PASSED : { is: 'open', checkAt: now - ran + monitor };
   }
   // A task that is lost with its node says nothing about its template. Its successor takes over the move.
-  const checkAt = move.since + progressDeadlineSeconds * 1000;
-  return now < checkAt ? { checkAt } : { failure: `did not run within ${progressDeadlineSeconds} seconds` };
+  const checkAt = move.since + definition.progressDeadlineSeconds * 1000;
+  if (now < checkAt) return { is: 'open', checkAt };
+  return { is: 'failed', cause: `did not run within ${definition.progressDeadlineSeconds} seconds` };
 }
 
-/** Where a stopped task keeps its room, a move lasts until it has given it up, because the next move may need it. */
-function judgeAlone(round: Round, { tasks }: Slot, move: Move): Verdict {
-  const verdict = judge(round, move, tasks.find(isWanted));
-  const checkAt = move.since + round.definition.progressDeadlineSeconds * 1000;
-  const isHeld = tasks.some((task) => !isWanted(task) && !task.released && mayRun(task, round.nodes));
-  return verdict === 'passed' && isHeld && round.now < checkAt ? { checkAt } : verdict;
+function judgeAlone(round: Round, slot: Slot, move: Move): Verdict {
+  const { definition, nodes, now } = round;
+  const task = slot.tasks.find(isWanted);
+  const isRestarted = task && typeof restartAfter(task, definition, now) !== 'string';
+  if (isRestarted && deservesSecondTry(round, slot, move, task)) return judge(round, move, undefined);
+  const verdict = judge(round, move, task);
+  // Where a stopped task keeps its room, a move lasts until it has given it up, because the next move may need it.
+  const isHeld = slot.tasks.some((other) => !isWanted(other) && !other.released && mayRun(other, nodes));
+  const checkAt = move.since + definition.progressDeadlineSeconds * 1000;
+  return verdict.is === 'passed' && isHeld && now < checkAt ? { is: 'open', checkAt } : verdict;
 }
 
-function settle(round: Round, { key, name }: Slot, move: Move, verdict: Verdict): void {
-  const { definition, progress, now } = round;
-  if (verdict !== 'passed' && 'checkAt' in verdict) {
-    progress.moves.set(key, { ...move, ...verdict });
+function enterVerdict(round: Round, { key, name }: Slot, move: Move, verdict: Verdict): void {
+  const { definition, progress, nodes, now } = round;
+  if (verdict.is === 'open') {
+    enterMove(progress, { ...move, checkAt: verdict.checkAt });
     return;
   }
-  const retryMs = move.kind === 'relocation' && verdict !== 'passed' ? RETRY_MS : 0;
+  const retryMs = move.kind === 'relocation' && verdict.is === 'failed' ? RETRY_MS : 0;
   const pause = Math.max(retryMs, policyOf(definition, progress.rollout).delaySeconds * 1000);
-  if (pause > 0) progress.moves.set(key, { ...move, ended: true, checkAt: now + pause });
-  else progress.moves.delete(key);
-  // The room that this move has needed or left may be what the next one lacks.
-  const next = [...progress.blocked].find(([, { moving }]) => moving);
-  if (next) progress.waiting.add(next[0]);
+  finishMove(progress, move, pause > 0 ? now + pause : undefined);
   if (move.kind !== 'update') return;
-  if (verdict === 'passed') progress.rollout = { ...progress.rollout, proven: true };
+  if (verdict.is === 'passed') progress.rollout = { ...progress.rollout, proven: true };
   else
     countFailure(
       progress,
       definition,
-      { slot: key, cause: `the new task of ${name} ${verdict.failure}` },
-      round.extent,
+      { slot: key, cause: `the new task of ${name} ${verdict.cause}` },
+      nodes.values(),
     );
 }

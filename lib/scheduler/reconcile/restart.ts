@@ -1,8 +1,13 @@
 import { type Definition, isJob } from '../../model/definition.ts';
-import { hasExited, ranFor, type SlotTask } from './slot-view.ts';
+import { hasExited, hasVanished, ranFor, type SlotTask } from './slot-view.ts';
 
-const WINDOW_SECONDS = 600;
+/** A task that has run this long has stayed up: it ends a row of failures, and its release is good. */
+export const STAYED_UP_SECONDS = 600;
 const LONGEST_DELAY_SECONDS = 300;
+/** What doubles if the service asks for no delay, so that a crash loop slows down all the same. */
+const LEAST_DELAY_SECONDS = 0.5;
+/** A task that exits with 0 after this long has done real work. Docker draws the line there too. */
+const REAL_WORK_MS = 10_000;
 
 /** How a successor begins. Its agent waits out the delay, so no timer is needed. */
 export interface Restart {
@@ -10,28 +15,82 @@ export interface Restart {
   readonly delaySeconds: number;
   /** True if it had better go to another node. */
   readonly elsewhere: boolean;
+  readonly interruptions?: number;
+  /** After a crash: how long the successor must run until the slot is healthy again. */
+  readonly probationSeconds?: number;
 }
 
 export const FRESH: Restart = { failures: 0, delaySeconds: 0, elsewhere: false };
 
+/** True if the task has exited with 0, and that is no sign of trouble. */
+export function hasFinished(task: SlotTask, { restart }: Pick<Definition, 'restart'>): boolean {
+  const hasWorked = (ranFor(task, task.appliedAt) ?? 0) >= REAL_WORK_MS;
+  return task.state === 'complete' && (hasWorked || restart.condition !== 'any');
+}
+
+/** True if the task's end is a sign of trouble. To vanish once is none: machines are restarted. */
+export function hasCrashed(task: SlotTask, definition: Pick<Definition, 'restart'>): boolean {
+  if (hasVanished(task)) return inRow(task, task.interruptions, STAYED_UP_SECONDS) > 0;
+  return hasExited(task) && task.desiredState !== 'shutdown' && !hasFinished(task, definition);
+}
+
+/** What is left of the row that `task` has continued. */
+function inRow(task: SlotTask, count = 0, windowSeconds: number, now: number = task.appliedAt): number {
+  return (ranFor(task, now) ?? 0) >= windowSeconds * 1000 ? 0 : count;
+}
+
+function delayAfter(earlier: number, { delaySeconds }: Definition['restart']): number {
+  if (earlier === 0) return delaySeconds;
+  const doubled = Math.max(delaySeconds, LEAST_DELAY_SECONDS) * 2 ** Math.min(earlier, 30);
+  return Math.min(doubled, Math.max(LONGEST_DELAY_SECONDS, delaySeconds));
+}
+
+/** The successor must clearly outlive the task that crashed, or it would pass just before it crashes too. */
+function probationAfter(task: SlotTask, definition: Definition): Pick<Restart, 'probationSeconds'> {
+  if (!hasCrashed(task, definition)) return {};
+  const ranSeconds = Math.ceil((ranFor(task, task.appliedAt) ?? 0) / 1000);
+  return { probationSeconds: Math.min(Math.max(2 * ranSeconds, definition.update.monitorSeconds), STAYED_UP_SECONDS) };
+}
+
 /** How `task` is followed by another of its template, or why it is not. */
 export function restartAfter(
   task: SlotTask,
-  { restart, mode }: Definition,
+  definition: Definition,
   now: number,
 ): Restart | 'not-wanted' | 'exhausted' {
-  const window = restart.windowSeconds || (isJob(mode) ? Number.POSITIVE_INFINITY : WINDOW_SECONDS);
-  const before = (ranFor(task, now) ?? 0) >= window * 1000 ? 0 : task.failures;
+  const { restart, mode } = definition;
+  const window = restart.windowSeconds || (isJob(mode) ? Number.POSITIVE_INFINITY : STAYED_UP_SECONDS);
+  const before = inRow(task, task.failures, window, now);
+  const lost = inRow(task, task.interruptions, STAYED_UP_SECONDS, now);
+  const probation = probationAfter(task, definition);
+  // It has not ended by itself, so it is replaced whatever the condition says, and uses up no attempt.
+  if (hasVanished(task)) {
+    const delaySeconds = delayAfter(before + lost, restart);
+    return { failures: before, interruptions: lost + 1, delaySeconds, elsewhere: lost > 0, ...probation };
+  }
   if (!hasExited(task) || task.desiredState === 'shutdown') return { ...FRESH, failures: before };
   if (restart.condition === 'none' || (restart.condition === 'on-failure' && task.state === 'complete')) {
     return 'not-wanted';
   }
   const failures = before + 1;
   if (restart.maxAttempts > 0 && failures > restart.maxAttempts) return 'exhausted';
-  const doubled = restart.delaySeconds * 2 ** Math.min(before, 30);
+  if (hasFinished(task, definition)) {
+    return { ...FRESH, failures: restart.maxAttempts > 0 ? failures : 0, delaySeconds: restart.delaySeconds };
+  }
   return {
     failures,
-    delaySeconds: Math.min(doubled, Math.max(LONGEST_DELAY_SECONDS, restart.delaySeconds)),
+    ...(lost > 0 ? { interruptions: lost } : {}),
+    delaySeconds: delayAfter(before + lost, restart),
     elsewhere: task.state === 'rejected' || (task.state === 'failed' && failures >= 2),
+    ...probation,
   };
+}
+
+/** When the probation of a task that runs is over. Undefined if it has none, or has not begun it. */
+export function probationEndOf({ probationSeconds, stateTimes: { running } }: SlotTask): number | undefined {
+  return probationSeconds === undefined || running === undefined ? undefined : running + probationSeconds * 1000;
+}
+
+export function isOnProbation(task: SlotTask, now: number): boolean {
+  return task.probationSeconds !== undefined && now < (probationEndOf(task) ?? Number.POSITIVE_INFINITY);
 }

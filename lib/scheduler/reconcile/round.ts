@@ -4,13 +4,23 @@ import type { PlannedPlacement, Preemption, Stop } from '../../model/plan.ts';
 import type { StopRelease } from '../../model/pool.ts';
 import type { Task } from '../../model/task.ts';
 import type { Template } from '../../model/template.ts';
+import type { VolumeCopies } from '../../model/volume-copies.ts';
+import type { Hold } from '../placement/holds.ts';
 import type { Placer } from '../placement/placer.ts';
 import type { Victim } from '../placement/preemption.ts';
 import type { Nodes } from '../placement/room.ts';
 import type { Lack } from '../state/needs.ts';
 import type { Progress } from '../state/progress.ts';
-import type { Extent } from './rollout.ts';
+import type { Notice } from '../state/record.ts';
 import type { SlotTask } from './slot-view.ts';
+
+/** What the rest of the pool means for the choice of a node. */
+export interface Neighbours {
+  readonly holds: readonly Hold[];
+  readonly suspects: Notice['suspects'];
+  /** Nodes that are silent, but still `ready`. */
+  readonly unheard: ReadonlySet<NodeId>;
+}
 
 /** What one round of an evaluation has read. */
 export interface Facts {
@@ -19,6 +29,9 @@ export interface Facts {
   readonly stopRelease: StopRelease;
   /** Those of the rollout, of the last stable one, and of the slots' tasks. */
   readonly templates: ReadonlyMap<string, Template>;
+  /** The named volumes of those templates, with what the slots' tasks have added to them. */
+  readonly volumes: ReadonlyMap<string, VolumeCopies>;
+  readonly neighbours: Neighbours;
   /** Draining nodes on which only global tasks are left. */
   readonly drained: ReadonlySet<NodeId>;
   /** Nodes that have rejected a plan of this evaluation. */
@@ -31,7 +44,6 @@ export interface Facts {
 export interface Round extends Facts {
   readonly progress: Progress;
   readonly nodes: Nodes;
-  readonly extent: Extent;
   readonly placer: Placer;
   readonly victims: Set<Victim>;
 }
@@ -55,6 +67,8 @@ export interface Step {
   readonly lack?: Lack;
   /** It needs another look after the plan. */
   readonly again?: boolean;
+  /** It needs another look at this time, even if nothing happens. */
+  readonly lookAt?: number | undefined;
 }
 
 export function hasOrders({ placement, stops = [] }: Step): boolean {

@@ -35,6 +35,20 @@ export function hasExited({ state }: Task): boolean {
   return state === 'complete' || state === 'failed' || state === 'rejected';
 }
 
+/** True if the task has ended although nobody stopped it, and not by its own doing: by a reboot, for example. */
+export function hasVanished(task: Task): boolean {
+  return task.state === 'shutdown' && isWanted(task);
+}
+
+/** An older agent does not report the start of a task that has failed since. Such a task had little time to write. */
+const UNREPORTED_START_MS = 60_000;
+
+/** True if the task has been started on its node, and so may have written to its volumes. */
+export function hasStarted({ state, stateTimes, createdAt, delaySeconds, appliedAt }: SlotTask): boolean {
+  if (stateTimes.starting !== undefined || stateTimes.running !== undefined || state === 'complete') return true;
+  return state === 'failed' && appliedAt >= createdAt + delaySeconds * 1000 + UNREPORTED_START_MS;
+}
+
 /** Milliseconds for which the task has run, up to its end or to `now`. Undefined if it never ran. */
 export function ranFor(task: Task, now: number): number | undefined {
   const { running } = task.stateTimes;
@@ -50,8 +64,10 @@ export function completesRun(task: SlotTask, definition: Definition): boolean {
   return task.state === 'complete' && task.desiredState !== 'remove' && isOfRun(task, definition);
 }
 
+const VERBS: Partial<Record<Task['state'], string>> = { failed: 'failed', complete: 'exited', shutdown: 'was lost' };
+
 /** How a task has ended, as the end of a sentence. */
 export function endOf({ state, nodeId, message }: Task): string {
-  const verb = state === 'failed' ? 'failed' : state === 'complete' ? 'exited' : `was ${state}`;
+  const verb = VERBS[state] ?? `was ${state}`;
   return `${verb} on ${nodeId}${message ? `: ${message.slice(0, 300)}` : ''}`;
 }

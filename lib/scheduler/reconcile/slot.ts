@@ -1,60 +1,49 @@
 import { isJob } from '../../model/definition.ts';
-import { brokenConstraint, mismatchOf } from '../placement/constraints.ts';
-import { isGlobal, isPinning } from '../placement/demand.ts';
-import type { SchedulerNode } from '../state/node.ts';
-import type { Move } from '../state/record.ts';
-import { beginMove, followMove } from './move.ts';
+import { brokenConstraint } from '../placement/constraints.ts';
+import { isPinning } from '../placement/demand.ts';
+import { leaveRollout, openMoveOf } from '../state/progress.ts';
+import { budgetOf, hasTurn } from './budget.ts';
+import { type Aim, beginMove, followMove } from './move.ts';
 import { FRESH, restartAfter } from './restart.ts';
-import { replicasOf } from './rollout.ts';
 import { hasOrders, type Round, type Slot, type Step, stopsOf } from './round.ts';
-import { completesRun, isOfRun, isWanted, mayRun, type SlotTask } from './slot-view.ts';
-import { lastOf, pinOf, release, succeed } from './successor.ts';
+import { brokenRule, type SlotSituation } from './situation.ts';
+import { completesRun, hasStarted, isOfRun, isWanted, mayRun, type SlotTask } from './slot-view.ts';
+import { lastOf, pinsOf, placeSuccessor, startReadyTask } from './successor.ts';
+
+/** Milliseconds until a slot on a crowded node asks again whether it is one too many. */
+const RECOUNT_MS = 5_000;
 
 /** The one decision about a slot. Restarts, updates and drains all pass through it, so they cannot fight. */
-export function decideSlot(round: Round, slot: Slot): Step {
+export function decideSlot(round: Round, slot: Slot, situation: SlotSituation): Step {
   const { definition, progress } = round;
-  const node = slot.nodeId && round.nodes.get(slot.nodeId);
   // The slot of a node goes with it, so there the task alone is the proof.
   const isComplete = isJob(definition.mode) && slot.tasks.some((task) => completesRun(task, definition));
-  if (isComplete && !node) progress.done.add(slot.key);
-  const step = node ? unlessGlobalRuns(round, slot, node) : undefined;
-  if (step || (!node && slot.key > replicasOf(definition))) {
-    progress.moves.delete(slot.key);
-    progress.failed.delete(slot.key);
-    return step ?? retire(round, slot);
+  if (isComplete && !slot.nodeId) progress.done.add(slot.key);
+  if (situation !== 'service') leaveRollout(progress, slot.key);
+  switch (situation) {
+    case 'service':
+      return decideServiceSlot(round, slot);
+    case 'job':
+      return decideJobSlot(round, slot);
+    case 'surplus':
+      return emptySlot(round, slot);
+    case 'finishing':
+      return {};
+    case 'drained':
+      return { stops: stopsOf(slot.tasks.filter(isWanted)) };
+    case 'closed':
+      return keepOldestTask(round, slot);
   }
-  if (!isJob(definition.mode)) return decideServiceSlot(round, slot);
-  progress.moves.delete(slot.key);
-  return decideJobSlot(round, slot);
 }
 
-/** The step for a global slot whose node is to get no new task. */
-function unlessGlobalRuns(round: Round, slot: Slot, node: SchedulerNode): Step | undefined {
-  const { definition, templates, progress, nodes } = round;
-  if (definition.removed || !isGlobal(definition.mode)) return retire(round, slot);
-  const wanted = slot.tasks.filter(isWanted);
-  const driver = templates.get(progress.rollout.target)?.driver ?? 'container';
-  if (mismatchOf(definition, driver, node)) {
-    // A job's task may finish, and is then the proof that it has.
-    return isJob(definition.mode) && wanted.some((task) => isOfRun(task, definition)) ? {} : retire(round, slot);
-  }
-  if (definition.mode === 'global' && round.drained.has(node.nodeId)) return { stops: stopsOf(wanted) };
-  if (isOpenToGlobal(definition.mode, node)) return undefined;
-  // The node keeps what it has, and its next change brings the slot up again.
-  const [oldest, ...others] = wanted.filter((task) => mayRun(task, nodes));
+function keepOldestTask(round: Round, slot: Slot): Step {
+  const [oldest, ...others] = slot.tasks.filter((task) => isWanted(task) && mayRun(task, round.nodes));
   if (!oldest) return {};
-  return others.length > 0 ? { stops: stopsOf(others) } : release(round, slot, oldest);
+  return others.length > 0 ? { stops: stopsOf(others) } : startReadyTask(round, slot, oldest);
 }
 
-/** A node that is ineligible for a limited time has its slot, which is blocked until then. */
-export function isOpenToGlobal(mode: string, { status, eligibility, eligibleAt, drain }: SchedulerNode): boolean {
-  return (
-    status === 'ready' && (eligibility === 'eligible' || eligibleAt !== undefined) && (!drain || mode === 'global')
-  );
-}
-
-/** Empties a slot that is not to be. A pinned one keeps its last task, and so its pin. */
-function retire({ definition, templates }: Round, slot: Slot): Step {
+/** A slot with a named volume keeps its last task, which may still turn out to have started. */
+function emptySlot({ definition, templates }: Round, slot: Slot): Step {
   const last = lastOf(slot);
   const isKept = last && !definition.removed && !slot.nodeId && isPinning(definition, templates.get(last.template));
   const kept = isKept ? [last] : [];
@@ -73,24 +62,23 @@ function decideJobSlot(round: Round, slot: Slot): Step {
   if (progress.done.has(slot.key)) return { stops: stopsOf(wanted) };
   if (wanted.length > 1) return { stops: stopsOf(wanted.slice(0, -1)), again: true };
   const last = lastOf(slot);
-  if (!last || !isOfRun(last, definition)) return succeed(round, slot, { ...FRESH, template });
-  return isWanted(last) && mayRun(last, nodes) ? release(round, slot, last) : restart(round, slot, template);
+  if (!last || !isOfRun(last, definition)) return placeSuccessor(round, slot, { ...FRESH, template });
+  return isWanted(last) && mayRun(last, nodes) ? keepTask(round, slot, last) : restartSlot(round, slot, template);
 }
 
 function decideServiceSlot(round: Round, slot: Slot): Step {
   const { progress, nodes } = round;
   const followed = followMove(round, slot);
-  if (typeof followed === 'object') return followed;
+  if (followed.is === 'double') return followed.step;
   const head = slot.tasks.find(isWanted);
-  const isUp = head !== undefined && mayRun(head, nodes);
-  if (head?.state === 'running' && progress.rollout.state === 'complete' && head.template === progress.rollout.target) {
-    progress.stable ??= head.template;
-  }
-  const stay = () => (isUp ? release(round, slot, head) : restart(round, slot, templateToRestart(round, slot)));
-  const isMoving = progress.moves.has(slot.key) && !progress.moves.get(slot.key)?.ended;
-  const aim = isMoving ? undefined : aimOf(round, slot, head, isUp);
+  const stay = (): Step =>
+    head && mayRun(head, nodes)
+      ? keepTask(round, slot, head)
+      : restartSlot(round, slot, templateToRestart(round, slot));
+  const aim = openMoveOf(progress, slot.key) ? undefined : aimOf(round, slot, head);
   if (!aim) return stay();
-  const step = beginMove(round, slot, aim, followed === 'dropped');
+  if (aim === 'recount') return { ...stay(), lookAt: round.now + RECOUNT_MS };
+  const step = beginMove(round, slot, aim, followed.is === 'dropped');
   if (!step.waits && !step.lack) return step;
   // Until it can move, the slot is kept running as it is. A new task is looked at again, and then asks for its move.
   const meanwhile = stay();
@@ -98,42 +86,49 @@ function decideServiceSlot(round: Round, slot: Slot): Step {
   return step.waits ? { ...meanwhile, waits: true } : step;
 }
 
-/** The move that the slot needs, if any. */
-function aimOf(
-  round: Round,
-  slot: Slot,
-  head: SlotTask | undefined,
-  isUp: boolean,
-): Pick<Move, 'kind' | 'template'> | undefined {
-  const { definition, progress, nodes } = round;
-  const { target, state } = progress.rollout;
+/** The move that the slot needs, if any. `recount`: that depends on how the moves under way end. */
+function aimOf(round: Round, slot: Slot, head: SlotTask | undefined): Aim | 'recount' | undefined {
+  const { definition, progress, nodes, templates } = round;
+  const { rollout, failed, urgent, down, moves } = progress;
   const template = head?.template ?? templateToRestart(round, slot);
-  if (template !== target && state !== 'paused' && !progress.failed.has(slot.key)) {
-    return { kind: 'update', template: target };
-  }
-  const node = head && isUp && !slot.nodeId ? nodes.get(head.nodeId) : undefined;
+  const isOutdated = template !== rollout.target && rollout.state !== 'paused' && !failed.has(slot.key);
+  // When a paused release is tried again, the slot that has paused it has the target already.
+  const isRetried = head !== undefined && rollout.state === 'updating' && urgent.has(slot.key) && down.has(slot.key);
+  if (isOutdated || isRetried) return { kind: 'update', template: rollout.target };
+
+  const node = head && mayRun(head, nodes) && !slot.nodeId ? nodes.get(head.nodeId) : undefined;
   if (!node) return undefined;
-  const mustLeave = brokenConstraint(definition, node) || (node.drain && !pinOf(round, slot, template));
-  return mustLeave ? { kind: 'relocation', template: templateToRestart(round, slot) } : undefined;
+  const relocation: Aim = { kind: 'relocation', template: templateToRestart(round, slot) };
+  if (node.drain && !isPinning(definition, templates.get(template))) return relocation;
+  if (!brokenRule(definition, node, slot.tasks)) return undefined;
+  // A task that is leaving still counts on its node.
+  const isUncertain = moves.size > 0 && !brokenConstraint(definition, node);
+  return isUncertain && hasTurn(slot.key, budgetOf(definition, progress), progress) ? 'recount' : relocation;
 }
 
 /** A slot restarts with its own template while a newer one is on trial, so that a bad release cannot spread. */
 function templateToRestart({ progress, templates }: Round, slot: Slot): string {
-  const { rollout, stable, moves, failed } = progress;
-  const move = moves.get(slot.key);
+  const { rollout, stable, failed } = progress;
   const last = lastOf(slot);
   const isOnTrial = rollout.state === 'updating' || rollout.state === 'paused' || failed.has(slot.key);
   const choices = [
-    move?.ended ? undefined : move?.template,
+    openMoveOf(progress, slot.key)?.template,
     last && (isOnTrial || isWanted(last)) ? last.template : undefined,
     rollout.state === 'paused' ? stable : undefined,
   ];
   return choices.find((hash) => hash !== undefined && templates.has(hash)) ?? rollout.target;
 }
 
+/** Lets a task go on, unless its data has turned up on another node before it has started. */
+function keepTask(round: Round, slot: Slot, task: SlotTask): Step {
+  const isMisplaced =
+    !hasStarted(task) && pinsOf(round, slot, task.template).some(({ nodeId }) => nodeId !== task.nodeId);
+  return isMisplaced ? { stops: stopsOf([task]), again: true } : startReadyTask(round, slot, task);
+}
+
 /** Fills a slot that has no task which may run. An end without a successor stays unacknowledged. */
-function restart(round: Round, slot: Slot, template: string): Step {
+function restartSlot(round: Round, slot: Slot, template: string): Step {
   const last = lastOf(slot);
   const how = last?.template === template ? restartAfter(last, round.definition, round.now) : FRESH;
-  return typeof how === 'string' ? {} : succeed(round, slot, { ...how, template });
+  return typeof how === 'string' ? {} : placeSuccessor(round, slot, { ...how, template });
 }

@@ -2,14 +2,22 @@ import { BugError } from '../../errors.ts';
 import type { NodeId, TaskId } from '../../ids.ts';
 import { placementSchema } from '../../model/placement.ts';
 import { isLive } from '../../model/task.ts';
-import { payloadText } from '../../model/template.ts';
-import { demandOf, isPinning } from '../placement/demand.ts';
+import { payloadText, type Template } from '../../model/template.ts';
+import { type VolumeCopies, volumeNamesOf } from '../../model/volume-copies.ts';
+import { demandOf } from '../placement/demand.ts';
+import { claimedNode, type Home, homesOf } from '../placement/homes.ts';
 import type { Request } from '../placement/placer.ts';
 import { preemptionFor } from '../placement/preemption.ts';
+import type { Lack } from '../state/needs.ts';
+import type { Exclusion } from '../state/record.ts';
 import { keyOfNode } from '../state/slot-keys.ts';
 import type { Restart } from './restart.ts';
 import { type Round, refOf, type Slot, type Step, stopsOf } from './round.ts';
 import { isWanted, mayRun, type SlotTask } from './slot-view.ts';
+import { avoidedNodes } from './suspects.ts';
+
+/** After this many failures in a row a slot no longer follows others, nor shuns the nodes that others suspect. */
+const PATIENCE = 3;
 
 export interface Succession extends Restart {
   readonly template: string;
@@ -26,18 +34,31 @@ export function nextSequence({ progress }: Round, { key, tasks }: Slot): number 
   return Math.max((tasks.at(-1)?.sequence ?? 0) + 1, progress.moves.get(key)?.sequence ?? 0);
 }
 
-/** The node that holds the slot's data, if a task of `template` needs it. */
-export function pinOf({ definition, templates }: Round, slot: Slot, template: string): NodeId | undefined {
-  const last = lastOf(slot);
-  const isPinned = last && [last.template, template].every((hash) => isPinning(definition, templates.get(hash)));
-  return isPinned ? last.nodeId : undefined;
+function templateOf({ templates }: Round, hash: string): Template {
+  const template = templates.get(hash);
+  if (!template) throw new BugError(`template ${hash} was not read`);
+  return template;
+}
+
+function volumesOf({ definition, templates, volumes }: Round, slot: Slot, hash: string): VolumeCopies[] {
+  const template = slot.nodeId ? undefined : templates.get(hash);
+  const names = template ? volumeNamesOf(template, definition.serviceId, slot.key) : [];
+  return names.flatMap((name) => volumes.get(name) ?? []);
+}
+
+/** Where the data is that a task of the template must have. A `movable` slot and that of a node need none. */
+export function pinsOf(round: Round, slot: Slot, hash: string): Home[] {
+  const { serviceId, movable } = round.definition;
+  return movable ? [] : homesOf(volumesOf(round, slot, hash), serviceId, slot.key);
 }
 
 /** Gives the slot a new task, and in the same plan stops its present one. Without a node it stops nothing. */
-export function succeed(round: Round, slot: Slot, succession: Succession): Step {
+export function placeSuccessor(round: Round, slot: Slot, succession: Succession): Step {
   const { definition, nodes, placer, victims } = round;
-  const { startFirst = false, failures, delaySeconds } = succession;
+  const { startFirst = false, template, failures, delaySeconds, interruptions, probationSeconds } = succession;
   const request = requestOf(round, slot, succession);
+  const split = splitOf(pinsOf(round, slot, template));
+  if (split) return { lack: lackOf(round, slot, request.pin, { template, exclusions: [split] }) };
   const wanted = slot.tasks.filter(isWanted);
   const free = placer.choose(request);
   const found = free ? { nodeId: free, victims: [] } : preemptionFor(nodes, definition, request, victims);
@@ -53,7 +74,7 @@ export function succeed(round: Round, slot: Slot, succession: Succession): Step 
   return {
     placement: {
       ...demand,
-      payload: payloadText({ template: succession.template, sequence, failures, delaySeconds }),
+      payload: payloadText({ template, sequence, failures, delaySeconds, interruptions, probationSeconds }),
       desiredState: !startFirst && slot.tasks.some((task) => isAwaited(round, task)) ? 'ready' : 'running',
       ...(startFirst ? {} : { replaces: wanted.find(isLive)?.taskId ?? null }),
     },
@@ -68,44 +89,65 @@ function isAwaited({ nodes }: Round, task: SlotTask): boolean {
 }
 
 /** Starts a task that was placed as `ready`, once its predecessors have ended. */
-export function release(round: Round, slot: Slot, task: SlotTask): Step {
+export function startReadyTask(round: Round, slot: Slot, task: SlotTask): Step {
   if (task.desiredState !== 'ready' || round.nodes.get(task.nodeId)?.status !== 'ready') return {};
   if (slot.tasks.some((other) => other !== task && isAwaited(round, other))) return {};
   const fields = Object.entries(task).filter(([name]) => name in placementSchema.shape);
   return { placement: { ...placementSchema.parse(Object.fromEntries(fields)), desiredState: 'running' } };
 }
 
-function requestOf(round: Round, slot: Slot, { template: hash, startFirst, elsewhere }: Succession): Request {
-  const template = round.templates.get(hash);
-  if (!template) throw new BugError(`template ${hash} was not read`);
+function requestOf(round: Round, slot: Slot, succession: Succession): Request {
+  const { definition, nodes, now } = round;
+  const { template: hash, startFirst, failures } = succession;
   const wanted = slot.tasks.filter(isWanted);
-  const failedOn = elsewhere ? slot.tasks.slice(-1).map(({ nodeId }) => nodeId) : [];
+  const volumes = volumesOf(round, slot, hash);
+  const home = homesOf(volumes, definition.serviceId, slot.key)[0]?.nodeId;
+  const claimed = failures < PATIENCE ? claimedNode(volumes, definition.serviceId, nodes, now) : undefined;
+  // A task that is not known to run may be writing to its volume already.
+  const present = volumes.length > 0 ? wanted.find((task) => mayRun(task, nodes))?.nodeId : undefined;
   return {
-    template,
-    pin: slot.nodeId ?? pinOf(round, slot, hash),
-    avoid: [...failedOn, ...round.rejecting],
+    template: templateOf(round, hash),
+    pin: slot.nodeId ?? (definition.movable ? undefined : (home ?? claimed)),
+    prefer: home ?? present,
+    avoid: avoidedBy(round, slot, succession),
     ...(startFirst || round.stopRelease === 'terminal' ? { beside: wanted } : { releases: wanted }),
   };
 }
 
-function withoutNode(round: Round, slot: Slot, succession: Succession, request: Request): Step {
-  const { placer, nodes } = round;
-  const present = slot.tasks.filter((task) => isWanted(task) && mayRun(task, nodes));
+/** The groups of nodes to take last, the worst first. */
+function avoidedBy(round: Round, slot: Slot, { elsewhere, failures }: Succession): ReadonlySet<NodeId>[] {
+  const { neighbours, progress, rejecting, now } = round;
+  const failedOn = new Set(elsewhere ? slot.tasks.slice(-1).map(({ nodeId }) => nodeId) : []);
+  const suspects = avoidedNodes([...neighbours.suspects, ...progress.suspects], now);
+  const broken = failures < PATIENCE ? [suspects, failedOn] : [failedOn, suspects];
+  return [neighbours.unheard, ...broken, new Set(rejecting)];
+}
+
+/** Why no node has all the data of a slot. */
+function splitOf([first, ...others]: readonly Home[]): Exclusion | undefined {
+  const other = others.find(({ nodeId }) => nodeId !== first?.nodeId);
+  const reason = other && `its volume ${other.volume} is on ${other.nodeId}`;
+  return reason ? { code: 'split-volumes', reason, nodes: 1, examples: [] } : undefined;
+}
+
+function runningTasks({ nodes }: Round, slot: Slot): SlotTask[] {
+  return slot.tasks.filter((task) => isWanted(task) && mayRun(task, nodes));
+}
+
+function withoutNode(round: Round, slot: Slot, { template, startFirst }: Succession, request: Request): Step {
+  const { placer } = round;
+  const present = runningTasks(round, slot);
   // Where a task keeps its room until it has ended, the stop goes first. Its end brings the slot up again.
-  const releases = slot.tasks.filter((task) => !task.released && !(succession.startFirst && isWanted(task)));
-  if (round.stopRelease === 'terminal' && releases.length > 0) {
-    const beside = succession.startFirst ? present : [];
-    if (placer.choose({ ...request, releases, beside }))
-      return { stops: succession.startFirst ? [] : stopsOf(present) };
+  const releases = slot.tasks.filter((task) => !task.released && !(startFirst && isWanted(task)));
+  const mayWaitForRoom = round.stopRelease === 'terminal' && releases.length > 0;
+  if (mayWaitForRoom && placer.choose({ ...request, releases, beside: startFirst ? present : [] })) {
+    return { stops: startFirst ? [] : stopsOf(present) };
   }
-  const home = request.pin ?? present[0]?.nodeId;
-  return {
-    lack: {
-      template: succession.template,
-      pinned: request.pin !== undefined,
-      moving: present.length > 0,
-      home: home && keyOfNode(home),
-      exclusions: placer.explain(request),
-    },
-  };
+  return { lack: lackOf(round, slot, request.pin, { template, exclusions: placer.explain(request) }) };
+}
+
+function lackOf(round: Round, slot: Slot, pin: NodeId | undefined, what: Pick<Lack, 'template' | 'exclusions'>): Lack {
+  const [present] = runningTasks(round, slot);
+  const home = pin ?? present?.nodeId;
+  return { ...what, pinned: pin !== undefined, moving: present !== undefined, home: home && keyOfNode(home) };
 }

@@ -2,7 +2,31 @@ import { type Lack, lacksOf, needsOf } from './needs.ts';
 import type { Move, Rollout, SchedulerRecord } from './record.ts';
 import { setOf, setText } from './slot-keys.ts';
 
-type SetName = 'unsettled' | 'todo' | 'waiting' | 'urgent' | 'failed' | 'done';
+/**
+ * How a slot passes through a service's record:
+ *
+ *   requeue → todo → a round looks at it → nothing, if it is right
+ *                                        → waiting (and urgent, if it is broken), until it is its turn to move
+ *                                        → moves, until its new task has passed or failed
+ *                                        → blocked, until the pool's evaluation finds room and names it
+ *
+ * While a plan for it has no result it is also `unsettled`. Each look enters its health.
+ */
+
+const SETS = [
+  'unsettled',
+  'todo',
+  'waiting',
+  'urgent',
+  'failed',
+  'done',
+  'down',
+  'unknown',
+  'failing',
+  'moved',
+  'vacated',
+] as const;
+type SetName = (typeof SETS)[number];
 
 /** A record while an evaluation works on it. */
 export interface Progress
@@ -13,16 +37,15 @@ export interface Progress
   readonly blocked: Map<number, Lack>;
 }
 
+function eachSet<T>(convert: (name: SetName) => T): Record<SetName, T> {
+  return Object.fromEntries(SETS.map((name) => [name, convert(name)])) as Record<SetName, T>;
+}
+
 /** A service's first template needs no rollout: there is nothing to replace. */
 export function progressOf({ needs, ...record }: SchedulerRecord, template: string): Progress {
   return {
     ...record,
-    unsettled: setOf(record.unsettled),
-    todo: setOf(record.todo),
-    waiting: setOf(record.waiting),
-    urgent: setOf(record.urgent),
-    failed: setOf(record.failed),
-    done: setOf(record.done),
+    ...eachSet((name) => setOf(record[name])),
     rollout: record.rollout ?? { template, target: template, state: 'complete' },
     moves: new Map(record.moves.map((move) => [move.slot, move])),
     blocked: lacksOf(needs),
@@ -32,12 +55,7 @@ export function progressOf({ needs, ...record }: SchedulerRecord, template: stri
 export function recordOf({ blocked, ...progress }: Progress): SchedulerRecord {
   return {
     ...progress,
-    unsettled: setText(progress.unsettled),
-    todo: setText(progress.todo),
-    waiting: setText(progress.waiting),
-    urgent: setText(progress.urgent),
-    failed: setText(progress.failed),
-    done: setText(progress.done),
+    ...eachSet((name) => setText(progress[name])),
     moves: [...progress.moves.values()].sort((a, b) => a.slot - b.slot),
     needs: needsOf(blocked),
   };
@@ -47,9 +65,109 @@ export function copyOf(progress: Progress): Progress {
   return progressOf(recordOf(progress), progress.rollout.template);
 }
 
-/** Takes a slot out of everything that would bring it up again. */
-export function forget(progress: Progress, slot: number): void {
-  for (const listed of [progress.todo, progress.waiting, progress.urgent, progress.moves, progress.blocked]) {
-    listed.delete(slot);
-  }
+function include(set: Set<number>, slot: number, isIn: boolean): void {
+  if (isIn) set.add(slot);
+  else set.delete(slot);
+}
+
+export function requeue({ todo }: Progress, slots: Iterable<number>): void {
+  for (const slot of slots) todo.add(slot);
+}
+
+export function setUnsettled({ unsettled }: Progress, slots: Iterable<number>, isUnsettled: boolean): void {
+  for (const slot of slots) include(unsettled, slot, isUnsettled);
+}
+
+/** What a look finds. A slot that has ended as its service wants it to is none of these. */
+export interface SlotHealth {
+  readonly isDown: boolean;
+  readonly isUnknown: boolean;
+  readonly isFailing: boolean;
+}
+
+export function enterHealth({ down, unknown, failing }: Progress, slot: number, health: SlotHealth): void {
+  include(down, slot, health.isDown);
+  include(unknown, slot, health.isUnknown);
+  include(failing, slot, health.isFailing);
+}
+
+/** Enters what a look has come to. `again` keeps the slot's place among the urgent ones. */
+export function finishLook(
+  progress: Progress,
+  slot: number,
+  { waits = false, again = false }: { readonly waits?: boolean; readonly again?: boolean },
+): void {
+  const { todo, waiting, urgent, blocked, down, failing } = progress;
+  const isBroken = down.has(slot) || failing.has(slot);
+  blocked.delete(slot);
+  include(todo, slot, again);
+  include(waiting, slot, waits);
+  include(urgent, slot, (waits && isBroken) || ((waits || again) && urgent.has(slot)));
+}
+
+export function block({ blocked }: Progress, slot: number, lack: Lack): void {
+  blocked.set(slot, lack);
+}
+
+/** The slot's move, unless that only waits out the delay before the next one. */
+export function openMoveOf({ moves }: Progress, slot: number): Move | undefined {
+  const move = moves.get(slot);
+  return move?.ended ? undefined : move;
+}
+
+/** Enters a move that begins, or that is to be looked at at another time. */
+export function enterMove({ moves, moved }: Progress, move: Move): void {
+  moves.set(move.slot, move);
+  moved.add(move.slot);
+}
+
+/** Ends a move that has passed or failed. With `pauseUntil` it keeps its turn until then. */
+export function finishMove({ moves, blocked, waiting }: Progress, move: Move, pauseUntil?: number): void {
+  if (pauseUntil === undefined) moves.delete(move.slot);
+  else moves.set(move.slot, { ...move, ended: true, checkAt: pauseUntil });
+  // The room that this move has needed or left may be what the next one lacks.
+  const next = [...blocked].find(([, { moving }]) => moving);
+  if (next) waiting.add(next[0]);
+}
+
+/** Ends a move that says nothing about its template. */
+export function dropMove({ moves }: Progress, slot: number): void {
+  moves.delete(slot);
+}
+
+export function endPauses({ moves }: Progress, now: number): void {
+  for (const [slot, { ended, checkAt }] of moves) if (ended && checkAt <= now) moves.delete(slot);
+}
+
+export function failSlot({ failed }: Progress, slot: number): void {
+  failed.add(slot);
+}
+
+/** Begins another rollout. The slots that are moving keep their turn, and the broken ones get the next. */
+export function beginRollout(progress: Progress, rollout: Rollout): void {
+  const { failed, down, failing, urgent, waiting, moves } = progress;
+  progress.rollout = rollout;
+  for (const slot of [...failed, ...down, ...failing]) urgent.add(slot);
+  for (const slot of urgent) waiting.add(slot);
+  failed.clear();
+  endPauses(progress, Number.POSITIVE_INFINITY);
+  for (const [slot, move] of moves) moves.set(slot, { ...move, checkAt: 0 });
+}
+
+/** Takes a slot out of the rollout, because it is to get no new task. */
+export function leaveRollout({ moves, failed }: Progress, slot: number): void {
+  moves.delete(slot);
+  failed.delete(slot);
+}
+
+/** Takes a slot that does not count any more out of the health of its service. */
+export function forgetHealth({ down, unknown, failing, moved }: Progress, slot: number): void {
+  for (const set of [down, unknown, failing, moved]) set.delete(slot);
+}
+
+/** Takes a slot that cannot be looked at out of everything that would bring it up again, or wait for it. */
+export function forgetSlot(progress: Progress, slot: number): void {
+  finishLook(progress, slot, {});
+  dropMove(progress, slot);
+  forgetHealth(progress, slot);
 }

@@ -1,5 +1,5 @@
 import * as z from 'zod/mini';
-import { serviceId } from '../../ids.ts';
+import { nodeId, serviceId } from '../../ids.ts';
 import { DRIVERS } from '../../model/template.ts';
 
 /** Slots as `setText` writes them. */
@@ -8,7 +8,7 @@ const slots = z._default(z.string().check(z.regex(/^[\d,-]*$/)), '');
 /** A slot on its way to a new task. It counts against `parallelism` for as long as it is listed. */
 const moveSchema = z.object({
   slot: z.int(),
-  /** An `update` belongs to the rollout. A `relocation` leaves a node that drains or breaks a constraint. */
+  /** An `update` belongs to the rollout. A `relocation` leaves a node that drains or breaks a rule of placement. */
   kind: z.enum(['update', 'relocation']),
   template: z.string(),
   /** The new task has this sequence number, or a higher one. */
@@ -27,14 +27,21 @@ const rolloutSchema = z.object({
   /** The template that slots move to: another one after a rollback. */
   target: z.string(),
   state: z.enum(['updating', 'complete', 'paused', 'rolling-back', 'rolled-back']),
-  /** True once a slot has moved to `target`. */
+  /** True once a task of `target` was seen healthy. */
   proven: z.optional(z.boolean()),
+  /** True once a task of `target` has stayed up for so long that later crashes say nothing about the release. */
+  lasted: z.optional(z.boolean()),
   /** The failure that has paused it or turned it back. */
   cause: z.optional(z.string()),
 });
 export type Rollout = z.output<typeof rolloutSchema>;
 
-const exclusionSchema = z.object({ reason: z.string(), nodes: z.int(), examples: z.array(z.string()) });
+const exclusionSchema = z.object({
+  code: z.optional(z.string()),
+  reason: z.string(),
+  nodes: z.int(),
+  examples: z.array(z.string()),
+});
 /** One reason why nodes cannot take a task, with their number and up to three of them. */
 export type Exclusion = z.output<typeof exclusionSchema>;
 
@@ -52,6 +59,14 @@ const needSchema = z.object({
 });
 export type Need = z.output<typeof needSchema>;
 
+/** What the evaluations of other services need to know. */
+const noticeShape = {
+  /** The slots that need room on the node of their data. */
+  homes: z._default(z.array(z.object({ slot: z.int(), nodeId })), []),
+  /** Nodes on which a task has failed whose template runs elsewhere, with the time of the last such failure. */
+  suspects: z._default(z.array(z.object({ nodeId, at: z.number() })), []),
+};
+
 /** What the scheduler remembers of a service between evaluations. Only it writes this. */
 export const recordSchema = z.object({
   /** Grows with every write. */
@@ -66,6 +81,10 @@ export const recordSchema = z.object({
   driver: z.optional(z.enum(DRIVERS)),
   /** The highest slot that the service ever had. */
   extent: z._default(z.int(), 0),
+  /** The number of slots that it was to have at the last look. */
+  size: z.optional(z.int()),
+  /** Broken slots that a scale-down has given up in place of higher ones. */
+  vacated: slots,
   /** Slots with a plan whose result is not known. */
   unsettled: slots,
   /** Slots that are still to be looked at. */
@@ -77,19 +96,28 @@ export const recordSchema = z.object({
   failed: slots,
   /** Slots of a job that were seen complete in this run. */
   done: slots,
+  /** Slots without a running task, and slots whose task was running when its node or runtime fell silent. */
+  down: slots,
+  unknown: slots,
+  /** Slots whose task has crashed, until a successor has stayed up. */
+  failing: slots,
+  /** Slots that an update or a relocation has moved, and since when none has moved or been unhealthy. */
+  moved: slots,
+  calmSince: z.optional(z.number()),
   moves: z._default(z.array(moveSchema), []),
   rollout: z.optional(rolloutSchema),
-  /** The last template that completed a rollout. */
+  /** The last good release before the present one. */
   stable: z.optional(z.string()),
   needs: z._default(z.array(needSchema), []),
   blockedSince: z.optional(z.number()),
-  /** True from a change of `needs` until the pool's evaluation is queued. */
+  /** True from a change of the room that it needs until the pool's evaluation is queued. */
   untold: z.optional(z.boolean()),
   /** Evaluations in a row whose plans came to nothing, and the last reason. */
   stalls: z._default(z.int(), 0),
   stalledBy: z.optional(z.string()),
   /** The time of a timer that has been sent. */
   wakeAt: z.optional(z.number()),
+  ...noticeShape,
 });
 export type SchedulerRecord = z.output<typeof recordSchema>;
 
@@ -100,3 +128,7 @@ export const blockedSchema = z.object({
   needs: z._default(z.array(needSchema), []),
 });
 export type Blocked = z.output<typeof blockedSchema>;
+
+/** It repeats a part of the record too. A service that has nothing to tell has no notice. */
+export const noticeSchema = z.object({ serviceId, ...noticeShape });
+export type Notice = z.output<typeof noticeSchema>;

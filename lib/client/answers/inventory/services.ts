@@ -21,6 +21,7 @@ import { readServices } from '../../retention/services.ts';
 import { unreadable } from '../../services/status.ts';
 import { ServiceNotFoundError } from '../../stored/definitions.ts';
 import { readPool } from '../../stored/pools.ts';
+import { unheardNodes } from '../../stored/unheard.ts';
 import { systemTime } from '../../system-time.ts';
 import type { ServiceDetails, ServiceSummary, Unread } from '../answers.ts';
 import { byName, ifDeployed } from '../deployment.ts';
@@ -70,6 +71,8 @@ export function readDefinitions(
 export interface PoolReading {
   readonly pool: PoolName;
   readonly nodes: readonly SeenNode[];
+  /** Those that stay `ready` only because too much of the pool is silent. */
+  readonly unheard: readonly string[];
   readonly definitions: Definitions | undefined;
   readonly settings: readonly Service[];
   readonly unplaced: readonly UnplacedSlot[];
@@ -83,7 +86,7 @@ async function readUnplaced(connection: Connection, pool: PoolName, only?: Servi
 function scheduledStatus(
   { pool, serviceId, tasks, now }: Omit<ServiceFacts, 'status'>,
   { definition, record, template }: Defined,
-  nodes: readonly SeenNode[],
+  { nodes, unheard }: PoolReading,
   damaged: ReadTasks['damaged'],
 ): ServiceStatus {
   try {
@@ -94,6 +97,7 @@ function scheduledStatus(
       damaged: new Map(damaged.map(({ slotKey, taskId }) => [slotKey.slice(pool.length + 1), taskId])),
       lacksTemplate: !(template && unlessDamaged(templateFromItem, template)),
       nodes,
+      unheard,
       now,
     });
   } catch (error) {
@@ -103,14 +107,15 @@ function scheduledStatus(
 }
 
 /** Makes the facts of a pool's services from their tasks. */
-function factsOf(connection: Connection, { pool, nodes, definitions, unplaced }: PoolReading) {
+function factsOf(connection: Connection, reading: PoolReading) {
+  const { pool, nodes, definitions, unplaced } = reading;
   const nodesUp = new Set(nodes.filter(({ status }) => status !== 'down').map(({ nodeId }) => nodeId));
   const waiting = groupBy(unplaced, ({ serviceId }) => serviceId);
   return (serviceId: ServiceId, { tasks, damaged }: Omit<ReadTasks, 'cut'>): ServiceFacts => {
     const rejected = new Map(waiting.get(serviceId)?.map(({ slot, rejection }) => [slot, rejection.message]));
     const facts = { pool, serviceId, tasks, unplaced: rejected, nodesUp, now: systemTime(connection) };
     const defined = definitions?.get(serviceId);
-    return { ...facts, status: defined && scheduledStatus(facts, defined, nodes, damaged) };
+    return { ...facts, status: defined && scheduledStatus(facts, defined, reading, damaged) };
   };
 }
 
@@ -176,7 +181,8 @@ async function readPoolFor(connection: Connection, name: PoolName, only?: Servic
     readServices(connection),
     readUnplaced(connection, name, only),
   ]);
-  return { pool: name, nodes, definitions, settings, unplaced };
+  const unheard = await unheardNodes(connection, pool);
+  return { pool: name, nodes, unheard, definitions, settings, unplaced };
 }
 
 export interface SummariesOptions {

@@ -159,6 +159,7 @@ export function taskProblems(
 const TROUBLED: ReadonlyMap<string, string> = new Map([
   ['blocked', ' is blocked'],
   ['failing', ' is failing'],
+  ['unknown', ' has replicas whose state is unknown'],
   ['paused', ''],
   ['rolled-back', ''],
 ]);

@@ -11,6 +11,7 @@ import { listed, shellWord } from '../../../text.ts';
 import type { Connection } from '../../connection.ts';
 import { readServices } from '../../retention/services.ts';
 import { PoolNotFoundError } from '../../stored/pools.ts';
+import { unheardNodes } from '../../stored/unheard.ts';
 import { systemTime } from '../../system-time.ts';
 import type { BerthStatus, ServiceSummary, StatusProblem, Unread } from '../answers.ts';
 import { byName, ifDeployed, noDeploymentError, Parts, queueUrlOf } from '../deployment.ts';
@@ -108,8 +109,11 @@ async function lookAtPools(connection: Connection, look: Look, all: Pools, only:
     const problems = isExercisePool(nodes.pool) ? [] : look.problems;
     problems.push(...nodeProblems(nodes, now));
     if (!scan) continue;
-    const reading = { pool: name, nodes: nodes.nodes, definitions, settings, unplaced };
-    const read = () => summariesOf(connection, reading, scan, (unread) => look.add(unread));
+    const read = async () => {
+      const unheard = definitions?.size ? await unheardNodes(connection, nodes.pool) : [];
+      const reading = { pool: name, nodes: nodes.nodes, unheard, definitions, settings, unplaced };
+      return summariesOf(connection, reading, scan, (unread) => look.add(unread));
+    };
     const own = (await look.read(`the services of pool ${name}`, read)) ?? [];
     for (const service of own) services.push(service);
     problems.push(

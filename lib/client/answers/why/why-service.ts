@@ -65,7 +65,7 @@ async function isScheduled(connection: Connection, { pool, serviceId }: Subject)
   }
 }
 
-const TROUBLES: ReadonlySet<string> = new Set(['blocked', 'failing', 'paused', 'rolled-back']);
+const TROUBLES: ReadonlySet<string> = new Set(['blocked', 'failing', 'unknown', 'paused', 'rolled-back']);
 
 function ofScheduler({ condition, summary, causeSlot, slots, desired }: ServiceStatus, subject: Subject): Finding[] {
   const { pool, serviceId, slot } = subject;

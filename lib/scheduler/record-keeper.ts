@@ -7,7 +7,7 @@ import { type Progress, progressOf, recordOf } from './state/progress.ts';
 import { recordSchema, type SchedulerRecord } from './state/record.ts';
 
 /** The record of a service during one evaluation: as it is stored, and as it is to be. */
-export class Ledger {
+export class RecordKeeper {
   progress: Progress;
   readonly #context: SchedulerContext;
   readonly #definition: Definition;
@@ -37,21 +37,20 @@ export class Ledger {
   async save(): Promise<void> {
     const { progress, hasNewNeeds } = this;
     const { pool, serviceId } = this.#definition;
-    if (hasNewNeeds) {
-      progress.untold = true;
-      progress.blockedSince = progress.blocked.size > 0 ? (progress.blockedSince ?? this.#context.clock()) : undefined;
-    }
+    const hasNewHomes = !isSame(progress.homes, this.#stored.homes);
+    if (hasNewNeeds || hasNewHomes) progress.untold = true;
+    progress.blockedSince = progress.blocked.size > 0 ? (progress.blockedSince ?? this.#context.clock()) : undefined;
     const record = recordOf(progress);
     if (isSame(record, this.#stored)) return;
-    const { needs, blockedSince: since, version } = record;
+    const { needs, blockedSince: since, homes, suspects, version } = record;
     const blocked = since === undefined ? null : { serviceId, since, needs };
+    const notice = homes.length + suspects.length === 0 ? null : { serviceId, homes, suspects };
+    const hasNewNotice = hasNewHomes || !isSame(suspects, this.#stored.suspects);
     const next = { ...record, version: version + 1 };
     const before = this.#exists ? version : undefined;
-    if (
-      !(await this.#context.store.writeRecord({ pool, serviceId }, next, before, hasNewNeeds ? blocked : undefined))
-    ) {
-      throw new RetryError(`another evaluation of service ${serviceId} has written its record`);
-    }
+    const beside = { blocked: hasNewNeeds ? blocked : undefined, notice: hasNewNotice ? notice : undefined };
+    const isWritten = await this.#context.store.writeRecord({ pool, serviceId }, next, before, beside);
+    if (!isWritten) throw new RetryError(`another evaluation of service ${serviceId} has written its record`);
     this.#context.tell?.(historyOfRecord(this.#definition, this.#stored, next, this.#context.clock()));
     progress.version = next.version;
     this.#stored = next;

@@ -1,0 +1,68 @@
+import { groupBy } from '../../group-by.ts';
+import type { NodeId, TaskId } from '../../ids.ts';
+import type { Definition } from '../../model/definition.ts';
+import type { Template } from '../../model/template.ts';
+import type { SchedulerNode } from '../state/node.ts';
+import type { Notice } from '../state/record.ts';
+import { demandOf, isOutranked, markersOn } from './demand.ts';
+import { type Obstacle, obstacleOn, take } from './room.ts';
+
+/** A slot that has only one possible node gets its room there before slots that could go anywhere. */
+export interface Hold {
+  readonly holder: Definition;
+  readonly template: Template;
+  /** The number of tasks that the holder is to have on a node. */
+  readonly tasksOn: (nodeId: NodeId) => number;
+}
+
+export function needsRoom({ reservations, ports }: Template): boolean {
+  return ports.length > 0 || Object.values(reservations).some((amount) => amount > 0);
+}
+
+function homesOf({ serviceId }: Definition, notices: readonly Notice[]): Notice['homes'] {
+  return notices.find((notice) => notice.serviceId === serviceId)?.homes ?? [];
+}
+
+export function isHolder(definition: Definition, notices: readonly Notice[]): boolean {
+  return !definition.removed && (definition.mode === 'global' || homesOf(definition, notices).length > 0);
+}
+
+export function holdsOf(
+  holders: readonly Definition[],
+  templates: ReadonlyMap<string, Template>,
+  notices: readonly Notice[],
+): Hold[] {
+  return holders.flatMap((holder) => {
+    const template = templates.get(holder.template);
+    if (!template || !needsRoom(template)) return [];
+    const homes = groupBy(homesOf(holder, notices), ({ nodeId }) => nodeId);
+    const tasksOn = (nodeId: NodeId): number => (holder.mode === 'global' ? 1 : (homes.get(nodeId)?.length ?? 0));
+    return [{ holder, template, tasksOn }];
+  });
+}
+
+/**
+ * Why a task that fits on `node` must leave that room to another service. Room is held only for a task that would fit now:
+ * otherwise it would stay empty, and help nobody.
+ */
+export function holdAgainst(
+  node: SchedulerNode,
+  definition: Definition,
+  template: Template,
+  holds: readonly Hold[],
+): Obstacle | undefined {
+  const { nodeId } = node;
+  const rest = new Map([[nodeId, node]]);
+  const left = (): SchedulerNode => rest.get(nodeId) as SchedulerNode;
+  for (const { holder, template: theirs, tasksOn } of holds) {
+    if (isOutranked(holder, definition)) continue;
+    for (let tasks = markersOn(node, holder.serviceId); tasks < tasksOn(nodeId); tasks++) {
+      if (obstacleOn(left(), holder, theirs)) break;
+      take(rest, demandOf(holder, theirs, { taskId: `held-${tasks}` as TaskId, slot: tasks, nodeId }));
+      if (obstacleOn(left(), definition, template)) {
+        return { code: 'held', reason: `the free room is kept for ${holder.serviceId}, which can only run there` };
+      }
+    }
+  }
+  return undefined;
+}

@@ -1,0 +1,46 @@
+import type { NodeId, ServiceId } from '../../ids.ts';
+import { homeOfSlot, nodesWithCopy, type VolumeCopies } from '../../model/volume-copies.ts';
+import { markersOn } from './demand.ts';
+import type { Nodes } from './room.ts';
+
+/** Milliseconds for which a claim counts although its task is not on the node, because its plan may be on its way. */
+const CLAIM_MS = 30_000;
+
+/** The data that a slot needs, and where it is. */
+export interface Home {
+  readonly volume: string;
+  readonly nodeId: NodeId;
+}
+
+/**
+ * Where the volumes of a slot have their data: the copy that it has used, or else the only copy of a volume that another
+ * service has made. A further replica of the service that made it gets a copy of its own.
+ */
+export function homesOf(volumes: readonly VolumeCopies[], serviceId: ServiceId, slot: number): Home[] {
+  return volumes.flatMap((volume) => {
+    const copies = nodesWithCopy(volume);
+    const joined = copies.length === 1 && volume.uses[0]?.serviceId !== serviceId ? copies[0] : undefined;
+    const nodeId = homeOfSlot(volume, serviceId, slot) ?? joined;
+    return nodeId ? [{ volume: volume.name, nodeId }] : [];
+  });
+}
+
+/** The node on which another service is about to make the first copy of one of the volumes. */
+export function claimedNode(
+  volumes: readonly VolumeCopies[],
+  serviceId: ServiceId,
+  nodes: Nodes,
+  now: number,
+): NodeId | undefined {
+  const others = volumes.flatMap(({ claims }) => claims).filter((claim) => claim.serviceId !== serviceId);
+  return others.find((claim) => {
+    const node = nodes.get(claim.nodeId);
+    return node && node.status !== 'down' && (markersOn(node, claim.serviceId) > 0 || now < claim.at + CLAIM_MS);
+  })?.nodeId;
+}
+
+/** `volume` after a service has placed a task that would make its first copy. */
+export function withClaim(volume: VolumeCopies, claim: VolumeCopies['claims'][number]): VolumeCopies {
+  if (volume.uses.length > 0) return volume;
+  return { ...volume, claims: [...volume.claims.filter(({ serviceId }) => serviceId !== claim.serviceId), claim] };
+}

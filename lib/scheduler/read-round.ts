@@ -1,0 +1,105 @@
+import { PermanentError } from '../errors.ts';
+import type { NodeId } from '../ids.ts';
+import type { Definition } from '../model/definition.ts';
+import type { PlanResult } from '../model/result.ts';
+import { isTerminal } from '../model/task-states.ts';
+import type { Template } from '../model/template.ts';
+import type { SchedulerContext, SchedulerSnapshot } from './ports.ts';
+import { readDrained, readTemplates } from './reads.ts';
+import type { Slot } from './reconcile/round.ts';
+import { isWanted, slotTasksOf } from './reconcile/slot-view.ts';
+import type { Progress } from './state/progress.ts';
+import { byKey, isNumbered } from './state/slot-keys.ts';
+import { readSlotVolumes, type Volumes } from './volumes.ts';
+
+export interface RoundReading {
+  /** Without damaged slots, and those of nodes that are gone. */
+  readonly slots: readonly Slot[];
+  readonly snapshot: SchedulerSnapshot;
+  readonly templates: ReadonlyMap<string, Template>;
+  readonly volumes: Volumes;
+  readonly drained: ReadonlySet<NodeId>;
+}
+
+/** Reads what the rounds of one evaluation decide on. Each answer is undefined if there is no such pool. */
+export class RoundReader {
+  readonly #context: SchedulerContext;
+  readonly #definition: Definition;
+  /** Nodes that the next snapshot is to read again, and the index that it must have. */
+  readonly #doubted: Set<NodeId>;
+  #index = 0;
+  snapshot: SchedulerSnapshot | undefined;
+
+  constructor(context: SchedulerContext, definition: Definition, changed: readonly NodeId[]) {
+    this.#context = context;
+    this.#definition = definition;
+    this.#doubted = new Set(changed);
+  }
+
+  /** Makes the next snapshot show what a plan has done, or why it was rejected. */
+  noteResult({ index, rejectedNodes }: PlanResult): void {
+    this.#index = Math.max(this.#index, index);
+    for (const { nodeId } of rejectedNodes) this.#doubted.add(nodeId);
+  }
+
+  async refresh(): Promise<SchedulerSnapshot | undefined> {
+    const nodes = [...this.#doubted];
+    this.#doubted.clear();
+    this.snapshot = await this.#context.store.snapshot(this.#definition.pool, { atLeast: this.#index, nodes });
+    return this.snapshot;
+  }
+
+  /** Reads the slots, and after them the nodes, so that no task is on a node that is too new for the snapshot. */
+  async read(keys: readonly number[], { rollout, stable, moves }: Progress): Promise<RoundReading | undefined> {
+    const { store } = this.#context;
+    const definition = this.#definition;
+    const { pool, serviceId, mode, removed } = definition;
+    if (!keys.every(isNumbered) && !this.snapshot && !(await this.refresh())) return undefined;
+    const found = await this.#readSlots(keys);
+    const tasks = found.flatMap((slot) => slot.tasks);
+    const hashes = [rollout.target, stable, ...[...tasks, ...moves.values()].map(({ template }) => template)];
+    const [snapshot, templates] = await Promise.all([this.#snapshotFor(found), readTemplates(store, pool, hashes)]);
+    if (!snapshot) return undefined;
+    if (!removed && !templates.has(rollout.target)) {
+      throw new PermanentError(`template ${rollout.target} of service ${serviceId} is missing: apply its file again`);
+    }
+    const nodes = new Map(snapshot.nodes.map((node) => [node.nodeId, node]));
+    const slots = found.filter(({ nodeId }) => nodeId === undefined || nodes.has(nodeId));
+    const draining = slots.flatMap(({ nodeId }) =>
+      mode === 'global' && nodeId && nodes.get(nodeId)?.drain ? [nodeId] : [],
+    );
+    const [drained, volumes] = await Promise.all([
+      readDrained(store, pool, draining),
+      readSlotVolumes(store, definition, slots, templates),
+    ]);
+    return { slots, snapshot, templates, volumes, drained };
+  }
+
+  /** The end of a task frees room without a new index, and a node that a task is on may be new. */
+  async #snapshotFor(slots: readonly Slot[]): Promise<SchedulerSnapshot | undefined> {
+    const tasks = slots.flatMap((slot) => slot.tasks);
+    for (const task of tasks) if (isWanted(task) && isTerminal(task.state)) this.#doubted.add(task.nodeId);
+    const snapshot = await this.refresh();
+    const known = new Set(snapshot?.nodes.map(({ nodeId }) => nodeId));
+    for (const task of tasks) if (!isTerminal(task.state) && !known.has(task.nodeId)) this.#doubted.add(task.nodeId);
+    return snapshot && this.#doubted.size > 0 ? this.refresh() : snapshot;
+  }
+
+  async #readSlots(keys: readonly number[]): Promise<Slot[]> {
+    const { pool, serviceId } = this.#definition;
+    const nodes = byKey(keys.every(isNumbered) ? [] : (this.snapshot?.nodes ?? []));
+    const places = keys.flatMap((key): Omit<Slot, 'tasks'>[] => {
+      if (isNumbered(key)) return [{ key, name: `${serviceId}#${key}`, nodeId: undefined }];
+      const nodeId = nodes.get(key)?.nodeId;
+      return nodeId ? [{ key, name: `${serviceId}@${nodeId}`, nodeId }] : [];
+    });
+    const names = places.map(({ name }) => name);
+    const read = await this.#context.store.readSlots(pool, names);
+    return places.flatMap((place) => {
+      const tasks = read.get(place.name) ?? [];
+      if (tasks !== 'damaged') return [{ ...place, tasks: slotTasksOf(tasks) }];
+      this.#context.log('a slot with a damaged task is left alone', { pool, slot: place.name });
+      return [];
+    });
+  }
+}

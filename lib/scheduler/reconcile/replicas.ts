@@ -1,0 +1,34 @@
+import type { Definition } from '../../model/definition.ts';
+import { isGlobal } from '../placement/demand.ts';
+import { type Progress, requeue } from '../state/progress.ts';
+import { range } from '../state/slot-keys.ts';
+
+/** Which numbered slots a service has. They begin with 1, and skip those that a scale-down has given up as broken. */
+
+export function replicasOf({ mode, replicas, removed }: Definition): number {
+  return removed || isGlobal(mode) ? 0 : replicas;
+}
+
+export function slotsFor(replicas: number, { vacated }: Progress): number[] {
+  const all = range(1, replicas + vacated.size);
+  return all.filter((slot) => !vacated.has(slot)).slice(0, replicas);
+}
+
+export function isSurplus(slot: number, definition: Definition, { vacated }: Progress): boolean {
+  return vacated.has(slot) || slot > replicasOf(definition) + vacated.size;
+}
+
+/** A scale-up takes the lowest free numbers. A scale-down gives up the broken slots first, and then the highest. */
+export function resizeSlots(progress: Progress, from: number, to: number): void {
+  const { down, failing, unknown } = progress;
+  const before = new Set(slotsFor(from, progress));
+  const trouble = (slot: number): number => (down.has(slot) ? 3 : failing.has(slot) ? 2 : Number(unknown.has(slot)));
+  const best = [...before].sort((a, b) => trouble(a) - trouble(b));
+  const free = range(1, to).filter((slot) => !before.has(slot));
+  const after = new Set([...best, ...free].slice(0, to));
+  const highest = Math.max(0, ...after);
+  progress.vacated = new Set(range(1, highest).filter((slot) => !after.has(slot)));
+  progress.extent = Math.max(progress.extent, highest);
+  const changed = [...before, ...after].filter((slot) => before.has(slot) !== after.has(slot));
+  requeue(progress, changed);
+}

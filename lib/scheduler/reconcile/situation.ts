@@ -1,0 +1,56 @@
+import { type Definition, isJob } from '../../model/definition.ts';
+import { brokenConstraint, mismatchOf } from '../placement/constraints.ts';
+import { isGlobal, markersOn } from '../placement/demand.ts';
+import type { SchedulerNode } from '../state/node.ts';
+import { isSurplus } from './replicas.ts';
+import type { Round, Slot } from './round.ts';
+import { isOfRun, isWanted, type SlotTask } from './slot-view.ts';
+
+export type SlotSituation =
+  /** It is to have a task that keeps running. */
+  | 'service'
+  /** It is to have one task that completes. */
+  | 'job'
+  /** It is not to be. */
+  | 'surplus'
+  /** Its node no longer matches the global job, but its task may finish, and is then the proof that it has. */
+  | 'finishing'
+  /** Its node is draining, and only global tasks are left there. */
+  | 'drained'
+  /** Its node takes no new task, and keeps what it has. The node's next change brings the slot up again. */
+  | 'closed';
+
+export function situationOf(round: Round, slot: Slot): SlotSituation {
+  const { definition, progress, nodes, drained } = round;
+  const { mode, removed } = definition;
+  const usual = isJob(mode) ? 'job' : 'service';
+  const node = slot.nodeId && nodes.get(slot.nodeId);
+  if (!node) return isSurplus(slot.key, definition, progress) ? 'surplus' : usual;
+  if (removed || !isGlobal(mode)) return 'surplus';
+  if (mismatchOf(definition, progress.driver ?? 'container', node)) {
+    return isJob(mode) && slot.tasks.some((task) => isWanted(task) && isOfRun(task, definition))
+      ? 'finishing'
+      : 'surplus';
+  }
+  if (drained.has(node.nodeId)) return 'drained';
+  return isOpenToGlobal(mode, node) ? usual : 'closed';
+}
+
+/** A node that is ineligible for a limited time has its slot, which is blocked until then. */
+export function isOpenToGlobal(mode: string, { status, eligibility, eligibleAt, drain }: SchedulerNode): boolean {
+  return (
+    status === 'ready' && (eligibility === 'eligible' || eligibleAt !== undefined) && (!drain || mode === 'global')
+  );
+}
+
+/** The rule of placement that a slot's task breaks on its node, as a reason. `tasks` are all tasks of the slot. */
+export function brokenRule(
+  definition: Definition,
+  node: SchedulerNode,
+  tasks: readonly SlotTask[],
+): string | undefined {
+  const { serviceId, maxReplicasPerNode: most = Number.POSITIVE_INFINITY } = definition;
+  const own = tasks.filter(({ nodeId, released }) => nodeId === node.nodeId && !released);
+  const isCrowded = markersOn(node, serviceId) - own.length >= most;
+  return brokenConstraint(definition, node) ?? (isCrowded ? `max_replicas_per_node (${most}) is exceeded` : undefined);
+}

@@ -1,0 +1,140 @@
+import { canonicalJson } from '../hash.ts';
+import type { NodeId, PoolName, ServiceId } from '../ids.ts';
+import type { Definition } from '../model/definition.ts';
+import { scheduledPayload, type Template } from '../model/template.ts';
+import { homeOfSlot, type VolumeCopies, volumeNamesOf, withUse } from '../model/volume-copies.ts';
+import { withClaim } from './placement/homes.ts';
+import type { SchedulerStore } from './ports.ts';
+import { readTemplates } from './reads.ts';
+import type { Slot, Step } from './reconcile/round.ts';
+import { hasStarted, isWanted, type SlotTask, slotTasksOf } from './reconcile/slot-view.ts';
+import { range } from './state/slot-keys.ts';
+
+/** Keeps the stored copies of named volumes up to date with the tasks that an evaluation reads and places. */
+
+export type Volumes = ReadonlyMap<string, VolumeCopies>;
+type Templates = ReadonlyMap<string, Template>;
+
+/** No volume has this name. It is stored once the pins that earlier releases kept in tasks are taken over. */
+const TAKEN_OVER = '';
+/** An item can have 400 KB. Copies beyond this are known only from the tasks of their slots. */
+const MOST_BYTES = 300_000;
+const WRITES_AT_ONCE = 25;
+
+function namesOf({ serviceId, slot, template }: SlotTask, templates: Templates): string[] {
+  return volumeNamesOf(templates.get(template) ?? { mounts: [] }, serviceId, slot);
+}
+
+async function readByName(store: SchedulerStore, pool: PoolName, names: readonly string[]): Promise<Volumes> {
+  const volumes = names.length > 0 ? await store.readVolumes(pool, [...new Set(names)]) : [];
+  return new Map(volumes.map((volume) => [volume.name, volume]));
+}
+
+/** The volumes that the slots have with any of the templates, as they are stored. */
+export async function readSlotVolumes(
+  store: SchedulerStore,
+  { pool, serviceId }: Definition,
+  slots: readonly Slot[],
+  templates: Templates,
+): Promise<Volumes> {
+  const names = slots.flatMap(({ key, nodeId }) =>
+    [...templates.values()].flatMap((template) => volumeNamesOf(template, serviceId, nodeId ? undefined : key)),
+  );
+  if (names.length === 0) return new Map();
+  const volumes = await readByName(store, pool, [...names, TAKEN_OVER]);
+  if (volumes.get(TAKEN_OVER)?.version !== 0) return volumes;
+  await takeOverPins(store, pool, volumes.get(TAKEN_OVER) as VolumeCopies);
+  return readByName(store, pool, names);
+}
+
+/** `volumes` with the copies that `tasks` have made. Those of one slot come together, the newest first. */
+export function withStartedTasks(volumes: Volumes, tasks: readonly SlotTask[], templates: Templates): Volumes {
+  const known = new Map(volumes);
+  const housed = new Set<string>();
+  for (const task of tasks) {
+    const { serviceId, slot, nodeId, stateTimes, createdAt } = task;
+    const startedAt = stateTimes.starting ?? stateTimes.running ?? createdAt;
+    for (const volume of namesOf(task, templates).flatMap((name) => known.get(name) ?? [])) {
+      if (volume.forgotten.some((copy) => copy.nodeId === nodeId && copy.at >= startedAt)) continue;
+      // A task that was replaced may outlast its successors, on a node that is down. It does not bring the slot back.
+      const use = `${task.slotKey} ${volume.name}`;
+      const hasHome = slot !== undefined && homeOfSlot(volume, serviceId, slot) !== undefined;
+      const isHome = !housed.has(use) && (isWanted(task) || !hasHome);
+      housed.add(use);
+      known.set(volume.name, withUse(volume, { nodeId, serviceId, slot: isHome ? slot : undefined }));
+    }
+  }
+  return known;
+}
+
+export function startedTasksOf(slots: readonly Pick<Slot, 'tasks'>[]): SlotTask[] {
+  return slots.flatMap(({ tasks }) => tasks.filter(hasStarted).reverse());
+}
+
+/** `volumes` with claims for those that the steps are about to make. */
+export function withClaims(
+  volumes: Volumes,
+  steps: Iterable<Step>,
+  { serviceId, templates, now }: { readonly serviceId: ServiceId; readonly templates: Templates; readonly now: number },
+): Volumes {
+  const known = new Map(volumes);
+  for (const { placement } of steps) {
+    const template =
+      placement?.slot !== undefined && templates.get(scheduledPayload(placement.payload)?.template ?? '');
+    if (!template) continue;
+    for (const volume of volumeNamesOf(template, serviceId, placement.slot).flatMap(
+      (name) => volumes.get(name) ?? [],
+    )) {
+      known.set(volume.name, withClaim(volume, { nodeId: placement.nodeId as NodeId, serviceId, at: now }));
+    }
+  }
+  return known;
+}
+
+/** Stores the volumes that differ from `stored`. Answers false if somebody else has written one of them meanwhile. */
+export async function writeVolumes(
+  store: SchedulerStore,
+  pool: PoolName,
+  stored: Volumes,
+  volumes: Volumes,
+): Promise<boolean> {
+  const changed = [...volumes.values()].filter(
+    (volume) => volume !== stored.get(volume.name) && canonicalJson(volume).length <= MOST_BYTES,
+  );
+  while (changed.length > 0) {
+    const written = await Promise.all(changed.splice(0, WRITES_AT_ONCE).map((one) => store.writeVolume(pool, one)));
+    if (written.includes(false)) return false;
+  }
+  return true;
+}
+
+/**
+ * Earlier releases knew the place of a slot's data only by its last task. All of those are stored before the first volume
+ * is used, so that a new service also finds the data of one that has not been looked at since the upgrade.
+ */
+async function takeOverPins(store: SchedulerStore, pool: PoolName, mark: VolumeCopies): Promise<void> {
+  for (const definition of await store.readDefinitions(pool)) {
+    const { serviceId, template, previousTemplate } = definition;
+    const latest = await readTemplates(store, pool, [template, previousTemplate]);
+    if ([...latest.values()].every((one) => volumeNamesOf(one, serviceId).length === 0)) continue;
+    const { record } = await store.readService(definition);
+    const names = range(1, record?.extent ?? 0).map((slot) => `${serviceId}#${slot}`);
+    const slots = [...(await store.readSlots(pool, names)).values()].filter((tasks) => tasks !== 'damaged');
+    const tasks = slots.flatMap((own) => pinningTasksOf(slotTasksOf(own)));
+    const hashes = tasks.map((task) => task.template);
+    const templates = await readTemplates(store, pool, hashes);
+    const used = tasks.flatMap((task) => namesOf(task, templates));
+    for (let isWritten = false; !isWritten; ) {
+      const stored = await readByName(store, pool, used);
+      isWritten = await writeVolumes(store, pool, stored, withStartedTasks(stored, tasks, templates));
+    }
+  }
+  // If another evaluation has written the mark meanwhile, it has done the same.
+  await store.writeVolume(pool, mark);
+}
+
+/** The tasks that have started, the newest first. If the slot's first tasks are deleted, one of those may have. */
+function pinningTasksOf(tasks: readonly SlotTask[]): SlotTask[] {
+  const started = startedTasksOf([{ tasks }]);
+  return started.length === 0 && (tasks[0]?.sequence ?? 0) > 1 ? tasks.slice(-1) : started;
+}

@@ -1,3 +1,5 @@
+import type { TaskState } from '../../lib/model/task-states.ts';
+import type { SlotTask } from '../../lib/scheduler/reconcile/slot-view.ts';
 import { Bed } from './bed.ts';
 import type { ServiceSetup, Setup } from './world.ts';
 
@@ -20,4 +22,23 @@ export function extremes(bed: Bed, measure: () => number): { least: number; most
     seen.most = Math.max(seen.most, measure());
   };
   return seen;
+}
+
+/** Tasks for which `test` holds end as `state` in place of starting. */
+export function cannotStart(bed: Bed, test: (task: SlotTask) => boolean, state: TaskState = 'rejected'): void {
+  const { agent } = bed;
+  bed.agent = (task, usual) => (usual === 'running' && test(task) ? state : agent(task, usual));
+}
+
+/** Tasks for which `test` holds end as `state` when they have run for `seconds`. It needs `tick`. */
+export function crashAfter(bed: Bed, seconds: number, test: (task: SlotTask) => boolean, state: TaskState = 'failed') {
+  const { agent } = bed;
+  const isDue = ({ stateTimes }: SlotTask) => bed.now >= (stateTimes.running ?? Infinity) + seconds * 1000;
+  bed.agent = (task, usual) => (!usual && isDue(task) && test(task) ? state : agent(task, usual));
+}
+
+/** Lets time pass in steps, so that agents can act although nothing else happens. */
+export async function tick(bed: Bed, seconds: number, step = 1): Promise<Bed> {
+  for (let passed = 0; passed < seconds; passed += step) await bed.run(step);
+  return bed;
 }

@@ -6,6 +6,7 @@ import { countFailure } from './rollout.ts';
 import { type Round, type Slot, type Step, stopsOf } from './round.ts';
 import { endOf, hasExited, isWanted, mayRun, ranFor, type SlotTask } from './slot-view.ts';
 import { nextSequence, pinsOf, placeSuccessor } from './successor.ts';
+import { wasSuspect } from './suspects.ts';
 
 /** A relocation that has failed keeps its turn for this long, so that the next try does not follow at once. */
 const RETRY_MS = 30_000;
@@ -62,6 +63,7 @@ function chooseTask(round: Round, slot: Slot, wanted: readonly SlotTask[], move:
   if (deservesSecondTry(round, slot, move, newest)) {
     const second = placeSuccessor(round, slot, {
       ...FRESH,
+      failures: 1,
       template: move.template,
       startFirst: true,
       elsewhere: true,
@@ -77,9 +79,8 @@ function chooseTask(round: Round, slot: Slot, wanted: readonly SlotTask[], move:
 
 /** True if the first task of an update has failed, the fault may be its node's, and the slot can go to another. */
 function deservesSecondTry(round: Round, slot: Slot, move: Move, task: SlotTask): boolean {
-  const { neighbours, progress, nodes } = round;
-  const isSuspect = [...neighbours.suspects, ...progress.suspects].some(({ nodeId }) => nodeId === task.nodeId);
-  const blamesNode = task.state === 'rejected' || (task.state === 'failed' && isSuspect);
+  const { nodes } = round;
+  const blamesNode = task.state === 'rejected' || (task.state === 'failed' && wasSuspect(round, task.nodeId));
   const isFree = !slot.nodeId && nodes.size > 1 && pinsOf(round, slot, move.template).length === 0;
   return move.kind === 'update' && task.sequence === move.sequence && blamesNode && isFree;
 }

@@ -23,13 +23,13 @@ export interface Restart {
 export const FRESH: Restart = { failures: 0, delaySeconds: 0, elsewhere: false };
 
 /** True if the task has exited with 0, and that is no sign of trouble. */
-export function hasFinished(task: SlotTask, { restart }: Pick<Definition, 'restart'>): boolean {
+export function hasFinished(task: SlotTask, { restart, mode }: Definition): boolean {
   const hasWorked = (ranFor(task, task.appliedAt) ?? 0) >= REAL_WORK_MS;
-  return task.state === 'complete' && (hasWorked || restart.condition !== 'any');
+  return task.state === 'complete' && (hasWorked || isJob(mode) || restart.condition !== 'any');
 }
 
 /** True if the task's end is a sign of trouble. To vanish once is none: machines are restarted. */
-export function hasCrashed(task: SlotTask, definition: Pick<Definition, 'restart'>): boolean {
+export function hasCrashed(task: SlotTask, definition: Definition): boolean {
   if (hasVanished(task)) return inRow(task, task.interruptions, STAYED_UP_SECONDS) > 0;
   return hasExited(task) && task.desiredState !== 'shutdown' && !hasFinished(task, definition);
 }

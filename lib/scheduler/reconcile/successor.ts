@@ -14,7 +14,7 @@ import { keyOfNode } from '../state/slot-keys.ts';
 import type { Restart } from './restart.ts';
 import { type Round, refOf, type Slot, type Step, stopsOf } from './round.ts';
 import { isWanted, mayRun, type SlotTask } from './slot-view.ts';
-import { avoidedNodes } from './suspects.ts';
+import { avoidedNodes, wasSuspect } from './suspects.ts';
 
 /** After this many failures in a row a slot no longer follows others, nor shuns the nodes that others suspect. */
 const PATIENCE = 3;
@@ -116,9 +116,10 @@ function requestOf(round: Round, slot: Slot, succession: Succession): Request {
 
 /** The groups of nodes to take last, the worst first. */
 function avoidedBy(round: Round, slot: Slot, { elsewhere, failures }: Succession): ReadonlySet<NodeId>[] {
-  const { neighbours, progress, rejecting, now } = round;
-  const failedOn = new Set(elsewhere ? slot.tasks.slice(-1).map(({ nodeId }) => nodeId) : []);
-  const suspects = avoidedNodes([...neighbours.suspects, ...progress.suspects], now);
+  const { neighbours, rejecting } = round;
+  const last = slot.tasks.slice(-1).map(({ nodeId }) => nodeId);
+  const failedOn = new Set(last.filter((nodeId) => elsewhere || (failures > 0 && wasSuspect(round, nodeId))));
+  const suspects = avoidedNodes(round);
   const broken = failures < PATIENCE ? [suspects, failedOn] : [failedOn, suspects];
   return [neighbours.unheard, ...broken, new Set(rejecting)];
 }

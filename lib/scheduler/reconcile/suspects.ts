@@ -20,8 +20,18 @@ const REMEMBERED_MS = 24 * 3_600_000;
 const EARLY_MS = 60_000;
 const MOST_SUSPECTS = 100;
 
-export function avoidedNodes(suspects: Suspects, now: number): Set<NodeId> {
-  return new Set(suspects.filter(({ at }) => now < at + AVOIDED_MS).map(({ nodeId }) => nodeId));
+function suspectsOf({ neighbours, progress }: Round): Suspects {
+  return [...neighbours.suspects, ...progress.suspects];
+}
+
+export function avoidedNodes(round: Round): Set<NodeId> {
+  const recent = suspectsOf(round).filter(({ at }) => round.now < at + AVOIDED_MS);
+  return new Set(recent.map(({ nodeId }) => nodeId));
+}
+
+/** Also true for a node that is being tried again. */
+export function wasSuspect(round: Round, node: NodeId): boolean {
+  return suspectsOf(round).some(({ nodeId }) => nodeId === node);
 }
 
 export function forgetOldSuspects(progress: Progress, now: number): void {

@@ -1,0 +1,204 @@
+import { describe, expect, it } from 'vitest';
+import { nodesWithCopy, type VolumeCopies } from '../../lib/model/volume-copies.ts';
+import { Bed } from './bed.ts';
+import { cannotStart, VOLUME, withWeb } from './services.ts';
+import type { ServiceSetup } from './world.ts';
+
+const mountsOf = (...names: string[]) =>
+  names.map((source) => ({ type: 'volume' as const, source, target: `/${source}` }));
+const only = (node: string): ServiceSetup => ({ constraints: [{ key: 'node.id', is: '==', value: node }] });
+const copiesOf = (bed: Bed, name = 'data') => nodesWithCopy(bed.volumeCopies.get(name) as VolumeCopies).sort();
+
+/** `web` has its data on `n2`, which is so busy that chance would bring no task there. */
+async function withData(service: ServiceSetup = {}): Promise<Bed> {
+  const bed = await withWeb({ mounts: VOLUME, ...only('n2'), ...service }, { nodes: 3 });
+  bed.define('web', { constraints: [] });
+  bed.define('crowd', { replicas: 3, ...only('n2') });
+  return bed.run(60);
+}
+
+async function applyAnew(bed: Bed): Promise<Bed> {
+  bed.remove('web');
+  (await bed.run(60)).reap();
+  bed.define('web');
+  return bed.run();
+}
+
+describe('a slot follows its data', () => {
+  it('after its service was removed', async () => {
+    expect((await applyAnew(await withData())).where('web')).toEqual(['n2']);
+  });
+
+  it('after a release without the volume has moved it', async () => {
+    const bed = await withData();
+    bed.define('web', { mounts: [] });
+    expect((await bed.run(60)).where('web')).not.toEqual(['n2']);
+    bed.reap();
+    bed.define('web', { mounts: VOLUME });
+    expect((await bed.run(60)).where('web')).toEqual(['n2']);
+  });
+
+  it.each([
+    ['data', ['data']],
+    ['{{ .Service.Name }}-{{.Task.Slot}}', ['web-1', 'web-2', 'web-3']],
+  ])('to its own copy of %s', async (source, names) => {
+    const bed = await withWeb({ mounts: mountsOf(source) }, { nodes: 3 });
+    bed.define('web', { replicas: 3 });
+    const places = () => [1, 2, 3].flatMap((slot) => bed.where(`web#${slot}`));
+    await bed.run();
+    const before = places();
+    expect(names.flatMap((name) => copiesOf(bed, name)).sort()).toEqual(['n1', 'n2', 'n3']);
+    for (let round = 0; round < 2; round++) {
+      await applyAnew(bed);
+      expect(places()).toEqual(before);
+    }
+  });
+
+  it('and waits for a lost node, until the copy is given up', async () => {
+    const bed = await withData();
+    bed.changeNode('n2', { status: 'down' });
+    expect((await bed.run(60)).status('web').summary).toContain('Only n2 can take it, and the node is down.');
+    bed.forgetCopy('data', 'n2');
+    const places = (await bed.run(60)).where('web');
+    expect([bed.status('web').condition, copiesOf(await bed.pass())]).toEqual(['running', places]);
+  });
+
+  it('and makes a new copy where one was given up', async () => {
+    const bed = await withWeb({ mounts: VOLUME }, { nodes: 1 });
+    bed.define('web', { replicas: 0 });
+    (await bed.run(1)).forgetCopy('data', 'n1');
+    expect(copiesOf(await bed.run(1))).toEqual([]);
+    bed.define('web', { replicas: 1 });
+    expect(copiesOf(await bed.run())).toEqual(['n1']);
+  });
+
+  it('and stays blocked while its volumes are on two nodes', async () => {
+    const bed = await withData();
+    bed.define('other', { mounts: mountsOf('logs'), ...only('n1') });
+    await bed.run();
+    bed.define('web', { mounts: mountsOf('data', 'logs') });
+    expect((await bed.run(60)).status('web')).toMatchObject({
+      running: 1,
+      updated: 0,
+      cause: 'web#1: Only n2 can take its next task, and its volume logs is on n1.',
+    });
+  });
+
+  it('unless it is movable, and then prefers its newest copy', async () => {
+    const bed = await withData({ movable: true });
+    bed.define('web', { image: 'v2' });
+    expect((await bed.run(60)).where('web')).toEqual(['n2']);
+    bed.changeNode('n2', { drain: true });
+    const moved = (await bed.run(60)).where('web');
+    bed.changeNode('n2', { drain: false });
+    bed.define('crowd', only(moved[0] ?? ''));
+    await bed.run(60);
+    expect((await applyAnew(bed)).where('web')).toEqual(moved);
+    expect(copiesOf(bed)).toEqual(['n2', ...moved].sort());
+  });
+});
+
+describe('another service', () => {
+  it.each(['replicated', 'replicated-job'] as const)('joins the only copy (%s)', async (mode) => {
+    const bed = await withData();
+    bed.define('backup', { mode, replicas: 2, mounts: VOLUME });
+    expect((await bed.run()).where('backup')).toEqual(['n2', 'n2']);
+    bed.define('web', { replicas: 2 });
+    expect((await bed.run()).where('web#2')).not.toEqual(['n2']);
+  });
+
+  it('goes anywhere if there are several', async () => {
+    const bed = await withWeb({ mode: 'global', mounts: VOLUME });
+    bed.define('backup', { replicas: 2, mounts: VOLUME });
+    expect([copiesOf(bed), (await bed.run()).where('backup')]).toEqual([
+      ['n1', 'n2'],
+      ['n1', 'n2'],
+    ]);
+  });
+
+  it.each(['one after the other', 'at once', 'much later'])('meets the first if both are placed %s', async (how) => {
+    const bed = new Bed({ nodes: 3 });
+    bed.agent = () => undefined;
+    bed.define('db', { mounts: VOLUME });
+    if (how === 'much later') await bed.run(300);
+    bed.define('backup', { mounts: VOLUME });
+    if (how === 'at once') await Promise.all(bed.receive().map((message) => bed.evaluate(message)));
+    expect((await bed.run()).where('backup')).toEqual(bed.where('db'));
+  });
+
+  it('leaves a broken node with the first', async () => {
+    const bed = new Bed();
+    bed.changeNode('n2', { drain: true });
+    cannotStart(bed, ({ nodeId }) => nodeId === 'n1');
+    for (const name of ['db', 'backup']) bed.define(name, { mounts: VOLUME });
+    (await bed.run()).changeNode('n2', { drain: false });
+    expect([(await bed.run(200)).where('db'), bed.where('backup'), copiesOf(bed)]).toEqual([['n2'], ['n2'], ['n2']]);
+  });
+});
+
+describe('a task that never started', () => {
+  it.each(['rejected', 'failed'] as const)('pins nothing (%s)', async (state) => {
+    const bed = new Bed({ nodes: 1 });
+    cannotStart(bed, ({ nodeId }) => nodeId === 'n1', state);
+    bed.define('web', { mounts: VOLUME });
+    (await bed.run(20)).register('n2');
+    expect([(await bed.run(100)).where('web'), copiesOf(bed)]).toEqual([['n2'], ['n2']]);
+  });
+
+  it.each([
+    ['was reported as starting', 0, ['starting', 'failed']],
+    ['has completed', 0, ['complete']],
+    ['has failed a minute later', 60, ['failed']],
+  ] as const)('is none if it %s', async (_name, seconds, states) => {
+    const bed = new Bed({ nodes: 1 });
+    bed.agent = () => undefined;
+    bed.define('web', { mounts: VOLUME });
+    const [task] = (await bed.run(seconds)).live('web');
+    for (const state of states) bed.report(task, state);
+    expect(copiesOf(await bed.run())).toEqual(['n1']);
+  });
+
+  it('is replaced if the data turns up elsewhere', async () => {
+    const bed = new Bed({ nodes: 1 });
+    bed.agent = () => undefined;
+    bed.define('web', { mounts: VOLUME });
+    const [first] = (await bed.run()).live('web');
+    bed.register('n2');
+    bed.changeNode('n1', { status: 'down' });
+    expect((await bed.run()).where('web')).toEqual(['n2']);
+    bed.changeNode('n1', { status: 'ready' });
+    bed.report(first, 'running');
+    bed.agent = (_task, usual) => usual;
+    for (const message of bed.receive()) await bed.evaluate(message);
+    expect([(await bed.run()).where('web'), copiesOf(bed)]).toEqual([['n1'], ['n1']]);
+  });
+});
+
+describe('the pins of an earlier release', () => {
+  it('are found by a new service before their own is looked at', async () => {
+    const bed = await withData();
+    bed.define('web', { replicas: 0 });
+    (await bed.run()).volumeCopies.clear();
+    bed.define('backup', { mounts: VOLUME });
+    expect((await bed.run()).where('backup')).toEqual(['n2']);
+  });
+
+  it('hold although the task that wrote the data is deleted', async () => {
+    const bed = await withData();
+    bed.agent = (_task, usual) => (usual === 'running' ? undefined : usual);
+    bed.report(bed.live('web')[0], 'failed');
+    (await bed.run()).reap();
+    expect(bed.slot('web#1')).toMatchObject([{ state: 'assigned' }]);
+    bed.volumeCopies.clear();
+    bed.changeNode('n2', { status: 'down' });
+    expect((await bed.run(60)).status('web').condition).toBe('blocked');
+  });
+
+  it('are looked for once', async () => {
+    const bed = await withData();
+    bed.calls.length = 0;
+    bed.define('other', { mounts: mountsOf('logs') });
+    for (const message of bed.receive()) await bed.evaluate(message);
+    expect(bed.calls.filter((call) => call === 'readSlots')).toHaveLength(1);
+  });
+});

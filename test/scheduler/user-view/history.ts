@@ -15,7 +15,7 @@ const WATCHERS = {
   'no storms': NoStorms,
 } as const;
 
-export type PromiseName = keyof typeof WATCHERS | 'recovery';
+export type PromiseName = keyof typeof WATCHERS | 'recovery' | 'no errors';
 
 export interface Outcome {
   /** The first breach of each promise that was broken. */
@@ -34,12 +34,16 @@ const REMOVAL_SECONDS = 15;
 /** Plays a story, ends all faults, and watches the promises throughout. */
 export async function play(story: Story): Promise<Outcome> {
   const history = new History(story);
-  for (const { wait, ...action } of story.steps) {
-    history.note(() => `>>> ${JSON.stringify(action)}`);
-    await history.perform(action);
-    if (wait > 0) await history.pool.wait(wait, TASKS_PER_STEP);
+  try {
+    for (const { wait, ...action } of story.steps) {
+      history.note(() => `>>> ${JSON.stringify(action)}`);
+      await history.perform(action);
+      if (wait > 0) await history.pool.wait(wait, TASKS_PER_STEP);
+    }
+    await history.recover();
+  } catch (error) {
+    history.breach('no errors', String((error as Error).stack));
   }
-  await history.recover();
   return history;
 }
 
@@ -145,17 +149,17 @@ class History implements Outcome {
     const serving = service.containers.filter(serves).length;
     const { condition, summary } = this.pool.shownStatus(service);
     if (real >= wanted && serving === (isJob ? 0 : wanted) && condition === (isJob ? 'complete' : 'running')) return;
-    this.#breach(
+    this.breach(
       'recovery',
       `${name} ends with ${real} of ${wanted}, ${serving} tasks serve, and it is ${condition}: ${summary}`,
     );
   }
 
   #ask(question: (watcher: Watcher) => Iterable<string> | undefined): void {
-    for (const [name, watcher] of this.#watchers) for (const text of question(watcher) ?? []) this.#breach(name, text);
+    for (const [name, watcher] of this.#watchers) for (const text of question(watcher) ?? []) this.breach(name, text);
   }
 
-  #breach(promise: PromiseName, text: string): void {
+  breach(promise: PromiseName, text: string): void {
     if (this.breaches.has(promise)) return;
     this.breaches.set(promise, text);
     this.#notes.push({ time: this.pool.time, text: () => `BROKEN (${promise}): ${text}`, breaks: promise });

@@ -152,7 +152,7 @@ export class Pool extends Bed implements Facts {
       this.#tellBerth(machine, machine.fault, machine.known === 'ready' ? 'silent' : 'down');
     }
     for (let turns = 0; ; turns++) {
-      if (turns > 200) throw new Error(`the scheduler does not come to rest: ${JSON.stringify(this.queue)}`);
+      if (turns > 50) throw new Error(`the scheduler does not come to rest: ${JSON.stringify(this.queue.slice(-3))}`);
       for (const container of this.#open) this.#tend(container);
       this.#open = this.#open.filter(({ isEndReported, dismissedAt }) => !isEndReported || dismissedAt === undefined);
       const messages = this.receive();

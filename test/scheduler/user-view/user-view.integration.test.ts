@@ -10,9 +10,7 @@ it('random histories keep the five promises, and recover when the faults end', {
 }, async () => {
   const seeds = new Map<PromiseName, number[]>();
   for (let seed = RUN_SEED; seed < RUN_SEED + USER_HISTORIES; seed++) {
-    const { breaches } = await play(drawStory(seed)).catch((cause: unknown) => {
-      throw new Error(`the history with seed ${seed} has thrown an error`, { cause });
-    });
+    const { breaches } = await play(drawStory(seed));
     for (const promise of breaches.keys()) seeds.set(promise, [...(seeds.get(promise) ?? []), seed]);
   }
   const reports: string[] = [];

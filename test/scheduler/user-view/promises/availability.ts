@@ -41,7 +41,10 @@ export class Availability implements Watcher {
     memory.busyAt = this.#facts.time;
 
     const kept = keptSlots(service);
-    for (const slot of memory.moved) if (!kept.has(slot)) memory.moved.delete(slot);
+    // A global service has no replica on a machine that is down.
+    const lapsed =
+      service.sketch.mode === 'global' ? service.containers.filter(({ machine }) => machine.known === 'down') : [];
+    for (const slot of memory.moved) if (!kept.has(slot) || slotsOf(lapsed).has(slot)) memory.moved.delete(slot);
     const stopped = dismissed.filter((container) => serves(container) && !hasOlderTwin(container));
     const moving = stopped.filter(({ slot }) => kept.has(slot));
     yield* this.#checkBudget(service, memory, moving);

@@ -32,10 +32,12 @@ export class BrokenNodes implements Watcher {
 
   *decided({ placed, dismissed }: Decision): Iterable<string> {
     for (const container of placed) {
-      const { machine, slot, service } = container;
+      const { machine, slot, service, previous } = container;
       if (machine.known !== 'ready')
         yield `${slot} is placed on ${machine.name}, which is known to be ${machine.known}`;
-      const [sound] = couldGoAnywhere(this.#facts, container) ? this.#soundMachines(service, machine) : [];
+      const others = couldGoAnywhere(this.#facts, container) ? this.#soundMachines(service, machine) : [];
+      // Berth cannot know that a machine is sound on which the slot has just failed.
+      const sound = others.find((other) => !(previous?.machine === other && hasFailed(previous)));
       const evidence = sound && machine.fault && (this.#evidenceAgainst(machine) ?? triesBefore(container));
       if (evidence) yield `${slot} is placed on ${machine.name} and not on ${sound.name}, though ${evidence}`;
     }

@@ -25,7 +25,8 @@ export class NoStorms implements Watcher {
 
   *starting(container: Container): Iterable<string> {
     const failures = failuresBefore(container);
-    if (failures === 0) return;
+    // A start-first move may have placed it while its predecessor still ran.
+    if (failures === 0 || (container.previous?.endedAt ?? 0) > container.placedAt) return;
     const delay = this.#facts.time - START_SECONDS - (container.previous?.endedAt ?? 0);
     if (delay < (LEAST_DELAYS[Math.min(failures, LEAST_DELAYS.length) - 1] ?? 0)) {
       yield `${container.slot} is tried again after ${delay} s, though it has failed ${failures} times in a row`;

@@ -6,6 +6,7 @@ import {
   isExpected,
   type Service,
   seemsToServe,
+  serves,
   slotsOf,
   type Watcher,
 } from '../facts.ts';
@@ -41,7 +42,7 @@ export class TrueStatus implements Watcher {
     if (unknown) return `${unknown.slot} is on the silent ${unknown.machine.name}`;
     const outdated = expected.find(({ release }) => release !== service.release);
     if (outdated) return `${outdated.slot} has the earlier release r${outdated.release.number}`;
-    const looping = expected.find(isInCrashLoop);
+    const looping = expected.filter(serves).find(isInCrashLoop);
     if (looping) return `${looping.slot} is in a crash loop`;
     if (service.sketch.mode !== 'global') return undefined;
     const lacking = [...this.#facts.machines.values()].find(

@@ -47,7 +47,7 @@ Exit status:
   3  done, and the answer is no: a plan that was not applied in full, an
      account that drifted, a message that stays, a slot that a sweep left out,
      a node group that is not as it should be, a service that is blocked, failing,
-     paused or rolled back, a problem that berth status has found
+     unknown, paused or rolled back, a problem that berth status has found
 
 A command that acts or judges exits with 3 for a no. One that only shows exits
 with 0 whatever it shows: plan submit exits with 3 for a rejected plan, and plan

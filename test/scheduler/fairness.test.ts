@@ -38,6 +38,16 @@ describe('restarts', () => {
     expect((await bed.run(1)).status('web').condition).toBe('running');
   });
 
+  it('keep their delay when a drain moves the slot meanwhile', async () => {
+    const bed = await withWeb();
+    bed.report(bed.live('web')[0], 'failed');
+    bed.changeNode((await bed.run()).where('web')[0] ?? '', { drain: true });
+    expect(delays(await bed.run())).toEqual([0, 5, 5]);
+    bed.changeNode((await bed.run(6)).where('web')[0] ?? '', { drain: true });
+    bed.register('n3');
+    expect((await bed.run()).live('web')).toMatchObject([{ nodeId: 'n3', failures: 1, delaySeconds: 0 }]);
+  });
+
   it('that an ineligible node cannot take are shown for a global service', async () => {
     const bed = await withWeb({ mode: 'global' });
     bed.changeNode('n1', { eligibility: 'ineligible' });

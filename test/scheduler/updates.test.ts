@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { stopsOf } from '../../lib/scheduler/reconcile/round.ts';
-import { extremes, PORT_80, START_FIRST, VOLUME, withWeb } from './services.ts';
+import { cannotStart, extremes, PORT_80, START_FIRST, VOLUME, withWeb } from './services.ts';
 import type { ServiceSetup } from './world.ts';
 
 describe('an update', () => {
@@ -197,13 +197,31 @@ describe('start-first', () => {
     expect(bed.status('web')).toMatchObject({ condition: 'paused', summary: expect.stringContaining('exit status 1') });
   });
 
-  it('tries a failed move off a draining node again after 30 seconds, and counts it as no failed update', async () => {
-    const bed = await withWeb({ update: START_FIRST });
-    bed.agent = (_task, usual) => (usual === 'running' ? 'failed' : usual);
+  it('tries a failed move off a draining node again ever more slowly, and counts it as no failed update', async () => {
+    const bed = await withWeb({ update: START_FIRST, restart: { condition: 'none' } });
+    const began = bed.now;
+    cannotStart(bed, () => true, 'failed');
     bed.changeNode(bed.where('web')[0] ?? '', { drain: true });
-    expect((await bed.run(29)).history('web')).toHaveLength(2);
-    expect((await bed.run(1)).history('web')).toHaveLength(3);
-    expect(bed.records.get('web')?.failed).toBe('');
+    const tries = (await bed.run(900)).history('web').slice(1);
+    expect(tries.map(({ createdAt }) => (createdAt - began) / 1000)).toEqual([0, 0, 5, 15, 35, 75, 155, 315, 900]);
+    expect([bed.running('web'), bed.records.get('web')?.failed]).toEqual([['v1'], '']);
+  });
+
+  it('slows down for new tasks that vanish, and fails at the deadline', async () => {
+    const bed = await withWeb({ update: START_FIRST });
+    cannotStart(bed, () => true, 'shutdown');
+    bed.define('web', { image: 'v2' });
+    expect((await bed.run(600)).status('web')).toMatchObject({ condition: 'paused', running: 1 });
+    expect(bed.history('web')).toHaveLength(9);
+  });
+
+  it('keeps the old task if an earlier slot has crashed meanwhile', async () => {
+    const bed = await withWeb({ replicas: 2, update: START_FIRST });
+    const old = bed.live('web#2');
+    bed.define('web', { image: 'v2' });
+    bed.report((await bed.run(8)).live('web#1')[0], 'failed');
+    expect((await bed.run(10)).live('web#2')).toEqual(old);
+    expect((await bed.run(20)).status('web')).toMatchObject({ condition: 'running', updated: 2 });
   });
 
   it('completes under max_replicas_per_node, with all replicas running at every moment', async () => {

@@ -1,15 +1,15 @@
 import { dropMove, enterMove, finishMove, openMoveOf } from '../state/progress.ts';
 import type { Move } from '../state/record.ts';
 import { budgetOf, hasTurn, policyOf } from './budget.ts';
-import { FRESH, restartAfter } from './restart.ts';
+import { FRESH, type Restart, restartAfter, rowOf } from './restart.ts';
 import { countFailure } from './rollout.ts';
 import { type Round, type Slot, type Step, stopsOf } from './round.ts';
-import { endOf, hasExited, isWanted, mayRun, ranFor, type SlotTask } from './slot-view.ts';
+import { endOf, hasExited, hasVanished, isWanted, mayRun, ranFor, type SlotTask } from './slot-view.ts';
 import { nextSequence, pinsOf, placeSuccessor } from './successor.ts';
 import { wasSuspect } from './suspects.ts';
 
-/** A relocation that has failed keeps its turn for this long, so that the next try does not follow at once. */
-const RETRY_MS = 30_000;
+/** A start-first relocation that has missed its deadline keeps its turn for this long, until it is tried again. */
+const RETRY_MS = 300_000;
 
 export type Aim = Pick<Move, 'kind' | 'template'>;
 
@@ -20,9 +20,8 @@ export function beginMove(round: Round, slot: Slot, aim: Aim, hasDropped: boolea
   if (!hasTurn(slot.key, budget, progress) && !(hasDropped && !budget.isSpent)) return { waits: true };
   const present = slot.tasks.find((task) => isWanted(task) && mayRun(task, nodes));
   const startFirst = policyOf(definition, progress.rollout).order === 'start-first' && present?.state === 'running';
-  const newest = slot.tasks.at(-1);
-  const elsewhere = aim.kind === 'relocation' && newest !== undefined && hasExited(newest);
-  const step = placeSuccessor(round, slot, { ...FRESH, template: aim.template, startFirst, elsewhere });
+  const how = aim.kind === 'relocation' && present ? rowOf(present, now) : FRESH;
+  const step = placeSuccessor(round, slot, { ...how, template: aim.template, startFirst });
   if (step.lack) return step;
   const checkAt = now + definition.progressDeadlineSeconds * 1000;
   enterMove(progress, { ...aim, slot: slot.key, sequence: nextSequence(round, slot), since: now, checkAt });
@@ -54,27 +53,37 @@ export function followMove(round: Round, slot: Slot): Followed {
 
 /** Decides which of the tasks of a start-first move stays. */
 function chooseTask(round: Round, slot: Slot, wanted: readonly SlotTask[], move: Move | undefined): Step {
-  const { nodes } = round;
+  const { definition, progress, nodes } = round;
   const keepOnly = (kept: SlotTask): Step => ({ stops: stopsOf(wanted.filter((task) => task !== kept)), again: true });
   const newest = wanted.at(-1) as SlotTask;
   const old = wanted.slice(0, -1).findLast((task) => mayRun(task, nodes));
   if (!old) return keepOnly(newest);
   if (!move) return keepOnly(old);
-  if (deservesSecondTry(round, slot, move, newest)) {
-    const second = placeSuccessor(round, slot, {
-      ...FRESH,
-      failures: 1,
-      template: move.template,
-      startFirst: true,
-      elsewhere: true,
-    });
-    if (second.placement) return { ...second, stops: stopsOf([newest]) };
-  }
+  const retry = retryBeside(round, slot, move, newest);
+  if (retry) return retry;
   const verdict = judge(round, move, newest);
-  // The move is ended by the next look, which knows that the old task was stopped.
-  if (verdict.is === 'passed') return keepOnly(mayRun(newest, nodes) ? newest : old);
+  // The move is ended by the next look, which knows what was stopped. Without budget it is given up, and waits again.
+  const mayStopOld = mayRun(newest, nodes) && !budgetOf(definition, progress).isSpent;
+  if (verdict.is === 'passed') return keepOnly(mayStopOld ? newest : old);
   enterVerdict(round, slot, move, verdict);
   return mayRun(newest, nodes) && verdict.is === 'open' ? {} : keepOnly(old);
+}
+
+/** Replaces the new task of a start-first move, if it has ended and that does not speak against its template. */
+function retryBeside(round: Round, slot: Slot, move: Move, task: SlotTask): Step | undefined {
+  const { definition, now } = round;
+  const isRelocated = move.kind === 'relocation' && hasExited(task);
+  const isRetried = isRelocated || hasVanished(task) || deservesSecondTry(round, slot, move, task);
+  if (!isRetried || now >= deadlineOf(round, move)) return undefined;
+  // The restart policy is about the task that serves.
+  const restart = { ...definition.restart, condition: 'any', maxAttempts: 0 } as const;
+  const how = restartAfter(task, { ...definition, restart }, now) as Restart;
+  const step = placeSuccessor(round, slot, { ...how, template: move.template, startFirst: true, elsewhere: true });
+  return step.placement && { ...step, stops: stopsOf([task]) };
+}
+
+function deadlineOf({ definition }: Round, { since }: Move): number {
+  return since + definition.progressDeadlineSeconds * 1000;
 }
 
 /** True if the first task of an update has failed, the fault may be its node's, and the slot can go to another. */
@@ -92,7 +101,8 @@ type Verdict =
 
 const PASSED: Verdict = { is: 'passed' };
 
-function judge({ definition, progress, now, nodes }: Round, move: Move, task: SlotTask | undefined): Verdict {
+function judge(round: Round, move: Move, task: SlotTask | undefined): Verdict {
+  const { definition, progress, now, nodes } = round;
   const monitor = policyOf(definition, progress.rollout).monitorSeconds * 1000;
   const ran = task && ranFor(task, now);
   if (task && hasExited(task)) {
@@ -104,7 +114,7 @@ function judge({ definition, progress, now, nodes }: Round, move: Move, task: Sl
     return ran >= monitor ? PASSED : { is: 'open', checkAt: now - ran + monitor };
   }
   // A task that is lost with its node says nothing about its template. Its successor takes over the move.
-  const checkAt = move.since + definition.progressDeadlineSeconds * 1000;
+  const checkAt = deadlineOf(round, move);
   if (now < checkAt) return { is: 'open', checkAt };
   return { is: 'failed', cause: `did not run within ${definition.progressDeadlineSeconds} seconds` };
 }
@@ -117,17 +127,18 @@ function judgeAlone(round: Round, slot: Slot, move: Move): Verdict {
   const verdict = judge(round, move, task);
   // Where a stopped task keeps its room, a move lasts until it has given it up, because the next move may need it.
   const isHeld = slot.tasks.some((other) => !isWanted(other) && !other.released && mayRun(other, nodes));
-  const checkAt = move.since + definition.progressDeadlineSeconds * 1000;
+  const checkAt = deadlineOf(round, move);
   return verdict.is === 'passed' && isHeld && now < checkAt ? { is: 'open', checkAt } : verdict;
 }
 
-function enterVerdict(round: Round, { key, name }: Slot, move: Move, verdict: Verdict): void {
+function enterVerdict(round: Round, { key, name, tasks }: Slot, move: Move, verdict: Verdict): void {
   const { definition, progress, nodes, now } = round;
   if (verdict.is === 'open') {
     enterMove(progress, { ...move, checkAt: verdict.checkAt });
     return;
   }
-  const retryMs = move.kind === 'relocation' && verdict.is === 'failed' ? RETRY_MS : 0;
+  const isRepeated = move.kind === 'relocation' && verdict.is === 'failed' && tasks.filter(isWanted).length > 1;
+  const retryMs = isRepeated ? RETRY_MS : 0;
   const pause = Math.max(retryMs, policyOf(definition, progress.rollout).delaySeconds * 1000);
   finishMove(progress, move, pause > 0 ? now + pause : undefined);
   if (move.kind !== 'update') return;

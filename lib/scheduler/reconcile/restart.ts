@@ -15,9 +15,9 @@ export interface Restart {
   readonly delaySeconds: number;
   /** True if it had better go to another node. */
   readonly elsewhere: boolean;
-  readonly interruptions?: number;
+  readonly interruptions?: number | undefined;
   /** After a crash: how long the successor must run until the slot is healthy again. */
-  readonly probationSeconds?: number;
+  readonly probationSeconds?: number | undefined;
 }
 
 export const FRESH: Restart = { failures: 0, delaySeconds: 0, elsewhere: false };
@@ -84,6 +84,13 @@ export function restartAfter(
     elsewhere: task.state === 'rejected' || (task.state === 'failed' && failures >= 2),
     ...probation,
   };
+}
+
+/** How a task begins that takes over from one which has not ended. Leaving a node ends no row of failures. */
+export function rowOf(task: SlotTask, now: number): Restart {
+  if (!isOnProbation(task, now)) return FRESH;
+  const { failures, interruptions, probationSeconds, state, delaySeconds } = task;
+  return { ...FRESH, failures, interruptions, probationSeconds, delaySeconds: state === 'running' ? 0 : delaySeconds };
 }
 
 /** When the probation of a task that runs is over. Undefined if it has none, or has not begun it. */

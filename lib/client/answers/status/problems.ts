@@ -17,6 +17,7 @@ const WORST_FIRST = [
   'scaler-stopped',
   'alarm',
   'service-failing',
+  'service-unknown',
   'service-blocked',
   'placement-rejected',
   'service-paused',

@@ -1,5 +1,6 @@
 import * as z from 'zod/mini';
 import { canonicalJson, sha256 } from '../hash.ts';
+import { nodeId } from '../ids.ts';
 import { flag, integer, listOf, objectOf, oneOf, recordOf, text } from '../schema.ts';
 import { PAYLOAD_PREFIX } from '../settings/scheduler.ts';
 import { BOUNDS } from '../settings/settings.ts';
@@ -186,6 +187,8 @@ const payloadSchema = z.object({
   interruptions: z.optional(z.number()),
   /** How long this task must run before its slot counts as healthy again. */
   probationSeconds: z.optional(z.number()),
+  /** Where the last of those tasks have failed early, and when. `twice`: so often there that it was no accident. */
+  failedOn: z.optional(z.array(z.object({ nodeId, at: z.number(), twice: z.boolean() }))),
 });
 export type ScheduledPayload = z.output<typeof payloadSchema>;
 

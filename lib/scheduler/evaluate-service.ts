@@ -175,7 +175,7 @@ class ServiceEvaluation {
     const { progress } = this.#record;
     let decision = decide(facts(), progress, slots, { nodes });
     if (!this.#neighbours && !isGlobal(definition.mode) && choosesNodes(decision, slots)) {
-      this.#neighbours = await readNeighbours(store, definition.pool);
+      this.#neighbours = await readNeighbours(store, definition.pool, snapshot.settings);
       const { holds, suspects, unheard } = this.#neighbours;
       if (holds.length + suspects.length + unheard.size > 0) decision = decide(facts(), progress, slots, { nodes });
     }

@@ -1,5 +1,6 @@
 import type { NodeId, PoolName } from '../ids.ts';
 import { type Definition, evalIdOf } from '../model/definition.ts';
+import type { Pool } from '../model/pool.ts';
 import { isLive } from '../model/task.ts';
 import { scheduledPayload, type Template } from '../model/template.ts';
 import { isOutranked, isPinning, PRIORITY_GAP } from './placement/demand.ts';
@@ -47,11 +48,15 @@ export async function readHolds(
   return holdsOf(holders, await readTemplates(store, pool, hashes), notices);
 }
 
-export async function readNeighbours(store: SchedulerStore, pool: PoolName): Promise<Neighbours> {
+export async function readNeighbours(
+  store: SchedulerStore,
+  pool: PoolName,
+  { heartbeatSeconds }: Pool['settings'],
+): Promise<Neighbours> {
   const [definitions, notices, unheard] = await Promise.all([
     store.readDefinitions(pool),
     store.readNotices(pool),
-    store.readUnheard(pool),
+    heartbeatSeconds === undefined ? [] : store.readUnheard(pool),
   ]);
   const holds = await readHolds(store, pool, definitions, notices);
   return { holds, suspects: notices.flatMap(({ suspects }) => suspects), unheard: new Set(unheard) };

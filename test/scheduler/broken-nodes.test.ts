@@ -21,7 +21,8 @@ describe('a node on which tasks fail that run elsewhere', () => {
     const bed = new Bed({ nodes: 3 });
     breakNode(bed);
     bed.define('web', { replicas: 3 });
-    expect(suspectsOf(await tick(bed, 40))).toEqual(['n3']);
+    for (let second = 0; second < 40; second++) (await bed.run(1)).reap();
+    expect(suspectsOf(bed)).toEqual(['n3']);
     await bed.run(1_700);
     bed.define('job', { mode: 'replicated-job', replicas: 3 });
     expect((await bed.run()).history('job').filter(onN3)).toEqual([]);

@@ -40,11 +40,11 @@ describe('restarts', () => {
 
   it('keep their delay when a drain moves the slot meanwhile', async () => {
     const bed = await withWeb();
-    bed.report(bed.live('web')[0], 'failed');
+    bed.report((await bed.run(8)).live('web')[0], 'failed');
     bed.changeNode((await bed.run()).where('web')[0] ?? '', { drain: true });
     expect(delays(await bed.run())).toEqual([0, 5, 5]);
-    bed.changeNode((await bed.run(6)).where('web')[0] ?? '', { drain: true });
-    bed.register('n3');
+    (await bed.run(11)).register('n3');
+    bed.changeNode(bed.where('web')[0] ?? '', { drain: true });
     expect((await bed.run()).live('web')).toMatchObject([{ nodeId: 'n3', failures: 1, delaySeconds: 0 }]);
   });
 

@@ -203,7 +203,7 @@ describe('start-first', () => {
     cannotStart(bed, () => true, 'failed');
     bed.changeNode(bed.where('web')[0] ?? '', { drain: true });
     const tries = (await bed.run(900)).history('web').slice(1);
-    expect(tries.map(({ createdAt }) => (createdAt - began) / 1000)).toEqual([0, 0, 5, 15, 35, 75, 155, 315, 900]);
+    expect(tries.map(({ createdAt }) => (createdAt - began) / 1000)).toEqual([0, 0, 5, 15, 35, 75, 155, 315, 900, 900]);
     expect([bed.running('web'), bed.records.get('web')?.failed]).toEqual([['v1'], '']);
   });
 

@@ -64,7 +64,7 @@ export class World extends PoolInMemory {
   #versions = 0;
 
   constructor({ nodes = 2, settings = {} }: Setup = {}) {
-    super({ nodes: {}, settings });
+    super({ nodes: {}, settings: { heartbeatSeconds: 90, ...settings } });
     watch(this.tasks, (before, after) => {
       const task = (after ?? before) as Task;
       const slot = this.#slots.get(slotNameOf(task)) ?? new Map();

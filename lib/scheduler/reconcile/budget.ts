@@ -30,12 +30,14 @@ export interface Budget {
   readonly isSpent: boolean;
 }
 
-export function budgetOf(definition: Definition, progress: Progress): Budget {
+/** With `asking`, the budget for that slot: its own probation does not count against it. */
+export function budgetOf(definition: Definition, progress: Progress, asking?: number): Budget {
   const { moves, rollout, size = 0 } = progress;
   const { parallelism, failureAction, maxFailureRatio } = policyOf(definition, rollout);
   const forDown = Math.min(parallelism || MOST_MOVES, MOST_MOVES) - moves.size;
   if (parallelism === 0 || failureAction === 'continue') return { forDown, forServing: forDown, isSpent: false };
-  const untolerated = Math.max(0, casualtiesOf(progress).length - Math.floor(maxFailureRatio * size));
+  const casualties = casualtiesOf(progress).filter((slot) => slot !== asking || progress.unknown.has(slot));
+  const untolerated = Math.max(0, casualties.length - Math.floor(maxFailureRatio * size));
   const left = parallelism - untolerated;
   return { forDown, forServing: Math.min(forDown, left - moves.size), isSpent: left <= 0 };
 }

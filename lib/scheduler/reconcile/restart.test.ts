@@ -53,5 +53,6 @@ it.each<[string, object, object, object | string]>([
     appliedAt: 599_999,
   };
   const definition = policySchema.parse({ restart }) as Definition;
-  expect(restartAfter({ ...failed, ...change } as SlotTask, definition, 600_000)).toEqual(expected);
+  const restarted = restartAfter({ ...failed, ...change } as SlotTask, definition, 600_000);
+  expect(typeof restarted === 'string' ? restarted : { ...restarted, failedOn: undefined }).toEqual(expected);
 });

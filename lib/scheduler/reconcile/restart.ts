@@ -9,6 +9,10 @@ const LEAST_DELAY_SECONDS = 0.5;
 /** A task that exits with 0 after this long has done real work. Docker draws the line there too. */
 const REAL_WORK_MS = 10_000;
 
+/** A task that fails later than this was started well enough by its node. */
+const EARLY_MS = 60_000;
+const MOST_BLAMED = 4;
+
 /** How a successor begins. Its agent waits out the delay, so no timer is needed. */
 export interface Restart {
   readonly failures: number;
@@ -18,6 +22,7 @@ export interface Restart {
   readonly interruptions?: number | undefined;
   /** After a crash: how long the successor must run until the slot is healthy again. */
   readonly probationSeconds?: number | undefined;
+  readonly failedOn?: SlotTask['failedOn'];
 }
 
 export const FRESH: Restart = { failures: 0, delaySeconds: 0, elsewhere: false };
@@ -52,6 +57,16 @@ function probationAfter(task: SlotTask, definition: Definition): Pick<Restart, '
   return { probationSeconds: Math.min(Math.max(2 * ranSeconds, definition.update.monitorSeconds), STAYED_UP_SECONDS) };
 }
 
+/** One early end of a task that did run can happen on any node. A task that cannot start counts double. */
+function blameAfter(task: SlotTask): Pick<Restart, 'failedOn'> {
+  const { nodeId, state, appliedAt: at, failedOn = [] } = task;
+  const ran = ranFor(task, at);
+  if ((ran ?? 0) >= EARLY_MS) return {};
+  const others = failedOn.filter((one) => one.nodeId !== nodeId);
+  const twice = others.length < failedOn.length || (ran === undefined && state !== 'shutdown');
+  return { failedOn: [...others, { nodeId, at, twice }].slice(-MOST_BLAMED) };
+}
+
 /** How `task` is followed by another of its template, or why it is not. */
 export function restartAfter(
   task: SlotTask,
@@ -62,11 +77,11 @@ export function restartAfter(
   const window = restart.windowSeconds || (isJob(mode) ? Number.POSITIVE_INFINITY : STAYED_UP_SECONDS);
   const before = inRow(task, task.failures, window, now);
   const lost = inRow(task, task.interruptions, STAYED_UP_SECONDS, now);
-  const probation = probationAfter(task, definition);
+  const trial = { ...probationAfter(task, definition), ...blameAfter(task) };
   // It has not ended by itself, so it is replaced whatever the condition says, and uses up no attempt.
   if (hasVanished(task)) {
     const delaySeconds = delayAfter(before + lost, restart);
-    return { failures: before, interruptions: lost + 1, delaySeconds, elsewhere: lost > 0, ...probation };
+    return { failures: before, interruptions: lost + 1, delaySeconds, elsewhere: lost > 0, ...trial };
   }
   if (!hasExited(task) || task.desiredState === 'shutdown') return { ...FRESH, failures: before };
   if (restart.condition === 'none' || (restart.condition === 'on-failure' && task.state === 'complete')) {
@@ -82,15 +97,16 @@ export function restartAfter(
     ...(lost > 0 ? { interruptions: lost } : {}),
     delaySeconds: delayAfter(before + lost, restart),
     elsewhere: task.state === 'rejected' || (task.state === 'failed' && failures >= 2),
-    ...probation,
+    ...trial,
   };
 }
 
 /** How a task begins that takes over from one which has not ended. Leaving a node ends no row of failures. */
 export function rowOf(task: SlotTask, now: number): Restart {
   if (!isOnProbation(task, now)) return FRESH;
-  const { failures, interruptions, probationSeconds, state, delaySeconds } = task;
-  return { ...FRESH, failures, interruptions, probationSeconds, delaySeconds: state === 'running' ? 0 : delaySeconds };
+  const { failures, interruptions, probationSeconds, failedOn, state } = task;
+  const delaySeconds = state === 'running' ? 0 : task.delaySeconds;
+  return { ...FRESH, failures, interruptions, probationSeconds, failedOn, delaySeconds };
 }
 
 /** When the probation of a task that runs is over. Undefined if it has none, or has not begun it. */

@@ -93,7 +93,8 @@ function aimOf(round: Round, slot: Slot, head: SlotTask | undefined): Aim | 'rec
   const template = head?.template ?? templateToRestart(round, slot);
   const isOutdated = template !== rollout.target && rollout.state !== 'paused' && !failed.has(slot.key);
   // When a paused release is tried again, the slot that has paused it has the target already.
-  const isRetried = head !== undefined && rollout.state === 'updating' && urgent.has(slot.key) && down.has(slot.key);
+  const isOlder = head !== undefined && head.createdAt <= definition.changedAt;
+  const isRetried = isOlder && rollout.state === 'updating' && urgent.has(slot.key) && down.has(slot.key);
   if (isOutdated || isRetried) return { kind: 'update', template: rollout.target };
 
   const node = head && mayRun(head, nodes) && !slot.nodeId ? nodes.get(head.nodeId) : undefined;

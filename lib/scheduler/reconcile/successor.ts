@@ -55,7 +55,15 @@ export function pinsOf(round: Round, slot: Slot, hash: string): Home[] {
 /** Gives the slot a new task, and in the same plan stops its present one. Without a node it stops nothing. */
 export function placeSuccessor(round: Round, slot: Slot, succession: Succession): Step {
   const { definition, nodes, placer, victims } = round;
-  const { startFirst = false, template, failures, delaySeconds, interruptions, probationSeconds } = succession;
+  const {
+    startFirst = false,
+    template,
+    failures,
+    delaySeconds,
+    interruptions,
+    probationSeconds,
+    failedOn,
+  } = succession;
   const request = requestOf(round, slot, succession);
   const split = splitOf(pinsOf(round, slot, template));
   if (split) return { lack: lackOf(round, slot, request.pin, { template, exclusions: [split] }) };
@@ -74,7 +82,7 @@ export function placeSuccessor(round: Round, slot: Slot, succession: Succession)
   return {
     placement: {
       ...demand,
-      payload: payloadText({ template, sequence, failures, delaySeconds, interruptions, probationSeconds }),
+      payload: payloadText({ template, sequence, failures, delaySeconds, interruptions, probationSeconds, failedOn }),
       desiredState: !startFirst && slot.tasks.some((task) => isAwaited(round, task)) ? 'ready' : 'running',
       ...(startFirst ? {} : { replaces: wanted.find(isLive)?.taskId ?? null }),
     },

@@ -58,7 +58,9 @@ export function drawStory(seed: number): Story {
   if (dice.oneIn(6))
     steps.push({ do: 'break', node: dice.pick(names), fault: dice.pick(['rejects', 'crashes']), wait: 0 });
   for (const service of services) steps.push({ do: 'create', service, wait: dice.pick([0, 0, 20, 700]) });
-  for (let left = dice.pick([2, 3, 4, 6]); left > 0; left--) {
+  const plot = dice.oneIn(2) ? drawPlot(dice, services, names) : [];
+  steps.push(...plot);
+  for (let left = dice.pick(plot.length > 0 ? [0, 1, 3] : [2, 3, 4, 6]); left > 0; left--) {
     const action = dice.oneIn(2) ? drawUserAction(dice, dice.pick(services), names) : drawMachineAction(dice, names);
     steps.push({ ...action, wait: dice.pick(WAITS) });
   }
@@ -70,7 +72,8 @@ function drawServices(dice: Dice, nodes: number): ServiceSketch[] {
   const one = { mode: 'replicated', replicas: 1, cpu: 1 } as const;
   const web = { ...one, name: 'web', replicas: dice.pick([2, 3, 3, 4]), update };
   const db = { ...one, name: 'db', volume: 'data', update: dice.pick([{}, { failureAction: 'rollback' }]) };
-  const backup = { ...one, name: 'backup', volume: 'data' };
+  // Best fit would put it beside `db` by chance if it reserved anything.
+  const backup = { ...one, name: 'backup', volume: 'data', cpu: 0 };
   const shards = { ...db, replicas: 2, volume: dice.pick(['data', 'data-{{.Task.Slot}}']) };
   const logs = { ...one, name: 'logs', mode: 'global' } as const;
   const job = { ...one, name: 'job', mode: 'replicated-job', replicas: dice.pick([1, 2]) } as const;
@@ -88,6 +91,27 @@ function drawServices(dice: Dice, nodes: number): ServiceSketch[] {
     [{ ...logs, update }],
     [job],
     [dice.pick([logs, db]), filler],
+  ]);
+}
+
+/** Steps that are hard on the scheduler in this order, and that chance would seldom bring together. */
+function drawPlot(dice: Dice, services: readonly ServiceSketch[], nodes: readonly string[]): Step[] {
+  const { name, replicas, update } = services[0] as ServiceSketch;
+  const node = dice.pick(nodes);
+  const release = (quality: Quality, wait: number): Step => ({ do: 'release', name, quality, wait });
+  const fault = (kind: Fault, wait: number): Step => ({ do: 'break', node, fault: kind, wait });
+  const scale = (to: number): Step => ({ do: 'scale', name, replicas: to, wait: 20 });
+  const bad = dice.pick(['missing-image', 0, 8, 45]);
+  if (services.some((service) => service.name === FILLER)) return [{ do: 'add-node', wait: 20 }];
+  if (update?.failureAction === 'rollback') {
+    return [release('good', 700), release(dice.pick([8, 45, 45]), dice.pick([70, 200])), release(bad, 70)];
+  }
+  return dice.pick<Step[]>([
+    [release('good', 70), release(bad, 20), scale(Math.max(1, replicas - 1))],
+    [release('good', 70), fault(dice.pick(['off', 'dead-runtime']), 100), scale(Math.max(1, replicas - 1))],
+    [fault(dice.pick(['rejects', 'crashes']), 20), { do: 'drain', node: dice.pick(nodes), wait: 200 }],
+    [fault(dice.pick(['rejects', 'crashes']), 0), release('good', 700), release('good', 70)],
+    [release(dice.pick([bad, 240]), 300), release('good', 70), scale(replicas + 2)],
   ]);
 }
 

@@ -1,7 +1,8 @@
-import { execFile } from 'node:child_process';
+import { execFile, spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { copyFileSync, mkdirSync, mkdtempSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { findProgram } from '../lib/agent/drivers/process.ts';
@@ -39,7 +40,7 @@ export async function docker(command: string, ...words: string[]): Promise<strin
  */
 export async function startDockerd(): Promise<Dockerd> {
   const path = `${process.env.PATH}:/usr/sbin:/sbin`;
-  const missing = ['dockerd', 'containerd', 'docker', 'busybox', 'unshare', 'ip'].filter(
+  const missing = ['dockerd', 'containerd', 'docker', 'busybox', 'unshare', 'nsenter', 'ip'].filter(
     (name) => !findProgram(name, path),
   );
   if (missing.length > 0) {
@@ -57,9 +58,24 @@ export async function startDockerd(): Promise<Dockerd> {
   writeFileSync(config, JSON.stringify(settings));
   // The shell stays as the first process, which collects those that lose their parent.
   const inside = `mount -t tmpfs run /run && { [ ! -d /etc/docker ] || mount -t tmpfs etc /etc/docker; } &&
-    ip link set lo up && dockerd --config-file "$0"; exit`;
+    ip link set lo up && while dockerd --config-file "$0"; [ -e /run/again ]; do rm /run/again; done; exit`;
+  // Docker hands a GPU over by a variable and this hook, which here has no device to add.
+  mkdirSync(join(dir, 'bin'));
+  writeFileSync(join(dir, 'bin/nvidia-container-runtime-hook'), '#!/bin/sh\n', { mode: 0o700 });
+  const enter = `ns=/proc/$(cat ${shellWord(dir)}/outer)/ns; exec nsenter --net=$ns/net --mount=$ns/mnt --pid=$ns/pid_for_children "$@"`;
+  writeFileSync(join(dir, 'inside'), `#!/bin/sh\n${enter}\n`, { mode: 0o700 });
+  const notePid = ['sh', '-c', 'echo $$ > "$0"; exec "$@"', join(dir, 'outer')];
   const apart = ['unshare', '--net', '--mount', '--pid', '--mount-proc', '--fork', '--kill-child'];
-  const daemon = new GuardedProcess(dir, ['env', `PATH=${path}`, ...apart, 'sh', '-c', inside, config]);
+  const daemon = new GuardedProcess(dir, [
+    'env',
+    `PATH=${path}:${dir}/bin`,
+    ...notePid,
+    ...apart,
+    'sh',
+    '-c',
+    inside,
+    config,
+  ]);
   let hasEnded = false;
   void daemon.endedByItself().then(() => {
     hasEnded = true;
@@ -76,6 +92,61 @@ export async function startDockerd(): Promise<Dockerd> {
     await daemon.stop();
     throw error;
   }
+}
+
+/** A command that runs its arguments with the network and the processes of the daemon of `command`. */
+function insideOf(command: string): string {
+  return join(dirname(command), 'inside');
+}
+
+/** Stops the daemon of `command` in good order, and waits until the next one answers. */
+export async function restartDockerd(command: string): Promise<void> {
+  const line = 'touch /run/again; kill $(cat /run/docker.pid); while [ -e /run/again ]; do sleep 0.1; done';
+  await run(insideOf(command), ['sh', '-c', line]);
+  await untilDone(() => docker(command, 'ps'));
+}
+
+async function untilDone(attempt: () => Promise<unknown>): Promise<void> {
+  for (const deadline = performance.now() + 2 * START_MS; ; await sleep(100)) {
+    try {
+      return void (await attempt());
+    } catch (error) {
+      if (performance.now() > deadline) throw error;
+    }
+  }
+}
+
+/** On the loopback of the daemon's own network, where no other program can have the port. */
+export const REGISTRY = '127.0.0.1:5000';
+
+/** The user `berth` with the password `open-sesame`. */
+const HTPASSWD = 'berth:$2b$04$Mfi1tfnkoFOrWuO11kf6juQL03bQvlhJ6JtPpRXFiytuDk8w95LY6';
+
+/**
+ * Starts Debian's `docker-registry` with a password, and logs `command` in. Answers the function that stops it. What was
+ * pushed stays for the next start.
+ */
+export async function startRegistry(command: string): Promise<() => Promise<void>> {
+  const dir = dirname(command);
+  const config = {
+    version: '0.1',
+    storage: { filesystem: { rootdirectory: `${dir}/registry` } },
+    auth: { htpasswd: { realm: 'berth', path: `${dir}/htpasswd` } },
+    http: { addr: REGISTRY },
+  };
+  writeFileSync(`${dir}/htpasswd`, `${HTPASSWD}\n`);
+  writeFileSync(`${dir}/registry.yml`, JSON.stringify(config));
+  // It ends when its input closes, and with the daemon.
+  const line = 'docker-registry serve "$0" & read -r _; kill $!; wait';
+  const registry = spawn(insideOf(command), ['sh', '-c', line, `${dir}/registry.yml`], {
+    stdio: ['pipe', 'ignore', 'ignore'],
+  });
+  const ended = once(registry, 'exit');
+  await untilDone(() => docker(command, 'login', '--username=berth', '--password=open-sesame', REGISTRY));
+  return async () => {
+    registry.stdin.end();
+    await ended;
+  };
 }
 
 async function importImage(command: string, dir: string, busybox: string): Promise<void> {

@@ -51,6 +51,8 @@ export async function startDevPool({ env, dataDir, log }: DevOptions): Promise<D
       stateDir: join(stateDir, node),
       runtime: 'auto',
       allowProcesses: true,
+      // The nodes share one Docker, and only its DNS has the names of all of them.
+      dnsAliases: true,
       endTasks: true,
       signal: ending.signal,
       log: (line) => log(node, line),

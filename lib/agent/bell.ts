@@ -32,3 +32,16 @@ export class Bell {
     this.#hasRung = false;
   }
 }
+
+/** The result of `work`, or undefined if that takes longer than `ms`. The work itself goes on. */
+export async function atMost<T>(ms: number, work: Promise<T> | undefined): Promise<T | undefined> {
+  let timer: NodeJS.Timeout | undefined;
+  const late = new Promise<undefined>((resolve) => {
+    timer = setTimeout(resolve, Math.min(ms, 2 ** 31 - 1), undefined);
+  });
+  try {
+    return await Promise.race([work, late]);
+  } finally {
+    clearTimeout(timer);
+  }
+}

@@ -3,6 +3,7 @@ import { idleNodeCost } from '../../test/tools/cost/cost.ts';
 import { payloadText, templateSchema } from '../model/template.ts';
 import {
   failuresAfter,
+  gpusFor,
   heartbeatPause,
   mayPrepare,
   nextStep,
@@ -107,6 +108,22 @@ it('eight tasks are prepared at once, but slow ones hold up only their own servi
   const underWay = Array(8).fill({ serviceId: 'slow', since: 0 });
   expect([mayPrepare('web', underWay.slice(1), 0), mayPrepare('web', underWay, 0)]).toEqual([true, false]);
   expect([mayPrepare('web', underWay, 3000), mayPrepare('slow', underWay, 3000)]).toEqual([true, false]);
+});
+
+it('a task gets free GPUs first, and otherwise waits for those of a task that stops', () => {
+  const needing = (gpu: number, rest = {}) =>
+    recordOf({ template: templateSchema.parse({ reservations: { gpu } }), ...rest });
+  const others = [needing(1, { name: 'stays', gpus: [0] }), needing(1, { name: 'stops', gpus: [1], wanted: 'stop' })];
+  expect([gpusFor(needing(1), others, 3), gpusFor(needing(1), others, 2), gpusFor(needing(2), others, 3)]).toEqual([
+    [2],
+    [1],
+    [2, 1],
+  ]);
+  const situation = { progress: { isPrepared: true }, others, isInformed: true, isLeaving: false, now: 2000 };
+  const steps = [1, 2].map(
+    (gpu) => nextStep({ ...situation, sighting: { is: 'absent' }, record: needing(1, { gpus: [gpu] }) }).do,
+  );
+  expect(steps).toEqual(['wait', 'start']);
 });
 
 it('an agent owes only the reports that Berth does not show yet', () => {

@@ -3,14 +3,14 @@ import { groupBy } from '../group-by.ts';
 import { compareStates } from '../model/task-states.ts';
 import { scheduledPayload } from '../model/template.ts';
 import { AGENT } from './options.ts';
-import type { End, Sighting, TaskRecord } from './record.ts';
+import type { End, Resolved, Sighting, TaskRecord } from './record.ts';
 
 /** The decisions of an agent, from data to data. */
 
 export type Step =
   | { readonly do: 'wait'; readonly until?: number }
   | { readonly do: 'load' | 'prepare' | 'start' | 'check' | 'kill' }
-  | { readonly do: 'adopt'; readonly handle: string }
+  | { readonly do: 'adopt'; readonly handle: string; readonly resolved: Resolved | undefined }
   | { readonly do: 'signal' | 'finish'; readonly end: End };
 
 /** What an agent knows of a task besides its record. A restart forgets it. */
@@ -21,6 +21,8 @@ export interface Progress {
   readonly checkedAt?: number;
   /** Health checks that have failed in a row, and count. */
   readonly failedChecks?: number;
+  /** What the last of them has printed, without secrets. */
+  readonly checkOutput?: string | undefined;
 }
 
 export interface Situation {
@@ -50,7 +52,9 @@ export function nextStep(situation: Situation): Step {
   switch (sighting.is) {
     case 'running':
       if (stop) return whileStopping(situation, stop);
-      return record.handle === undefined ? { do: 'adopt', handle: sighting.handle } : whileRunning(situation);
+      return record.handle === undefined
+        ? { do: 'adopt', handle: sighting.handle, resolved: sighting.resolved }
+        : whileRunning(situation);
     case 'exited':
       // A task that heeds its stop signal exits with 0, and is not complete for that.
       return { do: 'finish', end: stop && (record.stopping || record.wanted !== 'run') ? stop : endOf(sighting) };
@@ -62,8 +66,9 @@ export function nextStep(situation: Situation): Step {
   }
 }
 
-function endOf({ status, interruption }: Extract<Sighting, { is: 'exited' }>): End {
+function endOf({ status, interruption, isOutOfMemory }: Extract<Sighting, { is: 'exited' }>): End {
   if (interruption) return { state: 'shutdown', message: `${interruption} (exit status ${status})` };
+  if (isOutOfMemory && status !== 0) return { state: 'failed', message: `out of memory (exit status ${status})` };
   return { state: status === 0 ? 'complete' : 'failed', message: `exit status ${status}` };
 }
 
@@ -107,8 +112,26 @@ function collide(a: TaskRecord, b: TaskRecord): boolean {
   return (
     ports(a).some((port) => ports(b).includes(port)) ||
     volumes(a).some((volume) => volumes(b).includes(volume)) ||
-    a.task.volumes.some(excludes)
+    a.task.volumes.some(excludes) ||
+    !!a.gpus?.some((gpu) => b.gpus?.includes(gpu))
   );
+}
+
+/**
+ * The GPUs for a task, by index: free ones, and then those of stopping tasks, for which its start waits. `count` is that of
+ * the node, if the agent was told.
+ */
+export function gpusFor(record: TaskRecord, others: readonly TaskRecord[], count = 0): number[] {
+  const wanted = record.template?.reservations.gpu ?? 0;
+  const holders = others.filter(({ name, end }) => name !== record.name && !end);
+  const held = holders.flatMap(({ gpus }) => gpus ?? []);
+  const kept = holders.flatMap(({ gpus, stopping, wanted }) => (stopping || wanted !== 'run' ? [] : (gpus ?? [])));
+  const rank = (gpu: number): number => (held.includes(gpu) ? 1 : gpu < count ? 0 : 2);
+  const all = Array.from({ length: Math.min(held.length + wanted, 1_024) }, (_, gpu) => gpu);
+  return all
+    .filter((gpu) => !kept.includes(gpu))
+    .sort((a, b) => rank(a) - rank(b))
+    .slice(0, wanted);
 }
 
 function whileStopping({ record, now }: Situation, end: End): Step {
@@ -120,9 +143,10 @@ function whileStopping({ record, now }: Situation, end: End): Step {
 function whileRunning({ record, progress, now }: Situation): Step {
   const check = record.template?.healthcheck;
   if (!check) return WAIT;
-  const { checkedAt, failedChecks = 0 } = progress;
+  const { checkedAt, failedChecks = 0, checkOutput } = progress;
   if (failedChecks >= check.retries) {
-    return { do: 'signal', end: { state: 'failed', message: `its health check has failed ${failedChecks} times` } };
+    const message = `its health check has failed ${failedChecks} times${checkOutput ? `: ${checkOutput}` : ''}`;
+    return { do: 'signal', end: { state: 'failed', message } };
   }
   if (checkedAt === undefined) return { do: 'check' };
   const seconds = record.healthy ? check.intervalSeconds : Math.min(check.startIntervalSeconds, check.intervalSeconds);
@@ -144,8 +168,14 @@ export function failuresAfter({ template, startedAt = 0, healthy }: TaskRecord, 
 export type TaskReport = Extract<ReportInput, { kind: 'task' }>;
 
 /** The state that a task has on this node, if it has one that is worth a report. */
-export function reportOf({ task, template, handle, healthy, end }: TaskRecord): TaskReport | undefined {
-  const about = { kind: 'task', serviceId: task.serviceId, slot: task.slot, taskId: task.taskId } as const;
+export function reportOf({ task, template, handle, healthy, end, imageDigest }: TaskRecord): TaskReport | undefined {
+  const about = {
+    kind: 'task',
+    serviceId: task.serviceId,
+    slot: task.slot,
+    taskId: task.taskId,
+    ...(imageDigest && { imageDigest }),
+  } as const;
   if (end) return { ...about, ...end };
   if (handle === undefined) return undefined;
   return { ...about, state: healthy || !template?.healthcheck ? 'running' : 'starting', message: handle };

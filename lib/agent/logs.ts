@@ -71,12 +71,12 @@ async function logOf(stateDir: string, record: TaskRecord, lines: number): Promi
 
 async function outputOf(
   stateDir: string,
-  { name, template, startedAt, end }: TaskRecord,
+  { name, template, startedAt, end, isRemoved }: TaskRecord,
   lines: number,
 ): Promise<string> {
   const hasExited = end?.state === 'complete' || end?.state === 'failed';
   if ((startedAt === undefined && !hasExited) || lines === 0) return '';
-  if (template?.driver === 'container') {
+  if (template?.driver === 'container' && !isRemoved) {
     const runtime = readNodeState(stateDir)?.runtime;
     if (runtime === undefined) throw new Error('the state directory names no container runtime');
     const limits = { mostBytes: 3 * AGENT.logBytes, mergesErrors: true };

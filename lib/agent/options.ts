@@ -18,6 +18,7 @@ export const AGENT = {
   leaveMs: 5_000,
   /** Tasks that are prepared or started at once. */
   parallelStarts: 8,
+  parallelRemovals: 2,
   /** A task that has been preparing for this long holds up only the tasks of its own service. */
   slowStartMs: 3_000,
   /** Between two probes of the container runtime. */
@@ -28,12 +29,22 @@ export const AGENT = {
   /** Ended tasks whose logs are kept: of a slot, and of the node. */
   keptOfSlot: 5,
   keptOfNode: 200,
+  /** The ended containers of a service are removed when it has had no task on the node for this long, and then its images. */
+  keptContainerMs: 5 * 60_000,
+  keptImageMs: 3 * 24 * 3_600_000,
+  /** An image that has served for this long is kept for a rollback, also after several releases that have failed. */
+  stayedUpMs: 60_000,
+  /** A network or an image is removed when nothing has needed it for this long. */
+  unusedMs: 10_000,
+  /** Lines that are saved of a container's log when the container is removed. */
+  savedLogLines: 10_000,
+  checkOutputBytes: 64 * 1024,
   logBytes: 10 * 1024 * 1024,
   secretBytes: 1024 * 1024,
 } as const;
 
 export interface AgentOptions {
-  readonly berth: Pick<Berth, 'pool' | 'report' | 'tasksOf' | 'template'>;
+  readonly berth: Pick<Berth, 'pool' | 'report' | 'tasksOf' | 'template'> & Partial<Pick<Berth, 'release'>>;
   readonly pool: string;
   readonly node: string;
   /** Where the agent remembers its tasks. It is made if it is missing, and serves one agent at a time. */
@@ -55,6 +66,11 @@ export interface AgentOptions {
   readonly allowProcesses?: boolean | undefined;
   /** Directories in which containers may have bind mounts. Default: none. */
   readonly allowMounts?: readonly string[] | undefined;
+  /**
+   * Gives every container its service's names in Docker's DNS from its start, for clients that do not read `/etc/hosts` and
+   * for agents that share a daemon. Default false: a task with a health check is only in the hosts files.
+   */
+  readonly dnsAliases?: boolean | undefined;
   /** A directory with one file for each secret. */
   readonly secretsDir?: string | undefined;
   /** A shell command that prints the secret whose name is `$1`. It is asked for those that `secretsDir` lacks. */

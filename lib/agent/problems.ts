@@ -14,6 +14,16 @@ export class Problems {
     this.#told.set(what, reason);
   }
 
+  /** Tells of a failure of `work` in place of throwing it. The caller tries again later. */
+  async attempt(what: string, work: () => Promise<unknown>): Promise<void> {
+    try {
+      await work();
+      this.over(what);
+    } catch (error) {
+      this.met(what, error);
+    }
+  }
+
   over(what: string): void {
     if (this.#told.delete(what)) this.#warn(`can ${what} again`);
   }

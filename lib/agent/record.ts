@@ -7,8 +7,20 @@ export interface End {
   readonly message: string;
 }
 
+/** What a driver has settled for a task that its template leaves open. */
+export interface Resolved {
+  /** The image's own, which take the place of the template's. */
+  readonly stopSignal?: string;
+  readonly healthcheck?: NonNullable<Template['healthcheck']>;
+  readonly imageId?: string;
+  /** The digest of its image in the registry. */
+  readonly imageDigest?: string;
+  /** The indexes of the node's GPUs that it has. */
+  readonly gpus?: readonly number[];
+}
+
 /** What an agent remembers of a task, also over its own restart. Times are those of `openClock`. */
-export interface TaskRecord {
+export interface TaskRecord extends Pick<Resolved, 'imageId' | 'imageDigest' | 'gpus'> {
   /** The name of its directory, and of its container. */
   readonly name: string;
   /** The task as Berth last showed it. */
@@ -17,7 +29,7 @@ export interface TaskRecord {
   readonly wanted: 'run' | 'stop' | 'gone';
   /** The start delay counts from here. */
   readonly seenAt: number;
-  /** What it runs, with the placeholders filled in. */
+  /** What it runs, with the placeholders and the image's defaults filled in. */
   readonly template?: Template;
   /** Stored before the start, so that no crash can lead to a second one. */
   readonly startedAt?: number;
@@ -29,15 +41,19 @@ export interface TaskRecord {
   readonly stopping?: { readonly at: number; readonly end: End };
   /** Set once nothing of it runs. */
   readonly end?: End;
+  readonly endedAt?: number;
+  /** True once its container is removed. Its log is then in its directory. */
+  readonly isRemoved?: boolean;
 }
 
 /** What a driver sees of a task. `absent` is also a container that was made and never started. */
 export type Sighting =
   | { readonly is: 'absent' }
-  | { readonly is: 'running'; readonly handle: string }
+  | { readonly is: 'running'; readonly handle: string; readonly resolved?: Resolved | undefined }
   | {
       readonly is: 'exited';
       readonly status: number;
+      readonly isOutOfMemory?: boolean;
       /** What has ended it from outside, such as a restart of the machine. Its status then says nothing about its work. */
       readonly interruption?: string | undefined;
     };

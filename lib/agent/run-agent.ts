@@ -1,21 +1,23 @@
 import { setMaxListeners } from 'node:events';
 import { resolve } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { type AgentTasks, NodeNotFoundError, PoolNotFoundError } from '../client/index.ts';
 import { DRIVERS, type DriverName, driverLabel } from '../model/template.ts';
+import { newerKeysOf, TEMPLATE_KEYS_LABELS } from '../model/template-keys.ts';
 import { parsed } from '../schema.ts';
 import { reportsSchema } from '../task-reporter/report.ts';
-import { Bell } from './bell.ts';
+import { atMost, Bell } from './bell.ts';
 import { heartbeatPause, pollPause } from './decide.ts';
 import { containerDriver, runtimeOf } from './drivers/container.ts';
+import type { Drivers } from './drivers/driver.ts';
 import { processDriver } from './drivers/process.ts';
 import { registrationOf } from './machine.ts';
 import { AGENT, type AgentOptions } from './options.ts';
 import { Problems, reasonOf } from './problems.ts';
+import type { TaskRecord } from './record.ts';
 import { Reporter } from './reporter.ts';
 import { RuntimeWatch } from './runtime-watch.ts';
 import { claimForNode, lockState } from './state.ts';
-import { type Drivers, Supervisor } from './supervisor.ts';
+import { Supervisor } from './supervisor.ts';
 
 export type { AgentOptions };
 
@@ -62,7 +64,9 @@ class Agent {
     const { tasks: bell, reports } = this.#bells;
     const problems = new Problems(options.warn ?? options.log);
     const drivers: Drivers = { process: processDriver(options, bell.ring) };
-    const container = runtime === undefined ? undefined : containerDriver(runtime, options, bell.ring);
+    const records = (): TaskRecord[] => this.#supervisor.records;
+    const container =
+      runtime === undefined ? undefined : containerDriver({ runtime, options, problems, records, onChange: bell.ring });
     if (container) drivers.container = container;
     const onWork = (driver: DriverName): void => (driver === 'container' ? this.#runtime?.noteAnswer() : undefined);
     this.#options = options;
@@ -82,14 +86,15 @@ class Agent {
     const { tasks, questions, reports } = this.#bells;
     try {
       // The first registration should say whether the node runs containers.
-      const patience = sleep(AGENT.unresponsiveMs, undefined, { ref: false });
-      await this.#unlessEnded(Promise.race([this.#runtime?.tick(), patience])).catch(() => undefined);
+      const probe = this.#unlessEnded(Promise.resolve(this.#runtime?.tick()));
+      await atMost(AGENT.unresponsiveMs, probe).catch(() => undefined);
       this.#register();
       await Promise.all([
         ...DRIVERS.map((driver) =>
           this.#repeat(`run each ${driver}`, tasks.echo(), () => this.#unlessEnded(this.#supervisor.round(driver))),
         ),
         this.#repeat('watch the runtime', new Bell(), () => this.#watchRuntime()),
+        this.#repeat('remove what no task needs', new Bell(), () => this.#removeLeftovers()),
         this.#repeat('read the tasks', questions, () => this.#ask()),
         this.#repeat('send reports', reports, () => this.#report()),
         this.#repeat('read the pool', new Bell(), () => this.#review()),
@@ -157,7 +162,11 @@ class Agent {
   #register(): void {
     const health = { container: this.#runtime?.health ?? 'true', process: 'true' };
     const labels = Object.fromEntries(this.#driverNames().map((driver) => [driverLabel(driver), health[driver]]));
-    this.#reporter.tell(registrationOf(this.#options, labels));
+    // Until the runtime answers, the tasks of an earlier agent show what it can do.
+    const knowsNewerKeys =
+      this.#drivers.container?.usesEngineApi ??
+      this.#supervisor.records.some(({ template, end }) => template && !end && newerKeysOf(template).length > 0);
+    this.#reporter.tell(registrationOf(this.#options, { ...labels, ...(knowsNewerKeys && TEMPLATE_KEYS_LABELS) }));
     this.#registration = { at: performance.now(), tries: this.#registration.tries + 1 };
     this.#bells.reports.ring();
   }
@@ -184,6 +193,14 @@ class Agent {
     return AGENT.retryMs;
   }
 
+  async #removeLeftovers(): Promise<number> {
+    // Before Berth's first answer, an agent that has lost its state would take everything for a leftover.
+    if (this.#supervisor.isInformed && this.#runtime?.health === 'true') {
+      await this.#unlessEnded(Promise.resolve(this.#drivers.container?.removeLeftovers?.(false)));
+    }
+    return AGENT.probeMs;
+  }
+
   #reportRuntime(): void {
     if (this.#options.signal.aborted) return;
     const health = this.#runtime?.health;
@@ -201,6 +218,10 @@ class Agent {
     await this.#reporter
       .send(this.#supervisor.records, AbortSignal.timeout(AGENT.leaveMs))
       .catch((error: unknown) => (warn ?? log)(`the last reports were not sent: ${reasonOf(error)}`));
+    if (this.#runtime?.health !== 'true') return;
+    await atMost(AGENT.leaveMs, this.#drivers.container?.removeLeftovers?.(true)).catch((error: unknown) =>
+      (warn ?? log)(`the networks were not removed: ${reasonOf(error)}`),
+    );
   }
 
   /** For calls that take no signal. */

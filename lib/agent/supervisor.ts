@@ -1,19 +1,19 @@
-import { rm } from 'node:fs/promises';
 import { type AgentTasks, BugError, type Task } from '../client/index.ts';
 import type { DriverName } from '../model/template.ts';
-import type { Bell } from './bell.ts';
+import { atMost, type Bell } from './bell.ts';
 import { type Clock, openClock } from './clock.ts';
-import { failuresAfter, mayPrepare, nextStep, type Progress, reportOf, type Step, surplusOf } from './decide.ts';
-import type { Driver, Launch } from './drivers/driver.ts';
-import { removeSecrets } from './drivers/task-files.ts';
+import { failuresAfter, gpusFor, mayPrepare, nextStep, type Progress, reportOf, type Step } from './decide.ts';
+import type { Driver, Drivers, Launch } from './drivers/driver.ts';
+import { givenSecrets, removeSecrets } from './drivers/task-files.ts';
+import { Janitor } from './janitor.ts';
+import { hasNeverRun } from './leftovers.ts';
 import { isMachineStopping } from './machine.ts';
 import { AGENT, type AgentOptions } from './options.ts';
 import { type Problems, reasonOf } from './problems.ts';
-import { type End, nameOfTask, type Sighting, type TaskRecord, TaskRejection } from './record.ts';
-import { readRecords, saveRecord, taskDir } from './state.ts';
+import { type End, nameOfTask, type Resolved, type Sighting, type TaskRecord, TaskRejection } from './record.ts';
+import { printableOutput } from './redact.ts';
+import { readRecords, saveRecord } from './state.ts';
 import { templateOf } from './templates.ts';
-
-export type Drivers = Partial<Record<DriverName, Driver>>;
 
 interface Entry {
   record: TaskRecord;
@@ -50,11 +50,16 @@ function isLasting(error: unknown): boolean {
   return error instanceof TaskRejection || name === 'NoSchedulerError' || path !== undefined;
 }
 
+function changeFor({ template }: Launch, { stopSignal, healthcheck, ...rest }: Resolved = {}): Partial<TaskRecord> {
+  return { ...rest, template: { ...template, ...(stopSignal && { stopSignal }), ...(healthcheck && { healthcheck }) } };
+}
+
 /** Brings the tasks of the node to what Berth last wanted. It never waits for Berth, so an outage holds nothing up. */
 export class Supervisor {
   readonly #parts: SupervisorParts;
   readonly #entries = new Map<string, Entry>();
   readonly #now: Clock;
+  readonly #janitor: Janitor;
   #isInformed = false;
   #isLeaving = false;
   #isClosed = false;
@@ -62,6 +67,14 @@ export class Supervisor {
   constructor(parts: SupervisorParts) {
     this.#parts = parts;
     this.#now = openClock(parts.options.stateDir);
+    this.#janitor = new Janitor({
+      stateDir: parts.options.stateDir,
+      drivers: parts.drivers,
+      problems: parts.problems,
+      onContainerRemoved: (name) => this.#note(this.#entries.get(name) as Entry, { isRemoved: true }),
+      onRecordRemoved: (name) => this.#entries.delete(name),
+      onIdle: parts.bell.ring,
+    });
     for (const stored of readRecords(parts.options.stateDir)) {
       // An older agent has stored the time of day, which may have been set back since.
       const stopping = stored.stopping && { ...stored.stopping, at: Math.min(stored.stopping.at, this.#now()) };
@@ -71,6 +84,11 @@ export class Supervisor {
 
   get records(): TaskRecord[] {
     return [...this.#entries.values()].map(({ record }) => record);
+  }
+
+  /** False until Berth has answered this agent. */
+  get isInformed(): boolean {
+    return this.#isInformed;
   }
 
   /** The last answer, as far as it is stored. Berth reads these tasks by their keys, so one that it leaves out has ended. */
@@ -142,8 +160,8 @@ export class Supervisor {
         this.#begin(entry, step);
       }
     }
-    for (const { name } of this.#isClosed ? [] : surplusOf(this.records))
-      this.#forget(this.#entries.get(name) as Entry);
+    const settled = [...this.#entries.values()].flatMap(({ record, busy }) => (record.end && busy ? [] : [record]));
+    if (!this.#isClosed && !this.#isLeaving) this.#janitor.beginRemovals(settled, shared.now);
     return pause;
   }
 
@@ -154,9 +172,15 @@ export class Supervisor {
     const grace = Math.max(0, ...open().map(({ template }) => template?.stopGraceSeconds ?? 0));
     const deadline = performance.now() + grace * 1000 + AGENT.leaveMs;
     while (open().length > 0 && performance.now() < deadline) {
-      await this.#parts.bell.sleep(Math.min(await this.round(), AGENT.soonestPollMs));
+      const pause = await atMost(deadline - performance.now(), this.round());
+      if (pause === undefined) break;
+      await this.#parts.bell.sleep(Math.min(pause, AGENT.soonestPollMs));
     }
-    await Promise.allSettled(this.records.map((record) => this.#driverOf(record)?.remove(record.name)));
+    const left = this.records.filter(({ isRemoved }) => !isRemoved);
+    await atMost(
+      AGENT.heartbeatMs,
+      Promise.allSettled(left.map((record) => this.#driverOf(record)?.remove(record.name))),
+    );
   }
 
   /** Waits for the steps that are under way, but for none that can be done again later. */
@@ -164,22 +188,23 @@ export class Supervisor {
     this.#isClosed = true;
     const steps = [...this.#entries.values()].flatMap(({ busy }) => busy ?? []);
     for (const { cancel } of steps) cancel.abort();
-    await Promise.all(steps.flatMap(({ step, done }) => (step === 'load' ? [] : [done])));
+    const writing = steps.flatMap(({ step, done }) => (step === 'load' ? [] : [done]));
+    await atMost(2 * AGENT.leaveMs, Promise.all([...writing, ...this.#janitor.removals]));
   }
 
   #driverOf({ template }: TaskRecord): Driver | undefined {
     return template && this.#parts.drivers[template.driver];
   }
 
-  async #look(records: readonly TaskRecord[]): Promise<Map<string, Sighting>> {
+  async #look(records: readonly TaskRecord[]): Promise<Map<string, Sighting | undefined>> {
     const { drivers, problems } = this.#parts;
-    const sightings = new Map<string, Sighting>();
+    const sightings = new Map<string, Sighting | undefined>();
     for (const [kind, driver] of Object.entries(drivers)) {
       const names = records.flatMap(({ name, template }) => (template?.driver === kind ? [name] : []));
       if (names.length === 0) continue;
       try {
         const seen = await driver.look(names);
-        for (const name of names) sightings.set(name, seen.get(name) ?? { is: 'absent' });
+        for (const name of names) sightings.set(name, seen.has(name) ? seen.get(name) : { is: 'absent' });
         problems.over(`look at each ${kind}`);
       } catch (error) {
         if (!this.#isClosed) problems.met(`look at each ${kind}`, error);
@@ -226,26 +251,19 @@ export class Supervisor {
         throw new TaskRejection('this agent runs no containers: install Docker, or see --runtime');
       }
       case 'prepare':
-        await driver.prepare(launch, signal);
-        entry.progress = { isPrepared: true };
-        this.#parts.onWork?.(launch.template.driver);
-        return;
+        return this.#prepare(entry, driver, signal);
       case 'start':
         return this.#start(entry, driver);
       case 'adopt':
         entry.progress = {};
         return this.#note(entry, {
+          ...changeFor(launch, step.resolved),
           handle: step.handle,
           startedAt: entry.record.startedAt ?? this.#now(),
           healthy: launch.task.state === 'running',
         });
-      case 'check': {
-        const isHealthy = await driver.isHealthy(launch, signal);
-        const failedChecks = isHealthy ? 0 : failuresAfter(entry.record, entry.progress.failedChecks ?? 0, this.#now());
-        entry.progress = { checkedAt: this.#now(), failedChecks };
-        if (isHealthy && !entry.record.healthy) this.#note(entry, { healthy: true });
-        return;
-      }
+      case 'check':
+        return this.#check(entry, driver, signal);
       case 'signal':
         this.#note(entry, { stopping: { at: this.#now(), end: step.end } });
         return driver.signal(launch.name, launch.template.stopSignal);
@@ -253,6 +271,29 @@ export class Supervisor {
         entry.restsUntil = performance.now() + AGENT.retryMs;
         return driver.signal(launch.name, 'SIGKILL');
     }
+  }
+
+  async #prepare(entry: Entry, driver: Driver, signal: AbortSignal): Promise<void> {
+    const { template, gpus } = entry.record as Launch;
+    if (template.driver === 'container' && template.reservations.gpu && !gpus) {
+      this.#note(entry, { gpus: gpusFor(entry.record, this.records, this.#parts.options.capacity?.gpu) });
+    }
+    const resolved = await driver.prepare(entry.record as Launch, signal);
+    if (resolved) this.#note(entry, changeFor(entry.record as Launch, resolved));
+    entry.progress = { isPrepared: true };
+    this.#parts.onWork?.(template.driver);
+  }
+
+  async #check(entry: Entry, driver: Driver, signal: AbortSignal): Promise<void> {
+    const launch = entry.record as Launch;
+    const before = entry.progress.failedChecks ?? 0;
+    const wantsOutput = before + 1 >= (launch.template.healthcheck?.retries ?? 0);
+    const { isHealthy, output } = await driver.check(launch, { signal, wantsOutput });
+    const failedChecks = isHealthy ? 0 : failuresAfter(entry.record, before, this.#now());
+    const secrets = wantsOutput && !isHealthy ? await givenSecrets(this.#parts.options.stateDir, launch) : undefined;
+    const checkOutput = secrets && output && printableOutput(output, secrets, launch.template);
+    entry.progress = { checkedAt: this.#now(), failedChecks, checkOutput };
+    if (isHealthy && !entry.record.healthy) this.#note(entry, { healthy: true });
   }
 
   async #start(entry: Entry, driver: Driver): Promise<void> {
@@ -272,34 +313,16 @@ export class Supervisor {
     const { record } = entry;
     const hasExited = end.state === 'complete' || end.state === 'failed';
     const isInterrupted = hasExited && !record.stopping && (await isMachineStopping());
-    this.#note(entry, { end: isInterrupted ? { state: 'shutdown', message: 'the machine was shut down' } : end });
+    const shutDown: End = { state: 'shutdown', message: 'the machine was shut down' };
+    this.#note(entry, { end: isInterrupted ? shutDown : end, endedAt: this.#now() });
     await removeSecrets(this.#parts.options.stateDir, record.name);
-    // A container that was not seen to start has no log, and a start that is still on its way must find none.
-    if (record.handle === undefined && !hasExited) {
-      await this.#driverOf(record)?.remove(record.name);
-    }
-  }
-
-  #forget(entry: Entry): void {
-    const { options, problems } = this.#parts;
-    const { record } = entry;
-    if (entry.busy || (entry.restsUntil ?? 0) > performance.now()) return;
-    const forget = async (): Promise<void> => {
-      await this.#driverOf(record)?.remove(record.name);
-      await rm(taskDir(options.stateDir, record.name), { recursive: true, force: true });
-      this.#entries.delete(record.name);
-    };
-    const done = forget().catch((error: unknown) => {
-      problems.met('delete old tasks', error);
-      entry.restsUntil = performance.now() + AGENT.heartbeatMs;
-      entry.busy = undefined;
-    });
-    entry.busy = { step: 'finish', since: this.#now(), done, cancel: new AbortController() };
+    // A start that is still on its way must find no container. If this fails, the janitor tries again.
+    if (hasNeverRun(entry.record)) await this.#driverOf(record)?.remove(record.name);
   }
 
   /** Changes a record. A full disk keeps no task from being stopped or reported. */
   #note(entry: Entry, change: Partial<TaskRecord>): void {
-    const { options, problems, onNews } = this.#parts;
+    const { options, drivers, problems, onNews } = this.#parts;
     const before = reportOf(entry.record);
     entry.record = { ...entry.record, ...change };
     try {
@@ -308,6 +331,8 @@ export class Supervisor {
     } catch (error) {
       problems.met('store the state', (error as NodeJS.ErrnoException).code ?? error);
     }
+    // A name leads to a task before Berth hears that it runs, and no longer when it gets its stop signal.
+    if (change.handle || change.healthy || change.stopping || change.end) drivers.container?.publishNames?.();
     const report = reportOf(entry.record);
     if (!report || report.state === before?.state) return;
     options.log(`${entry.record.task.slotKey} ${report.state} ${report.message}`);

@@ -204,14 +204,14 @@ describe.concurrent('an agent with processes', () => {
     const node = await bed.newNode({}, test);
     node.start();
     const file = (name: string) => `${node.dir}/${name}`;
-    const command = ['sh', '-c', `test -e ${file('up')} -a ! -e ${file('ill')}`];
+    const command = ['sh', '-c', `sleep 5 & echo ill; test -e ${file('up')} -a ! -e ${file('ill')}`];
     const healthcheck = { command, intervalSeconds: 0.2, startPeriodSeconds: 600, retries: 2 };
     await node.place('a', shell(`${node.notePid}; exec sleep 600`, { healthcheck }));
     await node.reaches('a', 'starting');
     writeFileSync(file('up'), '');
     await node.reaches('a', 'running');
     writeFileSync(file('ill'), '');
-    await node.reaches('a', 'failed', 'its health check has failed 2 times');
+    await node.reaches('a', 'failed', 'its health check has failed 2 times: ill');
     expect(node.pids().map(runs)).toEqual([false]);
   });
 

@@ -112,7 +112,7 @@ export async function startAgentBed() {
         }
         await apply({ placements: [{ ...ref, ...rest, payload }] });
       },
-      stop: (taskId: string) => apply({ stops: [placed.get(taskId)] }),
+      stop: (taskId: string, desiredState = 'shutdown') => apply({ stops: [{ ...placed.get(taskId), desiredState }] }),
       reaches: (taskId: string, state: string, message: unknown = expect.any(String)) =>
         until(() => task(taskId)).toMatchObject({ state, message }),
       /** Holds the pool's reports back. Answers them, and the function that applies them. */

@@ -18,11 +18,13 @@ export interface CommandOptions extends Pick<SpawnOptions, 'cwd' | 'env'> {
   readonly mostBytes?: number;
   /** The error output is part of `output`. Default false. */
   readonly mergesErrors?: boolean;
+  /** The output ends with the command, although a child that it leaves keeps the pipe open. Default false. */
+  readonly endsAtExit?: boolean;
 }
 
 /** Runs a program without a shell. It has a group of its own, so that a time-out ends its children too. */
 export function runCommand(program: string, words: readonly string[], options: CommandOptions = {}): Promise<Outcome> {
-  const { timeoutMs = 60_000, mostBytes = 16 * 1024 * 1024, mergesErrors, signal, ...rest } = options;
+  const { timeoutMs = 60_000, mostBytes = 16 * 1024 * 1024, mergesErrors, endsAtExit, signal, ...rest } = options;
   return new Promise((resolve, reject) => {
     signal?.throwIfAborted();
     const pipe = mostBytes === 0 ? 'ignore' : 'pipe';
@@ -31,11 +33,14 @@ export function runCommand(program: string, words: readonly string[], options: C
     let bytes = 0;
     let errors = '';
     let isKilled = false;
+    const stopReading = (): void => {
+      child.stdout?.destroy();
+      child.stderr?.destroy();
+    };
     const kill = (): void => {
       if (child.pid !== undefined && !isKilled) sendSignal(-child.pid, 'SIGKILL');
       isKilled = true;
-      child.stdout?.destroy();
-      child.stderr?.destroy();
+      stopReading();
     };
     const timer = setTimeout(kill, Math.min(timeoutMs, 2 ** 31 - 1));
     signal?.addEventListener('abort', kill);
@@ -50,6 +55,7 @@ export function runCommand(program: string, words: readonly string[], options: C
       errors = `${errors}${chunk}`.slice(-2_000);
     });
     child.on('error', reject);
+    if (endsAtExit) child.on('exit', () => setTimeout(stopReading, 100).unref());
     child.on('close', (status) => {
       clearTimeout(timer);
       signal?.removeEventListener('abort', kill);

@@ -1,5 +1,6 @@
 import type { Template } from '../../model/template.ts';
 import { AGENT } from '../options.ts';
+import { TaskRejection } from '../record.ts';
 import type { Launch } from './driver.ts';
 
 /** The words of `docker create`. Each option is one word with its value, so that no value can become an option. */
@@ -28,21 +29,33 @@ export function environmentFile({ environment }: Template): string {
     .join('');
 }
 
-export function createWords({ name, task, template }: Launch, place: ContainerPlace): string[] {
-  const { limits, logging, networks, entrypoint, command = [] } = template;
-  const labels = {
+export function labelsOf({ task, template }: Launch): Record<string, string> {
+  return {
     ...template.labels,
     [NODE_LABEL]: `${task.pool}#${task.nodeId}`,
     'berth.slot': task.slotKey,
     'berth.task': task.taskId,
   };
-  const logDriver = logging?.driver ?? 'json-file';
-  const rotation = ['json-file', 'local'].includes(logDriver)
-    ? { 'max-size': `${AGENT.logBytes}`, 'max-file': '2' }
-    : {};
+}
+
+export function loggingOf({ logging }: Template): { driver: string; options: Record<string, string> } {
+  const driver = logging?.driver ?? 'json-file';
+  const rotation = ['json-file', 'local'].includes(driver) ? { 'max-size': `${AGENT.logBytes}`, 'max-file': '2' } : {};
+  return { driver, options: { ...rotation, ...logging?.options } };
+}
+
+/** The names that it rejects would share the network of the machine, or of another container. */
+export function checkNetworkName(name: string): void {
+  if (!/^\w[\w.-]*$/.test(name) || name === 'host') throw new TaskRejection(`${name} is no name of a bridge network`);
+}
+
+export function createWords(launch: Launch, place: ContainerPlace): string[] {
+  const { name, template } = launch;
+  const { limits, networks, entrypoint, command = [] } = template;
+  const logging = loggingOf(template);
   const options: Record<string, string | number | undefined | readonly string[]> = {
     name,
-    label: pairs(Object.entries(labels)),
+    label: pairs(Object.entries(labelsOf(launch))),
     'env-file': place.envFile,
     env: pairs(Object.entries(template.environment).filter((pair) => !fitsFile(pair))),
     user: template.user,
@@ -56,8 +69,8 @@ export function createWords({ name, task, template }: Launch, place: ContainerPl
     mount: place.mounts.map(mountText),
     network: networks[0]?.name,
     'network-alias': networks[0]?.aliases,
-    'log-driver': logDriver,
-    'log-opt': pairs(Object.entries({ ...rotation, ...logging?.options })),
+    'log-driver': logging.driver,
+    'log-opt': pairs(Object.entries(logging.options)),
     'stop-signal': template.stopSignal,
     cpus: limits.cpu && limits.cpu / 1000,
     memory: limits.memory && `${limits.memory}m`,

@@ -1,24 +1,8 @@
-import { type ChildProcess, spawn } from 'node:child_process';
-import { rm, writeFile } from 'node:fs/promises';
-import { join } from 'node:path';
-import type { Template } from '../../model/template.ts';
-import type { AgentOptions } from '../options.ts';
-import { type Sighting, TaskRejection } from '../record.ts';
-import { jsonIn, taskDir } from '../state.ts';
-import { type CommandOptions, runCommand } from './command.ts';
-import { createWords, environmentFile, NODE_LABEL } from './container-words.ts';
-import { type DefaultBridge, hasDaemonRestarted, hasDaemonRun, RESTARTED, storeDaemonRun } from './daemon-runs.ts';
-import type { ContainerDriver } from './driver.ts';
+import { commandDriver } from './container-command.ts';
+import type { ContainerDriver, DriverParts } from './driver.ts';
+import { EngineConnection } from './engine/connection.ts';
+import { EngineDriver } from './engine/driver.ts';
 import { findProgram } from './process.ts';
-import { allowedSource, writeTaskFiles } from './task-files.ts';
-
-const PULL_MS = 30 * 60_000;
-const LOOK_MS = 60_000;
-/** How long a listing serves, unless a container starts or ends. Each step would otherwise wait for a new one. */
-const FRESH_MS = 1_500;
-
-/** The daemon tells of an end before its listing shows it, so an event is followed by several looks. */
-const AFTER_EVENT_MS = [50, 250, 750];
 
 /** The command that runs containers, if there is one. */
 export function runtimeOf(asked = 'none', env: NodeJS.ProcessEnv = process.env): string | undefined {
@@ -27,162 +11,53 @@ export function runtimeOf(asked = 'none', env: NodeJS.ProcessEnv = process.env):
   return runtime === 'none' ? undefined : runtime;
 }
 
-/** Networks that are being made. Two requests at once can make two of one name, also by two agents of one process. */
-const networksUnderWay = new Map<string, Promise<void>>();
+/** Uses the Engine API if the runtime's command leads to it, and otherwise the command. The runtime's first answer decides. */
+export function containerDriver(parts: DriverParts): ContainerDriver {
+  const engine = new EngineConnection(parts.runtime);
+  const byCommand = commandDriver(parts);
+  let chosen: ContainerDriver | undefined;
+  let choosing: Promise<ContainerDriver> | undefined;
 
-/** `onExit` is called when a container may have ended. */
-export function containerDriver(runtime: string, options: AgentOptions, onExit: () => void): ContainerDriver {
-  const ours = `--filter=label=${NODE_LABEL}=${options.pool}#${options.node}`;
-  const closed = new AbortController();
-  let events: ChildProcess | undefined;
-  let listing: { readonly at: number; readonly sightings: Promise<Map<string, Sighting>> } | undefined;
-  const outdate = (): void => {
-    listing = undefined;
-  };
+  const hasEngine = (): Promise<boolean> =>
+    engine.greet().then(
+      () => true,
+      // A daemon that hangs is no sign that the command lacks `system dial-stdio`.
+      (error: Error) => (error.name === 'TimeoutError' ? Promise.reject(error) : false),
+    );
 
-  async function list(signal = closed.signal): Promise<Map<string, Sighting>> {
-    const words = ['ps', '--all', ours, '--format={{.Names}} {{.Status}}'];
-    const { status, output, errors } = await runCommand(runtime, words, { timeoutMs: LOOK_MS, signal });
-    if (status !== 0) throw new Error(errors || `${runtime} does not answer`);
-    return sightingsIn(`${output}`);
+  async function choose(): Promise<ContainerDriver> {
+    if (await hasEngine()) return new EngineDriver(engine, parts);
+    await byCommand.probe();
+    // The daemon may have started between the two.
+    return (await hasEngine()) ? new EngineDriver(engine, parts) : byCommand;
   }
 
-  /** Answers why a command has failed, or undefined if it has not. Throws if the runtime itself is away. */
-  async function failureOf(words: readonly string[], limits: CommandOptions = {}): Promise<string | undefined> {
-    const { status, errors } = await runCommand(runtime, words, limits);
-    if (status === 0) return undefined;
-    await list(limits.signal);
-    const lines = errors.split('\n').filter((line) => line.trim() && !/--help|^Error: failed to start/.test(line));
-    return lines.at(-1) ?? `${runtime} ${words[0]} has failed`;
-  }
-
-  async function must(words: readonly string[], limits?: CommandOptions): Promise<void> {
-    const failure = await failureOf(words, limits);
-    if (failure !== undefined) throw new TaskRejection(failure);
-  }
-
-  async function defaultBridge(): Promise<DefaultBridge> {
-    const limits = { timeoutMs: LOOK_MS, signal: closed.signal };
-    const { status, output } = await runCommand(runtime, ['network', 'inspect', 'bridge'], limits);
-    if (status === 0) return jsonIn<DefaultBridge[]>(`${output}`)?.[0] ?? {};
-    // Podman has no such network.
-    await list();
-    return {};
-  }
-
-  async function makeNetwork(name: string): Promise<void> {
-    // The others would share the network of the machine, or of another container.
-    if (!/^\w[\w.-]*$/.test(name) || name === 'host') throw new TaskRejection(`${name} is no name of a bridge network`);
-    const make = async (): Promise<void> => {
-      if ((await failureOf(['network', 'inspect', name])) !== undefined) await must(['network', 'create', name]);
-    };
-    const making = networksUnderWay.get(name) ?? make().finally(() => networksUnderWay.delete(name));
-    networksUnderWay.set(name, making);
-    await making;
-  }
-
-  /** An event only brings the next look forward, so none that is lost does harm. */
-  function followEvents(): void {
-    const child = spawn(runtime, ['events', ours, '--filter=event=die'], { stdio: ['ignore', 'pipe', 'ignore'] });
-    events = child;
-    const lookAgain = (): void => {
-      outdate();
-      onExit();
-    };
-    child.stdout.on('data', () => {
-      for (const ms of AFTER_EVENT_MS) setTimeout(lookAgain, ms).unref();
+  async function driver(): Promise<ContainerDriver> {
+    choosing ??= choose().catch((error: unknown) => {
+      choosing = undefined;
+      throw error;
     });
-    child.on('error', () => undefined);
-    child.on('close', () => {
-      if (events === child) events = undefined;
-    });
-  }
-
-  function close(): void {
-    closed.abort();
-    events?.kill('SIGKILL');
-    events = undefined;
+    chosen = await choosing;
+    return chosen;
   }
 
   return {
-    async probe() {
-      await list();
+    get usesEngineApi() {
+      return chosen?.usesEngineApi;
     },
-    async look(names) {
-      if (!listing || performance.now() - listing.at > FRESH_MS) listing = { at: performance.now(), sightings: list() };
-      const sightings = new Map(await listing.sightings);
-      if (!events && !closed.signal.aborted) followEvents();
-      let bridge: DefaultBridge | undefined;
-      for (const name of names) {
-        const seen = sightings.get(name);
-        if (!seen || seen.is === 'absent' || (seen.is === 'running' && hasDaemonRun(options.stateDir, name))) continue;
-        bridge ??= await defaultBridge();
-        if (seen.is === 'running') storeDaemonRun(options.stateDir, name, bridge);
-        else if (hasDaemonRestarted(options.stateDir, name, bridge))
-          sightings.set(name, { ...seen, interruption: RESTARTED });
-      }
-      return sightings;
+    probe: async () => (await driver()).probe(),
+    look: async (names) => (await driver()).look(names),
+    prepare: async (launch, signal) => (await driver()).prepare(launch, signal),
+    start: async (launch) => (await driver()).start(launch),
+    check: async (launch, options) => (await driver()).check(launch, options),
+    signal: async (name, signal) => (await driver()).signal(name, signal),
+    logOf: async (launch) => (await driver()).logOf(launch),
+    remove: async (name) => (await driver()).remove(name),
+    publishNames: () => chosen?.publishNames?.(),
+    removeLeftovers: async (isLeaving) => chosen?.removeLeftovers?.(isLeaving),
+    close() {
+      engine.close();
+      byCommand.close();
     },
-    async prepare(launch, signal) {
-      const { name, template } = launch;
-      const mounts: Template['mounts'] = [];
-      for (const mount of template.mounts) {
-        const isBind = mount.type === 'bind';
-        mounts.push(
-          isBind ? { ...mount, source: await allowedSource(mount.source ?? '', options.allowMounts) } : mount,
-        );
-      }
-      for (const file of await writeTaskFiles(name, template, options))
-        mounts.push({ type: 'bind', ...file, readOnly: true });
-      for (const network of template.networks) await makeNetwork(network.name);
-      const envFile = join(taskDir(options.stateDir, name), 'env');
-      await writeFile(envFile, environmentFile(template), { mode: 0o600 });
-      const words = createWords(launch, { mounts, envFile, address: options.address });
-      const failure = await failureOf(words, { timeoutMs: PULL_MS, signal }).finally(() =>
-        rm(envFile, { force: true }),
-      );
-      // An earlier agent may have made it.
-      if (failure !== undefined && !(await list(signal)).has(name)) throw new TaskRejection(failure);
-      for (const { name: network, aliases } of template.networks.slice(1)) {
-        const lack = await failureOf([
-          'network',
-          'connect',
-          ...aliases.map((alias) => `--alias=${alias}`),
-          network,
-          name,
-        ]);
-        if (lack !== undefined && !/already/.test(lack)) throw new TaskRejection(lack);
-      }
-    },
-    async start({ name }) {
-      storeDaemonRun(options.stateDir, name, await defaultBridge());
-      await must(['start', name]).finally(outdate);
-      return `container ${name}`;
-    },
-    async isHealthy({ name, template: { healthcheck } }, signal) {
-      const timeoutMs = (healthcheck?.timeoutSeconds ?? 0) * 1000 || 30_000;
-      const words = ['exec', name, ...(healthcheck?.command ?? [])];
-      return (await failureOf(words, { timeoutMs, mostBytes: 0, signal })) === undefined;
-    },
-    async signal(name, signal) {
-      // It fails for a container that has ended meanwhile, which the next look shows.
-      await failureOf(['kill', `--signal=${signal}`, name]);
-    },
-    async remove(name) {
-      await failureOf(['rm', '--force', '--volumes', name]);
-    },
-    close,
   };
-}
-
-/** Reads lines such as `NAME Up 2 minutes` and `NAME Exited (1) 3 seconds ago`. */
-function sightingsIn(listing: string): Map<string, Sighting> {
-  const sightings = new Map<string, Sighting>();
-  for (const [, name = '', status = ''] of listing.matchAll(/^(\S+) (.*)$/gm)) {
-    const exit = /^Exited \((-?\d+)\)/.exec(status)?.[1];
-    if (exit !== undefined) sightings.set(name, { is: 'exited', status: Number(exit) });
-    else if (/^(Created|Dead|Initialized)/i.test(status)) sightings.set(name, { is: 'absent' });
-    else sightings.set(name, { is: 'running', handle: `container ${name}` });
-  }
-  return sightings;
 }

@@ -1,24 +1,45 @@
 import type { Task } from '../../client/index.ts';
 import type { Template } from '../../model/template.ts';
-import type { Sighting } from '../record.ts';
+import type { AgentOptions } from '../options.ts';
+import type { Problems } from '../problems.ts';
+import type { Resolved, Sighting, TaskRecord } from '../record.ts';
 
 /** A task whose template is known. */
 export interface Launch {
   readonly name: string;
   readonly task: Task;
   readonly template: Template;
+  readonly gpus?: readonly number[];
+}
+
+export interface CheckOptions {
+  readonly signal: AbortSignal;
+  /** True if a failure would end the task. Otherwise the check's output may be left out. */
+  readonly wantsOutput: boolean;
+}
+
+export interface CheckResult {
+  readonly isHealthy: boolean;
+  /** What a failed check has printed, or why it has not run. It may hold secrets. */
+  readonly output?: string;
+}
+
+export const TIMED_OUT: CheckResult = { isHealthy: false, output: 'it did not finish within its timeout' };
+
+export function checkTimeoutMs({ template }: Launch): number {
+  return (template.healthcheck?.timeoutSeconds ?? 0) * 1000 || 30_000;
 }
 
 /** Runs tasks of one kind. A call throws TaskRejection if the task cannot run here; after any other error it is repeated. */
 export interface Driver {
-  /** What there is of the tasks with these names. A name that is left out is absent. */
-  look(names: readonly string[]): Promise<ReadonlyMap<string, Sighting>>;
+  /** What there is of the tasks with these names. A name that is left out is absent, and one with undefined is not known. */
+  look(names: readonly string[]): Promise<ReadonlyMap<string, Sighting | undefined>>;
   /** Does all that can be done before the start. It may be repeated. */
-  prepare(launch: Launch, signal: AbortSignal): Promise<void>;
+  prepare(launch: Launch, signal: AbortSignal): Promise<Resolved | undefined>;
   /** Answers what people find the task by, such as its pid. It is called once for a task. */
   start(launch: Launch): Promise<string>;
   /** Runs the task's health check. */
-  isHealthy(launch: Launch, signal: AbortSignal): Promise<boolean>;
+  check(launch: Launch, options: CheckOptions): Promise<CheckResult>;
   signal(name: string, signal: string): Promise<void>;
   /** Deletes what the driver keeps of a task that has ended, outside of its directory. */
   remove(name: string): Promise<void>;
@@ -26,6 +47,30 @@ export interface Driver {
 }
 
 export interface ContainerDriver extends Driver {
+  /** Undefined until the runtime has answered. */
+  readonly usesEngineApi: boolean | undefined;
   /** Asks the runtime for its containers. Throws if it does not answer. */
   probe(): Promise<void>;
+  /** The end of a container's output. Undefined if there is none to read. */
+  logOf(launch: Launch): Promise<Buffer | undefined>;
+  /** Makes the services' names lead to the tasks that serve now. */
+  publishNames?(): void;
+  /** Removes the networks and images that no task needs, and stopped containers without a task. Leaving, only networks. */
+  removeLeftovers?(isLeaving: boolean): Promise<void>;
+}
+
+export interface Drivers {
+  process?: Driver;
+  container?: ContainerDriver;
+}
+
+export interface DriverParts {
+  /** The command, such as `docker`. */
+  readonly runtime: string;
+  readonly options: AgentOptions;
+  readonly problems: Problems;
+  /** The node's tasks as they are now. */
+  readonly records: () => readonly TaskRecord[];
+  /** Called when a container may have ended. */
+  readonly onChange: () => void;
 }

@@ -6,13 +6,15 @@ import { join, resolve } from 'node:path';
 import type { Duplex } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { scheduledPayload, type Template } from '../../model/template.ts';
+import { newerKeysOf } from '../../model/template-keys.ts';
 import { addressOf } from '../machine.ts';
 import { AGENT, type AgentOptions } from '../options.ts';
 import { bootId, isAlive, type ProcessId, processId, sendSignal } from '../pids.ts';
+import { reasonOf } from '../problems.ts';
 import { type Sighting, TaskRejection } from '../record.ts';
 import { createWhole, readJson, readText, taskDir } from '../state.ts';
 import { runCommand } from './command.ts';
-import type { Driver, Launch } from './driver.ts';
+import { checkTimeoutMs, type Driver, type Launch, TIMED_OUT } from './driver.ts';
 import { configsDirOf, secretsDirOf, writeTaskFiles } from './task-files.ts';
 
 /**
@@ -109,6 +111,7 @@ export function processDriver(options: AgentOptions, onExit: () => void): Driver
         );
       }
       await writeTaskFiles(name, template, options);
+      return undefined;
     },
     async start(launch) {
       const { name, template } = launch;
@@ -130,12 +133,17 @@ export function processDriver(options: AgentOptions, onExit: () => void): Driver
         if (log !== undefined) fs.closeSync(log);
       }
     },
-    async isHealthy(launch, signal) {
-      const { command: [program = '', ...words] = [], timeoutSeconds = 0 } = launch.template.healthcheck ?? {};
-      const limits = { timeoutMs: timeoutSeconds * 1000 || 30_000, mostBytes: 0, signal };
-      const outcome = await runCommand(program, words, { ...surroundings(launch), ...limits }).catch(() => undefined);
-      signal.throwIfAborted();
-      return outcome?.status === 0;
+    async check(launch, { signal, wantsOutput }) {
+      const [program = '', ...words] = launch.template.healthcheck?.command ?? [];
+      const kept = wantsOutput ? { mergesErrors: true, endsAtExit: true } : { mostBytes: 0 };
+      try {
+        const limits = { timeoutMs: checkTimeoutMs(launch), signal, ...kept };
+        const { status, output } = await runCommand(program, words, { ...surroundings(launch), ...limits });
+        return status === undefined ? TIMED_OUT : { isHealthy: status === 0, output: `${output}` };
+      } catch (error) {
+        signal.throwIfAborted();
+        return { isHealthy: false, output: reasonOf(error) };
+      }
     },
     async signal(name, signal) {
       const pids = pidsOf(name);
@@ -171,7 +179,8 @@ function wordsOf({ entrypoint = [], command = [] }: Template): string[] {
 }
 
 /** A task that asks to be confined does not run without that. */
-function rejectUnenforced({ limits, mounts, user, readOnly, capDrop }: Template): void {
+function rejectUnenforced(template: Template): void {
+  const { limits, mounts, user, readOnly, capDrop } = template;
   const asked = {
     limits: Object.values(limits).some((limit) => limit !== undefined),
     volumes: mounts.length > 0,
@@ -179,7 +188,9 @@ function rejectUnenforced({ limits, mounts, user, readOnly, capDrop }: Template)
     read_only: readOnly,
     cap_drop: capDrop.length > 0,
   };
-  const keys = Object.entries(asked).flatMap(([key, isAsked]) => (isAsked ? [key] : []));
+  const keys = Object.entries(asked)
+    .flatMap(([key, isAsked]) => (isAsked ? [key] : []))
+    .concat(newerKeysOf(template));
   if (keys.length > 0)
     throw new TaskRejection(`a process cannot have ${keys.join(', ')}: remove that, or use a container`);
 }

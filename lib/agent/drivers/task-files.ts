@@ -1,4 +1,4 @@
-import { chmod, mkdir, readFile, realpath, rm, stat, statfs, writeFile } from 'node:fs/promises';
+import { chmod, mkdir, readdir, readFile, realpath, rm, stat, statfs, writeFile } from 'node:fs/promises';
 import { basename, isAbsolute, join, relative } from 'node:path';
 import { sha256 } from '../../hash.ts';
 import type { Template } from '../../model/template.ts';
@@ -7,6 +7,7 @@ import { codeOf } from '../problems.ts';
 import { TaskRejection } from '../record.ts';
 import { makePrivateDir, taskDir } from '../state.ts';
 import { runCommand } from './command.ts';
+import type { Launch } from './driver.ts';
 
 /** The files of the node that a task gets: its secrets, its configs and its bind mounts. */
 
@@ -52,6 +53,33 @@ export async function writeTaskFiles(name: string, template: Template, options: 
   return files;
 }
 
+/** The template's mounts with their real sources, and those of the task's files, which it writes. */
+export async function containerMountsOf(
+  { name, template }: Launch,
+  options: AgentOptions,
+): Promise<Template['mounts']> {
+  const mounts: Template['mounts'] = [];
+  for (const mount of template.mounts) {
+    const isBind = mount.type === 'bind';
+    mounts.push(isBind ? { ...mount, source: await allowedSource(mount.source ?? '', options.allowMounts) } : mount);
+  }
+  for (const file of await writeTaskFiles(name, template, options))
+    mounts.push({ type: 'bind', ...file, readOnly: true });
+  return mounts;
+}
+
+/** The secrets that a task was given. Undefined if they cannot be read. */
+export async function givenSecrets(stateDir: string, { name, template }: Launch): Promise<string[] | undefined> {
+  if (template.secrets.length === 0) return [];
+  const dir = secretsDirOf(stateDir, name);
+  try {
+    const secrets = await Promise.all((await readdir(dir)).map((file) => readFile(join(dir, file), 'utf8')));
+    return secrets.length < template.secrets.length ? undefined : secrets;
+  } catch {
+    return undefined;
+  }
+}
+
 export function removeSecrets(stateDir: string, name: string): Promise<void> {
   return rm(secretsDirOf(stateDir, name), { recursive: true, force: true });
 }
@@ -85,7 +113,7 @@ async function readSecret(name: string, { secretsDir, secretCommand, signal }: A
 }
 
 /** The real path of a bind mount's source, so that neither `..` nor a link leads out of what is allowed. */
-export async function allowedSource(source: string, allowed: readonly string[] = []): Promise<string> {
+async function allowedSource(source: string, allowed: readonly string[] = []): Promise<string> {
   const real = isAbsolute(source) ? await realpath(source).catch(() => undefined) : undefined;
   for (const prefix of allowed) {
     const within = await realpath(prefix).catch(() => undefined);

@@ -34,6 +34,7 @@ export function agentCommands(cli: Cli): Command {
     )
     .option('--runtime <command>', 'what runs containers, or none (default: BERTH_RUNTIME, else docker, else podman)')
     .option('--allow-processes', "run processes and shell payloads, as the agent's own user")
+    .option('--dns-aliases', "put tasks into Docker's DNS before their health check has passed")
     .addOption(
       repeatable<string[]>(
         new Option('--allow-mount <prefix>', 'allow bind mounts within this directory; may be repeated'),

@@ -14,7 +14,9 @@ import { agentEnvironment } from './agent-environment.ts';
 
 type Passed = 'address' | 'capacity' | 'runtime' | 'allowProcesses' | 'secretsDir' | 'secretCommand';
 
-interface ServeOptions extends CommonOptions, Pick<AgentOptions, Passed | 'endTasks' | 'endWhenRemoved'> {
+interface ServeOptions
+  extends CommonOptions,
+    Pick<AgentOptions, Passed | 'endTasks' | 'endWhenRemoved' | 'dnsAliases'> {
   readonly pool?: string;
   readonly node?: string;
   readonly stateDir?: string;

@@ -1,10 +1,10 @@
 import { mkdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, type TestContext } from 'vitest';
 import { docker, IMAGE } from '../../../bench/dockerd.ts';
+import type { AgentOptions } from '../../../lib/agent/options.ts';
 import { type AgentBed, nameOf, outputOf, startAgentBed } from '../../agent/bed.ts';
-
-const runtime = process.env.TRUTH_DOCKER as string;
+import { inspect, NO_DIAL, runtime, SERVE, shell, wrapped } from './docker.ts';
 
 let bed: AgentBed;
 beforeAll(async () => {
@@ -12,18 +12,18 @@ beforeAll(async () => {
 });
 afterAll(() => bed.stop());
 
-const shell = (line: string, rest = {}) => ({
-  image: IMAGE,
-  command: ['sh', '-c', line],
-  stopGraceSeconds: 1,
-  ...rest,
-});
-const SERVE = 'echo hello > /tmp/index.html; exec httpd -f -p 80 -h /tmp';
-const inspect = async (name: string) => JSON.parse(await docker(runtime, 'inspect', name))[0];
+describe.concurrent.each([
+  { how: 'the Engine API', first: '', id: 1 },
+  { how: 'a command that lacks dial-stdio', first: NO_DIAL, id: 2 },
+])('the container driver with $how', ({ first: prelude, id }) => {
+  async function newNode(test: TestContext, options: Partial<AgentOptions> = {}) {
+    const node = await bed.newNode({ runtime, ...options }, test);
+    const own = wrapped(node.dir, `[ -e ${node.dir}/away ] && echo away >&2 && exit 1\n${prelude}`);
+    return { ...node, start: (more: Partial<AgentOptions> = {}) => node.start({ runtime: own, ...more }) };
+  }
 
-describe.concurrent('the container driver', () => {
   it('gives a container all that its template says', async (test) => {
-    const node = await bed.newNode({ runtime }, test);
+    const node = await newNode(test);
     const shared = join(node.dir, 'a,"b"');
     mkdirSync(shared);
     writeFileSync(join(shared, 'file'), 'bound ');
@@ -56,29 +56,32 @@ describe.concurrent('the container driver', () => {
     expect(container.Mounts).toContainEqual(expect.objectContaining({ Name: 'data-1' }));
     expect(JSON.stringify(container)).not.toContain('hidden');
     expect((await bed.berth.node(node.pool, 'n1')).profile?.labels).toMatchObject({ 'berth.driver.container': 'true' });
+    expect((await bed.berth.node(node.pool, 'n1')).profile?.labels?.['berth.template.keys']).toBe(
+      prelude ? undefined : '1',
+    );
   });
 
   it('publishes on its address, resolves aliases, and rejects a port that is taken', async (test) => {
-    const node = await bed.newNode({ runtime, address: '127.0.0.2' }, test);
+    const node = await newNode(test, { address: '127.0.0.2' });
     node.start();
     // The ports are those of the daemon's own network.
-    const ports = [{ published: 8080, target: 80 }];
-    const networks = [{ name: 'front' }, { name: 'back', aliases: ['api'] }];
+    const ports = [{ published: 8080 + id, target: 80 }];
+    const networks = [{ name: `front${id}` }, { name: `back${id}`, aliases: ['api'] }];
     const healthcheck = { command: ['wget', '-qO-', 'http://127.0.0.1'] };
     await node.place('server', shell(SERVE, { ports, networks, healthcheck }));
     await node.reaches('server', 'running');
     const get = (ip: string) =>
-      docker(runtime, 'run', '--rm', '--network=host', IMAGE, 'wget', '-qO-', `http://${ip}:8080`);
+      docker(runtime, 'run', '--rm', '--network=host', IMAGE, 'wget', '-qO-', `http://${ip}:${8080 + id}`);
     expect(await get('127.0.0.2')).toBe('hello');
     await expect(get('127.0.0.3')).rejects.toThrow('refused');
-    await node.place('client', shell('wget -qO- http://api', { networks: [{ name: 'back' }] }));
+    await node.place('client', shell('wget -qO- http://api', { networks: [{ name: `back${id}` }] }));
     await node.place('second', shell(SERVE, { ports }));
     await node.reaches('client', 'complete');
     await node.reaches('second', 'rejected', expect.stringContaining('already allocated'));
   });
 
   it('rejects a missing image, a mount that is not allowed and the network of the machine', async (test) => {
-    const node = await bed.newNode({ runtime }, test);
+    const node = await newNode(test);
     mkdirSync(join(node.dir, 'allowed'));
     symlinkSync(node.dir, join(node.dir, 'allowed/link'));
     node.start({ allowMounts: [join(node.dir, 'allowed')] });
@@ -94,28 +97,28 @@ describe.concurrent('the container driver', () => {
   });
 
   it('kills a container that is unhealthy or ignores its signal', async (test) => {
-    const node = await bed.newNode({ runtime }, test);
+    const node = await newNode(test);
     node.start();
     await node.place(
       'ill',
-      shell('sleep 600', { healthcheck: { command: ['false'], intervalSeconds: 0.5, retries: 2 } }),
+      shell('sleep 600', { healthcheck: { command: ['sh', '-c', 'curl'], intervalSeconds: 0.5, retries: 2 } }),
     );
     await node.place('deaf', shell('exec sleep 600'));
     await node.reaches('deaf', 'running');
     await node.stop('deaf');
     await Promise.all([
-      node.reaches('ill', 'failed', expect.stringContaining('health')),
+      node.reaches('ill', 'failed', 'its health check has failed 2 times: sh: curl: not found'),
       node.reaches('deaf', 'shutdown'),
     ]);
-    for (const id of ['ill', 'deaf']) expect((await inspect(nameOf(node.stateDir, id))).State.ExitCode).toBe(137);
+    for (const task of ['ill', 'deaf']) expect((await inspect(nameOf(node.stateDir, task))).State.ExitCode).toBe(137);
   });
 
   it('adopts by name, also without its state, and starts no container again', async (test) => {
-    const node = await bed.newNode({ runtime }, test);
+    const node = await newNode(test);
     const first = node.start();
     const ids = ['stays', 'exits', 'vanishes'];
-    for (const id of ids) await node.place(id, shell('echo started; exec sleep 600'));
-    for (const id of ids) await node.reaches(id, 'running');
+    for (const task of ids) await node.place(task, shell('echo started; exec sleep 600'));
+    for (const task of ids) await node.reaches(task, 'running');
     await first.stop();
     await docker(runtime, 'kill', nameOf(node.stateDir, 'exits'));
     await docker(runtime, 'rm', '--force', nameOf(node.stateDir, 'vanishes'));
@@ -127,20 +130,20 @@ describe.concurrent('the container driver', () => {
     expect((await inspect(nameOf(node.stateDir, 'stays'))).State.Running).toBe(true);
   });
 
-  it('concludes nothing while the runtime does not answer', async (test) => {
-    const node = await bed.newNode({ runtime }, test);
-    const [flaky, away] = [join(node.dir, 'docker'), join(node.dir, 'away')];
-    writeFileSync(flaky, `#!/bin/sh\n[ -e ${away} ] && echo away >&2 && exit 1\nexec ${runtime} "$@"\n`, {
-      mode: 0o700,
-    });
-    node.start({ runtime: flaky });
+  it('reports a runtime that does not answer, and concludes nothing about its tasks', async (test) => {
+    const node = await newNode(test);
+    const away = join(node.dir, 'away');
+    const label = async () => (await bed.berth.node(node.pool, 'n1')).profile?.labels?.['berth.driver.container'];
+    node.start();
     const healthcheck = { command: ['true'], intervalSeconds: 0.5, retries: 1 };
     await node.place('a', shell('exec sleep 600', { healthcheck }));
     await node.reaches('a', 'running');
     writeFileSync(away, '');
+    await node.until(label).toBe('unresponsive');
     await node.place('b', shell('true'));
-    await node.until(() => node.lines).toContain('cannot look at each container, trying again: away');
+    expect(node.lines).toContain('cannot look at each container, trying again: away');
     rmSync(away);
+    await node.until(label).toBe('true');
     await node.reaches('b', 'complete');
     expect(await node.task('a')).toMatchObject({ state: 'running' });
   });

@@ -1,4 +1,5 @@
 import { NoDockerdError, startDockerd } from '../../../bench/dockerd.ts';
+import { findProgram } from '../../../lib/agent/drivers/process.ts';
 import { LeftOutError, type Part } from '../part.ts';
 
 /** The agent's container driver with a Docker daemon of its own. */
@@ -7,6 +8,8 @@ export const part: Part = {
   beside: 'dockerd',
   needs: [],
   async start(progress) {
+    if (!findProgram('docker-registry', process.env.PATH))
+      throw new LeftOutError('docker-registry (Debian: apt-get install docker-registry)');
     progress('starting dockerd');
     const { command, version, stop } = await startDockerd().catch((error: unknown) => {
       throw error instanceof NoDockerdError ? new LeftOutError(error.message, { cause: error }) : error;

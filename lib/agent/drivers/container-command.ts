@@ -1,0 +1,193 @@
+import { type ChildProcess, spawn } from 'node:child_process';
+import { rm, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { newerKeysOf } from '../../model/template-keys.ts';
+import { AGENT } from '../options.ts';
+import { type Sighting, TaskRejection } from '../record.ts';
+import { jsonIn, taskDir } from '../state.ts';
+import { type CommandOptions, runCommand } from './command.ts';
+import { checkNetworkName, createWords, environmentFile, NODE_LABEL } from './container-words.ts';
+import { type DefaultBridge, hasDaemonRestarted, hasDaemonRun, RESTARTED, storeDaemonRun } from './daemon-runs.ts';
+import { type ContainerDriver, checkTimeoutMs, type DriverParts, TIMED_OUT } from './driver.ts';
+import { containerMountsOf } from './task-files.ts';
+
+export const PULL_MS = 30 * 60_000;
+const LOOK_MS = 60_000;
+/** How long a listing serves, unless a container starts or ends. Each step would otherwise wait for a new one. */
+const FRESH_MS = 1_500;
+
+/** The daemon tells of an end before its listing shows it, so an event is followed by several looks. */
+const AFTER_EVENT_MS = [50, 250, 750];
+
+/** The line of a command's error output that says what has failed. */
+export function lastErrorOf(errors: string): string | undefined {
+  return errors.split('\n').findLast((line) => line.trim() && !/--help|^Error: failed to start/.test(line));
+}
+
+/** Networks that are being made. Two requests at once can make two of one name, also by two agents of one process. */
+const networksUnderWay = new Map<string, Promise<void>>();
+
+/** Runs containers with a command that lacks `system dial-stdio`. It knows neither releases nor the newer keys of templates. */
+export function commandDriver({ runtime, options, onChange }: DriverParts): ContainerDriver {
+  const ours = `--filter=label=${NODE_LABEL}=${options.pool}#${options.node}`;
+  const closed = new AbortController();
+  let events: ChildProcess | undefined;
+  let listing: { readonly at: number; readonly sightings: Promise<Map<string, Sighting>> } | undefined;
+  const outdate = (): void => {
+    listing = undefined;
+  };
+
+  async function list(signal = closed.signal): Promise<Map<string, Sighting>> {
+    const words = ['ps', '--all', ours, '--format={{.Names}} {{.Status}}'];
+    const { status, output, errors } = await runCommand(runtime, words, { timeoutMs: LOOK_MS, signal });
+    if (status !== 0) throw new Error(errors || `${runtime} does not answer`);
+    return sightingsIn(`${output}`);
+  }
+
+  /** Answers why a command has failed, or undefined if it has not. Throws if the runtime itself is away. */
+  async function failureOf(words: readonly string[], limits: CommandOptions = {}): Promise<string | undefined> {
+    const { status, errors } = await runCommand(runtime, words, limits);
+    if (status === 0) return undefined;
+    await list(limits.signal);
+    return lastErrorOf(errors) ?? `${runtime} ${words[0]} has failed`;
+  }
+
+  async function must(words: readonly string[], limits?: CommandOptions): Promise<void> {
+    const failure = await failureOf(words, limits);
+    if (failure !== undefined) throw new TaskRejection(failure);
+  }
+
+  async function defaultBridge(): Promise<DefaultBridge> {
+    const limits = { timeoutMs: LOOK_MS, signal: closed.signal };
+    const { status, output } = await runCommand(runtime, ['network', 'inspect', 'bridge'], limits);
+    if (status === 0) return jsonIn<DefaultBridge[]>(`${output}`)?.[0] ?? {};
+    // Podman has no such network.
+    await list();
+    return {};
+  }
+
+  async function makeNetwork(name: string): Promise<void> {
+    checkNetworkName(name);
+    const make = async (): Promise<void> => {
+      if ((await failureOf(['network', 'inspect', name])) !== undefined) await must(['network', 'create', name]);
+    };
+    const making = networksUnderWay.get(name) ?? make().finally(() => networksUnderWay.delete(name));
+    networksUnderWay.set(name, making);
+    await making;
+  }
+
+  /** An event only brings the next look forward, so none that is lost does harm. */
+  function followEvents(): void {
+    const child = spawn(runtime, ['events', ours, '--filter=event=die'], { stdio: ['ignore', 'pipe', 'ignore'] });
+    events = child;
+    const lookAgain = (): void => {
+      outdate();
+      onChange();
+    };
+    child.stdout.on('data', () => {
+      for (const ms of AFTER_EVENT_MS) setTimeout(lookAgain, ms).unref();
+    });
+    child.on('error', () => undefined);
+    child.on('close', () => {
+      if (events === child) events = undefined;
+    });
+  }
+
+  function close(): void {
+    closed.abort();
+    events?.kill('SIGKILL');
+    events = undefined;
+  }
+
+  return {
+    usesEngineApi: false,
+    async probe() {
+      await list();
+    },
+    async look(names) {
+      if (!listing || performance.now() - listing.at > FRESH_MS) listing = { at: performance.now(), sightings: list() };
+      const sightings = new Map(await listing.sightings);
+      if (!events && !closed.signal.aborted) followEvents();
+      let bridge: DefaultBridge | undefined;
+      for (const name of names) {
+        const seen = sightings.get(name);
+        if (!seen || seen.is === 'absent' || (seen.is === 'running' && hasDaemonRun(options.stateDir, name))) continue;
+        bridge ??= await defaultBridge();
+        if (seen.is === 'running') storeDaemonRun(options.stateDir, name, bridge);
+        else if (hasDaemonRestarted(options.stateDir, name, bridge))
+          sightings.set(name, { ...seen, interruption: RESTARTED });
+      }
+      return sightings;
+    },
+    async prepare(launch, signal) {
+      const { name, template } = launch;
+      const keys = newerKeysOf(template);
+      if (keys.length > 0) {
+        throw new TaskRejection(
+          `${keys.join(', ')} cannot be set, because ${runtime} lacks \`system dial-stdio\`: use Docker`,
+        );
+      }
+      const mounts = await containerMountsOf(launch, options);
+      for (const network of template.networks) await makeNetwork(network.name);
+      const envFile = join(taskDir(options.stateDir, name), 'env');
+      await writeFile(envFile, environmentFile(template), { mode: 0o600 });
+      const words = createWords(launch, { mounts, envFile, address: options.address });
+      const failure = await failureOf(words, { timeoutMs: PULL_MS, signal }).finally(() =>
+        rm(envFile, { force: true }),
+      );
+      // An earlier agent may have made it.
+      if (failure !== undefined && !(await list(signal)).has(name)) throw new TaskRejection(failure);
+      for (const { name: network, aliases } of template.networks.slice(1)) {
+        const lack = await failureOf([
+          'network',
+          'connect',
+          ...aliases.map((alias) => `--alias=${alias}`),
+          network,
+          name,
+        ]);
+        if (lack !== undefined && !/already/.test(lack)) throw new TaskRejection(lack);
+      }
+      return undefined;
+    },
+    async start({ name }) {
+      storeDaemonRun(options.stateDir, name, await defaultBridge());
+      await must(['start', name]).finally(outdate);
+      return `container ${name}`;
+    },
+    async check(launch, { signal }) {
+      const words = ['exec', launch.name, ...(launch.template.healthcheck?.command ?? [])];
+      const limits = { timeoutMs: checkTimeoutMs(launch), mergesErrors: true, signal };
+      const { status, output } = await runCommand(runtime, words, limits);
+      if (status === 0) return { isHealthy: true };
+      await list(signal);
+      return status === undefined ? TIMED_OUT : { isHealthy: false, output: `${output}` };
+    },
+    async signal(name, signal) {
+      // It fails for a container that has ended meanwhile, which the next look shows.
+      await failureOf(['kill', `--signal=${signal}`, name]);
+    },
+    async logOf({ name }) {
+      const limits = { mostBytes: 3 * AGENT.logBytes, mergesErrors: true };
+      const { status, output } = await runCommand(runtime, ['logs', `--tail=${AGENT.savedLogLines}`, name], limits);
+      if (status) await list();
+      return status ? undefined : output.subarray(-AGENT.logBytes);
+    },
+    async remove(name) {
+      const failure = await failureOf(['rm', '--force', '--volumes', name]);
+      if (failure !== undefined && (await list()).has(name)) throw new Error(failure);
+    },
+    close,
+  };
+}
+
+/** Reads lines such as `NAME Up 2 minutes` and `NAME Exited (1) 3 seconds ago`. */
+function sightingsIn(listing: string): Map<string, Sighting> {
+  const sightings = new Map<string, Sighting>();
+  for (const [, name = '', status = ''] of listing.matchAll(/^(\S+) (.*)$/gm)) {
+    const exit = /^Exited \((-?\d+)\)/.exec(status)?.[1];
+    if (exit !== undefined) sightings.set(name, { is: 'exited', status: Number(exit) });
+    else if (/^(Created|Dead|Initialized)/i.test(status)) sightings.set(name, { is: 'absent' });
+    else sightings.set(name, { is: 'running', handle: `container ${name}` });
+  }
+  return sightings;
+}

@@ -1,0 +1,73 @@
+import { randomUUID } from 'node:crypto';
+import { readFile } from 'node:fs/promises';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { atMost } from '../../bell.ts';
+import { AGENT } from '../../options.ts';
+import { sendSignal } from '../../pids.ts';
+import { type CheckOptions, type CheckResult, checkTimeoutMs, type Launch, TIMED_OUT } from '../driver.ts';
+import type { Exec } from './api.ts';
+import { type EngineConnection, EngineError, outputOf } from './connection.ts';
+
+/** Kills each process that has `$0` in its environment. It needs only a shell, whose `read` drops the null bytes. */
+const KILL_MARKED = `for file in /proc/[0-9]*/environ; do
+  while read -r line || [ -n "$line" ]; do
+    case $line in *"$0"*) pid=\${file#/proc/}; kill -KILL "\${pid%/*}";; esac; line=
+  done <"$file"
+done`;
+
+/** Runs a task's health check in its container. Throws if the daemon does not answer, which says nothing about the task. */
+export async function runCheck(engine: EngineConnection, launch: Launch, options: CheckOptions): Promise<CheckResult> {
+  const { wantsOutput, signal } = options;
+  const mark = `BERTH_CHECK=${randomUUID()}`;
+  const body = {
+    Cmd: launch.template.healthcheck?.command,
+    Env: [mark],
+    AttachStdout: wantsOutput,
+    AttachStderr: wantsOutput,
+  };
+  try {
+    const { Id } = await engine.json<{ Id: string }>('POST', `/containers/${launch.name}/exec`, { body, signal });
+    // Output takes a connection of its own, and so a process.
+    const start = { body: { Detach: !wantsOutput }, signal, isFresh: wantsOutput, timeoutMs: Number.POSITIVE_INFINITY };
+    const stream = await engine.open('POST', `/exec/${Id}/start`, start);
+    const output = outputOf(stream, AGENT.checkOutputBytes).catch(() => '');
+    try {
+      const exec = await endOf(engine, Id, checkTimeoutMs(launch), signal);
+      if (exec.ExitCode === 0) return { isHealthy: true };
+      if (exec.ExitCode !== null) return { isHealthy: false, output: `${(await atMost(3_000, output)) ?? ''}` };
+      await killCheck(engine, launch.name, exec, mark);
+      return TIMED_OUT;
+    } finally {
+      stream.destroy();
+    }
+  } catch (error) {
+    if (error instanceof EngineError) return { isHealthy: false, output: error.message };
+    throw error;
+  }
+}
+
+/** Its `ExitCode` is null if the time has run out. */
+async function endOf(engine: EngineConnection, id: string, timeoutMs: number, signal: AbortSignal): Promise<Exec> {
+  const deadline = performance.now() + timeoutMs;
+  for (let pause = 20; ; pause = Math.min(2 * pause, 500)) {
+    await sleep(Math.max(0, Math.min(pause, deadline - performance.now())), undefined, { signal });
+    const isLast = performance.now() >= deadline;
+    const exec = await engine.json<Exec>('GET', `/exec/${id}/json`, { signal });
+    if (!exec.Running && exec.ExitCode !== null) return exec;
+    if (isLast) return { ...exec, ExitCode: null };
+  }
+}
+
+/** The Engine API cannot end a command that it has started. */
+async function killCheck(engine: EngineConnection, container: string, { Pid }: Exec, mark: string): Promise<void> {
+  // This works without a shell in the image. The mark proves that the daemon's pid means the same process here.
+  const environment = await readFile(`/proc/${Pid}/environ`, 'utf8').catch(() => '');
+  if (environment.includes(mark)) sendSignal(Pid, 'SIGKILL');
+  try {
+    const body = { Cmd: ['/bin/sh', '-c', KILL_MARKED, mark] };
+    const { Id } = await engine.json<{ Id: string }>('POST', `/containers/${container}/exec`, { body });
+    await engine.json('POST', `/exec/${Id}/start`, { body: { Detach: true } });
+  } catch (error) {
+    if (!(error instanceof EngineError)) throw error;
+  }
+}

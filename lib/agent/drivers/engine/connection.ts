@@ -1,0 +1,178 @@
+import { spawn } from 'node:child_process';
+import { Agent, type IncomingMessage, request } from 'node:http';
+import type { Socket } from 'node:net';
+import { jsonIn } from '../../state.ts';
+
+/**
+ * HTTP to the daemon that a command such as `docker` means. Each connection is a process of `COMMAND system dial-stdio`, so
+ * contexts, TLS and wrappers apply. Connections are kept open and used again.
+ */
+
+/** The daemon has answered with an error. Any other error means that it has not answered. */
+export class EngineError extends Error {
+  override readonly name = 'EngineError';
+  readonly status: number;
+
+  constructor(status: number, message: string) {
+    super(message);
+    this.status = status;
+  }
+}
+
+/** For `catch`: answers undefined in place of an error with one of these HTTP statuses. */
+export function ignoring(...statuses: number[]): (error: unknown) => undefined {
+  return (error) => {
+    if (error instanceof EngineError && statuses.includes(error.status)) return undefined;
+    throw error;
+  };
+}
+
+export interface EngineRequest {
+  readonly query?: Readonly<Record<string, string | number | object>>;
+  readonly body?: unknown;
+  readonly signal?: AbortSignal | undefined;
+  /** For the whole answer. Default: two minutes. */
+  readonly timeoutMs?: number;
+  /** Uses a new connection. A daemon that is shutting down still serves its old ones. */
+  readonly isFresh?: boolean;
+}
+
+type Method = 'GET' | 'POST' | 'DELETE';
+
+/** The newest version of the API that the agent is written for. */
+const API_VERSION = '1.44';
+const POOL = { keepAlive: true, maxSockets: 16, maxFreeSockets: 16, timeout: 60_000 };
+
+export class EngineConnection {
+  readonly #runtime: string;
+  readonly #pool = new Agent(POOL);
+  readonly #sockets = new Set<Socket>();
+  /** What the command of each connection has said, once it has ended. */
+  readonly #errors = new WeakMap<object, Promise<string>>();
+  #prefix = '';
+  #isClosed = false;
+
+  constructor(runtime: string) {
+    this.#runtime = runtime;
+    this.#pool.createConnection = () => this.#dial();
+  }
+
+  /** Agrees on a version of the API, over a new connection. */
+  async greet(): Promise<void> {
+    for (const socket of Object.values(this.#pool.freeSockets).flat()) socket?.destroy();
+    this.#prefix = '';
+    const daemon = await this.json<{ ApiVersion?: string; MinAPIVersion?: string }>('GET', '/version', {
+      isFresh: true,
+    });
+    if (!daemon?.ApiVersion) throw new Error(`${this.#runtime} does not serve Docker's Engine API`);
+    const versions = [daemon.MinAPIVersion ?? '1.0', API_VERSION, daemon.ApiVersion];
+    this.#prefix = `/v${versions.sort(new Intl.Collator('en', { numeric: true }).compare)[1]}`;
+  }
+
+  /** The JSON of the answer. It is undefined for a call that answers nothing. */
+  async json<T = undefined>(method: Method, path: string, options: EngineRequest = {}): Promise<T> {
+    return jsonIn(await textOf(await this.open(method, path, options))) as T;
+  }
+
+  /** An answer whose body is still to be read. */
+  async open(method: Method, path: string, options: EngineRequest = {}): Promise<IncomingMessage> {
+    const response = await this.#send(method, path, options);
+    const status = response.statusCode ?? 0;
+    if (status < 400) return response;
+    const text = await textOf(response);
+    throw new EngineError(status, jsonIn<{ message?: string }>(text)?.message ?? (text.trim() || `status ${status}`));
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    for (const socket of this.#sockets) socket.destroy();
+  }
+
+  #send(method: Method, path: string, options: EngineRequest): Promise<IncomingMessage> {
+    const { query = {}, body, signal, timeoutMs = 120_000, isFresh } = options;
+    const search = new URLSearchParams();
+    for (const [name, value] of Object.entries(query)) {
+      search.set(name, typeof value === 'object' ? JSON.stringify(value) : `${value}`);
+    }
+    return new Promise((resolve, reject) => {
+      if (this.#isClosed) throw new Error('the agent has ended');
+      const sent = request({
+        method,
+        host: 'docker',
+        path: `${this.#prefix}${path}?${search}`,
+        headers: body === undefined ? {} : { 'content-type': 'application/json' },
+        ...(signal && { signal }),
+        ...(isFresh ? { createConnection: () => this.#dial() } : { agent: this.#pool }),
+      });
+      const giveUp = (): void => {
+        reject(new DOMException(`${this.#runtime} does not answer`, 'TimeoutError'));
+        sent.destroy();
+      };
+      const timer = Number.isFinite(timeoutMs) ? setTimeout(giveUp, timeoutMs).unref() : undefined;
+      sent.on('close', () => clearTimeout(timer));
+      sent.on('response', resolve);
+      sent.on('error', (cause) => {
+        if (signal?.aborted) return reject(signal.reason);
+        const said = (sent.socket && this.#errors.get(sent.socket)) ?? Promise.resolve('');
+        void said.then((text) => reject(new Error(text || `${this.#runtime} has closed the connection`, { cause })));
+      });
+      sent.end(body === undefined ? undefined : JSON.stringify(body));
+    });
+  }
+
+  #dial(): Socket {
+    // One descriptor serves as both input and output, which makes it an ordinary socket for HTTP.
+    const child = spawn('/bin/sh', ['-c', 'exec "$0" system dial-stdio <&3 >&3 3>&-', this.#runtime], {
+      detached: true,
+      stdio: ['ignore', 'ignore', 'pipe', 'pipe'],
+    });
+    child.on('error', () => undefined);
+    const socket = child.stdio?.[3] as Socket | undefined;
+    if (!socket) throw new Error(`${this.#runtime} cannot be started`);
+    let errors = '';
+    child.stderr?.on('data', (chunk: Buffer) => {
+      errors = `${errors}${chunk}`.slice(-500);
+    });
+    const said = new Promise<string>((resolve) => {
+      child.on('close', () => resolve(errors.trim()));
+      socket.on('close', () => {
+        this.#sockets.delete(socket);
+        if (this.#isClosed) child.kill('SIGKILL');
+        // The command ends with its input, unless the daemon hangs.
+        setTimeout(() => {
+          child.kill('SIGKILL');
+          child.stderr?.destroy();
+          resolve(errors.trim());
+        }, 500).unref();
+      });
+    });
+    this.#errors.set(socket, said);
+    this.#sockets.add(socket);
+    return socket;
+  }
+}
+
+async function textOf(response: IncomingMessage): Promise<string> {
+  let text = '';
+  for await (const chunk of response.setEncoding('utf8')) text += chunk;
+  return text;
+}
+
+/** The last `mostBytes` that a container has printed. Without a terminal, each piece comes after a header with its length. */
+export async function outputOf(stream: AsyncIterable<Buffer>, mostBytes: number, isTerminal = false): Promise<Buffer> {
+  let pieces: Buffer[] = [];
+  let [bytes, unread] = [0, Buffer.alloc(0)];
+  const last = (): Buffer => Buffer.concat(pieces).subarray(-mostBytes);
+  for await (const chunk of stream) {
+    bytes += chunk.length;
+    if (isTerminal) pieces.push(chunk);
+    else unread = Buffer.concat([unread, chunk]);
+    while (unread.length >= 8 && unread.length >= 8 + unread.readUInt32BE(4)) {
+      const end = 8 + unread.readUInt32BE(4);
+      pieces.push(unread.subarray(8, end));
+      unread = unread.subarray(end);
+    }
+    if (bytes > 2 * mostBytes) [pieces, bytes] = [[last()], mostBytes];
+  }
+  return last();
+}

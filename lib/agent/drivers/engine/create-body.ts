@@ -1,0 +1,118 @@
+import { type Release, usesImageHealthcheck, usesImageStopSignal } from '../../../model/release.ts';
+import type { Template } from '../../../model/template.ts';
+import type { Resolved } from '../../record.ts';
+import { labelsOf, loggingOf } from '../container-words.ts';
+import type { Launch } from '../driver.ts';
+import type { ImageConfig } from './api.ts';
+
+/** The request that creates a task's container. */
+
+export interface ContainerParts {
+  /** The reference to run, which names a digest if the release has one. */
+  readonly image: string;
+  /** The template's mounts with their real sources, and the task's files. */
+  readonly mounts: Template['mounts'];
+  /** Those that the template does not set are added to its environment. */
+  readonly variables: Readonly<Record<string, string>>;
+  readonly labels: Readonly<Record<string, string>>;
+  readonly resolved: Resolved;
+  /** True if Docker's DNS answers with this container for the service's names. */
+  readonly isInDns: boolean;
+  /** The address on which ports without one are published. Default: all. */
+  readonly address: string | undefined;
+}
+
+export function createBody(launch: Launch, parts: ContainerParts): object {
+  const { template } = launch;
+  const { entrypoint, networks } = template;
+  const command = [...(entrypoint?.slice(1) ?? []), ...(template.command ?? [])];
+  const endpoints = networks.slice(0, 1).map(({ name, aliases }) => [name, { Aliases: parts.isInDns ? aliases : [] }]);
+  return {
+    Image: parts.image,
+    // An empty word clears the entrypoint of the image.
+    Entrypoint: entrypoint && [entrypoint[0] ?? ''],
+    Cmd: command.length > 0 ? command : undefined,
+    Env: Object.entries({ ...parts.variables, ...template.environment }).map((pair) => pair.join('=')),
+    User: template.user,
+    WorkingDir: template.workingDir,
+    Hostname: template.hostname,
+    Labels: { ...labelsOf(launch), ...parts.labels },
+    Tty: template.tty,
+    OpenStdin: template.stdinOpen,
+    ExposedPorts: Object.fromEntries(template.ports.map(({ target, protocol }) => [`${target}/${protocol}`, {}])),
+    StopSignal: parts.resolved.stopSignal ?? template.stopSignal,
+    StopTimeout: Math.ceil(template.stopGraceSeconds),
+    // The agent runs the checks, because Docker before 25 would wait a whole interval for the first.
+    Healthcheck: { Test: ['NONE'] },
+    HostConfig: hostConfigOf(template, parts),
+    NetworkingConfig: { EndpointsConfig: Object.fromEntries(endpoints) },
+  };
+}
+
+function hostConfigOf(template: Template, { mounts, address, resolved: { gpus } }: ContainerParts): object {
+  const { limits } = template;
+  const logging = loggingOf(template);
+  const bindings: Record<string, object[]> = {};
+  for (const { published, target, protocol, hostIp = address } of template.ports) {
+    const port = `${target}/${protocol}`;
+    bindings[port] = [...(bindings[port] ?? []), { HostIp: hostIp ?? '', HostPort: `${published}` }];
+  }
+  // Only the older field `Tmpfs` takes options.
+  const hasOptions = ({ type, options }: Template['mounts'][number]): boolean => type === 'tmpfs' && !!options;
+  return {
+    Mounts: mounts.filter((mount) => !hasOptions(mount)).map(mountOf),
+    Tmpfs: Object.fromEntries(mounts.filter(hasOptions).map((mount) => [mount.target, tmpfsOptionsOf(mount)])),
+    NetworkMode: template.networks[0]?.name,
+    PortBindings: bindings,
+    LogConfig: { Type: logging.driver, Config: logging.options },
+    ReadonlyRootfs: template.readOnly,
+    CapDrop: template.capDrop,
+    SecurityOpt: template.noNewPrivileges ? ['no-new-privileges'] : undefined,
+    NanoCpus: limits.cpu && limits.cpu * 1e6,
+    Memory: limits.memory && limits.memory * 2 ** 20,
+    PidsLimit: limits.pids,
+    Init: template.init,
+    ShmSize: template.shmSize,
+    Ulimits: template.ulimits?.map(({ name, soft, hard }) => ({ Name: name, Soft: soft, Hard: hard })),
+    ExtraHosts: template.extraHosts?.map((extra) => `${extra.host}:${extra.address}`),
+    Dns: template.dns,
+    DnsSearch: template.dnsSearch,
+    DnsOptions: template.dnsOptions,
+    DeviceRequests: gpus?.length ? [{ DeviceIDs: gpus.map(String), Capabilities: [['gpu']] }] : undefined,
+  };
+}
+
+function mountOf({ type, source, target, readOnly, size }: Template['mounts'][number]): object {
+  const own = type === 'tmpfs' ? { TmpfsOptions: { SizeBytes: size } } : { Source: source };
+  return { Type: type, Target: target, ReadOnly: readOnly, ...own };
+}
+
+function tmpfsOptionsOf({ options = [], size, readOnly }: Template['mounts'][number]): string {
+  return [...options, ...(size === undefined ? [] : [`size=${size}`]), ...(readOnly ? ['ro'] : [])].join(',');
+}
+
+/** The stop signal and the health check that a task takes from its image. */
+export function imageDefaultsOf(template: Template, release: Release, image: ImageConfig): Resolved {
+  const healthcheck = usesImageHealthcheck(template, release) ? healthcheckOf(template, image) : undefined;
+  return {
+    ...(image.StopSignal && usesImageStopSignal(template, release) && { stopSignal: image.StopSignal }),
+    ...(healthcheck && { healthcheck }),
+  };
+}
+
+function healthcheckOf(
+  { imageHealthcheck: own }: Template,
+  { Healthcheck: check, Shell }: ImageConfig,
+): Template['healthcheck'] {
+  const [kind, ...words] = check?.Test ?? [];
+  if (!check || (kind !== 'CMD' && kind !== 'CMD-SHELL')) return undefined;
+  const seconds = (nanoseconds: number | undefined, usual: number): number => (nanoseconds ?? 0) / 1e9 || usual;
+  return {
+    command: kind === 'CMD' ? words : [...(Shell?.length ? Shell : ['/bin/sh', '-c']), ...words],
+    intervalSeconds: own?.intervalSeconds ?? seconds(check.Interval, 30),
+    timeoutSeconds: own?.timeoutSeconds ?? seconds(check.Timeout, 30),
+    retries: own?.retries ?? (check.Retries || 3),
+    startPeriodSeconds: own?.startPeriodSeconds ?? seconds(check.StartPeriod, 0),
+    startIntervalSeconds: own?.startIntervalSeconds ?? seconds(check.StartInterval, 1),
+  };
+}

@@ -1,0 +1,242 @@
+import { existsSync, rmSync } from 'node:fs';
+import { sha256 } from '../../../hash.ts';
+import type { Template } from '../../../model/template.ts';
+import { atMost } from '../../bell.ts';
+import { AGENT } from '../../options.ts';
+import { type Resolved, type Sighting, TaskRejection } from '../../record.ts';
+import { jsonIn } from '../../state.ts';
+import { NODE_LABEL } from '../container-words.ts';
+import { hasDaemonRestarted, hasDaemonRun, RESTARTED, storeDaemonRun } from '../daemon-runs.ts';
+import type { CheckOptions, CheckResult, ContainerDriver, DriverParts, Launch } from '../driver.ts';
+import { containerMountsOf } from '../task-files.ts';
+import { runCheck } from './check.ts';
+import { type EngineConnection, EngineError, ignoring, outputOf } from './connection.ts';
+import { type Container, Containers, type Daemon } from './containers.ts';
+import { type ContainerParts, createBody, imageDefaultsOf } from './create-body.ts';
+import { createHostsFile, hostsFileOf } from './hosts-file.ts';
+import { Images } from './images.ts';
+import { DNS_LABEL, NameService } from './name-service.ts';
+import { Networks } from './networks.ts';
+import { proxyVariablesOf } from './proxies.ts';
+import { PulledImages } from './pulled-images.ts';
+
+/** Tells the agents apart that use one daemon under the same pool and node, as two local engines do. */
+const STATE_LABEL = 'berth.state';
+/** Holds a container's `Resolved`, for an agent that has lost its record. */
+const RESOLVED_LABEL = 'berth.resolved';
+/** A look waits this long for a container that has changed, so that one which hangs hides no other. */
+const PATIENCE_MS = 250;
+
+/** Runs containers through Docker's Engine API. */
+export class EngineDriver implements ContainerDriver {
+  readonly usesEngineApi = true;
+  readonly #engine: EngineConnection;
+  readonly #parts: DriverParts;
+  readonly #labels: Readonly<Record<string, string>>;
+  readonly #containers: Containers;
+  readonly #networks: Networks;
+  readonly #pulled: PulledImages;
+  readonly #images: Images;
+  readonly #names: NameService;
+  readonly #seenRunning = new WeakSet<Container>();
+  /** False until the first listing. Names that were published before it would be empty. */
+  #hasListed = false;
+
+  constructor(engine: EngineConnection, parts: DriverParts) {
+    const { pool, node, stateDir } = parts.options;
+    this.#engine = engine;
+    this.#parts = parts;
+    this.#labels = { [NODE_LABEL]: `${pool}#${node}`, [STATE_LABEL]: sha256(stateDir).toString('hex', 0, 8) };
+    this.#containers = new Containers(engine, `${NODE_LABEL}=${pool}#${node}`, parts.onChange);
+    this.#networks = new Networks(engine, parts, this.#labels);
+    this.#pulled = new PulledImages(engine, parts);
+    this.#images = new Images(engine, parts, this.#pulled);
+    this.#names = new NameService(stateDir, this.#containers);
+  }
+
+  probe(): Promise<void> {
+    return this.#containers.probe();
+  }
+
+  async look(names: readonly string[]): Promise<Map<string, Sighting | undefined>> {
+    const containers = this.#containers;
+    await containers.daemon();
+    const changed = names.filter((name) => !containers.isCurrent(name));
+    if (changed.length > 0) {
+      const reads = changed.map((name) =>
+        this.#parts.problems.attempt(`look at ${name}`, () => containers.update(name)),
+      );
+      await atMost(PATIENCE_MS, Promise.all(reads));
+    }
+    // The daemon may be another one by now.
+    const daemon = await containers.daemon();
+    this.#hasListed = true;
+    this.publishNames();
+    return new Map(names.map((name) => [name, this.#sight(name, daemon)]));
+  }
+
+  async prepare(launch: Launch, signal: AbortSignal): Promise<Resolved> {
+    const { name, template } = launch;
+    const { options } = this.#parts;
+    const daemon = await this.#containers.daemon();
+    const mounts = await containerMountsOf(launch, options);
+    const { reference, image, digest, release } = await this.#images.buildFor(launch, signal).catch(reject);
+    this.#pulled.noteNeed(image.Id);
+    const resolved: Resolved = {
+      ...imageDefaultsOf(template, release, image.Config ?? {}),
+      imageId: image.Id,
+      ...(digest && { imageDigest: digest }),
+      // A release of an earlier version only counts its GPUs, so its node may have no driver for them.
+      ...(launch.gpus && release.usesImageDefaults && { gpus: launch.gpus }),
+    };
+    const neighbours = await this.#ensureNetworks(template).catch(reject);
+    // Docker's DNS cannot wait for a health check. It is used all the same for clients that have no hosts file of this agent.
+    const isInDns =
+      !(template.healthcheck ?? resolved.healthcheck) ||
+      !release.usesImageDefaults ||
+      !!options.dnsAliases ||
+      neighbours.some((neighbour) => !existsSync(hostsFileOf(options.stateDir, neighbour)));
+    const labels = { ...this.#labels, [RESOLVED_LABEL]: JSON.stringify(resolved) };
+    const variables = proxyVariablesOf(this.#parts.runtime);
+    const parts = { image: reference, variables, mounts, labels, resolved, isInDns, address: options.address };
+    const hosts = hostsFileOf(options.stateDir, name);
+    if (canMountHosts(template, mounts, daemon)) {
+      createHostsFile(hosts, template, daemon.bridge);
+      this.#names.noteNewFile(name);
+      const mount = { type: 'bind', source: hosts, target: '/etc/hosts', readOnly: template.readOnly } as const;
+      try {
+        await this.#create(launch, { ...parts, mounts: [...mounts, mount] }, signal);
+        return resolved;
+      } catch (error) {
+        // A daemon does not see the state directory of an agent that itself runs in a container.
+        if (!(error instanceof EngineError && error.message.includes(hosts))) reject(error);
+        rmSync(hosts);
+      }
+    }
+    await this.#create(launch, { ...parts, isInDns: true }, signal).catch(reject);
+    return resolved;
+  }
+
+  async start({ name, template }: Launch): Promise<string> {
+    const start = (): Promise<undefined> => this.#engine.json('POST', `/containers/${name}/start`);
+    storeDaemonRun(this.#parts.options.stateDir, name, (await this.#containers.daemon()).bridge);
+    this.publishNames();
+    try {
+      await start().catch(async (error: unknown) => {
+        ignoring(404)(error);
+        // Another agent of this machine may have removed a network that it had created.
+        await this.#ensureNetworks(template);
+        await start();
+      });
+    } finally {
+      this.#containers.noteChange(name);
+    }
+    // Its address is published before anybody hears that it runs. If this fails, the next look tries again and logs why.
+    await this.#containers.update(name).catch(() => undefined);
+    return `container ${name}`;
+  }
+
+  check(launch: Launch, options: CheckOptions): Promise<CheckResult> {
+    return runCheck(this.#engine, launch, options);
+  }
+
+  async signal(name: string, signal: string): Promise<void> {
+    this.#containers.noteOwnSignal(name);
+    // It fails for a container that has ended meanwhile, which the next look shows.
+    await this.#engine.json('POST', `/containers/${name}/kill`, { query: { signal } }).catch(ignoring(404, 409));
+  }
+
+  async logOf({ name, template }: Launch): Promise<Buffer | undefined> {
+    const query = { stdout: 1, stderr: 1, tail: AGENT.savedLogLines };
+    // Some log drivers cannot be read, and a damaged log must not keep the container for ever.
+    const stream = await this.#engine
+      .open('GET', `/containers/${name}/logs`, { query })
+      .catch(ignoring(404, 409, 500, 501));
+    return stream && outputOf(stream, AGENT.logBytes, template.tty);
+  }
+
+  async remove(name: string): Promise<void> {
+    // `v` removes anonymous volumes, and never a named one.
+    await this.#engine.json('DELETE', `/containers/${name}`, { query: { force: 1, v: 1 } }).catch(ignoring(404));
+    this.#containers.forget(name);
+  }
+
+  publishNames(): void {
+    const { problems, records } = this.#parts;
+    if (this.#hasListed) void problems.attempt('write the hosts files', async () => this.#names.publish(records()));
+  }
+
+  async removeLeftovers(isLeaving: boolean): Promise<void> {
+    const { problems, records } = this.#parts;
+    await this.#containers.daemon();
+    if (isLeaving) return this.#networks.removeUnused(0);
+    for (const name of this.#containers.idleNames) {
+      // An image that was committed from a task passes its labels on to the containers of other people.
+      const isOurs =
+        this.#containers.lastSeen(name)?.labels[STATE_LABEL] === this.#labels[STATE_LABEL] &&
+        /^berth-.*[0-9a-f]{16}$/.test(name);
+      if (!isOurs || records().some((record) => record.name === name && !record.isRemoved)) continue;
+      await problems.attempt(`remove the container ${name}`, () => this.remove(name));
+    }
+    await this.#networks.removeUnused();
+    await this.#pulled.removeUnused();
+    this.#images.forgetOld();
+  }
+
+  close(): void {
+    this.#engine.close();
+  }
+
+  #sight(name: string, { bridge }: Daemon): Sighting | undefined {
+    const { stateDir } = this.#parts.options;
+    if (!this.#containers.isCurrent(name)) return undefined;
+    const container = this.#containers.lastSeen(name);
+    if (container?.is === 'running') {
+      if (!this.#seenRunning.has(container) && !hasDaemonRun(stateDir, name)) storeDaemonRun(stateDir, name, bridge);
+      this.#seenRunning.add(container);
+      return { is: 'running', handle: `container ${name}`, resolved: jsonIn(container.labels[RESOLVED_LABEL]) };
+    }
+    if (!container?.exit) return { is: 'absent' };
+    const { status, isOutOfMemory, wasStopped } = container.exit;
+    if (hasDaemonRestarted(stateDir, name, bridge)) return { is: 'exited', status, interruption: RESTARTED };
+    if (wasStopped && status === 0) return { is: 'exited', status, interruption: 'it was stopped through Docker' };
+    return { is: 'exited', status, isOutOfMemory };
+  }
+
+  async #ensureNetworks({ networks }: Template): Promise<string[]> {
+    const neighbours: string[] = [];
+    for (const { name } of networks) neighbours.push(...(await this.#networks.ensure(name)));
+    return neighbours;
+  }
+
+  async #create(launch: Launch, parts: ContainerParts, signal: AbortSignal): Promise<void> {
+    const { name, template } = launch;
+    const body = createBody(launch, { ...parts, labels: { ...parts.labels, [DNS_LABEL]: `${parts.isInDns}` } });
+    // To fill a new volume from a large image takes long.
+    const request = { query: { name }, body, signal, timeoutMs: 10 * 60_000 };
+    await this.#engine.json('POST', '/containers/create', request).catch(async (error: unknown) => {
+      ignoring(409)(error);
+      // An earlier attempt has left it, perhaps without its networks. Without force, Docker removes none that runs.
+      await this.#engine.json('DELETE', `/containers/${name}`, { query: { v: 1 } }).catch(ignoring(404));
+      await this.#engine.json('POST', '/containers/create', request);
+    });
+    for (const { name: network, aliases } of template.networks.slice(1)) {
+      const connection = { Container: name, EndpointConfig: { Aliases: parts.isInDns ? aliases : [] } };
+      await this.#engine.json('POST', `/networks/${network}/connect`, { body: connection, signal });
+    }
+  }
+}
+
+/** What the daemon refuses, this node cannot run. A conflict passes, and so does a daemon that does not answer. */
+function reject(error: unknown): never {
+  throw error instanceof EngineError && error.status !== 409
+    ? new TaskRejection(error.message, { cause: error })
+    : error;
+}
+
+function canMountHosts({ networks }: Template, mounts: Template['mounts'], { info }: Daemon): boolean {
+  // With remapped users or SELinux, a container may not read a file of the state directory.
+  const isConfined = info.SecurityOptions?.some((option) => /^name=(userns|selinux)/.test(option));
+  const hasOwnDns = networks.some(({ name }) => name !== 'bridge' && name !== 'none');
+  return hasOwnDns && !isConfined && !mounts.some(({ target }) => /^\/etc(\/|\/hosts)?$/.test(target));
+}

@@ -1,0 +1,93 @@
+import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { Readable } from 'node:stream';
+import { expect, it, onTestFinished } from 'vitest';
+import { templateSchema } from '../../../model/template.ts';
+import { outputOf } from './connection.ts';
+import { imageDefaultsOf } from './create-body.ts';
+import { createHostsFile, writeHostLines } from './hosts-file.ts';
+import { hostLinesOf, type Peer } from './names.ts';
+import { proxyVariablesOf } from './proxies.ts';
+import { listedTagOf, pulledDigestOf, withDigest } from './references.ts';
+
+function newDir(): string {
+  const dir = mkdtempSync(join(tmpdir(), 'berth-agent-test-'));
+  onTestFinished(() => rmSync(dir, { recursive: true }));
+  return dir;
+}
+
+const peer = (address: string, rest: Partial<Peer> = {}, network = 'back'): Peer => ({
+  ...{ name: address, hostname: '', isServing: true, isInDns: false, ...rest },
+  networks: [{ name: network, aliases: ['api'], addresses: [address] }],
+});
+const client: Peer = { ...peer('client'), networks: [{ name: 'back', aliases: [], addresses: [] }] };
+
+it.each<[string, Peer[], string[]]>([
+  ['only tasks that serve', [peer('1'), peer('2', { isServing: false })], ['1\tapi']],
+  ['no task of another network', [peer('1', {}, 'front')], []],
+  ['nothing that DNS gets right', [peer('1', { isInDns: true }), peer('2', { isServing: false })], []],
+  [
+    'the others while DNS has one that stops',
+    [peer('1', { isInDns: true }), peer('2', { isInDns: true, isServing: false })],
+    ['1\tapi'],
+  ],
+])('a hosts file lists %s', (_what, peers, lines) => {
+  expect(hostLinesOf(client, [client, ...peers])).toEqual(lines);
+});
+
+it('clients begin with different tasks', () => {
+  const firsts = [...'abcdefgh'].map((name) => hostLinesOf({ ...client, name }, [peer('1'), peer('2')])[0]);
+  expect(new Set(firsts)).toEqual(new Set(['1\tapi', '2\tapi']));
+});
+
+it('a hosts file is rewritten in place, and its extra hosts win over services', () => {
+  const file = join(newDir(), 'hosts');
+  const template = templateSchema.parse({ extraHosts: [{ host: 'db', address: 'host-gateway' }] });
+  createHostsFile(file, template, { IPAM: { Config: [{ Subnet: '172.17.0.0/16' }] } });
+  const { ino } = statSync(file);
+  writeHostLines(file, ['10.0.0.1\tapi', '10.0.0.22\tapi'], template);
+  writeHostLines(file, ['10.0.0.3\tapi', '10.0.0.4\tdb'], template);
+  expect(readFileSync(file, 'utf8').match(/^1[07].*/gm)).toEqual(['172.17.0.1\tdb', '10.0.0.3\tapi']);
+  expect(statSync(file).ino).toBe(ino);
+});
+
+it.each([
+  ['nginx', 'nginx:latest', 'nginx@D'],
+  ['docker.io/library/nginx:1', 'nginx:1', 'docker.io/library/nginx@D'],
+  ['registry:5000/a/b', 'registry:5000/a/b:latest', 'registry:5000/a/b@D'],
+  ['registry:5000/a:1@sha256:0', 'registry:5000/a:1', 'registry:5000/a@D'],
+])('the image %s is listed as %s, and pinned as %s', (reference, listed, pinned) => {
+  expect([listedTagOf(reference), withDigest(reference, 'D')]).toEqual([listed, pinned]);
+});
+
+it('the digest of a release is the one that the pull has printed, and never that of another repository', () => {
+  const [a, b, c] = [...'abc'].map((digit) => `sha256:${digit.repeat(64)}`);
+  const image = { Id: '', RepoDigests: [`other@${a}`, `shop@${b}`, `shop@${c}`] };
+  expect([pulledDigestOf('shop:1', image, `Digest: ${c}`), pulledDigestOf('shop:1', image, '')]).toEqual([c, b]);
+  expect(pulledDigestOf('local', image, '')).toBeUndefined();
+});
+
+it("an image's health check keeps its shell and times, unless the service replaces them", () => {
+  const image = { Shell: ['bash', '-c'], Healthcheck: { Test: ['CMD-SHELL', 'ping'], Interval: 5e9, Retries: 7 } };
+  const template = templateSchema.parse({ imageHealthcheck: { retries: 2 } });
+  expect(imageDefaultsOf(template, { usesImageDefaults: true }, image)).toMatchObject({
+    healthcheck: { command: ['bash', '-c', 'ping'], intervalSeconds: 5, timeoutSeconds: 30, retries: 2 },
+  });
+  expect(imageDefaultsOf(template, { usesImageDefaults: true }, { Healthcheck: { Test: ['NONE'] } })).toEqual({});
+});
+
+it("a container's output is read across the pieces in which it comes", async () => {
+  const frame = (text: string) => Buffer.concat([Buffer.from([1, 0, 0, 0, 0, 0, 0, text.length]), Buffer.from(text)]);
+  const bytes = [...Buffer.concat(['one ', 'two ', 'three'].map(frame))].map((byte) => Buffer.from([byte]));
+  expect(`${await outputOf(Readable.from(bytes), 9)}`).toBe('two three');
+});
+
+it("a container gets the proxies of Docker's configuration", () => {
+  const env = { DOCKER_CONFIG: newDir() };
+  writeFileSync(join(env.DOCKER_CONFIG, 'config.json'), JSON.stringify({ proxies: { default: { noProxy: 'db' } } }));
+  expect([proxyVariablesOf('docker', env), proxyVariablesOf('podman', env)]).toEqual([
+    { NO_PROXY: 'db', no_proxy: 'db' },
+    {},
+  ]);
+});

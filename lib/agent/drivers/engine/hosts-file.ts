@@ -1,0 +1,62 @@
+import * as fs from 'node:fs';
+import { join } from 'node:path';
+import type { Template } from '../../../model/template.ts';
+import { TaskRejection } from '../../record.ts';
+import { taskDir } from '../../state.ts';
+import type { Network } from './api.ts';
+
+/** The file that a container sees as `/etc/hosts`. */
+
+const BEGIN = '# The Berth agent rewrites the lines from here';
+const END = '# to here.';
+/** The container can write to the file. What it has added is dropped beyond this size. */
+const MOST_BYTES = 1024 * 1024;
+
+const USUAL = [
+  '127.0.0.1\tlocalhost',
+  '::1\tlocalhost ip6-localhost ip6-loopback',
+  'fe00::0\tip6-localnet',
+  'ff00::0\tip6-mcastprefix',
+  'ff02::1\tip6-allnodes',
+  'ff02::2\tip6-allrouters',
+];
+
+export function hostsFileOf(stateDir: string, name: string): string {
+  return join(taskDir(stateDir, name), 'hosts');
+}
+
+export function createHostsFile(file: string, { extraHosts = [] }: Template, bridge: Partial<Network>): void {
+  const extra = extraHosts.map(
+    ({ host, address }) => `${address === 'host-gateway' ? gatewayOf(bridge) : address}\t${host}`,
+  );
+  fs.writeFileSync(file, [...USUAL, ...extra, BEGIN, END, ''].join('\n'));
+  fs.chmodSync(file, 0o644);
+}
+
+function gatewayOf({ IPAM }: Partial<Network>): string {
+  const { Gateway, Subnet } = IPAM?.Config?.find((range) => !range.Subnet?.includes(':')) ?? {};
+  // After its very first start Docker names only the subnet, whose first address it has taken.
+  const gateway = Gateway || Subnet?.replace(/(\d+)\/\d+$/, (_all, last: string) => `${Number(last) + 1}`);
+  if (!gateway)
+    throw new TaskRejection('host-gateway needs the network bridge, which this Docker lacks: give an address');
+  return gateway;
+}
+
+/** Writes into the file itself, because a mount would not follow a new one. Names that extra hosts have taken are left out. */
+export function writeHostLines(file: string, lines: readonly string[], { extraHosts = [] }: Template): void {
+  const free = lines.filter((line) => !extraHosts.some(({ host }) => line.endsWith(`\t${host}`)));
+  const descriptor = fs.openSync(file, 'r+');
+  try {
+    const buffer = Buffer.allocUnsafe(Math.min(fs.fstatSync(descriptor).size, MOST_BYTES));
+    const old = buffer.toString('latin1', 0, fs.readSync(descriptor, buffer));
+    const [begin, end] = [old.indexOf(BEGIN), old.lastIndexOf(END)];
+    const [head, tail] =
+      begin < 0 || end < begin ? [`${old}\n`, '\n'] : [old.slice(0, begin), old.slice(end + END.length)];
+    const text = `${head}${[BEGIN, ...free, END].join('\n')}${tail}`;
+    // One write covers all of the old text, so that no reader finds the file empty or sees the rest of an old line.
+    fs.writeSync(descriptor, text.padEnd(old.length, '\n'), 0, 'latin1');
+    fs.ftruncateSync(descriptor, text.length);
+  } finally {
+    fs.closeSync(descriptor);
+  }
+}

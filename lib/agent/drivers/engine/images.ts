@@ -1,0 +1,142 @@
+import type { Release } from '../../../model/release.ts';
+import { scheduledPayload } from '../../../model/template.ts';
+import { TaskRejection } from '../../record.ts';
+import { runCommand } from '../command.ts';
+import { lastErrorOf, PULL_MS } from '../container-command.ts';
+import type { DriverParts, Launch } from '../driver.ts';
+import type { Image } from './api.ts';
+import { type EngineConnection, ignoring } from './connection.ts';
+import type { PulledImages } from './pulled-images.ts';
+import { digestIn, pulledDigestOf, withDigest } from './references.ts';
+
+/** The image that a task runs. */
+export interface Build {
+  readonly reference: string;
+  readonly image: Image;
+  /** Undefined for an image that runs by name. */
+  readonly digest: string | undefined;
+  readonly release: Release;
+}
+
+/** What this node has learnt about a release. */
+interface Known {
+  release?: Release;
+  /** Set once the registry was asked for the tag. */
+  pulled?: { readonly digest: string | undefined };
+}
+
+interface Work<T> {
+  readonly done: Promise<T>;
+  readonly cancel: AbortController;
+  waiting: number;
+}
+
+const EARLIER_RELEASE: Release = { usesImageDefaults: false };
+
+/** Finds the one build of each release, and pulls it. */
+export class Images {
+  readonly #engine: EngineConnection;
+  readonly #parts: DriverParts;
+  readonly #pulled: PulledImages;
+  readonly #known = new Map<string, Known>();
+  readonly #underWay = new Map<string, Work<Build>>();
+
+  constructor(engine: EngineConnection, parts: DriverParts, pulled: PulledImages) {
+    this.#engine = engine;
+    this.#parts = parts;
+    this.#pulled = pulled;
+  }
+
+  /** The tasks of a release share one search, which ends when none of them waits for it. */
+  async buildFor({ task, template }: Launch, signal: AbortSignal): Promise<Build> {
+    signal.throwIfAborted();
+    const hash = scheduledPayload(task.payload)?.template ?? '';
+    const work = this.#underWay.get(hash) ?? this.#begin(hash, template.image ?? '');
+    work.waiting++;
+    let leave = (): void => undefined;
+    try {
+      return await new Promise((resolve, reject) => {
+        leave = () => reject(signal.reason);
+        signal.addEventListener('abort', leave);
+        work.done.then(resolve, reject);
+      });
+    } finally {
+      signal.removeEventListener('abort', leave);
+      if (--work.waiting === 0) {
+        this.#underWay.delete(hash);
+        work.cancel.abort();
+      }
+    }
+  }
+
+  /** Forgets the releases of which the node has no record. */
+  forgetOld(): void {
+    const hashes = new Set(this.#parts.records().map(({ task }) => scheduledPayload(task.payload)?.template));
+    for (const hash of this.#known.keys()) if (!hashes.has(hash)) this.#known.delete(hash);
+  }
+
+  #begin(hash: string, named: string): Work<Build> {
+    const cancel = new AbortController();
+    const work = { done: this.#find(hash, named, cancel.signal), cancel, waiting: 0 };
+    this.#underWay.set(hash, work);
+    return work;
+  }
+
+  async #find(hash: string, named: string, signal: AbortSignal): Promise<Build> {
+    if (!/^[a-z0-9[][\w.:/@[\]-]*$/i.test(named) || named.split('/').includes('..')) {
+      throw new TaskRejection(`${JSON.stringify(named)} is no name of an image`);
+    }
+    const known = this.#known.get(hash) ?? {};
+    this.#known.set(hash, known);
+    let release = await this.#releaseOf(hash, known);
+    // A release of an earlier version keeps the image that the node has.
+    if (release.usesImageDefaults && !release.digest && !known.pulled && !named.includes('@')) {
+      known.pulled = { digest: await this.#resolveTag(named, signal) };
+      // Another node may have reported a digest during the pull.
+      if (known.pulled.digest) release = await this.#releaseOf(hash, known);
+    }
+    const digest = digestIn(named) ?? release.digest ?? known.pulled?.digest;
+    const reference = digest ? withDigest(named, digest) : named;
+    const image = (await this.#inspect(reference)) ?? (await this.#pull(reference, signal)).image;
+    return { reference, image, digest, release };
+  }
+
+  async #releaseOf(hash: string, known: Known): Promise<Release> {
+    const { berth, pool } = this.#parts.options;
+    if (known.release?.digest) return known.release;
+    known.release = (await berth.release?.(pool, hash)) ?? EARLIER_RELEASE;
+    return known.release;
+  }
+
+  /** Answers the digest that the tag has now. If the registry does not serve it, the node's own image runs by name. */
+  async #resolveTag(tag: string, signal: AbortSignal): Promise<string | undefined> {
+    const { warn, log } = this.#parts.options;
+    try {
+      const { image, printed } = await this.#pull(tag, signal);
+      return pulledDigestOf(tag, image, printed);
+    } catch (error) {
+      if (!(error instanceof TaskRejection && (await this.#inspect(tag)))) throw error;
+      (warn ?? log)(`cannot pull ${tag}, so the image of that name on this node runs: ${error.message}`);
+      return undefined;
+    }
+  }
+
+  /** The command pulls, because it knows the logins and credential helpers and the daemon does not. */
+  async #pull(reference: string, signal: AbortSignal): Promise<{ image: Image; printed: string }> {
+    const { runtime } = this.#parts;
+    const before = await this.#engine.json<Image[]>('GET', '/images/json', { query: { all: 1 }, signal });
+    const { status, output, errors } = await runCommand(runtime, ['pull', reference], { timeoutMs: PULL_MS, signal });
+    // This throws if it was the daemon that has failed, which is no reason to reject a task.
+    const image = await this.#engine
+      .json<Image>('GET', `/images/${reference}/json`, { isFresh: status !== 0 })
+      .catch(ignoring(404));
+    if (status !== 0 || !image)
+      throw new TaskRejection(lastErrorOf(errors) ?? `${runtime} pull ${reference} has failed`);
+    this.#pulled.notePull(image.Id, reference, !before.some(({ Id }) => Id === image.Id));
+    return { image, printed: `${output}` };
+  }
+
+  #inspect(reference: string): Promise<Image | undefined> {
+    return this.#engine.json<Image>('GET', `/images/${reference}/json`).catch(ignoring(404));
+  }
+}

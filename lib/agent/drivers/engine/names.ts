@@ -1,0 +1,48 @@
+import { sha256 } from '../../../hash.ts';
+
+/**
+ * Decides what the services' names mean in each container. Docker's DNS cannot add or withdraw the name of a running
+ * container, so each container has a hosts file, which wins over DNS, with the names that DNS would get wrong.
+ */
+
+/** A task whose container exists. */
+export interface Peer {
+  readonly name: string;
+  readonly hostname: string;
+  /** `addresses` is empty unless the container runs. */
+  readonly networks: readonly { name: string; aliases: readonly string[]; addresses: readonly string[] }[];
+  /** True from its first good health check until it is told to stop. */
+  readonly isServing: boolean;
+  readonly isInDns: boolean;
+}
+
+export function hostLinesOf(self: Peer, peers: readonly Peer[]): string[] {
+  const holders = new Map<string, Map<Peer, readonly string[]>>();
+  for (const peer of peers) {
+    for (const { name, aliases, addresses } of peer.networks) {
+      if (addresses.length === 0 || !self.networks.some((own) => own.name === name)) continue;
+      for (const alias of aliases) {
+        const ofAlias = holders.get(alias) ?? new Map<Peer, readonly string[]>();
+        if (!ofAlias.has(peer)) holders.set(alias, ofAlias.set(peer, addresses));
+      }
+    }
+  }
+  const named = [...holders].map(([alias, all]) => {
+    const addresses = answering(self, [...all.keys()]).flatMap((peer) => all.get(peer) ?? []);
+    return [alias, addresses] as const;
+  });
+  return [[self.hostname, self.networks.flatMap(({ addresses }) => addresses)] as const, ...named]
+    .filter(([name]) => /^[\w.-]+$/.test(name))
+    .flatMap(([name, addresses]) => addresses.map((address) => `${address}\t${name}`));
+}
+
+/** The tasks that the hosts file of `self` lists for a name. None leaves the name to DNS. */
+function answering(self: Peer, holders: readonly Peer[]): Peer[] {
+  const serving = holders.filter(({ isServing }) => isServing);
+  // A health check may call its own service by name.
+  if (serving.length === 0) return holders.filter((peer) => peer === self);
+  if (holders.every(({ isServing, isInDns }) => isServing === isInDns)) return [];
+  // Most programs take the first address, so each container gets an order of its own.
+  const first = sha256(self.name).readUInt32BE() % serving.length;
+  return [...serving.slice(first), ...serving.slice(0, first)];
+}

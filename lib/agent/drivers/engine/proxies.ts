@@ -1,0 +1,36 @@
+import { homedir } from 'node:os';
+import { join } from 'node:path';
+import { readJson } from '../../state.ts';
+
+const VARIABLES = {
+  httpProxy: 'HTTP_PROXY',
+  httpsProxy: 'HTTPS_PROXY',
+  ftpProxy: 'FTP_PROXY',
+  noProxy: 'NO_PROXY',
+  allProxy: 'ALL_PROXY',
+} as const;
+
+interface ClientConfig {
+  readonly proxies?: Readonly<Record<string, Partial<Record<string, string>>>>;
+}
+
+/**
+ * The variables that `docker create` would add from the `proxies` of its configuration, which the daemon does not know.
+ * Another command than `docker` may read another file, and gets none.
+ */
+export function proxyVariablesOf(runtime: string, env: NodeJS.ProcessEnv = process.env): Record<string, string> {
+  if (!/^(\/usr(\/local)?\/bin\/)?docker$/.test(runtime)) return {};
+  let config: ClientConfig | undefined;
+  try {
+    config = readJson(join(env.DOCKER_CONFIG || join(homedir(), '.docker'), 'config.json'));
+  } catch {
+    // Docker too goes on without a file that it cannot read.
+  }
+  const proxies = config?.proxies?.[env.DOCKER_HOST || 'unix:///var/run/docker.sock'] ?? config?.proxies?.default;
+  return Object.fromEntries(
+    Object.entries(VARIABLES).flatMap(([key, name]) => {
+      const value = proxies?.[key];
+      return value ? [name, name.toLowerCase()].map((spelling) => [spelling, value]) : [];
+    }),
+  );
+}

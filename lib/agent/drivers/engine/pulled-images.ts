@@ -1,0 +1,86 @@
+import { join } from 'node:path';
+import { type Clock, openClock } from '../../clock.ts';
+import { type ImageUse, usesAfter } from '../../leftovers.ts';
+import { AGENT } from '../../options.ts';
+import { readJson, writeJson } from '../../state.ts';
+import type { DriverParts } from '../driver.ts';
+import type { Image, ListedContainer } from './api.ts';
+import { type EngineConnection, ignoring } from './connection.ts';
+import { listedTagOf } from './references.ts';
+
+interface Stored {
+  /** By id, the images that were not on the node before the agent pulled them, with the tags that it has asked for. */
+  readonly images: Record<string, string[]>;
+  uses: ImageUse[];
+}
+
+/** Remembers the images that this agent has pulled, and removes those that it no longer needs. An image has no owner's label. */
+export class PulledImages {
+  readonly #engine: EngineConnection;
+  readonly #parts: DriverParts;
+  readonly #now: Clock;
+  readonly #file: string;
+  readonly #stored: Stored;
+  readonly #neededAt = new Map<string, number>();
+  #saved: string;
+
+  constructor(engine: EngineConnection, parts: DriverParts) {
+    this.#engine = engine;
+    this.#parts = parts;
+    this.#now = openClock(parts.options.stateDir);
+    this.#file = join(parts.options.stateDir, 'images.json');
+    this.#stored = { images: {}, uses: [], ...readJson<Stored>(this.#file) };
+    this.#saved = JSON.stringify(this.#stored);
+  }
+
+  notePull(id: string, reference: string, isNew: boolean): void {
+    const tags = this.#stored.images[id] ?? (isNew ? [] : undefined);
+    if (!tags) return;
+    this.#stored.images[id] = reference.includes('@') ? tags : [...new Set([...tags, listedTagOf(reference)])];
+    this.noteNeed(id);
+    void this.#parts.problems.attempt('store the list of images', async () => this.#save());
+  }
+
+  /** Keeps an image until the task that is being prepared has it in its record. */
+  noteNeed(id: string): void {
+    if (this.#stored.images[id]) this.#neededAt.set(id, this.#now());
+  }
+
+  async removeUnused(): Promise<void> {
+    const { records, problems } = this.#parts;
+    const now = this.#now();
+    this.#stored.uses = usesAfter(this.#stored.uses, records(), now);
+    for (const { imageId } of this.#stored.uses) this.noteNeed(imageId);
+    const ids = Object.keys(this.#stored.images);
+    for (const id of ids) if (!this.#neededAt.has(id)) this.noteNeed(id);
+    const isDue = (id: string): boolean => now - (this.#neededAt.get(id) ?? now) >= AGENT.unusedMs;
+    if (ids.some(isDue)) {
+      const containers = await this.#engine.json<ListedContainer[]>('GET', '/containers/json', { query: { all: 1 } });
+      for (const id of ids) {
+        if (!isDue(id) || containers.some(({ ImageID }) => ImageID === id)) continue;
+        await problems.attempt(`remove the image ${id}`, () => this.#remove(id));
+      }
+    }
+    this.#save();
+  }
+
+  async #remove(id: string): Promise<void> {
+    const image = await this.#engine.json<Image>('GET', `/images/${id}/json`).catch(ignoring(404));
+    const tags = image?.RepoTags ?? [];
+    // Whoever has given it another tag wants to keep it.
+    if (image && tags.every((tag) => this.#stored.images[id]?.includes(listedTagOf(tag)))) {
+      // Without force, Docker removes an image of several repositories only name by name.
+      for (const reference of [...tags, ...(image.RepoDigests ?? []), id]) {
+        await this.#engine.json('DELETE', `/images/${reference}`, { query: { noprune: 1 } }).catch(ignoring(404));
+      }
+    }
+    delete this.#stored.images[id];
+    this.#neededAt.delete(id);
+  }
+
+  #save(): void {
+    const text = JSON.stringify(this.#stored);
+    if (text !== this.#saved) writeJson(this.#file, this.#stored, true);
+    this.#saved = text;
+  }
+}

@@ -1,0 +1,87 @@
+import { groupBy } from '../group-by.ts';
+import { scheduledPayload } from '../model/template.ts';
+import { newestFirst } from './decide.ts';
+import { AGENT } from './options.ts';
+import type { TaskRecord } from './record.ts';
+
+/** Decides which containers and images a node still needs. */
+
+function byService(records: readonly TaskRecord[]): Map<string, TaskRecord[]> {
+  const containers = newestFirst(records).filter(({ template }) => template?.driver === 'container');
+  return groupBy(containers, ({ task }) => task.serviceId as string);
+}
+
+/** True if the service was removed, or scaled down to no task on this node. */
+function isWithdrawn(service: readonly TaskRecord[]): boolean {
+  const lastOfSlots = [...groupBy(service, ({ task }) => task.slotKey).values()].map(([last]) => last as TaskRecord);
+  const last = lastOfSlots.reduce((a, b) => (endOf(b) > endOf(a) ? b : a));
+  return service.every(({ end }) => end) && last.task.desiredState === 'remove';
+}
+
+function endOf({ endedAt, seenAt }: TaskRecord): number {
+  return endedAt ?? seenAt;
+}
+
+/** True if a task was never seen to start, so that its container has no log. */
+export function hasNeverRun({ handle, end }: TaskRecord): boolean {
+  return handle === undefined && end?.state !== 'complete' && end?.state !== 'failed';
+}
+
+/** The ended tasks whose containers can go. Their records stay, with their logs. */
+export function spentOf(records: readonly TaskRecord[], now: number): TaskRecord[] {
+  const releaseOf = ({ task }: TaskRecord): string | undefined => scheduledPayload(task.payload)?.template;
+  return [...byService(records).values()].flatMap((service) => {
+    const isIdle = service.every((record) => record.end && now - endOf(record) >= AGENT.keptContainerMs);
+    const isOver = isIdle || isWithdrawn(service);
+    const lastReleases = [...new Set(service.map(releaseOf))].slice(0, 2);
+    const isOld = (record: TaskRecord): boolean =>
+      record.wanted === 'gone' && (isOver || !lastReleases.includes(releaseOf(record)));
+    return service.filter((record) => record.end && !record.isRemoved && (hasNeverRun(record) || isOld(record)));
+  });
+}
+
+/** An image that a service has run on this node. */
+export interface ImageUse {
+  readonly serviceId: string;
+  readonly imageId: string;
+  /** True once a task has served with it for a while, so that a rollback may return to it. */
+  readonly hasStayedUp: boolean;
+  /** Set while the service has no task here. */
+  readonly idleSince?: number | undefined;
+}
+
+/**
+ * The images to keep, the newest first: of each service those of its open tasks, its last two, and the last two that have
+ * stayed up. They outlast the records, which a crash loop replaces quickly.
+ */
+export function usesAfter(before: readonly ImageUse[], records: readonly TaskRecord[], now: number): ImageUse[] {
+  const services = byService(records);
+  const earlier = groupBy(before, ({ serviceId }) => serviceId);
+  return [...new Set([...earlier.keys(), ...services.keys()])].flatMap((serviceId) => {
+    const [tasks, known] = [services.get(serviceId) ?? [], earlier.get(serviceId) ?? []];
+    if (tasks.length > 0 && isWithdrawn(tasks)) return [];
+    const open = tasks.filter(({ end }) => !end);
+    const idleSince = open.length > 0 ? undefined : (known[0]?.idleSince ?? now);
+    if (now - (idleSince ?? now) >= AGENT.keptImageMs) return [];
+    const held = tasks.filter(({ isRemoved }) => !isRemoved);
+    const ids = [...held.flatMap(({ imageId }) => imageId ?? []), ...known.map(({ imageId }) => imageId)];
+    const uses = [...new Set(ids)].map((imageId) => ({
+      serviceId,
+      imageId,
+      idleSince,
+      hasStayedUp:
+        known.some((use) => use.imageId === imageId && use.hasStayedUp) ||
+        tasks.some((record) => record.imageId === imageId && hasStayedUp(record, now)),
+    }));
+    const good = uses.filter((use) => use.hasStayedUp).slice(0, 2);
+    return uses.filter(
+      (use, at) => at < 2 || good.includes(use) || open.some(({ imageId }) => imageId === use.imageId),
+    );
+  });
+}
+
+function hasStayedUp({ startedAt, endedAt, handle, healthy, template, end }: TaskRecord, now: number): boolean {
+  if (end?.state === 'complete') return true;
+  const hasServed = handle !== undefined && (!!healthy || !template?.healthcheck);
+  return hasServed && (endedAt ?? now) - (startedAt ?? now) >= AGENT.stayedUpMs;
+}

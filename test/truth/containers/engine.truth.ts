@@ -1,0 +1,258 @@
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { docker, IMAGE, REGISTRY, restartDockerd, startRegistry } from '../../../bench/dockerd.ts';
+import { type AgentBed, nameOf, outputOf, startAgentBed } from '../../agent/bed.ts';
+import { exists, IDLE, inspect, makeImage, NO_DIAL, runtime, shell, wrapped } from './docker.ts';
+
+let bed: AgentBed;
+beforeAll(async () => {
+  bed = await startAgentBed();
+});
+afterAll(() => bed.stop());
+
+const exec = (container: string, line: string) => docker(runtime, 'exec', container, 'sh', '-c', line);
+
+describe.concurrent('an agent with the Engine API', () => {
+  it('passes the plain keys on, and starts no command for a task but one pull', async (test) => {
+    const node = await bed.newNode({ runtime }, test);
+    node.start({ runtime: wrapped(node.dir, `echo "$*" >> ${node.dir}/words`) });
+    const facts = [
+      'cat /proc/1/comm; ulimit -Sn; ulimit -Hn; grep NoNewPrivs /proc/self/status; stat -c "%a %u" /scratch',
+      'grep -o "shm.*size=[0-9]*k" /proc/mounts; cat /etc/resolv.conf /etc/hosts; hostname -i; printf "%s" "$PEM"',
+    ];
+    await node.place(
+      'a',
+      shell(facts.join('; '), {
+        ...{ init: true, noNewPrivileges: true, shmSize: 2 ** 20, hostname: 'own', environment: { PEM: 'two\nlines' } },
+        ...{ dns: ['127.0.0.9'], dnsSearch: ['shop.test'], dnsOptions: ['ndots:1'], networks: [{ name: 'keys' }] },
+        ulimits: [{ name: 'nofile', soft: 100, hard: 200 }],
+        extraHosts: [
+          { host: 'db', address: '10.1.2.3' },
+          { host: 'node', address: 'host-gateway' },
+        ],
+        mounts: [{ type: 'tmpfs', target: '/scratch', options: ['uid=7'] }],
+      }),
+    );
+    await node.reaches('a', 'complete');
+    const output = await outputOf(node.stateDir);
+    const parts = [
+      /^docker-init\n100\n200\nNoNewPrivs:\s1\n\d+ 7\n/,
+      /size=1024k/,
+      /search shop.test/,
+      /10.1.2.3\tdb/,
+      /\.0\.1\tnode/,
+    ];
+    for (const part of [...parts, /\n[\d.]+\ntwo\nlines$/]) expect(output).toMatch(part);
+    expect((await inspect(nameOf(node.stateDir, 'a'))).HostConfig).toMatchObject({
+      Dns: ['127.0.0.9'],
+      DnsOptions: ['ndots:1'],
+    });
+    const commands = readFileSync(`${node.dir}/words`, 'utf8').trim().split('\n');
+    expect(commands.filter((words) => !/^(system dial-stdio|logs)/.test(words))).toEqual([`pull ${IMAGE}`]);
+  });
+
+  it("uses the image's stop signal and health check, but not for a release of an earlier version", async (test) => {
+    const image = '127.0.0.1:9/defaults';
+    await makeImage(image, '--stop-signal=SIGQUIT', '--health-cmd=test -e /tmp/up');
+    const traps = shell('for s in QUIT TERM; do trap "echo $s; exit" $s; done; echo ready; sleep 600 & wait', {
+      image,
+      stopGraceSeconds: 30,
+    });
+    const [node, earlier] = [await bed.newNode({ runtime }, test), await bed.newNode({ runtime }, test)];
+    const first = node.start();
+    earlier.start({ berth: { ...bed.berth, release: async () => ({ usesImageDefaults: false }) } });
+    for (const one of [node, earlier]) await one.place('a', traps);
+    await Promise.all([node.reaches('a', 'starting'), earlier.reaches('a', 'running')]);
+    await first.stop();
+    node.start();
+    await exec(nameOf(node.stateDir, 'a'), 'touch /tmp/up');
+    await node.reaches('a', 'running');
+    for (const [one, signal] of [
+      [node, 'QUIT'],
+      [earlier, 'TERM'],
+    ] as const) {
+      await one.until(() => outputOf(one.stateDir)).toBe('ready\n');
+      await one.stop('a');
+      await one.until(() => outputOf(one.stateDir)).toBe(`ready\n${signal}\n`);
+    }
+  });
+
+  it('says why a task has failed, without its secrets', async (test) => {
+    const node = await bed.newNode({ runtime }, test);
+    writeFileSync(join(node.dir, 'key'), 'hidden\n');
+    node.start({ secretsDir: node.dir });
+    const check = (...command: string[]) => ({ healthcheck: { command, intervalSeconds: 0.2, retries: 1 } });
+    const secrets = [{ name: 'key', target: '/key' }];
+    await node.place('tells', shell(IDLE, { secrets, ...check('sh', '-c', 'echo "denied: $(cat /key)" >&2; false') }));
+    await node.place('lacks', shell(IDLE, check('curl')));
+    await node.place('greedy', shell('exec tail /dev/zero', { limits: { memory: 16 } }));
+    await node.reaches('tells', 'failed', 'its health check has failed 1 times: denied: ***');
+    await node.reaches('lacks', 'failed', expect.stringContaining('not found'));
+    await node.reaches('greedy', 'failed', 'out of memory (exit status 137)');
+  });
+
+  it('ends a health check that has run out of time, with its children', async (test) => {
+    const node = await bed.newNode({ runtime }, test);
+    node.start();
+    const command = ['sh', '-c', 'test -e /tmp/once || { touch /tmp/once; sleep 777; true; }'];
+    await node.place('a', shell(IDLE, { healthcheck: { command, timeoutSeconds: 2, startPeriodSeconds: 600 } }));
+    await node.reaches('a', 'running');
+    await node.until(() => exec(nameOf(node.stateDir, 'a'), 'ps')).not.toContain('sleep 777');
+  });
+
+  it('gives each task GPUs of its own', async (test) => {
+    const node = await bed.newNode({ runtime, capacity: { gpu: 3 } }, test);
+    node.start();
+    const using = (gpu: number) => shell('echo $NVIDIA_VISIBLE_DEVICES; exec sleep 600', { reservations: { gpu } });
+    await node.place('a', using(1));
+    await node.until(() => outputOf(node.stateDir, 'web#1')).toBe('0\n');
+    await node.place('b', using(2));
+    await node.until(() => outputOf(node.stateDir, 'web#2')).toBe('1,2\n');
+  });
+
+  it("lets only healthy tasks answer to a service's name, also while no agent runs", async (test) => {
+    const node = await bed.newNode({ runtime }, test);
+    const first = node.start();
+    const networks = [{ name: 'named', aliases: ['api'] }];
+    const healthcheck = { command: ['test', '-e', '/tmp/up'], startPeriodSeconds: 600, startIntervalSeconds: 0.3 };
+    // It ignores its stop signal, and would go on answering.
+    const api = (text: string) =>
+      shell(`echo ${text} > /tmp/index.html; exec httpd -f -h /tmp`, { networks, healthcheck, stopGraceSeconds: 600 });
+    const name = (id: string) => nameOf(node.stateDir, id);
+    const answers = () =>
+      exec(name('client'), 'for n in 1 2 3 4; do wget -qO- http://api 2>/dev/null || echo none; done | sort -u');
+    const heal = (id: string) => exec(name(id), 'touch /tmp/up').then(() => node.reaches(id, 'running'));
+    await node.place(
+      'client',
+      shell(`echo 10.0.0.9 own >> /etc/hosts; ${IDLE}`, {
+        networks: [{ name: 'named' }],
+        dnsOptions: ['timeout:1', 'attempts:1'],
+      }),
+    );
+    await node.place('old', api('old'));
+    await Promise.all([node.reaches('client', 'running'), node.reaches('old', 'starting')]);
+    node.atEnd(async () => void (await docker(runtime, 'kill', name('old'), name('new'))));
+    expect(await answers()).toBe('none');
+    expect(await exec(name('old'), 'wget -qO- http://api')).toBe('old');
+    await heal('old');
+    await node.place('new', api('new'));
+    await node.reaches('new', 'starting');
+    await first.stop();
+    expect(await answers()).toBe('old');
+    node.start();
+    await heal('new');
+    await node.stop('old');
+    await node.until(() => exec(name('client'), 'grep -c api /etc/hosts')).toBe('1');
+    expect(await answers()).toBe('new');
+    expect(await exec(name('client'), 'cat /etc/hosts')).toContain('10.0.0.9 own');
+  });
+
+  it('adopts the containers of an earlier agent, which go on finding new tasks', async (test) => {
+    const node = await bed.newNode({ runtime }, test);
+    const earlier = node.start({ runtime: wrapped(node.dir, NO_DIAL) });
+    const serving = (alias: string) =>
+      shell(`echo ${alias} > /tmp/index.html; exec httpd -f -h /tmp`, {
+        networks: [{ name: 'mixed', aliases: [alias] }],
+        healthcheck: { command: ['wget', '-qO-', 'http://127.0.0.1'] },
+      });
+    await node.place('old', serving('old'));
+    await node.place('prepared', shell('true'), { desiredState: 'ready' });
+    await node.reaches('old', 'running');
+    await node.until(() => exists('container', nameOf(node.stateDir, 'prepared'))).toBe(true);
+    await earlier.stop();
+    const { Id } = await inspect(nameOf(node.stateDir, 'old'));
+    node.start();
+    await node.place('new', serving('new'));
+    await node.place('prepared', shell('true'), { desiredState: 'running' });
+    await Promise.all([node.reaches('new', 'running'), node.reaches('prepared', 'complete')]);
+    expect(await exec(Id, 'wget -qO- http://new')).toBe('new');
+    expect(await exec(nameOf(node.stateDir, 'new'), 'wget -qO- http://old')).toBe('old');
+  });
+
+  it('runs one build for each release, outlasts the registry, and removes only what it has made', async (test) => {
+    const node = await bed.newNode({ runtime }, test);
+    const stopRegistry = await startRegistry(runtime);
+    node.atEnd(stopRegistry);
+    const image = `${REGISTRY}/app:stable`;
+    const ids: string[] = [];
+    async function push(build: number): Promise<void> {
+      const before = await exists('image', image);
+      ids.push(await makeImage(image, `--env=BUILD=${build}`));
+      await docker(runtime, 'push', image);
+      await docker(runtime, 'rmi', image);
+      if (before) await docker(runtime, 'tag', ids[0] as string, image);
+    }
+    await docker(runtime, 'network', 'create', 'theirs');
+    const release = (forced: string) =>
+      shell(`echo $BUILD; exec sleep 600`, {
+        ...{ image, forced, networks: [{ name: 'ours' }, { name: 'theirs' }] },
+        mounts: [{ type: 'volume', source: 'kept', target: '/data' }],
+      });
+    const tasks: string[] = [];
+    async function buildOf(forced: string): Promise<string | undefined> {
+      const id = `t${tasks.push(`t${tasks.length + 1}`)}`;
+      await node.place(id, release(forced));
+      await node.reaches(id, 'running');
+      await node.until(() => outputOf(node.stateDir, `web#${tasks.length}`)).not.toBe('');
+      return outputOf(node.stateDir, `web#${tasks.length}`);
+    }
+    await push(1);
+    const first = node.start();
+    expect(await buildOf('a')).toBe('1\n');
+    await push(2);
+    await first.stop();
+    node.start();
+    expect([await buildOf('a'), await buildOf('b')]).toEqual(['1\n', '2\n']);
+    await stopRegistry();
+    expect([await buildOf('a'), await buildOf('c')]).toEqual(['1\n', '2\n']);
+
+    await docker(runtime, 'tag', ids[1] as string, 'theirs:1');
+    for (const id of tasks) await node.stop(id, 'remove');
+    await node
+      .until(() => Promise.all([exists('network', 'ours'), exists('image', ids[0] as string)]))
+      .toEqual([false, false]);
+    expect(await docker(runtime, 'ps', '--all', '--quiet', `--filter=label=berth.node=${node.pool}#n1`)).toBe('');
+    for (const [kind, name] of Object.entries({ network: 'theirs', image: 'theirs:1', volume: 'kept' })) {
+      expect([kind, await exists(kind, name)]).toEqual([kind, true]);
+    }
+    expect(await outputOf(node.stateDir, 'web#3')).toBe('2\n');
+    expect(node.lines.filter((line) => line.startsWith('cannot remove'))).toEqual([]);
+  });
+
+  it('calls a job complete that has finished while it was away, but none that was stopped through Docker', async (test) => {
+    const node = await bed.newNode({ runtime }, test);
+    const first = node.start();
+    await node.place('stopped', shell(IDLE));
+    await node.place('job', shell('until [ -e /tmp/go ]; do sleep 0.1; done'));
+    await node.until(() => outputOf(node.stateDir)).toBe('ready\n');
+    await docker(runtime, 'stop', nameOf(node.stateDir, 'stopped'));
+    await Promise.all([node.reaches('stopped', 'shutdown'), node.reaches('job', 'running')]);
+    await first.stop();
+    await docker(runtime, 'exec', '--detach', nameOf(node.stateDir, 'job'), 'touch', '/tmp/go');
+    await docker(runtime, 'wait', nameOf(node.stateDir, 'job'));
+    node.start();
+    await node.reaches('job', 'complete');
+  });
+});
+
+it('a task that a restart of Docker has ended is neither complete nor failed, with or without an agent', async (test) => {
+  const nodes = await Promise.all([0, 1, 2].map(() => bed.newNode({ runtime }, test)));
+  const agents = nodes.map((node, at) => node.start({ runtime: wrapped(node.dir, at === 1 ? NO_DIAL : '') }));
+  await Promise.all(
+    nodes.map(async (node) => {
+      await node.place('heeds', shell(IDLE));
+      await node.place('fails', shell(IDLE.replace('exit 0', 'exit 1')));
+      await node.reaches('heeds', 'running');
+      await node.reaches('fails', 'running');
+    }),
+  );
+  await agents[2]?.stop();
+  await restartDockerd(runtime);
+  nodes[2]?.start();
+  for (const node of nodes) {
+    for (const id of ['heeds', 'fails']) await node.reaches(id, 'shutdown', expect.stringContaining('restarted'));
+    await node.place('job', shell('true'));
+    await node.reaches('job', 'complete');
+  }
+});

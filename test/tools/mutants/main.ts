@@ -24,6 +24,13 @@ const TESTS: Readonly<Record<string, string>> = {
   'lib/agent/decide.ts': 'lib/agent/{decide,supervisor}.test.ts',
   'lib/compose': 'lib/compose/*.test.ts',
 };
+/** The scheduler's tests each cover most of its code, which would take Vitest many hours. */
+const BUNDLED = {
+  testRunner: 'bundled',
+  appendPlugins: ['./test/tools/mutants/bundled-runner.ts'],
+  testRunnerNodeArgs: ['--import', 'tsx'],
+  timeoutMS: 90_000,
+};
 const FOLDERS = Object.keys(TESTS);
 
 const resultsOf = (folder: string) => `${RESULTS}/${folder.replaceAll('/', '-')}.json`;
@@ -38,7 +45,9 @@ async function run(target: string): Promise<void> {
   const files = target.endsWith('.ts') ? target : `${target}/**/*.ts`;
   const ownTargets = FOLDERS.filter((name) => name.startsWith(`${target}/`)).map((name) => `!${name}/**`);
   const mutate = [files, ...ownTargets, '!**/*.test.ts'];
-  await new Stryker({ mutate, incrementalFile: resultsOf(folder) }).runMutationTest();
+  process.env.MUTANTS_ROOT = process.cwd();
+  const runner = folder === 'lib/scheduler' ? BUNDLED : {};
+  await new Stryker({ mutate, incrementalFile: resultsOf(folder), ...runner }).runMutationTest();
 
   const mutants = readMutants(folder).filter(({ file }) => file.startsWith(target));
   console.log(`\n${target}: tests notice ${scoreOf(mutants)} of ${mutants.length} mutants`);

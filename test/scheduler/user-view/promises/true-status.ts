@@ -54,7 +54,12 @@ export class TrueStatus implements Watcher {
 
 /** True if its release has made the two tasks before it fail, and so will make it fail too. */
 function isInCrashLoop({ previous, release, service }: Container): boolean {
-  return [previous, previous?.previous].every(
-    (one) => one?.release === release && hasFailed(one) && !one.isDoomed && (one.endedAt ?? 0) > service.changedAt,
+  // The two tasks of a start-first move run side by side, so the second is no restart.
+  const isRestart = (previous?.previous?.endedAt ?? 0) <= (previous?.placedAt ?? 0);
+  return (
+    isRestart &&
+    [previous, previous?.previous].every(
+      (one) => one?.release === release && hasFailed(one) && !one.isDoomed && (one.endedAt ?? 0) > service.changedAt,
+    )
   );
 }

@@ -117,7 +117,7 @@ it('no task starts twice or is stopped unasked, and Berth comes to show what run
   await fc.assert(property, { numRuns: process.env.FULL_SIZE ? 2000 : 50 });
 });
 
-it('an agent that leaves waits for the whole grace period of a task, and then kills it', async () => {
+it('an agent that leaves waits for the whole grace period of a task, whatever the time of day does, and then kills it', async () => {
   const stateDir = mkdtempSync(join(tmpdir(), 'berth-agent-test-'));
   vi.useFakeTimers({ now: 0 });
   onTestFinished(() => {
@@ -129,12 +129,15 @@ it('an agent that leaves waits for the whole grace period of a task, and then ki
   const signalledAt = new Map<string, number>();
   const driver = {
     look: async () => new Map([['a', { is: 'running', handle: 'h' }]]),
-    signal: async (_name: string, signal: string) => signalledAt.set(signal, signalledAt.get(signal) ?? Date.now()),
+    signal: async (_name: string, signal: string) =>
+      signalledAt.set(signal, signalledAt.get(signal) ?? performance.now()),
     remove: async () => undefined,
   } as unknown as Driver;
   const options = { stateDir, log: () => undefined } as unknown as AgentOptions;
   const parts = { options, drivers: { process: driver }, problems: new Problems(() => undefined), bell: new Bell() };
   const left = new Supervisor({ ...parts, onNews: () => undefined }).endAll();
+  await vi.advanceTimersByTimeAsync(1000);
+  vi.setSystemTime(3_600_000);
   await vi.runAllTimersAsync();
   await left;
   expect(Object.fromEntries(signalledAt)).toEqual({ SIGTERM: 0, SIGKILL: 8000 });

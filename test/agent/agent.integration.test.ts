@@ -147,6 +147,23 @@ describe.concurrent('an agent with processes', () => {
     await node.reaches('container', 'shutdown');
   });
 
+  it("prepares a task while another service's pulls take all places", async (test) => {
+    const node = await bed.newNode({}, test);
+    const [runtime, pulls, over] = [join(node.dir, 'docker'), join(node.dir, 'pulls'), join(node.dir, 'over')];
+    const slow = `echo >> ${pulls}; until [ -e ${over} ]; do sleep 0.5; done`;
+    writeFileSync(
+      runtime,
+      `#!/bin/sh\ncase "$*" in create*slow) ${slow};; create*) echo reached >&2; exit 1;; esac\n`,
+      { mode: 0o700 },
+    );
+    node.start({ runtime });
+    for (let at = 0; at < AGENT.parallelStarts; at++)
+      await node.place(`s${at}`, { image: 'slow', stopGraceSeconds: 0 }, { serviceId: 'model' });
+    await node.until(() => existsSync(pulls) && statSync(pulls).size).toBe(AGENT.parallelStarts);
+    await node.place('web', { image: 'quick' });
+    await node.reaches('web', 'rejected', 'reached');
+  });
+
   it("sends no signal to another process that has a task's pid", async (test) => {
     const node = await bed.newNode({}, test);
     const first = node.start();

@@ -143,6 +143,8 @@ export async function startAgentBed() {
 }
 
 interface Placing {
+  /** Default `web`, which is the only service that the other calls know. */
+  readonly serviceId?: string;
   readonly delaySeconds?: number;
   readonly slot?: number;
   readonly desiredState?: string;

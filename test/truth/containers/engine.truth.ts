@@ -220,6 +220,22 @@ describe.concurrent('an agent with the Engine API', () => {
     expect(node.lines.filter((line) => line.startsWith('cannot remove'))).toEqual([]);
   });
 
+  it('restores the build of a release without a digest after a later one has pulled its tag', async (test) => {
+    const node = await bed.newNode({ runtime }, test);
+    const image = '127.0.0.1:9/moved';
+    await makeImage(image, '--env=BUILD=old');
+    const pushed = await makeImage('127.0.0.1:9/pushed', '--env=BUILD=new');
+    node.start({
+      runtime: wrapped(node.dir, `[ $1 = pull -a -e ${node.dir}/pushed ] && set -- tag ${pushed} ${image}`),
+    });
+    for (const [at, build] of ['old', 'new', 'old'].entries()) {
+      await node.place(`t${at}`, shell('echo $BUILD', { image, forced: build }));
+      await node.reaches(`t${at}`, 'complete');
+      expect(await outputOf(node.stateDir, `web#${at + 1}`)).toBe(`${build}\n`);
+      writeFileSync(`${node.dir}/pushed`, '');
+    }
+  });
+
   it('calls a job complete that has finished while it was away, but none that was stopped through Docker', async (test) => {
     const node = await bed.newNode({ runtime }, test);
     const first = node.start();

@@ -96,6 +96,9 @@ export class Images {
       if (known.pulled.digest) release = await this.#releaseOf(hash, known);
     }
     const digest = digestIn(named) ?? release.digest ?? known.pulled?.digest;
+    const untagged = digest ? undefined : this.#pulled.untaggedImageOf(hash);
+    const former = untagged && (await this.#inspect(untagged));
+    if (former) return { reference: former.Id, image: former, digest, release };
     const reference = digest ? withDigest(named, digest) : named;
     const image = (await this.#inspect(reference)) ?? (await this.#pull(reference, signal)).image;
     return { reference, image, digest, release };
@@ -111,11 +114,13 @@ export class Images {
   /** Answers the digest that the tag has now. If the registry does not serve it, the node's own image runs by name. */
   async #resolveTag(tag: string, signal: AbortSignal): Promise<string | undefined> {
     const { warn, log } = this.#parts.options;
+    const before = await this.#inspect(tag);
     try {
       const { image, printed } = await this.#pull(tag, signal);
+      if (before && before.Id !== image.Id) this.#pulled.noteMovedTag(tag, before.Id);
       return pulledDigestOf(tag, image, printed);
     } catch (error) {
-      if (!(error instanceof TaskRejection && (await this.#inspect(tag)))) throw error;
+      if (!(error instanceof TaskRejection && before)) throw error;
       (warn ?? log)(`cannot pull ${tag}, so the image of that name on this node runs: ${error.message}`);
       return undefined;
     }

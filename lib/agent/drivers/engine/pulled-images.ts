@@ -1,4 +1,5 @@
 import { join } from 'node:path';
+import { scheduledPayload } from '../../../model/template.ts';
 import { type Clock, openClock } from '../../clock.ts';
 import { type ImageUse, usesAfter } from '../../leftovers.ts';
 import { AGENT } from '../../options.ts';
@@ -12,6 +13,8 @@ interface Stored {
   /** By id, the images that were not on the node before the agent pulled them, with the tags that it has asked for. */
   readonly images: Record<string, string[]>;
   uses: ImageUse[];
+  /** By hash, the releases that ran by name until a pull for another release took their tag away. */
+  readonly untagged: Record<string, { readonly serviceId: string; readonly imageId: string }>;
 }
 
 /** Remembers the images that this agent has pulled, and removes those that it no longer needs. An image has no owner's label. */
@@ -29,7 +32,7 @@ export class PulledImages {
     this.#parts = parts;
     this.#now = openClock(parts.options.stateDir);
     this.#file = join(parts.options.stateDir, 'images.json');
-    this.#stored = { images: {}, uses: [], ...readJson<Stored>(this.#file) };
+    this.#stored = { images: {}, uses: [], untagged: {}, ...readJson<Stored>(this.#file) };
     this.#saved = JSON.stringify(this.#stored);
   }
 
@@ -38,7 +41,21 @@ export class PulledImages {
     if (!tags) return;
     this.#stored.images[id] = reference.includes('@') ? tags : [...new Set([...tags, listedTagOf(reference)])];
     this.noteNeed(id);
-    void this.#parts.problems.attempt('store the list of images', async () => this.#save());
+    this.#saveOrWarn();
+  }
+
+  /** Lets the releases that have run `tag` by name keep the image that it meant, so that a rollback restores their build. */
+  noteMovedTag(tag: string, imageId: string): void {
+    for (const { task, template, handle, imageDigest } of this.#parts.records()) {
+      const hash = scheduledPayload(task.payload)?.template;
+      if (!hash || !handle || imageDigest || listedTagOf(template?.image ?? '') !== listedTagOf(tag)) continue;
+      this.#stored.untagged[hash] ??= { serviceId: task.serviceId, imageId };
+    }
+    this.#saveOrWarn();
+  }
+
+  untaggedImageOf(hash: string): string | undefined {
+    return this.#stored.untagged[hash]?.imageId;
   }
 
   /** Keeps an image until the task that is being prepared has it in its record. */
@@ -51,6 +68,10 @@ export class PulledImages {
     const now = this.#now();
     this.#stored.uses = usesAfter(this.#stored.uses, records(), now);
     for (const { imageId } of this.#stored.uses) this.noteNeed(imageId);
+    const services = new Set([...this.#stored.uses, ...records().map(({ task }) => task)].map((one) => one.serviceId));
+    for (const [hash, { serviceId }] of Object.entries(this.#stored.untagged)) {
+      if (!services.has(serviceId)) delete this.#stored.untagged[hash];
+    }
     const ids = Object.keys(this.#stored.images);
     for (const id of ids) if (!this.#neededAt.has(id)) this.noteNeed(id);
     const isDue = (id: string): boolean => now - (this.#neededAt.get(id) ?? now) >= AGENT.unusedMs;
@@ -61,7 +82,7 @@ export class PulledImages {
         await problems.attempt(`remove the image ${id}`, () => this.#remove(id));
       }
     }
-    this.#save();
+    this.#saveOrWarn();
   }
 
   async #remove(id: string): Promise<void> {
@@ -78,9 +99,12 @@ export class PulledImages {
     this.#neededAt.delete(id);
   }
 
-  #save(): void {
+  #saveOrWarn(): void {
     const text = JSON.stringify(this.#stored);
-    if (text !== this.#saved) writeJson(this.#file, this.#stored, true);
-    this.#saved = text;
+    if (text === this.#saved) return;
+    void this.#parts.problems.attempt('store the list of images', async () => {
+      writeJson(this.#file, this.#stored, true);
+      this.#saved = text;
+    });
   }
 }

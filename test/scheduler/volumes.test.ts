@@ -127,12 +127,13 @@ describe('another service', () => {
   });
 
   it('leaves a broken node with the first', async () => {
-    const bed = new Bed();
-    bed.changeNode('n2', { drain: true });
+    const bed = new Bed({ nodes: 1 });
     cannotStart(bed, ({ nodeId }) => nodeId === 'n1');
     for (const name of ['db', 'backup']) bed.define(name, { mounts: VOLUME });
-    (await bed.run()).changeNode('n2', { drain: false });
-    expect([(await bed.run(200)).where('db'), bed.where('backup'), copiesOf(bed)]).toEqual([['n2'], ['n2'], ['n2']]);
+    await bed.run();
+    for (const node of ['n2', 'n3']) bed.register(node);
+    const places = (await bed.run(200)).where('db');
+    expect([bed.where('backup'), copiesOf(bed)]).toEqual([places, places]);
   });
 });
 

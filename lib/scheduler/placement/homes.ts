@@ -25,18 +25,19 @@ export function homesOf(volumes: readonly VolumeCopies[], serviceId: ServiceId, 
   });
 }
 
-/** The node on which another service is about to make the first copy of one of the volumes. */
-export function claimedNode(
+/** The nodes on which other services are about to make the first copy of one of the volumes. */
+export function claimedNodes(
   volumes: readonly VolumeCopies[],
   serviceId: ServiceId,
   nodes: Nodes,
   now: number,
-): NodeId | undefined {
+): NodeId[] {
   const others = volumes.flatMap(({ claims }) => claims).filter((claim) => claim.serviceId !== serviceId);
-  return others.find((claim) => {
+  const standing = others.filter((claim) => {
     const node = nodes.get(claim.nodeId);
     return node && node.status !== 'down' && (markersOn(node, claim.serviceId) > 0 || now < claim.at + CLAIM_MS);
-  })?.nodeId;
+  });
+  return standing.map(({ nodeId }) => nodeId);
 }
 
 /** `volume` after a service has placed a task that would make its first copy. */

@@ -5,7 +5,7 @@ import { isLive } from '../../model/task.ts';
 import { payloadText, type Template } from '../../model/template.ts';
 import { type VolumeCopies, volumeNamesOf } from '../../model/volume-copies.ts';
 import { demandOf } from '../placement/demand.ts';
-import { claimedNode, type Home, homesOf } from '../placement/homes.ts';
+import { claimedNodes, type Home, homesOf } from '../placement/homes.ts';
 import type { Request } from '../placement/placer.ts';
 import { preemptionFor } from '../placement/preemption.ts';
 import type { Lack } from '../state/needs.ts';
@@ -16,7 +16,7 @@ import { type Round, refOf, type Slot, type Step, stopsOf } from './round.ts';
 import { isWanted, mayRun, type SlotTask } from './slot-view.ts';
 import { avoidedNodes, wasSuspect } from './suspects.ts';
 
-/** After this many failures in a row a slot no longer follows others, nor shuns the nodes that others suspect. */
+/** After this many failures in a row a slot follows no claim to where it has failed, and tries suspect nodes too. */
 const PATIENCE = 3;
 
 export interface Succession extends Restart {
@@ -106,11 +106,12 @@ export function startReadyTask(round: Round, slot: Slot, task: SlotTask): Step {
 
 function requestOf(round: Round, slot: Slot, succession: Succession): Request {
   const { definition, nodes, now } = round;
-  const { template: hash, startFirst, failures } = succession;
+  const { template: hash, startFirst, failures, failedOn = [] } = succession;
   const wanted = slot.tasks.filter(isWanted);
   const volumes = volumesOf(round, slot, hash);
   const home = homesOf(volumes, definition.serviceId, slot.key)[0]?.nodeId;
-  const claimed = failures < PATIENCE ? claimedNode(volumes, definition.serviceId, nodes, now) : undefined;
+  const claims = claimedNodes(volumes, definition.serviceId, nodes, now);
+  const claimed = claims.find((node) => failures < PATIENCE || !failedOn.some(({ nodeId }) => nodeId === node));
   // A task that is not known to run may be writing to its volume already.
   const present = volumes.length > 0 ? wanted.find((task) => mayRun(task, nodes))?.nodeId : undefined;
   return {

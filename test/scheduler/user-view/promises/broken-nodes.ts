@@ -75,7 +75,7 @@ export class BrokenNodes implements Watcher {
         if (previous?.machine !== machine || elsewhere === machine || previous.release !== release) return false;
         const isRecent = time - (previous.endedAt ?? 0) < SUSPECT_SECONDS;
         const hasStayedUp = service.sketch.mode === 'replicated' && lostAt - startedAt >= STAYED_UP_SECONDS;
-        return hasFailed(previous) && previous.isDoomed && isRecent && hasStayedUp;
+        return tellsAgainstMachine(previous) && isRecent && hasStayedUp;
       });
     return (
       proof && `${proof.slot} failed there at ${proof.previous?.endedAt} s, and then stayed up on ${proof.machine.name}`
@@ -108,4 +108,12 @@ function triesBefore({ previous, machine, release, service }: Container): string
   return tries > TRIES_PER_MACHINE && release.quality === 'good'
     ? `it has just failed there ${tries} times`
     : undefined;
+}
+
+/** One crash can happen anywhere. A task that cannot start, or the second crash in a row on one machine, is evidence. */
+function tellsAgainstMachine(container: Container): boolean {
+  const { end, previous, machine, release } = container;
+  const isMachinesFault = (one: Container) => hasFailed(one) && one.isDoomed === true;
+  const isSecond = previous?.machine === machine && previous.release === release && isMachinesFault(previous);
+  return isMachinesFault(container) && (end === 'rejected' || isSecond);
 }

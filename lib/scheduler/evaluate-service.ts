@@ -81,7 +81,7 @@ class ServiceEvaluation {
     const { progress } = this.#record;
     if (end === 'stalled') progress.stalls++;
     else [progress.stalls, progress.stalledBy] = [0, undefined];
-    finishRollout(progress);
+    finishRollout(progress, this.#now);
     noteCalm(progress, this.#now);
     await this.#setTimer();
     await this.#record.save();

@@ -13,7 +13,7 @@ const PURE = new RegExp(String(rules.forbidden?.find(({ name }) => name === 'pur
 const CLOCK = 'lib/time.ts';
 
 describe('pure code', () => {
-  const files = repositoryFiles().filter((path) => PURE.test(path) && !path.endsWith('.test.ts') && path !== CLOCK);
+  const files = repositoryFiles().filter((path) => PURE.test(path) && !/\.(test\.ts|md)$/.test(path) && path !== CLOCK);
 
   it('is found', () => {
     expect(files).toEqual(expect.arrayContaining(['lib/ids.ts', 'lib/settings/settings.ts', 'lib/hash.ts']));

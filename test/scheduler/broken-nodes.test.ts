@@ -50,6 +50,18 @@ describe('a node on which tasks fail that run elsewhere', () => {
     expect(suspectsOf(await bed.run(60))).toEqual(['n3']);
   });
 
+  it('is not returned to from a second one while a third is untried', async () => {
+    const bed = await withWeb({}, { nodes: 1 });
+    for (const node of ['n2', 'n3']) bed.register(node);
+    cannotStart(bed, (task) => task.nodeId !== 'n1' || bed.imageOf(task) === 'v1');
+    bed.define('web', {
+      image: 'v2',
+      replicas: 2,
+      update: { failureAction: 'continue', parallelism: 0, order: 'start-first' },
+    });
+    expect((await bed.run(15)).where('web#2')).toEqual(['n1']);
+  });
+
   it('is taken if the others keep failing, or are full', async () => {
     const bed = new Bed({ nodes: { n1: {}, n3: {} } });
     cannotStart(bed, onN3);

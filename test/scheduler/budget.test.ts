@@ -279,6 +279,22 @@ describe('the last good release', () => {
     expect(await targetOfRollback(await tick(bed, 2 * seconds + 30, 5))).toBe(image);
   });
 
+  it.each([
+    [60, 100, 'v1'],
+    [60, 600, 'v2'],
+    [605, 100, 'v2'],
+  ])(
+    'after one that was replaced after %i seconds, and crashes %i seconds after its return, is %s',
+    async (age, ran, image) => {
+      const bed = await withWeb();
+      bed.define('web', { image: 'v2' });
+      await bed.run(age);
+      bed.define('web', { image: 'bad1', update });
+      bed.report((await bed.run(ran)).live('web')[0], 'failed');
+      expect(await targetOfRollback(await bed.run())).toBe(image);
+    },
+  );
+
   it('has recovered from an early crash', async () => {
     const bed = await withWeb();
     bed.define('web', { image: 'v2' });

@@ -1,17 +1,35 @@
 import type { Definition } from '../../model/definition.ts';
 import { type Progress, progressOf } from '../state/progress.ts';
 import type { SchedulerRecord } from '../state/record.ts';
+import { hasCrashed, STAYED_UP_SECONDS } from './restart.ts';
+import { ranFor, type SlotTask } from './slot-view.ts';
 
 /**
  * The present release, if it is good: its rollout is complete, a task of it was healthy, and no more slots are failing
  * than the service tolerates. Once it has stayed up, later crashes have other causes.
  */
-export function goodRelease(
-  { rollout, failed, failing, size = 0 }: Progress,
-  { update }: Definition,
-): string | undefined {
+function goodRelease({ rollout, failed, failing, size = 0 }: Progress, { update }: Definition): string | undefined {
   const isSteady = new Set([...failed, ...failing]).size <= update.maxFailureRatio * size;
   return rollout.state === 'complete' && rollout.proven && (rollout.lasted || isSteady) ? rollout.target : undefined;
+}
+
+/** Makes the present release the target of rollbacks, if it is good. One that is young has the one before it behind it. */
+export function promoteRelease(progress: Progress, definition: Definition): void {
+  const { rollout, stable, fallback } = progress;
+  const good = goodRelease(progress, definition);
+  if (good === undefined) return;
+  const isYoung = definition.changedAt < (rollout.completeAt ?? Number.NEGATIVE_INFINITY) + STAYED_UP_SECONDS * 1000;
+  progress.fallback = isYoung && !rollout.lasted ? (fallback ?? stable) : undefined;
+  progress.stable = good;
+}
+
+/** Judges a young target of rollbacks by a task of it that was still running, or has come back. */
+export function reviewStable(progress: Progress, definition: Definition, task: SlotTask, now: number): void {
+  if (progress.fallback === undefined || task.template !== progress.stable) return;
+  const hasLasted = (ranFor(task, now) ?? 0) >= STAYED_UP_SECONDS * 1000;
+  const hasFailed = task.state === 'failed' && hasCrashed(task, definition);
+  if (hasFailed && !hasLasted) progress.stable = progress.fallback;
+  if (hasFailed || hasLasted) progress.fallback = undefined;
 }
 
 /** The templates that a user's rollback can go to, the best first. The record may not have seen `definition` yet. */

@@ -1,4 +1,5 @@
 import { enterHealth, openMoveOf, type SlotHealth } from '../state/progress.ts';
+import { reviewStable } from './good-release.ts';
 import { hasCrashed, isOnProbation, probationEndOf, restartAfter, STAYED_UP_SECONDS } from './restart.ts';
 import { countFailure, isUnderWay } from './rollout.ts';
 import type { Round, Slot } from './round.ts';
@@ -30,6 +31,7 @@ export function noteHealth(round: Round, slot: Slot): number | undefined {
   const health = healthOf(round, task);
   enterHealth(progress, slot.key, health);
   if (!task) return undefined;
+  reviewStable(progress, round.definition, task, round.now);
   if (task.template === progress.rollout.target && !openMoveOf(progress, slot.key)) {
     noteProof(round, task, health);
     countLateFailure(round, slot, task);

@@ -12,6 +12,13 @@ it.each<[string, object, object, object | string]>([
   ['a failure under on-failure', { condition: 'on-failure' }, {}, again],
   ['a failure after 8 seconds', {}, { appliedAt: 8_000 }, { ...again, probationSeconds: 16 }],
   ['a failure after a second', {}, { appliedAt: 1_000 }, { ...again, probationSeconds: 5 }],
+  ['the same, after a later one', {}, { appliedAt: 1_000, probationSeconds: 90 }, { ...again, probationSeconds: 90 }],
+  [
+    'the same, after one that stayed up',
+    {},
+    { appliedAt: 1_000, probationSeconds: 600 },
+    { ...again, probationSeconds: 5 },
+  ],
   ['a failure after the window', {}, { appliedAt: 600_000 }, { ...fresh, failures: 1, probationSeconds: 600 }],
   ['a failure while it was stopped', {}, { desiredState: 'shutdown' }, { ...fresh, failures: 1, delaySeconds: 0 }],
   [

@@ -11,7 +11,7 @@ const REAL_WORK_MS = 10_000;
 
 /** A task that fails later than this was started well enough by its node. */
 const EARLY_MS = 60_000;
-const MOST_BLAMED = 4;
+const MOST_BLAMED = 8;
 
 /** How a successor begins. Its agent waits out the delay, so no timer is needed. */
 export interface Restart {
@@ -54,7 +54,10 @@ function delayAfter(earlier: number, { delaySeconds }: Definition['restart']): n
 function probationAfter(task: SlotTask, definition: Definition): Pick<Restart, 'probationSeconds'> {
   if (!hasCrashed(task, definition)) return {};
   const ranSeconds = Math.ceil((ranFor(task, task.appliedAt) ?? 0) / 1000);
-  return { probationSeconds: Math.min(Math.max(2 * ranSeconds, definition.update.monitorSeconds), STAYED_UP_SECONDS) };
+  // A quick failure on a broken node does not hide that an earlier task of the row has crashed late.
+  const earlier = task.probationSeconds === STAYED_UP_SECONDS ? 0 : (task.probationSeconds ?? 0);
+  const seconds = Math.max(2 * ranSeconds, earlier, definition.update.monitorSeconds);
+  return { probationSeconds: Math.min(seconds, STAYED_UP_SECONDS) };
 }
 
 /** One early end of a task that did run can happen on any node. A task that cannot start counts double. */

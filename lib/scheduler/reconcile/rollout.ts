@@ -5,7 +5,7 @@ import { beginRollout, endPauses, failSlot, type Progress, requeue } from '../st
 import type { Rollout } from '../state/record.ts';
 import { keyOfNode, range } from '../state/slot-keys.ts';
 import { policyOf } from './budget.ts';
-import { goodRelease } from './good-release.ts';
+import { promoteRelease } from './good-release.ts';
 import { replicasOf, resizeSlots, slotsFor } from './replicas.ts';
 
 type Nodes = Iterable<{ readonly nodeId: string }>;
@@ -31,7 +31,7 @@ export function adoptDefinition(progress: Progress, definition: Definition, node
   else if (seen.replicas === replicas) requeue(progress, progress.blocked.keys());
   // The room that is held for a global service may be free for others now.
   if (seen?.global) progress.untold = true;
-  if (template !== rollout.template) progress.stable = goodRelease(progress, definition) ?? progress.stable;
+  if (template !== rollout.template) promoteRelease(progress, definition);
   // Changes may be seen together. A template that has come back, as after a removal or a pause, gets another try.
   const isAnother = template !== rollout.template || (seen !== undefined && seen.run !== run);
   if (isAnother || (isJob(mode) && rollout.state !== 'complete')) {
@@ -74,12 +74,12 @@ export function undecidedSlots({ failing, moved, failed }: Progress): number[] {
 }
 
 /** Ends the rollout if no slot is left to move or to judge. */
-export function finishRollout(progress: Progress): void {
+export function finishRollout(progress: Progress, now: number): void {
   const { rollout, moves, todo, unsettled, waiting, blocked } = progress;
   if (todo.size + unsettled.size + waiting.size > 0) return;
   if ([...moves.values()].some(({ ended }) => !ended)) return;
   if ([...blocked.values()].some(({ moving }) => moving)) return;
   endPauses(progress, Number.POSITIVE_INFINITY);
   if (!isUnderWay(rollout) || undecidedSlots(progress).length > 0) return;
-  progress.rollout = { ...rollout, state: rollout.state === 'updating' ? 'complete' : 'rolled-back' };
+  progress.rollout = { ...rollout, state: rollout.state === 'updating' ? 'complete' : 'rolled-back', completeAt: now };
 }

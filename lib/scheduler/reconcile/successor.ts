@@ -124,12 +124,17 @@ function requestOf(round: Round, slot: Slot, succession: Succession): Request {
 }
 
 /** The groups of nodes to take last, the worst first. */
-function avoidedBy(round: Round, slot: Slot, { elsewhere, failures }: Succession): ReadonlySet<NodeId>[] {
+function avoidedBy(
+  round: Round,
+  slot: Slot,
+  { elsewhere, failures, failedOn = [] }: Succession,
+): ReadonlySet<NodeId>[] {
   const { neighbours, rejecting } = round;
   const last = slot.tasks.slice(-1).map(({ nodeId }) => nodeId);
-  const failedOn = new Set(last.filter((nodeId) => elsewhere || (failures > 0 && wasSuspect(round, nodeId))));
+  const leaves = elsewhere || (failures > 0 && last.some((nodeId) => wasSuspect(round, nodeId)));
+  const own = (leaves ? [last, failedOn.map(({ nodeId }) => nodeId)] : []).map((nodes) => new Set(nodes));
   const suspects = avoidedNodes(round);
-  const broken = failures < PATIENCE ? [suspects, failedOn] : [failedOn, suspects];
+  const broken = failures < PATIENCE ? [suspects, ...own] : [...own, suspects];
   return [neighbours.unheard, ...broken, new Set(rejecting)];
 }
 

@@ -29,7 +29,8 @@ const rolloutSchema = z.object({
   state: z.enum(['updating', 'complete', 'paused', 'rolling-back', 'rolled-back']),
   /** True once a task of `target` was seen healthy. */
   proven: z.optional(z.boolean()),
-  /** True once a task of `target` has stayed up for so long that later crashes say nothing about the release. */
+  /** When it was complete, and true once a task of it has stayed up so long that later crashes say nothing about it. */
+  completeAt: z.optional(z.number()),
   lasted: z.optional(z.boolean()),
   /** The failure that has paused it or turned it back. */
   cause: z.optional(z.string()),
@@ -108,6 +109,8 @@ export const recordSchema = z.object({
   rollout: z.optional(rolloutSchema),
   /** The last good release before the present one. */
   stable: z.optional(z.string()),
+  /** What takes its place if it crashes after all. Undefined once it has stayed up. */
+  fallback: z.optional(z.string()),
   needs: z._default(z.array(needSchema), []),
   blockedSince: z.optional(z.number()),
   /** True from a change of the room that it needs until the pool's evaluation is queued. */

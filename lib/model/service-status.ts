@@ -10,6 +10,8 @@ export interface ServiceStatus {
   /** The version of the definition, and the hash of its template. */
   readonly version: number;
   readonly template: string;
+  /** The build of the release that its slots run or move to. Undefined until an agent has reported one. */
+  readonly digest?: string;
   readonly condition: ServiceCondition;
   /** The condition in a sentence, with its cause. */
   readonly summary: string;

@@ -32,7 +32,7 @@ export function statusCommand(cli: Cli): Command {
 }
 
 function slotsText(status: ServiceStatus): string {
-  const { serviceId, summary, slots } = status;
+  const { serviceId, summary, digest, slots } = status;
   const rows = slots.map(({ slot, task, reason = '' }) => [
     slot,
     task?.nodeId ?? '-',
@@ -42,7 +42,8 @@ function slotsText(status: ServiceStatus): string {
     reason,
   ]);
   const slotTable = table(['slot', 'node', 'state', 'since', 'template', 'reason'], rows, 'no slots');
-  return [`${serviceId}: ${summary}`, slotTable, ...logsAdvice(status)].join('\n\n');
+  const heading = `${serviceId}: ${summary}${digest === undefined ? '' : `\nimage digest: ${digest}`}`;
+  return [heading, slotTable, ...logsAdvice(status)].join('\n\n');
 }
 
 export function endpointsCommand(cli: Cli): Command {

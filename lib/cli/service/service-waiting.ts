@@ -56,15 +56,20 @@ export function logsAdvice({ serviceId, condition }: ServiceStatus): string[] {
 /** Reasons that are shown for one service in a list of services. */
 const REASONS = 5;
 
+/** `sha256:` and twelve digits, as Docker shortens an id. */
+const SHOWN_DIGEST = 19;
+
 export function statusesText(statuses: readonly ServiceStatus[]): string {
+  const hasDigests = statuses.some(({ digest }) => digest !== undefined);
   const overview = table(
-    ['service', 'mode', 'condition', 'running', 'up to date'],
-    statuses.map(({ serviceId, mode, condition, desired, running, updated }) => [
+    ['service', 'mode', 'condition', 'running', 'up to date', ...(hasDigests ? ['digest'] : [])],
+    statuses.map(({ serviceId, mode, condition, desired, running, updated, digest = '-' }) => [
       serviceId,
       mode,
       condition,
       `${running}/${desired}`,
       updated,
+      ...(hasDigests ? [digest.slice(0, SHOWN_DIGEST)] : []),
     ]),
     'the scheduler has no service in this pool; define some with: berth apply',
   );

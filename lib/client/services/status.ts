@@ -8,7 +8,7 @@ import { scheduledPayload, type Template } from '../../model/template.ts';
 import { runtimeStatusOf } from '../../scheduler/placement/constraints.ts';
 import { statusOf } from '../../scheduler/status.ts';
 import { oneLine } from '../../schema.ts';
-import { readDefinition, reading, ServiceNotFoundError } from '../stored/definitions.ts';
+import { readDefinition, reading, releaseOf, ServiceNotFoundError } from '../stored/definitions.ts';
 import { pause } from '../stored/retrying.ts';
 import { unheardNodes } from '../stored/unheard.ts';
 import { systemTime } from '../system-time.ts';
@@ -36,7 +36,12 @@ async function look(
   if (!lacksTemplate) sound.add(template);
   const { tasks, damaged: unread = [] } = await worker.tasksByService(ref.pool, ref.serviceId);
   const damaged = new Map(unread.map(({ slotKey, taskId }) => [slotKey.slice(ref.pool.length + 1), taskId]));
-  const unheard = await unheardNodes(connection, pool);
+  // After a rollout has turned back, the tasks run another release than that of the definition.
+  const target = record?.rollout?.template === template ? record.rollout.target : template;
+  const [unheard, { digest }] = await Promise.all([
+    unheardNodes(connection, pool),
+    releaseOf(connection, ref.pool, target),
+  ]);
   const status = statusOf({
     definition,
     record,
@@ -47,7 +52,7 @@ async function look(
     unheard,
     now: systemTime(connection),
   });
-  return { definition, status };
+  return { definition, status: digest === undefined ? status : { ...status, digest } };
 }
 
 export async function serviceStatus(client: Scheduled, ref: ServiceRef): Promise<ServiceStatus> {

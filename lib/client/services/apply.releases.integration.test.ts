@@ -2,6 +2,7 @@ import { PutCommand } from '@aws-sdk/lib-dynamodb';
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
 import { type BerthBed, startBerthBed } from '../../../test/beds/berth.ts';
 import { reporterOver } from '../../../test/beds/reporter.ts';
+import { berthCommand } from '../../../test/support/command.ts';
 import { newPool, ref, taskReport } from '../../../test/task-reporter/pool.ts';
 import type { PoolName } from '../../ids.ts';
 import { definitionSchema } from '../../model/definition.ts';
@@ -49,10 +50,10 @@ async function newBed() {
     pulled: async (template: string, imageDigest: unknown, node = 'n1') =>
       p.send(node, [{ ...taskReport(await placeTask(template), 'running'), imageDigest }]),
     digest: async (template: string) => (await bed.berth.release(pool, template)).digest,
-    async recorded(state: 'complete' | 'paused', stable: string) {
+    async recorded(state: 'complete' | 'paused' | 'rolled-back', stable: string) {
       const { template, run } = await defined();
       const seen = { version: 1, policy: '', replicas: 1, global: false, run };
-      const rollout = { template, target: template, state };
+      const rollout = { template, target: state === 'rolled-back' ? stable : template, state };
       const record = recordSchema.parse({ version: version + 1, seen, rollout, stable });
       await reading(bed.connection, (items) => items.writeRecord(service, record, version++, undefined));
     },
@@ -114,6 +115,20 @@ it('resolves the tag again by force, and a rollback restores the earlier build',
   await bed.berth.rollbackService(p.pool, 'api');
   expect(await p.digest((await p.defined()).template)).toBe(digestOf(1));
   expect(await p.applied(api('latest'))).toMatchObject({ action: 'unchanged' });
+});
+
+it('shows the digest of the release that runs, also after a rollout has turned back', async () => {
+  const p = await newBed();
+  const shown = async (...words: string[]) =>
+    (await berthCommand(bed.env, ['service', 'status', '--pool', p.pool, ...words])).out;
+  const first = await p.applied(api('1'));
+  expect(await shown()).not.toContain('digest');
+  await p.pulled(first.template, digestOf(1));
+  await p.pulled((await p.applied(api('2'))).template, digestOf(2));
+  expect(await shown('api')).toContain(`image digest: ${digestOf(2)}\n`);
+  await p.recorded('rolled-back', first.template);
+  expect(await bed.berth.serviceStatus(p.pool, 'api')).toMatchObject({ digest: digestOf(1) });
+  expect(await shown()).toMatch(/ sha256:1{12}\n/);
 });
 
 it('resolves an earlier tag again, unless its tasks still run', async () => {

@@ -72,13 +72,16 @@ describe('the availability budget', () => {
     expect(bed.status('web').condition).toBe('blocked');
   });
 
-  it('lets a slot come to rest that is on probation, must move, and has nowhere to go', async () => {
-    const bed = await withWeb({}, { nodes: 1 });
-    bed.define('web', { image: 'v2' });
-    bed.report((await bed.run(100)).live('web')[0], 'failed');
-    (await bed.run(10)).changeNode('n1', { drain: true });
-    expect((await bed.run(1)).status('web').condition).toBe('blocked');
-  });
+  it.each([1, 2, 3])(
+    'lets %i slots come to rest that are on probation, must move, and find no node',
+    async (replicas) => {
+      const bed = await withWeb({ replicas }, { nodes: 1 });
+      bed.define('web', { image: 'v2' });
+      for (const task of (await bed.run(100)).live('web')) bed.report(task, 'failed');
+      (await bed.run(10)).changeNode('n1', { drain: true });
+      expect((await bed.run(1)).status('web').condition).toBe('blocked');
+    },
+  );
 
   it('is not held by a slot that never found room', async () => {
     const bed = await withWeb({ replicas: 3, cpu: 10 });

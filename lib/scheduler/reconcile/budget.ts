@@ -15,9 +15,10 @@ export function policyOf(definition: Definition, { template, target }: Rollout):
   return target === template ? definition.update : definition.rollback;
 }
 
-/** The slots that were moved, and are unhealthy now. One that runs and waits for its next move does not hold that up. */
-export function casualtiesOf({ moved, moves, down, unknown, failing, waiting }: Progress): number[] {
-  const unhealthy = new Set([...down, ...unknown, ...[...failing].filter((slot) => !waiting.has(slot))]);
+/** The slots that were moved, and are unhealthy now. One that runs and asks for its next move does not hold that up. */
+export function casualtiesOf({ moved, moves, down, unknown, failing, waiting, blocked }: Progress): number[] {
+  const asks = (slot: number): boolean => waiting.has(slot) || blocked.has(slot);
+  const unhealthy = new Set([...down, ...unknown, ...[...failing].filter((slot) => !asks(slot))]);
   return [...unhealthy].filter((slot) => moved.has(slot) && !moves.has(slot));
 }
 
@@ -30,14 +31,12 @@ export interface Budget {
   readonly isSpent: boolean;
 }
 
-/** With `asking`, the budget for that slot: its own probation does not count against it. */
-export function budgetOf(definition: Definition, progress: Progress, asking?: number): Budget {
+export function budgetOf(definition: Definition, progress: Progress): Budget {
   const { moves, rollout, size = 0 } = progress;
   const { parallelism, failureAction, maxFailureRatio } = policyOf(definition, rollout);
   const forDown = Math.min(parallelism || MOST_MOVES, MOST_MOVES) - moves.size;
   if (parallelism === 0 || failureAction === 'continue') return { forDown, forServing: forDown, isSpent: false };
-  const casualties = casualtiesOf(progress).filter((slot) => slot !== asking || progress.unknown.has(slot));
-  const untolerated = Math.max(0, casualties.length - Math.floor(maxFailureRatio * size));
+  const untolerated = Math.max(0, casualtiesOf(progress).length - Math.floor(maxFailureRatio * size));
   const left = parallelism - untolerated;
   return { forDown, forServing: Math.min(forDown, left - moves.size), isSpent: left <= 0 };
 }

@@ -43,9 +43,10 @@ export function decide(
     const step = { lookAt, ...decideSlot(round, slot, situation) };
     steps.set(slot.key, step);
     finishLook(progress, slot.key, step);
+    if (step.lack) block(progress, slot.key, step.lack);
     noteHome(round, slot, situation, step);
   }
-  enterLacks(progress, before, steps);
+  doubtLacks(progress, before, steps);
   return { progress, steps };
 }
 
@@ -88,14 +89,14 @@ function noteHome(round: Round, slot: Slot, situation: SlotSituation, { placemen
   progress.homes = [...others, ...own].sort((a, b) => a.slot - b.slot);
 }
 
-function enterLacks(progress: Progress, before: Progress, steps: ReadonlyMap<number, Step>): void {
+function doubtLacks(progress: Progress, before: Progress, steps: ReadonlyMap<number, Step>): void {
   const isActive = [...steps.values()].some(hasOrders);
   for (const [key, { lack }] of steps) {
     if (!lack) continue;
     // The plans of this round may free room, or fail to take it. And the pool's evaluation cannot judge the room that a
     // slot's own task would leave, so such a slot is looked at once more after it is stored as blocked.
     const isKnown = before.blocked.has(key);
-    if (isActive || (lack.moving && !isKnown)) requeue(progress, [key]);
-    if (!isActive || isKnown) block(progress, key, lack);
+    if (isActive && !isKnown) finishLook(progress, key, { again: true });
+    else if (isActive || (lack.moving && !isKnown)) requeue(progress, [key]);
   }
 }

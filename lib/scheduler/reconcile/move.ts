@@ -16,7 +16,7 @@ export type Aim = Pick<Move, 'kind' | 'template'>;
 /** Begins a move if it is the slot's turn. One that has just given up another move keeps the turn of that one. */
 export function beginMove(round: Round, slot: Slot, aim: Aim, hasDropped: boolean): Step {
   const { definition, progress, nodes, now } = round;
-  const budget = budgetOf(definition, progress, slot.key);
+  const budget = budgetOf(definition, progress);
   if (!hasTurn(slot.key, budget, progress) && !(hasDropped && !budget.isSpent)) return { waits: true };
   const present = slot.tasks.find((task) => isWanted(task) && mayRun(task, nodes));
   const startFirst = policyOf(definition, progress.rollout).order === 'start-first' && present?.state === 'running';

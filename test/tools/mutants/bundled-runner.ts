@@ -12,21 +12,31 @@ import type { CollectedTest } from './collector.ts';
 
 /** What the instrumented code shares with its runner. */
 interface Instrumentation {
-  activeMutant?: string | undefined;
+  readonly activeMutant: string | undefined;
   currentTestId?: string | undefined;
   mutantCoverage?: unknown;
-  hitCount?: number | undefined;
-  hitLimit?: number | undefined;
 }
 
 interface MutantRun {
   readonly activeMutant: { readonly id: string };
   readonly sandboxFileName: string;
   readonly testFilter?: readonly string[];
-  readonly hitLimit?: number;
 }
 
-const shared: Instrumentation = {};
+/** A test that needs this many microseconds of CPU with a mutant would not end. None needs a fifth of it without. */
+const MOST_CPU = 4_000_000;
+
+let active: string | undefined;
+let testBegan = process.cpuUsage();
+let asked = 0;
+const shared: Instrumentation = {
+  /** Instrumented code asks all the time, so this can end a loop that no timer could interrupt. */
+  get activeMutant() {
+    const isDue = active !== undefined && ++asked % 1024 === 0;
+    if (isDue && process.cpuUsage(testBegan).user > MOST_CPU) throw new Error('the test does not end');
+    return active;
+  },
+};
 Object.assign(globalThis, { __stryker__: shared });
 
 /** Stryker runs this in its sandbox, where every file is instrumented. Only `mutated` stays so, if it is given. */
@@ -63,6 +73,7 @@ async function loadTests(mutated?: string): Promise<CollectedTest[]> {
 }
 
 async function failureOf({ run }: CollectedTest): Promise<string | undefined> {
+  testBegan = process.cpuUsage();
   try {
     await run();
     return undefined;
@@ -93,15 +104,13 @@ class BundledRunner {
     return { status: 'complete', tests, mutantCoverage: shared.mutantCoverage };
   }
 
-  async mutantRun({ activeMutant, sandboxFileName: file, testFilter, hitLimit }: MutantRun): Promise<object> {
-    shared.activeMutant = undefined;
-    shared.hitCount = undefined;
+  async mutantRun({ activeMutant, sandboxFileName: file, testFilter }: MutantRun): Promise<object> {
+    active = undefined;
     const all = this.#tests.get(file) ?? (await loadTests(file));
     this.#tests.set(file, all);
     const costOf = ({ name }: CollectedTest): number => this.#costs.get(name) ?? 0;
     const tests = all.filter(({ name }) => testFilter?.includes(name) ?? true).sort((a, b) => costOf(a) - costOf(b));
-    // Stryker allows a hundred times the hits of all tests together. An endless loop shows much sooner.
-    Object.assign(shared, { activeMutant: activeMutant.id, hitCount: 0, hitLimit: (hitLimit ?? 1e9) / 10 + 10_000 });
+    active = activeMutant.id;
     for (const [at, test] of tests.entries()) {
       const began = performance.now();
       const failureMessage = await failureOf(test);

@@ -7,7 +7,7 @@ import { mismatchOf } from './placement/constraints.ts';
 import { isGlobal } from './placement/demand.ts';
 import { nodesAt } from './placement/room.ts';
 import type { SchedulerNode } from './ports.ts';
-import { budgetOf, casualtiesOf } from './reconcile/budget.ts';
+import { budgetOf } from './reconcile/budget.ts';
 import { replicasOf, slotsFor } from './reconcile/replicas.ts';
 import { isUnderWay, undecidedSlots } from './reconcile/rollout.ts';
 import { isOpenToGlobal } from './reconcile/situation.ts';
@@ -174,7 +174,7 @@ function conditionOf(
   return [rows.length > 0 || isJob(definition.mode) ? 'complete' : 'running'];
 }
 
-/** The condition of a service whose moves wait for a slot that was moved earlier, and is not healthy. */
+/** The condition of a service whose moves wait for a slot that is not healthy. */
 function holdUpOf(
   definition: Definition,
   progress: Progress,
@@ -182,8 +182,9 @@ function holdUpOf(
 ): [ServiceCondition, Cause] | undefined {
   const { moves, waiting, rollout } = progress;
   if ([...moves.values()].some(({ ended }) => !ended)) return undefined;
-  const isHeld = waiting.size > 0 && budgetOf(definition, progress).isSpent;
-  const culprits = new Set(isHeld ? casualtiesOf(progress) : isUnderWay(rollout) ? undecidedSlots(progress) : []);
+  const { spentOn } = budgetOf(definition, progress);
+  const isHeld = waiting.size > 0 && spentOn.length > 0;
+  const culprits = new Set(isHeld ? spentOn : isUnderWay(rollout) ? undecidedSlots(progress) : []);
   const row = rows.find(({ key = 0 }) => culprits.has(key));
   if (!row) return undefined;
   const { kind, slot, reason = 'It was restarted, and has not stayed up for long enough yet.' } = row;

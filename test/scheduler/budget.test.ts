@@ -120,6 +120,45 @@ describe('the availability budget', () => {
   });
 });
 
+describe('the last replica that serves', () => {
+  it.each<[string, ServiceSetup['update'], number]>([
+    ['by default', {}, 1],
+    ['unless all may move at once', { parallelism: 2 }, 0],
+    ['unless failures are tolerated', { maxFailureRatio: 0.5 }, 0],
+  ])('is not drained while another one is restarted, %s', async (_name, update, left) => {
+    const bed = await withWeb({ replicas: 2, update, restart: { delaySeconds: 60 } });
+    bed.agent = (task, usual) => (usual === 'running' && task.slot === 2 ? undefined : usual);
+    bed.report(bed.live('web#1')[0], 'failed');
+    bed.changeNode(bed.where('web#2')[0] ?? '', { drain: true });
+    expect((await bed.run(59)).running('web')).toHaveLength(left);
+    expect(bed.status('web').summary.includes('until web#1 is healthy')).toBe(left === 1);
+    expect((await bed.run(1)).history('web#2')).toHaveLength(2);
+  });
+
+  it.each([1, 3])('is kept if a bad release comes with more replicas than %i', async (replicas) => {
+    const bed = await withWeb({ replicas });
+    bed.define('web', { image: 'bad', replicas: replicas + 2 });
+    expect((await bed.run(60)).status('web')).toMatchObject({
+      condition: 'paused',
+      running: Math.max(1, replicas - 1),
+    });
+  });
+
+  it.each([
+    ['has never run', 1, 1, 'paused'],
+    ['has run', 2, 1, 'updating'],
+    ['has other slots to try', 1, 2, 'updating'],
+  ])('is kept by a scale-down unless the release %s', async (_name, stuck, replicas, condition) => {
+    const bed = await withWeb({ replicas: 4 });
+    bed.agent = (task, usual) => (usual === 'running' && (task.slot ?? 0) >= stuck ? undefined : usual);
+    bed.define('web', { image: 'v2' });
+    await bed.run(60);
+    bed.define('web', { replicas });
+    const { condition: shown, running } = (await bed.run()).status('web');
+    expect([shown === 'paused', running]).toEqual([condition === 'paused', 1]);
+  });
+});
+
 describe('a release that crashes after its monitor', () => {
   it.each([
     ['pause', 8, ['rollout-started', 'rollout-paused']],
@@ -160,10 +199,8 @@ describe('a release that crashes after its monitor', () => {
 
   it('is not blamed for a slot that it has not moved', async () => {
     const bed = await withWeb({ replicas: 3, update: { delaySeconds: 100 } });
-    crashAfter(bed, 1, (task) => task.slot === 4);
+    crashAfter(bed, 1, (task) => task.slot === 3);
     bed.define('web', { image: 'v2' });
-    await bed.run(1);
-    bed.define('web', { replicas: 4 });
     expect(kinds(await tick(bed, 30))).toEqual(['rollout-started']);
   });
 

@@ -54,6 +54,16 @@ describe('a slot follows its data', () => {
     }
   });
 
+  it.each([
+    ['shutdown', 'web#1'],
+    ['failed', 'web#2'],
+  ] as const)('through a scale-down, unless it is broken (%s)', async (state, kept) => {
+    const bed = await withWeb({ mounts: VOLUME, replicas: 2 });
+    bed.report(bed.live('web#1')[0], state);
+    (await bed.run()).define('web', { replicas: 1 });
+    expect((await bed.run()).status('web').slots).toMatchObject([{ slot: kept }]);
+  });
+
   it('and waits for a lost node, until the copy is given up', async () => {
     const bed = await withData();
     bed.changeNode('n2', { status: 'down' });

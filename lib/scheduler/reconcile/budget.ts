@@ -16,7 +16,7 @@ export function policyOf(definition: Definition, { template, target }: Rollout):
 }
 
 /** The slots that were moved, and are unhealthy now. One that runs and asks for its next move does not hold that up. */
-export function casualtiesOf({ moved, moves, down, unknown, failing, waiting, blocked }: Progress): number[] {
+function casualtiesOf({ moved, moves, down, unknown, failing, waiting, blocked }: Progress): number[] {
   const asks = (slot: number): boolean => waiting.has(slot) || blocked.has(slot);
   const unhealthy = new Set([...down, ...unknown, ...[...failing].filter((slot) => !asks(slot))]);
   return [...unhealthy].filter((slot) => moved.has(slot) && !moves.has(slot));
@@ -27,18 +27,27 @@ export interface Budget {
   readonly forDown: number;
   /** Those of them that may stop a task that runs. */
   readonly forServing: number;
-  /** True if casualties alone use up the budget, so that waiting for the moves under way is not enough. */
-  readonly isSpent: boolean;
+  /** The unhealthy slots that use up the budget, if waiting for the moves under way is not enough. */
+  readonly spentOn: readonly number[];
 }
 
 export function budgetOf(definition: Definition, progress: Progress): Budget {
   const { moves, rollout, size = 0 } = progress;
-  const { parallelism, failureAction, maxFailureRatio } = policyOf(definition, rollout);
+  const policy = policyOf(definition, rollout);
+  const { parallelism, failureAction, maxFailureRatio } = policy;
   const forDown = Math.min(parallelism || MOST_MOVES, MOST_MOVES) - moves.size;
-  if (parallelism === 0 || failureAction === 'continue') return { forDown, forServing: forDown, isSpent: false };
-  const untolerated = Math.max(0, casualtiesOf(progress).length - Math.floor(maxFailureRatio * size));
-  const left = parallelism - untolerated;
-  return { forDown, forServing: Math.min(forDown, left - moves.size), isSpent: left <= 0 };
+  if (parallelism === 0 || failureAction === 'continue') return { forDown, forServing: forDown, spentOn: [] };
+  const casualties = casualtiesOf(progress);
+  const left = parallelism - Math.max(0, casualties.length - Math.floor(maxFailureRatio * size));
+  const spentOn = left <= 0 ? casualties : awaitedByLastReplica(progress, policy);
+  return { forDown, forServing: spentOn.length > 0 ? 0 : Math.min(forDown, left - moves.size), spentOn };
+}
+
+/** The last replica that serves is not stopped while others are expected back, whatever has taken them away. */
+function awaitedByLastReplica({ down, unknown, blocked, size = 0 }: Progress, policy: RolloutPolicy): number[] {
+  const away = [...down, ...unknown];
+  const isAsked = policy.order === 'start-first' || policy.parallelism >= size || policy.maxFailureRatio > 0;
+  return isAsked || size - away.length > 1 ? [] : away.filter((slot) => !blocked.has(slot));
 }
 
 /** True if a move of the slot may begin now. Broken slots go before healthy ones. */

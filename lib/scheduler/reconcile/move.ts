@@ -17,7 +17,7 @@ export type Aim = Pick<Move, 'kind' | 'template'>;
 export function beginMove(round: Round, slot: Slot, aim: Aim, hasDropped: boolean): Step {
   const { definition, progress, nodes, now } = round;
   const budget = budgetOf(definition, progress);
-  if (!hasTurn(slot.key, budget, progress) && !(hasDropped && !budget.isSpent)) return { waits: true };
+  if (!hasTurn(slot.key, budget, progress) && !(hasDropped && budget.spentOn.length === 0)) return { waits: true };
   const present = slot.tasks.find((task) => isWanted(task) && mayRun(task, nodes));
   const startFirst = policyOf(definition, progress.rollout).order === 'start-first' && present?.state === 'running';
   const how = aim.kind === 'relocation' && present ? rowOf(present, now) : FRESH;
@@ -63,7 +63,7 @@ function chooseTask(round: Round, slot: Slot, wanted: readonly SlotTask[], move:
   if (retry) return retry;
   const verdict = judge(round, move, newest);
   // The move is ended by the next look, which knows what was stopped. Without budget it is given up, and waits again.
-  const mayStopOld = mayRun(newest, nodes) && !budgetOf(definition, progress).isSpent;
+  const mayStopOld = mayRun(newest, nodes) && budgetOf(definition, progress).spentOn.length === 0;
   if (verdict.is === 'passed') return keepOnly(mayStopOld ? newest : old);
   enterVerdict(round, slot, move, verdict);
   return mayRun(newest, nodes) && verdict.is === 'open' ? {} : keepOnly(old);

@@ -18,12 +18,16 @@ export function isSurplus(slot: number, definition: Definition, { vacated }: Pro
   return vacated.has(slot) || slot > replicasOf(definition) + vacated.size;
 }
 
+/** A slot with data of its own is not given up for a passing trouble, such as a reboot. */
+function troubleOf(slot: number, { down, failing, unknown, blocked, pins }: Progress): number {
+  if (pins) return Number(down.has(slot) && (failing.has(slot) || blocked.has(slot)));
+  return down.has(slot) ? 3 : failing.has(slot) ? 2 : Number(unknown.has(slot));
+}
+
 /** A scale-up takes the lowest free numbers. A scale-down gives up the broken slots first, and then the highest. */
 export function resizeSlots(progress: Progress, from: number, to: number): void {
-  const { down, failing, unknown } = progress;
   const before = new Set(slotsFor(from, progress));
-  const trouble = (slot: number): number => (down.has(slot) ? 3 : failing.has(slot) ? 2 : Number(unknown.has(slot)));
-  const best = [...before].sort((a, b) => trouble(a) - trouble(b));
+  const best = [...before].sort((a, b) => troubleOf(a, progress) - troubleOf(b, progress));
   const free = range(1, to).filter((slot) => !before.has(slot));
   const after = new Set([...best, ...free].slice(0, to));
   const highest = Math.max(0, ...after);

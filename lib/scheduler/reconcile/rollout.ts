@@ -6,7 +6,7 @@ import type { Rollout } from '../state/record.ts';
 import { keyOfNode, range } from '../state/slot-keys.ts';
 import { policyOf } from './budget.ts';
 import { promoteRelease } from './good-release.ts';
-import { replicasOf, resizeSlots, slotsFor } from './replicas.ts';
+import { isSurplus, replicasOf, resizeSlots, slotsFor } from './replicas.ts';
 
 type Nodes = Iterable<{ readonly nodeId: string }>;
 
@@ -36,9 +36,19 @@ export function adoptDefinition(progress: Progress, definition: Definition, node
   const isAnother = template !== rollout.template || (seen !== undefined && seen.run !== run);
   if (isAnother || (isJob(mode) && rollout.state !== 'complete')) {
     beginRollout(progress, { template, target: template, state: isJob(mode) ? 'complete' : 'updating' });
-  }
+  } else if (replicas === 1 && seen?.replicas !== 1) spareLastReplica(progress, definition);
   if (seen?.run !== run || !isJob(mode)) progress.done.clear();
   progress.seen = { version, policy, replicas, global: isGlobal(mode), run };
+}
+
+/** A scale-down that gives up the only try of a release must not hand the last good replica over to it. */
+function spareLastReplica(progress: Progress, definition: Definition): void {
+  const { rollout, moved, down } = progress;
+  if (rollout.state !== 'updating' || rollout.proven) return;
+  const slot = [...moved].find((one) => down.has(one) && isSurplus(one, definition, progress));
+  if (slot === undefined) return;
+  const cause = `the new task of ${definition.serviceId}#${slot} was given up before any had run`;
+  countFailure(progress, definition, { slot, cause }, []);
 }
 
 /** Counts a slot whose new task has failed, and takes the failure action if that is one too many. */

@@ -1,7 +1,7 @@
 import { isJob } from '../../model/definition.ts';
 import { brokenConstraint } from '../placement/constraints.ts';
 import { isPinning } from '../placement/demand.ts';
-import { leaveRollout, openMoveOf } from '../state/progress.ts';
+import { enterTrial, leaveRollout, openMoveOf } from '../state/progress.ts';
 import { budgetOf, hasTurn } from './budget.ts';
 import { type Aim, beginMove, followMove } from './move.ts';
 import { FRESH, restartAfter } from './restart.ts';
@@ -131,5 +131,9 @@ function keepTask(round: Round, slot: Slot, task: SlotTask): Step {
 function restartSlot(round: Round, slot: Slot, template: string): Step {
   const last = lastOf(slot);
   const how = last?.template === template ? restartAfter(last, round.definition, round.now) : FRESH;
-  return typeof how === 'string' ? {} : placeSuccessor(round, slot, { ...how, template });
+  const step = typeof how === 'string' ? {} : placeSuccessor(round, slot, { ...how, template });
+  const { state, target } = round.progress.rollout;
+  const isTrial = state === 'updating' && template === target && last?.template !== target;
+  if (isTrial && step.placement) enterTrial(round.progress, slot.key);
+  return step;
 }

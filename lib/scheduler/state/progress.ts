@@ -121,6 +121,11 @@ export function enterMove({ moves, moved }: Progress, move: Move): void {
   moved.add(move.slot);
 }
 
+/** A slot that is added during an update tries the new release like one that was moved to it. */
+export function enterTrial({ moved }: Progress, slot: number): void {
+  moved.add(slot);
+}
+
 /** Ends a move that has passed or failed. With `pauseUntil` it keeps its turn until then. */
 export function finishMove({ moves, blocked, waiting }: Progress, move: Move, pauseUntil?: number): void {
   if (pauseUntil === undefined) moves.delete(move.slot);

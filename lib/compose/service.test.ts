@@ -103,7 +103,10 @@ it('refuses a variable with which Linux would start no program', () => {
 
 it('leaves out a service whose profiles are not active', () => {
   const text = web('', '  wipe: { image: a, profiles: [tools] }');
-  expect(read(text)).toMatchObject({ services: [{}], warnings: [expect.stringMatching(/wipe.profiles: .*left out/)] });
+  expect(read(text)).toMatchObject({
+    services: [expect.anything()],
+    warnings: [expect.stringMatching(/wipe.profiles: .*left out/)],
+  });
   expect(read(text, {}, { COMPOSE_PROFILES: 'a,tools' }).services).toHaveLength(2);
 });
 

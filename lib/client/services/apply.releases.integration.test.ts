@@ -158,7 +158,10 @@ it('tells an explicit SIGTERM and a disabled check from silence, and replaces th
   expect(await p.defaults((await p.applied(api('1'))).template)).toEqual([true, true]);
   const own = api('1', { imageDefaults: { stopSignal: false, healthcheck: false } });
   const changed = await p.applied(own);
-  expect(changed).toMatchObject({ replacesTasks: true, fields: [{ path: 'imageDefaults.healthcheck' }, {}] });
+  expect(changed).toMatchObject({
+    replacesTasks: true,
+    fields: [{ path: 'imageDefaults.healthcheck' }, { path: 'imageDefaults.stopSignal' }],
+  });
   expect(await p.defaults(changed.template)).toEqual([false, false]);
   expect(await p.applied(own)).toMatchObject({ action: 'unchanged' });
   const named = await p.applied(api('2', { template: { image: 'api:2', stopSignal: 'SIGTERM' } }));

@@ -139,3 +139,13 @@ it('reads the escapes, spaces and names of an env file as Compose does', () => {
   });
   expect(problemsOf(web('env_file: a'), { a: String.raw`A="\0000"` })).toEqual([expect.stringContaining('U+0000')]);
 });
+
+it('accepts a stop signal by its number or its real-time name, as Docker does', () => {
+  const signals = ['37', '"15"', 'SIGRTMAX-1', 'rtmin+3'].map(
+    (text) => templateOf(web(`stop_signal: ${text}`))?.stopSignal,
+  );
+  expect(signals).toEqual(['37', '15', 'SIGRTMAX-1', 'SIGRTMIN+3']);
+  for (const text of ['0', '65', '-9', 'SIGRTMAX-15', 'SIGRTMIN-1']) {
+    expect(problemsOf(web(`stop_signal: ${text}`))).toEqual([expect.stringContaining('expected a signal')]);
+  }
+});

@@ -145,10 +145,11 @@ function environmentOf(files: Field, environment: Field, stack: Stack): Record<s
 }
 
 function signalIn(text: string): string | undefined {
-  const name = /^(?:SIG)?([A-Z][A-Z\d+]{1,9})$/.exec(text.toUpperCase())?.[1];
+  if (/^\d+$/.test(text)) return Number(text) >= 1 && Number(text) <= 64 ? `${Number(text)}` : undefined;
+  const name = /^(?:SIG)?([A-Z][A-Z\d+-]{1,9})$/.exec(text.toUpperCase())?.[1];
   // The nodes run Linux, whose further signals this machine may not know.
-  const isKnown = name && (`SIG${name}` in constants.signals || /^(PWR|POLL|STKFLT|RTM(IN|AX)(\+\d+)?)$/.test(name));
-  return isKnown ? `SIG${name}` : undefined;
+  const ofLinux = /^(CLD|PWR|POLL|STKFLT|RTM(IN|AX)(\+\d+)?|RTMAX-([1-9]|1[0-4]))$/;
+  return name && (`SIG${name}` in constants.signals || ofLinux.test(name)) ? `SIG${name}` : undefined;
 }
 
 interface Checks extends Pick<TemplateInput, 'healthcheck' | 'imageHealthcheck'> {

@@ -195,11 +195,18 @@ function rejectUnenforced(template: Template): void {
     throw new TaskRejection(`a process cannot have ${keys.join(', ')}: remove that, or use a container`);
 }
 
-function signalNumber(signal: string): number {
+export function signalNumber(signal: string): number {
   const name = signal.toUpperCase().replace(/^(SIG)?/, 'SIG') as NodeJS.Signals;
-  const number = /^\d+$/.test(signal) ? Number(signal) : constants.signals[name];
+  const number = /^\d+$/.test(signal) ? Number(signal) : (constants.signals[name] ?? realTimeSignal(name));
   if (!(number > 0 && number < 65)) throw new TaskRejection(`${signal} is no signal: use one such as SIGTERM`);
   return number;
+}
+
+/** Node has no names for the real-time signals of Linux. These are the numbers that Docker gives them. */
+function realTimeSignal(name: string): number {
+  const [, end, offset = 0] = /^SIGRT(MIN|MAX)([+-]\d+)?$/.exec(name) ?? [];
+  const number = (end === 'MIN' ? 34 : 64) + Number(offset);
+  return end && number >= 34 && process.platform === 'linux' ? number : Number.NaN;
 }
 
 /** The file that a shell would run for `program`. */

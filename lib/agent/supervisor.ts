@@ -13,7 +13,7 @@ import { type Problems, reasonOf } from './problems.ts';
 import { type End, nameOfTask, type Resolved, type Sighting, type TaskRecord, TaskRejection } from './record.ts';
 import { printableOutput } from './redact.ts';
 import { readRecords, saveRecord } from './state.ts';
-import { templateOf } from './templates.ts';
+import { sharedTemplateReads, templateOf } from './templates.ts';
 
 interface Entry {
   record: TaskRecord;
@@ -60,6 +60,7 @@ export class Supervisor {
   readonly #entries = new Map<string, Entry>();
   readonly #now: Clock;
   readonly #janitor: Janitor;
+  readonly #readTemplate: AgentOptions['berth']['template'];
   #isInformed = false;
   #isLeaving = false;
   #isClosed = false;
@@ -67,6 +68,7 @@ export class Supervisor {
   constructor(parts: SupervisorParts) {
     this.#parts = parts;
     this.#now = openClock(parts.options.stateDir);
+    this.#readTemplate = sharedTemplateReads(parts.options.berth);
     this.#janitor = new Janitor({
       stateDir: parts.options.stateDir,
       drivers: parts.drivers,
@@ -245,7 +247,7 @@ export class Supervisor {
       case 'finish':
         return this.#finish(entry, step.end);
       case 'load': {
-        const template = await templateOf(entry.record.task, options);
+        const template = await templateOf(entry.record.task, options, this.#readTemplate);
         signal.throwIfAborted();
         if (drivers[template.driver]) return this.#note(entry, { template });
         throw new TaskRejection('this agent runs no containers: install Docker, or see --runtime');

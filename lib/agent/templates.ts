@@ -4,15 +4,27 @@ import { scheduledPayload, type Template, templateSchema } from '../model/templa
 import type { AgentOptions } from './options.ts';
 import { TaskRejection } from './record.ts';
 
+type ReadTemplate = AgentOptions['berth']['template'];
+
+/** `berth.template`, with one request for all tasks that ask for a template at the same time. */
+export function sharedTemplateReads(berth: AgentOptions['berth']): ReadTemplate {
+  const underWay = new Map<string, Promise<Template | undefined>>();
+  return (pool, hash) => {
+    const reading = underWay.get(hash) ?? berth.template(pool, hash).finally(() => underWay.delete(hash));
+    underWay.set(hash, reading);
+    return reading;
+  };
+}
+
 /** What a task runs: the scheduler's template, or one that hands another worker's payload to a shell. */
-export async function templateOf(task: Task, options: AgentOptions): Promise<Template> {
+export async function templateOf(task: Task, options: AgentOptions, read: ReadTemplate): Promise<Template> {
   const scheduled = scheduledPayload(task.payload);
   if (!scheduled) {
     if (!task.payload) throw new TaskRejection('its payload cannot be started: it has none');
     const stop = options.attachPayloads ? { stopSignal: 'SIGKILL', stopGraceSeconds: 1 } : {};
     return templateSchema.parse({ driver: 'process', command: ['/bin/sh', '-c', task.payload], ...stop });
   }
-  const template = await options.berth.template(task.pool, scheduled.template);
+  const template = await read(task.pool, scheduled.template);
   if (!template) throw new TaskRejection(`its template ${scheduled.template} does not exist: apply the file again`);
   return withPlaceholders(template, task, options.labels?.['node.hostname'] ?? hostname());
 }

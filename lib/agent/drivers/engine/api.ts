@@ -26,12 +26,15 @@ export interface InspectedContainer {
   readonly Id: string;
   readonly State: { readonly Status: string; readonly ExitCode: number; readonly OOMKilled?: boolean };
   readonly Config: { readonly Labels: Labels; readonly StopSignal?: string };
+  readonly HostConfig?: { readonly PortBindings?: object | null };
   readonly NetworkSettings?: NetworkSettings | null;
 }
 
 export interface ContainerEvent {
   readonly Action: string;
-  readonly Actor: { readonly Attributes: { readonly name: string; readonly signal?: string } };
+  readonly Actor: {
+    readonly Attributes: { readonly name: string; readonly signal?: string; readonly exitCode?: string };
+  };
 }
 
 export interface ImageConfig {

@@ -40,6 +40,9 @@ interface Entry {
   /** The numbers of the signals that it was sent, and whether the agent has sent any. */
   readonly signals: Set<string>;
   isStopping?: boolean;
+  /** Undefined until it was inspected. */
+  setup?: { readonly stopSignal: string | undefined; readonly hasPorts: boolean };
+  hasRunOutOfMemory?: boolean;
 }
 
 /** One that is being removed may never have run, so its exit status means nothing. The last two are Podman's. */
@@ -143,12 +146,12 @@ export class Containers {
     this.#onChange();
   }
 
-  async #containerOf({ Id, State, Config, NetworkSettings }: InspectedContainer, entry: Entry): Promise<Container> {
+  async #containerOf(found: InspectedContainer, entry: Entry): Promise<Container> {
+    const { Id, State, Config, HostConfig, NetworkSettings } = found;
+    entry.setup = { stopSignal: Config.StopSignal, hasPorts: Object.keys(HostConfig?.PortBindings ?? {}).length > 0 };
     const container = containerOf(Id, State.Status, Config.Labels, NetworkSettings);
     if (container.is !== 'exited') return container;
-    const stopSignal = STOP_SIGNALS[Config.StopSignal ?? 'SIGTERM'];
-    const isStop = (signal: string): boolean => !stopSignal || signal === stopSignal || signal === '15';
-    const wasStopped = !entry.isStopping && [...entry.signals].some(isStop);
+    const wasStopped = wasStoppedByOthers(entry);
     // A daemon that shuts down stops its containers in the same way, but accepts no new connection by then.
     if (wasStopped) await this.#reconnectIfRestarted();
     return { ...container, exit: { status: State.ExitCode, isOutOfMemory: !!State.OOMKilled, wasStopped } };
@@ -165,7 +168,7 @@ export class Containers {
 
   async #connect(): Promise<Daemon> {
     await this.#engine.greet();
-    const filters = { type: ['container'], event: ['kill', 'die', 'destroy'], label: [this.#label] };
+    const filters = { type: ['container'], event: ['kill', 'oom', 'die', 'destroy'], label: [this.#label] };
     const waiting = new AbortController();
     const timer = setTimeout(() => waiting.abort(new Error('the daemon sends no events')), PROBE_MS).unref();
     const stream = { query: { filters }, isFresh: true, timeoutMs: Number.POSITIVE_INFINITY, signal: waiting.signal };
@@ -189,10 +192,17 @@ export class Containers {
   }
 
   #hear(event: ContainerEvent | undefined): void {
-    const { name, signal } = event?.Actor?.Attributes ?? {};
+    const { name, signal, exitCode } = event?.Actor?.Attributes ?? {};
     if (!name || (event?.Action === 'destroy' && !this.#entries.has(name))) return;
-    if (event?.Action === 'kill') return void this.#entryOf(name).signals.add(`${signal}`);
-    this.noteChange(name);
+    const entry = this.#entryOf(name);
+    if (event?.Action === 'kill') return void entry.signals.add(`${signal}`);
+    if (event?.Action === 'oom') {
+      entry.hasRunOutOfMemory = true;
+      return;
+    }
+    const exited = event?.Action === 'die' ? plainExitOf(entry, Number(exitCode)) : undefined;
+    if (exited) entry.known = exited;
+    else entry.changes++;
     this.#onChange();
   }
 
@@ -220,6 +230,22 @@ export class Containers {
     }
     if ([...this.#entries.values()].some(({ changes, known }) => changes && known?.is !== 'exited')) this.#onChange();
   }
+}
+
+function wasStoppedByOthers({ setup, signals, isStopping }: Entry): boolean {
+  const stopSignal = STOP_SIGNALS[setup?.stopSignal ?? 'SIGTERM'];
+  return !isStopping && [...signals].some((signal) => !stopSignal || signal === stopSignal || signal === '15');
+}
+
+/**
+ * The container after an exit about which its event says everything. To inspect it would wait until Docker has taken its
+ * network down. One with ports needs that wait, because they are taken until then.
+ */
+function plainExitOf(entry: Entry, status: number): Container | undefined {
+  const { known, changes, setup, hasRunOutOfMemory } = entry;
+  if (known?.is !== 'running' || changes > 0 || !setup || !Number.isInteger(status)) return undefined;
+  if (setup.hasPorts || hasRunOutOfMemory || wasStoppedByOthers(entry)) return undefined;
+  return { ...known, is: 'exited', exit: { status, isOutOfMemory: false, wasStopped: false } };
 }
 
 function containerOf(

@@ -6,7 +6,7 @@ import { AGENT } from '../options.ts';
 import { type Sighting, TaskRejection } from '../record.ts';
 import { jsonIn, taskDir } from '../state.ts';
 import { type CommandOptions, runCommand } from './command.ts';
-import { checkNetworkName, createWords, environmentFile, NODE_LABEL } from './container-words.ts';
+import { aliasesOn, checkNetworkName, createWords, environmentFile, NODE_LABEL } from './container-words.ts';
 import { type DefaultBridge, hasDaemonRestarted, hasDaemonRun, RESTARTED, storeDaemonRun } from './daemon-runs.ts';
 import { type ContainerDriver, checkTimeoutMs, type DriverParts, TIMED_OUT } from './driver.ts';
 import { containerMountsOf } from './task-files.ts';
@@ -137,12 +137,12 @@ export function commandDriver({ runtime, options, onChange }: DriverParts): Cont
       );
       // An earlier agent may have made it.
       if (failure !== undefined && !(await list(signal)).has(name)) throw new TaskRejection(failure);
-      for (const { name: network, aliases } of template.networks.slice(1)) {
+      for (const network of template.networks.slice(1)) {
         const lack = await failureOf([
           'network',
           'connect',
-          ...aliases.map((alias) => `--alias=${alias}`),
-          network,
+          ...aliasesOn(network).map((alias) => `--alias=${alias}`),
+          network.name,
           name,
         ]);
         if (lack !== undefined && !/already/.test(lack)) throw new TaskRejection(lack);

@@ -49,6 +49,15 @@ export function checkNetworkName(name: string): void {
   if (!/^\w[\w.-]*$/.test(name) || name === 'host') throw new TaskRejection(`${name} is no name of a bridge network`);
 }
 
+/** Docker's own networks have no DNS, and it refuses to start a container that has aliases on them. */
+export function hasDns({ name }: Template['networks'][number]): boolean {
+  return name !== 'bridge' && name !== 'none';
+}
+
+export function aliasesOn(network: Template['networks'][number]): readonly string[] {
+  return hasDns(network) ? network.aliases : [];
+}
+
 export function createWords(launch: Launch, place: ContainerPlace): string[] {
   const { name, template } = launch;
   const { limits, networks, entrypoint, command = [] } = template;
@@ -68,7 +77,7 @@ export function createWords(launch: Launch, place: ContainerPlace): string[] {
     }),
     mount: place.mounts.map(mountText),
     network: networks[0]?.name,
-    'network-alias': networks[0]?.aliases,
+    'network-alias': networks[0] && aliasesOn(networks[0]),
     'log-driver': logging.driver,
     'log-opt': pairs(Object.entries(logging.options)),
     'stop-signal': template.stopSignal,

@@ -76,7 +76,9 @@ describe.concurrent.each([
     await expect(get('127.0.0.3')).rejects.toThrow('refused');
     await node.place('client', shell('wget -qO- http://api', { networks: [{ name: `back${id}` }] }));
     await node.place('second', shell(SERVE, { ports }));
+    await node.place('plain', shell('true', { networks: [{ name: 'bridge', aliases: ['web'] }] }));
     await node.reaches('client', 'complete');
+    await node.reaches('plain', 'complete');
     await node.reaches('second', 'rejected', expect.stringContaining('already allocated'));
   });
 

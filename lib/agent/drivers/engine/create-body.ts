@@ -1,7 +1,7 @@
 import { type Release, usesImageHealthcheck, usesImageStopSignal } from '../../../model/release.ts';
 import type { Template } from '../../../model/template.ts';
 import type { Resolved } from '../../record.ts';
-import { labelsOf, loggingOf } from '../container-words.ts';
+import { aliasesOn, labelsOf, loggingOf } from '../container-words.ts';
 import type { Launch } from '../driver.ts';
 import type { ImageConfig } from './api.ts';
 
@@ -26,7 +26,9 @@ export function createBody(launch: Launch, parts: ContainerParts): object {
   const { template } = launch;
   const { entrypoint, networks } = template;
   const command = [...(entrypoint?.slice(1) ?? []), ...(template.command ?? [])];
-  const endpoints = networks.slice(0, 1).map(({ name, aliases }) => [name, { Aliases: parts.isInDns ? aliases : [] }]);
+  const endpoints = networks
+    .slice(0, 1)
+    .map((first) => [first.name, { Aliases: parts.isInDns ? aliasesOn(first) : [] }]);
   return {
     Image: parts.image,
     // An empty word clears the entrypoint of the image.

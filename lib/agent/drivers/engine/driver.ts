@@ -5,7 +5,7 @@ import { atMost } from '../../bell.ts';
 import { AGENT } from '../../options.ts';
 import { type Resolved, type Sighting, TaskRejection } from '../../record.ts';
 import { jsonIn } from '../../state.ts';
-import { NODE_LABEL } from '../container-words.ts';
+import { aliasesOn, hasDns, NODE_LABEL } from '../container-words.ts';
 import { hasDaemonRestarted, hasDaemonRun, RESTARTED, storeDaemonRun } from '../daemon-runs.ts';
 import type { CheckOptions, CheckResult, ContainerDriver, DriverParts, Launch } from '../driver.ts';
 import { containerMountsOf } from '../task-files.ts';
@@ -205,7 +205,7 @@ export class EngineDriver implements ContainerDriver {
 
   async #ensureNetworks({ networks }: Template): Promise<string[]> {
     const neighbours: string[] = [];
-    for (const { name } of networks) neighbours.push(...(await this.#networks.ensure(name)));
+    for (const { name } of networks.filter(hasDns)) neighbours.push(...(await this.#networks.ensure(name)));
     return neighbours;
   }
 
@@ -220,9 +220,9 @@ export class EngineDriver implements ContainerDriver {
       await this.#engine.json('DELETE', `/containers/${name}`, { query: { v: 1 } }).catch(ignoring(404));
       await this.#engine.json('POST', '/containers/create', request);
     });
-    for (const { name: network, aliases } of template.networks.slice(1)) {
-      const connection = { Container: name, EndpointConfig: { Aliases: parts.isInDns ? aliases : [] } };
-      await this.#engine.json('POST', `/networks/${network}/connect`, { body: connection, signal });
+    for (const network of template.networks.slice(1)) {
+      const connection = { Container: name, EndpointConfig: { Aliases: parts.isInDns ? aliasesOn(network) : [] } };
+      await this.#engine.json('POST', `/networks/${network.name}/connect`, { body: connection, signal });
     }
   }
 }
@@ -237,6 +237,5 @@ function reject(error: unknown): never {
 function canMountHosts({ networks }: Template, mounts: Template['mounts'], { info }: Daemon): boolean {
   // With remapped users or SELinux, a container may not read a file of the state directory.
   const isConfined = info.SecurityOptions?.some((option) => /^name=(userns|selinux)/.test(option));
-  const hasOwnDns = networks.some(({ name }) => name !== 'bridge' && name !== 'none');
-  return hasOwnDns && !isConfined && !mounts.some(({ target }) => /^\/etc(\/|\/hosts)?$/.test(target));
+  return networks.some(hasDns) && !isConfined && !mounts.some(({ target }) => /^\/etc(\/|\/hosts)?$/.test(target));
 }

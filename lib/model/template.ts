@@ -206,3 +206,14 @@ export function scheduledPayload(payload: string | undefined): ScheduledPayload 
     return undefined;
   }
 }
+
+/** The earliest time at which an agent starts a task. That of the scheduler may have a restart delay. */
+export function startDueAt({
+  createdAt,
+  payload,
+}: {
+  readonly createdAt: number;
+  readonly payload?: string | undefined;
+}): number {
+  return createdAt + (scheduledPayload(payload)?.delaySeconds ?? 0) * 1000;
+}

@@ -48,6 +48,18 @@ describe('the availability budget', () => {
     expect(bed.status('web').condition).toBe('running');
   });
 
+  it('stops no further replica for a broken node after a scale-down, until that node is tried again', async () => {
+    const bed = await withBrokenNeighbour();
+    bed.changeNode('n1', { drain: true });
+    (await bed.run(60)).define('web', { replicas: 3 });
+    expect((await bed.run(1_700)).status('web')).toMatchObject({
+      running: 3,
+      cause: expect.stringContaining('tasks that run elsewhere have lately failed there (n2)'),
+    });
+    bed.agent = (_task, usual) => usual;
+    expect((await bed.run(200)).where('web')).toEqual(['n2', 'n2', 'n2']);
+  });
+
   it('keeps a drain from adding to a paused update', async () => {
     const bed = await withWeb({ replicas: 2 });
     bed.define('web', { image: 'bad' });

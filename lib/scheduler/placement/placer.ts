@@ -17,6 +17,8 @@ export interface Request extends Leaving {
   readonly pin?: NodeId | undefined;
   /** Groups of nodes to take only if no other will do, the worst first. */
   readonly avoid?: readonly ReadonlySet<NodeId>[] | undefined;
+  /** Nodes not to take, unless they have a task of the service. */
+  readonly suspects?: ReadonlySet<NodeId> | undefined;
   /** A node to take, however the tasks are spread. */
   readonly prefer?: NodeId | undefined;
 }
@@ -24,6 +26,7 @@ export interface Request extends Leaving {
 /** Best fit looks at this many of the equally good nodes, so that services which plan at once seldom meet on one. */
 const CANDIDATES = 4;
 const EXAMPLES = 3;
+export const SUSPECT: Obstacle = { code: 'suspect', reason: 'tasks that run elsewhere have lately failed there' };
 
 /** Chooses nodes for the tasks of one service, and enters them in `nodes`. */
 export class Placer {
@@ -94,6 +97,9 @@ export class Placer {
   #obstacle(node: SchedulerNode, request: Request, leaving: readonly Task[]): Obstacle | undefined {
     const { template, pin } = request;
     const definition = this.#definition;
+    if (request.suspects?.has(node.nodeId) && markersOn(node, definition.serviceId) === 0) {
+      return obstacleOn(node, definition, template, request) ?? SUSPECT;
+    }
     // Holds take no room from a slot that has it already, or that has no other node either.
     if (pin || leaving.some(({ nodeId }) => nodeId === node.nodeId)) {
       return obstacleOn(node, definition, template, request);

@@ -21,7 +21,8 @@ export function beginMove(round: Round, slot: Slot, aim: Aim, hasDropped: boolea
   const present = slot.tasks.find((task) => isWanted(task) && mayRun(task, nodes));
   const startFirst = policyOf(definition, progress.rollout).order === 'start-first' && present?.state === 'running';
   const how = aim.kind === 'relocation' && present ? rowOf(present, now) : FRESH;
-  const step = placeSuccessor(round, slot, { ...how, template: aim.template, startFirst });
+  const isRisky = aim.kind === 'relocation' && !startFirst && present?.state === 'running';
+  const step = placeSuccessor(round, slot, { ...how, template: aim.template, startFirst, isRisky });
   if (step.lack) return step;
   const checkAt = now + definition.progressDeadlineSeconds * 1000;
   enterMove(progress, { ...aim, slot: slot.key, sequence: nextSequence(round, slot), since: now, checkAt });

@@ -6,7 +6,7 @@ import { payloadText, type Template } from '../../model/template.ts';
 import { type VolumeCopies, volumeNamesOf } from '../../model/volume-copies.ts';
 import { demandOf } from '../placement/demand.ts';
 import { claimedNodes, type Home, homesOf } from '../placement/homes.ts';
-import type { Request } from '../placement/placer.ts';
+import { type Request, SUSPECT } from '../placement/placer.ts';
 import { preemptionFor } from '../placement/preemption.ts';
 import type { Lack } from '../state/needs.ts';
 import type { Exclusion } from '../state/record.ts';
@@ -18,11 +18,14 @@ import { avoidedNodes, wasSuspect } from './suspects.ts';
 
 /** After this many failures in a row a slot follows no claim to where it has failed, and tries suspect nodes too. */
 const PATIENCE = 3;
+const RECHECK_MS = 300_000;
 
 export interface Succession extends Restart {
   readonly template: string;
   /** True to leave the present task running beside the new one. */
   readonly startFirst?: boolean;
+  /** True if a task that serves is stopped for it, which no suspect node is worth. */
+  readonly isRisky?: boolean;
 }
 
 /** The newest task that is not on its way out of the tables. It is the slot's memory. */
@@ -119,6 +122,7 @@ function requestOf(round: Round, slot: Slot, succession: Succession): Request {
     pin: slot.nodeId ?? (definition.movable ? undefined : (home ?? claimed)),
     prefer: home ?? present,
     avoid: avoidedBy(round, slot, succession),
+    suspects: succession.isRisky ? avoidedNodes(round) : undefined,
     ...(startFirst || round.stopRelease === 'terminal' ? { beside: wanted } : { releases: wanted }),
   };
 }
@@ -158,7 +162,10 @@ function withoutNode(round: Round, slot: Slot, { template, startFirst }: Success
   if (mayWaitForRoom && placer.choose({ ...request, releases, beside: startFirst ? present : [] })) {
     return { stops: startFirst ? [] : stopsOf(present) };
   }
-  return { lack: lackOf(round, slot, request.pin, { template, exclusions: placer.explain(request) }) };
+  const exclusions = placer.explain(request);
+  const lack = lackOf(round, slot, request.pin, { template, exclusions });
+  // A suspicion ends without a write, so nothing would wake the slot.
+  return exclusions.some(({ code }) => code === SUSPECT.code) ? { lack, lookAt: round.now + RECHECK_MS } : { lack };
 }
 
 function lackOf(round: Round, slot: Slot, pin: NodeId | undefined, what: Pick<Lack, 'template' | 'exclusions'>): Lack {

@@ -2,6 +2,8 @@ import { groupBy } from '../../../group-by.ts';
 import { isSchedulable } from '../../../model/account.ts';
 import { lastIneligibilityIn } from '../../../model/eligibility-events.ts';
 import { isLive, slotNameOf, type Task } from '../../../model/task.ts';
+import { startDueAt } from '../../../model/template.ts';
+import { runtimeStatusOf } from '../../../scheduler/placement/constraints.ts';
 import { poolSilence } from '../../../task-reporter/silence.ts';
 import { ageText, countedNoun, listed, shellWord } from '../../../text.ts';
 import type { EpochMs } from '../../../time.ts';
@@ -27,7 +29,7 @@ function berth(...words: string[]): string {
 /** A problem for each of a few nodes, or one for all. */
 function ofNodes(
   pool: string,
-  what: 'down' | 'disconnected' | 'silent' | 'ineligible',
+  what: 'down' | 'disconnected' | 'silent' | 'unresponsive' | 'ineligible',
   nodes: readonly SeenNode[],
   causeOf: (node: SeenNode) => string,
 ): StatusProblem[] {
@@ -114,14 +116,19 @@ export function nodeProblems(seen: HeardNodes, now: EpochMs): StatusProblem[] {
   });
   const ineligible = nodes.filter((node) => node.eligibility === 'ineligible' && !node.drain && node.status !== 'down');
   const barred = ofNodes(pool, 'ineligible', ineligible, (node) => ineligibleCause(node, now));
-  return [...problems, ...lost, ...silenceProblems(seen, now), ...barred];
+  const dead = nodes.filter(
+    (node) => node.status === 'ready' && (runtimeStatusOf(node, 'container') ?? 'ready') !== 'ready',
+  );
+  const unresponsive = ofNodes(pool, 'unresponsive', dead, () => 'its container runtime does not answer');
+  return [...problems, ...lost, ...unresponsive, ...silenceProblems(seen, now), ...barred];
 }
 
 function isOverdue(task: Task, now: EpochMs): boolean {
   if (!isLive(task) || task.state === 'running' || (task.desiredState === 'ready' && task.state === 'ready'))
     return false;
   return (
-    now - Math.max(task.appliedAt, task.desiredAt) > (task.state === 'assigned' ? START_MS.assigned : START_MS.later)
+    now - Math.max(task.appliedAt, task.desiredAt, startDueAt(task)) >
+    (task.state === 'assigned' ? START_MS.assigned : START_MS.later)
   );
 }
 

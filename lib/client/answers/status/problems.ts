@@ -26,6 +26,7 @@ const WORST_FIRST = [
   'node-down',
   'node-disconnected',
   'node-silent',
+  'node-unresponsive',
   'tasks-not-started',
   'node-ineligible',
   'node-damaged',

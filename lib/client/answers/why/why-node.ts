@@ -6,6 +6,8 @@ import type { Pool } from '../../../model/pool.ts';
 import type { CountedRejection } from '../../../model/rejection-window.ts';
 import { isLive, slotNameOf, type Task } from '../../../model/task.ts';
 import { compareStates } from '../../../model/task-states.ts';
+import { startDueAt } from '../../../model/template.ts';
+import { runtimeStatusOf } from '../../../scheduler/placement/constraints.ts';
 import { ageText, countedNoun } from '../../../text.ts';
 import type { EpochMs } from '../../../time.ts';
 import type { Connection } from '../../connection.ts';
@@ -67,8 +69,11 @@ export async function explainNode(
     explainRejections(connection, details),
   ]);
   const seen: Seen = { ...details, pool, now: systemTime(connection), heardAt, explained };
-  const open = details.schedulable ? [{ says: `Node ${node} takes new tasks.` }] : [];
-  const findings = [status, eligibility, drain, unstarted, rejecting, heartbeat].flatMap((find) => find(seen) ?? []);
+  const isHeard = !heartbeat(seen)?.trouble && !runtime(seen);
+  const open = details.schedulable && isHeard ? [{ says: `Node ${node} takes new tasks.` }] : [];
+  const findings = [status, runtime, eligibility, drain, unstarted, rejecting, heartbeat].flatMap(
+    (find) => find(seen) ?? [],
+  );
   const rejections = explained.map((one): ExplainedRejection => {
     const { at, code, planId } = one;
     return { at, code, planId, nodeId: details.account.nodeId, message: rejectionText('A task', one) };
@@ -103,6 +108,12 @@ function status({ account: { nodeId, status: value, agent }, pool: { pool }, now
   return { says, trouble: true, next: [`berth node show ${pool} ${nodeId}`] };
 }
 
+function runtime({ account: { nodeId }, profile }: Seen): Finding | undefined {
+  if ((runtimeStatusOf(profile, 'container') ?? 'ready') === 'ready') return undefined;
+  const says = `Node ${nodeId} takes no containers, because its container runtime does not answer: check Docker there.`;
+  return { says, trouble: true };
+}
+
 function eligibility({ account, events, pool: { pool }, explained, now }: Seen): Finding | undefined {
   const { nodeId, eligibleAt, drain: isDraining } = account;
   if (account.eligibility === 'eligible') return undefined;
@@ -126,12 +137,13 @@ function drain({ account: { nodeId, drain: isDraining }, tasks, pool: { pool } }
 
 /** True if the task is to run, and its agent has had the time to start it. */
 export function isUnstarted(task: Task, now: EpochMs): boolean {
-  const isDue = now - Math.max(task.createdAt, task.desiredAt) >= START_MS;
+  const isDue = now - Math.max(startDueAt(task), task.desiredAt) >= START_MS;
   return isDue && isLive(task) && task.desiredState !== 'ready' && compareStates(task.state, 'running') < 0;
 }
 
 function unstarted({ account: { nodeId }, tasks, now }: Seen): Finding | undefined {
-  const waiting = tasks.filter((task) => isUnstarted(task, Number.POSITIVE_INFINITY as EpochMs));
+  const due = tasks.filter((task) => startDueAt(task) <= Math.max(now, task.createdAt));
+  const waiting = due.filter((task) => isUnstarted(task, Number.POSITIVE_INFINITY as EpochMs));
   if (waiting.length === 0) return undefined;
   const age = ageText(now - waiting.reduce((oldest, { createdAt }) => Math.min(oldest, createdAt), now as number));
   const isUnseen = waiting.every(({ state }) => state === 'assigned');

@@ -14,6 +14,8 @@ export interface Release {
   readonly ownStopSignal?: boolean;
   /** True if the service turns off its image's health check. */
   readonly healthcheckDisabled?: boolean;
+  /** Changes when `apply` returns to a release without a digest. The agents then forget which image it has run. */
+  readonly renewal?: string;
 }
 
 /** A digest names no repository, so a report cannot make the nodes pull from another one. */

@@ -1,4 +1,4 @@
-import { PutCommand, UpdateCommand } from '@aws-sdk/lib-dynamodb';
+import { PutCommand, type PutCommandInput, UpdateCommand } from '@aws-sdk/lib-dynamodb';
 import { abortable } from '../aws/requests.ts';
 import type { PoolName } from '../ids.ts';
 import { imageDigest, type Release } from '../model/release.ts';
@@ -25,6 +25,7 @@ function releaseFromItem(item: Item = {}): Release {
     usesImageDefaults: item.usesImageDefaults === true,
     ...(item.ownStopSignal === true ? { ownStopSignal: true } : {}),
     ...(item.healthcheckDisabled === true ? { healthcheckDisabled: true } : {}),
+    ...(typeof item.renewal === 'string' ? { renewal: item.renewal } : {}),
   };
 }
 
@@ -33,15 +34,23 @@ export async function readRelease(db: Table, pool: PoolName, hash: string): Prom
   return releaseFromItem(item);
 }
 
-/** Stores a new release. Answers false if another call has stored it already, and then changes nothing. */
+/**
+ * Stores a new release, or one with a new `renewal`. Answers false, and changes nothing, if another call has stored the new
+ * release already, or if the renewed one has a digest by now.
+ */
 export function createRelease(db: Table, pool: PoolName, hash: string, release: Release): Promise<boolean> {
   const Item = { ...releaseKey(pool, hash), ...release };
+  const condition: Partial<PutCommandInput> = release.renewal
+    ? { ConditionExpression: 'attribute_not_exists(#digest)', ExpressionAttributeNames: { '#digest': 'digest' } }
+    : {
+        ConditionExpression: 'NOT #uses = :yes',
+        ExpressionAttributeNames: { '#uses': 'usesImageDefaults' },
+        ExpressionAttributeValues: { ':yes': true },
+      };
   const command = new PutCommand({
     TableName: db.table,
     Item,
-    ConditionExpression: 'NOT #uses = :yes',
-    ExpressionAttributeNames: { '#uses': 'usesImageDefaults' },
-    ExpressionAttributeValues: { ':yes': true },
+    ...condition,
   });
   return isWritten(db.dynamo.send(command, abortable(db.signal)));
 }

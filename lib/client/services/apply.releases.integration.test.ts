@@ -146,6 +146,16 @@ it('resolves an earlier tag again, unless its tasks still run', async () => {
   expect(await p.applied(api('2'))).toMatchObject({ action: 'update', template: second.template });
 });
 
+it('renews a release without a digest when a file returns to it, but not while it runs', async () => {
+  const p = await newBed();
+  const { template } = await p.applied(api('local'));
+  await p.applied(api('local', { replicas: 2 }));
+  expect(await bed.berth.release(p.pool, template)).toEqual({ usesImageDefaults: true });
+  await p.recorded('complete', (await p.applied(api('2'))).template);
+  expect(await p.applied(api('local'))).toMatchObject({ template });
+  expect(await bed.berth.release(p.pool, template)).toEqual({ usesImageDefaults: true, renewal: expect.any(String) });
+});
+
 it("does not give a new service the build of another one's release", async () => {
   const p = await newBed();
   const first = await p.applied(api('latest'));

@@ -49,7 +49,10 @@ export async function chooseRelease(service: ScheduledService, { running, read }
   const { template: known, release } = await read(hashOfTemplate(template));
   if (release.digest === undefined) {
     if (!release.usesImageDefaults && !known) return { template, release: wanted, isNew: true };
-    if (release.usesImageDefaults && mayContinue(service, release)) return { template, release, isNew: false };
+    if (release.usesImageDefaults && mayContinue(service, release)) {
+      // Its tasks may have run an image that was built on their node, and whose tag names another build today.
+      return { template, release: known ? { ...release, renewal: ulid() } : release, isNew: !!known };
+    }
   }
   // A caller's own mark must stay, or its next call would differ again.
   if (service.template.forced !== undefined) return { template, release, isNew: false };

@@ -51,7 +51,7 @@ export class Images {
   async buildFor({ task, template }: Launch, signal: AbortSignal): Promise<Build> {
     signal.throwIfAborted();
     const hash = scheduledPayload(task.payload)?.template ?? '';
-    const work = this.#underWay.get(hash) ?? this.#begin(hash, template.image ?? '');
+    const work = this.#underWay.get(hash) ?? this.#begin(hash, template.image ?? '', task.serviceId);
     work.waiting++;
     let leave = (): void => undefined;
     try {
@@ -75,9 +75,16 @@ export class Images {
     for (const hash of this.#known.keys()) if (!hashes.has(hash)) this.#known.delete(hash);
   }
 
-  #begin(hash: string, named: string): Work<Build> {
+  #begin(hash: string, named: string, serviceId: string): Work<Build> {
     const cancel = new AbortController();
-    const work = { done: this.#find(hash, named, cancel.signal), cancel, waiting: 0 };
+    const done = this.#find(hash, named, cancel.signal).then((build) => {
+      const { digest, image, release } = build;
+      const { usesImageDefaults, renewal } = release;
+      if (!digest && usesImageDefaults)
+        this.#pulled.noteBuildByName(hash, { serviceId, imageId: image.Id, ...(renewal && { renewal }) });
+      return build;
+    });
+    const work = { done, cancel, waiting: 0 };
     this.#underWay.set(hash, work);
     return work;
   }
@@ -96,9 +103,12 @@ export class Images {
       if (known.pulled.digest) release = await this.#releaseOf(hash, known);
     }
     const digest = digestIn(named) ?? release.digest ?? known.pulled?.digest;
-    const untagged = digest ? undefined : this.#pulled.untaggedImageOf(hash);
+    const untagged = digest ? undefined : this.#pulled.untaggedImageOf(hash, release);
     const former = untagged && (await this.#inspect(untagged));
     if (former) return { reference: former.Id, image: former, digest, release };
+    const { warn, log } = this.#parts.options;
+    if (untagged)
+      (warn ?? log)(`the build of ${named} that this release has run was removed, so the image of that name runs`);
     const reference = digest ? withDigest(named, digest) : named;
     const image = (await this.#inspect(reference)) ?? (await this.#pull(reference, signal)).image;
     return { reference, image, digest, release };
@@ -107,8 +117,10 @@ export class Images {
   async #releaseOf(hash: string, known: Known): Promise<Release> {
     const { berth, pool } = this.#parts.options;
     if (known.release?.digest) return known.release;
-    known.release = (await berth.release?.(pool, hash)) ?? EARLIER_RELEASE;
-    return known.release;
+    const release = (await berth.release?.(pool, hash)) ?? EARLIER_RELEASE;
+    if (release.renewal !== known.release?.renewal) delete known.pulled;
+    known.release = release;
+    return release;
   }
 
   /** Answers the digest that the tag has now. If the registry does not serve it, the node's own image runs by name. */

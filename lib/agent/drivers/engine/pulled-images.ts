@@ -1,4 +1,5 @@
 import { join } from 'node:path';
+import type { Release } from '../../../model/release.ts';
 import { scheduledPayload } from '../../../model/template.ts';
 import { type Clock, openClock } from '../../clock.ts';
 import { type ImageUse, usesAfter } from '../../leftovers.ts';
@@ -13,9 +14,17 @@ interface Stored {
   /** By id, the images that were not on the node before the agent pulled them, with the tags that it has asked for. */
   readonly images: Record<string, string[]>;
   uses: ImageUse[];
-  /** By hash, the releases that ran by name until a pull for another release took their tag away. */
-  readonly untagged: Record<string, { readonly serviceId: string; readonly imageId: string }>;
+  /** By hash, the images of the releases that have no digest, so that each keeps its build when its tag moves. */
+  readonly untagged: Record<string, BuildByName>;
 }
+
+interface BuildByName extends Pick<Release, 'renewal'> {
+  readonly serviceId: string;
+  readonly imageId: string;
+}
+
+/** Most releases of one service whose image is remembered. */
+const REMEMBERED_RELEASES = 20;
 
 /** Remembers the images that this agent has pulled, and removes those that it no longer needs. An image has no owner's label. */
 export class PulledImages {
@@ -54,8 +63,20 @@ export class PulledImages {
     this.#saveOrWarn();
   }
 
-  untaggedImageOf(hash: string): string | undefined {
-    return this.#stored.untagged[hash]?.imageId;
+  /** Remembers the image that a release without a digest runs, since anybody on the node can build its tag again. */
+  noteBuildByName(hash: string, build: BuildByName): void {
+    const { untagged } = this.#stored;
+    // The release that was used last comes last.
+    delete untagged[hash];
+    untagged[hash] = build;
+    const ofService = Object.keys(untagged).filter((other) => untagged[other]?.serviceId === build.serviceId);
+    for (const old of ofService.slice(0, -REMEMBERED_RELEASES)) delete untagged[old];
+    this.#saveOrWarn();
+  }
+
+  untaggedImageOf(hash: string, { renewal }: Release): string | undefined {
+    const build = this.#stored.untagged[hash];
+    return build?.renewal === renewal ? build?.imageId : undefined;
   }
 
   /** Keeps an image until the task that is being prepared has it in its record. */

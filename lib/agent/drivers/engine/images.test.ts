@@ -1,0 +1,61 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, it, onTestFinished } from 'vitest';
+import type { Release } from '../../../model/release.ts';
+import { payloadText } from '../../../model/template.ts';
+import type { DriverParts, Launch } from '../driver.ts';
+import type { EngineConnection } from './connection.ts';
+import { Images } from './images.ts';
+import { PulledImages } from './pulled-images.ts';
+
+/** A node on which the image `app` is built, and on which every pull fails. */
+function newNode(release: Release) {
+  const stateDir = mkdtempSync(join(tmpdir(), 'berth-agent-test-'));
+  onTestFinished(() => rmSync(stateDir, { recursive: true }));
+  const node = { release, ids: new Map<string, string>(), log: [] as string[] };
+  const json = async (_method: string, path: string) => {
+    const Id = node.ids.get(path.split('/')[2] ?? '');
+    return path === '/images/json' ? [] : Id && { Id };
+  };
+  const parts = {
+    runtime: 'false',
+    options: { stateDir, log: (line: string) => node.log.push(line), berth: { release: async () => node.release } },
+    problems: { attempt: (_what: string, work: () => Promise<void>) => work() },
+    records: () => [],
+  } as unknown as DriverParts;
+  const engine = { json } as unknown as EngineConnection;
+  return Object.assign(node, {
+    build: (id: string) => node.ids.set('app', id).set(id, id),
+    /** Each call is that of a restarted agent. */
+    async imageOf(digit: string): Promise<string> {
+      const payload = payloadText({ template: digit.repeat(32), sequence: 1, failures: 0, delaySeconds: 0 });
+      const launch = { task: { serviceId: 'web', payload }, template: { image: 'app' } } as Launch;
+      const images = new Images(engine, parts, new PulledImages(engine, parts));
+      return (await images.buildFor(launch, new AbortController().signal)).image.Id;
+    },
+  });
+}
+
+it('a release keeps an image that was built on the node, until it is renewed or the image is removed', async () => {
+  const node = newNode({ usesImageDefaults: true });
+  node.build('one');
+  expect(await node.imageOf('a')).toBe('one');
+  node.build('two');
+  expect([await node.imageOf('b'), await node.imageOf('a')]).toEqual(['two', 'one']);
+  node.release = { usesImageDefaults: true, renewal: 'again' };
+  expect(await node.imageOf('a')).toBe('two');
+  node.build('three');
+  expect(await node.imageOf('a')).toBe('two');
+  node.ids.delete('two');
+  expect(await node.imageOf('a')).toBe('three');
+  expect(node.log.at(-1)).toContain('was removed');
+});
+
+it('a release of an earlier version follows its tag', async () => {
+  const node = newNode({ usesImageDefaults: false });
+  node.build('one');
+  await node.imageOf('a');
+  node.build('two');
+  expect(await node.imageOf('a')).toBe('two');
+});

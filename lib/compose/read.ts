@@ -10,7 +10,7 @@ import { merged } from './merge.ts';
 import { envFileWarnings, fileReader, invalid, type Project, variablesOf } from './project.ts';
 import { serviceOf } from './service.ts';
 import { type Stack, stackOf } from './stack.ts';
-import { awaitedBy, warnOfRestarts, warnOfSiblings } from './warnings.ts';
+import { awaitedBy, warnOfCheckCycles, warnOfHostname, warnOfRestarts, warnOfSiblings } from './warnings.ts';
 
 export interface ComposeOptions extends Project {
   /** Stands for the file in messages. */
@@ -64,13 +64,16 @@ function servicesOf(section: Field, stack: Stack, defaults: Findings): Scheduled
   const entries = inActiveProfiles(all.slice(0, MAX_SERVICES));
   const names = new Set(entries.map(([name]) => name));
   const awaited = awaitedBy(entries.map(([, field]) => field));
-  return entries.flatMap(([name, field]) => {
+  const services = entries.flatMap(([name, field]) => {
     const service = section.reading.problems.hasMore ? undefined : checkedService(name, field, stack);
     if (!service) return [];
     warnOfSiblings(service, field, (other) => other !== name && names.has(other));
     warnOfRestarts(service, field, awaited.has(name), defaults);
-    return [service];
+    warnOfHostname(service, field, defaults);
+    return [[service, field] as const];
   });
+  warnOfCheckCycles(services, defaults);
+  return services.map(([service]) => service);
 }
 
 /** If no service is active, the file is refused, and all are checked so that every problem is listed. */

@@ -149,3 +149,26 @@ it('accepts a stop signal by its number or its real-time name, as Docker does', 
     expect(problemsOf(web(`stop_signal: ${text}`))).toEqual([expect.stringContaining('expected a signal')]);
   }
 });
+
+const EARLY = 'x-berth: { resolve_before_healthy: true }';
+
+it.each([
+  ['hostname: web\nhealthcheck: { test: ok }', 1],
+  ['hostname: web-1\nhealthcheck: { test: ok }', 0],
+  ['hostname: web', 0],
+  [`hostname: web\nhealthcheck: { test: ok }\n${EARLY}`, 0],
+])('warns of the hostname in %j %i times', (lines, times) => {
+  const warning = expect.stringMatching(/web.hostname: .*before the health check/);
+  expect(read(web(`restart: always\n${lines}`)).defaultWarnings).toEqual(Array(times).fill(warning));
+});
+
+it('warns of health checks that wait for each other, until a name resolves before its check has passed', () => {
+  const other = '  b: { image: b, restart: always, healthcheck: { test: "curl http://web:80" } }';
+  const stack = (line: string) => web(`restart: always\nhealthcheck: { test: nc b 80 }\n${line}`, other);
+  expect(read(stack('')).defaultWarnings).toEqual(Array(2).fill(expect.stringContaining('resolve_before_healthy')));
+  expect(read(stack(EARLY)).defaultWarnings).toEqual([]);
+  expect(read(stack(EARLY)).services.flatMap(({ template }) => newerKeysOf(template))).toEqual([
+    'resolveBeforeHealthy',
+  ]);
+  expect(read(stack(EARLY.replace('true', 'false'))).services).toEqual(read(stack('')).services);
+});

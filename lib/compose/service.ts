@@ -35,7 +35,7 @@ const KEYS = [
 /** One entry of `services`. The caller checks the result against its schema. */
 export function serviceOf(name: string, service: Field, stack: Stack): ScheduledServiceInput {
   const fields = service.fields(...KEYS);
-  const own = fields['x-berth'].fields('driver', 'priority', 'movable', 'progress_deadline');
+  const own = fields['x-berth'].fields('driver', 'priority', 'movable', 'progress_deadline', 'resolve_before_healthy');
   const driver = own.driver.unlessEmpty().oneOf(DRIVERS);
   const { policy, resources } = deployOf(fields);
   const { isDisabled, ...checks } = checksOf(fields.healthcheck, driver !== 'process');
@@ -50,6 +50,7 @@ export function serviceOf(name: string, service: Field, stack: Stack): Scheduled
     configs: grantedFiles(fields.configs, 'configs', stack).map(({ value, ...file }) => ({ content: value, ...file })),
     secrets: grantedFiles(fields.secrets, 'secrets', stack).map(({ value, ...file }) => ({ name: value, ...file })),
     ...checks,
+    resolveBeforeHealthy: own.resolve_before_healthy.flag() || undefined,
     stopSignal: fields.stop_signal.unlessEmpty().as('a signal, such as SIGINT', signalIn),
     stopGraceSeconds: fields.stop_grace_period.unlessEmpty().seconds(),
     ...resources,

@@ -47,3 +47,37 @@ export function warnOfRestarts(service: ScheduledService, field: Field, isAwaite
     `${why}, so Berth starts it again whenever it ends, whereas Compose would not: write \`restart: always\`, or to run it once, \`mode: replicated-job\` under \`deploy\``,
   );
 }
+
+/** Docker puts a container's hostname into its DNS from the start, and nothing can take it out. */
+export function warnOfHostname({ template }: ScheduledService, field: Field, findings: Findings): void {
+  const { hostname = '', networks, healthcheck, imageHealthcheck, resolveBeforeHealthy } = template;
+  const names = networks.flatMap(({ aliases }) => aliases).map((alias) => alias.toLowerCase());
+  if (resolveBeforeHealthy || !(healthcheck ?? imageHealthcheck) || !names.includes(hostname.toLowerCase())) return;
+  field
+    .at('hostname')
+    .note(
+      findings,
+      'is also a name of the service, so Docker resolves that name before the health check has passed: choose another hostname, or if you want that, write `resolve_before_healthy: true` under `x-berth`',
+    );
+}
+
+/** Services whose health checks call each other by name would each wait for the other's name. */
+export function warnOfCheckCycles(services: readonly (readonly [ScheduledService, Field])[], findings: Findings): void {
+  const hidden = services.flatMap(([{ template }, field]) => {
+    if (!template.healthcheck || template.resolveBeforeHealthy) return [];
+    const names = template.networks.flatMap(({ aliases }) => aliases).filter((name) => name !== template.hostname);
+    return [{ field, names, words: new Set(template.healthcheck.command.join(' ').match(/[\w.-]+/g)) }];
+  });
+  for (const one of hidden) {
+    const calls = (from: typeof one, to: typeof one): boolean => to.names.some((name) => from.words.has(name));
+    // The name of a service may also be a program or a path in a check that the two have in common.
+    const other = hidden.find((two) => two !== one && calls(one, two) && calls(two, one) && !calls(one, one));
+    if (!other) continue;
+    one.field
+      .at('healthcheck')
+      .note(
+        findings,
+        `seems to call ${other.names[0]}, whose check calls this service, but neither name resolves before its check has passed: write \`resolve_before_healthy: true\` under \`x-berth\` in both`,
+      );
+  }
+}

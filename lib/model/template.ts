@@ -74,6 +74,8 @@ export const newerKeys = {
   dns: z.optional(listOf(addressText, 16)),
   dnsSearch: z.optional(listOf(word, 32)),
   dnsOptions: z.optional(listOf(word, 16)),
+  /** The service's names lead to a task from its start, and not only once its health check has passed. */
+  resolveBeforeHealthy: z.optional(flag),
   /** Replaces the times of the image's own health check. It is not used together with `healthcheck`. */
   imageHealthcheck: z.optional(
     objectOf({

@@ -28,6 +28,11 @@ it.each<[string, Peer[], string[]]>([
   ['no task of another network', [peer('1', {}, 'front')], []],
   ['nothing that DNS gets right', [peer('1', { isInDns: true }), peer('2', { isServing: false })], []],
   [
+    'the others while DNS knows a starting task by its hostname',
+    [peer('1', { isInDns: true }), peer('2', { isServing: false, hostname: 'api' })],
+    ['1\tapi'],
+  ],
+  [
     'the others while DNS has one that stops',
     [peer('1', { isInDns: true }), peer('2', { isInDns: true, isServing: false })],
     ['1\tapi'],

@@ -56,7 +56,7 @@ export class NameService {
       name,
       hostname: template?.hostname ?? container?.id.slice(0, 12) ?? '',
       networks: template?.networks.map((network) => ({ ...network, addresses: addresses[network.name] ?? [] })) ?? [],
-      isServing: !stopping && (!!healthy || !template?.healthcheck),
+      isServing: !stopping && (!!healthy || !template?.healthcheck || !!template.resolveBeforeHealthy),
       isInDns: container?.labels[DNS_LABEL] !== 'false',
     };
   }

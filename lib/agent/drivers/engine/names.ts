@@ -11,7 +11,7 @@ export interface Peer {
   readonly hostname: string;
   /** `addresses` is empty unless the container runs. */
   readonly networks: readonly { name: string; aliases: readonly string[]; addresses: readonly string[] }[];
-  /** True from its first good health check until it is told to stop. */
+  /** True from its first good health check, or its start if the service asks for that, until it is told to stop. */
   readonly isServing: boolean;
   readonly isInDns: boolean;
 }
@@ -28,7 +28,7 @@ export function hostLinesOf(self: Peer, peers: readonly Peer[]): string[] {
     }
   }
   const named = [...holders].map(([alias, all]) => {
-    const addresses = answering(self, [...all.keys()]).flatMap((peer) => all.get(peer) ?? []);
+    const addresses = answering(self, alias, [...all.keys()]).flatMap((peer) => all.get(peer) ?? []);
     return [alias, addresses] as const;
   });
   return [[self.hostname, self.networks.flatMap(({ addresses }) => addresses)] as const, ...named]
@@ -37,11 +37,14 @@ export function hostLinesOf(self: Peer, peers: readonly Peer[]): string[] {
 }
 
 /** The tasks that the hosts file of `self` lists for a name. None leaves the name to DNS. */
-function answering(self: Peer, holders: readonly Peer[]): Peer[] {
+function answering(self: Peer, alias: string, holders: readonly Peer[]): Peer[] {
   const serving = holders.filter(({ isServing }) => isServing);
   // A health check may call its own service by name.
   if (serving.length === 0) return holders.filter((peer) => peer === self);
-  if (holders.every(({ isServing, isInDns }) => isServing === isInDns)) return [];
+  // Docker's DNS also answers to the hostname of a container, whatever its aliases are.
+  const isDnsRight = ({ isServing, isInDns, hostname }: Peer): boolean =>
+    isServing ? isInDns : !isInDns && hostname.toLowerCase() !== alias.toLowerCase();
+  if (holders.every(isDnsRight)) return [];
   // Most programs take the first address, so each container gets an order of its own.
   const first = sha256(self.name).readUInt32BE() % serving.length;
   return [...serving.slice(first), ...serving.slice(0, first)];

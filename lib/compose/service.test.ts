@@ -172,3 +172,8 @@ it('warns of health checks that wait for each other, until a name resolves befor
   ]);
   expect(read(stack(EARLY.replace('true', 'false'))).services).toEqual(read(stack('')).services);
 });
+
+it('leaves the times that its own check does not set to the image', () => {
+  const [service] = read(web('healthcheck: { test: ok, interval: 30s, retries: 2, start_period: 0s }')).services;
+  expect(service?.imageDefaults?.checkTimes).toEqual(['timeoutSeconds', 'startPeriodSeconds', 'startIntervalSeconds']);
+});

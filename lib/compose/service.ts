@@ -1,5 +1,6 @@
 import { constants } from 'node:os';
 import type { ScheduledServiceInput } from '../client/services/spec.ts';
+import { CHECK_TIMES } from '../model/release.ts';
 import { DRIVERS, type TemplateInput } from '../model/template.ts';
 import { DEPLOY_KEYS, deployOf } from './deploy.ts';
 import { readEnvFile } from './env-file.ts';
@@ -63,6 +64,8 @@ export function serviceOf(name: string, service: Field, stack: Stack): Scheduled
     imageDefaults: {
       stopSignal: template.stopSignal === undefined,
       healthcheck: !isDisabled,
+      // To Docker a time of 0 is one that is not set.
+      ...(checks.healthcheck && { checkTimes: CHECK_TIMES.filter((time) => !checks.healthcheck?.[time]) }),
     },
     ...policy,
     ...given({

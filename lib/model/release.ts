@@ -14,9 +14,20 @@ export interface Release {
   readonly ownStopSignal?: boolean;
   /** True if the service turns off its image's health check. */
   readonly healthcheckDisabled?: boolean;
+  /** The times that the template's own health check leaves to the image. The template alone cannot say so: it has defaults. */
+  readonly inheritedCheckTimes?: readonly CheckTime[];
   /** Changes when `apply` returns to a release without a digest. The agents then forget which image it has run. */
   readonly renewal?: string;
 }
+
+export const CHECK_TIMES = [
+  'intervalSeconds',
+  'timeoutSeconds',
+  'retries',
+  'startPeriodSeconds',
+  'startIntervalSeconds',
+] as const;
+export type CheckTime = (typeof CHECK_TIMES)[number];
 
 /** A digest names no repository, so a report cannot make the nodes pull from another one. */
 export const imageDigest = z

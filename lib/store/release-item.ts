@@ -1,7 +1,7 @@
 import { PutCommand, type PutCommandInput, UpdateCommand } from '@aws-sdk/lib-dynamodb';
 import { abortable } from '../aws/requests.ts';
 import type { PoolName } from '../ids.ts';
-import { imageDigest, type Release } from '../model/release.ts';
+import { CHECK_TIMES, imageDigest, type Release } from '../model/release.ts';
 import { batchReadTable } from './batch-read.ts';
 import type { Item } from './dynamo.ts';
 import { type SchedulerKey, schedulerKey } from './scheduler-items.ts';
@@ -20,11 +20,13 @@ function releaseKey(pool: PoolName, hash: string): SchedulerKey {
 /** A damaged attribute counts as missing, so that the tasks still run. */
 function releaseFromItem(item: Item = {}): Release {
   const digest = imageDigest.safeParse(item.digest).data;
+  const times: unknown = item.inheritedCheckTimes;
   return {
     ...(digest === undefined ? {} : { digest }),
     usesImageDefaults: item.usesImageDefaults === true,
     ...(item.ownStopSignal === true ? { ownStopSignal: true } : {}),
     ...(item.healthcheckDisabled === true ? { healthcheckDisabled: true } : {}),
+    ...(Array.isArray(times) ? { inheritedCheckTimes: CHECK_TIMES.filter((time) => times.includes(time)) } : {}),
     ...(typeof item.renewal === 'string' ? { renewal: item.renewal } : {}),
   };
 }

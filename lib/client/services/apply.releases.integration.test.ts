@@ -178,6 +178,20 @@ it('tells an explicit SIGTERM and a disabled check from silence, and replaces th
   expect(await p.defaults(named.template)).toEqual([false, true]);
 });
 
+it('tells the times that a check sets from those that it leaves to the image', async () => {
+  const p = await newBed();
+  const checked = (times: object) => api('1', { template: { image: 'a', healthcheck: { command: ['ok'], ...times } } });
+  const times = { intervalSeconds: 2, timeoutSeconds: 2, startIntervalSeconds: 2 };
+  const inherited = async (hash: string) => (await bed.berth.release(p.pool, hash)).inheritedCheckTimes;
+  const first = await p.applied(checked(times));
+  expect(await inherited(first.template)).toEqual(['retries', 'startPeriodSeconds']);
+  const template = templateSchema.parse(await bed.berth.template(p.pool, first.template));
+  for (const same of [checked(times), api('1', { template })]) expect((await p.applied(same)).action).toBe('unchanged');
+  const second = await p.applied(checked({ ...times, retries: 3 }));
+  expect(second).toMatchObject({ replacesTasks: true, fields: [{ path: 'imageDefaults.checkTimes' }] });
+  expect(await inherited(second.template)).toEqual(['startPeriodSeconds']);
+});
+
 it('keeps two services apart that differ only in the defaults of their image', async () => {
   const p = await newBed();
   const both = [api('1'), api('1', { serviceId: 'b', imageDefaults: { healthcheck: false } })];

@@ -1,5 +1,5 @@
 import { ulid } from 'ulid';
-import type { Release } from '../../model/release.ts';
+import { CHECK_TIMES, type Release } from '../../model/release.ts';
 import { hashOfTemplate, type Template } from '../../model/template.ts';
 import type { ScheduledService } from './spec.ts';
 
@@ -62,10 +62,12 @@ export async function chooseRelease(service: ScheduledService, { running, read }
 function releaseOf({ template, imageDefaults }: ScheduledService): Release {
   const ownStopSignal = template.stopSignal === 'SIGTERM' && imageDefaults?.stopSignal !== true;
   const healthcheckDisabled = !template.healthcheck && imageDefaults?.healthcheck === false;
+  const inheritedCheckTimes = CHECK_TIMES.filter((time) => imageDefaults?.checkTimes?.includes(time));
   return {
     usesImageDefaults: true,
     ...(ownStopSignal ? { ownStopSignal } : {}),
     ...(healthcheckDisabled ? { healthcheckDisabled } : {}),
+    ...(template.healthcheck ? { inheritedCheckTimes } : {}),
   };
 }
 
@@ -75,7 +77,10 @@ function mayContinue(service: ScheduledService, stored: Release): boolean {
   const wanted = releaseOf(service);
   // A template that was read from Berth names SIGTERM whether or not its author did.
   const isSignalOpen = service.imageDefaults?.stopSignal === undefined;
+  // Such a template also names every time of its check.
+  const areTimesOpen = !service.imageDefaults?.checkTimes || !stored.inheritedCheckTimes;
   return (
+    (areTimesOpen || `${wanted.inheritedCheckTimes}` === `${stored.inheritedCheckTimes}`) &&
     (isSignalOpen || wanted.ownStopSignal === stored.ownStopSignal) &&
     wanted.healthcheckDisabled === stored.healthcheckDisabled
   );

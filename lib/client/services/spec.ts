@@ -1,9 +1,10 @@
 import * as z from 'zod/mini';
 import { serviceId } from '../../ids.ts';
 import { policySchema } from '../../model/definition.ts';
+import { CHECK_TIMES } from '../../model/release.ts';
 import { TEMPLATE_BYTES, TEXT_LENGTH, type Template, templateSchema } from '../../model/template.ts';
 import { newerKeysOf } from '../../model/template-keys.ts';
-import { flag, listOf, objectOf, parsed, text } from '../../schema.ts';
+import { flag, listOf, objectOf, oneOf, parsed, text } from '../../schema.ts';
 import { BOUNDS } from '../../settings/settings.ts';
 
 const fieldsSchema = objectOf({
@@ -14,8 +15,15 @@ const fieldsSchema = objectOf({
   /**
    * Whether the image's `STOPSIGNAL` and `HEALTHCHECK` apply. By default each does, unless the template has a `stopSignal`
    * or a `healthcheck`. A signal other than SIGTERM and a check of the template always take precedence.
+   * `checkTimes` are the times that such a check takes from the image's: by default those that it leaves out.
    */
-  imageDefaults: z.optional(objectOf({ stopSignal: z.optional(flag), healthcheck: z.optional(flag) })),
+  imageDefaults: z.optional(
+    objectOf({
+      stopSignal: z.optional(flag),
+      healthcheck: z.optional(flag),
+      checkTimes: z.optional(listOf(oneOf(CHECK_TIMES), CHECK_TIMES.length)),
+    }),
+  ),
   ...policySchema.shape,
 });
 export type ScheduledService = z.output<typeof fieldsSchema>;
@@ -45,12 +53,15 @@ export const scheduledServicesSchema = listOf(scheduledServiceSchema, MAX_SERVIC
 /** Throws InvalidInputError. */
 export function checkedServices(input: readonly ScheduledServiceInput[]): ScheduledService[] {
   return parsed(scheduledServicesSchema, input, 'the list of services').map((service, at) => {
-    // The schema fills in SIGTERM, after which nobody could tell that the template was silent.
-    if (input[at]?.template.stopSignal !== undefined) return service;
-    return {
-      ...service,
-      imageDefaults: { ...service.imageDefaults, stopSignal: service.imageDefaults?.stopSignal ?? true },
+    // The schema fills in SIGTERM and the times of a check, after which nobody could tell that the template was silent.
+    const { stopSignal, healthcheck } = input[at]?.template ?? {};
+    const own = service.imageDefaults;
+    const unset = healthcheck ? CHECK_TIMES.filter((time) => healthcheck[time] === undefined) : [];
+    const silent = {
+      ...(stopSignal === undefined && { stopSignal: own?.stopSignal ?? true }),
+      ...(unset.length > 0 && { checkTimes: own?.checkTimes ?? unset }),
     };
+    return Object.keys(silent).length === 0 ? service : { ...service, imageDefaults: { ...own, ...silent } };
   });
 }
 

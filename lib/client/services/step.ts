@@ -105,11 +105,19 @@ type Side = readonly [DefinitionFields, StoredRelease];
 function fieldsChanged(before: Side, after: Side, isForced: boolean): FieldChange[] {
   const names = [...Object.keys(policySchema.shape), 'stack'] as (keyof DefinitionFields)[];
   const haveDefaults = [before, after].every(([, { release }]) => release.usesImageDefaults);
+  // A time that has changed in the template is one change, and not two.
+  const [old, now] = [before, after].map(([, { template }]) => template?.healthcheck);
+  const haveTimes =
+    [before, after].every(([, { release }]) => release.inheritedCheckTimes) && differences(old, now).length === 0;
   const comparable = ([definition, { template, release }]: Side): object => ({
     ...Object.fromEntries(names.map((name) => [name, definition[name]])),
     template: isForced ? template : { ...template, forced: undefined },
     imageDefaults: haveDefaults
-      ? { stopSignal: !release.ownStopSignal, healthcheck: !release.healthcheckDisabled }
+      ? {
+          stopSignal: !release.ownStopSignal,
+          healthcheck: !release.healthcheckDisabled,
+          checkTimes: haveTimes ? release.inheritedCheckTimes : undefined,
+        }
       : {},
   });
   return differences(comparable(before), comparable(after));

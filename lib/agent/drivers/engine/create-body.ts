@@ -1,4 +1,4 @@
-import { type Release, usesImageHealthcheck, usesImageStopSignal } from '../../../model/release.ts';
+import { type CheckTime, type Release, usesImageHealthcheck, usesImageStopSignal } from '../../../model/release.ts';
 import type { Template } from '../../../model/template.ts';
 import type { Resolved } from '../../record.ts';
 import { aliasesOn, labelsOf, loggingOf } from '../container-words.ts';
@@ -95,7 +95,9 @@ function tmpfsOptionsOf({ options = [], size, readOnly }: Template['mounts'][num
 
 /** The stop signal and the health check that a task takes from its image. */
 export function imageDefaultsOf(template: Template, release: Release, image: ImageConfig): Resolved {
-  const healthcheck = usesImageHealthcheck(template, release) ? healthcheckOf(template, image) : undefined;
+  const healthcheck = usesImageHealthcheck(template, release)
+    ? healthcheckOf(template, image)
+    : withImageTimes(template, release, image);
   return {
     ...(image.StopSignal && usesImageStopSignal(template, release) && { stopSignal: image.StopSignal }),
     ...(healthcheck && { healthcheck }),
@@ -108,13 +110,36 @@ function healthcheckOf(
 ): Template['healthcheck'] {
   const [kind, ...words] = check?.Test ?? [];
   if (!check || (kind !== 'CMD' && kind !== 'CMD-SHELL')) return undefined;
-  const seconds = (nanoseconds: number | undefined, usual: number): number => (nanoseconds ?? 0) / 1e9 || usual;
+  const times = timesOf(check);
   return {
     command: kind === 'CMD' ? words : [...(Shell?.length ? Shell : ['/bin/sh', '-c']), ...words],
-    intervalSeconds: own?.intervalSeconds ?? seconds(check.Interval, 30),
-    timeoutSeconds: own?.timeoutSeconds ?? seconds(check.Timeout, 30),
-    retries: own?.retries ?? (check.Retries || 3),
-    startPeriodSeconds: own?.startPeriodSeconds ?? seconds(check.StartPeriod, 0),
-    startIntervalSeconds: own?.startIntervalSeconds ?? seconds(check.StartInterval, 1),
+    intervalSeconds: own?.intervalSeconds ?? times.intervalSeconds ?? 30,
+    timeoutSeconds: own?.timeoutSeconds ?? times.timeoutSeconds ?? 30,
+    retries: own?.retries ?? times.retries ?? 3,
+    startPeriodSeconds: own?.startPeriodSeconds ?? times.startPeriodSeconds ?? 0,
+    startIntervalSeconds: own?.startIntervalSeconds ?? times.startIntervalSeconds ?? 1,
+  };
+}
+
+/** As in Docker, a service's own check takes the times that it does not set from the image's. */
+function withImageTimes(
+  { healthcheck }: Template,
+  release: Release,
+  { Healthcheck: check }: ImageConfig,
+): Template['healthcheck'] {
+  if (!healthcheck || !check || !release.inheritedCheckTimes) return undefined;
+  const times = timesOf(check);
+  const inherited = release.inheritedCheckTimes.map((time) => [time, times[time] ?? healthcheck[time]]);
+  return { ...healthcheck, ...Object.fromEntries(inherited) };
+}
+
+function timesOf(check: NonNullable<ImageConfig['Healthcheck']>): Record<CheckTime, number | undefined> {
+  const seconds = (nanoseconds = 0): number | undefined => nanoseconds / 1e9 || undefined;
+  return {
+    intervalSeconds: seconds(check.Interval),
+    timeoutSeconds: seconds(check.Timeout),
+    retries: check.Retries || undefined,
+    startPeriodSeconds: seconds(check.StartPeriod),
+    startIntervalSeconds: seconds(check.StartInterval),
   };
 }

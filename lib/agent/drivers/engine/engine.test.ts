@@ -82,6 +82,16 @@ it("an image's health check keeps its shell and times, unless the service replac
   expect(imageDefaultsOf(template, { usesImageDefaults: true }, { Healthcheck: { Test: ['NONE'] } })).toEqual({});
 });
 
+it("a service's own check takes the times that it leaves out from the image, unless an earlier version has applied it", () => {
+  const image = { Healthcheck: { Test: ['CMD', 'theirs'], Interval: 5e9, StartPeriod: 120e9 } };
+  const template = templateSchema.parse({ healthcheck: { command: ['ours'], intervalSeconds: 30 } });
+  const release = { usesImageDefaults: true, inheritedCheckTimes: ['retries', 'startPeriodSeconds'] } as const;
+  expect(imageDefaultsOf(template, release, image)).toEqual({
+    healthcheck: { ...template.healthcheck, startPeriodSeconds: 120 },
+  });
+  expect(imageDefaultsOf(template, { usesImageDefaults: false }, image)).toEqual({});
+});
+
 it("a container's output is read across the pieces in which it comes", async () => {
   const frame = (text: string) => Buffer.concat([Buffer.from([1, 0, 0, 0, 0, 0, 0, text.length]), Buffer.from(text)]);
   const bytes = [...Buffer.concat(['one ', 'two ', 'three'].map(frame))].map((byte) => Buffer.from([byte]));

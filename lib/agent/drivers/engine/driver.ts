@@ -94,6 +94,7 @@ export class EngineDriver implements ContainerDriver {
     const isInDns =
       !(template.healthcheck ?? resolved.healthcheck) ||
       !release.usesImageDefaults ||
+      !!template.resolveBeforeHealthy ||
       !!options.dnsAliases ||
       neighbours.some((neighbour) => !existsSync(hostsFileOf(options.stateDir, neighbour)));
     const labels = { ...this.#labels, [RESOLVED_LABEL]: JSON.stringify(resolved) };

@@ -250,8 +250,9 @@ class ServiceEvaluation {
 function choosesNodes({ steps }: Decision, slots: readonly Slot[]): boolean {
   return slots.some(({ key, tasks }) => {
     const { placement, lack } = steps.get(key) ?? {};
+    const wanted = tasks.filter(isWanted);
     const isNew = placement !== undefined && !tasks.some(({ taskId }) => taskId === placement.taskId);
-    return isNew || lack !== undefined || (tasks.filter(isWanted).length > 1 && tasks.some(hasExited));
+    return isNew || lack !== undefined || (wanted.length > 1 && wanted.some(hasExited));
   });
 }
 

@@ -83,6 +83,7 @@ describe('a pool', () => {
       status: 'ready',
       eligibility: 'eligible',
       events: [],
+      labels: {},
       ...node,
     }));
     const seen = {
@@ -120,6 +121,15 @@ describe('a pool', () => {
     expect(problemsOf([{ nodeId: 'mute' }])).toMatchObject([stays]);
     expect(problemsOf(nodes, {}, { n1: 1, n2: 1 })).toMatchObject([stays, stays]);
     expect(problemsOf([{ status: 'down' }, { nodeId: 'n2' }], {}, { n1: 1 })).toMatchObject([{ code: 'node-down' }]);
+  });
+
+  it('names a node whose container runtime does not answer', () => {
+    const withLabel = (value: string) => problemsOf([{ labels: { 'berth.driver.container': value } }]);
+    expect(['true', 'unresponsive', 'down'].map((value) => withLabel(value)[0]?.code)).toEqual([
+      undefined,
+      'node-unresponsive',
+      'node-unresponsive',
+    ]);
   });
 
   it('says once that a service was rolled back', () => {

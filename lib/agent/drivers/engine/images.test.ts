@@ -59,3 +59,7 @@ it('a release of an earlier version follows its tag', async () => {
   node.build('two');
   expect(await node.imageOf('a')).toBe('two');
 });
+
+it('a pull that fails names its image', async () => {
+  await expect(newNode({ usesImageDefaults: true }).imageOf('a')).rejects.toThrow(/^cannot pull app: /);
+});

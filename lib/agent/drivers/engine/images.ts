@@ -133,7 +133,7 @@ export class Images {
       return pulledDigestOf(tag, image, printed);
     } catch (error) {
       if (!(error instanceof TaskRejection && before)) throw error;
-      (warn ?? log)(`cannot pull ${tag}, so the image of that name on this node runs: ${error.message}`);
+      (warn ?? log)(`${error.message}; the image of that name on this node runs instead`);
       return undefined;
     }
   }
@@ -148,7 +148,7 @@ export class Images {
       .json<Image>('GET', `/images/${reference}/json`, { isFresh: status !== 0 })
       .catch(ignoring(404));
     if (status !== 0 || !image)
-      throw new TaskRejection(lastErrorOf(errors) ?? `${runtime} pull ${reference} has failed`);
+      throw new TaskRejection(`cannot pull ${reference}: ${lastErrorOf(errors) ?? `${runtime} pull has failed`}`);
     this.#pulled.notePull(image.Id, reference, !before.some(({ Id }) => Id === image.Id));
     return { image, printed: `${output}` };
   }

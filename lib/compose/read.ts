@@ -10,7 +10,15 @@ import { merged } from './merge.ts';
 import { envFileWarnings, fileReader, invalid, type Project, variablesOf } from './project.ts';
 import { serviceOf } from './service.ts';
 import { type Stack, stackOf } from './stack.ts';
-import { awaitedBy, warnOfCheckCycles, warnOfHostname, warnOfRestarts, warnOfSiblings } from './warnings.ts';
+import {
+  awaitedBy,
+  warnOfCheckCycles,
+  warnOfExternalVolumes,
+  warnOfHostname,
+  warnOfRestarts,
+  warnOfSiblings,
+  warnOfTwoWriters,
+} from './warnings.ts';
 
 export interface ComposeOptions extends Project {
   /** Stands for the file in messages. */
@@ -26,7 +34,7 @@ export interface ComposeFile {
   readonly services: readonly ScheduledService[];
   /** Lines about what the file says, such as `compose.yaml:7: services.web.build: is ignored: …`. */
   readonly warnings: readonly string[];
-  /** Lines about what the file leaves out, where Berth has another default than Compose. */
+  /** Lines about valid services that may not behave as they do under Compose, such as where a default differs. */
   readonly defaultWarnings: readonly string[];
 }
 
@@ -50,6 +58,7 @@ export function readCompose(bytes: Buffer, options: ComposeOptions): ComposeFile
     .fields('version', 'name', 'services', 'volumes', 'networks', 'secrets', 'configs');
   const defaults = new Findings();
   const services = servicesOf(top.services, stackOf(name, top, fileReader(options.directory)), defaults);
+  warnOfExternalVolumes(top.volumes, defaults);
   const problems = reading.problems.lines();
   if (problems.length > 0) throw invalid(documents.map((file) => file.name).join(' with '), problems);
   const warnings = [...envFileWarnings(outer), ...reading.warnings.lines()];
@@ -70,6 +79,7 @@ function servicesOf(section: Field, stack: Stack, defaults: Findings): Scheduled
     warnOfSiblings(service, field, (other) => other !== name && names.has(other));
     warnOfRestarts(service, field, awaited.has(name), defaults);
     warnOfHostname(service, field, defaults);
+    warnOfTwoWriters(service, field, defaults);
     return [[service, field] as const];
   });
   warnOfCheckCycles(services, defaults);

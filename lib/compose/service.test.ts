@@ -177,3 +177,16 @@ it('leaves the times that its own check does not set to the image', () => {
   const [service] = read(web('healthcheck: { test: ok, interval: 30s, retries: 2, start_period: 0s }')).services;
   expect(service?.imageDefaults?.checkTimes).toEqual(['timeoutSeconds', 'startPeriodSeconds', 'startIntervalSeconds']);
 });
+
+it.each([
+  ['data:/d', 'start-first', '{}', [/update_config.order: .*write to the volume myshop_data/]],
+  ['data:/d:ro', 'start-first', '{}', []],
+  ['data:/d', 'stop-first', '{}', []],
+  ['data:/d', 'stop-first', '{ external: true }', [/volumes.data.external: .*creates it empty/]],
+])('warns as needed of the mount %s with %s, declared as %s', (mount, order, volume, warnings) => {
+  const text = web(
+    `volumes: ["${mount}"]\ndeploy: { update_config: { order: ${order} } }`,
+    `volumes: { data: ${volume} }`,
+  );
+  expect(read(text).defaultWarnings).toEqual(warnings.map((warning) => expect.stringMatching(warning)));
+});

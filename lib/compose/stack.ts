@@ -45,7 +45,7 @@ export function declared(stack: Stack, section: keyof Sections, field: Field, ke
 }
 
 /** Older files write `external: { name: … }`. */
-function isExternal(field: Field): boolean {
+export function isExternal(field: Field): boolean {
   const external = field.at('external');
   return external.isMap || external.flag() === true;
 }

@@ -2,6 +2,7 @@ import type { ScheduledService } from '../client/services/spec.ts';
 import { isJob } from '../model/definition.ts';
 import type { Field } from './field.ts';
 import type { Findings } from './findings.ts';
+import { isExternal } from './stack.ts';
 
 /** Warnings of valid services that would behave in another way under Compose. */
 
@@ -79,5 +80,35 @@ export function warnOfCheckCycles(services: readonly (readonly [ScheduledService
         findings,
         `seems to call ${other.names[0]}, whose check calls this service, but neither name resolves before its check has passed: write \`resolve_before_healthy: true\` under \`x-berth\` in both`,
       );
+  }
+}
+
+/** Compose refuses to start without an external volume. */
+export function warnOfExternalVolumes(volumes: Field, findings: Findings): void {
+  for (const [, volume] of volumes.entries().filter(([, field]) => isExternal(field))) {
+    volume
+      .at('external')
+      .note(
+        findings,
+        'a node that lacks this volume creates it empty, whereas Compose would fail: check its name with `berth volume list`',
+      );
+  }
+}
+
+export function warnOfTwoWriters(
+  { template, update, rollback }: ScheduledService,
+  field: Field,
+  findings: Findings,
+): void {
+  const written = template.mounts.find(
+    ({ type, source, readOnly }) => type === 'volume' && source && !readOnly && !/\.Task\.(ID|Name)/.test(source),
+  );
+  for (const [key, { order }] of Object.entries({ update_config: update, rollback_config: rollback })) {
+    const own = field.at('deploy').at(key).at('order');
+    if (!written || order !== 'start-first' || !own.isThere) continue;
+    own.note(
+      findings,
+      `the old task and the new one write to the volume ${written.source} at the same time: use stop-first, unless the program allows that`,
+    );
   }
 }

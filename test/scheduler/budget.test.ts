@@ -12,10 +12,10 @@ function slotsOf(bed: Bed): string[] {
 const kinds = (bed: Bed) => bed.told.map(({ kind }) => kind);
 
 /** Four replicas on `n1`, and a node `n2` that cannot start any. */
-async function withBrokenNeighbour(service: ServiceSetup = {}): Promise<Bed> {
+async function withBrokenNeighbour(service: ServiceSetup = {}, state?: 'rejected' | 'failed'): Promise<Bed> {
   const bed = await withWeb({ replicas: 4, ...service }, { nodes: 1 });
   bed.register('n2');
-  cannotStart(bed, ({ nodeId }) => nodeId === 'n2');
+  cannotStart(bed, ({ nodeId }) => nodeId === 'n2', state);
   return bed;
 }
 
@@ -48,17 +48,20 @@ describe('the availability budget', () => {
     expect(bed.status('web').condition).toBe('running');
   });
 
-  it('stops no further replica for a broken node after a scale-down, until that node is tried again', async () => {
-    const bed = await withBrokenNeighbour();
-    bed.changeNode('n1', { drain: true });
-    (await bed.run(60)).define('web', { replicas: 3 });
-    expect((await bed.run(1_700)).status('web')).toMatchObject({
-      running: 3,
-      cause: expect.stringContaining('tasks that run elsewhere have lately failed there (n2)'),
-    });
-    bed.agent = (_task, usual) => usual;
-    expect((await bed.run(200)).where('web')).toEqual(['n2', 'n2', 'n2']);
-  });
+  it.each(['rejected', 'failed'] as const)(
+    'stops nothing for a broken node after a scale-down, until it is tried again (%s)',
+    async (state) => {
+      const bed = await withBrokenNeighbour({}, state);
+      bed.changeNode('n1', { drain: true });
+      (await bed.run(60)).define('web', { replicas: 3 });
+      expect((await bed.run(1_700)).status('web')).toMatchObject({
+        running: 3,
+        cause: expect.stringContaining('its tasks have lately failed there (n2)'),
+      });
+      bed.agent = (_task, usual) => usual;
+      expect((await bed.run(200)).where('web')).toEqual(['n2', 'n2', 'n2']);
+    },
+  );
 
   it('keeps a drain from adding to a paused update', async () => {
     const bed = await withWeb({ replicas: 2 });

@@ -26,7 +26,7 @@ export interface Request extends Leaving {
 /** Best fit looks at this many of the equally good nodes, so that services which plan at once seldom meet on one. */
 const CANDIDATES = 4;
 const EXAMPLES = 3;
-export const SUSPECT: Obstacle = { code: 'suspect', reason: 'tasks that run elsewhere have lately failed there' };
+export const SUSPECT: Obstacle = { code: 'suspect', reason: 'its tasks have lately failed there' };
 
 /** Chooses nodes for the tasks of one service, and enters them in `nodes`. */
 export class Placer {

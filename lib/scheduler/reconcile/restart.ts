@@ -60,11 +60,15 @@ function probationAfter(task: SlotTask, definition: Definition): Pick<Restart, '
   return { probationSeconds: Math.min(seconds, STAYED_UP_SECONDS) };
 }
 
+export function isEarly(task: SlotTask, now: number): boolean {
+  return (ranFor(task, now) ?? 0) < EARLY_MS;
+}
+
 /** One early end of a task that did run can happen on any node. A task that cannot start counts double. */
 function blameAfter(task: SlotTask): Pick<Restart, 'failedOn'> {
   const { nodeId, state, appliedAt: at, failedOn = [] } = task;
   const ran = ranFor(task, at);
-  if ((ran ?? 0) >= EARLY_MS) return {};
+  if (!isEarly(task, at)) return {};
   const others = failedOn.filter((one) => one.nodeId !== nodeId);
   const twice = others.length < failedOn.length || (ran === undefined && state !== 'shutdown');
   return { failedOn: [...others, { nodeId, at, twice }].slice(-MOST_BLAMED) };

@@ -24,7 +24,7 @@ export interface Succession extends Restart {
   readonly template: string;
   /** True to leave the present task running beside the new one. */
   readonly startFirst?: boolean;
-  /** True if a task that serves is stopped for it, which no suspect node is worth. */
+  /** True if a task that serves is stopped for it, which no node is worth that the service itself suspects. */
   readonly isRisky?: boolean;
 }
 
@@ -122,7 +122,7 @@ function requestOf(round: Round, slot: Slot, succession: Succession): Request {
     pin: slot.nodeId ?? (definition.movable ? undefined : (home ?? claimed)),
     prefer: home ?? present,
     avoid: avoidedBy(round, slot, succession),
-    suspects: succession.isRisky ? avoidedNodes(round) : undefined,
+    suspects: succession.isRisky ? avoidedNodes(round, round.progress.suspects) : undefined,
     ...(startFirst || round.stopRelease === 'terminal' ? { beside: wanted } : { releases: wanted }),
   };
 }

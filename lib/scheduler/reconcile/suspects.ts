@@ -1,9 +1,9 @@
 import type { NodeId } from '../../ids.ts';
 import type { Progress } from '../state/progress.ts';
 import type { Notice } from '../state/record.ts';
-import { hasFinished, isOnProbation } from './restart.ts';
+import { hasFinished, isEarly, isOnProbation } from './restart.ts';
 import type { Round, Slot } from './round.ts';
-import { isWanted } from './slot-view.ts';
+import { isWanted, type SlotTask } from './slot-view.ts';
 
 /**
  * A suspect is a node on which a task has failed whose template runs elsewhere. A bad release runs nowhere, so it makes
@@ -22,8 +22,8 @@ function suspectsOf({ neighbours, progress }: Round): Suspects {
   return [...neighbours.suspects, ...progress.suspects];
 }
 
-export function avoidedNodes(round: Round): Set<NodeId> {
-  const recent = suspectsOf(round).filter(({ at }) => round.now < at + AVOIDED_MS);
+export function avoidedNodes(round: Round, suspects: Suspects = suspectsOf(round)): Set<NodeId> {
+  const recent = suspects.filter(({ at }) => round.now < at + AVOIDED_MS);
   return new Set(recent.map(({ nodeId }) => nodeId));
 }
 
@@ -47,14 +47,21 @@ export function noteSuspects(round: Round, slot: Slot): void {
 }
 
 /** The failures in a slot that are their nodes' fault. */
-function failuresOfNodes({ definition, progress, now }: Round, { tasks }: Slot): Suspects {
+function failuresOfNodes(round: Round, { tasks }: Slot): Suspects {
+  const { definition, now } = round;
   const head = tasks.findLast(isWanted);
   if (!head) return [];
-  if (head.state === 'rejected') {
-    const { rollout, down, size = 0 } = progress;
-    const isRolledOut = rollout.proven && rollout.state === 'complete' && head.template === rollout.target;
-    return isRolledOut && down.size < size ? [{ nodeId: head.nodeId, at: head.appliedAt }] : [];
-  }
+  if (cannotRunHere(round, head)) return [{ nodeId: head.nodeId, at: head.appliedAt }];
   const hasWorked = head.state === 'running' ? !isOnProbation(head, now) : hasFinished(head, definition);
   return hasWorked ? (head.failedOn ?? []).filter(({ nodeId, twice }) => twice && nodeId !== head.nodeId) : [];
+}
+
+/** True if other slots run the release that this task's node has rejected, or has let crash early once more. */
+function cannotRunHere({ progress, now }: Round, task: SlotTask): boolean {
+  const { rollout, down, failing, size = 0 } = progress;
+  const isRolledOut = rollout.proven && rollout.state === 'complete' && task.template === rollout.target;
+  if (!isRolledOut || new Set([...down, ...failing]).size >= size) return false;
+  if (task.state === 'rejected') return true;
+  const isRepeated = task.failedOn?.some(({ nodeId, twice }) => twice && nodeId === task.nodeId) ?? false;
+  return task.state === 'failed' && isRepeated && isEarly(task, now);
 }

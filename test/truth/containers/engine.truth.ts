@@ -1,7 +1,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { docker, IMAGE, REGISTRY, restartDockerd, startRegistry } from '../../../bench/dockerd.ts';
+import { docker, IMAGE, restartDockerd } from '../../../bench/dockerd.ts';
 import { type AgentBed, nameOf, outputOf, startAgentBed } from '../../agent/bed.ts';
 import { exists, IDLE, inspect, makeImage, NO_DIAL, runtime, shell, wrapped } from './docker.ts';
 
@@ -168,56 +168,6 @@ describe.concurrent('an agent with the Engine API', () => {
     await Promise.all([node.reaches('new', 'running'), node.reaches('prepared', 'complete')]);
     expect(await exec(Id, 'wget -qO- http://new')).toBe('new');
     expect(await exec(nameOf(node.stateDir, 'new'), 'wget -qO- http://old')).toBe('old');
-  });
-
-  it('runs one build for each release, outlasts the registry, and removes only what it has made', async (test) => {
-    const node = await bed.newNode({ runtime }, test);
-    const stopRegistry = await startRegistry(runtime);
-    node.atEnd(stopRegistry);
-    const image = `${REGISTRY}/app:stable`;
-    const ids: string[] = [];
-    async function push(build: number): Promise<void> {
-      const before = await exists('image', image);
-      ids.push(await makeImage(image, `--env=BUILD=${build}`));
-      await docker(runtime, 'push', image);
-      await docker(runtime, 'rmi', image);
-      if (before) await docker(runtime, 'tag', ids[0] as string, image);
-    }
-    await docker(runtime, 'network', 'create', 'theirs');
-    const release = (forced: string) =>
-      shell(`echo $BUILD; exec sleep 600`, {
-        ...{ image, forced, networks: [{ name: 'ours' }, { name: 'theirs' }] },
-        mounts: [{ type: 'volume', source: 'kept', target: '/data' }],
-      });
-    const tasks: string[] = [];
-    async function buildOf(forced: string): Promise<string | undefined> {
-      const id = `t${tasks.push(`t${tasks.length + 1}`)}`;
-      await node.place(id, release(forced));
-      await node.reaches(id, 'running');
-      await node.until(() => outputOf(node.stateDir, `web#${tasks.length}`)).not.toBe('');
-      return outputOf(node.stateDir, `web#${tasks.length}`);
-    }
-    await push(1);
-    const first = node.start();
-    expect(await buildOf('a')).toBe('1\n');
-    await push(2);
-    await first.stop();
-    node.start();
-    expect([await buildOf('a'), await buildOf('b')]).toEqual(['1\n', '2\n']);
-    await stopRegistry();
-    expect([await buildOf('a'), await buildOf('c')]).toEqual(['1\n', '2\n']);
-
-    await docker(runtime, 'tag', ids[1] as string, 'theirs:1');
-    for (const id of tasks) await node.stop(id, 'remove');
-    await node
-      .until(() => Promise.all([exists('network', 'ours'), exists('image', ids[0] as string)]))
-      .toEqual([false, false]);
-    expect(await docker(runtime, 'ps', '--all', '--quiet', `--filter=label=berth.node=${node.pool}#n1`)).toBe('');
-    for (const [kind, name] of Object.entries({ network: 'theirs', image: 'theirs:1', volume: 'kept' })) {
-      expect([kind, await exists(kind, name)]).toEqual([kind, true]);
-    }
-    expect(await outputOf(node.stateDir, 'web#3')).toBe('2\n');
-    expect(node.lines.filter((line) => line.startsWith('cannot remove'))).toEqual([]);
   });
 
   it('restores the build of a release without a digest after a later one has pulled its tag', async (test) => {

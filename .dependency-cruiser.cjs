@@ -55,8 +55,8 @@ module.exports = {
     ),
     only(
       'bench',
-      ['^lib/', '^functions/', '^infra/', '^sim/', '^local/', '^demo/'],
-      'A benchmark measures anything but tests.',
+      ['^lib/', '^functions/', '^infra/', '^sim/', '^local/', '^demo/', '^test/scheduler/bed\\.ts$'],
+      "A benchmark measures anything but tests. It may borrow the scheduler's tables in memory.",
     ),
     {
       name: 'constructs-stand-alone',

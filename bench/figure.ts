@@ -7,7 +7,7 @@ export interface Measure {
   readonly atMost?: number | undefined;
   readonly atLeast?: number | undefined;
   /**
-   * `count`: the value is the same on every machine, so a broken bound is a fault. `clock`: the value depends on the machine and
+   * `count`: the value is the same on every machine, or a ratio of runs that took turns, so a broken bound is a fault. `clock`: the value depends on the machine and
    * on its load, so a missed bound is only reported.
    */
   readonly kind: 'count' | 'clock';

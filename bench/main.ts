@@ -27,7 +27,7 @@ import { services } from './services.ts';
 import { snapshot } from './snapshot.ts';
 import { start } from './start.ts';
 import { status } from './status.ts';
-import { swarm } from './swarm.ts';
+import { swarm } from './swarm/swarm.ts';
 import { benchTable } from './table.ts';
 import { uncontended } from './uncontended.ts';
 
@@ -94,7 +94,7 @@ async function main(args: readonly string[]): Promise<number> {
     )
     .addHelpText(
       'after',
-      '\nExit status: 0 all is well, 1 a bound is broken that does not depend on the machine, 2 nothing was measured.',
+      '\nExit status: 0 all is well, 1 a bound is broken that every machine can keep, 2 nothing was measured.',
     )
     .showHelpAfterError()
     .exitOverride();

@@ -13,16 +13,12 @@ import { VirtualApplier } from './applier.ts';
 import { type Bed, startBed } from './bed.ts';
 import { count, type Measure } from './figure.ts';
 import { invokeReporter, reportsOn } from './reporter.ts';
-import { HAND_OVER_MS, type VirtualTime } from './virtual-time.ts';
+import { HAND_OVER_MS, ROUND_TRIP_MS, TRIGGER_MS, type VirtualTime } from './virtual-time.ts';
 
 const NODES = 200;
 const WEB = 'web' as ServiceId;
 /** Messages of one batch of the plan queue. */
 const BATCH = 10;
-/** Sending a plan, and the mean time until a poll finds its result. */
-const ROUND_TRIP_MS = 40;
-/** A stream is polled four times a second, and the forwarder must run too. */
-const TRIGGER_MS = 250 + HAND_OVER_MS;
 
 /** The scheduler's requests and plans, and the time that it takes with the latencies of AWS. */
 export async function services(onProgress: (step: string) => void): Promise<Measure[]> {

@@ -3,13 +3,18 @@ import type { DynamoDBDocumentClient } from '@aws-sdk/lib-dynamodb';
 
 /** Milliseconds for receiving a batch, invoking the function and deleting the messages, together. */
 export const HAND_OVER_MS = 20;
-const PLAIN_MS = 7.5;
+/** A read, or the write of one item. */
+export const PLAIN_MS = 7.5;
+/** Sending a plan, and the mean time until a poll finds its result. */
+export const ROUND_TRIP_MS = 40;
+/** A stream is polled four times a second, and the forwarder must run too. */
+export const TRIGGER_MS = 250 + HAND_OVER_MS;
 
 /**
  * Milliseconds of a transaction, cancelled or not. Published medians are 25 for 5 actions and 32 for 25; the 54 of a full
  * one are extrapolated.
  */
-function transactionMs(actions: number): number {
+export function transactionMs(actions: number): number {
   return Math.min(54, 25 + 0.35 * Math.max(0, actions - 5));
 }
 

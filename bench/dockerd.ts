@@ -118,6 +118,8 @@ async function untilDone(attempt: () => Promise<unknown>): Promise<void> {
 
 /** On the loopback of the daemon's own network, where no other program can have the port. */
 export const REGISTRY = '127.0.0.1:5000';
+/** The same registry. An image that is pushed under this name leaves the daemon's tags of `REGISTRY` alone. */
+export const REGISTRY_BY_NAME = 'localhost:5000';
 
 /** The user `berth` with the password `open-sesame`. */
 const HTPASSWD = 'berth:$2b$04$Mfi1tfnkoFOrWuO11kf6juQL03bQvlhJ6JtPpRXFiytuDk8w95LY6';
@@ -142,7 +144,9 @@ export async function startRegistry(command: string): Promise<() => Promise<void
     stdio: ['pipe', 'ignore', 'ignore'],
   });
   const ended = once(registry, 'exit');
-  await untilDone(() => docker(command, 'login', '--username=berth', '--password=open-sesame', REGISTRY));
+  for (const name of [REGISTRY, REGISTRY_BY_NAME]) {
+    await untilDone(() => docker(command, 'login', '--username=berth', '--password=open-sesame', name));
+  }
   return async () => {
     registry.stdin.end();
     await ended;

@@ -2,7 +2,7 @@ import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { docker, REGISTRY, restartDockerd, startRegistry } from '../../../bench/dockerd.ts';
+import { docker, REGISTRY, REGISTRY_BY_NAME, restartDockerd, startRegistry } from '../../../bench/dockerd.ts';
 import { runAgent } from '../../../lib/agent/run-agent.ts';
 import { connect } from '../../../lib/client/index.ts';
 import { type Engine, startEngine } from '../../../local/engine.ts';
@@ -83,38 +83,34 @@ volumes: { data: {} }
 
 /** Pushes a new build of the tag as another machine would, so that the node's tag stays where it is. */
 async function push(build: string): Promise<{ id: string; digest: string }> {
-  const former = await docker(runtime, 'images', '--quiet', TAG);
-  const id = await makeImage(TAG, `--env=BUILD=${build}`);
-  const digest = /sha256:\w{64}/.exec(await docker(runtime, 'push', TAG))?.[0] ?? 'no digest';
-  await docker(runtime, 'rmi', TAG);
-  if (former) await docker(runtime, 'tag', former, TAG);
+  const name = TAG.replace(REGISTRY, REGISTRY_BY_NAME);
+  const id = await makeImage(name, `--env=BUILD=${build}`);
+  const digest = /sha256:\w{64}/.exec(await docker(runtime, 'push', name))?.[0] ?? 'no digest';
+  await docker(runtime, 'rmi', name);
   return { id, digest };
 }
 
-const lines = async (...words: string[]) => (await docker(runtime, ...words)).split('\n').filter(Boolean).sort();
+/** Docker lists an image once for each of its repositories. */
+const lines = async (...words: string[]) =>
+  [...new Set((await docker(runtime, ...words)).split('\n'))].filter(Boolean).sort();
 const containers = (...flags: string[]) => lines('ps', '--quiet', '--filter=label=berth.node=shop#n1', ...flags);
 const builds = async () =>
   Promise.all((await containers()).map((id) => docker(runtime, 'exec', id, 'sh', '-c', 'echo $BUILD')));
 const until = <T>(read: () => T) => expect.poll(read, { interval: 250, timeout: 120_000 });
 
 async function heldByDocker() {
-  const kinds = [
-    ['ps', '--all'],
-    ['network', 'ls'],
-    ['images', '--all'],
-    ['volume', 'ls'],
-  ];
-  const formats = ['{{.Names}}', '{{.Name}}', '{{.ID}}', '{{.Name}}'];
-  const [containers, networks, images, volumes = []] = await Promise.all(
-    kinds.map((words, at) => lines(...words, `--format=${formats[at]}`)),
-  );
-  return { containers, networks, images, volumes };
+  return {
+    containers: await lines('ps', '--all', '--format={{.Names}}'),
+    networks: await lines('network', 'ls', '--format={{.Name}}'),
+    images: await lines('images', '--all', '--quiet'),
+    volumes: await lines('volume', 'ls', '--quiet'),
+  };
 }
 
 async function remove(): Promise<void> {
   await berth('service remove shop_web');
   await until(() => containers('--all')).toEqual([]);
-  await until(async () => JSON.parse(await berth('service status --json'))).toEqual([]);
+  await until(async () => JSON.parse(await berth('service status --json')).services).toEqual([]);
 }
 
 let first: Awaited<ReturnType<typeof push>>;
@@ -175,7 +171,7 @@ it(`holds no more after ${ROUNDS} rounds of apply and remove than after 5, and k
   const theirs = await docker(runtime, 'images', '--quiet', 'theirs:1');
   await until(heldByDocker).toEqual({
     ...before,
-    images: [...(before.images ?? []), theirs].sort(),
+    images: [...before.images, theirs].sort(),
     volumes: [...before.volumes, 'shop_data'].sort(),
   });
   await until(stateFiles).toBeLessThanOrEqual(afterFive);

@@ -1,8 +1,6 @@
-import { existsSync } from 'node:fs';
 import { availableParallelism, hostname, networkInterfaces, totalmem } from 'node:os';
 import type { ReportInput } from '../client/index.ts';
 import { MACHINE_LABELS } from '../model/definition.ts';
-import { runCommand } from './drivers/command.ts';
 import type { AgentOptions } from './options.ts';
 import { architecture } from './templates.ts';
 
@@ -14,13 +12,6 @@ export function addressOf({ address }: Pick<AgentOptions, 'address'>): string {
     .flatMap(([, addresses]) => addresses ?? [])
     .filter((one) => !one.internal && !/^(169\.254\.|fe80:)/.test(one.address));
   return (own.find(({ family }) => family === 'IPv4') ?? own[0])?.address ?? '127.0.0.1';
-}
-
-/** True while systemd shuts the machine down. It may stop tasks before it stops the agent or Docker. */
-export async function isMachineStopping(): Promise<boolean> {
-  if (!existsSync('/run/systemd/system')) return false;
-  const outcome = await runCommand('systemctl', ['is-system-running'], { timeoutMs: 2_000 }).catch(() => undefined);
-  return `${outcome?.output}`.trim() === 'stopping';
 }
 
 export function registrationOf(options: AgentOptions, driverLabels: Readonly<Record<string, string>>): ReportInput {

@@ -7,11 +7,11 @@ import type { Driver, Drivers, Launch } from './drivers/driver.ts';
 import { givenSecrets, removeSecrets } from './drivers/task-files.ts';
 import { Janitor } from './janitor.ts';
 import { hasNeverRun } from './leftovers.ts';
-import { isMachineStopping } from './machine.ts';
 import { AGENT, type AgentOptions } from './options.ts';
 import { type Problems, reasonOf } from './problems.ts';
 import { type End, nameOfTask, type Resolved, type Sighting, type TaskRecord, TaskRejection } from './record.ts';
 import { printableOutput } from './redact.ts';
+import { isMachineStopping } from './shutdown.ts';
 import { readRecords, saveRecord } from './state.ts';
 import { sharedTemplateReads, templateOf } from './templates.ts';
 

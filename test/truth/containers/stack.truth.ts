@@ -96,7 +96,7 @@ const lines = async (...words: string[]) =>
 const containers = (...flags: string[]) => lines('ps', '--quiet', '--filter=label=berth.node=shop#n1', ...flags);
 const builds = async () =>
   Promise.all((await containers()).map((id) => docker(runtime, 'exec', id, 'sh', '-c', 'echo $BUILD')));
-const until = <T>(read: () => T) => expect.poll(read, { interval: 250, timeout: 120_000 });
+const until = <T>(read: () => T) => expect.poll(read, { interval: 250 });
 
 async function heldByDocker() {
   return {

@@ -1,0 +1,9 @@
+import { existsSync } from 'node:fs';
+import { runCommand } from './drivers/command.ts';
+
+/** True while systemd shuts the machine down. It may stop tasks before it stops the agent or Docker. */
+export async function isMachineStopping(): Promise<boolean> {
+  if (!existsSync('/run/systemd/system')) return false;
+  const outcome = await runCommand('systemctl', ['is-system-running'], { timeoutMs: 2_000 }).catch(() => undefined);
+  return `${outcome?.output}`.trim() === 'stopping';
+}

@@ -179,7 +179,9 @@ describe.concurrent('an agent with the Engine API', () => {
       runtime: wrapped(node.dir, `[ $1 = pull -a -e ${node.dir}/pushed ] && set -- tag ${pushed} ${image}`),
     });
     for (const [at, build] of ['old', 'new', 'old'].entries()) {
-      await node.place(`t${at}`, shell('echo $BUILD', { image, forced: build }));
+      // Like a rollback, the third task returns to the first release without applying it again.
+      const earlier = at === 2 ? (await node.task('t0'))?.payload : undefined;
+      await node.place(`t${at}`, earlier ?? shell('echo $BUILD', { image, forced: build }));
       await node.reaches(`t${at}`, 'complete');
       expect(await outputOf(node.stateDir, `web#${at + 1}`)).toBe(`${build}\n`);
       writeFileSync(`${node.dir}/pushed`, '');

@@ -112,6 +112,30 @@ describe('no node is blamed', () => {
     expect(bed.status('web').condition).toBe('paused');
   });
 
+  it.each<[string, ('failed' | 'complete' | 'rejected')[], number, string[]]>([
+    ['for two early crashes, while other replicas run', ['failed', 'failed'], 1, []],
+    ['but for a third', ['failed', 'failed', 'failed'], 59, ['n1']],
+    ['for crashes after a minute', ['failed', 'failed', 'failed'], 60, []],
+    ['for an exit with 0', ['failed', 'failed', 'complete'], 1, []],
+    ['but once for two rejections', ['rejected', 'rejected'], 0, ['n1']],
+  ])('%s', async (_name, states, seconds, suspects) => {
+    const bed = await withWeb({ replicas: 2 }, { nodes: 1 });
+    for (const state of states) {
+      const [task] = bed.live('web#1');
+      await bed.run((task?.delaySeconds ?? 0) + seconds);
+      bed.report(task, state);
+      await bed.run();
+    }
+    const at = bed.now;
+    expect(bed.records.get('web')?.suspects).toEqual(suspects.map((nodeId) => ({ nodeId, at })));
+  });
+
+  it('for a rejection while no replica is healthy', async () => {
+    const bed = await withWeb({ replicas: 2 });
+    for (const task of bed.live('web')) bed.report(task, 'rejected');
+    expect(suspectsOf(await bed.run())).toEqual([]);
+  });
+
   it('for one crash', async () => {
     const bed = await withWeb({}, { nodes: 1 });
     bed.register('n2');

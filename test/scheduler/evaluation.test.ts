@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { RetryError } from '../../lib/errors.ts';
-import type { ServiceId } from '../../lib/ids.ts';
+import type { NodeId, ServiceId } from '../../lib/ids.ts';
 import type { PlanResult } from '../../lib/model/result.ts';
 import type { EpochMs } from '../../lib/time.ts';
 import { PROD } from '../support/builders.ts';
@@ -135,6 +135,32 @@ describe('an evaluation of a service', () => {
     expect(bed.volumeCopies.get('data')).toMatchObject({ version: 2, claims: [] });
     bed.report(bed.live('web')[0], 'failed');
     expect(await countOf(bed, 'writeVolume', async () => (await bed.run(60)).pass())).toBe(0);
+  });
+
+  it('has the nodes read again that a message names, or on which a task has ended', async () => {
+    const bed = await withWeb({}, { nodes: 1 });
+    const store = Reflect.get(bed, 'store').call(bed);
+    const asked: unknown[] = [];
+    const snapshot = (pool: string, options: { nodes: string[] }) => {
+      asked.push(options.nodes);
+      return store.snapshot(pool, options);
+    };
+    bed.report(bed.live('web')[0], 'failed');
+    await bed.evaluate({ ...WEB, slots: ['web#1'], room: ['n7' as NodeId] }, { store: { ...store, snapshot } });
+    expect(asked).toEqual([['n7', 'n1']]);
+  });
+
+  it('ignores the names of slots that it never fills', async () => {
+    const bed = await withWeb();
+    const slots = ['web#0', 'web#1.5', 'web#10001', 'other#1', 'webs@n1'];
+    expect(await countOf(bed, 'readSlots', () => bed.evaluate({ ...WEB, slots }))).toBe(0);
+  });
+
+  it('gives up the highest slots first', async () => {
+    const bed = await withWeb({ replicas: 101 });
+    bed.define('web', { replicas: 0 });
+    await bed.evaluate(WEB, { deadline: bed.now as EpochMs });
+    expect(bed.live('web')).toMatchObject([{ slot: 1 }]);
   });
 
   it('sets one timer for the earliest move, and another only for an earlier time', async () => {

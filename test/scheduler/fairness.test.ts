@@ -104,6 +104,18 @@ describe('a slot that has only one possible node', () => {
     expect(bed.live('web')).toHaveLength(2);
   });
 
+  it.each<[string, ServiceSetup, number]>([
+    ['with a reservation', { cpu: 1 }, 1],
+    ['with a port', { ports: PORT_80 }, 1],
+    ['without either', {}, 0],
+    ['with a bind mount', { cpu: 1, mounts: [{ type: 'bind', source: '/srv', target: '/srv' }] }, 0],
+  ])('is known to other services %s, also while it waits for its node', async (_name, service, homes) => {
+    const bed = await withWeb({ mounts: VOLUME, ...service }, { nodes: 1 });
+    bed.changeNode('n1', { status: 'down' });
+    expect((await bed.run()).notices.get('web')?.homes ?? []).toHaveLength(homes);
+    expect(bed.records.get('web')?.pins).toBe(service.mounts ? undefined : true);
+  });
+
   it('does not keep a task from being updated in its place', async () => {
     const bed = await withWeb({ cpu: 8 }, { nodes: 1 });
     bed.define('shipper', SHIPPER);

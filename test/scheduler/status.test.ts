@@ -289,6 +289,35 @@ describe('the status of a service', () => {
     );
   });
 
+  it('is updating while a drain moves a slot, or a scale-down is not planned yet', async () => {
+    const bed = await withWeb();
+    bed.changeNode(bed.where('web')[0] ?? '', { drain: true });
+    expect((await bed.run(1)).status('web')).toMatchObject({ condition: 'updating', running: 1 });
+    const status = (await bed.run(4)).status('web');
+    expect([status.condition, 'unknown' in status]).toEqual(['running', false]);
+  });
+
+  it('leaves out the nodes on which a global service has never been, if they take no task or have another driver', async () => {
+    const bed = new Bed({ nodes: 3 });
+    bed.changeNode('n2', { eligibility: 'ineligible' });
+    bed.register('n3', { labels: { 'berth.driver.container': 'false', 'berth.driver.process': 'true' } });
+    bed.define('web', GLOBAL);
+    const slots = () => bed.status('web').slots.map(({ slot }) => slot);
+    expect(slots()).toEqual(['web@n1', 'web@n3']);
+    await bed.run();
+    expect(slots()).toEqual(['web@n1']);
+  });
+
+  it('counts the slot of a job as complete whose task is deleted, and no ended task as unknown', async () => {
+    const bed = await withWeb(JOB, { nodes: 1 });
+    bed.report(bed.live('web')[0], 'complete');
+    expect((await bed.run()).status('web', []).condition).toBe('complete');
+    bed.define('other');
+    bed.report((await bed.run()).live('other')[0], 'failed');
+    bed.changeNode('n1', { status: 'disconnected' });
+    expect(bed.status('other').unknown).toBeUndefined();
+  });
+
   it('shows the live task of a slot, or else its newest', async () => {
     const bed = await withWeb({ update: START_FIRST, restart: { condition: 'none' } }, { nodes: 1 });
     const [old] = bed.live('web');

@@ -41,6 +41,23 @@ describe('an update', () => {
     expect((await bed.run(60)).where('web')).toEqual([home]);
   });
 
+  it('ends its monitor on time although the slot is looked at in between', async () => {
+    const bed = await withWeb({ update: { monitorSeconds: 100 } });
+    bed.define('web', { image: 'v2' });
+    await (await bed.run(40)).pass();
+    expect((await bed.run(60)).status('web').condition).toBe('running');
+  });
+
+  it('begins a move again whose plan was rejected', async () => {
+    const bed = await withWeb();
+    bed.transport = async (plan) => {
+      bed.transport = (next) => bed.apply(next);
+      return bed.apply({ ...plan, placements: plan.placements?.map((one) => ({ ...one, nodeId: 'gone' })) ?? [] });
+    };
+    bed.define('web', { image: 'v2' });
+    expect((await bed.run()).running('web')).toEqual(['v2']);
+  });
+
   it('needs no timer without a monitor', async () => {
     const bed = await withWeb({ replicas: 20, update: { monitorSeconds: 0 } });
     bed.define('web', { image: 'v2' });
@@ -213,6 +230,30 @@ describe('start-first', () => {
     bed.define('web', { image: 'v2' });
     expect((await bed.run(600)).status('web')).toMatchObject({ condition: 'paused', running: 1 });
     expect(bed.history('web')).toHaveLength(9);
+  });
+
+  it('keeps the new task if the old one is lost before that has run', async () => {
+    const bed = await withWeb({ update: START_FIRST });
+    const [old] = bed.live('web');
+    bed.agent = () => undefined;
+    bed.define('web', { image: 'v2' });
+    const [, next] = (await bed.run()).live('web');
+    bed.report(old, 'failed');
+    expect((await bed.run()).live('web')).toEqual([next]);
+    expect(bed.history('web')[0]?.desiredState).toBe('shutdown');
+  });
+
+  it('keeps only the old task of a global slot whose node closes, and starts a task that was waiting', async () => {
+    const closed = async (update: ServiceSetup['update']) => {
+      const bed = await withWeb({ mode: 'global', update }, { nodes: 1 });
+      const { agent } = bed;
+      bed.agent = () => undefined;
+      bed.define('web', { image: 'v2' });
+      (await bed.run()).changeNode('n1', { eligibility: 'ineligible' });
+      bed.agent = agent;
+      return (await bed.run(1)).running('web');
+    };
+    expect([await closed(START_FIRST), await closed({})]).toEqual([['v1'], ['v2']]);
   });
 
   it('keeps the old task if an earlier slot has crashed meanwhile', async () => {

@@ -78,3 +78,12 @@ it.each(['--pool p', '--replicas 1', '--pool p --replicas 1 --away 2', '--pool p
     expect(await berth(`service scale s_web ${options}`)).toMatchObject({ status: 2, out: '' });
   },
 );
+
+it('keeps warnings about its defaults out of the JSON for an unchanged file', async () => {
+  const warningsOf = async () => {
+    const { out, err } = await berth('apply -f - --pool same --create --detach --json', file('1'));
+    return [JSON.parse(out).warnings.length, err.includes('has no `restart`')];
+  };
+  expect(await warningsOf()).toEqual([1, true]);
+  expect(await warningsOf()).toEqual([0, true]);
+});

@@ -24,9 +24,6 @@ interface ApplyOptions extends CommonOptions, WaitOptions {
   readonly force?: true;
 }
 
-/** The services of the files, and every warning about them. */
-type StackFile = Omit<ComposeFile, 'defaultWarnings'>;
-
 /** `berth apply`. */
 export function applyCommand(cli: Cli): Command {
   const command = commandOf('apply', 'run the services of a Compose file: show the difference, roll it out, and wait')
@@ -44,7 +41,7 @@ export function applyCommand(cli: Cli): Command {
       return cli.runOffline(options, async ({ print }) => {
         const names = file.services.map(({ serviceId }) => serviceId);
         print(
-          { stack: file.stack, services: names, warnings: file.warnings },
+          { stack: file.stack, services: names, warnings: [...file.warnings, ...file.defaultWarnings] },
           () => `the file is valid, and has ${countedNoun(names.length, 'service')}: ${names.join(', ')}`,
         );
         return undefined;
@@ -56,7 +53,7 @@ export function applyCommand(cli: Cli): Command {
   });
 }
 
-async function readFile(io: Io, { file: named = [], stack }: ApplyOptions): Promise<StackFile> {
+async function readFile(io: Io, { file: named = [], stack }: ApplyOptions): Promise<ComposeFile> {
   const [{ readCompose }, { defaultFile }] = await Promise.all([
     import('../../compose/read.ts'),
     import('../../compose/project.ts'),
@@ -75,12 +72,12 @@ async function readFile(io: Io, { file: named = [], stack }: ApplyOptions): Prom
   const read = readCompose(bytes, { name, directory: dirname(first.file), env: io.env, stack, overrides });
   const warnings = [...read.warnings, ...read.defaultWarnings];
   for (const warning of warnings) io.err(`warning: ${warning}\n`);
-  return { stack: read.stack, services: read.services, warnings: [...first.warnings, ...warnings] };
+  return { ...read, warnings: [...first.warnings, ...read.warnings] };
 }
 
 async function applyFile(
   run: CommandRun,
-  file: StackFile,
+  file: ComposeFile,
   options: ApplyOptions & { readonly pool: string },
 ): Promise<ExitStatus> {
   const { berth, io, print } = run;
@@ -104,7 +101,9 @@ async function applyFile(
     .filter((now) => applied.changes.some((own) => own.serviceId === now.serviceId && own.template !== now.template))
     .map(({ serviceId }) => `somebody else has changed ${serviceId} meanwhile, so it does not run what this file says`);
   for (const warning of overtaken) io.err(`warning: ${warning}\n`);
-  const warnings = [...file.warnings, ...applied.warnings, ...overtaken];
+  // A pipeline that applies an unchanged file gets the answer that it has always got. Standard error has every warning.
+  const isUnchanged = applied.changes.every(({ action }) => action === 'unchanged');
+  const warnings = [...file.warnings, ...(isUnchanged ? [] : file.defaultWarnings), ...applied.warnings, ...overtaken];
   print({ stack: file.stack, dryRun, ...applied, warnings, services, goes: prune ? pruned : undefined }, () => text);
   return overtaken.length > 0 ? EXIT.no : status;
 }
@@ -112,7 +111,7 @@ async function applyFile(
 /** What goes with each service that `--prune` removes. */
 type Pruned = Readonly<Record<string, Loss | undefined>>;
 
-async function prunedBy({ berth, connection }: CommandRun, pool: string, file: StackFile): Promise<Pruned> {
+async function prunedBy({ berth, connection }: CommandRun, pool: string, file: ComposeFile): Promise<Pruned> {
   // The apply that follows tells of every error.
   const tried = await berth.apply(pool, file.services, { dryRun: true, prune: true }).catch(() => undefined);
   const pruned = new Map<string, Loss | undefined>();

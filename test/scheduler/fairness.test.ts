@@ -113,7 +113,6 @@ describe('a slot that has only one possible node', () => {
     const bed = await withWeb({ mounts: VOLUME, ...service }, { nodes: 1 });
     bed.changeNode('n1', { status: 'down' });
     expect((await bed.run()).notices.get('web')?.homes ?? []).toHaveLength(homes);
-    expect(bed.records.get('web')?.pins).toBe(service.mounts ? undefined : true);
   });
 
   it('does not keep a task from being updated in its place', async () => {

@@ -54,16 +54,6 @@ describe('a slot follows its data', () => {
     }
   });
 
-  it.each([
-    ['shutdown', 'web#1'],
-    ['failed', 'web#2'],
-  ] as const)('through a scale-down, unless it is broken (%s)', async (state, kept) => {
-    const bed = await withWeb({ mounts: VOLUME, replicas: 2 });
-    bed.report(bed.live('web#1')[0], state);
-    (await bed.run()).define('web', { replicas: 1 });
-    expect((await bed.run()).status('web').slots).toMatchObject([{ slot: kept }]);
-  });
-
   it('and waits for a lost node, until the copy is given up', async () => {
     const bed = await withData();
     bed.changeNode('n2', { status: 'down' });
@@ -167,6 +157,16 @@ describe('a task that never started', () => {
     const [task] = (await bed.run(seconds)).live('web');
     for (const state of states) bed.report(task, state);
     expect(copiesOf(await bed.run())).toEqual(['n1']);
+  });
+
+  it('is stopped on a node that is down, although its slot finds no other', async () => {
+    const bed = new Bed({ nodes: 1 });
+    bed.agent = () => undefined;
+    bed.define('web', { mounts: VOLUME });
+    bed.define('plain');
+    (await bed.run()).changeNode('n1', { status: 'down' });
+    expect([(await bed.run()).live('web').length, bed.live('plain').length]).toEqual([0, 1]);
+    expect(bed.status('web').condition).toBe('blocked');
   });
 
   it('is replaced if the data turns up elsewhere', async () => {

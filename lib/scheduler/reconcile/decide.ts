@@ -1,6 +1,6 @@
 import type { EpochMs } from '../../time.ts';
 import { mismatchOf } from '../placement/constraints.ts';
-import { isGlobal, isPinning } from '../placement/demand.ts';
+import { isGlobal } from '../placement/demand.ts';
 import { needsRoom } from '../placement/holds.ts';
 import { Placer } from '../placement/placer.ts';
 import type { Victim } from '../placement/preemption.ts';
@@ -61,7 +61,6 @@ function roundOf(
   const driver = templates.get(progress.rollout.target)?.driver ?? 'container';
   const nodes = nodesAt(snapshot, now as EpochMs, driver);
   progress.driver = driver;
-  progress.pins = isPinning(definition, templates.get(progress.rollout.target)) || undefined;
   progress.size = isGlobal(definition.mode)
     ? snapshot.filter((node) => !mismatchOf(definition, driver, node)).length
     : definition.replicas;

@@ -18,9 +18,7 @@ export function isSurplus(slot: number, definition: Definition, { vacated }: Pro
   return vacated.has(slot) || slot > replicasOf(definition) + vacated.size;
 }
 
-/** A slot with data of its own is not given up for a passing trouble, such as a reboot. */
-function troubleOf(slot: number, { down, failing, unknown, blocked, pins }: Progress): number {
-  if (pins) return Number(down.has(slot) && (failing.has(slot) || blocked.has(slot)));
+function troubleOf(slot: number, { down, failing, unknown }: Progress): number {
   return down.has(slot) ? 3 : failing.has(slot) ? 2 : Number(unknown.has(slot));
 }
 

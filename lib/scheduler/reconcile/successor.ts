@@ -13,7 +13,7 @@ import type { Exclusion } from '../state/record.ts';
 import { keyOfNode } from '../state/slot-keys.ts';
 import type { Restart } from './restart.ts';
 import { type Round, refOf, type Slot, type Step, stopsOf } from './round.ts';
-import { isWanted, mayRun, type SlotTask } from './slot-view.ts';
+import { hasStarted, isWanted, mayRun, type SlotTask } from './slot-view.ts';
 import { avoidedNodes, wasSuspect } from './suspects.ts';
 
 /** After this many failures in a row a slot follows no claim to where it has failed, and tries suspect nodes too. */
@@ -162,6 +162,9 @@ function withoutNode(round: Round, slot: Slot, { template, startFirst }: Success
   if (mayWaitForRoom && placer.choose({ ...request, releases, beside: startFirst ? present : [] })) {
     return { stops: startFirst ? [] : stopsOf(present) };
   }
+  // If its node came back, a task that has not started would make a copy there, wherever the data is by then.
+  const lost = slot.tasks.filter((task) => isLive(task) && !present.includes(task) && !hasStarted(task));
+  if (lost.length > 0 && volumesOf(round, slot, template).length > 0) return { stops: stopsOf(lost), again: true };
   const exclusions = placer.explain(request);
   const lack = lackOf(round, slot, request.pin, { template, exclusions });
   // A suspicion ends without a write, so nothing would wake the slot.

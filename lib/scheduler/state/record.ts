@@ -80,8 +80,6 @@ export const recordSchema = z.object({
   ),
   /** The driver of the rollout's target, by which a global service's status knows its nodes. */
   driver: z.optional(z.enum(DRIVERS)),
-  /** True if that template ties slots to their nodes. */
-  pins: z.optional(z.boolean()),
   /** The highest slot that the service ever had. */
   extent: z._default(z.int(), 0),
   /** The number of slots that it was to have at the last look. */

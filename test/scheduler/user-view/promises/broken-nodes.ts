@@ -32,12 +32,12 @@ export class BrokenNodes implements Watcher {
 
   *decided({ placed, dismissed }: Decision): Iterable<string> {
     for (const container of placed) {
-      const { machine, slot, service, previous } = container;
+      const { machine, slot, service } = container;
       if (machine.known !== 'ready')
         yield `${slot} is placed on ${machine.name}, which is known to be ${machine.known}`;
       const others = couldGoAnywhere(this.#facts, container) ? this.#soundMachines(service, machine) : [];
       // Berth cannot know that a machine is sound on which the slot has just failed.
-      const sound = others.find((other) => !(previous?.machine === other && hasFailed(previous)));
+      const sound = others.find((other) => !hasJustFailedOn(other, container));
       const evidence = sound && machine.fault && (this.#evidenceAgainst(machine) ?? triesBefore(container));
       if (evidence) yield `${slot} is placed on ${machine.name} and not on ${sound.name}, though ${evidence}`;
     }
@@ -93,6 +93,12 @@ export class BrokenNodes implements Watcher {
       if (spared) yield `${slot} is placed on ${machine.name}, though the sound ${spared.name} has fewer of its tasks`;
     }
   }
+}
+
+/** True if the machine has had one of the slot's last tasks, which have all failed. */
+function hasJustFailedOn(machine: Machine, { previous }: Container): boolean {
+  for (let one = previous; one && hasFailed(one); one = one.previous) if (one.machine === machine) return true;
+  return false;
 }
 
 /** A sentence if the slot's tasks have failed on this machine too often since they last ran or anything changed. */

@@ -22,6 +22,8 @@ export const stopSchema = objectOf({
   ...place,
   /** `shutdown` (the default), or `remove` to have the task deleted as soon as it has ended. */
   desiredState: z._default(oneOf(['shutdown', 'remove']), 'shutdown'),
+  /** The placement of this plan that takes the task's place. If that is rejected, the stop is not committed. */
+  replacedBy: z.optional(taskId),
 });
 
 export const preemptionSchema = objectOf({

@@ -146,15 +146,23 @@ function contradictions(plan: Plan): Problem[] {
       });
     }
   }
+  return [...problems, ...unknownSuccessors(plan)];
+}
+
+/** A stop or preemption that names a placement must name exactly one. */
+function unknownSuccessors({ placements, stops, preemptions }: Plan): Problem[] {
+  if (stops.length + preemptions.length === 0) return [];
   const placed = new Map<string, number>();
-  if (plan.preemptions.length > 0)
-    for (const { taskId } of plan.placements) placed.set(taskId, (placed.get(taskId) ?? 0) + 1);
-  for (const [at, { preemptedBy }] of plan.preemptions.entries()) {
-    if (preemptedBy === undefined || placed.get(preemptedBy) === 1) continue;
-    const message = `the plan has ${placed.get(preemptedBy) ?? 'no'} placements of task ${preemptedBy}: name exactly one, or leave preemptedBy out`;
-    problems.push({ path: `preemptions[${at}].preemptedBy`, message });
-  }
-  return problems;
+  for (const { taskId } of placements) placed.set(taskId, (placed.get(taskId) ?? 0) + 1);
+  const problemOf = (entry: string, field: string, taskId: string | undefined): Problem[] => {
+    if (taskId === undefined || placed.get(taskId) === 1) return [];
+    const message = `the plan has ${placed.get(taskId) ?? 'no'} placements of task ${taskId}: name exactly one, or leave ${field} out`;
+    return [{ path: `${entry}.${field}`, message }];
+  };
+  return [
+    ...stops.flatMap(({ replacedBy }, at) => problemOf(`stops[${at}]`, 'replacedBy', replacedBy)),
+    ...preemptions.flatMap(({ preemptedBy }, at) => problemOf(`preemptions[${at}]`, 'preemptedBy', preemptedBy)),
+  ];
 }
 
 /** Bytes that the ids in a result may take of the 400 KB of its item, compressed as they are stored. */

@@ -35,7 +35,7 @@ export interface Take {
 }
 
 /**
- * The ties between the nodes of one plan. A preemption falls with the placement that it makes room for. A placement may
+ * The ties between the nodes of one plan. A stop or preemption falls with the placement that it names. A placement may
  * need a stop on another node, which frees its slot or a volume of the pool. So the rejection of one node can take the
  * ground from another, which is then evaluated again. A rejection is never taken back, so that comes to an end.
  */
@@ -73,7 +73,7 @@ export class Links {
     return this.#dependents.get(nodeId) ?? [];
   }
 
-  /** The releases of a part, without the preemptions whose placement is rejected. */
+  /** The releases of a part, without those whose placement is rejected. */
   releasesOf(part: NodePart): Release[] {
     return part.releases.filter((release) => this.#reliesOn(part, release));
   }
@@ -130,8 +130,8 @@ export class Links {
   /** True if `release` is committed, as far as is known. `part` is evaluated again if that changes. */
   #reliesOn(part: NodePart, release: Release): boolean {
     const { order } = release;
-    const served =
-      'preemptedBy' in order && order.preemptedBy ? this.#plan.nodeOfTask.get(order.preemptedBy) : undefined;
+    const successor = 'preemptedBy' in order ? order.preemptedBy : 'replacedBy' in order ? order.replacedBy : undefined;
+    const served = successor && this.#plan.nodeOfTask.get(successor);
     const others = [order.nodeId, served ?? part.nodeId].filter((node) => node !== part.nodeId);
     if (others.some((node) => this.#rejected.has(node))) return false;
     for (const node of others) append(this.#dependents, node, part);

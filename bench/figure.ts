@@ -6,6 +6,8 @@ export interface Measure {
   /** The bound that the value must keep; undefined: it has none. */
   readonly atMost?: number | undefined;
   readonly atLeast?: number | undefined;
+  /** The value that is worth tuning for. Missing it is no fault. */
+  readonly aim?: number | undefined;
   /**
    * `count`: the value is the same on every machine, or a ratio of runs that took turns, so a broken bound is a fault. `clock`: the value depends on the machine and
    * on its load, so a missed bound is only reported.

@@ -1,6 +1,6 @@
 import { writeFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
-import { Command, CommanderError } from 'commander';
+import { Command, CommanderError, Option } from 'commander';
 import { isoTime, systemClock } from '../lib/time.ts';
 import { type Bed, startBed } from './bed.ts';
 import { bundle } from './bundle.ts';
@@ -22,6 +22,7 @@ import { type ReaperPoint, reaper } from './reaper.ts';
 import { reaperPage } from './reaper-page.ts';
 import { rejected } from './rejected.ts';
 import { reports } from './reports.ts';
+import { SCALE_ROWS, scale } from './scale/scale.ts';
 import { scaler } from './scaler.ts';
 import { services } from './services.ts';
 import { snapshot } from './snapshot.ts';
@@ -58,14 +59,18 @@ const BENCHES: Readonly<Record<string, (engine: () => Promise<Bed>, onProgress: 
   console: async (_engine, onProgress) => openConsole(onProgress),
   swarm: async (_engine, onProgress) => swarm(onProgress),
   migrate: async (_engine, onProgress) => migration(onProgress),
+  scale: async (_engine, onProgress) => scale(rows, onProgress),
   scaler: async (_engine, onProgress) => scaler(onProgress),
 };
 
 /** These take minutes, and `swarm` needs root and Docker. */
-const ONLY_BY_NAME = ['agent', 'console', 'swarm', 'migrate'];
+const ONLY_BY_NAME = ['agent', 'console', 'swarm', 'migrate', 'scale'];
 
 /** The steps of the reaper's experiment. */
 const drawn: ReaperPoint[] = [];
+
+/** The rows of `scale` that `--rows` names. */
+const rows: string[] = [];
 
 // This warning is of use to developers of Berth only.
 process.env.AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED = 'true';
@@ -92,6 +97,7 @@ async function main(args: readonly string[]): Promise<number> {
       '--draw <file>',
       "write an HTML page with a chart of the reaper's experiment: requests per ended task against tasks so far",
     )
+    .addOption(new Option('--rows <row...>', 'run only these rows of the bench scale').choices(SCALE_ROWS))
     .addHelpText(
       'after',
       '\nExit status: 0 all is well, 1 a bound is broken that every machine can keep, 2 nothing was measured.',
@@ -103,7 +109,9 @@ async function main(args: readonly string[]): Promise<number> {
   if (unknown.length > 0) {
     command.error(`error: no bench ${unknown.join(', ')}; there are ${Object.keys(BENCHES).join(', ')}`);
   }
-  const { json, draw } = command.opts<{ json?: string; draw?: string }>();
+  const { json, draw, rows: named } = command.opts<{ json?: string; draw?: string; rows?: string[] }>();
+  if (named && !chosen.includes('scale')) command.error('error: --rows chooses rows of the bench scale: name it first');
+  rows.push(...(named ?? SCALE_ROWS));
   if (draw !== undefined && chosen.length > 0 && !chosen.includes('reaper')) {
     command.error('error: --draw draws what the bench reaper measures: name it too');
   }

@@ -10,13 +10,16 @@ const STATUS_TEXTS: Readonly<Record<FigureStatus, string>> = {
 
 /** A table of the figures with their bounds. */
 export function benchTable(figures: readonly Figure[]): string {
+  const hasAims = figures.some(({ aim }) => aim !== undefined);
   const rows = figures.map((figure) => {
-    const { bench, what, value, unit, atMost, atLeast } = figure;
+    const { bench, what, value, unit, atMost, atLeast, aim } = figure;
     const measured = { number: `${shown(value)} ${unit}`.trimEnd() };
-    const bounds = [atMost, atLeast].map((bound) => (bound === undefined ? '' : { number: shown(bound) }));
+    const bounds = [atMost, atLeast, ...(hasAims ? [aim] : [])].map((bound) =>
+      bound === undefined ? '' : { number: shown(bound) },
+    );
     return [bench, what, measured, ...bounds, STATUS_TEXTS[figureStatusOf(figure)]];
   });
-  return table(['bench', 'figure', 'measured', 'at most', 'at least', ''], rows, '');
+  return table(['bench', 'figure', 'measured', 'at most', 'at least', ...(hasAims ? ['aim'] : []), ''], rows, '');
 }
 
 /** Three significant digits; more would be noise. */

@@ -10,7 +10,7 @@ export interface PartitionLimits {
 }
 
 /** Source: DynamoDB developer guide, "Designing partition keys to distribute your workload". */
-const PARTITION_LIMITS: PartitionLimits = { readUnits: 3000, writeUnits: 1000 };
+export const PARTITION_LIMITS: PartitionLimits = { readUnits: 3000, writeUnits: 1000 };
 
 /** `ThrottlingReason` of the DynamoDB API. */
 export interface ThrottlingReason {

@@ -78,7 +78,7 @@ export function bodyOf(message: http.IncomingMessage): Promise<Buffer> {
 }
 
 /** Local databases want a signature but do not check it. */
-const OWN_HEADERS = {
+export const OWN_HEADERS = {
   'content-type': 'application/x-amz-json-1.0',
   'x-amz-date': '20270101T000000Z',
   authorization:

@@ -1,0 +1,119 @@
+import { nodeNames, ownNodes, PLACEMENTS, planOn } from '../../demo/run/load.ts';
+import { berthOver } from '../../lib/client/berth.ts';
+import { openConnection } from '../../lib/client/connection.ts';
+import { type Berth, PlanTimeoutError } from '../../lib/client/index.ts';
+import { Submitter } from '../../lib/client/worker/submit.ts';
+import type { PoolName, ServiceId } from '../../lib/ids.ts';
+import { driverLabel } from '../../lib/model/template.ts';
+import { expectStatuses } from '../bed.ts';
+import { Deployment } from './deployment.ts';
+import { replace } from './process-clock.ts';
+
+const POOL = 'scale' as PoolName;
+/** Workers that make a backlog. Each has up to 100 plans without a result. */
+const WORKERS = 10;
+/** A pause after which every partition key has all its capacity back. */
+const REST_MS = 5_000;
+
+/** Ordinary plans from workers, or services for the scheduler. */
+export type Work = { readonly plans: number } | { readonly services: number; readonly replicas: number };
+
+export interface Load {
+  readonly nodes: number;
+  readonly shards: number;
+  /** Comes first and is not measured, so that the code is compiled and the environments know the pool. */
+  readonly warmUp: Work;
+  readonly work: Work;
+  readonly countsCpu: boolean;
+}
+
+export interface Outcome {
+  readonly placements: number;
+  /** From the first message in a queue until the plan applier has returned for the last time. */
+  readonly seconds: number;
+  readonly plans: number;
+  /** Plans for whose results the sender waited in vain, or that expired. */
+  readonly timedOut: number;
+  readonly schedulerCpuMs: number;
+  readonly applierCpuMs: number;
+  /** Throttled requests, by table or index. */
+  readonly throttled: Readonly<Record<string, number>>;
+}
+
+/** Runs a load in a new deployment. Throws unless all its tasks are placed. */
+export function runLoad({ nodes: count, shards, warmUp, work, countsCpu }: Load): Promise<Outcome> {
+  return Deployment.run(countsCpu, async (deployment) => {
+    const { clock, tables, applier, scheduler } = deployment;
+    const berth = berthOver(openConnection());
+    const nodes = nodeNames(count);
+    const node = { labels: { [driverLabel('container')]: 'true' }, capacity: { cpu: 64_000, memory: 262_144 } };
+    await berth.registerPool({ pool: POOL, shards });
+    await berth.registerNodes(nodes.map((nodeId) => ({ pool: POOL, nodeId, ...node })));
+
+    let placed = 0;
+    const perform = async (next: Work): Promise<Omit<Outcome, 'plans' | 'timedOut'>> => {
+      const begin = 'plans' in next ? backlog(next.plans, placed, nodes) : await services(next, placed, berth);
+      const placements = 'plans' in next ? next.plans * PLACEMENTS : next.services * next.replicas;
+      placed += placements;
+      await clock.sleep(REST_MS);
+      tables.throttled.clear();
+      const before = { at: clock.now, scheduler: scheduler.cpuMs, applier: applier.cpuMs };
+      await Promise.all([begin(deployment), deployment.untilPlaced(placed)]);
+      return {
+        placements,
+        seconds: (applier.returnedAt - before.at) / 1000,
+        schedulerCpuMs: scheduler.cpuMs - before.scheduler,
+        applierCpuMs: applier.cpuMs - before.applier,
+        throttled: Object.fromEntries(tables.throttled),
+      };
+    };
+    await perform(warmUp);
+    const plans = countPlans();
+    return { ...(await perform(work)), ...plans };
+  });
+}
+
+/** Begins work that has been prepared. */
+type Begin = (deployment: Deployment) => unknown;
+
+/** Plans of five placements on five nodes, which all workers submit at once. */
+function backlog(plans: number, placed: number, nodes: readonly string[]): Begin {
+  const workers = Array.from({ length: WORKERS }, () => berthOver(openConnection()));
+  return async () => {
+    const results = Array.from({ length: plans }, (_, nth) => {
+      const at = placed / PLACEMENTS + nth;
+      const { placements = [], ...plan } = planOn(POOL, at, ownNodes(at, nodes));
+      const own = placements.map((placement) => ({ ...placement, serviceId: `service-${at}` }));
+      return (workers[nth % WORKERS] as Berth).submit({ ...plan, placements: own });
+    });
+    expectStatuses(await Promise.all(results), { applied: plans });
+  };
+}
+
+async function services(work: Exclude<Work, { plans: number }>, placed: number, berth: Berth): Promise<Begin> {
+  const ids = nodeNames(work.services, `service-${placed}`) as ServiceId[];
+  const template = { image: 'web', reservations: { cpu: 100, memory: 128 } };
+  await berth.apply(
+    POOL,
+    ids.map((serviceId) => ({ serviceId, replicas: work.replicas, template })),
+  );
+  return (deployment) => deployment.forward(ids.map((serviceId) => ({ pool: POOL, serviceId })));
+}
+
+/** Counts the plans that the clients of this process submit from now on. */
+function countPlans(): Pick<Outcome, 'plans' | 'timedOut'> {
+  const counts = { plans: 0, timedOut: 0 };
+  const { submit } = Submitter.prototype;
+  replace(Submitter.prototype, 'submit', async function (this: Submitter, ...args: Parameters<typeof submit>) {
+    counts.plans++;
+    try {
+      const result = await submit.apply(this, args);
+      if (result.status === 'expired') counts.timedOut++;
+      return result;
+    } catch (error) {
+      if (error instanceof PlanTimeoutError) counts.timedOut++;
+      throw error;
+    }
+  });
+  return counts;
+}

@@ -1,0 +1,115 @@
+import { fork } from 'node:child_process';
+import { clock, count, type Measure } from '../figure.ts';
+import { fitTestsAfterRoom } from './fit-tests.ts';
+import type { Load, Outcome, Work } from './loads.ts';
+
+type OnProgress = (step: string) => void;
+type Row = (onProgress: OnProgress) => Promise<Measure[]>;
+
+const POOL = { nodes: 1_000, shards: 16 };
+/** Gives a batch to every environment of the scheduler. */
+const SMALL_SERVICES: Work = { services: 80, replicas: 2 };
+
+interface Rate {
+  readonly what: string;
+  readonly load: Pick<Load, 'warmUp' | 'work'>;
+  readonly atLeast: number;
+  readonly aimWithCpu?: number;
+}
+
+const RATES: Readonly<Record<string, Rate>> = {
+  backlog: {
+    what: 'a backlog of ordinary plans',
+    load: { warmUp: { plans: 200 }, work: { plans: 2_000 } },
+    atLeast: 1_500,
+  },
+  replicas: {
+    what: '10,000 replicas of one service',
+    load: { warmUp: { services: 1, replicas: 500 }, work: { services: 1, replicas: 10_000 } },
+    atLeast: 2_500,
+    aimWithCpu: 1_500,
+  },
+  services: {
+    what: '500 services of 10 replicas',
+    load: { warmUp: SMALL_SERVICES, work: { services: 500, replicas: 10 } },
+    atLeast: 1_500,
+  },
+};
+
+const ROWS: Readonly<Record<string, Row>> = {
+  ...Object.fromEntries(
+    Object.entries(RATES).flatMap(([name, rate]): [string, Row][] => [
+      [name, (onProgress) => rateOf(rate, false, onProgress)],
+      [`${name}-cpu`, (onProgress) => rateOf(rate, true, onProgress)],
+    ]),
+  ),
+
+  async timeouts(onProgress) {
+    const load = { ...POOL, warmUp: SMALL_SERVICES, work: { services: 80, replicas: 100 }, countsCpu: false };
+    const { timedOut } = await outcomeOf(load, onProgress);
+    return [count('plans that time out, 80 services of 100', timedOut, { atMost: 0 })];
+  },
+
+  async nodes(onProgress) {
+    const work = { services: 1, replicas: 1_000 };
+    const cpuOn = async (nodes: number): Promise<number> =>
+      (await outcomeOf({ ...POOL, nodes, warmUp: work, work, countsCpu: false }, onProgress)).schedulerCpuMs;
+    const ratio = (await cpuOn(5_000)) / (await cpuOn(200));
+    const what = "the scheduler's CPU for 1,000 replicas on 5,000 nodes, as a multiple of 200 nodes";
+    return [{ ...count(what, ratio, { atMost: 3 }), aim: 1.5 }];
+  },
+
+  async fits() {
+    const { ofPool, inAll } = await fitTestsAfterRoom();
+    return [
+      count('fit tests when one node of 500 gains room, for each of 50 blocked services', ofPool, { atMost: 2 }),
+      count('the same, with those of the service that takes the room', inAll),
+    ];
+  },
+};
+
+export const SCALE_ROWS: readonly string[] = Object.keys(ROWS);
+
+/** The speed of one pool under load, by the latency model. */
+export async function scale(rows: readonly string[], onProgress: OnProgress): Promise<Measure[]> {
+  const figures: Measure[] = [];
+  for (const [name, row] of Object.entries(ROWS)) {
+    if (!rows.includes(name)) continue;
+    onProgress(name);
+    figures.push(...(await row(onProgress)));
+  }
+  return figures;
+}
+
+async function rateOf(rate: Rate, countsCpu: boolean, onProgress: OnProgress): Promise<Measure[]> {
+  const { what, load, atLeast, aimWithCpu } = rate;
+  const { placements, seconds } = await outcomeOf({ ...POOL, ...load, countsCpu }, onProgress);
+  return [
+    countsCpu
+      ? { ...clock(`${what}, with CPU time`, placements / seconds, { unit: '/s' }), aim: aimWithCpu }
+      : { ...count(`${what}, without CPU time`, placements / seconds, { unit: '/s', atLeast }), aim: 3_750 },
+  ];
+}
+
+/** Runs a load in a process of its own. The logs of its functions are dropped, except for warnings and errors. */
+async function outcomeOf(load: Load, onProgress: OnProgress): Promise<Outcome> {
+  const outcome = await new Promise<Outcome>((resolve, reject) => {
+    let answer: Outcome | undefined;
+    fork(new URL('load-process.ts', import.meta.url), [JSON.stringify(load)], {
+      stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
+    })
+      .on('message', (message) => {
+        answer = message as Outcome;
+      })
+      .on('error', reject)
+      .on('close', (status) => (answer ? resolve(answer) : reject(new Error(`the load ended with status ${status}`))));
+  });
+  const { placements, plans, seconds, schedulerCpuMs, applierCpuMs, throttled } = outcome;
+  const busy = Object.entries(throttled).map(([name, requests]) => `${requests} on ${name}`);
+  onProgress(
+    `  ${placements} placements in ${plans} plans and ${seconds.toFixed(2)} s; ` +
+      `CPU: scheduler ${Math.round(schedulerCpuMs)} ms, plan applier ${Math.round(applierCpuMs)} ms; ` +
+      `throttled requests: ${busy.join(', ') || 'none'}`,
+  );
+  return outcome;
+}

@@ -6,9 +6,9 @@ import { openConnection } from '../../lib/client/connection.ts';
 import { PermanentError } from '../../lib/errors.ts';
 import { groupBy } from '../../lib/group-by.ts';
 import type { HistoryEvent } from '../../lib/model/history.ts';
-import { evaluate } from '../../lib/scheduler/evaluate.ts';
+import { evaluate, evaluationsOf } from '../../lib/scheduler/evaluate.ts';
 import type { SchedulerContext } from '../../lib/scheduler/ports.ts';
-import { mergedEvaluations } from '../../lib/scheduler/triggers.ts';
+import { SharedReads } from '../../lib/scheduler/shared-reads.ts';
 import { SCHEDULER } from '../../lib/settings/scheduler.ts';
 import { evaluationIn } from '../../lib/store/evaluation-queue.ts';
 import { unguardWrites } from '../../lib/store/format-gate.ts';
@@ -23,15 +23,17 @@ const connection = openConnection();
 // It writes only its own table, after a snapshot, which checks the format.
 unguardWrites(connection.dynamo);
 const storeFor = schedulerStores(connection);
+const shared = new SharedReads();
 const history = historyWriter('scheduler', connection.dynamo, logger);
 
-/** Runs a batch of the evaluations queue: the groups side by side, and the messages of a group as one evaluation. */
+/** Runs a batch of the evaluations queue: the groups side by side, and the messages of a group merged. */
 export async function handler(event: SQSEvent, lambda: Context): Promise<SQSBatchResponse> {
   const { signal, deadline } = timeLeft(lambda, SCHEDULER);
   const events: HistoryEvent[] = [];
   const context: SchedulerContext = {
     store: storeFor(signal),
     clock: systemClock,
+    shared,
     deadline,
     random: Math.random,
     newId: () => ulid(),
@@ -63,7 +65,7 @@ export async function handler(event: SQSEvent, lambda: Context): Promise<SQSBatc
 
 async function evaluateAll(records: readonly SQSRecord[], context: SchedulerContext): Promise<void> {
   const evaluations = records.flatMap(({ body }) => evaluationIn(body) ?? []);
-  for (const evaluation of mergedEvaluations(evaluations)) await evaluate(evaluation, context);
+  for (const evaluation of evaluationsOf(evaluations)) await evaluate(evaluation, context);
   if (evaluations.length < records.length) throw new PermanentError('a message of this group is no evaluation');
 }
 

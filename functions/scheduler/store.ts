@@ -1,24 +1,29 @@
+import { chunksOf } from '../../lib/chunks.ts';
 import type { Connection } from '../../lib/client/connection.ts';
 import { NodeNotFoundError, PlanTimeoutError, PoolNotFoundError, type PoolSnapshot } from '../../lib/client/index.ts';
 import { systemTime } from '../../lib/client/system-time.ts';
 import { workerCalls } from '../../lib/client/worker/calls.ts';
 import type { PoolName } from '../../lib/ids.ts';
-import { slotKeyOfName, type Task } from '../../lib/model/task.ts';
+import { placeOfSlot, slotKeyOfName, type Task } from '../../lib/model/task.ts';
 import type { Template } from '../../lib/model/template.ts';
 import type { SchedulerStore } from '../../lib/scheduler/ports.ts';
-import { chunksOf } from '../../lib/store/chunks.ts';
 import { sendEvaluation, sendTimer } from '../../lib/store/evaluation-queue.ts';
 import { readUnheard } from '../../lib/store/hearing-item.ts';
-import { unlessDamaged } from '../../lib/store/node-reads.ts';
+import { SERVICE_PARTITIONS, servicePartition } from '../../lib/store/keys.ts';
+import { readPartition, unlessDamaged } from '../../lib/store/node-reads.ts';
 import { queried } from '../../lib/store/pages.ts';
 import { taskFromItem } from '../../lib/store/records.ts';
 import { schedulerItems } from '../../lib/store/scheduler-table.ts';
+import { BY_SERVICE_INDEX } from '../../lib/store/tables.ts';
 import { readVolumes, writeVolume } from '../../lib/store/volume-copies.ts';
+import { sharedSnapshots } from './snapshots.ts';
 
 /** Queries of slots that are under way at the same time. */
-const SLOTS_AT_ONCE = 25;
+const SLOTS_AT_ONCE = 50;
 /** Pools whose snapshots an environment keeps. */
 const KEPT_SNAPSHOTS = 16;
+/** The most nodes that a snapshot can be asked to read again. For more, it reads them all. */
+const MOST_READ_AGAIN = 10_000;
 
 /**
  * The scheduler as an ordinary worker. The answer makes the store of one invocation; snapshots and templates last as long
@@ -49,15 +54,23 @@ export function schedulerStores(connection: Connection): (signal?: AbortSignal) 
         }
         return slots;
       },
+      async readUsedSlots({ pool, serviceId }) {
+        const index = { TableName: tables.tasks, IndexName: BY_SERVICE_INDEX };
+        const reads = Array.from({ length: SERVICE_PARTITIONS }, (_, at) =>
+          readPartition({ dynamo, tables, signal }, index, 'poolService', servicePartition(pool, serviceId, at)),
+        );
+        return new Set((await Promise.all(reads)).flat().flatMap(({ slotKey }) => placeOfSlot(slotKey)?.slot ?? []));
+      },
       readTasksOfNode: async (pool, node) =>
         (await unless(NodeNotFoundError, worker.tasksByNode(pool, node, ending)))?.tasks ?? [],
-      async snapshot(pool, options) {
+      snapshot: sharedSnapshots(async (pool, { atLeast = 0, nodes = [] } = {}) => {
         const since = snapshots.get(pool);
-        const snapshot = await unless(PoolNotFoundError, worker.snapshot(pool, { ...options, ...ending, since }));
+        const refresh = nodes.length > MOST_READ_AGAIN ? {} : { since, nodes };
+        const snapshot = await unless(PoolNotFoundError, worker.snapshot(pool, { atLeast, ...refresh, ...ending }));
         if (!since && snapshots.size >= KEPT_SNAPSHOTS) snapshots.clear();
         if (snapshot) snapshots.set(pool, snapshot);
         return snapshot;
-      },
+      }),
       submit: (plan, timeoutMs) => unless(PlanTimeoutError, worker.submit(plan, { timeoutMs, ...ending })),
       send: (evaluation, delaySeconds = 0) =>
         delaySeconds > 0

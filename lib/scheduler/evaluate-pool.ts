@@ -1,178 +1,223 @@
-import type { NodeId, PoolName, ServiceId, TaskId } from '../ids.ts';
+import { chunksOf } from '../chunks.ts';
+import type { NodeId, ServiceId } from '../ids.ts';
 import { type Definition, SCHEDULER_EVAL_SUFFIX } from '../model/definition.ts';
 import { slotNameOf } from '../model/task.ts';
-import type { Template } from '../model/template.ts';
-import { demandOf, isGlobal } from './placement/demand.ts';
-import type { Hold } from './placement/holds.ts';
-import { Placer } from './placement/placer.ts';
-import { prospectsOf } from './placement/preemption.ts';
+import { DRIVERS } from '../model/template.ts';
+import { runtimeStatusOf } from './placement/constraints.ts';
+import { isGlobal } from './placement/demand.ts';
+import type { Rival } from './placement/preemption.ts';
 import { type Nodes, nodesAt } from './placement/room.ts';
 import type { Evaluation, SchedulerContext, SchedulerNode } from './ports.ts';
 import { readHolds, readRivals, readTemplates } from './reads.ts';
-import { type Lack, lacksOf } from './state/needs.ts';
 import type { Blocked } from './state/record.ts';
-import { byKey, isNumbered } from './state/slot-keys.ts';
+import { isNumbered } from './state/slot-keys.ts';
 import { LONGEST_TIMER_SECONDS } from './turns.ts';
+import { Waker } from './waker.ts';
 
-/** Blocked slots of one service that are woken at once. When they are placed, the pool is evaluated again. */
-const MOST_WOKEN = 500;
 /** Names in one message. */
 const MOST_NAMED = 500;
+/** Nodes whose tasks, or services whose templates, are read at the same time. */
+const AT_ONCE = 50;
+/** The news of a lost node waits behind the evaluation of its pool, so after this long the rest goes into a new message. */
+const TURN_MS = 3_000;
 
-/** What one service is to look at. */
-interface Call {
-  readonly slots: Set<string>;
-  readonly nodes: Set<NodeId>;
-}
-
-interface PoolView {
-  readonly context: SchedulerContext;
-  readonly definitions: readonly Definition[];
-  /** What is left after the blocked slots that were woken so far. */
-  readonly nodes: Nodes;
-  readonly nodesByKey: ReadonlyMap<number, SchedulerNode>;
-  readonly changed: readonly NodeId[];
-  readonly mayPreempt: boolean;
-  readonly holds: readonly Hold[];
-}
+/** The place of a blocked service in the order in which they get room. */
+type Place = NonNullable<Evaluation['from']>;
 
 /** Finds the services that a change of nodes concerns, and has them evaluated. It writes nothing, and sends no plan. */
 export async function evaluatePool(evaluation: Evaluation, context: SchedulerContext): Promise<void> {
-  const { store, clock } = context;
-  const { pool, nodes: named = [], room = [], all } = evaluation;
+  const { store } = context;
+  const { pool, all } = evaluation;
   const definitions = await store.readDefinitions(pool);
   if (definitions.length === 0) return;
+  await evaluateNodes(evaluation, context, definitions);
   if (all) await Promise.all(definitions.map(({ serviceId }) => store.send({ pool, serviceId, all })));
+}
+
+/** True for a message about a pool that does not say where room may have appeared. */
+export function testsAllNodes({ serviceId, nodes = [], room = [], all, allNodes }: Evaluation): boolean {
+  return serviceId === undefined && Boolean(all || allNodes || nodes.length + room.length === 0);
+}
+
+async function evaluateNodes(
+  evaluation: Evaluation,
+  context: SchedulerContext,
+  definitions: readonly Definition[],
+): Promise<void> {
+  const { store, clock } = context;
+  const { pool, nodes: named = [], room = [] } = evaluation;
+  const deadline = Math.min(context.deadline, clock() + TURN_MS);
   const blocked = await store.readBlocked(pool);
-  const globals = definitions.filter(({ mode }) => isGlobal(mode));
-  if (blocked.length + named.length === 0 && (globals.length === 0 || room.length === 0)) return;
-  const changed = [...new Set([...named, ...room])];
-  const snapshot = await store.snapshot(pool, { nodes: changed });
+  const hasGlobals = definitions.some(({ mode }) => isGlobal(mode));
+  if (blocked.length + named.length === 0 && (!hasGlobals || room.length === 0)) return;
+  const snapshot = await store.snapshot(pool, { nodes: [...new Set([...named, ...room])] });
   if (!snapshot) return;
   const nodes = nodesAt(snapshot.nodes, clock());
-
-  const calls = new Map<ServiceId, Call>(
-    definitions.map(({ serviceId }) => [serviceId, { slots: new Set(), nodes: new Set() }]),
-  );
-  const draining = room.filter((nodeId) => nodes.get(nodeId)?.drain);
-  for (const { serviceId } of globals) for (const id of [...named, ...draining]) calls.get(serviceId)?.nodes.add(id);
-  for (const task of (await Promise.all(named.map((nodeId) => store.readTasksOfNode(pool, nodeId)))).flat()) {
-    const call = task.evalId?.endsWith(SCHEDULER_EVAL_SUFFIX) ? calls.get(task.serviceId) : undefined;
-    call?.slots.add(slotNameOf(task));
-    call?.nodes.add(task.nodeId);
-  }
-
   const mayPreempt = snapshot.settings.stopRelease === 'plan';
-  const nodesByKey = byKey(blocked.length > 0 ? snapshot.nodes : []);
-  const holds = blocked.length > 0 ? await readHolds(store, pool, definitions, await store.readNotices(pool)) : [];
-  const view = { context, definitions, nodes, nodesByKey, changed, mayPreempt, holds };
-  const queue = blocked
-    .flatMap((item) =>
-      definitions.filter((d) => d.serviceId === item.serviceId && !d.removed).map((d) => ({ item, d })),
-    )
-    .sort((a, b) => b.d.priority - a.d.priority || a.item.since - b.item.since);
-  for (const { item, d } of queue) await wakeBlockedSlots(view, d, item, calls.get(d.serviceId) as Call);
-
-  const messages = [...calls].flatMap(([serviceId, call]) => messagesOf(pool, serviceId, call));
-  await Promise.all(messages.map((message) => store.send(message)));
-  await awaitEligibility(evaluation, context, nodes, blocked.length > 0);
+  await new PoolEvaluation(evaluation, context, { definitions, blocked, nodes, mayPreempt, deadline }).run();
 }
 
-/** Names only as many blocked slots as fit, because the races of all would make healthy nodes ineligible. */
-async function wakeBlockedSlots(view: PoolView, definition: Definition, { needs }: Blocked, call: Call): Promise<void> {
-  const { context, nodes, changed } = view;
-  const hashes = needs.map(({ template }) => template);
-  const templates = await readTemplates(context.store, definition.pool, hashes);
-  const rivals = view.mayPreempt ? await readRivals(context.store, definition, view.definitions) : [];
-  const changedNodes = changed.flatMap((nodeId) => nodes.get(nodeId) ?? []);
-  const waker = new Waker(view, definition, call);
-  for (const need of needs) {
-    const template = templates.get(need.template);
-    if (!template) continue;
-    const left = waker.wakeThoseThatFit(lacksOf([need]), template);
-    waker.wakeThoseThatMayFit(left, new Set(prospectsOf(changedNodes, definition, template, rivals)));
-  }
+interface PoolView {
+  readonly definitions: readonly Definition[];
+  readonly blocked: readonly Blocked[];
+  readonly nodes: Nodes;
+  readonly mayPreempt: boolean;
+  readonly deadline: number;
 }
 
-/** Chooses the blocked slots of one service that are to be looked at. */
-class Waker {
+class PoolEvaluation {
+  readonly #evaluation: Evaluation;
+  readonly #context: SchedulerContext;
   readonly #view: PoolView;
-  readonly #definition: Definition;
-  readonly #call: Call;
-  readonly #placer: Placer;
-  #woken = 0;
+  readonly #definitions: ReadonlyMap<ServiceId, Definition>;
+  /** What each service is to look at, until it is sent. */
+  readonly #calls = new Map<ServiceId, { readonly slots: Set<string>; readonly nodes: Set<NodeId> }>();
+  #hasBegun = false;
 
-  constructor(view: PoolView, definition: Definition, call: Call) {
+  constructor(evaluation: Evaluation, context: SchedulerContext, view: PoolView) {
+    this.#evaluation = evaluation;
+    this.#context = context;
     this.#view = view;
-    this.#definition = definition;
-    this.#call = call;
-    this.#placer = new Placer(view.nodes, definition, view.context.random, view.holds);
+    this.#definitions = new Map(view.definitions.map((definition) => [definition.serviceId, definition]));
   }
 
-  /** Takes free room for each slot that finds some, and answers the others. All of `lacks` lack the same. */
-  wakeThoseThatFit(lacks: ReadonlyMap<number, Lack>, template: Template): Map<number, Lack> {
-    const left = new Map<number, Lack>();
-    for (const [slot, lack] of lacks) {
-      const pin = lack.pinned ? this.#homeOf(lack) : undefined;
-      // If one slot that can go anywhere finds no room, neither does the next.
-      const isTried = this.#woken < MOST_WOKEN && (lack.pinned ? pin !== undefined : left.size === 0);
-      const nodeId = isTried ? this.#placer.choose({ template, pin }) : undefined;
-      if (!nodeId) {
-        left.set(slot, lack);
-        continue;
+  /** The services of lost nodes are told first, then those of other changed nodes, and then the blocked ones. */
+  async run(): Promise<void> {
+    const { nodes: named = [], room = [], from } = this.#evaluation;
+    const { nodes } = this.#view;
+    const lost = named.filter((nodeId) => isLost(nodes.get(nodeId)));
+    const others = named.filter((nodeId) => !isLost(nodes.get(nodeId)));
+    const left = new Set(await this.#callServicesOn(lost));
+    await this.#sendCalls();
+    for (const nodeId of await this.#callServicesOn(others)) left.add(nodeId);
+    if (!from) this.#callGlobals(room.filter((nodeId) => nodes.get(nodeId)?.drain));
+    await this.#sendCalls();
+    const done = named.filter((nodeId) => !left.has(nodeId));
+    const changed = [...new Set([...done, ...room])];
+    const next = await this.#wakeBlockedSlots(changed);
+    await this.#sendCalls();
+    await this.#awaitEligibility(new Set(done));
+    await this.#sendRest([...left], changed, next);
+  }
+
+  /** True if the next piece of work may begin. The first always may, so that a chain of messages comes to an end. */
+  #takeTurn(): boolean {
+    const hasTime = !this.#hasBegun || this.#context.clock() < this.#view.deadline;
+    this.#hasBegun = true;
+    return hasTime;
+  }
+
+  /** Answers the nodes for which there was no time. */
+  async #callServicesOn(nodeIds: readonly NodeId[]): Promise<NodeId[]> {
+    const { store } = this.#context;
+    for (const [at, some] of chunksOf(nodeIds, AT_ONCE).entries()) {
+      if (!this.#takeTurn()) return nodeIds.slice(at * AT_ONCE);
+      const tasks = await Promise.all(some.map((nodeId) => store.readTasksOfNode(this.#evaluation.pool, nodeId)));
+      for (const task of tasks.flat()) {
+        const isOurs = task.evalId?.endsWith(SCHEDULER_EVAL_SUFFIX) && this.#definitions.has(task.serviceId);
+        if (isOurs) this.#call(task.serviceId, task.nodeId, slotNameOf(task));
       }
-      const taskId = `woken-${this.#woken++}` as TaskId;
-      this.#placer.take(demandOf(this.#definition, template, { taskId, slot, nodeId }), {});
-      this.#name(slot, nodeId);
+      this.#callGlobals(some);
     }
-    return left;
+    return [];
   }
 
-  /** Only the service can tell whether the room of its own task, or that of its victims, makes up the rest. */
-  wakeThoseThatMayFit(lacks: ReadonlyMap<number, Lack>, prospects: Set<NodeId>): void {
-    const changed = new Set(this.#view.changed);
-    for (const [slot, lack] of lacks) {
-      const home = this.#homeOf(lack);
-      const prospect = [...prospects].find((nodeId) => !lack.pinned || nodeId === home);
-      if (prospect) {
-        prospects.delete(prospect);
-        this.#name(slot, prospect);
-      } else if (lack.moving && home && changed.has(home)) this.#name(slot, home);
+  #callGlobals(nodeIds: readonly NodeId[]): void {
+    for (const { serviceId, mode } of this.#view.definitions) {
+      for (const nodeId of isGlobal(mode) ? nodeIds : []) this.#call(serviceId, nodeId);
     }
   }
 
-  #homeOf({ home = 0 }: Lack): NodeId | undefined {
-    return this.#view.nodesByKey.get(home)?.nodeId;
+  /** Answers the first service for which there was no time. */
+  async #wakeBlockedSlots(changedIds: readonly NodeId[]): Promise<Place | undefined> {
+    const { store, random } = this.#context;
+    const { pool } = this.#evaluation;
+    const { definitions, nodes, mayPreempt } = this.#view;
+    const changed = changedIds.flatMap((nodeId) => nodes.get(nodeId) ?? []);
+    const tested = testsAllNodes(this.#evaluation) ? [...nodes.values()] : changed;
+    const queue = tested.length > 0 ? this.#queue() : [];
+    if (queue.length === 0) return undefined;
+    const holds = await readHolds(store, pool, definitions, await store.readNotices(pool));
+    const waker = new Waker({ tested, changed }, holds, random);
+    const rivalsByPriority = new Map<number, Rival[]>();
+    for (const some of chunksOf(queue, AT_ONCE)) {
+      const hashes = some.flatMap(({ needs }) => needs.map(({ template }) => template));
+      const templates = await readTemplates(store, pool, hashes);
+      for (const { definition, needs, place } of some) {
+        if (!this.#takeTurn()) return place;
+        const { serviceId, priority } = definition;
+        const needsRivals = mayPreempt && changed.length > 0 && !rivalsByPriority.has(priority);
+        if (needsRivals) rivalsByPriority.set(priority, await readRivals(store, definition, definitions));
+        const woken = waker.wake({ definition, needs, templates, rivals: rivalsByPriority.get(priority) ?? [] });
+        // The slot of a global service is named by its node.
+        for (const [slot, nodeId] of woken) {
+          this.#call(serviceId, nodeId, isNumbered(slot) ? `${serviceId}#${slot}` : undefined);
+        }
+      }
+    }
+    return undefined;
   }
 
-  /** The slot of a global service is named by its node. */
-  #name(slot: number, nodeId: NodeId): void {
-    if (isNumbered(slot)) this.#call.slots.add(`${this.#definition.serviceId}#${slot}`);
-    this.#call.nodes.add(nodeId);
+  /** The blocked services that are still to be tested, by priority and then by age. */
+  #queue(): (Pick<Blocked, 'needs'> & { readonly definition: Definition; readonly place: Place })[] {
+    const { from } = this.#evaluation;
+    const queue = this.#view.blocked.flatMap(({ serviceId, since, needs }) => {
+      const definition = this.#definitions.get(serviceId);
+      if (!definition || definition.removed) return [];
+      return { definition, needs, place: { priority: definition.priority, since, serviceId } };
+    });
+    return queue.filter(({ place }) => !from || compare(place, from) >= 0).sort((a, b) => compare(a.place, b.place));
+  }
+
+  #call(serviceId: ServiceId, nodeId: NodeId, slot?: string): void {
+    const call = this.#calls.get(serviceId) ?? { slots: new Set(), nodes: new Set() };
+    this.#calls.set(serviceId, call);
+    call.nodes.add(nodeId);
+    if (slot !== undefined) call.slots.add(slot);
+  }
+
+  async #sendCalls(): Promise<void> {
+    const { pool } = this.#evaluation;
+    const messages: Evaluation[] = [];
+    for (const [serviceId, call] of this.#calls) {
+      const [slots, nodes] = [[...call.slots], [...call.nodes]];
+      while (slots.length + nodes.length > 0) {
+        messages.push({ pool, serviceId, slots: slots.splice(0, MOST_NAMED), nodes: nodes.splice(0, MOST_NAMED) });
+      }
+    }
+    this.#calls.clear();
+    await Promise.all(messages.map((message) => this.#context.store.send(message)));
+  }
+
+  /** Sends what there was no time for: the nodes that are `left`, and the blocked services from `next` on. */
+  async #sendRest(left: readonly NodeId[], changed: readonly NodeId[], next: Place | undefined): Promise<void> {
+    const { pool } = this.#evaluation;
+    const rest: Evaluation[] = chunksOf(left, MOST_NAMED).map((nodes) => ({ pool, nodes }));
+    if (next) rest.push(...chunksOf(changed, MOST_NAMED).map((room) => ({ pool, room, from: next })));
+    if (next && testsAllNodes(this.#evaluation)) rest.push({ pool, from: next });
+    for (const message of rest) await this.#context.store.send(message);
+  }
+
+  /** A node's `eligibleAt` passes without a write, so a timer names the node then, or again and again until then. */
+  async #awaitEligibility(named: ReadonlySet<NodeId>): Promise<void> {
+    const { store, clock } = this.#context;
+    const { pool, nodes = [], from } = this.#evaluation;
+    const isAwaited = this.#view.blocked.length > 0 && nodes.length === 0 && !from;
+    const timers = [...this.#view.nodes.values()].flatMap(({ nodeId, eligibleAt }) => {
+      if (eligibleAt === undefined) return [];
+      const seconds = Math.max(1, Math.ceil((eligibleAt - clock()) / 1000));
+      if (!named.has(nodeId) && !(isAwaited && seconds <= LONGEST_TIMER_SECONDS)) return [];
+      return store.send({ pool, nodes: [nodeId] }, Math.min(seconds, LONGEST_TIMER_SECONDS));
+    });
+    await Promise.all(timers);
   }
 }
 
-function messagesOf(pool: PoolName, serviceId: ServiceId, call: Call): Evaluation[] {
-  const [slots, nodes] = [[...call.slots], [...call.nodes]];
-  const messages: Evaluation[] = [];
-  while (slots.length + nodes.length > 0) {
-    messages.push({ pool, serviceId, slots: slots.splice(0, MOST_NAMED), nodes: nodes.splice(0, MOST_NAMED) });
-  }
-  return messages;
+function isLost(node: SchedulerNode | undefined): boolean {
+  return !node || node.status === 'down' || DRIVERS.some((driver) => runtimeStatusOf(node, driver) === 'down');
 }
 
-/** A node's `eligibleAt` passes without a write, so a timer names the node then, or again and again until then. */
-async function awaitEligibility(
-  { pool, nodes: named = [] }: Evaluation,
-  { store, clock }: SchedulerContext,
-  nodes: Nodes,
-  isAwaited: boolean,
-): Promise<void> {
-  for (const { nodeId, eligibleAt } of nodes.values()) {
-    if (eligibleAt === undefined) continue;
-    const seconds = Math.max(1, Math.ceil((eligibleAt - clock()) / 1000));
-    if (named.includes(nodeId) || (isAwaited && named.length === 0 && seconds <= LONGEST_TIMER_SECONDS)) {
-      await store.send({ pool, nodes: [nodeId] }, Math.min(seconds, LONGEST_TIMER_SECONDS));
-    }
-  }
+function compare(a: Place, b: Place): number {
+  const byName = Number(a.serviceId > b.serviceId) - Number(a.serviceId < b.serviceId);
+  return b.priority - a.priority || a.since - b.since || byName;
 }

@@ -3,17 +3,17 @@ import type { NodeId, ServiceId } from '../ids.ts';
 import { type Definition, evalIdOf } from '../model/definition.ts';
 import type { PlanResult } from '../model/result.ts';
 import type { EpochMs } from '../time.ts';
+import { firstRoundSize, nextRoundSize } from './pace.ts';
 import { isGlobal } from './placement/demand.ts';
-import { nodesAt } from './placement/room.ts';
-import { type Batch, batchesOf } from './plans.ts';
+import { HELD } from './placement/holds.ts';
+import { type Batch, batchesOf, rejectedSlots } from './plans.ts';
 import type { Evaluation, SchedulerContext } from './ports.ts';
 import { RoundReader, type RoundReading } from './read-round.ts';
 import { readNeighbours, readVictims } from './reads.ts';
 import { forgetOldMoves, noteCalm } from './reconcile/budget.ts';
 import { type Decision, decide } from './reconcile/decide.ts';
 import { adoptDefinition, finishRollout, queueAllSlots } from './reconcile/rollout.ts';
-import type { Facts, Neighbours, Slot } from './reconcile/round.ts';
-import { hasExited, isWanted } from './reconcile/slot-view.ts';
+import { type Facts, type Neighbours, NeighboursNeeded, type Slot } from './reconcile/round.ts';
 import { forgetOldSuspects } from './reconcile/suspects.ts';
 import { RecordKeeper } from './record-keeper.ts';
 import { endPauses, forgetSlot, requeue, setUnsettled } from './state/progress.ts';
@@ -56,6 +56,7 @@ class ServiceEvaluation {
     this.#context = context;
     this.#definition = definition;
     this.#record = record;
+    this.#neighbours = isGlobal(definition.mode) ? NO_NEIGHBOURS : undefined;
     this.#reader = new RoundReader(context, definition, this.#changedNodes);
   }
 
@@ -100,12 +101,15 @@ class ServiceEvaluation {
     const nodes = this.#reader.snapshot?.nodes ?? [];
     forgetOldMoves(progress, this.#now);
     forgetOldSuspects(progress, this.#now);
+    const from = progress.extent;
     if (isNew) adoptDefinition(progress, this.#definition, nodes);
     if (all) queueAllSlots(progress, this.#definition, nodes);
     const ofNodes = isGlobal(mode) ? this.#changedNodes.map(keyOfNode) : [];
     const named = slots.flatMap((name) => keyOfName(serviceId, name) ?? []);
     for (const slot of [...progress.unsettled, ...named, ...ofNodes]) this.#named.add(slot);
     requeue(progress, this.#named);
+    await this.#reader.findUnusedSlots({ from, to: progress.extent });
+    this.#reader.noteUse(this.#named);
     return undefined;
   }
 
@@ -113,7 +117,7 @@ class ServiceEvaluation {
   async #sendBarrier(): Promise<EvaluationEnd | undefined> {
     const { progress } = this.#record;
     if (progress.unsettled.size === 0) return undefined;
-    const [result] = await this.#submit([{ slots: [], orders: {} }]);
+    const [result] = await this.#submit([{ slots: new Map(), orders: { allAtOnce: true } }]);
     if (result?.status !== 'applied') return result?.problems[0]?.path === 'pool' ? 'no-pool' : 'stalled';
     setUnsettled(progress, [...progress.unsettled], false);
     return undefined;
@@ -123,15 +127,18 @@ class ServiceEvaluation {
     const { clock, deadline } = this.#context;
     const record = this.#record;
     let [fruitless, quiet] = [0, 0];
+    let size = firstRoundSize(record.progress.stalls);
     for (let round = 0; ; round++) {
+      const begin = clock();
       endPauses(record.progress, this.#now);
-      const keys = nextSlots(record.progress, this.#definition, { named: this.#named, now: this.#now, quiet });
+      const keys = nextSlots(record.progress, this.#definition, { named: this.#named, now: this.#now, quiet, size });
       if (keys.length === 0) return 'rest';
       if (round >= MOST_ROUNDS || (round > 0 && clock() >= deadline)) return fruitless > 0 ? 'stalled' : 'more';
       if (record.hasNewNeeds) await record.save();
       const reading = await this.#reader.read(keys, record.progress);
       if (!reading) return 'no-pool';
-      for (const key of keys) if (!reading.slots.some((slot) => slot.key === key)) forgetSlot(record.progress, key);
+      const read = new Set(reading.slots.map(({ key }) => key));
+      for (const key of keys) if (!read.has(key)) forgetSlot(record.progress, key);
       const decision = await this.#decideWithVolumes(reading);
       if (!decision) continue;
       await this.#remindOfSlots(reading.slots, decision);
@@ -139,10 +146,12 @@ class ServiceEvaluation {
       record.progress = decision.progress;
       const batches = batchesOf(decision.steps);
       quiet = batches.length === 0 ? quiet + 1 : 0;
+      const results = batches.length === 0 ? [] : await this.#submit(batches);
+      const ordered = batches.reduce((sum, { slots }) => sum + slots.size, 0);
+      size = nextRoundSize(size, { ordered, ms: clock() - begin });
       if (batches.length === 0) continue;
-      const results = await this.#submit(batches);
       if (results.includes(undefined)) return 'stalled';
-      fruitless = results.some((result) => result?.status === 'applied') ? 0 : fruitless + 1;
+      fruitless = results.some(hasEffect) ? 0 : fruitless + 1;
       if (fruitless >= (decision.progress.stalls > 0 ? 1 : QUICK_TRIES)) return 'stalled';
     }
   }
@@ -152,36 +161,41 @@ class ServiceEvaluation {
    * service has changed one meanwhile, so that the round must be read again.
    */
   async #decideWithVolumes(reading: RoundReading): Promise<Decision | undefined> {
-    const { store, random, newId } = this.#context;
+    const { random, newId } = this.#context;
     const { slots, snapshot, templates, drained } = reading;
     const definition = this.#definition;
     const { pool, serviceId } = definition;
     const now = this.#now;
     const volumes = withStartedTasks(reading.volumes, startedTasksOf(slots), templates);
     const { stopRelease } = snapshot.settings;
-    const rejecting = [...this.#rejecting];
+    const rejecting = this.#rejecting;
     const facts = { definition, now, stopRelease, templates, volumes, drained, rejecting, random, newId };
     const decision = await this.#decide(facts, reading);
     const claimed = withClaims(volumes, decision.steps.values(), { serviceId, templates, now });
-    return (await writeVolumes(store, pool, reading.volumes, claimed)) ? decision : undefined;
+    return (await writeVolumes(this.#context, pool, reading.volumes, claimed)) ? decision : undefined;
   }
 
-  /** Most rounds choose no node, so the rest of the pool is read only when a first decision shows that it matters. */
-  async #decide(known: Omit<Facts, 'neighbours'>, { slots, snapshot }: RoundReading): Promise<Decision> {
-    const { store } = this.#context;
-    const { definition, templates, stopRelease, now } = known;
-    const nodes = [...nodesAt(snapshot.nodes, now as EpochMs).values()];
-    const facts = (): Facts => ({ ...known, neighbours: this.#neighbours ?? NO_NEIGHBOURS });
+  /** Most rounds choose no node, so the rest of the pool is read only when a slot turns out to need it. */
+  async #decide(known: Omit<Facts, 'neighbours'>, reading: RoundReading): Promise<Decision> {
+    const { slots, snapshot } = reading;
+    const { nodes } = snapshot;
     const { progress } = this.#record;
-    let decision = decide(facts(), progress, slots, { nodes });
-    if (!this.#neighbours && !isGlobal(definition.mode) && choosesNodes(decision, slots)) {
-      this.#neighbours = await readNeighbours(store, definition.pool, snapshot.settings);
-      const { holds, suspects, unheard } = this.#neighbours;
-      if (holds.length + suspects.length + unheard.size > 0) decision = decide(facts(), progress, slots, { nodes });
+    const facts = { ...known, neighbours: this.#neighbours };
+    try {
+      const decision = decide(facts, progress, slots, { nodes });
+      const lacks = known.stopRelease === 'plan' ? [...decision.steps.values()].flatMap(({ lack }) => lack ?? []) : [];
+      const victims = await readVictims(this.#context, this.#definition, lacks, reading);
+      return victims.length > 0 ? decide(facts, progress, slots, { nodes, victims }) : decision;
+    } catch (error) {
+      if (!(error instanceof NeighboursNeeded)) throw error;
     }
-    const lacks = stopRelease === 'plan' ? [...decision.steps.values()].flatMap(({ lack }) => lack ?? []) : [];
-    const victims = await readVictims(store, definition, lacks, { nodes, templates });
-    return victims.length > 0 ? decide(facts(), progress, slots, { nodes, victims }) : decision;
+    // A slot that was woken because a hold has ended must not meet that hold again in what is shared.
+    const wasHeld = [...progress.blocked.values()].some(({ exclusions }) =>
+      exclusions.some(({ code }) => code === HELD),
+    );
+    const context = wasHeld ? { ...this.#context, shared: undefined } : this.#context;
+    this.#neighbours = await readNeighbours(context, this.#definition, snapshot);
+    return this.#decide(known, reading);
   }
 
   /** Sends a timer that names the slots which need another look. Like the service's own, it goes before the record. */
@@ -201,28 +215,30 @@ class ServiceEvaluation {
     const { store, newId, log } = this.#context;
     const { pool, serviceId, priority } = this.#definition;
     const { progress } = this.#record;
-    for (const { slots } of batches) setUnsettled(progress, slots, true);
+    const slots = batches.flatMap((batch) => [...batch.slots.keys()]);
+    setUnsettled(progress, slots, true);
+    this.#reader.noteUse(slots);
     const fence = this.#record.raiseFence();
     await this.#record.save();
     const snapshotIndex = this.#reader.snapshot?.index ?? 0;
-    const common = { pool, evalId: evalIdOf(this.#definition), fence, priority, snapshotIndex, allAtOnce: true };
+    const common = { pool, evalId: evalIdOf(this.#definition), fence, priority, snapshotIndex };
     const results = await Promise.all(
       batches.map(({ orders }) => store.submit({ planId: newId(), ...common, ...orders }, RESULT_WAIT_MS)),
     );
-    for (const [at, { slots }] of batches.entries()) this.#enterResult(slots, results[at]);
+    for (const [at, batch] of batches.entries()) this.#enterResult(batch, results[at]);
     const applied = results.filter((result) => result?.status === 'applied').length;
     const refusal = applied < results.length ? progress.stalledBy : undefined;
     log('plans sent', { pool, serviceId, fence, plans: results.length, applied, refusal });
     return results;
   }
 
-  #enterResult(slots: readonly number[], result: PlanResult | undefined): void {
+  #enterResult(batch: Batch, result: PlanResult | undefined): void {
     const { progress } = this.#record;
     if (result?.status !== 'applied') progress.stalledBy = rejectionOf(result);
     if (!result) return;
     this.#reader.noteResult(result);
-    setUnsettled(progress, slots, false);
-    if (result.status !== 'applied') requeue(progress, slots);
+    setUnsettled(progress, batch.slots.keys(), false);
+    requeue(progress, rejectedSlots(batch, result));
     for (const { nodeId } of result.rejectedNodes) this.#rejecting.add(nodeId);
   }
 
@@ -246,14 +262,8 @@ class ServiceEvaluation {
   }
 }
 
-/** True if a slot gets a new task, lacks room for one, or has a failed task whose node may be to blame. */
-function choosesNodes({ steps }: Decision, slots: readonly Slot[]): boolean {
-  return slots.some(({ key, tasks }) => {
-    const { placement, lack } = steps.get(key) ?? {};
-    const wanted = tasks.filter(isWanted);
-    const isNew = placement !== undefined && !tasks.some(({ taskId }) => taskId === placement.taskId);
-    return isNew || lack !== undefined || (wanted.length > 1 && wanted.some(hasExited));
-  });
+function hasEffect(result: PlanResult | undefined): boolean {
+  return result?.status === 'applied' || result?.status === 'partial';
 }
 
 function rejectionOf(result: PlanResult | undefined): string {

@@ -17,6 +17,10 @@ export const evaluationSchema = z.object({
   room: z.optional(z.array(nodeId)),
   /** True to look at all slots, or at all services of the pool. */
   all: z.optional(z.boolean()),
+  /** True to test the blocked slots of the pool against all nodes, although some are named. */
+  allNodes: z.optional(z.boolean()),
   /** The `wakeAt` that this message proves due. */
   due: z.optional(epochMs),
+  /** The blocked service at which an evaluation of the pool goes on that has run out of time. */
+  from: z.optional(z.object({ priority: z.int(), since: z.number(), serviceId })),
 });

@@ -10,6 +10,7 @@ import type { Template } from '../model/template.ts';
 import type { VolumeCopies } from '../model/volume-copies.ts';
 import type { Clock, EpochMs } from '../time.ts';
 import type { evaluationSchema } from './evaluation.ts';
+import type { SharedReads } from './shared-reads.ts';
 import type { SchedulerNode } from './state/node.ts';
 import type { Blocked, Notice, SchedulerRecord } from './state/record.ts';
 
@@ -53,6 +54,8 @@ export interface SchedulerStore {
   deleteService(definition: Definition): Promise<boolean>;
   /** One request for each name (`slotNameOf`). A slot that has a damaged task is answered as `damaged`. */
   readSlots(pool: PoolName, names: readonly string[]): Promise<Map<string, readonly Task[] | 'damaged'>>;
+  /** The numbers of the service's slots that have a task, of any worker. It alone reads an index, which may lag. */
+  readUsedSlots(ref: ServiceRef): Promise<ReadonlySet<number>>;
   /** The tasks of a node that have not ended, of all workers; none if the node is gone. */
   readTasksOfNode(pool: PoolName, node: NodeId): Promise<readonly Task[]>;
   /** Refreshes the cached snapshot, and reads `nodes` again in any case. Undefined if there is no such pool. */
@@ -69,6 +72,8 @@ export interface SchedulerStore {
 export interface SchedulerContext {
   readonly store: SchedulerStore;
   readonly clock: Clock;
+  /** What the evaluations of one environment share. Without it, each reads for itself. */
+  readonly shared?: SharedReads;
   /** No new round begins after this time. */
   readonly deadline: EpochMs;
   readonly random: () => number;

@@ -9,8 +9,8 @@ import { readDrained, readTemplates } from './reads.ts';
 import type { Slot } from './reconcile/round.ts';
 import { isWanted, slotTasksOf } from './reconcile/slot-view.ts';
 import type { Progress } from './state/progress.ts';
-import { byKey, isNumbered } from './state/slot-keys.ts';
-import { readSlotVolumes, type Volumes } from './volumes.ts';
+import { byKey, isNumbered, range } from './state/slot-keys.ts';
+import { readAfterTakeover, readByName, slotVolumeNames, type Volumes } from './volumes.ts';
 
 export interface RoundReading {
   /** Without damaged slots, and those of nodes that are gone. */
@@ -21,19 +21,43 @@ export interface RoundReading {
   readonly drained: ReadonlySet<NodeId>;
 }
 
+/** The index by service is read by eight queries, so it saves requests only for more new slots than that. */
+const LEAST_NEW_SLOTS = 9;
+/** It lists every task of the service, so it is not worth reading for one new slot beside more old ones than this. */
+const OLD_PER_NEW_SLOT = 50;
+
 /** Reads what the rounds of one evaluation decide on. Each answer is undefined if there is no such pool. */
 export class RoundReader {
   readonly #context: SchedulerContext;
   readonly #definition: Definition;
   /** Nodes that the next snapshot is to read again, and the index that it must have. */
   readonly #doubted: Set<NodeId>;
+  /** Slots that have never had a task, nor a plan. */
+  #unused = new Set<number>();
   #index = 0;
+  #hasTakenOver = false;
   snapshot: SchedulerSnapshot | undefined;
 
   constructor(context: SchedulerContext, definition: Definition, changed: readonly NodeId[]) {
     this.#context = context;
     this.#definition = definition;
     this.#doubted = new Set(changed);
+  }
+
+  /**
+   * Finds the slots that need not be read. No plan was sent for a slot above the stored `extent`. Such a slot can only
+   * have the task of another worker, or of a removed service of this name, and the index shows those.
+   */
+  async findUnusedSlots({ from, to }: { readonly from: number; readonly to: number }): Promise<void> {
+    const added = range(from + 1, to);
+    if (added.length < Math.max(LEAST_NEW_SLOTS, from / OLD_PER_NEW_SLOT)) return;
+    const used = await this.#context.store.readUsedSlots(this.#definition);
+    this.#unused = new Set(added.filter((slot) => !used.has(slot)));
+  }
+
+  /** The slots are read from now on, because a message has named them or a plan is sent for them. */
+  noteUse(slots: Iterable<number>): void {
+    for (const slot of slots) this.#unused.delete(slot);
   }
 
   /** Makes the next snapshot show what a plan has done, or why it was rejected. */
@@ -52,8 +76,7 @@ export class RoundReader {
   /** Reads the slots, and after them the nodes, so that no task is on a node that is too new for the snapshot. */
   async read(keys: readonly number[], { rollout, stable, moves }: Progress): Promise<RoundReading | undefined> {
     const { store } = this.#context;
-    const definition = this.#definition;
-    const { pool, serviceId, mode, removed } = definition;
+    const { pool, serviceId, mode, removed } = this.#definition;
     if (!keys.every(isNumbered) && !this.snapshot && !(await this.refresh())) return undefined;
     const found = await this.#readSlots(keys);
     const tasks = found.flatMap((slot) => slot.tasks);
@@ -63,16 +86,23 @@ export class RoundReader {
     if (!removed && !templates.has(rollout.target)) {
       throw new PermanentError(`template ${rollout.target} of service ${serviceId} is missing: apply its file again`);
     }
-    const nodes = new Map(snapshot.nodes.map((node) => [node.nodeId, node]));
+    const nodes = new Map(keys.every(isNumbered) ? [] : snapshot.nodes.map((node) => [node.nodeId, node]));
     const slots = found.filter(({ nodeId }) => nodeId === undefined || nodes.has(nodeId));
     const draining = slots.flatMap(({ nodeId }) =>
       mode === 'global' && nodeId && nodes.get(nodeId)?.drain ? [nodeId] : [],
     );
     const [drained, volumes] = await Promise.all([
       readDrained(store, pool, draining),
-      readSlotVolumes(store, definition, slots, templates),
+      this.#readVolumes(slotVolumeNames(serviceId, slots, templates)),
     ]);
     return { slots, snapshot, templates, volumes, drained };
+  }
+
+  #readVolumes(names: readonly string[]): Promise<Volumes> {
+    const { pool } = this.#definition;
+    if (this.#hasTakenOver || names.length === 0) return readByName(this.#context.store, pool, names);
+    this.#hasTakenOver = true;
+    return readAfterTakeover(this.#context, pool, names);
   }
 
   /** The end of a task frees room without a new index, and a node that a task is on may be new. */
@@ -80,8 +110,9 @@ export class RoundReader {
     const tasks = slots.flatMap((slot) => slot.tasks);
     for (const task of tasks) if (isWanted(task) && isTerminal(task.state)) this.#doubted.add(task.nodeId);
     const snapshot = await this.refresh();
-    const known = new Set(snapshot?.nodes.map(({ nodeId }) => nodeId));
-    for (const task of tasks) if (!isTerminal(task.state) && !known.has(task.nodeId)) this.#doubted.add(task.nodeId);
+    const unknown = new Set(tasks.flatMap(({ state, nodeId }) => (isTerminal(state) ? [] : nodeId)));
+    for (const { nodeId } of (unknown.size > 0 && snapshot?.nodes) || []) unknown.delete(nodeId);
+    for (const nodeId of unknown) this.#doubted.add(nodeId);
     return snapshot && this.#doubted.size > 0 ? this.refresh() : snapshot;
   }
 
@@ -93,9 +124,10 @@ export class RoundReader {
       const nodeId = nodes.get(key)?.nodeId;
       return nodeId ? [{ key, name: `${serviceId}@${nodeId}`, nodeId }] : [];
     });
-    const names = places.map(({ name }) => name);
+    const names = places.flatMap(({ key, name }) => (this.#unused.has(key) ? [] : name));
     const read = await this.#context.store.readSlots(pool, names);
-    return places.flatMap((place) => {
+    return places.flatMap((place): Slot[] => {
+      if (this.#unused.has(place.key)) return [{ ...place, tasks: [], isUnused: true }];
       const tasks = read.get(place.name) ?? [];
       if (tasks !== 'damaged') return [{ ...place, tasks: slotTasksOf(tasks) }];
       this.#context.log('a slot with a damaged task is left alone', { pool, slot: place.name });

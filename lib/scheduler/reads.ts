@@ -1,13 +1,14 @@
 import type { NodeId, PoolName } from '../ids.ts';
 import { type Definition, evalIdOf } from '../model/definition.ts';
-import type { Pool } from '../model/pool.ts';
 import { isLive } from '../model/task.ts';
 import { scheduledPayload, type Template } from '../model/template.ts';
 import { isOutranked, isPinning, PRIORITY_GAP } from './placement/demand.ts';
 import { type Hold, holdsOf, isHolder } from './placement/holds.ts';
 import { prospectsOf, type Rival, type Victim } from './placement/preemption.ts';
-import type { SchedulerNode, SchedulerStore } from './ports.ts';
+import { nodesAt } from './placement/room.ts';
+import type { SchedulerContext, SchedulerSnapshot, SchedulerStore } from './ports.ts';
 import type { Neighbours } from './reconcile/round.ts';
+import type { SharedReads } from './shared-reads.ts';
 import type { Lack } from './state/needs.ts';
 import type { Notice } from './state/record.ts';
 import { keyOfNode } from './state/slot-keys.ts';
@@ -43,20 +44,23 @@ export async function readHolds(
   definitions: readonly Definition[],
   notices: readonly Notice[],
 ): Promise<Hold[]> {
-  const holders = definitions.filter((definition) => isHolder(definition, notices));
+  const homes = new Map(notices.map((notice) => [notice.serviceId, notice.homes]));
+  const holders = definitions.filter((definition) => isHolder(definition, homes));
   const hashes = holders.map(({ template }) => template);
-  return holdsOf(holders, await readTemplates(store, pool, hashes), notices);
+  return holdsOf(holders, await readTemplates(store, pool, hashes), homes);
 }
 
+/** With `shared`, the definitions and notices may be those that another evaluation has just read. */
 export async function readNeighbours(
-  store: SchedulerStore,
-  pool: PoolName,
-  { heartbeatSeconds }: Pool['settings'],
+  { store, clock, shared }: Pick<SchedulerContext, 'store' | 'clock'> & { readonly shared?: SharedReads | undefined },
+  definition: Definition,
+  { index, settings }: SchedulerSnapshot,
 ): Promise<Neighbours> {
+  const { pool } = definition;
   const [definitions, notices, unheard] = await Promise.all([
-    store.readDefinitions(pool),
-    store.readNotices(pool),
-    heartbeatSeconds === undefined ? [] : store.readUnheard(pool),
+    shared?.definitions({ store, clock }, definition, { index }) ?? store.readDefinitions(pool),
+    shared?.notices({ store, clock }, pool) ?? store.readNotices(pool),
+    settings.heartbeatSeconds === undefined ? [] : store.readUnheard(pool),
   ]);
   const holds = await readHolds(store, pool, definitions, notices);
   return { holds, suspects: notices.flatMap(({ suspects }) => suspects), unheard: new Set(unheard) };
@@ -76,16 +80,21 @@ export async function readRivals(
 
 /** Tasks that the blocked slots may preempt, on the most promising nodes. */
 export async function readVictims(
-  store: SchedulerStore,
+  context: SchedulerContext,
   definition: Definition,
   lacks: readonly Lack[],
-  { nodes, templates }: { readonly nodes: readonly SchedulerNode[]; readonly templates: ReadonlyMap<string, Template> },
+  { snapshot, templates }: { readonly snapshot: SchedulerSnapshot; readonly templates: ReadonlyMap<string, Template> },
 ): Promise<Victim[]> {
+  const { store, shared, clock } = context;
   const { pool } = definition;
   if (lacks.length === 0 || definition.priority < PRIORITY_GAP) return [];
-  const rivals = await readRivals(store, definition, await store.readDefinitions(pool));
+  // Nothing would wake the slots for a rival that is missed, so the definitions are as new as the snapshot.
+  const { index } = snapshot;
+  const all = await (shared?.definitions(context, definition, { index, since: index }) ?? store.readDefinitions(pool));
+  const rivals = await readRivals(store, definition, all);
   if (rivals.length === 0) return [];
   const homes = lacks.every(({ pinned }) => pinned) ? new Set(lacks.map(({ home }) => home)) : undefined;
+  const nodes = [...nodesAt(snapshot.nodes, clock()).values()];
   const possible = nodes.filter(({ nodeId }) => homes?.has(keyOfNode(nodeId)) ?? true);
   const prospects = [...new Set(lacks.map(({ template }) => templates.get(template)))].flatMap((template) =>
     template ? prospectsOf(possible, definition, template, rivals) : [],

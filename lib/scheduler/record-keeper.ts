@@ -3,6 +3,7 @@ import { canonicalJson } from '../hash.ts';
 import type { Definition } from '../model/definition.ts';
 import { historyOfRecord } from './history.ts';
 import type { SchedulerContext } from './ports.ts';
+import { needsOf } from './state/needs.ts';
 import { type Progress, progressOf, recordOf } from './state/progress.ts';
 import { recordSchema, type SchedulerRecord } from './state/record.ts';
 
@@ -30,7 +31,7 @@ export class RecordKeeper {
   }
 
   get hasNewNeeds(): boolean {
-    return !isSame(recordOf(this.progress).needs, this.#stored.needs);
+    return !isSame(needsOf(this.progress.blocked), this.#stored.needs);
   }
 
   /** Stores the record if it has changed. Throws RetryError if another evaluation has written it meanwhile. */

@@ -183,7 +183,7 @@ function holdUpOf(
   const { moves, waiting, rollout } = progress;
   if ([...moves.values()].some(({ ended }) => !ended)) return undefined;
   const { spentOn } = budgetOf(definition, progress);
-  const isHeld = waiting.size > 0 && spentOn.length > 0;
+  const isHeld = waiting.size > 0 && spentOn.size > 0;
   const culprits = new Set(isHeld ? spentOn : isUnderWay(rollout) ? undecidedSlots(progress) : []);
   const row = rows.find(({ key = 0 }) => culprits.has(key));
   if (!row) return undefined;

@@ -4,7 +4,6 @@ import { isSurplus } from './reconcile/replicas.ts';
 import type { Progress } from './state/progress.ts';
 import { ascending } from './state/slot-keys.ts';
 
-const SLOTS_PER_ROUND = 100;
 const LONGEST_BACK_OFF_SECONDS = 60;
 export const LONGEST_TIMER_SECONDS = 900;
 
@@ -14,10 +13,12 @@ export interface Turn {
   readonly now: number;
   /** Rounds in a row that had nothing to order. */
   readonly quiet: number;
+  /** The most slots that the round may take. */
+  readonly size: number;
 }
 
 /** The slots of the next round. Moves come first, so that a failure is known before another move begins. */
-export function nextSlots(progress: Progress, definition: Definition, { named, now, quiet }: Turn): number[] {
+export function nextSlots(progress: Progress, definition: Definition, { named, now, quiet, size }: Turn): number[] {
   const { moves, todo, waiting } = progress;
   const budget = budgetOf(definition, progress);
   const due = [...moves.values()].filter(({ slot, checkAt }) => checkAt <= now || todo.has(slot));
@@ -27,7 +28,7 @@ export function nextSlots(progress: Progress, definition: Definition, { named, n
   const rest = ascending(todo);
   const surplus = rest.filter((slot) => isSurplus(slot, definition, progress)).reverse();
   const ordered = [...due.map(({ slot }) => slot), ...named, ...next.slice(0, turns), ...surplus, ...rest];
-  return [...new Set(ordered)].slice(0, SLOTS_PER_ROUND);
+  return [...new Set(ordered)].slice(0, size);
 }
 
 /** When the service needs an evaluation although nothing has happened. */

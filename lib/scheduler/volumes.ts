@@ -1,10 +1,11 @@
+import { chunksOf } from '../chunks.ts';
+import { RetryError } from '../errors.ts';
 import { canonicalJson } from '../hash.ts';
 import type { NodeId, PoolName, ServiceId } from '../ids.ts';
-import type { Definition } from '../model/definition.ts';
 import { scheduledPayload, type Template } from '../model/template.ts';
 import { homeOfSlot, type VolumeCopies, volumeNamesOf, withUse } from '../model/volume-copies.ts';
 import { withClaim } from './placement/homes.ts';
-import type { SchedulerStore } from './ports.ts';
+import type { SchedulerContext, SchedulerStore } from './ports.ts';
 import { readTemplates } from './reads.ts';
 import type { Slot, Step } from './reconcile/round.ts';
 import { hasStarted, isWanted, type SlotTask, slotTasksOf } from './reconcile/slot-view.ts';
@@ -14,37 +15,38 @@ import { range } from './state/slot-keys.ts';
 
 export type Volumes = ReadonlyMap<string, VolumeCopies>;
 type Templates = ReadonlyMap<string, Template>;
+type Context = Pick<SchedulerContext, 'store' | 'log'>;
 
 /** No volume has this name. It is stored once the pins that earlier releases kept in tasks are taken over. */
 const TAKEN_OVER = '';
 /** An item can have 400 KB. Copies beyond this are known only from the tasks of their slots. */
 const MOST_BYTES = 300_000;
 const WRITES_AT_ONCE = 25;
+/** Tries to store the pins of one service while other evaluations write the same volumes. */
+const TAKEOVER_TRIES = 5;
 
 function namesOf({ serviceId, slot, template }: SlotTask, templates: Templates): string[] {
   return volumeNamesOf(templates.get(template) ?? { mounts: [] }, serviceId, slot);
 }
 
-async function readByName(store: SchedulerStore, pool: PoolName, names: readonly string[]): Promise<Volumes> {
+export async function readByName(store: SchedulerStore, pool: PoolName, names: readonly string[]): Promise<Volumes> {
   const volumes = names.length > 0 ? await store.readVolumes(pool, [...new Set(names)]) : [];
   return new Map(volumes.map((volume) => [volume.name, volume]));
 }
 
-/** The volumes that the slots have with any of the templates, as they are stored. */
-export async function readSlotVolumes(
-  store: SchedulerStore,
-  { pool, serviceId }: Definition,
-  slots: readonly Slot[],
-  templates: Templates,
-): Promise<Volumes> {
-  const names = slots.flatMap(({ key, nodeId }) =>
+/** The names of the volumes that the slots have with any of the templates. */
+export function slotVolumeNames(serviceId: ServiceId, slots: readonly Slot[], templates: Templates): string[] {
+  return slots.flatMap(({ key, nodeId }) =>
     [...templates.values()].flatMap((template) => volumeNamesOf(template, serviceId, nodeId ? undefined : key)),
   );
-  if (names.length === 0) return new Map();
-  const volumes = await readByName(store, pool, [...names, TAKEN_OVER]);
+}
+
+/** Like `readByName`, for the first volumes of an evaluation: it takes over the pins of the pool if nobody has. */
+export async function readAfterTakeover(context: Context, pool: PoolName, names: readonly string[]): Promise<Volumes> {
+  const volumes = await readByName(context.store, pool, [...names, TAKEN_OVER]);
   if (volumes.get(TAKEN_OVER)?.version !== 0) return volumes;
-  await takeOverPins(store, pool, volumes.get(TAKEN_OVER) as VolumeCopies);
-  return readByName(store, pool, names);
+  await takeOverPins(context, pool, volumes.get(TAKEN_OVER) as VolumeCopies);
+  return readByName(context.store, pool, names);
 }
 
 /** `volumes` with the copies that `tasks` have made. Those of one slot come together, the newest first. */
@@ -93,16 +95,23 @@ export function withClaims(
 
 /** Stores the volumes that differ from `stored`. Answers false if somebody else has written one of them meanwhile. */
 export async function writeVolumes(
-  store: SchedulerStore,
+  { store, log }: Context,
   pool: PoolName,
   stored: Volumes,
   volumes: Volumes,
 ): Promise<boolean> {
-  const changed = [...volumes.values()].filter(
-    (volume) => volume !== stored.get(volume.name) && canonicalJson(volume).length <= MOST_BYTES,
-  );
-  while (changed.length > 0) {
-    const written = await Promise.all(changed.splice(0, WRITES_AT_ONCE).map((one) => store.writeVolume(pool, one)));
+  const changed: VolumeCopies[] = [];
+  for (const volume of volumes.values()) {
+    if (volume === stored.get(volume.name)) continue;
+    if (canonicalJson(volume).length <= MOST_BYTES) changed.push(volume);
+    else
+      log('a volume has too many copies to store; the new ones are known only from their tasks', {
+        pool,
+        volume: volume.name,
+      });
+  }
+  for (const some of chunksOf(changed, WRITES_AT_ONCE)) {
+    const written = await Promise.all(some.map((one) => store.writeVolume(pool, one)));
     if (written.includes(false)) return false;
   }
   return true;
@@ -112,7 +121,8 @@ export async function writeVolumes(
  * Earlier releases knew the place of a slot's data only by its last task. All of those are stored before the first volume
  * is used, so that a new service also finds the data of one that has not been looked at since the upgrade.
  */
-async function takeOverPins(store: SchedulerStore, pool: PoolName, mark: VolumeCopies): Promise<void> {
+async function takeOverPins(context: Context, pool: PoolName, mark: VolumeCopies): Promise<void> {
+  const { store } = context;
   for (const definition of await store.readDefinitions(pool)) {
     const { serviceId, template, previousTemplate } = definition;
     const latest = await readTemplates(store, pool, [template, previousTemplate]);
@@ -124,9 +134,10 @@ async function takeOverPins(store: SchedulerStore, pool: PoolName, mark: VolumeC
     const hashes = tasks.map((task) => task.template);
     const templates = await readTemplates(store, pool, hashes);
     const used = tasks.flatMap((task) => namesOf(task, templates));
-    for (let isWritten = false; !isWritten; ) {
+    for (let tries = 1; ; tries++) {
       const stored = await readByName(store, pool, used);
-      isWritten = await writeVolumes(store, pool, stored, withStartedTasks(stored, tasks, templates));
+      if (await writeVolumes(context, pool, stored, withStartedTasks(stored, tasks, templates))) break;
+      if (tries >= TAKEOVER_TRIES) throw new RetryError(`other evaluations keep writing the volumes of ${serviceId}`);
     }
   }
   // If another evaluation has written the mark meanwhile, it has done the same.

@@ -31,7 +31,8 @@ function volumeFromItem({ poolKind: _partition, name: _hash, volume: name, ...re
 export async function readVolumes(db: Table, pool: PoolName, names: readonly string[]): Promise<VolumeCopies[]> {
   const keys = [...new Set(names)].map((name) => keyOf(pool, name));
   const stored = (await batchReadTable(db, db.table, keys)).map(volumeFromItem);
-  return names.map((name) => stored.find((volume) => volume.name === name) ?? unknownVolume(name));
+  const byName = new Map(stored.map((volume) => [volume.name, volume]));
+  return names.map((name) => byName.get(name) ?? unknownVolume(name));
 }
 
 function readVolumeItems(db: Table, pool: PoolName): Promise<Item[]> {

@@ -6,11 +6,11 @@ import { isLive } from '../../lib/model/task.ts';
 import type { TaskState } from '../../lib/model/task-states.ts';
 import { isTerminal } from '../../lib/model/task-states.ts';
 import { unknownVolume, volumeCopiesSchema } from '../../lib/model/volume-copies.ts';
-import { evaluate } from '../../lib/scheduler/evaluate.ts';
+import { evaluate, evaluationsOf } from '../../lib/scheduler/evaluate.ts';
 import type { Evaluation, SchedulerContext, SchedulerStore } from '../../lib/scheduler/ports.ts';
 import type { SlotTask } from '../../lib/scheduler/reconcile/slot-view.ts';
 import { blockedSchema, noticeSchema, recordSchema } from '../../lib/scheduler/record.ts';
-import { mergedEvaluations } from '../../lib/scheduler/triggers.ts';
+import { SharedReads } from '../../lib/scheduler/shared-reads.ts';
 import type { EpochMs } from '../../lib/time.ts';
 import { PROD } from '../support/builders.ts';
 import { World } from './world.ts';
@@ -32,6 +32,7 @@ export class Bed extends World {
     usual === 'running' && this.imageOf(task)?.startsWith('bad') ? 'failed' : usual;
   /** Called after each plan and each report. */
   observe: () => void = () => undefined;
+  readonly #shared = new SharedReads();
   #ids = 0;
   #chance = 1;
   protected plansDone: Promise<unknown> = Promise.resolve();
@@ -73,6 +74,8 @@ export class Bed extends World {
       },
       readSlots: async (_pool, names) =>
         new Map(names.map((name) => [name, this.damaged.has(name) ? 'damaged' : this.slot(name)] as const)),
+      readUsedSlots: async ({ serviceId }) =>
+        new Set([...this.tasks.values()].flatMap((task) => (task.serviceId === serviceId ? (task.slot ?? []) : []))),
       readTasksOfNode: async (_pool, node) =>
         [...this.tasks.values()].filter(({ nodeId, state }) => nodeId === node && !isTerminal(state)),
       snapshot: async () => ({ ...this.item, nodes: this.nodes }),
@@ -102,6 +105,7 @@ export class Bed extends World {
     ]);
     return evaluate(evaluation, {
       clock: () => this.now as EpochMs,
+      shared: this.#shared,
       deadline: (this.now + 20_000) as EpochMs,
       random: () => {
         this.#chance = (this.#chance * 48_271) % 2_147_483_647;
@@ -119,7 +123,7 @@ export class Bed extends World {
   receive(): Evaluation[] {
     const due = this.queue.filter(({ at }) => at <= this.now);
     this.queue = this.queue.filter(({ at }) => at > this.now);
-    return mergedEvaluations(due.map(({ evaluation }) => evaluation));
+    return evaluationsOf(due.map(({ evaluation }) => evaluation));
   }
 
   /** Lets the agent of `task` act once. False if it has nothing to do. */

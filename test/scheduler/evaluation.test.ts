@@ -50,7 +50,7 @@ describe('plans that come to nothing', () => {
   it('are not logged for plans that are applied', async () => {
     const logged: unknown[] = [];
     await withUnseenWeb({ replicas: 2 }).evaluate(WEB, { log: (_message, fields) => logged.push(fields) });
-    expect(logged).toEqual([{ ...WEB, fence: expect.any(Number), plans: 2, applied: 2, refusal: undefined }]);
+    expect(logged).toEqual([{ ...WEB, fence: expect.any(Number), plans: 1, applied: 1, refusal: undefined }]);
   });
 
   it('make an evaluation back off at its deadline, and not go on at once', async () => {

@@ -23,9 +23,9 @@ describe('the calls of the store', () => {
       'readService',
       'readSlots',
       'snapshot',
+      'readUnheard',
       'readDefinitions',
       'readNotices',
-      'readUnheard',
       'writeRecord',
       'submit',
       'writeRecord',
@@ -39,12 +39,13 @@ describe('the calls of the store', () => {
     expect((await callsOf(bed, () => bed.pass())).filter((call) => /write|submit/.test(call))).toEqual([]);
   });
 
-  it('are at most 1,200 for creating 1,000 replicas, with at most 25 slots a plan', async () => {
-    const bed = new Bed({ nodes: 3 });
+  it('are at most 15 for creating 1,000 replicas, with two plans and no read of a slot', async () => {
+    const bed = new Bed({ nodes: 30 });
     bed.define('web', { replicas: 1_000 });
-    expect((await callsOf(bed, () => bed.evaluate(WEB))).length).toBeLessThanOrEqual(1_200);
-    expect(bed.live('web')).toHaveLength(1_000);
-    expect(Math.max(...bed.sent.map(({ placements = [] }) => placements.length))).toBe(25);
+    const calls = await callsOf(bed, () => bed.evaluate(WEB));
+    expect([calls.length <= 15, calls.includes('readSlots'), bed.live('web').length]).toEqual([true, false, 1_000]);
+    expect(bed.sent.map(({ placements = [] }) => placements.length)).toEqual([100, 900]);
+    expect(bed.sent.flatMap(({ placements = [] }) => placements).filter((one) => 'replaces' in one)).toEqual([]);
   });
 
   it('cover only the difference when replicas change', async () => {

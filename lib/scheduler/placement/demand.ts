@@ -25,6 +25,7 @@ export function markerOf(serviceId: ServiceId): string {
 }
 
 export function markersOn({ sharers }: Pick<Account, 'sharers'>, serviceId: ServiceId): number {
+  if (sharers.size === 0) return 0;
   return sharers.get(volumeKey(markerOf(serviceId)))?.size ?? 0;
 }
 

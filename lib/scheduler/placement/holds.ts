@@ -1,5 +1,5 @@
 import { groupBy } from '../../group-by.ts';
-import type { NodeId, TaskId } from '../../ids.ts';
+import type { NodeId, ServiceId, TaskId } from '../../ids.ts';
 import type { Definition } from '../../model/definition.ts';
 import type { Template } from '../../model/template.ts';
 import type { SchedulerNode } from '../state/node.ts';
@@ -15,28 +15,30 @@ export interface Hold {
   readonly tasksOn: (nodeId: NodeId) => number;
 }
 
+/** The code of the obstacle that a hold is. */
+export const HELD = 'held';
+
 export function needsRoom({ reservations, ports }: Template): boolean {
   return ports.length > 0 || Object.values(reservations).some((amount) => amount > 0);
 }
 
-function homesOf({ serviceId }: Definition, notices: readonly Notice[]): Notice['homes'] {
-  return notices.find((notice) => notice.serviceId === serviceId)?.homes ?? [];
-}
+/** The homes of the notices, by service. */
+type Homes = ReadonlyMap<ServiceId, Notice['homes']>;
 
-export function isHolder(definition: Definition, notices: readonly Notice[]): boolean {
-  return !definition.removed && (definition.mode === 'global' || homesOf(definition, notices).length > 0);
+export function isHolder({ serviceId, removed, mode }: Definition, homes: Homes): boolean {
+  return !removed && (mode === 'global' || Boolean(homes.get(serviceId)?.length));
 }
 
 export function holdsOf(
   holders: readonly Definition[],
   templates: ReadonlyMap<string, Template>,
-  notices: readonly Notice[],
+  homes: Homes,
 ): Hold[] {
   return holders.flatMap((holder) => {
     const template = templates.get(holder.template);
     if (!template || !needsRoom(template)) return [];
-    const homes = groupBy(homesOf(holder, notices), ({ nodeId }) => nodeId);
-    const tasksOn = (nodeId: NodeId): number => (holder.mode === 'global' ? 1 : (homes.get(nodeId)?.length ?? 0));
+    const own = groupBy(homes.get(holder.serviceId) ?? [], ({ nodeId }) => nodeId);
+    const tasksOn = (nodeId: NodeId): number => (holder.mode === 'global' ? 1 : (own.get(nodeId)?.length ?? 0));
     return [{ holder, template, tasksOn }];
   });
 }
@@ -51,6 +53,7 @@ export function holdAgainst(
   template: Template,
   holds: readonly Hold[],
 ): Obstacle | undefined {
+  if (holds.length === 0) return undefined;
   const { nodeId } = node;
   const rest = new Map([[nodeId, node]]);
   const left = (): SchedulerNode => rest.get(nodeId) as SchedulerNode;
@@ -60,7 +63,7 @@ export function holdAgainst(
       if (obstacleOn(left(), holder, theirs)) break;
       take(rest, demandOf(holder, theirs, { taskId: `held-${tasks}` as TaskId, slot: tasks, nodeId }));
       if (obstacleOn(left(), definition, template)) {
-        return { code: 'held', reason: `the free room is kept for ${holder.serviceId}, which can only run there` };
+        return { code: HELD, reason: `the free room is kept for ${holder.serviceId}, which can only run there` };
       }
     }
   }

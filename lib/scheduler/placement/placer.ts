@@ -1,3 +1,4 @@
+import { groupBy } from '../../group-by.ts';
 import type { NodeId } from '../../ids.ts';
 import type { Definition } from '../../model/definition.ts';
 import type { Placement } from '../../model/placement.ts';
@@ -6,10 +7,11 @@ import type { Task } from '../../model/task.ts';
 import type { Template } from '../../model/template.ts';
 import type { SchedulerNode } from '../state/node.ts';
 import type { Exclusion } from '../state/record.ts';
-import { attributeOf } from './constraints.ts';
 import { markersOn } from './demand.ts';
 import { type Hold, holdAgainst } from './holds.ts';
+import { type Path, Ranking } from './ranking.ts';
 import { type Leaving, type Nodes, type Obstacle, obstacleOn, take } from './room.ts';
+import { pathsOf } from './spread.ts';
 
 export interface Request extends Leaving {
   readonly template: Template;
@@ -23,119 +25,203 @@ export interface Request extends Leaving {
   readonly prefer?: NodeId | undefined;
 }
 
+/** What is the same for all requests. */
+interface Around {
+  readonly holds?: readonly Hold[] | undefined;
+  /** The sets that all requests have in `avoid`. Only those may be large. */
+  readonly avoided?: readonly ReadonlySet<NodeId>[] | undefined;
+}
+
 /** Best fit looks at this many of the equally good nodes, so that services which plan at once seldom meet on one. */
 const CANDIDATES = 4;
 const EXAMPLES = 3;
 export const SUSPECT: Obstacle = { code: 'suspect', reason: 'its tasks have lately failed there' };
 
-/** Chooses nodes for the tasks of one service, and enters them in `nodes`. */
+/** What is known of the nodes for a task of one template that replaces none, and could go anywhere. */
+interface Survey {
+  /** An entry holds until its node changes, and so is another object. */
+  readonly obstacles: Map<SchedulerNode, Obstacle | undefined>;
+  /** One for each kind of node (`#kindOf`). A node leaves it when it turns out to have an obstacle. */
+  rankings?: Map<number, Ranking>;
+  /** The nodes that have an obstacle, by its reason. */
+  excluded?: Map<string, SchedulerNode[]> | undefined;
+}
+
+/**
+ * Chooses nodes for the tasks of one service, and enters them in `nodes`. It ranks the nodes once for each template. A
+ * request then costs only the nodes that are drawn from that ranking, and those that it names itself.
+ */
 export class Placer {
   readonly #nodes: Nodes;
   readonly #definition: Definition;
   readonly #random: () => number;
   readonly #holds: readonly Hold[];
-  /** Obstacles for a task that replaces none, and could go anywhere. An entry holds until its node changes, and so is another object. */
-  readonly #obstacles = new Map<Template, WeakMap<SchedulerNode, Obstacle | undefined>>();
-  /** For each node its groups: one for each spread preference, and last the node itself. */
-  readonly #groups = new Map<NodeId, { tasks: number }[]>();
+  readonly #avoided: readonly ReadonlySet<NodeId>[];
+  readonly #surveys = new Map<Template, Survey>();
+  #paths: Map<NodeId, Path> | undefined;
 
-  constructor(nodes: Nodes, definition: Definition, random: () => number, holds: readonly Hold[] = []) {
+  constructor(nodes: Nodes, definition: Definition, random: () => number, { holds = [], avoided = [] }: Around = {}) {
     this.#nodes = nodes;
     this.#definition = definition;
     this.#random = random;
     this.#holds = holds;
+    this.#avoided = avoided;
   }
 
   choose(request: Request): NodeId | undefined {
+    const { pin, template } = request;
+    const fits = (node: SchedulerNode): boolean => this.#obstacle(node, request) === undefined;
+    if (pin !== undefined) return this.#nodesOf([pin]).find(fits)?.nodeId;
+    const rankings = [...this.#rankingsOf(template).values()];
+    const named = this.#namedBy(request);
     const leaving = leavingOf(request);
     this.#count(leaving, -1);
-    let best: SchedulerNode[] = [];
-    let bestRank: number[] = [];
-    for (const node of this.#considered(request)) {
-      const rank = this.#rank(node, request);
-      const order = best.length === 0 ? -1 : compare(rank, bestRank);
-      if (order > 0 || this.#obstacle(node, request, leaving) !== undefined) continue;
-      if (order < 0) [best, bestRank] = [[], rank];
-      best.push(node);
-    }
+    const drawn = rankings.flatMap((ranking) => this.#draw(ranking, template, named));
+    const ranked = [...drawn, ...named.filter(fits)].map((node) => ({ node, rank: this.#rank(node, request) }));
     this.#count(leaving, 1);
-    return this.#bestFit(best, request.template)?.nodeId;
+    const [first] = ranked.sort((a, b) => compare(a.rank, b.rank));
+    const best = ranked.filter(({ rank }) => first && compare(rank, first.rank) === 0).map(({ node }) => node);
+    return this.#bestFit(best, template)?.nodeId;
   }
 
   /** Why `choose` finds no node, the most frequent reason first. */
   explain(request: Request): Exclusion[] {
-    const leaving = leavingOf(request);
+    const { pin, template } = request;
+    const named = pin === undefined ? this.#namedBy(request) : this.#nodesOf([pin]);
     const byReason = new Map<string, Exclusion>();
-    for (const node of this.#considered(request)) {
-      const obstacle = this.#obstacle(node, request, leaving);
-      if (!obstacle) continue;
-      const exclusion = byReason.get(obstacle.reason) ?? { ...obstacle, nodes: 0, examples: [] };
-      if (exclusion.nodes++ < EXAMPLES && !request.pin) exclusion.examples.push(node.nodeId);
-      byReason.set(obstacle.reason, exclusion);
+    const enter = (obstacle: Obstacle | undefined, nodes: number, some: readonly SchedulerNode[]): void => {
+      if (!obstacle || nodes === 0) return;
+      const before = byReason.get(obstacle.reason);
+      const examples = pin ? [] : [...(before?.examples ?? []), ...some.map(({ nodeId }) => nodeId)].sort();
+      const all = nodes + (before?.nodes ?? 0);
+      byReason.set(obstacle.reason, { ...obstacle, nodes: all, examples: examples.slice(0, EXAMPLES) });
+    };
+    for (const [reason, nodes] of pin === undefined ? this.#excludedFor(template) : []) {
+      const apart = named.filter((node) => this.#plainObstacle(node, template)?.reason === reason);
+      const some = nodes.slice(0, EXAMPLES + apart.length).filter((node) => !apart.includes(node));
+      enter(this.#plainObstacle(nodes[0] as SchedulerNode, template), nodes.length - apart.length, some);
     }
-    if (request.pin && byReason.size === 0)
-      return [{ code: 'gone', reason: 'the node is gone', nodes: 1, examples: [] }];
-    return [...byReason.values()].sort((a, b) => b.nodes - a.nodes);
+    for (const node of named) enter(this.#obstacle(node, request), 1, [node]);
+    if (pin && byReason.size === 0) return [{ code: 'gone', reason: 'the node is gone', nodes: 1, examples: [] }];
+    return [...byReason.values()].sort(
+      (a, b) => b.nodes - a.nodes || (`${a.examples[0]}` < `${b.examples[0]}` ? -1 : 1),
+    );
   }
 
   take(placement: Placement, request: Leaving, preempted: readonly Task[] = []): void {
+    const { nodeId } = placement;
     this.#count(leavingOf(request), -1);
-    for (const group of this.#groupsOf(placement.nodeId)) group.tasks++;
+    this.#count([placement], 1);
     take(this.#nodes, placement, [...(request.releases ?? []), ...preempted]);
+    for (const survey of this.#surveys.values()) {
+      survey.excluded = undefined;
+      // Its releases may have made room.
+      survey.rankings?.get(this.#kindOf(nodeId))?.add(nodeId, this.#pathOf(nodeId));
+    }
   }
 
-  #considered({ pin }: Request): Iterable<SchedulerNode> {
-    return pin === undefined ? this.#nodes.values() : [this.#nodes.get(pin) ?? []].flat();
+  #nodesOf(ids: Iterable<NodeId>): SchedulerNode[] {
+    return [...ids].flatMap((nodeId) => this.#nodes.get(nodeId) ?? []);
+  }
+
+  /** The nodes whose rank or obstacle is another for this request than for all. */
+  #namedBy(request: Request): SchedulerNode[] {
+    const { avoid = [], suspects = [], prefer } = request;
+    const own = avoid.flatMap((group) => (this.#avoided.includes(group) ? [] : [...group]));
+    const leaving = leavingOf(request).map(({ nodeId }) => nodeId);
+    return this.#nodesOf(new Set([...own, ...suspects, ...leaving, ...(prefer ? [prefer] : [])]));
+  }
+
+  /** Some of the best nodes of `ranking` that have room, without those that are `named`. */
+  #draw(ranking: Ranking, template: Template, named: readonly SchedulerNode[]): SchedulerNode[] {
+    const aside = named.filter(({ nodeId }) => ranking.remove(this.#pathOf(nodeId)));
+    const drawn: SchedulerNode[] = [];
+    while (drawn.length < CANDIDATES) {
+      const nodeId = ranking.best(this.#random);
+      if (nodeId === undefined) break;
+      const path = this.#pathOf(nodeId);
+      if (drawn[0] && this.#pathOf(drawn[0].nodeId).some(({ tasks }, at) => tasks !== path[at]?.tasks)) break;
+      ranking.remove(path);
+      const node = this.#nodes.get(nodeId) as SchedulerNode;
+      if (!this.#plainObstacle(node, template)) drawn.push(node);
+    }
+    for (const { nodeId } of [...aside, ...drawn]) ranking.add(nodeId, this.#pathOf(nodeId));
+    return drawn;
   }
 
   /** The lowest rank is the best. */
   #rank({ nodeId }: SchedulerNode, { avoid = [], prefer }: Request): number[] {
-    const avoided = avoid.map((group) => Number(group.has(nodeId)));
-    return [...avoided, Number(nodeId !== prefer), ...this.#groupsOf(nodeId).map(tasksOf)];
+    const rank = avoid.map((group) => Number(group.has(nodeId)));
+    rank.push(Number(nodeId !== prefer));
+    for (const { tasks } of this.#pathOf(nodeId)) rank.push(tasks);
+    return rank;
   }
 
-  #obstacle(node: SchedulerNode, request: Request, leaving: readonly Task[]): Obstacle | undefined {
+  /** Nodes of one kind are in the same of the sets that all requests avoid. */
+  #kindOf(nodeId: NodeId): number {
+    let kind = 0;
+    for (const group of this.#avoided) kind = 2 * kind + Number(group.has(nodeId));
+    return kind;
+  }
+
+  #surveyOf(template: Template): Survey {
+    const survey = this.#surveys.get(template) ?? { obstacles: new Map() };
+    this.#surveys.set(template, survey);
+    return survey;
+  }
+
+  #rankingsOf(template: Template): Map<number, Ranking> {
+    const survey = this.#surveyOf(template);
+    if (survey.rankings) return survey.rankings;
+    survey.rankings = new Map();
+    for (const nodeId of this.#nodes.keys()) {
+      const kind = this.#kindOf(nodeId);
+      if (!survey.rankings.has(kind)) survey.rankings.set(kind, new Ranking());
+      survey.rankings.get(kind)?.add(nodeId, this.#pathOf(nodeId));
+    }
+    return survey.rankings;
+  }
+
+  #excludedFor(template: Template): Map<string, SchedulerNode[]> {
+    const survey = this.#surveyOf(template);
+    const reasonOf = (node: SchedulerNode): string => this.#plainObstacle(node, template)?.reason ?? '';
+    survey.excluded ??= groupBy([...this.#nodes.values()].filter(reasonOf), reasonOf);
+    return survey.excluded;
+  }
+
+  #obstacle(node: SchedulerNode, request: Request): Obstacle | undefined {
     const { template, pin } = request;
     const definition = this.#definition;
     if (request.suspects?.has(node.nodeId) && markersOn(node, definition.serviceId) === 0) {
       return obstacleOn(node, definition, template, request) ?? SUSPECT;
     }
     // Holds take no room from a slot that has it already, or that has no other node either.
-    if (pin || leaving.some(({ nodeId }) => nodeId === node.nodeId)) {
-      return obstacleOn(node, definition, template, request);
-    }
-    const known = this.#obstacles.get(template) ?? new WeakMap();
-    this.#obstacles.set(template, known);
-    if (!known.has(node)) {
-      known.set(node, obstacleOn(node, definition, template) ?? holdAgainst(node, definition, template, this.#holds));
-    }
-    return known.get(node);
+    const isExempt = pin || leavingOf(request).some(({ nodeId }) => nodeId === node.nodeId);
+    return isExempt ? obstacleOn(node, definition, template, request) : this.#plainObstacle(node, template);
   }
 
-  #count(tasks: readonly Task[], change: number): void {
-    for (const { nodeId } of tasks) for (const group of this.#groupsOf(nodeId)) group.tasks += change;
-  }
-
-  #groupsOf(nodeId: NodeId): readonly { tasks: number }[] {
-    if (this.#groups.size === 0) this.#group();
-    return this.#groups.get(nodeId) ?? [];
-  }
-
-  #group(): void {
-    const { spread, serviceId } = this.#definition;
-    const byPath = new Map<string, { tasks: number }>();
-    for (const node of this.#nodes.values()) {
-      const values = spread.map((key) => attributeOf(node, key) ?? '');
-      const shared = values.map((_, depth) => {
-        const path = JSON.stringify(values.slice(0, depth + 1));
-        const group = byPath.get(path) ?? { tasks: 0 };
-        byPath.set(path, group);
-        return group;
-      });
-      const groups = [...shared, { tasks: 0 }];
-      for (const group of groups) group.tasks += markersOn(node, serviceId);
-      this.#groups.set(node.nodeId, groups);
+  #plainObstacle(node: SchedulerNode, template: Template): Obstacle | undefined {
+    const { obstacles } = this.#surveyOf(template);
+    const definition = this.#definition;
+    if (!obstacles.has(node)) {
+      const obstacle = obstacleOn(node, definition, template) ?? holdAgainst(node, definition, template, this.#holds);
+      obstacles.set(node, obstacle);
     }
+    return obstacles.get(node);
+  }
+
+  #count(tasks: readonly { readonly nodeId: NodeId }[], change: number): void {
+    for (const { nodeId } of tasks) {
+      const path = this.#pathOf(nodeId);
+      for (const group of path) group.tasks += change;
+      for (const { rankings } of this.#surveys.values()) for (const one of rankings?.values() ?? []) one.update(path);
+    }
+  }
+
+  /** Empty for a node that is gone. */
+  #pathOf(nodeId: NodeId): Path {
+    this.#paths ??= pathsOf(this.#nodes, this.#definition);
+    return this.#paths.get(nodeId) ?? [];
   }
 
   #bestFit(nodes: SchedulerNode[], { reservations }: Template): SchedulerNode | undefined {
@@ -152,10 +238,6 @@ export class Placer {
     }
     return drawn.sort((a, b) => cost(a) - cost(b))[0];
   }
-}
-
-function tasksOf(group: { readonly tasks: number }): number {
-  return group.tasks;
 }
 
 function leavingOf({ releases = [], beside = [] }: Leaving): Task[] {

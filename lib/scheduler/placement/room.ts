@@ -1,5 +1,5 @@
 import type { NodeId, TaskId } from '../../ids.ts';
-import { accountAt, exchanged } from '../../model/account.ts';
+import { accountAt, exchanged, type Holding } from '../../model/account.ts';
 import type { Definition } from '../../model/definition.ts';
 import { type Misfit, misfitOf } from '../../model/fit.ts';
 import { holdingOf } from '../../model/holding.ts';
@@ -17,9 +17,12 @@ export type Nodes = Map<NodeId, SchedulerNode>;
 
 /** With `driver`, the nodes are as tasks of that driver find them. */
 export function nodesAt(nodes: readonly SchedulerNode[], now: EpochMs, driver?: DriverName): Nodes {
-  const seen = nodes.map((node) => (driver ? asSeenBy(driver, node) : node));
-  const sorted = seen.sort((a, b) => (a.nodeId < b.nodeId ? -1 : 1));
-  return new Map(sorted.map((node) => [node.nodeId, accountAt(node, now) as SchedulerNode]));
+  const seen: Nodes = new Map();
+  for (const stored of nodes.toSorted((a, b) => (a.nodeId < b.nodeId ? -1 : 1))) {
+    const node = driver ? asSeenBy(driver, stored) : stored;
+    seen.set(node.nodeId, node.eligibleAt === undefined ? node : (accountAt(node, now) as SchedulerNode));
+  }
+  return seen;
 }
 
 /** The tasks that a new one takes the place of. */
@@ -79,15 +82,24 @@ function oldAgentOf({ node, template }: Candidate): string | undefined {
 }
 
 function replicaLimitOf({ node, definition, releases = [], beside = [] }: Candidate): string | undefined {
-  const { serviceId, maxReplicasPerNode: most = Number.POSITIVE_INFINITY } = definition;
+  const { serviceId, maxReplicasPerNode: most } = definition;
+  if (most === undefined) return undefined;
   const own = heldOn(node.nodeId, [...releases, ...beside]).filter((task) => task.serviceId === serviceId);
   return markersOn(node, serviceId) - own.length >= most ? `max_replicas_per_node (${most}) is reached` : undefined;
 }
 
+/** What a task asks of a node is the same for all nodes, and takes a hash to work out. */
+const askedFor = new WeakMap<Template, { readonly definition: Definition; readonly takes: readonly Holding[] }>();
+
 function shortageOf({ node, definition, template, releases }: Candidate): string | undefined {
   const { nodeId } = node;
-  const demand = demandOf(definition, template, { taskId: 'new' as TaskId, slot: 0, nodeId });
-  const misfit = misfitOf(node, { gives: heldOn(nodeId, releases).map(holdingOf), takes: [holdingOf(demand)] });
+  let asked = askedFor.get(template);
+  if (asked?.definition !== definition) {
+    const demand = demandOf(definition, template, { taskId: 'new' as TaskId, slot: 0, nodeId });
+    asked = { definition, takes: [holdingOf(demand)] };
+    askedFor.set(template, asked);
+  }
+  const misfit = misfitOf(node, { gives: heldOn(nodeId, releases).map(holdingOf), takes: asked.takes });
   return misfit && reasonOf(misfit, template);
 }
 
@@ -105,5 +117,5 @@ export function take(nodes: Nodes, placement: Placement, releases: readonly Task
   const node = nodes.get(placement.nodeId);
   if (!node) return;
   const exchange = { gives: heldOn(node.nodeId, releases).map(holdingOf), takes: [holdingOf(placement)] };
-  nodes.set(node.nodeId, { ...node, ...exchanged(node, exchange) });
+  nodes.set(node.nodeId, exchanged(node, exchange) as SchedulerNode);
 }

@@ -1,5 +1,5 @@
 import type { Definition, RolloutPolicy } from '../../model/definition.ts';
-import type { Progress } from '../state/progress.ts';
+import { include, type Progress } from '../state/progress.ts';
 import type { Rollout } from '../state/record.ts';
 import { STAYED_UP_SECONDS } from './restart.ts';
 
@@ -15,11 +15,15 @@ export function policyOf(definition: Definition, { template, target }: Rollout):
   return target === template ? definition.update : definition.rollback;
 }
 
-/** The slots that were moved, and are unhealthy now. One that runs and asks for its next move does not hold that up. */
-function casualtiesOf({ moved, moves, down, unknown, failing, waiting, blocked }: Progress): number[] {
-  const asks = (slot: number): boolean => waiting.has(slot) || blocked.has(slot);
-  const unhealthy = new Set([...down, ...unknown, ...[...failing].filter((slot) => !asks(slot))]);
-  return [...unhealthy].filter((slot) => moved.has(slot) && !moves.has(slot));
+/** True if the slot was moved, and is unhealthy now. One that runs and asks for its next move does not hold that up. */
+function isCasualty(slot: number, { moved, moves, down, unknown, failing, waiting, blocked }: Progress): boolean {
+  if (!moved.has(slot) || moves.has(slot)) return false;
+  return down.has(slot) || unknown.has(slot) || (failing.has(slot) && !waiting.has(slot) && !blocked.has(slot));
+}
+
+function casualtiesOf(progress: Progress): Set<number> {
+  const { down, unknown, failing } = progress;
+  return new Set([...down, ...unknown, ...failing].filter((slot) => isCasualty(slot, progress)));
 }
 
 export interface Budget {
@@ -28,26 +32,74 @@ export interface Budget {
   /** Those of them that may stop a task that runs. */
   readonly forServing: number;
   /** The unhealthy slots that use up the budget, if waiting for the moves under way is not enough. */
-  readonly spentOn: readonly number[];
+  readonly spentOn: ReadonlySet<number>;
 }
 
-export function budgetOf(definition: Definition, progress: Progress): Budget {
+/** The unhealthy slots that a budget depends on. */
+interface Unhealthy {
+  readonly casualties: Set<number>;
+  /** The slots that are away and not blocked, and so are expected back. */
+  readonly awaited: Set<number>;
+}
+
+function unhealthyOf(progress: Progress): Unhealthy {
+  const away = [...progress.down, ...progress.unknown];
+  return { casualties: casualtiesOf(progress), awaited: new Set(away.filter((slot) => !progress.blocked.has(slot))) };
+}
+
+const NO_SLOTS: ReadonlySet<number> = new Set();
+
+export function budgetOf(
+  definition: Definition,
+  progress: Progress,
+  unhealthy: Unhealthy = unhealthyOf(progress),
+): Budget {
   const { moves, rollout, size = 0 } = progress;
   const policy = policyOf(definition, rollout);
   const { parallelism, failureAction, maxFailureRatio } = policy;
   const forDown = Math.min(parallelism || MOST_MOVES, MOST_MOVES) - moves.size;
-  if (parallelism === 0 || failureAction === 'continue') return { forDown, forServing: forDown, spentOn: [] };
-  const casualties = casualtiesOf(progress);
-  const left = parallelism - Math.max(0, casualties.length - Math.floor(maxFailureRatio * size));
-  const spentOn = left <= 0 ? casualties : awaitedByLastReplica(progress, policy);
-  return { forDown, forServing: spentOn.length > 0 ? 0 : Math.min(forDown, left - moves.size), spentOn };
+  if (parallelism === 0 || failureAction === 'continue') return { forDown, forServing: forDown, spentOn: NO_SLOTS };
+  const { casualties, awaited } = unhealthy;
+  const left = parallelism - Math.max(0, casualties.size - Math.floor(maxFailureRatio * size));
+  const spentOn = left <= 0 ? casualties : isLastReplica(progress, policy) ? awaited : NO_SLOTS;
+  return { forDown, forServing: spentOn.size > 0 ? 0 : Math.min(forDown, left - moves.size), spentOn };
 }
 
 /** The last replica that serves is not stopped while others are expected back, whatever has taken them away. */
-function awaitedByLastReplica({ down, unknown, blocked, size = 0 }: Progress, policy: RolloutPolicy): number[] {
-  const away = [...down, ...unknown];
+function isLastReplica({ down, unknown, size = 0 }: Progress, policy: RolloutPolicy): boolean {
   const isAsked = policy.order === 'start-first' || policy.parallelism >= size || policy.maxFailureRatio > 0;
-  return isAsked || size - away.length > 1 ? [] : away.filter((slot) => !blocked.has(slot));
+  return !isAsked && size - down.size - unknown.size <= 1;
+}
+
+/**
+ * The budget while a round decides, once the health of its slots is known. The unhealthy slots are collected once: the
+ * decision about a slot changes only that slot's part in them, unless it begins another rollout.
+ */
+export class RoundBudget {
+  readonly #definition: Definition;
+  readonly #progress: Progress;
+  #known: (Unhealthy & { readonly target: string }) | undefined;
+
+  constructor(definition: Definition, progress: Progress) {
+    this.#definition = definition;
+    this.#progress = progress;
+  }
+
+  /** The budget as it is during the decision about `slot`. */
+  at(slot: number): Budget {
+    const { target } = this.#progress.rollout;
+    if (this.#known?.target !== target) this.#known = { ...unhealthyOf(this.#progress), target };
+    this.review(slot);
+    return budgetOf(this.#definition, this.#progress, this.#known);
+  }
+
+  /** Enters what has been decided about `slot`. */
+  review(slot: number): void {
+    if (!this.#known) return;
+    const { down, unknown, blocked } = this.#progress;
+    include(this.#known.casualties, slot, isCasualty(slot, this.#progress));
+    include(this.#known.awaited, slot, (down.has(slot) || unknown.has(slot)) && !blocked.has(slot));
+  }
 }
 
 /** True if a move of the slot may begin now. Broken slots go before healthy ones. */
@@ -61,7 +113,7 @@ export function hasTurn(slot: number, { forDown, forServing }: Budget, { moves, 
 export function noteCalm(progress: Progress, now: number): void {
   const { moved, moves, waiting, blocked, calmSince = now } = progress;
   const isBusy = moves.size + waiting.size > 0 || [...blocked.values()].some(({ moving }) => moving);
-  progress.calmSince = moved.size === 0 || isBusy || casualtiesOf(progress).length > 0 ? undefined : calmSince;
+  progress.calmSince = moved.size === 0 || isBusy || casualtiesOf(progress).size > 0 ? undefined : calmSince;
 }
 
 /** What fails after a long calm is not the fault of a move. */

@@ -1,3 +1,4 @@
+import type { NodeId } from '../../ids.ts';
 import type { EpochMs } from '../../time.ts';
 import { mismatchOf } from '../placement/constraints.ts';
 import { isGlobal } from '../placement/demand.ts';
@@ -7,13 +8,14 @@ import type { Victim } from '../placement/preemption.ts';
 import { nodesAt } from '../placement/room.ts';
 import type { SchedulerNode } from '../state/node.ts';
 import { block, copyOf, finishLook, forgetHealth, type Progress, requeue } from '../state/progress.ts';
+import { RoundBudget } from './budget.ts';
 import { noteHealth } from './health.ts';
-import { type Facts, hasOrders, type Round, type Slot, type Step } from './round.ts';
+import { type Facts, hasOrders, type Look, type Round, type Slot, type Step } from './round.ts';
 import { type SlotSituation, situationOf } from './situation.ts';
 import { decideSlot } from './slot.ts';
 import { isWanted, mayRun } from './slot-view.ts';
 import { pinsOf } from './successor.ts';
-import { noteSuspects } from './suspects.ts';
+import { avoidedNodes, noteSuspects } from './suspects.ts';
 
 /** Room is held for this many pinned slots of a service, so that its record stays small. */
 const MOST_HOMES = 500;
@@ -23,53 +25,63 @@ export interface Decision {
   readonly steps: ReadonlyMap<number, Step>;
 }
 
-/** Decides about the slots of one round, in their order. It changes none of its arguments. */
+/**
+ * Decides about the slots of one round, in their order. It changes none of its arguments. Throws NeighboursNeeded if
+ * `facts` lack them and a slot needs them.
+ */
 export function decide(
   facts: Facts,
   before: Progress,
   slots: readonly Slot[],
   { nodes, victims = [] }: { readonly nodes: readonly SchedulerNode[]; readonly victims?: readonly Victim[] },
 ): Decision {
-  const round = roundOf(facts, before, nodes, victims);
-  const { progress } = round;
+  const look = lookOf(facts, before, nodes);
+  const { progress } = look;
   // The health of all slots is known before the first is decided, so that no move begins beside a failure.
   const looks = slots.map((slot) => {
-    const situation = situationOf(round, slot);
-    return { slot, situation, lookAt: observeSlot(round, slot, situation) };
+    const situation = situationOf(look, slot);
+    return { slot, situation, lookAt: observeSlot(look, slot, situation) };
   });
-  for (const slot of slots) noteSuspects(round, slot);
+  noteSuspects(look, slots);
+  const round = roundOf(look, victims);
+  const homes = new Map(progress.homes.map((home) => [home.slot, home]));
   const steps = new Map<number, Step>();
   for (const { slot, situation, lookAt } of looks) {
     const step = { lookAt, ...decideSlot(round, slot, situation) };
     steps.set(slot.key, step);
     finishLook(progress, slot.key, step);
     if (step.lack) block(progress, slot.key, step.lack);
-    noteHome(round, slot, situation, step);
+    round.budget.review(slot.key);
+    homes.delete(slot.key);
+    const nodeId = homes.size < MOST_HOMES ? heldHomeOf(round, slot, situation, step) : undefined;
+    if (nodeId) homes.set(slot.key, { slot: slot.key, nodeId });
   }
+  progress.homes = [...homes.values()].sort((a, b) => a.slot - b.slot);
   doubtLacks(progress, before, steps);
   return { progress, steps };
 }
 
-function roundOf(
-  facts: Facts,
-  before: Progress,
-  snapshot: readonly SchedulerNode[],
-  victims: readonly Victim[],
-): Round {
-  const { definition, templates, neighbours, now, random } = facts;
+function lookOf(facts: Facts, before: Progress, snapshot: readonly SchedulerNode[]): Look {
+  const { definition, templates, now } = facts;
   const progress = copyOf(before);
   const driver = templates.get(progress.rollout.target)?.driver ?? 'container';
-  const nodes = nodesAt(snapshot, now as EpochMs, driver);
   progress.driver = driver;
   progress.size = isGlobal(definition.mode)
     ? snapshot.filter((node) => !mismatchOf(definition, driver, node)).length
     : definition.replicas;
-  const placer = new Placer(nodes, definition, random, neighbours.holds);
-  return { ...facts, progress, nodes, placer, victims: new Set(victims) };
+  return { ...facts, progress, nodes: nodesAt(snapshot, now as EpochMs, driver) };
+}
+
+function roundOf(look: Look, victims: readonly Victim[]): Round {
+  const { definition, progress, nodes, neighbours, rejecting, random } = look;
+  const suspects = neighbours ? avoidedNodes(look) : new Set<NodeId>();
+  const avoided = neighbours && [neighbours.unheard, suspects, rejecting];
+  const placer = new Placer(nodes, definition, random, { holds: neighbours?.holds, avoided });
+  return { ...look, budget: new RoundBudget(definition, progress), placer, suspects, victims: new Set(victims) };
 }
 
 /** Answers when the slot's health changes by itself. A global slot whose node is down is no replica any more. */
-function observeSlot(round: Round, slot: Slot, situation: SlotSituation): number | undefined {
+function observeSlot(round: Look, slot: Slot, situation: SlotSituation): number | undefined {
   const isUp = slot.nodeId !== undefined && round.nodes.get(slot.nodeId)?.status !== 'down';
   const isKept = situation === 'closed' && round.definition.mode === 'global' && isUp;
   if (situation === 'service' || isKept) return noteHealth(round, slot);
@@ -77,16 +89,13 @@ function observeSlot(round: Round, slot: Slot, situation: SlotSituation): number
   return undefined;
 }
 
-/** Has room held on the node of a slot's data, for as long as the slot has a task or waits for one. */
-function noteHome(round: Round, slot: Slot, situation: SlotSituation, { placement, lack }: Step): void {
-  const { definition, progress, templates, nodes } = round;
+/** Room is held on the node of a slot's data, for as long as the slot has a task or waits for one. */
+function heldHomeOf(round: Round, slot: Slot, situation: SlotSituation, { placement, lack }: Step): NodeId | undefined {
+  const { definition, templates, nodes } = round;
   const template = templates.get(definition.template);
   const isActive = placement || lack || slot.tasks.some((task) => isWanted(task) && mayRun(task, nodes));
   const isHeld = isActive && situation !== 'surplus' && template && needsRoom(template);
-  const [home] = isHeld ? pinsOf(round, slot, definition.template) : [];
-  const others = progress.homes.filter((one) => one.slot !== slot.key);
-  const own = home && others.length < MOST_HOMES ? [{ slot: slot.key, nodeId: home.nodeId }] : [];
-  progress.homes = [...others, ...own].sort((a, b) => a.slot - b.slot);
+  return isHeld ? pinsOf(round, slot, definition.template)[0]?.nodeId : undefined;
 }
 
 function doubtLacks(progress: Progress, before: Progress, steps: ReadonlyMap<number, Step>): void {

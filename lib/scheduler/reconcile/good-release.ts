@@ -1,8 +1,8 @@
 import type { Definition } from '../../model/definition.ts';
 import { type Progress, progressOf } from '../state/progress.ts';
 import type { SchedulerRecord } from '../state/record.ts';
-import { hasCrashed, STAYED_UP_SECONDS } from './restart.ts';
-import { ranFor, type SlotTask } from './slot-view.ts';
+import { hasCrashed, hasStayedUp, STAYED_UP_SECONDS } from './restart.ts';
+import type { SlotTask } from './slot-view.ts';
 
 /**
  * The present release, if it is good: its rollout is complete, a task of it was healthy, and no more slots are failing
@@ -26,7 +26,7 @@ export function promoteRelease(progress: Progress, definition: Definition): void
 /** Judges a young target of rollbacks by a task of it that was still running, or has come back. */
 export function reviewStable(progress: Progress, definition: Definition, task: SlotTask, now: number): void {
   if (progress.fallback === undefined || task.template !== progress.stable) return;
-  const hasLasted = (ranFor(task, now) ?? 0) >= STAYED_UP_SECONDS * 1000;
+  const hasLasted = hasStayedUp(task, now);
   const hasFailed = task.state === 'failed' && hasCrashed(task, definition);
   if (hasFailed && !hasLasted) progress.stable = progress.fallback;
   if (hasFailed || hasLasted) progress.fallback = undefined;

@@ -1,19 +1,19 @@
 import { enterHealth, openMoveOf, type SlotHealth } from '../state/progress.ts';
 import { reviewStable } from './good-release.ts';
-import { hasCrashed, isOnProbation, probationEndOf, restartAfter, STAYED_UP_SECONDS } from './restart.ts';
+import { hasCrashed, hasStayedUp, isOnProbation, probationEndOf, restartAfter } from './restart.ts';
 import { countFailure, isUnderWay } from './rollout.ts';
-import type { Round, Slot } from './round.ts';
-import { endOf, isWanted, mayRun, ranFor, type SlotTask } from './slot-view.ts';
+import type { Look, Slot } from './round.ts';
+import { endOf, isWanted, mayRun, type SlotTask } from './slot-view.ts';
 
 /** What a look at a slot says about the health of its service and its release. */
 
 /** The task that serves, or else the slot's newest one that nobody has stopped. */
-function presentTask({ nodes }: Round, { tasks }: Slot): SlotTask | undefined {
+function presentTask({ nodes }: Look, { tasks }: Slot): SlotTask | undefined {
   const wanted = tasks.filter(isWanted);
   return wanted.find((task) => task.state === 'running' && mayRun(task, nodes)) ?? wanted.at(-1);
 }
 
-function healthOf({ definition, nodes, now }: Round, task: SlotTask | undefined): SlotHealth {
+function healthOf({ definition, nodes, now }: Look, task: SlotTask | undefined): SlotHealth {
   if (!task) return { isDown: true, isUnknown: false, isFailing: false };
   const isRunning = task.state === 'running' && mayRun(task, nodes);
   const isDone = task.state === 'complete' && typeof restartAfter(task, definition, now) === 'string';
@@ -25,7 +25,7 @@ function healthOf({ definition, nodes, now }: Round, task: SlotTask | undefined)
 }
 
 /** Enters the health of a slot. Answers when its probation ends, because nothing else would bring it up then. */
-export function noteHealth(round: Round, slot: Slot): number | undefined {
+export function noteHealth(round: Look, slot: Slot): number | undefined {
   const { progress, nodes } = round;
   const task = presentTask(round, slot);
   const health = healthOf(round, task);
@@ -40,14 +40,14 @@ export function noteHealth(round: Round, slot: Slot): number | undefined {
 }
 
 /** A release that nobody has seen fail is steady anyway, so that it has lasted is noted only when a task of it fails. */
-function noteProof({ progress, now }: Round, task: SlotTask, { isDown, isUnknown, isFailing }: SlotHealth): void {
-  const hasLasted = isFailing && (ranFor(task, now) ?? 0) >= STAYED_UP_SECONDS * 1000;
+function noteProof({ progress, now }: Look, task: SlotTask, { isDown, isUnknown, isFailing }: SlotHealth): void {
+  const hasLasted = isFailing && hasStayedUp(task, now);
   if (hasLasted) progress.rollout = { ...progress.rollout, proven: true, lasted: true };
   else if (!isDown && !isUnknown && !isFailing) progress.rollout = { ...progress.rollout, proven: true };
 }
 
 /** Counts a slot as failed that keeps crashing after its move has passed. */
-function countLateFailure(round: Round, { key, name }: Slot, task: SlotTask): void {
+function countLateFailure(round: Look, { key, name }: Slot, task: SlotTask): void {
   const { definition, progress, nodes, now } = round;
   const { rollout, moved, failed, urgent } = progress;
   // An urgent slot has crashed before this rollout began.

@@ -1,6 +1,6 @@
 import { dropMove, enterMove, finishMove, openMoveOf } from '../state/progress.ts';
 import type { Move } from '../state/record.ts';
-import { budgetOf, hasTurn, policyOf } from './budget.ts';
+import { hasTurn, policyOf } from './budget.ts';
 import { FRESH, type Restart, restartAfter, rowOf } from './restart.ts';
 import { countFailure } from './rollout.ts';
 import { type Round, type Slot, type Step, stopsOf } from './round.ts';
@@ -16,8 +16,8 @@ export type Aim = Pick<Move, 'kind' | 'template'>;
 /** Begins a move if it is the slot's turn. One that has just given up another move keeps the turn of that one. */
 export function beginMove(round: Round, slot: Slot, aim: Aim, hasDropped: boolean): Step {
   const { definition, progress, nodes, now } = round;
-  const budget = budgetOf(definition, progress);
-  if (!hasTurn(slot.key, budget, progress) && !(hasDropped && budget.spentOn.length === 0)) return { waits: true };
+  const budget = round.budget.at(slot.key);
+  if (!hasTurn(slot.key, budget, progress) && !(hasDropped && budget.spentOn.size === 0)) return { waits: true };
   const present = slot.tasks.find((task) => isWanted(task) && mayRun(task, nodes));
   const startFirst = policyOf(definition, progress.rollout).order === 'start-first' && present?.state === 'running';
   const how = aim.kind === 'relocation' && present ? rowOf(present, now) : FRESH;
@@ -54,7 +54,7 @@ export function followMove(round: Round, slot: Slot): Followed {
 
 /** Decides which of the tasks of a start-first move stays. */
 function chooseTask(round: Round, slot: Slot, wanted: readonly SlotTask[], move: Move | undefined): Step {
-  const { definition, progress, nodes } = round;
+  const { nodes } = round;
   const keepOnly = (kept: SlotTask): Step => ({ stops: stopsOf(wanted.filter((task) => task !== kept)), again: true });
   const newest = wanted.at(-1) as SlotTask;
   const old = wanted.slice(0, -1).findLast((task) => mayRun(task, nodes));
@@ -64,7 +64,7 @@ function chooseTask(round: Round, slot: Slot, wanted: readonly SlotTask[], move:
   if (retry) return retry;
   const verdict = judge(round, move, newest);
   // The move is ended by the next look, which knows what was stopped. Without budget it is given up, and waits again.
-  const mayStopOld = mayRun(newest, nodes) && budgetOf(definition, progress).spentOn.length === 0;
+  const mayStopOld = mayRun(newest, nodes) && round.budget.at(slot.key).spentOn.size === 0;
   if (verdict.is === 'passed') return keepOnly(mayStopOld ? newest : old);
   enterVerdict(round, slot, move, verdict);
   return mayRun(newest, nodes) && verdict.is === 'open' ? {} : keepOnly(old);

@@ -27,6 +27,11 @@ export interface Restart {
 
 export const FRESH: Restart = { failures: 0, delaySeconds: 0, elsewhere: false };
 
+/** True if the task has run for `seconds`, up to its end or to `now`. */
+export function hasStayedUp(task: SlotTask, now: number, seconds: number = STAYED_UP_SECONDS): boolean {
+  return (ranFor(task, now) ?? 0) >= seconds * 1000;
+}
+
 /** True if the task has exited with 0, and that is no sign of trouble. */
 export function hasFinished(task: SlotTask, { restart, mode }: Definition): boolean {
   const hasWorked = (ranFor(task, task.appliedAt) ?? 0) >= REAL_WORK_MS;
@@ -41,7 +46,7 @@ export function hasCrashed(task: SlotTask, definition: Definition): boolean {
 
 /** What is left of the row that `task` has continued. */
 function inRow(task: SlotTask, count = 0, windowSeconds: number, now: number = task.appliedAt): number {
-  return (ranFor(task, now) ?? 0) >= windowSeconds * 1000 ? 0 : count;
+  return hasStayedUp(task, now, windowSeconds) ? 0 : count;
 }
 
 function delayAfter(earlier: number, { delaySeconds }: Definition['restart']): number {

@@ -12,6 +12,7 @@ import type { Nodes } from '../placement/room.ts';
 import type { Lack } from '../state/needs.ts';
 import type { Progress } from '../state/progress.ts';
 import type { Notice } from '../state/record.ts';
+import type { RoundBudget } from './budget.ts';
 import type { SlotTask } from './slot-view.ts';
 
 /** What the rest of the pool means for the choice of a node. */
@@ -31,20 +32,36 @@ export interface Facts {
   readonly templates: ReadonlyMap<string, Template>;
   /** The named volumes of those templates, with what the slots' tasks have added to them. */
   readonly volumes: ReadonlyMap<string, VolumeCopies>;
-  readonly neighbours: Neighbours;
+  /** Undefined if they were not read, because most rounds choose no node. */
+  readonly neighbours: Neighbours | undefined;
   /** Draining nodes on which only global tasks are left. */
   readonly drained: ReadonlySet<NodeId>;
   /** Nodes that have rejected a plan of this evaluation. */
-  readonly rejecting: readonly NodeId[];
+  readonly rejecting: ReadonlySet<NodeId>;
   readonly random: () => number;
   readonly newId: () => string;
 }
 
-/** A round while it decides. Each slot sees what those before it have taken. */
-export interface Round extends Facts {
+/** Ends a decision at the first slot that needs the neighbours, so that they are read before any node is ranked. */
+export class NeighboursNeeded extends Error {}
+
+export function neighboursOf({ neighbours }: Facts): Neighbours {
+  if (!neighbours) throw new NeighboursNeeded();
+  return neighbours;
+}
+
+/** A round while it finds out the health of its slots. */
+export interface Look extends Facts {
   readonly progress: Progress;
   readonly nodes: Nodes;
+}
+
+/** A round while it decides. Each slot sees what those before it have taken. */
+export interface Round extends Look {
+  readonly budget: RoundBudget;
   readonly placer: Placer;
+  /** The suspects that all slots avoid. */
+  readonly suspects: ReadonlySet<NodeId>;
   readonly victims: Set<Victim>;
 }
 
@@ -55,6 +72,8 @@ export interface Slot {
   readonly nodeId: NodeId | undefined;
   /** The oldest first. */
   readonly tasks: readonly SlotTask[];
+  /** True if it is known never to have had a task, and so was not read. */
+  readonly isUnused?: boolean;
 }
 
 /** What is to happen to a slot. Its orders go into one plan. */

@@ -2,7 +2,7 @@ import { isJob } from '../../model/definition.ts';
 import { brokenConstraint } from '../placement/constraints.ts';
 import { isPinning } from '../placement/demand.ts';
 import { enterTrial, leaveRollout, openMoveOf } from '../state/progress.ts';
-import { budgetOf, hasTurn } from './budget.ts';
+import { hasTurn } from './budget.ts';
 import { type Aim, beginMove, followMove } from './move.ts';
 import { FRESH, restartAfter } from './restart.ts';
 import { hasOrders, type Round, type Slot, type Step, stopsOf } from './round.ts';
@@ -104,7 +104,7 @@ function aimOf(round: Round, slot: Slot, head: SlotTask | undefined): Aim | 'rec
   if (!brokenRule(definition, node, slot.tasks)) return undefined;
   // A task that is leaving still counts on its node.
   const isUncertain = moves.size > 0 && !brokenConstraint(definition, node);
-  return isUncertain && hasTurn(slot.key, budgetOf(definition, progress), progress) ? 'recount' : relocation;
+  return isUncertain && hasTurn(slot.key, round.budget.at(slot.key), progress) ? 'recount' : relocation;
 }
 
 /** A slot restarts with its own template while a newer one is on trial, so that a bad release cannot spread. */

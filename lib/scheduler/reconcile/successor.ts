@@ -12,7 +12,7 @@ import type { Lack } from '../state/needs.ts';
 import type { Exclusion } from '../state/record.ts';
 import { keyOfNode } from '../state/slot-keys.ts';
 import type { Restart } from './restart.ts';
-import { type Round, refOf, type Slot, type Step, stopsOf } from './round.ts';
+import { neighboursOf, type Round, refOf, type Slot, type Step, stopsOf } from './round.ts';
 import { hasStarted, isWanted, mayRun, type SlotTask } from './slot-view.ts';
 import { avoidedNodes, wasSuspect } from './suspects.ts';
 
@@ -87,7 +87,8 @@ export function placeSuccessor(round: Round, slot: Slot, succession: Succession)
       ...demand,
       payload: payloadText({ template, sequence, failures, delaySeconds, interruptions, probationSeconds, failedOn }),
       desiredState: !startFirst && slot.tasks.some((task) => isAwaited(round, task)) ? 'ready' : 'running',
-      ...(startFirst ? {} : { replaces: wanted.find(isLive)?.taskId ?? null }),
+      // The condition would cost the applier a query.
+      ...(startFirst || slot.isUnused ? {} : { replaces: wanted.find(isLive)?.taskId ?? null }),
     },
     stops: startFirst ? [] : stopsOf(wanted),
     preemptions: preempted.map((task) => ({ ...refOf(task), preemptedBy: taskId })),
@@ -133,13 +134,13 @@ function avoidedBy(
   slot: Slot,
   { elsewhere, failures, failedOn = [] }: Succession,
 ): ReadonlySet<NodeId>[] {
-  const { neighbours, rejecting } = round;
+  const { suspects, rejecting } = round;
+  const { unheard } = neighboursOf(round);
   const last = slot.tasks.slice(-1).map(({ nodeId }) => nodeId);
   const leaves = elsewhere || (failures > 0 && last.some((nodeId) => wasSuspect(round, nodeId)));
   const own = (leaves ? [last, failedOn.map(({ nodeId }) => nodeId)] : []).map((nodes) => new Set(nodes));
-  const suspects = avoidedNodes(round);
   const broken = failures < PATIENCE ? [suspects, ...own] : [...own, suspects];
-  return [neighbours.unheard, ...broken, new Set(rejecting)];
+  return [unheard, ...broken, rejecting];
 }
 
 /** Why no node has all the data of a slot. */

@@ -2,7 +2,7 @@ import type { NodeId } from '../../ids.ts';
 import type { Progress } from '../state/progress.ts';
 import type { Notice } from '../state/record.ts';
 import { hasFinished, isEarly, isOnProbation } from './restart.ts';
-import type { Round, Slot } from './round.ts';
+import { type Look, neighboursOf, type Slot } from './round.ts';
 import { isWanted, type SlotTask } from './slot-view.ts';
 
 /**
@@ -18,27 +18,29 @@ const AVOIDED_MS = 30 * 60_000;
 const REMEMBERED_MS = 24 * 3_600_000;
 const MOST_SUSPECTS = 100;
 
-function suspectsOf({ neighbours, progress }: Round): Suspects {
-  return [...neighbours.suspects, ...progress.suspects];
+function suspectsOf(round: Look): Suspects {
+  return [...neighboursOf(round).suspects, ...round.progress.suspects];
 }
 
-export function avoidedNodes(round: Round, suspects: Suspects = suspectsOf(round)): Set<NodeId> {
+export function avoidedNodes(round: Look, suspects: Suspects = suspectsOf(round)): Set<NodeId> {
   const recent = suspects.filter(({ at }) => round.now < at + AVOIDED_MS);
   return new Set(recent.map(({ nodeId }) => nodeId));
 }
 
 /** Also true for a node that is being tried again. */
-export function wasSuspect(round: Round, node: NodeId): boolean {
-  return suspectsOf(round).some(({ nodeId }) => nodeId === node);
+export function wasSuspect(round: Look, node: NodeId): boolean {
+  const isIt = ({ nodeId }: Suspects[number]): boolean => nodeId === node;
+  return round.progress.suspects.some(isIt) || neighboursOf(round).suspects.some(isIt);
 }
 
 export function forgetOldSuspects(progress: Progress, now: number): void {
   progress.suspects = progress.suspects.filter(({ at }) => now < at + REMEMBERED_MS);
 }
 
-export function noteSuspects(round: Round, slot: Slot): void {
+export function noteSuspects(round: Look, slots: readonly Slot[]): void {
   const { progress, now } = round;
-  for (const { nodeId, at } of failuresOfNodes(round, slot)) {
+  const runsSomewhere = isRunningSomewhere(progress);
+  for (const { nodeId, at } of slots.flatMap((slot) => failuresOfNodes(round, slot, runsSomewhere))) {
     const isKnown = progress.suspects.some((known) => known.nodeId === nodeId && known.at >= at);
     if (isKnown || now >= at + REMEMBERED_MS) continue;
     const others = progress.suspects.filter((known) => known.nodeId !== nodeId);
@@ -47,20 +49,24 @@ export function noteSuspects(round: Round, slot: Slot): void {
 }
 
 /** The failures in a slot that are their nodes' fault. */
-function failuresOfNodes(round: Round, { tasks }: Slot): Suspects {
-  const { definition, now } = round;
+function failuresOfNodes(round: Look, { tasks }: Slot, runsSomewhere: boolean): Suspects {
+  const { definition, progress, now } = round;
   const head = tasks.findLast(isWanted);
   if (!head) return [];
-  if (cannotRunHere(round, head)) return [{ nodeId: head.nodeId, at: head.appliedAt }];
+  const runsElsewhere = runsSomewhere && head.template === progress.rollout.target;
+  if (runsElsewhere && cannotRunHere(head, now)) return [{ nodeId: head.nodeId, at: head.appliedAt }];
   const hasWorked = head.state === 'running' ? !isOnProbation(head, now) : hasFinished(head, definition);
   return hasWorked ? (head.failedOn ?? []).filter(({ nodeId, twice }) => twice && nodeId !== head.nodeId) : [];
 }
 
-/** True if other slots run the release that this task's node has rejected, or has let crash early once more. */
-function cannotRunHere({ progress, now }: Round, task: SlotTask): boolean {
-  const { rollout, down, failing, size = 0 } = progress;
-  const isRolledOut = rollout.proven && rollout.state === 'complete' && task.template === rollout.target;
-  if (!isRolledOut || new Set([...down, ...failing]).size >= size) return false;
+/** True if the present release is rolled out, and a slot is healthy. */
+function isRunningSomewhere({ rollout, down, failing, size = 0 }: Progress): boolean {
+  const unhealthy = down.size + [...failing].filter((slot) => !down.has(slot)).length;
+  return rollout.proven === true && rollout.state === 'complete' && unhealthy < size;
+}
+
+/** True if the task's node has rejected it, or has let it crash early once more. */
+function cannotRunHere(task: SlotTask, now: number): boolean {
   if (task.state === 'rejected') return true;
   const isRepeated = task.failedOn?.some(({ nodeId, twice }) => twice && nodeId === task.nodeId) ?? false;
   return task.state === 'failed' && isRepeated && isEarly(task, now);

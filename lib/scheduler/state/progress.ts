@@ -62,10 +62,16 @@ export function recordOf({ blocked, ...progress }: Progress): SchedulerRecord {
 }
 
 export function copyOf(progress: Progress): Progress {
-  return progressOf(recordOf(progress), progress.rollout.template);
+  const { moves, blocked } = progress;
+  return {
+    ...progress,
+    ...eachSet((name) => new Set(progress[name])),
+    moves: new Map(moves),
+    blocked: new Map(blocked),
+  };
 }
 
-function include(set: Set<number>, slot: number, isIn: boolean): void {
+export function include(set: Set<number>, slot: number, isIn: boolean): void {
   if (isIn) set.add(slot);
   else set.delete(slot);
 }

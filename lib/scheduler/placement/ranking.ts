@@ -1,0 +1,106 @@
+import type { NodeId } from '../../ids.ts';
+
+/** Nodes that a spread preference counts together, or a single node. */
+export interface Group {
+  /** The tasks of the service on its nodes. */
+  tasks: number;
+}
+
+/** The groups of a node: one for each spread preference, and last the node itself. */
+export type Path = readonly Group[];
+
+interface Branch {
+  readonly parent: Branch | undefined;
+  /** Only for a leaf. */
+  readonly nodeId: NodeId | undefined;
+  /** The children that have a node left, by their number of tasks. Undefined for a leaf. */
+  readonly children: Map<number, Branch[]> | undefined;
+  /** Its place among the children of its parent. `at` is -1 while it is not among them. */
+  tasks: number;
+  at: number;
+}
+
+/** Of equally good groups, at most this many are compared by the groups within them. */
+const GROUPS_COMPARED = 16;
+
+/** Keeps nodes in the order of their paths' tasks, so that finding the best does not depend on their number. */
+export class Ranking {
+  readonly #root: Branch = { parent: undefined, nodeId: undefined, children: new Map(), tasks: 0, at: -1 };
+  readonly #branches = new Map<Group, Branch>();
+
+  /** Enters a node, unless it is there. */
+  add(nodeId: NodeId, path: Path): void {
+    let parent = this.#root;
+    for (const group of path) {
+      const isLeaf = group === path.at(-1);
+      const branch = this.#branches.get(group) ?? {
+        parent,
+        nodeId: isLeaf ? nodeId : undefined,
+        children: isLeaf ? undefined : new Map(),
+        tasks: group.tasks,
+        at: -1,
+      };
+      this.#branches.set(group, branch);
+      if (branch.at < 0) attach(branch);
+      parent = branch;
+    }
+  }
+
+  /** Takes a node out. False if it was not there. */
+  remove(path: Path): boolean {
+    let branch = this.#branches.get(path.at(-1) as Group);
+    if (!branch || branch.at < 0) return false;
+    for (; branch.parent && !branch.children?.size; branch = branch.parent) detach(branch);
+    return true;
+  }
+
+  /** Follows a change of the tasks of the groups. */
+  update(path: Path): void {
+    for (const group of path) {
+      const branch = this.#branches.get(group);
+      if (!branch) continue;
+      const isThere = branch.at >= 0;
+      if (isThere) detach(branch);
+      branch.tasks = group.tasks;
+      if (isThere) attach(branch);
+    }
+  }
+
+  /** One of the nodes whose groups have the fewest tasks, the outermost group first. */
+  best(random: () => number): NodeId | undefined {
+    for (let best = [this.#root]; ; ) {
+      const fewest = Math.min(...best.flatMap(({ children }) => [...(children?.keys() ?? [])]));
+      const lists = best.map(({ children }) => children?.get(fewest) ?? []);
+      const total = lists.reduce((sum, list) => sum + list.length, 0);
+      if (total === 0) return undefined;
+      const start = Math.floor(random() * total);
+      const { nodeId } = entryAt(lists, start);
+      if (nodeId !== undefined) return nodeId;
+      best = Array.from({ length: Math.min(total, GROUPS_COMPARED) }, (_, at) => entryAt(lists, (start + at) % total));
+    }
+  }
+}
+
+function entryAt(lists: readonly Branch[][], index: number): Branch {
+  let left = index;
+  let list = 0;
+  for (; left >= (lists[list] as Branch[]).length; list++) left -= (lists[list] as Branch[]).length;
+  return lists[list]?.[left] as Branch;
+}
+
+function attach(branch: Branch): void {
+  const children = branch.parent?.children as Map<number, Branch[]>;
+  const equals = children.get(branch.tasks) ?? [];
+  if (equals.length === 0) children.set(branch.tasks, equals);
+  branch.at = equals.push(branch) - 1;
+}
+
+function detach(branch: Branch): void {
+  const children = branch.parent?.children as Map<number, Branch[]>;
+  const equals = children.get(branch.tasks) as Branch[];
+  const last = equals.pop() as Branch;
+  if (last !== branch) equals[branch.at] = last;
+  last.at = branch.at;
+  branch.at = -1;
+  if (equals.length === 0) children.delete(branch.tasks);
+}

@@ -1,0 +1,26 @@
+import type { NodeId } from '../../ids.ts';
+import type { Definition } from '../../model/definition.ts';
+import { attributeOf } from './constraints.ts';
+import { markersOn } from './demand.ts';
+import type { Group, Path } from './ranking.ts';
+import type { Nodes } from './room.ts';
+
+/** The groups of each node, with the tasks that the service has in them. */
+export function pathsOf(nodes: Nodes, { spread, serviceId }: Definition): Map<NodeId, Path> {
+  const paths = new Map<NodeId, Path>();
+  const byName = new Map<string, Group>();
+  for (const node of nodes.values()) {
+    const tasks = markersOn(node, serviceId);
+    let name = '';
+    const path = spread.map((key) => {
+      name += JSON.stringify(attributeOf(node, key) ?? '');
+      const group = byName.get(name) ?? { tasks: 0 };
+      byName.set(name, group);
+      group.tasks += tasks;
+      return group;
+    });
+    path.push({ tasks });
+    paths.set(node.nodeId, path);
+  }
+  return paths;
+}

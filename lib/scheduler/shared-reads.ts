@@ -1,0 +1,73 @@
+import type { PoolName } from '../ids.ts';
+import type { Definition } from '../model/definition.ts';
+import type { Clock } from '../time.ts';
+import type { Notice } from './state/record.ts';
+
+/** Milliseconds for which a list is used again. */
+const SHARED_MS = 1_000;
+/** A shorter list costs little, and is read by every evaluation. */
+const LEAST_SHARED = 50;
+
+interface Read<T> {
+  readonly at: number;
+  /** The pool's index when the read began. */
+  readonly index: number;
+  /** Empty if the read has failed. */
+  readonly items: Promise<readonly T[]>;
+}
+
+interface Context {
+  readonly store: {
+    readDefinitions(pool: PoolName): Promise<Definition[]>;
+    readNotices(pool: PoolName): Promise<Notice[]>;
+  };
+  readonly clock: Clock;
+}
+
+/**
+ * The definitions and notices of large pools, which the evaluations of one environment share for a second. Otherwise the
+ * work of placing all services of a pool would grow with the square of their number.
+ */
+export class SharedReads {
+  readonly #definitions = new Map<PoolName, Read<Definition>>();
+  readonly #notices = new Map<PoolName, Read<Notice>>();
+
+  /** They were read after `own` was written, so they have all that was applied before it, and after the commit `since`. */
+  definitions(
+    { store, clock }: Context,
+    own: Definition,
+    { index, since = 0 }: { readonly index: number; readonly since?: number },
+  ): Promise<readonly Definition[]> {
+    const { pool, serviceId, version, changedAt } = own;
+    const isOwn = (one: Definition): boolean =>
+      one.serviceId === serviceId && one.version === version && one.changedAt === changedAt;
+    const isUsable = (items: readonly Definition[], read: Read<Definition>): boolean =>
+      read.index >= since && items.some(isOwn);
+    return shared(this.#definitions, pool, { at: clock(), index, isUsable }, () => store.readDefinitions(pool));
+  }
+
+  notices({ store, clock }: Context, pool: PoolName): Promise<readonly Notice[]> {
+    const read = (): Promise<Notice[]> => store.readNotices(pool);
+    return shared(this.#notices, pool, { at: clock(), index: 0 }, read);
+  }
+}
+
+async function shared<T>(
+  reads: Map<PoolName, Read<T>>,
+  pool: PoolName,
+  {
+    isUsable = () => true,
+    ...now
+  }: Omit<Read<T>, 'items'> & { isUsable?: (items: readonly T[], read: Read<T>) => boolean },
+  read: () => Promise<T[]>,
+): Promise<readonly T[]> {
+  for (const [name, { at }] of reads) if (Math.abs(now.at - at) > SHARED_MS) reads.delete(name);
+  const known = reads.get(pool);
+  if (known) {
+    const items = await known.items;
+    if (items.length >= LEAST_SHARED && isUsable(items, known)) return items;
+  }
+  const items = read();
+  reads.set(pool, { ...now, items: items.catch(() => []) });
+  return items;
+}

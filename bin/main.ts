@@ -54,4 +54,8 @@ async function operate(argv: readonly string[]): Promise<number> {
 }
 
 const words = process.argv.slice(2);
-process.exitCode = await (runTool(tools, words) ?? operate(words));
+
+/** The launcher waits for it, since the bundle is CommonJS, which has no `await` at its top level. */
+export const ended: Promise<void> = (runTool(tools, words) ?? operate(words)).then((status) => {
+  process.exitCode = status;
+});

@@ -1,4 +1,10 @@
+import type { BuildOptions } from 'esbuild';
+import { IMPORT_META } from '../lib/installation/code-cache.ts';
 import { bundleInto } from './bundle.ts';
+import { convertToCommonJs, writeCodeCaches } from './code-cache.ts';
+
+/** Loaded by Node itself. They share no file with the command, since the check of `built` may replace them all. */
+const LAUNCHERS = ['built', 'code-cache'];
 
 /**
  * Bundles the command with its packages, because reading their thousands of files would take most of its time. What only
@@ -6,22 +12,28 @@ import { bundleInto } from './bundle.ts';
  * does, which finds the manifests by a relative path.
  */
 export async function buildCommand(folder: string): Promise<void> {
+  const split: BuildOptions = {
+    outdir: folder,
+    splitting: true,
+    // It loads a native library, which cannot be bundled.
+    external: ['libsql'],
+    // Names stay, so that a stack trace can be read.
+    minifyWhitespace: true,
+    minifySyntax: true,
+  };
+  const outExtension = { '.js': '.cjs' };
   await bundleInto(folder, [
+    { ...split, entryPoints: { main: 'bin/main.ts' }, chunkNames: 'main-[name]-[hash]', outExtension, banner: {} },
+    { ...split, entryPoints: { agent: 'examples/agent.ts', 'service-worker': 'examples/service-worker.ts' } },
     {
-      entryPoints: {
-        main: 'bin/main.ts',
-        agent: 'examples/agent.ts',
-        'service-worker': 'examples/service-worker.ts',
-      },
+      entryPoints: LAUNCHERS.map((name) => `lib/installation/${name}.ts`),
       outdir: folder,
-      splitting: true,
-      // It loads a native library, which cannot be bundled.
-      external: ['libsql'],
-      // Names stay, so that a stack trace can be read.
-      minifyWhitespace: true,
-      minifySyntax: true,
+      format: 'cjs',
+      outExtension,
+      define: { 'import.meta': IMPORT_META },
+      banner: { js: `'use strict';const ${IMPORT_META}={url:require('node:url').pathToFileURL(__filename).href};` },
     },
-    // It shares no file with the command: it is loaded before the check that may replace them all.
-    { entryPoints: { built: 'lib/installation/built.ts' }, outdir: folder },
   ]);
+  await convertToCommonJs(folder);
+  await writeCodeCaches(folder);
 }

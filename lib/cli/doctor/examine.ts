@@ -11,6 +11,7 @@ import { deploymentFindings } from './deployment.ts';
 import { exerciseDeployment } from './exercise.ts';
 import { type Finding, findingsOf, IN_AWS, problem, reading, skipped, unlessMissing } from './finding.ts';
 import { mappingFindings } from './mappings.ts';
+import { shardFindings } from './shards.ts';
 
 export interface DoctorOptions extends OverOptions {
   readonly exercise?: true;
@@ -35,6 +36,8 @@ export async function examine(run: CommandRun, options: DoctorOptions): Promise<
   if (!isExercised || isNamed) {
     add(await deploymentFindings(env, prefix));
     if (!options.exercise) add(await mappingFindings(run, prefix));
+    const ofShards = options.exercise ? [] : await shardFindings(run, prefix);
+    if (ofShards.length > 0) add(ofShards);
     await examineClusters(run, options, { prefix, named }, add);
   }
   const count = (wanted: Finding['outcome']) => findings.filter(({ outcome }) => outcome === wanted).length;

@@ -2,8 +2,10 @@ import { nodeNames, ownNodes, PLACEMENTS, planOn } from '../../demo/run/load.ts'
 import { berthOver } from '../../lib/client/berth.ts';
 import { openConnection } from '../../lib/client/connection.ts';
 import { type Berth, PlanTimeoutError } from '../../lib/client/index.ts';
+import { readDefinition, writeDefinition } from '../../lib/client/stored/definitions.ts';
 import { Submitter } from '../../lib/client/worker/submit.ts';
 import type { PoolName, ServiceId } from '../../lib/ids.ts';
+import type { Definition } from '../../lib/model/definition.ts';
 import { driverLabel } from '../../lib/model/template.ts';
 import { expectStatuses } from '../bed.ts';
 import { Deployment } from './deployment.ts';
@@ -36,6 +38,8 @@ export interface Outcome {
   readonly timedOut: number;
   readonly schedulerCpuMs: number;
   readonly applierCpuMs: number;
+  /** By table. */
+  readonly writeUnits: Readonly<Record<string, number>>;
   /** Throttled requests, by table or index. */
   readonly throttled: Readonly<Record<string, number>>;
 }
@@ -52,11 +56,12 @@ export function runLoad({ nodes: count, shards, warmUp, work, countsCpu }: Load)
 
     let placed = 0;
     const perform = async (next: Work): Promise<Omit<Outcome, 'plans' | 'timedOut'>> => {
-      const begin = 'plans' in next ? backlog(next.plans, placed, nodes) : await services(next, placed, berth);
+      const begin = 'plans' in next ? backlog(next.plans, placed, nodes) : await services(next, placed);
       const placements = 'plans' in next ? next.plans * PLACEMENTS : next.services * next.replicas;
       placed += placements;
       await clock.sleep(REST_MS);
       tables.throttled.clear();
+      tables.writeUnits.clear();
       const before = { at: clock.now, scheduler: scheduler.cpuMs, applier: applier.cpuMs };
       await Promise.all([begin(deployment), deployment.untilPlaced(placed)]);
       return {
@@ -64,6 +69,7 @@ export function runLoad({ nodes: count, shards, warmUp, work, countsCpu }: Load)
         seconds: (applier.returnedAt - before.at) / 1000,
         schedulerCpuMs: scheduler.cpuMs - before.scheduler,
         applierCpuMs: applier.cpuMs - before.applier,
+        writeUnits: Object.fromEntries(tables.writeUnits),
         throttled: Object.fromEntries(tables.throttled),
       };
     };
@@ -90,13 +96,15 @@ function backlog(plans: number, placed: number, nodes: readonly string[]): Begin
   };
 }
 
-async function services(work: Exclude<Work, { plans: number }>, placed: number, berth: Berth): Promise<Begin> {
+async function services(work: Exclude<Work, { plans: number }>, placed: number): Promise<Begin> {
+  const connection = openConnection();
   const ids = nodeNames(work.services, `service-${placed}`) as ServiceId[];
   const template = { image: 'web', reservations: { cpu: 100, memory: 128 } };
-  await berth.apply(
-    POOL,
-    ids.map((serviceId) => ({ serviceId, replicas: work.replicas, template })),
-  );
+  const [first, ...others] = ids as [ServiceId, ...ServiceId[]];
+  await berthOver(connection).apply(POOL, [{ serviceId: first, replicas: work.replicas, template }]);
+  // Applying each of them would take twenty times as many requests.
+  const definition = (await readDefinition(connection, { pool: POOL, serviceId: first })) as Definition;
+  for (const serviceId of others) await writeDefinition(connection, { ...definition, serviceId }, undefined);
   return (deployment) => deployment.forward(ids.map((serviceId) => ({ pool: POOL, serviceId })));
 }
 

@@ -32,6 +32,8 @@ export class ModelledTables {
   );
   /** Requests that were throttled, by the table or index whose partition key was busy. */
   readonly throttled = new Map<string, number>();
+  /** Write units that were charged, by table, without those of its indexes. */
+  readonly writeUnits = new Map<string, number>();
   readonly #clock: ProcessClock;
   readonly #server: DynamoDb;
   readonly #database: Upstream;
@@ -111,6 +113,9 @@ export class ModelledTables {
         ? ([ConsumedCapacity].flat() as TableCapacity[])
         : await failedWriteCapacity(errorOf(body) ?? '', actions, { database: this.#database, tables: this.#keys });
     this.#throughput.charge(actions, consumed);
+    for (const { TableName = '', Table } of /Write|Put|Update|Delete/.test(operation) ? consumed : []) {
+      this.writeUnits.set(TableName, (this.writeUnits.get(TableName) ?? 0) + (Table?.CapacityUnits ?? 0));
+    }
     return { status, body };
   }
 }

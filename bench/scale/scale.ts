@@ -104,11 +104,13 @@ async function outcomeOf(load: Load, onProgress: OnProgress): Promise<Outcome> {
       .on('error', reject)
       .on('close', (status) => (answer ? resolve(answer) : reject(new Error(`the load ended with status ${status}`))));
   });
-  const { placements, plans, seconds, schedulerCpuMs, applierCpuMs, throttled } = outcome;
+  const { placements, plans, seconds, schedulerCpuMs, applierCpuMs, writeUnits, throttled } = outcome;
+  const units = Object.entries(writeUnits).map(([table, sum]) => `${table} ${(sum / placements).toFixed(1)}`);
   const busy = Object.entries(throttled).map(([name, requests]) => `${requests} on ${name}`);
   onProgress(
     `  ${placements} placements in ${plans} plans and ${seconds.toFixed(2)} s; ` +
       `CPU: scheduler ${Math.round(schedulerCpuMs)} ms, plan applier ${Math.round(applierCpuMs)} ms; ` +
+      `write units a placement: ${units.join(', ')}; ` +
       `throttled requests: ${busy.join(', ') || 'none'}`,
   );
   return outcome;

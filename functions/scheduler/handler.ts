@@ -1,3 +1,4 @@
+import { randomInt } from 'node:crypto';
 import { Logger } from '@aws-lambda-powertools/logger';
 import type { Context, SQSBatchResponse, SQSEvent, SQSRecord } from 'aws-lambda';
 import { ulid } from 'ulid';
@@ -36,7 +37,8 @@ export async function handler(event: SQSEvent, lambda: Context): Promise<SQSBatc
     shared,
     deadline,
     random: Math.random,
-    newId: () => ulid(),
+    // By itself, `ulid` calls the system for each of its characters.
+    newId: () => ulid(undefined, () => randomInt(32) / 32),
     tell: (told) => events.push(...told),
     log: (message, fields) => logger.info(message, { ...fields }),
   };

@@ -14,6 +14,22 @@ describe('random histories', () => {
     expect(found).toEqual([]);
   });
 
+  it('have large and partly rejected plans, slots that are not read, and killed evaluations', async () => {
+    const met = new Set<string>();
+    for (let seed = 1; seed <= 200 && met.size < 5; seed++) {
+      const history = await new History(seed).play(STEPS);
+      expect(history.violations).toEqual([]);
+      for (const kind of history.met) met.add(kind);
+    }
+    expect([...met].sort()).toEqual([
+      'kill',
+      'large plan',
+      'partly rejected plan',
+      'stop without effect',
+      'unread slot',
+    ]);
+  });
+
   it('break them without the barrier', async () => {
     const found: string[] = [];
     for (let seed = 120; seed <= 400 && !found.join().includes('2: '); seed++) {

@@ -5,6 +5,7 @@ import type { PlanResult } from '../../lib/model/result.ts';
 import { isLive, slotNameOf, type Task } from '../../lib/model/task.ts';
 import { isTerminal } from '../../lib/model/task-states.ts';
 import type { Evaluation, SchedulerStore } from '../../lib/scheduler/ports.ts';
+import { isWanted } from '../../lib/scheduler/reconcile/slot-view.ts';
 import { setOf } from '../../lib/scheduler/state/slot-keys.ts';
 import { Dice } from '../models/plan-histories.ts';
 import { Bed } from './bed.ts';
@@ -23,10 +24,12 @@ const ordersOf = ({ placements = [], stops = [] }: PlanInput) => [...placements,
 
 /**
  * One random history of users, nodes, agents, the reaper and the scheduler. Evaluations are killed, hang and go on later;
- * messages and plans come late and twice. It watches the invariants from outside, by plans and tasks.
+ * messages and plans come late and twice, and plans lose races. It watches the invariants from outside, by plans and tasks.
  */
 export class History extends Bed {
   readonly violations: string[] = [];
+  /** The rarer things that have happened in it. */
+  readonly met = new Set<'large plan' | 'partly rejected plan' | 'unread slot' | 'stop without effect' | 'kill'>();
   readonly #dice: Dice;
   readonly #hasBarrier: boolean;
   readonly #kinds = new Map<string, ServiceSetup>();
@@ -43,7 +46,8 @@ export class History extends Bed {
   readonly #moves = new Map<string, { readonly taskId: string; readonly since: number; readonly aim: string }>();
 
   constructor(seed: number, { barrier = true } = {}) {
-    super({ nodes: 3, settings: { stopRelease: seed % 4 === 0 ? 'terminal' : 'plan' } });
+    const stopRelease = seed % 4 === 0 ? 'terminal' : 'plan';
+    super({ nodes: 3, settings: { stopRelease }, allowance: seed % 3 === 0 ? 5 : 100 });
     const dice = new Dice(seed);
     this.#dice = dice;
     this.#hasBarrier = barrier;
@@ -101,6 +105,7 @@ export class History extends Bed {
     const change = dice.pick<ServiceSetup | undefined>([
       { replicas: dice.pick([0, 1, 2, 5]) },
       { replicas: dice.pick([0, 3, 4]) },
+      dice.oneIn(2) ? { replicas: 14, cpu: 1 } : { replicas: 2 },
       { image: dice.pick(['v1', 'v2', 'v3', 'bad']) },
       { image: dice.pick(['v2', 'bad']), cpu: dice.pick([1, 4, 7]) },
       { constraints: dice.oneIn(2) ? [] : [{ key: 'node.id', is: '!=', value: dice.pick(NODES) }] },
@@ -165,6 +170,7 @@ export class History extends Bed {
     const running: Promise<void> = this.evaluate(message, { store: Object.fromEntries(disturbed) }).catch(
       async (error) => {
         if (!(error instanceof Killed || error instanceof RetryError)) throw error;
+        if (error instanceof Killed) this.met.add('kill');
         this.send(message, 1);
         // Its other plans may still be on their way.
         await this.plansDone;
@@ -192,7 +198,12 @@ export class History extends Bed {
       },
       writeRecord: async (...args) => {
         if (!(await store.writeRecord(...args))) return false;
-        for (const slot of read.slots) this.#decided.set(slot, Math.max(read.at, this.#decided.get(slot) ?? 0));
+        const ordered = [...setOf(args[1].unsettled)].map((slot) => `${args[0].serviceId}#${slot}`);
+        // A slot that was never used is decided without a read.
+        const unread = read.at > 0 ? ordered.filter((slot) => !read.slots.includes(slot)) : [];
+        if (unread.length > 0) this.met.add('unread slot');
+        for (const slot of [...read.slots, ...unread])
+          this.#decided.set(slot, Math.max(read.at, this.#decided.get(slot) ?? 0));
         for (const slot of read.complete) this.#complete.add(slot);
         return true;
       },
@@ -222,19 +233,34 @@ export class History extends Bed {
     if (this.#isCalm) return this.#applyWatched(plan);
     const fate = this.#dice.pick(['late', 'unanswered', 'twice', ...Array<'prompt'>(7).fill('prompt')]);
     if (fate === 'late' || fate === 'twice') this.#late.push(plan);
-    const result = fate === 'late' ? undefined : await this.#applyWatched(plan);
+    if (fate === 'late') return undefined;
+    const contested = this.#dice.oneIn(4) ? this.#dice.pick(plan.placements ?? [])?.nodeId : undefined;
+    const result = await (contested
+      ? this.losingRace(contested, () => this.#applyWatched(plan))
+      : this.#applyWatched(plan));
     return fate === 'unanswered' ? undefined : result;
   }
 
   async #applyWatched(plan: PlanInput): Promise<PlanResult> {
     const isRepeated = this.plans.has(plan.planId);
-    const fresh = (plan.placements ?? []).filter(({ taskId }) => !this.placed.has(taskId));
-    const displacing = fresh.filter((order) => this.slot(nameOf(order)).some((task) => this.#isHealthy(task)));
+    const wished = (plan.placements ?? []).filter(({ taskId }) => !this.placed.has(taskId));
+    const healthy = wished.filter((order) => this.slot(nameOf(order)).some((task) => this.#isHealthy(task)));
+    const wanted = wished.flatMap((order) => this.slot(nameOf(order))).filter(isWanted);
     const result = await this.apply(plan);
     if (result.status === 'invalid') this.violations.push(`an invalid plan: ${JSON.stringify(result.problems)}`);
-    if (isRepeated || result.status !== 'applied') return result;
+    if (isRepeated || (result.status !== 'applied' && result.status !== 'partial')) return result;
+    if (this.commits.length > 1) this.met.add('large plan');
+    const fresh = wished.filter(({ taskId }) => this.placed.has(taskId));
+    const displacing = healthy.filter((order) => fresh.includes(order));
+    const rejected = new Set(wished.filter((order) => !fresh.includes(order)).map(nameOf));
+    if (rejected.size > 0) this.met.add('partly rejected plan');
+    for (const task of wanted.filter((one) => rejected.has(nameOf(one)))) {
+      if (plan.stops?.some(({ taskId }) => taskId === task.taskId)) this.met.add('stop without effect');
+      if (isWanted(this.placed.get(task.taskId) as Task)) continue;
+      this.violations.push(`6: ${nameOf(task)} was stopped without its successor`);
+    }
     const { read = 0, at = 0 } = this.#origins.get(plan.planId) ?? {};
-    for (const order of ordersOf(plan)) {
+    for (const order of ordersOf(plan).filter((one) => !rejected.has(nameOf(one)))) {
       const slot = nameOf(order);
       const most = this.#kinds.get(order.serviceId)?.update?.order === 'start-first' ? 2 : 1;
       if (this.live(slot).length > most) this.violations.push(`1: ${slot} has too many live tasks`);

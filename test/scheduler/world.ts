@@ -29,6 +29,8 @@ export interface Setup {
   /** Each has 10 `cpu` unless it says otherwise. A number stands for `n1`, `n2` and so on. Default 2. */
   readonly nodes?: number | Readonly<Record<string, NodeSetup>>;
   readonly settings?: PoolSettingsInput;
+  /** The actions of one transaction. With few, a small plan takes the way of a large one. */
+  readonly allowance?: number;
 }
 
 export type ServiceSetup = ServicePolicyInput & Partial<TemplateInput> & { readonly cpu?: number };
@@ -63,8 +65,8 @@ export class World extends PoolInMemory {
   readonly #setups = new Map<string, ServiceSetup>();
   #versions = 0;
 
-  constructor({ nodes = 2, settings = {} }: Setup = {}) {
-    super({ nodes: {}, settings: { heartbeatSeconds: 90, ...settings } });
+  constructor({ nodes = 2, settings = {}, allowance = 100 }: Setup = {}) {
+    super({ nodes: {}, settings: { heartbeatSeconds: 90, ...settings }, allowance });
     watch(this.tasks, (before, after) => {
       const task = (after ?? before) as Task;
       const slot = this.#slots.get(slotNameOf(task)) ?? new Map();
@@ -159,6 +161,20 @@ export class World extends PoolInMemory {
     this.requests.length = 0;
     this.commits.length = 0;
     return (await this.results(plan))[0] as PlanResult;
+  }
+
+  /** Does `action` while another worker has all the CPU that is free on a node. It has taken it by a plan of its own. */
+  async losingRace<T>(nodeId: string, action: () => Promise<T>): Promise<T> {
+    const taskId = `rival${++this.#versions}`;
+    const resources = { cpu: Math.max(0, this.accounts.get(nodeId)?.free.cpu ?? 0) };
+    await this.apply({ placements: [{ taskId, serviceId: 'rival', slot: 1, nodeId, resources }] });
+    const answer = await action();
+    for (const task of this.slot('rival#1').filter((one) => one.taskId === taskId)) {
+      this.report(task, 'failed');
+      this.tasks.delete(taskKeyOf(task));
+    }
+    this.placed.delete(taskId);
+    return answer;
   }
 
   /** An agent's report, as the reporter decides it. */

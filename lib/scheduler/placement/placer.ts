@@ -116,7 +116,7 @@ export class Placer {
     for (const survey of this.#surveys.values()) {
       survey.excluded = undefined;
       // Its releases may have made room.
-      survey.rankings?.get(this.#kindOf(nodeId))?.add(nodeId, this.#pathOf(nodeId));
+      if (survey.rankings) this.#enter(nodeId, survey.rankings);
     }
   }
 
@@ -174,12 +174,17 @@ export class Placer {
     const survey = this.#surveyOf(template);
     if (survey.rankings) return survey.rankings;
     survey.rankings = new Map();
-    for (const nodeId of this.#nodes.keys()) {
-      const kind = this.#kindOf(nodeId);
-      if (!survey.rankings.has(kind)) survey.rankings.set(kind, new Ranking());
-      survey.rankings.get(kind)?.add(nodeId, this.#pathOf(nodeId));
+    const amounts = Object.entries(template.reservations).filter(([, amount]) => amount > 0);
+    for (const { nodeId, free } of this.#nodes.values()) {
+      if (amounts.every(([name, amount]) => amountOf(free, name) >= amount)) this.#enter(nodeId, survey.rankings);
     }
     return survey.rankings;
+  }
+
+  #enter(nodeId: NodeId, rankings: Map<number, Ranking>): void {
+    const kind = this.#kindOf(nodeId);
+    if (!rankings.has(kind)) rankings.set(kind, new Ranking());
+    rankings.get(kind)?.add(nodeId, this.#pathOf(nodeId));
   }
 
   #excludedFor(template: Template): Map<string, SchedulerNode[]> {

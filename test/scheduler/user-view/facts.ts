@@ -67,6 +67,8 @@ export interface Decision {
   readonly dismissed: readonly Container[];
   /** The free CPU of each machine before the evaluation. */
   readonly freeBefore: ReadonlyMap<Machine, number>;
+  /** A machine whose room another worker had while a plan was applied. */
+  readonly contested: Machine | undefined;
 }
 
 export interface Facts {

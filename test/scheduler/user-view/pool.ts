@@ -1,8 +1,10 @@
 import type { PlanInput } from '../../../lib/model/plan.ts';
 import type { ServiceStatus } from '../../../lib/model/service-status.ts';
 import { type ServiceRef, slotNameOf, taskKeyOf } from '../../../lib/model/task.ts';
+import type { Evaluation } from '../../../lib/scheduler/ports.ts';
 import { decideSlot } from '../../../lib/task-reaper/retention.ts';
 import type { EpochMs } from '../../../lib/time.ts';
+import { Dice } from '../../models/plan-histories.ts';
 import { NOW } from '../../support/builders.ts';
 import { Bed } from '../bed.ts';
 import type { Container, Decision, End, Facts, Machine, Release, Service } from './facts.ts';
@@ -28,6 +30,8 @@ const JOB_SECONDS = 40;
 /** The news about a node goes through the queue twice, and a decision about it may need one more message. */
 const HOPS = 3;
 
+class Killed extends Error {}
+
 export interface Listener {
   decided(decision: Decision): void;
   starting(container: Container): void;
@@ -46,9 +50,12 @@ export class Pool extends Bed implements Facts {
   #open: Container[] = [];
   readonly #settings: Pick<Story, 'lag' | 'historyLimit'>;
   readonly #listener: Listener;
+  readonly #turbulence: Dice | undefined;
+  #contested: Machine | undefined;
 
-  constructor(settings: Pick<Story, 'lag' | 'historyLimit'>, listener: Listener) {
-    super({ nodes: 0 });
+  constructor(settings: Omit<Story, 'steps'>, listener: Listener) {
+    super({ nodes: 0, allowance: settings.turbulence === undefined ? 100 : 5 });
+    this.#turbulence = settings.turbulence === undefined ? undefined : new Dice(settings.turbulence);
     this.#settings = settings;
     this.#listener = listener;
   }
@@ -159,10 +166,37 @@ export class Pool extends Bed implements Facts {
       if (messages.length === 0) return;
       for (const message of messages) {
         const freeBefore = new Map([...this.machines.values()].map((machine) => [machine, this.roomOn(machine)]));
-        await this.evaluate(message);
+        this.#contested = undefined;
+        await this.#deliver(message);
         if (this.sent.length > 0) this.#takeIn(this.sent.splice(0), freeBefore);
       }
     }
+  }
+
+  /** In a turbulent story the first plan may lose a race, or the evaluation be killed at any call and delivered again. */
+  async #deliver(message: Evaluation): Promise<void> {
+    const dice = this.#turbulence;
+    if (!dice) return this.evaluate(message);
+    let losesRace = dice.oneIn(2);
+    this.transport = (plan) => {
+      const nodeId = losesRace ? dice.pick(plan.placements ?? [])?.nodeId : undefined;
+      if (!nodeId) return this.apply(plan);
+      losesRace = false;
+      this.#contested = this.machines.get(nodeId);
+      this.#listener.note(() => `a plan loses a race for ${nodeId}`);
+      return this.losingRace(nodeId, () => this.apply(plan));
+    };
+    let calls = dice.oneIn(4) ? dice.random.integer(1, 12) : 0;
+    this.beforeCall = (call) => {
+      if (--calls !== 0) return;
+      this.#listener.note(() => `the evaluation of ${message.serviceId ?? 'the pool'} is killed before ${call}`);
+      throw new Killed();
+    };
+    await this.evaluate(message).catch(async (error: unknown) => {
+      if (!(error instanceof Killed)) throw error;
+      await this.plansDone;
+      await this.evaluate(message);
+    });
   }
 
   /** Finds out what the plans of one evaluation have done. */
@@ -194,7 +228,8 @@ export class Pool extends Bed implements Facts {
     for (const container of placed) {
       this.#note(container, `is placed, with a delay of ${this.placed.get(container.taskId)?.delaySeconds} s`);
     }
-    if (placed.length + dismissed.length > 0) this.#listener.decided({ placed, dismissed, freeBefore });
+    if (placed.length + dismissed.length > 0)
+      this.#listener.decided({ placed, dismissed, freeBefore, contested: this.#contested });
     for (const { slot, service } of placed) this.#trimHistory(slot, service);
   }
 

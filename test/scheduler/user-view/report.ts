@@ -11,6 +11,7 @@ export async function reportOf(seed: number, promise: PromiseName): Promise<stri
 async function shortened(story: Story, promise: PromiseName): Promise<Story> {
   const simpler = story.steps.map((_, at): Story => ({ ...story, steps: story.steps.toSpliced(at, 1) }));
   if (story.lag > 0) simpler.push({ ...story, lag: 0 });
+  if (story.turbulence !== undefined) simpler.push({ ...story, turbulence: undefined });
   for (const candidate of simpler) {
     if ((await play(candidate)).breaches.has(promise)) return shortened(candidate, promise);
   }

@@ -39,6 +39,8 @@ export interface Story {
   readonly lag: number;
   /** Old tasks that the reaper leaves in a slot. The default is 5, but fewer are harder on the scheduler, and cheaper. */
   readonly historyLimit: number;
+  /** If set, plans take the way of large ones, some lose a race, and some evaluations are killed, all drawn by this seed. */
+  readonly turbulence?: number | undefined;
   readonly steps: readonly Step[];
 }
 
@@ -64,7 +66,8 @@ export function drawStory(seed: number): Story {
     const action = dice.oneIn(2) ? drawUserAction(dice, dice.pick(services), names) : drawMachineAction(dice, names);
     steps.push({ ...action, wait: dice.pick(WAITS) });
   }
-  return { nodes, lag: dice.pick([0, 0, 0, 2]), historyLimit: dice.pick([0, 0, 1, 5]), steps };
+  const settings = { lag: dice.pick([0, 0, 0, 2]), historyLimit: dice.pick([0, 0, 1, 5]) };
+  return { nodes, ...settings, turbulence: dice.oneIn(3) ? seed : undefined, steps };
 }
 
 function drawServices(dice: Dice, nodes: number): ServiceSketch[] {

@@ -30,7 +30,7 @@ export class BrokenNodes implements Watcher {
     this.#facts = facts;
   }
 
-  *decided({ placed, dismissed }: Decision): Iterable<string> {
+  *decided({ placed, dismissed, contested }: Decision): Iterable<string> {
     for (const container of placed) {
       const { machine, slot, service } = container;
       if (machine.known !== 'ready')
@@ -41,7 +41,8 @@ export class BrokenNodes implements Watcher {
       const evidence = sound && machine.fault && (this.#evidenceAgainst(machine) ?? triesBefore(container));
       if (evidence) yield `${slot} is placed on ${machine.name} and not on ${sound.name}, though ${evidence}`;
     }
-    if (dismissed.length === 0 && placed.every(({ previous }) => !previous)) yield* this.#checkSpread(placed);
+    if (!contested && dismissed.length === 0 && placed.every(({ previous }) => !previous))
+      yield* this.#checkSpread(placed);
   }
 
   *settled(): Iterable<string> {

@@ -1,0 +1,24 @@
+import { setImmediate as turn } from 'node:timers/promises';
+import { expect, it } from 'vitest';
+import type { SchedulerSnapshot } from '../../lib/scheduler/ports.ts';
+import { PROD } from '../../test/support/builders.ts';
+import { sharedSnapshots } from './snapshots.ts';
+
+it('gives the calls that come during a read one later read, with all that they ask for', async () => {
+  const reads: { options: unknown; resolve: (snapshot: SchedulerSnapshot) => void; reject: (error: Error) => void }[] =
+    [];
+  const snapshot = sharedSnapshots(
+    (_pool, options) => new Promise((resolve, reject) => reads.push({ options, resolve, reject })),
+  );
+  const first = snapshot(PROD);
+  await turn();
+  const later = [snapshot(PROD, { atLeast: 7, nodes: ['n1'] }), snapshot(PROD, { atLeast: 3, nodes: ['n2'] })];
+  await turn();
+  expect(reads).toHaveLength(1);
+  reads[0]?.reject(new Error('throttled'));
+  await expect(first).rejects.toThrow('throttled');
+  await turn();
+  expect(reads.slice(1)).toMatchObject([{ options: { atLeast: 7, nodes: ['n1', 'n2'] } }]);
+  reads[1]?.resolve({ index: 7 } as SchedulerSnapshot);
+  expect(await Promise.all(later)).toEqual([{ index: 7 }, { index: 7 }]);
+});

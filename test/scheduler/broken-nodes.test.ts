@@ -208,3 +208,13 @@ describe('an agent that does not know a key of the template', () => {
     expect(bed.status('web').summary).toContain("the agent must be upgraded, and use Docker's API, to apply init (n1)");
   });
 });
+
+it('blames no node for a release whose only other replica is on a silent node', async () => {
+  const bed = await withWeb({ replicas: 2 });
+  const [silent = ''] = (await bed.run(60)).where('web#1');
+  bed.changeNode(silent, { status: 'disconnected' });
+  cannotStart(await bed.run(), () => true);
+  bed.report(bed.live('web#2')[0], 'failed');
+  expect((await bed.run(30)).history('web#2').map(({ state }) => state)).toContain('rejected');
+  expect(bed.records.get('web')?.suspects).toEqual([]);
+});

@@ -59,9 +59,9 @@ function failuresOfNodes(round: Look, { tasks }: Slot, runsSomewhere: boolean): 
   return hasWorked ? (head.failedOn ?? []).filter(({ nodeId, twice }) => twice && nodeId !== head.nodeId) : [];
 }
 
-/** True if the present release is rolled out, and a slot is healthy. */
-function isRunningSomewhere({ rollout, down, failing, size = 0 }: Progress): boolean {
-  const unhealthy = down.size + [...failing].filter((slot) => !down.has(slot)).length;
+/** True if the present release is rolled out, and a slot is known to be healthy. */
+function isRunningSomewhere({ rollout, down, failing, unknown, size = 0 }: Progress): boolean {
+  const unhealthy = new Set([...down, ...failing, ...unknown]).size;
   return rollout.proven === true && rollout.state === 'complete' && unhealthy < size;
 }
 

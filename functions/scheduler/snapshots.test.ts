@@ -4,7 +4,7 @@ import type { SchedulerSnapshot } from '../../lib/scheduler/ports.ts';
 import { PROD } from '../../test/support/builders.ts';
 import { sharedSnapshots } from './snapshots.ts';
 
-it('gives the calls that come during a read one later read, with all that they ask for', async () => {
+it('gives the calls that come during a read that read, or one later read with all that they ask for', async () => {
   const reads: { options: unknown; resolve: (snapshot: SchedulerSnapshot) => void; reject: (error: Error) => void }[] =
     [];
   const snapshot = sharedSnapshots(
@@ -14,11 +14,15 @@ it('gives the calls that come during a read one later read, with all that they a
   await turn();
   const later = [snapshot(PROD, { atLeast: 7, nodes: ['n1'] }), snapshot(PROD, { atLeast: 3, nodes: ['n2'] })];
   await turn();
+  const plain = snapshot(PROD);
   expect(reads).toHaveLength(1);
   reads[0]?.reject(new Error('throttled'));
-  await expect(first).rejects.toThrow('throttled');
+  expect(await Promise.allSettled([first, plain])).toMatchObject([{ status: 'rejected' }, { status: 'rejected' }]);
   await turn();
   expect(reads.slice(1)).toMatchObject([{ options: { atLeast: 7, nodes: ['n1', 'n2'] } }]);
   reads[1]?.resolve({ index: 7 } as SchedulerSnapshot);
   expect(await Promise.all(later)).toEqual([{ index: 7 }, { index: 7 }]);
+  void snapshot(PROD);
+  await turn();
+  expect(reads).toHaveLength(3);
 });

@@ -12,22 +12,25 @@ interface Wish {
 }
 
 /**
- * `read` with one read of a pool at a time. Calls that come meanwhile share the next one, which begins after all of them,
- * and so is as new as a read of their own.
+ * `read` with one read of a pool at a time, for the evaluations of one invocation. A call that asks for nothing in
+ * particular joins the read that is under way, which has begun after its message was sent. The others share the next one.
  */
 export function sharedSnapshots(read: Snapshot): Snapshot {
-  const latest = new Map<PoolName, Answer>();
+  const running = new Map<PoolName, Answer>();
   const waiting = new Map<PoolName, Wish>();
   const readNext = async (pool: PoolName): Answer => {
-    await latest.get(pool)?.catch(() => undefined);
+    await running.get(pool)?.catch(() => undefined);
     const { atLeast, nodes } = waiting.get(pool) as Wish;
     waiting.delete(pool);
-    return read(pool, { atLeast, nodes: [...nodes] });
+    const answer = read(pool, { atLeast, nodes: [...nodes] }).finally(() => running.delete(pool));
+    running.set(pool, answer);
+    return answer;
   };
   return (pool, { atLeast = 0, nodes = [] } = {}) => {
+    const joined = atLeast === 0 && nodes.length === 0 ? running.get(pool) : undefined;
+    if (joined) return joined;
     const wish = waiting.get(pool) ?? { atLeast, nodes: new Set(), answer: readNext(pool) };
     waiting.set(pool, wish);
-    latest.set(pool, wish.answer);
     wish.atLeast = Math.max(wish.atLeast, atLeast);
     for (const node of nodes) wish.nodes.add(node);
     return wish.answer;

@@ -34,8 +34,8 @@ export async function services(onProgress: (step: string) => void): Promise<Meas
       if (created.placements !== replicas) throw new Error(`${created.placements} of ${replicas} replicas were placed`);
       if (replicas === 1_000) {
         figures.push(
-          count(`creating ${title} replicas: requests`, created.requests, { atMost: 1_200 }),
-          count(`creating ${title} replicas on ${NODES} nodes takes`, created.seconds, { unit: 's', atMost: 15 }),
+          count(`creating ${title} replicas: requests`, created.requests, { atMost: 60 }),
+          count(`creating ${title} replicas on ${NODES} nodes takes`, created.seconds, { unit: 's', atMost: 3 }),
         );
       }
       await scheduler.report('running');

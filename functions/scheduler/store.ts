@@ -65,7 +65,7 @@ export function schedulerStores(connection: Connection): (signal?: AbortSignal) 
         (await unless(NodeNotFoundError, worker.tasksByNode(pool, node, ending)))?.tasks ?? [],
       snapshot: sharedSnapshots(async (pool, { atLeast = 0, nodes = [] } = {}) => {
         const since = snapshots.get(pool);
-        const refresh = nodes.length > MOST_READ_AGAIN ? {} : { since, nodes };
+        const refresh = nodes.length > MOST_READ_AGAIN ? {} : { since: since && withCpuPrice(since), nodes };
         const snapshot = await unless(PoolNotFoundError, worker.snapshot(pool, { atLeast, ...refresh, ...ending }));
         if (!since && snapshots.size >= KEPT_SNAPSHOTS) snapshots.clear();
         if (snapshot) snapshots.set(pool, snapshot);
@@ -78,6 +78,14 @@ export function schedulerStores(connection: Connection): (signal?: AbortSignal) 
           : sendEvaluation({ sqs, url: connection.queueUrl('evaluations'), signal }, evaluation),
     };
   };
+}
+
+/**
+ * A snapshot is refreshed in the way that costs fewer read units. For the scheduler, parsing all accounts takes longer than
+ * a round, so it values a full read like single reads of a quarter of the nodes.
+ */
+function withCpuPrice(snapshot: PoolSnapshot): PoolSnapshot {
+  return { ...snapshot, readUnits: Math.max(snapshot.readUnits, snapshot.nodes.length / 4) };
 }
 
 /** The answer of `call`; undefined if it throws an `Expected`. */

@@ -69,6 +69,9 @@ export async function withEarlierCommits(connection: Connection, head: PoolHead,
   return { ...head, commits: [...commits, ...records].sort((a, b) => a.index - b.index) };
 }
 
+/** What a gap in the log is taken to cost before its record is read: a large plan seldom has fewer nodes. */
+const READS_PER_GAP = 25;
+
 interface Behind {
   /** The pool as the reader has seen it, with the index that it has claimed. */
   readonly since: Pick<Pool, 'index' | 'log'>;
@@ -94,9 +97,12 @@ export async function changedNodes(
   if (known.length === behind) return changed.size <= budget ? changed : undefined;
 
   const [before, now] = [since.log ?? EMPTY_LOG, head.pool.log ?? EMPTY_LOG];
-  const hasGap = now.commits - before.commits !== behind;
+  // An index that is not in the log may be that of a large plan, which has a record of its own.
+  const gaps = behind - (now.commits - before.commits);
   const furtherReads = now.reads - before.reads - named.length;
-  if (hasGap || changed.size + furtherReads > budget) return undefined;
-  const commits = commitsAfter(await withPages(connection, head, since.index), since.index);
-  return commits.length === behind ? new Set([...also, ...commits.flatMap(({ nodes }) => nodes)]) : undefined;
+  if (gaps < 0 || changed.size + furtherReads + gaps * READS_PER_GAP > budget) return undefined;
+  const read = gaps > 0 ? withEarlierCommits : withPages;
+  const commits = commitsAfter(await read(connection, head, since.index), since.index);
+  const all = new Set([...also, ...commits.flatMap(({ nodes }) => nodes)]);
+  return commits.length === behind && all.size <= budget ? all : undefined;
 }

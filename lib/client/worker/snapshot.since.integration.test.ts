@@ -104,6 +104,27 @@ describe('a snapshot since an earlier one', () => {
     expect(await refreshed({ since: { ...since, readUnits: 5 } })).toMatchObject({ isFull: true, pages: 0, nodes: 0 });
   });
 
+  it('reads the record of a large plan and its nodes, unless the index has moved for another reason too', async () => {
+    const { worker, pool, bed, place } = at();
+    const since = { ...(await worker.snapshot(pool)), readUnits: 30 };
+    const placements = Array.from({ length: 110 }, (_, slot) => ({
+      taskId: 't',
+      serviceId: 'large',
+      slot: slot + 1,
+      nodeId: `n${slot % 2}`,
+    }));
+    const body = JSON.stringify({ pool, planId: `${pool}-large`, placements });
+    await applyPlans(readMessage({ body, group: pool, sentAt: bed.now }).deliveries, {
+      store: planStore(bed.database.client, bed.database.tables),
+      ...invocationAt(bed.now),
+    });
+    await place('n5');
+    const { snapshot, ...read } = await refreshed({ since });
+    expect(read).toMatchObject({ isFull: false, pages: 1, nodes: 3 });
+    await bed.berth.removeNode(pool, 'n9');
+    expect(await refreshed({ since: snapshot })).toMatchObject({ isFull: true, pages: 1 });
+  });
+
   it('reads no page if the change log has a gap', async () => {
     const { worker, pool, bed } = at();
     const since = { ...(await worker.snapshot(pool)), readUnits: 30 };

@@ -90,16 +90,30 @@ async function drive(start: Run, context: ApplyContext): Promise<Applied> {
       if (context.clock() >= context.deadline) throw new OutOfTimeError(run.commits > 0, failures.at(-1));
       const answer = await send(step.request, run.name, context);
       run = afterAnswer(run, step.request, answer);
-      if (answer.type === 'written') failures = [];
-      if (answer.type === 'cancelled') failures.push(new ConflictError('others changed the items of a transaction'));
-      if (answer.type === 'unanswered') await pause(context, failures.push(answer.error) - 1, answer.error);
+      const worst = worstOf(answer);
+      if (answersIn(answer).some(({ type }) => type === 'written')) failures = [];
+      if (worst.type === 'cancelled') failures.push(new ConflictError('others changed the items of a transaction'));
+      if (worst.type === 'unanswered') await pause(context, failures.push(worst.error) - 1, worst.error);
     }
   } catch (error) {
     return finish(run, context, error instanceof Error ? error : new Error(String(error)));
   }
 }
 
-async function send(request: Request, name: PoolName, { store, clock }: ApplyContext): Promise<Answer> {
+function answersIn(answer: Answer): readonly Answer[] {
+  return answer.type === 'each' ? answer.answers : [answer];
+}
+
+/** Of the answers to several parts, the one that decides about the pause before the next ones. */
+function worstOf(answer: Answer): Answer {
+  const answers = answersIn(answer);
+  const unanswered = answers.filter((one) => one.type === 'unanswered');
+  const throttled = unanswered.find(({ error }) => error instanceof RetryError);
+  return throttled ?? unanswered[0] ?? answers.find(({ type }) => type === 'cancelled') ?? answer;
+}
+
+async function send(request: Request, name: PoolName, context: ApplyContext): Promise<Answer> {
+  const { store, clock } = context;
   try {
     switch (request.type) {
       case 'read-pool':
@@ -109,6 +123,12 @@ async function send(request: Request, name: PoolName, { store, clock }: ApplyCon
       case 'put-document':
         await store.putDocument(request.document, clock());
         return { type: 'written' };
+      case 'parts': {
+        const sent = request.commits.map((commit) => send({ type: 'commit', commit, outcomes: [] }, name, context));
+        // No request is left under way when one of them fails.
+        await Promise.allSettled(sent);
+        return { type: 'each', answers: await Promise.all(sent) };
+      }
       case 'commit': {
         const outcome = await store.commit(request.commit);
         return outcome === 'committed' ? { type: 'written' } : { type: 'cancelled', ...outcome };

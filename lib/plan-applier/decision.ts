@@ -1,5 +1,6 @@
 import type { NodeId } from '../ids.ts';
-import type { Marks, StopRelease } from '../model/pool.ts';
+import type { Plan } from '../model/plan.ts';
+import type { Marks, OpenPlan, StopRelease } from '../model/pool.ts';
 import type { CountedRejection } from '../model/rejection-window.ts';
 import type { PlanResult } from '../model/result.ts';
 
@@ -32,6 +33,43 @@ export interface Decision extends Outcome {
   readonly fence?: number | undefined;
   /** True if a node had no room for its part. */
   readonly crowded: boolean;
+}
+
+/** One of the plans that are decided together. */
+export interface Member {
+  readonly plan: Plan;
+  readonly fingerprint: string;
+  readonly decision: Decision;
+}
+
+/** The decision about an open plan, as it is stored. Without stages, it is carried out in one line. */
+export interface StoredDecision extends Decision {
+  /** The plans behind the open one that are committed with it, in their order. */
+  readonly followers?: readonly Member[];
+  /** The changes of tasks of all these plans. A stage begins when the one before it is written. */
+  readonly stages?: readonly Stage[];
+}
+
+/** Lanes that are written side by side. They share no item. */
+export type Stage = readonly Lane[];
+export type Lane = readonly Step[];
+
+/** A group of the plan that has the position `member` among those that are decided together. */
+export interface Step extends Group {
+  readonly member: number;
+}
+
+/** The open plan and its followers. */
+export function membersOf({ fingerprint }: OpenPlan, plan: Plan, decision: StoredDecision): Member[] {
+  return [{ plan, fingerprint, decision }, ...(decision.followers ?? [])];
+}
+
+export function changesTasks({ operations }: Group): boolean {
+  return operations.some((operation) => operation.do !== 'count');
+}
+
+export function operationsIn(groups: readonly Group[]): number {
+  return groups.reduce((sum, { operations }) => sum + operations.length, 0);
 }
 
 /** Operations on one node. They are written in one transaction if they fit one. */

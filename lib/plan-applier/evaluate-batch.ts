@@ -1,10 +1,10 @@
 import { PermanentError } from '../errors.ts';
 import type { NodeId } from '../ids.ts';
 import { logged } from '../model/change-log.ts';
-import type { Plan } from '../model/plan.ts';
 import type { Changes, Pool } from '../model/pool.ts';
 import { APPLIER, PLATFORM } from '../settings/settings.ts';
 import type { EpochMs } from '../time.ts';
+import { backlogOf, taskCountOf, type Waiting } from './batch.ts';
 import { carryOut } from './carry-out.ts';
 import type { Decision, Outcome } from './decision.ts';
 import { evaluatePlan, poolNotFound } from './evaluate-plan.ts';
@@ -12,11 +12,9 @@ import type { Delivery } from './plan-message.ts';
 import type { CommitRequest, Request, Run } from './run.ts';
 import { idOf, type WorkingState } from './working-state.ts';
 
-/** The first pending plan does not fit one transaction. */
-export interface TooLarge {
-  readonly type: 'too-large';
-  readonly delivery: Delivery;
-  readonly plan: Plan;
+/** The first pending plan is to be opened: it does not fit one transaction, or it heads a backlog. */
+interface ToOpen extends Waiting {
+  readonly type: 'open';
 }
 
 /**
@@ -24,7 +22,10 @@ export interface TooLarge {
  * full. Answers that transaction, or the read that must come first. Throws PermanentError if the first plan is to be
  * parked.
  */
-export function evaluateBatch(run: Run, start: WorkingState): Request | TooLarge {
+export function evaluateBatch(run: Run, start: WorkingState): Request | ToOpen {
+  // After a plan that had its result already, the next ones may have theirs too. One transaction finds that out for many.
+  const [first] = run.careful || run.decided.at(-1)?.stored ? [] : backlogOf(run.pending, run.allowance);
+  if (first && !hasResult(start, first.delivery) && start.misses === 0) return { type: 'open', ...first };
   let state = start;
   const decisions: Decision[] = [];
   for (const delivery of run.careful ? run.pending.slice(0, 1) : run.pending) {
@@ -43,13 +44,13 @@ export function evaluateBatch(run: Run, start: WorkingState): Request | TooLarge
       throw error;
     }
     state = next;
-    if (!state.fits(run.allowance - 1) || state.missed.length >= PLATFORM.batchGetKeys) break;
+    if (!state.fits(run.allowance - 1) || state.misses >= PLATFORM.batchGetKeys) break;
   }
   return readOf(state) ?? commitOf(state, decisions);
 }
 
 /** Throws PermanentError if an open plan of another pool holds the id. */
-function hasResult(state: WorkingState, { planId, redelivered }: Delivery): boolean {
+export function hasResult(state: WorkingState, { planId, redelivered }: Delivery): boolean {
   const stored = redelivered ? state.get('result', planId) : state.presume('result', planId);
   if (stored && 'openIn' in stored && stored.openIn !== state.pool.pool) throw idTaken(planId, stored.openIn);
   return stored !== undefined && 'result' in stored;
@@ -60,19 +61,22 @@ function idTaken(planId: string, pool: string): PermanentError {
 }
 
 /** Decides about a plan, and writes it and its result to `state`. */
-function enter(state: WorkingState, delivery: Delivery, allowance: number): Decision | TooLarge {
+function enter(state: WorkingState, delivery: Delivery, allowance: number): Decision | ToOpen {
   const plan = 'plan' in delivery.content && !delivery.abandoned ? delivery.content.plan : undefined;
-  const tasks = plan ? plan.placements.length + plan.stops.length + plan.preemptions.length : 0;
-  if (plan && tasks >= allowance) return { type: 'too-large', delivery, plan };
+  if (plan && taskCountOf(plan) >= allowance) return { type: 'open', delivery, plan };
   const decision = evaluatePlan(state, delivery);
   if (plan) carryOut(state, plan, decision);
   state.put('result', delivery.planId, { result: decision.result, fingerprint: delivery.fingerprint });
-  return plan && !state.fits(allowance) ? { type: 'too-large', delivery, plan } : decision;
+  return plan && !state.fits(allowance) ? { type: 'open', delivery, plan } : decision;
 }
 
 /** The read of the items that `state` has missed; undefined if there are none. */
-export function readOf({ pool, missed }: WorkingState): Request | undefined {
-  return missed.length > 0 ? { type: 'read', pool, refs: missed } : undefined;
+export function readOf(state: WorkingState): Request | undefined {
+  return state.misses > 0 ? readMissed(state) : undefined;
+}
+
+export function readMissed({ pool, missed }: WorkingState): Request {
+  return { type: 'read', pool, refs: missed };
 }
 
 /** The transaction that commits `decisions` at the next index, and leaves no plan open. */

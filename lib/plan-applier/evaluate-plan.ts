@@ -208,7 +208,7 @@ function countRejections(
     marks = left;
     if (verdict === 'marked') marked.push({ nodeId, score });
     if (verdict === 'withheld') withheld.push({ nodeId, score });
-    const ineligible = verdict === 'marked' ? { score, version: account.version } : undefined;
+    const ineligible = verdict === 'marked' ? { score, version: state.versionRead(account) } : undefined;
     groups.push(groupOf(state, nodeId, [{ operation: { do: 'count', rejection, ineligible } }]));
   }
   return { groups, marks, marked, withheld, ...(raced.length > 0 && { raced }) };

@@ -9,7 +9,7 @@ import type { RejectionWindow } from '../model/rejection-window.ts';
 import type { StoredResult } from '../model/result.ts';
 import type { Task, TaskKey } from '../model/task.ts';
 import type { EpochMs, EpochSeconds } from '../time.ts';
-import type { Decision } from './decision.ts';
+import type { StoredDecision } from './decision.ts';
 
 /** The highest fence that a plan of an evaluation has had. It counts until `expiresAt`. */
 export interface Fence {
@@ -22,6 +22,12 @@ export interface Placeholder {
   readonly openIn: PoolName;
 }
 
+/** The number of operations that a lane has written. It only grows, and is kept as long as its decision. */
+interface Cursor {
+  readonly done: number;
+  readonly expiresAt: EpochSeconds;
+}
+
 /** Everything that the applier reads or writes for a pool, besides the pool's own item. */
 interface Items {
   account: { key: NodeId; value: Account };
@@ -32,12 +38,20 @@ interface Items {
   volume: { key: string; value: PoolVolume };
   fence: { key: EvalId; value: Fence };
   result: { key: PlanId; value: StoredResult | Placeholder };
+  /** By the key of the decision, the stage and the lane. */
+  lane: { key: string; value: Cursor };
   /** The live tasks of a slot, by the slot's name. It is a query, and never written. */
   slot: { key: string; value: readonly TaskKey[] };
   /** The two documents of an open plan, by their hash. They never change. */
   plan: { key: string; value: Plan };
-  decision: { key: string; value: Decision };
+  decision: { key: string; value: StoredDecision };
 }
+
+/**
+ * Stands before the hash in the key of a decision that has lanes. An earlier release would carry that decision out in one
+ * line, without a look at the cursors. With the prefix it finds that the hash differs, and writes nothing.
+ */
+export const LANES_PREFIX = 'lanes.';
 
 export type Kind = keyof Items;
 export type DocumentKind = 'plan' | 'decision';
@@ -86,11 +100,13 @@ export interface Commit {
   readonly name: PoolName;
   /**
    * The pool's item must still have the index of `before`, and the same open plan in the same phase with as much done, or
-   * none. Undefined if the pool does not exist; then only results are written.
+   * none. Undefined for the part of a lane, and if the pool does not exist; then only results are written.
    */
   readonly pool: { readonly before: Pool; readonly after: Pool } | undefined;
+  /** The pool of a part that does not write the pool's item. */
+  readonly home?: Pool | undefined;
   readonly writes: readonly Write[];
-  /** The changes of an open plan. They are written before its last part, and left out if that write fails. */
+  /** The changes of an open plan. They are written before its end, and left out if that write fails. */
   readonly record?: Changes | undefined;
   readonly at: EpochMs;
 }

@@ -59,7 +59,7 @@ describe('an open plan', () => {
       ['web#1 old', 'web#1 a', 'n1'],
       ['web#1 b', 'web#1 c', 'n2'],
     ]);
-    expect(pool.commits.at(-2)?.record).toEqual({ index: 2, nodes: ['n1', 'n2'] });
+    expect(pool.commits.at(-1)?.record).toEqual({ index: 2, nodes: ['n1', 'n2'] });
   });
 
   it('ends in one transaction if it writes no task', async () => {

@@ -2,24 +2,27 @@ import { PermanentError } from '../errors.ts';
 import { sha256 } from '../hash.ts';
 import { nodesOf, type Plan } from '../model/plan.ts';
 import type { DecidedPlan, OpenPlan, UndecidedPlan } from '../model/pool.ts';
-import { APPLIER, PLATFORM } from '../settings/settings.ts';
-import { carryOut, carryOutGroup, takeFenceAndMarks } from './carry-out.ts';
-import type { Decision, Group } from './decision.ts';
-import { changesOf, commitOf, readOf, type TooLarge } from './evaluate-batch.ts';
+import { APPLIER } from '../settings/settings.ts';
+import { batchOf, type Waiting } from './batch.ts';
+import { carryOutGroup, takeFenceAndMarks } from './carry-out.ts';
+import { changesTasks, type Member, membersOf, operationsIn, type StoredDecision } from './decision.ts';
+import { commitOf, hasResult, readMissed } from './evaluate-batch.ts';
 import { abandoned, BY_OPERATOR, evaluatePlan } from './evaluate-plan.ts';
-import type { DocumentKind, ValueOf } from './items.ts';
+import { LANES_PREFIX } from './items.ts';
+import { stagesOf } from './lanes.ts';
+import { continueDecided, putResult } from './parts.ts';
 import type { Delivery } from './plan-message.ts';
 import type { CommitRequest, Request, Run } from './run.ts';
 import type { WorkingState } from './working-state.ts';
 
 /**
- * A plan that does not fit one transaction is a redo log (docs/contributing/models/protocol.md). It is stored and opened, decided
- * whole, committed by one write to the pool's item, and then only carried out, part by part. Nobody else takes room in
- * the pool meanwhile, so nothing is reserved and nothing is undone.
+ * A plan that does not fit one transaction, or that heads a backlog, is a redo log (docs/contributing/models/protocol.md). It
+ * is stored and opened, decided whole together with the plans behind it, committed by one write to the pool's item, and then
+ * only carried out. Nobody else takes room in the pool meanwhile, so nothing is reserved and nothing is undone.
  */
 
 /** Stores the first pending plan, and then opens it. */
-export function openPlan(state: WorkingState, { delivery, plan }: TooLarge): Request {
+export function openPlan(state: WorkingState, { delivery, plan }: Waiting): Request {
   const content = hashOf(plan);
   if (!state.knows('plan', content))
     return { type: 'put-document', document: { kind: 'plan', key: content, value: plan } };
@@ -31,7 +34,7 @@ export function openPlan(state: WorkingState, { delivery, plan }: TooLarge): Req
 
 /** The next request for the open plan of a pool. Throws PermanentError if a decided plan needs a damaged item. */
 export function continueOpenPlan(run: Run, state: WorkingState, open: OpenPlan): Request {
-  if (open.phase === 'decided') return continueDecided(run, state, open);
+  if (open.phase === 'decided') return continueDecided(state, open, run.allowance);
   const delivery = run.pending.find(
     ({ planId, fingerprint }) => planId === open.planId && fingerprint === open.fingerprint,
   );
@@ -41,7 +44,7 @@ export function continueOpenPlan(run: Run, state: WorkingState, open: OpenPlan):
     return moveTo(state, { ...open, tries: open.tries + 1 });
   }
   try {
-    return decide(run, state.fork(), open);
+    return decide(run, state, open);
   } catch (error) {
     if (!(error instanceof PermanentError)) throw error;
     const reason = error.message;
@@ -50,32 +53,109 @@ export function continueOpenPlan(run: Run, state: WorkingState, open: OpenPlan):
   }
 }
 
-function decide(run: Run, state: WorkingState, open: UndecidedPlan): Request {
-  const plan = documentOf(state, 'plan', open.content);
+function decide(run: Run, start: WorkingState, open: UndecidedPlan): Request {
+  const state = start.fork();
+  const plan = state.document('plan', open.content);
   if (!plan) return readMissed(state);
   const stored = run.stored === undefined ? undefined : state.get('decision', run.stored);
-  if (stored) return commitPoint(state, open, plan, stored);
+  if (stored) return commitPoint(state, { ...open, decision: run.stored as string }, membersOf(open, plan, stored));
 
   // All accounts are read before any task. A task that is still unreleased later was so when its account was read, so
   // its room counts once. The other way round, the room of a task that ends in between would count twice.
   for (const node of nodesOf(plan)) state.get('account', node);
-  if (state.missed.length > 0) return readMissed(state);
+  const followers = followersOf(run, state, open);
+  if (state.misses > 0) return readMissed(state);
 
-  const decision = evaluatePlan(state, deliveryOf(state, open, plan));
-  // A trial run reads everything that the parts will need, and meets damaged items while the plan can be abandoned.
-  carryOut(state, plan, decision);
-  putResult(state, open, decision);
-  if (state.missed.length > 0) return readMissed(state);
-  if (!decision.groups.some(changesTasks) && state.fits(run.allowance)) return commitOf(state, [decision]);
-  return { type: 'put-document', document: { kind: 'decision', key: hashOf(decision), value: decision } };
+  const { members, after } = decideEach(state, [{ delivery: deliveryOf(state, open, plan), plan }, ...followers]);
+  if (state.misses > 0) return readMissed(state);
+  const decisions = members.map(({ decision }) => decision);
+  if (!decisions.some(({ groups }) => groups.some(changesTasks)) && after.fits(run.allowance)) {
+    return commitOf(after, decisions);
+  }
+  const [first, ...others] = members as [Member, ...Member[]];
+  const stages = stagesOf(state, members, run.allowance);
+  const hasLanes = others.length > 0 || stages.some((lanes) => lanes.length >= APPLIER.leastLanes);
+  const value: StoredDecision = hasLanes ? { ...first.decision, followers: others, stages } : first.decision;
+  const key = `${hasLanes ? LANES_PREFIX : ''}${hashOf(value)}`;
+  return { type: 'put-document', document: { kind: 'decision', key, value } };
 }
 
-/** Before this write the plan has changed nothing. After it, nothing can reject the plan. */
-function commitPoint(state: WorkingState, open: UndecidedPlan, plan: Plan, decision: Decision): CommitRequest {
-  const { index } = state;
-  const total = decision.groups.reduce((sum, { operations }) => sum + operations.length, 0);
+/**
+ * The plans behind the open one that are decided with it, and whose accounts are looked up. A plan that has been tried
+ * several times goes alone, so that it is not abandoned for the fault of another.
+ */
+function followersOf({ pending, allowance, careful }: Run, state: WorkingState, open: UndecidedPlan): Waiting[] {
+  if (careful || open.tries > APPLIER.batchTries) return [];
+  const [first, ...others] = batchOf(pending, allowance);
+  if (first?.delivery.planId !== open.planId || first.delivery.fingerprint !== open.fingerprint) return [];
+  const ids = new Set([open.planId]);
+  const followers: Waiting[] = [];
+  try {
+    for (const { delivery, plan } of others) {
+      if (ids.has(delivery.planId) || hasResult(state, delivery)) continue;
+      ids.add(delivery.planId);
+      for (const node of nodesOf(plan)) state.get('account', node);
+      followers.push({ delivery, plan });
+    }
+  } catch (error) {
+    // That plan meets the same error when it is the first.
+    if (!(error instanceof PermanentError)) throw error;
+  }
+  return followers;
+}
+
+/**
+ * Decides about the plans in order, each on the state that the ones before it leave, as far as one transaction can hold
+ * their results. Throws PermanentError if the first one needs a damaged item.
+ */
+function decideEach(start: WorkingState, batch: readonly Waiting[]): { members: Member[]; after: WorkingState } {
+  const state = start.fork();
+  const members: Member[] = [];
+  let resultBytes = 0;
+  let lacksTasks: boolean | undefined;
+  try {
+    for (const { delivery, plan } of batch) {
+      const decision = evaluatePlan(state, delivery);
+      const member = { plan, fingerprint: delivery.fingerprint, decision };
+      // The first pass only finds out what to read.
+      lacksTasks ??= state.missed.some(({ kind }) => kind === 'task');
+      if (!lacksTasks) tryOut(state, member, members.length === batch.length - 1);
+      members.push(member);
+      resultBytes += JSON.stringify(decision.result).length;
+      if (resultBytes > APPLIER.commitBytes / 2) break;
+    }
+  } catch (error) {
+    if (members.length === 0 || !(error instanceof PermanentError)) throw error;
+    return decideEach(start, batch.slice(0, members.length));
+  }
+  return { members, after: state };
+}
+
+/**
+ * Carries a decision out in memory. That reads everything that the parts will need, and meets damaged items while the plan
+ * can be abandoned. New tasks need nothing that their evaluation has not read, so they matter only to a later plan.
+ */
+function tryOut(state: WorkingState, member: Member, isLast: boolean): void {
+  const { plan, decision } = member;
   takeFenceAndMarks(state, plan, decision);
-  const decided: DecidedPlan = { ...open, phase: 'decided', decision: hashOf(decision), index, done: 0, total };
+  for (const group of decision.groups) {
+    if (isLast && group.operations.every((operation) => operation.do === 'place')) continue;
+    carryOutGroup(state, plan, decision, group);
+  }
+  putResult(state, member);
+}
+
+/** Before this write the plans have changed nothing. After it, nothing can reject them. */
+function commitPoint(
+  state: WorkingState,
+  open: UndecidedPlan & Pick<DecidedPlan, 'decision'>,
+  members: readonly Member[],
+): CommitRequest {
+  const { index, pool } = state;
+  for (const { plan, decision } of members) takeFenceAndMarks(state, plan, decision);
+  for (const { plan } of members.slice(1)) state.put('result', plan.planId, { openIn: pool.pool });
+  const total = operationsIn(members.flatMap(({ decision }) => decision.groups));
+  const decided: DecidedPlan = { ...open, phase: 'decided', index, done: 0, total };
   return { type: 'commit', commit: state.commit({ index, open: decided }), outcomes: [] };
 }
 
@@ -84,75 +164,13 @@ function abandon(state: WorkingState, open: UndecidedPlan, reason: string): Requ
   const isDamaged = state.found('plan', open.content)?.damage !== undefined;
   const plan = isDamaged ? undefined : state.get('plan', open.content);
   const decision = abandoned(state, deliveryOf(state, open, plan), reason);
-  putResult(state, open, decision);
+  putResult(state, { ...open, decision });
   // The items that a failed decision has missed are not needed any more.
   return state.knows('plan', open.content) ? commitOf(state, [decision]) : readMissed(state);
 }
 
-function continueDecided(run: Run, state: WorkingState, open: DecidedPlan): Request {
-  const plan = documentOf(state, 'plan', open.content);
-  const decision = documentOf(state, 'decision', open.decision);
-  if (!plan || !decision) return readMissed(state);
-  if (open.done === open.total) {
-    putResult(state, open, decision);
-    return { type: 'commit', commit: state.commit({ open: undefined }), outcomes: [decision] };
-  }
-  const fill = (groups: readonly Group[], least: number) => {
-    let part = { state, operations: 0 };
-    for (const group of groups) {
-      const next = part.state.fork();
-      carryOutGroup(next, plan, decision, group);
-      if (!next.fits(run.allowance) && part.operations >= least) break;
-      part = { state: next, operations: part.operations + group.operations.length };
-      if (state.missed.length >= PLATFORM.batchGetKeys) break;
-    }
-    return part;
-  };
-  // A part holds whole nodes. Only a node that is too large for a transaction of its own is cut.
-  const groups = groupsFrom(decision, open.done, run.allowance);
-  const whole = fill(groups, 0);
-  const part = whole.operations > 0 ? whole : fill(groups.slice(0, 1).flatMap(oneByOne), 1);
-  const done = open.done + part.operations;
-  const record = done === open.total ? changesOf(open.index, changedNodes(decision), [decision]) : undefined;
-  const commit = part.state.commit({ open: { ...open, done } }, record);
-  return readOf(state) ?? { type: 'commit', commit, outcomes: [] };
-}
-
-/** The groups without the first `done` operations, as far as a transaction of `allowance` actions could get. */
-function groupsFrom({ groups }: Decision, done: number, allowance: number): Group[] {
-  // An update in place is two operations and one action.
-  const most = 2 * allowance;
-  const left: Group[] = [];
-  let skipped = done;
-  for (const group of groups) {
-    const operations = group.operations.slice(skipped, skipped + most);
-    skipped = Math.max(0, skipped - group.operations.length);
-    if (operations.length > 0) left.push({ ...group, operations });
-    if (left.length === allowance || operations.length === most) break;
-  }
-  return left;
-}
-
-function oneByOne(group: Group): Group[] {
-  return group.operations.map((operation) => ({ ...group, operations: [operation] }));
-}
-
-function changesTasks({ operations }: Group): boolean {
-  return operations.some((operation) => operation.do !== 'count');
-}
-
-function changedNodes({ groups, result }: Decision) {
-  return [...new Set([...groups.filter(changesTasks).map(({ nodeId }) => nodeId), ...result.ineligibleNodes])];
-}
-
 function moveTo(state: WorkingState, open: OpenPlan): CommitRequest {
   return { type: 'commit', commit: state.commit({ open }), outcomes: [] };
-}
-
-/** An item that has taken the placeholder's place stays, so that the plan ends all the same. */
-function putResult(state: WorkingState, { planId, fingerprint }: OpenPlan, { result }: Decision): void {
-  const { value, damage } = state.found('result', planId) ?? {};
-  if (damage === undefined && (!value || 'openIn' in value)) state.put('result', planId, { result, fingerprint });
 }
 
 function deliveryOf({ pool }: WorkingState, open: OpenPlan, plan: Plan | undefined): Delivery {
@@ -160,17 +178,6 @@ function deliveryOf({ pool }: WorkingState, open: OpenPlan, plan: Plan | undefin
   return { planId, fingerprint, receivedAt, pool: pool.pool, content: plan ? { plan } : { problems: [] } };
 }
 
-/** A document of the open plan; undefined if it was missed. Throws PermanentError if it is gone. */
-function documentOf<K extends DocumentKind>(state: WorkingState, kind: K, hash: string): ValueOf<K> | undefined {
-  const document = state.get(kind, hash);
-  if (!document && state.knows(kind, hash)) throw new PermanentError(`the stored ${kind} ${hash} is missing`);
-  return document;
-}
-
-function readMissed({ pool, missed }: WorkingState): Request {
-  return { type: 'read', pool, refs: missed };
-}
-
-function hashOf(document: Plan | Decision): string {
+function hashOf(document: Plan | StoredDecision): string {
   return sha256(JSON.stringify(document)).toString('base64url');
 }

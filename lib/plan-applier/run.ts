@@ -62,12 +62,16 @@ export type Request =
   | { readonly type: 'read-pool' }
   | { readonly type: 'read'; readonly pool: Pool; readonly refs: readonly Ref[] }
   | { readonly type: 'put-document'; readonly document: Document }
+  /** Parts of different lanes. They are sent side by side, and each takes effect or not by itself. */
+  | { readonly type: 'parts'; readonly commits: readonly Commit[] }
   | CommitRequest;
 
 export type Answer =
   | { readonly type: 'pool'; readonly pool: Pool | 'missing' }
   | { readonly type: 'found'; readonly found: readonly Found[] }
   | { readonly type: 'written' }
+  /** The answer to each of the parts. */
+  | { readonly type: 'each'; readonly answers: readonly Answer[] }
   | ({ readonly type: 'cancelled' } & Cancelled)
   /** The database was busy or away. A write may have taken effect all the same. */
   | { readonly type: 'unanswered'; readonly error: Error }

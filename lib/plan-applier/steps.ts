@@ -4,7 +4,7 @@ import type { OpenPlan, Pool } from '../model/pool.ts';
 import type { PlanResult } from '../model/result.ts';
 import type { EpochMs } from '../time.ts';
 import { evaluateBatch, rejectWithoutPool } from './evaluate-batch.ts';
-import type { Cancelled, Found } from './items.ts';
+import type { Cancelled, Commit, Found } from './items.ts';
 import { continueOpenPlan, openPlan } from './open-plan.ts';
 import type { Delivery } from './plan-message.ts';
 import type { Answer, CommitRequest, Parked, Request, Run } from './run.ts';
@@ -45,7 +45,7 @@ export function nextStep(start: Run, now: EpochMs): { readonly run: Run; readonl
     try {
       if (!state) return { run, request: rejectWithoutPool(run, first, now) };
       const batch = evaluateBatch(run, state);
-      return { run, request: batch.type === 'too-large' ? openPlan(state, batch) : batch };
+      return { run, request: batch.type === 'open' ? openPlan(state, batch) : batch };
     } catch (error) {
       if (!(error instanceof PermanentError)) throw error;
       run = parkFirst(run, error.message);
@@ -79,6 +79,8 @@ export function afterAnswer(run: Run, request: Request, answer: Answer): Run {
       if (request.type === 'commit') return committed({ ...run, sent }, request);
       if (request.type !== 'put-document') return run;
       return { ...run, known: withItems(run.known, [request.document]), stored: request.document.key };
+    case 'each':
+      return request.type === 'parts' ? afterParts(run, request.commits, answer.answers) : run;
     case 'cancelled':
       return cancelled({ ...run, sent }, answer);
     case 'unanswered':
@@ -92,12 +94,11 @@ export function afterAnswer(run: Run, request: Request, answer: Answer): Run {
 
 function committed(run: Run, { commit, parks }: CommitRequest): Run {
   const { before, after } = commit.pool ?? {};
-  const written = commit.writes.flatMap((write) => ('value' in write ? [write] : []));
   const isTry = before?.open !== undefined && after?.open?.phase === 'undecided';
   let next: Run = {
     ...run,
     pool: after ?? 'missing',
-    known: withItems(run.known, written),
+    known: withItems(run.known, writtenBy(commit)),
     tried: after?.open?.planId,
     commits: run.commits + (isTry ? 0 : 1),
   };
@@ -106,17 +107,39 @@ function committed(run: Run, { commit, parks }: CommitRequest): Run {
   return after?.open?.phase === 'decided' ? next : forgotten(next);
 }
 
+function writtenBy({ writes }: Commit): Found[] {
+  return writes.flatMap((write) => ('value' in write ? [write] : []));
+}
+
+/** A part without an answer is sent again. If it has taken effect, its cursor then shows that. */
+function afterParts(run: Run, commits: readonly Commit[], answers: readonly Answer[]): Run {
+  for (const answer of answers) if (answer.type === 'impossible') throw answer.error;
+  const written = commits.filter((_, at) => answers[at]?.type === 'written');
+  const failed = answers.filter((answer) => answer.type === 'cancelled');
+  const next: Run = {
+    ...run,
+    pool: written.find(({ pool }) => pool)?.pool?.after ?? run.pool,
+    known: withItems(run.known, written.flatMap(writtenBy)),
+    commits: run.commits + written.length,
+  };
+  if (failed.length === 0) return next;
+  return cancelled(next, { pool: failed.find(({ pool }) => pool)?.pool, found: failed.flatMap(({ found }) => found) });
+}
+
 function cancelled(run: Run, { pool, found }: Cancelled): Run {
   const next = withSeen({ ...run, pool: pool ?? run.pool }, found);
   const isUndecided = next.pool !== 'missing' && next.pool?.open?.phase === 'undecided';
   // Somebody else has committed. No condition proves a rejection, or that a task is gone: both hold at the index that a
   // commit demands only if their items were seen after that index was. So everything that was seen before is forgotten,
   // and the items of this cancellation as well, since they were not seen at one time.
-  return pool !== undefined || isUndecided ? forgotten(next) : next;
+  // The same holds for the cursor of a lane.
+  const isOvertaken = found.some(({ kind }) => kind === 'lane');
+  return pool !== undefined || isUndecided || isOvertaken ? forgotten(next) : next;
 }
 
-/** True for results and documents, which never change. */
+/** True for results and documents, which never change, and for cursors, which never go back. */
 function lasts({ kind, value }: Found): boolean {
+  if (kind === 'lane') return true;
   return value !== undefined && (kind === 'plan' || kind === 'decision' || (kind === 'result' && 'result' in value));
 }
 

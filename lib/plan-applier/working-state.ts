@@ -12,7 +12,7 @@ import { isLive, slotNameOf, type Task, type TaskKey, type TaskRef, taskKeyOf } 
 import { isTerminal } from '../model/task-states.ts';
 import { APPLIER } from '../settings/settings.ts';
 import type { EpochMs } from '../time.ts';
-import type { Commit, Found, KeyOf, Kind, Put, Ref, ValueOf, Write, WrittenKind } from './items.ts';
+import type { Commit, DocumentKind, Found, KeyOf, Kind, Put, Ref, ValueOf, Write, WrittenKind } from './items.ts';
 
 /**
  * The items that were read, or shown by a failed condition, by `idOf`. They may be out of date. An item with a higher
@@ -67,6 +67,8 @@ export class WorkingState {
   /** By node, and for `ANY_NODE`: the last round that has shown the end of a task to change. */
   #ends = new Map<string, number>();
   #puts = new Map<string, Put>();
+  /** The tasks that this state or one of its copies has written, by the name of their slot. */
+  #slots = new Map<string, Set<TaskKey>>();
   /** Accounts that are written by conditional updates. One that was read also has its new image among the puts. */
   #updates = new Map<NodeId, ConditionalChange>();
 
@@ -83,6 +85,7 @@ export class WorkingState {
     copy.marks = this.marks;
     copy.#missed = this.#missed;
     copy.#ends = this.#ends;
+    copy.#slots = this.#slots;
     copy.#puts = new Map(this.#puts);
     copy.#updates = new Map(this.#updates);
     return copy;
@@ -96,6 +99,11 @@ export class WorkingState {
 
   get missed(): readonly Ref[] {
     return [...this.#missed.values()];
+  }
+
+  /** The number of items in `missed`. */
+  get misses(): number {
+    return this.#missed.size;
   }
 
   /** The item as it was written or read; undefined if it was neither. Records no miss. */
@@ -115,6 +123,19 @@ export class WorkingState {
     if (!found) this.#miss(kind, key);
     if (found?.damage !== undefined) throw new PermanentError(found.damage);
     return found?.value;
+  }
+
+  /** A document of the open plan; undefined if it was missed. Throws PermanentError if it is gone. */
+  document<K extends DocumentKind>(kind: K, hash: string): ValueOf<K> | undefined {
+    const document = this.get(kind, hash);
+    if (!document && this.knows(kind, hash)) throw new PermanentError(`the stored ${kind} ${hash} is missing`);
+    return document;
+  }
+
+  /** The version that `account` had when it was read, before any plan of this state wrote it. */
+  versionRead({ nodeId, version }: Account): number {
+    const found = this.#basis.known.get(idOf('account', nodeId));
+    return found?.kind === 'account' && found.value ? found.value.version : version;
   }
 
   /** Like `get`, for an item whose write checks what was presumed. It is missed only if such items are read first. */
@@ -181,8 +202,9 @@ export class WorkingState {
   /** The tasks of a slot that are wanted and have not ended. */
   liveTasks(slot: string): TaskKey[] {
     const live = new Set(this.get('slot', slot));
-    for (const put of this.#puts.values()) {
-      if (put.kind !== 'task' || slotNameOf(put.value) !== slot) continue;
+    for (const key of this.#slots.get(slot) ?? []) {
+      const put = this.#puts.get(idOf('task', key));
+      if (put?.kind !== 'task') continue;
       if (isLive(put.value)) live.add(put.key);
       else live.delete(put.key);
     }
@@ -209,7 +231,11 @@ export class WorkingState {
     changes: readonly TaskChange[],
     node: { readonly nodeId: NodeId; readonly demand: Demand } | undefined,
   ): void {
-    for (const { after } of changes) this.put('task', taskKeyOf(after), after);
+    for (const { after } of changes) {
+      const [key, slot] = [taskKeyOf(after), slotNameOf(after)];
+      this.put('task', key, after);
+      this.#slots.set(slot, (this.#slots.get(slot) ?? new Set<TaskKey>()).add(key));
+    }
     const exchange = exchangeOf(changes);
     for (const source of poolVolumesOf(exchange)) {
       this.put('volume', source, exchangedVolume(this.get('volume', source) ?? freeVolume(source), exchange));

@@ -55,7 +55,17 @@ export const APPLIER = {
   /** Bytes that are planned for one transaction: half the limit, because stored items are longer than their JSON. */
   commitBytes: PLATFORM.transactionBytes / 2,
   /** Reads of one pool that are under way at the same time. */
-  readsAtOnce: 16,
+  readsAtOnce: 48,
+  /** Transactions of one open plan that are under way at the same time. */
+  lanes: 16,
+  /** A single plan with less work than for this many lanes is written in one line. */
+  leastLanes: 3,
+  /** Waiting plans that would fill this many transactions are decided together. Opening and ending take as long as three. */
+  backlogTransactions: 4,
+  /** Most tasks of the plans that are decided together. The first plan's result waits for all of them. */
+  batchTasks: 5_000,
+  /** Tries of an open plan after which it is decided without the plans behind it. */
+  batchTries: 3,
   /**
    * Milliseconds after a batch for which its pool is not read again. Another environment needs longer to receive and
    * commit a batch in between: 20 for each hand-over, and 25 or more for its transaction.

@@ -2,7 +2,7 @@ import { GetCommand, PutCommand } from '@aws-sdk/lib-dynamodb';
 import { abortable } from '../aws/requests.ts';
 import { gunzip, gzip } from '../gzip.ts';
 import { sha256 } from '../hash.ts';
-import type { Document, DocumentKind, Found, Ref } from '../plan-applier/items.ts';
+import { type Document, type DocumentKind, type Found, LANES_PREFIX, type Ref } from '../plan-applier/items.ts';
 import { RESULTS } from '../settings/settings.ts';
 import { type EpochMs, expiryAfter } from '../time.ts';
 import { orStoreError } from './errors.ts';
@@ -26,7 +26,7 @@ export async function putDocument(
   const json = Buffer.from(JSON.stringify(value));
   const pieces = Math.ceil(json.length / PIECE_BYTES);
   const expiresAt = expiryAfter(at, RESULTS.documentSeconds);
-  for (let number = 0; number < pieces; number++) {
+  const put = async (number: number) => {
     const bytes = gzip(json.subarray(number * PIECE_BYTES, (number + 1) * PIECE_BYTES));
     const Item = { planId: pieceKey(key, number), pieces, bytes, expiresAt };
     await orStoreError(
@@ -35,7 +35,8 @@ export async function putDocument(
         abortable(signal),
       ),
     );
-  }
+  };
+  await Promise.all(Array.from({ length: pieces }, (_, number) => put(number)));
 }
 
 export async function readDocument({ dynamo, tables, signal }: PlanDatabase, ref: Ref<DocumentKind>): Promise<Found> {
@@ -57,7 +58,7 @@ export async function readDocument({ dynamo, tables, signal }: PlanDatabase, ref
   try {
     // Pieces of gzip data, one after the other, are gzip data (RFC 1952, section 2.2).
     const json = gunzip(Buffer.concat(packed), packed.length * PIECE_BYTES);
-    return sha256(json).toString('base64url') === ref.key
+    return sha256(json).toString('base64url') === ref.key.replace(LANES_PREFIX, '')
       ? { ...ref, value: JSON.parse(json) }
       : damaged('its hash differs');
   } catch (error) {

@@ -96,6 +96,11 @@ export function pieceKey(hash: string, number: number): string {
   return `#piece/${hash}/${number}`;
 }
 
+/** Key in the Plans table of the cursor of a lane. */
+export function laneKey(lane: string): string {
+  return `#lane/${lane}`;
+}
+
 /** Partition of the Rejections table that lists the plans whose events are still to be sent. */
 export const UNSENT_PARTITION = '#unsent';
 

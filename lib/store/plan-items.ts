@@ -9,7 +9,7 @@ import { RESULTS } from '../settings/settings.ts';
 import { type EpochMs, expiryAfter } from '../time.ts';
 import { accountFromItem, accountKey, profileKey } from './account-item.ts';
 import type { Item } from './dynamo.ts';
-import { changesKey, fenceKey } from './keys.ts';
+import { changesKey, fenceKey, laneKey } from './keys.ts';
 import { eventsFromItem, resultFromItem, resultItem, taskFromItem, windowFromItem } from './records.ts';
 import { fromItem, storedSeconds } from './stored.ts';
 import type { TableNames } from './tables.ts';
@@ -47,12 +47,15 @@ export function locationOf(
       return { table: 'pools', key: volumeKey(pool, key) };
     case 'fence':
       return { table: 'plans', key: { planId: fenceKey(key) } };
+    case 'lane':
+      return { table: 'plans', key: { planId: laneKey(key) } };
     case 'result':
       return { table: 'plans', key: { planId: key } };
   }
 }
 
 const fenceSchema = z.object({ fence: z.int(), expiresAt: storedSeconds });
+const cursorSchema = z.object({ done: z.int(), expiresAt: storedSeconds });
 const placeholderSchema = z.object({ openIn: poolName });
 
 const PARSERS: { readonly [K in WrittenKind]: (item: Item) => ValueOf<K> } = {
@@ -62,6 +65,7 @@ const PARSERS: { readonly [K in WrittenKind]: (item: Item) => ValueOf<K> } = {
   task: taskFromItem,
   volume: volumeFromItem,
   fence: ({ planId, ...item }) => withAdditions(fromItem(fenceSchema, item, `item ${String(planId)}`), item),
+  lane: (item) => fromItem(cursorSchema, item, `item ${String(item.planId)}`),
   result: (item) => resultFromItem(item) ?? fromItem(placeholderSchema, item, `result of plan ${String(item.planId)}`),
 };
 
@@ -98,6 +102,8 @@ export function actionOf(
     }
     case 'fence':
       return fenceAction(tables.plans, write);
+    case 'lane':
+      return cursorAction(tables.plans, write);
     case 'result':
       return resultAction(tables.plans, pool, write);
   }
@@ -110,6 +116,19 @@ function fenceAction(table: string, { key, before, value }: Put<'fence'>): Trans
       Item: { ...restored(additionsOf(before)), planId: fenceKey(key), ...value },
       ConditionExpression: before ? 'fence = :fence AND expiresAt = :expiresAt' : 'attribute_not_exists(planId)',
       ExpressionAttributeValues: before && { ':fence': before.fence, ':expiresAt': before.expiresAt },
+      ...SHOW,
+    },
+  };
+}
+
+/** Moves a lane on, if nobody else has. This is the fence between two appliers in one lane. */
+function cursorAction(table: string, { key, before, value }: Put<'lane'>): TransactWriteItem {
+  return {
+    Put: {
+      TableName: table,
+      Item: { planId: laneKey(key), ...value },
+      ConditionExpression: before ? 'done = :done' : 'attribute_not_exists(planId)',
+      ExpressionAttributeValues: before && { ':done': before.done },
       ...SHOW,
     },
   };

@@ -57,7 +57,7 @@ export function planStore(dynamo: DynamoDBDocumentClient, tables: PlanTables, si
     },
     putDocument: (document, at) => putDocument(db, document, at),
     async commit(commit) {
-      // The record goes first: once the last part is committed, nobody would write it again after a crash.
+      // The record goes first: once the plan has ended, nobody would write it again after a crash.
       await putRecord(db, commit);
       return transact(db, commit);
     },
@@ -123,7 +123,7 @@ function parsed({ kind, key }: Ref, parse: () => Found['value']): Found {
 async function transact({ dynamo, tables, signal }: PlanDatabase, commit: Commit): Promise<Cancelled | 'committed'> {
   const { pool, name, writes } = commit;
   // Without a pool only results are written, whose keys need no shards.
-  const home = pool?.after ?? { pool: name, shards: 1, index: 0 };
+  const home = pool?.after ?? commit.home ?? { pool: name, shards: 1, index: 0 };
   // The pool comes first, so that the fence between two appliers is checked first.
   const TransactItems = [
     ...(pool ? [poolAction(tables.pools, pool.before, pool.after)] : []),

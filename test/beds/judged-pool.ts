@@ -2,7 +2,7 @@ import type { NodeSpec } from '../../lib/model/node.ts';
 import type { Plan } from '../../lib/model/plan.ts';
 import type { Pool, StopRelease } from '../../lib/model/pool.ts';
 import type { PlanResult } from '../../lib/model/result.ts';
-import type { Decision } from '../../lib/plan-applier/decision.ts';
+import type { Decision, StoredDecision } from '../../lib/plan-applier/decision.ts';
 import type { Answer, CommitRequest } from '../../lib/plan-applier/run.ts';
 import { MemoryState } from '../doubles/memory-store.ts';
 import { writeAsOther } from '../doubles/other-writers.ts';
@@ -69,7 +69,7 @@ export function resultIn({ state }: JudgedPool, planId: string): PlanResult | un
 /** All copies share the documents: those never change, and nobody reads one before the pool's item names it. */
 function copyOf(state: JudgedPool['state']): JudgedPool['state'] {
   const copy = Object.assign(new MemoryState(state.pool), { pool: state.pool, documents: state.documents });
-  for (const name of ['accounts', 'events', 'windows', 'tasks', 'volumes', 'fences', 'plans'] as const) {
+  for (const name of ['accounts', 'events', 'windows', 'tasks', 'volumes', 'fences', 'lanes', 'plans'] as const) {
     const items: Map<string, unknown> = copy[name];
     for (const [key, value] of state[name]) items.set(key, value);
   }
@@ -108,7 +108,9 @@ function decisionsOf(
   { outcomes }: CommitRequest,
 ): readonly Decision[] {
   if (before.open?.phase === 'decided') return [];
-  return (pool.open?.phase === 'decided' ? [documents.get(pool.open.decision)] : outcomes) as Decision[];
+  if (pool.open?.phase !== 'decided') return outcomes as Decision[];
+  const stored = documents.get(pool.open.decision) as StoredDecision;
+  return [stored, ...(stored.followers ?? []).map(({ decision }) => decision)];
 }
 
 /** The pool after a write by somebody else; undefined if that cannot happen now. */
@@ -133,13 +135,13 @@ function isAmbiguous({ views, plans, committed }: JudgedPool, write: OtherWrite)
 function checked(pool: JudgedPool): JudgedPool {
   const { state, views, plans, committed } = pool;
   const { open } = state.pool;
+  const isOpen = (planId: string) => open?.phase === 'decided' && committed.get(planId)?.index === open.index;
   for (const planId of plans.keys()) {
-    const [stored, expected] = [resultIn(pool, planId), planId === open?.planId ? undefined : committed.get(planId)];
+    const [stored, expected] = [resultIn(pool, planId), isOpen(planId) ? undefined : committed.get(planId)];
     if (stored !== expected) checkSame('Once', `the result of ${planId}`, stored, expected);
   }
   checkBooks(state, views[0]);
-  const decided = open?.phase === 'decided' && plans.get(open.planId);
-  if (decided) checkSlots(state, decided);
-  else checkWhole(state, views[0]);
+  for (const plan of plans.values()) if (isOpen(plan.planId)) checkSlots(state, plan);
+  if (open?.phase !== 'decided') checkWhole(state, views[0]);
   return pool;
 }

@@ -138,7 +138,8 @@ export class PoolInMemory extends MemoryState {
   }
 }
 
-export function stepOf({ pool }: Commit) {
+export function stepOf({ pool, home }: Commit) {
+  if (home) return 'part';
   const [before, after] = [pool?.before.open?.phase, pool?.after.open?.phase];
   if (after === 'undecided') return before ? 'try' : 'open';
   if (after === 'decided') return before === after ? 'part' : 'decide';

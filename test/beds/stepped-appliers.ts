@@ -1,6 +1,6 @@
 import type { PlanInput } from '../../lib/model/plan.ts';
 import type { Pool } from '../../lib/model/pool.ts';
-import type { Found } from '../../lib/plan-applier/items.ts';
+import type { Commit, Found } from '../../lib/plan-applier/items.ts';
 import type { Delivery } from '../../lib/plan-applier/plan-message.ts';
 import type { Answer, Request, Run } from '../../lib/plan-applier/run.ts';
 import { afterAnswer, newRun, nextStep } from '../../lib/plan-applier/steps.ts';
@@ -35,6 +35,8 @@ export interface Applier {
   readonly request: Request;
   /** The items of a read that were read before the others. */
   readonly early: readonly Found[];
+  /** The answers to those of its parts that have arrived, by their position. */
+  readonly arrived?: Readonly<Record<number, Answer>>;
 }
 
 export interface World {
@@ -105,8 +107,30 @@ function continued(world: World, from: Run): World {
 
 const UNANSWERED: Answer = { type: 'unanswered', error: new Error('no answer') };
 
-/** The request of `applier` arrives and is answered, unless one of the two is `lost`. */
-export function stepped(world: World, applier: Applier, lost?: 'request' | 'answer'): World {
+/** The positions of the parts that `applier` has sent side by side, and that have not arrived yet. */
+export function partsUnderWay({ request, arrived = {} }: Applier): number[] {
+  return request.type === 'parts' ? [...request.commits.keys()].filter((at) => !arrived[at]) : [];
+}
+
+/**
+ * The request of `applier` arrives and is answered, unless one of the two is `lost`. Of several parts only one arrives: that
+ * at the position `part`, by default the last, since lanes must not rely on their order.
+ */
+export function stepped(world: World, applier: Applier, lost?: 'request' | 'answer', part?: number): World {
+  const { request } = applier;
+  if (request.type === 'parts') {
+    const at = part ?? (partsUnderWay(applier).at(-1) as number);
+    const one = {
+      ...applier,
+      request: { type: 'commit', commit: request.commits[at] as Commit, outcomes: [] } as const,
+    };
+    const { pool, answer } = lost === 'request' ? { pool: world.pool, answer: UNANSWERED } : performed(world, one);
+    const next = { ...applier, arrived: { ...applier.arrived, [at]: lost ? UNANSWERED : answer } };
+    const others = { ...killed(world, applier), pool };
+    if (partsUnderWay(next).length > 0) return { ...others, appliers: [...others.appliers, next] };
+    const answers = Object.values(next.arrived);
+    return continued(others, world.machine.afterAnswer(applier.run, request, { type: 'each', answers }));
+  }
   const { pool, answer } = lost === 'request' ? { pool: world.pool, answer: UNANSWERED } : performed(world, applier);
   if (pool.committed.size > world.pool.committed.size) checkCommits(world, pool, applier.run);
   const run = world.machine.afterAnswer(applier.run, applier.request, lost ? UNANSWERED : answer);
@@ -130,6 +154,8 @@ function performed({ pool, machine }: World, { request, early }: Applier): { poo
     }
     case 'commit':
       return machine.afterCommit(pool, request);
+    case 'parts':
+      throw new Error('parts arrive one by one');
   }
 }
 

@@ -35,6 +35,7 @@ const VERSIONS = {
   ],
   volume: (_pool, version) => ['v', { source: 'v', version, writer: 'a', sharers: new Set(['b']) }],
   fence: ({ pool }, version) => [pool, { fence: version, expiresAt: 4_000_000_000 }],
+  lane: ({ pool }, version) => [`${pool}/0/0`, { done: version, expiresAt: 4_000_000_000 }],
 } satisfies Record<string, (pool: Pool, version: number) => [string, object]>;
 
 const newTask = (value: Task): Put => ({ kind: 'task', key: taskKeyOf(value), before: undefined, value });
@@ -139,7 +140,7 @@ export function planStoreContract(open: (pool: Pool | 'missing', account: Accoun
         expect(await write(later)).toEqual({ found: [result] });
     });
 
-    it.each(['task', 'window', 'volume', 'fence'] as const)(
+    it.each(['task', 'window', 'volume', 'fence', 'lane'] as const)(
       'writes a %s only if it is as it was read',
       async (kind) => {
         const { pool, write, read } = await start();

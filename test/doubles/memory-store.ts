@@ -29,6 +29,7 @@ export class MemoryState {
   readonly fences = new Map<string, ValueOf<'fence'>>();
   /** The item of each plan: a placeholder while it is open, and later its result. */
   readonly plans = new Map<string, ValueOf<'result'>>();
+  readonly lanes = new Map<string, ValueOf<'lane'>>();
   readonly documents = new Map<string, Document['value']>();
 
   constructor(pool: Pool | 'missing') {
@@ -84,6 +85,7 @@ const MAPS = {
   task: 'tasks',
   volume: 'volumes',
   fence: 'fences',
+  lane: 'lanes',
   result: 'plans',
   plan: 'documents',
   decision: 'documents',

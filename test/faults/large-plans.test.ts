@@ -7,7 +7,21 @@ const SMALL = { placements: 300, nodes: 60, allowance: 20 };
 const LARGE = { placements: 5_000, nodes: 1_000, allowance: 100 };
 
 function storedIn({ pool: { state } }: World): string {
-  return JSON.stringify([state.pool, [...state.accounts], [...state.tasks], [...state.windows], [...state.plans]]);
+  // Lanes write their tasks in any order.
+  const tasks = [...state.tasks].sort(([a], [b]) => a.localeCompare(b));
+  return JSON.stringify([state.pool, [...state.accounts], tasks, [...state.windows], [...state.plans]]);
+}
+
+/** Expects the same end after a crash at any moment. Answers the number of requests. */
+function killedAfterEachRequest(world: World): number {
+  const expected = storedIn(settled(world));
+  const moments = momentsOf(started(world));
+  console.info(`${moments.length - 1} requests`);
+  for (const [request, moment] of moments.entries()) {
+    const end = settled({ ...killed(moment), queue: world.queue });
+    expect(storedIn(end) === expected, `killed after request ${request}`).toBe(true);
+  }
+  return moments.length - 1;
 }
 
 it.each(sized([SMALL], [SMALL, LARGE]))(
@@ -30,13 +44,38 @@ it.each(sized([SMALL], [SMALL, LARGE]))(
       { planId: 'late', status: 'rejected' },
       { planId: 'replacing', status: 'applied', committed: { stops: 1 } },
     ]);
-    const expected = storedIn(undisturbed);
-    const moments = momentsOf(started(world));
-    console.info(`${moments.length - 1} requests`);
-    expect(moments.length).toBeGreaterThan(placements / allowance);
-    for (const [request, moment] of moments.entries()) {
-      const end = settled({ ...killed(moment), queue: world.queue });
-      expect(storedIn(end) === expected, `killed after request ${request}`).toBe(true);
-    }
+    expect(killedAfterEachRequest(world)).toBeGreaterThan(placements / allowance);
   },
 );
+
+it('a backlog that moves every task to another node ends the same if the applier is killed after any request', () => {
+  const numbers = Array.from({ length: 18 }, (_, at) => at);
+  const world = worldOf({
+    allowance: 10,
+    nodes: numbers.map((at) => node(`n${at}`)),
+    given: [
+      plan(
+        'given',
+        numbers.map((at) => place(`t${at}`, `n${at}`, 5)),
+      ),
+    ],
+    plans: numbers.map((at) => {
+      const successor = place(`u${at}`, `n${(at + 1) % numbers.length}`, 5, {
+        serviceId: `t${at}`,
+        replaces: `t${at}`,
+      });
+      const others = [
+        place(`v${at}`, `n${at}`, at % 6 === 5 ? 6 : 0),
+        place(`w${at}`, `n${(at + 9) % numbers.length}`, 0),
+      ];
+      return plan(`p${at}`, [successor, ...others], { stops: [task(`t${at}`, `n${at}`)] });
+    }),
+  });
+  const results = [...settled(world).pool.committed.values()].slice(1);
+  expect(results.map(({ index }) => index - (results[0]?.index ?? 0))).toEqual([
+    ...Array(9).fill(0),
+    ...Array(9).fill(1),
+  ]);
+  expect(results.map(({ status }) => status)).toEqual(expect.arrayContaining(['applied', 'partial']));
+  expect(killedAfterEachRequest(world)).toBeGreaterThan(30);
+});

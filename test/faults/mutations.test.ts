@@ -108,12 +108,7 @@ const MUTATIONS: readonly (readonly [Property, string, keyof typeof SEARCHES, Ed
     ['evaluate-plan', 'plan.allAtOnce && rejections.size > 0', 'false'],
   ],
   ['Whole', 'a part ignores the incarnation', 'removal', ['carry-out', 'account.incarnation !== incarnation', 'false']],
-  [
-    'Whole',
-    'a plan ends before its last part',
-    'largeNode',
-    ['open-plan', 'open.done === open.total', 'open.done > 0'],
-  ],
+  ['Whole', 'a plan ends before its last part', 'largeNode', ['parts', 'from === open.total', 'from > 0']],
   [
     'Whole',
     'a part ignores that its service was removed',
@@ -131,7 +126,7 @@ const MUTATIONS: readonly (readonly [Property, string, keyof typeof SEARCHES, Ed
     'the end of a plan changes the result that was decided',
     'removal',
     [
-      'open-plan',
+      'parts',
       '{ result, fingerprint }',
       '{ result: { ...result, index: Math.max(result.index, state.pool.index) }, fingerprint }',
     ],
@@ -140,7 +135,7 @@ const MUTATIONS: readonly (readonly [Property, string, keyof typeof SEARCHES, Ed
     'Counted once',
     'the commit point takes no mark',
     'marks',
-    ['open-plan', 'takeFenceAndMarks(state, plan, decision);', ''],
+    ['open-plan', 'of members) takeFenceAndMarks(state, plan, decision);', 'of members);'],
   ],
   ['Counted once', 'a part overrules an operator', 'marks', ['carry-out', 'if (isOverruled) return;', '']],
   [
@@ -176,6 +171,17 @@ const MUTATIONS: readonly (readonly [Property, string, keyof typeof SEARCHES, Ed
     'an applier learns nothing from a cancelled commit',
     'volume',
     ['steps', 'cancelled({ ...run, sent }, answer)', 'run'],
+  ],
+  ['One task a slot', 'lanes have no first stage', 'lanes', ['lanes', '(isAwaited ? early : late)', 'late']],
+  ['No overcommit', 'two lanes share a volume', 'laneVolume', ['lanes', 'onVolumes.add(group.nodeId)', '']],
+  ['Whole', 'a plan ends before all its lanes', 'lanes', ['parts', 'lanes.length > 0', 'lanes.length > 1']],
+  ['Whole', 'nobody marks the tasks of a removed service', 'laneRemovals', ['parts', ' ?? markRemoved(work)', '']],
+  ['Whole', 'an applier remembers items after a cursor has moved', 'laneRemovals', ['steps', ' || isOvertaken', '']],
+  [
+    'Counted once',
+    'a mark of a batch overrules an operator',
+    'laneVolume',
+    ['evaluate-plan', 'state.versionRead(account)', 'account.version + 1'],
   ],
 ];
 

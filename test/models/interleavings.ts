@@ -10,6 +10,7 @@ import {
   type Machine,
   MOST_STEPS,
   partlyRead,
+  partsUnderWay,
   redriven,
   type Scenario,
   started,
@@ -29,6 +30,8 @@ interface Budget {
   readonly crashes?: number;
   /** A write takes effect, or is cancelled, and its answer is lost. */
   readonly lostAnswers?: number;
+  /** One of several parts is throttled, while the others take effect. */
+  readonly throttles?: number;
   /** A write falls between the items of one read. */
   readonly tornReads?: number;
   /** The first message becomes a dead letter. It is redriven at any later moment. */
@@ -124,7 +127,10 @@ function told<T>(trail: Trail | undefined, check: () => T): T {
 
 /** Appliers have no names, so their order does not matter. */
 function keyOf({ world, writes }: State, numbers: ValueNumbers): string {
-  const appliers = world.appliers.map(({ run, early }) => `${numbers.of(run)}+${early.length && numbers.of(early)}`);
+  const appliers = world.appliers.map(
+    ({ run, early, arrived }) =>
+      `${numbers.of(run)}+${early.length && numbers.of(early)}+${arrived && numbers.of(arrived)}`,
+  );
   const rest = [world.pool, world.queue, world.deadLetters, world.order, writes].map((part) => numbers.of(part));
   return [...rest, ...appliers.sort()].join();
 }
@@ -149,7 +155,12 @@ function movesOf({ world, budget, writes }: State): Move[] {
   for (const applier of world.appliers) {
     const { type } = applier.request;
     const name = applier === world.appliers.at(-1) ? type : `${type} by a paused applier`;
-    add(name, () => stepped(world, applier));
+    if (type !== 'parts') add(name, () => stepped(world, applier));
+    for (const part of partsUnderWay(applier)) {
+      add(`${name}: ${part}`, () => stepped(world, applier, undefined, part));
+      add(`${name}: ${part}, answer lost`, () => stepped(world, applier, 'answer', part), 'lostAnswers');
+      add(`${name}: ${part}, throttled`, () => stepped(world, applier, 'request', part), 'throttles');
+    }
     add(`crash before ${name}`, () => killed(world, applier), 'crashes');
     // Any other request without an answer is only sent again, which is the same as a pause.
     if (type === 'commit') add(`${name}, answer lost`, () => stepped(world, applier, 'answer'), 'lostAnswers');

@@ -21,6 +21,15 @@ const B = plan('B', [place('W', 'n1', 10), place('X', 'n2', 5), place('Y', 'n2',
 });
 const C = plan('C', [place('Z', 'n1', 10, CLAIMS)], STOP_T);
 
+/** Two plans that name no common task, so that they are decided together. The second replaces T on another node. */
+const WIDE = plan('A', [place('U', 'n1', 1), place('V', 'n2', 1), place('S', 'n3', 1)]);
+const BATCH = {
+  nodes: [node('n1'), node('n2'), node('n3')],
+  allowance: 5,
+  given: [plan('given', [place('T', 'n1', 1)])],
+  plans: [WIDE, plan('B', [place('W', 'n3', 1, { serviceId: 'T', replaces: 'T' })], STOP_T)],
+};
+
 const TWO = { rivals: 1, crashes: 1, lostAnswers: 1, tornReads: 1 };
 
 export const SEARCHES = {
@@ -181,6 +190,48 @@ export const SEARCHES = {
     ],
     ends: ['applied applied', 'rejected rejected'],
     budget: { lostAnswers: 1, tornReads: 1 },
+    large: [{ budget: TWO }],
+  },
+  lanes: {
+    about: 'a plan in three lanes and the plan behind it, which replaces a task on another node, with two appliers',
+    ...BATCH,
+    ends: ['applied applied'],
+    budget: { rivals: 1 },
+    large: [{ budget: { ...TWO, throttles: 1 } }],
+  },
+  laneFaults: {
+    about: 'the same plans with a crash, a lost answer and throttling, while tasks end and are reaped',
+    ...BATCH,
+    writes: [END_T, { do: 'end', task: 'V#1 V' }, { do: 'reap', task: 'V#1 V' }],
+    ends: ['applied applied'],
+    budget: { crashes: 1, lostAnswers: 1, throttles: 1 },
+    large: [{ budget: { crashes: 2, lostAnswers: 2, throttles: 2, tornReads: 1, abandons: 1, deadLetters: 1 } }],
+  },
+  laneRemovals: {
+    about: 'lanes while a service is removed, and a node that rejects a plan is removed by force',
+    ...BATCH,
+    plans: [WIDE, plan('B', [place('W', 'n3', 11)])],
+    writes: [
+      { do: 'remove-service', service: 'V' },
+      { do: 'remove', node: 'n3' },
+      { do: 'register', spec: node('n3') },
+    ],
+    ends: ['applied rejected', 'partial rejected'],
+    budget: { lostAnswers: 1 },
+    large: [{ budget: TWO }],
+  },
+  laneVolume: {
+    about: 'a batch that hands a volume of the pool on, and marks a node whose eligibility an operator sets',
+    ...BATCH,
+    threshold: 1,
+    given: [plan('given', [place('T', 'n1', 1, POOL_VOLUME)])],
+    plans: [
+      plan('A', [place('U', 'n1', 1), place('V', 'n2', 1)], STOP_T),
+      plan('B', [place('W', 'n3', 1, POOL_VOLUME), place('X', 'n2', 11)]),
+    ],
+    writes: [END_T, { do: 'ineligible', node: 'n2' }, { do: 'eligible', node: 'n2' }],
+    ends: ['applied partial'],
+    budget: { crashes: 1 },
     large: [{ budget: TWO }],
   },
 } satisfies Record<string, SizedSearch>;

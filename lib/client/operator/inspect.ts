@@ -89,8 +89,10 @@ export async function readPlanRecord(connection: Connection, planId: PlanId): Pr
   if (item?.openIn !== undefined) {
     const { pool, open } = await readPool(connection, item.openIn);
     if (open?.planId === planId) return { kind: 'open', pool, open };
-    // The plan has ended between the two reads.
+    // Either the plan has ended between the two reads, or it was committed together with the open one.
     item = await read();
+    if (item?.openIn !== undefined && open?.phase === 'decided')
+      return { kind: 'open', pool, open: { ...open, planId } };
   }
   const stored = item && resultFromItem(item);
   return stored && { kind: 'ended', result: stored.result };

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { PermanentError } from '../../lib/errors.ts';
 import type { PlanResult } from '../../lib/model/result.ts';
 import { APPLIER } from '../../lib/settings/settings.ts';
-import { fail, PoolInMemory, placement } from '../../test/beds/pool-in-memory.ts';
+import { fail, PoolInMemory, placement, taskRef } from '../../test/beds/pool-in-memory.ts';
 import { SENT_AT } from '../../test/support/plans.ts';
 import { applyRecords, type Edges } from './apply-records.ts';
 import type { QueueRecord } from './records.ts';
@@ -96,7 +96,8 @@ describe('the messages of a pool', () => {
   });
 
   it('all get their results if each of ten plans takes two invocations, and come again at once', async () => {
-    const queue = queueOf(...[...'abcdefghij'].map((id) => planOf(id, 6)));
+    // Plans that name the same task are not decided together.
+    const queue = queueOf(...[...'abcdefghij'].map((id) => ({ ...planOf(id, 6), stops: [taskRef('gone')] })));
     queue.pool.after = (request) => {
       if (['decide', 'end'].includes(request)) queue.pool.now += 25_000;
     };

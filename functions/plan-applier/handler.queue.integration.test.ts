@@ -9,7 +9,7 @@ import { APPLIER, PLATFORM, QUEUES } from '../../lib/settings/settings.ts';
 import { planStore } from '../../lib/store/plan-store.ts';
 import { sqsRecord } from '../../local/event-sources/sqs-event.ts';
 import { type ApplierBed, startApplierBed } from '../../test/beds/applier.ts';
-import { placement, stepOf } from '../../test/beds/pool-in-memory.ts';
+import { placement, stepOf, taskRef } from '../../test/beds/pool-in-memory.ts';
 import { keepOutput } from '../../test/support/output.ts';
 
 const INVOCATION_MS = APPLIER.timeoutSeconds * 1000;
@@ -78,7 +78,8 @@ it('ten all-at-once plans of one batch that take two invocations each are applie
   await berth.registerNodes(ids.map((nodeId) => ({ pool, nodeId, capacity: { cpu: tasks } })));
   for (const id of ids) {
     const placements = Array.from({ length: tasks }, (_, slot) => placement(id, 1, { nodeId: id, slot: slot + 1 }));
-    await berth.push({ planId: id, pool, allAtOnce: true, placements });
+    // Plans that name the same task are not decided together.
+    await berth.push({ planId: id, pool, allAtOnce: true, placements, stops: [taskRef('gone', 'a')] });
   }
 
   expect(await deliverAll()).toEqual([10, 10, 9, 9, 8, 8, 7, 7, 6, 6, 5, 5, 4, 4, 3, 3, 2, 2, 1, 1]);

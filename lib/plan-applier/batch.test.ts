@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { fail, PoolInMemory, placement, taskRef } from '../../test/beds/pool-in-memory.ts';
 import { deliveryOf } from '../../test/support/plans.ts';
 import { RetryError } from '../errors.ts';
+import type { ServiceId } from '../ids.ts';
 import type { PlanInput } from '../model/plan.ts';
 import { APPLIER } from '../settings/settings.ts';
 import { applyPlans, resumePool } from './apply-plans.ts';
@@ -107,6 +108,19 @@ describe('a backlog of small plans', () => {
     pool.before = () => undefined;
     const { resumed } = await resumePool(pool.item.pool, pool.context());
     expect([resumed.length, pool.tasks.size, pool.item.open]).toEqual([8, 16, undefined]);
+  });
+
+  it('marks the tasks of a service that is removed while a rival writes them', async () => {
+    const pool = newPool();
+    const long = { placements: Array.from({ length: 20 }, (_, slot) => placement(`l${slot}`, 0, { slot: 50 + slot })) };
+    pool.beforeNext('part', async () => {
+      pool.before = (request) => request === 'end' && fail();
+      await resumePool(pool.item.pool, pool.context());
+      pool.before = () => undefined;
+      pool.pool = { ...pool.item, index: pool.item.index + 1, removedServices: ['web' as ServiceId] };
+    });
+    await pool.results(long, ...plansOf(1));
+    expect([...pool.tasks.values()].map(({ desiredState }) => desiredState)).toEqual(Array(22).fill('remove'));
   });
 
   it('pauses after a throttled part, sends only that again, and shows its progress', async () => {

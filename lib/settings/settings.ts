@@ -32,8 +32,8 @@ export const PLATFORM = {
 export const APPLIER = {
   /** Seconds one invocation may take. A batch of ten plans takes a fraction of a second; the rest is for retries. */
   timeoutSeconds: 30,
-  /** MiB. CPU comes with memory: 1 GiB is about 0.6 of a core. */
-  memoryMiB: 1024,
+  /** MiB. CPU comes with memory, and this is one whole core. */
+  memoryMiB: 1769,
   /** No plan is started or retried when fewer milliseconds than this are left until the time-out. */
   reserveMs: 5_000,
   /**

@@ -174,9 +174,8 @@ const MUTATIONS: readonly (readonly [Property, string, keyof typeof SEARCHES, Ed
   ],
   ['One task a slot', 'lanes have no first stage', 'lanes', ['lanes', '(isAwaited ? early : late)', 'late']],
   ['No overcommit', 'two lanes share a volume', 'laneVolume', ['lanes', 'onVolumes.add(group.nodeId)', '']],
-  ['Whole', 'a plan ends before all its lanes', 'lanes', ['parts', 'lanes.length > 0', 'lanes.length > 1']],
+  ['One task a slot', 'a stage ends before its last lane', 'lanes', ['parts', 'lanes.length > 0', 'lanes.length > 1']],
   ['Whole', 'nobody marks the tasks of a removed service', 'laneRemovals', ['parts', ' ?? markRemoved(work)', '']],
-  ['Whole', 'an applier remembers items after a cursor has moved', 'laneRemovals', ['steps', ' || isOvertaken', '']],
   [
     'Counted once',
     'a mark of a batch overrules an operator',

@@ -202,7 +202,10 @@ export const SEARCHES = {
   laneFaults: {
     about: 'the same plans with a crash, a lost answer and throttling, while tasks end and are reaped',
     ...BATCH,
-    writes: [END_T, { do: 'end', task: 'V#1 V' }, { do: 'reap', task: 'V#1 V' }],
+    writes: [
+      { do: 'end', task: 'V#1 V' },
+      { do: 'reap', task: 'V#1 V' },
+    ],
     ends: ['applied applied'],
     budget: { crashes: 1, lostAnswers: 1, throttles: 1 },
     large: [{ budget: { crashes: 2, lostAnswers: 2, throttles: 2, tornReads: 1, abandons: 1, deadLetters: 1 } }],

@@ -326,10 +326,23 @@ function passesLikeFit(stored: Account, { claims, joins, leaves }: ConditionalCh
 
 const sizes = new WeakMap<Write, number>();
 
+function asList(_name: string, inner: unknown): unknown {
+  return inner instanceof Map || inner instanceof Set ? [...inner] : inner;
+}
+
+/** JSON leaves out the content of maps and sets. Only those get a replacer, which makes `JSON.stringify` much slower. */
+function bytesIn(item: object | undefined): number {
+  if (!item) return 0;
+  const lists = Object.values(item).filter((one) => (one instanceof Map || one instanceof Set) && one.size > 0);
+  return (
+    Buffer.byteLength(JSON.stringify(item)) + (lists.length > 0 ? Buffer.byteLength(JSON.stringify(lists, asList)) : 0)
+  );
+}
+
 /** The approximate size of a write: the item before it and after it. */
 function bytesOf(write: Write): number {
-  const asList = (_name: string, inner: unknown) => (inner instanceof Map || inner instanceof Set ? [...inner] : inner);
-  const bytes = sizes.get(write) ?? Buffer.byteLength(JSON.stringify(write, asList));
+  const bytes =
+    sizes.get(write) ?? ('change' in write ? bytesIn(write.change) : bytesIn(write.before) + bytesIn(write.value));
   sizes.set(write, bytes);
   return bytes;
 }

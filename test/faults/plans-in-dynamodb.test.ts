@@ -1,10 +1,11 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { PlanInput } from '../../lib/model/plan.ts';
 import { type Applied, applyPlans } from '../../lib/plan-applier/apply-plans.ts';
+import type { PlanStore } from '../../lib/plan-applier/items.ts';
 import { planStore } from '../../lib/store/plan-store.ts';
 import type { EpochMs } from '../../lib/time.ts';
 import { type BerthBed, startBerthBed } from '../beds/berth.ts';
-import { placement, taskRef } from '../beds/pool-in-memory.ts';
+import { fail, placement, stepOf, taskRef } from '../beds/pool-in-memory.ts';
 import { type DatabaseFault, type FaultScript, faultAt, noFaults } from '../doubles/faults.ts';
 import { faultyClient } from '../doubles/faulty-client.ts';
 import { deliveryOf, invocationAt } from '../support/plans.ts';
@@ -57,7 +58,12 @@ function invoke(pool: string, script: FaultScript = noFaults): Promise<Applied |
 
 async function expectEnded(pool: string, applied: Applied | 'killed'): Promise<void> {
   const decided = ['applied', 'partial', 'applied'].map((status) => ({ result: { status } }));
-  expect(applied).toMatchObject({ decided, error: undefined, pool: { index: 4, marks: { left: 9 } } });
+  // The last plan is committed with the open one, unless that was left undecided.
+  expect(applied).toMatchObject({
+    decided,
+    error: undefined,
+    pool: { index: expect.toBeOneOf([3, 4]), marks: { left: 9 } },
+  });
   const { nodes } = await bed.berth.snapshot(pool);
   expect(nodes.map(({ free, eligibility }) => `${free.cpu} ${eligibility}`)).toEqual([
     '7 eligible',
@@ -106,4 +112,17 @@ describe('plans in DynamoDB take effect once and in order', () => {
       await expectEnded(pool, await invoke(pool, script));
     },
   );
+});
+
+it('shows the plans of a batch as open, and no snapshot claims them, while their lanes are written', async () => {
+  const pool = await newPool();
+  const real = planStore(bed.database.client, bed.database.tables);
+  const store: PlanStore = { ...real, commit: (commit) => (stepOf(commit) === 'end' ? fail() : real.commit(commit)) };
+  const deliveries = PLANS.map((plan, at) => deliveryOf({ ...plan, pool, planId: `${pool}-${at}`, evalId: pool }));
+  await applyPlans(deliveries, { ...invocationAt(bed.now), store, allowance: 5 });
+  const follower = `${pool}-2`;
+  expect(await bed.berth.planRecord(follower)).toMatchObject({ kind: 'open', open: { planId: follower, index: 3 } });
+  expect(await bed.berth.abandonPlan(pool)).toMatchObject({ kind: 'open', open: { phase: 'decided' } });
+  expect([await bed.berth.result(follower), (await bed.berth.snapshot(pool)).index]).toEqual([undefined, 2]);
+  await expectEnded(pool, await invoke(pool));
 });

@@ -120,7 +120,8 @@ export const SEARCHES = {
     ...FULL,
     allowance: 4,
     threshold: 1,
-    plans: [plan('A', [place('U', 'n1', 1), place('V', 'n2', 11)]), plan('B', [place('W', 'n2', 11)])],
+    // Both name V, so the second is decided after the first has ended.
+    plans: [plan('A', [place('U', 'n1', 1), place('V', 'n2', 11)]), plan('B', [place('V', 'n2', 11)])],
     writes: [
       { do: 'ineligible', node: 'n1' },
       { do: 'eligible', node: 'n1' },

@@ -146,9 +146,10 @@ class ServiceEvaluation {
       record.progress = decision.progress;
       const batches = batchesOf(decision.steps);
       quiet = batches.length === 0 ? quiet + 1 : 0;
+      const decidedAt = clock();
       const results = batches.length === 0 ? [] : await this.#submit(batches);
       const ordered = batches.reduce((sum, { slots }) => sum + slots.size, 0);
-      size = nextRoundSize(size, { ordered, ms: clock() - begin });
+      size = nextRoundSize(size, { ordered, ms: Math.max(decidedAt - begin, clock() - decidedAt) });
       if (batches.length === 0) continue;
       if (results.includes(undefined)) return 'stalled';
       fruitless = results.some(hasEffect) ? 0 : fruitless + 1;

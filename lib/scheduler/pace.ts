@@ -14,7 +14,10 @@ export function firstRoundSize(stalls: number): number {
   return stalls > 0 ? SLOTS.least : SLOTS.first;
 }
 
-/** The size of the round after one of `size` slots that took `ms`, and sent plans for `ordered` of them. */
+/**
+ * The size of the round after one of `size` slots that sent plans for `ordered` of them. `ms` is the time that it took to
+ * decide, or to get the results, whichever is longer.
+ */
 export function nextRoundSize(
   size: number,
   { ordered, ms }: { readonly ordered: number; readonly ms: number },

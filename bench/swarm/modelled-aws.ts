@@ -5,11 +5,11 @@ import { type AgentTasks, NodeNotFoundError, type ReportInput } from '../../lib/
 import type { NodeId } from '../../lib/ids.ts';
 import type { Definition } from '../../lib/model/definition.ts';
 import type { Release } from '../../lib/model/release.ts';
-import { isLive } from '../../lib/model/task.ts';
+import { isLive, type Task, taskKeyOf } from '../../lib/model/task.ts';
 import { isAssigned, isTerminal } from '../../lib/model/task-states.ts';
 import type { Template } from '../../lib/model/template.ts';
 import type { Evaluation, SchedulerStore } from '../../lib/scheduler/ports.ts';
-import { groupOfEvaluation, mergedEvaluations } from '../../lib/scheduler/triggers.ts';
+import { afterUnexpectedEnds, groupOfEvaluation, mergedEvaluations } from '../../lib/scheduler/triggers.ts';
 import { systemClock } from '../../lib/time.ts';
 import { Bed, type Call } from '../../test/scheduler/bed.ts';
 import { HAND_OVER_MS, PLAIN_MS, ROUND_TRIP_MS, TRIGGER_MS, transactionMs } from '../virtual-time.ts';
@@ -105,12 +105,16 @@ export class ModelledAws extends Bed {
   }
 
   #applyReports(node: string, reports: readonly ReportInput[]): void {
+    const ended: Task[] = [];
     for (const report of reports) {
       if (report.kind === 'registration') this.register(node, { capacity: report.capacity, labels: report.labels });
       if (report.kind !== 'task') continue;
       const task = this.placed.get(report.taskId);
       this.report(task, report.state, report.message);
+      const written = task && this.tasks.get(taskKeyOf(task));
+      if (written && isTerminal(written.state)) ended.push(written);
     }
+    for (const evaluation of afterUnexpectedEnds(ended)) this.#enqueueAfter(SEND_MS, evaluation);
   }
 
   /** Reads the account, and after a change also the index, the tasks and the account again. */

@@ -4,8 +4,11 @@ import type { Context, SQSBatchResponse, SQSEvent, SQSRecord } from 'aws-lambda'
 import { limitedClient, requestHandler } from '../../lib/aws/requests.ts';
 import { timeLeft } from '../../lib/aws/time-left.ts';
 import type { HistoryEvent } from '../../lib/model/history.ts';
+import type { Task } from '../../lib/model/task.ts';
+import { afterUnexpectedEnds } from '../../lib/scheduler/triggers.ts';
 import { REPORTER } from '../../lib/settings/reporter.ts';
 import { dynamoClient } from '../../lib/store/dynamo.ts';
+import { sendEvaluation } from '../../lib/store/evaluation-queue.ts';
 import { formatGate, someAccounts } from '../../lib/store/format-gate.ts';
 import { makeVisible, quarantine, queueClient } from '../../lib/store/queue.ts';
 import { reporterContext } from '../../lib/store/report-store.ts';
@@ -30,6 +33,7 @@ const tables = {
 };
 const queueUrl = requiredEnv(process.env, QUEUE_ENV.reports);
 const deadLettersUrl = requiredEnv(process.env, QUEUE_ENV.reportsDead);
+const evaluationsUrl = process.env[QUEUE_ENV.evaluations];
 const eventBus = requiredEnv(process.env, EVENT_BUS_ENV);
 const dynamo = dynamoClient();
 const history = historyWriter('task-reporter', dynamo, logger);
@@ -45,6 +49,7 @@ export async function handler(
   const { signal, deadline } = timeLeft(lambda, REPORTER);
   const telemetry = new Telemetry(logger);
   const events: HistoryEvent[] = [];
+  const ended: Task[] = [];
   const context: ReporterContext = {
     ...reporterContext({ dynamo, tables, signal }, systemClock),
     queue: reportsQueue(
@@ -58,7 +63,7 @@ export async function handler(
       telemetry.tell(told);
       events.push(...historyOfTold(told, systemClock()));
     },
-    ended: (tasks) => events.push(...tasks.flatMap(historyOfEnd)),
+    ended: (tasks) => ended.push(...tasks),
     count: (what, count) => telemetry.count(what, count),
   };
   try {
@@ -68,11 +73,21 @@ export async function handler(
     return undefined;
   } finally {
     await Promise.all([
+      tellScheduler(ended, signal),
       putEvents(bus, eventBus, telemetry.events, signal).catch((error) => telemetry.unsent(error)),
-      history?.write({ events }, signal),
+      history?.write({ events: [...events, ...ended.flatMap(historyOfEnd)] }, signal),
     ]);
     telemetry.publish();
   }
+}
+
+/** This only saves the time that the stream takes, so a failure returns no report. */
+async function tellScheduler(ended: readonly Task[], signal: AbortSignal): Promise<void> {
+  if (evaluationsUrl === undefined) return;
+  const queue = { sqs, url: evaluationsUrl, signal };
+  await Promise.all(afterUnexpectedEnds(ended).map((evaluation) => sendEvaluation(queue, evaluation))).catch(
+    (error: Error) => logger.warn('the scheduler will learn of ended tasks only from the stream', { error }),
+  );
 }
 
 async function applyRecords(

@@ -3,8 +3,9 @@ import type { PoolName, ServiceId } from '../ids.ts';
 import type { Account } from '../model/account.ts';
 import { evalIdOf } from '../model/definition.ts';
 import { amountOf } from '../model/resources.ts';
-import { NO_SERVICE, placeOfSlot } from '../model/task.ts';
+import { NO_SERVICE, placeOfSlot, type Task } from '../model/task.ts';
 import { isTerminal, type TaskState } from '../model/task-states.ts';
+import { PAYLOAD_PREFIX } from '../settings/scheduler.ts';
 import type { EpochMs } from '../time.ts';
 import type { Evaluation } from './ports.ts';
 
@@ -26,6 +27,17 @@ export function afterTaskChange(before: TaskImage, after: TaskImage | undefined)
   const place = placeOfSlot(before.slotKey);
   if (!matters || !place || place.serviceId === NO_SERVICE) return undefined;
   return { pool: place.pool, serviceId: place.serviceId, slots: [before.slotKey.slice(place.pool.length + 1)] };
+}
+
+/**
+ * The evaluations that the task reporter sends ahead of the stream, for tasks of the scheduler that have ended by themselves.
+ * Tasks that were stopped are left to the stream, so that an update costs no further evaluations.
+ */
+export function afterUnexpectedEnds(ended: readonly Task[]): Evaluation[] {
+  const unexpected = ended.filter(
+    (task) => task.payload?.startsWith(PAYLOAD_PREFIX) && task.desiredState === 'running',
+  );
+  return mergedEvaluations(unexpected.flatMap((task) => afterTaskChange({ ...task, state: 'running' }, task) ?? []));
 }
 
 const NODE_STATE = ['incarnation', 'status', 'eligibility', 'eligibleAt', 'drain', 'profile'] as const;

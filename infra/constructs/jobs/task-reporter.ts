@@ -14,7 +14,7 @@ interface TaskReporterProps {
   readonly eventDays?: number | undefined;
   readonly vpc: VpcSettings | undefined;
   readonly schedules: Schedules;
-  /** True if the deployment has the scheduler, for whose releases the reporter stores digests. */
+  /** True if the deployment has the scheduler, for which the reporter stores digests and sends evaluations. */
   readonly hasScheduler: boolean;
 }
 
@@ -41,13 +41,15 @@ export class TaskReporter extends Construct {
       memoryMiB: reporter.memoryMiB,
       timeoutSeconds: reporter.timeoutSeconds,
       tables: ['nodes', 'tasks', 'pools', 'rejections', ...(hasScheduler ? (['scheduler'] as const) : [])],
-      queues: ['reports', 'reportsDead'],
+      queues: ['reports', 'reportsDead', ...(hasScheduler ? (['evaluations'] as const) : [])],
       environment: { [EVENT_BUS_ENV]: eventBus },
       events: { days: eventDays },
       vpc,
       statements: (resources) => [
         ...statementsOf(resources, eventBusArn),
-        ...(hasScheduler ? [digestStatement(resources)] : []),
+        ...(hasScheduler
+          ? [digestStatement(resources), allow('EndedTasks', resources.queueArn('evaluations'), ['sqs:SendMessage'])]
+          : []),
       ],
     });
     this.fn = made.fn;

@@ -1,11 +1,11 @@
 import { randomUUID } from 'node:crypto';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { Logger } from '@aws-lambda-powertools/logger';
 import type { Context } from 'aws-lambda';
 import { type TimeLeft, timeLeft } from '../../lib/aws/time-left.ts';
-import type { NodeConnection } from '../../lib/client/connection.ts';
 import { cronTimes } from '../../lib/cron/croner.ts';
 import type { HistoryEvent } from '../../lib/model/history.ts';
-import { reconcileCluster } from '../../lib/node-scaler/reconcile-cluster.ts';
+import { type ClusterTick, reconcileCluster } from '../../lib/node-scaler/reconcile-cluster.ts';
 import { registrationsIn } from '../../lib/node-scaler/registration/sync.ts';
 import {
   accountOfCluster,
@@ -15,6 +15,7 @@ import {
 } from '../../lib/node-scaler/state/cluster-settings.ts';
 import { tellingSizes } from '../../lib/node-scaler/state/size-history.ts';
 import type { ConnectedCluster } from '../../lib/providers/reach-cluster.ts';
+import type { AgentsConnection } from '../../lib/registry/agent-tables.ts';
 import { nodeRegistry } from '../../lib/registry/node-registry.ts';
 import { InvalidInputError } from '../../lib/schema.ts';
 import { SCALER } from '../../lib/settings/settings.ts';
@@ -26,7 +27,7 @@ import { type EpochMs, systemClock } from '../../lib/time.ts';
 import { historyWriter } from '../history.ts';
 import { type AwsEvent, readAwsEvent } from './aws-event.ts';
 import { publishScalerMetrics } from './metrics.ts';
-import { reachCluster } from './reach.ts';
+import { reachAgentGroups, reachCluster } from './reach.ts';
 import { type ClusterReport, logCluster } from './telemetry.ts';
 import { readTick } from './tick-event.ts';
 
@@ -36,7 +37,7 @@ const clusters = clustersFromEnv();
 const dynamo = dynamoClient();
 const history = historyWriter('node-scaler', dynamo, logger);
 // A deployment of the node scaler alone has no other table. Its clusters have no pools, so the registry is never asked.
-const nodes: NodeConnection = {
+const nodes: AgentsConnection = {
   dynamo,
   get tables() {
     return tableNamesFromEnv(process.env, ['nodes', 'tasks', 'pools']);
@@ -44,7 +45,10 @@ const nodes: NodeConnection = {
   clock: systemClock,
   shards: new Map(),
   rejectionsTable: () => tableNamesFromEnv(process.env, ['rejections']).rejections,
+  schedulerTable: () => tableNamesFromEnv(process.env, ['scheduler']).scheduler,
 };
+
+type Cause = Pick<ClusterTick, 'scheduledAt' | 'isForDemand'>;
 
 /** The result of a tick, by cluster. */
 export interface TickSummary {
@@ -58,10 +62,7 @@ export interface TickSummary {
  */
 export async function handler(event: unknown, context: Context): Promise<TickSummary> {
   const left = timeLeft(context, SCALER);
-  const ofAws = readAwsEvent(event);
-  const scheduledAt = ofAws === undefined ? readTick(event, systemClock()) : undefined;
-  const due = ofAws === undefined ? clusters : await store(ofAws, context, left);
-  const reports = await Promise.all(due.map((settings) => tick(settings, scheduledAt, left)));
+  const reports = await Promise.all(await ticksFor(event, context, left));
   return {
     clusters: reports.map(({ cluster, outcome }) => {
       const objects = outcome.kind === 'done' ? { objects: outcome.objects.length } : {};
@@ -70,12 +71,35 @@ export async function handler(event: unknown, context: Context): Promise<TickSum
   };
 }
 
+async function ticksFor(event: unknown, context: Context, left: TimeLeft): Promise<Promise<ClusterReport>[]> {
+  if (isFromStream(event)) return clusters.filter(({ agents }) => agents).map((one) => tickForDemand(one, left));
+  const ofAws = readAwsEvent(event);
+  const scheduledAt = ofAws === undefined ? readTick(event, systemClock()) : undefined;
+  const due = ofAws === undefined ? clusters : await store(ofAws, context, left);
+  return due.map((settings) => tick(settings, { scheduledAt }, left));
+}
+
+/** The stream of the Scheduler table passes only blocked slots. A tick reads them itself. */
+function isFromStream(event: unknown): boolean {
+  return Array.isArray((event as { readonly Records?: unknown } | null)?.Records);
+}
+
+/** A tick that is running may have read the blocked slots too early, so this one waits for the lease. */
+async function tickForDemand(settings: ClusterSettings, left: TimeLeft): Promise<ClusterReport> {
+  for (let tries = 1; ; tries++) {
+    const report = await tick(settings, { scheduledAt: undefined, isForDemand: true }, left);
+    if (report.outcome.kind !== 'held' || tries === SCALER.demandTries) return report;
+    await sleep(SCALER.demandPauseMs);
+  }
+}
+
 /** Stores an event, and returns the clusters whose machines it is about. */
 async function store(event: AwsEvent, context: Context, { signal }: TimeLeft): Promise<readonly ClusterSettings[]> {
   const { account, region, announcements } = event;
   const table = { dynamo, table: tables.scaler, signal };
   const ownAccount = context.invokedFunctionArn.split(':')[4];
-  const there = clusters.filter((one) => one.region === region && (accountOfCluster(one) ?? ownAccount) === account);
+  const regionOf = (one: ClusterSettings): string | undefined => (one.agents ? process.env.AWS_REGION : one.region);
+  const there = clusters.filter((one) => regionOf(one) === region && (accountOfCluster(one) ?? ownAccount) === account);
   if (event.isHeartbeat) await Promise.all(there.map((one) => storeForwarding(table, clusterIdOf(one), systemClock())));
   const concerned = await storeAnnouncements(table, there.map(clusterIdOf), announcements);
   if (concerned.length > 0) logger.info('AWS announces the end of machines', { clusters: concerned, announcements });
@@ -83,25 +107,17 @@ async function store(event: AwsEvent, context: Context, { signal }: TimeLeft): P
 }
 
 /** Runs a tick, and another for the events that came meanwhile. Returns the report of the first. */
-async function tick(
-  settings: ClusterSettings,
-  scheduledAt: EpochMs | undefined,
-  left: TimeLeft,
-): Promise<ClusterReport> {
-  const report = await reportOf(settings, scheduledAt, left);
+async function tick(settings: ClusterSettings, cause: Cause, left: TimeLeft): Promise<ClusterReport> {
+  const report = await reportOf(settings, cause, left);
   logCluster(logger, report);
   publishScalerMetrics(report);
   // A tick that cannot finish its lists would count as unobserved. The next one of the schedule is near then.
   const hasTime = systemClock() + report.seconds * 1000 < left.deadline;
-  if ('missedEvents' in report.outcome && hasTime) await tick(settings, undefined, left);
+  if ('missedEvents' in report.outcome && hasTime) await tick(settings, { scheduledAt: undefined }, left);
   return report;
 }
 
-async function reportOf(
-  settings: ClusterSettings,
-  scheduledAt: EpochMs | undefined,
-  left: TimeLeft,
-): Promise<ClusterReport> {
+async function reportOf(settings: ClusterSettings, cause: Cause, left: TimeLeft): Promise<ClusterReport> {
   const { signal, deadline } = left;
   const [cluster, begun] = [clusterIdOf(settings), systemClock()];
   // Unique to this run: Lambda may deliver an event twice, with the same request id.
@@ -112,7 +128,7 @@ async function reportOf(
   const ports = {
     leases: scalerStore(dynamo, tables, signal),
     reach: async () => {
-      connected = await reachCluster(settings, systemClock, signal);
+      connected = settings.agents ? reachAgentGroups(nodes, signal) : await reachCluster(settings, systemClock, signal);
       const objects = tellingSizes(connected.objects, { cluster, clock: systemClock }, (event) => events.push(event));
       return { ...connected, objects };
     },
@@ -120,7 +136,7 @@ async function reportOf(
     times: cronTimes,
     clock: systemClock,
   };
-  const outcome = await reconcileCluster({ cluster, scheduledAt, holder, until, deadline }, ports)
+  const outcome = await reconcileCluster({ cluster, ...cause, holder, until, deadline }, ports)
     .catch((failure: unknown): ClusterReport['outcome'] => ({ kind: 'failed', failure }))
     .finally(() => connected?.close());
   await history?.write({ events }, signal);

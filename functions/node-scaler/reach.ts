@@ -3,9 +3,13 @@ import { EKSClient } from '@aws-sdk/client-eks';
 import { fromEnv } from '@aws-sdk/credential-provider-env';
 import { fromTemporaryCredentials } from '@aws-sdk/credential-providers';
 import { limitedClient, providerRequestHandler } from '../../lib/aws/requests.ts';
+import type { Template } from '../../lib/model/template.ts';
 import { type ClusterSettings, clusterIdOf, isOnEks } from '../../lib/node-scaler/state/cluster-settings.ts';
 import type { CloudMemory } from '../../lib/providers/clouds/reach.ts';
+import { reachAgents } from '../../lib/providers/reach-agents.ts';
 import { type ConnectedCluster, reachThroughEks } from '../../lib/providers/reach-cluster.ts';
+import { type AgentsConnection, agentTables } from '../../lib/registry/agent-tables.ts';
+import { requiredEnv } from '../../lib/store/tables.ts';
 import type { Clock } from '../../lib/time.ts';
 
 interface Clients {
@@ -43,6 +47,16 @@ function roleCredentials(
 ) {
   const params = { RoleArn: roleArn, RoleSessionName: 'berth-node-scaler', ExternalId: externalId };
   return fromTemporaryCredentials({ params, clientConfig, masterCredentials: fromEnv() });
+}
+
+/** The templates of services, kept while the function is warm. */
+const templates = new Map<string, Template>();
+
+/** Connects to the agent groups of the deployment for one tick. They are in the function's own region and account. */
+export function reachAgentGroups(connection: AgentsConnection, signal: AbortSignal): ConnectedCluster {
+  // No cluster can have this name, so none shares these clients.
+  const own = clientsOf({ name: '', region: requiredEnv(process.env, 'AWS_REGION'), groups: [], pools: [] });
+  return reachAgents(agentTables(connection, signal, templates), { ...own, clock: connection.clock, signal });
 }
 
 /** The tokens of clusters outside EKS, kept while the function is warm. */

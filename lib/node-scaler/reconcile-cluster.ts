@@ -34,6 +34,8 @@ import {
 export interface ReachedCluster {
   readonly objects: Objects;
   readonly cluster: Cluster;
+  /** Takes the place of `ClusterPorts.registrations`, where the nodes are those of Berth's own agents. */
+  readonly registrations?: Registrations;
   /** See `ObjectPorts`. */
   readonly cloud?: ObjectPorts['cloud'];
   /** The provider of an object. `spec.provider` is not `auto` here. */
@@ -64,6 +66,8 @@ export interface ClusterPorts {
 export interface ClusterTick extends Omit<LeaseRequest, 'now'> {
   /** No action begins after this time. The next tick continues. */
   readonly deadline: EpochMs;
+  /** True if blocked slots have caused the tick. It then does everything that one of the schedule does. */
+  readonly isForDemand?: boolean | undefined;
 }
 
 /** The result of a tick for one cluster. */
@@ -108,7 +112,7 @@ type Ran = Released &
  * which is a bug.
  */
 export async function reconcileCluster(tick: ClusterTick, ports: ClusterPorts): Promise<ClusterOutcome> {
-  const { deadline: _, ...request } = tick;
+  const { deadline: _, isForDemand: __, ...request } = tick;
   const begun = await ports.leases.begin({ ...request, now: ports.clock() });
   if (begun.kind !== 'begun') return { kind: begun.kind };
   const { lease } = begun;
@@ -150,13 +154,14 @@ interface Handover {
 }
 
 async function underLease(tick: ClusterTick, lease: Lease, ports: ClusterPorts, handover: Handover): Promise<Ran> {
-  const { clock, times, registrations } = ports;
+  const { clock, times } = ports;
   const listed = await answerTo(async () => {
     const reached = await ports.reach();
     return { reached, objects: await reached.objects.list() };
   });
   if (!listed.ok) return { kind: 'unobserved', error: listed.error };
   const { reached, objects } = listed.value;
+  const registrations = reached.registrations ?? ports.registrations;
   const registered = registeredOrphansOf(lease, objects ?? []);
   if (objects === undefined) {
     // Deleting the definition of the kind deletes its objects.
@@ -184,7 +189,8 @@ async function underLease(tick: ClusterTick, lease: Lease, ports: ClusterPorts, 
     clock,
     deadline: tick.deadline,
     // Ticks of events may have kept that of the schedule from the lease. One of them does its work then.
-    onlyEnding: tick.scheduledAt === undefined && !hasLasted(lease.lastTick, SCALER.tickSeconds, clock()),
+    onlyEnding:
+      tick.scheduledAt === undefined && !tick.isForDemand && !hasLasted(lease.lastTick, SCALER.tickSeconds, clock()),
     edited: new Set(objects.filter(isEdited).map(({ name }) => name)),
     onBug: (bug) => bugs.push(bug),
   });

@@ -80,7 +80,8 @@ export async function reconcilePools(listed: readonly TickObject[], ports: TickP
   const remembered = listed.map((object) => ({ ...object, memory: ports.memories?.get(object.uid ?? '') }));
   const { objects, prepared, snapshot } = await observe(remembered, ports, preparer(ports));
   const acted = prepared.flatMap((one) => ('outcome' in one ? [] : [one]));
-  const registered = snapshot?.ok ? await ports.registrations?.read(acted, snapshot.value) : undefined;
+  const withMemories = acted.map((one) => ({ ...one, memory: named(objects, one.name).memory }));
+  const registered = snapshot?.ok ? await ports.registrations?.read(withMemories, snapshot.value) : undefined;
   const outcomeOf = async (one: Prepared | Settled): Promise<ObjectOutcome | undefined> => {
     if ('outcome' in one) return one.outcome;
     if (!snapshot?.ok) return snapshot && unobserved(one.name, 'cluster', snapshot.error);
@@ -212,6 +213,7 @@ async function actOn(
     ...left.findings,
     ...changedByOthers(poolState, plan),
     ...(plan.buffer?.findings ?? []),
+    ...(snapshot.demand?.findings ?? []),
   ];
   const blocked = plan.idleReason ? [] : drainsBlocked(drainsOf(poolState, plan.pool, context.waits), poolState);
   const missed = offTarget(poolState, plan, { ...context, findings: [...found, ...blocked] });
@@ -226,6 +228,7 @@ async function actOn(
     ...one.memory,
     seen: lookAt(poolState, plan.pool),
     buffer: plan.buffer?.memory,
+    demand: snapshot.demand?.memory,
     failed: writes.failed,
     offTarget: missed.memory,
     brokenRounds: decided.rounds[mayHaveOrdered(context) ? 'afterOrder' : 'otherwise'],

@@ -7,6 +7,8 @@ import type { HookCredentials } from './hook-credentials.ts';
 export interface ProviderContext {
   /** Name of the cluster in EKS. */
   readonly cluster: string;
+  /** True if the groups are those of `BerthAgents`, whose machines run no games. */
+  readonly isOfAgents?: boolean;
   readonly eks: EKSClient;
   readonly autoScaling: AutoScalingClient;
   /** The host at which a Service of the cluster is reached from outside; undefined if it has none. */

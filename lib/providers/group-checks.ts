@@ -16,6 +16,8 @@ export interface Checked {
   readonly path: string;
   /** True if the scaler may protect machines from scale-in. */
   readonly protects?: boolean;
+  /** True for a group of `BerthAgents`, whose deployment has chosen Spot on purpose. */
+  readonly isOfAgents?: boolean | undefined;
 }
 
 /** The problems and warnings for the group of a pool. */
@@ -77,7 +79,8 @@ function warningsOf(details: GroupDetails, checked: Checked): string[] {
   ];
 }
 
-function spotWarnings({ name, group, nodegroup }: GroupDetails, { managed }: Checked): string[] {
+function spotWarnings({ name, group, nodegroup }: GroupDetails, { managed, isOfAgents }: Checked): string[] {
+  if (isOfAgents) return [];
   const share = group.MixedInstancesPolicy?.InstancesDistribution?.OnDemandPercentageAboveBaseCapacity ?? 100;
   if (share >= 100 && nodegroup?.capacityType !== 'SPOT') return [];
   const remedy = managed

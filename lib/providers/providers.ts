@@ -18,13 +18,14 @@ import { SeveralGroups } from './several-groups.ts';
  * its provider; `auto` throws.
  */
 export function providersOf(context: ProviderContext): (object: string, spec: GameServerNodeSpec) => Provider {
-  const { cluster, clock } = context;
+  const { cluster, clock, isOfAgents } = context;
   const calls = new AwsCalls(context);
   const groups = new ClusterGroups(calls);
   const withoutSize: HooksWithoutSize = new Set();
   return (object, spec) => {
     const { provider, config } = spec;
-    const scaling = (source: GroupSource) => new ScalingGroupProvider(calls, source, { cluster, spec }, clock);
+    const scaling = (source: GroupSource) =>
+      new ScalingGroupProvider(calls, source, { cluster, spec, isOfAgents }, clock);
     switch (provider) {
       case 'eks': {
         const names = nodegroupsOf(config);

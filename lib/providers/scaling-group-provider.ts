@@ -40,6 +40,7 @@ export interface GroupSource {
 /** The cluster that a pool belongs to, and the spec of its object. */
 export interface PoolPlace {
   readonly cluster: string;
+  readonly isOfAgents?: boolean | undefined;
   readonly spec: Pick<GameServerNodeSpec, 'config' | 'protectFromScaleIn' | 'growDuringUpdate'>;
 }
 
@@ -137,7 +138,8 @@ export class ScalingGroupProvider implements Provider {
 
   get #checked(): Checked {
     const { managed, path } = this.#source;
-    return { cluster: this.#place.cluster, managed, path, protects: this.#place.spec.protectFromScaleIn !== false };
+    const { cluster, spec, isOfAgents } = this.#place;
+    return { cluster, managed, path, protects: spec.protectFromScaleIn !== false, isOfAgents };
   }
 
   #find(): Promise<GroupLookup> {

@@ -146,7 +146,7 @@ async function remove(
 }
 
 /** Runs `what` within the time that a call may take, and throws its errors as CallErrors. */
-async function answered<T>(
+export async function answered<T>(
   connection: NodeConnection,
   signal: AbortSignal | undefined,
   what: (bounded: NodeConnection) => Promise<T>,

@@ -377,6 +377,11 @@ export const SCALER = {
   failedWritesRemembered: 20,
   /** Cordons that people have undone during a pause or a hold, and that are remembered for one object. */
   undoneCordonsRemembered: 200,
+  /** Nodes of an agent group whose idle time is counted. That of others begins when these have gone. */
+  idleNodesRemembered: 500,
+  /** Tries of a tick for blocked slots to get the lease, and the pause between them. After that the schedule's tick finds them. */
+  demandTries: 10,
+  demandPauseMs: 1_000,
   /** Events of one object that wait to be sent again: the newest. The log has the actions of all. */
   unsentEvents: 200,
   /** Events about deleted servers that are sent at the same time. */

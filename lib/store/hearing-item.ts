@@ -71,9 +71,14 @@ const UNHEARD_MS = 300_000;
 
 /** The nodes whose agents are overdue, but which the last check has not marked, because Berth could not hear. */
 export async function readUnheard(db: Database, pool: PoolName, now: EpochMs): Promise<readonly NodeId[]> {
+  return (await readFreshHearing(db, pool, now))?.unheard ?? [];
+}
+
+/** Undefined unless a check has run lately. */
+export async function readFreshHearing(db: Database, pool: PoolName, now: EpochMs): Promise<Hearing | undefined> {
   const [item] = await batchReadTable(db, db.tables.nodes, [hearingKey(pool)]);
   const hearing = hearingSchema.safeParse(item).data;
-  return hearing && now < hearing.checkedAt + UNHEARD_MS ? (hearing.unheard ?? []) : [];
+  return hearing && now < hearing.checkedAt + UNHEARD_MS ? hearing : undefined;
 }
 
 /** The first write has no condition, so that it replaces a damaged item. */

@@ -223,7 +223,7 @@ describe('the schema of a spec', () => {
 });
 
 describe('the schema of a status', () => {
-  const status: Required<StatusJson> = {
+  const status: Required<Omit<StatusJson, 'demand'>> = {
     observedGeneration: 2,
     effectiveTarget: 3,
     targetSource: 'schedule',

@@ -12,7 +12,8 @@ const replicas = integer(0, SCALER.maxReplicas);
 const name = text(1, 63);
 
 const count = integer(0, SCALER.maxServers);
-const seconds = (min: number) => integer(min, 366 * 24 * 3600);
+export const MOST_SECONDS = 366 * 24 * 3600;
+const seconds = (min: number) => integer(min, MOST_SECONDS);
 const off = z._default(flag, false);
 
 const windowFields = {

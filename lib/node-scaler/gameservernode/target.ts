@@ -6,7 +6,7 @@ import type { CronWindow, GameServerNodeSpec, Override } from './spec.ts';
 /** The number of nodes that a pool is to have, and which part of the spec asks for it. */
 export interface Target {
   readonly replicas: number;
-  readonly source: 'base' | 'schedule' | 'override' | 'buffer';
+  readonly source: 'base' | 'schedule' | 'override' | 'buffer' | 'demand';
 }
 
 /** The fields of a spec that decide its target. */
@@ -25,6 +25,13 @@ export function targetAt(spec: Timetable, now: EpochMs, times: CronTimes): Targe
   const planned: Target =
     open.length > 0 ? { replicas: largest(open), source: 'schedule' } : { replicas: spec.replicas, source: 'base' };
   return largest(overrides) >= planned.replicas ? { replicas: largest(overrides), source: 'override' } : planned;
+}
+
+/** The target of an agent group whose work needs so many `nodes`. Only an override without `floor` keeps it below that. */
+export function targetWithDemand(spec: Timetable, nodes: number, now: EpochMs, times: CronTimes): Target {
+  const planned = targetAt(spec, now, times);
+  const rules = nodes > planned.replicas && exactOverridesAt(spec, now).length === 0;
+  return rules ? { replicas: nodes, source: 'demand' } : planned;
 }
 
 function overridesAt({ overrides }: Timetable, now: EpochMs): Override[] {

@@ -27,12 +27,17 @@ export function withAnnouncements(cluster: Cluster, announcements: readonly Anno
   const urgency = ({ kind }: Announcement) => ANNOUNCEMENT_KINDS.indexOf(kind);
   const open = announcements.filter((one) => !isExpired(one, now));
   const urgentLast = open.sort((a, b) => urgency(b) - urgency(a) || a.at - b.at);
+  const over = new Set(
+    open.flatMap(({ kind, instance }) => (kind === 'terminating' || kind === 'stopping' ? [instance] : [])),
+  );
   const byInstance = new Map(urgentLast.map((one) => [one.instance, one]));
   const marked = (node: ObservedNode): ObservedNode => {
     const announcement = byInstance.get(instanceOf(node) ?? '');
     if (announcement === undefined || isOfEarlierLife(announcement, node)) return node;
     const { kind, text } = MEANINGS[announcement.kind];
-    return { ...node, announced: { kind, what: `${text} (announced at ${isoTime(announcement.at)})` } };
+    const what = `${text} (announced at ${isoTime(announcement.at)})`;
+    const isOver = over.has(announcement.instance);
+    return { ...node, announced: { kind, what, ...(isOver && { isOver }) } };
   };
   return {
     ...cluster,

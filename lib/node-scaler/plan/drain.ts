@@ -193,6 +193,7 @@ function blockerOf(one: PoolNode, poolState: PoolState, pool: NodePool): string 
   if (!live && !node.ready) return undefined;
   if (node.tasks && waitsForTasks(one, poolState)) return `${node.tasks} tasks of Berth have not ended`;
   if (!live) return undefined;
+  if (node.keptBy !== undefined) return `it holds ${node.keptBy}`;
   if (forbidsDisruption(node)) return `the node has the annotation ${POD_ANNOTATIONS.doNotDisrupt}`;
   // To end such a machine would lower the desired capacity, and the group would lose a second one.
   const endsByItself = trouble?.kind === 'ending' || (trouble?.kind === 'at-risk' && pool.surplus > 0);

@@ -1,6 +1,6 @@
 import { SCALER } from '../../settings/settings.ts';
 import type { CronTimes } from '../gameservernode/cron-times.ts';
-import { type Clamped, clamp, mayShrinkAt, type Target, targetAt } from '../gameservernode/target.ts';
+import { type Clamped, clamp, mayShrinkAt, type Target, targetWithDemand } from '../gameservernode/target.ts';
 import { type Finding, NOTHING, type PartialPlan, type PlannedAction } from '../state/actions.ts';
 import { hasAnnotationOf, hasLasted, isOnHold, isPendingDelete } from '../state/annotations.ts';
 import { deadMachinesOf } from '../state/dead-machines.ts';
@@ -14,7 +14,7 @@ import { type BufferPlan, planBuffer } from './buffer.ts';
 import { withDiscards } from './dead-machines.ts';
 import { goingOf, planDrain, planRemovals } from './drain.ts';
 import { planProtection, planSessionRules } from './protection.ts';
-import { planAnnounced, planDown, turnoverOf } from './scale-down.ts';
+import { planAnnounced, planDown, turnoverOf, withoutDeadNodes } from './scale-down.ts';
 import { aboveMaximum, planRestore, planUp } from './scale-up.ts';
 import { planJoins, warningsOf } from './warnings.ts';
 
@@ -51,7 +51,7 @@ export function planTick(poolState: PoolState, times: CronTimes): TickPlan {
   const { spec, group, now } = poolState;
   const pool = classify(poolState);
   const buffer = spec.buffer && planBuffer(spec.buffer, poolState, pool, times);
-  const target = buffer?.target ?? targetAt(spec, now, times);
+  const target = buffer?.target ?? targetWithDemand(spec, poolState.snapshot.demand?.nodes ?? 0, now, times);
   const effective = clamp(target.replicas, group);
   const seen = { pool, target, effective, buffer, mayShrink: mayShrinkAt(spec, now, times) };
   const idleReason = idleReasonOf(poolState);
@@ -140,7 +140,8 @@ function partsOf(
   const up = withDiscards(poolState, planUp(poolState, pool, target, turnover.replaced.size));
   const returning = new Set(nodesIn(up, 'uncordon').map(({ node }) => node.uid));
   const announced = planAnnounced(pool, target - returning.size);
-  const down = returning.size > 0 ? NOTHING : planDown(poolState, pool, target, turnover);
+  const down =
+    returning.size > 0 ? NOTHING : withoutDeadNodes(poolState, turnover, planDown(poolState, pool, target, turnover));
   const draining = goingOf(pool, returning).filter((one) => one.live || one.node.announced !== undefined);
   const staying = new Set([...returning, ...nodesIn(revivals, 'revive').map(({ node }) => node.uid)]);
   return [

@@ -25,6 +25,14 @@ export function turnoverOf(poolState: PoolState, pool: NodePool, mayShrink: bool
   const active = nodesOf(pool, 'active');
   const candidates = active.filter(mayBeCordoned);
   const replaced = new Map<PoolNode, string>();
+  const { demand } = poolState.snapshot;
+  if (demand !== undefined) {
+    for (const one of candidates) {
+      const why = demand.replaced.get(one.node.name);
+      if (why !== undefined) replaced.set(one, why);
+    }
+    return { replaced, mayShrink };
+  }
   const repairs = spec.replaceNotReady && !isOutage(pool);
   for (const one of candidates) {
     if (repairs && isDeadWeight(one) && isLost(one.node, poolState)) replaced.set(one, 'it is not ready');
@@ -42,6 +50,21 @@ export function turnoverOf(poolState: PoolState, pool: NodePool, mayShrink: bool
     replaced.set(one, `rotation: ${rotationOf(one, poolState)}`);
   }
   return { replaced, mayShrink };
+}
+
+/** An agent group at its maximum cannot order a replacement first, so its dead nodes are cordoned at once. */
+export function withoutDeadNodes(
+  { group, snapshot }: PoolState,
+  { replaced }: Turnover,
+  down: PartialPlan,
+): PartialPlan {
+  if (snapshot.demand === undefined || group === undefined || group.desired < group.max) return down;
+  const isPlanned = (one: PoolNode): boolean => down.planned.some((action) => 'node' in action && action.node === one);
+  const dead = [...replaced].filter(([one]) => !one.node.ready && !isPlanned(one));
+  return {
+    ...down,
+    planned: [...down.planned, ...dead.map(([node, why]) => ({ kind: 'cordon', node, why }) as const)],
+  };
 }
 
 /** Why `spec.rotate` wants a node replaced. Undefined: it does not. */
@@ -104,6 +127,7 @@ export function planDown(
 ): PartialPlan {
   const { group, spec } = poolState;
   const { replaced, mayShrink } = turnover;
+  const { demand } = poolState.snapshot;
   // At 0 nothing is to take games, so a node that cannot is one too many like any other.
   const active = pool.nodes.filter((one) => one.class === 'active' || (target === 0 && isOnlyUnusable(one)));
   const above = active.length - target;
@@ -123,6 +147,7 @@ export function planDown(
   const victims = victimsOf(candidates, active, Math.min(excess, room, limit), {
     // Otherwise the replacement of a node whose condition flaps would be removed and ordered again and again.
     replaced: (one) => replaced.has(one) || hasJustRecovered(one.node, poolState),
+    unneeded: demand && ((one) => replaced.has(one) || demand.spare.has(one.node.name)),
     avoided: rejectedIn(poolState),
     due: (one) => rotationOf(one, poolState) !== undefined,
     late: group?.parts && ((one) => isLate(one, poolState)),
@@ -153,7 +178,7 @@ export function isOnlyUnusable({ trouble, live, node }: PoolNode): boolean {
 }
 
 export function mayBeCordoned({ node, duplicates }: PoolNode): boolean {
-  if (isOnHold(node) || forbidsDisruption(node)) return false;
+  if (isOnHold(node) || forbidsDisruption(node) || node.keptBy !== undefined) return false;
   return duplicates === undefined && node.annotations[NOT_TO_BE_SCALED_DOWN] !== 'true';
 }
 
@@ -194,7 +219,9 @@ export const byUncordonOrder: Compare = by(
 
 /** `admits` is asked once for each node whose turn has come. A node that it rejects is passed over. */
 type Preferences = {
-  readonly [which in 'replaced' | 'avoided' | 'due' | 'late' | 'admits']?: ((one: PoolNode) => boolean) | undefined;
+  readonly [which in 'unneeded' | 'replaced' | 'avoided' | 'due' | 'late' | 'admits']?:
+    | ((one: PoolNode) => boolean)
+    | undefined;
 };
 
 /**
@@ -209,10 +236,11 @@ export function victimsOf(
   count: number,
   preferences: Preferences = {},
 ): PoolNode[] {
-  const { replaced, avoided, due, late, admits } = preferences;
+  const { unneeded, replaced, avoided, due, late, admits } = preferences;
   const zones = new Map<string, number>();
   for (const { node } of active) zones.set(zoneOf(node), (zones.get(zoneOf(node)) ?? 0) + 1);
   const order = by(
+    (one) => Number(!unneeded?.(one)),
     // A node that is replaced stays the first even if its cordon is rejected. Its replacement would go otherwise.
     (one) => Number(avoided?.(one) === true && !replaced?.(one)),
     (one) => Number(!isDeadWeight(one)),

@@ -64,10 +64,16 @@ export function aboveMaximum({ group }: PoolState, target: number): Finding[] {
 function returningOf(poolState: PoolState, pool: NodePool, need: number, replacements: number): PoolNode[] {
   const isRejected = rejectedIn(poolState);
   const isLastResort = (one: PoolNode) => isRejected(one) || rotationOf(one, poolState) !== undefined;
-  const all = pool.nodes.filter((one) => mayBeUncordoned(one, poolState)).sort(byUncordonOrder);
+  const isWanted = ({ node }: PoolNode): number => Number(poolState.snapshot.demand?.returning.has(node.name) === true);
+  const all = pool.nodes
+    .filter((one) => mayBeUncordoned(one, poolState))
+    .sort((a, b) => isWanted(b) - isWanted(a) || byUncordonOrder(a, b));
+  // The blocked slots have been tried on each draining node. One that they do not fit on must not keep a machine from being ordered.
+  const { demand } = poolState.snapshot;
+  const mayStandIn = (one: PoolNode): boolean => !demand?.machines || isWanted(one) === 1;
   // An ineligible node replaces none, because it would be the first to go again.
   const first = all
-    .filter((one) => !isLastResort(one))
+    .filter((one) => !isLastResort(one) && mayStandIn(one))
     .filter(({ node }, at) => at < (node.ineligible ? need - replacements : need));
   const short = need - replacements - first.length - obtainableMachines(poolState);
   return [...first, ...all.filter(isLastResort).slice(0, Math.max(0, short))];
@@ -87,7 +93,11 @@ function obtainableMachines(poolState: PoolState): number {
  * True if the node may be uncordoned. A node that takes no games adds no capacity, and one that is to be replaced would
  * be cordoned again.
  */
-function mayBeUncordoned({ class: nodeClass, node, trouble }: PoolNode, { replaceIneligible }: PoolState): boolean {
+function mayBeUncordoned(
+  { class: nodeClass, node, trouble }: PoolNode,
+  { replaceIneligible, snapshot }: PoolState,
+): boolean {
+  if (snapshot.demand?.retired.has(node.name)) return false;
   return nodeClass === 'draining' && node.ready && trouble === undefined && !(replaceIneligible && node.ineligible);
 }
 

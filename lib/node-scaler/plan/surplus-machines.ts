@@ -36,9 +36,11 @@ export function surplusMachines(state: PoolState, pool: NodePool): SurplusMachin
 }
 
 /** A wait that lasts `drainWarningSeconds` is reported by `drainsBlocked`, or by `leftCordoned` for another's cordon. */
-function isKept(one: PoolNode, pods: readonly ObservedPod[], { spec, now }: PoolState): boolean {
+function isKept(one: PoolNode, pods: readonly ObservedPod[], { spec, snapshot, now }: PoolState): boolean {
   const { node, servers, idlePods, cordonedAt } = one;
-  if (isOnHold(node)) return true;
+  if (isOnHold(node) || node.keptBy !== undefined) return true;
+  // Nodes of an agent group are drained by hand for maintenance, and the status shows them as held.
+  if (snapshot.demand !== undefined && node.unschedulable && !one.ours) return true;
   if (hasLasted(cordonedAt, spec.drainWarningSeconds, now)) return false;
   const hasSpares = idlePods.length > 0 || servers.some((server) => isDeletable(server, spec));
   // A game may play on through the grace period of its pod.

@@ -44,6 +44,7 @@ function notReady(poolState: PoolState, pool: NodePool): Finding[] {
   const { spec } = poolState;
   const lost = pool.nodes.filter((one) => one.live && one.trouble?.kind !== 'stopped' && isLost(one.node, poolState));
   if (lost.length === 0) return [];
+  if (poolState.snapshot.demand !== undefined) return [silentAgents(lost, poolState, isOutage(pool))];
   const named = namesOf(lost, (one) => `${one.node.name} (${sessionsOn(one)} sessions)`);
   const remedy = spec.replaceNotReady
     ? 'Each is replaced once no session can be on it'
@@ -51,6 +52,16 @@ function notReady(poolState: PoolState, pool: NodePool): Finding[] {
   const outage = `More than ${SCALER.notReadyPercent} % of the pool is not ready, so nothing is replaced: check the network and the control plane`;
   const message = `nodes have not been ready for ${Math.round(spec.joinSeconds / 60)} minutes or more: ${named}. ${isOutage(pool) ? outage : remedy}`;
   return [{ reason: 'NodesNotReady', message }];
+}
+
+function silentAgents(lost: NodePool['nodes'], { spec }: PoolState, isGeneral: boolean): Finding {
+  const named = namesOf(lost, ({ node }) => (node.keptBy ? `${node.name} (it holds ${node.keptBy})` : node.name));
+  const remedy = isGeneral
+    ? 'So many are silent that those with tasks are not replaced: check their network and their role'
+    : 'Each is replaced, unless it holds a volume';
+  const check = `To see how a machine has started, run \`aws ec2 get-console-output --latest --instance-id ${lost[0]?.instance}\``;
+  const message = `the agents of machines have been silent for ${Math.round(spec.joinSeconds / 60)} minutes or more: ${named}. ${remedy}. ${check}`;
+  return { reason: 'NodesNotReady', message };
 }
 
 function unusable({ nodes }: NodePool): Finding[] {

@@ -15,7 +15,7 @@ const CONDITIONS: readonly Condition[] = [
   { type: 'Degraded', status: 'True', reason: 'DrainBlocked', message: 'd' },
 ];
 /** A status with every field. */
-const WHOLE: Required<PoolStatus> = {
+const WHOLE: Required<Omit<PoolStatus, 'demand'>> = {
   effectiveTarget: 3,
   targetSource: 'schedule',
   buffer: undefined,

@@ -12,6 +12,7 @@ import { limitWarnings, taintWarnings } from '../plan/warnings.ts';
 import { DEGRADED_REASONS, type DegradedReason, type Finding } from '../state/actions.ts';
 import { isOnHold, NODE_ANNOTATIONS } from '../state/annotations.ts';
 import { atTargetText } from '../state/condition-texts.ts';
+import type { DemandStatus } from '../state/demand.ts';
 import { holdOn } from '../state/health.ts';
 import { partsAfter } from '../state/node-groups.ts';
 import { classify, type NodePool, type PoolNode } from '../state/node-pool.ts';
@@ -39,6 +40,7 @@ export interface PoolStatus {
   readonly effectiveTarget?: number;
   readonly targetSource?: Target['source'];
   readonly buffer?: BufferStatus | undefined;
+  readonly demand?: DemandStatus | undefined;
   readonly nextTransition?: Transition;
   readonly nodes?: {
     readonly active: number;
@@ -110,6 +112,7 @@ export function poolStatusOf(before: PoolState, planned: TickPlan, acted: Acted,
     ...(idleReason === 'ProviderFrozen' ? {} : { effectiveTarget: effective.replicas, targetSource: target.source }),
     ...(next === undefined ? {} : { nextTransition: next }),
     buffer: plan.buffer?.status,
+    ...(poolState.snapshot.demand && { demand: poolState.snapshot.demand.status }),
     nodes: {
       active: count('active'),
       pending: pool.pending,

@@ -52,6 +52,8 @@ const clusterSchema = objectOf({
   aks: z.optional(aksSchema),
   /** For any other cluster: its API server, and the secret with a token for it. */
   kubernetes: z.optional(kubernetesSchema),
+  /** Set by `BerthAgents`: this entry stands for the agent groups of the deployment, and for no cluster of Kubernetes. */
+  agents: z.optional(z.literal(true)),
   /** Role that the node scaler assumes for this cluster, in any account. Default: its own role. */
   roleArn: z.optional(
     z
@@ -89,7 +91,7 @@ const clusterSchema = objectOf({
 );
 
 /** The keys of a cluster that say how it is reached. One without any is a cluster of EKS. */
-const OUTSIDE_KEYS = ['gke', 'aks', 'kubernetes'] as const;
+const OUTSIDE_KEYS = ['gke', 'aks', 'kubernetes', 'agents'] as const;
 type Reached = Readonly<Partial<Record<(typeof OUTSIDE_KEYS)[number], unknown>>>;
 
 export function isOnEks(cluster: Reached): boolean {

@@ -1,4 +1,5 @@
 import * as z from 'zod/mini';
+import { machineSchema } from '../../model/agent-group.ts';
 import { epochMs } from '../../schema.ts';
 
 /**
@@ -26,6 +27,14 @@ export const memorySchema = z.partial(
     /** The last look at the pool: its machines then, and their hours in that day (UTC) until then. */
     seen: z.object({ at: epochMs, machines: z.int(), hours: z.number() }),
     buffer,
+    demand: z.object({
+      /** Since when the work has not needed each node. The time starts again if `index` changes. */
+      idle: z.array(z.object({ node: z.string(), since: epochMs, index: z.int() })),
+      /** The state of the work in which a drain had to be cancelled. */
+      failedDrain: z.optional(z.string()),
+      /** What the machines of a release have registered. */
+      machine: z.optional(z.extend(machineSchema, { release: z.string() })),
+    }),
     /** See `undoneCordonsOf`. */
     undoneCordons: z.array(z.string()),
     /** Since when nodes have been seen with the cordon or the claim of somebody else. */

@@ -2,6 +2,7 @@ import type { NodeStatus } from '../../model/node.ts';
 import type { Resources } from '../../model/resources.ts';
 import type { EpochMs } from '../../time.ts';
 import type { GameServerNodeSpec } from '../gameservernode/spec.ts';
+import type { GroupDemand } from './demand.ts';
 import type { PoolMemory } from './memory.ts';
 
 /** The data that a tick reads. Each list is read completely or not at all. */
@@ -27,6 +28,8 @@ export interface AnnouncedEnd {
   readonly kind: 'ending' | 'at-risk';
   /** The cause for a message, such as "Spot interruption". */
   readonly what: string;
+  /** True if the machine is already shutting down. */
+  readonly isOver?: true;
 }
 
 export interface ObservedNode {
@@ -52,6 +55,8 @@ export interface ObservedNode {
   readonly ineligible: boolean;
   /** Number of tasks that hold resources on it, by its account in Berth. Undefined: none, or it is not registered. */
   readonly tasks?: number | undefined;
+  /** The data that would be lost with its machine, such as "the volume db". Such a node is never removed. */
+  readonly keptBy?: string | undefined;
   /** Set if AWS has announced the end of its machine by an event. */
   readonly announced?: AnnouncedEnd | undefined;
   /** Undefined: it has none. */
@@ -160,6 +165,8 @@ export interface ClusterSnapshot {
   readonly withoutAgones?: boolean;
   /** True if the nodes are registered with Berth, and their tasks could not be read. */
   readonly tasksUnknown?: boolean;
+  /** Set for an agent group. */
+  readonly demand?: GroupDemand | undefined;
 }
 
 /** The state of an instance for which its zone has no machine. It may still have the Node of its last one. */

@@ -252,10 +252,16 @@ export interface OrphanOutcome {
   readonly report: Report;
 }
 
+/** An object whose spec is valid, and whose provider has answered. */
+export interface PreparedPool extends Pick<PoolState, 'spec' | 'group' | 'ledger' | 'memory'> {
+  readonly name: string;
+  readonly provider: Provider;
+}
+
 /** Keeps the nodes of pools registered with Berth. A tick knows `registration/` by this interface alone. */
 export interface Registrations {
   /** Reads the registrations of all `objects` with one request. */
-  read(objects: readonly Pick<PoolState, 'spec' | 'group'>[], snapshot: ClusterSnapshot): Promise<RegisteredPools>;
+  read(objects: readonly PreparedPool[], snapshot: ClusterSnapshot): Promise<RegisteredPools>;
   /** Takes the nodes of deleted objects out of their pools. */
   leave(orphans: readonly RegisteredOrphan[], ports: OrphanPorts): Promise<OrphanOutcome[]>;
 }

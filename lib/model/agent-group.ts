@@ -1,0 +1,46 @@
+import * as z from 'zod/mini';
+import { poolName } from '../ids.ts';
+
+/** An agent group is an Auto Scaling group whose machines run the agent, and whose size the node scaler sets. */
+
+/** The labels that the agents of a group register. */
+export const AGENT_GROUP_LABELS = {
+  /** The name of the group. */
+  group: 'berth.group',
+  /** The `release` of the group with which the machine was started. */
+  release: 'berth.group.release',
+  /** `true` on Spot machines, and missing on others. */
+  spot: 'berth.spot',
+  zone: 'topology.kubernetes.io/zone',
+} as const;
+
+export const AGENT_GROUP_NAME = /^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/;
+
+/** Seconds for which a node must be empty, or its tasks must fit elsewhere, before it is removed. */
+export const DEFAULT_IDLE_SECONDS = 600;
+
+export const machineSchema = z.object({
+  capacity: z.record(z.string(), z.number()),
+  labels: z.record(z.string(), z.string()),
+});
+/** What a new machine of a group offers. */
+export type Machine = z.output<typeof machineSchema>;
+
+/** A group as its deployment declares it. */
+export const agentGroupSchema = z.object({
+  name: z.string().check(z.regex(AGENT_GROUP_NAME)),
+  pool: poolName,
+  autoScalingGroup: z.string(),
+  /** Changes with everything that a running machine cannot take over. Machines of another release are replaced. */
+  release: z.string(),
+  /** The size of the instance type and the group's own labels. Once a machine has joined, what it registers counts. */
+  machine: machineSchema,
+  idleSeconds: z._default(z.int().check(z.gte(0)), DEFAULT_IDLE_SECONDS),
+  /** Fields of a GameServerNode's spec: `replicas`, `schedules`, `shrinkWindows`, `maxMachineHoursPerDay`, `joinSeconds`. */
+  spec: z.record(z.string(), z.unknown()),
+});
+export type AgentGroup = z.output<typeof agentGroupSchema>;
+export type AgentGroupInput = z.input<typeof agentGroupSchema>;
+
+/** The node scaler, its commands and its metrics show all agent groups of a deployment as this cluster. */
+export const AGENTS_CLUSTER = { name: 'agents', region: 'berth', agents: true } as const;

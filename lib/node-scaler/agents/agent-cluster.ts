@@ -1,0 +1,111 @@
+import { CallError } from '../../errors.ts';
+import type { NodeId, PoolName } from '../../ids.ts';
+import { accountAt } from '../../model/account.ts';
+import type { Clock } from '../../time.ts';
+import type { ClusterSnapshot, GameServerNodeObject, ObservedNode } from '../state/observation.ts';
+import type { Cluster, NodePatch, Objects } from '../state/ports.ts';
+import { loadOn, type NodeLoad, volumesByNode } from './load.ts';
+import { groupOf, observedNode } from './nodes.ts';
+import { objectOf } from './objects.ts';
+import type { AgentNode, AgentTables, PoolWork, StoredAgentGroups } from './ports.ts';
+
+/** A pool as the last snapshot has read it. */
+export interface ReadPool {
+  readonly nodes: readonly AgentNode[];
+  readonly work: PoolWork;
+  readonly loads: ReadonlyMap<string, NodeLoad>;
+}
+
+function notOnAgents(): never {
+  throw new CallError('rejected', 'NotFound', 'agent groups have neither pods nor game servers');
+}
+
+/** The agent groups of a deployment and their nodes, for one tick or command. It has no pods and no game servers. */
+export class AgentCluster implements Cluster, Objects {
+  /** As they were read last. */
+  stored: StoredAgentGroups = { groups: [], marks: [] };
+  readonly pools = new Map<PoolName, ReadPool>();
+  readonly #tables: AgentTables;
+  readonly #clock: Clock;
+  #isListed = false;
+
+  constructor(tables: AgentTables, clock: Clock) {
+    this.#tables = tables;
+    this.#clock = clock;
+  }
+
+  async list(): Promise<GameServerNodeObject[]> {
+    this.stored = await this.#tables.readGroups();
+    this.#isListed = true;
+    return this.stored.groups.map(objectOf);
+  }
+
+  writeStatus({ name }: Pick<GameServerNodeObject, 'name'>, status: object): Promise<void> {
+    return this.#tables.writeStatus(name, status);
+  }
+
+  /** The log of the function has each action, a node's own events have its drains, and the history has the sizes. */
+  readonly createEvent: Objects['createEvent'] = async () => undefined;
+
+  async snapshot(): Promise<ClusterSnapshot> {
+    // The first snapshot of a tick shares the read of its groups.
+    if (!this.#isListed) this.stored = await this.#tables.readGroups();
+    this.#isListed = false;
+    const names = new Set(this.stored.groups.map(({ declared }) => declared.pool));
+    const nodes = await Promise.all([...names].map((pool) => this.#readPool(pool)));
+    return { nodes: nodes.flat(), pods: [], gameServers: [] };
+  }
+
+  async #readPool(pool: PoolName): Promise<ObservedNode[]> {
+    const now = this.#clock();
+    // Read in the other order, a slot that is placed in between would count twice.
+    const nodes = (await this.#tables.readNodes(pool)).map((node) => accountAt(node, now) as AgentNode);
+    const work = await this.#tables.readWork(pool);
+    const volumes = volumesByNode(work, now);
+    const own = nodes.filter((node) => groupOf(node) !== undefined);
+    const loads = new Map(own.map((node) => [node.nodeId, loadOn(node, work, volumes)]));
+    this.pools.set(pool, { nodes, work, loads });
+    const marks = new Map(this.stored.marks.filter((mark) => mark.pool === pool).map((mark) => [mark.nodeId, mark]));
+    return own.map((node) => {
+      const { tasks, data } = loads.get(node.nodeId) as NodeLoad;
+      return { ...observedNode(node, marks.get(node.nodeId)), tasks, keptBy: data };
+    });
+  }
+
+  /** Undefined if no snapshot has shown the node. */
+  poolOf(name: string): PoolName | undefined {
+    return [...this.pools].find(([, { loads }]) => loads.has(name))?.[0];
+  }
+
+  async readNode(name: string): Promise<ObservedNode | undefined> {
+    if (this.pools.size === 0) await this.snapshot();
+    const pool = this.poolOf(name);
+    if (pool === undefined) return undefined;
+    const { node, mark } = await this.#tables.readNode(pool, name as NodeId);
+    return node && observedNode(node, mark);
+  }
+
+  async patchNode(node: ObservedNode, patch: NodePatch): Promise<ObservedNode> {
+    const pool = this.poolOf(node.name) ?? notOnAgents();
+    const merged = Object.entries({ ...node.annotations, ...patch.annotations });
+    const annotations = Object.fromEntries(merged.filter((entry): entry is [string, string] => entry[1] !== null));
+    const { unschedulable = node.unschedulable } = patch;
+    const version = Number(node.resourceVersion);
+    const mark = { pool, nodeId: node.name as NodeId, annotations, version };
+    await this.#tables.writeMark(mark, { from: node.unschedulable, to: unschedulable });
+    return { ...node, annotations, unschedulable, resourceVersion: String(version + 1) };
+  }
+
+  /** `followMachines` removes the node once its machine has ended. */
+  async deleteNode({ name }: { readonly name: string }): Promise<void> {
+    const pool = this.poolOf(name);
+    if (pool !== undefined) await this.#tables.takeOutOfService(pool, name as NodeId);
+  }
+
+  readonly podsOn: Cluster['podsOn'] = async () => [];
+  readonly listGameServers: Cluster['listGameServers'] = async () => [];
+  readonly readGameServer: Cluster['readGameServer'] = async () => undefined;
+  readonly deleteGameServer: Cluster['deleteGameServer'] = notOnAgents;
+  readonly evictPod: Cluster['evictPod'] = notOnAgents;
+  readonly warnGameServer: Cluster['warnGameServer'] = notOnAgents;
+}

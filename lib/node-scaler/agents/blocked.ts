@@ -1,0 +1,73 @@
+import { groupBy } from '../../group-by.ts';
+import type { NodeId } from '../../ids.ts';
+import { isGlobal } from '../../scheduler/placement/demand.ts';
+import { lacksOf } from '../../scheduler/state/needs.ts';
+import { byKey } from '../../scheduler/state/slot-keys.ts';
+import { SCALER } from '../../settings/settings.ts';
+import { listed } from '../../text.ts';
+import type { Finding } from '../state/actions.ts';
+import type { BlockedService } from '../state/demand.ts';
+import type { SeenGroup } from './group.ts';
+import type { Replicas } from './load.ts';
+import type { Packing } from './packing.ts';
+import type { AgentNode, PoolWork } from './ports.ts';
+import { bySize } from './spare.ts';
+
+/** Blocked slots of one service and template. `homes` has the node of each slot that waits to move. */
+export interface Want extends Replicas {
+  readonly homes: readonly NodeId[];
+}
+
+export interface Answer extends BlockedService {
+  readonly isAtMaximum?: true | undefined;
+}
+
+/** The blocked slots that another node could take: by priority, and then the largest first. */
+export function wantsOf({ blocked, definitions, templates }: PoolWork, nodes: readonly AgentNode[]): Want[] {
+  const byService = new Map(definitions.map((definition) => [definition.serviceId, definition]));
+  const nodesByKey = byKey(blocked.length > 0 ? nodes : []);
+  const wants = blocked.flatMap(({ serviceId, needs }) => {
+    const definition = byService.get(serviceId);
+    if (!definition || definition.removed || isGlobal(definition.mode)) return [];
+    return needs.flatMap((need): Want[] => {
+      const template = templates.get(need.template);
+      if (!template || need.pinned) return [];
+      const lacks = [...lacksOf([need]).values()];
+      const homes = lacks.flatMap(({ home = 0 }) => (need.moving && nodesByKey.get(home)?.nodeId) || []);
+      return [{ definition, template, count: lacks.length, homes }];
+    });
+  });
+  return wants.sort((a, b) => b.definition.priority - a.definition.priority || bySize(a, b));
+}
+
+/** Finds room for the blocked slots, and says what each group does for each service. */
+export function packWants(
+  wants: readonly Want[],
+  packing: Packing,
+  groups: readonly SeenGroup[],
+): Map<SeenGroup, Answer[]> {
+  const answers = new Map(groups.map((seen): [SeenGroup, Answer[]] => [seen, []]));
+  for (const want of wants) {
+    const { serviceId } = want.definition;
+    const staying = want.homes.flatMap((home) => packing.keepOn(home) ?? []);
+    const bins = [...staying, ...packing.add({ ...want, count: want.count - staying.length })];
+    const coming = groupBy(
+      bins.filter(({ kind }) => kind !== 'node'),
+      ({ seen }) => seen,
+    );
+    for (const seen of groups) {
+      const slots = coming.get(seen)?.length ?? 0;
+      if (slots > 0) answers.get(seen)?.push({ serviceId, slots, outcome: 'coming' });
+      const refusal = bins.length < want.count ? packing.refusalOf(seen, want) : undefined;
+      if (refusal) answers.get(seen)?.push({ serviceId, slots: want.count - bins.length, ...refusal });
+    }
+  }
+  return answers;
+}
+
+export function findingsOf(answers: readonly Answer[], { group }: SeenGroup): Finding[] {
+  const services = new Set(answers.flatMap(({ isAtMaximum, serviceId }) => (isAtMaximum ? [serviceId] : [])));
+  if (services.size === 0) return [];
+  const message = `tasks of ${listed([...services], SCALER.namesInMessage)} have no room, and the group is at its maxNodes of ${group.max}: raise it, or ask for less`;
+  return [{ reason: 'AtProviderMaximum', message }];
+}

@@ -1,0 +1,87 @@
+import type { NodeId } from '../../ids.ts';
+import { accountOf } from '../../model/account.ts';
+import { AGENT_GROUP_LABELS, type Machine } from '../../model/agent-group.ts';
+import { MACHINE_LABELS } from '../../model/definition.ts';
+import { TASKS_RESOURCE } from '../../model/resources.ts';
+import { driverLabel } from '../../model/template.ts';
+import { TEMPLATE_KEYS_LABELS } from '../../model/template-keys.ts';
+import type { SchedulerNode } from '../../scheduler/state/node.ts';
+import type { NodePool, PoolNode } from '../state/node-pool.ts';
+import type { Group, PoolState } from '../state/observation.ts';
+import type { NodeLoad } from './load.ts';
+import { FIRST_SEEN_LABEL, isUsable } from './nodes.ts';
+import type { AgentNode, StoredAgentGroup } from './ports.ts';
+
+/** A node of a group, as the node scaler and as the scheduler see it. */
+export interface Member extends PoolNode {
+  readonly agent: AgentNode;
+  readonly load: NodeLoad;
+}
+
+/** An agent group in one tick. */
+export interface SeenGroup extends Pick<PoolState, 'spec' | 'memory'> {
+  readonly stored: StoredAgentGroup;
+  readonly group: Group;
+  readonly pool: NodePool;
+  readonly members: readonly Member[];
+  /** The size that `minNodes`, the schedules and the overrides ask for. */
+  readonly floor: number;
+  readonly mayShrink: boolean;
+  /** Why its size does not follow the work. Undefined: it does. */
+  readonly fixedBecause: string | undefined;
+}
+
+/** Labels in which the machines of one group differ. */
+const OWN_LABELS: readonly string[] = [MACHINE_LABELS.hostname, AGENT_GROUP_LABELS.zone, FIRST_SEEN_LABEL];
+
+export function nameOf({ stored }: SeenGroup): string {
+  return stored.declared.name;
+}
+
+export function isOutdated({ stored }: SeenGroup, { agent }: Member): boolean {
+  return agent.labels[AGENT_GROUP_LABELS.release] !== stored.declared.release;
+}
+
+/** True if a draining node could not take the work that it would come back for, or would be drained again. */
+export function isRetired(seen: SeenGroup, member: Member): boolean {
+  return member.load.data === undefined && (isOutdated(seen, member) || !isUsable(member.agent));
+}
+
+/**
+ * What the last machine of the present release has registered. A machine has less memory than its instance type
+ * promises, and ordering by the promise would go on for ever. Undefined: none has joined yet.
+ */
+export function learnedMachine(seen: SeenGroup): (Machine & { readonly release: string }) | undefined {
+  const { release } = seen.stored.declared;
+  const remembered = seen.memory?.demand?.machine;
+  const [newest] = seen.members
+    .filter((one) => !isOutdated(seen, one) && isUsable(one.agent))
+    .sort((a, b) => b.agent.registeredAt - a.agent.registeredAt);
+  if (!newest) return remembered?.release === release ? remembered : undefined;
+  const { [TASKS_RESOURCE]: _places, ...capacity } = newest.agent.capacity;
+  // Labels that an operator has given this one node would not be on the next.
+  const isCommon = (name: string): boolean =>
+    !OWN_LABELS.includes(name) && (/^(berth|node)\./.test(name) || Object.hasOwn(declaredLabels(seen), name));
+  const labels = Object.fromEntries(Object.entries(newest.agent.labels).filter(([name]) => isCommon(name)));
+  return { release, capacity, labels };
+}
+
+function declaredLabels({ stored: { declared } }: SeenGroup): Record<string, string> {
+  return {
+    [MACHINE_LABELS.role]: 'worker',
+    [MACHINE_LABELS.os]: 'linux',
+    [driverLabel('container')]: 'true',
+    ...TEMPLATE_KEYS_LABELS,
+    ...declared.machine.labels,
+    [AGENT_GROUP_LABELS.group]: declared.name,
+    [AGENT_GROUP_LABELS.release]: declared.release,
+  };
+}
+
+/** A machine of the group that has just joined. */
+export function newMachine(seen: SeenGroup): SchedulerNode {
+  const { pool, machine, name } = seen.stored.declared;
+  const { capacity, labels } = learnedMachine(seen) ?? { capacity: machine.capacity, labels: declaredLabels(seen) };
+  const described = { labels, addresses: [], cores: [], devices: [], reservedPorts: '' };
+  return { ...accountOf({ ...described, nodeId: name as NodeId, pool, capacity }), labels, addresses: [] };
+}

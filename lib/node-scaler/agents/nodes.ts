@@ -1,0 +1,50 @@
+import { AGENT_GROUP_LABELS } from '../../model/agent-group.ts';
+import { runtimeStatusOf } from '../../scheduler/placement/constraints.ts';
+import type { EpochMs } from '../../time.ts';
+import type { ObservedNode } from '../state/observation.ts';
+import type { AgentNode, NodeMark } from './ports.ts';
+
+/** Shows a node of Berth as the node scaler sees one of Kubernetes. Its drain is the cordon. */
+
+/** When a node that the scaler has registered for a machine without an agent was first seen. */
+export const FIRST_SEEN_LABEL = 'berth.group.first-seen';
+
+export function groupOf({ labels }: Pick<AgentNode, 'labels'>): string | undefined {
+  return labels[AGENT_GROUP_LABELS.group];
+}
+
+export function observedNode(node: AgentNode, mark: NodeMark | undefined): ObservedNode {
+  const createdAt = (Date.parse(node.labels[FIRST_SEEN_LABEL] ?? '') || node.registeredAt) as EpochMs;
+  const ready = isReady(node);
+  const since = node.unheardSince ?? node.agent?.silence?.heardAt ?? createdAt;
+  return {
+    name: node.nodeId,
+    uid: node.incarnation,
+    resourceVersion: String(mark?.version ?? 0),
+    providerId: `aws:///${node.nodeId}`,
+    labels: node.labels,
+    annotations: mark?.annotations ?? {},
+    taints: [],
+    conditions: ready ? [] : [{ type: 'Ready', status: 'Unknown', since }],
+    unschedulable: node.drain,
+    ready,
+    createdAt,
+    deleting: false,
+    // The demand knows the eligibility, and decides about such nodes.
+    ineligible: false,
+    // An agent registers a removed node again, so the node stays until its machine has ended.
+    finalizers: ['its machine'],
+    allocatable: {},
+  };
+}
+
+function isReady(node: AgentNode): boolean {
+  return node.status === 'ready' && node.unheardSince === undefined;
+}
+
+/** True if the node takes tasks, unless it is draining. */
+export function isUsable(node: AgentNode): boolean {
+  return (
+    isReady(node) && node.eligibility === 'eligible' && (runtimeStatusOf(node, 'container') ?? 'ready') === 'ready'
+  );
+}

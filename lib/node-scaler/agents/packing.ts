@@ -1,0 +1,169 @@
+import type { NodeId, TaskId } from '../../ids.ts';
+import { AGENT_GROUP_LABELS } from '../../model/agent-group.ts';
+import { amountOf } from '../../model/resources.ts';
+import { demandOf } from '../../scheduler/placement/demand.ts';
+import { type Hold, holdAgainst } from '../../scheduler/placement/holds.ts';
+import { type Obstacle, obstacleOn, take } from '../../scheduler/placement/room.ts';
+import type { SchedulerNode } from '../../scheduler/state/node.ts';
+import { missingMachines, nodesOf } from '../state/node-pool.ts';
+import { isOutdated, isRetired, type Member, nameOf, newMachine, type SeenGroup } from './group.ts';
+import type { Replicas } from './load.ts';
+import { isUsable } from './nodes.ts';
+import type { AgentNode } from './ports.ts';
+
+/** Room for tasks: a node, a draining node that would come back, or a machine that has not joined. */
+export interface Bin {
+  readonly kind: 'node' | 'draining' | 'machine';
+  /** Undefined for a node of no group. */
+  readonly seen: SeenGroup | undefined;
+  node: SchedulerNode;
+  isUsed: boolean;
+}
+
+/** Why a group orders no machine for a task. */
+export interface Refusal {
+  readonly outcome: 'unfit' | 'limited';
+  readonly reason: string;
+  readonly isAtMaximum?: true;
+}
+
+/**
+ * Packs tasks with the scheduler's own test of fit, each onto the first bin that takes it: the pool's nodes, the machines on
+ * their way, the draining nodes, and last new machines. So each task is counted in one group only.
+ */
+export class Packing {
+  readonly #groups: readonly SeenGroup[];
+  readonly #holds: readonly Hold[];
+  #bins: Bin[];
+  readonly #machines: ReadonlyMap<SeenGroup, SchedulerNode>;
+  /** The machines that each group may still order. */
+  #room: Map<SeenGroup, number>;
+  #tasks = 0;
+
+  constructor(groups: readonly SeenGroup[], nodes: readonly AgentNode[], holds: readonly Hold[]) {
+    this.#holds = holds;
+    this.#machines = new Map(groups.map((seen) => [seen, newMachine(seen)]));
+    this.#groups = groups.toSorted((a, b) => this.#compare(a, b));
+    // An order that AWS cannot meet is no machine on its way. It is only counted on if no other group will do.
+    const unmet = ({ group }: SeenGroup): number => (group.shortage === undefined ? 0 : missingMachines(group));
+    this.#room = new Map(groups.map((seen) => [seen, seen.group.max - seen.group.desired + unmet(seen)]));
+    const groupOf = new Map(groups.flatMap((seen) => seen.members.map(({ agent }) => [agent.nodeId, seen] as const)));
+    // The emptiest nodes come last, so that they stay spare.
+    const open = nodes.filter((node) => !node.drain && node.unheardSince === undefined).sort(byFreeRoom);
+    this.#bins = [
+      ...open.map((node): Bin => ({ kind: 'node', seen: groupOf.get(node.nodeId), node, isUsed: false })),
+      ...this.#groups.flatMap((seen) =>
+        Array.from({ length: Math.max(0, seen.pool.pending - unmet(seen)) }, () => this.#machineOf(seen)),
+      ),
+      ...this.#groups.flatMap(drainingBins),
+    ];
+  }
+
+  usedBins(seen: SeenGroup, kind: Bin['kind']): Bin[] {
+    return this.#bins.filter((bin) => bin.seen === seen && bin.kind === kind && bin.isUsed);
+  }
+
+  /** Lets a task stay on the draining node that it cannot leave. Undefined if that node does not come back. */
+  keepOn(node: NodeId | undefined): Bin | undefined {
+    const bin = this.#bins.find((one) => one.kind === 'draining' && one.node.nodeId === node);
+    if (bin) bin.isUsed = true;
+    return bin;
+  }
+
+  /** Answers a function that takes back everything that is added from now on. */
+  mark(): () => void {
+    const [bins, room] = [this.#bins.map((bin) => ({ ...bin })), new Map(this.#room)];
+    return () => {
+      [this.#bins, this.#room] = [bins, room];
+    };
+  }
+
+  /** Takes a node out, because it is about to be drained. */
+  close(node: NodeId): void {
+    const at = this.#bins.findIndex((bin) => bin.kind === 'node' && bin.node.nodeId === node);
+    if (at >= 0) this.#bins.splice(at, 1);
+  }
+
+  /** Answers the bin of each task that has found one. With `onlyNodes`, no machine is used, and no node comes back. */
+  add(replicas: Replicas, onlyNodes = false): Bin[] {
+    const taken: Bin[] = [];
+    for (let at = 0; taken.length < replicas.count; ) {
+      const bin = this.#bins[at] ?? (onlyNodes ? undefined : this.#order(replicas));
+      if (!bin) break;
+      if ((onlyNodes && bin.kind !== 'node') || this.#obstacle(bin.node, replicas)) {
+        at += 1;
+        continue;
+      }
+      const { nodeId } = bin.node;
+      const nodes = new Map([[nodeId, bin.node]]);
+      const place = { taskId: `packed-${this.#tasks++}` as TaskId, slot: 0, nodeId };
+      take(nodes, demandOf(replicas.definition, replicas.template, place));
+      bin.node = nodes.get(nodeId) as SchedulerNode;
+      bin.isUsed = true;
+      taken.push(bin);
+    }
+    return taken;
+  }
+
+  /** Undefined: the group would order a machine for such a task. */
+  refusalOf(seen: SeenGroup, replicas: Replicas): Refusal | undefined {
+    const obstacle = this.#obstacle(this.#machines.get(seen) as SchedulerNode, replicas) ?? misfitIn(seen, replicas);
+    if (obstacle) return { outcome: 'unfit', reason: `on a new machine, ${obstacle.reason}` };
+    if (seen.fixedBecause !== undefined) return { outcome: 'limited', reason: seen.fixedBecause };
+    if ((this.#room.get(seen) ?? 0) > 0) return undefined;
+    return { outcome: 'limited', reason: `the group is at its maxNodes of ${seen.group.max}`, isAtMaximum: true };
+  }
+
+  #order(replicas: Replicas): Bin | undefined {
+    const seen = this.#groups.find((one) => this.refusalOf(one, replicas) === undefined);
+    if (!seen) return undefined;
+    this.#room.set(seen, (this.#room.get(seen) ?? 0) - 1);
+    this.#bins.push(this.#machineOf(seen));
+    return this.#bins.at(-1);
+  }
+
+  #machineOf(seen: SeenGroup): Bin {
+    return { kind: 'machine', seen, node: this.#machines.get(seen) as SchedulerNode, isUsed: false };
+  }
+
+  #obstacle(node: SchedulerNode, { definition, template }: Replicas): Obstacle | undefined {
+    return obstacleOn(node, definition, template) ?? holdAgainst(node, definition, template, this.#holds);
+  }
+
+  /** The group that is likely to cost least orders first: one without GPUs, then Spot, then the smaller machine. */
+  #compare(a: SeenGroup, b: SeenGroup): number {
+    const rankOf = (seen: SeenGroup): number[] => {
+      const { capacity, labels } = seen.stored.declared.machine;
+      const isShort = seen.group.shortage !== undefined;
+      const sizes = ['cpu', 'memory'].map((name) => amountOf(capacity, name));
+      return [Number(isShort), amountOf(capacity, 'gpu'), Number(labels[AGENT_GROUP_LABELS.spot] !== 'true'), ...sizes];
+    };
+    const theirs = rankOf(b);
+    const difference = rankOf(a)
+      .map((rank, at) => rank - (theirs[at] ?? 0))
+      .find((one) => one !== 0);
+    return difference ?? (nameOf(a) < nameOf(b) ? -1 : 1);
+  }
+}
+
+function byFreeRoom(a: AgentNode, b: AgentNode): number {
+  const freeShare = ({ free, capacity }: AgentNode): number =>
+    ['cpu', 'memory'].reduce((sum, name) => sum + amountOf(free, name) / (amountOf(capacity, name) || 1), 0);
+  return freeShare(a) - freeShare(b) || (a.nodeId < b.nodeId ? -1 : 1);
+}
+
+function drainingBins(seen: SeenGroup): Bin[] {
+  if (seen.fixedBecause !== undefined) return [];
+  const mayReturn = (one: Member): boolean => one.node.ready && one.trouble === undefined && !isRetired(seen, one);
+  return (nodesOf({ nodes: seen.members }, 'draining') as Member[])
+    .filter(mayReturn)
+    .map(({ agent }) => agent)
+    .sort(byFreeRoom)
+    .map((agent) => ({ kind: 'draining', seen, node: { ...agent, drain: false }, isUsed: false }));
+}
+
+/** A machine may turn out to be in a zone that the service excludes. While such a one is empty, no other is tried. */
+function misfitIn(seen: SeenGroup, { definition, template }: Replicas): Obstacle | undefined {
+  const empty = seen.members.filter((one) => one.load.tasks === 0 && !isOutdated(seen, one) && isUsable(one.agent));
+  return empty.map(({ agent }) => obstacleOn(agent, definition, template)).find((one) => one?.code === 'mismatch');
+}

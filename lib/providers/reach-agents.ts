@@ -1,0 +1,36 @@
+import { cronTimes } from '../cron/croner.ts';
+import { AGENTS_CLUSTER } from '../model/agent-group.ts';
+import { AgentCluster } from '../node-scaler/agents/agent-cluster.ts';
+import { agentWork } from '../node-scaler/agents/agent-work.ts';
+import { patchGroup } from '../node-scaler/agents/objects.ts';
+import type { AgentTables } from '../node-scaler/agents/ports.ts';
+import type { ProviderContext } from './context.ts';
+import { locateMachines, providersOf } from './providers.ts';
+import type { InspectableCluster } from './reach-cluster.ts';
+import { releaseMachines } from './release-machines.ts';
+
+/** Reaches the agent groups of a deployment for one tick or command. No request goes to EKS. */
+export function reachAgents(
+  tables: AgentTables,
+  clients: Pick<ProviderContext, 'eks' | 'autoScaling' | 'clock' | 'signal'>,
+): InspectableCluster {
+  const { clock } = clients;
+  const context: ProviderContext = {
+    ...clients,
+    cluster: AGENTS_CLUSTER.name,
+    isOfAgents: true,
+    resolveService: async () => undefined,
+  };
+  const cluster = new AgentCluster(tables, clock);
+  return {
+    objects: cluster,
+    cluster,
+    registrations: agentWork({ cluster, tables, clock, times: cronTimes }),
+    provider: providersOf(context),
+    locate: (instances) => locateMachines(context, instances),
+    release: (instances) => releaseMachines(context, instances),
+    listNodes: async () => (await cluster.snapshot()).nodes,
+    patchSpec: (object, spec) => patchGroup(tables, object, spec),
+    close: () => undefined,
+  };
+}

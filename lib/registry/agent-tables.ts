@@ -1,0 +1,178 @@
+import { type DynamoDBDocumentClient, TransactWriteCommand } from '@aws-sdk/lib-dynamodb';
+import type { NodeConnection } from '../client/connection.ts';
+import { nodeWrites, writeNode } from '../client/operator/change-node.ts';
+import { wakeWorkers } from '../client/operator/pools.ts';
+import { removeNode } from '../client/operator/remove-node.ts';
+import { NodeNotFoundError, readNode } from '../client/stored/nodes.ts';
+import { allNodes } from '../client/stored/pool-nodes.ts';
+import { poolsShards } from '../client/stored/pools.ts';
+import { retrying } from '../client/stored/retrying.ts';
+import { batchGet } from '../client/stored/table-reads.ts';
+import { CallError } from '../errors.ts';
+import type { NodeId, PoolName } from '../ids.ts';
+import type { Account } from '../model/account.ts';
+import { withoutSilence } from '../model/agent.ts';
+import { decideNodeChange } from '../model/change-node.ts';
+import { stamped } from '../model/field-times.ts';
+import type { Profile } from '../model/profile.ts';
+import type { Template } from '../model/template.ts';
+import type { AgentNode, AgentTables, NodeMark, PoolWork } from '../node-scaler/agents/ports.ts';
+import { holdsOf, isHolder } from '../scheduler/placement/holds.ts';
+import { HEARING } from '../settings/reporter.ts';
+import { heartbeatKey } from '../store/account-item.ts';
+import {
+  deleteMark,
+  markFromItem,
+  markKey,
+  markWrite,
+  readAgentGroups,
+  writeGroupChanges,
+  writeGroupStatus,
+} from '../store/agent-group-items.ts';
+import { readFreshHearing } from '../store/hearing-item.ts';
+import { type SchedulerTable, schedulerItems } from '../store/scheduler-table.ts';
+import { readAllVolumes } from '../store/volume-copies.ts';
+import type { EpochMs } from '../time.ts';
+import { answered, nodeRegistry } from './node-registry.ts';
+
+export interface AgentsConnection extends NodeConnection {
+  readonly schedulerTable: () => string;
+}
+
+/**
+ * The tables of agent groups in DynamoDB. `templates` is a cache that may outlive the tick.
+ *
+ * Permissions: those of `nodeRegistry` for the pools of the groups; and on the Scheduler table BatchGetItem and Query, and
+ * PutItem and DeleteItem in the partition of the groups.
+ */
+export function agentTables(
+  connection: AgentsConnection,
+  signal?: AbortSignal,
+  templates: Map<string, Template> = new Map(),
+): AgentTables {
+  const { register, tasksOn } = nodeRegistry(connection, { cluster: '', allowedPools: [] }, signal);
+  const call = <T>(what: (bounded: NodeConnection, db: SchedulerTable) => Promise<T>): Promise<T> =>
+    answered(connection, signal, (bounded) => {
+      const dynamo = bounded.dynamo as DynamoDBDocumentClient;
+      return what(bounded, { dynamo, table: connection.schedulerTable(), templates });
+    });
+  return {
+    register,
+    tasksOn,
+    readGroups: () => call((_, db) => retrying(() => readAgentGroups(db))),
+    async writeChanges({ declared: { name }, changesVersion }, changes) {
+      if (await call((_, db) => writeGroupChanges(db, name, changes, changesVersion))) return;
+      throw new CallError('conflict', 'Conflict', `somebody else has changed agent group ${name}`);
+    },
+    writeStatus: (name, status) => call((_, db) => writeGroupStatus(db, name, status)),
+    readNodes: (pool) => call((bounded) => readNodes(bounded, pool)),
+    readNode: (pool, nodeId) =>
+      call(async (bounded, { table }) => {
+        // A mark is written together with the drain. Read first, it is never newer than the node.
+        const mark = await readMark(bounded, table, { pool, nodeId });
+        const [node] = nodesIn([await readNode(bounded, pool, nodeId)]);
+        return node ? { node, mark } : { mark };
+      }),
+    readWork: (pool) => call((_, db) => retrying(() => readWork(db, pool))),
+    writeMark: (mark, drain) => call((bounded, { table }) => writeMark(bounded, table, mark, drain)),
+    deleteMark: (mark) => call((_, db) => deleteMark(db, mark)),
+    takeOutOfService: (pool, node) => call((bounded) => takeOutOfService(bounded, pool, node)),
+    removeNode: (pool, node) =>
+      call(async (bounded) => {
+        await removeNode(bounded, pool, node, { force: true }).catch((error: unknown) => {
+          if (!(error instanceof NodeNotFoundError)) throw error;
+        });
+      }),
+  };
+}
+
+function nodesIn(
+  stored: readonly { readonly account: Account | undefined; readonly profile: Profile | undefined }[],
+): AgentNode[] {
+  return stored.flatMap(({ account, profile }) => {
+    if (!account || !profile) return [];
+    return [{ ...account, labels: profile.labels, addresses: profile.addresses, registeredAt: profile.registeredAt }];
+  });
+}
+
+async function readNodes(connection: NodeConnection, pool: PoolName): Promise<AgentNode[]> {
+  const shards = (await poolsShards(connection, [pool])).get(pool);
+  if (shards === undefined) return [];
+  const nodes = nodesIn(await allNodes(connection, pool, shards));
+  const heard = nodes.length > 0 ? await readOverdue(connection, pool, shards) : undefined;
+  return nodes.map((node) => ({ ...node, unheardSince: heard?.get(node.nodeId) }));
+}
+
+/** The last sign of life of each unheard node. While the reports queue is stuck, silence says nothing about a machine. */
+async function readOverdue(connection: NodeConnection, pool: PoolName, shards: number): Promise<Map<NodeId, EpochMs>> {
+  const db = { dynamo: connection.dynamo as DynamoDBDocumentClient, tables: connection.tables };
+  const hearing = await retrying(() => readFreshHearing(db, pool, connection.clock()));
+  const isDelivering = hearing !== undefined && hearing.checkedAt - (hearing.delivered ?? 0) <= HEARING.lateMs;
+  const keys = (isDelivering ? (hearing.unheard ?? []) : []).map((node) => heartbeatKey(pool, shards, node));
+  const items = await batchGet(connection, connection.tables.nodes, keys);
+  return new Map(items.map(({ nodeId, heardAt }) => [nodeId, heardAt]));
+}
+
+/** Reads nothing more of a pool that has no service. */
+async function readWork(db: SchedulerTable, pool: PoolName): Promise<PoolWork> {
+  const items = schedulerItems(db);
+  const [definitions, volumes] = await Promise.all([items.readDefinitions(pool), readAllVolumes(db, pool)]);
+  const [blocked, notices] =
+    definitions.length === 0 ? [[], []] : await Promise.all([items.readBlocked(pool), items.readNotices(pool)]);
+  const hashes = new Set([...definitions, ...blocked.flatMap(({ needs }) => needs)].map(({ template }) => template));
+  const read = await Promise.all(
+    [...hashes].map(async (hash) => [hash, await items.readTemplate(pool, hash)] as const),
+  );
+  const templates = new Map(read.flatMap(([hash, template]) => (template ? [[hash, template]] : [])));
+  const holders = definitions.filter((definition) => isHolder(definition, notices));
+  return { definitions, templates, blocked, volumes, holds: holdsOf(holders, templates, notices) };
+}
+
+async function readMark(
+  connection: NodeConnection,
+  table: string,
+  node: Pick<NodeMark, 'pool' | 'nodeId'>,
+): Promise<NodeMark> {
+  const [item] = await batchGet(connection, table, [markKey(node)]);
+  return item ? markFromItem(item) : { ...node, annotations: {}, version: 0 };
+}
+
+/** Placements write the account too, so a write that has lost against one is decided again. */
+async function writeMark(
+  connection: NodeConnection,
+  table: string,
+  mark: NodeMark,
+  drain: Parameters<AgentTables['writeMark']>[1],
+): Promise<void> {
+  const { pool, nodeId } = mark;
+  const isWritten = await retrying(async () => {
+    if ((await readMark(connection, table, mark)).version !== mark.version) return false;
+    const TransactItems = [markWrite(table, mark)];
+    if (drain) {
+      const stored = await readNode(connection, pool, nodeId);
+      if (stored.account?.drain !== drain.from) return false;
+      const change = decideNodeChange(stored.account, { kind: 'drain', drain: drain.to }, connection.clock());
+      const { image = { ...stored.account, version: stored.account.version + 1 }, event } =
+        change.kind === 'write' ? change : {};
+      const told = event && { ...event, message: `${event.message} by the node scaler` };
+      TransactItems.push(...nodeWrites(connection, stored, image, told));
+    }
+    await connection.dynamo.send(new TransactWriteCommand({ TransactItems }));
+    return true;
+  });
+  if (!isWritten) throw new CallError('conflict', 'Conflict', `somebody else has changed node ${nodeId}`);
+  if (drain && drain.from !== drain.to) await wakeWorkers(connection, pool, [nodeId]);
+}
+
+async function takeOutOfService(connection: NodeConnection, pool: PoolName, node: NodeId): Promise<void> {
+  const hasChanged = await retrying(async () => {
+    const stored = await readNode(connection, pool, node);
+    const { account } = stored;
+    if (!account || (account.status === 'down' && account.drain && !account.agent?.silence)) return false;
+    const at = connection.clock();
+    const image: Account = { ...withoutSilence(account), status: 'down', drain: true, version: account.version + 1 };
+    await writeNode(connection, stored, stamped(image, ['status'], at), { at, message: 'its machine is ending' });
+    return true;
+  });
+  if (hasChanged) await wakeWorkers(connection, pool, [node]);
+}

@@ -16,8 +16,8 @@ import { decideNodeChange } from '../model/change-node.ts';
 import { stamped } from '../model/field-times.ts';
 import type { Profile } from '../model/profile.ts';
 import type { Template } from '../model/template.ts';
-import type { AgentNode, AgentTables, NodeMark, PoolWork } from '../node-scaler/agents/ports.ts';
-import { holdsOf, isHolder } from '../scheduler/placement/holds.ts';
+import type { AgentNode, AgentTables, NodeMark } from '../node-scaler/agents/ports.ts';
+import { readWork } from '../node-scaler/agents/read-work.ts';
 import { HEARING } from '../settings/reporter.ts';
 import { heartbeatKey } from '../store/account-item.ts';
 import {
@@ -73,7 +73,8 @@ export function agentTables(
         const [node] = nodesIn([await readNode(bounded, pool, nodeId)]);
         return node ? { node, mark } : { mark };
       }),
-    readWork: (pool) => call((_, db) => retrying(() => readWork(db, pool))),
+    readWork: (pool) =>
+      call((_, db) => retrying(async () => readWork(schedulerItems(db), pool, await readAllVolumes(db, pool)))),
     writeMark: (mark, drain) => call((bounded, { table }) => writeMark(bounded, table, mark, drain)),
     deleteMark: (mark) => call((_, db) => deleteMark(db, mark)),
     takeOutOfService: (pool, node) => call((bounded) => takeOutOfService(bounded, pool, node)),
@@ -111,21 +112,6 @@ async function readOverdue(connection: NodeConnection, pool: PoolName, shards: n
   const keys = (isDelivering ? (hearing.unheard ?? []) : []).map((node) => heartbeatKey(pool, shards, node));
   const items = await batchGet(connection, connection.tables.nodes, keys);
   return new Map(items.map(({ nodeId, heardAt }) => [nodeId, heardAt]));
-}
-
-/** Reads nothing more of a pool that has no service. */
-async function readWork(db: SchedulerTable, pool: PoolName): Promise<PoolWork> {
-  const items = schedulerItems(db);
-  const [definitions, volumes] = await Promise.all([items.readDefinitions(pool), readAllVolumes(db, pool)]);
-  const [blocked, notices] =
-    definitions.length === 0 ? [[], []] : await Promise.all([items.readBlocked(pool), items.readNotices(pool)]);
-  const hashes = new Set([...definitions, ...blocked.flatMap(({ needs }) => needs)].map(({ template }) => template));
-  const read = await Promise.all(
-    [...hashes].map(async (hash) => [hash, await items.readTemplate(pool, hash)] as const),
-  );
-  const templates = new Map(read.flatMap(([hash, template]) => (template ? [[hash, template]] : [])));
-  const holders = definitions.filter((definition) => isHolder(definition, notices));
-  return { definitions, templates, blocked, volumes, holds: holdsOf(holders, templates, notices) };
 }
 
 async function readMark(

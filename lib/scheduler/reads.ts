@@ -18,7 +18,7 @@ const NODES_TO_PREEMPT = 8;
 
 /** Those of the templates that exist. */
 export async function readTemplates(
-  store: SchedulerStore,
+  store: Pick<SchedulerStore, 'readTemplate'>,
   pool: PoolName,
   hashes: readonly (string | undefined)[],
 ): Promise<Map<string, Template>> {
@@ -39,7 +39,7 @@ export async function readDrained(
 
 /** The room that global and pinned slots need on their nodes. */
 export async function readHolds(
-  store: SchedulerStore,
+  store: Pick<SchedulerStore, 'readTemplate'>,
   pool: PoolName,
   definitions: readonly Definition[],
   notices: readonly Notice[],

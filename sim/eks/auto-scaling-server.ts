@@ -11,7 +11,7 @@ interface Action {
   answer(form: QueryForm, groups: AutoScalingGroups): unknown;
 }
 
-const ACTIONS: Readonly<Record<string, Action>> = {
+export const ACTIONS: Readonly<Record<string, Action>> = {
   DescribeAutoScalingGroups: {
     subject: (form) => form.list('AutoScalingGroupNames')?.join(','),
     answer: describeGroups,

@@ -52,7 +52,7 @@ function fitsElsewhere({ agent, load }: Member, nodes: readonly AgentNode[], wor
 
 /** Places the tasks as the scheduler would. False if one finds no node, or all replicas would share one. */
 function moves({ definition, template, count }: Replicas, nodes: Nodes, { holds }: PoolWork): boolean {
-  const placer = new Placer(nodes, definition, () => 0, holds);
+  const placer = new Placer(nodes, definition, () => 0, { holds });
   for (let task = 0; task < count; task++) {
     const nodeId: NodeId | undefined = placer.choose({ template });
     if (nodeId === undefined) return false;

@@ -1,5 +1,6 @@
 import type { NodeId, TaskId } from '../../ids.ts';
 import { accountAt, exchanged, type Holding } from '../../model/account.ts';
+import { AGENT_GROUP_LABELS } from '../../model/agent-group.ts';
 import type { Definition } from '../../model/definition.ts';
 import { type Misfit, misfitOf } from '../../model/fit.ts';
 import { holdingOf } from '../../model/holding.ts';
@@ -10,7 +11,7 @@ import { needsNewerAgent, newerKeysOf } from '../../model/template-keys.ts';
 import type { EpochMs } from '../../time.ts';
 import type { SchedulerNode } from '../state/node.ts';
 import { asSeenBy, closureOf, mismatchOf } from './constraints.ts';
-import { demandOf, markersOn } from './demand.ts';
+import { demandOf, isGlobal, isPinning, markersOn } from './demand.ts';
 
 /** Nodes by id. Placements that have been decided are entered, so that later ones see what is left. */
 export type Nodes = Map<NodeId, SchedulerNode>;
@@ -53,6 +54,7 @@ export interface Obstacle {
 /** What a node must pass. The lasting reasons come first, because only the first one is shown. */
 const FILTERS: readonly { readonly code: string; readonly explain: (candidate: Candidate) => string | undefined }[] = [
   { code: 'mismatch', explain: ({ node, definition, template }) => mismatchOf(definition, template.driver, node) },
+  { code: 'spot', explain: spotOf },
   {
     code: 'closed',
     explain: ({ node, definition, template }) => closureOf(definition, asSeenBy(template.driver, node)),
@@ -74,6 +76,12 @@ export function obstacleOn(
     if (reason !== undefined) return { code, reason };
   }
   return undefined;
+}
+
+/** The volume of a global service belongs to its node, wherever that runs. */
+function spotOf({ node, definition, template }: Candidate): string | undefined {
+  if (node.labels[AGENT_GROUP_LABELS.spot] !== 'true' || isGlobal(definition.mode)) return undefined;
+  return isPinning(definition, template) ? 'a named volume would be lost with a Spot machine' : undefined;
 }
 
 function oldAgentOf({ node, template }: Candidate): string | undefined {

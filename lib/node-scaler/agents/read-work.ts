@@ -1,0 +1,16 @@
+import type { PoolName } from '../../ids.ts';
+import type { SchedulerStore } from '../../scheduler/ports.ts';
+import { readHolds, readTemplates } from '../../scheduler/reads.ts';
+import type { PoolWork } from './ports.ts';
+
+type Store = Pick<SchedulerStore, 'readDefinitions' | 'readBlocked' | 'readNotices' | 'readTemplate'>;
+
+/** A pool without services costs one request. */
+export async function readWork(store: Store, pool: PoolName, volumes: PoolWork['volumes']): Promise<PoolWork> {
+  const definitions = await store.readDefinitions(pool);
+  const [blocked, notices] =
+    definitions.length === 0 ? [[], []] : await Promise.all([store.readBlocked(pool), store.readNotices(pool)]);
+  const hashes = [...definitions, ...blocked.flatMap(({ needs }) => needs)].map(({ template }) => template);
+  const templates = await readTemplates(store, pool, hashes);
+  return { definitions, templates, blocked, volumes, holds: await readHolds(store, pool, definitions, notices) };
+}

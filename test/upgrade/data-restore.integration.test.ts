@@ -49,9 +49,11 @@ test('a restore with plans under way ends with a clean audit, and applies no pla
 
   // The applier of the large plan dies with some of its parts written.
   let commits = 0;
-  const dying = faultyClient(old.connection.dynamo, ({ name }) =>
-    name === 'TransactWriteItems' && ++commits === 3 ? 'kill-after' : undefined,
-  );
+  const dying = faultyClient(old.connection.dynamo, ({ name }) => {
+    if (name !== 'TransactWriteItems' || ++commits < 3) return undefined;
+    // The parts of the other lanes are under way at the same time.
+    return commits === 3 ? 'kill-after' : 'throttled';
+  });
   const { deliveries } = readMessage({ body: JSON.stringify(underWay[0]), group: 'open', sentAt: systemClock() });
   const store = planStore(dying.client, old.engine.tables);
   await Promise.race([dying.killed, applyPlans(deliveries, { store, ...invocationAt(systemClock()) })]);

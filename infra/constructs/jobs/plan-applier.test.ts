@@ -14,7 +14,7 @@ test('the function of the plan applier has this runtime, these limits, tracing a
     Handler: 'index.handler',
     Runtime: 'nodejs24.x',
     Architectures: ['arm64'],
-    MemorySize: 1024,
+    MemorySize: 1769,
     Timeout: 30,
     TracingConfig: { Mode: 'Active' },
     Environment: {

@@ -2,7 +2,7 @@ import type * as iam from 'aws-cdk-lib/aws-iam';
 import { type ClusterSettings, isOwnEks } from '../../lib/node-scaler/state/cluster-settings.ts';
 import { BY_NODE_INDEX, BY_SERVICE_INDEX, type QueueName, type TableName } from '../../lib/store/tables.ts';
 import { allow } from './berth-function.ts';
-import { type AccountPlace, reading } from './cluster-rights.ts';
+import { type AccountPlace, reading, seeingGroups } from './cluster-rights.ts';
 import { type DeployedJob, JOB_OF_QUEUE } from './job-names.ts';
 import type { StateArns } from './names.ts';
 
@@ -110,6 +110,7 @@ export function scalerOperatorStatements(
     allow('Memory', tableArn('scaler'), dynamodb('GetItem', 'Scan')),
     ...(clusters.some(({ pools }) => pools.length > 0) ? registry : []),
     ...(own.length > 0 ? reading(place, own) : []),
+    ...(own.length === 0 && clusters.some(({ agents }) => agents) ? [seeingGroups()] : []),
   ];
 }
 

@@ -1,5 +1,6 @@
 import { Token } from 'aws-cdk-lib';
 import type * as iam from 'aws-cdk-lib/aws-iam';
+import { AGENT_GROUP_TAG } from '../../lib/model/agent-group.ts';
 import type { ClusterSettings } from '../../lib/node-scaler/state/cluster-settings.ts';
 import { allow } from './berth-function.ts';
 
@@ -25,13 +26,29 @@ export function reading(place: AccountPlace, clusters: readonly ClusterSettings[
       arns(({ name }) => `nodegroup/${name}/*/*`),
       ['eks:DescribeNodegroup', 'eks:DescribeUpdate', 'eks:ListUpdates'],
     ),
-    // These calls do not support resources.
-    allow('SeeGroups', '*', [
-      'autoscaling:DescribeAutoScalingGroups',
-      'autoscaling:DescribeAutoScalingInstances',
-      'autoscaling:DescribeScalingActivities',
-    ]),
+    seeingGroups(),
   ];
+}
+
+/** These calls do not support resources. */
+export function seeingGroups(): iam.PolicyStatement {
+  return allow('SeeGroups', '*', [
+    'autoscaling:DescribeAutoScalingGroups',
+    'autoscaling:DescribeAutoScalingInstances',
+    'autoscaling:DescribeScalingActivities',
+  ]);
+}
+
+const CHANGES = [
+  'autoscaling:SetDesiredCapacity',
+  'autoscaling:SetInstanceProtection',
+  'autoscaling:TerminateInstanceInAutoScalingGroup',
+];
+
+/** The permission to change the agent groups of the deployment with `prefix`. They are found by a tag, since another stack may hold them. */
+export function changingAgentGroups(place: AccountPlace, region: string, prefix: string): iam.PolicyStatement {
+  const tagged = { StringEquals: { [`aws:ResourceTag/${AGENT_GROUP_TAG}`]: prefix } };
+  return allow('ChangeAgentGroups', groupArn(place, region, '*'), CHANGES, tagged);
 }
 
 /** Groups of one statement. So many with the longest names fit into a managed policy. */
@@ -46,11 +63,7 @@ export function changing(place: AccountPlace, clusters: readonly ClusterSettings
       allow(
         `${sid}${Token.isUnresolved(region) ? `InRegion${index + 1}` : sidOf(region)}`,
         groups.map((group) => groupArn(place, region, group)),
-        [
-          'autoscaling:SetDesiredCapacity',
-          'autoscaling:SetInstanceProtection',
-          'autoscaling:TerminateInstanceInAutoScalingGroup',
-        ],
+        CHANGES,
         conditions,
       );
     const tagged = { StringEquals: { 'aws:ResourceTag/eks:cluster-name': there.map(({ name }) => name) } };

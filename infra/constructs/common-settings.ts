@@ -1,5 +1,6 @@
 import * as z from 'zod/mini';
-import { clustersSchema, isOwnEks, readClusters } from '../../lib/node-scaler/state/cluster-settings.ts';
+import { AGENTS_CLUSTER } from '../../lib/model/agent-group.ts';
+import { clusterIdOf, clustersSchema, isOwnEks, readClusters } from '../../lib/node-scaler/state/cluster-settings.ts';
 import { flag, integer, listOf, objectOf, oneOf, type Problem } from '../../lib/schema.ts';
 import { DEFAULT_PREFIX, PREFIX, PREFIX_EXPECTED } from '../../lib/store/tables.ts';
 import { BERTH_JOBS, jobsOf } from './job-names.ts';
@@ -63,7 +64,26 @@ export type CommonSettings = z.output<typeof commonSchema>;
 
 /** The problems that lie between settings, or between the entries of one. */
 export function commonProblems(settings: CommonSettings): Problem[] {
-  return [...clusterProblems(settings), ...jobProblems(settings), ...entryProblems(settings)];
+  return [
+    ...clusterProblems(settings),
+    ...jobProblems(settings),
+    ...entryProblems(settings),
+    ...agentProblems(settings),
+  ];
+}
+
+function agentProblems({ clusters, scheduler }: CommonSettings): Problem[] {
+  return clusters.flatMap((cluster, at) => {
+    if (!cluster.agents) return [];
+    const problem = (message: string): Problem[] => [{ path: `clusters[${at}]`, message }];
+    if (!scheduler) return problem('agent groups follow the work of the scheduler: set scheduler to true');
+    if (clusterIdOf(cluster) !== clusterIdOf(AGENTS_CLUSTER)) {
+      return problem(
+        `the entry for agent groups has the name "${AGENTS_CLUSTER.name}" and the region "${AGENTS_CLUSTER.region}"`,
+      );
+    }
+    return cluster.pools.length > 0 ? [] : problem('name the pools of the agent groups in pools');
+  });
 }
 
 /** Problems of the list of clusters as a whole, such as a cluster that is listed twice. */

@@ -66,7 +66,7 @@ export function addFunctions(scope: Construct, props: FunctionsProps): void {
   const isEssential = props.monitoring === 'essential';
   const scaler =
     clusters.length > 0
-      ? new NodeScaler(scope, 'NodeScaler', { ...common, clusters, vpc, registers, isEssential })
+      ? new NodeScaler(scope, 'NodeScaler', { ...common, clusters, vpc, registers, isEssential, streamArnOf })
       : undefined;
   new Monitoring(scope, 'Monitoring', {
     prefix,

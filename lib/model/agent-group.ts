@@ -42,5 +42,8 @@ export const agentGroupSchema = z.object({
 export type AgentGroup = z.output<typeof agentGroupSchema>;
 export type AgentGroupInput = z.input<typeof agentGroupSchema>;
 
+/** The tag of a group's Auto Scaling group. Its value is the prefix of the deployment whose node scaler may change it. */
+export const AGENT_GROUP_TAG = 'berth:agents-of';
+
 /** The node scaler, its commands and its metrics show all agent groups of a deployment as this cluster. */
 export const AGENTS_CLUSTER = { name: 'agents', region: 'berth', agents: true } as const;

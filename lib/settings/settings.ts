@@ -382,6 +382,8 @@ export const SCALER = {
   /** Tries of a tick for blocked slots to get the lease, and the pause between them. After that the schedule's tick finds them. */
   demandTries: 10,
   demandPauseMs: 1_000,
+  /** Seconds for which blocked slots are collected before they start a tick, so that one apply starts one tick. */
+  demandWindowSeconds: 1,
   /** Events of one object that wait to be sent again: the newest. The log has the actions of all. */
   unsentEvents: 200,
   /** Events about deleted servers that are sent at the same time. */

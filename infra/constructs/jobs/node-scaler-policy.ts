@@ -2,7 +2,7 @@ import type * as iam from 'aws-cdk-lib/aws-iam';
 import { type ClusterSettings, ENTRA_EXCHANGE, isOwnEks } from '../../../lib/node-scaler/state/cluster-settings.ts';
 import { BY_NODE_INDEX } from '../../../lib/store/tables.ts';
 import { allow, type FunctionResources } from '../berth-function.ts';
-import { type AccountPlace, changing, reading } from '../cluster-rights.ts';
+import { type AccountPlace, changing, reading, seeingGroups } from '../cluster-rights.ts';
 
 type TableArn = FunctionResources['tableArn'];
 
@@ -21,6 +21,7 @@ export function nodeScalerStatements(
     allow('Leases', tableArn('scaler'), ['dynamodb:BatchGetItem', 'dynamodb:UpdateItem']),
     ...registering(tableArn, new Set(clusters.flatMap(({ pools }) => pools))),
     ...(own.length > 0 ? [...reading(place, own), ...changing(place, own)] : []),
+    ...(own.length === 0 && clusters.some(({ agents }) => agents) ? [seeingGroups()] : []),
     ...assuming(clusters),
     ...hookSecrets(clusters),
     ...outsideEks(clusters),

@@ -2,12 +2,13 @@ import { Duration, Stack } from 'aws-cdk-lib';
 import type * as lambda from 'aws-cdk-lib/aws-lambda';
 import { Construct } from 'constructs';
 import { type ClusterSettings, clustersJson } from '../../../lib/node-scaler/state/cluster-settings.ts';
-import { CLUSTERS_ENV, MONITORING_ENV } from '../../../lib/store/tables.ts';
+import { CLUSTERS_ENV, MONITORING_ENV, type TableName } from '../../../lib/store/tables.ts';
 import { allow, BerthFunction, type VpcSettings } from '../berth-function.ts';
 import { nodeScalerRoleName } from '../names.ts';
 import type { Schedules } from '../schedules.ts';
 import type { Settings } from '../settings.ts';
 import { MachineEvents } from './machine-events.ts';
+import { addDemandSource, agentGroupStatements } from './node-scaler-agents.ts';
 import { nodeScalerStatements } from './node-scaler-policy.ts';
 
 interface NodeScalerProps {
@@ -21,6 +22,8 @@ interface NodeScalerProps {
   readonly registers: boolean;
   /** True if it writes only the metrics that its alarms need. */
   readonly isEssential: boolean;
+  /** Asked only if there are agent groups. */
+  readonly streamArnOf: (table: 'scheduler') => string;
 }
 
 /** The node scaler: its function, and the schedule and the rules that invoke it. */
@@ -32,13 +35,16 @@ export class NodeScaler extends Construct {
     const { prefix, settings, schedules, clusters, vpc, registers } = props;
     const { scaler } = settings;
     const { partition, account, region } = Stack.of(this);
+    const pools = clusters.find(({ agents }) => agents)?.pools;
+    const agents = pools && { prefix, pools, streamArn: props.streamArnOf('scheduler') };
+    const tables: TableName[] = registers ? ['scaler', 'nodes', 'tasks', 'pools', 'rejections'] : ['scaler'];
     const made = new BerthFunction(this, 'Scaler', {
       prefix,
       name: 'node-scaler',
       description: 'Berth: brings the pools of game server nodes to their targets',
       memoryMiB: scaler.memoryMiB,
       timeoutSeconds: scaler.timeoutSeconds,
-      tables: registers ? ['scaler', 'nodes', 'tasks', 'pools', 'rejections'] : ['scaler'],
+      tables: agents ? [...tables, 'scheduler'] : tables,
       queues: [],
       environment: {
         [CLUSTERS_ENV]: clustersJson(clusters),
@@ -47,7 +53,10 @@ export class NodeScaler extends Construct {
       events: { days: props.eventDays },
       vpc,
       roleName: nodeScalerRoleName(prefix, region),
-      statements: (resources) => nodeScalerStatements(resources, { partition, account }, clusters),
+      statements: (resources) => [
+        ...nodeScalerStatements(resources, { partition, account }, clusters),
+        ...(agents ? agentGroupStatements(resources, { partition, account, region }, agents) : []),
+      ],
     });
     this.fn = made.fn;
     // The retries are for events of AWS, which come only once; a repeated tick finds that it is past. There is no
@@ -57,6 +66,7 @@ export class NodeScaler extends Construct {
       maxEventAge: Duration.seconds(scaler.maxEventAgeSeconds),
     });
     this.addSchedule(schedules, scaler);
+    if (agents) addDemandSource(this.fn, agents, scaler);
     new MachineEvents(this, 'MachineEvents', { prefix, fn: this.fn, clusters });
   }
 

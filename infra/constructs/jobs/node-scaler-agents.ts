@@ -1,0 +1,69 @@
+import { Duration } from 'aws-cdk-lib';
+import type * as iam from 'aws-cdk-lib/aws-iam';
+import * as lambda from 'aws-cdk-lib/aws-lambda';
+import { AGENT_GROUPS_PARTITION } from '../../../lib/store/agent-group-items.ts';
+import { acknowledge } from '../acknowledge.ts';
+import { allow } from '../berth-function.ts';
+import { type AccountPlace, changingAgentGroups } from '../cluster-rights.ts';
+import type { StateArns } from '../names.ts';
+import type { Settings } from '../settings.ts';
+
+/** What the node scaler gains when the deployment has agent groups. */
+
+interface AgentGroups {
+  readonly prefix: string;
+  /** The pools of the groups; `*` stands for all. */
+  readonly pools: readonly string[];
+  /** The stream of the Scheduler table. */
+  readonly streamArn: string;
+}
+
+/** The permissions that `lib/registry/agent-tables.ts` needs besides those for registering nodes. */
+export function agentGroupStatements(
+  { tableArn }: Pick<StateArns, 'tableArn'>,
+  place: AccountPlace & { readonly region: string },
+  { prefix, pools, streamArn }: AgentGroups,
+): iam.PolicyStatement[] {
+  const within = (...keys: string[]): iam.Conditions => ({
+    'ForAllValues:StringLike': { 'dynamodb:LeadingKeys': keys },
+  });
+  const scheduler = tableArn('scheduler');
+  const ofWork = within(AGENT_GROUPS_PARTITION, ...pools.map((pool) => `${pool}#*`));
+  // AWS may judge the keys that a transaction has in one table together, and a removal also deletes a pool's rejections.
+  const ofRemovals = within(...pools.flatMap((pool) => [pool, `${pool}#removed`]));
+  return [
+    allow('ReadWork', scheduler, ['dynamodb:BatchGetItem', 'dynamodb:Query'], ofWork),
+    allow('AgentGroups', scheduler, ['dynamodb:DeleteItem', 'dynamodb:PutItem'], within(AGENT_GROUPS_PARTITION)),
+    allow('NoteRemovals', tableArn('rejections'), ['dynamodb:DeleteItem', 'dynamodb:PutItem'], ofRemovals),
+    allow('ReadStream', streamArn, ['dynamodb:DescribeStream', 'dynamodb:GetRecords', 'dynamodb:GetShardIterator']),
+    allow('ListStreams', `${scheduler}/stream/*`, ['dynamodb:ListStreams']),
+    changingAgentGroups(place, place.region, prefix),
+  ];
+}
+
+/** Lambda's largest batch. A tick does not read the records, so all that wait should start only one. */
+const BATCH_SIZE = 10_000;
+
+/** Starts a tick when slots are blocked. A record that fails or is late is dropped, because the next scheduled tick finds its slots. */
+export function addDemandSource(
+  fn: lambda.Function,
+  { pools, streamArn }: AgentGroups,
+  scaler: Settings['scaler'],
+): void {
+  // Only the items of blocked slots have `since`. Filters cannot match the end of a key.
+  const NewImage = { since: { N: [{ exists: true }] } };
+  const ofPools = pools.includes('*') ? {} : { Keys: { poolKind: { S: pools.map((pool) => `${pool}#blocked`) } } };
+  const source = fn.addEventSourceMapping('BlockedSlots', {
+    eventSourceArn: streamArn,
+    startingPosition: lambda.StartingPosition.TRIM_HORIZON,
+    batchSize: BATCH_SIZE,
+    maxBatchingWindow: Duration.seconds(scaler.demandWindowSeconds),
+    retryAttempts: 0,
+    maxRecordAge: Duration.seconds(scaler.maxTickAgeSeconds),
+    filters: [{ pattern: JSON.stringify({ eventName: ['INSERT', 'MODIFY'], dynamodb: { ...ofPools, NewImage } }) }],
+  });
+  acknowledge(source, {
+    id: 'Serverless-LambdaEventSourceMappingDestination',
+    reason: 'A record only starts a tick early. The next scheduled tick finds the same blocked slots.',
+  });
+}

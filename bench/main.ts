@@ -31,6 +31,7 @@ import { status } from './status.ts';
 import { swarm } from './swarm/swarm.ts';
 import { benchTable } from './table.ts';
 import { uncontended } from './uncontended.ts';
+import { week } from './week.ts';
 
 type OnProgress = (step: string) => void;
 
@@ -60,11 +61,12 @@ const BENCHES: Readonly<Record<string, (engine: () => Promise<Bed>, onProgress: 
   swarm: async (_engine, onProgress) => swarm(onProgress),
   migrate: async (_engine, onProgress) => migration(onProgress),
   scale: async (_engine, onProgress) => scale(rows, onProgress),
+  week: async (_engine, onProgress) => week(onProgress),
   scaler: async (_engine, onProgress) => scaler(onProgress),
 };
 
 /** These take minutes, and `swarm` needs root and Docker. */
-const ONLY_BY_NAME = ['agent', 'console', 'swarm', 'migrate', 'scale'];
+const ONLY_BY_NAME = ['agent', 'console', 'swarm', 'migrate', 'scale', 'week'];
 
 /** The steps of the reaper's experiment. */
 const drawn: ReaperPoint[] = [];

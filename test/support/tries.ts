@@ -56,3 +56,6 @@ export const LEASE_HISTORIES = many(700, 5_000);
 
 /** Histories of the scaler over HTTP, which take a second each. */
 export const HTTP_HISTORIES = Math.ceil(many(700, 5_000) / 100);
+
+/** Histories of agent groups, which take some hundred milliseconds each. */
+export const GROUP_HISTORIES = many(60, 1_500);

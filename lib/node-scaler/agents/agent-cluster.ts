@@ -97,11 +97,12 @@ export class AgentCluster implements Cluster, Objects {
   }
 
   /** `followMachines` removes the node once its machine has ended. */
-  async deleteNode({ name }: { readonly name: string }): Promise<void> {
+  readonly deleteNode: Cluster['deleteNode'] = async ({ name }) => {
     const pool = this.poolOf(name);
     if (pool !== undefined) await this.#tables.takeOutOfService(pool, name as NodeId);
-  }
+  };
 
+  // These are properties, because `withAnnouncements` copies the calls that it does not wrap.
   readonly podsOn: Cluster['podsOn'] = async () => [];
   readonly listGameServers: Cluster['listGameServers'] = async () => [];
   readonly readGameServer: Cluster['readGameServer'] = async () => undefined;

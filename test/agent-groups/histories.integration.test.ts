@@ -1,0 +1,13 @@
+import { expect, it } from 'vitest';
+import { GROUP_HISTORIES, RUN_SEED } from '../support/tries.ts';
+import { History } from './history.ts';
+
+// To play one history again: SEED=… HISTORIES=1 npx vitest run test/agent-groups/histories
+it('random histories lose no work to Berth, come to rest, and end without machines', {
+  timeout: 600_000 + GROUP_HISTORIES * 5_000,
+}, async () => {
+  for (let seed = RUN_SEED; seed < RUN_SEED + GROUP_HISTORIES; seed++) {
+    const { breaches, story } = await new History(seed).play();
+    expect(breaches, `seed ${seed}\n${story.join('\n')}`).toEqual([]);
+  }
+});

@@ -1,0 +1,155 @@
+import { isTerminal } from '../../lib/model/task-states.ts';
+import { Dice } from '../models/plan-histories.ts';
+import type { ServiceSetup } from '../scheduler/world.ts';
+import { GroupsBed, Killed, type Machine } from './bed.ts';
+
+const SERVICES = ['a', 'b', 'c', 'd'];
+const STEP_SECONDS = 30;
+
+/** One random history of node scaler, scheduler and plan applier. `breaches` says what a user would have held against it. */
+export class History {
+  readonly breaches: string[] = [];
+  readonly story: string[] = [];
+  readonly bed: GroupsBed;
+  readonly #dice: Dice;
+  readonly #seen = new Set<string>();
+  #hasFaults = true;
+
+  constructor(seed: number) {
+    const dice = new Dice(seed);
+    this.#dice = dice;
+    const steady = {
+      max: dice.pick([2, 6, 20]),
+      idleSeconds: dice.pick([60, 300]),
+      spec: { replicas: dice.pick([0, 0, 1]) },
+    };
+    const spot = { max: 4, idleSeconds: 120, capacity: { cpu: 6 }, labels: { 'berth.spot': 'true' } };
+    const bed = new GroupsBed(dice.oneIn(2) ? { steady } : { steady, spot });
+    this.bed = bed;
+    const { agent } = bed;
+    bed.agent = (task, usual) => {
+      const isDone = task.serviceId === 'job' && bed.now > (task.stateTimes.running ?? Infinity) + 20 * 60_000;
+      return !usual && isDone ? 'complete' : agent(task, usual);
+    };
+    bed.joins = () => !(this.#hasFaults && dice.oneIn(8));
+    bed.observe = () => this.#checkPlacements();
+    bed.onEnding = (machine) => this.#checkEnd(machine);
+    bed.beforeRequest = async (name) => {
+      if (!this.#hasFaults) return;
+      if (dice.oneIn(/^(read|Describe)/.test(name) ? 60 : 8)) throw new Killed();
+      // A user acts, and the scheduler answers, between two requests of a tick.
+      if (!dice.oneIn(name === 'writeMark' ? 4 : 80)) return;
+      this.#changeWork();
+      await bed.run();
+    };
+  }
+
+  async play(): Promise<this> {
+    const { bed } = this;
+    for (let step = 0; step < 10; step++) {
+      if (this.#dice.oneIn(3)) this.#breakSomething();
+      else this.#changeWork();
+      await bed.elapse(this.#dice.pick([0.5, 1, 3, 8]), STEP_SECONDS);
+    }
+    this.#hasFaults = false;
+    this.#tell('the faults end');
+    await this.#settle();
+    this.#checkAllRuns();
+    const size = () => `${bed.machines.size} ordered, ${bed.alive().length} running, ${bed.placed.size} tasks`;
+    const before = size();
+    await bed.elapse(25, 60);
+    if (size() !== before) this.#breach(`steady demand has changed "${before}" to "${size()}"`);
+    await this.#checkEndOfWork();
+    return this;
+  }
+
+  /** Waits until nothing has happened for longer than any timer, and ordering has not been suspended. */
+  async #settle(): Promise<void> {
+    const { bed } = this;
+    const state = () =>
+      JSON.stringify([bed.alive(), bed.placed.size, bed.unended.length, bed.nodes.map(({ drain }) => drain)]);
+    const isSuspended = () =>
+      [...bed.groups.values()].some(({ status }) => /stopped ordering/.test(JSON.stringify(status)));
+    for (let before = '', rounds = 0; before !== state() || isSuspended(); rounds++) {
+      if (rounds === 15) return this.#breach('it does not come to rest');
+      before = state();
+      await bed.elapse(22, 60);
+    }
+  }
+
+  #changeWork(): void {
+    const [dice, name] = [this.#dice, this.#dice.pick([...SERVICES, 'job', 'db', 'logs'])];
+    const kinds: Record<string, ServiceSetup> = {
+      job: { mode: 'replicated-job', replicas: dice.pick([1, 2]), cpu: 3, image: `v${this.story.length}` },
+      db: { cpu: 2, mounts: [{ type: 'volume', source: 'data', target: '/data' }] },
+      logs: { mode: 'global', cpu: 1 },
+    };
+    const order = dice.pick(['stop-first', 'start-first']);
+    const setup = kinds[name] ?? { replicas: dice.pick([1, 2, 4]), cpu: dice.pick([1, 2, 3, 5]), update: { order } };
+    const isRemoval = dice.oneIn(3);
+    this.#tell(isRemoval ? `remove ${name}` : `apply ${name} ${JSON.stringify(setup)}`);
+    if (isRemoval) this.bed.remove(name);
+    else this.bed.define(name, setup);
+  }
+
+  #breakSomething(): void {
+    const { bed } = this;
+    const fault = this.#dice.pick(['interruptSpot', 'terminate', 'silence', 'release']);
+    const id = this.#dice.pick(bed.alive());
+    this.#tell(`${fault} ${id}`);
+    if (fault === 'release') bed.declare('steady', { release: `r${this.story.length}x` });
+    else if (id !== undefined) bed[fault](id);
+  }
+
+  #checkPlacements(): void {
+    for (const { taskId, nodeId, serviceId } of this.bed.placed.values()) {
+      if (this.#seen.has(taskId)) continue;
+      this.#seen.add(taskId);
+      const machine = this.bed.machines.get(nodeId);
+      if (machine?.isEndedByBerth) this.#breach(`${serviceId} was placed on ${nodeId}, which is ending`);
+      if (serviceId === 'db' && machine?.group === 'spot') this.#breach('a volume was placed on Spot');
+    }
+  }
+
+  #checkEnd({ id, isEndedByBerth, silentSince }: Machine): void {
+    if (!isEndedByBerth) return;
+    this.#tell(`Berth ends ${id}`);
+    const tasks = [...this.bed.placed.values()].filter(({ nodeId }) => nodeId === id);
+    const running = tasks.find(({ state }) => !isTerminal(state));
+    if (running && silentSince === undefined) this.#breach(`${id} was ended under a task of ${running.serviceId}`);
+    const isForgotten = this.bed.volumeCopies.get('data')?.forgotten.some(({ nodeId }) => nodeId === id);
+    const hasData = tasks.some(({ serviceId, stateTimes }) => serviceId === 'db' && stateTimes.running);
+    if (hasData && !isForgotten) this.#breach(`${id} was ended with its volume`);
+  }
+
+  /** A slot may stay blocked only by its volume, by maxNodes, or because nearly all agents are silent. */
+  #checkAllRuns(): void {
+    const { bed } = this;
+    const isFull = (bed.aws.get('steady')?.desired ?? 0) >= (bed.aws.get('steady')?.max ?? 0);
+    const isOutage = bed.alive().filter((id) => bed.machines.get(id)?.silentSince !== undefined).length > 1;
+    for (const [serviceId, { needs }] of bed.blocked) {
+      if (!isFull && !isOutage && needs.some(({ pinned }) => !pinned)) this.#breach(`${serviceId} is still blocked`);
+    }
+  }
+
+  async #checkEndOfWork(): Promise<void> {
+    const { bed } = this;
+    this.#tell('all work is removed');
+    for (const name of [...SERVICES, 'job', 'db']) bed.remove(name);
+    await bed.elapse(1, 60);
+    for (const { nodeId } of bed.volumeCopies.get('data')?.uses ?? []) bed.forgetCopy('data', nodeId);
+    await this.#settle();
+    const least = bed.groups.get('steady')?.declared.spec.replicas;
+    if (bed.alive().length !== least) this.#breach(`without work, ${bed.alive().join(', ')} still run`);
+    if (bed.nodes.length !== least) this.#breach(`without work, ${bed.nodes.length} nodes are left`);
+  }
+
+  #tell(what: string): void {
+    this.story.push(`${new Date(this.bed.now).toISOString().slice(11, 19)} ${what}`);
+  }
+
+  #breach(what: string): void {
+    this.breaches.push(what);
+    this.#tell(`BREACH: ${what}`);
+  }
+}

@@ -1,7 +1,9 @@
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import type { DeploymentInput } from '../infra/deployment.ts';
 import { fromPackageRoot } from '../lib/installation/root.ts';
+import { AGENTS_CLUSTER } from '../lib/model/agent-group.ts';
 import { bundleInto } from './bundle.ts';
 
 /** The cluster of the local node scaler. It exists if a simulated EKS runs, and may have a self-managed group `games`. */
@@ -17,10 +19,12 @@ export async function buildEngine(folder: string): Promise<void> {
   ]);
   await writeAssembly(join(folder, 'assembly'), {});
   await writeAssembly(join(folder, 'assembly-with-scheduler'), { scheduler: true });
+  const clusters = [{ ...AGENTS_CLUSTER, pools: ['*'] }];
+  await writeAssembly(join(folder, 'assembly-with-machines'), { scheduler: true, clusters });
 }
 
 /** The same templates as those of `cdk synth`. Their assets are not copied, but named by their paths below `dist`. */
-async function writeAssembly(folder: string, settings: { readonly scheduler?: boolean }): Promise<void> {
+async function writeAssembly(folder: string, settings: DeploymentInput): Promise<void> {
   // Imported here because the CDK takes a second to load.
   const { berthApp } = await import('../infra/berth-app.ts');
   const outdir = mkdtempSync(join(tmpdir(), 'berth-assembly-'));

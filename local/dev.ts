@@ -1,23 +1,33 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { runAgent } from '../lib/agent/run-agent.ts';
-import { connect, PoolNotFoundError } from '../lib/client/index.ts';
+import { type AgentOptions, runAgent } from '../lib/agent/run-agent.ts';
+import { type Berth, connect, PoolNotFoundError } from '../lib/client/index.ts';
 import { pause } from '../lib/client/stored/retrying.ts';
 
 /** The pool of `berth up --dev`. */
-const DEV_POOL = 'dev';
+export const DEV_POOL = 'dev';
 
-/** Each has a loopback address of its own, so that all can publish the same port. Only Linux has those without a set-up. */
-const NODES = [1, 2, 3].map((at) => ({
-  node: `dev-${at}`,
-  address: process.platform === 'linux' ? `127.0.0.${at + 1}` : '127.0.0.1',
-}));
+/** Each agent has a loopback address of its own, so that all can publish the same port. Only Linux has those without a set-up. */
+export function loopbackAddress(place: number): string {
+  return process.platform === 'linux' ? `127.0.0.${place + 1}` : '127.0.0.1';
+}
+
+const NODES = [1, 2, 3].map((at) => ({ node: `dev-${at}`, address: loopbackAddress(at) }));
+
+export const DEV_AGENT = {
+  pool: DEV_POOL,
+  runtime: 'auto',
+  allowProcesses: true,
+  // The nodes share one Docker, and only its DNS has the names of all of them.
+  dnsAliases: true,
+  endTasks: true,
+} as const satisfies Partial<AgentOptions>;
 
 /** Two of three may fall silent, which is what people try on one machine. */
 const SETTINGS = { heartbeatSeconds: 30, downAfterSeconds: 30, orphanAfterSeconds: 60, maxLostPercent: 100 };
 
-interface DevOptions {
+export interface DevOptions {
   readonly env: Readonly<Record<string, string>>;
   /** The engine's data directory, where the agents keep their state too. */
   readonly dataDir: string | undefined;
@@ -33,27 +43,26 @@ export interface DevPool {
   stop(): Promise<void>;
 }
 
-/** Makes the pool if it is missing, and runs three agents in this process. Returns when their nodes are ready. */
-export async function startDevPool({ env, dataDir, log }: DevOptions): Promise<DevPool> {
-  const berth = connect({ env });
+export async function makeDevPool(berth: Berth): Promise<void> {
   await berth.pool(DEV_POOL).catch((error: unknown) => {
     if (!(error instanceof PoolNotFoundError)) throw error;
     return berth.registerPool({ pool: DEV_POOL, shards: 1, settings: SETTINGS });
   });
+}
+
+/** Makes the pool if it is missing, and runs three agents in this process. Returns when their nodes are ready. */
+export async function startDevPool({ env, dataDir, log }: DevOptions): Promise<DevPool> {
+  const berth = connect({ env });
+  await makeDevPool(berth);
   const stateDir = dataDir === undefined ? mkdtempSync(join(tmpdir(), 'berth-agents-')) : join(dataDir, 'agents');
   const ending = new AbortController();
   const agents = NODES.map(({ node, address }) =>
     runAgent({
+      ...DEV_AGENT,
       berth,
-      pool: DEV_POOL,
       node,
       address,
       stateDir: join(stateDir, node),
-      runtime: 'auto',
-      allowProcesses: true,
-      // The nodes share one Docker, and only its DNS has the names of all of them.
-      dnsAliases: true,
-      endTasks: true,
       signal: ending.signal,
       log: (line) => log(node, line),
     }),

@@ -47,6 +47,8 @@ export interface EngineOptions {
   readonly assembly?: string | undefined;
   /** True to run the build's assembly with `"scheduler": true`. Default false. */
   readonly scheduler?: boolean | undefined;
+  /** True to run the build's assembly whose node scaler has the agent groups and no cluster. It has the scheduler. Default false. */
+  readonly machines?: boolean | undefined;
   /** Functions whose event sources wait for `eventSources.resume`. Default: none. */
   readonly paused?: 'all' | readonly string[] | undefined;
   /** Milliseconds for which `stop` waits for running invocations before it ends them. Default 10,000. */
@@ -256,12 +258,12 @@ function startLog(options: EngineOptions, data: DataDirectory | undefined, clean
 
 async function synthesized(
   temporary: string,
-  { scheduler = false }: EngineOptions,
+  { scheduler = false, machines = false }: EngineOptions,
   progress: (step: string) => void,
 ): Promise<string> {
   progress('reading the templates and the functions');
   const directory = join(temporary, 'assembly');
-  await synthesize(directory, { scheduler });
+  await synthesize(directory, { scheduler, machines });
   return directory;
 }
 

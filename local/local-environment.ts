@@ -12,7 +12,7 @@ export interface Endpoints {
 export const CREDENTIALS = { accessKeyId: 'local', secretAccessKey: 'local' } as const;
 
 /** The discard port, where nothing listens. Keeps clients from asking AWS for services that are missing here. */
-const NOWHERE = 'http://127.0.0.1:9';
+export const NOWHERE = 'http://127.0.0.1:9';
 
 /** Environment variables that point AWS clients to the engine and to the simulated EKS. */
 export function clientEnvironment(

@@ -19,6 +19,8 @@ interface WrittenFiles {
   readonly agones?: boolean;
   /** The folder with the state of the agents of `--dev`. */
   readonly agents?: string | undefined;
+  /** True if those agents are the machines of `--machines`. */
+  readonly machines?: boolean | undefined;
   /** The address of the console of `--dev`. */
   readonly console?: string | undefined;
 }
@@ -56,7 +58,7 @@ export function summary(engine: Started, written: WrittenFiles): string {
     ...env,
     '',
     ...pools,
-    ...(agents === undefined ? [] : [...aboutDev(agents), '']),
+    ...(agents === undefined ? [] : [...(written.machines ? aboutMachines() : aboutDev(agents)), '']),
     ...(page === undefined ? [] : [`The console is at ${page}`, '']),
     'Ctrl-C ends it.',
   ].join('\n');
@@ -77,6 +79,18 @@ function aboutDev(agents: string): string[] {
     `  berth apply -f ${shellWord(example)} --pool dev`,
     '  berth service status --pool dev',
     `  berth agent logs hello_web --state-dir ${shellWord(agents)}`,
+  ];
+}
+
+function aboutMachines(): string[] {
+  const example = relative(process.cwd(), fromPackageRoot('examples/machines.yaml'));
+  return [
+    'The pool dev has no nodes yet. Its group workers starts up to five simulated machines with 1 CPU and 1 GiB each, and removes',
+    'them within three minutes when they are idle. Whoever reaches these ports can run programs here as you. To try:',
+    '',
+    `  berth apply -f ${shellWord(example)} --pool dev`,
+    '  berth scaler status',
+    '  berth service remove grow_worker --pool dev',
   ];
 }
 

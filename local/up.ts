@@ -6,6 +6,7 @@ import { systemClock } from '../lib/time.ts';
 import type { SimulatedEks } from '../sim/eks/simulated-eks.ts';
 import { openDataDirectory } from './data-directory.ts';
 import type { DevPool } from './dev.ts';
+import type { DevMachines } from './dev-machines.ts';
 import type { Engine } from './engine.ts';
 import { writeKubeconfig } from './kubeconfig-file.ts';
 import { formatLogLine } from './log.ts';
@@ -19,6 +20,7 @@ interface Options {
   readonly kubeconfig?: string;
   readonly agones: boolean;
   readonly dev?: true;
+  readonly machines?: true;
   readonly scheduler: boolean;
   readonly quiet?: true;
 }
@@ -49,6 +51,10 @@ export function upCommand(name: string): Command {
         '--dev',
         'add the pool dev with three agents, which run processes and containers here and end them at the end, and serve the console',
       )
+      .option(
+        '--machines',
+        'with --dev: instead of three agents, simulate an agent group that grows from zero with the work',
+      )
       .option('--no-scheduler', 'leave out the scheduler, as a deployment does by default')
       .option('--data <dir>', 'keep tables and queues in this directory (default: in memory, gone at the end)')
       // Not --env-file, which is an option of Node itself.
@@ -72,6 +78,10 @@ function optionsOf(argv: readonly string[], name: string): Options {
     command.error('error: --no-agones is about the simulated cluster: add --kubeconfig FILE');
   }
   if (options.dev && !options.scheduler) command.error('error: --dev needs the scheduler: leave out --no-scheduler');
+  if (options.machines && !options.dev) command.error('error: --machines simulates the machines of --dev: add --dev');
+  if (options.machines && (options.data !== undefined || options.kubeconfig !== undefined)) {
+    command.error('error: --machines cannot be used with --data or --kubeconfig: leave one out');
+  }
   return options;
 }
 
@@ -99,10 +109,12 @@ async function run(options: Options, stopRequested: Promise<void>): Promise<numb
   const { startEngine } = await import('./engine.ts');
   const { exportLines, summary } = await import('./main-output.ts');
   const cluster = kubeconfig === undefined ? undefined : await startCluster(kubeconfig, agones, progress);
+  const machines = options.machines && (await (await import('./dev-machines.ts')).startDevMachines());
   const engine = await startEngine({
     awsEvents: cluster?.machines,
     dataDir,
-    eks: cluster?.endpoints,
+    eks: (cluster ?? machines)?.endpoints,
+    machines: options.machines,
     schedules: true,
     scheduler: options.scheduler,
     onProgress: progress,
@@ -111,13 +123,20 @@ async function run(options: Options, stopRequested: Promise<void>): Promise<numb
       if (options.quiet === undefined && line !== undefined) console.log(formatLogLine({ ...entry, line }));
     },
   });
-  if (cluster) await firstTick(engine);
-  const dev = options.dev && (await startDev(engine, options, progress));
+  const dev = options.dev && (await startDev(engine, machines, options, progress));
+  if (cluster ?? machines) await firstTick(engine);
   const page = options.dev && (await startPage(engine));
   if (writeEnv !== undefined) writeFileSync(writeEnv, `${exportLines(engine.env).join('\n')}\n`);
-  const written = { env: writeEnv, kubeconfig, agones, agents: dev?.stateDir, console: page?.url };
+  const written = {
+    env: writeEnv,
+    kubeconfig,
+    agones,
+    agents: dev?.stateDir,
+    machines: options.machines,
+    console: page?.url,
+  };
   progress(`ready\n\n${summary(engine, written)}\n`);
-  return await untilStopped(engine, cluster, dev, stopRequested);
+  return await untilStopped(engine, cluster ?? machines, dev, stopRequested);
 }
 
 /** Without it, `berth status` would take the node scaler for stopped during the first minute. */
@@ -137,16 +156,23 @@ async function startPage({ env }: Engine): Promise<RunningConsole> {
   return startConsole({ env, explain: (error) => failureOf(error).message });
 }
 
-async function startDev(engine: Engine, { quiet }: Options, progress: (step: string) => void): Promise<DevPool> {
-  progress('starting three agents');
+async function startDev(
+  engine: Engine,
+  machines: DevMachines | undefined,
+  { quiet }: Options,
+  progress: (step: string) => void,
+): Promise<DevPool> {
+  progress(machines ? 'declaring an agent group' : 'starting three agents');
   const { startDevPool } = await import('./dev.ts');
   const log = (source: string, line: string): void => {
     if (!quiet) console.log(formatLogLine({ at: systemClock(), source, stream: 'stdout', line }));
   };
-  return startDevPool({ env: engine.env, dataDir: engine.dataDir, log }).catch(async (error: unknown) => {
-    await engine.stop();
-    throw error;
-  });
+  return (machines?.start ?? startDevPool)({ env: engine.env, dataDir: engine.dataDir, log }).catch(
+    async (error: unknown) => {
+      await engine.stop();
+      throw error;
+    },
+  );
 }
 
 async function startCluster(
@@ -164,7 +190,7 @@ async function startCluster(
 /** Returns the exit status: 0 if the user asked for the stop. */
 async function untilStopped(
   engine: Engine,
-  cluster: SimulatedEks | undefined,
+  cluster: Pick<SimulatedEks, 'close'> | undefined,
   dev: DevPool | undefined,
   stopRequested: Promise<void>,
 ): Promise<number> {

@@ -4,7 +4,7 @@ const TEST = '\\.test\\.ts$|^test/';
 
 const JOBS = 'plan-applier|task-reaper|task-reporter|node-scaler|scheduler';
 /** Decides from data to data: no clock, no SDK, no randomness, no environment. */
-const PURE = `^lib/([^/]+\\.ts$|(model|settings|${JOBS})/)`;
+const PURE = `^lib/([^/]+\\.ts$|(model|settings|agent-groups|${JOBS})/)`;
 const ADAPTERS =
   '^lib/(store|client|agent|console|migration|input|compose|installation|registry|cli|cron|kubernetes|aws|providers)/';
 /** The one package that pure code may import: zod checks shapes and reads nothing from outside. */
@@ -55,7 +55,7 @@ module.exports = {
     ),
     only(
       'bench',
-      ['^lib/', '^functions/', '^infra/', '^sim/', '^local/', '^demo/', '^test/scheduler/bed\\.ts$'],
+      ['^lib/', '^functions/', '^infra/', '^sim/', '^local/', '^demo/', '^test/(scheduler|agent-groups)/bed\\.ts$'],
       "A benchmark measures anything but tests. It may borrow the scheduler's tables in memory.",
     ),
     {

@@ -53,6 +53,8 @@ type Cause = Pick<ClusterTick, 'scheduledAt' | 'isForDemand'>;
 /** The result of a tick, by cluster. */
 export interface TickSummary {
   readonly clusters: readonly { readonly cluster: string; readonly outcome: string; readonly objects?: number }[];
+  /** In the answer to the stream. No record comes again, since the next tick finds the same blocked slots. */
+  readonly batchItemFailures?: readonly never[];
 }
 
 /**
@@ -64,6 +66,7 @@ export async function handler(event: unknown, context: Context): Promise<TickSum
   const left = timeLeft(context, SCALER);
   const reports = await Promise.all(await ticksFor(event, context, left));
   return {
+    ...(isFromStream(event) && { batchItemFailures: [] }),
     clusters: reports.map(({ cluster, outcome }) => {
       const objects = outcome.kind === 'done' ? { objects: outcome.objects.length } : {};
       return { cluster, outcome: outcome.kind, ...objects };

@@ -213,7 +213,6 @@ async function actOn(
     ...left.findings,
     ...changedByOthers(poolState, plan),
     ...(plan.buffer?.findings ?? []),
-    ...(snapshot.demand?.findings ?? []),
   ];
   const blocked = plan.idleReason ? [] : drainsBlocked(drainsOf(poolState, plan.pool, context.waits), poolState);
   const missed = offTarget(poolState, plan, { ...context, findings: [...found, ...blocked] });

@@ -1,9 +1,9 @@
+import { AgentCluster } from '../agent-groups/agent-cluster.ts';
+import { agentWork } from '../agent-groups/agent-work.ts';
+import { patchGroup } from '../agent-groups/objects.ts';
+import type { AgentTables } from '../agent-groups/ports.ts';
 import { cronTimes } from '../cron/croner.ts';
 import { AGENTS_CLUSTER } from '../model/agent-group.ts';
-import { AgentCluster } from '../node-scaler/agents/agent-cluster.ts';
-import { agentWork } from '../node-scaler/agents/agent-work.ts';
-import { patchGroup } from '../node-scaler/agents/objects.ts';
-import type { AgentTables } from '../node-scaler/agents/ports.ts';
 import type { ProviderContext } from './context.ts';
 import { locateMachines, providersOf } from './providers.ts';
 import type { InspectableCluster } from './reach-cluster.ts';

@@ -1,4 +1,6 @@
 import { type DynamoDBDocumentClient, TransactWriteCommand } from '@aws-sdk/lib-dynamodb';
+import type { AgentNode, AgentTables, NodeMark } from '../agent-groups/ports.ts';
+import { readWork } from '../agent-groups/read-work.ts';
 import type { NodeConnection } from '../client/connection.ts';
 import { nodeWrites, writeNode } from '../client/operator/change-node.ts';
 import { wakeWorkers } from '../client/operator/pools.ts';
@@ -16,8 +18,6 @@ import { decideNodeChange } from '../model/change-node.ts';
 import { stamped } from '../model/field-times.ts';
 import type { Profile } from '../model/profile.ts';
 import type { Template } from '../model/template.ts';
-import type { AgentNode, AgentTables, NodeMark } from '../node-scaler/agents/ports.ts';
-import { readWork } from '../node-scaler/agents/read-work.ts';
 import { HEARING } from '../settings/reporter.ts';
 import { heartbeatKey } from '../store/account-item.ts';
 import {

@@ -1,11 +1,11 @@
 import { randomUUID } from 'node:crypto';
 import { DeleteCommand, PutCommand, type TransactWriteItem } from '@aws-sdk/lib-dynamodb';
 import * as z from 'zod/mini';
+import type { NodeMark, StoredAgentGroups } from '../agent-groups/ports.ts';
 import { abortable } from '../aws/requests.ts';
 import { canonicalJson } from '../hash.ts';
 import { nodeId, poolName } from '../ids.ts';
 import { type AgentGroupInput, agentGroupSchema } from '../model/agent-group.ts';
-import type { NodeMark, StoredAgentGroups } from '../node-scaler/agents/ports.ts';
 import { epochMs, parsed } from '../schema.ts';
 import type { EpochMs } from '../time.ts';
 import type { Item } from './dynamo.ts';

@@ -1,8 +1,8 @@
 import type { AutoScalingClient } from '@aws-sdk/client-auto-scaling';
 import type { EKSClient } from '@aws-sdk/client-eks';
+import type { NodeMark, StoredAgentGroup } from '../../lib/agent-groups/ports.ts';
 import { cronTimes } from '../../lib/cron/croner.ts';
 import { AGENT_GROUP_LABELS, agentGroupSchema } from '../../lib/model/agent-group.ts';
-import type { NodeMark, StoredAgentGroup } from '../../lib/node-scaler/agents/ports.ts';
 import { reconcileCluster } from '../../lib/node-scaler/reconcile-cluster.ts';
 import type { StatusJson } from '../../lib/node-scaler/report/status-json.ts';
 import type { Announcement } from '../../lib/node-scaler/state/observation.ts';

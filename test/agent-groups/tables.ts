@@ -1,15 +1,22 @@
+import type { AgentNode, AgentTables, NodeMark, StoredAgentGroup } from '../../lib/agent-groups/ports.ts';
+import { readWork } from '../../lib/agent-groups/read-work.ts';
 import { CallError } from '../../lib/errors.ts';
 import { amountOf, TASKS_RESOURCE } from '../../lib/model/resources.ts';
-import type { AgentNode, AgentTables, NodeMark } from '../../lib/node-scaler/agents/ports.ts';
-import { readWork } from '../../lib/node-scaler/agents/read-work.ts';
 import type { SchedulerStore } from '../../lib/scheduler/ports.ts';
 import type { EpochMs } from '../../lib/time.ts';
-import type { GroupsBed } from './bed.ts';
+import type { World } from '../scheduler/world.ts';
+
+interface Stored {
+  readonly groups: Map<string, StoredAgentGroup>;
+  readonly marks: Map<string, NodeMark>;
+  readonly registeredAt: ReadonlyMap<string, number>;
+  readonly machines: ReadonlyMap<string, { readonly silentSince?: number }>;
+}
 
 const conflict = () => new CallError('conflict', 'Conflict', 'somebody else has changed it');
 
 /** The tables of a bed as the node scaler reads and writes them. */
-export function tablesOf(bed: GroupsBed, store: SchedulerStore): AgentTables {
+export function tablesOf(bed: World & Stored, store: SchedulerStore): AgentTables {
   const nodes = () =>
     bed.nodes.map((node): AgentNode => ({ ...node, registeredAt: bed.registeredAt.get(node.nodeId) as EpochMs }));
   const change = (name: string, fields: object) => {

@@ -59,6 +59,7 @@ export function addDemandSource(
     batchSize: BATCH_SIZE,
     maxBatchingWindow: Duration.seconds(scaler.demandWindowSeconds),
     retryAttempts: 0,
+    reportBatchItemFailures: true,
     maxRecordAge: Duration.seconds(scaler.maxTickAgeSeconds),
     filters: [{ pattern: JSON.stringify({ eventName: ['INSERT', 'MODIFY'], dynamodb: { ...ofPools, NewImage } }) }],
   });

@@ -1,3 +1,5 @@
+import { SCALER } from '../../settings/settings.ts';
+import { listed } from '../../text.ts';
 import { type Finding, NOTHING, type PartialPlan, type PlannedAction } from '../state/actions.ts';
 import { planOrders, roomInGroups } from '../state/node-groups.ts';
 import { countedSurplus, type NodePool, nodesOf, type PoolNode } from '../state/node-pool.ts';
@@ -48,7 +50,12 @@ export function planRestore({ group }: PoolState, pool: NodePool, target: number
 }
 
 /** Reports a target that the group's maximum does not allow. The pool looks complete at the maximum, even at 0. */
-export function aboveMaximum({ group }: PoolState, target: number): Finding[] {
+export function aboveMaximum({ group, snapshot }: PoolState, target: number): Finding[] {
+  const services = new Set(snapshot.demand?.status.blocked.flatMap((one) => (one.isAtMaximum ? [one.serviceId] : [])));
+  if (services.size > 0) {
+    const message = `tasks of ${listed([...services], SCALER.namesInMessage)} have no room, and the group is at its maxNodes of ${group?.max}: raise it, or ask for less`;
+    return [{ reason: 'AtProviderMaximum', message }];
+  }
   if (group === undefined || target <= group.max) return [];
   const message = `the target is ${target}, and the maximum of the group is ${group.max}: raise the maximum, or ask for fewer nodes`;
   const findings: Finding[] = [{ reason: 'AtProviderMaximum', message }];

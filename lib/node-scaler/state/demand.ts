@@ -1,4 +1,3 @@
-import type { Finding } from './actions.ts';
 import type { PoolMemory } from './memory.ts';
 
 /** What the work of a pool asks of one agent group. Nodes are named as in the snapshot. */
@@ -16,7 +15,6 @@ export interface GroupDemand {
   /** Draining nodes that must not come back. */
   readonly retired: ReadonlySet<string>;
   readonly status: DemandStatus;
-  readonly findings: readonly Finding[];
   readonly memory: PoolMemory['demand'];
 }
 
@@ -37,4 +35,6 @@ export interface BlockedService {
   /** `coming`: machines of this group are on their way for the slots. Otherwise `reason` says why it orders none. */
   readonly outcome: 'coming' | 'unfit' | 'limited';
   readonly reason?: string | undefined;
+  /** Set if that limit is `maxNodes`. */
+  readonly isAtMaximum?: true | undefined;
 }

@@ -1,9 +1,9 @@
-import { CallError } from '../../errors.ts';
-import type { NodeId, PoolName } from '../../ids.ts';
-import { accountAt } from '../../model/account.ts';
-import type { Clock } from '../../time.ts';
-import type { ClusterSnapshot, GameServerNodeObject, ObservedNode } from '../state/observation.ts';
-import type { Cluster, NodePatch, Objects } from '../state/ports.ts';
+import { CallError } from '../errors.ts';
+import type { NodeId, PoolName } from '../ids.ts';
+import { accountAt } from '../model/account.ts';
+import type { ClusterSnapshot, GameServerNodeObject, ObservedNode } from '../node-scaler/state/observation.ts';
+import type { Cluster, NodePatch, Objects } from '../node-scaler/state/ports.ts';
+import type { Clock } from '../time.ts';
 import { loadOn, type NodeLoad, volumesByNode } from './load.ts';
 import { groupOf, observedNode } from './nodes.ts';
 import { objectOf } from './objects.ts';

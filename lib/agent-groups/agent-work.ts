@@ -1,15 +1,21 @@
-import type { NodeId } from '../../ids.ts';
-import type { Clock, EpochMs } from '../../time.ts';
-import type { CronTimes } from '../gameservernode/cron-times.ts';
-import { exactOverridesAt, mayShrinkAt, targetAt } from '../gameservernode/target.ts';
-import { machineHoursOf } from '../plan/budget.ts';
-import { failed } from '../registration/plan.ts';
-import type { Finding } from '../state/actions.ts';
-import type { GroupDemand } from '../state/demand.ts';
-import { isLost } from '../state/health.ts';
-import { classify } from '../state/node-pool.ts';
-import type { ClusterSnapshot, Group, ObservedNode } from '../state/observation.ts';
-import { answerTo, attempt, type PreparedPool, type Registrations, type TickContext } from '../state/tick-context.ts';
+import type { NodeId } from '../ids.ts';
+import type { CronTimes } from '../node-scaler/gameservernode/cron-times.ts';
+import { exactOverridesAt, mayShrinkAt, targetAt } from '../node-scaler/gameservernode/target.ts';
+import { machineHoursOf } from '../node-scaler/plan/budget.ts';
+import { failed } from '../node-scaler/registration/plan.ts';
+import type { Finding } from '../node-scaler/state/actions.ts';
+import type { GroupDemand } from '../node-scaler/state/demand.ts';
+import { isLost } from '../node-scaler/state/health.ts';
+import { classify } from '../node-scaler/state/node-pool.ts';
+import type { ClusterSnapshot, Group, ObservedNode } from '../node-scaler/state/observation.ts';
+import {
+  answerTo,
+  attempt,
+  type PreparedPool,
+  type Registrations,
+  type TickContext,
+} from '../node-scaler/state/tick-context.ts';
+import type { Clock, EpochMs } from '../time.ts';
 import type { AgentCluster, ReadPool } from './agent-cluster.ts';
 import { demandsOf } from './demand.ts';
 import type { SeenGroup } from './group.ts';

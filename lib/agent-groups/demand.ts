@@ -1,10 +1,10 @@
-import { SCALER } from '../../settings/settings.ts';
-import { type EpochMs, isoTime } from '../../time.ts';
-import { isOutage, mayBeCordoned } from '../plan/scale-down.ts';
-import { hasLasted, isAhead } from '../state/annotations.ts';
-import type { GroupDemand } from '../state/demand.ts';
-import { isLost } from '../state/health.ts';
-import { findingsOf, packWants, type Want, wantsOf } from './blocked.ts';
+import { isOutage, mayBeCordoned } from '../node-scaler/plan/scale-down.ts';
+import { hasLasted, isAhead } from '../node-scaler/state/annotations.ts';
+import type { GroupDemand } from '../node-scaler/state/demand.ts';
+import { isLost } from '../node-scaler/state/health.ts';
+import { SCALER } from '../settings/settings.ts';
+import { type EpochMs, isoTime } from '../time.ts';
+import { packWants, type Want, wantsOf } from './blocked.ts';
 import { isOutdated, isRetired, learnedMachine, type Member, nameOf, type SeenGroup } from './group.ts';
 import { isUsable } from './nodes.ts';
 import { Packing } from './packing.ts';
@@ -45,15 +45,13 @@ export function demandsOf(seenPool: SeenPool): Map<string, GroupDemand> {
   const movable = isMoving || outdated || hasFailed ? undefined : movableNode(packed);
   return new Map(
     groups.map((seen) => {
-      const own = answers.get(seen) ?? [];
       const { idle, kept, ...sizes } = sizesOf(seen, packed, { outdated, movable });
       const isCancelled = seen.members.some(({ node, load }) => sizes.returning.has(node.name) && load.tasks > 0);
       const failedDrain = isCancelled ? state : seen.memory?.demand?.failedDrain;
-      const blocked = own.slice(0, SHOWN).map(({ isAtMaximum: _, ...answer }) => answer);
+      const blocked = (answers.get(seen) ?? []).slice(0, SHOWN);
       const demand: GroupDemand = {
         ...sizes,
         status: { pool: seen.stored.declared.pool, nodes: sizes.nodes, blocked, kept: kept.slice(0, SHOWN) },
-        findings: findingsOf(own, seen),
         memory: { idle, failedDrain, machine: learnedMachine(seen) },
       };
       return [nameOf(seen), demand];

@@ -1,6 +1,6 @@
-import type { PoolName } from '../../ids.ts';
-import type { SchedulerStore } from '../../scheduler/ports.ts';
-import { readHolds, readTemplates } from '../../scheduler/reads.ts';
+import type { PoolName } from '../ids.ts';
+import type { SchedulerStore } from '../scheduler/ports.ts';
+import { readHolds, readTemplates } from '../scheduler/reads.ts';
 import type { PoolWork } from './ports.ts';
 
 type Store = Pick<SchedulerStore, 'readDefinitions' | 'readBlocked' | 'readNotices' | 'readTemplate'>;

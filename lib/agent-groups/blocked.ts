@@ -1,12 +1,9 @@
-import { groupBy } from '../../group-by.ts';
-import type { NodeId } from '../../ids.ts';
-import { isGlobal } from '../../scheduler/placement/demand.ts';
-import { lacksOf } from '../../scheduler/state/needs.ts';
-import { byKey } from '../../scheduler/state/slot-keys.ts';
-import { SCALER } from '../../settings/settings.ts';
-import { listed } from '../../text.ts';
-import type { Finding } from '../state/actions.ts';
-import type { BlockedService } from '../state/demand.ts';
+import { groupBy } from '../group-by.ts';
+import type { NodeId } from '../ids.ts';
+import type { BlockedService } from '../node-scaler/state/demand.ts';
+import { isGlobal } from '../scheduler/placement/demand.ts';
+import { lacksOf } from '../scheduler/state/needs.ts';
+import { byKey } from '../scheduler/state/slot-keys.ts';
 import type { SeenGroup } from './group.ts';
 import type { Replicas } from './load.ts';
 import type { Packing } from './packing.ts';
@@ -16,10 +13,6 @@ import { bySize } from './spare.ts';
 /** Blocked slots of one service and template. `homes` has the node of each slot that waits to move. */
 export interface Want extends Replicas {
   readonly homes: readonly NodeId[];
-}
-
-export interface Answer extends BlockedService {
-  readonly isAtMaximum?: true | undefined;
 }
 
 /** The blocked slots that another node could take: by priority, and then the largest first. */
@@ -45,8 +38,8 @@ export function packWants(
   wants: readonly Want[],
   packing: Packing,
   groups: readonly SeenGroup[],
-): Map<SeenGroup, Answer[]> {
-  const answers = new Map(groups.map((seen): [SeenGroup, Answer[]] => [seen, []]));
+): Map<SeenGroup, BlockedService[]> {
+  const answers = new Map(groups.map((seen): [SeenGroup, BlockedService[]] => [seen, []]));
   for (const want of wants) {
     const { serviceId } = want.definition;
     const staying = want.homes.flatMap((home) => packing.keepOn(home) ?? []);
@@ -63,11 +56,4 @@ export function packWants(
     }
   }
   return answers;
-}
-
-export function findingsOf(answers: readonly Answer[], { group }: SeenGroup): Finding[] {
-  const services = new Set(answers.flatMap(({ isAtMaximum, serviceId }) => (isAtMaximum ? [serviceId] : [])));
-  if (services.size === 0) return [];
-  const message = `tasks of ${listed([...services], SCALER.namesInMessage)} have no room, and the group is at its maxNodes of ${group.max}: raise it, or ask for less`;
-  return [{ reason: 'AtProviderMaximum', message }];
 }

@@ -1,9 +1,9 @@
-import { sha256 } from '../../hash.ts';
-import type { NodeId, TaskId } from '../../ids.ts';
-import { amountOf } from '../../model/resources.ts';
-import { demandOf, markersOn } from '../../scheduler/placement/demand.ts';
-import { Placer } from '../../scheduler/placement/placer.ts';
-import type { Nodes } from '../../scheduler/placement/room.ts';
+import { sha256 } from '../hash.ts';
+import type { NodeId, TaskId } from '../ids.ts';
+import { amountOf } from '../model/resources.ts';
+import { demandOf, markersOn } from '../scheduler/placement/demand.ts';
+import { Placer } from '../scheduler/placement/placer.ts';
+import type { Nodes } from '../scheduler/placement/room.ts';
 import type { Member, SeenGroup } from './group.ts';
 import type { Replicas } from './load.ts';
 import type { AgentNode, PoolWork } from './ports.ts';

@@ -1,7 +1,7 @@
-import { AGENT_GROUP_LABELS } from '../../model/agent-group.ts';
-import { runtimeStatusOf } from '../../scheduler/placement/constraints.ts';
-import type { EpochMs } from '../../time.ts';
-import type { ObservedNode } from '../state/observation.ts';
+import { AGENT_GROUP_LABELS } from '../model/agent-group.ts';
+import type { ObservedNode } from '../node-scaler/state/observation.ts';
+import { runtimeStatusOf } from '../scheduler/placement/constraints.ts';
+import type { EpochMs } from '../time.ts';
 import type { AgentNode, NodeMark } from './ports.ts';
 
 /** Shows a node of Berth as the node scaler sees one of Kubernetes. Its drain is the cordon. */

@@ -1,9 +1,9 @@
-import type { NodeId } from '../../ids.ts';
-import { AGENT_GROUP_LABELS, type AgentGroup } from '../../model/agent-group.ts';
-import { type EpochMs, isoTime } from '../../time.ts';
-import { hasLasted } from '../state/annotations.ts';
-import type { ObservedNode } from '../state/observation.ts';
-import type { PreparedPool } from '../state/tick-context.ts';
+import type { NodeId } from '../ids.ts';
+import { AGENT_GROUP_LABELS, type AgentGroup } from '../model/agent-group.ts';
+import { hasLasted } from '../node-scaler/state/annotations.ts';
+import type { ObservedNode } from '../node-scaler/state/observation.ts';
+import type { PreparedPool } from '../node-scaler/state/tick-context.ts';
+import { type EpochMs, isoTime } from '../time.ts';
 import { FIRST_SEEN_LABEL } from './nodes.ts';
 import type { AgentTables, NodeMark } from './ports.ts';
 

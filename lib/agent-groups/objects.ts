@@ -1,7 +1,7 @@
-import { CallError } from '../../errors.ts';
-import { AGENT_GROUP_LABELS } from '../../model/agent-group.ts';
-import { MOST_SECONDS } from '../gameservernode/spec.ts';
-import type { GameServerNodeObject } from '../state/observation.ts';
+import { CallError } from '../errors.ts';
+import { AGENT_GROUP_LABELS } from '../model/agent-group.ts';
+import { MOST_SECONDS } from '../node-scaler/gameservernode/spec.ts';
+import type { GameServerNodeObject } from '../node-scaler/state/observation.ts';
 import type { AgentTables, StoredAgentGroup } from './ports.ts';
 
 /** An agent group as the GameServerNode that the node scaler and its commands work on. */

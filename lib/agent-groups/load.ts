@@ -1,10 +1,10 @@
-import type { NodeId } from '../../ids.ts';
-import { type Definition, isJob } from '../../model/definition.ts';
-import { amountOf, TASKS_RESOURCE } from '../../model/resources.ts';
-import type { Template } from '../../model/template.ts';
-import { isPinning, markersOn } from '../../scheduler/placement/demand.ts';
-import type { EpochMs } from '../../time.ts';
-import { hasLasted } from '../state/annotations.ts';
+import type { NodeId } from '../ids.ts';
+import { type Definition, isJob } from '../model/definition.ts';
+import { amountOf, TASKS_RESOURCE } from '../model/resources.ts';
+import type { Template } from '../model/template.ts';
+import { hasLasted } from '../node-scaler/state/annotations.ts';
+import { isPinning, markersOn } from '../scheduler/placement/demand.ts';
+import type { EpochMs } from '../time.ts';
 import type { AgentNode, PoolWork } from './ports.ts';
 
 /** Tasks of one service. */

@@ -1,13 +1,13 @@
-import type { NodeId, PoolName } from '../../ids.ts';
-import type { AgentGroup } from '../../model/agent-group.ts';
-import type { Definition } from '../../model/definition.ts';
-import type { Template } from '../../model/template.ts';
-import type { VolumeCopies } from '../../model/volume-copies.ts';
-import type { Hold } from '../../scheduler/placement/holds.ts';
-import type { SchedulerNode } from '../../scheduler/state/node.ts';
-import type { Blocked } from '../../scheduler/state/record.ts';
-import type { EpochMs } from '../../time.ts';
-import type { NodeRegistry } from '../state/ports.ts';
+import type { NodeId, PoolName } from '../ids.ts';
+import type { AgentGroup } from '../model/agent-group.ts';
+import type { Definition } from '../model/definition.ts';
+import type { Template } from '../model/template.ts';
+import type { VolumeCopies } from '../model/volume-copies.ts';
+import type { NodeRegistry } from '../node-scaler/state/ports.ts';
+import type { Hold } from '../scheduler/placement/holds.ts';
+import type { SchedulerNode } from '../scheduler/state/node.ts';
+import type { Blocked } from '../scheduler/state/record.ts';
+import type { EpochMs } from '../time.ts';
 
 export interface StoredAgentGroup {
   readonly declared: AgentGroup;

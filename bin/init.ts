@@ -10,6 +10,7 @@ export function initCommand(name: string): Command {
     .description('Writes a small CDK app that deploys Berth. It overwrites no file.')
     .argument('<dir>', 'folder of the new app')
     .option('--from <source>', 'path or git URL from which the app installs Berth (default: that of this Berth)')
+    .option('--agents', 'add the scheduler, and machines that start and end with the work')
     .exitOverride(({ exitCode }) => process.exit(exitCode === 0 ? EXIT.done : EXIT.badInput));
 }
 
@@ -19,7 +20,9 @@ export function init(argv: readonly string[]): ExitStatus {
   rejectRepeats(command);
   const [directory = ''] = command.parse(argv, { from: 'user' }).args;
   try {
-    console.log(printable(initApp({ directory, packageRoot: PACKAGE_ROOT, ...command.opts<{ from?: string }>() })));
+    console.log(
+      printable(initApp({ directory, packageRoot: PACKAGE_ROOT, ...command.opts<{ from?: string; agents?: true }>() })),
+    );
     return EXIT.done;
   } catch (error) {
     if (!(error instanceof InitError)) throw error;

@@ -5,6 +5,7 @@ import { buildConsole } from './console.ts';
 import { buildEngine } from './engine.ts';
 import { buildFunctions } from './functions.ts';
 import { buildLibrary } from './library.ts';
+import { buildMachine } from './machine.ts';
 import { type Builder, refresh } from './refresh.ts';
 
 const BUILDERS: Readonly<Record<BuildPart, Builder>> = {
@@ -12,6 +13,7 @@ const BUILDERS: Readonly<Record<BuildPart, Builder>> = {
   engine: buildEngine,
   command: buildCommand,
   library: buildLibrary,
+  machine: buildMachine,
   console: buildConsole,
 };
 
@@ -19,7 +21,12 @@ const BUILDERS: Readonly<Record<BuildPart, Builder>> = {
  * The lanes run side by side, and the parts of a lane in turn. The library starts first, because its type declarations
  * take longest. The engine's templates name the built functions.
  */
-const LANES: readonly (readonly BuildPart[])[] = [['library'], ['functions', 'engine'], ['command'], ['console']];
+const LANES: readonly (readonly BuildPart[])[] = [
+  ['library'],
+  ['functions', 'engine'],
+  ['command'],
+  ['console', 'machine'],
+];
 
 /** Builds the named parts side by side, or all if none is named. Answers the exit status. */
 export async function buildParts(names: readonly string[]): Promise<number> {

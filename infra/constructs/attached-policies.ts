@@ -30,15 +30,25 @@ export function attachPolicies(
       policyDocument: new iam.PolicyDocument({ statements: some }),
       roles: [roleName],
     });
-    for (const arn of wildcards(stack, some)) {
-      const reason =
-        arn === '*'
-          ? 'These calls support no resources to which they could be limited.'
-          : 'AWS adds ids to these ARNs; the names or tags of the resources limit the permission.';
-      acknowledge(policy, { id: `AwsSolutions-IAM5[Resource::${arn}]`, reason });
-    }
+    acknowledgeWildcards(
+      policy,
+      some,
+      'AWS adds ids to these ARNs; the names or tags of the resources limit the permission.',
+    );
     return policy;
   });
+}
+
+/** Accepts cdk-nag's findings about the wildcards in `statements`. `ofArns` is the reason for those inside of an ARN. */
+export function acknowledgeWildcards(
+  owner: Construct,
+  statements: readonly iam.PolicyStatement[],
+  ofArns: string,
+): void {
+  for (const arn of wildcards(Stack.of(owner), statements)) {
+    const reason = arn === '*' ? 'These calls support no resources to which they could be limited.' : ofArns;
+    acknowledge(owner, { id: `AwsSolutions-IAM5[Resource::${arn}]`, reason });
+  }
 }
 
 /** The resources with a wildcard, as cdk-nag reports them. */

@@ -78,7 +78,7 @@ export function changing(place: AccountPlace, clusters: readonly ClusterSettings
 }
 
 /** The ARN of a group by its name. The wildcard stands for an id before the name that is unknown beforehand. */
-function groupArn({ partition, account }: AccountPlace, region: string, group: string): string {
+export function groupArn({ partition, account }: AccountPlace, region: string, group: string): string {
   return `arn:${partition}:autoscaling:${region}:${account}:autoScalingGroup:*:autoScalingGroupName/${group}`;
 }
 

@@ -1,4 +1,4 @@
-import { Stack, Token } from 'aws-cdk-lib';
+import { Annotations, Stack, Token } from 'aws-cdk-lib';
 import * as ec2 from 'aws-cdk-lib/aws-ec2';
 import type * as events from 'aws-cdk-lib/aws-events';
 import * as iam from 'aws-cdk-lib/aws-iam';
@@ -7,6 +7,7 @@ import * as lambda from 'aws-cdk-lib/aws-lambda';
 import * as scheduler from 'aws-cdk-lib/aws-scheduler';
 import type * as sqs from 'aws-cdk-lib/aws-sqs';
 import { Construct } from 'constructs';
+import { AGENTS_CLUSTER } from '../../lib/model/agent-group.ts';
 import { ALL_OR_ONE_POOL, clustersJson } from '../../lib/node-scaler/state/cluster-settings.ts';
 import { shown } from '../../lib/schema.ts';
 import { CLUSTERS_ENV, QUEUE_ENV, type QueueName, TABLES, type TableName } from '../../lib/store/tables.ts';
@@ -19,20 +20,23 @@ import {
   templateStatements,
   workerStatements,
 } from './client-rights.ts';
+import { seeingGroups } from './cluster-rights.ts';
 import type { CommonSettings } from './common-settings.ts';
 import { keyPolicyStatements, keyStatements } from './encryption.ts';
-import { addFunctions } from './functions.ts';
+import { addFunctions, type Functions } from './functions.ts';
 import { type BerthJob, deployedJobs, jobsOf } from './job-names.ts';
 import { stateArns } from './names.ts';
-import { addNetwork } from './network.ts';
+import { addNetwork, type FunctionsNetwork } from './network.ts';
 import type { BerthControlPlaneProps, BerthGrantOptions } from './props.ts';
-import { propsError, readProps } from './read-props.ts';
+import { agentGroupProblem, propsError, readProps } from './read-props.ts';
 import { settingsWith } from './settings.ts';
 import { addState, type BerthState } from './state.ts';
 import { statusStatements, viewerStatements } from './viewer-rights.ts';
 
 /** The tables without which `connect()` does not start. */
 const CLIENT_TABLES: readonly TableName[] = ['nodes', 'tasks', 'plans', 'pools'];
+
+const READ_TOO_EARLY = `operatorEnvironment was read before this group was added, so its ${CLUSTERS_ENV} lacks the agent groups: read it after the first BerthAgents`;
 
 /**
  * Berth in a stack of your own: its tables, queues, event bus, functions, alarms and dashboard.
@@ -50,14 +54,21 @@ const CLIENT_TABLES: readonly TableName[] = ['nodes', 'tasks', 'plans', 'pools']
 export class BerthControlPlane extends Construct {
   /** The first part of every name, which `berth --prefix` takes. */
   readonly prefix: string;
-  private readonly settings: CommonSettings;
+  private settings: CommonSettings;
   private readonly state: BerthState;
   private readonly key: kms.IKey | undefined;
   private readonly network: ec2.Connections | undefined;
+  private readonly props: BerthControlPlaneProps;
+  private readonly setClusters: Functions['setClusters'];
+  /** The constructs of the agent groups, by the groups' names. */
+  private readonly agentGroups = new Map<string, Construct>();
+  private readonly operators: iam.IGrantable[] = [];
+  private hasGivenClusters = false;
 
   constructor(scope: Construct, id: string, props: BerthControlPlaneProps = {}) {
     super(scope, id);
     this.settings = readProps(this, props);
+    this.props = props;
     this.prefix = this.settings.prefix;
     this.checkPrefix();
     const { encryptionKey, alarmTopic } = props;
@@ -68,13 +79,12 @@ export class BerthControlPlane extends Construct {
     const [state, functions] = [new Construct(this, 'State'), new Construct(this, 'Functions')];
     this.state = addState(state, { ...common, logicalIdPrefix: this.prefix.replaceAll('-', '') });
     const streamArnOf = (table: TableName): string => this.state.tables.get(table)?.tableStreamArn as string;
-    addFunctions(functions, { ...common, vpc, alarmTopic, streamArnOf });
-    // These refer to the state by names, so CloudFormation cannot see their order.
-    const users = [lambda.CfnFunction, scheduler.CfnSchedule, iam.CfnManagedPolicy];
-    for (const one of functions.node.findAll()) {
-      if (users.some((type) => one instanceof type)) one.node.addDependency(state);
-      if (one instanceof lambda.CfnFunction && vpc && one.vpcConfig) one.node.addDependency(vpc.routes);
-    }
+    const added = addFunctions(functions, { ...common, vpc, alarmTopic, streamArnOf });
+    this.setClusters = (clusters) => {
+      added.setClusters(clusters);
+      orderAfter(functions, state, vpc);
+    };
+    orderAfter(functions, state, vpc);
     addAccessEntries(this, this.settings, () => this.nodeScalerRole.roleArn);
     this.allowServices(props);
   }
@@ -119,6 +129,7 @@ export class BerthControlPlane extends Construct {
   /** The variables for the `berth` command and the operator's calls: all tables, queues and clusters. */
   get operatorEnvironment(): Record<string, string> {
     const { clusters } = this.settings;
+    this.hasGivenClusters = true;
     return {
       ...this.environmentOf([...this.state.tables.keys()], [...this.state.queues.keys()]),
       ...(clusters.length > 0 ? { [CLUSTERS_ENV]: clustersJson(clusters) } : {}),
@@ -143,6 +154,7 @@ export class BerthControlPlane extends Construct {
   grantOperator(grantee: iam.IGrantable): iam.Grant {
     const arns = stateArns(this, this.prefix);
     const jobs = deployedJobs(this.settings);
+    this.operators.push(grantee);
     return this.grant(grantee, [
       ...operatorStatements(arns, jobs),
       ...statusStatements(arns, Stack.of(this), jobs),
@@ -155,6 +167,34 @@ export class BerthControlPlane extends Construct {
   grantViewer(grantee: iam.IGrantable): iam.Grant {
     const [arns, jobs] = [stateArns(this, this.prefix), deployedJobs(this.settings)];
     return this.grant(grantee, viewerStatements(arns, Stack.of(this), jobs, this.settings.clusters));
+  }
+
+  /**
+   * Has the node scaler manage an agent group, and returns what the group's resources need.
+   *
+   * @internal Only `BerthAgents` calls this.
+   */
+  addAgentGroup(
+    group: Construct,
+    name: string,
+    pool: string,
+  ): { readonly state: Construct; readonly keyArn: string | undefined } {
+    const { clusters } = this.settings;
+    const before = clusters.find(({ agents }) => agents)?.pools;
+    const pools = [...new Set([...(before ?? []), pool])].toSorted();
+    const problem = agentGroupProblem(this.settings, pools, name, this.agentGroups.get(name));
+    if (problem !== undefined) throw propsError(group, [problem]);
+    this.agentGroups.set(name, group);
+    if (pools.length !== before?.length) {
+      const others = clusters.filter(({ agents }) => !agents);
+      this.settings = readProps(this, { ...this.props, clusters: [...others, { ...AGENTS_CLUSTER, pools }] });
+      this.setClusters(this.settings.clusters);
+    }
+    if (before === undefined) {
+      for (const operator of this.operators) this.grant(operator, [seeingGroups()]);
+      if (this.hasGivenClusters) Annotations.of(group).addWarningV2('berth:operatorEnvironment', READ_TOO_EARLY);
+    }
+    return { state: this.node.findChild('State'), keyArn: this.key?.keyArn };
   }
 
   /** The Sids are left out: a role may get several grants, and IAM rejects a policy that has one Sid twice. */
@@ -215,5 +255,14 @@ export class BerthControlPlane extends Construct {
         conditions: { StringEquals: { 'aws:SourceAccount': stack.account } },
       }),
     );
+  }
+}
+
+/** The functions refer to the state by names, so CloudFormation cannot see their order. */
+function orderAfter(functions: Construct, state: Construct, vpc: FunctionsNetwork | undefined): void {
+  const users = [lambda.CfnFunction, scheduler.CfnSchedule, iam.CfnManagedPolicy];
+  for (const one of functions.node.findAll()) {
+    if (users.some((type) => one instanceof type)) one.node.addDependency(state);
+    if (one instanceof lambda.CfnFunction && vpc && one.vpcConfig) one.node.addDependency(vpc.routes);
   }
 }

@@ -35,12 +35,17 @@ interface FunctionsProps extends CommonSettings {
   readonly encryptionKey: kms.IKey | undefined;
 }
 
+export interface Functions {
+  /** Builds the node scaler and the monitoring again for another list of clusters. */
+  setClusters(clusters: CommonSettings['clusters']): void;
+}
+
 /**
  * Adds everything that can be deleted and created again at any time: functions, roles, logs, alarms, the dashboard. `scope`
  * must hold nothing of the user's. The ids below it make the logical ids, so they never change.
  */
-export function addFunctions(scope: Construct, props: FunctionsProps): void {
-  const { prefix, clusters, vpc, alarmTopic, encryptionKey, streamArnOf } = props;
+export function addFunctions(scope: Construct, props: FunctionsProps): Functions {
+  const { prefix, vpc, alarmTopic, encryptionKey, streamArnOf } = props;
   const jobs = jobsOf(props);
   const settings = withinLimits(props.settings, props);
   const schedules = new Schedules(scope, 'Schedules', { prefix });
@@ -64,25 +69,35 @@ export function addFunctions(scope: Construct, props: FunctionsProps): void {
   const scheduler = props.scheduler ? new Scheduler(scope, 'Scheduler', { ...common, streamArnOf }) : undefined;
   const registers = planApplier !== undefined;
   const isEssential = props.monitoring === 'essential';
-  const scaler =
-    clusters.length > 0
-      ? new NodeScaler(scope, 'NodeScaler', { ...common, clusters, vpc, registers, isEssential, streamArnOf })
-      : undefined;
-  new Monitoring(scope, 'Monitoring', {
-    prefix,
-    settings,
-    alarmTopic,
-    isEssential,
-    planApplier,
-    history,
-    reporter,
-    scheduler,
-    schedules,
-    scaler: scaler && { fn: scaler.fn, clusters },
-  });
-  if (encryptionKey !== undefined) encryptWith(scope, encryptionKey.keyArn);
-  setRunning(scope, !props.upgrading);
-  acknowledgeServerless(scope);
+  const complete = (part: Construct): void => {
+    if (encryptionKey !== undefined) encryptWith(part, encryptionKey.keyArn);
+    setRunning(part, !props.upgrading);
+    acknowledgeServerless(part);
+  };
+  complete(scope);
+  const setClusters: Functions['setClusters'] = (clusters) => {
+    for (const id of ['NodeScaler', 'Monitoring']) scope.node.tryRemoveChild(id);
+    const scaler =
+      clusters.length > 0
+        ? new NodeScaler(scope, 'NodeScaler', { ...common, clusters, vpc, registers, isEssential, streamArnOf })
+        : undefined;
+    const monitoring = new Monitoring(scope, 'Monitoring', {
+      prefix,
+      settings,
+      alarmTopic,
+      isEssential,
+      planApplier,
+      history,
+      reporter,
+      scheduler,
+      schedules,
+      scaler: scaler && { fn: scaler.fn, clusters },
+    });
+    if (scaler) complete(scaler);
+    complete(monitoring);
+  };
+  setClusters(props.clusters);
+  return { setClusters };
 }
 
 /**

@@ -2,7 +2,9 @@ import { Stack, Token } from 'aws-cdk-lib';
 import type { Construct } from 'constructs';
 import { type ClusterSettings, isOnEks } from '../../lib/node-scaler/state/cluster-settings.ts';
 import { type Problem, problemsOf, shown } from '../../lib/schema.ts';
+import { SCALER } from '../../lib/settings/settings.ts';
 import { type CommonSettings, commonProblems, commonSchema } from './common-settings.ts';
+import { jobsOf } from './job-names.ts';
 import type { BerthCluster, BerthControlPlaneProps } from './props.ts';
 import { SettingsError } from './settings.ts';
 
@@ -33,6 +35,34 @@ export function propsError(scope: Construct, problems: readonly Problem[]): Sett
   return new SettingsError(
     problems.map(({ path, message }) => [scope.node.path, path, message].filter(Boolean).join(': ')),
   );
+}
+
+/** Why a control plane cannot take the agent group `name`. `pools` are those of all its groups, and `namesake` has that name already. */
+export function agentGroupProblem(
+  settings: CommonSettings,
+  pools: readonly string[],
+  name: string,
+  namesake: Construct | undefined,
+): Problem | undefined {
+  if (!settings.scheduler) {
+    return {
+      path: 'berth',
+      message: 'machines follow the work of the scheduler: give the control plane scheduler: true',
+    };
+  }
+  if (!jobsOf(settings).includes('node-scaler')) {
+    return {
+      path: 'berth',
+      message: 'the node scaler starts the machines: add "node-scaler" to the jobs of the control plane',
+    };
+  }
+  if (namesake)
+    return { path: '', message: `${namesake.node.path} has the name ${name} too: give one of them another id` };
+  if (pools.length <= SCALER.poolsPerCluster) return undefined;
+  return {
+    path: 'pool',
+    message: `the agent groups of a control plane can have ${SCALER.poolsPerCluster} pools: use one that another group has`,
+  };
 }
 
 function explained(given: Readonly<Record<string, unknown>>): (problem: Problem) => Problem {

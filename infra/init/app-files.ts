@@ -36,6 +36,49 @@ for (const [name, value] of Object.entries(berth.operatorEnvironment)) {
 }
 `;
 
+const APP_WITH_AGENTS = `import { App, CfnOutput, Stack } from 'aws-cdk-lib';
+import * as ec2 from 'aws-cdk-lib/aws-ec2';
+import { BerthAgents, BerthControlPlane } from 'berth/cdk';
+
+const app = new App();
+const stack = new Stack(app, 'Berth');
+
+const berth = new BerthControlPlane(stack, 'ControlPlane', {
+  // The first part of every name. Never change it: a new one makes an empty Berth.
+  prefix: 'Berth',
+  scheduler: true,
+
+  // Switch this on after the first deployment has succeeded.
+  deletionProtection: false,
+
+  // A new account may allow only this much:
+  // maxMemoryMiB: 512,
+  // maxConcurrency: 10,
+});
+
+// The machines get public addresses, because a NAT gateway would be billed even while no machine runs.
+const vpc = new ec2.Vpc(stack, 'Vpc', {
+  subnetConfiguration: [{ name: 'Public', subnetType: ec2.SubnetType.PUBLIC }],
+});
+
+const workers = new BerthAgents(stack, 'Workers', {
+  berth,
+  vpc,
+  pool: 'prod',
+  instanceType: new ec2.InstanceType('t3.small'),
+  minNodes: 0,
+  maxNodes: 5,
+});
+
+// The machines admit only each other. To open a port that a service publishes:
+// workers.connections.allowFromAnyIpv4(ec2.Port.tcp(80));
+
+new CfnOutput(stack, 'AutoScalingGroup', { value: workers.autoScalingGroupName });
+for (const [name, value] of Object.entries(berth.operatorEnvironment)) {
+  new CfnOutput(stack, name.replaceAll('_', ''), { description: name, value });
+}
+`;
+
 const NPMRC = `# A folder is installed as a copy. Through a link, Berth would load a second aws-cdk-lib from its own node_modules.
 install-links=true
 save-exact=true
@@ -58,7 +101,7 @@ const TSCONFIG = {
  *
  * @param berth the source of Berth, as package.json names it
  */
-export function appFiles(packageRoot: string, berth: string): Readonly<Record<string, string>> {
+export function appFiles(packageRoot: string, berth: string, hasAgents = false): Readonly<Record<string, string>> {
   const tested = packagesOf(manifestIn(packageRoot));
   const versions = (...names: string[]) =>
     Object.fromEntries(
@@ -77,7 +120,7 @@ export function appFiles(packageRoot: string, berth: string): Readonly<Record<st
     devDependencies: versions('@types/node', 'aws-cdk', 'tsx', 'typescript'),
   };
   return {
-    'app.ts': APP,
+    'app.ts': hasAgents ? APP_WITH_AGENTS : APP,
     'package.json': jsonText(manifest),
     'cdk.json': jsonText({ app: 'node --import tsx app.ts', context }),
     'tsconfig.json': jsonText(TSCONFIG),

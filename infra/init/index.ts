@@ -14,6 +14,8 @@ export interface InitOptions {
   readonly packageRoot: string;
   /** A checkout, a file of `npm pack` or a git URL. Default: the source from which the running Berth was installed. */
   readonly from?: string | undefined;
+  /** Adds the scheduler, a VPC and a `BerthAgents`. Default: false. */
+  readonly agents?: boolean | undefined;
 }
 
 /**
@@ -22,11 +24,11 @@ export interface InitOptions {
  * @throws InitError if one of its files exists, the folder cannot be written, or the source cannot be used. No file is
  * written then
  */
-export function initApp({ directory, packageRoot, from }: InitOptions): string {
+export function initApp({ directory, packageRoot, from, agents }: InitOptions): string {
   if (directory === '') throw new InitError('the name of the folder is empty: name one, or . for this one');
   const source = from === undefined ? sourceOfInstalled(packageRoot) : sourceNamed(from, process.cwd());
   const berth = dependencyOn(source, realPathOf(resolve(directory)));
-  const files = appFiles(packageRoot, berth);
+  const files = appFiles(packageRoot, berth, agents);
   writeNew(directory, files);
   return [
     `Wrote a CDK app into ${directory}: ${Object.keys(files).join(', ')}.`,
@@ -37,7 +39,9 @@ export function initApp({ directory, packageRoot, from }: InitOptions): string {
     '  npm run cdk -- synth --quiet   # needs no account',
     '  npm run cdk -- bootstrap       # once for each account and region',
     '  npm run cdk -- deploy',
-    '  npm run berth -- pool list --prefix Berth   # with only the node scaler: scaler status',
+    agents
+      ? '  npm run berth -- apply -f compose.yaml --pool prod --prefix Berth   # with your own Compose file'
+      : '  npm run berth -- pool list --prefix Berth   # with only the node scaler: scaler status',
   ].join('\n');
 }
 

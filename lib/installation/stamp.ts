@@ -10,6 +10,7 @@ const SOURCES = {
   functions: [...COMMON, 'functions'],
   engine: [...COMMON, 'infra', 'cdk.json', 'local/functions'],
   command: [...COMMON, 'bin', 'infra', 'local', 'sim', 'demo', 'examples/agent.ts', 'examples/service-worker.ts'],
+  machine: [...COMMON, 'bin/machine.ts'],
   library: [...COMMON, 'infra'],
   // The page takes only types from lib.
   console: [...COMMON.filter((source) => source !== 'lib'), 'console'],

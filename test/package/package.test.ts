@@ -221,19 +221,13 @@ describe('berth init', () => {
   });
 });
 
-it('the example with a group of agents is synthesized, with a hook and a function that drains', async () => {
-  for (const name of ['agents.mjs', 'leave.mjs']) cpSync(fromPackageRoot(`examples/cdk/${name}`), join(withCdk, name));
-  cpSync(join(folder, 'berth-0.1.0.tgz'), join(withCdk, 'berth-0.1.0.tgz'));
+it('the example with a group of agents is synthesized, and its machines get an agent that runs without packages', async () => {
+  cpSync(fromPackageRoot('examples/cdk/agents.mjs'), join(withCdk, 'agents.mjs'));
   await runIn(withCdk, ['node', 'agents.mjs'], { CDK_OUTDIR: 'agents' });
   const template = readFileSync(join(withCdk, 'agents/Services.template.json'), 'utf8');
-  for (const part of [
-    'autoscaling:EC2_INSTANCE_TERMINATING',
-    'BERTH_TABLE_SCHEDULER=',
-    'prod#templates',
-    '"VolumeSize": 30',
-  ]) {
-    expect(template).toContain(part);
-  }
+  const agent = join(folder, 'berth.mjs');
+  cpSync(join(withCdk, `agents/asset.${/[0-9a-f]{64}\.mjs/.exec(template)?.[0]}`), agent);
+  expect(await runIn(folder, ['node', agent, 'agent', '--help'])).toContain('--secret-command');
 });
 
 describe('the types', () => {

@@ -18,11 +18,24 @@ interface AgentGroups {
   readonly streamArn: string;
 }
 
-/** The permissions that `lib/registry/agent-tables.ts` needs besides those for registering nodes. */
+/** The node scaler's permissions for agent groups, besides those for registering nodes. */
 export function agentGroupStatements(
-  { tableArn }: Pick<StateArns, 'tableArn'>,
+  arns: Pick<StateArns, 'tableArn'>,
   place: AccountPlace & { readonly region: string },
   { prefix, pools, streamArn }: AgentGroups,
+): iam.PolicyStatement[] {
+  return [
+    ...agentTableStatements(arns, pools),
+    allow('ReadStream', streamArn, ['dynamodb:DescribeStream', 'dynamodb:GetRecords', 'dynamodb:GetShardIterator']),
+    allow('ListStreams', `${arns.tableArn('scheduler')}/stream/*`, ['dynamodb:ListStreams']),
+    changingAgentGroups(place, place.region, prefix),
+  ];
+}
+
+/** The permissions that `lib/registry/agent-tables.ts` needs besides those for registering nodes. */
+export function agentTableStatements(
+  { tableArn }: Pick<StateArns, 'tableArn'>,
+  pools: readonly string[],
 ): iam.PolicyStatement[] {
   const within = (...keys: string[]): iam.Conditions => ({
     'ForAllValues:StringLike': { 'dynamodb:LeadingKeys': keys },
@@ -35,9 +48,6 @@ export function agentGroupStatements(
     allow('ReadWork', scheduler, ['dynamodb:BatchGetItem', 'dynamodb:Query'], ofWork),
     allow('AgentGroups', scheduler, ['dynamodb:DeleteItem', 'dynamodb:PutItem'], within(AGENT_GROUPS_PARTITION)),
     allow('NoteRemovals', tableArn('rejections'), ['dynamodb:DeleteItem', 'dynamodb:PutItem'], ofRemovals),
-    allow('ReadStream', streamArn, ['dynamodb:DescribeStream', 'dynamodb:GetRecords', 'dynamodb:GetShardIterator']),
-    allow('ListStreams', `${scheduler}/stream/*`, ['dynamodb:ListStreams']),
-    changingAgentGroups(place, place.region, prefix),
   ];
 }
 

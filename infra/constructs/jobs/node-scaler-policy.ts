@@ -36,7 +36,7 @@ export function nodeScalerStatements(
  * AWS may judge all keys that a transaction has in one table together, so one statement has to allow them all.
  * `Scan` has no key that a condition could examine, so no other statement may have it.
  */
-function registering(tableArn: TableArn, pools: ReadonlySet<string>): iam.PolicyStatement[] {
+export function registering(tableArn: TableArn, pools: ReadonlySet<string>): iam.PolicyStatement[] {
   if (pools.size === 0) return [];
   const names = [...pools].toSorted();
   const within = (keys: readonly string[]): iam.Conditions =>

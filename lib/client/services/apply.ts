@@ -47,7 +47,7 @@ export interface Applied {
 }
 
 /** A dead machine is noticed after three missed heartbeats, even if it is one of two. */
-const NEW_POOL: PoolSettingsInput = {
+export const NEW_POOL: PoolSettingsInput = {
   heartbeatSeconds: 90,
   downAfterSeconds: 60,
   orphanAfterSeconds: 3_600,

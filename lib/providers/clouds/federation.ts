@@ -1,7 +1,7 @@
-import { createHash, createHmac } from 'node:crypto';
 import { SignatureV4 } from '@smithy/signature-v4';
 import * as z from 'zod/mini';
 import { awsError } from '../../aws/call-errors.ts';
+import { Sha256 } from '../../aws/sha256.ts';
 import { CallError } from '../../errors.ts';
 import type { Credentials } from '../../kubernetes/token.ts';
 import type { AksSettings, GkeSettings } from '../../node-scaler/state/cloud-settings.ts';
@@ -123,21 +123,4 @@ async function signed(
 function secretsIn(headers: HttpHeaders): string[] {
   const secrets = [headers['x-amz-security-token'] ?? '', headers.authorization?.split('Signature=')[1] ?? ''];
   return secrets.flatMap((one) => [one, encodeURIComponent(one), encodeURIComponent(encodeURIComponent(one))]);
-}
-
-/** SHA-256 of Node in the shape that the signer asks for. */
-class Sha256 {
-  readonly #hash: ReturnType<typeof createHash | typeof createHmac>;
-
-  constructor(secret?: unknown) {
-    this.#hash = secret === undefined ? createHash('sha256') : createHmac('sha256', secret as Uint8Array);
-  }
-
-  update(data: unknown): void {
-    this.#hash.update(data as Uint8Array);
-  }
-
-  async digest(): Promise<Uint8Array> {
-    return this.#hash.digest();
-  }
 }

@@ -1,0 +1,29 @@
+import type { CloudFormationCustomResourceEvent } from 'aws-lambda';
+
+/** CloudFormation accepts an answer of 4,096 bytes. */
+const REASON_LENGTH = 1_000;
+const PUT_MS = 10_000;
+
+/**
+ * Runs `change`, and sends its attributes or its error to CloudFormation. Throws if the answer does not arrive, so that
+ * Lambda delivers the event again.
+ */
+export async function answer(
+  event: CloudFormationCustomResourceEvent,
+  change: () => Promise<Record<string, string>>,
+): Promise<void> {
+  const outcome = await change().then(
+    (Data) => ({ Status: 'SUCCESS', Data }),
+    (error: unknown) => ({
+      Status: 'FAILED',
+      Reason: (error instanceof Error ? error.message : String(error)).slice(0, REASON_LENGTH),
+    }),
+  );
+  const { StackId, RequestId, LogicalResourceId } = event;
+  // The id never changes. With a new one, CloudFormation would delete the resource that it has just updated.
+  const PhysicalResourceId = event.RequestType === 'Create' ? LogicalResourceId : event.PhysicalResourceId;
+  // The URL is signed without a content type, and fetch would add one to a string.
+  const body = Buffer.from(JSON.stringify({ ...outcome, StackId, RequestId, LogicalResourceId, PhysicalResourceId }));
+  const { ok, status } = await fetch(event.ResponseURL, { method: 'PUT', body, signal: AbortSignal.timeout(PUT_MS) });
+  if (!ok) throw new Error(`CloudFormation did not accept the answer: status ${status}`);
+}

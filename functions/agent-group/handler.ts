@@ -1,0 +1,44 @@
+import { Logger } from '@aws-lambda-powertools/logger';
+import { AutoScalingClient } from '@aws-sdk/client-auto-scaling';
+import { fromEnv } from '@aws-sdk/credential-provider-env';
+import type { CloudFormationCustomResourceEvent } from 'aws-lambda';
+import { limitedClient } from '../../lib/aws/requests.ts';
+import { dynamoClient } from '../../lib/store/dynamo.ts';
+import { requiredEnv, tableNamesFromEnv } from '../../lib/store/tables.ts';
+import { systemClock } from '../../lib/time.ts';
+import { answer } from './answer.ts';
+import { capacityOf } from './instance-type.ts';
+import { changeResource, type Ports } from './resources.ts';
+
+const logger = new Logger({ serviceName: 'agent-group' });
+const tables = tableNamesFromEnv(process.env, ['nodes', 'tasks', 'pools', 'rejections', 'scheduler']);
+const region = requiredEnv(process.env, 'AWS_REGION');
+const endpoint = process.env.AWS_ENDPOINT_URL ?? `https://ec2.${region}.${requiredEnv(process.env, 'URL_SUFFIX')}`;
+const ports: Ports = {
+  connection: {
+    dynamo: dynamoClient({ maxAttempts: 8 }),
+    tables,
+    clock: systemClock,
+    shards: new Map(),
+    rejectionsTable: () => tables.rejections,
+    schedulerTable: () => tables.scheduler,
+  },
+  autoScaling: limitedClient(AutoScalingClient, { region, maxAttempts: 8 }),
+  capacityOf: (instanceType) => capacityOf(instanceType, { endpoint, region, credentials: fromEnv() }),
+};
+
+/** Creates, updates or deletes a custom resource of `BerthAgents`, and tells CloudFormation the outcome. */
+export function handler(event: CloudFormationCustomResourceEvent): Promise<void> {
+  // The event itself is not logged: whoever has its URL can answer for this function.
+  const about = { request: event.RequestType, resource: event.LogicalResourceId };
+  return answer(event, async () => {
+    try {
+      const data = await changeResource(ports, event);
+      logger.info('the resource is changed', about);
+      return data;
+    } catch (error) {
+      logger.error('the resource could not be changed', { ...about, error });
+      throw error;
+    }
+  });
+}

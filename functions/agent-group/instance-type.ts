@@ -1,0 +1,53 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { SignatureV4 } from '@smithy/signature-v4';
+import type { AwsCredentialIdentityProvider } from '@smithy/types';
+import { providerRequestHandler } from '../../lib/aws/requests.ts';
+import { Sha256 } from '../../lib/aws/sha256.ts';
+import type { Machine } from '../../lib/model/agent-group.ts';
+
+interface Ec2 {
+  readonly endpoint: string;
+  readonly region: string;
+  readonly credentials: AwsCredentialIdentityProvider;
+}
+
+const TRIES = 4;
+const PAUSE_MS = 500;
+
+/** Asks EC2 for the size of an instance type. The SDK's client for EC2 is not used, because it would be Berth's largest dependency. */
+export async function capacityOf(instanceType: string, ec2: Ec2): Promise<Machine['capacity']> {
+  const xml = await describe(instanceType, ec2);
+  const [cpus, memory] = [inside(xml, 'vCpuInfo', 'defaultVCpus'), inside(xml, 'memoryInfo', 'sizeInMiB')].map(Number);
+  if (!cpus || !memory) {
+    const why = inside(xml, 'Error', 'Message') || 'its answer names none';
+    throw new Error(`EC2 gives no size for ${instanceType} in ${ec2.region} (${why}): check instanceType`);
+  }
+  // Docker passes only the GPUs of NVIDIA to containers.
+  const gpu = inside(xml, 'gpus', 'manufacturer') === 'NVIDIA' ? Number(inside(xml, 'gpus', 'count')) : 0;
+  return { cpu: cpus * 1000, memory, ...(gpu > 0 && { gpu }) };
+}
+
+async function describe(instanceType: string, { endpoint, region, credentials }: Ec2): Promise<string> {
+  const { protocol, hostname, host } = new URL(endpoint);
+  const query = { Action: 'DescribeInstanceTypes', Version: '2016-11-15', 'InstanceType.1': instanceType };
+  const body = new URLSearchParams(query).toString();
+  const unsigned = { host, 'content-type': 'application/x-www-form-urlencoded' };
+  const signer = new SignatureV4({ service: 'ec2', region, credentials, sha256: Sha256, applyChecksum: false });
+  const { headers } = await signer.sign({ method: 'POST', protocol, hostname, path: '/', headers: unsigned, body });
+  for (let tries = 1; ; tries++) {
+    try {
+      const signal = AbortSignal.timeout(providerRequestHandler.requestTimeout);
+      const response = await fetch(endpoint, { method: 'POST', headers, body, signal });
+      const xml = await response.text();
+      if (response.status < 500 || tries === TRIES) return xml;
+    } catch (cause) {
+      if (tries === TRIES) throw new Error(`EC2 does not answer at ${endpoint}: deploy again`, { cause });
+    }
+    await sleep(PAUSE_MS * tries);
+  }
+}
+
+/** The text of the first element with this path, or '' if there is none. */
+function inside(xml: string, ...path: string[]): string {
+  return path.reduce((text, name) => new RegExp(`<${name}>(.*?)</${name}>`, 's').exec(text)?.[1] ?? '', xml);
+}

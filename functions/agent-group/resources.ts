@@ -1,0 +1,106 @@
+import type { DynamoDBDocumentClient } from '@aws-sdk/lib-dynamodb';
+import * as z from 'zod/mini';
+import { canonicalJson, sha256 } from '../../lib/hash.ts';
+import { poolName } from '../../lib/ids.ts';
+import { AGENT_GROUP_LABELS, type AgentGroup, type Machine } from '../../lib/model/agent-group.ts';
+import { type AgentsConnection, agentTables } from '../../lib/registry/agent-tables.ts';
+import { parsed } from '../../lib/schema.ts';
+import { declareAgentGroup, deleteAgentGroup, readAgentGroups } from '../../lib/store/agent-group-items.ts';
+import { addAgentRole, removeAgentRole } from './pool-roles.ts';
+import { type AutoScaling, endAllMachines, suspendZoneRebalancing } from './scaling-group.ts';
+
+/**
+ * The two custom resources of `BerthAgents`. `Release` exists before the Auto Scaling group and is deleted after it.
+ * `Group` is created after it and deleted before it. Every step can be repeated.
+ */
+
+export interface Ports {
+  readonly connection: AgentsConnection & { readonly dynamo: DynamoDBDocumentClient };
+  readonly autoScaling: AutoScaling;
+  capacityOf(instanceType: string): Promise<Machine['capacity']>;
+}
+
+export interface ResourceRequest {
+  readonly RequestType: 'Create' | 'Update' | 'Delete';
+  readonly ResourceType: string;
+  readonly ResourceProperties: object;
+}
+
+const common = { Name: z.string(), Pool: poolName, InstanceType: z.string() };
+/** `Machine` has everything that a running machine cannot take over, with the values of this deployment. */
+const releaseSchema = z.object({ ...common, RoleId: z.string(), Machine: z.record(z.string(), z.unknown()) });
+/** `Settings` is JSON, because CloudFormation turns numbers and flags into strings. */
+const groupSchema = z.object({ ...common, AutoScalingGroup: z.string(), Release: z.string(), Settings: z.string() });
+
+/** Carries out a request of CloudFormation, and returns the attributes of the resource. */
+export async function changeResource(ports: Ports, request: ResourceRequest): Promise<Record<string, string>> {
+  const { RequestType, ResourceType, ResourceProperties } = request;
+  if (ResourceType === 'Custom::BerthAgentRelease') {
+    const properties = parsed(releaseSchema, ResourceProperties, 'the release');
+    if (RequestType !== 'Delete') return { Release: await prepareRelease(ports, properties) };
+    await leavePool(ports, properties);
+  } else {
+    const properties = parsed(groupSchema, ResourceProperties, 'the group');
+    await (RequestType === 'Delete' ? retireGroup(ports, properties) : declareGroup(ports, properties));
+  }
+  return {};
+}
+
+const RELEASE_LENGTH = 12;
+
+async function prepareRelease(ports: Ports, properties: z.output<typeof releaseSchema>): Promise<string> {
+  const { Name, Pool, RoleId, InstanceType, Machine } = properties;
+  const declared = await declaredAs(ports, Name);
+  if (declared && declared.pool !== Pool) {
+    throw new Error(
+      `agent group ${Name} belongs to pool ${declared.pool}, and a group cannot change its pool: add a BerthAgents with another id for pool ${Pool}`,
+    );
+  }
+  // An instance type that does not exist fails here, before anything is changed.
+  await ports.capacityOf(InstanceType);
+  await addAgentRole(ports.connection, Pool, RoleId);
+  return sha256(canonicalJson({ InstanceType, Machine })).toString('hex').slice(0, RELEASE_LENGTH);
+}
+
+async function declareGroup(ports: Ports, properties: z.output<typeof groupSchema>): Promise<void> {
+  const { Name: name, Pool: pool, AutoScalingGroup: autoScalingGroup, Release: release } = properties;
+  const declared = await declaredAs(ports, name);
+  if (declared && declared.autoScalingGroup !== autoScalingGroup) {
+    throw new Error(
+      `there is already an agent group ${name}, with the Auto Scaling group ${declared.autoScalingGroup}: give this BerthAgents another id`,
+    );
+  }
+  const { labels, idleSeconds, spec } = JSON.parse(properties.Settings);
+  const machine = { capacity: await ports.capacityOf(properties.InstanceType), labels };
+  await suspendZoneRebalancing(ports.autoScaling, autoScalingGroup);
+  const group = { name, pool, autoScalingGroup, release, machine, idleSeconds, spec };
+  await declareAgentGroup(tableOf(ports), group, ports.connection.clock());
+}
+
+/** CloudFormation also deletes a resource whose creation has failed, and then the name may belong to another group. */
+async function retireGroup(ports: Ports, { Name, AutoScalingGroup }: z.output<typeof groupSchema>): Promise<void> {
+  const declared = await declaredAs(ports, Name);
+  if (!declared || declared.autoScalingGroup === AutoScalingGroup) await deleteAgentGroup(tableOf(ports), Name);
+  await endAllMachines(ports.autoScaling, AutoScalingGroup);
+}
+
+/** Removes the role, and the nodes of the machines that have ended, so that their tasks are placed elsewhere. */
+async function leavePool(ports: Ports, { Name, Pool, RoleId }: z.output<typeof releaseSchema>): Promise<void> {
+  await removeAgentRole(ports.connection, Pool, RoleId);
+  if (await declaredAs(ports, Name)) return;
+  const tables = agentTables(ports.connection);
+  const nodes = (await tables.readNodes(Pool)).filter(({ labels }) => labels[AGENT_GROUP_LABELS.group] === Name);
+  for (const { nodeId } of nodes) await tables.takeOutOfService(Pool, nodeId);
+  for (const { nodeId } of nodes) {
+    await tables.deleteMark({ pool: Pool, nodeId, annotations: {}, version: 0 });
+    await tables.removeNode(Pool, nodeId);
+  }
+}
+
+async function declaredAs(ports: Ports, name: string): Promise<AgentGroup | undefined> {
+  return (await readAgentGroups(tableOf(ports))).groups.find(({ declared }) => declared.name === name)?.declared;
+}
+
+function tableOf({ connection }: Ports): { readonly dynamo: DynamoDBDocumentClient; readonly table: string } {
+  return { dynamo: connection.dynamo, table: connection.schedulerTable() };
+}

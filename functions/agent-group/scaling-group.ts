@@ -1,0 +1,52 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import {
+  type AutoScalingClient,
+  AutoScalingServiceException,
+  DescribeAutoScalingGroupsCommand,
+  SuspendProcessesCommand,
+  TerminateInstanceInAutoScalingGroupCommand,
+  UpdateAutoScalingGroupCommand,
+} from '@aws-sdk/client-auto-scaling';
+
+export type AutoScaling = Pick<AutoScalingClient, 'send'>;
+
+/** A template has no property for this. */
+export async function suspendZoneRebalancing(autoScaling: AutoScaling, AutoScalingGroupName: string): Promise<void> {
+  await autoScaling.send(new SuspendProcessesCommand({ AutoScalingGroupName, ScalingProcesses: ['AZRebalance'] }));
+}
+
+const ROUNDS = 60;
+const PAUSE_MS = 3_000;
+
+/**
+ * Ends all machines of a group, and lets it start no more. CloudFormation would only lower the group's size, and then wait
+ * in vain for the machines that are protected from scale-in.
+ */
+export async function endAllMachines(autoScaling: AutoScaling, AutoScalingGroupName: string): Promise<void> {
+  const running = async (): Promise<string[] | undefined> => {
+    const describe = new DescribeAutoScalingGroupsCommand({ AutoScalingGroupNames: [AutoScalingGroupName] });
+    const [group] = (await autoScaling.send(describe)).AutoScalingGroups ?? [];
+    // Only a group that is being deleted has a status.
+    if (group === undefined || group.Status !== undefined) return undefined;
+    const left = (group.Instances ?? []).filter(({ LifecycleState }) => !LifecycleState?.startsWith('Terminat'));
+    return left.flatMap(({ InstanceId }) => InstanceId ?? []);
+  };
+  if ((await running()) === undefined) return;
+  const empty = { MinSize: 0, MaxSize: 0, DesiredCapacity: 0, NewInstancesProtectedFromScaleIn: false };
+  await autoScaling.send(new UpdateAutoScalingGroupCommand({ AutoScalingGroupName, ...empty }));
+  let refusal = '';
+  for (let round = 0; round < ROUNDS; round++) {
+    const machines = (await running()) ?? [];
+    if (machines.length === 0) return;
+    if (round > 0) await sleep(PAUSE_MS);
+    for (const InstanceId of machines) {
+      const end = new TerminateInstanceInAutoScalingGroupCommand({ InstanceId, ShouldDecrementDesiredCapacity: false });
+      // A machine that is starting cannot be ended yet, and one that has just ended is not found.
+      await autoScaling.send(end).catch((error: unknown) => {
+        if (!(error instanceof AutoScalingServiceException)) throw error;
+        refusal = ` (${error.message})`;
+      });
+    }
+  }
+  throw new Error(`group ${AutoScalingGroupName} still has machines${refusal}: end them in EC2, and try again`);
+}

@@ -1,0 +1,156 @@
+import { join } from 'node:path';
+import { CustomResource, Duration, Fn, Stack } from 'aws-cdk-lib';
+import * as autoscaling from 'aws-cdk-lib/aws-autoscaling';
+import * as ec2 from 'aws-cdk-lib/aws-ec2';
+import * as iam from 'aws-cdk-lib/aws-iam';
+import { Asset } from 'aws-cdk-lib/aws-s3-assets';
+import { Construct } from 'constructs';
+import { built } from '../../../lib/installation/built.ts';
+import { AGENT_GROUP_LABELS, AGENT_GROUP_TAG } from '../../../lib/model/agent-group.ts';
+import { MACHINE_LABELS } from '../../../lib/model/definition.ts';
+import { acknowledge } from '../acknowledge.ts';
+import { addGroupFunction, GROUP_FUNCTION_SECONDS } from './group-function.ts';
+import { addMachineRole } from './machine-role.ts';
+import type { BerthAgentsProps } from './props.ts';
+import { type AgentsSettings, readAgentsProps } from './read-props.ts';
+import { startUpScript } from './start-up-script.ts';
+
+/**
+ * A group of machines that run the agent. The node scaler starts and ends them as the work of their pool requires.
+ *
+ * ```ts
+ * const berth = new BerthControlPlane(stack, 'Berth', { scheduler: true });
+ * new BerthAgents(stack, 'Workers', { berth, vpc, pool: 'prod', instanceType, minNodes: 0, maxNodes: 20 });
+ * ```
+ *
+ * Removing the construct, or changing its id, ends its machines at once. The constructor throws a `SettingsError` that
+ * lists what is wrong with the props.
+ */
+export class BerthAgents extends Construct implements ec2.IConnectable, iam.IGrantable {
+  /** The name of the group in Berth's commands: the construct's id in lower case, with hyphens between its words. */
+  readonly groupName: string;
+  /** The name of the Auto Scaling group, such as for a load balancer. */
+  readonly autoScalingGroupName: string;
+  /** The machines admit each other, and nothing else until you allow it here. */
+  readonly connections: ec2.Connections;
+  /** The role of the machines. The agent uses it for images and secrets; containers cannot reach it. */
+  readonly role: iam.IRole;
+  readonly grantPrincipal: iam.IPrincipal;
+
+  constructor(scope: Construct, id: string, props: BerthAgentsProps) {
+    super(scope, id);
+    const settings = readAgentsProps(this, props);
+    const { berth, vpc, instanceType } = props;
+    const { name, pool, subnets } = settings;
+    const { state, keyArn } = berth.addAgentGroup(this, name, pool);
+    this.groupName = name;
+
+    const agent = new Asset(this, 'Agent', { path: join(built('machine'), 'berth.mjs') });
+    this.role = addMachineRole(this, agent.bucket.arnForObjects(agent.s3ObjectKey));
+    this.grantPrincipal = this.role;
+    berth.grantAgent(this.role, { pools: [pool] });
+    const description = 'Berth: machines of an agent group';
+    const securityGroup = new ec2.SecurityGroup(this, 'SecurityGroup', { vpc, description });
+    this.connections = new ec2.Connections({ securityGroups: [securityGroup] });
+    securityGroup.addIngressRule(
+      securityGroup,
+      ec2.Port.allTraffic(),
+      'Tasks reach the ports that other machines publish',
+    );
+
+    const labels = {
+      ...settings.labels,
+      [AGENT_GROUP_LABELS.group]: name,
+      ...(settings.spot && { [AGENT_GROUP_LABELS.spot]: 'true' }),
+    };
+    const environment = { ...berth.agentEnvironment, AWS_REGION: Stack.of(this).region };
+    const scriptOf = (release: string): string =>
+      startUpScript({ agentUrl: agent.s3ObjectUrl, environment, pool, labels, release });
+    const isArm = instanceType.architecture === ec2.InstanceArchitecture.ARM_64;
+    const imageId = props.machineImage?.getImage(this).imageId ?? newestImage(isArm);
+
+    const fn = addGroupFunction(this, { prefix: berth.prefix, name, pool, keyArn });
+    const addResource = (kind: 'Release' | 'Group', properties: object): CustomResource =>
+      new CustomResource(this, kind, {
+        resourceType: `Custom::BerthAgent${kind}`,
+        serviceToken: fn.functionArn,
+        serviceTimeout: Duration.seconds(2 * GROUP_FUNCTION_SECONDS),
+        properties: { Name: name, Pool: pool, InstanceType: String(instanceType), ...properties },
+      });
+    // The function computes the release, because an image's id may be known only during the deployment.
+    const release = addResource('Release', {
+      RoleId: (this.role as iam.Role).roleId,
+      Machine: { imageId, script: scriptOf(''), diskGiB: settings.diskGiB, subnets: subnets.subnetIds },
+    });
+    release.node.addDependency(state);
+    const Release = release.getAttString('Release');
+
+    const template = this.addLaunchTemplate(settings, {
+      imageId,
+      instanceType: String(instanceType),
+      securityGroupIds: [securityGroup.securityGroupId],
+      userData: Fn.base64(scriptOf(Release)),
+    });
+    this.autoScalingGroupName = this.addScalingGroup(settings, berth.prefix, template).ref;
+    addResource('Group', {
+      AutoScalingGroup: this.autoScalingGroupName,
+      Release,
+      Settings: JSON.stringify({
+        labels: { ...labels, [MACHINE_LABELS.arch]: isArm ? 'aarch64' : 'x86_64' },
+        idleSeconds: settings.idleSeconds,
+        spec: { replicas: settings.minNodes, schedules: settings.schedules },
+      }),
+    });
+  }
+
+  private addLaunchTemplate(
+    { diskGiB, spot }: AgentsSettings,
+    data: ec2.CfnLaunchTemplate.LaunchTemplateDataProperty,
+  ): ec2.CfnLaunchTemplate {
+    const profile = new iam.CfnInstanceProfile(this, 'Profile', { roles: [this.role.roleName] });
+    return new ec2.CfnLaunchTemplate(this, 'LaunchTemplate', {
+      launchTemplateData: {
+        ...data,
+        iamInstanceProfile: { arn: profile.attrArn },
+        blockDeviceMappings: [
+          {
+            deviceName: '/dev/xvda',
+            ebs: { volumeSize: diskGiB, volumeType: 'gp3', encrypted: true, deleteOnTermination: true },
+          },
+        ],
+        // A container is two hops away, so it cannot get the credentials of the machine.
+        metadataOptions: { httpEndpoint: 'enabled', httpTokens: 'required', httpPutResponseHopLimit: 1 },
+        ...(spot && { instanceMarketOptions: { marketType: 'spot' } }),
+      },
+    });
+  }
+
+  /** Only Berth ends machines, so the group has no update policy, no signal and no desired capacity. */
+  private addScalingGroup(
+    { name, maxNodes, subnets }: AgentsSettings,
+    prefix: string,
+    template: ec2.CfnLaunchTemplate,
+  ): autoscaling.CfnAutoScalingGroup {
+    const tags = { Name: this.node.path, [AGENT_GROUP_TAG]: prefix, [AGENT_GROUP_LABELS.group]: name };
+    const group = new autoscaling.CfnAutoScalingGroup(this, 'ScalingGroup', {
+      minSize: '0',
+      maxSize: String(maxNodes),
+      launchTemplate: { launchTemplateId: template.ref, version: template.attrLatestVersionNumber },
+      vpcZoneIdentifier: subnets.subnetIds,
+      newInstancesProtectedFromScaleIn: true,
+      capacityRebalance: false,
+      tags: Object.entries(tags).map(([key, value]) => ({ key, value, propagateAtLaunch: true })),
+    });
+    group.node.addDependency(this.role, subnets.internetConnectivityEstablished);
+    acknowledge(group, {
+      id: 'AwsSolutions-AS3',
+      reason: 'The node scaler watches the group, and its alarms tell of machines that do not start or end.',
+    });
+    return group;
+  }
+}
+
+/** EC2 reads this parameter when it starts a machine. CloudFormation would read it in each deployment, and so change the release. */
+function newestImage(isArm: boolean): string {
+  return `resolve:ssm:/aws/service/ami-amazon-linux-latest/al2023-ami-kernel-default-${isArm ? 'arm64' : 'x86_64'}`;
+}

@@ -1,0 +1,127 @@
+import { Stack, Token } from 'aws-cdk-lib';
+import * as ec2 from 'aws-cdk-lib/aws-ec2';
+import type { Construct } from 'constructs';
+import * as z from 'zod/mini';
+import { cronTimes } from '../../../lib/cron/croner.ts';
+import { poolName } from '../../../lib/ids.ts';
+import { AGENT_GROUP_LABELS, AGENT_GROUP_NAME, DEFAULT_IDLE_SECONDS } from '../../../lib/model/agent-group.ts';
+import { MOST_SECONDS, readSpec } from '../../../lib/node-scaler/gameservernode/spec.ts';
+import { flag, integer, objectOf, type Problem, problemsOf, recordOf, shown, text } from '../../../lib/schema.ts';
+import { BOUNDS, SCALER } from '../../../lib/settings/settings.ts';
+import { BerthControlPlane } from '../control-plane.ts';
+import { propsError } from '../read-props.ts';
+import type { BerthAgentsProps } from './props.ts';
+
+const label = (least: number) => text(least, BOUNDS.labelLength);
+
+const schema = objectOf({
+  pool: poolName,
+  minNodes: z._default(integer(0, SCALER.maxReplicas), 0),
+  maxNodes: integer(1, SCALER.maxReplicas),
+  // The agent registers labels of its own, and the start-up script must fit into 16 KB.
+  labels: z._default(recordOf(label(1), label(0), 20, 'labels by name'), {}),
+  spot: z._default(flag, false),
+  schedules: z.optional(z.unknown()),
+  idleSeconds: z._default(integer(0, MOST_SECONDS), DEFAULT_IDLE_SECONDS),
+  diskGiB: z._default(integer(8, 16_384), 30),
+});
+
+/** The props with their defaults. */
+export type AgentsSettings = Readonly<z.output<typeof schema>> & {
+  readonly name: string;
+  readonly subnets: ec2.SelectedSubnets;
+};
+
+/** The name of a group follows from the id of its construct: `GpuWorkers` gives `gpu-workers`. */
+function groupNameOf(id: string): string {
+  return id
+    .replace(/([a-z0-9])([A-Z])/g, '$1-$2')
+    .replace(/[_ ]/g, '-')
+    .toLowerCase();
+}
+
+/** @throws SettingsError with every problem */
+export function readAgentsProps(scope: Construct, props: BerthAgentsProps): AgentsSettings {
+  const { berth, vpc, vpcSubnets, instanceType, machineImage, ...given } = props ?? {};
+  const name = groupNameOf(scope.node.id);
+  const tokens = tokenProblems(given);
+  const outcome = schema.safeParse(given);
+  const ofValues = outcome.success
+    ? [...sizeProblems(outcome.data), ...labelProblems(outcome.data.labels)]
+    : problemsOf(outcome.error, given);
+  const problems = [
+    ...(tokens.length > 0 ? tokens : ofValues),
+    ...berthProblems(Stack.of(scope), berth),
+    ...objectProblems({ vpc, instanceType, machineImage }),
+  ];
+  if (!AGENT_GROUP_NAME.test(name)) {
+    const message = `the id gives the group its name, and ${shown(name)} is not one: use up to 63 letters, digits and hyphens`;
+    problems.push({ path: '', message });
+  }
+  if (!outcome.success || problems.length > 0) throw propsError(scope, problems);
+  return { ...outcome.data, name, subnets: subnetsOf(scope, props) };
+}
+
+function tokenProblems(given: object): Problem[] {
+  const hasToken = (value: unknown): boolean =>
+    Token.isUnresolved(value) ||
+    (typeof value === 'object' && value !== null && Object.entries(value).flat().some(hasToken));
+  const message = 'the value is needed at synthesis, but this is a token: write the value itself';
+  return Object.entries(given).flatMap(([path, value]) => (hasToken(value) ? [{ path, message }] : []));
+}
+
+function sizeProblems({ minNodes, maxNodes, schedules }: z.output<typeof schema>): Problem[] {
+  const read = readSpec({ replicas: minNodes, schedules }, cronTimes);
+  if ('problems' in read) return read.problems.map((one) => ({ ...one, path: one.path.replace(/^spec\./, '') }));
+  const sizes = read.spec.schedules.map(({ replicas }, at) => ({ path: `schedules[${at}].replicas`, size: replicas }));
+  return [{ path: 'minNodes', size: minNodes }, ...sizes]
+    .filter(({ size }) => size > maxNodes)
+    .map(({ path, size }) => ({ path, message: `${size} is more than maxNodes: lower it, or raise maxNodes` }));
+}
+
+function labelProblems(labels: Readonly<Record<string, string>>): Problem[] {
+  return Object.entries(labels).flatMap(([name, value]): Problem[] => {
+    const path = `labels.${name}`;
+    if (/^(berth|node)\./.test(name) || name === AGENT_GROUP_LABELS.zone) {
+      return [
+        { path, message: 'Berth sets the zone, and the labels that begin with berth. or node.: use another name' },
+      ];
+    }
+    if (!/^[\w./:-]+$/.test(name)) return [{ path, message: 'a name may have only letters, digits and . / : _ -' }];
+    return /\p{Cc}/u.test(value) ? [{ path, message: 'a value may not have control characters' }] : [];
+  });
+}
+
+function berthProblems(stack: Stack, berth: unknown): Problem[] {
+  const problem = (message: string): Problem[] => [{ path: 'berth', message }];
+  if (!(berth instanceof BerthControlPlane)) return problem('expected a BerthControlPlane');
+  const its = Stack.of(berth);
+  if (its.node.root !== stack.node.root) return problem('it is in another app: put both into one app');
+  if (its.environment === stack.environment) return [];
+  return problem(`it goes to ${its.environment}, but this stack goes to ${stack.environment}: give both the same env`);
+}
+
+function objectProblems({
+  vpc,
+  instanceType,
+  machineImage,
+}: Pick<BerthAgentsProps, 'vpc' | 'instanceType' | 'machineImage'>): Problem[] {
+  const problems: Problem[] = [];
+  if (typeof vpc?.selectSubnets !== 'function') problems.push({ path: 'vpc', message: 'expected a VPC of the CDK' });
+  if (!(instanceType instanceof ec2.InstanceType && /^[a-z]+\d{1,2}[a-z-]*\.[a-z0-9-]+$/.test(String(instanceType)))) {
+    const message = `expected an instance type that is known at synthesis, such as new ec2.InstanceType('t4g.small')`;
+    problems.push({ path: 'instanceType', message });
+  }
+  if (machineImage !== undefined && typeof machineImage?.getImage !== 'function') {
+    problems.push({ path: 'machineImage', message: 'expected an image of ec2.MachineImage' });
+  }
+  return problems;
+}
+
+function subnetsOf(scope: Construct, { vpc, vpcSubnets }: BerthAgentsProps): ec2.SelectedSubnets {
+  // The CDK would prefer isolated subnets to public ones, although a machine reaches no registry from there.
+  const isPublic = vpc.privateSubnets.length === 0 && vpc.publicSubnets.length > 0;
+  const selected = vpc.selectSubnets(vpcSubnets ?? (isPublic ? { subnetType: ec2.SubnetType.PUBLIC } : {}));
+  if (selected.isPendingLookup || selected.subnetIds.length > 0) return selected;
+  throw propsError(scope, [{ path: 'vpcSubnets', message: 'it selects no subnet: select at least one' }]);
+}

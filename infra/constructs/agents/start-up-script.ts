@@ -1,0 +1,96 @@
+import { readFileSync } from 'node:fs';
+import { fromPackageRoot } from '../../../lib/installation/root.ts';
+import { AGENT_GROUP_LABELS } from '../../../lib/model/agent-group.ts';
+import { shellWord } from '../../../lib/text.ts';
+
+export interface StartUp {
+  /** The S3 URL of the bundled agent. */
+  readonly agentUrl: string;
+  /** The variables by which the agent finds Berth. */
+  readonly environment: Readonly<Record<string, string>>;
+  readonly pool: string;
+  readonly labels: Readonly<Record<string, string>>;
+  readonly release: string;
+}
+
+/** Prints the value of a secret of Secrets Manager. The CLI's own text output would add a line break. */
+const SECRET_COMMAND = `answer=$(aws secretsmanager get-secret-value --secret-id "$1" --output json) && printf %s "$answer" | node -e 'const s = JSON.parse(fs.readFileSync(0)); process.stdout.write(s.SecretString ?? Buffer.from(s.SecretBinary, "base64"))'`;
+
+/**
+ * The user data of a machine. If it fails, the machine does not join, and the node scaler replaces it. Any change to this
+ * text replaces all machines. `DESTDIR` lets a test run it in a folder.
+ */
+export function startUpScript({ agentUrl, environment, pool, labels, release }: StartUp): string {
+  const variables = Object.entries(environment).map(([name, value]) => `${name}=${value}`);
+  const options = Object.entries(labels)
+    .sort(([a], [b]) => (a < b ? -1 : 1))
+    .map(([name, value]) => `--label=${shellWord(`${name}=${value}`)}`);
+  return `#!/bin/bash
+set -euo pipefail
+root=\${DESTDIR:-}
+
+retry() {
+  for pause in 2 4 8 15 30 30 30 30; do
+    "$@" && return
+    echo "berth: $1 has failed, and is tried again in $pause s" >&2
+    sleep "$pause"
+  done
+  "$@"
+}
+
+# An image that has these programs starts faster.
+packages=()
+command -v docker >/dev/null || packages+=(docker)
+command -v node >/dev/null || packages+=(nodejs22)
+command -v docker-credential-ecr-login >/dev/null || packages+=(amazon-ecr-credential-helper)
+[ \${#packages[@]} -eq 0 ] || retry dnf install -y "\${packages[@]}"
+
+mkdir -p "$root"/etc/berth/docker "$root"/etc/systemd/system/berth-agent.service.d "$root"/usr/local/{bin,lib/berth}
+retry aws s3 cp --only-show-errors --region ${environment.AWS_REGION} ${agentUrl} "$root"/usr/local/lib/berth/berth.mjs
+chmod 755 "$root"/usr/local/lib/berth/berth.mjs
+ln -sf ../lib/berth/berth.mjs "$root"/usr/local/bin/berth
+
+echo '{"credsStore":"ecr-login"}' >"$root"/etc/berth/docker/config.json
+instance=$(cloud-init query v1.instance_id)
+zone=$(cloud-init query v1.availability_zone)
+gpus=$({ nvidia-smi --list-gpus 2>/dev/null || true; } | grep -c '^GPU ' || true)
+cat >"$root"/etc/berth/agent.env <<END
+${variables.join('\n')}
+HOME=$root/root
+DOCKER_CONFIG=$root/etc/berth/docker
+MACHINE_ID=$instance
+MACHINE_ZONE=$zone
+MACHINE_GPUS=$gpus
+END
+
+cat >"$root"/etc/berth/start-agent <<'END'
+#!/bin/sh
+[ "$MACHINE_GPUS" = 0 ] || set -- --capacity "gpu=$MACHINE_GPUS"
+exec berth agent --state-dir "$STATE_DIRECTORY" --pool=${shellWord(pool)} --node "$MACHINE_ID" "$@" \\
+  --label "${AGENT_GROUP_LABELS.zone}=$MACHINE_ZONE" --label ${AGENT_GROUP_LABELS.release}=${release} \\
+  ${options.join(' ')} \\
+  --secret-command ${shellWord(SECRET_COMMAND)}
+END
+chmod 755 "$root"/etc/berth/start-agent
+
+cat >"$root"/etc/systemd/system/berth-agent.service <<'END'
+${packagedUnit()}
+END
+cat >"$root"/etc/systemd/system/berth-agent.service.d/group.conf <<END
+[Service]
+ExecStart=
+ExecStart=$root/etc/berth/start-agent
+END
+
+systemctl daemon-reload
+retry systemctl enable --now docker
+retry systemctl enable --now berth-agent
+`;
+}
+
+/** Without its comments, so that a change to one replaces no machine. */
+function packagedUnit(): string {
+  return readFileSync(fromPackageRoot('deploy/systemd/berth-agent.service'), 'utf8')
+    .replace(/^#.*\n/gm, '')
+    .trim();
+}

@@ -1,7 +1,14 @@
 import { expect, it } from 'vitest';
 import { accountWith, PROD } from '../../test/support/builders.ts';
+import type { Task } from '../model/task.ts';
 import type { Evaluation } from './ports.ts';
-import { afterNodeChange, afterTaskChange, mergedEvaluations, type TaskImage } from './triggers.ts';
+import {
+  afterNodeChange,
+  afterTaskChange,
+  afterUnexpectedEnds,
+  mergedEvaluations,
+  type TaskImage,
+} from './triggers.ts';
 
 const task = (text: string) => {
   const [state, desiredState] = text.split('/');
@@ -21,6 +28,13 @@ it.each([
 ])('a task that goes from %s to %s has its slot evaluated: %s', (before, after, matters) => {
   const evaluation = afterTaskChange(task(before), after === undefined ? undefined : task(after));
   expect(evaluation).toEqual(matters ? { pool: 'prod', serviceId: 'web', slots: ['web#3'] } : undefined);
+});
+
+it('the reporter tells only of tasks of the scheduler that nobody has stopped, once for each service', () => {
+  const ended = (slot: number, more = {}) =>
+    ({ slotKey: `prod#web#${slot}`, state: 'failed', desiredState: 'running', payload: '#berth x', ...more }) as Task;
+  const tasks = [ended(1), ended(2), ended(3, { desiredState: 'shutdown' }), ended(4, { payload: 'sleep 1' })];
+  expect(afterUnexpectedEnds(tasks)).toEqual([{ pool: 'prod', serviceId: 'web', slots: ['web#1', 'web#2'] }]);
 });
 
 const node = { ...accountWith({ capacity: { cpu: 10 } }), free: { cpu: 5 }, namedBytes: 40 };

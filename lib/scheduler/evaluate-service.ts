@@ -25,6 +25,8 @@ const RESULT_WAIT_MS = 10_000;
 /** Rounds whose plans are all rejected before an evaluation backs off. The first are taken for lost races. */
 const QUICK_TRIES = 3;
 const MOST_ROUNDS = 200;
+/** A further round of at least this many slots is worth a read that shows whether the service has changed meanwhile. */
+const LARGE_ROUND = 50;
 const NO_NEIGHBOURS: Neighbours = { holds: [], suspects: [], unheard: new Set() };
 
 export async function evaluateService(
@@ -48,7 +50,6 @@ class ServiceEvaluation {
   readonly #reader: RoundReader;
   /** Slots that go before the rest of `todo`. */
   readonly #named = new Set<number>();
-  readonly #rejecting = new Set<NodeId>();
   #neighbours: Neighbours | undefined;
 
   constructor(evaluation: Evaluation, context: SchedulerContext, definition: Definition, record: RecordKeeper) {
@@ -134,6 +135,7 @@ class ServiceEvaluation {
       const keys = nextSlots(record.progress, this.#definition, { named: this.#named, now: this.#now, quiet, size });
       if (keys.length === 0) return 'rest';
       if (round >= MOST_ROUNDS || (round > 0 && clock() >= deadline)) return fruitless > 0 ? 'stalled' : 'more';
+      if (round > 0 && keys.length >= LARGE_ROUND && (await this.#isOutdated())) return 'more';
       if (record.hasNewNeeds) await record.save();
       const reading = await this.#reader.read(keys, record.progress);
       if (!reading) return 'no-pool';
@@ -157,6 +159,13 @@ class ServiceEvaluation {
     }
   }
 
+  /** True if the service was scaled, updated or removed since this evaluation began. */
+  async #isOutdated(): Promise<boolean> {
+    const { pool, serviceId, version } = this.#definition;
+    const { definition } = await this.#context.store.readService({ pool, serviceId });
+    return definition !== undefined && definition.version !== version;
+  }
+
   /**
    * Volumes are stored before any plan, which may have the tasks deleted that they are known from. Undefined if another
    * service has changed one meanwhile, so that the round must be read again.
@@ -169,7 +178,7 @@ class ServiceEvaluation {
     const now = this.#now;
     const volumes = withStartedTasks(reading.volumes, startedTasksOf(slots), templates);
     const { stopRelease } = snapshot.settings;
-    const rejecting = this.#rejecting;
+    const rejecting = this.#reader.rejectingNodes(snapshot);
     const facts = { definition, now, stopRelease, templates, volumes, drained, rejecting, random, newId };
     const decision = await this.#decide(facts, reading);
     const claimed = withClaims(volumes, decision.steps.values(), { serviceId, templates, now });
@@ -240,7 +249,6 @@ class ServiceEvaluation {
     this.#reader.noteResult(result);
     setUnsettled(progress, batch.slots.keys(), false);
     requeue(progress, rejectedSlots(batch, result));
-    for (const { nodeId } of result.rejectedNodes) this.#rejecting.add(nodeId);
   }
 
   /** The timer is sent before its time is stored. One too many does no harm, and none can be missing. */

@@ -1,6 +1,7 @@
 import { PermanentError } from '../errors.ts';
 import type { NodeId } from '../ids.ts';
 import type { Definition } from '../model/definition.ts';
+import { amountOf, type Resources } from '../model/resources.ts';
 import type { PlanResult } from '../model/result.ts';
 import { isTerminal } from '../model/task-states.ts';
 import type { Template } from '../model/template.ts';
@@ -32,6 +33,8 @@ export class RoundReader {
   readonly #definition: Definition;
   /** Nodes that the next snapshot is to read again, and the index that it must have. */
   readonly #doubted: Set<NodeId>;
+  /** The nodes that have rejected a plan, each with the free amounts on which that plan was decided. */
+  readonly #rejectedWith = new Map<NodeId, Resources>();
   /** Slots that have never had a task, nor a plan. */
   #unused = new Set<number>();
   #index = 0;
@@ -63,7 +66,26 @@ export class RoundReader {
   /** Makes the next snapshot show what a plan has done, or why it was rejected. */
   noteResult({ index, rejectedNodes }: PlanResult): void {
     this.#index = Math.max(this.#index, index);
-    for (const { nodeId } of rejectedNodes) this.#doubted.add(nodeId);
+    const rejected = new Set(rejectedNodes.map(({ nodeId }) => nodeId));
+    for (const nodeId of rejected) this.#doubted.add(nodeId);
+    for (const { nodeId, free } of (rejected.size > 0 && this.snapshot?.nodes) || []) {
+      if (rejected.has(nodeId)) this.#rejectedWith.set(nodeId, free);
+    }
+  }
+
+  /**
+   * The nodes that have rejected a plan for a reason that `snapshot` does not show. A node that has less room than before
+   * was only a lost race. To avoid it would leave its zone empty, although most of its share may still fit.
+   */
+  rejectingNodes({ nodes }: SchedulerSnapshot): Set<NodeId> {
+    const rejecting = new Set<NodeId>();
+    for (const { nodeId, free } of this.#rejectedWith.size > 0 ? nodes : []) {
+      const before = this.#rejectedWith.get(nodeId);
+      if (before && Object.entries(before).every(([name, amount]) => amountOf(free, name) >= amount)) {
+        rejecting.add(nodeId);
+      }
+    }
+    return rejecting;
   }
 
   async refresh(): Promise<SchedulerSnapshot | undefined> {

@@ -33,6 +33,22 @@ function loseFirstRace(bed: Bed): () => string | undefined {
   return () => lost;
 }
 
+describe('a service that is changed while its first round is placed', () => {
+  it.each<[string, (bed: Bed) => void, number]>([
+    ['scaled down', (bed) => bed.define('web', { replicas: 5 }), 5],
+    ['removed', (bed) => bed.remove('web'), 0],
+  ])('gets no further task once it is %s', async (_name, change, left) => {
+    const bed = new Bed({ nodes: 20 });
+    bed.define('web', { replicas: 160, cpu: 1 });
+    bed.transport = (plan) => {
+      if (bed.sent.length === 1) change(bed);
+      return bed.apply(plan);
+    };
+    await bed.run();
+    expect([bed.history('web').length, bed.live('web').length]).toEqual([100, left]);
+  });
+});
+
 describe('one lost race', () => {
   it('rejects only the slots of its node, and does not count against it', async () => {
     const bed = new Bed({ nodes: 20 });
@@ -42,6 +58,19 @@ describe('one lost race', () => {
     expect([sizesOf(bed.sent), bed.live('web').length, bed.windows.size]).toEqual([[60, 3], 60, 0]);
     expect(bed.where('web')).not.toContain(lost());
     expect(bed.records.get('web')).toMatchObject({ stalls: 0, unsettled: '', todo: '' });
+  });
+
+  it('leaves a zone the share that still fits there', async () => {
+    const inZone = (zone: string) => ({ capacity: { cpu: 40 }, labels: { zone } });
+    const bed = new Bed({ nodes: { a: inZone('a'), b: inZone('b') } });
+    bed.define('web', { replicas: 40, cpu: 1, spread: ['zone'] });
+    const rival = { taskId: 'rival', serviceId: 'rival', slot: 1, nodeId: 'a', resources: { cpu: 21 } };
+    bed.transport = async (plan) => {
+      if (bed.sent.length === 1) await bed.apply({ placements: [rival] });
+      return bed.apply(plan);
+    };
+    await bed.evaluate(WEB);
+    expect(bed.where('web')).toEqual([...Array(19).fill('a'), ...Array(21).fill('b')]);
   });
 
   it('stops no task of a lost node whose successor it has rejected', async () => {

@@ -22,8 +22,11 @@ function troubleOf(slot: number, { down, failing, unknown }: Progress): number {
   return down.has(slot) ? 3 : failing.has(slot) ? 2 : Number(unknown.has(slot));
 }
 
-/** A scale-up takes the lowest free numbers. A scale-down gives up the broken slots first, and then the highest. */
-export function resizeSlots(progress: Progress, from: number, to: number): void {
+/**
+ * A scale-up takes the lowest free numbers. A scale-down gives up the broken slots first, and then the highest. Answers
+ * the added slots, without those that may still have their task from before a scale-down.
+ */
+export function resizeSlots(progress: Progress, from: number, to: number): number[] {
   const before = new Set(slotsFor(from, progress));
   const best = [...before].sort((a, b) => troubleOf(a, progress) - troubleOf(b, progress));
   const free = range(1, to).filter((slot) => !before.has(slot));
@@ -32,5 +35,7 @@ export function resizeSlots(progress: Progress, from: number, to: number): void 
   progress.vacated = new Set(range(1, highest).filter((slot) => !after.has(slot)));
   progress.extent = Math.max(progress.extent, highest);
   const changed = [...before, ...after].filter((slot) => before.has(slot) !== after.has(slot));
+  const empty = changed.filter((slot) => after.has(slot) && !progress.todo.has(slot));
   requeue(progress, changed);
+  return empty;
 }

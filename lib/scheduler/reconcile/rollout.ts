@@ -1,7 +1,7 @@
 import { canonicalJson, sha256 } from '../../hash.ts';
 import { type Definition, isJob } from '../../model/definition.ts';
 import { isGlobal } from '../placement/demand.ts';
-import { beginRollout, endPauses, failSlot, type Progress, requeue } from '../state/progress.ts';
+import { beginRollout, endPauses, enterHealth, failSlot, type Progress, requeue } from '../state/progress.ts';
 import type { Rollout } from '../state/record.ts';
 import { keyOfNode, range } from '../state/slot-keys.ts';
 import { policyOf } from './budget.ts';
@@ -25,7 +25,7 @@ export function adoptDefinition(progress: Progress, definition: Definition, node
   const { template, run, mode } = definition;
   const replicas = replicasOf(definition);
   const policy = sha256(canonicalJson(rest)).toString('hex', 0, 12);
-  resizeSlots(progress, seen?.replicas ?? 0, replicas);
+  const empty = resizeSlots(progress, seen?.replicas ?? 0, replicas);
   if (seen?.policy !== policy) queueAllSlots(progress, definition, nodes);
   // A definition is written again unchanged when a volume is given up, which may be what its blocked slots wait for.
   else if (seen.replicas === replicas) requeue(progress, progress.blocked.keys());
@@ -37,6 +37,8 @@ export function adoptDefinition(progress: Progress, definition: Definition, node
   if (isAnother || (isJob(mode) && rollout.state !== 'complete')) {
     beginRollout(progress, { template, target: template, state: isJob(mode) ? 'complete' : 'updating' });
   } else if (replicas === 1 && seen?.replicas !== 1) spareLastReplica(progress, definition);
+  // Otherwise a scale-down before their first look would keep them, and give up slots whose tasks are starting.
+  for (const slot of empty) enterHealth(progress, slot, { isDown: true, isUnknown: false, isFailing: false });
   if (seen?.run !== run || !isJob(mode)) progress.done.clear();
   progress.seen = { version, policy, replicas, global: isGlobal(mode), run };
 }

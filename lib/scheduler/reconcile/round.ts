@@ -36,7 +36,7 @@ export interface Facts {
   readonly neighbours: Neighbours | undefined;
   /** Draining nodes on which only global tasks are left. */
   readonly drained: ReadonlySet<NodeId>;
-  /** Nodes that have rejected a plan of this evaluation. */
+  /** Nodes that have rejected a plan of this evaluation, and have no less room now than that plan expected. */
   readonly rejecting: ReadonlySet<NodeId>;
   readonly random: () => number;
   readonly newId: () => string;

@@ -70,17 +70,17 @@ export class Waker {
     if (nodes.size === 0) return;
     const placer = new Placer(nodes, definition, this.#random, { holds: this.#holds });
     for (const [slot, lack] of lacks) {
-      if (woken.size >= MOST_WOKEN) return;
       const pin = lack.pinned ? this.#homeOf(lack) : undefined;
       const nodeId = lack.pinned && pin === undefined ? undefined : placer.choose({ template, pin });
       // If one slot that can go anywhere finds no room, neither does the next.
       if (!nodeId && !lack.pinned) return;
       if (!nodeId) continue;
-      placer.take(demandOf(definition, template, { taskId: `woken-${woken.size}` as TaskId, slot, nodeId }), {});
+      placer.take(demandOf(definition, template, { taskId: `woken-${slot}` as TaskId, slot, nodeId }), {});
       const node = nodes.get(nodeId) as SchedulerNode;
       this.#vacancies.update(node);
       if (this.#changed.has(nodeId)) this.#changed.set(nodeId, node);
-      woken.set(slot, nodeId);
+      // The slots beyond the limit take their room too, or a service that comes later would get it.
+      if (woken.size < MOST_WOKEN) woken.set(slot, nodeId);
     }
   }
 

@@ -106,6 +106,23 @@ describe('the evaluation of a pool', () => {
     expect((await messagesOf(bed)).map((message) => message.split(' ').length)).toEqual([502]);
   });
 
+  it('gives no later service the room of the slots beyond those 500', async () => {
+    const bed = await withWeb({ replicas: 505, cpu: 1, priority: 55 }, { nodes: 0 });
+    bed.define('later', { replicas: 10, cpu: 1 });
+    await bed.run();
+    bed.register('n1', { capacity: { cpu: 507 } });
+    const slots = (await messagesOf(bed)).join(' ').split(' ');
+    expect(slots.filter((name) => name.startsWith('later#'))).toHaveLength(2);
+  });
+
+  it('has every blocked slot preempt a weaker service that was first on a new node', async () => {
+    const bed = await withWeb({ replicas: 8, cpu: 1, priority: 90 }, { nodes: 0 });
+    bed.define('weak', { replicas: 10, cpu: 1 });
+    bed.register('n1');
+    await bed.run();
+    expect([bed.history('weak').length, bed.live('weak').length, bed.live('web').length]).toEqual([10, 2, 8]);
+  });
+
   it.each<[string, number, number, string[], string[]]>([
     ['is named', 0, 901, ['n1'], ['pool n1 +900']],
     ['is due', 0, 0.5, ['n1'], ['pool n1 +1']],

@@ -58,6 +58,8 @@ export function decide(
   }
   progress.homes = [...homes.values()].sort((a, b) => a.slot - b.slot);
   doubtLacks(progress, before, steps);
+  // The pool's evaluation wakes only one slot for each node with victims. If that one can preempt, others may too.
+  if ([...steps.values()].some(({ preemptions }) => preemptions?.length)) requeue(progress, progress.blocked.keys());
   return { progress, steps };
 }
 

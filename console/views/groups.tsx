@@ -51,7 +51,7 @@ export function Groups({ query }: ViewProps): VNode {
               <p class="notice plain">There are more scalings than the charts show. Choose a shorter time.</p>
             )}
             {shown.length === 0 && (
-              <p class="empty">{groups.length === 0 ? 'No GameServerNode was found.' : 'No node group matches.'}</p>
+              <p class="empty">{groups.length === 0 ? 'No node group was found.' : 'No node group matches.'}</p>
             )}
             {shown.map((group) => (
               <Group

@@ -10,7 +10,7 @@ export type { Release } from '../model/release.ts';
 export type { Resources } from '../model/resources.ts';
 export type { PlanResult } from '../model/result.ts';
 export type { Service, ServiceMode, ServiceSpecInput } from '../model/service.ts';
-export type { ServiceCondition, ServiceStatus, SlotStatus } from '../model/service-status.ts';
+export type { MachineOutlook, ServiceCondition, ServiceStatus, SlotStatus } from '../model/service-status.ts';
 export type { Task } from '../model/task.ts';
 export type { DesiredState, TaskState } from '../model/task-states.ts';
 export type { TemplateInput } from '../model/template.ts';

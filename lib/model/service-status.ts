@@ -25,7 +25,24 @@ export interface ServiceStatus {
   readonly updated: number;
   /** Slots whose task is on a silent node, or has a silent runtime. They do not count as running. Undefined if none is. */
   readonly unknown?: number;
+  /** Only for a blocked service in a pool with an agent group. */
+  readonly machines?: MachineOutlook;
   readonly slots: readonly SlotStatus[];
+}
+
+/** What the agent groups of a pool do for a blocked service. */
+export interface MachineOutlook {
+  /**
+   * `coming`: machines are on their way. `undecided`: the node scaler has not answered yet. `none`: it orders no machine.
+   * `idle`: the service is global, and the groups have no nodes because no other work needs any.
+   */
+  readonly outcome: 'coming' | 'undecided' | 'none' | 'idle';
+  /** The outcome with its reason. The `summary` of the service ends with it. */
+  readonly message: string;
+  /** How long a machine may take to join. */
+  readonly joinSeconds: number;
+  /** Set if the service has been blocked for longer than that. */
+  readonly overdue?: true;
 }
 
 /**

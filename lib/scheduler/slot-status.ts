@@ -100,10 +100,13 @@ function starting(reason: string): Standing {
   return { kind: 'starting', reason };
 }
 
+/** The advice for a pool without nodes. It does not apply to a pool with an agent group. */
+export const START_AN_AGENT = ' Start berth agent on a machine.';
+
 function explain({ exclusions, pinned, moving }: Lack, home: NodeId | undefined): string {
   const what = moving ? 'its next task' : 'it';
   if (pinned) return `Only ${home ?? 'the node with its volume'} can take ${what}, and ${exclusions[0]?.reason}.`;
-  if (exclusions.length === 0) return 'The pool has no nodes. Start berth agent on a machine.';
+  if (exclusions.length === 0) return `The pool has no nodes.${START_AN_AGENT}`;
   const reasons = exclusions.map(({ reason, nodes, examples }) => {
     const more = nodes > examples.length ? ` and ${nodes - examples.length} more` : '';
     return `${reason} (${examples.join(', ')}${more})`;

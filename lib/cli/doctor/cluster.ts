@@ -1,6 +1,11 @@
 import { DescribeAccessEntryCommand, DescribeClusterCommand } from '@aws-sdk/client-eks';
 import { clusterNoteText, forwardingNote } from '../../client/answers/groups/cluster-notes.ts';
-import { type ClusterOptions, groupClients, reach, scalerRecords } from '../../client/answers/groups/clusters.ts';
+import {
+  type ClusterOptions,
+  groupClients,
+  reachKubernetes,
+  scalerRecords,
+} from '../../client/answers/groups/clusters.ts';
 import { poolView } from '../../client/answers/groups/group-view.ts';
 import { CallError } from '../../errors.ts';
 import type { KubernetesApi } from '../../kubernetes/api.ts';
@@ -39,7 +44,7 @@ export async function clusterFindings(
   const way = isAwsRegion(settings.region)
     ? await wayFindings(groups, options.role, isReached)
     : [{ check: 'identity', subject, ...identityVerdict(settings, options.role, isReached) }];
-  const reached = await reading(() => reach(run, settings, { ...options, withGroups: true }));
+  const reached = await reading(() => reachKubernetes(run, settings, { ...options, withGroups: true }));
   if ('unread' in reached) {
     const inside = ['CRD', 'rights', 'pools'].map((check) =>
       findingsOf({ check, subject }, reached, IN_CLUSTER, () => []),
@@ -104,7 +109,7 @@ async function beside(api: KubernetesApi, file: string): Promise<(readonly [Mani
 async function poolFindings(
   run: CommandRun,
   groups: GroupReach,
-  reached: Awaited<ReturnType<typeof reach>>,
+  reached: Awaited<ReturnType<typeof reachKubernetes>>,
   { ledgers, memories, announcements = [] }: Remembered,
 ): Promise<Finding[]> {
   const cluster = clusterIdOf(groups.settings);

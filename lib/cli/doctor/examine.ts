@@ -6,6 +6,7 @@ import type { CommandRun } from '../frame/context.ts';
 import { BadInputError, EXIT, type ExitStatus } from '../frame/io.ts';
 import type { OverOptions } from '../scaler/over-clusters.ts';
 import { lineOf } from '../scaler/view.ts';
+import { agentFindings } from './agents.ts';
 import { clusterFindings } from './cluster.ts';
 import { deploymentFindings } from './deployment.ts';
 import { exerciseDeployment } from './exercise.ts';
@@ -67,7 +68,11 @@ async function examineClusters(
   } else {
     const region = await run.connection.dynamo.config.region();
     const role = `${prefix}-node-scaler-${region}`;
-    for (const settings of clusters.value) add(await clusterFindings(run, settings, { ...options, role }));
+    for (const settings of clusters.value) {
+      add(
+        await (settings.agents ? agentFindings(run, settings) : clusterFindings(run, settings, { ...options, role })),
+      );
+    }
   }
 }
 

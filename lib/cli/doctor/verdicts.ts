@@ -1,7 +1,6 @@
 import type { AccessEntry, Cluster } from '@aws-sdk/client-eks';
-import { MISSING_TICKS } from '../../client/answers/groups/cluster-notes.ts';
+import { haveTicksStopped } from '../../client/stored/ticks.ts';
 import type { ClusterSettings } from '../../node-scaler/state/cluster-settings.ts';
-import { SCALER } from '../../settings/settings.ts';
 import type { Remembered } from '../../store/scaler-store.ts';
 import { ageText } from '../../text.ts';
 import type { EpochMs } from '../../time.ts';
@@ -33,7 +32,7 @@ export function tickVerdict({ lastTick, problem: failure }: Remembered, now: Epo
     return problem('no tick has run', `wait a minute; if none comes, name the cluster in "clusters" and run ${DEPLOY}`);
   }
   const age = `the last tick was ${ageText(now - lastTick)} ago`;
-  if (now - lastTick > MISSING_TICKS * SCALER.tickSeconds * 1000) {
+  if (haveTicksStopped(lastTick, now)) {
     return problem(age, 'check that "clusters" names the cluster, and read the log of the node scaler');
   }
   if (failure === undefined) return ok(`${age}, and read the cluster`);

@@ -5,7 +5,7 @@ import { DRY_RUN, type DryRunOptions } from '../frame/loss-text.ts';
 
 /** `berth pool remove`. */
 export function removeCommand(cli: Cli): Command {
-  return commandOf('remove', 'remove a pool that has no nodes, tasks, services or open plan; asks first')
+  return commandOf('remove', 'remove a pool that has no nodes, tasks, services, agent groups or open plan; asks first')
     .argument('<pool>')
     .option('--yes', 'do not ask')
     .option(...DRY_RUN)

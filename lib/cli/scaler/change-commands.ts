@@ -21,8 +21,8 @@ export function changeCommands(cli: Cli): Command[] {
 
 function aboutObjects(usage: string, description: string): Command {
   return aboutClusters(usage, description, 'the only one')
-    .argument('[name...]', 'names of GameServerNodes')
-    .option('--all', 'all GameServerNodes of the cluster');
+    .argument('[name...]', 'names of node groups')
+    .option('--all', 'all node groups of the cluster');
 }
 
 interface OverrideOptions extends ChangeOptions {

@@ -12,6 +12,7 @@ import type { CommandRun } from '../frame/context.ts';
 import { BadInputError, EXIT, type ExitStatus } from '../frame/io.ts';
 import type { OverOptions } from './over-clusters.ts';
 import { lineOf } from './view.ts';
+import { type ClusterWords, wordsOf } from './words.ts';
 
 export interface ChangeOptions extends OverOptions {
   readonly all?: true;
@@ -83,17 +84,16 @@ export function changeObjects(
   options: ChangeOptions,
   change: SpecChange,
 ): Promise<ExitStatus> {
-  if (names.length > 0 === (options.all === true))
-    throw new BadInputError('expected names of GameServerNodes, or --all');
-  return inCluster(run, options, async ({ objects, patchSpec }) => {
+  if (names.length > 0 === (options.all === true)) throw new BadInputError('expected names of node groups, or --all');
+  return inCluster(run, options, async ({ objects, patchSpec }, words) => {
     const known = ((await objects.list()) ?? []).map(({ name }) => name);
     const unknown = names.find((name) => !known.includes(name));
     if (unknown !== undefined) {
       throw new BadInputError(
-        `there is no GameServerNode ${unknown}; the cluster has: ${listed(known, SCALER.namesInMessage) || 'none'}`,
+        `there is no ${words.group} ${unknown}; the cluster has: ${listed(known, SCALER.namesInMessage) || 'none'}`,
       );
     }
-    return changeEach(options.all ? known : names, async (name) => {
+    return changeEach(options.all ? known : names, words, async (name) => {
       const object = (await objects.list())?.find((one) => one.name === name);
       if (object === undefined) return { outcome: 'failed', message: 'was deleted meanwhile' };
       const { patch, ...changed } = change((object.spec ?? {}) as RawSpec);
@@ -110,17 +110,17 @@ export function holdNodes(
   options: OverOptions,
   reason: string | null,
 ): Promise<ExitStatus> {
-  return inCluster(run, options, ({ cluster }) =>
-    changeEach(names, async (name) => {
+  return inCluster(run, options, ({ cluster }, words) =>
+    changeEach(names, words, async (name) => {
       const node = await cluster.readNode(name);
       if (node === undefined)
-        return { outcome: 'failed', message: 'there is no such node: kubectl get nodes lists them' };
+        return { outcome: 'failed', message: `there is no such node: ${words.listNodes} lists them` };
       await cluster.patchNode(node, { annotations: { [NODE_ANNOTATIONS.hold]: reason } });
       if (reason === null) return { outcome: 'done', message: 'the hold is released' };
       if (node.annotations[NODE_ANNOTATIONS.pendingDelete] !== undefined) {
         return { outcome: 'no', message: 'held, but its removal had begun: its machine may be ended already' };
       }
-      const cordon = node.unschedulable ? 'it stays cordoned' : `it takes games unless you run kubectl cordon ${name}`;
+      const cordon = node.unschedulable ? 'it stays cordoned' : words.stillOpen(name);
       return { outcome: 'done', message: `held until berth scaler hold ${name} --release; ${cordon}` };
     }),
   );
@@ -132,27 +132,31 @@ type Named = Changed & { readonly name: string };
 const TRIES = 5;
 
 /** A failure does not keep the others from being changed. */
-async function changeEach(names: readonly string[], change: (name: string) => Promise<Changed>): Promise<Named[]> {
+async function changeEach(
+  names: readonly string[],
+  words: ClusterWords,
+  change: (name: string) => Promise<Changed>,
+): Promise<Named[]> {
   const attempt = (name: string, tries: number): Promise<Changed> =>
     change(name).catch((error: unknown) => {
       const isConflict = error instanceof CallError && error.kind === 'conflict';
-      return isConflict && tries < TRIES ? attempt(name, tries + 1) : failureOf(error);
+      return isConflict && tries < TRIES ? attempt(name, tries + 1) : failureOf(error, words);
     });
   const results: Named[] = [];
   for (const name of names) results.push({ name, ...(await attempt(name, 1)) });
   return results;
 }
 
-function failureOf(error: unknown): Changed {
+function failureOf(error: unknown, words: ClusterWords): Changed {
   if (!(error instanceof CallError)) throw error;
-  const remedy = error.kind === 'denied' ? '. --kubeconfig FILE acts as another user of the cluster' : '';
+  const remedy = error.kind === 'denied' ? words.ifDenied : '';
   return { outcome: 'failed', message: `failed: ${error.code}: ${error.message}${remedy}` };
 }
 
 async function inCluster(
   run: CommandRun,
   options: OverOptions,
-  work: (reached: InspectableCluster) => Promise<Named[]>,
+  work: (reached: InspectableCluster, words: ClusterWords) => Promise<Named[]>,
 ): Promise<ExitStatus> {
   // Imported only now: the clients for clusters are larger than the rest of the command.
   const { clustersOf, reach } = await import('../../client/answers/groups/clusters.ts');
@@ -164,12 +168,13 @@ async function inCluster(
     );
   }
   const cluster = clusterIdOf(settings);
-  const changes = await reach(run, settings, options)
-    .then((reached) => work(reached).finally(() => reached.close()))
-    .catch((error: unknown) => [{ name: cluster, ...failureOf(error) }]);
+  const words = wordsOf(cluster);
+  const changes = await reach(run, settings, { ...options, toChange: true })
+    .then((reached) => work(reached, words).finally(() => reached.close()))
+    .catch((error: unknown) => [{ name: cluster, ...failureOf(error, words) }]);
   const lines = changes.map(({ name, message }) => lineOf(`${name}: ${message}`));
   if (options.context !== undefined) lines.push(lineOf(`in cluster ${cluster}, by context ${options.context}`));
-  run.print({ cluster, changes }, () => lines.join('\n') || 'no GameServerNode');
+  run.print({ cluster, changes }, () => lines.join('\n') || `no ${words.group}`);
   const worst = (['failed', 'no'] as const).find((outcome) => changes.some((one) => one.outcome === outcome));
   return EXIT[worst ?? 'done'];
 }

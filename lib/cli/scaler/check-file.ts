@@ -47,7 +47,7 @@ export async function checkFileInCluster(run: CommandRun, options: CheckFileOpti
     const [objects, nodes] = await Promise.all([reached.objects.list(), readClusterNodes(reached)]);
     if (objects === undefined) return undefined;
     existing = objects;
-    file = { ...file, objects: await withKeptFields(reached.api, file.objects) };
+    if (reached.api) file = { ...file, objects: await withKeptFields(reached.api, file.objects) };
     const applied = withApplied(objects, file.objects, records.now);
     return {
       pools: await dryTick(applied, reached, records, run.connection),

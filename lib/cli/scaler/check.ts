@@ -44,7 +44,7 @@ export async function dryTick(
         provider: (spec) => reached.provider(object, spec),
       }),
     isDry: true,
-    registrations: registrationsIn(dryRegistry(registry)),
+    registrations: reached.registrations ?? registrationsIn(dryRegistry(registry)),
     memories,
     times: cronTimes,
     clock: systemClock,

@@ -17,7 +17,7 @@ import { poolJson, poolsText } from './view.ts';
 export function scalerCommands(whole: Cli): Command {
   const cli: Cli = { ...whole, run: (options, work) => whole.run(options, work, 'scaler') };
   const scaler = new Command('scaler').description(
-    'show the state of node groups (GameServerNodes) and its reasons, and steer them by hand',
+    'show the state of node groups (GameServerNodes and agent groups) and its reasons, and steer them by hand',
   );
   for (const command of [statusCommand(cli), checkCommand(cli), timetableCommand(cli), ...changeCommands(cli)]) {
     scaler.addCommand(command);
@@ -79,7 +79,7 @@ function namesCluster({ io }: Cli, options: OverOptions): boolean {
   const value = io.env[CLUSTERS_ENV];
   if (value === undefined || value === '') return false;
   const read = readClusters(value);
-  return 'problems' in read || read.clusters.length > 0;
+  return 'problems' in read || read.clusters.some(({ agents }) => !agents);
 }
 
 interface TimetableOptions extends OverOptions {
@@ -90,7 +90,7 @@ interface TimetableOptions extends OverOptions {
 function timetableCommand(cli: Cli): Command {
   const file = fileOption('read the GameServerNodes of this file, without a cluster');
   return aboutClusters('timetable', 'show when the target of each node group changes, and why')
-    .argument('[name...]', 'names of GameServerNodes (default: all)')
+    .argument('[name...]', 'names of node groups (default: all)')
     .addOption(file.conflicts([...CLUSTER_OPTIONS]))
     .option('--days <days>', 'how many days ahead', days, 7)
     .option('--price <amount>', 'price of one machine for an hour, to show what the timetable saves', priceOption)

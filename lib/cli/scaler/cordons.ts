@@ -3,14 +3,15 @@ import { SCALER } from '../../settings/settings.ts';
 import { listed } from '../../text.ts';
 import { countedNoun } from '../frame/table.ts';
 import { lineOf } from './view.ts';
+import { wordsOf } from './words.ts';
 
 /** A line for each deleted object, with as many names of nodes as a line has room for. */
-export function cordonsText({ leftCordoned = [], nodesProblem }: Cordons): string[] {
+export function cordonsText({ leftCordoned = [], nodesProblem }: Cordons, cluster = ''): string[] {
   const most = SCALER.namesInMessage;
   const lines = leftCordoned.slice(0, most).map(({ object, nodes }) => {
     const named = nodes.slice(0, most).join(' ');
     const others = nodes.length > most ? ' …' : '';
-    return `${listed(nodes, most)}: cordoned by ${object}, which is gone; run kubectl uncordon ${named}${others}, or create ${object} again`;
+    return `${listed(nodes, most)}: cordoned by ${object}, which is gone; run ${wordsOf(cluster).uncordon(named + others)}, or create ${object} again`;
   });
   const others = leftCordoned.length - lines.length;
   if (others > 0) lines.push(`and nodes cordoned by ${countedNoun(others, 'more object')} that are gone: see --json`);

@@ -14,7 +14,10 @@ export function manifestText(name: string): string {
 
 /** `berth scaler manifests`. */
 export function manifestsCommand(cli: Cli): Command {
-  return commandOf('manifests', 'print what a cluster needs, for kubectl apply -f -: the kind and the rights')
+  return commandOf(
+    'manifests',
+    'print what a cluster of Kubernetes needs, for kubectl apply -f -; agent groups need none of it',
+  )
     .addOption(new Option('--example <name>', 'print this example instead').choices(EXAMPLES))
     .action((options: CommonOptions & { readonly example?: string }) =>
       cli.runOffline(options, async ({ print }) => {

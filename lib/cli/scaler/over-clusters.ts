@@ -1,4 +1,5 @@
 import type { Command } from 'commander';
+import { AGENTS_CLUSTER_ID } from '../../client/agent-groups/read.ts';
 import { clusterNoteText } from '../../client/answers/groups/cluster-notes.ts';
 import type { ClusterOptions } from '../../client/answers/groups/clusters.ts';
 import type { ClusterView, PoolHealth } from '../../client/answers/groups/over-clusters.ts';
@@ -60,5 +61,6 @@ function clusterText<P extends PoolHealth>(
   if (pools === undefined) {
     return `${head}\nthe kind GameServerNode is not installed: berth scaler manifests | kubectl apply -f -`;
   }
-  return [head, text(pools), ...cordonsText(cordons)].join('\n');
+  if (pools.length === 0 && cluster === AGENTS_CLUSTER_ID) return `${head}\nno agent group`;
+  return [head, text(pools), ...cordonsText(cordons, cluster)].join('\n');
 }

@@ -8,6 +8,7 @@ import { BadInputError, EXIT, type ExitStatus, NotThereError } from '../frame/io
 import { readObjectFile } from './file.ts';
 import { clustersJson, clustersText, exitOf, type OverOptions } from './over-clusters.ts';
 import { timetablesText } from './timetable-view.ts';
+import { wordsOf } from './words.ts';
 
 export interface Wanted {
   /** Names of GameServerNodes; empty for all. */
@@ -54,8 +55,9 @@ export async function timetablesInClusters(run: CommandRun, options: OverOptions
     views.flatMap(({ pools = [] }) => pools),
   );
   if (missing === undefined) return exitOf(views);
+  const kinds = [...new Set(views.map(({ cluster }) => wordsOf(cluster).group))];
   const clusters = views.map(({ cluster }) => cluster).join(', ');
-  throw new NotThereError(`there is no GameServerNode ${missing} in ${clusters}${existingText(existing)}`);
+  throw new NotThereError(`there is no ${kinds.join(' or ')} ${missing} in ${clusters}${existingText(existing)}`);
 }
 
 function asked({ names, days, price }: Wanted, now: ReturnType<typeof systemClock>) {

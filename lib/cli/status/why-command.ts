@@ -23,7 +23,7 @@ export function whyCommand(cli: Cli): Command {
   return commandOf('why', 'say why a node takes no tasks or rejects plans, or why a service or a slot does not run')
     .usage('[options] [pool] <name>')
     .argument('<pool>', 'the pool; may be left out')
-    .argument('[name]', 'a node, a service, or a slot such as web#3')
+    .argument('[name]', 'a node, a service, a slot such as web#3, or an agent group')
     .addOption(poolOption())
     .option('--service', 'the name is that of a service, although a node has it too')
     .action((first: string, second: string | undefined, options: WhyOptions) =>

@@ -1,7 +1,7 @@
 import type { GroupSize } from '../../model/history.ts';
 import type { Eligibility, NodeStatus } from '../../model/node.ts';
 import type { Resources } from '../../model/resources.ts';
-import type { ServiceCondition } from '../../model/service-status.ts';
+import type { MachineOutlook, ServiceCondition } from '../../model/service-status.ts';
 import type { DesiredState, TaskState } from '../../model/task-states.ts';
 import type { EpochMs } from '../../time.ts';
 
@@ -71,6 +71,8 @@ export interface ServiceSummary {
   readonly desired?: number;
   /** Slots that have the newest template. Only for the scheduler's services. */
   readonly updated?: number;
+  /** Only for a blocked service of the scheduler in a pool with an agent group. */
+  readonly machines?: MachineOutlook;
   /** Slots by the state of their newest task. */
   readonly states: Readonly<Partial<Record<TaskState, number>>>;
 }
@@ -134,7 +136,7 @@ export interface NodeMap {
   readonly damaged: readonly string[];
 }
 
-/** A GameServerNode, as its last tick left it. */
+/** A GameServerNode or an agent group, as its last tick left it. */
 export interface GroupSummary {
   /** `REGION/NAME`. */
   readonly cluster: string;
@@ -147,7 +149,7 @@ export interface GroupSummary {
   readonly paused?: true;
   /** Undefined until a tick has seen it. */
   readonly size?: GroupSize;
-  /** `base`, or the schedule, override or buffer that sets the target. */
+  /** `base`, `demand`, or the schedule, override or buffer that sets the target. */
   readonly targetSource?: string;
   readonly lastTick?: EpochMs;
   /** Draining nodes, each with what holds it, as a phrase. */

@@ -6,6 +6,7 @@ import { queried } from '../../store/pages.ts';
 import { someNodes, unmarking } from '../../store/removed-pool.ts';
 import { schedulerPartition } from '../../store/scheduler-items.ts';
 import { deleteAllVolumes } from '../../store/volume-copies.ts';
+import { agentGroupsIn } from '../agent-groups/read.ts';
 import { type Connection, NoSchedulerError } from '../connection.ts';
 import { readServices } from '../retention/services.ts';
 import { reading } from '../stored/definitions.ts';
@@ -42,7 +43,10 @@ export async function removePool(
   { dryRun = false }: RemovePoolOptions = {},
 ): Promise<void> {
   const pool = await readPool(connection, name);
-  const left = [...(await registeredIn(connection, pool)), ...(await workIn(connection, pool))];
+  const groups = (await agentGroupsIn(connection, name)).map(
+    ({ declared }) => `agent group ${declared.name}: remove its BerthAgents from your CDK app, and deploy`,
+  );
+  const left = [...groups, ...(await registeredIn(connection, pool)), ...(await workIn(connection, pool))];
   if (left.length > 0) throw new PoolInUseError(name, left);
   if (dryRun) return;
   if (!(await mark(connection, pool))) {

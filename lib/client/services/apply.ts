@@ -5,6 +5,7 @@ import type { Pool, PoolSettingsInput } from '../../model/pool.ts';
 import { isLive } from '../../model/task.ts';
 import { clip, InvalidInputError } from '../../schema.ts';
 import { HEARTBEAT_DEFAULTS } from '../../settings/reporter.ts';
+import { reservationWarnings } from '../agent-groups/warnings.ts';
 import type { Connection } from '../connection.ts';
 import { registerPool } from '../operator/pools.ts';
 import { readService, removeService, setService } from '../retention/services.ts';
@@ -42,7 +43,7 @@ export interface Applied {
   readonly pool: string;
   readonly createdPool: boolean;
   readonly changes: readonly ServiceChange[];
-  /** Sentences about settings of the pool that work against its services, services that `prune` would remove, and volumes. */
+  /** Sentences about settings of the pool that work against its services, services that `prune` would remove, reservations and volumes. */
   readonly warnings: readonly string[];
 }
 
@@ -93,6 +94,7 @@ export async function apply(
   const warnings = [
     ...(pool ? await poolWarnings(client, pool) : []),
     ...(options.prune ? [] : leftWarnings(left)),
+    ...(await reservationWarnings(connection, name, services)),
     ...(await volumeWarnings(
       connection,
       name,

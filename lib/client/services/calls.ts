@@ -25,7 +25,8 @@ export interface SchedulerCalls {
   apply(pool: string, services: readonly ScheduledServiceInput[], options?: ApplyOptions): Promise<Applied>;
   /**
    * Waits until each service is `complete`, `paused` or `rolled-back`, has been `running` for the `monitorSeconds` of its
-   * updates, or stays `blocked`, `failing` or `unknown`. Answers their statuses. Throws ServiceTimeoutError.
+   * updates, or stays `blocked`, `failing` or `unknown`. While machines of an agent group are coming for a blocked service,
+   * it waits for up to the group's `joinSeconds`. Answers their statuses. Throws ServiceTimeoutError.
    */
   waitForServices(pool: string, services: readonly string[], options?: ServiceWaitOptions): Promise<ServiceStatus[]>;
   /** How far a service has come, with a reason for every slot that does not run. */

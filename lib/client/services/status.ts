@@ -2,29 +2,38 @@ import { BerthError, PermanentError } from '../../errors.ts';
 import type { PoolName, ServiceId } from '../../ids.ts';
 import { ANY_ADDRESS, readAddress } from '../../model/address.ts';
 import { type Definition, MACHINE_LABELS, SERVICE_MODES } from '../../model/definition.ts';
-import type { ServiceCondition, ServiceStatus } from '../../model/service-status.ts';
+import type { ServiceStatus } from '../../model/service-status.ts';
 import { isLive, type ServiceRef, slotNameOf } from '../../model/task.ts';
 import { scheduledPayload, type Template } from '../../model/template.ts';
 import { runtimeStatusOf } from '../../scheduler/placement/constraints.ts';
 import { statusOf } from '../../scheduler/status.ts';
 import { oneLine } from '../../schema.ts';
+import { withOutlook } from '../agent-groups/outlook.ts';
+import { type PoolGroups, poolGroupsOnce } from '../agent-groups/read.ts';
 import { readDefinition, reading, releaseOf, ServiceNotFoundError } from '../stored/definitions.ts';
 import { pause } from '../stored/retrying.ts';
 import { unheardNodes } from '../stored/unheard.ts';
 import { systemTime } from '../system-time.ts';
 import type { PoolSnapshot } from '../worker/snapshot.ts';
 import type { Scheduled } from './apply.ts';
+import { finished, Waiting } from './waiting.ts';
 
 interface Seen {
   readonly definition: Definition;
   readonly status: ServiceStatus;
 }
 
+/** What all services of one look share. */
+interface PoolLook {
+  readonly snapshot: PoolSnapshot;
+  readonly groups: () => Promise<PoolGroups>;
+}
+
 /** `sound` has the templates that earlier looks have found. They are not read again. */
 async function look(
   { connection, worker }: Scheduled,
   ref: ServiceRef,
-  pool: PoolSnapshot,
+  { snapshot: pool, groups }: PoolLook,
   sound = new Set<string>(),
 ): Promise<Seen | undefined> {
   // The tasks are read last, so that they are no older than what the record says of them.
@@ -42,7 +51,7 @@ async function look(
     unheardNodes(connection, pool),
     releaseOf(connection, ref.pool, target),
   ]);
-  const status = statusOf({
+  const scheduled = statusOf({
     definition,
     record,
     tasks,
@@ -52,22 +61,25 @@ async function look(
     unheard,
     now: systemTime(connection),
   });
+  const status = await withOutlook(scheduled, record, groups);
   return { definition, status: digest === undefined ? status : { ...status, digest } };
 }
 
 export async function serviceStatus(client: Scheduled, ref: ServiceRef): Promise<ServiceStatus> {
-  const seen = await look(client, ref, await client.worker.snapshot(ref.pool));
+  const snapshot = await client.worker.snapshot(ref.pool);
+  const seen = await look(client, ref, { snapshot, groups: poolGroupsOnce(client.connection, ref.pool) });
   if (!seen) throw new ServiceNotFoundError(ref);
   return seen.status;
 }
 
 export async function serviceStatuses(client: Scheduled, pool: PoolName): Promise<ServiceStatus[]> {
   const snapshot = await client.worker.snapshot(pool);
+  const groups = poolGroupsOnce(client.connection, pool);
   const statuses: ServiceStatus[] = [];
   for (const { name, mode } of await reading(client.connection, (items) => items.readDefinitionItems(pool))) {
     const ref = { pool, serviceId: name as ServiceId };
     try {
-      const seen = await look(client, ref, snapshot);
+      const seen = await look(client, ref, { snapshot, groups });
       if (seen) statuses.push(seen.status);
     } catch (error) {
       if (!(error instanceof PermanentError)) throw error;
@@ -110,32 +122,6 @@ export interface ServiceWaitOptions {
   readonly onProgress?: (status: ServiceStatus) => void;
 }
 
-/** Milliseconds without progress after which a condition is the answer. Room may be about to come free, and a restart may help. */
-const PATIENCE_MS: Partial<Record<ServiceCondition, number>> = {
-  complete: 0,
-  paused: 0,
-  'rolled-back': 0,
-  blocked: 5_000,
-  failing: 20_000,
-  unknown: 20_000,
-};
-
-/** Follows one service, and says when waiting longer is of no use. */
-export class Waiting {
-  #most = 0;
-  readonly #since = new Map<ServiceCondition, number>();
-
-  isOver({ condition, updated, slots }: ServiceStatus, monitorSeconds: number, now: number): boolean {
-    // A task that crashes at once is `running` for a moment too.
-    if (condition === 'running') return slots.every(({ task }) => !task || now - task.since >= monitorSeconds * 1_000);
-    if (updated > this.#most) this.#since.clear();
-    this.#most = Math.max(this.#most, updated);
-    const since = this.#since.get(condition) ?? now;
-    this.#since.set(condition, since);
-    return now - since >= (PATIENCE_MS[condition] ?? Number.POSITIVE_INFINITY);
-  }
-}
-
 export async function waitForServices(
   client: Scheduled,
   pool: PoolName,
@@ -149,15 +135,18 @@ export async function waitForServices(
   const gist = (status: ServiceStatus | undefined) => JSON.stringify({ ...status, slots: undefined });
   for (let snapshot: PoolSnapshot | undefined; ; ) {
     snapshot = await client.worker.snapshot(pool, { since: snapshot });
+    const groups = poolGroupsOnce(client.connection, pool);
+    const looks = [];
     for (const [serviceId, waiting] of left) {
-      const seen = await look(client, { pool, serviceId }, snapshot, sound);
+      const seen = await look(client, { pool, serviceId }, { snapshot, groups }, sound);
       if (!seen) throw new ServiceNotFoundError({ pool, serviceId });
       const { status, definition } = seen;
       if (gist(status) !== gist(latest.get(serviceId))) onProgress?.(status);
       latest.set(serviceId, status);
-      if (waiting.isOver(status, definition.update.monitorSeconds, systemTime(client.connection)))
-        left.delete(serviceId);
+      const isOver = waiting.isOver(status, definition.update.monitorSeconds, systemTime(client.connection));
+      looks.push({ status, isOver });
     }
+    for (const serviceId of finished(looks)) left.delete(serviceId as ServiceId);
     if (left.size === 0) return services.flatMap((serviceId) => latest.get(serviceId) ?? []);
     const waited = performance.now() - began;
     if (waited >= timeoutMs) {

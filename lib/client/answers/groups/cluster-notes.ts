@@ -1,8 +1,8 @@
 import { accountOfCluster, type ClusterSettings, isAwsRegion } from '../../../node-scaler/state/cluster-settings.ts';
-import { SCALER } from '../../../settings/settings.ts';
 import type { Remembered } from '../../../store/scaler-store.ts';
 import { ageText } from '../../../text.ts';
 import type { EpochMs } from '../../../time.ts';
+import { haveTicksStopped } from '../../stored/ticks.ts';
 
 /** The place of a deployment. An undefined field is not known. */
 export interface DeploymentPlace {
@@ -10,15 +10,12 @@ export interface DeploymentPlace {
   readonly region: string | undefined;
 }
 
-/** Ticks that may be missing before that is told. One is lost whenever the function is killed. */
-export const MISSING_TICKS = 3;
-
 /** Milliseconds after which a forwarding rule counts as missing: three heartbeats of `deploy/events/forward.yaml`. */
 const SILENCE_MS = 15 * 60_000;
 
 /** True while the ticks that an object has missed are too few to be told. */
 export function isNewObject(createdAt: EpochMs | undefined, now: EpochMs): boolean {
-  return createdAt !== undefined && now - createdAt <= MISSING_TICKS * SCALER.tickSeconds * 1000;
+  return createdAt !== undefined && !haveTicksStopped(createdAt, now);
 }
 
 /** A problem of the node scaler with a cluster as a whole. Decide by the kind and the fields, never by the text. */
@@ -56,7 +53,7 @@ export function clusterNotes(
   const { problem, lastTick } = remembered;
   const notes: ClusterNote[] = [];
   if (problem !== undefined) notes.push({ kind: 'tick-problem', problem });
-  if (lastTick !== undefined && now - lastTick > MISSING_TICKS * SCALER.tickSeconds * 1000) {
+  if (lastTick !== undefined && haveTicksStopped(lastTick, now)) {
     notes.push({ kind: 'ticks-stopped' });
   }
   const silence = forwardingNote(settings, remembered, deployment, now);

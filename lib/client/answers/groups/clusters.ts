@@ -10,15 +10,20 @@ import {
   isAwsRegion,
   readClusters,
 } from '../../../node-scaler/state/cluster-settings.ts';
+import { reachAgents } from '../../../providers/reach-agents.ts';
 import { type InspectableCluster, reachOver } from '../../../providers/reach-cluster.ts';
+import { agentTables } from '../../../registry/agent-tables.ts';
 import { InvalidInputError } from '../../../schema.ts';
 import { type Remembered, scalerStore } from '../../../store/scaler-store.ts';
 import { CLUSTERS_ENV, QUEUE_ENV, TABLES } from '../../../store/tables.ts';
 import { systemClock } from '../../../time.ts';
+import { AGENTS_CLUSTER_ID } from '../../agent-groups/read.ts';
 import { type Connection, configOf, type Env } from '../../connection.ts';
+import { tableOf } from '../deployment.ts';
 import { countRequests } from '../requests.ts';
 import type { DeploymentPlace } from './cluster-notes.ts';
-import { tickedClusters } from './ticked-clusters.ts';
+import { dryAgentTables } from './dry-agent-tables.ts';
+import { AGENTS_SETTINGS, tickedClusters } from './ticked-clusters.ts';
 
 /** Who reads the clusters: a command, or a client. */
 export interface ClusterReader {
@@ -39,6 +44,8 @@ export interface ClusterOptions {
   readonly file?: readonly string[];
   /** True if the command asks EKS about the cluster's groups, and so needs its name there. */
   readonly withGroups?: boolean;
+  /** True if the command changes agent groups. Otherwise nothing that it does with them is written. */
+  readonly toChange?: boolean;
 }
 
 /** The clusters of the deployment that `cluster` or the kubeconfig selects; all of them without either. */
@@ -51,7 +58,7 @@ export async function clustersOf(run: ClusterReader, options: ClusterOptions): P
   const listed = knownClusters(env);
   const isKnown = listed.length > 0 || options.prefix === undefined || cluster?.includes('/');
   const clusters = isKnown ? listed : await tickedClusters(run).catch(unlessDenied);
-  const chosen = cluster === undefined ? clusters : selected(clusters, cluster, env);
+  const chosen = suiting(cluster === undefined ? clusters : selected(clusters, cluster, env), options);
   const named = kubeconfig === undefined ? chosen : await ofContext(chosen, { ...options, kubeconfig }, env);
   if (kubeconfig !== undefined && named.length > 1) {
     throw new BadInputError('--kubeconfig is for one cluster: select it with --cluster NAME');
@@ -64,6 +71,17 @@ export async function clustersOf(run: ClusterReader, options: ClusterOptions): P
   if (named.length > 0) return named;
   throw new BadInputError(
     `${CLUSTERS_ENV} is not set or names no cluster: set it to the output Clusters of the stack, as in ${CLUSTERS_ENV}='[{"name":"game","region":"eu-central-1"}]', name a deployment whose node scaler has run with --prefix Berth, or name one with --cluster REGION/NAME; berth up --kubeconfig FILE simulates one`,
+  );
+}
+
+/** Leaves out the agent groups if an option is about Kubernetes. */
+function suiting(clusters: readonly ClusterSettings[], options: ClusterOptions): readonly ClusterSettings[] {
+  const option = (['kubeconfig', 'file'] as const).find((name) => options[name] !== undefined);
+  if (option === undefined) return clusters;
+  const others = clusters.filter(({ agents }) => !agents);
+  if (others.length > 0 || options.cluster === undefined) return others;
+  throw new BadInputError(
+    `--${option} does not apply to ${AGENTS_CLUSTER_ID}, whose groups are declared in your CDK app`,
   );
 }
 
@@ -121,6 +139,7 @@ function selected(clusters: readonly ClusterSettings[], wanted: string, env: Env
   if (found.length > 1) {
     throw new BadInputError(`--cluster ${wanted}: expected one of ${found.map(clusterIdOf).join(', ')}`);
   }
+  if (clusters.length === 0 && wanted === AGENTS_CLUSTER_ID) return [AGENTS_SETTINGS];
   const [region, name, ...rest] = wanted.includes('/') ? wanted.split('/') : [env.AWS_REGION, wanted];
   // The settings of such a cluster are unknown here, so no pool counts as forbidden.
   const read = readClusters([{ name, region, pools: ['*'] }]);
@@ -129,11 +148,36 @@ function selected(clusters: readonly ClusterSettings[], wanted: string, env: Env
   throw new BadInputError(`--cluster ${wanted}: expected ${known}`);
 }
 
+/** The agent groups have no `api`. */
+export type Reached = InspectableCluster & { readonly api?: KubernetesApi };
+
+/** Reaches a cluster of Kubernetes or the agent groups with the user's own credentials. */
+export function reach(run: ClusterReader, settings: ClusterSettings, options: ClusterOptions): Promise<Reached> {
+  return settings.agents ? reachAgentGroups(run, options) : reachKubernetes(run, settings, options);
+}
+
+/** Only a dry tick asks Auto Scaling. Everything else needs only Berth's tables. */
+async function reachAgentGroups({ connection, env }: ClusterReader, { toChange }: ClusterOptions): Promise<Reached> {
+  const clients = groupClients(env, await connection.dynamo.config.region());
+  const { onRequest } = connection;
+  if (onRequest) countRequests(clients.autoScaling, onRequest);
+  const tables = agentTables({
+    ...connection,
+    schedulerTable: () => tableOf(connection, 'scheduler') ?? connection.schedulerTable(),
+  });
+  return {
+    ...reachAgents(toChange ? tables : dryAgentTables(tables), { ...clients, clock: systemClock }),
+    close() {
+      for (const client of Object.values(clients)) client.destroy();
+    },
+  };
+}
+
 /**
  * Reaches a cluster with the user's own credentials, or by a kubeconfig. It never uses the role of the scaler's
  * function: a command that could take that role would be a way around the cluster's own access rules.
  */
-export async function reach(
+export async function reachKubernetes(
   run: ClusterReader,
   settings: ClusterSettings,
   options: ClusterOptions,

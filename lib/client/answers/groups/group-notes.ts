@@ -15,6 +15,11 @@ export type GroupNote =
       readonly heldUntil: string | undefined;
       readonly limitedBy: string | undefined;
     }
+  /** What the work of its pool asks of an agent group. */
+  | { readonly kind: 'demand'; readonly pool: string; readonly nodes: number }
+  | { readonly kind: 'coming'; readonly serviceId: string; readonly slots: number }
+  | { readonly kind: 'not-ordered'; readonly serviceId: string; readonly slots: number; readonly reason: string }
+  | { readonly kind: 'kept'; readonly node: string; readonly reason: string }
   | { readonly kind: 'paused' }
   | { readonly kind: 'provider-frozen' }
   /** One of the groups of the cloud, if the object has several. */
@@ -55,6 +60,14 @@ export function groupNoteText(note: GroupNote): string {
       const held = note.heldAt === undefined ? '' : `; held at ${note.heldAt} until ${note.heldUntil}`;
       return `buffer: ${note.sum}${held}${note.limitedBy === undefined ? '' : `; limited by ${note.limitedBy}`}`;
     }
+    case 'demand':
+      return `the work of pool ${note.pool} needs ${countedNoun(note.nodes, 'node')}`;
+    case 'coming':
+      return `machines are coming for ${countedNoun(note.slots, 'slot')} of ${note.serviceId}`;
+    case 'not-ordered':
+      return `no machine is ordered for ${countedNoun(note.slots, 'slot')} of ${note.serviceId}: ${note.reason}`;
+    case 'kept':
+      return `node ${note.node} stays: ${note.reason}`;
     case 'paused':
       return 'paused: nothing is changed until berth scaler resume';
     case 'provider-frozen':

@@ -3,6 +3,7 @@ import { namesLimit } from '../../../node-scaler/state/condition-texts.ts';
 import type { Ledger } from '../../../node-scaler/state/observation.ts';
 import { epochMs } from '../../../schema.ts';
 import { type EpochMs, isoTime } from '../../../time.ts';
+import { demandSchema } from '../../agent-groups/status.ts';
 import type { GroupNote } from './group-notes.ts';
 
 const count = z.optional(z.number());
@@ -20,6 +21,7 @@ const statusSchema = z.object({
       limitedBy: z.optional(z.string()),
     }),
   ),
+  demand: z.optional(demandSchema),
   nextTransition: z.optional(
     z.object({ at: z.union([epochMs, z.string()]), target: z.object({ replicas: z.number() }) }),
   ),
@@ -82,6 +84,7 @@ export function poolView(object: string, status: unknown, ledger: Ledger | undef
       ...conditionNotes(data),
       ...ageNotes(data, now),
       ...bufferNotes(data),
+      ...demandNotes(data),
       ...placeNotes(data),
       ...drainNotes(data, now),
       ...underWay(ledger, now),
@@ -130,6 +133,19 @@ function bufferNotes({ buffer }: Status): GroupNote[] {
   if (buffer === undefined) return [];
   const { sum, heldAt, heldUntil: until, limitedBy } = buffer;
   return [{ kind: 'buffer', sum, heldAt, heldUntil: typeof until === 'number' ? isoTime(until) : until, limitedBy }];
+}
+
+function demandNotes({ demand }: Status): GroupNote[] {
+  if (demand === undefined) return [];
+  const { pool, nodes, blocked, kept } = demand;
+  return [
+    { kind: 'demand', pool, nodes },
+    ...blocked.map(
+      ({ serviceId, slots, outcome, reason = outcome }): GroupNote =>
+        outcome === 'coming' ? { kind: 'coming', serviceId, slots } : { kind: 'not-ordered', serviceId, slots, reason },
+    ),
+    ...kept.map((one): GroupNote => ({ kind: 'kept', ...one })),
+  ];
 }
 
 /** States that the table names, but does not explain. */

@@ -20,7 +20,7 @@ async function clustersEnv(connection: Connection): Promise<Env | undefined> {
     return 'clusters' in read && read.clusters.length === 0 ? undefined : env;
   }
   const ticked = (await ifDeployed(connection, 'scaler', () => tickedClusters({ connection, env }))) ?? [];
-  const clusters = ticked.map(({ name, region, pools }) => ({ name, region, pools }));
+  const clusters = ticked.map(({ name, region, pools, agents }) => ({ name, region, pools, agents }));
   return clusters.length === 0 ? undefined : { ...env, [CLUSTERS_ENV]: JSON.stringify(clusters) };
 }
 

@@ -1,13 +1,11 @@
 import { CallError } from '../../../errors.ts';
-import type { KubernetesApi } from '../../../kubernetes/api.ts';
 import { type ClusterSettings, clusterIdOf } from '../../../node-scaler/state/cluster-settings.ts';
 import type { Memories } from '../../../node-scaler/state/memory.ts';
 import type { Announcement, Ledger } from '../../../node-scaler/state/observation.ts';
-import type { InspectableCluster } from '../../../providers/reach-cluster.ts';
 import type { Remembered } from '../../../store/scaler-store.ts';
 import { type EpochMs, systemClock } from '../../../time.ts';
 import { type ClusterNote, clusterNotes, isNewObject } from './cluster-notes.ts';
-import type { ClusterOptions, ClusterReader, ScalerRecords } from './clusters.ts';
+import type { ClusterOptions, ClusterReader, Reached, ScalerRecords } from './clusters.ts';
 import { type Cordons, cordonsIn, readClusterNodes } from './cordons.ts';
 import { type PoolView, poolView, withGone } from './group-view.ts';
 
@@ -29,8 +27,6 @@ export interface PoolHealth {
 export interface ClusterPools<P extends PoolHealth> extends Cordons {
   readonly pools: readonly P[];
 }
-
-type Reached = InspectableCluster & { readonly api: KubernetesApi };
 
 /** Reads what a command shows of a cluster; answers undefined if the cluster does not know the kind GameServerNode. */
 export type ReadPools<P extends PoolHealth> = (

@@ -77,7 +77,7 @@ export function serviceSummaryOf(facts: ServiceFacts): ServiceSummary {
     TASK_STATES.flatMap((state) => (byState.has(state) ? [[state, byState.get(state)?.length]] : [])),
   );
   if (status) {
-    const { condition, summary, running, desired, updated } = status;
+    const { condition, summary, running, desired, updated, machines } = status;
     // A job counts the slots that are complete, and says so.
     const remark = isJob(status.mode) ? summary : status.cause;
     return {
@@ -90,6 +90,7 @@ export function serviceSummaryOf(facts: ServiceFacts): ServiceSummary {
       running,
       desired,
       updated,
+      ...(machines ? { machines } : {}),
       states,
     };
   }

@@ -16,6 +16,8 @@ import {
   schedulerPartition,
   templateFromItem,
 } from '../../../store/scheduler-items.ts';
+import { withOutlook } from '../../agent-groups/outlook.ts';
+import { type PoolGroups, poolGroupsOnce } from '../../agent-groups/read.ts';
 import type { Connection } from '../../connection.ts';
 import { readServices } from '../../retention/services.ts';
 import { unreadable } from '../../services/status.ts';
@@ -83,16 +85,16 @@ async function readUnplaced(connection: Connection, pool: PoolName, only?: Servi
   return (await unlessNoHistory(() => unplacedSlots(connection, pool, only))) ?? [];
 }
 
-function scheduledStatus(
+async function scheduledStatus(
   { pool, serviceId, tasks, now }: Omit<ServiceFacts, 'status'>,
   { definition, record, template }: Defined,
-  { nodes, unheard }: PoolReading,
+  { nodes, unheard, groups }: PoolReading & { readonly groups: () => Promise<PoolGroups> },
   damaged: ReadTasks['damaged'],
-): ServiceStatus {
+): Promise<ServiceStatus> {
   try {
-    return statusOf({
-      definition: definitionFromItem(definition),
-      record: record && recordFromItem(record),
+    const stored = { definition: definitionFromItem(definition), record: record && recordFromItem(record) };
+    const status = statusOf({
+      ...stored,
       tasks,
       damaged: new Map(damaged.map(({ slotKey, taskId }) => [slotKey.slice(pool.length + 1), taskId])),
       lacksTemplate: !(template && unlessDamaged(templateFromItem, template)),
@@ -100,6 +102,7 @@ function scheduledStatus(
       unheard,
       now,
     });
+    return await withOutlook(status, stored.record, groups);
   } catch (error) {
     if (!(error instanceof PermanentError)) throw error;
     return unreadable({ pool, serviceId }, definition.mode, error);
@@ -111,11 +114,12 @@ function factsOf(connection: Connection, reading: PoolReading) {
   const { pool, nodes, definitions, unplaced } = reading;
   const nodesUp = new Set(nodes.filter(({ status }) => status !== 'down').map(({ nodeId }) => nodeId));
   const waiting = groupBy(unplaced, ({ serviceId }) => serviceId);
-  return (serviceId: ServiceId, { tasks, damaged }: Omit<ReadTasks, 'cut'>): ServiceFacts => {
+  const groups = poolGroupsOnce(connection, pool);
+  return async (serviceId: ServiceId, { tasks, damaged }: Omit<ReadTasks, 'cut'>): Promise<ServiceFacts> => {
     const rejected = new Map(waiting.get(serviceId)?.map(({ slot, rejection }) => [slot, rejection.message]));
     const facts = { pool, serviceId, tasks, unplaced: rejected, nodesUp, now: systemTime(connection) };
     const defined = definitions?.get(serviceId);
-    return { ...facts, status: defined && scheduledStatus(facts, defined, reading, damaged) };
+    return { ...facts, status: defined && (await scheduledStatus(facts, defined, { ...reading, groups }, damaged)) };
   };
 }
 
@@ -168,7 +172,7 @@ export async function summariesOf(
     }
     if (own.cut)
       onUnread({ what: `service ${serviceId} of pool ${pool}`, reason: 'too many tasks are stored', cut: true });
-    else summaries.push(serviceSummaryOf(facts(serviceId, own)));
+    else summaries.push(serviceSummaryOf(await facts(serviceId, own)));
   }
   return summaries;
 }
@@ -207,7 +211,7 @@ export async function serviceDetails(connection: Connection, ref: ServiceRef): P
   const own = await serviceTasks(connection, ref, Number.POSITIVE_INFINITY);
   const isSet = reading.settings.some((one) => serviceKeyOf(one) === serviceKeyOf(ref) && one.removedAt === undefined);
   const known = own.tasks.length + own.damaged.length + reading.unplaced.length + (reading.definitions?.size ?? 0);
-  if (isSet || known > 0) return serviceDetailsOf(factsOf(connection, reading)(serviceId, own));
+  if (isSet || known > 0) return serviceDetailsOf(await factsOf(connection, reading)(serviceId, own));
   const isBlind = !(await unlessNoHistory(() => unplacedSlots(connection, pool, serviceId)));
   throw new ServiceNotFoundError(
     ref,

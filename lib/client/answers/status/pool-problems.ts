@@ -7,6 +7,8 @@ import { runtimeStatusOf } from '../../../scheduler/placement/constraints.ts';
 import { poolSilence } from '../../../task-reporter/silence.ts';
 import { ageText, countedNoun, listed, shellWord } from '../../../text.ts';
 import type { EpochMs } from '../../../time.ts';
+import { isEndedByScaler } from '../../agent-groups/nodes.ts';
+import { isExpectedWait } from '../../agent-groups/outlook.ts';
 import type { ServiceSummary, StatusProblem } from '../answers.ts';
 import { type HeardNodes, hasHeartbeats, type PoolNodes, type SeenNode } from '../inventory/node-summary.ts';
 import { newestFirst } from '../inventory/task-items.ts';
@@ -111,7 +113,7 @@ export function nodeProblems(seen: HeardNodes, now: EpochMs): StatusProblem[] {
     problems.push(ofPool('node-damaged', message, 'audit', pool));
   }
   const lost = (['down', 'disconnected'] as const).flatMap((status) => {
-    const those = nodes.filter((node) => node.status === status);
+    const those = nodes.filter((node) => node.status === status && !isEndedByScaler(node));
     return ofNodes(pool, status, those, (node) => lostCause(node, now));
   });
   const ineligible = nodes.filter((node) => node.eligibility === 'ineligible' && !node.drain && node.status !== 'down');
@@ -175,7 +177,7 @@ const TROUBLED: ReadonlyMap<string, string> = new Map([
 const SERVICES_NAMED = 10;
 
 export function serviceProblems(pool: string, services: readonly ServiceSummary[]): StatusProblem[] {
-  const troubled = services.filter(({ condition }) => TROUBLED.has(condition));
+  const troubled = services.filter(({ condition, machines }) => TROUBLED.has(condition) && !isExpectedWait(machines));
   const problems = troubled.slice(0, SERVICES_NAMED).map(
     ({ serviceId, condition, summary, placedBy }): StatusProblem => ({
       code: placedBy === 'worker' && condition === 'blocked' ? 'placement-rejected' : `service-${condition}`,

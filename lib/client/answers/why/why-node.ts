@@ -10,6 +10,7 @@ import { startDueAt } from '../../../model/template.ts';
 import { runtimeStatusOf } from '../../../scheduler/placement/constraints.ts';
 import { ageText, countedNoun } from '../../../text.ts';
 import type { EpochMs } from '../../../time.ts';
+import { isEndedByScaler } from '../../agent-groups/nodes.ts';
 import type { Connection } from '../../connection.ts';
 import { inspectNode, type NodeDetails, readPlanRecord } from '../../operator/inspect.ts';
 import { readPool } from '../../stored/pools.ts';
@@ -17,28 +18,13 @@ import { systemTime } from '../../system-time.ts';
 import type { ExplainedRejection, Explanation } from '../answers.ts';
 import { taskWords } from '../inventory/holders.ts';
 import { readHeartbeat } from '../inventory/nodes.ts';
+import { explanationOf, type Finding } from './finding.ts';
+import { membershipOf } from './why-group.ts';
 
 /** Milliseconds after its placement from which a task that has not started is worth a word. */
 const START_MS = 30_000;
 /** Tasks that a sentence names. */
 const NAMED = 3;
-
-/** One thing to say. `trouble` makes the subject unwell. */
-export interface Finding {
-  readonly says: string;
-  readonly next?: readonly string[];
-  readonly trouble?: boolean;
-}
-
-export function explanationOf(findings: readonly Finding[], rejections: readonly ExplainedRejection[]): Explanation {
-  const inOrder = findings.toSorted((a, b) => Number(b.trouble ?? false) - Number(a.trouble ?? false));
-  return {
-    well: !findings.some(({ trouble }) => trouble),
-    says: inOrder.map(({ says }) => says),
-    next: [...new Set(inOrder.flatMap(({ next = [] }) => next))],
-    rejections,
-  };
-}
 
 interface Seen extends NodeDetails {
   readonly pool: Pool;
@@ -64,21 +50,24 @@ export async function explainNode(
   known?: NodeDetails,
 ): Promise<Explanation> {
   const [details, pool] = await Promise.all([known ?? inspectNode(connection, name, node), readPool(connection, name)]);
-  const [heardAt, explained] = await Promise.all([
+  const [heardAt, explained, member] = await Promise.all([
     readHeartbeat(connection, pool, node),
     explainRejections(connection, details),
+    membershipOf(connection, name, details),
   ]);
   const seen: Seen = { ...details, pool, now: systemTime(connection), heardAt, explained };
   const isHeard = !heartbeat(seen)?.trouble && !runtime(seen);
   const open = details.schedulable && isHeard ? [{ says: `Node ${node} takes new tasks.` }] : [];
-  const findings = [status, runtime, eligibility, drain, unstarted, rejecting, heartbeat].flatMap(
-    (find) => find(seen) ?? [],
-  );
+  const checks = [status, runtime, eligibility, drain, unstarted, rejecting, heartbeat];
+  const ofLeaving = isEndedByScaler({ ...details.account, labels: details.profile.labels })
+    ? []
+    : [status, tasksLeft, heartbeat];
+  const findings = (member.isLeaving ? ofLeaving : checks).flatMap((find) => find(seen) ?? []);
   const rejections = explained.map((one): ExplainedRejection => {
     const { at, code, planId } = one;
     return { at, code, planId, nodeId: details.account.nodeId, message: rejectionText('A task', one) };
   });
-  return explanationOf([...open, ...findings], rejections);
+  return explanationOf([...open, ...member.findings, ...findings], rejections);
 }
 
 /** A window has only codes. The result of the last plan has the words, which fit all rejections of the same cause. */
@@ -133,6 +122,10 @@ function drain({ account: { nodeId, drain: isDraining }, tasks, pool: { pool } }
   const left = tasks.length === 0 ? 'No task is left on it' : `It still has ${listed(tasks)}`;
   const says = `Node ${nodeId} is draining and takes no new tasks. ${left}.`;
   return { says, trouble: true, next: [`berth node drain ${pool} ${nodeId} off`] };
+}
+
+function tasksLeft({ tasks }: Seen): Finding | undefined {
+  return tasks.length === 0 ? undefined : { says: `It still has ${listed(tasks)}.` };
 }
 
 /** True if the task is to run, and its agent has had the time to start it. */

@@ -7,6 +7,8 @@ import { EVENTS } from '../../../settings/stored-events.ts';
 import { queried } from '../../../store/pages.ts';
 import { ageText, countedNoun } from '../../../text.ts';
 import type { EpochMs } from '../../../time.ts';
+import { isExpectedWait } from '../../agent-groups/outlook.ts';
+import { AGENTS_CLUSTER_ID } from '../../agent-groups/read.ts';
 import { type Connection, NoSchedulerError } from '../../connection.ts';
 import type { Scheduled } from '../../services/apply.ts';
 import { serviceStatus } from '../../services/status.ts';
@@ -20,7 +22,9 @@ import { readEvents } from '../events/events.ts';
 import { NO_REJECTIONS, unlessNoHistory } from '../events/events-table.ts';
 import { withHolders } from '../inventory/holders.ts';
 import { type UnplacedSlot, unplacedSlots } from '../inventory/unplaced.ts';
-import { explanationOf, type Finding, isUnstarted } from './why-node.ts';
+import { explanationOf, type Finding } from './finding.ts';
+import { groupFindings } from './why-group.ts';
+import { isUnstarted } from './why-node.ts';
 
 /** Most rejections, and most slots with a sentence, of one answer. */
 const MOST = 10;
@@ -38,12 +42,16 @@ export interface ServiceExplanation {
   readonly known: boolean;
 }
 
-/** Why a service or a slot does not run, whoever places it. Throws PoolNotFoundError. */
+/** Why a service or a slot does not run, whoever places it. A name that no service has may be an agent group's. Throws PoolNotFoundError. */
 export async function explainService(client: Scheduled, pool: PoolName, name: string): Promise<ServiceExplanation> {
   const subject = subjectOf(pool, name);
   const { serviceId } = subject;
   await readPool(client.connection, pool);
-  if (serviceId === NO_SERVICE || !(await isScheduled(client.connection, subject))) return ofWorker(client, subject);
+  if (serviceId === NO_SERVICE || !(await isScheduled(client.connection, subject))) {
+    const ofTasks = await ofWorker(client, subject);
+    const ofGroup = ofTasks.known ? undefined : await groupFindings(client.connection, pool, name);
+    return ofGroup ? { explanation: explanationOf(ofGroup, []), known: true } : ofTasks;
+  }
   const status = await serviceStatus(client, { pool, serviceId });
   return { explanation: explanationOf(ofScheduler(status, subject), []), known: true };
 }
@@ -67,13 +75,15 @@ async function isScheduled(connection: Connection, { pool, serviceId }: Subject)
 
 const TROUBLES: ReadonlySet<string> = new Set(['blocked', 'failing', 'unknown', 'paused', 'rolled-back']);
 
-function ofScheduler({ condition, summary, causeSlot, slots, desired }: ServiceStatus, subject: Subject): Finding[] {
+function ofScheduler(status: ServiceStatus, subject: Subject): Finding[] {
+  const { condition, summary, causeSlot, slots, desired, machines } = status;
   const { pool, serviceId, slot } = subject;
-  const trouble = TROUBLES.has(condition);
+  const trouble = TROUBLES.has(condition) && !isExpectedWait(machines);
   const events = `berth events --since 12h --pool ${pool} --service ${serviceId}`;
   // A task that finds no node leaves no event, and no output.
   const isBlocked = condition === 'blocked';
-  const next = [`berth service show ${serviceId} --pool ${pool}`, isBlocked ? `berth node list ${pool}` : events];
+  const ofRoom = machines ? `berth scaler status --cluster ${AGENTS_CLUSTER_ID}` : `berth node list ${pool}`;
+  const next = [`berth service show ${serviceId} --pool ${pool}`, isBlocked ? ofRoom : events];
   const output =
     trouble && !isBlocked ? [{ says: `For a task's output, run on its node: berth agent logs ${serviceId}` }] : [];
   if (slot === undefined) {
@@ -90,7 +100,8 @@ function ofScheduler({ condition, summary, causeSlot, slots, desired }: ServiceS
   }
   const own = slots.find((one) => one.slot === slot);
   if (!own) return [{ says: `${serviceId} has no slot ${slot}: it is to have ${countedNoun(desired, 'slot')}.`, next }];
-  if (own.reason !== undefined) return [{ says: `${slot}: ${own.reason}`, trouble, next }, ...output];
+  const outlook = machines ? [{ says: machines.message }] : [];
+  if (own.reason !== undefined) return [{ says: `${slot}: ${own.reason}`, trouble, next }, ...outlook, ...output];
   return [{ says: own.task ? `${slot} is ${own.task.state} on node ${own.task.nodeId}.` : `${slot} is complete.` }];
 }
 

@@ -1,0 +1,33 @@
+import { AGENTS_CLUSTER_ID } from '../../client/agent-groups/read.ts';
+
+/** The words in which the commands differ for a cluster of Kubernetes and for the agent groups. */
+export interface ClusterWords {
+  readonly group: string;
+  readonly listNodes: string;
+  /** What a node does that is on hold and not cordoned. */
+  readonly stillOpen: (node: string) => string;
+  readonly uncordon: (nodes: string) => string;
+  /** Follows the message of a denied request. */
+  readonly ifDenied: string;
+}
+
+const OF_KUBERNETES: ClusterWords = {
+  group: 'GameServerNode',
+  listNodes: 'kubectl get nodes',
+  stillOpen: (node) => `it takes games unless you run kubectl cordon ${node}`,
+  uncordon: (nodes) => `kubectl uncordon ${nodes}`,
+  ifDenied: '. --kubeconfig FILE acts as another user of the cluster',
+};
+
+const OF_AGENTS: ClusterWords = {
+  group: 'agent group',
+  listNodes: 'berth node list',
+  stillOpen: () => 'it still takes tasks',
+  uncordon: () => 'berth node drain POOL NODE off for each',
+  ifDenied: '. This needs the permissions of an operator',
+};
+
+/** `cluster` is `REGION/NAME`. */
+export function wordsOf(cluster: string): ClusterWords {
+  return cluster === AGENTS_CLUSTER_ID ? OF_AGENTS : OF_KUBERNETES;
+}

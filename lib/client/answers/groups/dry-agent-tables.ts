@@ -1,0 +1,16 @@
+import type { AgentTables } from '../../../agent-groups/ports.ts';
+
+/** Tables that read through `tables`, and answer each write as if it had been made. */
+export function dryAgentTables({ readGroups, readNodes, readNode, readWork, tasksOn }: AgentTables): AgentTables {
+  const skip = async (): Promise<void> => undefined;
+  return {
+    ...{ readGroups, readNodes, readNode, readWork, tasksOn },
+    register: async () => [],
+    writeChanges: skip,
+    writeStatus: skip,
+    writeMark: skip,
+    deleteMark: skip,
+    takeOutOfService: skip,
+    removeNode: skip,
+  };
+}

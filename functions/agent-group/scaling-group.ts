@@ -15,8 +15,8 @@ export async function suspendZoneRebalancing(autoScaling: AutoScaling, AutoScali
   await autoScaling.send(new SuspendProcessesCommand({ AutoScalingGroupName, ScalingProcesses: ['AZRebalance'] }));
 }
 
-const ROUNDS = 60;
-const PAUSE_MS = 3_000;
+const ROUNDS = 180;
+const PAUSE_MS = 1_000;
 
 /**
  * Ends all machines of a group, and lets it start no more. CloudFormation would only lower the group's size, and then wait

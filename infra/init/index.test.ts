@@ -142,3 +142,9 @@ describe('the folder', () => {
     expect(() => sourceIn({ packageRoot: berthIn('checkout') })).toThrow(rejection('cannot be written'));
   });
 });
+
+test('with agents, the app has the scheduler and a group, and the last step is an apply', () => {
+  const text = initApp({ directory: at('app'), packageRoot: berthIn('checkout'), agents: true });
+  expect(readFileSync(at('app/app.ts'), 'utf8')).toMatch(/scheduler: true.*new BerthAgents\(.*operatorEnvironment/s);
+  expect(text).toContain('apply -f compose.yaml --pool prod --prefix Berth');
+});

@@ -213,6 +213,14 @@ describe('berth init', () => {
     expect(Object.keys(Outputs)).toEqual(expect.arrayContaining(['NodeScalerRoleArn', 'BERTHQUEUEPLANS']));
   });
 
+  it('writes an app with agents, whose outputs name their groups as a cluster', async () => {
+    await runIn(withCdk, [BERTH, 'init', '--agents', 'machines']);
+    const tsx = fromPackageRoot('node_modules/tsx/dist/cli.mjs');
+    await runIn(join(withCdk, 'machines'), ['node', tsx, 'app.ts'], { CDK_OUTDIR: 'out' });
+    const { Outputs } = JSON.parse(readFileSync(join(withCdk, 'machines/out/Berth.template.json'), 'utf8'));
+    expect(JSON.parse(Outputs.BERTHCLUSTERS.Value)).toMatchObject([{ agents: true, pools: ['prod'] }]);
+  });
+
   it('exits with 2 for a folder that has an app', async () => {
     await expect(runIn(withCdk, [BERTH, 'init', '.'])).rejects.toMatchObject({
       message: expect.stringContaining('berth: . already has package.json'),

@@ -3,6 +3,7 @@ import { PRICES, PRICES_OF } from '../../../bench/prices.ts';
 import { InvocationMeasure } from '../../../functions/plan-applier/measure.ts';
 import type { DeploymentInput } from '../../../infra/deployment.ts';
 import { AGENT } from '../../../lib/agent/options.ts';
+import { AGENTS_CLUSTER } from '../../../lib/model/agent-group.ts';
 import { REPORTER } from '../../../lib/settings/reporter.ts';
 import { synthesized, type TemplateJson } from '../../beds/synthesized.ts';
 import { namesIn, tickOf } from '../../monitoring/tick.ts';
@@ -42,7 +43,7 @@ function metricsOfUpkeep(): number {
 
 function deployed(clusters: number, settings: DeploymentInput = {}): Deployed {
   const named = Array.from({ length: clusters }, (_, at) => ({ name: `game${at}`, region: 'us-east-1' }));
-  const template = synthesized({ ...settings, clusters: named }).functions;
+  const template = synthesized({ clusters: named, ...settings }).functions;
   const ofUpkeep = settings.jobs?.includes('plan-applier') === false ? 0 : metricsOfUpkeep();
   return {
     template,
@@ -55,10 +56,13 @@ function deployed(clusters: number, settings: DeploymentInput = {}): Deployed {
 
 function deploymentTables(): Record<string, string> {
   const jobs: DeploymentInput['jobs'] = ['node-scaler'];
+  const withAgents: DeploymentInput = { scheduler: true, clusters: [{ ...AGENTS_CLUSTER, pools: ['prod'] }] };
   const [none, one, two] = [deployed(0), deployed(1), deployed(2)];
   const columns = [
     none,
     deployed(0, { scheduler: true }),
+    deployed(1, withAgents),
+    deployed(1, { ...withAgents, monitoring: 'essential' }),
     one,
     deployed(1, { jobs }),
     deployed(1, { jobs, monitoring: 'essential' }),
@@ -77,7 +81,16 @@ function deploymentTables(): Record<string, string> {
   };
   return {
     rest: table(
-      ['dollars a month', 'default', 'with the scheduler', 'with a cluster', 'node scaler alone', 'alone, `essential`'],
+      [
+        'dollars a month',
+        'default',
+        'with the scheduler',
+        'with `BerthAgents`',
+        'the same, `essential`',
+        'with a cluster',
+        'node scaler alone',
+        'alone, `essential`',
+      ],
       rows,
       1,
     ),

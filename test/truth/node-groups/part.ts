@@ -14,7 +14,11 @@ export const part: Part = {
     progress('starting moto');
     const command = [join(programs, 'moto_server'), '--host', '127.0.0.1', '--port', String(port)];
     const server = await startServer({ command }, () => isListening(port));
-    const env = { AWS_ENDPOINT_URL: `http://127.0.0.1:${port}`, AWS_REGION: 'eu-central-1' };
+    const env = {
+      AWS_ENDPOINT_URL: `http://127.0.0.1:${port}`,
+      AWS_REGION: 'eu-central-1',
+      TRUTH_PYTHON: join(programs, 'python'),
+    };
     return { env, stop: () => server.stop() };
   },
 };

@@ -1,0 +1,37 @@
+import { createServer } from 'node:http';
+import { text } from 'node:stream/consumers';
+import type { CloudFormationCustomResourceEvent } from 'aws-lambda';
+import { expect, onTestFinished, test } from 'vitest';
+import { serveOnLoopback } from '../../sim/loopback-server.ts';
+import { answer } from './answer.ts';
+
+async function cloudFormation(status: number, request: object) {
+  const answers: object[] = [];
+  const server = await serveOnLoopback(
+    createServer(async (put, response) => {
+      answers.push({ method: put.method, type: put.headers['content-type'], ...JSON.parse(await text(put)) });
+      response.writeHead(status).end();
+    }),
+  );
+  onTestFinished(() => server.close());
+  const event = { ResponseURL: server.url, StackId: 's', RequestId: 'r', LogicalResourceId: 'Group', ...request };
+  return { answers, event: event as CloudFormationCustomResourceEvent };
+}
+
+test('a success has the attributes, and no content type that would break the signature', async () => {
+  const { answers, event } = await cloudFormation(200, { RequestType: 'Create' });
+  await answer(event, async () => ({ Release: 'r1' }));
+  const ids = { StackId: 's', RequestId: 'r', LogicalResourceId: 'Group', PhysicalResourceId: 'Group' };
+  expect(answers).toEqual([{ method: 'PUT', type: undefined, Status: 'SUCCESS', Data: { Release: 'r1' }, ...ids }]);
+});
+
+test('a failure keeps the id of the resource, and its reason fits into an answer', async () => {
+  const { answers, event } = await cloudFormation(200, { RequestType: 'Update', PhysicalResourceId: 'before' });
+  await answer(event, () => Promise.reject(new Error('x'.repeat(5_000))));
+  expect(answers).toMatchObject([{ Status: 'FAILED', Reason: 'x'.repeat(1_000), PhysicalResourceId: 'before' }]);
+});
+
+test('an answer that is not accepted throws, so that Lambda tries again', async () => {
+  const { event } = await cloudFormation(503, { RequestType: 'Create' });
+  await expect(answer(event, async () => ({}))).rejects.toThrow('status 503');
+});

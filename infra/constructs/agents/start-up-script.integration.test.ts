@@ -1,0 +1,124 @@
+import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { built } from '../../../lib/installation/built.ts';
+import { deployedValue, resourceOf, templateWithGroup } from '../../../test/beds/agents-stack.ts';
+import { type BerthBed, startBerthBed } from '../../../test/beds/berth.ts';
+
+const ODD_LABEL = `it's "$HOME" and \`id\``;
+
+/** The real programs that the script may use. Every other one is a stand-in, so it reaches nothing outside. */
+const PROGRAMS = ['bash', 'sh', 'cat', 'chmod', 'cp', 'grep', 'ln', 'mkdir'];
+
+/** Each stand-in logs its call, and fails as often as the test says. */
+const STAND_INS: Readonly<Record<string, string>> = {
+  dnf: `case "$*" in *nodejs22*) ln -s "$NODE" "$DESTDIR/bin/node";; esac`,
+  aws: `case "$1" in s3) cp "$AGENT" "\${@: -1}";; *) echo '{"SecretString": "two\\nlines"}';; esac`,
+  'cloud-init': 'case "$2" in v1.instance_id) echo i-0123;; v1.availability_zone) echo us-east-1b;; *) exit 1;; esac',
+  systemctl: '',
+  sleep: '',
+};
+
+let bed: BerthBed;
+let script: string;
+
+beforeAll(async () => {
+  bed = await startBerthBed();
+  const template = templateWithGroup({ labels: { odd: ODD_LABEL }, spot: true });
+  const { LaunchTemplateData } = resourceOf(template, 'AWS::EC2::LaunchTemplate').Properties;
+  const { UserData } = deployedValue<{ UserData: string }>(LaunchTemplateData, bed.env, { WorkersRelease: 'r1' });
+  script = Buffer.from(UserData, 'base64').toString();
+}, 60_000);
+afterAll(() => bed.stop());
+
+/** Runs the script on a machine that is a folder. `programs` are further stand-ins. */
+function boot(failures: Readonly<Record<string, number>> = {}, programs: Readonly<Record<string, string>> = {}) {
+  const root = mkdtempSync(join(tmpdir(), 'berth-machine-'));
+  onTestFinished(() => rmSync(root, { recursive: true, force: true }));
+  mkdirSync(join(root, 'bin'));
+  for (const name of PROGRAMS) {
+    symlinkSync(
+      ['/usr/bin', '/bin'].map((folder) => join(folder, name)).find(existsSync) ?? name,
+      join(root, 'bin', name),
+    );
+  }
+  for (const [name, body] of Object.entries({ ...STAND_INS, ...programs })) {
+    const logged = `echo "${name} $*" >>${root}/calls`;
+    const failing = `[ "$(grep -c '^${name} ' ${root}/calls)" -gt ${failures[name] ?? 0} ] || exit 1`;
+    writeFileSync(join(root, 'bin', name), `#!/bin/bash\n${logged}\n${failing}\n${body}\n`, { mode: 0o755 });
+  }
+  const PATH = `${root}/usr/local/bin:${root}/bin`;
+  const env = { PATH, DESTDIR: root, NODE: process.execPath, AGENT: join(built('machine'), 'berth.mjs') };
+  const read = (path: string): string => readFileSync(join(root, path), 'utf8');
+  writeFileSync(join(root, 'user-data'), script, { mode: 0o755 });
+  const { status } = spawnSync(join(root, 'user-data'), { env, cwd: root });
+  const calls = read('calls').trim().split('\n');
+  /** The command and the environment that systemd takes from the unit. */
+  const service = () => {
+    const unit = ['.service', '.service.d/group.conf']
+      .map((end) => read(`etc/systemd/system/berth-agent${end}`))
+      .join('');
+    const last = (key: string): string => [...unit.matchAll(new RegExp(`^${key}=(.*)$`, 'gm'))].at(-1)?.[1] ?? '';
+    const variables = [...read(last('EnvironmentFile')).matchAll(/^(\w+)=(.*)$/gm)].map((match) => match.slice(1));
+    const STATE_DIRECTORY = join(root, 'var/lib', last('StateDirectory'));
+    return { command: last('ExecStart'), env: { ...Object.fromEntries(variables), PATH, STATE_DIRECTORY } };
+  };
+  return { status, calls, read, service };
+}
+
+async function stop(agent: ChildProcess): Promise<void> {
+  if (agent.exitCode === null && agent.kill('SIGKILL')) await once(agent, 'exit');
+}
+
+test('a machine installs the agent in spite of failures, and registers under its id with the labels of its group', async () => {
+  const { status, calls, read, service } = boot({ dnf: 2, aws: 1 }, { 'nvidia-smi': 'echo GPU 0: a; echo GPU 1: b' });
+  expect(status).toBe(0);
+  expect(calls.filter((call) => call.startsWith('dnf'))).toEqual(
+    Array(3).fill('dnf install -y docker nodejs22 amazon-ecr-credential-helper'),
+  );
+  expect(calls.slice(-2)).toEqual(['systemctl enable --now docker', 'systemctl enable --now berth-agent']);
+  expect(JSON.parse(read('etc/berth/docker/config.json'))).toEqual({ credsStore: 'ecr-login' });
+
+  await bed.berth.registerPool({ pool: 'prod' });
+  const { command, env } = service();
+  const ofAws = Object.entries(bed.env).filter(([name]) => /^AWS_(?!REGION)/.test(name));
+  const agent = spawn(command, { env: { ...env, ...Object.fromEntries(ofAws), AWS_EC2_METADATA_DISABLED: 'true' } });
+  onTestFinished(() => stop(agent));
+  const reports: unknown[] = [];
+  const received = async () => {
+    reports.push(...(await bed.received('reports')).map(({ body }) => JSON.parse(body)));
+    return reports[0];
+  };
+  const labels = {
+    odd: ODD_LABEL,
+    'berth.group': 'workers',
+    'berth.group.release': 'r1',
+    'berth.spot': 'true',
+    'topology.kubernetes.io/zone': 'us-east-1b',
+  };
+  await expect.poll(received, { timeout: 30_000 }).toMatchObject({
+    pool: 'prod',
+    nodeId: 'i-0123',
+    reports: [{ kind: 'registration', labels, capacity: { gpu: 2 } }],
+  });
+}, 60_000);
+
+test('an image that has the programs installs nothing, and its agent gets the exact value of a secret', () => {
+  const node = `exec ${process.execPath} "$@"`;
+  const berth = 'for last; do :; done; sh -c "$last" sh password';
+  const { calls, service } = boot({}, { docker: '', 'docker-credential-ecr-login': '', node, berth });
+  expect(calls.filter((call) => call.startsWith('dnf'))).toEqual([]);
+  const { command, env } = service();
+  const { stdout } = spawnSync(command, { env: { ...env, PATH: env.PATH.split(':')[1] }, encoding: 'utf8' });
+  expect(stdout).toBe('two\nlines');
+});
+
+test('a machine whose download keeps failing gives up, and starts no agent', () => {
+  const { status, calls } = boot({ aws: 100 });
+  expect(status).toBe(1);
+  expect(calls.filter((call) => call.startsWith('aws s3 cp'))).toHaveLength(9);
+  expect(calls.filter((call) => call.startsWith('systemctl'))).toEqual([]);
+});

@@ -58,17 +58,17 @@ export class BerthControlPlane extends Construct {
   private readonly state: BerthState;
   private readonly key: kms.IKey | undefined;
   private readonly network: ec2.Connections | undefined;
-  private readonly props: BerthControlPlaneProps;
-  private readonly setClusters: Functions['setClusters'];
+  readonly #props: BerthControlPlaneProps;
+  readonly #setClusters: Functions['setClusters'];
   /** The constructs of the agent groups, by the groups' names. */
-  private readonly agentGroups = new Map<string, Construct>();
-  private readonly operators: iam.IGrantable[] = [];
-  private hasGivenClusters = false;
+  readonly #agentGroups = new Map<string, Construct>();
+  readonly #operators: iam.IGrantable[] = [];
+  #hasGivenClusters = false;
 
   constructor(scope: Construct, id: string, props: BerthControlPlaneProps = {}) {
     super(scope, id);
     this.settings = readProps(this, props);
-    this.props = props;
+    this.#props = props;
     this.prefix = this.settings.prefix;
     this.checkPrefix();
     const { encryptionKey, alarmTopic } = props;
@@ -80,7 +80,7 @@ export class BerthControlPlane extends Construct {
     this.state = addState(state, { ...common, logicalIdPrefix: this.prefix.replaceAll('-', '') });
     const streamArnOf = (table: TableName): string => this.state.tables.get(table)?.tableStreamArn as string;
     const added = addFunctions(functions, { ...common, vpc, alarmTopic, streamArnOf });
-    this.setClusters = (clusters) => {
+    this.#setClusters = (clusters) => {
       added.setClusters(clusters);
       orderAfter(functions, state, vpc);
     };
@@ -129,7 +129,7 @@ export class BerthControlPlane extends Construct {
   /** The variables for the `berth` command and the operator's calls: all tables, queues and clusters. */
   get operatorEnvironment(): Record<string, string> {
     const { clusters } = this.settings;
-    this.hasGivenClusters = true;
+    this.#hasGivenClusters = true;
     return {
       ...this.environmentOf([...this.state.tables.keys()], [...this.state.queues.keys()]),
       ...(clusters.length > 0 ? { [CLUSTERS_ENV]: clustersJson(clusters) } : {}),
@@ -154,7 +154,7 @@ export class BerthControlPlane extends Construct {
   grantOperator(grantee: iam.IGrantable): iam.Grant {
     const arns = stateArns(this, this.prefix);
     const jobs = deployedJobs(this.settings);
-    this.operators.push(grantee);
+    this.#operators.push(grantee);
     return this.grant(grantee, [
       ...operatorStatements(arns, jobs),
       ...statusStatements(arns, Stack.of(this), jobs),
@@ -182,17 +182,17 @@ export class BerthControlPlane extends Construct {
     const { clusters } = this.settings;
     const before = clusters.find(({ agents }) => agents)?.pools;
     const pools = [...new Set([...(before ?? []), pool])].toSorted();
-    const problem = agentGroupProblem(this.settings, pools, name, this.agentGroups.get(name));
+    const problem = agentGroupProblem(this.settings, pools, name, this.#agentGroups.get(name));
     if (problem !== undefined) throw propsError(group, [problem]);
-    this.agentGroups.set(name, group);
+    this.#agentGroups.set(name, group);
     if (pools.length !== before?.length) {
       const others = clusters.filter(({ agents }) => !agents);
-      this.settings = readProps(this, { ...this.props, clusters: [...others, { ...AGENTS_CLUSTER, pools }] });
-      this.setClusters(this.settings.clusters);
+      this.settings = readProps(this, { ...this.#props, clusters: [...others, { ...AGENTS_CLUSTER, pools }] });
+      this.#setClusters(this.settings.clusters);
     }
     if (before === undefined) {
-      for (const operator of this.operators) this.grant(operator, [seeingGroups()]);
-      if (this.hasGivenClusters) Annotations.of(group).addWarningV2('berth:operatorEnvironment', READ_TOO_EARLY);
+      for (const operator of this.#operators) this.grant(operator, [seeingGroups()]);
+      if (this.#hasGivenClusters) Annotations.of(group).addWarningV2('berth:operatorEnvironment', READ_TOO_EARLY);
     }
     return { state: this.node.findChild('State'), keyArn: this.key?.keyArn };
   }

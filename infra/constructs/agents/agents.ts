@@ -85,13 +85,13 @@ export class BerthAgents extends Construct implements ec2.IConnectable, iam.IGra
     release.node.addDependency(state);
     const Release = release.getAttString('Release');
 
-    const template = this.addLaunchTemplate(settings, {
+    const template = this.#addLaunchTemplate(settings, {
       imageId,
       instanceType: String(instanceType),
       securityGroupIds: [securityGroup.securityGroupId],
       userData: Fn.base64(scriptOf(Release)),
     });
-    this.autoScalingGroupName = this.addScalingGroup(settings, berth.prefix, template).ref;
+    this.autoScalingGroupName = this.#addScalingGroup(settings, berth.prefix, template).ref;
     addResource('Group', {
       AutoScalingGroup: this.autoScalingGroupName,
       Release,
@@ -103,7 +103,7 @@ export class BerthAgents extends Construct implements ec2.IConnectable, iam.IGra
     });
   }
 
-  private addLaunchTemplate(
+  #addLaunchTemplate(
     { diskGiB, spot }: AgentsSettings,
     data: ec2.CfnLaunchTemplate.LaunchTemplateDataProperty,
   ): ec2.CfnLaunchTemplate {
@@ -126,7 +126,7 @@ export class BerthAgents extends Construct implements ec2.IConnectable, iam.IGra
   }
 
   /** Only Berth ends machines, so the group has no update policy, no signal and no desired capacity. */
-  private addScalingGroup(
+  #addScalingGroup(
     { name, maxNodes, subnets }: AgentsSettings,
     prefix: string,
     template: ec2.CfnLaunchTemplate,

@@ -77,7 +77,7 @@ test('a group is created and deleted with the permissions of its function, and l
   ]);
   const placements = [{ taskId: 't', serviceId: 'web', slot: 1, nodeId: 'i-1' }];
   const placed = bed.berth.submit({ planId: 'p', pool: 'prod', placements });
-  await expect.poll(bed.applyWaiting, { timeout: 10_000 }).toBe(1);
+  await expect.poll(bed.applyWaiting).toBe(1);
   expect(await placed).toMatchObject({ status: 'applied' });
   await send('Delete', 'Group');
   await send('Delete', 'Release');

@@ -99,7 +99,7 @@ test('a machine installs the agent in spite of failures, and registers under its
     'berth.spot': 'true',
     'topology.kubernetes.io/zone': 'us-east-1b',
   };
-  await expect.poll(received, { timeout: 30_000 }).toMatchObject({
+  await expect.poll(received).toMatchObject({
     pool: 'prod',
     nodeId: 'i-0123',
     reports: [{ kind: 'registration', labels, capacity: { gpu: 2 } }],

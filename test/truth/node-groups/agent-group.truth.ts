@@ -14,7 +14,6 @@ import { Boto } from '../aws/boto.ts';
 import { autoScaling } from './moto.ts';
 
 const CONTEXT = { getRemainingTimeInMillis: () => 55_000 } as Context;
-const SOON = { timeout: 30_000, interval: 200 };
 
 async function group() {
   const describe = new DescribeAutoScalingGroupsCommand({ AutoScalingGroupNames: ['workers'] });
@@ -131,11 +130,11 @@ it('a group of BerthAgents goes from 0 to 3 and back with its work, and can be d
   for (const { nodeId, taskId, serviceId, slot } of tasks) {
     await report(nodeId, [{ kind: 'task', taskId, serviceId, slot, state: 'shutdown' }]);
   }
-  await expect.poll(sizeAfterTick, SOON).toBe(0);
-  await expect.poll(() => sizeAfterTick().then(() => bed.berth.snapshot('prod')), SOON).toMatchObject({ nodes: [] });
+  await expect.poll(sizeAfterTick).toBe(0);
+  await expect.poll(() => sizeAfterTick().then(() => bed.berth.snapshot('prod'))).toMatchObject({ nodes: [] });
 
   await apply(2);
-  await expect.poll(sizeAfterTick, SOON).toBe(2);
+  await expect.poll(sizeAfterTick).toBe(2);
   for (const kind of ['Group', 'Release']) await send('Delete', kind);
   expect(await group()).toMatchObject({ MaxSize: 0, Instances: [] });
   await expect(send('Create', 'Release', { InstanceType: 't3.smal' })).rejects.toThrow('EC2 gives no size for t3.smal');

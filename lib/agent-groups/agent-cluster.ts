@@ -16,6 +16,9 @@ export interface ReadPool {
   readonly loads: ReadonlyMap<string, NodeLoad>;
 }
 
+/** A node of another name is none of a group's machines, whatever its labels say. */
+const INSTANCE_ID = /^i-[0-9a-f]+$/;
+
 function notOnAgents(): never {
   throw new CallError('rejected', 'NotFound', 'agent groups have neither pods nor game servers');
 }
@@ -62,7 +65,7 @@ export class AgentCluster implements Cluster, Objects {
     const nodes = (await this.#tables.readNodes(pool)).map((node) => accountAt(node, now) as AgentNode);
     const work = await this.#tables.readWork(pool);
     const volumes = volumesByNode(work, now);
-    const own = nodes.filter((node) => groupOf(node) !== undefined);
+    const own = nodes.filter((node) => groupOf(node) !== undefined && INSTANCE_ID.test(node.nodeId));
     const loads = new Map(own.map((node) => [node.nodeId, loadOn(node, work, volumes)]));
     this.pools.set(pool, { nodes, work, loads });
     const marks = new Map(this.stored.marks.filter((mark) => mark.pool === pool).map((mark) => [mark.nodeId, mark]));

@@ -1,4 +1,5 @@
 import { AGENT_GROUP_LABELS } from '../model/agent-group.ts';
+import { lastSetAt } from '../model/field-times.ts';
 import type { ObservedNode } from '../node-scaler/state/observation.ts';
 import { runtimeStatusOf } from '../scheduler/placement/constraints.ts';
 import type { EpochMs } from '../time.ts';
@@ -16,7 +17,7 @@ export function groupOf({ labels }: Pick<AgentNode, 'labels'>): string | undefin
 export function observedNode(node: AgentNode, mark: NodeMark | undefined): ObservedNode {
   const createdAt = (Date.parse(node.labels[FIRST_SEEN_LABEL] ?? '') || node.registeredAt) as EpochMs;
   const ready = isReady(node);
-  const since = node.unheardSince ?? node.agent?.silence?.heardAt ?? createdAt;
+  const since = hasNeverWorked(node) ? createdAt : (silentSince(node) ?? lastSetAt(node, 'status') ?? createdAt);
   return {
     name: node.nodeId,
     uid: node.incarnation,
@@ -38,13 +39,25 @@ export function observedNode(node: AgentNode, mark: NodeMark | undefined): Obser
   };
 }
 
+function silentSince({ unheardSince, agent }: AgentNode): EpochMs | undefined {
+  return unheardSince ?? agent?.silence?.heardAt;
+}
+
+function hasDeadRuntime(node: AgentNode): boolean {
+  return (runtimeStatusOf(node, 'container') ?? 'ready') !== 'ready';
+}
+
+/** Such a machine is waited for like one that is starting. Otherwise each would cause an order for the next. */
+function hasNeverWorked(node: AgentNode): boolean {
+  const hasNoAgent = node.labels[AGENT_GROUP_LABELS.release] === undefined;
+  return node.index === 0 && (hasNoAgent || hasDeadRuntime(node));
+}
+
 function isReady(node: AgentNode): boolean {
-  return node.status === 'ready' && node.unheardSince === undefined;
+  return node.status === 'ready' && node.unheardSince === undefined && !hasNeverWorked(node);
 }
 
 /** True if the node takes tasks, unless it is draining. */
 export function isUsable(node: AgentNode): boolean {
-  return (
-    isReady(node) && node.eligibility === 'eligible' && (runtimeStatusOf(node, 'container') ?? 'ready') === 'ready'
-  );
+  return isReady(node) && node.eligibility === 'eligible' && !hasDeadRuntime(node);
 }

@@ -30,6 +30,11 @@ export function isNews(account: Account | undefined, field: NodeField, time: Rep
   return stampOf(time) > (timesOf(account?.agent)[field] ?? '');
 }
 
+/** When `field` was last set. Undefined: not known. */
+export function lastSetAt({ agent }: Pick<Account, 'agent'>, field: NodeField): EpochMs | undefined {
+  return (Number.parseInt(timesOf(agent)[field] ?? '', 10) || undefined) as EpochMs | undefined;
+}
+
 /** Notes that `fields` were set at `time`. No time moves back. */
 export function stamped(account: Account, fields: readonly NodeField[], time: ReportTime | EpochMs): Account {
   const stamp = stampOf(time);

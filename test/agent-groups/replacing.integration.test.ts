@@ -49,11 +49,13 @@ describe('a new release', () => {
 describe('a machine that ends', () => {
   it('has its tasks replaced before a heartbeat is missed, and then loses its node', async () => {
     const [bed, node] = await running({ cpu: 1 }, { spec: { replicas: 2 } });
+    await bed.elapse(20, 60);
     bed.terminate(node);
     await bed.elapse(0.5);
     expect(bed.live('web')).toMatchObject([{ state: 'running', nodeId: bed.alive()[0] }]);
     await bed.elapse(6);
     expect([bed.accounts.has(node), bed.alive().length, bed.machines.size]).toEqual([false, 2, 3]);
+    expect([...bed.degraded]).toEqual(['MachinesEnding']);
   });
 
   it('is drained at a Spot notice, and replaced once', async () => {
@@ -63,6 +65,12 @@ describe('a machine that ends', () => {
     expect(bed.accounts.get(node)?.drain).toBe(true);
     await bed.elapse(10);
     expect([bed.machines.size, bed.live('web')[0]?.state, bed.where('web')]).toEqual([2, 'running', bed.alive()]);
+  });
+
+  it("is not confused with a user's own node that has the label of the group", async () => {
+    const bed = new GroupsBed();
+    bed.register('mine', { labels: { 'berth.group': 'workers' } });
+    expect((await bed.elapse(2)).accounts.has('mine')).toBe(true);
   });
 
   it('keeps its node if it was only detached, and its agent has registered again', async () => {
@@ -109,6 +117,16 @@ describe('machines that never join', () => {
     bed.define('web', { replicas: 2, cpu: 8 });
     await bed.elapse(25);
     expect([bed.machines.size, bed.where('web'), bed.nodes.length]).toEqual([4, bed.alive(), 2]);
+  });
+
+  it('include those whose Docker does not start', async () => {
+    const bed = new GroupsBed();
+    const register = bed.register.bind(bed);
+    bed.register = (id, spec) =>
+      register(id, { ...spec, labels: { ...spec?.labels, 'berth.driver.container': 'down' } });
+    bed.define('web', { cpu: 8 });
+    expect((await bed.elapse(14)).machines.size).toBe(1);
+    expect((await bed.elapse(120, 60)).machines.size).toBeLessThanOrEqual(4);
   });
 
   it('are not ordered for ever, fire an alarm, and go with the work', async () => {

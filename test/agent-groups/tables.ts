@@ -48,7 +48,8 @@ export function tablesOf(bed: World & Stored, store: SchedulerStore): AgentTable
       if (drain) bed.changeNode(mark.nodeId, { drain: drain.to });
     },
     deleteMark: async ({ nodeId }) => void bed.marks.delete(nodeId),
-    takeOutOfService: async (_pool, node) => bed.changeNode(node, { status: 'down', drain: true, agent: undefined }),
+    takeOutOfService: async (_pool, node) =>
+      bed.changeNode(node, { status: 'down', drain: true, agent: { times: { status: String(bed.now) } } }),
     removeNode: async (_pool, node) => bed.removeNode(node),
     async register(entries) {
       for (const { spec } of entries) if (!bed.accounts.has(spec.nodeId)) bed.register(spec.nodeId, spec);

@@ -27,20 +27,28 @@ export class History {
     const bed = new GroupsBed(dice.oneIn(2) ? { steady } : { steady, spot });
     this.bed = bed;
     const { agent } = bed;
+    const toldAt = new Map<string, number>();
     bed.agent = (task, usual) => {
       const isDone = task.serviceId === 'job' && bed.now > (task.stateTimes.running ?? Infinity) + 20 * 60_000;
+      // A task that is slow to stop has given up its room, but still runs.
+      if (usual === 'shutdown' && task.serviceId === 'a' && task.state === 'running') {
+        toldAt.set(task.taskId, toldAt.get(task.taskId) ?? bed.now);
+        if (bed.now < (toldAt.get(task.taskId) ?? 0) + 4 * 60_000) return undefined;
+      }
       return !usual && isDone ? 'complete' : agent(task, usual);
     };
     bed.joins = () => !(this.#hasFaults && dice.oneIn(8));
     bed.observe = () => this.#checkPlacements();
     bed.onEnding = (machine) => this.#checkEnd(machine);
+    let running: Promise<unknown> = Promise.resolve();
     bed.beforeRequest = async (name) => {
       if (!this.#hasFaults) return;
       if (dice.oneIn(/^(read|Describe)/.test(name) ? 60 : 8)) throw new Killed();
       // A user acts, and the scheduler answers, between two requests of a tick.
       if (!dice.oneIn(name === 'writeMark' ? 4 : 80)) return;
       this.#changeWork();
-      await bed.run();
+      running = running.then(() => bed.run());
+      await running;
     };
   }
 
@@ -136,7 +144,7 @@ export class History {
     const { bed } = this;
     this.#tell('all work is removed');
     for (const name of [...SERVICES, 'job', 'db']) bed.remove(name);
-    await bed.elapse(1, 60);
+    await bed.elapse(10, 60);
     for (const { nodeId } of bed.volumeCopies.get('data')?.uses ?? []) bed.forgetCopy('data', nodeId);
     await this.#settle();
     const least = bed.groups.get('steady')?.declared.spec.replicas;

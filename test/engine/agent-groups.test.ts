@@ -51,7 +51,7 @@ it('orders machines for blocked slots without waiting for the schedule', SLOW, a
     ['apply', '--detach', '--pool=dev', '-f', '-'],
     readFileSync('examples/machines.yaml', 'utf8'),
   );
-  await expect.poll(running, { timeout: 90_000 }).toHaveLength(4);
+  await expect.poll(running).toHaveLength(4);
   expect(await nodes()).toHaveLength(2);
 });
 
@@ -69,7 +69,7 @@ it('replaces a crashed task without waiting for the stream', SLOW, async () => {
 
 it('drains idle nodes, ends their machines, and then removes the nodes', SLOW, async () => {
   await berth.removeService('dev', 'grow_worker');
-  await expect.poll(tasks, { timeout: 60_000 }).toEqual([]);
+  await expect.poll(tasks).toEqual([]);
   await tickAfter(1);
   expect((await nodes()).map(({ drain }) => drain)).toEqual([false, false]);
   await tickAfter(60);

@@ -1,11 +1,13 @@
 import { expect } from 'vitest';
 import { putEvents } from '../../functions/event-bus.ts';
 import { payloadText } from '../../lib/model/template.ts';
+import { sendEvaluation } from '../../lib/store/evaluation-queue.ts';
 import { makeVisible, quarantine } from '../../lib/store/queue.ts';
 import { reportsQueue } from '../../lib/store/reports-queue.ts';
 import type { EpochMs } from '../../lib/time.ts';
 import type { BerthBed } from '../beds/berth.ts';
 import { reporterOver, reportMessage } from '../beds/reporter.ts';
+import { PROD } from '../support/builders.ts';
 import type { RequestLog } from './request-log.ts';
 
 /** Makes a pool, and answers a message for it that takes every kind of request that reports can take. */
@@ -53,6 +55,7 @@ export async function taskReporter(bed: BerthBed, log: RequestLog): Promise<void
     source: 's',
   });
   await reportsQueue(log.answering('sqs'), 'reports', () => undefined).send('probe');
+  await sendEvaluation({ sqs: log.answering('sqs'), url: 'evaluations' }, { pool: PROD });
   await makeVisible(log.answering('sqs'), 'reports', { receiptHandles: ['r'], seconds: 2 });
   await putEvents(log.answering('events'), 'Berth', [
     { type: 'Node Down', detail: { appliedAt: '2027-01-01T00:00:00Z' } },

@@ -259,6 +259,10 @@ function notJoining(late: readonly UnjoinedMachine[], { snapshot, spec }: PoolSt
   const instances = late.map(({ instance }) => instance);
   const machines = listed(instances, SCALER.namesInMessage);
   const [one = ''] = instances;
+  if (snapshot.demand !== undefined) {
+    const message = `machines of the group have had no agent for ${minutes} minutes or more: ${machines}. To see how one has started, run \`aws ec2 get-console-output --latest --instance-id ${one}\``;
+    return [{ reason: 'NodesNotJoining', message }];
+  }
   // A machine whose Node somebody deleted looks the same, and may be full of games. So no message says to end it.
   const check = isCloudProvider(spec.provider)
     ? 'in the console of the cloud'

@@ -47,6 +47,13 @@ it('finds no problem in an idle pool, and does not remove it', async () => {
   expect(bad).toContainEqual(expect.objectContaining({ subject: 'berth/agents/workers', outcome: 'unread' }));
 });
 
+it('says that an empty group grows with the work', async () => {
+  expect((await berth('node list prod', viewer)).out).toContain('no nodes; an agent group starts machines');
+  expect((await berth('scaler timetable --prefix Berth', viewer)).out).toContain(
+    'workers: always 0 (by the timetable alone: the work may ask for more)',
+  );
+});
+
 it('warns of a service without reservations', async () => {
   const { err } = await berth('apply -f - --pool prod --dry-run', operator, `${FILE}\n  tiny: { ${task} }`);
   expect(err.match(/service \w+ has no reservations/g)).toEqual(['service s_tiny has no reservations']);
@@ -85,6 +92,12 @@ it('steers the group, and a check changes nothing', async () => {
   expect(await berth('scaler pause workers')).toMatchObject({ status: 0 });
   expect((await berth('scaler check')).out).toContain('Paused');
   expect(await berth('scaler resume --all')).toMatchObject({ status: 0 });
+  expect(await berth('scaler override workers --replicas 3 --for 1h')).toMatchObject({
+    status: 0,
+    out: expect.stringContaining('but the group cannot grow beyond its maximum of 2'),
+  });
+  expect((await berth('scaler override workers --replicas 2 --for 1h')).out).toMatch(/for 2 nodes until \S+\n$/);
+  expect((await berth('scaler override workers --replicas 1 --for 1h')).out).toContain('for 1 node until');
   expect((await berth('scaler pause nobody')).err).toContain('there is no agent group nobody');
   expect((await berth('scaler hold i-0')).out).toContain('berth node list');
   expect(await berth(`scaler hold ${first} --reason debugging`)).toMatchObject({ status: 0 });

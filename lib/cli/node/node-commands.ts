@@ -1,4 +1,5 @@
 import { Command } from 'commander';
+import { readPoolGroups } from '../../client/agent-groups/read.ts';
 import { hasHeartbeats } from '../../client/answers/inventory/node-summary.ts';
 import { readHeartbeat, readHeartbeats } from '../../client/answers/inventory/nodes.ts';
 import type { Connection } from '../../client/connection.ts';
@@ -65,6 +66,12 @@ function listCommand(cli: Cli): Command {
     .action((argument: string | undefined, options: PoolOptions) =>
       cli.run(options, async (run) => {
         const snapshot = await run.berth.snapshot(await chosenPool(run, options, argument));
+        const isEmpty = snapshot.nodes.length === 0 && snapshot.damaged.length === 0;
+        if (isEmpty && (await readPoolGroups(run.connection, snapshot.pool)).groups.length > 0) {
+          const advice = 'an agent group starts machines when tasks need them: see berth scaler status';
+          run.print([], () => `pool ${snapshot.pool} has no nodes; ${advice}`);
+          return undefined;
+        }
         const heard = await readHeartbeats(run.connection, snapshot);
         const nodes = snapshot.nodes.map((node) => ({ ...node, heardAt: heard.get(node.nodeId) }));
         const heardText = (node: NodeView) => heartbeatText(heard.get(node.nodeId), systemTime(run.connection));

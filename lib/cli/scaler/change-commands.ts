@@ -34,10 +34,13 @@ interface OverrideOptions extends ChangeOptions {
 }
 
 function overrideCommand(cli: Cli): Command {
-  return aboutObjects('override', 'set the target of node groups for a time, whatever their schedules and buffers say')
+  return aboutObjects(
+    'override',
+    'set the target of node groups for a time, whatever their schedules, buffers or work ask for',
+  )
     .option('--replicas <nodes>', 'the target of each node group', replicas)
     .option('--for <duration>', 'how long from now, such as 90m, 1h30m or 2d', milliseconds)
-    .option('--floor', 'let schedules and the buffer ask for more')
+    .option('--floor', 'let schedules, the buffer and the work of an agent group ask for more')
     .option('--name <name>', 'name of the override; it replaces one of the same name', 'manual')
     .addOption(new Option('--remove', 'remove the override').conflicts(['replicas', 'for', 'floor']))
     .action((names: string[], options: OverrideOptions) =>

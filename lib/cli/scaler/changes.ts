@@ -1,3 +1,4 @@
+import * as z from 'zod/mini';
 import { cronTimes } from '../../cron/croner.ts';
 import { CallError } from '../../errors.ts';
 import { readSpec } from '../../node-scaler/gameservernode/spec.ts';
@@ -6,7 +7,7 @@ import { NODE_ANNOTATIONS } from '../../node-scaler/state/annotations.ts';
 import { clusterIdOf } from '../../node-scaler/state/cluster-settings.ts';
 import type { InspectableCluster } from '../../providers/reach-cluster.ts';
 import { SCALER } from '../../settings/settings.ts';
-import { listed } from '../../text.ts';
+import { countedNoun, listed } from '../../text.ts';
 import { type EpochMs, isoTime } from '../../time.ts';
 import type { CommandRun } from '../frame/context.ts';
 import { BadInputError, EXIT, type ExitStatus } from '../frame/io.ts';
@@ -28,7 +29,7 @@ interface Changed {
 type RawSpec = { readonly overrides?: readonly { readonly name?: string }[] };
 
 /** Returns the fields to merge into a spec, and what they mean for the pool. */
-type SpecChange = (spec: RawSpec) => Changed & { readonly patch: object };
+type SpecChange = (spec: RawSpec, status: unknown) => Changed & { readonly patch: object };
 
 export function withPause(paused: boolean): SpecChange {
   const message = paused
@@ -55,14 +56,22 @@ interface Override {
 
 export function withOverride(override: Override): SpecChange {
   const { name, replicas, floor, start, end } = override;
-  return (spec) => {
+  return (spec, status) => {
     const others = (spec.overrides ?? []).filter((one) => one.name !== name);
     const patch = { overrides: [...others, { ...override, start: isoTime(start), end: isoTime(end) }] };
-    const message = `override ${name} asks for ${floor ? 'at least ' : ''}${replicas} nodes until ${isoTime(end)}`;
+    const message = `override ${name} asks for ${floor ? 'at least ' : ''}${countedNoun(replicas, 'node')} until ${isoTime(end)}`;
     const obstacle = obstacleTo(override, { ...spec, ...patch });
-    if (obstacle === undefined) return { patch, outcome: 'done', message };
+    if (obstacle === undefined) return { patch, outcome: 'done', message: `${message}${limitText(replicas, status)}` };
     return { patch, outcome: 'no', message: `${message}, but ${obstacle}` };
   };
+}
+
+const statusWithMaximum = z.object({ provider: z.object({ max: z.number() }) });
+
+/** The maximum is the one that the last tick saw. It may have been raised since, so exceeding it is only mentioned. */
+function limitText(replicas: number, status: unknown): string {
+  const max = statusWithMaximum.safeParse(status).data?.provider.max;
+  return max !== undefined && replicas > max ? `, but the group cannot grow beyond its maximum of ${max}` : '';
 }
 
 function obstacleTo({ replicas, floor, start }: Override, spec: RawSpec): string | undefined {
@@ -96,7 +105,7 @@ export function changeObjects(
     return changeEach(options.all ? known : names, words, async (name) => {
       const object = (await objects.list())?.find((one) => one.name === name);
       if (object === undefined) return { outcome: 'failed', message: 'was deleted meanwhile' };
-      const { patch, ...changed } = change((object.spec ?? {}) as RawSpec);
+      const { patch, ...changed } = change((object.spec ?? {}) as RawSpec, object.status);
       await patchSpec(object, patch);
       return changed;
     });

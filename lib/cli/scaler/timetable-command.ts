@@ -43,10 +43,12 @@ export function timetablesOfFile(
 /** Prints the timetables of the objects that are in clusters. */
 export async function timetablesInClusters(run: CommandRun, options: OverOptions, wanted: Wanted): Promise<ExitStatus> {
   const existing: string[] = [];
-  const views = await overClusters<PoolTimetable>(run, options, async ({ objects }, { now }) => {
+  const views = await overClusters<PoolTimetable>(run, options, async ({ objects }, { now, settings }) => {
     const listed = await objects.list();
     for (const { name } of listed ?? []) existing.push(name);
-    return listed && { pools: await timetablesOf(listed, asked(wanted, now)) };
+    return (
+      listed && { pools: await timetablesOf(listed, { ...asked(wanted, now), followsWork: Boolean(settings.agents) }) }
+    );
   });
   const shown = clustersJson(views, timetableJson);
   run.print({ clusters: shown }, () => clustersText(views, (pools) => timetablesText(pools, noneText(wanted))));

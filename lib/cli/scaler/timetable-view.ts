@@ -29,13 +29,15 @@ function poolText(pool: PoolTimetable): string {
   return [timetableText(pool), ...(isTold ? savingsLines(savings) : []), ...warnings].join('\n');
 }
 
-function timetableText({ object, state, problems, course, paused, buffered, windows }: PoolTimetable): string {
+function timetableText(pool: PoolTimetable): string {
+  const { object, state, problems, course, paused, buffered, followsWork, windows } = pool;
   if (course === undefined) {
     return [`${object}: ${state}`, ...problems.map((problem) => lineOf(`${object}: ${problemText(problem)}`))].join(
       '\n',
     );
   }
-  const alone = buffered ? ' (by the timetable alone: the buffer may ask for more)' : '';
+  const raisedBy = followsWork ? 'the work' : 'the buffer';
+  const alone = followsWork || buffered ? ` (by the timetable alone: ${raisedBy} may ask for more)` : '';
   const held = paused ? `${alone}, but paused: nothing is done` : alone;
   if (windows === 0) return `${object}: always ${course.start.replicas}${held}`;
   const span = spanText(course);

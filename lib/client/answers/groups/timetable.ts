@@ -28,6 +28,8 @@ export interface PoolTimetable {
   readonly paused?: boolean;
   /** Set if it has a buffer, which may raise the target above the course. */
   readonly buffered?: true | undefined;
+  /** Set for an agent group, whose work may raise the target above the course. */
+  readonly followsWork?: true;
   /** How many schedules and overrides it has, past ones included. Without any, the target never changes. */
   readonly windows?: number;
 }
@@ -40,6 +42,8 @@ interface TimetableRequest {
   readonly shown: (object: string) => boolean;
   /** True if the shown objects are not applied yet, so that a zone which would be misread can still be rejected. */
   readonly isFile?: boolean;
+  /** True if the objects are agent groups. */
+  readonly followsWork?: boolean;
 }
 
 /**
@@ -49,7 +53,7 @@ interface TimetableRequest {
  */
 export async function timetablesOf(
   objects: readonly TickObject[],
-  { now, days, price, shown, isFile }: TimetableRequest,
+  { now, days, price, shown, isFile, followsWork }: TimetableRequest,
 ): Promise<PoolTimetable[]> {
   const specs = new Map(objects.map(({ name, spec }) => [name, spec]));
   const outcomes = (await checkObjects(objects, cronTimes)).filter(({ name }) => shown(name));
@@ -73,6 +77,7 @@ export async function timetablesOf(
       ...(warnings.length > 0 && { warnings }),
       paused: spec.paused,
       buffered: spec.buffer && true,
+      ...(followsWork && { followsWork }),
       windows: spec.schedules.length + spec.overrides.length,
       course,
       ...(!spec.paused && { savings: savingsOf(course, price) }),
@@ -82,7 +87,7 @@ export async function timetablesOf(
 }
 
 /** A timetable for JSON, with times as ISO 8601 texts. */
-export function timetableJson({ windows: _, course, ...rest }: PoolTimetable): object {
+export function timetableJson({ windows: _, followsWork: _followsWork, course, ...rest }: PoolTimetable): object {
   if (course === undefined) return rest;
   const changes = course.changes.map(({ at, from, target, windows }) => ({
     at: isoTime(at),

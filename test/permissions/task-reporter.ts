@@ -55,7 +55,7 @@ export async function taskReporter(bed: BerthBed, log: RequestLog): Promise<void
     source: 's',
   });
   await reportsQueue(log.answering('sqs'), 'reports', () => undefined).send('probe');
-  await sendEvaluation({ sqs: log.answering('sqs'), url: 'evaluations' }, { pool: PROD });
+  await sendEvaluation({ sqs: log.answering('sqs'), url: 'evaluations.fifo' }, { pool: PROD });
   await makeVisible(log.answering('sqs'), 'reports', { receiptHandles: ['r'], seconds: 2 });
   await putEvents(log.answering('events'), 'Berth', [
     { type: 'Node Down', detail: { appliedAt: '2027-01-01T00:00:00Z' } },

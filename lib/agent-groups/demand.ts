@@ -5,7 +5,7 @@ import { isLost } from '../node-scaler/state/health.ts';
 import { SCALER } from '../settings/settings.ts';
 import { type EpochMs, isoTime } from '../time.ts';
 import { packWants, type Want, wantsOf } from './blocked.ts';
-import { isOutdated, isRetired, learnedMachine, type Member, nameOf, type SeenGroup } from './group.ts';
+import { comingMachines, isOutdated, isRetired, learnedMachine, type Member, nameOf, type SeenGroup } from './group.ts';
 import { isUsable } from './nodes.ts';
 import { Packing } from './packing.ts';
 import type { AgentNode, PoolWork } from './ports.ts';
@@ -26,10 +26,19 @@ interface Packed extends SeenPool {
   readonly packing: Packing;
 }
 
+/** The replacement of the nodes of an earlier release. */
+interface Turn {
+  readonly outdated?: Member;
+  /** The nodes that were passed over, each with a service that has nowhere to go. */
+  readonly stuck?: ReadonlyMap<Member, string>;
+}
+
 type Idle = NonNullable<NonNullable<GroupDemand['memory']>['idle']>[number];
 
 /** Services and nodes that a status names. */
 const SHOWN = 100;
+/** Nodes of an earlier release that are tried in one tick, in each group. */
+const OUTDATED_TRIED = 50;
 const OUTDATED = 'it runs an earlier image or version';
 
 /** By the name of each group. */
@@ -38,14 +47,14 @@ export function demandsOf(seenPool: SeenPool): Map<string, GroupDemand> {
   const packed = { ...seenPool, wants: wantsOf(work, nodes), packing: new Packing(groups, nodes, work.holds) };
   const answers = packWants(packed.wants, packed.packing, groups);
   const isMoving = packLeavingTasks(packed);
-  const outdated = isMoving ? undefined : packOutdated(packed);
+  const turn = isMoving ? {} : packOutdated(packed);
   const members = groups.flatMap((seen) => seen.members);
   const state = stateOfWork(work, members);
   const hasFailed = groups.some((seen) => seen.memory?.demand?.failedDrain === state);
-  const movable = isMoving || outdated || hasFailed ? undefined : movableNode(packed);
+  const movable = isMoving || turn.outdated || hasFailed ? undefined : movableNode(packed);
   return new Map(
     groups.map((seen) => {
-      const { idle, kept, ...sizes } = sizesOf(seen, packed, { outdated, movable });
+      const { idle, kept, ...sizes } = sizesOf(seen, packed, { ...turn, movable });
       const isCancelled = seen.members.some(({ node, load }) => sizes.returning.has(node.name) && load.tasks > 0);
       const failedDrain = isCancelled ? state : seen.memory?.demand?.failedDrain;
       const blocked = (answers.get(seen) ?? []).slice(0, SHOWN);
@@ -76,20 +85,24 @@ function packLeavingTasks({ groups, wants, packing }: Packed): boolean {
   return leaving.some(({ load }) => load.services.length > 0);
 }
 
-/** Chooses the next node of an earlier release, and finds room for its tasks. Undefined if there is none, or no room. */
-function packOutdated({ groups, packing }: Packed): Member | undefined {
+/** Chooses the next node of an earlier release whose tasks can move, and finds room for them. */
+function packOutdated({ groups, packing }: Packed): Turn {
+  const stuck = new Map<Member, string>();
   for (const seen of groups.filter(mayReplaceOutdated)) {
-    const [next] = activeIn(seen)
+    const waiting = activeIn(seen)
       .filter((one) => isOutdated(seen, one) && one.node.ready && mayBeCordoned(one))
       .sort((a, b) => a.load.tasks - b.load.tasks || (a.node.name < b.node.name ? -1 : 1));
-    const isNeeded = packing.usedBins(seen, 'node').some(({ node }) => node.nodeId === next?.agent.nodeId);
-    if (!next || isNeeded) continue;
-    const undo = packing.mark();
-    packing.close(next.agent.nodeId);
-    if (next.load.services.every((replicas) => packing.add(replicas).length === replicas.count)) return next;
-    undo();
+    for (const next of waiting.slice(0, OUTDATED_TRIED)) {
+      if (packing.usedBins(seen, 'node').some(({ node }) => node.nodeId === next.agent.nodeId)) break;
+      const undo = packing.mark();
+      packing.close(next.agent.nodeId);
+      const left = next.load.services.find((replicas) => packing.add(replicas).length < replicas.count);
+      if (!left) return { outdated: next, stuck };
+      undo();
+      if (packing.refusalOf(seen, left)?.outcome === 'unfit') stuck.set(next, left.definition.serviceId);
+    }
   }
-  return undefined;
+  return { stuck };
 }
 
 function mayReplaceOutdated(seen: SeenGroup): boolean {
@@ -105,9 +118,13 @@ function mayReplaceOutdated(seen: SeenGroup): boolean {
 
 /** The one node of the pool that is drained to save its machine. Empty nodes go first, or the tasks would move there. */
 function movableNode({ groups, nodes, work, packing }: Packed): Member | undefined {
-  const shrinking = groups.filter((seen) => seen.fixedBecause === undefined && activeIn(seen).length > seen.floor);
+  // A group may wait for machines for hours, so that holds up no other group.
+  const isGrowing = (seen: SeenGroup): boolean => comingMachines(seen) + packing.usedBins(seen, 'machine').length > 0;
+  const shrinking = groups.filter(
+    (seen) => seen.fixedBecause === undefined && activeIn(seen).length > seen.floor && !isGrowing(seen),
+  );
   const isBusy = (seen: SeenGroup): boolean =>
-    seen.pool.pending > 0 || (['node', 'draining', 'machine'] as const).some((kind) => packing.usedBins(seen, kind)[0]);
+    (['node', 'draining'] as const).some((kind) => packing.usedBins(seen, kind)[0]);
   const candidates = shrinking.flatMap((seen) =>
     activeIn(seen)
       .filter((member) => mayBeCordoned(member) && member.node.ready)
@@ -130,7 +147,7 @@ interface Sizes extends Pick<GroupDemand, 'nodes' | 'machines' | 'spare' | 'repl
 function sizesOf(
   seen: SeenGroup,
   { packing, now }: Packed,
-  { outdated, movable }: Readonly<Record<'outdated' | 'movable', Member | undefined>>,
+  { outdated, stuck, movable }: Turn & { readonly movable: Member | undefined },
 ): Sizes {
   const active = activeIn(seen);
   const used = new Set<string>(packing.usedBins(seen, 'node').map(({ node }) => node.nodeId));
@@ -165,7 +182,7 @@ function sizesOf(
     retired: new Set(draining.flatMap((one) => (isRetired(seen, one) ? [one.node.name] : []))),
     idle: [...idle.values()].slice(0, SCALER.idleNodesRemembered),
     kept: staying.flatMap((one) => {
-      const reason = whyKept(seen, one, idle.get(one));
+      const reason = whyKept(seen, one, idle.get(one), stuck?.get(one));
       return reason === undefined ? [] : [{ node: one.node.name, reason }];
     }),
   };
@@ -179,7 +196,7 @@ function idleOf({ node, agent, load }: Member, { memory }: SeenGroup, now: Epoch
   return before && !isAhead(before.since, now) ? before : { node: node.name, since: now, index };
 }
 
-function whyKept(seen: SeenGroup, member: Member, idle: Idle | undefined): string | undefined {
+function whyKept(seen: SeenGroup, member: Member, idle: Idle | undefined, stuckService?: string): string | undefined {
   if (idle) {
     const until = isoTime((idle.since + seen.stored.declared.idleSeconds * 1000) as EpochMs);
     return `${member.load.tasks === 0 ? 'it is empty' : 'its tasks fit elsewhere'}, and it is kept until ${until}`;
@@ -187,6 +204,7 @@ function whyKept(seen: SeenGroup, member: Member, idle: Idle | undefined): strin
   const reason = whyNotDrained(member);
   if (!isOutdated(seen, member) || !member.node.ready) return reason;
   if (member.load.data !== undefined) return `${OUTDATED}, but ${reason}`;
+  if (stuckService) return `${OUTDATED}, but no other node or new machine could run the tasks of ${stuckService}`;
   const isFull = seen.group.desired >= seen.group.max;
   return `${OUTDATED}, and ${isFull ? 'maxNodes leaves no room for its replacement' : 'waits for its turn'}`;
 }

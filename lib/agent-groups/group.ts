@@ -5,7 +5,7 @@ import { MACHINE_LABELS } from '../model/definition.ts';
 import { TASKS_RESOURCE } from '../model/resources.ts';
 import { driverLabel } from '../model/template.ts';
 import { TEMPLATE_KEYS_LABELS } from '../model/template-keys.ts';
-import type { NodePool, PoolNode } from '../node-scaler/state/node-pool.ts';
+import { missingMachines, type NodePool, type PoolNode } from '../node-scaler/state/node-pool.ts';
 import type { Group, PoolState } from '../node-scaler/state/observation.ts';
 import type { SchedulerNode } from '../scheduler/state/node.ts';
 import type { NodeLoad } from './load.ts';
@@ -36,6 +36,15 @@ const OWN_LABELS: readonly string[] = [MACHINE_LABELS.hostname, AGENT_GROUP_LABE
 
 export function nameOf({ stored }: SeenGroup): string {
   return stored.declared.name;
+}
+
+/** The machines that were ordered, and that AWS has no capacity for. */
+export function unmetOrders({ group }: SeenGroup): number {
+  return group.shortage === undefined ? 0 : missingMachines(group);
+}
+
+export function comingMachines(seen: SeenGroup): number {
+  return Math.max(0, seen.pool.pending - unmetOrders(seen));
 }
 
 export function isOutdated({ stored }: SeenGroup, { agent }: Member): boolean {

@@ -1,12 +1,21 @@
 import type { NodeId, TaskId } from '../ids.ts';
 import { AGENT_GROUP_LABELS } from '../model/agent-group.ts';
 import { amountOf } from '../model/resources.ts';
-import { missingMachines, nodesOf } from '../node-scaler/state/node-pool.ts';
+import { nodesOf } from '../node-scaler/state/node-pool.ts';
 import { demandOf } from '../scheduler/placement/demand.ts';
 import { type Hold, holdAgainst } from '../scheduler/placement/holds.ts';
 import { type Obstacle, obstacleOn, take } from '../scheduler/placement/room.ts';
 import type { SchedulerNode } from '../scheduler/state/node.ts';
-import { isOutdated, isRetired, type Member, nameOf, newMachine, type SeenGroup } from './group.ts';
+import {
+  comingMachines,
+  isOutdated,
+  isRetired,
+  type Member,
+  nameOf,
+  newMachine,
+  type SeenGroup,
+  unmetOrders,
+} from './group.ts';
 import type { Replicas } from './load.ts';
 import { isUsable } from './nodes.ts';
 import type { AgentNode } from './ports.ts';
@@ -44,17 +53,14 @@ export class Packing {
     this.#holds = holds;
     this.#machines = new Map(groups.map((seen) => [seen, newMachine(seen)]));
     this.#groups = groups.toSorted((a, b) => this.#compare(a, b));
-    // An order that AWS cannot meet is no machine on its way. It is only counted on if no other group will do.
-    const unmet = ({ group }: SeenGroup): number => (group.shortage === undefined ? 0 : missingMachines(group));
-    this.#room = new Map(groups.map((seen) => [seen, seen.group.max - seen.group.desired + unmet(seen)]));
+    // An unmet order is only counted on if no other group will do.
+    this.#room = new Map(groups.map((seen) => [seen, seen.group.max - seen.group.desired + unmetOrders(seen)]));
     const groupOf = new Map(groups.flatMap((seen) => seen.members.map(({ agent }) => [agent.nodeId, seen] as const)));
     // The emptiest nodes come last, so that they stay spare.
     const open = nodes.filter((node) => !node.drain && node.unheardSince === undefined).sort(byFreeRoom);
     this.#bins = [
       ...open.map((node): Bin => ({ kind: 'node', seen: groupOf.get(node.nodeId), node, isUsed: false })),
-      ...this.#groups.flatMap((seen) =>
-        Array.from({ length: Math.max(0, seen.pool.pending - unmet(seen)) }, () => this.#machineOf(seen)),
-      ),
+      ...this.#groups.flatMap((seen) => Array.from({ length: comingMachines(seen) }, () => this.#machineOf(seen))),
       ...this.#groups.flatMap(drainingBins),
     ];
   }

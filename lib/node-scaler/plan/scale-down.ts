@@ -142,22 +142,27 @@ export function planDown(
   // A node that is emptied but cannot be removed would help nobody.
   if (group?.terminateSuspended) return { planned: [], findings: [TERMINATE_SUSPENDED] };
   const room = headroomOf(poolState, pool);
-  const excess = above - endedByGroup(poolState, pool);
+  const unneeded = demand && ((one: PoolNode) => replaced.has(one) || demand.spare.has(one.node.name));
+  // The machines of an agent group are protected, so the group does not end them even if it is above its maximum.
+  const ownExcess = Math.min(above, candidates.filter((one) => unneeded?.(one)).length);
+  const excess = Math.max(above - endedByGroup(poolState, pool), demand ? ownExcess : Number.NEGATIVE_INFINITY);
   const limit = spec.maxNodesDownPerTick ?? Number.POSITIVE_INFINITY;
   const victims = victimsOf(candidates, active, Math.min(excess, room, limit), {
     // Otherwise the replacement of a node whose condition flaps would be removed and ordered again and again.
     replaced: (one) => replaced.has(one) || hasJustRecovered(one.node, poolState),
-    unneeded: demand && ((one) => replaced.has(one) || demand.spare.has(one.node.name)),
+    unneeded,
     avoided: rejectedIn(poolState),
     due: (one) => rotationOf(one, poolState) !== undefined,
     late: group?.parts && ((one) => isLate(one, poolState)),
     admits: group?.parts && minimumGuard(poolState, pool),
   });
-  const bySurplus =
-    excess < above ? 'the group has machines beyond its desired capacity, and ends them itself' : undefined;
+  const surplusText = demand
+    ? 'the machines beyond maxNodes stay until their tasks have ended or fit elsewhere'
+    : 'the group has machines beyond its desired capacity, and ends them itself';
+  const bySurplus = excess < above ? surplusText : undefined;
   return {
     planned: victims.map((node) => ({ kind: 'cordon', node, why: replaced.get(node) })),
-    findings: above > room && group ? loweredCapacity(group, pool) : [],
+    findings: above > room && group && !demand ? loweredCapacity(group, pool) : [],
     limitedBy: excess > limit ? `maxNodesDownPerTick is ${limit}` : bySurplus,
   };
 }

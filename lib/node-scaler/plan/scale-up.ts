@@ -11,7 +11,10 @@ import { byUncordonOrder, rejectedIn, rotationOf } from './scale-down.ts';
  * together.
  */
 export function planUp(poolState: PoolState, pool: NodePool, target: number, replacements = 0): PartialPlan {
-  const need = target + replacements - nodesOf(pool, 'active').length - pool.pending;
+  const lacking = target + replacements - nodesOf(pool, 'active').length;
+  // The demand has counted on the pending machines already, and some of them may never come.
+  const wanted = nodesOf(pool, 'draining').filter(({ node }) => poolState.snapshot.demand?.returning.has(node.name));
+  const need = Math.max(lacking - pool.pending, Math.min(lacking - replacements, wanted.length));
   if (need <= 0) return NOTHING;
   const returning = returningOf(poolState, pool, need, replacements);
   const planned: PlannedAction[] = returning.map((node) => ({ kind: 'uncordon', node }));
@@ -33,12 +36,18 @@ export function planUp(poolState: PoolState, pool: NodePool, target: number, rep
 
 /**
  * Raises a desired capacity that somebody has lowered over protected machines, as far as `target` needs them. This starts
- * no machine. An order in `up` covers them already.
+ * no machine. An order in `up` covers them already. An agent group gets as much as its maximum allows, because each machine
+ * that Berth ends lowers the capacity, and nothing else ends one.
  */
-export function planRestore({ group }: PoolState, pool: NodePool, target: number, up: PartialPlan): PartialPlan {
+export function planRestore(
+  { group, snapshot }: PoolState,
+  pool: NodePool,
+  target: number,
+  up: PartialPlan,
+): PartialPlan {
   if (group === undefined || up.planned.some(({ kind }) => kind === 'increase')) return NOTHING;
   const planned: PlannedAction[] = [];
-  let left = target - group.desired;
+  let left = (snapshot.demand === undefined ? target : group.max) - group.desired;
   for (const [part, one] of group.parts ?? [[undefined, group] as const]) {
     const by = Math.min(left, countedSurplus(one, pool), one.max - one.desired);
     if (by <= 0) continue;

@@ -12,7 +12,7 @@ import type { PoolState } from '../state/observation.ts';
  * never touches them, so their machines would run for good. Only the oldest are followed if there are many.
  */
 export function leftCordoned(
-  { object, spec, memory, now }: PoolState,
+  { object, spec, memory, snapshot, now }: PoolState,
   pool: NodePool,
 ): { readonly findings: readonly Finding[]; readonly memory: PoolMemory['foreignCordons'] } {
   const known = new Map(memory?.foreignCordons?.map(({ uid, since }) => [uid, isAhead(since, now) ? now : since]));
@@ -21,8 +21,12 @@ export function leftCordoned(
     .map(({ node: { name, uid } }) => ({ name, uid, since: known.get(uid) ?? now }))
     .sort((a, b) => a.since - b.since || (a.name < b.name ? -1 : 1))
     .slice(0, SCALER.undoneCordonsRemembered);
-  const late = followed.filter(({ since }) => hasLasted(since, spec.drainWarningSeconds, now)).map(({ name }) => name);
-  const message = `somebody else has cordoned or claimed nodes and left them for ${ageText(spec.drainWarningSeconds * 1000)} or more, as a failed upgrade does: ${listed(late, SCALER.namesInMessage)}. Their machines keep running: uncordon them (\`kubectl uncordon ${late[0]}\`) or remove the other tool's taint. To keep one, run \`berth scaler hold ${late[0]}\``;
+  // The drains of an agent group may wait for jobs without a limit. One that a person began has the usual one.
+  const seconds = snapshot.demand ? SCALER.drainWarningSeconds : spec.drainWarningSeconds;
+  const late = followed.filter(({ since }) => hasLasted(since, seconds, now)).map(({ name }) => name);
+  const message = snapshot.demand
+    ? `nodes have been drained by hand for ${ageText(seconds * 1000)} or more, and their machines keep running: ${listed(late, SCALER.namesInMessage)}. To let Berth use or remove one, run \`berth node drain ${snapshot.demand.status.pool} ${late[0]} off\`. To keep it, run \`berth scaler hold ${late[0]}\``
+    : `somebody else has cordoned or claimed nodes and left them for ${ageText(spec.drainWarningSeconds * 1000)} or more, as a failed upgrade does: ${listed(late, SCALER.namesInMessage)}. Their machines keep running: uncordon them (\`kubectl uncordon ${late[0]}\`) or remove the other tool's taint. To keep one, run \`berth scaler hold ${late[0]}\``;
   return {
     findings: late.length === 0 ? [] : [{ reason: 'LeftCordoned', message }],
     memory: followed.length === 0 ? undefined : followed.map(({ uid, since }) => ({ uid, since })),

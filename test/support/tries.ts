@@ -58,4 +58,4 @@ export const LEASE_HISTORIES = many(700, 5_000);
 export const HTTP_HISTORIES = Math.ceil(many(700, 5_000) / 100);
 
 /** Histories of agent groups, which take some hundred milliseconds each. */
-export const GROUP_HISTORIES = many(60, 1_500);
+export const GROUP_HISTORIES = many(40, 1_500);

@@ -6,7 +6,7 @@ const JOBS = 'plan-applier|task-reaper|task-reporter|node-scaler|scheduler';
 /** Decides from data to data: no clock, no SDK, no randomness, no environment. */
 const PURE = `^lib/([^/]+\\.ts$|(model|settings|agent-groups|${JOBS})/)`;
 const ADAPTERS =
-  '^lib/(store|client|agent|console|migration|input|compose|installation|registry|cli|cron|kubernetes|aws|providers)/';
+  '^lib/(store|client|agent|console|migration|input|compose|installation|cli|cron|kubernetes|aws|providers)/';
 /** The one package that pure code may import: zod checks shapes and reads nothing from outside. */
 const PURE_PACKAGES = 'node_modules/zod/';
 /** A hash is a pure function of its input; nothing else of node:crypto is (test/architecture/purity.test.ts). */

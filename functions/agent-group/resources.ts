@@ -1,9 +1,9 @@
 import type { DynamoDBDocumentClient } from '@aws-sdk/lib-dynamodb';
 import * as z from 'zod/mini';
+import { type AgentsConnection, agentTables } from '../../lib/client/registry/agent-tables.ts';
 import { canonicalJson, sha256 } from '../../lib/hash.ts';
 import { poolName } from '../../lib/ids.ts';
 import { AGENT_GROUP_LABELS, type AgentGroup, type Machine } from '../../lib/model/agent-group.ts';
-import { type AgentsConnection, agentTables } from '../../lib/registry/agent-tables.ts';
 import { parsed } from '../../lib/schema.ts';
 import { declareAgentGroup, deleteAgentGroup, readAgentGroups } from '../../lib/store/agent-group-items.ts';
 import { addAgentRole, removeAgentRole } from './pool-roles.ts';

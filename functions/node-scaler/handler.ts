@@ -3,6 +3,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Logger } from '@aws-lambda-powertools/logger';
 import type { Context } from 'aws-lambda';
 import { type TimeLeft, timeLeft } from '../../lib/aws/time-left.ts';
+import type { AgentsConnection } from '../../lib/client/registry/agent-tables.ts';
+import { nodeRegistry } from '../../lib/client/registry/node-registry.ts';
 import { cronTimes } from '../../lib/cron/croner.ts';
 import type { HistoryEvent } from '../../lib/model/history.ts';
 import { type ClusterTick, reconcileCluster } from '../../lib/node-scaler/reconcile-cluster.ts';
@@ -15,8 +17,6 @@ import {
 } from '../../lib/node-scaler/state/cluster-settings.ts';
 import { tellingSizes } from '../../lib/node-scaler/state/size-history.ts';
 import type { ConnectedCluster } from '../../lib/providers/reach-cluster.ts';
-import type { AgentsConnection } from '../../lib/registry/agent-tables.ts';
-import { nodeRegistry } from '../../lib/registry/node-registry.ts';
 import { InvalidInputError } from '../../lib/schema.ts';
 import { SCALER } from '../../lib/settings/settings.ts';
 import { storeAnnouncements, storeForwarding } from '../../lib/store/announcement-store.ts';

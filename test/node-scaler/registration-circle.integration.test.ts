@@ -1,5 +1,5 @@
 import { afterAll, afterEach, beforeAll, beforeEach, expect, it, vi } from 'vitest';
-import { nodeRegistry } from '../../lib/registry/node-registry.ts';
+import { nodeRegistry } from '../../lib/client/registry/node-registry.ts';
 import type { EpochMs } from '../../lib/time.ts';
 import { type BerthBed, startBerthBed } from '../beds/berth.ts';
 import { ScalerBed } from '../beds/scaler.ts';

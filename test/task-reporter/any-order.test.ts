@@ -1,10 +1,9 @@
 import { UpdateCommand } from '@aws-sdk/lib-dynamodb';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-
+import { nodeRegistry } from '../../lib/client/registry/node-registry.ts';
 import type { NodeId, PoolName } from '../../lib/ids.ts';
 import { isScalerLabel } from '../../lib/model/owners.ts';
 import { BERTH_LABELS } from '../../lib/node-scaler/registration/node-spec.ts';
-import { nodeRegistry } from '../../lib/registry/node-registry.ts';
 import { accountKey, profileKey } from '../../lib/store/account-item.ts';
 import type { EpochMs } from '../../lib/time.ts';
 import { type BerthBed, startBerthBed } from '../beds/berth.ts';

@@ -32,7 +32,7 @@ export function agentGroupStatements(
   ];
 }
 
-/** The permissions that `lib/registry/agent-tables.ts` needs besides those for registering nodes. */
+/** The permissions that `lib/client/registry/agent-tables.ts` needs besides those for registering nodes. */
 export function agentTableStatements(
   { tableArn }: Pick<StateArns, 'tableArn'>,
   pools: readonly string[],

@@ -29,7 +29,7 @@ export function nodeScalerStatements(
 }
 
 /**
- * Permissions to register nodes with Berth and to remove them, as `lib/registry/node-registry.ts` needs them. There are
+ * Permissions to register nodes with Berth and to remove them, as `lib/client/registry/node-registry.ts` needs them. There are
  * none if no cluster may use a pool.
  *
  * Keys begin with the pool, except for machines. A node may be removed while it has tasks, which are then orphaned.

@@ -33,7 +33,7 @@ export async function dryTick(
   { settings, ledgers, memories, announcements, now }: ClusterRecords,
   connection: Connection,
 ): Promise<PoolCheck[]> {
-  const { nodeRegistry } = await import('../../registry/node-registry.ts');
+  const { nodeRegistry } = await import('../../client/registry/node-registry.ts');
   const registry = nodeRegistry(connection, { cluster: clusterIdOf(settings), allowedPools: settings.pools });
   const outcomes = await reconcilePools(objects, {
     cluster: dryCluster(withAnnouncements(reached.cluster, announcements, now)),

@@ -22,7 +22,7 @@ export const part: Part = {
   needs: [PYTHON],
   suites: [
     'lib/client/{agent,operator,retention,worker}/*.test.ts',
-    'lib/registry/node-registry.test.ts',
+    'lib/client/registry/node-registry.test.ts',
     'lib/store/{plan-store,scaler-store,slot-store.reads,slot-store.writes}.test.ts',
     'test/faults/{discarded-messages,plans-in-dynamodb}.test.ts',
   ],

@@ -12,13 +12,13 @@ import {
 } from '../../../node-scaler/state/cluster-settings.ts';
 import { reachAgents } from '../../../providers/reach-agents.ts';
 import { type InspectableCluster, reachOver } from '../../../providers/reach-cluster.ts';
-import { agentTables } from '../../../registry/agent-tables.ts';
 import { InvalidInputError } from '../../../schema.ts';
 import { type Remembered, scalerStore } from '../../../store/scaler-store.ts';
 import { CLUSTERS_ENV, QUEUE_ENV, TABLES } from '../../../store/tables.ts';
 import { systemClock } from '../../../time.ts';
 import { AGENTS_CLUSTER_ID } from '../../agent-groups/read.ts';
 import { type Connection, configOf, type Env } from '../../connection.ts';
+import { agentTables } from '../../registry/agent-tables.ts';
 import { tableOf } from '../deployment.ts';
 import { countRequests } from '../requests.ts';
 import type { DeploymentPlace } from './cluster-notes.ts';

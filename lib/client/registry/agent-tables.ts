@@ -1,25 +1,16 @@
 import { type DynamoDBDocumentClient, TransactWriteCommand } from '@aws-sdk/lib-dynamodb';
-import type { AgentNode, AgentTables, NodeMark } from '../agent-groups/ports.ts';
-import { readWork } from '../agent-groups/read-work.ts';
-import type { NodeConnection } from '../client/connection.ts';
-import { nodeWrites, writeNode } from '../client/operator/change-node.ts';
-import { wakeWorkers } from '../client/operator/pools.ts';
-import { removeNode } from '../client/operator/remove-node.ts';
-import { NodeNotFoundError, readNode } from '../client/stored/nodes.ts';
-import { allNodes } from '../client/stored/pool-nodes.ts';
-import { poolsShards } from '../client/stored/pools.ts';
-import { retrying } from '../client/stored/retrying.ts';
-import { batchGet } from '../client/stored/table-reads.ts';
-import { CallError } from '../errors.ts';
-import type { NodeId, PoolName } from '../ids.ts';
-import type { Account } from '../model/account.ts';
-import { withoutSilence } from '../model/agent.ts';
-import { decideNodeChange } from '../model/change-node.ts';
-import { stamped } from '../model/field-times.ts';
-import type { Profile } from '../model/profile.ts';
-import type { Template } from '../model/template.ts';
-import { HEARING } from '../settings/reporter.ts';
-import { heartbeatKey } from '../store/account-item.ts';
+import type { AgentNode, AgentTables, NodeMark } from '../../agent-groups/ports.ts';
+import { readWork } from '../../agent-groups/read-work.ts';
+import { CallError } from '../../errors.ts';
+import type { NodeId, PoolName } from '../../ids.ts';
+import type { Account } from '../../model/account.ts';
+import { withoutSilence } from '../../model/agent.ts';
+import { decideNodeChange } from '../../model/change-node.ts';
+import { stamped } from '../../model/field-times.ts';
+import type { Profile } from '../../model/profile.ts';
+import type { Template } from '../../model/template.ts';
+import { HEARING } from '../../settings/reporter.ts';
+import { heartbeatKey } from '../../store/account-item.ts';
 import {
   deleteMark,
   markFromItem,
@@ -28,11 +19,20 @@ import {
   readAgentGroups,
   writeGroupChanges,
   writeGroupStatus,
-} from '../store/agent-group-items.ts';
-import { readFreshHearing } from '../store/hearing-item.ts';
-import { type SchedulerTable, schedulerItems } from '../store/scheduler-table.ts';
-import { readAllVolumes } from '../store/volume-copies.ts';
-import type { EpochMs } from '../time.ts';
+} from '../../store/agent-group-items.ts';
+import { readFreshHearing } from '../../store/hearing-item.ts';
+import { type SchedulerTable, schedulerItems } from '../../store/scheduler-table.ts';
+import { readAllVolumes } from '../../store/volume-copies.ts';
+import type { EpochMs } from '../../time.ts';
+import type { NodeConnection } from '../connection.ts';
+import { nodeWrites, writeNode } from '../operator/change-node.ts';
+import { wakeWorkers } from '../operator/pools.ts';
+import { removeNode } from '../operator/remove-node.ts';
+import { NodeNotFoundError, readNode } from '../stored/nodes.ts';
+import { allNodes } from '../stored/pool-nodes.ts';
+import { poolsShards } from '../stored/pools.ts';
+import { retrying } from '../stored/retrying.ts';
+import { batchGet } from '../stored/table-reads.ts';
 import { answered, nodeRegistry } from './node-registry.ts';
 
 export interface AgentsConnection extends NodeConnection {

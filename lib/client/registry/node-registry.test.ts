@@ -1,10 +1,10 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { type BerthBed, startBerthBed } from '../../test/beds/berth.ts';
-import type { FaultScript } from '../../test/doubles/faults.ts';
-import { faultyClient } from '../../test/doubles/faulty-client.ts';
-import type { Connection } from '../client/connection.ts';
-import type { RegisteredNode } from '../node-scaler/state/observation.ts';
-import type { NodeRegistry } from '../node-scaler/state/ports.ts';
+import { type BerthBed, startBerthBed } from '../../../test/beds/berth.ts';
+import type { FaultScript } from '../../../test/doubles/faults.ts';
+import { faultyClient } from '../../../test/doubles/faulty-client.ts';
+import type { RegisteredNode } from '../../node-scaler/state/observation.ts';
+import type { NodeRegistry } from '../../node-scaler/state/ports.ts';
+import type { Connection } from '../connection.ts';
 import { nodeRegistry } from './node-registry.ts';
 
 const PROD = { cluster: 'prod', allowedPools: ['*'] };

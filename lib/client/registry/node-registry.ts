@@ -1,12 +1,4 @@
 import type { DynamoDBDocumentClient } from '@aws-sdk/lib-dynamodb';
-import type { NodeConnection } from '../client/connection.ts';
-import { PlanOpenError } from '../client/operator/closed-pool.ts';
-import { MachineInOtherPoolError, registerNodesAsSeen } from '../client/operator/register-nodes.ts';
-import { NodeHoldsTasksError, NodeRegisteredAnewError, removeNode } from '../client/operator/remove-node.ts';
-import { tasksOfNode } from '../client/stored/node-tasks.ts';
-import { NodeNotFoundError, readNodes } from '../client/stored/nodes.ts';
-import { allNodes } from '../client/stored/pool-nodes.ts';
-import { PoolNotFoundError, poolsShards, readPool } from '../client/stored/pools.ts';
 import {
   BugError,
   CallError,
@@ -16,18 +8,26 @@ import {
   PermanentError,
   RetryError,
   type StoreError,
-} from '../errors.ts';
-import type { NodeId, PoolName } from '../ids.ts';
-import { type Account, accountAt } from '../model/account.ts';
-import { sharesOf } from '../model/owners.ts';
-import type { Profile } from '../model/profile.ts';
-import { TASKS_RESOURCE } from '../model/resources.ts';
-import { isTerminal } from '../model/task-states.ts';
-import type { RegisteredNode } from '../node-scaler/state/observation.ts';
-import type { NodeRegistry } from '../node-scaler/state/ports.ts';
-import { InvalidInputError } from '../schema.ts';
-import { SCALER } from '../settings/settings.ts';
-import type { EpochMs } from '../time.ts';
+} from '../../errors.ts';
+import type { NodeId, PoolName } from '../../ids.ts';
+import { type Account, accountAt } from '../../model/account.ts';
+import { sharesOf } from '../../model/owners.ts';
+import type { Profile } from '../../model/profile.ts';
+import { TASKS_RESOURCE } from '../../model/resources.ts';
+import { isTerminal } from '../../model/task-states.ts';
+import type { RegisteredNode } from '../../node-scaler/state/observation.ts';
+import type { NodeRegistry } from '../../node-scaler/state/ports.ts';
+import { InvalidInputError } from '../../schema.ts';
+import { SCALER } from '../../settings/settings.ts';
+import type { EpochMs } from '../../time.ts';
+import type { NodeConnection } from '../connection.ts';
+import { PlanOpenError } from '../operator/closed-pool.ts';
+import { MachineInOtherPoolError, registerNodesAsSeen } from '../operator/register-nodes.ts';
+import { NodeHoldsTasksError, NodeRegisteredAnewError, removeNode } from '../operator/remove-node.ts';
+import { tasksOfNode } from '../stored/node-tasks.ts';
+import { NodeNotFoundError, readNodes } from '../stored/nodes.ts';
+import { allNodes } from '../stored/pool-nodes.ts';
+import { PoolNotFoundError, poolsShards, readPool } from '../stored/pools.ts';
 
 /** The cluster whose nodes are registered, and the pools that its settings name. */
 export type Registrar = Pick<NodeRegistry, 'cluster' | 'allowedPools'>;

@@ -1,5 +1,6 @@
 import { AGENT_GROUP_LABELS } from '../model/agent-group.ts';
 import { lastSetAt } from '../model/field-times.ts';
+import { amountOf } from '../model/resources.ts';
 import type { ObservedNode } from '../node-scaler/state/observation.ts';
 import { runtimeStatusOf } from '../scheduler/placement/constraints.ts';
 import type { EpochMs } from '../time.ts';
@@ -37,6 +38,11 @@ export function observedNode(node: AgentNode, mark: NodeMark | undefined): Obser
     finalizers: ['its machine'],
     allocatable: {},
   };
+}
+
+/** The free shares of CPU and memory, added up. */
+export function freeShare({ free, capacity }: AgentNode): number {
+  return ['cpu', 'memory'].reduce((sum, name) => sum + amountOf(free, name) / (amountOf(capacity, name) || 1), 0);
 }
 
 function silentSince({ unheardSince, agent }: AgentNode): EpochMs | undefined {

@@ -17,7 +17,7 @@ import {
   unmetOrders,
 } from './group.ts';
 import type { Replicas } from './load.ts';
-import { isUsable } from './nodes.ts';
+import { freeShare, isUsable } from './nodes.ts';
 import type { AgentNode } from './ports.ts';
 
 /** Room for tasks: a node, a draining node that would come back, or a machine that has not joined. */
@@ -153,8 +153,6 @@ export class Packing {
 }
 
 function byFreeRoom(a: AgentNode, b: AgentNode): number {
-  const freeShare = ({ free, capacity }: AgentNode): number =>
-    ['cpu', 'memory'].reduce((sum, name) => sum + amountOf(free, name) / (amountOf(capacity, name) || 1), 0);
   return freeShare(a) - freeShare(b) || (a.nodeId < b.nodeId ? -1 : 1);
 }
 

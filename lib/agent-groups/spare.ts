@@ -6,6 +6,7 @@ import { Placer } from '../scheduler/placement/placer.ts';
 import type { Nodes } from '../scheduler/placement/room.ts';
 import type { Member, SeenGroup } from './group.ts';
 import type { Replicas } from './load.ts';
+import { freeShare } from './nodes.ts';
 import type { AgentNode, PoolWork } from './ports.ts';
 
 /** Finds a node whose tasks the other nodes can take. */
@@ -31,13 +32,9 @@ export function findMovable(
   const wasFound = ({ seen, member }: (typeof candidates)[number]): number =>
     Number(seen.memory?.demand?.idle.some(({ node }) => node === member.node.name) === true);
   return candidates
-    .toSorted((a, b) => wasFound(b) - wasFound(a) || usedShare(a.member) - usedShare(b.member))
+    .toSorted((a, b) => wasFound(b) - wasFound(a) || freeShare(b.member.agent) - freeShare(a.member.agent))
     .slice(0, CANDIDATES)
     .find(({ member }) => fitsElsewhere(member, nodes, work))?.member;
-}
-
-function usedShare({ agent: { free, capacity } }: Member): number {
-  return -['cpu', 'memory'].reduce((sum, name) => sum + amountOf(free, name) / (amountOf(capacity, name) || 1), 0);
 }
 
 /** Services move side by side, in no known order. So the tasks must fit both with the largest and the smallest first. */

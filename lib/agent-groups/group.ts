@@ -4,7 +4,7 @@ import { AGENT_GROUP_LABELS, type Machine } from '../model/agent-group.ts';
 import { MACHINE_LABELS } from '../model/definition.ts';
 import { TASKS_RESOURCE } from '../model/resources.ts';
 import { driverLabel } from '../model/template.ts';
-import { TEMPLATE_KEYS_LABELS } from '../model/template-keys.ts';
+import { AGENT_LEVEL_LABELS, TEMPLATE_KEYS_LABELS } from '../model/template-keys.ts';
 import { missingMachines, type NodePool, type PoolNode } from '../node-scaler/state/node-pool.ts';
 import type { Group, PoolState } from '../node-scaler/state/observation.ts';
 import type { SchedulerNode } from '../scheduler/state/node.ts';
@@ -81,6 +81,7 @@ function declaredLabels({ stored: { declared } }: SeenGroup): Record<string, str
     [MACHINE_LABELS.os]: 'linux',
     [driverLabel('container')]: 'true',
     ...TEMPLATE_KEYS_LABELS,
+    ...AGENT_LEVEL_LABELS,
     ...declared.machine.labels,
     [AGENT_GROUP_LABELS.group]: declared.name,
     [AGENT_GROUP_LABELS.release]: declared.release,

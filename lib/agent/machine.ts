@@ -1,6 +1,7 @@
 import { availableParallelism, hostname, networkInterfaces, totalmem } from 'node:os';
 import type { ReportInput } from '../client/index.ts';
 import { MACHINE_LABELS } from '../model/definition.ts';
+import { AGENT_LEVEL_LABELS } from '../model/template-keys.ts';
 import type { AgentOptions } from './options.ts';
 import { architecture } from './templates.ts';
 
@@ -27,6 +28,7 @@ export function registrationOf(options: AgentOptions, driverLabels: Readonly<Rec
       [MACHINE_LABELS.arch]: architecture(),
       ...options.labels,
       ...driverLabels,
+      ...AGENT_LEVEL_LABELS,
     },
   };
 }

@@ -1,5 +1,6 @@
 import { hostname } from 'node:os';
 import type { Task } from '../client/index.ts';
+import { portsOfTask } from '../model/chosen-ports.ts';
 import { scheduledPayload, type Template, templateSchema } from '../model/template.ts';
 import type { AgentOptions } from './options.ts';
 import { TaskRejection } from './record.ts';
@@ -26,7 +27,23 @@ export async function templateOf(task: Task, options: AgentOptions, read: ReadTe
   }
   const template = await read(task.pool, scheduled.template);
   if (!template) throw new TaskRejection(`its template ${scheduled.template} does not exist: apply the file again`);
-  return withPlaceholders(template, task, options.labels?.['node.hostname'] ?? hostname());
+  return withPlaceholders(withChosenPorts(template, task), task, options.labels?.['node.hostname'] ?? hostname());
+}
+
+/**
+ * Publishes the ports that were chosen for the task like any others. A process must listen on such a port itself, and a
+ * container may have to tell it to its clients, so each is in a variable: `BERTH_PORT_80`, or `BERTH_PORT_53_UDP`.
+ */
+function withChosenPorts(template: Template, task: Task): Template {
+  if (!template.chosenPorts) return template;
+  const ports = portsOfTask(template, task);
+  const variables = ports
+    .slice(template.ports.length)
+    .map(({ published, target, protocol }) => [
+      `BERTH_PORT_${target}${protocol === 'tcp' ? '' : `_${protocol.toUpperCase()}`}`,
+      `${published}`,
+    ]);
+  return { ...template, ports, environment: { ...template.environment, ...Object.fromEntries(variables) } };
 }
 
 /** Fills in Swarm's placeholders. Other text in double braces stays as it is. */

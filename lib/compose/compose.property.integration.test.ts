@@ -78,7 +78,10 @@ describe('what is written is read back', () => {
         protocol,
         hostIp,
       }));
-      expect(parsedBy(portsOf, [`${address}${range(from)}:${range(to)}/${protocol}`])).toEqual({ value, problems: [] });
+      expect(parsedBy(portsOf, [`${address}${range(from)}:${range(to)}/${protocol}`])).toEqual({
+        value: { ports: value },
+        problems: [],
+      });
     });
     fc.assert(property, RUNS);
   });
@@ -107,8 +110,10 @@ const PARSERS: Readonly<Record<string, (written: string) => void>> = {
   },
   port(written) {
     const { value, problems } = parsedBy(portsOf, [written]);
-    expect(value.length === 0).toBe(problems.length > 0);
-    expect(value.filter(({ published }) => !(published >= 1 && published <= 65_535))).toEqual([]);
+    const { ports = [], chosenPorts = [] } = value;
+    const numbers = [...ports.map(({ published }) => published), ...chosenPorts.map(({ target }) => target)];
+    expect(numbers.length === 0).toBe(problems.length > 0);
+    expect(numbers.filter((number) => !(number >= 1 && number <= 65_535))).toEqual([]);
   },
 };
 

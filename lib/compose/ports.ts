@@ -1,20 +1,32 @@
+import { CHOSEN_PORTS } from '../model/chosen-ports.ts';
 import { MAX_PORT, PROTOCOLS } from '../model/ports.ts';
 import type { TemplateInput } from '../model/template.ts';
 import { BOUNDS } from '../settings/settings.ts';
 import { type Field, given } from './field.ts';
 
-type Port = NonNullable<TemplateInput['ports']>[number];
+/** Without `published`, Berth chooses the port of the node. */
+type Port = NonNullable<TemplateInput['chosenPorts']>[number] & { readonly published?: number };
 
 const SHORT = /^(?:(?:\[(.+)\]|(.+)):(?=[\d-]*:))?(?:([\d-]*):)?([\d-]+)(?:\/(\w+))?$/;
-const UNNUMBERED = 'Berth chooses no port of the node: name one, as in "8080:80"';
+const ANY = /^0?$/;
+const FROM_RANGE = `Berth cannot choose from a range of yours: name one port of the node, as in "8080:80", or write "80" for any from ${CHOSEN_PORTS.from} to ${CHOSEN_PORTS.to}`;
 /** Leaves room for ports that several files repeat. */
 const MAX_ENTRIES = 4 * BOUNDS.portsPerTask;
 const TOO_MANY = `a task has at most ${BOUNDS.portsPerTask} ports`;
 const INGRESS =
   'there is no routing mesh, so it is published only on the nodes that run a task, one task on each; to say so, write the long form with mode: host';
 
+export function portsOf(field: Field): Pick<TemplateInput, 'ports' | 'chosenPorts'> {
+  const all = distinctPorts(field);
+  const chosen = all.filter(({ published }) => published === undefined);
+  return {
+    ports: all.flatMap(({ published, ...port }) => (published === undefined ? [] : { published, ...port })),
+    ...(chosen.length > 0 && { chosenPorts: chosen }),
+  };
+}
+
 /** A port that is repeated counts once, as in Compose. */
-export function portsOf(ports: Field): Port[] {
+function distinctPorts(ports: Field): Port[] {
   const found = new Map<string, Port>();
   const items = ports.items();
   // Each entry may stand for a whole range, so a long list is not even read.
@@ -35,8 +47,11 @@ function longPort(port: Field): Port | undefined {
     protocol: fields.protocol.unlessEmpty().oneOf(PROTOCOLS),
     hostIp: fields.host_ip.unlessEmpty().text(),
   });
-  if (fields.mode.unlessEmpty().oneOf(['host', 'ingress']) !== 'host') port.warn(INGRESS);
-  if (/^0?$|-/.test(fields.published.text() ?? '')) return port.refuse(UNNUMBERED);
+  const mode = fields.mode.unlessEmpty().oneOf(['host', 'ingress']);
+  const outer = fields.published.text() ?? '';
+  if (ANY.test(outer)) return target ? { target, ...rest } : undefined;
+  if (mode !== 'host') port.warn(INGRESS);
+  if (outer.includes('-')) return port.refuse(FROM_RANGE);
   const published = fields.published.as('a port', portIn);
   return target && published ? { target, published, ...rest } : undefined;
 }
@@ -46,19 +61,19 @@ function shortPorts(port: Field): Port[] | undefined {
   if (text === undefined) return undefined;
   const [, bracketed, hostIp = bracketed, outer = '', inner = '', written = 'tcp'] = SHORT.exec(text) ?? [];
   const protocol = PROTOCOLS.find((one) => one === written.toLowerCase());
-  const [published, targets] = [rangeIn(outer), rangeIn(inner)];
-  if (targets && /^0?$/.test(outer)) return port.refuse(UNNUMBERED);
+  const targets = rangeIn(inner);
+  const isChosen = ANY.test(outer);
+  const published = isChosen ? targets : rangeIn(outer);
   if (!protocol || !targets || !published) return port.expected('ports such as "8080:80" or "127.0.0.1:53:53/udp"');
   if (published.count !== targets.count) {
-    return port.refuse(targets.count === 1 ? UNNUMBERED : 'the two ranges differ in length');
+    return port.refuse(targets.count === 1 ? FROM_RANGE : 'the two ranges differ in length');
   }
   if (targets.count > BOUNDS.portsPerTask) return port.refuse(TOO_MANY);
-  port.warn(INGRESS);
+  if (!isChosen) port.warn(INGRESS);
   return Array.from({ length: targets.count }, (_, at) => ({
-    published: published.first + at,
     target: targets.first + at,
     protocol,
-    ...given({ hostIp }),
+    ...given({ published: isChosen ? undefined : published.first + at, hostIp }),
   }));
 }
 

@@ -148,11 +148,11 @@ deploy:
         .replace(/c.yaml:|services.web./g, ''),
     ),
   ).toEqual([
-    ...['4 privileged', '5 ports[0]', '5 ports[1]', '6 volumes[0]', '6 volumes[1]', '7 user', '8 env_file[0]'],
+    ...['4 privileged', '5 ports[1]', '6 volumes[0]', '6 volumes[1]', '7 user', '8 env_file[0]'],
     ...['8 env_file[1]', '9 command', '11 deploy.replicas', '12 deploy.update_config.delay'],
     ...['13 deploy.placement.constraints[0]', '14 volumes.v.driver', '15 configs.c.external', '16 include'],
   ]);
-  expect(problems[6]).toMatch(/line 3 of that file: expected NAME=value, or a comment that begins with #$/);
+  expect(problems[5]).toMatch(/line 3 of that file: expected NAME=value, or a comment that begins with #$/);
 });
 
 it.each([

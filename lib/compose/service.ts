@@ -47,7 +47,7 @@ export function serviceOf(name: string, service: Field, stack: Stack): Scheduled
     environment: environmentOf(fields.env_file, fields.environment, stack),
     workingDir: fields.working_dir.unlessEmpty().text(),
     labels: textsByName(fields.labels),
-    ports: portsOf(fields.ports),
+    ...portsOf(fields.ports),
     configs: grantedFiles(fields.configs, 'configs', stack).map(({ value, ...file }) => ({ content: value, ...file })),
     secrets: grantedFiles(fields.secrets, 'secrets', stack).map(({ value, ...file }) => ({ name: value, ...file })),
     ...checks,

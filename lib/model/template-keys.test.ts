@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { type TemplateInput, templateSchema } from './template.ts';
-import { needsNewerAgent, TEMPLATE_KEYS_LABELS } from './template-keys.ts';
+import { AGENT_LEVEL_LABELS, needsNewerAgent, TEMPLATE_KEYS_LABELS } from './template-keys.ts';
 
 const templateOf = (input: TemplateInput) => templateSchema.parse({ image: 'shop:1', ...input });
 
@@ -18,4 +18,18 @@ test.each<TemplateInput>([
 ])('only an agent with the label may run %j', (input) => {
   expect(needsNewerAgent(templateOf(input), { 'berth.driver.container': 'true' })).toBe(true);
   expect(needsNewerAgent(templateOf(input), TEMPLATE_KEYS_LABELS)).toBe(false);
+});
+
+test.each<TemplateInput>([
+  { chosenPorts: [{ target: 80 }] },
+  { stopDelaySeconds: 0 },
+  {
+    targetGroups: [
+      { arn: 'arn:aws:elasticloadbalancing:eu-west-1:123456789012:targetgroup/web/0123456789abcdef', port: 80 },
+    ],
+  },
+  { role: 'arn:aws:iam::123456789012:role/web' },
+])('only an agent of the second level may run %j', (input) => {
+  expect(needsNewerAgent(templateOf(input), TEMPLATE_KEYS_LABELS)).toBe(true);
+  expect(needsNewerAgent(templateOf(input), AGENT_LEVEL_LABELS)).toBe(false);
 });

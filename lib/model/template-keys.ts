@@ -1,9 +1,9 @@
-import { newerKeys, type Template } from './template.ts';
+import { newerKeys, secondLevelKeys, type Template } from './template.ts';
 
 /** An agent must never get a task whose template has a key that the agent does not know. */
 
 const LABEL = 'berth.template.keys';
-/** Grows whenever templates get further keys. Agents without the label know none of `newerKeys`. */
+/** Agents without the label know none of `newerKeys`. */
 const LEVEL = 1;
 
 /** The label that an agent registers if it passes all of `newerKeys`, and the options of a tmpfs, to its containers. */
@@ -15,7 +15,24 @@ export function newerKeysOf(template: Template): string[] {
   return template.mounts.some(({ options }) => options !== undefined) ? [...keys, 'mounts.options'] : keys;
 }
 
-/** True if the agent of a node with these labels does not honour every key of `template`. */
-export function needsNewerAgent(template: Template, nodeLabels: Readonly<Record<string, string>> | undefined): boolean {
-  return !(Number(nodeLabels?.[LABEL]) >= LEVEL) && newerKeysOf(template).length > 0;
+const AGENT_LABEL = 'berth.agent.level';
+/** Grows whenever templates get further keys. Agents without the label know none of `secondLevelKeys`. */
+const AGENT_LEVEL = 2;
+
+/** The label that every agent registers, whatever its drivers are. */
+export const AGENT_LEVEL_LABELS: Readonly<Record<string, string>> = { [AGENT_LABEL]: String(AGENT_LEVEL) };
+
+type Labels = Readonly<Record<string, string>> | undefined;
+
+/** The keys of `template` that the agent of a node with these labels does not honour. */
+export function unhonouredKeysOf(template: Template, nodeLabels: Labels): string[] {
+  const later = Number(nodeLabels?.[AGENT_LABEL]) >= AGENT_LEVEL ? [] : Object.keys(secondLevelKeys);
+  return [
+    ...(Number(nodeLabels?.[LABEL]) >= LEVEL ? [] : newerKeysOf(template)),
+    ...later.filter((key) => template[key as keyof typeof secondLevelKeys] !== undefined),
+  ];
+}
+
+export function needsNewerAgent(template: Template, nodeLabels: Labels): boolean {
+  return unhonouredKeysOf(template, nodeLabels).length > 0;
 }

@@ -88,6 +88,24 @@ export const newerKeys = {
   ),
 };
 
+const containerPort = {
+  target: integer(1, MAX_PORT),
+  protocol: z._default(oneOf(PROTOCOLS), 'tcp'),
+  hostIp: z.optional(addressText),
+};
+
+/** The keys that need an agent of the second level (`template-keys.ts`), with any driver. None has a default either. */
+export const secondLevelKeys = {
+  /** Ports for which the scheduler chooses a free port of the node (`chosen-ports.ts`). */
+  chosenPorts: z.optional(listOf(objectOf(containerPort), BOUNDS.portsPerTask)),
+  /** How long a stopped task goes on serving before it gets its stop signal, so that proxies can take it out first. */
+  stopDelaySeconds: z.optional(seconds),
+  /** Target groups of load balancers. `port` is the `target` of a port that the task publishes. */
+  targetGroups: z.optional(listOf(objectOf({ arn: text(1, 256), port: integer(1, MAX_PORT) }), 5)),
+  /** The ARN of the IAM role whose credentials its tasks get. */
+  role: z.optional(text(1, 2_048)),
+};
+
 export const templateSchema = objectOf({
   driver: z._default(oneOf(DRIVERS), 'container'),
   /** Needed for a container. */
@@ -104,18 +122,7 @@ export const templateSchema = objectOf({
   readOnly: z._default(flag, false),
   capDrop: z._default(listOf(name, 64), []),
   /** `published` is a port of the node. Without `hostIp` it is claimed on all addresses of the node. */
-  ports: z._default(
-    listOf(
-      objectOf({
-        published: integer(1, MAX_PORT),
-        target: integer(1, MAX_PORT),
-        protocol: z._default(oneOf(PROTOCOLS), 'tcp'),
-        hostIp: z.optional(addressText),
-      }),
-      BOUNDS.portsPerTask,
-    ),
-    [],
-  ),
+  ports: z._default(listOf(objectOf({ published: integer(1, MAX_PORT), ...containerPort }), BOUNDS.portsPerTask), []),
   /** A `volume` with a `source` is a named one, which pins its slot to a node. `size` is in bytes, for `tmpfs`. */
   mounts: z._default(
     listOf(
@@ -164,6 +171,7 @@ export const templateSchema = objectOf({
     {},
   ),
   ...newerKeys,
+  ...secondLevelKeys,
   /** Decides nothing. Another value makes another template, and so restarts all tasks. */
   forced: z.optional(name),
 });

@@ -30,6 +30,7 @@ describe.concurrent('an agent with processes', () => {
     expect(JSON.stringify(profile?.addresses)).toContain('127.0.0.2');
     expect(profile?.labels).toEqual({
       rack: 'r1',
+      'berth.agent.level': '2',
       'berth.driver.process': 'true',
       'node.role': 'worker',
       'node.hostname': expect.any(String),
@@ -43,12 +44,22 @@ describe.concurrent('an agent with processes', () => {
     const node = await bed.newNode({ address: '127.0.0.2' }, test);
     node.start();
     const environment = { SLOT: '{{.Service.Name}} {{ .Task.Slot }} {{.Other}}', 'odd.name': 'two\nlines' };
-    await node.place('a', { driver: 'process', command: ['env'], environment });
+    const ports = [{ ip: '0.0.0.0', value: 61_001, label: 'chosen-0' }];
+    await node.place(
+      'a',
+      { driver: 'process', command: ['env'], environment, chosenPorts: [{ target: 80 }] },
+      { ports },
+    );
     await node.place('b', `sleep 600 & echo $! > ${node.dir}/child; exit 7`);
     await node.reaches('a', 'complete');
     await node.reaches('b', 'failed', 'exit status 7');
     const output = await outputOf(node.stateDir);
-    for (const line of ['SLOT=web 1 {{.Other}}', 'odd.name=two\nlines', 'BERTH_ADDRESS=127.0.0.2']) {
+    for (const line of [
+      'SLOT=web 1 {{.Other}}',
+      'odd.name=two\nlines',
+      'BERTH_ADDRESS=127.0.0.2',
+      'BERTH_PORT_80=61001',
+    ]) {
       expect(output).toContain(`${line}\n`);
     }
     expect(output).not.toContain('AWS_');

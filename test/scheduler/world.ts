@@ -10,6 +10,7 @@ import { isLive, slotNameOf, type Task, taskKeyOf } from '../../lib/model/task.t
 import { decideReport, isLeftOnNode, orphanedTask } from '../../lib/model/task-report.ts';
 import { isTerminal, type TaskState } from '../../lib/model/task-states.ts';
 import { hashOfTemplate, type Template, type TemplateInput, templateSchema } from '../../lib/model/template.ts';
+import { AGENT_LEVEL_LABELS } from '../../lib/model/template-keys.ts';
 import { type VolumeCopies, withoutCopy } from '../../lib/model/volume-copies.ts';
 import type { Found, Ref } from '../../lib/plan-applier/items.ts';
 import type { Evaluation, SchedulerNode } from '../../lib/scheduler/ports.ts';
@@ -96,7 +97,7 @@ export class World extends PoolInMemory {
   register(nodeId: string, spec: NodeSetup = {}): void {
     const node = nodeOf({ nodeId, pool: 'prod', capacity: { cpu: 10 }, ...spec });
     const before = this.accounts.get(nodeId);
-    this.#labels.set(nodeId, { 'berth.driver.container': 'true', ...node.labels });
+    this.#labels.set(nodeId, { 'berth.driver.container': 'true', ...AGENT_LEVEL_LABELS, ...node.labels });
     this.events.set(nodeId, []);
     this.accounts.set(nodeId, accountOf(node, before, `i${++this.#versions}`));
   }

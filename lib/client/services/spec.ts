@@ -105,6 +105,9 @@ function* templateFaults(template: Template): Generator<Fault> {
       (other.hostIp === hostIp || other.hostIp === undefined || hostIp === undefined);
     if (ports.findIndex(clashes) < at) yield [['ports', at], `port ${published}/${protocol} is published twice`];
   }
+  if (ports.length + (template.chosenPorts?.length ?? 0) > BOUNDS.portsPerTask) {
+    yield [['chosenPorts'], `a task has at most ${BOUNDS.portsPerTask} ports, together with those that it names`];
+  }
   const bytes = Buffer.byteLength(JSON.stringify(template));
   if (bytes > TEMPLATE_BYTES) {
     yield [[], `it has ${bytes} bytes with its variables and configs, and at most ${TEMPLATE_BYTES} are allowed`];

@@ -1,6 +1,7 @@
 import { BerthError, PermanentError } from '../../errors.ts';
 import type { PoolName, ServiceId } from '../../ids.ts';
 import { ANY_ADDRESS, readAddress } from '../../model/address.ts';
+import { portsOfTask } from '../../model/chosen-ports.ts';
 import { type Definition, MACHINE_LABELS, SERVICE_MODES } from '../../model/definition.ts';
 import type { ServiceStatus } from '../../model/service-status.ts';
 import { isLive, type ServiceRef, slotNameOf } from '../../model/task.ts';
@@ -187,9 +188,9 @@ export async function serviceEndpoints({ connection, worker }: Scheduled, ref: S
       const [node, payload] = [up.get(nodeId), scheduledPayload(task.payload)];
       if (!node || !payload) continue;
       const ofNode = node.addresses[0]?.ip ?? node.labels[MACHINE_LABELS.hostname] ?? nodeId;
-      const { ports = [], driver = 'container' } = (await items.readTemplate(ref.pool, payload.template)) ?? {};
-      if ((runtimeStatusOf(node, driver) ?? 'ready') !== 'ready') continue;
-      for (const { published: port, target, protocol, hostIp } of ports) {
+      const template = await items.readTemplate(ref.pool, payload.template);
+      if (!template || (runtimeStatusOf(node, template.driver) ?? 'ready') !== 'ready') continue;
+      for (const { published: port, target, protocol, hostIp } of portsOfTask(template, task)) {
         const address = hostIp === undefined || readAddress(hostIp) === ANY_ADDRESS ? ofNode : hostIp;
         endpoints.push({ slot: slotNameOf(task), taskId, nodeId, address, port, target, protocol });
       }

@@ -6,6 +6,8 @@ import type { Definition, ServiceMode } from '../../model/definition.ts';
 import type { Placement } from '../../model/placement.ts';
 import type { Template } from '../../model/template.ts';
 import { BOUNDS } from '../../settings/settings.ts';
+import type { SchedulerNode } from '../state/node.ts';
+import { portClaimsOf } from './ports.ts';
 
 export function isGlobal(mode: ServiceMode): boolean {
   return mode === 'global' || mode === 'global-job';
@@ -34,11 +36,12 @@ export function isPinning({ movable }: Pick<Definition, 'movable'>, template: Te
   return !movable && (template?.mounts.some(({ type, source }) => type === 'volume' && source) ?? true);
 }
 
-/** What a task of `template` asks of its node. */
+/** What a task of `template` asks of its node. Without `node`, its chosen ports may be taken there. */
 export function demandOf(
   { serviceId, mode, run }: Definition,
   template: Template,
   place: { readonly taskId: TaskId; readonly slot: number | undefined; readonly nodeId: NodeId },
+  node?: SchedulerNode,
 ): Placement {
   return {
     taskId: place.taskId,
@@ -46,13 +49,7 @@ export function demandOf(
     ...(place.slot === undefined ? {} : { slot: place.slot }),
     nodeId: place.nodeId,
     resources: template.reservations,
-    ports: template.ports.map(({ published, protocol, hostIp }) => ({
-      ip: hostIp ?? '0.0.0.0',
-      value: published,
-      protocol,
-      label: '',
-      ignoreCollision: false,
-    })),
+    ports: portClaimsOf(template, place.taskId, node),
     cores: [],
     devices: [],
     volumes: [{ source: markerOf(serviceId), mode: 'multi-writer' }],

@@ -1,13 +1,14 @@
 import type { NodeId, TaskId } from '../../ids.ts';
 import { accountAt, exchanged, type Holding } from '../../model/account.ts';
 import { AGENT_GROUP_LABELS } from '../../model/agent-group.ts';
+import { CHOSEN_PORTS } from '../../model/chosen-ports.ts';
 import type { Definition } from '../../model/definition.ts';
 import { type Misfit, misfitOf } from '../../model/fit.ts';
 import { holdingOf } from '../../model/holding.ts';
 import type { Placement } from '../../model/placement.ts';
 import type { Task } from '../../model/task.ts';
 import type { DriverName, Template } from '../../model/template.ts';
-import { needsNewerAgent, newerKeysOf } from '../../model/template-keys.ts';
+import { newerKeysOf, unhonouredKeysOf } from '../../model/template-keys.ts';
 import type { EpochMs } from '../../time.ts';
 import type { SchedulerNode } from '../state/node.ts';
 import { asSeenBy, closureOf, mismatchOf } from './constraints.ts';
@@ -85,8 +86,10 @@ function spotOf({ node, definition, template }: Candidate): string | undefined {
 }
 
 function oldAgentOf({ node, template }: Candidate): string | undefined {
-  if (!needsNewerAgent(template, node.labels)) return undefined;
-  return `the agent must be upgraded, and use Docker's API, to apply ${newerKeysOf(template).join(', ')}`;
+  const keys = unhonouredKeysOf(template, node.labels);
+  if (keys.length === 0) return undefined;
+  const needsApi = newerKeysOf(template).some((key) => keys.includes(key));
+  return `the agent must be upgraded${needsApi ? ", and use Docker's API," : ''} to apply ${keys.join(', ')}`;
 }
 
 function replicaLimitOf({ node, definition, releases = [], beside = [] }: Candidate): string | undefined {
@@ -96,19 +99,26 @@ function replicaLimitOf({ node, definition, releases = [], beside = [] }: Candid
   return markersOn(node, serviceId) - own.length >= most ? `max_replicas_per_node (${most}) is reached` : undefined;
 }
 
-/** What a task asks of a node is the same for all nodes, and takes a hash to work out. */
+/** As long as the part of a real id that an account stores with each claim. */
+const ANY_TASK = 'any-new-task' as TaskId;
+
+/** What a task asks of a node takes a hash to work out. Without chosen ports it is the same for all nodes. */
 const askedFor = new WeakMap<Template, { readonly definition: Definition; readonly takes: readonly Holding[] }>();
 
 function shortageOf({ node, definition, template, releases }: Candidate): string | undefined {
   const { nodeId } = node;
   let asked = askedFor.get(template);
-  if (asked?.definition !== definition) {
-    const demand = demandOf(definition, template, { taskId: 'new' as TaskId, slot: 0, nodeId });
+  if (asked?.definition !== definition || template.chosenPorts) {
+    const demand = demandOf(definition, template, { taskId: ANY_TASK, slot: 0, nodeId }, node);
     asked = { definition, takes: [holdingOf(demand)] };
     askedFor.set(template, asked);
   }
-  const misfit = misfitOf(node, { gives: heldOn(nodeId, releases).map(holdingOf), takes: asked.takes });
-  return misfit && reasonOf(misfit, template);
+  const gives = heldOn(nodeId, releases).map(holdingOf);
+  const misfit = misfitOf(node, { gives, takes: asked.takes });
+  if (misfit?.code !== 'port-collision' || !template.chosenPorts) return misfit && reasonOf(misfit, template);
+  const { chosenPorts: _chosen, ...fixed } = template;
+  const none = `no port from ${CHOSEN_PORTS.from} to ${CHOSEN_PORTS.to} is free`;
+  return shortageOf({ node, definition, template: fixed, releases }) ?? none;
 }
 
 function reasonOf({ code, message, claim }: Misfit, { reservations }: Template): string {

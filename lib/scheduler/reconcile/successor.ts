@@ -77,7 +77,7 @@ export function placeSuccessor(round: Round, slot: Slot, succession: Succession)
 
   const taskId = round.newId() as TaskId;
   const place = { taskId, slot: slot.nodeId ? undefined : slot.key, nodeId: found.nodeId };
-  const demand = demandOf(definition, request.template, place);
+  const demand = demandOf(definition, request.template, place, nodes.get(found.nodeId));
   const preempted = found.victims.map(({ task }) => task);
   placer.take(demand, request, preempted);
   for (const victim of found.victims) victims.delete(victim);

@@ -1,0 +1,24 @@
+import type { Placement } from './placement.ts';
+import type { Template } from './template.ts';
+
+/**
+ * The ports that the scheduler chooses from. They lie above those that Linux gives to outgoing connections, and no common
+ * server has its usual port among them.
+ */
+export const CHOSEN_PORTS = { from: 61_000, to: 65_535 } as const;
+
+export type PublishedPort = Template['ports'][number];
+
+/** The label of the claim that holds the node's port for the entry `at` of `chosenPorts`. */
+export function labelOfChosenPort(at: number): string {
+  return `chosen-${at}`;
+}
+
+/** All ports that a task publishes: those that its template names, and then those that were chosen for it. */
+export function portsOfTask({ ports, chosenPorts = [] }: Template, task: Pick<Placement, 'ports'>): PublishedPort[] {
+  const chosen = chosenPorts.flatMap((port, at) => {
+    const claim = task.ports.find(({ label }) => label === labelOfChosenPort(at));
+    return claim ? [{ ...port, published: claim.value }] : [];
+  });
+  return [...ports, ...chosen];
+}

@@ -1,18 +1,23 @@
 import { randomInt } from 'node:crypto';
 import { availableParallelism } from 'node:os';
+import { fileURLToPath } from 'node:url';
 import { defineConfig, type TestUserConfig } from 'vitest/config';
 import { FIXED_SEED } from './test/support/fixed-seed.ts';
 import { forgetAccount, NO_ACCOUNT } from './test/support/no-account.ts';
-import { LongestFirst, SHARED } from './test/tools/runner/longest-first.ts';
-import { INTEGRATION } from './test/tools/runner/suites.ts';
+import { LongestFirst } from './test/tools/runner/longest-first.ts';
+import { ALONE, ALONE_IN_INTEGRATION, INTEGRATION } from './test/tools/runner/suites.ts';
 
 forgetAccount();
 
 // The workers inherit the seed of the random tests. Only `npm run test:long` draws a fresh one.
 process.env.SEED ||= String(process.env.FULL_SIZE === undefined ? FIXED_SEED : randomInt(2 ** 31));
 
+// Node 22 and later keep compiled code there, for the workers and for the programs that tests start.
+process.env.NODE_COMPILE_CACHE ??= fileURLToPath(new URL('node_modules/.cache/compiled', import.meta.url));
+
 const NOT_OURS = ['**/node_modules/**', '**/cdk.out/**', 'out/**', 'dist/**'];
 const NOT_QUICK = [...NOT_OURS, ...INTEGRATION];
+const BUILD_FIRST = ['test/support/build-first.ts'];
 
 export const settings: TestUserConfig = {
   environment: 'node',
@@ -28,31 +33,25 @@ export const settings: TestUserConfig = {
   unstubGlobals: true,
 };
 
+const project = (name: string, own: TestUserConfig) => ({ test: { ...settings, name, ...own } });
+
 export default defineConfig({
   test: {
     env: NO_ACCOUNT,
     globalSetup: ['test/support/announce.ts'],
-    // One more than cores: tests of engines wait now and then.
-    maxWorkers: Math.min(4, availableParallelism() + 1),
+    // More than cores, since tests of engines spend about half of their time waiting.
+    maxWorkers: Math.min(4, availableParallelism() + 2),
     sequence: { sequencer: LongestFirst },
     projects: [
-      {
-        // A process for each file: a test that starts an engine, changes the environment or crashes touches no other file.
-        test: { ...settings, name: 'alone', include: ['**/*.test.ts'], exclude: [...NOT_QUICK, ...SHARED] },
-      },
-      {
-        // Files that change nothing outside of themselves share processes, which saves loading the same modules 200 times.
-        test: { ...settings, name: 'shared', include: SHARED, exclude: NOT_QUICK, isolate: false },
-      },
-      {
-        test: {
-          ...settings,
-          name: 'integration',
-          include: INTEGRATION,
-          exclude: NOT_OURS,
-          globalSetup: ['test/support/build-first.ts'],
-        },
-      },
+      project('alone', { include: ALONE, exclude: NOT_QUICK }),
+      project('shared', { include: ['**/*.test.ts'], exclude: [...NOT_QUICK, ...ALONE], isolate: false }),
+      project('integration-alone', { include: ALONE_IN_INTEGRATION, exclude: NOT_OURS, globalSetup: BUILD_FIRST }),
+      project('integration', {
+        include: INTEGRATION,
+        exclude: [...NOT_OURS, ...ALONE_IN_INTEGRATION],
+        globalSetup: BUILD_FIRST,
+        isolate: false,
+      }),
     ],
     coverage: {
       provider: 'v8',

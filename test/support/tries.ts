@@ -23,6 +23,11 @@ export function sized<T = number>(short: T, full: T): T {
   return FULL_SIZE === undefined ? short : full;
 }
 
+/** Defines tests that only `npm run test:long` runs: slow variants of something that a test of the suites covers. */
+export function onlyInLongRun(define: () => void): void {
+  if (FULL_SIZE !== undefined) define();
+}
+
 /** `count` of `all`, drawn by the run's seed and in their order; all of them in `npm run test:long`. */
 export function drawn<T>(all: readonly T[], count: number): readonly T[] {
   if (FULL_SIZE !== undefined || count >= all.length) return all;

@@ -1,20 +1,10 @@
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
 
-/**
- * Test files that run in shared processes, one after the other: they start no engine, leave the environment as it is and
- * replace no module.
- */
-export const SHARED = [
-  '{console,demo,infra,lib,sim}/**/*.test.ts',
-  'local/{dynamodb,template}/**/*.test.ts',
-  'test/features/{clouds,migration}.test.ts',
-  'test/{architecture,cases,doubles,history,input,kubernetes,models,monitoring,node-scaler,scheduler,tools,truth}/**/*.test.ts',
-];
-
 /** Test files that take longest, by the beginning of their path. A file that is missing here costs time and nothing else. */
 const LONG = [
   'test/package/',
-  'test/faults/interleavings',
+  'test/console/browser',
+  'test/upgrade/',
   'test/features/',
   'test/engine/',
   'test/cases/',
@@ -36,7 +26,7 @@ export class LongestFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
     const rank = ({ moduleId, project }: TestSpecification) => {
       const at = LONG.findIndex((path) => moduleId.includes(`/${path}`));
-      return (project.name === 'shared' ? LONG.length + 1 : 0) + (at === -1 ? LONG.length : at);
+      return (project.config.isolate ? 0 : LONG.length + 1) + (at === -1 ? LONG.length : at);
     };
     return (await super.sort(files)).sort((a, b) => rank(a) - rank(b));
   }

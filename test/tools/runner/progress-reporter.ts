@@ -4,10 +4,14 @@ import { DefaultReporter } from 'vitest/node';
 /** How many lines of progress a run prints where the output is not a terminal. */
 const STEPS = 10;
 
-/** Prints progress, failures and the summary. Files and tests that pass get no line, however slow they are. */
+/** How many files a run names as its slowest, if it has more. */
+const SLOWEST = 10;
+
+/** Prints progress, failures, the slowest files and the summary. Other files and tests that pass get no line. */
 export default class ProgressReporter extends DefaultReporter {
   #files = 0;
   #done = 0;
+  readonly #seconds = new Map<string, number>();
   readonly #began = performance.now();
 
   override onTestRunStart(specifications: readonly TestSpecification[]): void {
@@ -15,8 +19,19 @@ export default class ProgressReporter extends DefaultReporter {
     super.onTestRunStart(specifications);
   }
 
+  override onTestRunEnd(...outcome: Parameters<DefaultReporter['onTestRunEnd']>): void {
+    if (this.#seconds.size > SLOWEST) {
+      const slowest = [...this.#seconds].sort(([, a], [, b]) => b - a).slice(0, SLOWEST);
+      this.log('\nThe slowest files:');
+      for (const [file, seconds] of slowest) this.log(`${seconds.toFixed(0).padStart(5)} s  ${file}`);
+    }
+    super.onTestRunEnd(...outcome);
+  }
+
   protected override printTestModule(module: TestModule): void {
     if (module.state() === 'failed') super.printTestModule(module);
+    const { collectDuration, duration } = module.diagnostic();
+    this.#seconds.set(module.relativeModuleId, (collectDuration + duration) / 1000);
     const stepOf = (done: number): number => Math.floor((done * STEPS) / this.#files);
     this.#done += 1;
     // A terminal shows Vitest's own counters, which it redraws.

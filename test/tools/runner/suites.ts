@@ -8,10 +8,24 @@ export const INTEGRATION = [
   'test/{engine,faults,package,task-reporter}/**/*.test.ts',
 ];
 
+/**
+ * Test files of `npm test` that get a process of their own, because they or their beds replace or reload modules. All other
+ * files share processes, which saves loading the same modules hundreds of times.
+ */
+export const ALONE = ['lib/errors.test.ts'];
+
+/** The same for `npm run test:integration`. */
+export const ALONE_IN_INTEGRATION = [
+  'functions/{node-scaler,plan-applier,task-reaper,task-sweeper}/handler*.integration.test.ts',
+  'infra/berth-app.nag.integration.test.ts',
+  'test/faults/scaler-{bad-days,default-histories}.test.ts',
+  'test/history/jobs.integration.test.ts',
+];
+
 /** The projects of vitest.config.ts that each command runs. */
 export const SUITES = {
   quick: ['alone', 'shared'],
-  integration: ['integration'],
+  integration: ['integration-alone', 'integration'],
 } as const;
 
 export const projectFlags = (suite: keyof typeof SUITES): string[] => SUITES[suite].map((name) => `--project=${name}`);

@@ -36,6 +36,18 @@ const stopping = {
   }),
   sighting: running,
 };
+/** A serving task of `template` whose stop the agent has learned of at 1000. */
+const held = (more: object, rest = {}) => ({
+  record: recordOf({
+    template: templateSchema.parse(more),
+    ...{ wanted: 'stop', unwantedAt: 1000, handle: 'h', healthy: true, ...rest },
+  }),
+  sighting: running,
+});
+const delay = { stopDelaySeconds: 8 };
+const checked = { ...delay, healthcheck: { command: ['x'] } };
+const inGroup = { ...delay, targetGroups: [{ arn: 'a', port: 80 }] };
+const signal = { do: 'signal', end: stopped };
 const rejected = { rejection: 'no such image' };
 
 it.each<[string, Partial<Situation>, object]>([
@@ -58,6 +70,18 @@ it.each<[string, Partial<Situation>, object]>([
     { do: 'wait' },
   ],
   ['signals a task before it kills it', { record: recordOf({ wanted: 'stop' }), sighting: running }, { do: 'signal' }],
+  ['holds a stopped task for its stop delay', held(delay), { do: 'wait', until: 9000 }],
+  ['signals it after that', { ...held(delay), now: 9000 }, signal],
+  ['holds a task with chosen ports for 5 seconds', held({ chosenPorts: [{ target: 80 }] }), { until: 6000 }],
+  ['holds no other task', held({}), signal],
+  ['holds no task when it leaves', { ...held(delay), isLeaving: true }, signal],
+  ['holds no task that was never healthy', held(checked, { healthy: false }), signal],
+  ['goes on checking a held task', held(checked), { do: 'check' }],
+  ['does not wait for its next check', { ...held(checked), progress: { checkedAt: 2000 } }, { until: 9000 }],
+  ['signals a held task that turns unhealthy', { ...held(checked), progress: { failedChecks: 3 } }, signal],
+  ['ends a held task that has died', { ...held(delay), sighting: { is: 'exited', status: 1 } }, { do: 'finish' }],
+  ['holds a target until its drain deadline', held(inGroup), { do: 'wait', until: 361_000 }],
+  ['keeps the stop delay of a target that has drained', held(inGroup, { isDrained: true }), { until: 9000 }],
   ['gives a task its whole grace period', { ...stopping, now: 34_999 }, { do: 'wait', until: 35_000 }],
   ['does so too when it leaves', { ...stopping, now: 34_999, isLeaving: true }, { do: 'wait', until: 35_000 }],
   ['kills a task at the end of its grace period', { ...stopping, now: 35_000 }, { do: 'kill' }],

@@ -1,5 +1,6 @@
 import type { ReportInput, Task } from '../client/index.ts';
 import { groupBy } from '../group-by.ts';
+import { longestStopDelaySecondsOf, stopDelaySecondsOf } from '../model/stop-delay.ts';
 import { compareStates } from '../model/task-states.ts';
 import { scheduledPayload } from '../model/template.ts';
 import { AGENT } from './options.ts';
@@ -51,10 +52,9 @@ export function nextStep(situation: Situation): Step {
   if (!sighting) return stop && !wasStarted(record) ? { do: 'finish', end: stop } : WAIT;
   switch (sighting.is) {
     case 'running':
-      if (stop) return whileStopping(situation, stop);
-      return record.handle === undefined
-        ? { do: 'adopt', handle: sighting.handle, resolved: sighting.resolved }
-        : whileRunning(situation);
+      if (stop && !isHeld(situation)) return whileStopping(situation, stop);
+      if (record.handle === undefined) return { do: 'adopt', handle: sighting.handle, resolved: sighting.resolved };
+      return stop ? whileHeld(situation, stop) : whileRunning(situation);
     case 'exited':
       // A task that heeds its stop signal exits with 0, and is not complete for that.
       return { do: 'finish', end: stop && (record.stopping || record.wanted !== 'run') ? stop : endOf(sighting) };
@@ -132,6 +132,27 @@ export function gpusFor(record: TaskRecord, others: readonly TaskRecord[], count
     .filter((gpu) => !kept.includes(gpu))
     .sort((a, b) => rank(a) - rank(b))
     .slice(0, wanted);
+}
+
+/** When a stopped task that may be serving gets its stop signal, unless it drains or turns unhealthy before then. */
+function holdEndOf(record: TaskRecord, now: number): number {
+  const { task, template, unwantedAt, isDrained, stopping } = record;
+  const mayServe = task.state === 'running' || reportOf(record)?.state === 'running';
+  if (!template || unwantedAt === undefined || stopping || !mayServe) return now;
+  return after(unwantedAt, (isDrained ? stopDelaySecondsOf : longestStopDelaySecondsOf)(template) * 1000, now);
+}
+
+/** True while a task that Berth has stopped goes on serving, so that proxies and load balancers can take it out first. */
+export function isHeld({ record, isLeaving, now }: Pick<Situation, 'record' | 'isLeaving' | 'now'>): boolean {
+  return !isLeaving && now < holdEndOf(record, now);
+}
+
+/** Its health checks go on, because an unhealthy task is not worth waiting for. */
+function whileHeld(situation: Situation, end: End): Step {
+  const step = whileRunning(situation);
+  if (step.do === 'signal') return { do: 'signal', end };
+  const until = holdEndOf(situation.record, situation.now);
+  return step.do === 'wait' ? { do: 'wait', until: Math.min(step.until ?? until, until) } : step;
 }
 
 function whileStopping({ record, now }: Situation, end: End): Step {

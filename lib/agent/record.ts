@@ -37,6 +37,10 @@ export interface TaskRecord extends Pick<Resolved, 'imageId' | 'imageDigest' | '
   readonly handle?: string;
   /** True after the first success of its health check. */
   readonly healthy?: boolean;
+  /** When the agent learned that it is not wanted any more. Its stop delay counts from here. */
+  readonly unwantedAt?: number;
+  /** True once it is known to be in no target group any more. */
+  readonly isDrained?: boolean;
   /** When it got its stop signal, and the end that it then has, whatever its exit status. */
   readonly stopping?: { readonly at: number; readonly end: End };
   /** Set once nothing of it runs. */

@@ -142,3 +142,31 @@ it('an agent that leaves waits for the whole grace period of a task, whatever th
   await left;
   expect(Object.fromEntries(signalledAt)).toEqual({ SIGTERM: 0, SIGKILL: 8000 });
 });
+
+it('a stop delay counts from the first news of the stop, also over a restart of the agent', async () => {
+  const stateDir = mkdtempSync(join(tmpdir(), 'berth-agent-test-'));
+  vi.useFakeTimers({ now: 0 });
+  onTestFinished(() => {
+    vi.useRealTimers();
+    rmSync(stateDir, { recursive: true });
+  });
+  const task = { slotKey: 'p#s#1', serviceId: 's', taskId: 't', state: 'running', version: 1 } as Task;
+  const name = nameOfTask(task);
+  const template = templateSchema.parse({ driver: 'process', stopDelaySeconds: 8 });
+  saveRecord(stateDir, { name, task, wanted: 'run', seenAt: 0, handle: 'h', template });
+  const signalledAt: number[] = [];
+  const driver = {
+    look: async () => new Map([[name, { is: 'running', handle: 'h' }]]),
+    signal: async () => signalledAt.push(performance.now()),
+  } as unknown as Driver;
+  const options = { stateDir, log: () => undefined } as unknown as AgentOptions;
+  const parts = { options, drivers: { process: driver }, problems: new Problems(() => undefined), bell: new Bell() };
+  for (let second = 0; second < 10; second++) {
+    const agent = new Supervisor({ ...parts, onNews: () => undefined });
+    const stopped = { ...task, desiredState: 'shutdown', version: 2 + second } as Task;
+    agent.learn({ version: '', run: [], stop: [stopped], ended: [] });
+    await agent.round();
+    await vi.advanceTimersByTimeAsync(1000);
+  }
+  expect(signalledAt).toEqual([8000]);
+});

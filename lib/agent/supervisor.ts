@@ -2,7 +2,7 @@ import { type AgentTasks, BugError, type Task } from '../client/index.ts';
 import type { DriverName } from '../model/template.ts';
 import { atMost, type Bell } from './bell.ts';
 import { type Clock, openClock } from './clock.ts';
-import { failuresAfter, gpusFor, mayPrepare, nextStep, type Progress, reportOf, type Step } from './decide.ts';
+import { failuresAfter, gpusFor, isHeld, mayPrepare, nextStep, type Progress, reportOf, type Step } from './decide.ts';
 import type { Driver, Drivers, Launch } from './drivers/driver.ts';
 import { givenSecrets, removeSecrets } from './drivers/task-files.ts';
 import { Janitor } from './janitor.ts';
@@ -114,12 +114,12 @@ export class Supervisor {
       unlisted.delete(entry);
       if (known?.record.task.version === task.version) continue;
       isNew ||= known?.record.task.desiredState !== task.desiredState;
-      this.#note(entry, { task, wanted });
+      this.#note(entry, { task, wanted, ...(wanted === 'stop' && this.#unwanted(entry)) });
     }
     for (const entry of unlisted) {
       if (entry.record.wanted === 'gone') continue;
       isNew = true;
-      this.#note(entry, { wanted: 'gone' });
+      this.#note(entry, { wanted: 'gone', ...this.#unwanted(entry) });
     }
     if (isNew) this.#parts.bell.ring();
     return isNew;
@@ -133,7 +133,8 @@ export class Supervisor {
     const isTaken = ({ template }: TaskRecord): boolean => !driver || driver === (template?.driver ?? 'process');
     const open = [...this.#entries.values()].filter(({ record }) => !record.end && isTaken(record));
     for (const { record, busy } of open) {
-      const isUnwanted = record.wanted !== 'run' || this.#isLeaving;
+      const isLeaving = this.#isLeaving;
+      const isUnwanted = (record.wanted !== 'run' || isLeaving) && !isHeld({ record, isLeaving, now: this.#now() });
       if (isUnwanted && (busy?.step === 'prepare' || busy?.step === 'check')) busy.cancel.abort();
     }
     // A look says nothing about a task whose step may have ended in the middle of it.
@@ -192,6 +193,10 @@ export class Supervisor {
     for (const { cancel } of steps) cancel.abort();
     const writing = steps.flatMap(({ step, done }) => (step === 'load' ? [] : [done]));
     await atMost(2 * AGENT.leaveMs, Promise.all([...writing, ...this.#janitor.removals]));
+  }
+
+  #unwanted({ record }: Entry): Pick<TaskRecord, 'unwantedAt'> {
+    return { unwantedAt: record.unwantedAt ?? this.#now() };
   }
 
   #driverOf({ template }: TaskRecord): Driver | undefined {

@@ -33,10 +33,16 @@ const KEYS = [
   ...(['secrets', 'healthcheck', 'stop_signal', 'stop_grace_period', 'profiles', 'x-berth'] as const),
 ];
 
+/** The keys of `x-berth`. */
+const OWN_KEYS = [
+  ...(['driver', 'priority', 'movable', 'progress_deadline', 'resolve_before_healthy'] as const),
+  ...(['stop_delay'] as const),
+];
+
 /** One entry of `services`. The caller checks the result against its schema. */
 export function serviceOf(name: string, service: Field, stack: Stack): ScheduledServiceInput {
   const fields = service.fields(...KEYS);
-  const own = fields['x-berth'].fields('driver', 'priority', 'movable', 'progress_deadline', 'resolve_before_healthy');
+  const own = fields['x-berth'].fields(...OWN_KEYS);
   const driver = own.driver.unlessEmpty().oneOf(DRIVERS);
   const { policy, resources } = deployOf(fields);
   const { isDisabled, ...checks } = checksOf(fields.healthcheck, driver !== 'process');
@@ -54,6 +60,7 @@ export function serviceOf(name: string, service: Field, stack: Stack): Scheduled
     resolveBeforeHealthy: own.resolve_before_healthy.flag() || undefined,
     stopSignal: fields.stop_signal.unlessEmpty().as('a signal, such as SIGINT', signalIn),
     stopGraceSeconds: fields.stop_grace_period.unlessEmpty().seconds(),
+    stopDelaySeconds: own.stop_delay.unlessEmpty().seconds(),
     ...resources,
     ...(driver === 'process' ? processOf(service) : containerOf(name, fields, stack)),
   });

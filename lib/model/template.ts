@@ -102,6 +102,8 @@ export const secondLevelKeys = {
   stopDelaySeconds: z.optional(seconds),
   /** Target groups of load balancers. `port` is the `target` of a port that the task publishes. */
   targetGroups: z.optional(listOf(objectOf({ arn: text(1, 256), port: integer(1, MAX_PORT) }), 5)),
+  /** The longest time for which a stopped task waits until it has drained from its target groups. */
+  drainDeadlineSeconds: z.optional(seconds),
   /** The ARN of the IAM role whose credentials its tasks get. */
   role: z.optional(text(1, 2_048)),
 };

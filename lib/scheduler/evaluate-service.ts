@@ -3,6 +3,7 @@ import type { NodeId, ServiceId } from '../ids.ts';
 import { type Definition, evalIdOf } from '../model/definition.ts';
 import type { PlanResult } from '../model/result.ts';
 import type { EpochMs } from '../time.ts';
+import { keepName } from './keep-name.ts';
 import { firstRoundSize, nextRoundSize } from './pace.ts';
 import { isGlobal } from './placement/demand.ts';
 import { HELD } from './placement/holds.ts';
@@ -74,6 +75,7 @@ class ServiceEvaluation {
     const { store } = this.#context;
     const { pool, serviceId, removed } = this.#definition;
     const end = (await this.#queueSlots()) ?? (await this.#sendBarrier()) ?? (await this.#playRounds());
+    if (end !== 'no-pool') await this.#publish();
     if (removed && (end === 'rest' || end === 'no-pool')) {
       // The room that its blocked slots were to get is free for others.
       await store.send({ pool });
@@ -89,6 +91,11 @@ class ServiceEvaluation {
     await this.#record.save();
     await this.#record.tellPool();
     if (end === 'more') await store.send({ pool, serviceId });
+  }
+
+  /** Tells those who send traffic to the service where its serving tasks are. The record is saved afterwards. */
+  async #publish(): Promise<void> {
+    await keepName(this.#context, this.#definition, this.#reader, this.#record);
   }
 
   /** Enters what the message and a changed definition ask for in `todo`, which every later write stores. */

@@ -5,6 +5,7 @@ import type { HistoryEvent } from '../model/history.ts';
 import type { PlanInput } from '../model/plan.ts';
 import type { Pool } from '../model/pool.ts';
 import type { PlanResult } from '../model/result.ts';
+import type { ServiceName } from '../model/service-names.ts';
 import type { ServiceRef, Task } from '../model/task.ts';
 import type { Template } from '../model/template.ts';
 import type { VolumeCopies } from '../model/volume-copies.ts';
@@ -41,16 +42,22 @@ export interface SchedulerStore {
   /** Stores the next version of a volume. Answers false if somebody else has written it since it was read. */
   writeVolume(pool: PoolName, volume: VolumeCopies): Promise<boolean>;
   /**
-   * Stores `record` if the stored one has the version `before`; undefined means none. Answers false otherwise. `blocked`
-   * and `notice` are written in the same transaction: null deletes one, and undefined leaves it.
+   * Stores `record` if the stored one has the version `before`; undefined means none. Answers false otherwise. The items
+   * of `beside` are written in the same transaction: null deletes one, and undefined leaves it.
    */
   writeRecord(
     ref: ServiceRef,
     record: SchedulerRecord,
     before: number | undefined,
-    beside?: { readonly blocked?: Blocked | null | undefined; readonly notice?: Notice | null | undefined },
+    beside?: {
+      readonly blocked?: Blocked | null | undefined;
+      readonly notice?: Notice | null | undefined;
+      readonly name?: ServiceName | null | undefined;
+    },
   ): Promise<boolean>;
-  /** Deletes the definition, if it still has this version, with its record, its notice and what is blocked. */
+  /** Replaces the stamp that the pool's agents poll, so that they read the names again. */
+  stampNames(pool: PoolName, stamp: string): Promise<void>;
+  /** Deletes the definition, if it still has this version, with its record, its notice, its name and what is blocked. */
   deleteService(definition: Definition): Promise<boolean>;
   /** One request for each name (`slotNameOf`). A slot that has a damaged task is answered as `damaged`. */
   readSlots(pool: PoolName, names: readonly string[]): Promise<Map<string, readonly Task[] | 'damaged'>>;

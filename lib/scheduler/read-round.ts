@@ -1,3 +1,4 @@
+import { chunksOf } from '../chunks.ts';
 import { PermanentError } from '../errors.ts';
 import type { NodeId } from '../ids.ts';
 import type { Definition } from '../model/definition.ts';
@@ -5,12 +6,16 @@ import { amountOf, type Resources } from '../model/resources.ts';
 import type { PlanResult } from '../model/result.ts';
 import { isTerminal } from '../model/task-states.ts';
 import type { Template } from '../model/template.ts';
+import { mismatchOf } from './placement/constraints.ts';
+import { isGlobal } from './placement/demand.ts';
 import type { SchedulerContext, SchedulerSnapshot } from './ports.ts';
 import { readDrained, readTemplates } from './reads.ts';
+import { replicasOf, slotsFor } from './reconcile/replicas.ts';
 import type { Slot } from './reconcile/round.ts';
 import { isWanted, slotTasksOf } from './reconcile/slot-view.ts';
+import { runningTemplatesOf, type ServingTask, servingTasksOf } from './serving.ts';
 import type { Progress } from './state/progress.ts';
-import { byKey, isNumbered, range } from './state/slot-keys.ts';
+import { ascending, byKey, isNumbered, keyOfNode, range } from './state/slot-keys.ts';
 import { readAfterTakeover, readByName, slotVolumeNames, type Volumes } from './volumes.ts';
 
 export interface RoundReading {
@@ -118,6 +123,34 @@ export class RoundReader {
       this.#readVolumes(slotVolumeNames(serviceId, slots, templates)),
     ]);
     return { slots, snapshot, templates, volumes, drained };
+  }
+
+  /**
+   * The serving tasks, `atOnce` slots at a time, in an order that stays the same. Each slot costs a consistent query, since
+   * the index by service may not show yet what this evaluation is about. A slot that was down at its last look is not read:
+   * the start of its task brings another evaluation.
+   */
+  async *servingTasks(progress: Progress, atOnce: number): AsyncGenerator<ServingTask[]> {
+    const { store } = this.#context;
+    const keys = (await this.#wantedSlots(progress)).filter((key) => !progress.down.has(key));
+    for (const some of chunksOf(keys, atOnce)) {
+      const slots = await this.#readSlots(some);
+      const tasks = slots.flatMap((slot) => slot.tasks);
+      const [snapshot, templates] = await Promise.all([
+        this.#snapshotFor(slots),
+        readTemplates(store, this.#definition.pool, runningTemplatesOf(tasks)),
+      ]);
+      yield servingTasksOf(tasks, snapshot?.nodes ?? [], templates);
+    }
+  }
+
+  async #wantedSlots(progress: Progress): Promise<number[]> {
+    const definition = this.#definition;
+    if (definition.removed || !isGlobal(definition.mode)) return slotsFor(replicasOf(definition), progress);
+    const nodes = (this.snapshot ?? (await this.refresh()))?.nodes ?? [];
+    const driver = progress.driver ?? 'container';
+    const matching = nodes.filter((node) => node.status !== 'down' && !mismatchOf(definition, driver, node));
+    return ascending(matching.map(({ nodeId }) => keyOfNode(nodeId)));
   }
 
   #readVolumes(names: readonly string[]): Promise<Volumes> {

@@ -34,12 +34,18 @@ export class RecordKeeper {
     return !isSame(needsOf(this.progress.blocked), this.#stored.needs);
   }
 
+  get #hasNewName(): boolean {
+    return !isSame(this.progress.serviceName ?? null, this.#stored.serviceName ?? null);
+  }
+
   /** Stores the record if it has changed. Throws RetryError if another evaluation has written it meanwhile. */
   async save(): Promise<void> {
     const { progress, hasNewNeeds } = this;
     const { pool, serviceId } = this.#definition;
     const hasNewHomes = !isSame(progress.homes, this.#stored.homes);
     if (hasNewNeeds || hasNewHomes) progress.untold = true;
+    const name = this.#hasNewName ? (progress.serviceName ?? null) : undefined;
+    if (name !== undefined) progress.nameUntold = true;
     progress.blockedSince = progress.blocked.size > 0 ? (progress.blockedSince ?? this.#context.clock()) : undefined;
     const record = recordOf(progress);
     if (isSame(record, this.#stored)) return;
@@ -49,7 +55,7 @@ export class RecordKeeper {
     const hasNewNotice = hasNewHomes || !isSame(suspects, this.#stored.suspects);
     const next = { ...record, version: version + 1 };
     const before = this.#exists ? version : undefined;
-    const beside = { blocked: hasNewNeeds ? blocked : undefined, notice: hasNewNotice ? notice : undefined };
+    const beside = { blocked: hasNewNeeds ? blocked : undefined, notice: hasNewNotice ? notice : undefined, name };
     const isWritten = await this.#context.store.writeRecord({ pool, serviceId }, next, before, beside);
     if (!isWritten) throw new RetryError(`another evaluation of service ${serviceId} has written its record`);
     this.#context.tell?.(historyOfRecord(this.#definition, this.#stored, next, this.#context.clock()));
@@ -67,6 +73,19 @@ export class RecordKeeper {
     await this.#context.store.send({ pool: this.#definition.pool });
     this.progress.untold = undefined;
     await this.save();
+  }
+
+  /**
+   * Stores a changed name, and then stamps the pool's names. One transaction for both would make the services of a pool
+   * conflict. The further evaluation corrects the name if this one was overtaken by another that found nothing to write.
+   */
+  async tellAgents(): Promise<void> {
+    if (this.#hasNewName) await this.save();
+    if (!this.progress.nameUntold) return;
+    const { store, newId } = this.#context;
+    const { pool, serviceId } = this.#definition;
+    await Promise.all([store.stampNames(pool, newId()), store.send({ pool, serviceId })]);
+    this.progress.nameUntold = undefined;
   }
 }
 

@@ -1,6 +1,7 @@
 import type { PoolName } from '../ids.ts';
 import { restored, withAdditions } from '../model/additions.ts';
 import { type Definition, definitionSchema } from '../model/definition.ts';
+import type { ServiceName } from '../model/service-names.ts';
 import type { ServiceRef } from '../model/task.ts';
 import { type Template, templateSchema } from '../model/template.ts';
 import {
@@ -16,10 +17,18 @@ import { fromItem } from './stored.ts';
 
 /**
  * The items of the Scheduler table. Each kind has a partition for each pool, so that agents can be allowed the templates
- * of their pool and nothing else.
+ * and names of their pool and nothing else.
  */
 
-export const SCHEDULER_KINDS = ['definitions', 'templates', 'records', 'blocked', 'notices', 'volumes'] as const;
+export const SCHEDULER_KINDS = [
+  'definitions',
+  'templates',
+  'records',
+  'blocked',
+  'notices',
+  'volumes',
+  'names',
+] as const;
 export type SchedulerKind = (typeof SCHEDULER_KINDS)[number];
 
 export interface SchedulerKey {
@@ -85,4 +94,13 @@ export function noticeItem(pool: PoolName, notice: Notice): Item {
 
 export function noticeFromItem(item: Item): Notice {
   return fromItem(noticeSchema, item, `notice of service ${String(item.name)}`);
+}
+
+export function nameItem(pool: PoolName, name: ServiceName): Item {
+  return { ...name, ...schedulerKey(pool, 'names', name.serviceId) };
+}
+
+/** The item that changes after any name of the pool has. No service can have this id. */
+export function namesStampKey(pool: PoolName): SchedulerKey {
+  return schedulerKey(pool, 'names', '#stamp');
 }

@@ -18,6 +18,8 @@ import {
   blockedFromItem,
   blockedItem,
   definitionFromItem,
+  nameItem,
+  namesStampKey,
   noticeFromItem,
   noticeItem,
   recordFromItem,
@@ -42,7 +44,14 @@ const KEPT_TEMPLATES = 200;
 
 export type SchedulerItems = Pick<
   SchedulerStore,
-  'readService' | 'readTemplate' | 'readDefinitions' | 'readBlocked' | 'readNotices' | 'writeRecord' | 'deleteService'
+  | 'readService'
+  | 'readTemplate'
+  | 'readDefinitions'
+  | 'readBlocked'
+  | 'readNotices'
+  | 'writeRecord'
+  | 'stampNames'
+  | 'deleteService'
 > & {
   /** The items of the pool's definitions as they are stored, the damaged ones too. */
   readDefinitionItems(pool: PoolName): Promise<Item[]>;
@@ -77,7 +86,7 @@ export function schedulerItems(db: SchedulerTable): SchedulerItems {
     readDefinitionItems: (pool) => all(pool, 'definitions', (item) => item),
     readBlocked: (pool) => all(pool, 'blocked', blockedFromItem),
     readNotices: (pool) => all(pool, 'notices', noticeFromItem),
-    writeRecord(ref, record, before, { blocked, notice } = {}) {
+    writeRecord(ref, record, before, { blocked, notice, name } = {}) {
       const Put = { TableName, Item: recordItem(ref, record), ...unchanged('name', before ?? 0) };
       const write = (kind: SchedulerKind, Item: Item | null | undefined): TransactWriteItem[] => {
         if (Item === null) return [{ Delete: { TableName, Key: schedulerKey(ref.pool, kind, ref.serviceId) } }];
@@ -86,9 +95,14 @@ export function schedulerItems(db: SchedulerTable): SchedulerItems {
       const beside = [
         ...write('blocked', blocked && blockedItem(ref.pool, blocked)),
         ...write('notices', notice && noticeItem(ref.pool, notice)),
+        ...write('names', name && nameItem(ref.pool, name)),
       ];
       if (beside.length > 0) return transact(db, [{ Put }, ...beside]);
       return isWritten(db.dynamo.send(new PutCommand(Put), abortable(db.signal)));
+    },
+    async stampNames(pool, stamp) {
+      const put = new PutCommand({ TableName, Item: { ...namesStampKey(pool), stamp } });
+      await isWritten(db.dynamo.send(put, abortable(db.signal)));
     },
     deleteService: ({ pool, serviceId, version }) =>
       transact(db, [
@@ -96,6 +110,7 @@ export function schedulerItems(db: SchedulerTable): SchedulerItems {
         { Delete: { TableName, Key: schedulerKey(pool, 'records', serviceId) } },
         { Delete: { TableName, Key: schedulerKey(pool, 'blocked', serviceId) } },
         { Delete: { TableName, Key: schedulerKey(pool, 'notices', serviceId) } },
+        { Delete: { TableName, Key: schedulerKey(pool, 'names', serviceId) } },
       ]),
   };
 }

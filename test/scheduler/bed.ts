@@ -2,6 +2,7 @@ import type { NodeId } from '../../lib/ids.ts';
 import type { HistoryEvent } from '../../lib/model/history.ts';
 import type { PlanInput } from '../../lib/model/plan.ts';
 import type { PlanResult } from '../../lib/model/result.ts';
+import { serviceNameSchema } from '../../lib/model/service-names.ts';
 import { isLive } from '../../lib/model/task.ts';
 import type { TaskState } from '../../lib/model/task-states.ts';
 import { isTerminal } from '../../lib/model/task-states.ts';
@@ -58,18 +59,24 @@ export class Bed extends World {
         );
         return true;
       },
-      writeRecord: async ({ serviceId }, record, before, { blocked, notice } = {}) => {
+      writeRecord: async ({ serviceId }, record, before, { blocked, notice, name } = {}) => {
         if (this.records.get(serviceId)?.version !== before) return false;
         this.records.set(serviceId, recordSchema.parse(stored(record)));
         if (blocked) this.blocked.set(serviceId, blockedSchema.parse(stored(blocked)));
         if (blocked === null) this.blocked.delete(serviceId);
         if (notice) this.notices.set(serviceId, noticeSchema.parse(stored(notice)));
         if (notice === null) this.notices.delete(serviceId);
+        if (name) this.names.set(serviceId, serviceNameSchema.parse(stored(name)));
+        if (name === null) this.names.delete(serviceId);
         return true;
+      },
+      stampNames: async () => {
+        this.stampedNames = new Map(this.names);
       },
       deleteService: async ({ serviceId, version }) => {
         if (this.definitions.get(serviceId)?.version !== version) return false;
-        for (const items of [this.definitions, this.records, this.blocked, this.notices]) items.delete(serviceId);
+        for (const items of [this.definitions, this.records, this.blocked, this.notices, this.names])
+          items.delete(serviceId);
         return true;
       },
       readSlots: async (_pool, names) =>

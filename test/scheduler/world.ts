@@ -6,6 +6,7 @@ import type { NodeSpecInput } from '../../lib/model/node.ts';
 import type { PlanInput } from '../../lib/model/plan.ts';
 import type { PoolSettingsInput } from '../../lib/model/pool.ts';
 import type { PlanResult } from '../../lib/model/result.ts';
+import type { ServiceName } from '../../lib/model/service-names.ts';
 import { isLive, slotNameOf, type Task, taskKeyOf } from '../../lib/model/task.ts';
 import { decideReport, isLeftOnNode, orphanedTask } from '../../lib/model/task-report.ts';
 import { isTerminal, type TaskState } from '../../lib/model/task-states.ts';
@@ -55,6 +56,9 @@ export class World extends PoolInMemory {
   readonly records = new Map<string, SchedulerRecord>();
   readonly blocked = new Map<string, Blocked>();
   readonly notices = new Map<string, Notice>();
+  readonly names = new Map<string, ServiceName>();
+  /** The names as they were at the last stamp, which is all that agents are sure to see. */
+  stampedNames = new Map<string, ServiceName>();
   readonly volumeCopies = new Map<string, VolumeCopies>();
   /** Nodes that are silent, but stay `ready` because too much of the pool is. */
   readonly unheard = new Set<string>();
@@ -63,6 +67,7 @@ export class World extends PoolInMemory {
   readonly placed = new Map<string, SlotTask>();
   readonly #slots = new Map<string, Map<string, Task>>();
   readonly #labels = new Map<string, Record<string, string>>();
+  readonly #addresses = new Map<string, SchedulerNode['addresses']>();
   readonly #setups = new Map<string, ServiceSetup>();
   #versions = 0;
 
@@ -98,6 +103,7 @@ export class World extends PoolInMemory {
     const node = nodeOf({ nodeId, pool: 'prod', capacity: { cpu: 10 }, ...spec });
     const before = this.accounts.get(nodeId);
     this.#labels.set(nodeId, { 'berth.driver.container': 'true', ...AGENT_LEVEL_LABELS, ...node.labels });
+    this.#addresses.set(nodeId, node.addresses);
     this.events.set(nodeId, []);
     this.accounts.set(nodeId, accountOf(node, before, `i${++this.#versions}`));
   }
@@ -119,7 +125,7 @@ export class World extends PoolInMemory {
     return [...this.accounts].map(([id, account]) => ({
       ...account,
       labels: this.#labels.get(id) ?? {},
-      addresses: [],
+      addresses: this.#addresses.get(id) ?? [],
     }));
   }
 

@@ -1,12 +1,11 @@
 import { BerthError, PermanentError } from '../../errors.ts';
 import type { PoolName, ServiceId } from '../../ids.ts';
-import { ANY_ADDRESS, readAddress } from '../../model/address.ts';
-import { portsOfTask } from '../../model/chosen-ports.ts';
-import { type Definition, MACHINE_LABELS, SERVICE_MODES } from '../../model/definition.ts';
+import { type Definition, SERVICE_MODES } from '../../model/definition.ts';
 import type { ServiceStatus } from '../../model/service-status.ts';
-import { isLive, type ServiceRef, slotNameOf } from '../../model/task.ts';
-import { scheduledPayload, type Template } from '../../model/template.ts';
-import { runtimeStatusOf } from '../../scheduler/placement/constraints.ts';
+import { type ServiceRef, slotNameOf } from '../../model/task.ts';
+import type { Template } from '../../model/template.ts';
+import { readTemplates } from '../../scheduler/reads.ts';
+import { runningTemplatesOf, servingTasksOf } from '../../scheduler/serving.ts';
 import { statusOf } from '../../scheduler/status.ts';
 import { oneLine } from '../../schema.ts';
 import { withOutlook } from '../agent-groups/outlook.ts';
@@ -178,23 +177,11 @@ export async function serviceEndpoints({ connection, worker }: Scheduled, ref: S
     worker.tasksByService(ref.pool, ref.serviceId),
     worker.snapshot(ref.pool),
   ]);
-  const up = new Map(nodes.filter(({ status }) => status !== 'down').map((node) => [node.nodeId, node]));
-  const running = tasks.filter((task) => task.state === 'running' && isLive(task));
-  running.sort((a, b) => (a.slot ?? 0) - (b.slot ?? 0) || a.nodeId.localeCompare(b.nodeId));
-  return reading(connection, async (items) => {
-    const endpoints: Endpoint[] = [];
-    for (const task of running) {
+  const templates = await reading(connection, (items) => readTemplates(items, ref.pool, runningTemplatesOf(tasks)));
+  return servingTasksOf(tasks, nodes, templates).flatMap(({ task, ports }) =>
+    ports.map(({ address, published: port, target, protocol }) => {
       const { taskId, nodeId } = task;
-      const [node, payload] = [up.get(nodeId), scheduledPayload(task.payload)];
-      if (!node || !payload) continue;
-      const ofNode = node.addresses[0]?.ip ?? node.labels[MACHINE_LABELS.hostname] ?? nodeId;
-      const template = await items.readTemplate(ref.pool, payload.template);
-      if (!template || (runtimeStatusOf(node, template.driver) ?? 'ready') !== 'ready') continue;
-      for (const { published: port, target, protocol, hostIp } of portsOfTask(template, task)) {
-        const address = hostIp === undefined || readAddress(hostIp) === ANY_ADDRESS ? ofNode : hostIp;
-        endpoints.push({ slot: slotNameOf(task), taskId, nodeId, address, port, target, protocol });
-      }
-    }
-    return endpoints;
-  });
+      return { slot: slotNameOf(task), taskId, nodeId, address, port, target, protocol };
+    }),
+  );
 }

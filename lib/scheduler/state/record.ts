@@ -1,5 +1,6 @@
 import * as z from 'zod/mini';
 import { nodeId, serviceId } from '../../ids.ts';
+import { serviceNameSchema } from '../../model/service-names.ts';
 import { DRIVERS } from '../../model/template.ts';
 
 /** Slots as `setText` writes them. */
@@ -120,6 +121,9 @@ export const recordSchema = z.object({
   stalledBy: z.optional(z.string()),
   /** The time of a timer that has been sent. */
   wakeAt: z.optional(z.number()),
+  /** A copy of the item that agents read. `nameUntold` is true from its change until the pool's names are stamped. */
+  serviceName: z.optional(serviceNameSchema),
+  nameUntold: z.optional(z.boolean()),
   ...noticeShape,
 });
 export type SchedulerRecord = z.output<typeof recordSchema>;

@@ -1,0 +1,48 @@
+import { ANY_ADDRESS, readAddress } from '../model/address.ts';
+import type { Definition } from '../model/definition.ts';
+import {
+  isLoopback,
+  keepsItsNumber,
+  MOST_NAME_ADDRESSES,
+  type ServiceName,
+  stackOfService,
+} from '../model/service-names.ts';
+import type { SchedulerContext } from './ports.ts';
+import type { RoundReader } from './read-round.ts';
+import type { RecordKeeper } from './record-keeper.ts';
+import type { ServingTask } from './serving.ts';
+import type { Progress } from './state/progress.ts';
+
+/** Brings the item up to date by which agents find the service on other nodes. Most services have none, and cost nothing here. */
+export async function keepName(
+  context: SchedulerContext,
+  definition: Definition,
+  reader: RoundReader,
+  record: RecordKeeper,
+): Promise<void> {
+  record.progress.serviceName = await readName(context, definition, reader, record.progress);
+  await record.tellAgents();
+}
+
+async function readName(
+  { store }: SchedulerContext,
+  { pool, serviceId, removed }: Definition,
+  reader: RoundReader,
+  progress: Progress,
+): Promise<ServiceName | undefined> {
+  const template = removed ? undefined : await store.readTemplate(pool, progress.rollout.target);
+  const stack = template && stackOfService(serviceId, template);
+  if (stack === undefined || !template?.ports.some(keepsItsNumber)) return undefined;
+  const addresses = new Set<string>();
+  for await (const serving of reader.servingTasks(progress, MOST_NAME_ADDRESSES)) {
+    for (const address of serving.flatMap(addressOf)) if (addresses.size < MOST_NAME_ADDRESSES) addresses.add(address);
+    if (addresses.size >= MOST_NAME_ADDRESSES) break;
+  }
+  return { serviceId, stack, networks: template.networks, addresses: [...addresses].sort() };
+}
+
+/** None if the task's release publishes no such port, or its node has no IP address that others can reach. */
+function addressOf({ ports }: ServingTask): string[] {
+  const address = readAddress(ports.find(keepsItsNumber)?.address ?? '');
+  return address === undefined || address === ANY_ADDRESS || isLoopback(address) ? [] : [address];
+}

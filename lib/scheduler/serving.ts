@@ -1,0 +1,55 @@
+import { ANY_ADDRESS, readAddress } from '../model/address.ts';
+import { type PublishedPort, portsOfTask } from '../model/chosen-ports.ts';
+import { MACHINE_LABELS } from '../model/definition.ts';
+import { isLive, type Task } from '../model/task.ts';
+import { scheduledPayload, type Template } from '../model/template.ts';
+import { runtimeStatusOf } from './placement/constraints.ts';
+import type { SchedulerNode } from './state/node.ts';
+
+type Node = Pick<SchedulerNode, 'nodeId' | 'status' | 'labels' | 'addresses'>;
+
+/** A task that may get traffic. */
+export interface ServingTask {
+  readonly task: Task;
+  readonly template: Template;
+  readonly node: Node;
+  /** The published ports. `address` is the port's `hostIp`, or the first address of the node, or else its host name. */
+  readonly ports: readonly (PublishedPort & { readonly address: string })[];
+}
+
+/**
+ * Those of `tasks` that run, that nobody has stopped, and whose node is not down and has a runtime that answers, in the
+ * order of their slots. `templates` are by hash.
+ */
+export function servingTasksOf(
+  tasks: readonly Task[],
+  nodes: readonly Node[],
+  templates: ReadonlyMap<string, Template>,
+): ServingTask[] {
+  const running = tasks.filter(isRunning);
+  const used = new Set(running.map(({ nodeId }) => nodeId));
+  const up = new Map(
+    nodes.filter((node) => used.has(node.nodeId) && node.status !== 'down').map((node) => [node.nodeId, node]),
+  );
+  running.sort((a, b) => (a.slot ?? 0) - (b.slot ?? 0) || a.nodeId.localeCompare(b.nodeId));
+  return running.flatMap((task) => {
+    const [node, template] = [up.get(task.nodeId), templates.get(scheduledPayload(task.payload)?.template ?? '')];
+    if (!node || !template || (runtimeStatusOf(node, template.driver) ?? 'ready') !== 'ready') return [];
+    const ports = portsOfTask(template, task).map((port) => ({ ...port, address: addressOf(port.hostIp, node) }));
+    return { task, template, node, ports };
+  });
+}
+
+/** The hashes of the templates that `servingTasksOf` needs for these tasks. */
+export function runningTemplatesOf(tasks: readonly Task[]): (string | undefined)[] {
+  return tasks.filter(isRunning).map(({ payload }) => scheduledPayload(payload)?.template);
+}
+
+function isRunning(task: Task): boolean {
+  return task.state === 'running' && isLive(task);
+}
+
+function addressOf(hostIp: string | undefined, { nodeId, addresses, labels }: Node): string {
+  if (hostIp !== undefined && readAddress(hostIp) !== ANY_ADDRESS) return hostIp;
+  return addresses[0]?.ip ?? labels[MACHINE_LABELS.hostname] ?? nodeId;
+}

@@ -3,6 +3,7 @@ import type { ServiceStatus } from '../../client/index.ts';
 import { type Cli, type CommonOptions, commandOf } from '../frame/context.ts';
 import { table, time } from '../frame/table.ts';
 import { logsAdvice, statusesText } from './service-waiting.ts';
+import { hostAndPort, updateTraefikFile } from './traefik-file.ts';
 
 /** The commands of `berth service` that need the scheduler. */
 
@@ -49,11 +50,19 @@ function slotsText(status: ServiceStatus): string {
 export function endpointsCommand(cli: Cli): Command {
   return pooled('endpoints', 'list the address and port of each running task of a service, for a proxy')
     .argument('<service>')
-    .action((serviceId: string, options: PoolOptions) =>
-      cli.run(options, async ({ berth, print }) => {
-        const endpoints = await berth.serviceEndpoints(options.pool, serviceId);
+    .option(
+      '--traefik <file>',
+      "also write them to a YAML file for Traefik's file provider; --watch then reads every second",
+    )
+    .action((serviceId: string, { traefik, ...options }: PoolOptions & { readonly traefik?: string }) =>
+      cli.run({ ...(traefik !== undefined && { interval: 1 }), ...options }, async (run) => {
+        const { berth, print } = run;
+        const ref = { pool: options.pool, serviceId };
+        const endpoints = await (traefik === undefined
+          ? berth.serviceEndpoints(ref.pool, serviceId)
+          : updateTraefikFile(run, ref, traefik));
         const rows = endpoints.map(({ address, port, protocol, target, slot, nodeId }) => [
-          `${address.includes(':') ? `[${address}]` : address}:${port}`,
+          hostAndPort({ address, port }),
           `${target}/${protocol}`,
           slot,
           nodeId,

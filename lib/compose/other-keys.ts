@@ -17,7 +17,6 @@ export const ALWAYS_COPIED = 'a new volume always starts with what the image has
 const IGNORED: Reasons = {
   'services.*': {
     build: 'Berth builds no images; push one, and name it in `image`',
-    depends_on: 'services start together, so a task must wait for what it needs',
     'links external_links': 'names resolve only between the tasks of one node',
     expose: 'only `ports` are published',
     container_name: 'each task has a name of its own',

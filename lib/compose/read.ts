@@ -3,7 +3,9 @@ import { MAX_SERVICES, type ScheduledService, scheduledServiceSchema } from '../
 import { BadInputError } from '../input/bytes.ts';
 import { onlyDocumentIn } from '../input/documents.ts';
 import { FILE_KINDS } from '../input/limits.ts';
+import type { Dependency } from '../model/dependency.ts';
 import { oneLine, problemsOf } from '../schema.ts';
+import { dependenciesOf, type NamedService } from './dependencies.ts';
 import { Field, type Reading } from './field.ts';
 import { Findings } from './findings.ts';
 import { merged } from './merge.ts';
@@ -32,6 +34,7 @@ export interface ComposeOptions extends Project {
 export interface ComposeFile {
   readonly stack: string;
   readonly services: readonly ScheduledService[];
+  readonly dependencies: readonly Dependency[];
   /** Lines about what the file says, such as `compose.yaml:7: services.web.build: is ignored: …`. */
   readonly warnings: readonly string[];
   /** Lines about valid services that may not behave as they do under Compose, such as where a default differs. */
@@ -57,15 +60,22 @@ export function readCompose(bytes: Buffer, options: ComposeOptions): ComposeFile
     .reduce((earlier, later) => merged(earlier, later))
     .fields('version', 'name', 'services', 'volumes', 'networks', 'secrets', 'configs');
   const defaults = new Findings();
-  const services = servicesOf(top.services, stackOf(name, top, fileReader(options.directory)), defaults);
+  const named = servicesOf(top.services, stackOf(name, top, fileReader(options.directory)), defaults);
+  const dependencies = dependenciesOf(named);
   warnOfExternalVolumes(top.volumes, defaults);
   const problems = reading.problems.lines();
   if (problems.length > 0) throw invalid(documents.map((file) => file.name).join(' with '), problems);
   const warnings = [...envFileWarnings(outer), ...reading.warnings.lines()];
-  return { stack: name, services, warnings, defaultWarnings: defaults.lines() };
+  return {
+    stack: name,
+    services: named.map(({ service }) => service),
+    dependencies,
+    warnings,
+    defaultWarnings: defaults.lines(),
+  };
 }
 
-function servicesOf(section: Field, stack: Stack, defaults: Findings): ScheduledService[] {
+function servicesOf(section: Field, stack: Stack, defaults: Findings): NamedService[] {
   const all = section.entries();
   if (all.length === 0 || all.length > MAX_SERVICES) {
     section.refuse(`expected 1 to ${MAX_SERVICES} services, got ${all.length}`);
@@ -80,10 +90,10 @@ function servicesOf(section: Field, stack: Stack, defaults: Findings): Scheduled
     warnOfRestarts(service, field, awaited.has(name), defaults);
     warnOfHostname(service, field, defaults);
     warnOfTwoWriters(service, field, defaults);
-    return [[service, field] as const];
+    return [{ name, service, field }];
   });
   warnOfCheckCycles(services, defaults);
-  return services.map(([service]) => service);
+  return services;
 }
 
 /** If no service is active, the file is refused, and all are checked so that every problem is listed. */

@@ -30,7 +30,7 @@ const KEYS = [
   ...DEPLOY_KEYS,
   ...OF_CONTAINERS,
   ...(['command', 'entrypoint', 'environment', 'env_file', 'working_dir', 'labels', 'ports', 'configs'] as const),
-  ...(['secrets', 'healthcheck', 'stop_signal', 'stop_grace_period', 'profiles', 'x-berth'] as const),
+  ...(['secrets', 'healthcheck', 'stop_signal', 'stop_grace_period', 'profiles', 'depends_on', 'x-berth'] as const),
 ];
 
 /** The keys of `x-berth`. */

@@ -1,5 +1,6 @@
 import type { ScheduledService } from '../client/services/spec.ts';
 import { isJob } from '../model/definition.ts';
+import type { NamedService } from './dependencies.ts';
 import type { Field } from './field.ts';
 import type { Findings } from './findings.ts';
 import { isExternal } from './stack.ts';
@@ -63,8 +64,8 @@ export function warnOfHostname({ template }: ScheduledService, field: Field, fin
 }
 
 /** Services whose health checks call each other by name would each wait for the other's name. */
-export function warnOfCheckCycles(services: readonly (readonly [ScheduledService, Field])[], findings: Findings): void {
-  const hidden = services.flatMap(([{ template }, field]) => {
+export function warnOfCheckCycles(services: readonly NamedService[], findings: Findings): void {
+  const hidden = services.flatMap(({ service: { template }, field }) => {
     if (!template.healthcheck || template.resolveBeforeHealthy) return [];
     const names = template.networks.flatMap(({ aliases }) => aliases).filter((name) => name !== template.hostname);
     return [{ field, names, words: new Set(template.healthcheck.command.join(' ').match(/[\w.-]+/g)) }];

@@ -11,7 +11,8 @@ import { BadInputError, EXIT, type ExitStatus, type Io, NotThereError } from '..
 import { counted, lossText, serviceNamed } from '../frame/loss-text.ts';
 import { fileOption } from '../frame/options.ts';
 import { countedNoun } from '../frame/table.ts';
-import { type Waited, type WaitOptions, waited, withWaitOptions } from './service-waiting.ts';
+import { OrderedRelease, type Released } from './ordered-release.ts';
+import { type Waited, type WaitOptions, waited, waitedFor, withWaitOptions } from './service-waiting.ts';
 
 interface ApplyOptions extends CommonOptions, WaitOptions {
   readonly file?: readonly string[];
@@ -85,18 +86,30 @@ async function applyFile(
   const onWait = (service: string): void =>
     io.err(`service ${service} is being removed; waiting for the end of that\n`);
   const pruned = prune ? await prunedBy(run, pool, file) : {};
-  const applied = await berth
-    .apply(pool, file.services, { create, dryRun, prune, force, onWait })
+  const isAwaiting = file.dependencies.some(({ until }) => until !== 'applied');
+  const isOrdered = isAwaiting && !dryRun && !options.detach;
+  const planned = await berth
+    .apply(pool, file.services, { create, dryRun: dryRun || isOrdered, prune, force, onWait })
     .catch((cause: unknown) => {
       if (!(cause instanceof PoolNotFoundError)) throw cause;
       throw new NotThereError(`there is no pool ${pool}; correct the name (berth pool list), or add --create`, {
         cause,
       });
     });
-  for (const warning of applied.warnings) io.err(`warning: ${warning}\n`);
-  if (!options.json) io.out(`${differenceText(applied, pruned)}\n`);
+  if (options.detach && !dryRun && isAwaiting)
+    io.err('warning: --detach applies all services at once, whatever their depends_on says\n');
+  for (const warning of planned.warnings) io.err(`warning: ${warning}\n`);
+  if (!options.json) io.out(`${differenceText(planned, pruned)}\n`);
   const names = file.services.map(({ serviceId }) => serviceId);
-  const { services, text, status } = dryRun ? DRY : await waited(run, pool, names, options);
+  const released = isOrdered
+    ? await new OrderedRelease(run, file, planned, { ...options, onWait }).carryOut()
+    : undefined;
+  const applied = released ? { ...planned, changes: released.changes, notApplied: released.notApplied } : planned;
+  const { services, text, status } = released
+    ? outcomeOf(released)
+    : dryRun
+      ? DRY
+      : await waited(run, pool, names, options);
   const overtaken = services
     .filter((now) => applied.changes.some((own) => own.serviceId === now.serviceId && own.template !== now.template))
     .map(({ serviceId }) => `somebody else has changed ${serviceId} meanwhile, so it does not run what this file says`);
@@ -106,6 +119,13 @@ async function applyFile(
   const warnings = [...file.warnings, ...(isUnchanged ? [] : file.defaultWarnings), ...applied.warnings, ...overtaken];
   print({ stack: file.stack, dryRun, ...applied, warnings, services, goes: prune ? pruned : undefined }, () => text);
   return overtaken.length > 0 ? EXIT.no : status;
+}
+
+function outcomeOf({ services, notApplied }: Released): Waited {
+  const outcome = waitedFor(services);
+  if (notApplied.length === 0) return outcome;
+  const held = `Not applied, because a service that comes first has failed: ${notApplied.join(', ')}. Fix it, and apply the file again.`;
+  return { services, text: `${outcome.text}\n\n${held}`, status: EXIT.no };
 }
 
 /** What goes with each service that `--prune` removes. */

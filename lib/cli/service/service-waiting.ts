@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import type { ServiceStatus } from '../../client/index.ts';
+import type { ServiceStatus, ServiceWaitOptions } from '../../client/index.ts';
 import type { CommandRun } from '../frame/context.ts';
 import { EXIT, type ExitStatus } from '../frame/io.ts';
 import { secondsOption } from '../frame/options.ts';
@@ -29,18 +29,33 @@ export interface Waited {
   readonly status: ExitStatus;
 }
 
-/** Progress goes to the standard error, a line for each step, so that the log of a pipeline shows it too. */
 export async function waited(
-  { berth, io }: CommandRun,
+  run: CommandRun,
   pool: string,
   names: readonly string[],
   { detach, timeout = Number.POSITIVE_INFINITY }: WaitOptions,
 ): Promise<Waited> {
   if (detach) return { services: [], text: `follow it with: berth service status --pool ${pool}`, status: EXIT.done };
+  return waitedFor(await followed(run, pool, names, { timeoutMs: timeout * 1_000 }));
+}
+
+/** Progress goes to the standard error, a line for each step, so that the log of a pipeline shows it too. */
+export function followed(
+  { berth, io }: CommandRun,
+  pool: string,
+  names: readonly string[],
+  options: ServiceWaitOptions,
+): Promise<ServiceStatus[]> {
   const onProgress = (status: ServiceStatus): void => io.err(`${status.serviceId}: ${progressText(status)}\n`);
-  const services = await berth.waitForServices(pool, names, { onProgress, timeoutMs: timeout * 1_000 });
-  const isWell = services.every(({ condition }) => condition === 'running' || condition === 'complete');
-  return { services, text: statusesText(services), status: isWell ? EXIT.done : EXIT.no };
+  return berth.waitForServices(pool, names, { ...options, onProgress });
+}
+
+export function waitedFor(services: readonly ServiceStatus[]): Waited {
+  return { services, text: statusesText(services), status: services.every(isWell) ? EXIT.done : EXIT.no };
+}
+
+export function isWell({ condition }: ServiceStatus): boolean {
+  return condition === 'running' || condition === 'complete';
 }
 
 export function progressText({ condition, summary, updated }: ServiceStatus): string {

@@ -118,6 +118,8 @@ export interface ServiceWaitOptions {
   /** Milliseconds to wait. Default: no limit. */
   readonly timeoutMs?: number;
   readonly signal?: AbortSignal;
+  /** Services that end by themselves although they are no jobs, and for which `running` is not enough. */
+  readonly untilComplete?: readonly string[];
   /** Called with the status of a service whenever its condition, its summary or one of its counts has changed. */
   readonly onProgress?: (status: ServiceStatus) => void;
 }
@@ -126,10 +128,10 @@ export async function waitForServices(
   client: Scheduled,
   pool: PoolName,
   services: readonly ServiceId[],
-  { timeoutMs = Number.POSITIVE_INFINITY, signal, onProgress }: ServiceWaitOptions = {},
+  { timeoutMs = Number.POSITIVE_INFINITY, signal, onProgress, untilComplete = [] }: ServiceWaitOptions = {},
 ): Promise<ServiceStatus[]> {
   const began = performance.now();
-  const left = new Map(services.map((serviceId) => [serviceId, new Waiting()]));
+  const left = new Map(services.map((serviceId) => [serviceId, new Waiting(untilComplete.includes(serviceId))]));
   const latest = new Map<ServiceId, ServiceStatus>();
   const sound = new Set<string>();
   const gist = (status: ServiceStatus | undefined) => JSON.stringify({ ...status, slots: undefined });
@@ -151,7 +153,7 @@ export async function waitForServices(
     const waited = performance.now() - began;
     if (waited >= timeoutMs) {
       const states = [...left.keys()].map((serviceId) => `${serviceId}: ${latest.get(serviceId)?.summary}`);
-      throw new ServiceTimeoutError(`not done after ${timeoutMs} ms, but the scheduler goes on. ${states.join(' ')}`);
+      throw new ServiceTimeoutError(`the time to wait is over, but the scheduler goes on. ${states.join(' ')}`);
     }
     // Each look reads every task, so a long wait looks less often.
     await pause(Math.min(250 + waited / 20, 5_000, timeoutMs - waited), signal);

@@ -25,8 +25,14 @@ function patienceMsFor({ outcome, joinSeconds }: MachineOutlook): number {
 export class Waiting {
   #most = 0;
   readonly #since = new Map<ServiceCondition | MachineOutlook['outcome'], number>();
+  readonly #mustComplete: boolean;
+
+  constructor(mustComplete = false) {
+    this.#mustComplete = mustComplete;
+  }
 
   isOver({ condition, updated, slots, machines }: ServiceStatus, monitorSeconds: number, now: number): boolean {
+    if (condition === 'running' && this.#mustComplete) return slots.length === 0;
     // A task that crashes at once is `running` for a moment too.
     if (condition === 'running') return slots.every(({ task }) => !task || now - task.since >= monitorSeconds * 1_000);
     if (updated > this.#most) this.#since.clear();

@@ -1,0 +1,144 @@
+import type { Applied, ApplyOptions, ServiceChange, ServiceStatus } from '../../client/index.ts';
+import { predecessorsOf } from '../../client/services/predecessors.ts';
+import { nextServices, type Outcome } from '../../client/services/release-order.ts';
+import type { ComposeFile } from '../../compose/read.ts';
+import { BerthError } from '../../errors.ts';
+import type { CommandRun } from '../frame/context.ts';
+import { withEndingSignal } from '../frame/ending-signals.ts';
+import { followed, isWell } from './service-waiting.ts';
+
+export interface Released {
+  readonly changes: readonly ServiceChange[];
+  readonly services: readonly ServiceStatus[];
+  /** The services that would have changed, and were held back by a failure. */
+  readonly notApplied: readonly string[];
+}
+
+interface ReleaseOptions extends Pick<ApplyOptions, 'create' | 'force' | 'onWait'> {
+  /** Seconds for the whole release. */
+  readonly timeout?: number | undefined;
+}
+
+class InterruptedError extends BerthError {
+  static override readonly brand = 'InterruptedError';
+  override readonly name = 'InterruptedError';
+}
+
+/** Applies a file in the order of its `depends_on`. `planned` is the answer of a dry run, which has judged every service. */
+export class OrderedRelease {
+  readonly #run: CommandRun;
+  readonly #file: ComposeFile;
+  readonly #planned: Applied;
+  readonly #options: ReleaseOptions;
+  readonly #began = performance.now();
+  readonly #changes = new Map<string, ServiceChange>();
+  readonly #statuses = new Map<string, ServiceStatus>();
+  readonly #outcomes = new Map<string, Outcome>();
+
+  constructor(run: CommandRun, file: ComposeFile, planned: Applied, options: ReleaseOptions) {
+    this.#run = run;
+    this.#file = file;
+    this.#planned = planned;
+    this.#options = options;
+  }
+
+  /** However it ends, it says what it has not applied. */
+  carryOut(): Promise<Released> {
+    return withEndingSignal(async (signal) => {
+      try {
+        await this.#applyAll(signal);
+      } catch (error) {
+        const left = this.#notApplied.join(', ');
+        if (left) this.#run.io.err(`not applied: ${left}; apply the file again to go on\n`);
+        throw signal.aborted ? new InterruptedError('interrupted; what was applied goes on rolling out') : error;
+      }
+      const names = this.#planned.changes.map(({ serviceId }) => serviceId);
+      return {
+        changes: names.flatMap((name) => this.#changes.get(name) ?? []),
+        services: names.flatMap((name) => this.#statuses.get(name) ?? []),
+        notApplied: this.#notApplied,
+      };
+    });
+  }
+
+  get #notApplied(): string[] {
+    const left = this.#planned.changes.filter(({ serviceId }) => !this.#changes.has(serviceId));
+    return left.filter(({ action }) => action !== 'unchanged').map(({ serviceId }) => serviceId);
+  }
+
+  get #toPrune(): ServiceChange[] {
+    return this.#planned.changes.filter(
+      ({ serviceId, action }) => action === 'remove' && !this.#changes.has(serviceId),
+    );
+  }
+
+  async #applyAll(signal: AbortSignal): Promise<void> {
+    const { services, dependencies } = this.#file;
+    const names = services.map(({ serviceId }) => serviceId as string);
+    const awaited = new Set(dependencies.filter(({ until }) => until !== 'applied').map(({ on }) => on));
+    const next = (): string[] => nextServices(names, dependencies, this.#outcomes);
+    for (let ready = next(); ready.length > 0; ready = next()) {
+      signal.throwIfAborted();
+      await this.#apply(ready);
+      const first = ready.filter((name) => awaited.has(name));
+      const left = this.#notApplied.join(', ');
+      if (first.length > 0 && left) this.#run.io.err(`waiting for ${first.join(', ')}; not applied yet: ${left}\n`);
+      await this.#follow(first, signal);
+    }
+    const unfollowed = [...this.#outcomes.keys()].filter((name) => !awaited.has(name));
+    await this.#follow(unfollowed, signal);
+  }
+
+  async #apply(names: readonly string[]): Promise<void> {
+    const { berth, connection } = this.#run;
+    const { create = false, force = false, onWait = () => undefined } = this.#options;
+    const { pool } = this.#planned;
+    const services = this.#file.services.filter(({ serviceId }) => names.includes(serviceId));
+    // A service that is pruned may be serving, so it goes as late as it can.
+    const isLast = this.#outcomes.size + names.length === this.#file.services.length;
+    const leaving = this.#toPrune.map(({ serviceId }) => serviceId);
+    const going = isLast ? leaving : await predecessorsOf(connection, pool, services, leaving);
+    for (const change of this.#toPrune.filter(({ serviceId }) => going.includes(serviceId))) {
+      await berth.removeService(pool, change.serviceId);
+      this.#changes.set(change.serviceId, change);
+    }
+    const failed = force ? [] : await this.#failedJobs(names);
+    for (const name of failed) this.#run.io.err(`${name} has failed before, and is run again\n`);
+    for (const isRepeated of [false, true]) {
+      const some = services.filter(({ serviceId }) => failed.includes(serviceId) === isRepeated);
+      if (some.length === 0) continue;
+      const { changes } = await berth.apply(pool, some, { create, force: force || isRepeated, onWait });
+      for (const change of changes) this.#changes.set(change.serviceId, change);
+    }
+    for (const name of names) this.#outcomes.set(name, 'applied');
+  }
+
+  /** Unchanged services that must complete, and have failed. Unless they ran again, they would hold back every release. */
+  async #failedJobs(names: readonly string[]): Promise<string[]> {
+    const { pool, changes } = this.#planned;
+    const failed: string[] = [];
+    for (const { serviceId, action } of changes) {
+      if (action !== 'unchanged' || !names.includes(serviceId) || !this.#mustComplete(serviceId)) continue;
+      const { condition, slots } = await this.#run.berth.serviceStatus(pool, serviceId);
+      // An attempt that is running now must not be cut off.
+      if (condition === 'failing' && slots.every(({ task }) => task?.state !== 'running')) failed.push(serviceId);
+    }
+    return failed;
+  }
+
+  #mustComplete(name: string): boolean {
+    return this.#file.dependencies.some(({ on, until }) => on === name && until === 'complete');
+  }
+
+  async #follow(names: readonly string[], signal: AbortSignal): Promise<void> {
+    if (names.length === 0) return;
+    const { timeout = Number.POSITIVE_INFINITY } = this.#options;
+    const timeoutMs = Math.max(0, Math.round(timeout * 1_000 - (performance.now() - this.#began)));
+    const untilComplete = names.filter((name) => this.#mustComplete(name));
+    for (const status of await followed(this.#run, this.#planned.pool, names, { timeoutMs, signal, untilComplete })) {
+      const isOurs = status.template === this.#changes.get(status.serviceId)?.template;
+      this.#statuses.set(status.serviceId, status);
+      this.#outcomes.set(status.serviceId, isOurs && isWell(status) ? 'passed' : 'failed');
+    }
+  }
+}

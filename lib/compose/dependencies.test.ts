@@ -1,0 +1,48 @@
+import { expect, it } from 'vitest';
+import { read, web } from '../../test/support/compose.ts';
+
+const withDb = (dependsOn: string, db = '') => read(web(`depends_on: ${dependsOn}`, `  db: { image: db, ${db} }`));
+const on = (condition: string) => `{ db: { condition: service_${condition} } }`;
+
+it.each([
+  [on('healthy'), 'healthcheck: { test: "true" }', 'healthy'],
+  [on('healthy'), 'healthcheck: { interval: 5s }', 'healthy'],
+  [on('completed_successfully'), 'deploy: { mode: replicated-job }', 'complete'],
+  [on('completed_successfully'), 'restart: "no"', 'complete'],
+  [on('completed_successfully'), 'restart: on-failure', 'complete'],
+])('has apply wait for %s if the service has %s', (dependsOn, db, until) => {
+  const { dependencies, warnings } = withDb(dependsOn, db);
+  expect(dependencies).toEqual([{ serviceId: 'myshop_web', on: 'myshop_db', until, isRequired: true }]);
+  expect(warnings.filter((line) => line.includes('does not wait'))).toEqual([]);
+});
+
+it.each([
+  [on('healthy'), '', 'has no health check'],
+  [on('healthy'), 'healthcheck: { disable: true }', 'has no health check'],
+  [on('completed_successfully'), '', 'never completes'],
+  [on('completed_successfully'), 'restart: always', 'never completes'],
+  [on('started'), '', 'is applied first'],
+  ['[db]', '', 'is applied first'],
+  ['db', '', 'is applied first'],
+  ['{ db: }', '', 'is applied first'],
+])('warns, and does not wait for %s if the service has "%s"', (dependsOn, db, warning) => {
+  const { dependencies, warnings } = withDb(dependsOn, db);
+  expect(dependencies.map(({ until }) => until)).toEqual(['applied']);
+  expect(warnings).toContainEqual(expect.stringMatching(`:4: services.web.depends_on.*${warning}`));
+});
+
+it.each([
+  ['[bd]', 'no active service'],
+  ['[[db]]', 'no active service'],
+  ['[web]', 'closes a cycle'],
+])('warns of %s, and accepts the file', (dependsOn, warning) => {
+  expect(withDb(dependsOn)).toMatchObject({ dependencies: [], warnings: [expect.stringContaining(warning)] });
+});
+
+it('leaves out only the dependency that closes a cycle', () => {
+  expect(withDb('[db]', 'depends_on: [web]').dependencies).toMatchObject([{ on: 'myshop_db' }]);
+});
+
+it('is silent about an optional dependency that is not there', () => {
+  expect(withDb('{ cache: { condition: service_healthy, required: false } }').warnings).toEqual([]);
+});

@@ -1,0 +1,81 @@
+import type { ScheduledService } from '../client/services/spec.ts';
+import { isJob } from '../model/definition.ts';
+import type { Dependency } from '../model/dependency.ts';
+import type { Field } from './field.ts';
+
+/** Reads `depends_on`. What cannot be awaited gets a warning and is never refused, since such files have always been applied. */
+
+export interface NamedService {
+  readonly name: string;
+  readonly service: ScheduledService;
+  readonly field: Field;
+}
+
+interface Entry {
+  readonly name: string;
+  readonly field: Field;
+}
+
+const NO_WAIT = 'apply does not wait for it';
+
+/** The answer has no cycle. */
+export function dependenciesOf(services: readonly NamedService[]): Dependency[] {
+  const byName = new Map(services.map((one) => [one.name, one]));
+  const found: Dependency[] = [];
+  const seen = new Set<string>();
+  const path = new Set<string>();
+  const visit = ({ name, service, field }: NamedService): void => {
+    if (seen.has(name)) return;
+    seen.add(name);
+    path.add(name);
+    for (const entry of entriesOf(field.at('depends_on'))) {
+      const first = byName.get(entry.name);
+      const isRequired = !/^(false|no|off|n)$/i.test(wordOf(entry.field.at('required')) ?? '');
+      if (!first) {
+        if (isRequired) entry.field.warn(`is no active service of this file, so ${NO_WAIT}: check its spelling`);
+      } else if (path.has(first.name)) {
+        entry.field.warn(`closes a cycle of dependencies, so ${NO_WAIT}: take one of them out`);
+      } else {
+        visit(first);
+        const until = awaitedState(entry.field, first.service);
+        found.push({ serviceId: service.serviceId, on: first.service.serviceId, until, isRequired });
+      }
+    }
+    path.delete(name);
+  };
+  services.forEach(visit);
+  return found;
+}
+
+function entriesOf(dependsOn: Field): Entry[] {
+  if (dependsOn.isMap) return dependsOn.entries().map(([name, field]) => ({ name, field }));
+  const items = Array.isArray(dependsOn.value) ? dependsOn.value.map((_, at) => dependsOn.at(at)) : [dependsOn];
+  return items.flatMap((field) => (field.isThere ? { name: wordOf(field) ?? '', field } : []));
+}
+
+function wordOf(field: Field): string | undefined {
+  return typeof field.value === 'object' ? undefined : field.text();
+}
+
+function awaitedState(entry: Field, { mode, restart, template }: ScheduledService): Dependency['until'] {
+  const condition = wordOf(entry.at('condition')) ?? 'service_started';
+  if (/^(true|yes|on|y)$/i.test(wordOf(entry.at('restart')) ?? '')) {
+    entry.at('restart').ignore('a change of one service restarts no other');
+  }
+  if (condition === 'service_completed_successfully') {
+    if (isJob(mode) || restart.condition !== 'any') return 'complete';
+    entry.warn(
+      `is restarted whenever it ends, and so never completes; ${NO_WAIT}: give it \`mode: replicated-job\` under \`deploy\``,
+    );
+  } else if (condition === 'service_healthy') {
+    if (template.healthcheck ?? template.imageHealthcheck) return 'healthy';
+    entry.warn(
+      `has no health check in this file, so ${NO_WAIT}: give it a \`healthcheck\`, which needs only an \`interval\` if its image has a check`,
+    );
+  } else {
+    entry.warn(
+      `is applied first, but ${NO_WAIT}: to wait, write \`condition: service_healthy\` or \`service_completed_successfully\``,
+    );
+  }
+  return 'applied';
+}

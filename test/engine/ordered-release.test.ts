@@ -1,0 +1,121 @@
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, it } from 'vitest';
+import { parse } from 'yaml';
+import { startWebPool, type WebPool } from '../../demo/services/web-pool.ts';
+import { type Engine, startEngine } from '../../local/engine.ts';
+import { berthCommand } from '../support/command.ts';
+
+/** A stack of real processes on one node, which note in a file what has run. The tests build on each other. */
+
+let engine: Engine;
+let pool: WebPool;
+const dir = mkdtempSync(join(tmpdir(), 'berth-ordered-'));
+beforeAll(async () => {
+  engine = await startEngine({ scheduler: true });
+  pool = await startWebPool(engine, { pool: 'shop', shards: 1 }, 1);
+});
+afterAll(async () => {
+  await pool?.stop();
+  await engine?.stop();
+  rmSync(dir, { recursive: true });
+});
+
+const berth = (line: string, input = '') => berthCommand(engine.env, [...line.split(' '), '--pool=shop'], input);
+const [journal, broken, held] = [join(dir, 'journal'), join(dir, 'broken'), join(dir, 'held')];
+
+/** The lines that have been noted since the last call. */
+function noted(): string[] {
+  const lines = existsSync(journal) ? readFileSync(journal, 'utf8').trim().split('\n') : [];
+  rmSync(journal, { force: true });
+  return lines;
+}
+
+function stack(version: string, web = 'web'): string {
+  const shell = (line: string, more: object) => ({
+    command: ['sh', '-c', line],
+    'x-berth': { driver: 'process', stop_delay: '0s' },
+    deploy: { update_config: { monitor: '0s', parallelism: 0 } },
+    ...more,
+  });
+  const server = `require('http').createServer((_, r) => r.end('${version}')).listen(process.env.BERTH_PORT_80, process.env.BERTH_ADDRESS)`;
+  const services = {
+    [web]: shell(`echo ${web} ${version} >> ${journal}; exec ${process.execPath} -e "${server}"`, {
+      ports: ['80'],
+      depends_on: { migrate: { condition: 'service_completed_successfully' } },
+    }),
+    // It is no job, so it counts as running while it works.
+    migrate: shell(
+      `while [ -e ${held} ]; do sleep 0.1; done; sleep 0.5; [ ! -e ${broken} ] && echo migrate ${version} >> ${journal}`,
+      {
+        restart: 'no',
+        depends_on: { db: { condition: 'service_healthy' } },
+      },
+    ),
+    db: shell(`sleep 0.5; echo db >> ${journal}; touch ${dir}/up; exec sleep 600`, {
+      healthcheck: { test: `[ -e ${dir}/up ]`, start_period: '10m', start_interval: '100ms' },
+    }),
+  };
+  return JSON.stringify({ name: 's', services });
+}
+
+async function served(service = 's_web'): Promise<string[]> {
+  const file = join(dir, `${service}.yaml`);
+  await berth(`service endpoints ${service} --traefik ${file}`);
+  const { servers } = parse(readFileSync(file, 'utf8')).http.services[`${service}-80`].loadBalancer;
+  return Promise.all(servers.map(async ({ url }: { url: string }) => (await fetch(url)).text()));
+}
+
+it('starts each service when the one before it is healthy or complete', async () => {
+  await expect.poll(async () => (await pool.berth.snapshot('shop')).nodes.length).toBe(1);
+  const { status, err } = await berth('apply -f -', stack('v1'));
+  await expect.poll(served).toEqual(['v1']);
+  expect([status, noted()]).toEqual([0, ['db', 'migrate v1', 'web v1']]);
+  expect(err).toContain('waiting for s_db; not applied yet: s_web, s_migrate');
+});
+
+it('changes and prunes nothing that depends on a failed migration', async () => {
+  writeFileSync(broken, '');
+  const { status, out } = await berth('apply -f - --prune --json', stack('v2', 'site'));
+  expect([status, noted(), await served()]).toEqual([3, [], ['v1']]);
+  expect(JSON.parse(out)).toMatchObject({
+    notApplied: ['s_site', 's_web'],
+    changes: [{ serviceId: 's_migrate' }, { serviceId: 's_db' }],
+  });
+});
+
+it('lists what it has not applied when it is interrupted', async () => {
+  rmSync(broken);
+  writeFileSync(held, '');
+  const before = process.listeners('SIGINT');
+  const applying = berth('apply -f -', stack('v3'));
+  await expect.poll(async () => (await pool.berth.serviceStatus('shop', 's_migrate')).running).toBe(1);
+  for (const listener of process.listeners('SIGINT')) if (!before.includes(listener)) listener('SIGINT');
+  expect(await applying).toMatchObject({ status: 1, err: expect.stringMatching(/not applied: s_web;.*interrupted/s) });
+  writeFileSync(broken, '');
+  rmSync(held);
+  await expect
+    .poll(async () => (await pool.berth.serviceStatus('shop', 's_migrate')).condition)
+    .toMatch(/failing|paused/);
+  expect([noted(), await served()]).toEqual([[], ['v1']]);
+});
+
+it('runs a failed migration again when the same file is applied, and then goes on', async () => {
+  rmSync(broken);
+  const { status } = await berth('apply -f - --prune', stack('v3', 'site'));
+  await expect.poll(() => served('s_site')).toEqual(['v3']);
+  expect([status, noted()]).toEqual([0, ['migrate v3', 'site v3']]);
+  expect((await berth('apply -f -', stack('v3', 'site'))).out).not.toMatch(/^[~+]/m);
+  expect(noted()).toEqual([]);
+});
+
+it("empties Traefik's file of a service that is gone, and overwrites no other file", async () => {
+  const file = join(dir, 's_web.yaml');
+  await expect.poll(async () => (await berth(`service endpoints s_web --traefik ${file}`)).status).toBe(1);
+  expect(parse(readFileSync(file, 'utf8'))).toBeNull();
+  expect(await berth(`service endpoints s_site --traefik ${file}`)).toMatchObject({
+    status: 2,
+    err: expect.stringContaining('would be overwritten'),
+  });
+});

@@ -1,15 +1,16 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
+import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { makeOwnTmp } from '../test/support/own-tmp.ts';
 
 let folder: string;
 beforeEach(async () => {
   folder = await mkdtemp(join(tmpdir(), 'berth-demo-test-'));
   // The demo's directory for temporary files.
-  await mkdir(join(folder, 'tmp'));
+  makeOwnTmp(join(folder, 'tmp'));
 });
 afterEach(() => rm(folder, { recursive: true }));
 

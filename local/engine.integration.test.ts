@@ -1,6 +1,6 @@
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -14,6 +14,7 @@ import {
 import { GetQueueAttributesCommand, ReceiveMessageCommand, SendMessageCommand, SQSClient } from '@aws-sdk/client-sqs';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { type EpochMs, systemClock } from '../lib/time.ts';
+import { makeOwnTmp } from '../test/support/own-tmp.ts';
 import { openDataDirectory } from './data-directory.ts';
 import { totalUsage } from './dynamodb/usage.ts';
 import { type Engine, type EngineOptions, startEngine } from './engine.ts';
@@ -27,7 +28,7 @@ const clients: { destroy(): void }[] = [];
 beforeEach(() => {
   directory = mkdtempSync(join(tmpdir(), 'berth-engine-test-'));
   // Other tests run engines at the same time, so this one gets a directory of its own for temporary files.
-  mkdirSync(join(directory, 'tmp'));
+  makeOwnTmp(join(directory, 'tmp'));
   vi.stubEnv('TMPDIR', join(directory, 'tmp'));
 });
 

@@ -65,6 +65,20 @@ it('.ci/run says what it has left out before its last line', async () => {
   ]);
 });
 
+it('.ci/run says how long each step took before its last line', async () => {
+  const { last } = await runCi(answering(PASSING), 'CI_SECONDS=2040');
+  expect(last(8).map((line) => line.replace(/took \d+/, 'took N'))).toEqual([
+    'npm ci took N s',
+    'npm test took N s',
+    'installing the tools took N s',
+    'installing Node 24 took N s',
+    'npm run test:integration took N s',
+    'npm run truth took N s',
+    'all steps took N of 2040 s',
+    '17 passed, 0 failed',
+  ]);
+});
+
 it('.ci/run fails if the packages cannot be installed', async () => {
   const { last, status } = await runCi({ npm: 'exit 7' });
   expect([last(1), status]).toEqual([['0 passed, 1 failed'], 7]);
@@ -72,7 +86,11 @@ it('.ci/run fails if the packages cannot be installed', async () => {
 
 it('.ci/run ends a command that outlasts its time, and fails', async () => {
   const { last } = await runCi({ npm: 'exec sleep 100000' }, 'CI_SECONDS=2');
-  expect(last(2)).toEqual(['failed: no time was left for npm ci', '0 passed, 1 failed']);
+  expect(last(3)).toEqual([
+    'failed: no time was left for npm ci',
+    expect.stringMatching(/^all steps took \d+ of 2 s$/),
+    '0 passed, 1 failed',
+  ]);
 });
 
 it('.ci/run repeats the failures and their seed before its last line', async () => {

@@ -59,6 +59,12 @@ describe('npm test', () => {
     expect(output).not.toMatch(/good\.test|chatter/);
   });
 
+  it('names the ten slowest files of a run that has more', async () => {
+    const files = Object.fromEntries(Array.from({ length: 11 }, (_, at) => [`n${at}.test.ts`, PASSING]));
+    const { output } = await runTests(files);
+    expect(output).toMatch(/^The slowest files:\n( +\d+ s {2}n\d+\.test\.ts\n){10}\n/m);
+  });
+
   it('goes on after a failed check, runs the tests, and ends with status 1', async () => {
     const outcome = await runTests({ 'a.test.ts': PASSING }, { check: 'echo $((6 * 7)) >&2; false && true' });
     expect(lastLine(outcome)).toBe('2 passed, 1 failed');

@@ -7,6 +7,7 @@ import { accountKey } from '../../lib/store/account-item.ts';
 import { marshall } from '../../lib/store/dynamo.ts';
 import { itemBytes } from '../../sim/dynamodb/item-size.ts';
 import { type BerthBed, startBerthBed } from '../beds/berth.ts';
+import { sized } from '../support/tries.ts';
 
 /** Workers choose the names of ports and volumes. A node rejects more of them than its item can hold, and no plan is lost. */
 
@@ -45,31 +46,36 @@ async function bytesOf(nodeId: string): Promise<number> {
 }
 
 /** Few ports are checked by conditions of the write; many at once only by the account that was read. */
-test.each([
-  ['few', 20, false],
+const KINDS = [
   ['few shared', 20, true],
   ['many', 64, false],
+  ['few', 20, false],
   ['many shared', 64, true],
-] as const)('a node rejects tasks with %s ports each before its account is full', async (_few, count, ignoring) => {
-  const nodeId = `n${count}-${ignoring}`;
-  await bed.berth.registerNode({ nodeId, pool, capacity: { cpu: 100 } });
-  const place = (at: number) =>
-    apply({ placements: [{ ...ref(at, nodeId), ports: portsFrom(at * count, count, ignoring) }] });
-  let at = 0;
-  let result = await place(at);
-  for (; result.status === 'applied' && at < 100; result = await place(at)) at++;
-  expect(result).toMatchObject({ status: 'rejected', rejectedNodes: [{ nodeId, code: 'max-tasks' }] });
-  expect(result.rejectedNodes[0]?.message).toMatch(
-    /^the ports and volumes asked for take \d+ bytes to write down, \d+ of 98304 are left on the node$/,
-  );
-  const bytes = await bytesOf(nodeId);
-  expect(bytes).toBeGreaterThan(80_000);
-  expect(bytes).toBeLessThan(PLATFORM.itemBytes / 2);
+] as const;
 
-  expect(await apply({ placements: [{ ...ref(at, nodeId), resources: { cpu: 1 } }] })).toMatchObject({
-    status: 'applied',
-  });
-  expect(await apply({ stops: [ref(0, nodeId)] })).toMatchObject({ status: 'applied' });
-  expect(await place(at + 1)).toMatchObject({ status: 'applied' });
-  expect((await bed.berth.audit(pool)).drifts).toEqual([]);
-});
+test.each(KINDS.slice(0, sized(2, 4)))(
+  'a node rejects tasks with %s ports each before its account is full',
+  async (_few, count, ignoring) => {
+    const nodeId = `n${count}-${ignoring}`;
+    await bed.berth.registerNode({ nodeId, pool, capacity: { cpu: 100 } });
+    const place = (at: number) =>
+      apply({ placements: [{ ...ref(at, nodeId), ports: portsFrom(at * count, count, ignoring) }] });
+    let at = 0;
+    let result = await place(at);
+    for (; result.status === 'applied' && at < 100; result = await place(at)) at++;
+    expect(result).toMatchObject({ status: 'rejected', rejectedNodes: [{ nodeId, code: 'max-tasks' }] });
+    expect(result.rejectedNodes[0]?.message).toMatch(
+      /^the ports and volumes asked for take \d+ bytes to write down, \d+ of 98304 are left on the node$/,
+    );
+    const bytes = await bytesOf(nodeId);
+    expect(bytes).toBeGreaterThan(80_000);
+    expect(bytes).toBeLessThan(PLATFORM.itemBytes / 2);
+
+    expect(await apply({ placements: [{ ...ref(at, nodeId), resources: { cpu: 1 } }] })).toMatchObject({
+      status: 'applied',
+    });
+    expect(await apply({ stops: [ref(0, nodeId)] })).toMatchObject({ status: 'applied' });
+    expect(await place(at + 1)).toMatchObject({ status: 'applied' });
+    expect((await bed.berth.audit(pool)).drifts).toEqual([]);
+  },
+);

@@ -21,6 +21,7 @@ import { readCloudAssembly } from '../../local/template/cloud-assembly.ts';
 import { doctor, envWith, lambdaListing, lambdaOf, listedMappings } from '../beds/exercise.ts';
 import { type AlarmProperties, CloudWatch } from '../models/cloudwatch.ts';
 import { berthCommand } from '../support/command.ts';
+import { sized } from '../support/tries.ts';
 
 /** `berth doctor --exercise` with the permissions of an operator and the doctor, which the engine enforces. */
 
@@ -132,7 +133,7 @@ describe.each(MAPPINGS)('the mapping from %s to %s', (source, reader, step) => {
   });
 
   // Each of these repeats the steps before its own, so only `npm run test:long` runs them all.
-  if (!process.env.FULL_SIZE && !['report', 'reaper', 'placement'].includes(step)) return;
+  if (!process.env.FULL_SIZE && !['report', 'reaper'].includes(step)) return;
 
   it(`fails the step ${step} if it is enabled but does nothing, and late messages do no harm`, async () => {
     const uuid = uuidOf(source, reader);
@@ -325,8 +326,8 @@ function dyingAfter(writes: number): Connection & { isDead(): boolean } {
 }
 
 it('cleans up after runs that were killed, whose pool is no problem meanwhile', async () => {
-  // After every fifteenth write, or after each in `npm run test:long`.
-  for (let writes = 1, isKilled = true; isKilled; writes += process.env.FULL_SIZE ? 1 : 15) {
+  // After every thirtieth write, or after each in `npm run test:long`.
+  for (let writes = 1, isKilled = true; isKilled; writes += sized(30, 1)) {
     const connection = dyingAfter(writes);
     for await (const _ of exercise(connection, mappingsIn(listed, 'Berth'), { timeoutMs: 300_000 }));
     isKilled = connection.isDead();

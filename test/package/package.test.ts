@@ -8,6 +8,7 @@ import { fromPackageRoot, PACKAGE_ROOT } from '../../lib/installation/root.ts';
 import manifest from '../../package.json' with { type: 'json' };
 import { blockWith } from '../support/code-blocks.ts';
 import { pythonWithBoto3 } from '../support/python.ts';
+import { sized } from '../support/tries.ts';
 import { freePort } from '../truth/server.ts';
 import { installInto, pack, runIn, userEnv } from './packed.ts';
 
@@ -238,7 +239,8 @@ it('the example with a group of agents is synthesized, and its machines get an a
   expect(await runIn(folder, ['node', agent, 'agent', '--help'])).toContain('--secret-command');
 });
 
-describe('the types', () => {
+// TypeScript 6 takes many times as long as TypeScript 7.
+describe.each(sized(['typescript-native'], ['typescript-native', 'typescript']))('the types, with %s,', (compiler) => {
   // A type that is not found would be `any`, and then the expected errors would be missing.
   const PROGRAM = `
     import { Stack } from 'aws-cdk-lib';
@@ -261,6 +263,6 @@ describe('the types', () => {
     const compilerOptions = { ...options, target: 'es2022', strict: true, noEmit: true, types: ['node'] };
     const project = { compilerOptions, files: files.map((name) => saved(withCdk, name, PROGRAM)) };
     const config = saved(withCdk, 'tsconfig.json', JSON.stringify(project));
-    expect(await runIn(withCdk, ['node', fromPackageRoot('node_modules/typescript/bin/tsc'), '-p', config])).toBe('');
+    expect(await runIn(withCdk, ['node', fromPackageRoot(`node_modules/${compiler}/bin/tsc`), '-p', config])).toBe('');
   });
 });

@@ -27,7 +27,7 @@ async function allParts(): Promise<Part[]> {
   return Promise.all(names.map(async (name) => ((await import(`./${name}/part.ts`)) as { part: Part }).part));
 }
 
-async function run(part: Part, onStarted?: () => void): Promise<Outcome> {
+async function run(part: Part): Promise<Outcome> {
   const { name, beside } = part;
   const progress = (text: string) => console.log(`${name}: ${text}`);
   const leftOut = (missing: string[]): Outcome => {
@@ -38,7 +38,6 @@ async function run(part: Part, onStarted?: () => void): Promise<Outcome> {
   if (missing.length > 0) return leftOut(missing);
   try {
     const running = await part.start(progress);
-    onStarted?.();
     try {
       const exactly = running.version === undefined ? beside : `${beside} ${running.version}`;
       return { part: name, beside: exactly, kind: 'ran', ...(await test(part, running.env)) };
@@ -88,17 +87,21 @@ function stop(signal: NodeJS.Signals): void {
 }
 process.on('SIGINT', stop).on('SIGTERM', stop);
 
-/** This part takes longer than all others together, and keeps only one core busy. */
-const LONGEST = 'aws';
+/** These parts take longest, and wait for their servers much of the time. */
+const LONGEST = ['aws', 'containers'];
 
-/** Runs the parts one after the other, beside the longest. They wait for its start, since they share what it installs. */
+async function runInTurn(parts: readonly Part[]): Promise<Outcome[]> {
+  const outcomes: Outcome[] = [];
+  for (const part of parts) if (!commands.stopped) outcomes.push(await run(part));
+  return outcomes;
+}
+
+/** Runs the longest parts side by side, and beside them the others in turn. */
 async function runAll(parts: readonly Part[]): Promise<Outcome[]> {
-  const longest = parts.find(({ name }) => name === LONGEST);
-  const beside: Promise<Outcome>[] = [];
-  if (longest) await new Promise<void>((started) => beside.push(run(longest, started).finally(started)));
-  const others: Outcome[] = [];
-  for (const part of parts) if (part !== longest && !commands.stopped) others.push(await run(part));
-  return [...(await Promise.all(beside)), ...others];
+  const isLong = ({ name }: Part) => LONGEST.includes(name);
+  const lanes = [...parts.filter(isLong).map((part) => [part]), parts.filter((part) => !isLong(part))];
+  const outcomes = (await Promise.all(lanes.map(runInTurn))).flat();
+  return outcomes.sort((a, b) => a.part.localeCompare(b.part));
 }
 
 const outcomes = await runAll(chosen(await allParts(), process.argv.slice(2)));

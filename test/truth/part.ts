@@ -26,7 +26,7 @@ export interface Part {
   /** What Berth is compared with, with the version. */
   readonly beside: string;
   readonly needs: readonly Tool[];
-  /** Patterns of ordinary test files that run beside the software too. Default: none. */
+  /** Patterns of ordinary test files that run beside the software too. One that begins with `!` leaves files out. Default: none. */
   readonly suites?: readonly string[];
   /**
    * Installs the software and starts its servers. A start that throws must have ended what it began; processes of

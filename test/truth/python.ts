@@ -10,8 +10,16 @@ export const PYTHON: Tool = {
 
 const REQUIREMENTS = join(import.meta.dirname, 'requirements.txt');
 
+/** Parts that start side by side wait for the same installation. */
+let installation: Promise<string> | undefined;
+
 /** Installs the packages of `requirements.txt` into a virtual environment. Returns the folder of its programs. */
-export async function installedPrograms(progress: Progress): Promise<string> {
+export function installedPrograms(progress: Progress): Promise<string> {
+  installation ??= install(progress);
+  return installation;
+}
+
+async function install(progress: Progress): Promise<string> {
   const folder = await installedOnce('python', REQUIREMENTS, async (into) => {
     progress('installing Python packages, once');
     await runCommand({ command: ['python3', '-m', 'venv', into] }, progress);

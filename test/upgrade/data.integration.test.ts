@@ -8,6 +8,7 @@ import { migrate } from '../../lib/migration/migrate.ts';
 import { FORMAT_KEY, FormatError } from '../../lib/store/format.ts';
 import { type BerthBed, startBerthBed } from '../beds/berth.ts';
 import { lacking, needless, permissionsOf, policyFile } from '../permissions/policies.ts';
+import { drawn } from '../support/tries.ts';
 import { dumpOf, HOLDER, portPlan, type Row, rowsIn, sorted, takeOver } from './data-bed.ts';
 
 let bed: BerthBed;
@@ -125,7 +126,8 @@ test('a migration that is killed after any request and run again has the same en
   const { requests } = await migration();
   const end = await rows.read();
   expect(requests).toBeGreaterThan(40);
-  for (let last = 1; last <= requests; last++) {
+  const numbers = Array.from({ length: requests }, (_, at) => at + 1);
+  for (const last of drawn(numbers, 10)) {
     await rows.replace(dumpOf(1));
     const killed = await migration(last);
     const again = await migration();

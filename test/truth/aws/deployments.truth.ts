@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { DeploymentInput } from '../../../infra/deployment.ts';
 import { connect } from '../../../lib/client/index.ts';
+import { onlyInLongRun } from '../../support/tries.ts';
 import { temporaryFolder } from '../command.ts';
 import { Boto } from './boto.ts';
 import { clientEnv } from './client-env.ts';
@@ -65,19 +66,21 @@ describe('cdk deploy --all', () => {
     expect(await boto.call('dynamodb', 'get_item', { TableName: 'Second-Pools', Key: Item })).toMatchObject({ Item });
   });
 
-  it('deploys functions in a VPC, with everything encrypted by a key of the user', async () => {
-    const { KeyMetadata } = await boto.call<{ KeyMetadata: { Arn: string } }>('kms', 'create_key', {});
-    const encryptionKeyArn = KeyMetadata.Arn;
-    const vpc = { ...SUBNETS, functions: 'all' } as const;
-    await deployed({ prefix: 'Private', clusters: [CLUSTER], vpc, encryptionKeyArn });
+  onlyInLongRun(() => {
+    it('deploys functions in a VPC, with everything encrypted by a key of the user', async () => {
+      const { KeyMetadata } = await boto.call<{ KeyMetadata: { Arn: string } }>('kms', 'create_key', {});
+      const encryptionKeyArn = KeyMetadata.Arn;
+      const vpc = { ...SUBNETS, functions: 'all' } as const;
+      await deployed({ prefix: 'Private', clusters: [CLUSTER], vpc, encryptionKeyArn });
 
-    const queues = `${process.env.AWS_ENDPOINT_URL}/${process.env.AWS_ACCESS_KEY_ID}`;
-    const berth = connect({ env: { ...process.env, ...clientEnv('Private', queues) } });
-    await berth.registerPool({ pool: 'prod' });
-    await berth.registerNode({ pool: 'prod', nodeId: 'n1', capacity: { cpu: 1 } });
-    const placement = { taskId: 't1', serviceId: 'web', slot: 1, nodeId: 'n1', resources: { cpu: 1 } };
-    const plan = { planId: 'private', pool: 'prod', placements: [placement] };
-    expect(await berth.submit(plan)).toMatchObject({ status: 'applied' });
-    berth.close();
+      const queues = `${process.env.AWS_ENDPOINT_URL}/${process.env.AWS_ACCESS_KEY_ID}`;
+      const berth = connect({ env: { ...process.env, ...clientEnv('Private', queues) } });
+      await berth.registerPool({ pool: 'prod' });
+      await berth.registerNode({ pool: 'prod', nodeId: 'n1', capacity: { cpu: 1 } });
+      const placement = { taskId: 't1', serviceId: 'web', slot: 1, nodeId: 'n1', resources: { cpu: 1 } };
+      const plan = { planId: 'private', pool: 'prod', placements: [placement] };
+      expect(await berth.submit(plan)).toMatchObject({ status: 'applied' });
+      berth.close();
+    });
   });
 });

@@ -15,7 +15,9 @@ export function matchesOfEventRuler(
     writeFileSync(eventFile, events.map((event) => JSON.stringify(event)).join('\n'));
     const program = join(import.meta.dirname, 'Match.java');
     const jars = join(process.env.EVENT_RULER_JARS ?? '', '*');
-    const output = execFileSync('java', ['-cp', jars, program, patternFile, eventFile], { encoding: 'utf8' });
+    // The run is too short for the optimizing compiler to pay off.
+    const quick = ['-XX:TieredStopAtLevel=1', '-XX:+UseSerialGC'];
+    const output = execFileSync('java', [...quick, '-cp', jars, program, patternFile, eventFile], { encoding: 'utf8' });
     return output
       .trimEnd()
       .split('\n')

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { sized } from '../../support/tries.ts';
+import { drawn, sized } from '../../support/tries.ts';
 import { verdictOf } from './spin.ts';
 
 const MODEL = 'lanes.pml';
@@ -7,11 +7,11 @@ const MODEL = 'lanes.pml';
 const SMALL = ['FAULTS=1 E_FOREIGN E_READER E_SERVICE', 'FAULTS=0 E_END', 'FAULTS=1 VOLUME'];
 const LARGE = ['', 'VOLUME '].map((volume) => `${volume}FAULTS=2 E_END E_SERVICE E_FOREIGN E_READER`);
 
-it.each(sized(SMALL, LARGE))('lanes keep every property with %s', async (switches) => {
+it.each(sized(drawn(SMALL, 1), [...SMALL, ...LARGE]))('lanes keep every property with %s', async (switches) => {
   expect(await verdictOf(MODEL, switches)).toBe('holds');
 });
 
-it.each([
+const MISTAKES: readonly [rule: string, verdict: string, switches: string][] = [
   ['a lane begins before the commit point', 'P3', 'M_NOCOMMIT'],
   ['a part ignores the cursor of its lane', 'P11', 'M_NOCURSOR'],
   ['a part overwrites an account that has changed', 'P2', 'M_NOACCVER E_END'],
@@ -24,6 +24,8 @@ it.each([
   ['the end ignores the index', 'P18', 'M_ENDINDEX E_SERVICE'],
   ['an applier remembers items after a rival has moved a cursor', 'P18', 'M_NOFORGET E_SERVICE FAULTS=1'],
   ['an earlier release carries the plans out as well', 'P11', 'M_OLDREADS E_END'],
-])('lanes break if %s (%s)', async (_rule, verdict, switches) => {
+];
+
+it.each(drawn(MISTAKES, 3))('lanes break if %s (%s)', async (_rule, verdict, switches) => {
   expect(await verdictOf(MODEL, switches.includes('FAULTS') ? switches : `${switches} FAULTS=0`)).toBe(verdict);
 });

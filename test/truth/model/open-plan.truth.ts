@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { sized } from '../../support/tries.ts';
+import { drawn, sized } from '../../support/tries.ts';
 import { verdictOf } from './spin.ts';
 
 const MODEL = 'open-plan.pml';
@@ -44,11 +44,14 @@ const LARGE = [
   'LTL',
 ].flatMap((switches) => ['AAO', 'NBN', 'AAO SMALLFIRST', 'NBN SMALLFIRST'].map((plans) => `${plans} ${switches}`));
 
-it.each(sized(SMALL, LARGE))('the commit protocol keeps every property with %s', async (switches) => {
-  expect(await verdictOf(MODEL, switches)).toBe('holds');
-});
+it.each(sized(drawn(SMALL, 4), [...SMALL, ...LARGE]))(
+  'the commit protocol keeps every property with %s',
+  async (switches) => {
+    expect(await verdictOf(MODEL, switches)).toBe('holds');
+  },
+);
 
-it.each([
+const MISTAKES: readonly [rule: string, verdict: string, switches: string][] = [
   ['another pool may write the key of a task', 'P10', `E_FOREIGN AAO ${CALM}`],
   ['a node is removed without force while a plan is open', 'P12', `M_SOFTREMOVE AAO E_SOFTREMOVE ${CALM}`],
   ['an ordinary plan commits while a plan is open', 'P1', 'M_NOFENCE AAO CRASHES=0 MAXR=0'],
@@ -76,6 +79,8 @@ it.each([
   ['a reader subtracts one from the current index', 'P21', `M_READERMINUS AAO E_REMOVE E_READER ${CALM}`],
   ['a reader takes one read of the index for an exact snapshot', 'P23', `M_READERONCE AAO E_READER ${CALM}`],
   ['a part asks for room', 'never ends', `M_PARTREJECTS AAO E_SHRINK LTL ${CALM}`],
-])('the commit protocol breaks if %s (%s)', async (_rule, verdict, switches) => {
+];
+
+it.each(drawn(MISTAKES, 6))('the commit protocol breaks if %s (%s)', async (_rule, verdict, switches) => {
   expect(await verdictOf(MODEL, switches)).toBe(verdict);
 });

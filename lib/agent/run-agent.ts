@@ -15,6 +15,7 @@ import { AGENT, type AgentOptions } from './options.ts';
 import { Problems, reasonOf } from './problems.ts';
 import type { TaskRecord } from './record.ts';
 import { Reporter } from './reporter.ts';
+import { renewRoles } from './roles.ts';
 import { RuntimeWatch } from './runtime-watch.ts';
 import { claimForNode, lockState } from './state.ts';
 import { Supervisor } from './supervisor.ts';
@@ -97,6 +98,9 @@ class Agent {
         this.#repeat('remove what no task needs', new Bell(), () => this.#removeLeftovers()),
         this.#repeat('read the tasks', questions, () => this.#ask()),
         this.#repeat('send reports', reports, () => this.#report()),
+        this.#repeat('renew credentials', new Bell(), () =>
+          this.#unlessEnded(renewRoles(this.#supervisor.records, this.#options, this.#problems)),
+        ),
         this.#repeat('read the pool', new Bell(), () => this.#review()),
       ]);
       if (this.#options.endTasks) await this.#leave();

@@ -11,6 +11,7 @@ import { AGENT, type AgentOptions } from './options.ts';
 import { type Problems, reasonOf } from './problems.ts';
 import { type End, nameOfTask, type Resolved, type Sighting, type TaskRecord, TaskRejection } from './record.ts';
 import { printableOutput } from './redact.ts';
+import { provideRole } from './roles.ts';
 import { isMachineStopping } from './shutdown.ts';
 import { readRecords, saveRecord } from './state.ts';
 import { sharedTemplateReads, templateOf } from './templates.ts';
@@ -285,6 +286,7 @@ export class Supervisor {
     if (template.driver === 'container' && template.reservations.gpu && !gpus) {
       this.#note(entry, { gpus: gpusFor(entry.record, this.records, this.#parts.options.capacity?.gpu) });
     }
+    await provideRole(entry.record as Launch, this.#parts.options);
     const resolved = await driver.prepare(entry.record as Launch, signal);
     if (resolved) this.#note(entry, changeFor(entry.record as Launch, resolved));
     entry.progress = { isPrepared: true };

@@ -2,8 +2,10 @@ import { hostname } from 'node:os';
 import type { Task } from '../client/index.ts';
 import { portsOfTask } from '../model/chosen-ports.ts';
 import { scheduledPayload, type Template, templateSchema } from '../model/template.ts';
+import { roleVariablesOf } from './drivers/role-files.ts';
+import { secretsDirOf } from './drivers/task-files.ts';
 import type { AgentOptions } from './options.ts';
-import { TaskRejection } from './record.ts';
+import { nameOfTask, TaskRejection } from './record.ts';
 
 type ReadTemplate = AgentOptions['berth']['template'];
 
@@ -27,7 +29,9 @@ export async function templateOf(task: Task, options: AgentOptions, read: ReadTe
   }
   const template = await read(task.pool, scheduled.template);
   if (!template) throw new TaskRejection(`its template ${scheduled.template} does not exist: apply the file again`);
-  return withPlaceholders(withChosenPorts(template, task), task, options.labels?.['node.hostname'] ?? hostname());
+  const ofRole = template.role && roleVariablesOf(secretsDirOf(options.stateDir, nameOfTask(task)), template);
+  const own = { ...template, environment: { ...ofRole, ...template.environment } };
+  return withPlaceholders(withChosenPorts(own, task), task, options.labels?.['node.hostname'] ?? hostname());
 }
 
 /**

@@ -196,6 +196,11 @@ it.each([
   ['services: { web: { image: "web:1\\n" } }', 'web.image: expected the name of an image'],
   ['services: { web: { image: --privileged } }', 'web.image: expected the name of an image'],
   [web('environment: { "A=B": c }'), 'web.environment: the name of a variable'],
+  [web('x-berth: { role: shop-web }'), 'x-berth.role: expected the ARN of a role'],
+  [
+    web('x-berth: { role: "arn:aws:iam::123456789012:role/web" }\nenvironment: [AWS_PROFILE=dev]'),
+    "with AWS_PROFILE, AWS's SDKs would not use the service's role",
+  ],
   [web('stop_signal: SIGTREM'), 'expected a signal'],
   [web('deploy: { placement: { constraints: ["node.id == a\\e[2J"] } }'), 'constraints[0]: expected'],
   [web('deploy: { update_config: { max_failure_ratio: 20 } }'), 'expected a number from 0 to 1'],

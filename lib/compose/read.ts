@@ -139,6 +139,7 @@ const PLACES: readonly (readonly [RegExp, string])[] = [
   [/^template\.(limits|reservations)/, 'deploy.resources.$1'],
   [/^template\.mounts.*/, 'volumes'],
   [/^template\.(ports|networks|ulimits|extraHosts)\[.*/, '$1'],
+  [/^template\.role/, 'x-berth.role'],
   [/^template\.dnsOptions/, 'dns_opt'],
   [/^template\.imageHealthcheck/, 'healthcheck'],
   [/^template\.stopGraceSeconds/, 'stop_grace_period'],

@@ -36,7 +36,7 @@ const KEYS = [
 /** The keys of `x-berth`. */
 const OWN_KEYS = [
   ...(['driver', 'priority', 'movable', 'progress_deadline', 'resolve_before_healthy'] as const),
-  ...(['stop_delay'] as const),
+  ...(['role', 'stop_delay'] as const),
 ];
 
 /** One entry of `services`. The caller checks the result against its schema. */
@@ -57,6 +57,7 @@ export function serviceOf(name: string, service: Field, stack: Stack): Scheduled
     configs: grantedFiles(fields.configs, 'configs', stack).map(({ value, ...file }) => ({ content: value, ...file })),
     secrets: grantedFiles(fields.secrets, 'secrets', stack).map(({ value, ...file }) => ({ name: value, ...file })),
     ...checks,
+    role: own.role.unlessEmpty().text(),
     resolveBeforeHealthy: own.resolve_before_healthy.flag() || undefined,
     stopSignal: fields.stop_signal.unlessEmpty().as('a signal, such as SIGINT', signalIn),
     stopGraceSeconds: fields.stop_grace_period.unlessEmpty().seconds(),

@@ -88,6 +88,12 @@ export const newerKeys = {
   ),
 };
 
+const roleArn = z.string().check(
+  z.regex(/^arn:aws[a-z-]{0,20}:iam::\d{12}:role\/([!-~]{1,510}\/)?[\w+=,.@-]{1,64}$/, {
+    error: 'the ARN of a role, such as arn:aws:iam::123456789012:role/shop-web',
+  }),
+);
+
 const containerPort = {
   target: integer(1, MAX_PORT),
   protocol: z._default(oneOf(PROTOCOLS), 'tcp'),
@@ -105,7 +111,7 @@ export const secondLevelKeys = {
   /** The longest time for which a stopped task waits until it has drained from its target groups. */
   drainDeadlineSeconds: z.optional(seconds),
   /** The ARN of the IAM role whose credentials its tasks get. */
-  role: z.optional(text(1, 2_048)),
+  role: z.optional(roleArn),
 };
 
 export const templateSchema = objectOf({

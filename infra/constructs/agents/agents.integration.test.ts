@@ -13,6 +13,8 @@ import type { BerthAgentsProps, BerthControlPlaneProps } from '../index.ts';
 
 const GAME = { name: 'game', region: 'eu-central-1' };
 const OFFICE = { name: 'office', timezone: 'Europe/Berlin', cron: '0 8 * * 1-5', durationMinutes: 600, replicas: 2 };
+const statementsOf = ({ Properties }: Resource) =>
+  (Properties as { PolicyDocument: { Statement: { Action: unknown }[] } }).PolicyDocument.Statement;
 const type = (name: string) => new ec2.InstanceType(name);
 const statementsIn = (policies: readonly { Statement: unknown }[]) =>
   Object.fromEntries(policies.flatMap(({ Statement }) => Statement as { Sid: string }[]).map((one) => [one.Sid, one]));
@@ -35,6 +37,7 @@ describe('two groups beside a cluster of EKS, one of them in another stack', () 
     const workers = bed.add('Workers', { minNodes: 1, labels: { disk: 'fast' }, schedules: [OFFICE], idleSeconds: 60 });
     const spot = { pool: 'batch', spot: true, instanceType: type('c7g.large'), diskGiB: 100 };
     workers.connections.allowFrom(bed.add('SpotArm', spot), ec2.Port.tcp(80));
+    workers.addServiceRole('Web', { roleName: 'shop-web' });
     bed.add('Far', { pool: 'far', machineImage: ec2.MachineImage.latestAmazonLinux2023() }, other);
     [template, ofOther] = [bed.template(), bed.template(other)];
   }, 60_000);
@@ -43,6 +46,21 @@ describe('two groups beside a cluster of EKS, one of them in another stack', () 
   test('no resources depend on each other in a circle, and only the other stack depends on that of Berth', () => {
     for (const one of [template, ofOther]) expect(() => Template.fromJSON(one)).not.toThrow();
     expect([bed.stack.dependencies, other.dependencies.map(String)]).toEqual([[], ['Mine']]);
+  });
+
+  test('only the machines of its group may assume the role of a service, and they may assume no other', () => {
+    const arnOf = (id: string) => ({ 'Fn::GetAtt': [expect.stringMatching(`^${id}[0-9A-F]{8}$`), 'Arn'] });
+    expect(resourceOf(template, 'AWS::IAM::Role', 'WorkersServiceRoleWeb').Properties).toEqual({
+      RoleName: 'shop-web',
+      AssumeRolePolicyDocument: {
+        Version: '2012-10-17',
+        Statement: [{ Effect: 'Allow', Action: 'sts:AssumeRole', Principal: { AWS: arnOf('WorkersRole') } }],
+      },
+    });
+    const statements = byType(template, 'AWS::IAM::Policy').flatMap(([, policy]) => statementsOf(policy));
+    expect(statements.filter(({ Action }) => String(Action).includes('sts:'))).toEqual([
+      { Effect: 'Allow', Action: 'sts:AssumeRole', Resource: arnOf('WorkersServiceRoleWeb') },
+    ]);
   });
 
   test('the node scaler, its alarms and the operator know all groups as one more cluster', () => {

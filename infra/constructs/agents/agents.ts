@@ -11,7 +11,7 @@ import { MACHINE_LABELS } from '../../../lib/model/definition.ts';
 import { acknowledge } from '../acknowledge.ts';
 import { addGroupFunction, GROUP_FUNCTION_SECONDS } from './group-function.ts';
 import { addMachineRole } from './machine-role.ts';
-import type { BerthAgentsProps } from './props.ts';
+import type { BerthAgentsProps, BerthServiceRoleProps } from './props.ts';
 import { type AgentsSettings, readAgentsProps } from './read-props.ts';
 import { startUpScript } from './start-up-script.ts';
 
@@ -101,6 +101,17 @@ export class BerthAgents extends Construct implements ec2.IConnectable, iam.IGra
         spec: { replicas: settings.minNodes, schedules: settings.schedules },
       }),
     });
+  }
+
+  /** Adds a role that the services of the pool can name in `x-berth.role`. Whoever may apply to the pool can use it. */
+  addServiceRole(id: string, { otherGroups = [], ...props }: BerthServiceRoleProps = {}): iam.Role {
+    const machines = [this, ...otherGroups].map(({ role }) => role);
+    const role = new iam.Role(this, `ServiceRole${id}`, {
+      ...props,
+      assumedBy: new iam.CompositePrincipal(...machines),
+    });
+    for (const machine of machines) role.grantAssumeRole(machine);
+    return role;
   }
 
   #addLaunchTemplate(

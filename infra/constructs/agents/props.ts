@@ -1,4 +1,5 @@
 import type * as ec2 from 'aws-cdk-lib/aws-ec2';
+import type * as iam from 'aws-cdk-lib/aws-iam';
 import type { BerthControlPlane } from '../control-plane.ts';
 
 /** The props of `BerthAgents`. Strings and numbers must be known at synthesis. */
@@ -60,6 +61,16 @@ export interface BerthAgentsProps {
    * @default - the newest Amazon Linux 2023 when a machine starts; a newer one replaces no machine
    */
   readonly machineImage?: ec2.IMachineImage | undefined;
+}
+
+/** The props of `BerthAgents.addServiceRole`. */
+export interface BerthServiceRoleProps extends Pick<iam.RoleProps, 'roleName' | 'description' | 'permissionsBoundary'> {
+  /**
+   * The other groups of the pool, on whose machines the service may run too. They must be in the same stack.
+   *
+   * @default - none
+   */
+  readonly otherGroups?: readonly { readonly role: iam.IRole }[] | undefined;
 }
 
 /** A schedule, as in a GameServerNode (docs/node-group-rules.md). */

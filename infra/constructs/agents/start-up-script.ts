@@ -18,7 +18,7 @@ const SECRET_COMMAND = `answer=$(aws secretsmanager get-secret-value --secret-id
 
 /**
  * The user data of a machine. If it fails, the machine does not join, and the node scaler replaces it. Any change to this
- * text replaces all machines. `DESTDIR` lets a test run it in a folder.
+ * text replaces all machines, so it allows services every role and leaves the choice to IAM. `DESTDIR` lets a test run it in a folder.
  */
 export function startUpScript({ agentUrl, environment, pool, labels, release }: StartUp): string {
   const variables = Object.entries(environment).map(([name, value]) => `${name}=${value}`);
@@ -69,6 +69,7 @@ cat >"$root"/etc/berth/start-agent <<'END'
 exec berth agent --state-dir "$STATE_DIRECTORY" --pool=${shellWord(pool)} --node "$MACHINE_ID" "$@" \\
   --label "${AGENT_GROUP_LABELS.zone}=$MACHINE_ZONE" --label ${AGENT_GROUP_LABELS.release}=${release} \\
   ${options.join(' ')} \\
+  --allow-role '*' \\
   --secret-command ${shellWord(SECRET_COMMAND)}
 END
 chmod 755 "$root"/etc/berth/start-agent

@@ -8,6 +8,7 @@ import { TaskRejection } from '../record.ts';
 import { makePrivateDir, taskDir } from '../state.ts';
 import { runCommand } from './command.ts';
 import type { Launch } from './driver.ts';
+import { readCredentials, roleDirOf, roleMountOf } from './role-files.ts';
 
 /** The files of the node that a task gets: its secrets, its configs and its bind mounts. */
 
@@ -27,6 +28,11 @@ export function configsDirOf(stateDir: string, name: string): string {
   return join(taskDir(stateDir, name), 'configs');
 }
 
+export async function expectMemory(what: 'secrets' | 'roles'): Promise<void> {
+  const memory = await statfs(MEMORY).catch(() => undefined);
+  if (memory?.type !== TMPFS_MAGIC) throw new TaskRejection(`${what} need a tmpfs at ${MEMORY}, which this node lacks`);
+}
+
 /** Writes the secrets to memory and the configs to the task's directory. Each file has the name of its target. */
 export async function writeTaskFiles(name: string, template: Template, options: AgentOptions): Promise<TaskFile[]> {
   const files: TaskFile[] = [];
@@ -40,9 +46,7 @@ export async function writeTaskFiles(name: string, template: Template, options: 
   };
   const secrets = secretsDirOf(options.stateDir, name);
   if (template.secrets.length > 0) {
-    const memory = await statfs(MEMORY).catch(() => undefined);
-    if (memory?.type !== TMPFS_MAGIC)
-      throw new TaskRejection(`secrets need a tmpfs at ${MEMORY}, which this node lacks`);
+    await expectMemory('secrets');
     makePrivateDir(secrets);
   }
   for (const secret of template.secrets)
@@ -65,23 +69,27 @@ export async function containerMountsOf(
   }
   for (const file of await writeTaskFiles(name, template, options))
     mounts.push({ type: 'bind', ...file, readOnly: true });
+  if (template.role !== undefined) mounts.push(roleMountOf(secretsDirOf(options.stateDir, name)));
   return mounts;
 }
 
 /** The secrets that a task was given. Undefined if they cannot be read. */
 export async function givenSecrets(stateDir: string, { name, template }: Launch): Promise<string[] | undefined> {
-  if (template.secrets.length === 0) return [];
   const dir = secretsDirOf(stateDir, name);
   try {
+    const role = readCredentials(dir);
+    const ofRole = role ? [role.SecretAccessKey, role.SessionToken ?? ''] : [];
+    if (template.secrets.length === 0) return ofRole;
     const secrets = await Promise.all((await readdir(dir)).map((file) => readFile(join(dir, file), 'utf8')));
-    return secrets.length < template.secrets.length ? undefined : secrets;
+    return secrets.length < template.secrets.length ? undefined : [...secrets, ...ofRole];
   } catch {
     return undefined;
   }
 }
 
-export function removeSecrets(stateDir: string, name: string): Promise<void> {
-  return rm(secretsDirOf(stateDir, name), { recursive: true, force: true });
+export async function removeSecrets(stateDir: string, name: string): Promise<void> {
+  const dir = secretsDirOf(stateDir, name);
+  await Promise.all([dir, roleDirOf(dir)].map((one) => rm(one, { recursive: true, force: true })));
 }
 
 async function readSecret(name: string, { secretsDir, secretCommand, signal }: AgentOptions): Promise<Buffer> {

@@ -41,6 +41,15 @@ export function agentCommands(cli: Cli): Command {
         (prefix, earlier = []) => [...earlier, prefix],
       ),
     )
+    .addOption(
+      repeatable<string[]>(
+        new Option('--allow-role <arn>', 'allow services this IAM role; the ARN may end in *, and may be repeated'),
+        (pattern, earlier = []) => {
+          if (/^(\*|arn:[^*\s]+\*?)$/.test(pattern)) return [...earlier, pattern];
+          throw new InvalidArgumentError('The ARN of a role is expected, or its beginning and *.');
+        },
+      ),
+    )
     .option('--secrets-dir <dir>', 'a directory with one file for each secret')
     .option('--secret-command <command>', 'a shell command that prints the secret whose name is "$1"')
     .option('--end-tasks', 'when the agent ends, stop its tasks and report the node as down')

@@ -22,6 +22,7 @@ interface ServeOptions
   readonly stateDir?: string;
   readonly label?: Record<string, string>;
   readonly allowMount?: readonly string[];
+  readonly allowRole?: readonly string[];
 }
 
 /** Runs `berth agent`. Unlike other commands it waits for ever for a service that does not answer. */
@@ -47,6 +48,8 @@ export async function serveAsAgent({ io }: Cli, options: ServeOptions): Promise<
         runtime,
         labels: options.label,
         allowMounts: allowMount,
+        allowRoles: options.allowRole,
+        awsEnv: io.env,
         signal,
         log: (line) => io.out(print(line)),
         warn: (line) => io.err(`berth: ${line}\n`),

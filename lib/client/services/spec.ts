@@ -75,6 +75,9 @@ function* faultsOf({ mode, template, update, rollback }: ScheduledService): Gene
   }
 }
 
+/** Variables that take precedence over the configuration which a task with a role gets. */
+const BEFORE_ROLE = ['AWS_ACCESS_KEY_ID', 'AWS_PROFILE', 'AWS_DEFAULT_PROFILE', 'AWS_CONFIG_FILE'];
+
 function* templateFaults(template: Template): Generator<Fault> {
   const { driver, image, entrypoint = [], command = [], ports, limits } = template;
   if (driver === 'container' && image === undefined) {
@@ -96,6 +99,9 @@ function* templateFaults(template: Template): Generator<Fault> {
   }
   if (template.healthcheck && template.imageHealthcheck) {
     yield [['imageHealthcheck'], "the template's own healthcheck replaces the image's: keep one of the two"];
+  }
+  for (const name of template.role === undefined ? [] : BEFORE_ROLE.filter((one) => one in template.environment)) {
+    yield [['environment'], `with ${name}, AWS's SDKs would not use the service's role: take out one of the two`];
   }
   yield* textFaults(template);
   for (const [at, { published, protocol, hostIp }] of ports.entries()) {

@@ -4,6 +4,7 @@ import { afterAll, beforeAll, describe, expect, it, type TestContext } from 'vit
 import { docker, IMAGE } from '../../../bench/dockerd.ts';
 import type { AgentOptions } from '../../../lib/agent/options.ts';
 import { type AgentBed, nameOf, outputOf, startAgentBed } from '../../agent/bed.ts';
+import { ROLE, startSts } from '../../doubles/sts.ts';
 import { inspect, NO_DIAL, runtime, SERVE, shell, wrapped } from './docker.ts';
 
 let bed: AgentBed;
@@ -59,6 +60,19 @@ describe.concurrent.each([
     expect((await bed.berth.node(node.pool, 'n1')).profile?.labels?.['berth.template.keys']).toBe(
       prelude ? undefined : '1',
     );
+  });
+
+  it('shows any user of a container the credentials of its role, and then their successors', async (test) => {
+    const sts = await startSts(4);
+    test.onTestFinished(sts.stop);
+    const node = await newNode(test, { awsEnv: sts.awsEnv, allowRoles: [ROLE] });
+    node.start();
+    const ask = 'eval "$(sed -n "s/^credential_process = //p" "$AWS_CONFIG_FILE")"';
+    const line = `first=$(${ask}) || exit 1; until [ "$(${ask})" != "$first" ]; do sleep 0.2; done; ${ask}`;
+    await node.place('a', shell(line, { role: ROLE, user: '7', readOnly: true }));
+    await node.reaches('a', 'complete');
+    expect(JSON.parse((await outputOf(node.stateDir, 'web#1')) ?? '').AccessKeyId).toMatch(/^ASIA[1-9]/);
+    expect(JSON.stringify(await inspect(nameOf(node.stateDir, 'a')))).not.toMatch(/hidden|AKIA/);
   });
 
   it('publishes on its address, resolves aliases, and rejects a port that is taken', async (test) => {

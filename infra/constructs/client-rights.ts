@@ -46,9 +46,12 @@ export function agentStatements(arns: StateArns, pools: readonly string[]): iam.
   ];
 }
 
-/** What `berth agent` needs besides: the templates of its pools, and no other item of that table. */
+/** What `berth agent` needs besides: the templates and names of its pools, and no other item of that table. */
 export function templateStatements({ tableArn }: StateArns, pools: readonly string[]): iam.PolicyStatement[] {
-  return [allow('ReadTemplates', tableArn('scheduler'), dynamodb('BatchGetItem'), within(pools, '#templates'))];
+  return [
+    allow('ReadTemplates', tableArn('scheduler'), dynamodb('BatchGetItem'), within(pools, '#templates')),
+    allow('ReadNames', tableArn('scheduler'), dynamodb('GetItem', 'Query'), within(pools, '#names')),
+  ];
 }
 
 /** All that the `berth` command does outside of clusters, in a deployment with `jobs`. */
@@ -74,7 +77,12 @@ export function operatorStatements(arns: StateArns, jobs: readonly DeployedJob[]
     ...(jobs.includes('scheduler')
       ? [
           allow('Definitions', tableArn('scheduler'), dynamodb('BatchGetItem', 'PutItem', 'Query')),
-          allow('VolumesOfRemovedPools', tableArn('scheduler'), dynamodb('DeleteItem'), within(['*'], '#volumes')),
+          allow(
+            'VolumesOfRemovedPools',
+            tableArn('scheduler'),
+            dynamodb('DeleteItem'),
+            within(['*'], '#volumes', '#names'),
+          ),
         ]
       : []),
     history,

@@ -7,6 +7,11 @@ export const AGENT = {
   pollMs: 2_000,
   soonestPollMs: 100,
   heartbeatMs: 30_000,
+  /** Between two reads of the names of other nodes: as a rule, and in a pool that has none. */
+  namesMs: 5_000,
+  unusedNamesMs: 60_000,
+  /** How long the start of a container waits for the newest names. */
+  namesWaitMs: 2_000,
   /** A report that its task does not show is sent again after this time, which doubles up to `longestRepeatMs`. */
   repeatMs: 10_000,
   longestRepeatMs: 300_000,
@@ -44,7 +49,8 @@ export const AGENT = {
 } as const;
 
 export interface AgentOptions {
-  readonly berth: Pick<Berth, 'pool' | 'report' | 'tasksOf' | 'template'> & Partial<Pick<Berth, 'release'>>;
+  readonly berth: Pick<Berth, 'pool' | 'report' | 'tasksOf' | 'template'> &
+    Partial<Pick<Berth, 'release' | 'serviceNames'>>;
   readonly pool: string;
   readonly node: string;
   /** Where the agent remembers its tasks. It is made if it is missing, and serves one agent at a time. */

@@ -96,6 +96,7 @@ class Agent {
         ),
         this.#repeat('watch the runtime', new Bell(), () => this.#watchRuntime()),
         this.#repeat('remove what no task needs', new Bell(), () => this.#removeLeftovers()),
+        this.#repeat('follow the names', new Bell(), () => this.#pollNames()),
         this.#repeat('read the tasks', questions, () => this.#ask()),
         this.#repeat('send reports', reports, () => this.#report()),
         this.#repeat('renew credentials', new Bell(), () =>
@@ -195,6 +196,11 @@ class Agent {
   async #watchRuntime(): Promise<number> {
     void this.#runtime?.tick();
     return AGENT.retryMs;
+  }
+
+  async #pollNames(): Promise<number> {
+    await this.#unlessEnded(Promise.resolve(this.#drivers.container?.pollNames?.()));
+    return AGENT.namesMs;
   }
 
   async #removeLeftovers(): Promise<number> {

@@ -10,6 +10,7 @@ export type { Release } from '../model/release.ts';
 export type { Resources } from '../model/resources.ts';
 export type { PlanResult } from '../model/result.ts';
 export type { Service, ServiceMode, ServiceSpecInput } from '../model/service.ts';
+export type { ServiceName } from '../model/service-names.ts';
 export type { MachineOutlook, ServiceCondition, ServiceStatus, SlotStatus } from '../model/service-status.ts';
 export type { Task } from '../model/task.ts';
 export type { DesiredState, TaskState } from '../model/task-states.ts';
@@ -19,6 +20,7 @@ export { FormatError } from '../store/format.ts';
 export type { SweepRecord } from '../task-reaper/sweep.ts';
 export type { ReportInput } from '../task-reporter/report.ts';
 export type { TaskRefInput } from './agent/calls.ts';
+export type { ServiceNames, ServiceNamesOptions } from './agent/service-names.ts';
 export type { AgentTasks, TasksOfOptions } from './agent/tasks-of.ts';
 export type {
   BerthStatus,

@@ -34,7 +34,9 @@ async function readName(
   const stack = template && stackOfService(serviceId, template);
   if (stack === undefined || !template?.ports.some(keepsItsNumber)) return undefined;
   const addresses = new Set<string>();
-  for await (const serving of reader.servingTasks(progress, MOST_NAME_ADDRESSES)) {
+  // The members of a cluster must find each other before any of them is healthy.
+  const options = { early: template.resolveBeforeHealthy };
+  for await (const serving of reader.servingTasks(progress, MOST_NAME_ADDRESSES, options)) {
     for (const address of serving.flatMap(addressOf)) if (addresses.size < MOST_NAME_ADDRESSES) addresses.add(address);
     if (addresses.size >= MOST_NAME_ADDRESSES) break;
   }

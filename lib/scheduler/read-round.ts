@@ -13,7 +13,7 @@ import { readDrained, readTemplates } from './reads.ts';
 import { replicasOf, slotsFor } from './reconcile/replicas.ts';
 import type { Slot } from './reconcile/round.ts';
 import { isWanted, slotTasksOf } from './reconcile/slot-view.ts';
-import { runningTemplatesOf, type ServingTask, servingTasksOf } from './serving.ts';
+import { runningTemplatesOf, type ServingOptions, type ServingTask, servingTasksOf } from './serving.ts';
 import type { Progress } from './state/progress.ts';
 import { ascending, byKey, isNumbered, keyOfNode, range } from './state/slot-keys.ts';
 import { readAfterTakeover, readByName, slotVolumeNames, type Volumes } from './volumes.ts';
@@ -130,17 +130,18 @@ export class RoundReader {
    * the index by service may not show yet what this evaluation is about. A slot that was down at its last look is not read:
    * the start of its task brings another evaluation.
    */
-  async *servingTasks(progress: Progress, atOnce: number): AsyncGenerator<ServingTask[]> {
+  async *servingTasks(progress: Progress, atOnce: number, options: ServingOptions = {}): AsyncGenerator<ServingTask[]> {
     const { store } = this.#context;
-    const keys = (await this.#wantedSlots(progress)).filter((key) => !progress.down.has(key));
+    const isEmpty = (key: number): boolean => progress.down.has(key) && (!options.early || progress.blocked.has(key));
+    const keys = (await this.#wantedSlots(progress)).filter((key) => !isEmpty(key));
     for (const some of chunksOf(keys, atOnce)) {
       const slots = await this.#readSlots(some);
       const tasks = slots.flatMap((slot) => slot.tasks);
       const [snapshot, templates] = await Promise.all([
         this.#snapshotFor(slots),
-        readTemplates(store, this.#definition.pool, runningTemplatesOf(tasks)),
+        readTemplates(store, this.#definition.pool, runningTemplatesOf(tasks, options)),
       ]);
-      yield servingTasksOf(tasks, snapshot?.nodes ?? [], templates);
+      yield servingTasksOf(tasks, snapshot?.nodes ?? [], templates, options);
     }
   }
 

@@ -17,16 +17,21 @@ export interface ServingTask {
   readonly ports: readonly (PublishedPort & { readonly address: string })[];
 }
 
+export interface ServingOptions {
+  readonly early?: boolean | undefined;
+}
+
 /**
  * Those of `tasks` that run, that nobody has stopped, and whose node is not down and has a runtime that answers, in the
- * order of their slots. `templates` are by hash.
+ * order of their slots. `templates` are by hash. With `early`, a task counts from its placement on.
  */
 export function servingTasksOf(
   tasks: readonly Task[],
   nodes: readonly Node[],
   templates: ReadonlyMap<string, Template>,
+  { early = false }: ServingOptions = {},
 ): ServingTask[] {
-  const running = tasks.filter(isRunning);
+  const running = tasks.filter(early ? isLive : isRunning);
   const used = new Set(running.map(({ nodeId }) => nodeId));
   const up = new Map(
     nodes.filter((node) => used.has(node.nodeId) && node.status !== 'down').map((node) => [node.nodeId, node]),
@@ -41,8 +46,11 @@ export function servingTasksOf(
 }
 
 /** The hashes of the templates that `servingTasksOf` needs for these tasks. */
-export function runningTemplatesOf(tasks: readonly Task[]): (string | undefined)[] {
-  return tasks.filter(isRunning).map(({ payload }) => scheduledPayload(payload)?.template);
+export function runningTemplatesOf(
+  tasks: readonly Task[],
+  { early = false }: ServingOptions = {},
+): (string | undefined)[] {
+  return tasks.filter(early ? isLive : isRunning).map(({ payload }) => scheduledPayload(payload)?.template);
 }
 
 function isRunning(task: Task): boolean {

@@ -1,7 +1,7 @@
 import type { PoolName } from '../ids.ts';
 import { restored, withAdditions } from '../model/additions.ts';
 import { type Definition, definitionSchema } from '../model/definition.ts';
-import type { ServiceName } from '../model/service-names.ts';
+import { type ServiceName, serviceNameSchema } from '../model/service-names.ts';
 import type { ServiceRef } from '../model/task.ts';
 import { type Template, templateSchema } from '../model/template.ts';
 import {
@@ -98,6 +98,10 @@ export function noticeFromItem(item: Item): Notice {
 
 export function nameItem(pool: PoolName, name: ServiceName): Item {
   return { ...name, ...schedulerKey(pool, 'names', name.serviceId) };
+}
+
+export function nameFromItem(item: Item): ServiceName {
+  return fromItem(serviceNameSchema, item, `name of service ${String(item.name)}`);
 }
 
 /** The item that changes after any name of the pool has. No service can have this id. */

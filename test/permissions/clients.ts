@@ -16,6 +16,7 @@ import { writeVolume } from '../../lib/store/volume-copies.ts';
 import { volumeItem } from '../../lib/store/volume-item.ts';
 import type { EpochMs } from '../../lib/time.ts';
 import type { BerthBed } from '../beds/berth.ts';
+import { storeName } from '../beds/service-names.ts';
 import { faultyClient } from '../doubles/faulty-client.ts';
 import { PROD } from '../support/builders.ts';
 import { deliveryOf } from '../support/plans.ts';
@@ -75,6 +76,8 @@ export class ClientCalls {
     await this.#berth.tasksOf('prod', 'n1');
     await this.#berth.template('prod', '0'.repeat(32));
     await this.#berth.release('prod', '0'.repeat(32));
+    await storeName(this.#bed.connection, 'prod', 'shop', []);
+    await this.#berth.serviceNames('prod', ['shop']);
     await this.#berth.pool('prod', { node: 'n1' });
     await this.#startWithPrefix();
     await this.#askRemovedPool();
@@ -117,6 +120,7 @@ export class ClientCalls {
     const volume = withUse(unknownVolume('data'), { nodeId: 'lost' as NodeId, serviceId: 'db' as ServiceId, slot: 1 });
     await withVolumeTable(this.#bed.connection, (db) => writeVolume(db, 'removed' as PoolName, volume));
     await this.#berth.forgetVolume('removed', 'data');
+    await storeName(this.#bed.connection, 'removed', 'shop', []);
     await this.#berth.removePool('removed');
     await this.#berth.pools();
     await this.#berth.events({ since: 0 });

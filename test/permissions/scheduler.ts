@@ -32,7 +32,8 @@ export async function scheduler(bed: BerthBed, log: RequestLog): Promise<void> {
   await store.snapshot(pool);
   await store.readSlots(pool, ['web#1']);
   await store.readTasksOfNode(pool, 'n1' as NodeId);
-  await store.writeRecord(ref, { version: 1 } as never, undefined, { blocked: null, notice: null });
+  await store.writeRecord(ref, { version: 1 } as never, undefined, { blocked: null, notice: null, name: null });
+  await store.stampNames(pool, 'stamp');
   await store.deleteService(definition);
   await store.send({ pool });
   await store.send({ pool }, 1);

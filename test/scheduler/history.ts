@@ -45,13 +45,13 @@ export class History extends Bed {
   /** Tasks that have displaced a healthy one, and have not proven themselves yet. */
   readonly #moves = new Map<string, { readonly taskId: string; readonly since: number; readonly aim: string }>();
 
-  constructor(seed: number, { barrier = true } = {}) {
+  constructor(seed: number, { barrier = true, services = SERVICES } = {}) {
     const stopRelease = seed % 4 === 0 ? 'terminal' : 'plan';
     super({ nodes: 3, settings: { stopRelease }, allowance: seed % 3 === 0 ? 5 : 100 });
     const dice = new Dice(seed);
     this.#dice = dice;
     this.#hasBarrier = barrier;
-    for (const serviceId of SERVICES) {
+    for (const serviceId of services) {
       const policy = {
         parallelism: dice.pick([1, 1, 2]),
         order: dice.pick(['stop-first', 'start-first']),
@@ -101,7 +101,7 @@ export class History extends Bed {
 
   #user(): void {
     const dice = this.#dice;
-    const serviceId = dice.pick(SERVICES);
+    const serviceId = dice.pick([...this.#kinds.keys()]);
     const change = dice.pick<ServiceSetup | undefined>([
       { replicas: dice.pick([0, 1, 2, 5]) },
       { replicas: dice.pick([0, 3, 4]) },
@@ -210,7 +210,7 @@ export class History extends Bed {
       deleteService: async (definition) => {
         const isDeleted = await store.deleteService(definition);
         for (const slot of this.#complete)
-          if (isDeleted && slot[0] === definition.serviceId) this.#complete.delete(slot);
+          if (isDeleted && slot.startsWith(definition.serviceId)) this.#complete.delete(slot);
         return isDeleted;
       },
       submit: (plan, waitMs) => {
@@ -307,7 +307,7 @@ export class History extends Bed {
       const { seen, vacated = '' } = this.records.get(serviceId) ?? {};
       const gaps = setOf(vacated);
       const isGivenUp = gaps.has(task.slot ?? 0) || (task.slot ?? 0) > (seen?.replicas ?? 0) + gaps.size;
-      return slot[0] === serviceId && !isOver && !isGivenUp && aim === this.#aimOf(serviceId);
+      return slot.startsWith(serviceId) && !isOver && !isGivenUp && aim === this.#aimOf(serviceId);
     });
     if (!isJob(mode) && moving.length > (update?.parallelism ?? 1)) {
       this.violations.push(`4: ${moving.map(([slot]) => slot)} move at once`);

@@ -54,6 +54,7 @@ export function containerDriver(parts: DriverParts): ContainerDriver {
     logOf: async (launch) => (await driver()).logOf(launch),
     remove: async (name) => (await driver()).remove(name),
     publishNames: () => chosen?.publishNames?.(),
+    pollNames: async () => chosen?.pollNames?.(),
     removeLeftovers: async (isLeaving) => chosen?.removeLeftovers?.(isLeaving),
     close() {
       engine.close();

@@ -55,6 +55,8 @@ export interface ContainerDriver extends Driver {
   logOf(launch: Launch): Promise<Buffer | undefined>;
   /** Makes the services' names lead to the tasks that serve now. */
   publishNames?(): void;
+  /** Follows the names that lead to other nodes. It makes no request while no container needs them. */
+  pollNames?(): Promise<void>;
   /** Removes the networks and images that no task needs, and stopped containers without a task. Leaving, only networks. */
   removeLeftovers?(isLeaving: boolean): Promise<void>;
 }

@@ -10,6 +10,7 @@ import { checkedNode, checkedPool } from '../names.ts';
 import { releaseOf } from '../stored/definitions.ts';
 import { retrying } from '../stored/retrying.ts';
 import { sendReports } from './send-reports.ts';
+import { type ServiceNames, type ServiceNamesOptions, serviceNames } from './service-names.ts';
 import { type AgentTasks, type TasksOfOptions, tasksOf } from './tasks-of.ts';
 
 /** Names a task by its pool, service, slot, id and node. A task that `tasksOf` answers will do. */
@@ -53,6 +54,11 @@ export interface AgentCalls {
    * `BERTH_TABLE_SCHEDULER`, or throws NoSchedulerError.
    */
   release(pool: string, hash: string): Promise<Release>;
+  /**
+   * The services of these stacks that publish a port under its own number, with the addresses of the nodes on which they
+   * serve. Needs `BERTH_TABLE_SCHEDULER`, or throws NoSchedulerError.
+   */
+  serviceNames(pool: string, stacks: readonly string[], options?: ServiceNamesOptions): Promise<ServiceNames>;
 }
 
 export function agentCalls(connection: Connection): AgentCalls {
@@ -82,5 +88,6 @@ export function agentCalls(connection: Connection): AgentCalls {
       return retrying(() => items.readTemplate(name, checked));
     },
     release: async (pool, hash) => releaseOf(connection, checkedPool(pool), parsed(templateHash, hash, 'the hash')),
+    serviceNames: async (pool, stacks, options) => serviceNames(connection, checkedPool(pool), stacks, options),
   };
 }

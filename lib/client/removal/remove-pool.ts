@@ -5,6 +5,7 @@ import type { Pool } from '../../model/pool.ts';
 import { queried } from '../../store/pages.ts';
 import { someNodes, unmarking } from '../../store/removed-pool.ts';
 import { schedulerPartition } from '../../store/scheduler-items.ts';
+import { deleteAllNames } from '../../store/service-names.ts';
 import { deleteAllVolumes } from '../../store/volume-copies.ts';
 import { agentGroupsIn } from '../agent-groups/read.ts';
 import { type Connection, NoSchedulerError } from '../connection.ts';
@@ -53,18 +54,19 @@ export async function removePool(
     throw new PoolInUseError(name, ['a plan or a change of a moment ago: stop its sender, and try again']);
   }
   const late = await registeredIn(connection, pool);
-  if (late.length === 0) return deleteVolumeRecords(connection, name);
+  if (late.length === 0) return deleteRecords(connection, name);
   await retrying(() => connection.dynamo.send(unmarking(connection.tables, name)));
   throw new PoolInUseError(name, late);
 }
 
 /**
- * This comes last, so that a refused removal loses no volume. A role with the policy of an earlier release may not delete the
+ * Deletes what the scheduler keeps of volumes and names. This comes last, so that a refused removal loses no volume. A role with the policy of an earlier release may not delete the
  * records. They then stay, and `berth volume forget` gives them up if the pool is created again.
  */
-async function deleteVolumeRecords(connection: Connection, pool: PoolName): Promise<void> {
+async function deleteRecords(connection: Connection, pool: PoolName): Promise<void> {
   try {
     await withVolumeTable(connection, (db) => deleteAllVolumes(db, pool));
+    await withVolumeTable(connection, (db) => deleteAllNames(db, pool));
   } catch (error) {
     if (!(error instanceof NoSchedulerError || (error instanceof BugError && error.denied))) throw error;
   }

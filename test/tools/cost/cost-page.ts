@@ -101,6 +101,7 @@ function deploymentTables(): Record<string, string> {
 
 const PACES: readonly AgentPace[] = [
   { pollSeconds: AGENT.pollMs / 1000, heartbeatSeconds: AGENT.heartbeatMs / 1000 },
+  { pollSeconds: AGENT.pollMs / 1000, heartbeatSeconds: AGENT.heartbeatMs / 1000, namesSeconds: AGENT.namesMs / 1000 },
   { pollSeconds: 1, heartbeatSeconds: 10 },
   { pollSeconds: 1 },
   { pollSeconds: 5, heartbeatSeconds: 20 },
@@ -109,7 +110,7 @@ const PACES: readonly AgentPace[] = [
 
 function agentsTable(): string {
   const rows = PACES.map((pace) => [
-    `${pace.pollSeconds} s`,
+    `${pace.pollSeconds} s${pace.namesSeconds ? `, and of names every ${pace.namesSeconds} s` : ''}`,
     pace.heartbeatSeconds === undefined ? 'none' : `${pace.heartbeatSeconds} s`,
     ...[1, REPORTER.batchSize].map((batchSize) => dollars(together(idleNodeCost({ ...pace, batchSize })))),
   ]);
@@ -117,10 +118,11 @@ function agentsTable(): string {
 }
 
 function unitsTable(): string {
-  const { poll, refresh, heartbeat, check } = IDLE_UNITS;
+  const { poll, refresh, names, heartbeat, check } = IDLE_UNITS;
   const rows = Object.entries({
     '`tasksOf` while nothing changes': poll,
     [`besides, every ${REFRESH_SECONDS} s`]: refresh,
+    '`serviceNames` while nothing changes, for any number of stacks': names,
     'a heartbeat': heartbeat,
     "a node's share of each check of heartbeats, among 100 nodes, at most": check,
   }).map(([what, { readUnits, writeUnits }]) => [what, String(readUnits), String(writeUnits)]);

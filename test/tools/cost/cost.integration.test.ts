@@ -1,5 +1,6 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { expect, it, onTestFinished } from 'vitest';
+import { AGENT } from '../../../lib/agent/options.ts';
 import { berthOver } from '../../../lib/client/berth.ts';
 import { openConnection } from '../../../lib/client/connection.ts';
 import type { EpochMs } from '../../../lib/time.ts';
@@ -7,6 +8,7 @@ import { Meter } from '../../../local/dynamodb/meter.ts';
 import { totalUsage, usageBetween } from '../../../local/dynamodb/usage.ts';
 import { startBerthBed } from '../../beds/berth.ts';
 import { reporterOver } from '../../beds/reporter.ts';
+import { storeName } from '../../beds/service-names.ts';
 import { newPool, upTo } from '../../task-reporter/pool.ts';
 import { IDLE_UNITS, idleNodeCost, REFRESH_SECONDS, runsAMonth } from './cost.ts';
 import { costTables, withTables } from './cost-page.ts';
@@ -53,9 +55,24 @@ it('an idle node uses the units that its cost is computed from', { timeout: 120_
   const full = await pollAfter(1);
   const refresh = { readUnits: full.readUnits - poll.readUnits, writeUnits: full.writeUnits };
 
+  const stacks = upTo(20).map((n) => `stack${n}`);
+  for (const stack of stacks) await storeName(bed.connection, p.pool, stack, ['10.0.0.1']);
+  const known = await berth.serviceNames(p.pool, stacks);
+  const names = await unitsOf(() => berth.serviceNames(p.pool, stacks, { since: known }));
+
   const mend = 'mend IDLE_UNITS in test/tools/cost/cost.ts, and run npm run cost';
   const share = { readUnits: Math.ceil(check.readUnits / 10) / 10, writeUnits: check.writeUnits / 100 };
-  expect({ poll, refresh, heartbeat, check: share }, mend).toEqual(IDLE_UNITS);
+  expect({ poll, refresh, names, heartbeat, check: share }, mend).toEqual(IDLE_UNITS);
+});
+
+it('an agent at rest that follows names costs at most 50 cents a month, with 2 for its reads of the pool', () => {
+  const [pollSeconds, heartbeatSeconds, namesSeconds] = [
+    AGENT.pollMs / 1000,
+    AGENT.heartbeatMs / 1000,
+    AGENT.namesMs / 1000,
+  ];
+  const parts = Object.values(idleNodeCost({ pollSeconds, heartbeatSeconds, namesSeconds }));
+  expect(parts.reduce((sum, part) => sum + part, 0.02)).toBeLessThanOrEqual(0.5);
 });
 
 it('a read a second is 2,628,000 read units a month, and no heartbeats cost nothing', () => {

@@ -29,6 +29,8 @@ export const IDLE_UNITS = {
   poll: { readUnits: 1, writeUnits: 0 },
   /** What it reads besides, every `REFRESH_SECONDS`. */
   refresh: { readUnits: 1.5, writeUnits: 0 },
+  /** `serviceNames` while nothing changes, for any number of stacks. */
+  names: { readUnits: 0.5, writeUnits: 0 },
   /** A heartbeat that is alone in its batch, in a warm function. */
   heartbeat: { readUnits: 2, writeUnits: 1 },
   /** A node's share of the check that runs every minute, in a pool of a hundred. */
@@ -110,13 +112,15 @@ export interface AgentPace {
   readonly pollSeconds: number;
   /** Seconds between two heartbeats. Default: there are none. */
   readonly heartbeatSeconds?: number | undefined;
+  /** Seconds between two calls of `serviceNames`. Default: there are none. */
+  readonly namesSeconds?: number | undefined;
   /** Heartbeats of a pool that share an invocation. Default 1, which costs most. */
   readonly batchSize?: number;
 }
 
-/** What a node without tasks costs. */
-export function idleNodeCost({ pollSeconds, heartbeatSeconds, batchSize = 1 }: AgentPace): Cost {
-  const { poll, refresh, heartbeat, check } = IDLE_UNITS;
+/** What a node costs while nothing changes. */
+export function idleNodeCost({ pollSeconds, heartbeatSeconds, namesSeconds, batchSize = 1 }: AgentPace): Cost {
+  const { poll, refresh, names, heartbeat, check } = IDLE_UNITS;
   const { seconds, logBytes, tracedShare } = ASSUMED.heartbeats;
   const invocation = runCost(REPORTER.memoryMiB, seconds) + logCost(logBytes) + tracedShare * PRICES.trace;
   // Each message is sent alone. Receive and delete are for the whole batch.
@@ -124,6 +128,7 @@ export function idleNodeCost({ pollSeconds, heartbeatSeconds, batchSize = 1 }: A
   const refreshes = SECONDS / Math.max(pollSeconds, REFRESH_SECONDS);
   return {
     reads: (SECONDS / pollSeconds) * unitsCost(poll) + refreshes * unitsCost(refresh),
+    names: namesSeconds === undefined ? 0 : (SECONDS / namesSeconds) * unitsCost(names),
     heartbeats: heartbeatSeconds === undefined ? 0 : (SECONDS / heartbeatSeconds) * one + MINUTES * unitsCost(check),
   };
 }

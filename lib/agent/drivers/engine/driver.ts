@@ -19,6 +19,7 @@ import { DNS_LABEL, NameService } from './name-service.ts';
 import { Networks } from './networks.ts';
 import { proxyVariablesOf } from './proxies.ts';
 import { PulledImages } from './pulled-images.ts';
+import { RemoteNames } from './remote-names.ts';
 
 /** Tells the agents apart that use one daemon under the same pool and node, as two local engines do. */
 const STATE_LABEL = 'berth.state';
@@ -38,6 +39,7 @@ export class EngineDriver implements ContainerDriver {
   readonly #pulled: PulledImages;
   readonly #images: Images;
   readonly #names: NameService;
+  readonly #remoteNames: RemoteNames;
   readonly #seenRunning = new WeakSet<Container>();
   /** False until the first listing. Names that were published before it would be empty. */
   #hasListed = false;
@@ -51,7 +53,8 @@ export class EngineDriver implements ContainerDriver {
     this.#networks = new Networks(engine, parts, this.#labels);
     this.#pulled = new PulledImages(engine, parts);
     this.#images = new Images(engine, parts, this.#pulled);
-    this.#names = new NameService(stateDir, this.#containers);
+    this.#names = new NameService(parts.options, this.#containers);
+    this.#remoteNames = new RemoteNames(parts, () => this.publishNames());
   }
 
   probe(): Promise<void> {
@@ -120,6 +123,7 @@ export class EngineDriver implements ContainerDriver {
 
   async start({ name, template }: Launch): Promise<string> {
     const start = (): Promise<undefined> => this.#engine.json('POST', `/containers/${name}/start`);
+    if (existsSync(hostsFileOf(this.#parts.options.stateDir, name))) await this.#remoteNames.refresh();
     storeDaemonRun(this.#parts.options.stateDir, name, (await this.#containers.daemon()).bridge);
     this.publishNames();
     try {
@@ -164,7 +168,12 @@ export class EngineDriver implements ContainerDriver {
 
   publishNames(): void {
     const { problems, records } = this.#parts;
-    if (this.#hasListed) void problems.attempt('write the hosts files', async () => this.#names.publish(records()));
+    if (!this.#hasListed) return;
+    void problems.attempt('write the hosts files', async () => this.#names.publish(records(), this.#remoteNames.names));
+  }
+
+  pollNames(): Promise<void> {
+    return this.#remoteNames.poll();
   }
 
   async removeLeftovers(isLeaving: boolean): Promise<void> {

@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { expect, it, onTestFinished } from 'vitest';
+import { serviceNameSchema } from '../../../model/service-names.ts';
 import { templateSchema } from '../../../model/template.ts';
 import { outputOf } from './connection.ts';
 import { imageDefaultsOf } from './create-body.ts';
@@ -39,6 +40,28 @@ it.each<[string, Peer[], string[]]>([
   ],
 ])('a hosts file lists %s', (_what, peers, lines) => {
   expect(hostLinesOf(client, [client, ...peers])).toEqual(lines);
+});
+
+const remote = (stack: string, addresses: string[], name = 'back') =>
+  serviceNameSchema.parse({ serviceId: `${stack}_api`, stack, networks: [{ name, aliases: ['api'] }], addresses });
+const FAR = remote('shop', ['10.0.0.2']);
+
+it.each<[string, Peer[], typeof FAR, string[]]>([
+  ['another node', [], FAR, ['10.0.0.2\tapi']],
+  ['only the tasks of its own node if one serves', [peer('1', { stack: 'shop' })], FAR, ['1\tapi']],
+  ['another node while its own task starts', [peer('1', { stack: 'shop', isServing: false })], FAR, ['10.0.0.2\tapi']],
+  ['its own stack before another one on the network', [peer('1', { stack: 'blog' })], FAR, ['10.0.0.2\tapi']],
+  ['no node of another stack', [], remote('blog', ['10.0.0.2']), []],
+  ['no node of another network', [], remote('shop', ['10.0.0.2'], 'front'), []],
+  ['nothing for a name without addresses', [], remote('shop', []), []],
+])('with the names of the pool, a hosts file lists %s', (_what, peers, name, lines) => {
+  const self = { ...client, stack: 'shop' };
+  expect(hostLinesOf(self, [self, ...peers], [name])).toEqual(lines);
+});
+
+it('a health check that calls its own service never reaches another node', () => {
+  const self = peer('1', { stack: 'shop', isServing: false });
+  expect(hostLinesOf(self, [self], [FAR])).toEqual(['1\tapi']);
 });
 
 it('clients begin with different tasks', () => {

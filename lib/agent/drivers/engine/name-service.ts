@@ -1,8 +1,13 @@
 import { existsSync } from 'node:fs';
+import { readAddress } from '../../../model/address.ts';
+import type { ServiceName } from '../../../model/service-names.ts';
+import { addressOf } from '../../machine.ts';
+import type { AgentOptions } from '../../options.ts';
 import type { TaskRecord } from '../../record.ts';
 import type { Containers } from './containers.ts';
 import { hostsFileOf, writeHostLines } from './hosts-file.ts';
 import { hostLinesOf, type Peer } from './names.ts';
+import { stackOfRecord } from './remote-names.ts';
 
 /** Is `false` on a container that has no aliases in Docker's DNS. */
 export const DNS_LABEL = 'berth.dns';
@@ -10,12 +15,14 @@ export const DNS_LABEL = 'berth.dns';
 /** Keeps the hosts files of the node's containers up to date. */
 export class NameService {
   readonly #stateDir: string;
+  readonly #address: string | undefined;
   readonly #containers: Containers;
   #published = '';
   #written = new Map<string, string>();
 
-  constructor(stateDir: string, containers: Containers) {
-    this.#stateDir = stateDir;
+  constructor(options: Pick<AgentOptions, 'stateDir' | 'address'>, containers: Containers) {
+    this.#stateDir = options.stateDir;
+    this.#address = readAddress(addressOf(options));
     this.#containers = containers;
   }
 
@@ -26,17 +33,19 @@ export class NameService {
   }
 
   /** Throws the first error, after it has tried all files. */
-  publish(records: readonly TaskRecord[]): void {
+  publish(records: readonly TaskRecord[], names: readonly ServiceName[]): void {
     const open = records.filter(({ template, end }) => template?.driver === 'container' && !end);
     const peers = open.map((record) => this.#peerOf(record));
-    const summary = JSON.stringify(peers);
+    // The agent knows sooner than the scheduler what serves on its own node.
+    const remote = names.map((name) => ({ ...name, addresses: name.addresses.filter((one) => one !== this.#address) }));
+    const summary = JSON.stringify([peers, remote]);
     if (summary === this.#published) return;
     const written = new Map<string, string>();
     const errors: unknown[] = [];
     for (const [at, { name, template }] of open.entries()) {
       const file = hostsFileOf(this.#stateDir, name);
       if (!template || !existsSync(file)) continue;
-      const lines = hostLinesOf(peers[at] as Peer, peers);
+      const lines = hostLinesOf(peers[at] as Peer, peers, remote);
       try {
         if (this.#written.get(name) !== `${lines}`) writeHostLines(file, lines, template);
         written.set(name, `${lines}`);
@@ -49,14 +58,17 @@ export class NameService {
     if (errors.length > 0) throw errors[0];
   }
 
-  #peerOf({ name, template, healthy, stopping }: TaskRecord): Peer {
+  #peerOf(record: TaskRecord): Peer {
+    const { name, template, healthy, stopping, wanted } = record;
     const container = this.#containers.lastSeen(name);
     const addresses = container?.is === 'running' ? container.addresses : {};
     return {
       name,
+      stack: stackOfRecord(record),
       hostname: template?.hostname ?? container?.id.slice(0, 12) ?? '',
       networks: template?.networks.map((network) => ({ ...network, addresses: addresses[network.name] ?? [] })) ?? [],
-      isServing: !stopping && (!!healthy || !template?.healthcheck || !!template.resolveBeforeHealthy),
+      isServing:
+        wanted === 'run' && !stopping && (!!healthy || !template?.healthcheck || !!template.resolveBeforeHealthy),
       isInDns: container?.labels[DNS_LABEL] !== 'false',
     };
   }

@@ -1,4 +1,6 @@
 import { sha256 } from '../../../hash.ts';
+import type { ServiceName } from '../../../model/service-names.ts';
+import { aliasesOn } from '../container-words.ts';
 
 /**
  * Decides what the services' names mean in each container. Docker's DNS cannot add or withdraw the name of a running
@@ -8,6 +10,7 @@ import { sha256 } from '../../../hash.ts';
 /** A task whose container exists. */
 export interface Peer {
   readonly name: string;
+  readonly stack?: string | undefined;
   readonly hostname: string;
   /** `addresses` is empty unless the container runs. */
   readonly networks: readonly { name: string; aliases: readonly string[]; addresses: readonly string[] }[];
@@ -16,7 +19,8 @@ export interface Peer {
   readonly isInDns: boolean;
 }
 
-export function hostLinesOf(self: Peer, peers: readonly Peer[]): string[] {
+/** `remote` has the addresses of other nodes. A name leads there only if no task of the stack serves it on this node. */
+export function hostLinesOf(self: Peer, peers: readonly Peer[], remote: readonly ServiceName[] = []): string[] {
   const holders = new Map<string, Map<Peer, readonly string[]>>();
   for (const peer of peers) {
     for (const { name, aliases, addresses } of peer.networks) {
@@ -27,7 +31,12 @@ export function hostLinesOf(self: Peer, peers: readonly Peer[]): string[] {
       }
     }
   }
-  const named = [...holders].map(([alias, all]) => {
+  const elsewhere = addressesElsewhere(self, remote);
+  const named = [...new Set([...holders.keys(), ...elsewhere.keys()])].map((alias) => {
+    const all = holders.get(alias) ?? new Map<Peer, readonly string[]>();
+    const isHere = all.has(self) || [...all.keys()].some(({ isServing, stack }) => isServing && stack === self.stack);
+    const nodes = isHere ? undefined : elsewhere.get(alias);
+    if (nodes) return [alias, inOwnOrder(self, [...nodes])] as const;
     const addresses = answering(self, alias, [...all.keys()]).flatMap((peer) => all.get(peer) ?? []);
     return [alias, addresses] as const;
   });
@@ -45,7 +54,24 @@ function answering(self: Peer, alias: string, holders: readonly Peer[]): Peer[] 
   const isDnsRight = ({ isServing, isInDns, hostname }: Peer): boolean =>
     isServing ? isInDns : !isInDns && hostname.toLowerCase() !== alias.toLowerCase();
   if (holders.every(isDnsRight)) return [];
-  // Most programs take the first address, so each container gets an order of its own.
-  const first = sha256(self.name).readUInt32BE() % serving.length;
-  return [...serving.slice(first), ...serving.slice(0, first)];
+  return inOwnOrder(self, serving);
+}
+
+/** The addresses by name, of the services that share a stack and a network with `self`. */
+function addressesElsewhere(self: Peer, remote: readonly ServiceName[]): Map<string, Set<string>> {
+  const byAlias = new Map<string, Set<string>>();
+  for (const { stack, networks, addresses } of remote) {
+    if (stack !== self.stack || addresses.length === 0) continue;
+    const shared = networks.filter(({ name }) => self.networks.some((own) => own.name === name));
+    for (const alias of shared.flatMap(aliasesOn)) {
+      if (alias !== self.hostname) byAlias.set(alias, new Set([...(byAlias.get(alias) ?? []), ...addresses]));
+    }
+  }
+  return byAlias;
+}
+
+/** Most programs take the first address, so each container gets an order of its own. */
+function inOwnOrder<T>(self: Peer, all: readonly T[]): T[] {
+  const first = sha256(self.name).readUInt32BE() % all.length;
+  return [...all.slice(first), ...all.slice(0, first)];
 }

@@ -1,0 +1,94 @@
+import { join } from 'node:path';
+import { BugError, type ServiceName, type ServiceNames } from '../../../client/index.ts';
+import { serviceNameSchema, stackOfService } from '../../../model/service-names.ts';
+import { atMost } from '../../bell.ts';
+import { AGENT } from '../../options.ts';
+import type { TaskRecord } from '../../record.ts';
+import { readJson, writeJson } from '../../state.ts';
+import { hasDns } from '../container-words.ts';
+import type { DriverParts } from '../driver.ts';
+
+const WHAT = 'read the names of services on other nodes';
+const DENIED =
+  "the agent's policy does not allow it, so names work only within this node: add the statement ReadNames of docs/policies/agent.json";
+
+/** The stack whose names a task's container gets. Undefined for a process, and for a container without a network of its own. */
+export function stackOfRecord({ task, template }: TaskRecord): string | undefined {
+  const isOnNetwork = template?.driver === 'container' && template.networks.some(hasDns);
+  return isOnNetwork ? stackOfService(task.serviceId, template) : undefined;
+}
+
+/** Where the services of this node's stacks run in the pool. The last answer outlasts an outage, and the agent. */
+export class RemoteNames {
+  readonly #parts: Pick<DriverParts, 'options' | 'problems' | 'records'>;
+  readonly #onChange: () => void;
+  readonly #file: string;
+  #answer: ServiceNames | undefined;
+  /** Reads run one after the other, so that no older answer replaces a newer one. */
+  #last: Promise<void> = Promise.resolve();
+  #waiting: Promise<void> | undefined;
+  #failure: 'denied' | 'other' | undefined;
+  #readAt = Number.NEGATIVE_INFINITY;
+  #startedAt = performance.now();
+
+  constructor(parts: Pick<DriverParts, 'options' | 'problems' | 'records'>, onChange: () => void) {
+    const { stateDir, pool } = parts.options;
+    this.#parts = parts;
+    this.#onChange = onChange;
+    this.#file = join(stateDir, 'names.json');
+    const stored = readJson<Partial<{ pool: string } & ServiceNames>>(this.#file);
+    const { stamp, stacks, names } = stored?.pool === pool ? stored : {};
+    const isSound =
+      Array.isArray(stacks) && Array.isArray(names) && names.every((name) => serviceNameSchema.safeParse(name).success);
+    if (isSound) this.#answer = { stamp, stacks, names };
+  }
+
+  get names(): readonly ServiceName[] {
+    return this.#answer?.names ?? [];
+  }
+
+  /** Is called every `AGENT.namesMs`. It reads less often if that is not allowed, or if the pool has long had no name. */
+  async poll(): Promise<void> {
+    const now = performance.now();
+    const isUnused = this.#answer?.stamp === undefined && now - this.#startedAt >= AGENT.unusedNamesMs;
+    if ((isUnused || this.#failure === 'denied') && now - this.#readAt < AGENT.unusedNamesMs) return;
+    await this.#readInTurn(false);
+  }
+
+  /** Gets the newest names for a container that is about to start. An outage delays the start only briefly. */
+  async refresh(): Promise<void> {
+    this.#startedAt = performance.now();
+    if (this.#failure) return;
+    // Containers that start together share the next read.
+    this.#waiting ??= this.#readInTurn(true);
+    await atMost(AGENT.namesWaitMs, this.#waiting);
+  }
+
+  #readInTurn(consistent: boolean): Promise<void> {
+    this.#last = this.#last.then(() => {
+      if (consistent) this.#waiting = undefined;
+      return this.#read(consistent);
+    });
+    return this.#last;
+  }
+
+  async #read(consistent: boolean): Promise<void> {
+    const { options, problems, records } = this.#parts;
+    const { berth, pool, signal } = options;
+    const stacks = records().flatMap((record) => (record.end ? [] : (stackOfRecord(record) ?? [])));
+    if (stacks.length === 0 || !berth.serviceNames) return;
+    this.#readAt = performance.now();
+    try {
+      const answer = await berth.serviceNames(pool, stacks, { since: this.#answer, consistent, signal });
+      this.#failure = undefined;
+      problems.over(WHAT);
+      if (JSON.stringify(answer) === JSON.stringify(this.#answer)) return;
+      this.#answer = answer;
+      this.#onChange();
+      await problems.attempt('store the names', async () => writeJson(this.#file, { pool, ...answer }, false));
+    } catch (error) {
+      this.#failure = error instanceof BugError && error.denied ? 'denied' : 'other';
+      if (!signal.aborted) problems.met(WHAT, this.#failure === 'denied' ? DENIED : error);
+    }
+  }
+}

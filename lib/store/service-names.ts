@@ -1,0 +1,50 @@
+import { DeleteCommand, type DynamoDBDocumentClient, GetCommand, QueryCommand } from '@aws-sdk/lib-dynamodb';
+import { abortable } from '../aws/requests.ts';
+import type { PoolName } from '../ids.ts';
+import type { ServiceName } from '../model/service-names.ts';
+import { unlessDamaged } from './node-reads.ts';
+import { allPages, queried } from './pages.ts';
+import { nameFromItem, namesStampKey, schedulerPartition } from './scheduler-items.ts';
+
+interface Table {
+  readonly dynamo: DynamoDBDocumentClient;
+  readonly table: string;
+  readonly signal?: AbortSignal | undefined;
+}
+
+/** Undefined if no service of the pool has ever had a name. */
+export async function readNamesStamp(db: Table, pool: PoolName, isConsistent: boolean): Promise<string | undefined> {
+  const command = new GetCommand({
+    TableName: db.table,
+    Key: namesStampKey(pool),
+    ConsistentRead: isConsistent,
+    ReturnConsumedCapacity: 'INDEXES',
+  });
+  const { Item } = await db.dynamo.send(command, abortable(db.signal));
+  return Item && String(Item.stamp);
+}
+
+/** Damaged items are left out. */
+export async function readNamesOfStack(db: Table, pool: PoolName, stack: string): Promise<ServiceName[]> {
+  const items = await allPages((start) => {
+    const query = new QueryCommand({
+      TableName: db.table,
+      KeyConditionExpression: 'poolKind = :partition AND begins_with(#name, :prefix)',
+      ExpressionAttributeNames: { '#name': 'name' },
+      ExpressionAttributeValues: { ':partition': schedulerPartition(pool, 'names'), ':prefix': `${stack}_` },
+      ConsistentRead: true,
+      ExclusiveStartKey: start,
+      ReturnConsumedCapacity: 'INDEXES',
+    });
+    return db.dynamo.send(query, abortable(db.signal));
+  });
+  // The services of a stack `shop_eu` begin like those of `shop`.
+  return items.flatMap((item) => unlessDamaged(nameFromItem, item) ?? []).filter((name) => name.stack === stack);
+}
+
+/** Deletes the stamp, and any name that has outlived its service. */
+export async function deleteAllNames(db: Table, pool: PoolName): Promise<void> {
+  for (const { poolKind, name } of await queried(db, db.table, ['poolKind', schedulerPartition(pool, 'names')])) {
+    await db.dynamo.send(new DeleteCommand({ TableName: db.table, Key: { poolKind, name } }), abortable(db.signal));
+  }
+}

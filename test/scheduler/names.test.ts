@@ -1,0 +1,89 @@
+import { expect, it } from 'vitest';
+import { MOST_NAME_ADDRESSES } from '../../lib/model/service-names.ts';
+import { TEMPLATE_KEYS_LABELS } from '../../lib/model/template-keys.ts';
+import type { SchedulerRecord } from '../../lib/scheduler/record.ts';
+import { Bed } from './bed.ts';
+import type { ServiceSetup } from './world.ts';
+
+const NETWORKS = [{ name: 'shop_default', aliases: ['db', 'postgres'] }];
+const PORT = { published: 5432, target: 5432 };
+const at = (ip: string) => ({ addresses: [{ ip }] });
+
+function withDb(service: ServiceSetup = {}, nodes = 2): Bed {
+  const all = Array.from({ length: nodes }, (_, index) => [`n${index + 1}`, at(`10.0.0.${index + 1}`)]);
+  const bed = new Bed({ nodes: Object.fromEntries(all) });
+  bed.define('shop_db', { networks: NETWORKS, ports: [PORT], ...service });
+  return bed;
+}
+
+const addressesIn = (bed: Bed) => bed.stampedNames.get('shop_db')?.addresses;
+
+it('follows the nodes of the serving tasks, and goes with its service', async () => {
+  const bed = await withDb({ replicas: 2 }).run();
+  expect([...bed.stampedNames.values()]).toEqual([
+    { serviceId: 'shop_db', stack: 'shop', networks: NETWORKS, addresses: ['10.0.0.1', '10.0.0.2'] },
+  ]);
+  bed.register('n1', at('10.0.0.9'));
+  expect(addressesIn(await bed.run())).toEqual(['10.0.0.2', '10.0.0.9']);
+  bed.register('n1', { ...at('10.0.0.9'), labels: { 'berth.driver.container': 'unresponsive' } });
+  expect(addressesIn(await bed.run())).toEqual(['10.0.0.2']);
+  bed.changeNode('n2', { status: 'down' });
+  expect(addressesIn(await bed.run())).toEqual([]);
+  bed.remove('shop_db');
+  expect((await bed.run()).stampedNames.size).toBe(0);
+});
+
+it.each<[boolean, string[]]>([
+  [false, []],
+  [true, ['10.0.0.1']],
+])('with resolveBeforeHealthy %s, a task that is not healthy yet gives %j', async (resolveBeforeHealthy, addresses) => {
+  const bed = withDb({ resolveBeforeHealthy }, 1);
+  bed.register('n1', { ...at('10.0.0.1'), labels: { ...TEMPLATE_KEYS_LABELS } });
+  bed.agent = () => undefined;
+  expect(addressesIn(await bed.run())).toEqual(addresses);
+});
+
+it('gives the address that a port is bound to, and never a loopback address', async () => {
+  const bed = await withDb({}, 1).run();
+  bed.register('n1', at('127.0.0.1'));
+  expect(addressesIn(await bed.run())).toEqual([]);
+  bed.register('n1', { addresses: [{ ip: '10.0.0.1' }, { ip: '10.1.0.1' }] });
+  bed.define('shop_db', { ports: [{ ...PORT, hostIp: '10.1.0.1' }] });
+  expect(addressesIn(await bed.run(10))).toEqual(['10.1.0.1']);
+});
+
+it.each<[string, ServiceSetup]>([
+  ['another number', { ports: [{ ...PORT, published: 15432 }] }],
+  ['a loopback address', { ports: [{ ...PORT, hostIp: '127.0.0.1' }] }],
+  ['a chosen port', { ports: [], chosenPorts: [{ target: 5432 }] }],
+  ['no network', { networks: [] }],
+])('a service with %s has no name, and reads no more than one without ports', async (_what, service) => {
+  const [bed, plain] = [await withDb(service).run(), await withDb({ ports: [] }).run()];
+  expect([bed.names.size, bed.calls]).toEqual([0, plain.calls]);
+  expect(bed.calls).not.toContain('stampNames');
+});
+
+it('gives a service of an earlier release its name in the hourly pass, without a plan', async () => {
+  const bed = await withDb({}, 1).run();
+  const { serviceName: _name, ...earlier } = bed.records.get('shop_db') as SchedulerRecord;
+  bed.records.set('shop_db', earlier);
+  for (const list of [bed.names, bed.stampedNames]) list.clear();
+  const plans = bed.sent.length;
+  expect([addressesIn(await bed.pass()), bed.sent.length]).toEqual([['10.0.0.1'], plans]);
+});
+
+it.each(['replicated', 'global'] as const)('one restart of a %s service reads as much at any size', async (mode) => {
+  const reads = [];
+  for (const replicas of [20, 50]) {
+    const bed = await withDb({ mode, replicas }, replicas).run();
+    bed.calls.length = 0;
+    const named = addressesIn(bed) ?? [];
+    const task = bed.live('shop_db').find(({ nodeId }) => !named.includes(`10.0.0.${nodeId.slice(1)}`));
+    bed.report(task, 'failed');
+    await bed.run(10);
+    expect([named.length, addressesIn(bed)]).toEqual([MOST_NAME_ADDRESSES, named]);
+    expect(bed.calls).not.toContain('stampNames');
+    reads.push(bed.calls.length);
+  }
+  expect(reads[1]).toBe(reads[0]);
+});

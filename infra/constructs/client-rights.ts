@@ -50,7 +50,7 @@ export function agentStatements(arns: StateArns, pools: readonly string[]): iam.
 export function templateStatements({ tableArn }: StateArns, pools: readonly string[]): iam.PolicyStatement[] {
   return [
     allow('ReadTemplates', tableArn('scheduler'), dynamodb('BatchGetItem'), within(pools, '#templates')),
-    allow('ReadNames', tableArn('scheduler'), dynamodb('GetItem', 'Query'), within(pools, '#names')),
+    allow('ReadNames', tableArn('scheduler'), dynamodb('BatchGetItem', 'Query'), within(pools, '#names')),
   ];
 }
 

@@ -12,6 +12,8 @@ export type TableKey = readonly [table: string, key: Item];
 interface BatchReader {
   readonly dynamo: Pick<DynamoDBDocumentClient, 'send'>;
   readonly signal?: AbortSignal | undefined;
+  /** False halves the price, and may miss a write of the last second. Default true. */
+  readonly isConsistent?: boolean;
   /** Runs one request, and may repeat it if it fails. What earlier requests have read is kept. */
   readonly attempt?: <T>(request: () => Promise<T>) => Promise<T>;
 }
@@ -47,12 +49,12 @@ export async function batchReadTable(reader: BatchReader, table: string, keys: r
 }
 
 async function readOnce(
-  { dynamo, signal }: BatchReader,
+  { dynamo, signal, isConsistent = true }: BatchReader,
   keys: readonly TableKey[],
 ): Promise<{ readonly found: readonly [string, Item[]][]; readonly left: readonly TableKey[] }> {
-  const RequestItems: Record<string, { Keys: Item[]; ConsistentRead: true }> = {};
+  const RequestItems: Record<string, { Keys: Item[]; ConsistentRead: boolean }> = {};
   for (const [table, key] of keys) {
-    RequestItems[table] ??= { Keys: [], ConsistentRead: true };
+    RequestItems[table] ??= { Keys: [], ConsistentRead: isConsistent };
     RequestItems[table].Keys.push(key);
   }
   const command = new BatchGetCommand({ RequestItems, ReturnConsumedCapacity: 'INDEXES' });

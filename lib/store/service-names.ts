@@ -1,7 +1,8 @@
-import { DeleteCommand, type DynamoDBDocumentClient, GetCommand, QueryCommand } from '@aws-sdk/lib-dynamodb';
+import { DeleteCommand, type DynamoDBDocumentClient, QueryCommand } from '@aws-sdk/lib-dynamodb';
 import { abortable } from '../aws/requests.ts';
 import type { PoolName } from '../ids.ts';
 import type { ServiceName } from '../model/service-names.ts';
+import { batchReadTable } from './batch-read.ts';
 import { unlessDamaged } from './node-reads.ts';
 import { allPages, queried } from './pages.ts';
 import { nameFromItem, namesStampKey, schedulerPartition } from './scheduler-items.ts';
@@ -14,14 +15,8 @@ interface Table {
 
 /** Undefined if no service of the pool has ever had a name. */
 export async function readNamesStamp(db: Table, pool: PoolName, isConsistent: boolean): Promise<string | undefined> {
-  const command = new GetCommand({
-    TableName: db.table,
-    Key: namesStampKey(pool),
-    ConsistentRead: isConsistent,
-    ReturnConsumedCapacity: 'INDEXES',
-  });
-  const { Item } = await db.dynamo.send(command, abortable(db.signal));
-  return Item && String(Item.stamp);
+  const [item] = await batchReadTable({ ...db, isConsistent }, db.table, [namesStampKey(pool)]);
+  return item && String(item.stamp);
 }
 
 /** Damaged items are left out. */

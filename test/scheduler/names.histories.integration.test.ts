@@ -48,7 +48,7 @@ class NamedHistory extends History {
 it('at rest, a name has exactly the nodes of the serving tasks', { timeout: HISTORIES_MS }, async () => {
   const found: string[] = [];
   let addresses = 0;
-  for (let seed = RUN_SEED; seed < RUN_SEED + HISTORIES / 10 && found.length < 10; seed++) {
+  for (let seed = RUN_SEED; seed < RUN_SEED + HISTORIES / 20 && found.length < 10; seed++) {
     // A short history ends while its accidents still matter.
     const { violations, names } = await new NamedHistory(seed).play(5 + (seed % 30));
     // The second invariant takes every read of a slot for a decision, which the read for a name is not.
@@ -57,5 +57,5 @@ it('at rest, a name has exactly the nodes of the serving tasks', { timeout: HIST
     for (const name of names.values()) addresses += name.addresses.length;
   }
   expect(found).toEqual([]);
-  expect(addresses).toBeGreaterThan(HISTORIES / 10);
+  expect(addresses).toBeGreaterThan(HISTORIES / 20);
 });

@@ -60,13 +60,15 @@ export class ModelledAws extends Bed {
     },
   };
 
-  /** Takes over a service that has just been stored. It is read while its change is in the stream. */
+  /** Takes over a service that has just been stored. It is read while the command's own evaluation is sent. */
   async adopt(reading: Promise<Applied>): Promise<void> {
-    const [{ definition, template, release }] = await Promise.all([reading, this.#pass(TRIGGER_MS + SEND_MS)]);
+    const [{ definition, template, release }] = await Promise.all([reading, this.#pass(SEND_MS)]);
     this.templates.set(definition.template, template);
     this.#releases.set(definition.template, release);
     this.definitions.set(definition.serviceId, definition);
-    void this.#enqueue({ pool: definition.pool, serviceId: definition.serviceId });
+    const evaluation = { pool: definition.pool, serviceId: definition.serviceId };
+    void this.#enqueue(evaluation);
+    this.send(evaluation);
   }
 
   /** A change of a table, which reaches the scheduler through a stream. */

@@ -83,6 +83,7 @@ export function operatorStatements(arns: StateArns, jobs: readonly DeployedJob[]
             dynamodb('DeleteItem'),
             within(['*'], '#volumes', '#names'),
           ),
+          allow('TellScheduler', queueArn('evaluations'), sqs('SendMessage')),
         ]
       : []),
     history,

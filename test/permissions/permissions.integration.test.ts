@@ -170,7 +170,7 @@ const FUNCTIONS: readonly Holder[] = [
   },
 ];
 
-/** The command finds queues by their names. It uses none of the scheduler's. */
+/** The command finds queues by their names. It derives the URL of the evaluations from that of the plans. */
 const QUEUE_URLS = (Object.keys(QUEUE_IDS) as (keyof typeof QUEUE_IDS)[])
   .filter((queue) => JOB_OF_QUEUE[queue] !== 'scheduler')
   .flatMap((queue) => onBehalf(['sqs:GetQueueUrl'], queueArn(queuePhysicalName(DEFAULT_PREFIX, queue))));

@@ -1,6 +1,6 @@
 import { GetQueueUrlCommand } from '@aws-sdk/client-sqs';
-import { queueUrlOf } from '../../client/answers/deployment.ts';
 import { NOT_DEPLOYED, sqsClient } from '../../client/connection.ts';
+import { queueUrlOf } from '../../client/queue-url.ts';
 import {
   isPrefix,
   PREFIX_EXPECTED,

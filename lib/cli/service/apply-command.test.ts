@@ -1,3 +1,4 @@
+import { PurgeQueueCommand } from '@aws-sdk/client-sqs';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { type BerthBed, startBerthBed } from '../../../test/beds/berth.ts';
 import { berthCommand } from '../../../test/support/command.ts';
@@ -58,6 +59,19 @@ it('shows the difference, scales and rolls back', async () => {
     err: expect.stringContaining('goes on'),
   });
   expect((await berth('service endpoints web --pool p')).err).toContain('STACK_SERVICE');
+});
+
+it('tells the scheduler of a changed service ahead of the stream, and works without that queue', async () => {
+  const told = async () => (await bed.received('evaluations')).map(({ body }) => JSON.parse(body));
+  const purge = () => bed.connection.sqs.send(new PurgeQueueCommand({ QueueUrl: bed.queues.evaluations }));
+  await purge();
+  await berth('apply -f - --pool told --create --detach', file('1'));
+  await berth('apply -f - --pool told --detach', file('1'));
+  expect(await told()).toEqual([{ pool: 'told', serviceId: 's_web' }]);
+  await purge();
+  const env = { ...bed.env, BERTH_QUEUE_PLANS: `${bed.queues.plans}-other-plans.fifo` };
+  const applied = await berthCommand(env, 'apply -f - --pool told --detach'.split(' '), file('2'));
+  expect([applied.status, applied.out, await told()]).toEqual([0, expect.stringContaining('~ s_web'), []]);
 });
 
 it('fails if somebody applies another release while it waits', async () => {

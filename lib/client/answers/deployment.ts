@@ -1,8 +1,8 @@
 import { DescribeTableCommand } from '@aws-sdk/client-dynamodb';
 import { BugError } from '../../errors.ts';
 import { oneLine } from '../../schema.ts';
-import { QUEUE_ENV, QUEUE_IDS, type QueueName, TABLES, type TableName, tablePhysicalName } from '../../store/tables.ts';
-import { type Connection, type Env, NOT_DEPLOYED } from '../connection.ts';
+import { TABLES, type TableName, tablePhysicalName } from '../../store/tables.ts';
+import { type Connection, NOT_DEPLOYED } from '../connection.ts';
 import type { Unread } from './answers.ts';
 
 /** Finds the parts of a deployment. An environment may name only some of them, and the others follow from those. */
@@ -31,13 +31,6 @@ export function noDeploymentError(connection: Pick<Connection, 'env'>): BugError
 export function tableOf(connection: Pick<Connection, 'env'>, table: TableName): string | undefined {
   const prefix = prefixOf(connection);
   return named(connection.env?.[TABLES[table].env]) ?? (prefix && tablePhysicalName(prefix, table));
-}
-
-/** The URL that a queue has if it is deployed. */
-export function queueUrlOf(env: Env, queue: QueueName): string | undefined {
-  const [plans = '', { suffix }] = [env[QUEUE_ENV.plans], QUEUE_IDS.plans];
-  const derived = plans.endsWith(`-${suffix}`) ? plans.slice(0, -suffix.length) + QUEUE_IDS[queue].suffix : undefined;
-  return named(env[QUEUE_ENV[queue]]) ?? derived;
 }
 
 /** True if `error`, or one of its causes, has a name that matches. */

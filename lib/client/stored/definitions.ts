@@ -5,11 +5,13 @@ import type { Definition } from '../../model/definition.ts';
 import type { Release } from '../../model/release.ts';
 import type { ServiceRef } from '../../model/task.ts';
 import type { Template } from '../../model/template.ts';
+import { sendEvaluation } from '../../store/evaluation-queue.ts';
 import { createRelease, readRelease } from '../../store/release-item.ts';
 import { definitionFromItem, definitionItem, schedulerKey, templateItem } from '../../store/scheduler-items.ts';
 import { type SchedulerItems, schedulerItems } from '../../store/scheduler-table.ts';
 import { unchanged } from '../../store/writes.ts';
 import { type Connection, NoSchedulerError } from '../connection.ts';
+import { queueUrlBeside } from '../queue-url.ts';
 import { systemTime } from '../system-time.ts';
 import { retrying } from './retrying.ts';
 import { batchGet } from './table-reads.ts';
@@ -84,8 +86,8 @@ export function writeRelease(
 
 export type DefinitionFields = Omit<Definition, 'version' | 'changedAt'>;
 
-/** Undefined if the stored definition is no longer `before`. The table's stream tells the scheduler. */
-export function writeDefinition(
+/** Undefined if the stored definition is no longer `before`. */
+export async function writeDefinition(
   connection: Connection,
   fields: DefinitionFields,
   before: Definition | undefined,
@@ -97,7 +99,7 @@ export function writeDefinition(
     Item: definitionItem(definition),
     ...unchanged('name', before?.version ?? 0),
   });
-  return retrying(async () => {
+  const written = await retrying(async () => {
     try {
       await connection.dynamo.send(command);
       return definition;
@@ -106,6 +108,20 @@ export function writeDefinition(
       throw error;
     }
   });
+  if (written) await tellScheduler(connection, written);
+  return written;
+}
+
+const TELL_MS = 1_000;
+
+/**
+ * The table's stream tells the scheduler too, a quarter of a second later. So a failure does not matter, and a role with the
+ * policy of an earlier release may lack the right.
+ */
+async function tellScheduler({ sqs, planQueueUrl }: Connection, { pool, serviceId }: ServiceRef): Promise<void> {
+  const url = queueUrlBeside(planQueueUrl, 'evaluations');
+  if (url === undefined) return;
+  await sendEvaluation({ sqs, url, signal: AbortSignal.timeout(TELL_MS) }, { pool, serviceId }).catch(() => undefined);
 }
 
 /**

@@ -1,8 +1,9 @@
 import { GetQueueAttributesCommand } from '@aws-sdk/client-sqs';
 import { QUEUE_ENV, QUEUE_IDS, type QueueName } from '../../../store/tables.ts';
 import type { Connection } from '../../connection.ts';
+import { queueUrlOf } from '../../queue-url.ts';
 import type { QueueBacklog } from '../answers.ts';
-import { isCausedBy, type Parts, queueUrlOf } from '../deployment.ts';
+import { isCausedBy, type Parts } from '../deployment.ts';
 
 /** The queues that say how far a job is behind, and those in which messages wait for a person. */
 const QUEUES = [

@@ -18,12 +18,14 @@ import { systemClock } from '../../lib/time.ts';
 import { historyWriter } from '../history.ts';
 import { classOf, publishReturned, type ReturnClass } from '../returned.ts';
 import { schedulerStores } from './store.ts';
+import { targetGroupsOf } from './target-groups.ts';
 
 const logger = new Logger({ serviceName: 'scheduler' });
 const connection = openConnection();
 // It writes only its own table, after a snapshot, which checks the format.
 unguardWrites(connection.dynamo);
 const storeFor = schedulerStores(connection);
+const targetGroups = targetGroupsOf(process.env);
 const shared = new SharedReads();
 const history = historyWriter('scheduler', connection.dynamo, logger);
 
@@ -35,6 +37,7 @@ export async function handler(event: SQSEvent, lambda: Context): Promise<SQSBatc
     store: storeFor(signal),
     clock: systemClock,
     shared,
+    targetGroups,
     deadline,
     random: Math.random,
     // By itself, `ulid` calls the system for each of its characters.

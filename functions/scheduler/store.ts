@@ -15,6 +15,7 @@ import { queried } from '../../lib/store/pages.ts';
 import { taskFromItem } from '../../lib/store/records.ts';
 import { schedulerItems } from '../../lib/store/scheduler-table.ts';
 import { BY_SERVICE_INDEX } from '../../lib/store/tables.ts';
+import { targetItems } from '../../lib/store/target-items.ts';
 import { readVolumes, writeVolume } from '../../lib/store/volume-copies.ts';
 import { sharedSnapshots } from './snapshots.ts';
 
@@ -44,6 +45,7 @@ export function schedulerStores(connection: Connection): (signal?: AbortSignal) 
     const db = { dynamo, table: connection.schedulerTable(), signal };
     return {
       ...schedulerItems({ ...db, templates }),
+      ...targetItems(db),
       readVolumes: (pool, names) => readVolumes(db, pool, names),
       writeVolume: (pool, volume) => writeVolume(db, pool, volume),
       readUnheard: (pool) => readUnheard({ dynamo, tables, signal }, pool, systemTime(connection)),

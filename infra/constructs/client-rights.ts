@@ -46,10 +46,10 @@ export function agentStatements(arns: StateArns, pools: readonly string[]): iam.
   ];
 }
 
-/** What `berth agent` needs besides: the templates and names of its pools, and no other item of that table. */
+/** What `berth agent` needs besides: the templates, names and targets of its pools, and no other item of that table. */
 export function templateStatements({ tableArn }: StateArns, pools: readonly string[]): iam.PolicyStatement[] {
   return [
-    allow('ReadTemplates', tableArn('scheduler'), dynamodb('BatchGetItem'), within(pools, '#templates')),
+    allow('ReadTemplates', tableArn('scheduler'), dynamodb('BatchGetItem'), within(pools, '#templates', '#targets')),
     allow('ReadNames', tableArn('scheduler'), dynamodb('BatchGetItem', 'Query'), within(pools, '#names')),
   ];
 }

@@ -1,9 +1,16 @@
 import * as z from 'zod/mini';
 import { AGENTS_CLUSTER } from '../../lib/model/agent-group.ts';
+import { TARGET_GROUP_ARN, TARGET_GROUP_EXPECTED } from '../../lib/model/targets.ts';
 import { clusterIdOf, clustersSchema, isOwnEks, readClusters } from '../../lib/node-scaler/state/cluster-settings.ts';
 import { flag, integer, listOf, objectOf, oneOf, type Problem } from '../../lib/schema.ts';
 import { DEFAULT_PREFIX, PREFIX, PREFIX_EXPECTED } from '../../lib/store/tables.ts';
 import { BERTH_JOBS, jobsOf } from './job-names.ts';
+
+/** Their ARNs must fit into the 4 KB of a function's environment. */
+const MOST_TARGET_GROUPS = 20;
+const targetGroupArn = z
+  .string({ error: TARGET_GROUP_EXPECTED })
+  .check(z.regex(TARGET_GROUP_ARN, { error: TARGET_GROUP_EXPECTED }));
 
 /** The settings that `berth.json` and the props of `BerthControlPlane` write in the same way. */
 export const commonSchema = objectOf({
@@ -34,6 +41,11 @@ export const commonSchema = objectOf({
   jobs: z.optional(listOf(oneOf(BERTH_JOBS), BERTH_JOBS.length).check(z.minLength(1, { error: 'at least one job' }))),
   /** True adds the scheduler, which keeps the services of `berth apply` running. Default: false. */
   scheduler: z.optional(flag),
+  /**
+   * The ARNs of up to 20 target groups in this account and region, in which services may register their tasks. Whoever
+   * may apply a file to any pool can use them all. Default: none.
+   */
+  targetGroups: z.optional(listOf(targetGroupArn, MOST_TARGET_GROUPS)),
   /**
    * `essential` keeps all alarms, but has no dashboard, and the node scaler writes a metric only while it tells of a
    * problem. Default: `full`.
@@ -117,6 +129,9 @@ function jobProblems(settings: CommonSettings): Problem[] {
   const needed = (['plan-applier', 'task-reaper', 'task-reporter'] as const).filter((job) => !jobs.includes(job));
   if (settings.scheduler && needed.length > 0) {
     add('scheduler', `it needs ${needed.join(' and ')}: add that to jobs, or take the scheduler out`);
+  }
+  if (settings.targetGroups?.length && !settings.scheduler) {
+    add('targetGroups', 'only the scheduler uses them: set scheduler to true, or take them out');
   }
   if (!jobs.includes('node-scaler')) {
     if (clusters.length > 0)

@@ -233,6 +233,7 @@ test.each<[says: string, props: (stack: Stack) => object]>([
     'alarmTopic: it is in us-east-1',
     (stack) => ({ alarmTopic: sns.Topic.fromTopicArn(stack, 'T', 'arn:aws:sns:us-east-1:111122223333:alarms') }),
   ],
+  ['targetGroups[0]: expected the ARN of a target group', () => ({ scheduler: true, targetGroups: ['web'] })],
   ['vpcFunctions: it is only used with vpc', () => ({ vpcFunctions: 'all' })],
   ['vpc: nothing would run', (stack) => ({ vpc: vpcIn(stack) })],
   [

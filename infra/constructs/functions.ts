@@ -45,7 +45,7 @@ export interface Functions {
  * must hold nothing of the user's. The ids below it make the logical ids, so they never change.
  */
 export function addFunctions(scope: Construct, props: FunctionsProps): Functions {
-  const { prefix, vpc, alarmTopic, encryptionKey, streamArnOf } = props;
+  const { prefix, vpc, alarmTopic, encryptionKey, streamArnOf, targetGroups } = props;
   const jobs = jobsOf(props);
   const settings = withinLimits(props.settings, props);
   const schedules = new Schedules(scope, 'Schedules', { prefix });
@@ -66,7 +66,9 @@ export function addFunctions(scope: Construct, props: FunctionsProps): Functions
   const reporter = jobs.includes('task-reporter')
     ? new TaskReporter(scope, 'TaskReporter', { ...common, hasScheduler: props.scheduler === true })
     : undefined;
-  const scheduler = props.scheduler ? new Scheduler(scope, 'Scheduler', { ...common, streamArnOf }) : undefined;
+  const scheduler = props.scheduler
+    ? new Scheduler(scope, 'Scheduler', { ...common, streamArnOf, targetGroups })
+    : undefined;
   const registers = planApplier !== undefined;
   const isEssential = props.monitoring === 'essential';
   const complete = (part: Construct): void => {

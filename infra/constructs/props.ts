@@ -1,4 +1,5 @@
 import type * as ec2 from 'aws-cdk-lib/aws-ec2';
+import type * as elbv2 from 'aws-cdk-lib/aws-elasticloadbalancingv2';
 import type * as kms from 'aws-cdk-lib/aws-kms';
 import type * as sns from 'aws-cdk-lib/aws-sns';
 import type { BerthJob } from './job-names.ts';
@@ -72,6 +73,13 @@ export interface BerthControlPlaneProps {
    * @default false
    */
   readonly scheduler?: boolean | undefined;
+  /**
+   * Up to 20 target groups, or their ARNs, in which services may register their tasks. Whoever may apply a file to any pool
+   * can use them all.
+   *
+   * @default - none
+   */
+  readonly targetGroups?: readonly (Pick<elbv2.ITargetGroup, 'targetGroupArn'> | string)[] | undefined;
   /**
    * Write units a second for which the tables of tasks, nodes and plans are warmed up. AWS charges once for each increase,
    * and never lowers it.

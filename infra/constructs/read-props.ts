@@ -19,7 +19,16 @@ const OBJECTS: Readonly<Record<string, string>> = { alarmTopicArn: 'alarmTopic',
 export function readProps(scope: Construct, props: BerthControlPlaneProps): CommonSettings {
   const { alarmTopic, encryptionKey, vpc, vpcFunctions, vpcSubnets, securityGroups, ...given } = props;
   const { clusters = [] } = given;
-  const input = { ...given, clusters: Array.isArray(clusters) ? withStandIns(clusters) : clusters };
+  const targetGroups = Array.isArray(given.targetGroups)
+    ? given.targetGroups.map((group): string => group?.targetGroupArn ?? group)
+    : undefined;
+  const input = {
+    ...given,
+    clusters: Array.isArray(clusters) ? withStandIns(clusters) : clusters,
+    ...(targetGroups && {
+      targetGroups: targetGroups.map((arn) => (Token.isUnresolved(arn) ? ANY_TARGET_GROUP : arn)),
+    }),
+  };
   const outcome = commonSchema.safeParse(input);
   const problems = [
     ...(outcome.success ? commonProblems(outcome.data) : problemsOf(outcome.error, input).map(explained(given))),
@@ -27,7 +36,7 @@ export function readProps(scope: Construct, props: BerthControlPlaneProps): Comm
     ...vpcProblems(props),
   ];
   if (!outcome.success || problems.length > 0) throw propsError(scope, problems);
-  return { ...outcome.data, clusters: clusters.map(withDefaults) };
+  return { ...outcome.data, clusters: clusters.map(withDefaults), ...(targetGroups && { targetGroups }) };
 }
 
 /** The error for problems with the props of a construct. It names the construct, since an app may have several. */
@@ -74,6 +83,7 @@ function explained(given: Readonly<Record<string, unknown>>): (problem: Problem)
   };
 }
 
+const ANY_TARGET_GROUP = 'arn:aws:elasticloadbalancing:xx-west-1:000000000000:targetgroup/token/0';
 const GUID = '00000000-0000-0000-0000-000000000000';
 const STAND_INS: Readonly<Record<string, string>> = {
   identityProvider: 'projects/1/locations/global/workloadIdentityPools/token/providers/token',

@@ -50,7 +50,7 @@ export const AGENT = {
 
 export interface AgentOptions {
   readonly berth: Pick<Berth, 'pool' | 'report' | 'tasksOf' | 'template'> &
-    Partial<Pick<Berth, 'release' | 'serviceNames'>>;
+    Partial<Pick<Berth, 'release' | 'serviceNames' | 'serviceTargets'>>;
   readonly pool: string;
   readonly node: string;
   /** Where the agent remembers its tasks. It is made if it is missing, and serves one agent at a time. */

@@ -7,6 +7,7 @@ import { parsed } from '../schema.ts';
 import { reportsSchema } from '../task-reporter/report.ts';
 import { atMost, Bell } from './bell.ts';
 import { heartbeatPause, pollPause } from './decide.ts';
+import { drainedTasks } from './draining.ts';
 import { containerDriver, runtimeOf } from './drivers/container.ts';
 import type { Drivers } from './drivers/driver.ts';
 import { processDriver } from './drivers/process.ts';
@@ -98,6 +99,7 @@ class Agent {
         this.#repeat('remove what no task needs', new Bell(), () => this.#removeLeftovers()),
         this.#repeat('follow the names', new Bell(), () => this.#pollNames()),
         this.#repeat('read the tasks', questions, () => this.#ask()),
+        this.#repeat('read the targets', new Bell(), () => this.#unlessEnded(this.#followDraining())),
         this.#repeat('send reports', reports, () => this.#report()),
         this.#repeat('renew credentials', new Bell(), () =>
           this.#unlessEnded(renewRoles(this.#supervisor.records, this.#options, this.#problems)),
@@ -148,6 +150,11 @@ class Agent {
       else this.#registerAgain(error);
     }
     return pollPause(performance.now() - this.#changedAt);
+  }
+
+  async #followDraining(): Promise<number> {
+    for await (const name of drainedTasks(this.#options, this.#supervisor.records)) this.#supervisor.noteDrained(name);
+    return AGENT.pollMs;
   }
 
   #registerAgain(error: NodeNotFoundError): void {

@@ -126,6 +126,13 @@ export class Supervisor {
     return isNew;
   }
 
+  /** Notes that a stopped task has left its target groups. */
+  noteDrained(name: string): void {
+    const entry = this.#entries.get(name);
+    if (entry && !this.#isClosed) this.#note(entry, { isDrained: true });
+    this.#parts.bell.ring();
+  }
+
   /**
    * Looks at the tasks, and begins the next step of each. Answers the milliseconds until the next round is due.
    * With `driver` it takes only the tasks of that one, so that a runtime that hangs holds up no process.

@@ -11,7 +11,13 @@ export type { Resources } from '../model/resources.ts';
 export type { PlanResult } from '../model/result.ts';
 export type { Service, ServiceMode, ServiceSpecInput } from '../model/service.ts';
 export type { ServiceName } from '../model/service-names.ts';
-export type { MachineOutlook, ServiceCondition, ServiceStatus, SlotStatus } from '../model/service-status.ts';
+export type {
+  MachineOutlook,
+  ServiceCondition,
+  ServiceStatus,
+  SlotStatus,
+  TargetStatus,
+} from '../model/service-status.ts';
 export type { Task } from '../model/task.ts';
 export type { DesiredState, TaskState } from '../model/task-states.ts';
 export type { TemplateInput } from '../model/template.ts';

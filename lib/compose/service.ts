@@ -9,6 +9,7 @@ import { HOST_KEYS, hostSettingsOf } from './host-settings.ts';
 import { grantedFiles, mountsOf } from './mounts.ts';
 import { portsOf } from './ports.ts';
 import { declared, type Stack } from './stack.ts';
+import { targetGroupsOf } from './target-groups.ts';
 import { wordsOf } from './words.ts';
 
 /** What only a container has. */
@@ -36,7 +37,7 @@ const KEYS = [
 /** The keys of `x-berth`. */
 const OWN_KEYS = [
   ...(['driver', 'priority', 'movable', 'progress_deadline', 'resolve_before_healthy'] as const),
-  ...(['role', 'stop_delay'] as const),
+  ...(['role', 'stop_delay', 'target_groups', 'drain_deadline'] as const),
 ];
 
 /** One entry of `services`. The caller checks the result against its schema. */
@@ -46,6 +47,7 @@ export function serviceOf(name: string, service: Field, stack: Stack): Scheduled
   const driver = own.driver.unlessEmpty().oneOf(DRIVERS);
   const { policy, resources } = deployOf(fields);
   const { isDisabled, ...checks } = checksOf(fields.healthcheck, driver !== 'process');
+  const ports = portsOf(fields.ports);
   const template: TemplateInput = given({
     driver,
     entrypoint: wordsOf(fields.entrypoint),
@@ -53,7 +55,7 @@ export function serviceOf(name: string, service: Field, stack: Stack): Scheduled
     environment: environmentOf(fields.env_file, fields.environment, stack),
     workingDir: fields.working_dir.unlessEmpty().text(),
     labels: textsByName(fields.labels),
-    ...portsOf(fields.ports),
+    ...ports,
     configs: grantedFiles(fields.configs, 'configs', stack).map(({ value, ...file }) => ({ content: value, ...file })),
     secrets: grantedFiles(fields.secrets, 'secrets', stack).map(({ value, ...file }) => ({ name: value, ...file })),
     ...checks,
@@ -62,6 +64,8 @@ export function serviceOf(name: string, service: Field, stack: Stack): Scheduled
     stopSignal: fields.stop_signal.unlessEmpty().as('a signal, such as SIGINT', signalIn),
     stopGraceSeconds: fields.stop_grace_period.unlessEmpty().seconds(),
     stopDelaySeconds: own.stop_delay.unlessEmpty().seconds(),
+    targetGroups: targetGroupsOf(own.target_groups, ports),
+    drainDeadlineSeconds: own.drain_deadline.unlessEmpty().seconds(),
     ...resources,
     ...(driver === 'process' ? processOf(service) : containerOf(name, fields, stack)),
   });

@@ -27,7 +27,27 @@ export interface ServiceStatus {
   readonly unknown?: number;
   /** Only for a blocked service in a pool with an agent group. */
   readonly machines?: MachineOutlook;
+  /** The targets that the service has in load balancers. Undefined if it has none. */
+  readonly targets?: readonly TargetStatus[];
   readonly slots: readonly SlotStatus[];
+}
+
+/** A task in a target group, as the scheduler last saw it. */
+export interface TargetStatus {
+  /** The ARN of the group. */
+  readonly targetGroup: string;
+  readonly slot: string;
+  readonly taskId: string;
+  readonly nodeId: string;
+  readonly address: string;
+  readonly port: number;
+  /**
+   * A state of Elastic Load Balancing, such as `initial`, `healthy`, `unhealthy`, `unused` or `draining`. It is `unregistered`
+   * until the task is registered, and `refused` if the group does not take it.
+   */
+  readonly state: string;
+  /** The group's explanation of the state, or the problem with the group. */
+  readonly reason?: string;
 }
 
 /** What the agent groups of a pool do for a blocked service. */

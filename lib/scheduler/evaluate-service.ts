@@ -19,6 +19,7 @@ import { forgetOldSuspects } from './reconcile/suspects.ts';
 import { RecordKeeper } from './record-keeper.ts';
 import { endPauses, forgetSlot, requeue, setUnsettled } from './state/progress.ts';
 import { keyOfName, keyOfNode } from './state/slot-keys.ts';
+import { TargetKeeper } from './target-keeper.ts';
 import { LONGEST_TIMER_SECONDS, nextSlots, nextWake } from './turns.ts';
 import { startedTasksOf, withClaims, withStartedTasks, writeVolumes } from './volumes.ts';
 
@@ -49,6 +50,7 @@ class ServiceEvaluation {
   readonly #definition: Definition;
   readonly #record: RecordKeeper;
   readonly #reader: RoundReader;
+  readonly #targets: TargetKeeper;
   /** Slots that go before the rest of `todo`. */
   readonly #named = new Set<number>();
   #neighbours: Neighbours | undefined;
@@ -60,6 +62,7 @@ class ServiceEvaluation {
     this.#record = record;
     this.#neighbours = isGlobal(definition.mode) ? NO_NEIGHBOURS : undefined;
     this.#reader = new RoundReader(context, definition, this.#changedNodes);
+    this.#targets = new TargetKeeper(evaluation, context, definition, this.#reader);
   }
 
   /** A timer proves its time due, whatever the clock says. */
@@ -76,7 +79,9 @@ class ServiceEvaluation {
     const { pool, serviceId, removed } = this.#definition;
     const end = (await this.#queueSlots()) ?? (await this.#sendBarrier()) ?? (await this.#playRounds());
     if (end !== 'no-pool') await this.#publish();
-    if (removed && (end === 'rest' || end === 'no-pool')) {
+    await this.#targets.keep(this.#record);
+    // A removed service stays until its targets have drained.
+    if (removed && !this.#record.progress.hasTargets && (end === 'rest' || end === 'no-pool')) {
       // The room that its blocked slots were to get is free for others.
       await store.send({ pool });
       if (await store.deleteService(this.#definition)) return;
@@ -186,7 +191,9 @@ class ServiceEvaluation {
     const volumes = withStartedTasks(reading.volumes, startedTasksOf(slots), templates);
     const { stopRelease } = snapshot.settings;
     const rejecting = this.#reader.rejectingNodes(snapshot);
-    const facts = { definition, now, stopRelease, templates, volumes, drained, rejecting, random, newId };
+    const owned = await this.#targets.readForRound(reading, this.#record.progress);
+    const targetGroups = { owned, allowed: this.#context.targetGroups?.allowed ?? [] };
+    const facts = { definition, now, stopRelease, templates, volumes, drained, rejecting, targetGroups, random, newId };
     const decision = await this.#decide(facts, reading);
     const claimed = withClaims(volumes, decision.steps.values(), { serviceId, templates, now });
     return (await writeVolumes(this.#context, pool, reading.volumes, claimed)) ? decision : undefined;

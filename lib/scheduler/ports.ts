@@ -6,6 +6,7 @@ import type { PlanInput } from '../model/plan.ts';
 import type { Pool } from '../model/pool.ts';
 import type { PlanResult } from '../model/result.ts';
 import type { ServiceName } from '../model/service-names.ts';
+import type { ServiceTargets } from '../model/targets.ts';
 import type { ServiceRef, Task } from '../model/task.ts';
 import type { Template } from '../model/template.ts';
 import type { VolumeCopies } from '../model/volume-copies.ts';
@@ -14,6 +15,7 @@ import type { evaluationSchema } from './evaluation.ts';
 import type { SharedReads } from './shared-reads.ts';
 import type { SchedulerNode } from './state/node.ts';
 import type { Blocked, Notice, SchedulerRecord } from './state/record.ts';
+import type { TargetGroups } from './targets/ports.ts';
 
 export type Evaluation = z.output<typeof evaluationSchema>;
 
@@ -57,6 +59,12 @@ export interface SchedulerStore {
   ): Promise<boolean>;
   /** Replaces the stamp that the pool's agents poll, so that they read the names again. */
   stampNames(pool: PoolName, stamp: string): Promise<void>;
+  /** Undefined if the service owns no target of a load balancer. Throws PermanentError if the item is damaged. */
+  readTargets(ref: ServiceRef): Promise<ServiceTargets | undefined>;
+  /** Those of all services. Damaged items are left out. */
+  readPoolTargets(pool: PoolName): Promise<ServiceTargets[]>;
+  /** Stores `targets`, or deletes the item, if the stored one has the version `before`. Answers false otherwise. */
+  writeTargets(ref: ServiceRef, targets: ServiceTargets | undefined, before: number | undefined): Promise<boolean>;
   /** Deletes the definition, if it still has this version, with its record, its notice, its name and what is blocked. */
   deleteService(definition: Definition): Promise<boolean>;
   /** One request for each name (`slotNameOf`). A slot that has a damaged task is answered as `damaged`. */
@@ -81,6 +89,8 @@ export interface SchedulerContext {
   readonly clock: Clock;
   /** What the evaluations of one environment share. Without it, each reads for itself. */
   readonly shared?: SharedReads;
+  /** Without it, no target group is allowed. */
+  readonly targetGroups?: TargetGroups;
   /** No new round begins after this time. */
   readonly deadline: EpochMs;
   readonly random: () => number;

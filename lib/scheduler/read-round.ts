@@ -16,6 +16,7 @@ import { isWanted, slotTasksOf } from './reconcile/slot-view.ts';
 import { runningTemplatesOf, type ServingOptions, type ServingTask, servingTasksOf } from './serving.ts';
 import type { Progress } from './state/progress.ts';
 import { ascending, byKey, isNumbered, keyOfNode, range } from './state/slot-keys.ts';
+import type { SlotReading } from './targets/ownership.ts';
 import { readAfterTakeover, readByName, slotVolumeNames, type Volumes } from './volumes.ts';
 
 export interface RoundReading {
@@ -131,18 +132,30 @@ export class RoundReader {
    * the start of its task brings another evaluation.
    */
   async *servingTasks(progress: Progress, atOnce: number, options: ServingOptions = {}): AsyncGenerator<ServingTask[]> {
-    const { store } = this.#context;
-    const isEmpty = (key: number): boolean => progress.down.has(key) && (!options.early || progress.blocked.has(key));
-    const keys = (await this.#wantedSlots(progress)).filter((key) => !isEmpty(key));
-    for (const some of chunksOf(keys, atOnce)) {
-      const slots = await this.#readSlots(some);
-      const tasks = slots.flatMap((slot) => slot.tasks);
-      const [snapshot, templates] = await Promise.all([
-        this.#snapshotFor(slots),
-        readTemplates(store, this.#definition.pool, runningTemplatesOf(tasks, options)),
-      ]);
-      yield servingTasksOf(tasks, snapshot?.nodes ?? [], templates, options);
-    }
+    // A slot is also down while its task runs but gets no traffic from its load balancer.
+    const mayServe = (key: number): boolean =>
+      Boolean(progress.hasTargets || (options.early && !progress.blocked.has(key)));
+    const keys = (await this.#wantedSlots(progress)).filter((key) => !progress.down.has(key) || mayServe(key));
+    for (const some of chunksOf(keys, atOnce)) yield await this.#servingOf(await this.#readSlots(some), options);
+  }
+
+  /** The serving tasks of the slots with these names. A damaged slot is left out. */
+  async servingIn(names: ReadonlySet<string>): Promise<SlotReading> {
+    if (names.size === 0) return { slots: names, serving: [] };
+    const read = await this.#context.store.readSlots(this.#definition.pool, [...names]);
+    const slots = [...read].flatMap(([name, tasks]) =>
+      tasks === 'damaged' ? [] : { name, tasks: slotTasksOf(tasks) },
+    );
+    return { slots: new Set(slots.map(({ name }) => name)), serving: await this.#servingOf(slots) };
+  }
+
+  async #servingOf(slots: readonly Pick<Slot, 'tasks'>[], options: ServingOptions = {}): Promise<ServingTask[]> {
+    const tasks = slots.flatMap((slot) => slot.tasks);
+    const [snapshot, templates] = await Promise.all([
+      this.#snapshotFor(slots),
+      readTemplates(this.#context.store, this.#definition.pool, runningTemplatesOf(tasks, options)),
+    ]);
+    return servingTasksOf(tasks, snapshot?.nodes ?? [], templates, options);
   }
 
   async #wantedSlots(progress: Progress): Promise<number[]> {
@@ -162,7 +175,7 @@ export class RoundReader {
   }
 
   /** The end of a task frees room without a new index, and a node that a task is on may be new. */
-  async #snapshotFor(slots: readonly Slot[]): Promise<SchedulerSnapshot | undefined> {
+  async #snapshotFor(slots: readonly Pick<Slot, 'tasks'>[]): Promise<SchedulerSnapshot | undefined> {
     const tasks = slots.flatMap((slot) => slot.tasks);
     for (const task of tasks) if (isWanted(task) && isTerminal(task.state)) this.#doubted.add(task.nodeId);
     const snapshot = await this.refresh();

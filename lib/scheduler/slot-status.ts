@@ -1,7 +1,9 @@
 import type { NodeId } from '../ids.ts';
 import { type Definition, isJob } from '../model/definition.ts';
+import type { OwnedGroup } from '../model/targets.ts';
 import { isLive } from '../model/task.ts';
 import { isTerminal } from '../model/task-states.ts';
+import type { Template } from '../model/template.ts';
 import { closureOf } from './placement/constraints.ts';
 import type { Nodes } from './placement/room.ts';
 import type { SchedulerNode } from './ports.ts';
@@ -10,6 +12,7 @@ import { brokenRule } from './reconcile/situation.ts';
 import { completesRun, endOf, hasExited, isOfRun, isWanted, mayRun, type SlotTask } from './reconcile/slot-view.ts';
 import type { Lack } from './state/needs.ts';
 import type { Progress } from './state/progress.ts';
+import { obstacleOf } from './targets/admission.ts';
 
 export interface ServiceView {
   readonly definition: Definition;
@@ -17,6 +20,9 @@ export interface ServiceView {
   readonly nodes: Nodes;
   readonly nodesByKey: ReadonlyMap<number, SchedulerNode>;
   readonly unheard: ReadonlySet<string>;
+  /** The template of the definition, and the service's targets. */
+  readonly template: Template | undefined;
+  readonly targets: readonly OwnedGroup[];
   readonly now: number;
 }
 
@@ -63,6 +69,10 @@ export function standingOf(view: ServiceView, key: number, tasks: readonly SlotT
   if (!mayRun(head, nodes)) return starting(`Its task was lost with node ${head.nodeId}, and is to be replaced.`);
   if (head.state !== 'running') return beforeRunning(head, tasks, definition);
   if (isInCrashLoop(head, view.now)) return afterCrashes(head, tasks);
+  const obstacle = obstacleOf(view.targets, head.taskId, view.template);
+  if (obstacle) {
+    return { kind: obstacle.kind === 'pending' ? 'starting' : 'failing', reason: `Its task ${obstacle.cause}.` };
+  }
   const node = nodes.get(head.nodeId);
   const broken = node && !job && brokenRule(definition, node, tasks);
   if (broken) return { kind: 'moving', reason: `It is to leave ${head.nodeId}, where ${broken}.` };

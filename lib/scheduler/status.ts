@@ -1,7 +1,8 @@
 import { type Definition, isJob } from '../model/definition.ts';
 import type { ServiceCondition, ServiceStatus, SlotStatus } from '../model/service-status.ts';
+import { type OwnedGroup, targetStatusesOf } from '../model/targets.ts';
 import { isLive, slotNameOf, type Task } from '../model/task.ts';
-import { DRIVERS } from '../model/template.ts';
+import { DRIVERS, type Template } from '../model/template.ts';
 import type { EpochMs } from '../time.ts';
 import { mismatchOf } from './placement/constraints.ts';
 import { isGlobal } from './placement/demand.ts';
@@ -28,6 +29,9 @@ export interface StatusInput {
   readonly damaged?: ReadonlyMap<string, string>;
   /** True if the definition's template is missing or damaged. */
   readonly lacksTemplate?: boolean;
+  /** The definition's template, and the targets that the service owns. */
+  readonly template?: Template | undefined;
+  readonly targets?: readonly OwnedGroup[] | undefined;
   readonly nodes: readonly SchedulerNode[];
   /** Nodes whose agents are overdue, but which stay `ready` because too much of the pool is silent. */
   readonly unheard?: readonly string[];
@@ -45,7 +49,7 @@ type Cause = string | Row;
 
 /** Says how far the scheduler has come with a service, and explains every slot that is not running. */
 export function statusOf(input: StatusInput): ServiceStatus {
-  const { definition, record, tasks, damaged, nodes: snapshot, now } = input;
+  const { definition, record, tasks, damaged, nodes: snapshot, targets = [], now } = input;
   const { pool, serviceId, mode, version, template } = definition;
   const progress = progressOf(record ?? recordSchema.parse({ version: 0 }), template);
   const nodes = nodesAt(snapshot, now, progress.driver);
@@ -56,6 +60,8 @@ export function statusOf(input: StatusInput): ServiceStatus {
     nodes,
     nodesByKey: byKey([...nodes.values()]),
     unheard: new Set(input.unheard),
+    template: input.template,
+    targets,
     now,
   };
   const bySlot = new Map<string, SlotTask[]>();
@@ -106,6 +112,7 @@ export function statusOf(input: StatusInput): ServiceStatus {
     running,
     updated: rows.filter((row) => counted(row, template)).length,
     ...(unknown > 0 ? { unknown } : {}),
+    ...(targets.length > 0 ? { targets: targetStatusesOf(targets) } : {}),
     slots: [...rows, ...leaving].map((row) => slotStatusOf(row, isUnknown(row))),
   };
 }

@@ -44,3 +44,6 @@ export const MOST_DELAY_SECONDS = 900;
 
 /** The forwarder's filter finds the scheduler's tasks by this start of their payload, so it never changes. */
 export const PAYLOAD_PREFIX = '#berth ';
+
+/** The variable that lists the ARNs of the target groups which the deployment allows, with commas between them. */
+export const TARGET_GROUPS_ENV = 'BERTH_TARGET_GROUPS';

@@ -16,8 +16,8 @@ import type { Item } from './dynamo.ts';
 import { fromItem } from './stored.ts';
 
 /**
- * The items of the Scheduler table. Each kind has a partition for each pool, so that agents can be allowed the templates
- * and names of their pool and nothing else.
+ * The items of the Scheduler table. Each kind has a partition for each pool, so that agents can be allowed the templates,
+ * names and targets of their pool and nothing else.
  */
 
 export const SCHEDULER_KINDS = [
@@ -28,6 +28,7 @@ export const SCHEDULER_KINDS = [
   'notices',
   'volumes',
   'names',
+  'targets',
 ] as const;
 export type SchedulerKind = (typeof SCHEDULER_KINDS)[number];
 

@@ -10,6 +10,7 @@ const SERVICES: Readonly<Record<ServiceName, Rule>> = {
   autoscaling: autoScalingPermissions,
   dynamodb: dynamodbPermissions,
   eks: eksPermissions,
+  elasticloadbalancing: loadBalancingPermissions,
   events: eventsPermissions,
   lambda: lambdaPermissions,
   sqs: sqsPermissions,
@@ -76,6 +77,12 @@ function autoScalingPermissions({ operation, input }: ServiceRequest, place: Acc
   const tags = [...(group?.tags ?? [])].map(([key, value]) => [`aws:ResourceTag/${key}`, value]);
   const resource = `arn:aws:autoscaling:${place.region}:${place.account}:autoScalingGroup:0:autoScalingGroupName/${groupName}`;
   return [{ action, resource, keys: Object.fromEntries(tags) }];
+}
+
+/** The actions that describe something support no resources. */
+function loadBalancingPermissions({ operation, input }: ServiceRequest): Permission[] {
+  const resource = operation.startsWith('Describe') ? '*' : textOf(input.TargetGroupArn);
+  return [{ action: `elasticloadbalancing:${operation}`, resource, keys: {} }];
 }
 
 function textOf(value: unknown): string {

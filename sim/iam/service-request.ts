@@ -7,7 +7,15 @@ export interface ServiceRequest {
   readonly input: Readonly<Record<string, unknown>>;
 }
 
-export type ServiceName = 'autoscaling' | 'dynamodb' | 'eks' | 'events' | 'lambda' | 'sqs' | 'sts';
+export type ServiceName =
+  | 'autoscaling'
+  | 'dynamodb'
+  | 'eks'
+  | 'elasticloadbalancing'
+  | 'events'
+  | 'lambda'
+  | 'sqs'
+  | 'sts';
 
 /** What AWS knows about the account that a request is sent to. */
 export interface Account {

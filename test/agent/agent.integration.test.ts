@@ -6,6 +6,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { AGENT } from '../../lib/agent/options.ts';
 import { bootId } from '../../lib/agent/pids.ts';
 import { readRecords, taskDir } from '../../lib/agent/state.ts';
+import type { TargetStatus } from '../../lib/client/index.ts';
 import { berthCommand } from '../support/command.ts';
 import { type AgentBed, nameOf, outputOf, runs, startAgentBed } from './bed.ts';
 
@@ -22,6 +23,29 @@ const command = (...words: string[]) => berthCommand(bed.env, words);
 
 // These tests mostly wait, each in a pool of its own.
 describe.concurrent('an agent with processes', () => {
+  it('holds a stopped task while it is a target, or while it may not read that', async (test) => {
+    const arn = 'arn:aws:elasticloadbalancing:eu-central-1:111122223333:targetgroup/web/0';
+    const target = { nodeId: 'n1', port: 8_080 } as TargetStatus;
+    const wasRunning: boolean[] = [];
+    const serviceTargets = async () => {
+      const asked = wasRunning.push(node.pids().every(runs));
+      if (asked === 1) throw new Error('denied');
+      return asked === 2 ? [target] : [{ ...target, nodeId: 'n2' }];
+    };
+    const node = await bed.newNode({ berth: { ...bed.berth, serviceTargets } }, test);
+    node.start();
+    const balanced = { ports: [{ published: 8_080, target: 80 }], targetGroups: [{ arn, port: 80 }] };
+    await node.place('a', shell(`${node.notePid}; exec sleep 600`, balanced), {
+      ports: [{ ip: '0.0.0.0', value: 8_080 }],
+    });
+    await node.reaches('a', 'running');
+    await node.until(node.pids).toHaveLength(1);
+    expect(wasRunning).toEqual([]);
+    await node.stop('a');
+    await node.reaches('a', 'shutdown');
+    expect(wasRunning).toEqual([true, true, true]);
+  });
+
   it('registers its machine, without the label of a runtime that does not answer', async (test) => {
     const node = await bed.newNode({ runtime: 'false', address: '127.0.0.2', capacity: { gpu: 2 } }, test);
     node.start({ labels: { rack: 'r1' } });

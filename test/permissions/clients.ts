@@ -75,6 +75,7 @@ export class ClientCalls {
     await this.#berth.reportTask({ pool: 'prod', ...(await this.#placed()) }, { state: 'running' });
     await this.#berth.tasksOf('prod', 'n1');
     await this.#berth.template('prod', '0'.repeat(32));
+    await this.#berth.serviceTargets('prod', 'web');
     await this.#berth.release('prod', '0'.repeat(32));
     await storeName(this.#bed.connection, 'prod', 'shop', []);
     await this.#berth.serviceNames('prod', ['shop']);

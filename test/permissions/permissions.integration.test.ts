@@ -25,6 +25,7 @@ import {
 } from './policies.ts';
 import { RequestLog } from './request-log.ts';
 import { scheduler } from './scheduler.ts';
+import { TARGET_GROUP, targetGroups } from './target-groups.ts';
 import { taskReporter } from './task-reporter.ts';
 
 const OTHER_ROLE = 'arn:aws:iam::444455556666:role/Berth';
@@ -37,7 +38,7 @@ let bed: BerthBed;
 let templates: { state: TemplateJson; functions: TemplateJson };
 
 beforeAll(async () => {
-  templates = synthesized({ clusters: CLUSTERS, scheduler: true });
+  templates = synthesized({ clusters: CLUSTERS, scheduler: true, targetGroups: [TARGET_GROUP] });
   bed = await startBerthBed();
   await bed.berth.registerPool({ pool: 'prod', shards: 1 });
   const nodes = Array.from({ length: 20 }, (_, n) => ({ pool: 'prod', nodeId: `n${n}`, capacity: { cpu: 1000 } }));
@@ -149,6 +150,7 @@ const FUNCTIONS: readonly Holder[] = [
     policies: () => rolePolicies(templates.functions, 'SchedulerRole'),
     needed: async () => [
       ...(await neededBy((log) => scheduler(bed, log))),
+      ...(await neededBy(targetGroups)),
       ...(await ofHistory()),
       // It has the policy of a worker.
       ...(await neededBy((log) => new ClientCalls(bed, log).worker())),
@@ -295,6 +297,14 @@ test.each([
   const input = { TableName: 'Scheduler', Key, UpdateExpression, ExpressionAttributeNames, ReturnValues };
   const needed = permissionsOf([{ service: 'dynamodb', operation: 'UpdateItem', input }]);
   expect(lacking(rolePolicies(templates.functions, 'TaskReporterRole'), needed)).toHaveLength(may ? 0 : 1);
+});
+
+test('the scheduler may change the targets of no other group', async () => {
+  const needed = (await neededBy(targetGroups)).map((one) => ({
+    ...one,
+    resource: one.resource.replace('/web/', '/x/'),
+  }));
+  expect(lacking(rolePolicies(templates.functions, 'SchedulerRole'), needed)).toHaveLength(2);
 });
 
 test('docs/policies/viewer.json allows only reads, and receives no message', () => {

@@ -34,6 +34,9 @@ export async function scheduler(bed: BerthBed, log: RequestLog): Promise<void> {
   await store.readTasksOfNode(pool, 'n1' as NodeId);
   await store.writeRecord(ref, { version: 1 } as never, undefined, { blocked: null, notice: null, name: null });
   await store.stampNames(pool, 'stamp');
+  await store.writeTargets(ref, { serviceId, version: 1, checkAt: 0, groups: [] }, undefined);
+  await store.readPoolTargets(pool);
+  await store.writeTargets(ref, undefined, (await store.readTargets(ref))?.version);
   await store.deleteService(definition);
   await store.send({ pool });
   await store.send({ pool }, 1);

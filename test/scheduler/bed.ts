@@ -3,6 +3,7 @@ import type { HistoryEvent } from '../../lib/model/history.ts';
 import type { PlanInput } from '../../lib/model/plan.ts';
 import type { PlanResult } from '../../lib/model/result.ts';
 import { serviceNameSchema } from '../../lib/model/service-names.ts';
+import { serviceTargetsSchema } from '../../lib/model/targets.ts';
 import { isLive } from '../../lib/model/task.ts';
 import type { TaskState } from '../../lib/model/task-states.ts';
 import { isTerminal } from '../../lib/model/task-states.ts';
@@ -72,6 +73,14 @@ export class Bed extends World {
       },
       stampNames: async () => {
         this.stampedNames = new Map(this.names);
+      },
+      readTargets: async ({ serviceId }) => this.targets.get(serviceId),
+      readPoolTargets: async () => [...this.targets.values()],
+      writeTargets: async ({ serviceId }, targets, before) => {
+        if (this.targets.get(serviceId)?.version !== before) return false;
+        if (targets) this.targets.set(serviceId, serviceTargetsSchema.parse(stored(targets)));
+        else this.targets.delete(serviceId);
+        return true;
       },
       deleteService: async ({ serviceId, version }) => {
         if (this.definitions.get(serviceId)?.version !== version) return false;

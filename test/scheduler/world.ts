@@ -7,6 +7,7 @@ import type { PlanInput } from '../../lib/model/plan.ts';
 import type { PoolSettingsInput } from '../../lib/model/pool.ts';
 import type { PlanResult } from '../../lib/model/result.ts';
 import type { ServiceName } from '../../lib/model/service-names.ts';
+import type { ServiceTargets } from '../../lib/model/targets.ts';
 import { isLive, slotNameOf, type Task, taskKeyOf } from '../../lib/model/task.ts';
 import { decideReport, isLeftOnNode, orphanedTask } from '../../lib/model/task-report.ts';
 import { isTerminal, type TaskState } from '../../lib/model/task-states.ts';
@@ -59,6 +60,7 @@ export class World extends PoolInMemory {
   readonly names = new Map<string, ServiceName>();
   /** The names as they were at the last stamp, which is all that agents are sure to see. */
   stampedNames = new Map<string, ServiceName>();
+  readonly targets = new Map<string, ServiceTargets>();
   readonly volumeCopies = new Map<string, VolumeCopies>();
   /** Nodes that are silent, but stay `ready` because too much of the pool is. */
   readonly unheard = new Set<string>();
@@ -251,6 +253,8 @@ export class World extends PoolInMemory {
       definition: this.definitions.get(serviceId) as Definition,
       record: this.records.get(serviceId),
       tasks: tasks.filter((task) => task.serviceId === serviceId),
+      template: this.templates.get(this.definitions.get(serviceId)?.template ?? ''),
+      targets: this.targets.get(serviceId)?.groups,
       nodes: this.nodes,
       unheard: [...this.unheard],
       now: this.now as EpochMs,

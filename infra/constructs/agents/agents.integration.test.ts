@@ -1,6 +1,7 @@
 import { CfnParameter, Stack } from 'aws-cdk-lib';
 import { Template } from 'aws-cdk-lib/assertions';
 import * as ec2 from 'aws-cdk-lib/aws-ec2';
+import * as elbv2 from 'aws-cdk-lib/aws-elasticloadbalancingv2';
 import * as iam from 'aws-cdk-lib/aws-iam';
 import * as kms from 'aws-cdk-lib/aws-kms';
 import { AwsSolutionsChecks, ServerlessChecks } from 'cdk-nag';
@@ -176,6 +177,31 @@ describe('two groups beside a cluster of EKS, one of them in another stack', () 
         violatingResources.map((one) => `${one.constructPath} ${ruleName}`),
       );
     expect(found.toSorted()).toEqual(['Mine/Key/Resource AwsSolutions-KMS5', 'Mine/Vpc/Resource AwsSolutions-VPC7']);
+  });
+});
+
+test('a load balancer is admitted to the chosen ports, and the scheduler to its target group', () => {
+  let balancer: elbv2.ApplicationLoadBalancer | undefined;
+  const bed = new AgentsStack((stack) => {
+    const vpc = new ec2.Vpc(stack, 'Front') as ec2.IVpc;
+    const group = new elbv2.ApplicationTargetGroup(stack, 'Web', {
+      vpc,
+      port: 80,
+      targetType: elbv2.TargetType.INSTANCE,
+    });
+    balancer = new elbv2.ApplicationLoadBalancer(stack, 'Balancer', { vpc });
+    balancer.addListener('Http', { port: 80, defaultTargetGroups: [group] });
+    return { targetGroups: [group] };
+  });
+  onTestFinished(() => bed.close());
+  bed.add().connections.allowDefaultPortFrom(balancer as ec2.IConnectable);
+  const template = Template.fromJSON(bed.template());
+  const ports = { IpProtocol: 'tcp', FromPort: 61_000, ToPort: 65_535 };
+  template.resourcePropertiesCountIs('AWS::EC2::SecurityGroupIngress', ports, 1);
+  template.resourcePropertiesCountIs('AWS::EC2::SecurityGroupEgress', ports, 1);
+  const [group] = Object.keys(template.findResources('AWS::ElasticLoadBalancingV2::TargetGroup'));
+  template.hasResourceProperties('AWS::Lambda::Function', {
+    Environment: { Variables: { BERTH_TARGET_GROUPS: { Ref: group } } },
   });
 });
 

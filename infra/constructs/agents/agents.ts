@@ -7,6 +7,7 @@ import { Asset } from 'aws-cdk-lib/aws-s3-assets';
 import { Construct } from 'constructs';
 import { built } from '../../../lib/installation/built.ts';
 import { AGENT_GROUP_LABELS, AGENT_GROUP_TAG } from '../../../lib/model/agent-group.ts';
+import { CHOSEN_PORTS } from '../../../lib/model/chosen-ports.ts';
 import { MACHINE_LABELS } from '../../../lib/model/definition.ts';
 import { acknowledge } from '../acknowledge.ts';
 import { addGroupFunction, GROUP_FUNCTION_SECONDS } from './group-function.ts';
@@ -31,7 +32,10 @@ export class BerthAgents extends Construct implements ec2.IConnectable, iam.IGra
   readonly groupName: string;
   /** The name of the Auto Scaling group, such as for a load balancer. */
   readonly autoScalingGroupName: string;
-  /** The machines admit each other, and nothing else until you allow it here. */
+  /**
+   * The machines admit each other, and nothing else until you allow it here. The default port is the range of TCP ports that
+   * Berth chooses from, so `connections.allowDefaultPortFrom(loadBalancer)` admits a load balancer to them.
+   */
   readonly connections: ec2.Connections;
   /** The role of the machines. The agent uses it for images and secrets; containers cannot reach it. */
   readonly role: iam.IRole;
@@ -51,7 +55,8 @@ export class BerthAgents extends Construct implements ec2.IConnectable, iam.IGra
     berth.grantAgent(this.role, { pools: [pool] });
     const description = 'Berth: machines of an agent group';
     const securityGroup = new ec2.SecurityGroup(this, 'SecurityGroup', { vpc, description });
-    this.connections = new ec2.Connections({ securityGroups: [securityGroup] });
+    const defaultPort = ec2.Port.tcpRange(CHOSEN_PORTS.from, CHOSEN_PORTS.to);
+    this.connections = new ec2.Connections({ securityGroups: [securityGroup], defaultPort });
     securityGroup.addIngressRule(
       securityGroup,
       ec2.Port.allTraffic(),

@@ -70,6 +70,17 @@ test('it writes no table but its own and the history', () => {
   ]);
 });
 
+test('target groups add two statements and a variable to its function, and nothing else', () => {
+  const arn = 'arn:aws:elasticloadbalancing:eu-central-1:111122223333:targetgroup/web/0123456789abcdef';
+  const settings = { scheduler: true, maxConcurrency: 10, maxMemoryMiB: 512 };
+  const balanced = synthesized({ ...settings, targetGroups: [arn] });
+  const resourcesOf = ({ state, functions }: Templates) => JSON.stringify([state.Resources, functions.Resources]);
+  const added = /,\{"Action":\["elasticloadbalancing:[^}]*\}|"BERTH_TARGET_GROUPS":"[^"]*",/g;
+  expect(resourcesOf(balanced).match(added)).toHaveLength(3);
+  expect(resourcesOf(balanced).replace(added, '')).toBe(resourcesOf(scheduled));
+  expect(commonProblems(commonSchema.parse({ targetGroups: [arn] }))).toMatchObject([{ path: 'targetGroups' }]);
+});
+
 test('it is rejected without the jobs that it stands on', () => {
   expect(commonProblems(commonSchema.parse({ scheduler: true, jobs: ['plan-applier', 'task-reaper'] }))).toEqual([
     { path: 'scheduler', message: 'it needs task-reporter: add that to jobs, or take the scheduler out' },

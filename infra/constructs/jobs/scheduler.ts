@@ -3,6 +3,7 @@ import type * as iam from 'aws-cdk-lib/aws-iam';
 import * as lambda from 'aws-cdk-lib/aws-lambda';
 import { SqsDlq } from 'aws-cdk-lib/aws-lambda-event-sources';
 import { Construct } from 'constructs';
+import { TARGET_GROUPS_ENV } from '../../../lib/settings/scheduler.ts';
 import { acknowledge } from '../acknowledge.ts';
 import { allow, allowReceiving, BerthFunction, type FunctionResources, type VpcSettings } from '../berth-function.ts';
 import { workerStatements } from '../client-rights.ts';
@@ -24,6 +25,7 @@ interface SchedulerProps {
   readonly prefix: string;
   readonly settings: Settings;
   readonly eventDays?: number | undefined;
+  readonly targetGroups?: readonly string[] | undefined;
   readonly vpc: VpcSettings | undefined;
   readonly schedules: Schedules;
   readonly streamArnOf: (table: Streamed) => string;
@@ -47,7 +49,9 @@ export class Scheduler extends Construct {
     }
   }
 
-  private addScheduler({ prefix, settings: { scheduler }, vpc, eventDays }: SchedulerProps): lambda.Function {
+  private addScheduler(props: SchedulerProps): lambda.Function {
+    const { prefix, vpc, eventDays, targetGroups = [] } = props;
+    const { scheduler } = props.settings;
     const made = new BerthFunction(this, 'Scheduler', {
       prefix,
       name: 'scheduler',
@@ -57,6 +61,7 @@ export class Scheduler extends Construct {
       tables: ['nodes', 'tasks', 'plans', 'pools', 'scheduler'],
       queues: ['plans', 'evaluations', 'schedulerTimers'],
       events: { days: eventDays },
+      ...(targetGroups.length > 0 && { environment: { [TARGET_GROUPS_ENV]: targetGroups.join(',') } }),
       vpc,
       statements: (resources) => [
         ...workerStatements(resources, ['*']),
@@ -69,6 +74,7 @@ export class Scheduler extends Construct {
         allowReceiving('ReceiveEvaluations', resources.queueArn('evaluations')),
         allow('ReturnEvaluations', resources.queueArn('evaluations'), ['sqs:ChangeMessageVisibility']),
         allow('GoOn', [resources.queueArn('evaluations'), resources.queueArn('schedulerTimers')], ['sqs:SendMessage']),
+        ...targetGroupStatements(targetGroups),
       ],
     });
     made.fn.addEventSourceMapping('Evaluations', {
@@ -79,6 +85,16 @@ export class Scheduler extends Construct {
     });
     return made.fn;
   }
+}
+
+function targetGroupStatements(arns: readonly string[]): iam.PolicyStatement[] {
+  if (arns.length === 0) return [];
+  const actions = (...names: string[]): string[] => names.map((name) => `elasticloadbalancing:${name}`);
+  return [
+    allow('ChangeTargets', arns, actions('DeregisterTargets', 'RegisterTargets')),
+    // These actions support no resources.
+    allow('ReadTargets', '*', actions('DescribeTargetGroups', 'DescribeTargetHealth')),
+  ];
 }
 
 function addForwarder(scope: Construct, props: SchedulerProps): Pick<Scheduler, 'forwarder' | 'streams'> {

@@ -1,5 +1,6 @@
 import type { Command } from 'commander';
 import type { ServiceStatus } from '../../client/index.ts';
+import { nameOfGroup } from '../../model/targets.ts';
 import { type Cli, type CommonOptions, commandOf } from '../frame/context.ts';
 import { table, time } from '../frame/table.ts';
 import { logsAdvice, statusesText } from './service-waiting.ts';
@@ -44,7 +45,20 @@ function slotsText(status: ServiceStatus): string {
   ]);
   const slotTable = table(['slot', 'node', 'state', 'since', 'template', 'reason'], rows, 'no slots');
   const heading = `${serviceId}: ${summary}${digest === undefined ? '' : `\nimage digest: ${digest}`}`;
-  return [heading, slotTable, ...logsAdvice(status)].join('\n\n');
+  return [heading, slotTable, ...targetsText(status), ...logsAdvice(status)].join('\n\n');
+}
+
+function targetsText({ targets }: ServiceStatus): string[] {
+  if (!targets) return [];
+  const rows = targets.map(({ targetGroup, slot, nodeId, port, state, reason = '' }) => [
+    nameOfGroup(targetGroup),
+    slot,
+    nodeId,
+    port,
+    state,
+    reason,
+  ]);
+  return [table(['target group', 'slot', 'node', 'port', 'state', 'reason'], rows, 'no targets')];
 }
 
 export function endpointsCommand(cli: Cli): Command {

@@ -1,5 +1,8 @@
 import type * as z from 'zod/mini';
+import { serviceId } from '../../ids.ts';
 import type { Release } from '../../model/release.ts';
+import type { TargetStatus } from '../../model/service-status.ts';
+import { targetStatusesOf } from '../../model/targets.ts';
 import type { taskRefSchema } from '../../model/task.ts';
 import { type Template, templateHash } from '../../model/template.ts';
 import { parsed } from '../../schema.ts';
@@ -7,7 +10,7 @@ import { schedulerItems } from '../../store/scheduler-table.ts';
 import type { ReportInput } from '../../task-reporter/report.ts';
 import type { Connection } from '../connection.ts';
 import { checkedNode, checkedPool } from '../names.ts';
-import { releaseOf } from '../stored/definitions.ts';
+import { ownedGroupsOf, releaseOf } from '../stored/definitions.ts';
 import { retrying } from '../stored/retrying.ts';
 import { sendReports } from './send-reports.ts';
 import { type ServiceNames, type ServiceNamesOptions, serviceNames } from './service-names.ts';
@@ -59,6 +62,11 @@ export interface AgentCalls {
    * serve. Needs `BERTH_TABLE_SCHEDULER`, or throws NoSchedulerError.
    */
   serviceNames(pool: string, stacks: readonly string[], options?: ServiceNamesOptions): Promise<ServiceNames>;
+  /**
+   * The targets that a service has in load balancers, also those that are draining. A stopped task that is missing from an
+   * answer to a later call gets no traffic any more. Needs `BERTH_TABLE_SCHEDULER`, or throws NoSchedulerError.
+   */
+  serviceTargets(pool: string, service: string): Promise<TargetStatus[]>;
 }
 
 export function agentCalls(connection: Connection): AgentCalls {
@@ -86,6 +94,10 @@ export function agentCalls(connection: Connection): AgentCalls {
       const checked = parsed(templateHash, hash, 'the hash');
       const items = schedulerItems({ dynamo: connection.dynamo, table: connection.schedulerTable(), templates });
       return retrying(() => items.readTemplate(name, checked));
+    },
+    async serviceTargets(pool, service) {
+      const ref = { pool: checkedPool(pool), serviceId: parsed(serviceId, service, 'the id of the service') };
+      return targetStatusesOf(await ownedGroupsOf(connection, ref));
     },
     release: async (pool, hash) => releaseOf(connection, checkedPool(pool), parsed(templateHash, hash, 'the hash')),
     serviceNames: async (pool, stacks, options) => serviceNames(connection, checkedPool(pool), stacks, options),

@@ -6,6 +6,7 @@ import { TEMPLATE_BYTES, TEXT_LENGTH, type Template, templateSchema } from '../.
 import { newerKeysOf } from '../../model/template-keys.ts';
 import { flag, listOf, objectOf, oneOf, parsed, text } from '../../schema.ts';
 import { BOUNDS } from '../../settings/settings.ts';
+import { targetGroupFaults } from './target-group-faults.ts';
 
 const fieldsSchema = objectOf({
   serviceId,
@@ -68,6 +69,7 @@ export function checkedServices(input: readonly ScheduledServiceInput[]): Schedu
 /** What is wrong with fields that are each valid. Such a service could never run. */
 function* faultsOf({ mode, template, update, rollback }: ScheduledService): Generator<Fault> {
   for (const [path, message] of templateFaults(template)) yield [['template', ...path], message];
+  for (const [path, message] of targetGroupFaults(mode, template)) yield [['template', ...path], message];
   if (mode !== 'global' || template.ports.length === 0) return;
   for (const [name, { order }] of Object.entries({ update, rollback })) {
     if (order === 'stop-first') continue;

@@ -10,7 +10,7 @@ import { statusOf } from '../../scheduler/status.ts';
 import { oneLine } from '../../schema.ts';
 import { withOutlook } from '../agent-groups/outlook.ts';
 import { type PoolGroups, poolGroupsOnce } from '../agent-groups/read.ts';
-import { readDefinition, reading, releaseOf, ServiceNotFoundError } from '../stored/definitions.ts';
+import { ownedGroupsOf, readDefinition, reading, releaseOf, ServiceNotFoundError } from '../stored/definitions.ts';
 import { pause } from '../stored/retrying.ts';
 import { unheardNodes } from '../stored/unheard.ts';
 import { systemTime } from '../system-time.ts';
@@ -34,15 +34,15 @@ async function look(
   { connection, worker }: Scheduled,
   ref: ServiceRef,
   { snapshot: pool, groups }: PoolLook,
-  sound = new Set<string>(),
+  sound = new Map<string, Template>(),
 ): Promise<Seen | undefined> {
   // The tasks are read last, so that they are no older than what the record says of them.
   const { definition, record } = await reading(connection, (items) => items.readService(ref));
   if (!definition) return undefined;
   const { template } = definition;
-  const lacksTemplate =
-    !sound.has(template) && !(await reading(connection, (items) => items.readTemplate(ref.pool, template)));
-  if (!lacksTemplate) sound.add(template);
+  const found = sound.get(template) ?? (await reading(connection, (items) => items.readTemplate(ref.pool, template)));
+  if (found) sound.set(template, found);
+  const targets = record?.hasTargets ? await ownedGroupsOf(connection, ref) : undefined;
   const { tasks, damaged: unread = [] } = await worker.tasksByService(ref.pool, ref.serviceId);
   const damaged = new Map(unread.map(({ slotKey, taskId }) => [slotKey.slice(ref.pool.length + 1), taskId]));
   // After a rollout has turned back, the tasks run another release than that of the definition.
@@ -56,7 +56,9 @@ async function look(
     record,
     tasks,
     damaged,
-    lacksTemplate,
+    lacksTemplate: !found,
+    template: found,
+    targets,
     nodes: pool.nodes,
     unheard,
     now: systemTime(connection),
@@ -133,8 +135,9 @@ export async function waitForServices(
   const began = performance.now();
   const left = new Map(services.map((serviceId) => [serviceId, new Waiting(untilComplete.includes(serviceId))]));
   const latest = new Map<ServiceId, ServiceStatus>();
-  const sound = new Set<string>();
-  const gist = (status: ServiceStatus | undefined) => JSON.stringify({ ...status, slots: undefined });
+  const sound = new Map<string, Template>();
+  const gist = (status: ServiceStatus | undefined) =>
+    JSON.stringify({ ...status, slots: undefined, targets: undefined });
   for (let snapshot: PoolSnapshot | undefined; ; ) {
     snapshot = await client.worker.snapshot(pool, { since: snapshot });
     const groups = poolGroupsOnce(client.connection, pool);

@@ -3,12 +3,14 @@ import { BerthError, BugError } from '../../errors.ts';
 import type { PoolName } from '../../ids.ts';
 import type { Definition } from '../../model/definition.ts';
 import type { Release } from '../../model/release.ts';
+import type { OwnedGroup } from '../../model/targets.ts';
 import type { ServiceRef } from '../../model/task.ts';
 import type { Template } from '../../model/template.ts';
 import { sendEvaluation } from '../../store/evaluation-queue.ts';
 import { createRelease, readRelease } from '../../store/release-item.ts';
 import { definitionFromItem, definitionItem, schedulerKey, templateItem } from '../../store/scheduler-items.ts';
 import { type SchedulerItems, schedulerItems } from '../../store/scheduler-table.ts';
+import { targetItems } from '../../store/target-items.ts';
 import { unchanged } from '../../store/writes.ts';
 import { type Connection, NoSchedulerError } from '../connection.ts';
 import { queueUrlBeside } from '../queue-url.ts';
@@ -71,6 +73,12 @@ export async function writeTemplate(
 export function releaseOf({ dynamo, schedulerTable }: Connection, pool: PoolName, hash: string): Promise<Release> {
   const db = { dynamo, table: schedulerTable() };
   return retrying(() => readRelease(db, pool, hash));
+}
+
+/** The targets that a service owns in load balancers. */
+export async function ownedGroupsOf({ dynamo, schedulerTable }: Connection, ref: ServiceRef): Promise<OwnedGroup[]> {
+  const items = targetItems({ dynamo, table: schedulerTable() });
+  return (await retrying(() => items.readTargets(ref)))?.groups ?? [];
 }
 
 /** Answers false if the template has a release already. */

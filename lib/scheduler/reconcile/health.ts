@@ -1,8 +1,9 @@
 import { enterHealth, openMoveOf, type SlotHealth } from '../state/progress.ts';
+import { NOT_ALLOWED } from '../targets/admission.ts';
 import { reviewStable } from './good-release.ts';
 import { hasCrashed, hasStayedUp, isOnProbation, probationEndOf, restartAfter } from './restart.ts';
 import { countFailure, isUnderWay } from './rollout.ts';
-import type { Look, Slot } from './round.ts';
+import { type Look, obstacleTo, type Slot } from './round.ts';
 import { endOf, isWanted, mayRun, type SlotTask } from './slot-view.ts';
 
 /** What a look at a slot says about the health of its service and its release. */
@@ -13,9 +14,11 @@ function presentTask({ nodes }: Look, { tasks }: Slot): SlotTask | undefined {
   return wanted.find((task) => task.state === 'running' && mayRun(task, nodes)) ?? wanted.at(-1);
 }
 
-function healthOf({ definition, nodes, now }: Look, task: SlotTask | undefined): SlotHealth {
+/** A task that its load balancer does not use is like one whose health check has not passed. */
+function healthOf(round: Look, task: SlotTask | undefined): SlotHealth {
+  const { definition, nodes, now } = round;
   if (!task) return { isDown: true, isUnknown: false, isFailing: false };
-  const isRunning = task.state === 'running' && mayRun(task, nodes);
+  const isRunning = task.state === 'running' && mayRun(task, nodes) && !obstacleTo(round, task);
   const isDone = task.state === 'complete' && typeof restartAfter(task, definition, now) === 'string';
   return {
     isDown: !isRunning && !isDone,
@@ -32,6 +35,7 @@ export function noteHealth(round: Look, slot: Slot): number | undefined {
   enterHealth(progress, slot.key, health);
   if (!task) return undefined;
   reviewStable(progress, round.definition, task, round.now);
+  countForbiddenGroup(round, slot, task);
   if (task.template === progress.rollout.target && !openMoveOf(progress, slot.key)) {
     noteProof(round, task, health);
     countLateFailure(round, slot, task);
@@ -44,6 +48,17 @@ function noteProof({ progress, now }: Look, task: SlotTask, { isDown, isUnknown,
   const hasLasted = isFailing && hasStayedUp(task, now);
   if (hasLasted) progress.rollout = { ...progress.rollout, proven: true, lasted: true };
   else if (!isDown && !isUnknown && !isFailing) progress.rollout = { ...progress.rollout, proven: true };
+}
+
+/** Fails the update of a slot before its task is stopped, if the new one could never join its target group. */
+function countForbiddenGroup(round: Look, { key }: Slot, task: SlotTask): void {
+  const { definition, progress, nodes, templates, targetGroups } = round;
+  const { rollout, failed } = progress;
+  if (!isUnderWay(rollout) || task.template === rollout.target || failed.has(key)) return;
+  const group = templates.get(rollout.target)?.targetGroups?.find(({ arn }) => !targetGroups.allowed.includes(arn));
+  if (!group) return;
+  const cause = `its tasks cannot be registered in ${group.arn}: ${NOT_ALLOWED}`;
+  countFailure(progress, definition, { slot: key, cause }, nodes.values());
 }
 
 /** Counts a slot as failed that keeps crashing after its move has passed. */

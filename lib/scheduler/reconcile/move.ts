@@ -1,9 +1,10 @@
+import { longestStopDelaySecondsOf } from '../../model/stop-delay.ts';
 import { dropMove, enterMove, finishMove, openMoveOf } from '../state/progress.ts';
 import type { Move } from '../state/record.ts';
 import { hasTurn, policyOf } from './budget.ts';
 import { FRESH, type Restart, restartAfter, rowOf } from './restart.ts';
 import { countFailure } from './rollout.ts';
-import { type Round, type Slot, type Step, stopsOf } from './round.ts';
+import { obstacleTo, type Round, type Slot, type Step, stopsOf } from './round.ts';
 import { endOf, hasExited, hasVanished, isWanted, mayRun, ranFor, type SlotTask } from './slot-view.ts';
 import { nextSequence, pinsOf, placeSuccessor } from './successor.ts';
 import { wasSuspect } from './suspects.ts';
@@ -64,7 +65,8 @@ function chooseTask(round: Round, slot: Slot, wanted: readonly SlotTask[], move:
   if (retry) return retry;
   const verdict = judge(round, move, newest);
   // The move is ended by the next look, which knows what was stopped. Without budget it is given up, and waits again.
-  const mayStopOld = mayRun(newest, nodes) && round.budget.at(slot.key).spentOn.size === 0;
+  const hasBudget = round.budget.at(slot.key).spentOn.size === 0 || obstacleTo(round, old) !== undefined;
+  const mayStopOld = mayRun(newest, nodes) && hasBudget;
   if (verdict.is === 'passed') return keepOnly(mayStopOld ? newest : old);
   enterVerdict(round, slot, move, verdict);
   return mayRun(newest, nodes) && verdict.is === 'open' ? {} : keepOnly(old);
@@ -83,8 +85,11 @@ function retryBeside(round: Round, slot: Slot, move: Move, task: SlotTask): Step
   return step.placement && { ...step, stops: stopsOf([task]) };
 }
 
-function deadlineOf({ definition }: Round, { since }: Move): number {
-  return since + definition.progressDeadlineSeconds * 1000;
+/** A new task may have to wait for a stopped one that is still draining. That time does not count. */
+function deadlineOf({ definition, templates }: Round, { since }: Move, task?: SlotTask): number {
+  const longestDelay = Math.max(0, ...[...templates.values()].map(longestStopDelaySecondsOf));
+  const startedAt = task?.stateTimes.starting ?? task?.stateTimes.running ?? Number.POSITIVE_INFINITY;
+  return Math.min(since + longestDelay * 1000, startedAt) + definition.progressDeadlineSeconds * 1000;
 }
 
 /** True if the first task of an update has failed, the fault may be its node's, and the slot can go to another. */
@@ -111,11 +116,17 @@ function judge(round: Round, move: Move, task: SlotTask | undefined): Verdict {
     const hasOutlived = monitor > 0 && (ran ?? 0) >= monitor;
     return isDone || hasOutlived ? PASSED : { is: 'failed', cause: endOf(task) };
   }
+  const checkAt = deadlineOf(round, move, task);
   if (task && ran !== undefined && mayRun(task, nodes)) {
-    return ran >= monitor ? PASSED : { is: 'open', checkAt: now - ran + monitor };
+    if (ran < monitor) return { is: 'open', checkAt: now - ran + monitor };
+    // A change of its target's health brings the slot up again.
+    const obstacle = obstacleTo(round, task);
+    if (!obstacle) return PASSED;
+    return obstacle.kind !== 'lasting' && now < checkAt
+      ? { is: 'open', checkAt }
+      : { is: 'failed', cause: obstacle.cause };
   }
   // A task that is lost with its node says nothing about its template. Its successor takes over the move.
-  const checkAt = deadlineOf(round, move);
   if (now < checkAt) return { is: 'open', checkAt };
   return { is: 'failed', cause: `did not run within ${definition.progressDeadlineSeconds} seconds` };
 }

@@ -2,6 +2,7 @@ import type { NodeId } from '../../ids.ts';
 import type { Definition } from '../../model/definition.ts';
 import type { PlannedPlacement, Preemption, Stop } from '../../model/plan.ts';
 import type { StopRelease } from '../../model/pool.ts';
+import type { OwnedGroup } from '../../model/targets.ts';
 import type { Task } from '../../model/task.ts';
 import type { Template } from '../../model/template.ts';
 import type { VolumeCopies } from '../../model/volume-copies.ts';
@@ -12,6 +13,7 @@ import type { Nodes } from '../placement/room.ts';
 import type { Lack } from '../state/needs.ts';
 import type { Progress } from '../state/progress.ts';
 import type { Notice } from '../state/record.ts';
+import { type Obstacle, obstacleOf } from '../targets/admission.ts';
 import type { RoundBudget } from './budget.ts';
 import type { SlotTask } from './slot-view.ts';
 
@@ -38,6 +40,8 @@ export interface Facts {
   readonly drained: ReadonlySet<NodeId>;
   /** Nodes that have rejected a plan of this evaluation, and have no less room now than that plan expected. */
   readonly rejecting: ReadonlySet<NodeId>;
+  /** The service's targets as they were last seen, and the ARNs that the deployment allows. */
+  readonly targetGroups: { readonly owned: readonly OwnedGroup[]; readonly allowed: readonly string[] };
   readonly random: () => number;
   readonly newId: () => string;
 }
@@ -48,6 +52,11 @@ export class NeighboursNeeded extends Error {}
 export function neighboursOf({ neighbours }: Facts): Neighbours {
   if (!neighbours) throw new NeighboursNeeded();
   return neighbours;
+}
+
+/** Why a running task gets no traffic from its load balancers yet. Undefined if it does, or has none. */
+export function obstacleTo({ targetGroups, templates }: Facts, task: SlotTask): Obstacle | undefined {
+  return obstacleOf(targetGroups.owned, task.taskId, templates.get(task.template));
 }
 
 /** A round while it finds out the health of its slots. */

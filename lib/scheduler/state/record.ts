@@ -124,6 +124,8 @@ export const recordSchema = z.object({
   /** A copy of the item that agents read. `nameUntold` is true from its change until the pool's names are stamped. */
   serviceName: z.optional(serviceNameSchema),
   nameUntold: z.optional(z.boolean()),
+  /** True while the service may have an item with targets of load balancers. */
+  hasTargets: z.optional(z.boolean()),
   ...noticeShape,
 });
 export type SchedulerRecord = z.output<typeof recordSchema>;

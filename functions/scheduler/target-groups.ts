@@ -1,0 +1,59 @@
+import { awsError } from '../../lib/aws/call-errors.ts';
+import { limitedClient, requestHandler } from '../../lib/aws/requests.ts';
+import { configOf, type Env } from '../../lib/client/connection.ts';
+import type { SeenGroup, TargetGroups, TargetId } from '../../lib/scheduler/targets/ports.ts';
+import { clip } from '../../lib/schema.ts';
+import { TARGET_GROUPS_ENV } from '../../lib/settings/scheduler.ts';
+
+/** The service's next evaluation waits behind these calls, so they end soon, and a timer repeats them. */
+const LIMITS = { ...requestHandler, requestTimeout: 2_000 } as const;
+const REASON_LENGTH = 160;
+
+async function connect(env: Env) {
+  const sdk = await import('./load-balancing-sdk.ts');
+  const config = { ...configOf(env, env.AWS_ENDPOINT_URL_ELASTIC_LOAD_BALANCING_V2), maxAttempts: 1 };
+  return { sdk, client: limitedClient(sdk.ElasticLoadBalancingV2Client, config, LIMITS) };
+}
+
+type Connected = Awaited<ReturnType<typeof connect>>;
+
+/** The target groups that `env` allows. The SDK's client is loaded by the first call. */
+export function targetGroupsOf(env: Env): TargetGroups {
+  let connected: Promise<Connected> | undefined;
+  /** The type of a group never changes. */
+  const types = new Map<string, string>();
+  const call = async <T>(request: (connected: Connected) => Promise<T>): Promise<T> => {
+    connected ??= connect(env);
+    return connected.then(request).catch((error: unknown) => Promise.reject(awsError(error)));
+  };
+  const change =
+    (command: 'RegisterTargetsCommand' | 'DeregisterTargetsCommand') =>
+    async (TargetGroupArn: string, targets: readonly TargetId[]): Promise<void> => {
+      const Targets = targets.map(({ id, port }) => ({ Id: id, Port: port }));
+      await call(({ sdk, client }) => client.send(new sdk[command]({ TargetGroupArn, Targets }) as never));
+    };
+  const describe = async ({ sdk, client }: Connected, arn: string): Promise<SeenGroup> => {
+    if (!types.has(arn)) {
+      const { TargetGroups } = await client.send(new sdk.DescribeTargetGroupsCommand({ TargetGroupArns: [arn] }));
+      types.set(arn, TargetGroups?.[0]?.TargetType ?? 'instance');
+    }
+    const answer = await client.send(new sdk.DescribeTargetHealthCommand({ TargetGroupArn: arn }));
+    const targets = (answer.TargetHealthDescriptions ?? []).flatMap(({ Target, TargetHealth = {} }) => {
+      const { State: state = 'initial', Reason, Description } = TargetHealth;
+      if (Target?.Id === undefined || Target.Port === undefined || Reason === 'Target.NotRegistered') return [];
+      return { id: Target.Id, port: Target.Port, state, reason: Description && clip(Description, REASON_LENGTH) };
+    });
+    return { type: types.get(arn) as string, targets };
+  };
+  return {
+    allowed: env[TARGET_GROUPS_ENV]?.split(',') ?? [],
+    describe: (arn) =>
+      call((both) =>
+        describe(both, arn).catch((error: unknown) =>
+          error instanceof both.sdk.TargetGroupNotFoundException ? undefined : Promise.reject(error),
+        ),
+      ),
+    register: change('RegisterTargetsCommand'),
+    deregister: change('DeregisterTargetsCommand'),
+  };
+}

@@ -1,0 +1,150 @@
+import { RetryError } from '../errors.ts';
+import { canonicalJson } from '../hash.ts';
+import type { Definition } from '../model/definition.ts';
+import type { OwnedGroup, ServiceTargets, Target } from '../model/targets.ts';
+import type { EpochMs } from '../time.ts';
+import type { Evaluation, SchedulerContext } from './ports.ts';
+import type { RoundReader, RoundReading } from './read-round.ts';
+import type { RecordKeeper } from './record-keeper.ts';
+import type { Progress } from './state/progress.ts';
+import { isAccepted } from './targets/admission.ts';
+import { awaitsCall, checkPauseMs } from './targets/compare.ts';
+import { checkGroup, type GroupCheck } from './targets/group-calls.ts';
+import { keyOfTarget, type SlotReading, targetsOf, withServingTasks } from './targets/ownership.ts';
+
+/** The time in which one evaluation may begin calls to Elastic Load Balancing. */
+const CALLS_MS = 3_000;
+
+/** The targets of a service during one evaluation. A service without target groups costs no request here. */
+export class TargetKeeper {
+  readonly #evaluation: Evaluation;
+  readonly #context: SchedulerContext;
+  readonly #definition: Definition;
+  readonly #reader: RoundReader;
+  /** The slots whose tasks may have changed. */
+  readonly #slots: Set<string>;
+  #isRead = false;
+  #stored: ServiceTargets | undefined;
+
+  constructor(evaluation: Evaluation, context: SchedulerContext, definition: Definition, reader: RoundReader) {
+    this.#evaluation = evaluation;
+    this.#context = context;
+    this.#definition = definition;
+    this.#reader = reader;
+    this.#slots = new Set(evaluation.slots);
+  }
+
+  /** A timer proves its time due, whatever the clock says. */
+  readonly #now = (): number => Math.max(this.#context.clock(), this.#evaluation.due ?? 0);
+
+  /** Notes the slots of a round, and answers the targets that it decides on. */
+  async readForRound({ slots, templates }: RoundReading, progress: Progress): Promise<readonly OwnedGroup[]> {
+    for (const { name, tasks } of slots) {
+      this.#slots.add(name);
+      const hasGroups = tasks.some((task) => task.state === 'running' && templates.get(task.template)?.targetGroups);
+      if (hasGroups) progress.hasTargets = true;
+    }
+    return progress.hasTargets ? this.#read() : [];
+  }
+
+  /** Makes the service's targets equal to its serving tasks, as far as the load balancers answer. */
+  async keep(record: RecordKeeper): Promise<void> {
+    if (!record.progress.hasTargets) return;
+    const before = await this.#read();
+    const groups = withServingTasks(before, await this.#readChangedSlots(before));
+    // Only the record tells later evaluations that there is an item.
+    if (groups.length > 0 && !this.#stored) await record.save();
+    const checkAt = this.#stored?.checkAt ?? 0;
+    // Ownership is stored before any call, so that no kill can leave a target behind that nobody knows.
+    await this.#write(groups, checkAt);
+    if (groups.length > 0 && (this.#now() >= checkAt || awaitsCall(groups))) await this.#check(groups, checkAt);
+    if (!this.#stored) record.progress.hasTargets = undefined;
+  }
+
+  async #read(): Promise<readonly OwnedGroup[]> {
+    if (!this.#isRead) this.#stored = await this.#context.store.readTargets(this.#definition);
+    this.#isRead = true;
+    return this.#stored?.groups ?? [];
+  }
+
+  /** The slots are read again, because the plans of this evaluation have stopped tasks since. */
+  async #readChangedSlots(groups: readonly OwnedGroup[]): Promise<SlotReading> {
+    const owned = groups.flatMap(({ targets }) => targets.map(({ slot }) => slot));
+    if (this.#definition.removed) return { slots: new Set(owned), serving: [] };
+    return this.#reader.servingIn(new Set([...this.#slots, ...(this.#evaluation.all ? owned : [])]));
+  }
+
+  /** Messages go before the write. One too many does no harm, and none can be missing. */
+  async #check(groups: readonly OwnedGroup[], timerAt: number): Promise<void> {
+    const { store, targetGroups: api, log } = this.#context;
+    const { pool, serviceId } = this.#definition;
+    const check: GroupCheck = {
+      api,
+      now: this.#now,
+      until: this.#now() + CALLS_MS,
+      readOthers: (arn) => this.#readOthers(arn),
+      readServing: (arn, targets) => this.#readServing(arn, targets),
+    };
+    const checked = await allSettled(groups.map((group) => checkGroup(check, group)));
+    for (const [at, { arn, problem }] of checked.entries()) {
+      if (problem && problem.kind !== groups[at]?.problem?.kind) {
+        log('a target group cannot be used', { pool, serviceId, arn, ...problem });
+      }
+    }
+    const slots = slotsWithNews(groups, checked);
+    if (slots.length > 0) await store.send({ pool, serviceId, slots });
+    const left = checked.filter(({ targets }) => targets.length > 0);
+    const now = this.#now();
+    const pauseMs = checkPauseMs(left);
+    const due = Math.ceil(now + pauseMs) as EpochMs;
+    const needsTimer = left.length > 0 && (timerAt <= now || timerAt > due);
+    if (needsTimer) await store.send({ pool, serviceId, due }, pauseMs / 1000);
+    await this.#write(left, needsTimer ? due : timerAt);
+  }
+
+  async #readOthers(arn: string): Promise<Target[]> {
+    const { pool, serviceId } = this.#definition;
+    const others = (await this.#context.store.readPoolTargets(pool)).filter((one) => one.serviceId !== serviceId);
+    return others.flatMap(({ groups }) => groups.find((group) => group.arn === arn)?.targets ?? []);
+  }
+
+  async #readServing(arn: string, targets: readonly Target[]): Promise<Target[]> {
+    const { serving } = await this.#reader.servingIn(new Set(targets.map(({ slot }) => slot)));
+    const wanted = targetsOf(serving);
+    return targets.filter((target) => wanted.has(keyOfTarget(arn, target)));
+  }
+
+  /** Throws RetryError if another evaluation has written the targets meanwhile. */
+  async #write(groups: readonly OwnedGroup[], checkAt: number): Promise<void> {
+    const { store, clock } = this.#context;
+    const { serviceId } = this.#definition;
+    const stored = this.#stored;
+    if (canonicalJson([groups, checkAt]) === canonicalJson([stored?.groups ?? [], stored?.checkAt ?? 0])) return;
+    // Versions begin with the time, so that an item that is made again repeats none.
+    const version = (stored?.version ?? clock()) + 1;
+    const next = groups.length > 0 ? { serviceId, version, checkAt, groups: [...groups] } : undefined;
+    if (!(await store.writeTargets(this.#definition, next, stored?.version))) {
+      throw new RetryError(`another evaluation of service ${serviceId} has written its targets`);
+    }
+    this.#stored = next;
+  }
+}
+
+/** Like `Promise.all`, but it leaves no call under way when it throws. */
+async function allSettled<T>(promises: readonly Promise<T>[]): Promise<T[]> {
+  await Promise.allSettled(promises);
+  return Promise.all(promises);
+}
+
+/** The slots whose health or move depends on what a check has found. */
+function slotsWithNews(before: readonly OwnedGroup[], after: readonly OwnedGroup[]): string[] {
+  const standings = (groups: readonly OwnedGroup[]): [string, string][] =>
+    groups.flatMap(({ arn, problem, targets }) => {
+      const isUnusable = problem !== undefined && problem.kind !== 'failed';
+      return targets
+        .filter(({ isLeaving }) => !isLeaving)
+        .map((one): [string, string] => [`${keyOfTarget(arn, one)} ${isAccepted(one)} ${isUnusable}`, one.slot]);
+    });
+  const known = new Map(standings(before));
+  return [...new Set(standings(after).flatMap(([standing, slot]) => (known.has(standing) ? [] : slot)))];
+}

@@ -1,0 +1,52 @@
+import { MOST_TARGETS, nameOfGroup, type OwnedGroup, type Target } from '../../model/targets.ts';
+import type { Template } from '../../model/template.ts';
+
+/** Whether the target groups of a task send it traffic. */
+
+/** A target of a group without a load balancer, or without health checks, never becomes healthy, so nothing waits for that. */
+const ACCEPTED = ['healthy', 'unused', 'unavailable'];
+
+export function isAccepted({ isLeaving, state }: Target): boolean {
+  return !isLeaving && ACCEPTED.includes(state);
+}
+
+export interface Obstacle {
+  /** `pending` passes by itself, `trouble` may, and `lasting` does not. */
+  readonly kind: 'pending' | 'trouble' | 'lasting';
+  /** The end of a sentence about the task. */
+  readonly cause: string;
+}
+
+/** Why a running task does not get traffic from all target groups of its template. Undefined if it does. */
+export function obstacleOf(
+  groups: readonly OwnedGroup[],
+  taskId: string,
+  template: Template | undefined,
+): Obstacle | undefined {
+  const obstacles = (template?.targetGroups ?? []).flatMap(({ arn }) => obstacleIn(groups, arn, taskId) ?? []);
+  const worst = (kind: Obstacle['kind']) => obstacles.find((one) => one.kind === kind);
+  return worst('lasting') ?? worst('trouble') ?? obstacles[0];
+}
+
+function obstacleIn(groups: readonly OwnedGroup[], arn: string, taskId: string): Obstacle | undefined {
+  const { problem, targets = [] } = groups.find((group) => group.arn === arn) ?? {};
+  const target = targets.find((one) => one.taskId === taskId && !one.isLeaving);
+  const group = `target group ${nameOfGroup(arn)}`;
+  const notIn = (kind: Obstacle['kind'], why: string): Obstacle => ({
+    kind,
+    cause: `cannot be registered in ${group}: ${why}`,
+  });
+  if (problem && problem.kind !== 'failed') return notIn('lasting', problem.message);
+  if (target && isAccepted(target)) return undefined;
+  if (problem) return { kind: 'trouble', cause: `is not known to be healthy in ${group}: ${problem.message}` };
+  if (target?.state === 'refused') return notIn('trouble', target.reason ?? 'it was refused');
+  if (!target && groups.flatMap((one) => one.targets).filter((one) => !one.isLeaving).length >= MOST_TARGETS) {
+    return notIn('trouble', `a service can have at most ${MOST_TARGETS} targets`);
+  }
+  const { state = 'unregistered', reason } = target ?? {};
+  const kind = state === 'unhealthy' ? 'trouble' : 'pending';
+  return { kind, cause: `is ${state} in ${group}${reason ? `: ${reason}` : ''}` };
+}
+
+export const NOT_ALLOWED =
+  'the deployment does not allow that group; add its ARN to the setting targetGroups, and deploy';

@@ -1,0 +1,74 @@
+import type { OwnedGroup, Target } from '../../model/targets.ts';
+import type { SeenGroup, TargetId } from './ports.ts';
+
+/** What to do about the owned targets of one group, from data to data. */
+
+/** A read of a group may not show a call yet that is younger than this. */
+export const SETTLE_MS = 10_000;
+
+/** Milliseconds until the groups are read again. */
+const CHECK_MS = { changing: 5_000, troubled: 15_000, atRest: 60_000 } as const;
+
+export interface Comparison {
+  /** Without the targets that have drained, and with the states that the group reports. */
+  readonly targets: readonly Target[];
+  /** Those of `targets` that need a call. */
+  readonly register: readonly Target[];
+  readonly deregister: readonly Target[];
+}
+
+export function idOf(type: string, { nodeId, address, port }: Target): TargetId {
+  return { id: type === 'instance' ? nodeId : address, port };
+}
+
+function textOf({ id, port }: TargetId): string {
+  return `${id} ${port}`;
+}
+
+/** `others` are the targets that other services own in the same group. */
+export function compareGroup(
+  owned: readonly Target[],
+  { type, targets: registered }: SeenGroup,
+  others: readonly Target[],
+  now: number,
+): Comparison {
+  const placeOf = (target: Target): string => textOf(idOf(type, target));
+  const seen = new Map(registered.map((one) => [textOf(one), one]));
+  const staying = [...owned, ...others].filter(({ isLeaving }) => !isLeaving).sort((a, b) => a.runningAt - b.runningAt);
+  const latest = new Map(staying.map((target) => [placeOf(target), target.runningAt]));
+  const [targets, register, deregister]: [Target[], Target[], Target[]] = [[], [], []];
+  for (const stored of owned) {
+    const { isLeaving, calledAt, runningAt } = stored;
+    // To deregister it would take out the task that has its port now.
+    if (isLeaving && (latest.get(placeOf(stored)) ?? -1) >= runningAt) continue;
+    const isSettled = calledAt !== undefined && now >= calledAt + SETTLE_MS;
+    const health = seen.get(placeOf(stored));
+    if (isSettled && isLeaving && !health) continue;
+    const isIn = health !== undefined && !health.state.endsWith('draining');
+    const isDrifted = isSettled && (isLeaving ? isIn : !isIn);
+    const { state, reason } = health ?? (stored.state === 'refused' ? stored : UNREGISTERED);
+    const target = isSettled ? { ...stored, state, reason } : stored;
+    targets.push(target);
+    if (calledAt === undefined || isDrifted) (isLeaving ? deregister : register).push(target);
+  }
+  return { targets, register, deregister };
+}
+
+const UNREGISTERED = { state: 'unregistered', reason: undefined } as const;
+
+/** True if a target waits for its first call, in a group that has answered so far. */
+export function awaitsCall(groups: readonly OwnedGroup[]): boolean {
+  return groups.some(({ problem, targets }) => !problem && targets.some(({ calledAt }) => calledAt === undefined));
+}
+
+/** No event tells of a target's health, so a service has a timer for as long as it has targets. */
+export function checkPauseMs(groups: readonly OwnedGroup[]): number {
+  const pauses = groups.flatMap(({ problem, targets }) => {
+    if (problem) return problem.kind === 'failed' ? CHECK_MS.troubled : CHECK_MS.atRest;
+    return targets.map(({ isLeaving, state }) => {
+      if (isLeaving || state === 'unregistered' || state === 'initial') return CHECK_MS.changing;
+      return state === 'unhealthy' ? CHECK_MS.troubled : CHECK_MS.atRest;
+    });
+  });
+  return Math.min(CHECK_MS.atRest, ...pauses);
+}

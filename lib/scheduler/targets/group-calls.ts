@@ -1,0 +1,109 @@
+import { chunksOf } from '../../chunks.ts';
+import { CallError } from '../../errors.ts';
+import type { OwnedGroup, Target } from '../../model/targets.ts';
+import { clip } from '../../schema.ts';
+import { NOT_ALLOWED } from './admission.ts';
+import { compareGroup, idOf } from './compare.ts';
+import type { SeenGroup, TargetGroups } from './ports.ts';
+
+const TARGETS_OF_CALL = 100;
+const REASON_LENGTH = 160;
+
+/** What the comparison of a group needs from the evaluation. */
+export interface GroupCheck {
+  readonly api: TargetGroups | undefined;
+  readonly now: () => number;
+  /** No call begins after this time, so that a slow load balancer does not hold up the service's next evaluation. */
+  readonly until: number;
+  /** The targets that other services own in a group. */
+  readonly readOthers: (arn: string) => Promise<Target[]>;
+  /** Those of the targets whose tasks still serve, by a consistent read. */
+  readonly readServing: (arn: string, targets: readonly Target[]) => Promise<Target[]>;
+}
+
+type Problem = NonNullable<OwnedGroup['problem']>;
+
+/** Brings one group in line with the owned targets, and answers them as they are then. A failed call becomes its problem. */
+export async function checkGroup(check: GroupCheck, { arn, targets }: OwnedGroup): Promise<OwnedGroup> {
+  const { api } = check;
+  // Nothing can be deregistered from such a group, and all must be registered if it becomes usable.
+  const unusable = (kind: Problem['kind'], message: string): OwnedGroup => ({
+    arn,
+    problem: { kind, message },
+    targets: targets
+      .filter(({ isLeaving }) => !isLeaving)
+      .map((target) => ({ ...target, state: 'unregistered', reason: undefined, calledAt: undefined })),
+  });
+  if (!api?.allowed.includes(arn)) return unusable('not-allowed', NOT_ALLOWED);
+  const run = new GroupRun(check, api, arn, targets);
+  try {
+    const seen = await api.describe(arn);
+    if (!seen) return unusable('missing', 'that group does not exist; correct its ARN in the file');
+    if (seen.type !== 'instance' && seen.type !== 'ip') {
+      return unusable('unsupported', `that group has the target type ${seen.type}; use one of type instance or ip`);
+    }
+    await run.align(seen);
+    return { arn, targets: run.targets };
+  } catch (error) {
+    if (!(error instanceof CallError)) throw error;
+    const message = `a call to Elastic Load Balancing has failed with ${error.code} (${clip(error.message, 300)})`;
+    return { arn, problem: { kind: 'failed', message }, targets: run.targets };
+  }
+}
+
+/** The calls for one group. `targets` has the results of those that were answered. */
+class GroupRun {
+  readonly #check: GroupCheck;
+  readonly #api: TargetGroups;
+  readonly #arn: string;
+  readonly #called = new Map<Target, Target>();
+  #compared: readonly Target[];
+
+  constructor(check: GroupCheck, api: TargetGroups, arn: string, owned: readonly Target[]) {
+    this.#check = check;
+    this.#api = api;
+    this.#arn = arn;
+    this.#compared = owned;
+  }
+
+  get targets(): Target[] {
+    return this.#compared.map((target) => this.#called.get(target) ?? target);
+  }
+
+  async align(seen: SeenGroup): Promise<void> {
+    const { now, readOthers, readServing } = this.#check;
+    const owned = this.#compared;
+    let comparison = compareGroup(owned, seen, [], now());
+    if (comparison.deregister.length > 0) comparison = compareGroup(owned, seen, await readOthers(this.#arn), now());
+    this.#compared = comparison.targets;
+    await this.#callAll('deregister', seen.type, comparison.deregister);
+    // The targets are stored by now. If a task is stopped after this read, its agent finds it there and waits.
+    await this.#callAll('register', seen.type, await readServing(this.#arn, comparison.register));
+  }
+
+  /** Those that have waited longest go first, so that targets which are refused every time cannot use up the time. */
+  async #callAll(call: 'register' | 'deregister', type: string, targets: readonly Target[]): Promise<void> {
+    const ordered = targets.toSorted((a, b) => (a.calledAt ?? 0) - (b.calledAt ?? 0));
+    for (const some of chunksOf(ordered, TARGETS_OF_CALL)) await this.#call(call, type, some);
+  }
+
+  /** One bad target, such as an instance that has ended, fails a whole call. The call is then halved. */
+  async #call(call: 'register' | 'deregister', type: string, targets: readonly Target[]): Promise<void> {
+    const { now, until } = this.#check;
+    if (now() >= until) return;
+    let outcome: Pick<Target, 'state' | 'reason'> = { state: call === 'register' ? 'initial' : 'draining' };
+    try {
+      const ids = targets.map((target) => idOf(type, target));
+      await this.#api[call](this.#arn, ids);
+    } catch (error) {
+      if (!(error instanceof CallError && error.kind === 'rejected')) throw error;
+      if (targets.length > 1) {
+        for (const half of chunksOf(targets, Math.ceil(targets.length / 2))) await this.#call(call, type, half);
+        return;
+      }
+      outcome = { state: 'refused', reason: clip(error.message, REASON_LENGTH) };
+    }
+    for (const target of targets)
+      this.#called.set(target, { ...target, reason: undefined, ...outcome, calledAt: now() });
+  }
+}

@@ -1,0 +1,25 @@
+/** `id` is an instance id or an IP address, as the type of the group requires. */
+export interface TargetId {
+  readonly id: string;
+  readonly port: number;
+}
+
+export interface SeenGroup {
+  /** `instance`, `ip`, or a type that cannot lead to a task. */
+  readonly type: string;
+  /** All targets that are registered or draining, of any owner. */
+  readonly targets: readonly (TargetId & { readonly state: string; readonly reason?: string | undefined })[];
+}
+
+/**
+ * Elastic Load Balancing. Every failure is a CallError. One of the kind `rejected` has changed nothing, and may be the fault
+ * of a single target.
+ */
+export interface TargetGroups {
+  /** The ARNs that the deployment allows. */
+  readonly allowed: readonly string[];
+  /** Undefined if there is no such group. The answer may lag behind the calls below. */
+  describe(arn: string): Promise<SeenGroup | undefined>;
+  register(arn: string, targets: readonly TargetId[]): Promise<void>;
+  deregister(arn: string, targets: readonly TargetId[]): Promise<void>;
+}

@@ -1,9 +1,12 @@
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import { parse } from 'yaml';
 import { startWebPool, type WebPool } from '../../demo/services/web-pool.ts';
+import { openConnection } from '../../lib/client/connection.ts';
+import { checkedServiceRef } from '../../lib/client/names.ts';
+import { EndpointWatch } from '../../lib/client/services/endpoint-watch.ts';
 import { type Engine, startEngine } from '../../local/engine.ts';
 import { berthCommand } from '../support/command.ts';
 
@@ -73,6 +76,21 @@ it('starts each service when the one before it is healthy or complete', async ()
   await expect.poll(served).toEqual(['v1']);
   expect([status, noted()]).toEqual([0, ['db', 'migrate v1', 'web v1']]);
   expect(err).toContain('waiting for s_db; not applied yet: s_web, s_migrate');
+});
+
+it('reads the tasks for a proxy only now and then while the pool is at rest, and at once after a change', async () => {
+  const tasksByService = vi.fn(pool.berth.tasksByService);
+  let index = 0;
+  const snapshot = async () => ({ ...(await pool.berth.snapshot('shop')), index, wakeUps: 0 });
+  const client = { connection: openConnection({ env: engine.env }), worker: { tasksByService, snapshot } };
+  const watch = new EndpointWatch();
+  const readsUpTo = async (seconds: number) => {
+    expect(await watch.read(client, checkedServiceRef('shop', 's_web'), seconds * 1000)).toHaveLength(1);
+    return tasksByService.mock.calls.length;
+  };
+  expect([await readsUpTo(0), await readsUpTo(59), await readsUpTo(68), await readsUpTo(69)]).toEqual([1, 2, 2, 3]);
+  index++;
+  expect(await readsUpTo(70)).toBe(4);
 });
 
 it('changes and prunes nothing that depends on a failed migration', async () => {

@@ -4,7 +4,7 @@ import { nameOfGroup } from '../../model/targets.ts';
 import { type Cli, type CommonOptions, commandOf } from '../frame/context.ts';
 import { table, time } from '../frame/table.ts';
 import { logsAdvice, statusesText } from './service-waiting.ts';
-import { hostAndPort, updateTraefikFile } from './traefik-file.ts';
+import { hostAndPort, traefikFileKeeper } from './traefik-file.ts';
 
 /** The commands of `berth service` that need the scheduler. */
 
@@ -68,13 +68,11 @@ export function endpointsCommand(cli: Cli): Command {
       '--traefik <file>',
       "also write them to a YAML file for Traefik's file provider; --watch then reads every second",
     )
-    .action((serviceId: string, { traefik, ...options }: PoolOptions & { readonly traefik?: string }) =>
-      cli.run({ ...(traefik !== undefined && { interval: 1 }), ...options }, async (run) => {
+    .action((serviceId: string, { traefik, ...options }: PoolOptions & { readonly traefik?: string }) => {
+      const keep = traefik === undefined ? undefined : traefikFileKeeper({ pool: options.pool, serviceId }, traefik);
+      return cli.run({ ...(keep && { interval: 1 }), ...options }, async (run) => {
         const { berth, print } = run;
-        const ref = { pool: options.pool, serviceId };
-        const endpoints = await (traefik === undefined
-          ? berth.serviceEndpoints(ref.pool, serviceId)
-          : updateTraefikFile(run, ref, traefik));
+        const endpoints = await (keep ? keep(run) : berth.serviceEndpoints(options.pool, serviceId));
         const rows = endpoints.map(({ address, port, protocol, target, slot, nodeId }) => [
           hostAndPort({ address, port }),
           `${target}/${protocol}`,
@@ -85,6 +83,6 @@ export function endpointsCommand(cli: Cli): Command {
           table(['endpoint', 'target', 'slot', 'node'], rows, 'no task with a published port is running'),
         );
         return undefined;
-      }),
-    );
+      });
+    });
 }

@@ -1,8 +1,10 @@
 import { readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { type Endpoint, ServiceNotFoundError } from '../../client/index.ts';
 import { checkedServiceRef } from '../../client/names.ts';
+import { EndpointWatch } from '../../client/services/endpoint-watch.ts';
 import { readDefinition, reading } from '../../client/stored/definitions.ts';
 import { groupBy } from '../../group-by.ts';
+import type { ServiceRef } from '../../model/task.ts';
 import type { CommandRun } from '../frame/context.ts';
 import { BadInputError } from '../frame/io.ts';
 
@@ -15,26 +17,31 @@ interface Named {
 
 type Port = Pick<Endpoint, 'target' | 'protocol'>;
 
-/** Answers the endpoints that `file` now has. If they cannot be read, the file stays as it is. */
-export async function updateTraefikFile(run: CommandRun, service: Named, file: string): Promise<Endpoint[]> {
-  const before = ownText(file, service);
-  const replace = (text: string): void => {
-    if (text !== before) replaceFile(file, text);
+/** Answers a function that brings `file` up to date, and answers its endpoints. If they cannot be read, the file stays as it is. */
+export function traefikFileKeeper(service: Named, file: string): (run: CommandRun) => Promise<Endpoint[]> {
+  const watch = new EndpointWatch();
+  let last: { readonly endpoints: Endpoint[]; readonly declared: Port[] } | undefined;
+  return async ({ berth, connection }) => {
+    const ref = checkedServiceRef(service.pool, service.serviceId);
+    const before = ownText(file, service);
+    const replace = (text: string): void => {
+      if (text !== before) replaceFile(file, text);
+    };
+    try {
+      const endpoints = await watch.read({ connection, worker: berth }, ref, performance.now());
+      if (endpoints !== last?.endpoints) last = { endpoints, declared: await declaredPorts(connection, ref) };
+      replace(traefikText(service, last.declared, endpoints));
+      return endpoints;
+    } catch (error) {
+      // The ports of a service that is gone may be given to another one.
+      if (error instanceof ServiceNotFoundError && before !== undefined) replace(traefikText(service, [], []));
+      throw error;
+    }
   };
-  try {
-    const endpoints = await run.berth.serviceEndpoints(service.pool, service.serviceId);
-    replace(traefikText(service, await declaredPorts(run, service), endpoints));
-    return endpoints;
-  } catch (error) {
-    // The ports of a service that is gone may be given to another one.
-    if (error instanceof ServiceNotFoundError && before !== undefined) replace(traefikText(service, [], []));
-    throw error;
-  }
 }
 
 /** A port without a running task keeps its entry, so that the routers which name it stay valid. */
-async function declaredPorts({ connection }: CommandRun, { pool, serviceId }: Named): Promise<Port[]> {
-  const ref = checkedServiceRef(pool, serviceId);
+async function declaredPorts(connection: CommandRun['connection'], ref: ServiceRef): Promise<Port[]> {
   const hash = (await readDefinition(connection, ref))?.template;
   const template = hash && (await reading(connection, (items) => items.readTemplate(ref.pool, hash)));
   return template ? [...template.ports, ...(template.chosenPorts ?? [])] : [];

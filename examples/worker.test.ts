@@ -5,6 +5,7 @@ import { connect } from '../lib/client/index.ts';
 import { type Engine, startEngine } from '../local/engine.ts';
 import { blockWith } from '../test/support/code-blocks.ts';
 import { berthCommand } from '../test/support/command.ts';
+import { onlyInLongRun } from '../test/support/tries.ts';
 
 /** The examples and the commands of docs/, as a user runs them beside `npm start`. */
 
@@ -82,11 +83,13 @@ it('lets the berth command find the engine by its variables, and by the prefix',
   expect(await berth('dead-letters', 'list')).toMatchObject({ status: 0, out: 'dead-letters: no messages\n' });
 });
 
-it('runs as npm run example, without a warning', async () => {
-  const { status, out } = await shell('npm run example');
-  expect(out).not.toContain('Warning');
-  expect(out).toMatch(/tasks have run and ended\n$/);
-  expect(status).toBe(0);
+onlyInLongRun(() => {
+  it('runs as npm run example, without a warning', async () => {
+    const { status, out } = await shell('npm run example');
+    expect(out).not.toContain('Warning');
+    expect(out).toMatch(/tasks have run and ended\n$/);
+    expect(status).toBe(0);
+  });
 });
 
 it('keeps the history of a slot within its limit when the example runs again and again', async () => {

@@ -1,6 +1,7 @@
 import { cpSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
+import { onlyInLongRun } from '../support/tries.ts';
 import { type TestReport, tallyOf } from '../tools/runner/tally.ts';
 import { type Files, fixture, type ShellOutcome, shell, write } from './fixture.ts';
 import { ROOT } from './repository.ts';
@@ -92,20 +93,24 @@ describe('npm test', () => {
     expect(outside.status).toBe(1);
   });
 
-  it('fails when no test ran or Vitest does not start', async () => {
-    const none = await runTests({}, { args: '--passWithNoTests' });
-    expect(lastLine(none)).toBe('2 passed, 1 failed');
-    expect(none.status).toBe(1);
-    const broken = await runTests({ 'a.test.ts': PASSING }, { args: '--no-such-option=1 --config nowhere.ts' });
-    expect(lastLine(broken)).toBe('2 passed, 1 failed');
-    expect(broken.status).toBe(1);
+  onlyInLongRun(() => {
+    it('fails when no test ran or Vitest does not start', async () => {
+      const none = await runTests({}, { args: '--passWithNoTests' });
+      expect(lastLine(none)).toBe('2 passed, 1 failed');
+      expect(none.status).toBe(1);
+      const broken = await runTests({ 'a.test.ts': PASSING }, { args: '--no-such-option=1 --config nowhere.ts' });
+      expect(lastLine(broken)).toBe('2 passed, 1 failed');
+      expect(broken.status).toBe(1);
+    });
   });
 
-  it('passes its arguments to Vitest, and does not count the tests that a name leaves out', async () => {
-    const other = PASSING.replace('holds', 'other');
-    const outcome = await runTests({ 'a.test.ts': PASSING, 'b.test.ts': other }, { args: '-t holds' });
-    expect(lastLine(outcome)).toBe('3 passed, 0 failed');
-    expect(outcome.status).toBe(0);
+  onlyInLongRun(() => {
+    it('passes its arguments to Vitest, and does not count the tests that a name leaves out', async () => {
+      const other = PASSING.replace('holds', 'other');
+      const outcome = await runTests({ 'a.test.ts': PASSING, 'b.test.ts': other }, { args: '-t holds' });
+      expect(lastLine(outcome)).toBe('3 passed, 0 failed');
+      expect(outcome.status).toBe(0);
+    });
   });
 });
 

@@ -8,7 +8,7 @@ import { fromPackageRoot, PACKAGE_ROOT } from '../../lib/installation/root.ts';
 import manifest from '../../package.json' with { type: 'json' };
 import { blockWith } from '../support/code-blocks.ts';
 import { pythonWithBoto3 } from '../support/python.ts';
-import { sized } from '../support/tries.ts';
+import { onlyInLongRun, sized } from '../support/tries.ts';
 import { freePort } from '../truth/server.ts';
 import { installInto, pack, runIn, userEnv } from './packed.ts';
 
@@ -214,12 +214,14 @@ describe('berth init', () => {
     expect(Object.keys(Outputs)).toEqual(expect.arrayContaining(['NodeScalerRoleArn', 'BERTHQUEUEPLANS']));
   });
 
-  it('writes an app with agents, whose outputs name their groups as a cluster', async () => {
-    await runIn(withCdk, [BERTH, 'init', '--agents', 'machines']);
-    const tsx = fromPackageRoot('node_modules/tsx/dist/cli.mjs');
-    await runIn(join(withCdk, 'machines'), ['node', tsx, 'app.ts'], { CDK_OUTDIR: 'out' });
-    const { Outputs } = JSON.parse(readFileSync(join(withCdk, 'machines/out/Berth.template.json'), 'utf8'));
-    expect(JSON.parse(Outputs.BERTHCLUSTERS.Value)).toMatchObject([{ agents: true, pools: ['prod'] }]);
+  onlyInLongRun(() => {
+    it('writes an app with agents, whose outputs name their groups as a cluster', async () => {
+      await runIn(withCdk, [BERTH, 'init', '--agents', 'machines']);
+      const tsx = fromPackageRoot('node_modules/tsx/dist/cli.mjs');
+      await runIn(join(withCdk, 'machines'), ['node', tsx, 'app.ts'], { CDK_OUTDIR: 'out' });
+      const { Outputs } = JSON.parse(readFileSync(join(withCdk, 'machines/out/Berth.template.json'), 'utf8'));
+      expect(JSON.parse(Outputs.BERTHCLUSTERS.Value)).toMatchObject([{ agents: true, pools: ['prod'] }]);
+    });
   });
 
   it('exits with 2 for a folder that has an app', async () => {

@@ -6,7 +6,9 @@ import { fromPackageRoot, PACKAGE_ROOT } from '../../lib/installation/root.ts';
 
 /** The environment of a user's shell: without the variables and the PATH that npm gives to the scripts of this checkout. */
 export function userEnv(more: Readonly<Record<string, string>> = {}): NodeJS.ProcessEnv {
-  const ours = /^(npm_(package|lifecycle|command|config_(local_prefix|allow_scripts))|NODE_(PATH|OPTIONS)$|INIT_CWD$)/;
+  // Node's compile cache would only cost time here, since every project has a new path.
+  const ours =
+    /^(npm_(package|lifecycle|command|config_(local_prefix|allow_scripts))|NODE_(PATH|OPTIONS|COMPILE_CACHE)$|INIT_CWD$)/;
   const kept = Object.entries(process.env).filter(([name]) => !ours.test(name));
   const folders = (process.env.PATH ?? '').split(':').filter((folder) => !folder.endsWith('node_modules/.bin'));
   return { ...Object.fromEntries(kept), PATH: folders.join(':'), ...more };

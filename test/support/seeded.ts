@@ -12,7 +12,7 @@ afterEach(({ task }) => {
 // Files share processes, so each leaves the environment and the clock as it has found them.
 const environment = { ...process.env };
 afterAll(() => {
-  vi.useRealTimers();
+  vi.useRealTimers().unstubAllEnvs().unstubAllGlobals();
   for (const name of Object.keys(process.env)) if (!(name in environment)) delete process.env[name];
   Object.assign(process.env, environment);
 });

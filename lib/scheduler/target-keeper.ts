@@ -12,9 +12,6 @@ import { awaitsCall, checkPauseMs } from './targets/compare.ts';
 import { checkGroup, type GroupCheck } from './targets/group-calls.ts';
 import { keyOfTarget, type SlotReading, targetsOf, withServingTasks } from './targets/ownership.ts';
 
-/** The time in which one evaluation may begin calls to Elastic Load Balancing. */
-const CALLS_MS = 3_000;
-
 /** The targets of a service during one evaluation. A service without target groups costs no request here. */
 export class TargetKeeper {
   readonly #evaluation: Evaluation;
@@ -81,7 +78,6 @@ export class TargetKeeper {
     const check: GroupCheck = {
       api,
       now: this.#now,
-      until: this.#now() + CALLS_MS,
       readOthers: (arn) => this.#readOthers(arn),
       readServing: (arn, targets) => this.#readServing(arn, targets),
     };

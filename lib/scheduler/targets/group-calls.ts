@@ -7,14 +7,14 @@ import { compareGroup, idOf } from './compare.ts';
 import type { SeenGroup, TargetGroups } from './ports.ts';
 
 const TARGETS_OF_CALL = 100;
+/** The time in which calls may begin, so that a slow load balancer does not hold up the service's next evaluation. */
+const CALLS_MS = 2_000;
 const REASON_LENGTH = 160;
 
 /** What the comparison of a group needs from the evaluation. */
 export interface GroupCheck {
   readonly api: TargetGroups | undefined;
   readonly now: () => number;
-  /** No call begins after this time, so that a slow load balancer does not hold up the service's next evaluation. */
-  readonly until: number;
   /** The targets that other services own in a group. */
   readonly readOthers: (arn: string) => Promise<Target[]>;
   /** Those of the targets whose tasks still serve, by a consistent read. */
@@ -58,6 +58,7 @@ class GroupRun {
   readonly #arn: string;
   readonly #called = new Map<Target, Target>();
   #compared: readonly Target[];
+  #until: number | undefined;
 
   constructor(check: GroupCheck, api: TargetGroups, arn: string, owned: readonly Target[]) {
     this.#check = check;
@@ -89,8 +90,9 @@ class GroupRun {
 
   /** One bad target, such as an instance that has ended, fails a whole call. The call is then halved. */
   async #call(call: 'register' | 'deregister', type: string, targets: readonly Target[]): Promise<void> {
-    const { now, until } = this.#check;
-    if (now() >= until) return;
+    const { now } = this.#check;
+    this.#until ??= now() + CALLS_MS;
+    if (now() >= this.#until) return;
     let outcome: Pick<Target, 'state' | 'reason'> = { state: call === 'register' ? 'initial' : 'draining' };
     try {
       const ids = targets.map((target) => idOf(type, target));

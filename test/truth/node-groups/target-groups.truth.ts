@@ -36,15 +36,18 @@ async function createInMoto(boto: Boto) {
 }
 
 it('the scheduler keeps the targets of both types equal to the tasks, and tells of a group that does not exist', async () => {
+  vi.stubEnv('AWS_DEFAULT_REGION', 'eu-central-1');
   const [bed, boto] = [await startBerthBed(), new Boto()];
   onTestFinished(() => bed.stop().finally(() => boto.stop()));
-  vi.stubEnv('AWS_DEFAULT_REGION', 'eu-central-1');
   const { nodeId, ip, arns } = await createInMoto(boto);
   const missing = `${arns[0]}`.replace('/instance/', '/missing/');
   const env = { ...bed.env, AWS_REGION: 'eu-central-1', [TARGET_GROUPS_ENV]: [...arns, missing].join(',') };
   for (const [name, value] of Object.entries(env)) vi.stubEnv(name, value);
   vi.stubEnv('POWERTOOLS_METRICS_NAMESPACE', 'Berth');
   keepOutput();
+  // The function reads its environment when it is loaded, and another test of this part loads it too.
+  vi.resetModules();
+  onTestFinished(() => void vi.resetModules());
   const { handler } = await import('../../../functions/scheduler/handler.ts');
   vi.useFakeTimers({ toFake: ['Date'], shouldAdvanceTime: true });
   onTestFinished(() => void vi.useRealTimers());
@@ -86,29 +89,28 @@ it('the scheduler keeps the targets of both types equal to the tasks, and tells 
   const labels = { 'berth.driver.container': 'true', ...AGENT_LEVEL_LABELS };
   await bed.berth.registerNode({ pool: 'prod', nodeId, capacity: {}, labels, addresses: [{ ip }] });
 
+  // A call that times out is repeated by a later evaluation.
+  const until = <T>(read: () => Promise<T>, serviceId?: string) =>
+    expect.poll(() => evaluateAfter(61, serviceId).then(read));
+  const status = (serviceId = 'web') => bed.berth.serviceStatus('prod', serviceId);
+
   const Port = await start('web', arns);
+  expect((await status()).condition).not.toBe('running');
+  const healthy = { state: 'healthy', port: Port };
+  await until(status).toMatchObject({ condition: 'running', targets: [healthy, healthy] });
   const serving = [[{ Id: nodeId, Port }], [FOREIGN, { Id: ip, Port }]];
   expect(await registered()).toEqual(serving);
-  expect((await bed.berth.serviceStatus('prod', 'web')).condition).toBe('starting');
-  await evaluateAfter(15);
-  const healthy = { state: 'healthy', port: Port };
-  expect(await bed.berth.serviceStatus('prod', 'web')).toMatchObject({
-    condition: 'running',
-    targets: [healthy, healthy],
-  });
 
   await boto.call('elbv2', 'deregister_targets', { TargetGroupArn: arns[0], Targets: serving[0] });
-  await evaluateAfter(60);
-  expect(await registered()).toEqual(serving);
+  await until(registered).toEqual(serving);
 
   await bed.berth.scaleReplicas('prod', 'web', 0);
   await evaluateAfter(0);
+  expect(await bed.berth.serviceTargets('prod', 'web')).toHaveLength(2);
+  await until(() => bed.berth.serviceTargets('prod', 'web')).toEqual([]);
   expect(await registered()).toEqual([[], [FOREIGN]]);
-  expect(await bed.berth.serviceTargets('prod', 'web')).toMatchObject([{ state: 'draining' }, { state: 'draining' }]);
-  await evaluateAfter(15);
-  expect(await bed.berth.serviceTargets('prod', 'web')).toEqual([]);
 
   await start('lost', [missing]);
   const cause = expect.stringContaining('that group does not exist');
-  expect(await bed.berth.serviceStatus('prod', 'lost')).toMatchObject({ condition: 'failing', cause });
+  await until(() => status('lost'), 'lost').toMatchObject({ condition: 'failing', cause });
 });

@@ -13,9 +13,9 @@ const filesOf = (projects: readonly string[]): string[] =>
 
 const [quick, integration] = [filesOf(SUITES.quick), filesOf(SUITES.integration)];
 
-it('every test file belongs to npm test or to npm run test:integration, and none runs twice', () => {
+it('every test file belongs to npm test, to npm run test:integration or to the long run alone, and none runs twice', () => {
   const all = repositoryFiles().filter((path) => /\.(test|spec)\.[cm]?[jt]sx?$/.test(path));
-  expect([...quick, ...integration].sort()).toEqual(all);
+  expect([...quick, ...integration, ...filesOf(['long'])].sort()).toEqual(all);
 });
 
 it('no file of npm test uses kubectl or Python', () => {

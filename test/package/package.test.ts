@@ -115,7 +115,7 @@ describe('berth up', () => {
 
   it('applies the plan of the first steps, and shows it after a restart', async () => {
     const program = saved(plain, 'try.mjs', blockWith(FIRST_STEPS, 'js', 'berth.submit('));
-    const ended = 'until berth task history prod web#1 | grep -q complete; do sleep 0.2; done';
+    const ended = 'until berth task history prod web#1 | grep -q complete; do sleep 1; done';
     expect(await beside(['--data', 'data'], `node ${program}\n${ended}`)).toBe('applied 2\n');
     const shown = await beside(['--data', 'data'], blockWith(FIRST_STEPS, 'sh', 'berth plan show'));
     expect(shown).toMatch(/applied.*\nn1 .*\nt-1 +complete .*the slot keeps 3 old tasks/s);
@@ -143,10 +143,10 @@ describe('berth up', () => {
       `python3() { exec ${pythonWithBoto3()} "$@"; }`,
       blockWith(FIRST_STEPS, 'sh', 'agent.py'),
       'trap "kill $!" EXIT',
-      'until berth node show mine n1 >/dev/null 2>&1; do sleep 0.3; done',
+      'until berth node show mine n1 >/dev/null 2>&1; do sleep 1; done',
       `(export PYTHONPATH=$examples/python; python3 ${program})`,
       'sh $examples/shell/plan.sh mine n1',
-      'until [ "$(berth task list mine --state complete | grep -c " complete ")" = 2 ]; do sleep 0.3; done',
+      'until [ "$(berth task list mine --state complete | grep -c " complete ")" = 2 ]; do sleep 1; done',
     ];
     expect(await beside([], lines.join('\n'))).toMatch(/^applied \[\]$.*applied/ms);
   });

@@ -8,6 +8,14 @@ export const INTEGRATION = [
   'test/{engine,faults,package,task-reporter}/**/*.test.ts',
 ];
 
+/** Slow files that only `npm run test:long` runs, since others cover their subject. */
+export const LONG_ONLY = [
+  // `npm run truth -- office-hours` follows the same five steps.
+  'test/engine/office-hours.test.ts',
+  // test/node-scaler plays such incidents, and test/monitoring checks their alarms.
+  'demo/scenes/scenes.integration.test.ts',
+];
+
 /**
  * Test files of `npm test` that get a process of their own, because they or their beds replace or reload modules. All other
  * files share processes, which saves loading the same modules hundreds of times.

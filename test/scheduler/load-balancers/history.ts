@@ -36,7 +36,8 @@ export class TargetHistory extends BalancedBed {
     );
     for (const arn of this.#arns) this.elb.set(arn, { id: '10.9.9.9', port: FOREIGN_PORT }, true);
     this.elb.lagMs = () => dice.pick([0, 3_000, 9_000]);
-    this.elb.around = (_call, perform) => {
+    this.elb.around = (call, perform) => {
+      if (call === 'register') this.#checkRegistration();
       if (this.#isCalm) return perform();
       if (this.now < this.#outageUntil || dice.oneIn(10)) throw new CallError('throttled', 'Throttling', 'slow down');
       const answer = this.#disturbed(perform);
@@ -62,7 +63,6 @@ export class TargetHistory extends BalancedBed {
     }
     this.#isCalm = true;
     for (const nodeId of this.terminated) this.removeNode(nodeId);
-    for (const serviceId of this.definitions.keys()) this.define(serviceId, { image: 'last', replicas: 2 });
     for (let minutes = 0; minutes < 90 && !this.#isAtRest(); minutes += 2) await this.run(120);
     await this.run(120);
     this.#checkRest();
@@ -141,6 +141,13 @@ export class TargetHistory extends BalancedBed {
       this.send(message, 1);
       await this.plansDone;
     });
+  }
+
+  #checkRegistration(): void {
+    for (const target of this.elb.calls.at(-1)?.targets ?? []) {
+      if (this.unended.some((task) => task.state === 'running' && isAt(task, target))) continue;
+      this.violations.push(`${target.id}:${target.port} is registered, but no task runs there`);
+    }
   }
 
   #isAtRest(): boolean {

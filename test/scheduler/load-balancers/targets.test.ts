@@ -102,6 +102,21 @@ describe('the targets of a service', () => {
     expect([seen.least, bed.running('next'), bed.targets.has('web')]).toEqual([1, ['v1'], false]);
   });
 
+  it('are not forgotten if the evaluation that registers the first is killed, and its task dies', async () => {
+    const bed = await balanced({ replicas: 0, restart: { condition: 'none' } });
+    bed.elb.around = (call, perform) => {
+      const answer = perform();
+      if (call === 'register') throw new Error('killed');
+      return answer;
+    };
+    bed.define('web', { replicas: 1 });
+    await expect(bed.run()).rejects.toThrow('killed');
+    bed.report(bed.live('web')[0], 'failed');
+    expect(bed.states(WEB)).toEqual(['initial']);
+    await bed.run(100);
+    expect(bed.states(WEB)).toEqual([]);
+  });
+
   it('are limited in number, and the status says so', async () => {
     const bed = new BalancedBed({ nodes: 3 });
     const targetGroups = [...'abcde'].map((name) => ({

@@ -13,7 +13,7 @@ import { unchanged } from './writes.ts';
 
 export type TargetItems = Pick<SchedulerStore, 'readTargets' | 'readPoolTargets' | 'writeTargets'>;
 
-function targetsFromItem(item: Item): ServiceTargets {
+export function targetsFromItem(item: Item): ServiceTargets {
   return fromItem(serviceTargetsSchema, item, `targets of service ${String(item.name)}`);
 }
 

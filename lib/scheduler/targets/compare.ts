@@ -4,7 +4,7 @@ import type { SeenGroup, TargetId } from './ports.ts';
 /** What to do about the owned targets of one group, from data to data. */
 
 /** A read of a group may not show a call yet that is younger than this. */
-export const SETTLE_MS = 10_000;
+const SETTLE_MS = 10_000;
 
 /** Milliseconds until the groups are read again. */
 const CHECK_MS = { changing: 5_000, troubled: 15_000, atRest: 60_000 } as const;

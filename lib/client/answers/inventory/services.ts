@@ -16,6 +16,7 @@ import {
   schedulerPartition,
   templateFromItem,
 } from '../../../store/scheduler-items.ts';
+import { targetsFromItem } from '../../../store/target-items.ts';
 import { withOutlook } from '../../agent-groups/outlook.ts';
 import { type PoolGroups, poolGroupsOnce } from '../../agent-groups/read.ts';
 import type { Connection } from '../../connection.ts';
@@ -39,6 +40,7 @@ interface Defined {
   readonly definition: Item;
   readonly record: Item | undefined;
   readonly template: Item | undefined;
+  readonly targets?: Item | undefined;
 }
 
 export type Definitions = ReadonlyMap<string, Defined>;
@@ -60,10 +62,12 @@ export function readDefinitions(
     const idOf = ({ poolKind, name }: Item): string => `${poolKind} ${name}`;
     const items = await batchReadTable(connection, table, definitions.flatMap(keysOf));
     const found = new Map(items.map((item) => [idOf(item), item]));
+    const targetKeys = items.flatMap(({ name, hasTargets }) => (hasTargets ? schedulerKey(pool, 'targets', name) : []));
+    const targets = new Map((await batchReadTable(connection, table, targetKeys)).map((item) => [item.name, item]));
     return new Map(
       definitions.map((definition) => {
         const [record, template] = keysOf(definition).map((key) => found.get(idOf(key)));
-        return [definition.name, { definition, record, template }];
+        return [definition.name, { definition, record, template, targets: targets.get(definition.name) }];
       }),
     );
   });
@@ -87,17 +91,20 @@ async function readUnplaced(connection: Connection, pool: PoolName, only?: Servi
 
 async function scheduledStatus(
   { pool, serviceId, tasks, now }: Omit<ServiceFacts, 'status'>,
-  { definition, record, template }: Defined,
+  { definition, record, template, targets }: Defined,
   { nodes, unheard, groups }: PoolReading & { readonly groups: () => Promise<PoolGroups> },
   damaged: ReadTasks['damaged'],
 ): Promise<ServiceStatus> {
   try {
     const stored = { definition: definitionFromItem(definition), record: record && recordFromItem(record) };
+    const sound = template && unlessDamaged(templateFromItem, template);
     const status = statusOf({
       ...stored,
       tasks,
       damaged: new Map(damaged.map(({ slotKey, taskId }) => [slotKey.slice(pool.length + 1), taskId])),
-      lacksTemplate: !(template && unlessDamaged(templateFromItem, template)),
+      lacksTemplate: !sound,
+      template: sound,
+      targets: targets && targetsFromItem(targets).groups,
       nodes,
       unheard,
       now,

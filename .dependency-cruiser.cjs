@@ -36,10 +36,10 @@ module.exports = {
       'infra',
       [
         '^lib/(schema|nulls|text|store/(tables|chunks)|aws/requests|node-scaler/state/cluster-settings)\\.ts$',
-        '^lib/(ids|cron/croner|model/(agent-group|definition)|store/agent-group-items|node-scaler/gameservernode/spec)\\.ts$',
+        '^lib/(ids|cron/croner|model/(agent-group|chosen-ports|definition|targets)|store/agent-group-items|node-scaler/gameservernode/spec)\\.ts$',
         '^lib/(settings|input|installation)/',
       ],
-      'Settings, their schemas and reader, tables, time-outs, agent groups and the place of the build are all that infra and lib share.',
+      'Settings, their schemas and reader, tables, time-outs, agent groups, ports, target groups and the place of the build are all that infra and lib share.',
     ),
     only(
       'local',

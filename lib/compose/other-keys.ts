@@ -17,7 +17,7 @@ export const ALWAYS_COPIED = 'a new volume always starts with what the image has
 const IGNORED: Reasons = {
   'services.*': {
     build: 'Berth builds no images; push one, and name it in `image`',
-    'links external_links': 'names resolve only between the tasks of one node',
+    'links external_links': 'a service finds the others of its networks by their names',
     expose: 'only `ports` are published',
     container_name: 'each task has a name of its own',
     platform: 'each node pulls the image for its own platform; choose nodes with a constraint on node.platform.arch',

@@ -11,6 +11,7 @@ import { Findings } from './findings.ts';
 import { merged } from './merge.ts';
 import { envFileWarnings, fileReader, invalid, type Project, variablesOf } from './project.ts';
 import { serviceOf } from './service.ts';
+import { warnOfSiblings } from './siblings.ts';
 import { type Stack, stackOf } from './stack.ts';
 import {
   awaitedBy,
@@ -18,7 +19,6 @@ import {
   warnOfExternalVolumes,
   warnOfHostname,
   warnOfRestarts,
-  warnOfSiblings,
   warnOfTwoWriters,
 } from './warnings.ts';
 
@@ -62,6 +62,7 @@ export function readCompose(bytes: Buffer, options: ComposeOptions): ComposeFile
   const defaults = new Findings();
   const named = servicesOf(top.services, stackOf(name, top, fileReader(options.directory)), defaults);
   const dependencies = dependenciesOf(named);
+  warnOfSiblings(named, dependencies);
   warnOfExternalVolumes(top.volumes, defaults);
   const problems = reading.problems.lines();
   if (problems.length > 0) throw invalid(documents.map((file) => file.name).join(' with '), problems);
@@ -81,12 +82,10 @@ function servicesOf(section: Field, stack: Stack, defaults: Findings): NamedServ
     section.refuse(`expected 1 to ${MAX_SERVICES} services, got ${all.length}`);
   }
   const entries = inActiveProfiles(all.slice(0, MAX_SERVICES));
-  const names = new Set(entries.map(([name]) => name));
   const awaited = awaitedBy(entries.map(([, field]) => field));
   const services = entries.flatMap(([name, field]) => {
     const service = section.reading.problems.hasMore ? undefined : checkedService(name, field, stack);
     if (!service) return [];
-    warnOfSiblings(service, field, (other) => other !== name && names.has(other));
     warnOfRestarts(service, field, awaited.has(name), defaults);
     warnOfHostname(service, field, defaults);
     warnOfTwoWriters(service, field, defaults);

@@ -68,7 +68,8 @@ function volumeName(field: Field, key: string, stack: string): string {
 
 function networkName(field: Field, key: string, stack: string): string {
   const { driver, external } = field.fields('name', 'external', 'driver', 'attachable');
-  const bridge = 'it becomes a bridge on each node, and does not reach tasks on other nodes';
+  const bridge =
+    'it becomes a bridge on each node, and reaches tasks on other nodes only by the ports that they publish';
   if (driver.unlessEmpty().oneOf(['bridge', 'overlay']) === 'overlay')
     driver.warn(`there is no overlay network: ${bridge}`);
   if (isExternal(field)) external.warn(`unless a node has this network, ${bridge}`);

@@ -7,26 +7,6 @@ import { isExternal } from './stack.ts';
 
 /** Warnings of valid services that would behave in another way under Compose. */
 
-/** A sibling's name as a host: after `://` or `@`, before a port, or as the whole value of a variable. */
-const HOSTS = /(?<=:\/\/|@)[\w.-]+|(?<![\w./-])[\w.-]+(?=:\d)/g;
-
-export function warnOfSiblings(
-  { template }: ScheduledService,
-  field: Field,
-  isSibling: (name: string) => boolean,
-): void {
-  const values = Object.values(template.environment);
-  const hostsIn = (texts: readonly string[]) => texts.flatMap((text) => text.match(HOSTS) ?? []);
-  const hosts = { environment: [...values, ...hostsIn(values)], command: hostsIn(template.command ?? []) };
-  for (const [key, named] of Object.entries(hosts)) {
-    for (const sibling of named.filter(isSibling)) {
-      field
-        .at(key)
-        .warn(`seems to name the service ${sibling}, which is found only if a task of it runs on the same node`);
-    }
-  }
-}
-
 /** The names of the services whose end one of `services` waits for. */
 export function awaitedBy(services: readonly Field[]): Set<string> {
   const dependencies = services.map((service) => service.at('depends_on')).filter(({ isMap }) => isMap);

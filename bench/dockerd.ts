@@ -1,6 +1,6 @@
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { copyFileSync, mkdirSync, mkdtempSync, symlinkSync, writeFileSync } from 'node:fs';
+import { copyFileSync, mkdirSync, mkdtempSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -36,16 +36,16 @@ export async function docker(command: string, ...words: string[]): Promise<strin
 
 /**
  * Starts a dockerd with its own socket, data, network, processes and `/run`, so that it touches no Docker of the machine.
- * It ends when this process ends. Needs root.
+ * It ends when this process ends. Needs root. With `nat` it has the usual firewall rules, in its own network, without which
+ * its containers cannot reach another daemon.
  */
-export async function startDockerd(): Promise<Dockerd> {
+export async function startDockerd({ nat = false } = {}): Promise<Dockerd> {
   const path = `${process.env.PATH}:/usr/sbin:/sbin`;
-  const missing = ['dockerd', 'containerd', 'docker', 'busybox', 'unshare', 'nsenter', 'ip'].filter(
-    (name) => !findProgram(name, path),
-  );
+  const needed = ['dockerd', 'containerd', 'docker', 'busybox', 'unshare', 'nsenter', 'ip'];
+  const missing = [...needed, ...(nat ? ['iptables'] : [])].filter((name) => !findProgram(name, path));
   if (missing.length > 0) {
     throw new NoDockerdError(
-      `${missing.join(', ')} (Debian: apt-get install docker.io containerd busybox-static iproute2)`,
+      `${missing.join(', ')} (Debian: apt-get install docker.io containerd busybox-static iproute2 iptables)`,
     );
   }
   const dir = mkdtempSync(join(tmpdir(), 'berth-dockerd-'));
@@ -54,7 +54,7 @@ export async function startDockerd(): Promise<Dockerd> {
   writeFileSync(command, `#!/bin/sh\nunset DOCKER_CONTEXT\nexec ${client.map(shellWord).join(' ')} "$@"\n`, {
     mode: 0o700,
   });
-  const settings = { hosts: [host], 'data-root': `${dir}/data`, iptables: false, 'log-level': 'warn' };
+  const settings = { hosts: [host], 'data-root': `${dir}/data`, iptables: nat, 'log-level': 'warn' };
   writeFileSync(config, JSON.stringify(settings));
   // The shell stays as the first process, which collects those that lose their parent.
   const inside = `mount -t tmpfs run /run && { [ ! -d /etc/docker ] || mount -t tmpfs etc /etc/docker; } &&
@@ -95,8 +95,29 @@ export async function startDockerd(): Promise<Dockerd> {
 }
 
 /** A command that runs its arguments with the network and the processes of the daemon of `command`. */
-function insideOf(command: string): string {
+export function insideOf(command: string): string {
   return join(dirname(command), 'inside');
+}
+
+export interface LinkedDockerd {
+  readonly command: string;
+  /** The address at which the other daemon reaches its published ports. */
+  readonly address: string;
+}
+
+/** Joins the networks of two daemons by a virtual cable. Neither end is ever in the network of the machine. */
+export async function linkDockerds(first: string, second: string): Promise<LinkedDockerd[]> {
+  const pidOf = (command: string): string => readFileSync(join(dirname(command), 'outer'), 'utf8').trim();
+  const env = { PATH: `${process.env.PATH}:/usr/sbin:/sbin` };
+  const ip = (command: string, line: string) =>
+    run('nsenter', [`--net=/proc/${pidOf(command)}/ns/net`, 'ip', ...line.split(' ')], { env });
+  await ip(first, `link add eth0 type veth peer name eth0 netns ${pidOf(second)}`);
+  const linked = [first, second].map((command, at) => ({ command, address: `192.0.2.${at + 1}` }));
+  for (const { command, address } of linked) {
+    await ip(command, `address add ${address}/24 dev eth0`);
+    await ip(command, 'link set eth0 up');
+  }
+  return linked;
 }
 
 /** Stops the daemon of `command` in good order, and waits until the next one answers. */

@@ -4,23 +4,26 @@ import { has, type Tool } from '../support/tools.ts';
 import { cacheFolder, runCommand } from './command.ts';
 import type { Progress } from './part.ts';
 
-/** A program that conda-forge has. It must answer `--version`. */
+/** A program that conda-forge has. */
 export interface CondaProgram {
   readonly program: string;
   readonly package: string;
   readonly version: string;
+  /** The argument with which it prints its version. Default `--version`. */
+  readonly askVersion?: string;
 }
 
-export function toolOf({ program, package: name }: CondaProgram): Tool {
+export function toolOf({ program, package: name, askVersion = '--version' }: CondaProgram): Tool {
   return {
     name: `${program} (or micromamba, which installs conda-forge's ${name})`,
-    proof: ['sh', '-c', '"$1" --version || micromamba --version', 'sh', program],
+    proof: ['sh', '-c', '"$@" || micromamba --version', 'sh', program, askVersion],
   };
 }
 
 /** The program from PATH if it is there. Otherwise it is installed from conda-forge, once. */
-export async function located({ program, package: name, version }: CondaProgram, progress: Progress): Promise<string> {
-  const works = (path: string) => has({ name, proof: [path, '--version'] });
+export async function located(wanted: CondaProgram, progress: Progress): Promise<string> {
+  const { program, package: name, version, askVersion = '--version' } = wanted;
+  const works = (path: string) => has({ name, proof: [path, askVersion] });
   if (works(program)) return program;
   const prefix = join(cacheFolder('conda'), `${name}-${version}`);
   const path = join(prefix, 'bin', program);

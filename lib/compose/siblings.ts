@@ -1,4 +1,5 @@
 import type { ScheduledService } from '../client/services/spec.ts';
+import { groupBy } from '../group-by.ts';
 import { isJob } from '../model/definition.ts';
 import type { Dependency } from '../model/dependency.ts';
 import { MAX_PORT } from '../model/ports.ts';
@@ -31,14 +32,18 @@ export function warnOfSiblings(services: readonly NamedService[], dependencies: 
   for (const one of services) for (const alias of aliasesOf(one.service.template)) byHost.set(alias, one);
   for (const one of services) byHost.set(one.name, one);
   const byId = new Map<string, NamedService>(services.map((one) => [one.service.serviceId, one]));
+  const ofService = groupBy(dependencies, ({ serviceId }) => serviceId);
   for (const client of services) {
-    const named = mentionsIn(client.service.template).filter(({ host }) => byHost.has(host));
-    const awaited = dependencies.flatMap(({ serviceId, on, until }): Mention[] => {
-      const server = serviceId === client.service.serviceId && until !== 'complete' ? byId.get(on) : undefined;
-      const isNew = server && !isJob(server.service.mode) && !named.some(({ host }) => byHost.get(host) === server);
-      return isNew ? [{ key: 'depends_on', host: server.name }] : [];
+    const mentions = mentionsIn(client.service.template).filter(({ host }) => byHost.has(host));
+    const named = new Map(mentions.map((mention) => [JSON.stringify(mention), mention])).values();
+    const servers = new Set(mentions.map(({ host }) => byHost.get(host)));
+    const awaited = (ofService.get(client.service.serviceId) ?? []).flatMap(({ on, until }): Mention[] => {
+      const server = byId.get(on);
+      const staysUp = server && until !== 'complete' && !isJob(server.service.mode);
+      return staysUp && !servers.has(server) ? [{ key: 'depends_on', host: server.name }] : [];
     });
     for (const { key, host, port } of [...named, ...awaited]) {
+      if (client.field.reading.warnings.hasMore) return;
       const server = byHost.get(host) as NamedService;
       const problem = server === client ? undefined : problemOf(client.service, server, port);
       const verb = key === 'depends_on' ? 'names' : 'seems to name';

@@ -18,10 +18,12 @@ const RANGES: readonly (readonly [hours: string, text: string])[] = [
 ];
 
 const KINDS: Readonly<Record<string, readonly HistoryKind[]>> = {
-  tasks: ['task-failed', 'tasks-orphaned', 'tasks-preempted', 'placement-rejected'],
+  tasks: ['task-failed', 'tasks-orphaned', 'tasks-preempted', 'placement-rejected', 'service-blocked'],
   rollouts: ['rollout-started', 'rollout-finished', 'rollout-paused', 'rolled-back'],
   nodes: ['node-disconnected', 'node-down', 'node-reconnected', 'node-ineligible'],
   scalings: ['group-scaled'],
+  changes: ['service-changed', 'node-changed', 'pool-changed', 'group-changed'],
+  quarantine: ['message-quarantined'],
 };
 
 /** The answer of `berth events`. */

@@ -4,6 +4,7 @@ import { EventBridgeClient } from '@aws-sdk/client-eventbridge';
 import type { Context, SQSBatchResponse, SQSEvent } from 'aws-lambda';
 import { limitedClient, requestHandler } from '../../lib/aws/requests.ts';
 import { timeLeft } from '../../lib/aws/time-left.ts';
+import { quarantineEvent } from '../../lib/model/history-event.ts';
 import type { Pool } from '../../lib/model/pool.ts';
 import type { ApplyContext, PoolCache } from '../../lib/plan-applier/apply-plans.ts';
 import { historyOfPlans } from '../../lib/plan-applier/history.ts';
@@ -94,6 +95,10 @@ function edgesOf(db: PlanDatabase, measure: PoolMeasure, invocation: InvocationM
       await quarantine(sqs, quarantineUrl, { ...record, reason }, db.signal);
       logger.error('plan message quarantined', { reason, messageId: record.messageId, pool: record.group });
       measure.quarantined();
+      await history?.write(
+        { events: [quarantineEvent('plans', record.messageId, systemClock(), record.group)] },
+        db.signal,
+      );
     },
     async report(applied) {
       logApplied(logger, applied);

@@ -4,6 +4,7 @@ import type { Context, SQSBatchResponse, SQSEvent, SQSRecord } from 'aws-lambda'
 import { limitedClient, requestHandler } from '../../lib/aws/requests.ts';
 import { timeLeft } from '../../lib/aws/time-left.ts';
 import type { HistoryEvent } from '../../lib/model/history.ts';
+import { quarantineEvent } from '../../lib/model/history-event.ts';
 import type { Task } from '../../lib/model/task.ts';
 import { afterUnexpectedEnds } from '../../lib/scheduler/triggers.ts';
 import { REPORTER } from '../../lib/settings/reporter.ts';
@@ -68,7 +69,7 @@ export async function handler(
   };
   try {
     await checkFormat({ dynamo, tables, signal }, someAccounts);
-    if ('Records' in event) return await applyRecords(event.Records, context, signal);
+    if ('Records' in event) return await applyRecords(event.Records, context, signal, events);
     await checkHeartbeats(context);
     return undefined;
   } finally {
@@ -94,6 +95,7 @@ async function applyRecords(
   records: SQSRecord[],
   context: ReporterContext,
   signal: AbortSignal,
+  events: HistoryEvent[],
 ): Promise<SQSBatchResponse> {
   const outcome = await applyReports(records.map(messageOf), context);
   const failed = new Map(outcome.failed);
@@ -105,6 +107,7 @@ async function applyRecords(
       await quarantine(sqs, deadLettersUrl, { body, messageId, reason, group: '', source }, signal).catch((error) =>
         failed.set(messageId, error),
       );
+      if (!failed.has(messageId)) events.push(quarantineEvent('reports', messageId, systemClock()));
     }
     if (failed.has(messageId)) await tryAgainSoon(record, failed.get(messageId), signal);
   }

@@ -1,5 +1,6 @@
 import type * as iam from 'aws-cdk-lib/aws-iam';
 import { type ClusterSettings, isOwnEks } from '../../lib/node-scaler/state/cluster-settings.ts';
+import { EVENTS } from '../../lib/settings/stored-events.ts';
 import { BY_NODE_INDEX, BY_SERVICE_INDEX, type QueueName, type TableName } from '../../lib/store/tables.ts';
 import { allow } from './berth-function.ts';
 import { type AccountPlace, reading, seeingGroups } from './cluster-rights.ts';
@@ -57,8 +58,11 @@ export function templateStatements({ tableArn }: StateArns, pools: readonly stri
 /** All that the `berth` command does outside of clusters, in a deployment with `jobs`. */
 export function operatorStatements(arns: StateArns, jobs: readonly DeployedJob[]): iam.PolicyStatement[] {
   const { tableArn, queueArn } = arns;
-  const history = allow('History', tableArn('history'), dynamodb('Query'));
-  if (!jobs.includes('plan-applier')) return [history];
+  const history = [
+    allow('History', tableArn('history'), dynamodb('Query')),
+    allow('TellChanges', tableArn('history'), dynamodb('PutItem'), within([EVENTS.partition], '')),
+  ];
+  if (!jobs.includes('plan-applier')) return history;
   const table = (sid: string, name: TableName, ...actions: string[]) =>
     allow(sid, tableArn(name), dynamodb('BatchGetItem', 'DescribeTable', ...actions).toSorted());
   const queues = (sid: string, names: QueueName[], ...actions: string[]) => {
@@ -86,7 +90,7 @@ export function operatorStatements(arns: StateArns, jobs: readonly DeployedJob[]
           allow('TellScheduler', queueArn('evaluations'), sqs('SendMessage')),
         ]
       : []),
-    history,
+    ...history,
     ...queues('SendMessages', ['plans', 'sweep', 'reports'], 'SendMessage'),
     ...queues('SetAside', ['plansDead', 'quarantine', 'reportsDead'], ...listing, 'DeleteMessage'),
     ...queues('GivenUpPages', ['reaperFailures'], ...listing),

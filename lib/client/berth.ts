@@ -58,6 +58,7 @@ import { withOwnedSettings } from './services/owned-settings.ts';
 import { type OnDamaged, scanTasks } from './stored/node-tasks.ts';
 import { readPools } from './stored/pools.ts';
 import { systemTime } from './system-time.ts';
+import { toldCalls } from './told-calls.ts';
 import { type VolumeCalls, volumeCalls } from './volumes/calls.ts';
 import { type WorkerCalls, workerCalls } from './worker/calls.ts';
 import { checkAgainstState, type PlanCheck } from './worker/check.ts';
@@ -140,7 +141,7 @@ export interface OperatorCalls {
   tasks(pool: string, options?: { readonly onDamaged?: OnDamaged }): AsyncIterable<Task>;
 }
 
-interface PooledHistoryCalls {
+export interface PooledHistoryCalls {
   /**
    * Sets a service, in place of its earlier settings: its mode, restart attempts, and how much history its slots keep.
    * Until a service is set, its slots keep the cluster's limit. A lower limit, or the same settings again, begin a sweep
@@ -226,7 +227,7 @@ export function connect(options: ConnectOptions = {}): Berth {
 export function berthOver(connection: Connection): Berth {
   const agent = agentCalls(connection);
   const worker = workerCalls(connection);
-  return {
+  const calls: Omit<Berth, keyof PoollessServiceCalls> & PooledHistoryCalls = {
     ...worker,
     ...schedulerCalls({ connection, worker }),
     ...volumeCalls({ connection, worker }),
@@ -279,13 +280,14 @@ export function berthOver(connection: Connection): Berth {
     deadLetters: deadLettersWithOldFields(deadLetters(connection)),
     tasks: (pool, options) => scanTasks(connection, checkedPool(pool), { onDamaged: options?.onDamaged }),
 
-    ...withPoollessCalls(connection, historyCalls(connection)),
+    ...historyCalls(connection),
 
     close() {
       connection.dynamo.destroy();
       connection.sqs.destroy();
     },
   };
+  return withPoollessCalls(connection, { ...calls, ...toldCalls(connection, calls) });
 }
 
 function historyCalls(connection: Connection): PooledHistoryCalls {

@@ -1,5 +1,9 @@
 import type { EpochMs } from '../time.ts';
 
+/** The kinds of events that tell what a person or a program has changed. */
+export const CHANGE_KINDS = ['service-changed', 'node-changed', 'pool-changed', 'group-changed'] as const;
+export type ChangeKind = (typeof CHANGE_KINDS)[number];
+
 /** What Berth keeps for `berth events`. Readers must expect further kinds. */
 export const HISTORY_KINDS = [
   'task-failed',
@@ -15,6 +19,9 @@ export const HISTORY_KINDS = [
   'node-reconnected',
   'node-ineligible',
   'group-scaled',
+  'service-blocked',
+  'message-quarantined',
+  ...CHANGE_KINDS,
 ] as const;
 export type HistoryKind = (typeof HISTORY_KINDS)[number];
 
@@ -48,9 +55,12 @@ export interface HistoryEvent {
   readonly size?: GroupSize;
   /** Of `group-scaled`: the size until now, unless it was not known. */
   readonly sizeBefore?: GroupSize;
-  /** Of `placement-rejected`: the plan, and the code of the rule that failed. */
+  /** Of `placement-rejected`: the plan. */
   readonly planId?: string;
+  /** The rule that a placement has failed, or what a change was, such as `apply` or `drain`. */
   readonly code?: string;
+  /** Of a change: the name that its caller has given itself. */
+  readonly caller?: string;
   /** Set if this event stands for so many of its kind and pool that came too fast to be kept. */
   readonly omitted?: number;
 }

@@ -14,6 +14,10 @@ export function historyOfRecord(
   now: EpochMs,
 ): HistoryEvent[] {
   const steps = isJob(mode) || removed || !after.rollout ? [] : stepsOf(serviceId, before, after, after.rollout);
+  if (before.blockedSince === undefined && after.blockedSince !== undefined && !removed) {
+    const reason = after.needs[0]?.exclusions[0]?.reason ?? 'the pool has no nodes';
+    steps.push(['service-blocked', 'warning', `${serviceId} has a task for which there is no node: ${reason}.`]);
+  }
   // A single rejection is a lost race, which the same evaluation mends.
   if (before.stalls === 0 && after.stalls > 0) {
     steps.push(['placement-rejected', 'warning', `The plans for ${serviceId} come to nothing: ${after.stalledBy}.`]);

@@ -3,7 +3,12 @@
 /** Environment variable of the functions with the days for which events are kept. */
 export const EVENT_DAYS_ENV = 'BERTH_EVENT_DAYS';
 
+/** Environment variable of a client with the name that the events of its changes show. */
+export const CALLER_ENV = 'BERTH_CALLER';
+
 export const EVENTS = {
+  /** The partition key of all events in the History table. */
+  partition: 'events',
   /** Days for which an event is kept, unless the deployment's `eventDays` says otherwise. */
   days: 14,
   /** Seconds for which a rejected slot counts as unplaced, unless it is rejected again. */

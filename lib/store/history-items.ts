@@ -10,7 +10,7 @@ import type { Item } from './dynamo.ts';
  * all pools. `HistoryBudget` keeps their writes far below what a partition takes.
  */
 
-export const EVENTS_PARTITION = 'events';
+export const EVENTS_PARTITION = EVENTS.partition;
 
 /** The partition with the latest rejection of each slot of a pool. Its sort key is the slot's name. */
 export function rejectedPartition(pool: string): string {
@@ -80,7 +80,7 @@ const eventItem = z.object({
     kind: text,
     level: text,
     message: text,
-    ...texts('pool', 'serviceId', 'slot', 'nodeId', 'taskId', 'cluster', 'group', 'planId', 'code'),
+    ...texts('pool', 'serviceId', 'slot', 'nodeId', 'taskId', 'cluster', 'group', 'planId', 'code', 'caller'),
     size,
     sizeBefore: size,
     omitted: z.optional(z.number()),

@@ -1,4 +1,5 @@
 import * as z from 'zod/mini';
+import { telling } from '../../client/changes/tell.ts';
 import { cronTimes } from '../../cron/croner.ts';
 import { CallError } from '../../errors.ts';
 import { readSpec } from '../../node-scaler/gameservernode/spec.ts';
@@ -94,7 +95,7 @@ export function changeObjects(
   change: SpecChange,
 ): Promise<ExitStatus> {
   if (names.length > 0 === (options.all === true)) throw new BadInputError('expected names of node groups, or --all');
-  return inCluster(run, options, async ({ objects, patchSpec }, words) => {
+  return inCluster(run, options, async ({ objects, patchSpec }, words, cluster) => {
     const known = ((await objects.list()) ?? []).map(({ name }) => name);
     const unknown = names.find((name) => !known.includes(name));
     if (unknown !== undefined) {
@@ -106,7 +107,19 @@ export function changeObjects(
       const object = (await objects.list())?.find((one) => one.name === name);
       if (object === undefined) return { outcome: 'failed', message: 'was deleted meanwhile' };
       const { patch, ...changed } = change((object.spec ?? {}) as RawSpec, object.status);
-      await patchSpec(object, patch);
+      const did = `changed node group ${name}: ${changed.message}`;
+      const told = {
+        kind: 'group-changed',
+        cluster,
+        group: name,
+        code: 'paused' in patch ? 'pause' : 'override',
+        did,
+      } as const;
+      await telling(
+        run.connection,
+        () => patchSpec(object, patch),
+        () => Object.keys(patch).length > 0 && told,
+      );
       return changed;
     });
   });
@@ -119,12 +132,17 @@ export function holdNodes(
   options: OverOptions,
   reason: string | null,
 ): Promise<ExitStatus> {
-  return inCluster(run, options, ({ cluster }, words) =>
+  return inCluster(run, options, ({ cluster }, words, clusterId) =>
     changeEach(names, words, async (name) => {
       const node = await cluster.readNode(name);
       if (node === undefined)
         return { outcome: 'failed', message: `there is no such node: ${words.listNodes} lists them` };
-      await cluster.patchNode(node, { annotations: { [NODE_ANNOTATIONS.hold]: reason } });
+      const did = reason === null ? `released the hold on node ${name}` : `held node ${name}`;
+      await telling(
+        run.connection,
+        () => cluster.patchNode(node, { annotations: { [NODE_ANNOTATIONS.hold]: reason } }),
+        () => ({ kind: 'node-changed', cluster: clusterId, nodeId: name, code: 'hold', did }),
+      );
       if (reason === null) return { outcome: 'done', message: 'the hold is released' };
       if (node.annotations[NODE_ANNOTATIONS.pendingDelete] !== undefined) {
         return { outcome: 'no', message: 'held, but its removal had begun: its machine may be ended already' };
@@ -165,7 +183,7 @@ function failureOf(error: unknown, words: ClusterWords): Changed {
 async function inCluster(
   run: CommandRun,
   options: OverOptions,
-  work: (reached: InspectableCluster, words: ClusterWords) => Promise<Named[]>,
+  work: (reached: InspectableCluster, words: ClusterWords, cluster: string) => Promise<Named[]>,
 ): Promise<ExitStatus> {
   // Imported only now: the clients for clusters are larger than the rest of the command.
   const { clustersOf, reach } = await import('../../client/answers/groups/clusters.ts');
@@ -179,7 +197,7 @@ async function inCluster(
   const cluster = clusterIdOf(settings);
   const words = wordsOf(cluster);
   const changes = await reach(run, settings, { ...options, toChange: true })
-    .then((reached) => work(reached, words).finally(() => reached.close()))
+    .then((reached) => work(reached, words, cluster).finally(() => reached.close()))
     .catch((error: unknown) => [{ name: cluster, ...failureOf(error, words) }]);
   const lines = changes.map(({ name, message }) => lineOf(`${name}: ${message}`));
   if (options.context !== undefined) lines.push(lineOf(`in cluster ${cluster}, by context ${options.context}`));

@@ -3,7 +3,8 @@ import { type EventPage, type EventQuery, PoolNotFoundError } from '../../client
 import { readPool } from '../../client/stored/pools.ts';
 import { systemTime } from '../../client/system-time.ts';
 import type { PoolName } from '../../ids.ts';
-import { HISTORY_KINDS, type HistoryEvent, type HistoryKind } from '../../model/history.ts';
+import { HISTORY_KINDS, type HistoryKind } from '../../model/history.ts';
+import { type FoldedEvent, foldedEvents } from '../../model/history-fold.ts';
 import { oneLine } from '../../schema.ts';
 import { EVENTS } from '../../settings/stored-events.ts';
 import { countedNoun } from '../../text.ts';
@@ -28,7 +29,10 @@ const DEFAULT_LIMIT = 200;
 /** `berth events`. */
 export function eventsCommand(cli: Cli): Command {
   const kind = new Option('--kind <kind>', `only these kinds; may be repeated: ${HISTORY_KINDS.join(', ')}`);
-  return commandOf('events', 'list what has happened: failed tasks, rollouts, lost and ineligible nodes, scalings')
+  return commandOf(
+    'events',
+    'list who has changed what, and what has happened: failed tasks, rollouts, lost nodes, scalings',
+  )
     .option(
       '--since <when>',
       'a duration before now such as 12h, or a time such as 2027-01-01T22:00Z (default: 1h)',
@@ -85,7 +89,7 @@ async function list(run: CommandRun, options: EventOptions): Promise<undefined> 
   const page = await berth.events(query);
   if (page.events.length === 0) await warnOfPool(run, query);
   print(page, () => {
-    const rows = page.events.map(cellsOf);
+    const rows = foldedEvents(page.events).map(cellsOf);
     return [table(['time', 'kind', 'where', 'message'], rows, ''), reachOf(page, query, now)]
       .filter(Boolean)
       .join('\n\n');
@@ -113,7 +117,10 @@ async function follow(run: CommandRun, options: EventOptions): Promise<undefined
     for await (const page of berth.followEvents(query, { signal: ended.signal, onFailure })) {
       if (isFirst) io.err(`${reachOf(page, query, now)} New events follow.\n`);
       isFirst = false;
-      for (const event of page.events) io.out(`${options.json ? JSON.stringify(event) : lineOf(event)}\n`);
+      const lines = options.json
+        ? page.events.map((event) => JSON.stringify(event))
+        : foldedEvents(page.events).map(lineOf);
+      for (const line of lines) io.out(`${line}\n`);
     }
   } finally {
     process.off('SIGINT', end);
@@ -121,13 +128,19 @@ async function follow(run: CommandRun, options: EventOptions): Promise<undefined
   return undefined;
 }
 
-function cellsOf({ at, kind, pool, cluster, message }: HistoryEvent): [string, string, string, string] {
-  return [time(at), kind, pool ?? cluster ?? '-', message];
+function cellsOf({ event, times, since }: FoldedEvent): [string, string, string, string] {
+  const { at, kind, pool, cluster, message } = event;
+  return [
+    time(at),
+    kind,
+    pool ?? cluster ?? '-',
+    times > 1 ? `(${times} times since ${time(since)}) ${message}` : message,
+  ];
 }
 
 const KIND_WIDTH = Math.max(...HISTORY_KINDS.map(({ length }) => length));
 
-function lineOf(event: HistoryEvent): string {
+function lineOf(event: FoldedEvent): string {
   const [when, kind, where, message] = cellsOf(event);
   return oneLine(`${when}  ${kind.padEnd(KIND_WIDTH)}  ${where}  ${message}`, 1_000);
 }

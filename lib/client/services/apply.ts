@@ -6,6 +6,8 @@ import { isLive } from '../../model/task.ts';
 import { clip, InvalidInputError } from '../../schema.ts';
 import { HEARTBEAT_DEFAULTS } from '../../settings/reporter.ts';
 import { reservationWarnings } from '../agent-groups/warnings.ts';
+import { ofService } from '../changes/subjects.ts';
+import { type Change, telling } from '../changes/tell.ts';
 import type { Connection } from '../connection.ts';
 import { registerPool } from '../operator/pools.ts';
 import { readService, removeService, setService } from '../retention/services.ts';
@@ -106,17 +108,32 @@ export async function apply(
   if (!options.dryRun) {
     if (!pool) await registerPool(connection, { pool: name, settings: NEW_POOL });
     // A service that was renamed needs the ports of its earlier self.
-    for (const { serviceId } of pruned) await removeService(connection, { pool: name, serviceId });
+    for (const { serviceId } of pruned) {
+      const remove = () => removeService(connection, { pool: name, serviceId });
+      await telling(connection, remove, () => ofService(name, serviceId, 'remove', `pruned ${serviceId}`));
+    }
     // A global service needs room on every node, whereas the others can go wherever room is left.
     const rank = ({ service }: Step): number => (service.mode.startsWith('global') ? 0 : 1);
     for (const step of steps.toSorted((a, b) => rank(a) - rank(b))) {
-      changes.set(step, await carryOut(connection, step, options));
+      const write = () => carryOut(connection, step, options);
+      changes.set(step, await telling(connection, write, (change) => toldChange(name, change)));
     }
   }
   const removals = pruned.map(
     ({ serviceId }): ServiceChange => ({ serviceId, action: 'remove', replacesTasks: false, fields: [] }),
   );
   return { pool: name, createdPool: !pool, changes: [...changes.values(), ...removals], warnings };
+}
+
+/** The fields of a change have no values that may be secret (`difference.ts`). */
+function toldChange(pool: PoolName, { serviceId, action, retries, fields }: ServiceChange): Change | undefined {
+  if (action === 'unchanged') return undefined;
+  const changed = fields.map(({ path, from, to }) => {
+    const name = path.replace(/^template\./, '');
+    return name === 'forced' || (from ?? to) === undefined ? name : `${name} ${from ?? 'none'} -> ${to ?? 'none'}`;
+  });
+  const how = action === 'create' ? ['a new service'] : retries ? ['a retry of the paused rollout'] : changed;
+  return ofService(pool, serviceId, 'apply', `applied ${serviceId}${how.length > 0 ? `: ${how.join(', ')}` : ''}`);
 }
 
 function leftWarnings(left: readonly { readonly serviceId: ServiceId }[]): string[] {

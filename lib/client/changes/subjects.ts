@@ -1,0 +1,13 @@
+import type { Change } from './tell.ts';
+
+export function ofService(pool: string, serviceId: string, code: string, did: string): Change {
+  return { kind: 'service-changed', pool, serviceId, code, did };
+}
+
+export function ofNode(pool: string, nodeId: string, code: string, did: string): Change {
+  return { kind: 'node-changed', pool, nodeId, code, did };
+}
+
+export function ofPool(pool: string, code: string, did: string): Change {
+  return { kind: 'pool-changed', pool, code, did };
+}

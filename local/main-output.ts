@@ -53,13 +53,13 @@ export function summary(engine: Started, written: WrittenFiles): string {
   const pools = kubeconfig === undefined ? [] : [...aboutPools(kubeconfig, agones), ''];
   const table = where.map(([name, value]) => `${name?.padEnd(11)}${value}`);
   return [
-    ...table,
-    '',
     ...env,
     '',
     ...pools,
     ...(agents === undefined ? [] : [...(written.machines ? aboutMachines() : aboutDev(agents)), '']),
     ...(page === undefined ? [] : [`The console is at ${page}`, '']),
+    ...table,
+    '',
     'Ctrl-C ends it.',
   ].join('\n');
 }

@@ -6,9 +6,10 @@ import { type Cli, cliOf } from './frame/context.ts';
 import { prefixOfEnvironment } from './frame/environment.ts';
 import { failureOf } from './frame/failure.ts';
 import { addHabits } from './frame/habits.ts';
+import { arrangeHelp } from './frame/help.ts';
 import { EXIT, type ExitStatus, type Io, readableIo } from './frame/io.ts';
 import { rejectRepeats, withGlobalsMoved } from './frame/options.ts';
-import { withPool } from './frame/pool-default.ts';
+import { withPool, withSettledPool } from './frame/pool-default.ts';
 import { type Installation, listedTool } from './frame/tools.ts';
 import { nodeCommands, snapshotCommand } from './node/node-commands.ts';
 import { planCommands } from './plan/plan-commands.ts';
@@ -33,7 +34,8 @@ import { volumeCommands } from './volume/volume-commands.ts';
 const HELP = `
 The tables and queues are found by the variables BERTH_*, which the local engine
 prints, or by --prefix NAME or BERTH_PREFIX. AWS credentials and region are found
-by the AWS SDK. BERTH_POOL names the pool of a command that names none.
+by the AWS SDK. A command finds its pool by --pool or BERTH_POOL, and needs
+neither if there is only one pool, or only one has the name that you give.
 --prefix, --pool, --json and -o json may stand anywhere in a command.
 
 A pool is a set of nodes that plans place tasks on. A node group is a
@@ -77,7 +79,8 @@ export async function run(argv: readonly string[], given: Io, installation?: Ins
     if (taken !== undefined) command.setOptionValue('prefix', taken);
   });
   try {
-    await program.parseAsync(withPool(program, withGlobalsMoved(program, argv), io), { from: 'user' });
+    const line = await withSettledPool(program, withGlobalsMoved(program, argv), cli);
+    await program.parseAsync(withPool(program, line, io), { from: 'user' });
     return status;
   } catch (error) {
     const failure = failureOf(error);
@@ -91,7 +94,7 @@ export async function run(argv: readonly string[], given: Io, installation?: Ins
 /** The tree of all commands. */
 export function programOf(cli: Cli, installation?: Installation): Command {
   const program = new Command('berth')
-    .description('Operates Berth: its pools, nodes, plans, task history and node groups.')
+    .description('Runs and operates Berth, a cluster control plane without servers. To try it, run: berth up --dev')
     .addHelpText('after', HELP)
     .addCommand(statusCommand(cli))
     .addCommand(poolCommands(cli))
@@ -118,5 +121,6 @@ export function programOf(cli: Cli, installation?: Installation): Command {
   for (const command of everyCommand(program)) addHabits(command);
   if (installation) program.version(installation.version, '--version', 'show the version');
   for (const tool of installation?.tools ?? []) program.addCommand(listedTool(tool));
+  arrangeHelp(program);
   return program;
 }

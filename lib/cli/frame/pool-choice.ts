@@ -1,29 +1,28 @@
 import { Option } from 'commander';
-import { isExercisePool } from '../../model/exercise-pool.ts';
-import { listed } from '../../text.ts';
 import type { CommandRun, CommonOptions } from './context.ts';
-import { BadInputError, NotThereError } from './io.ts';
+import { NotThereError } from './io.ts';
+import { poolNames, severalPoolsError } from './pool-search.ts';
 
 export interface PoolOptions extends CommonOptions {
   readonly pool?: string;
 }
 
 export function poolOption(): Option {
-  return new Option('--pool <pool>', 'the pool (default: BERTH_POOL, or the only pool)');
+  return new Option('--pool <pool>', 'the pool');
 }
 
 /** The pool that the line names, or the only one that there is. pool-default.ts has put BERTH_POOL into the line. */
 export async function chosenPool(
-  { berth }: Pick<CommandRun, 'berth'>,
+  run: Pick<CommandRun, 'berth'>,
   { pool }: PoolOptions,
   argument?: string,
 ): Promise<string> {
   const named = argument ?? pool;
   if (named !== undefined) return named;
-  const [only, ...others] = (await berth.pools()).filter((one) => !isExercisePool(one)).map((one) => one.pool);
-  if (only === undefined) throw new NotThereError('there is no pool yet; create one with berth pool set NAME --create');
-  if (others.length === 0) return only;
-  throw new BadInputError(`name the pool with --pool or BERTH_POOL: there are ${listed([only, ...others], 10)}`);
+  const pools = await poolNames(run);
+  if (pools.length > 1) throw severalPoolsError(pools);
+  if (pools[0] !== undefined) return pools[0];
+  throw new NotThereError('there is no pool yet; create one with berth pool set NAME --create');
 }
 
 /** The arguments of a command with the usage `[pool] <name>`, which commander knows as `<first> [second]`. */

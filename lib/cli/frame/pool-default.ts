@@ -1,32 +1,66 @@
 import type { Command } from 'commander';
 import { isId } from '../../ids.ts';
 import { shown } from '../../schema.ts';
-import { hasOption, innerCommand } from './command-tree.ts';
+import { hasOption, innerCommand, pathOf } from './command-tree.ts';
+import type { Cli } from './context.ts';
+import { prefixOfEnvironment } from './environment.ts';
 import { BadInputError, type Io } from './io.ts';
+import { settledPool, subjectOf } from './pool-search.ts';
 
-/** A command about one pool takes it as its first argument if it has one, by `--pool`, or from BERTH_POOL. */
+/** A command about one pool takes it by `--pool`, as its first argument if it has one, from BERTH_POOL, or finds it. */
 
 const IN_ONE_POOL = new WeakSet<Command>();
+
+/** These change a whole pool, or have a meaning of their own without one. */
+const NEVER_SETTLED = ['pool set', 'pool remove', 'agent', 'service set', 'service remove', 'task history'];
+const UNSETTLING = /^(--check|--create|--away|--help|-h)(=|$)/;
 
 const takesArgument = (command: Command): boolean => command.registeredArguments[0]?.name() === 'pool';
 
 /** Does nothing to a command that names no pool. */
 export function addPoolDefault(command: Command): void {
   if (takesArgument(command) && !hasOption(command, '--pool')) {
-    command.option('--pool <pool>', 'the pool, in place of the first argument');
+    command.option('--pool <pool>', 'the pool');
   }
   const option = command.options.find(({ long }) => long === '--pool');
   if (option === undefined) return;
   IN_ONE_POOL.add(command);
-  if (!option.description.includes('BERTH_POOL')) option.description += ' (default: BERTH_POOL)';
+  option.description += NEVER_SETTLED.includes(pathOf(command))
+    ? ' (default: BERTH_POOL)'
+    : ' (default: BERTH_POOL, or the only pool that fits)';
 }
 
-/** `argv` with the pool where its command expects it. The names of the command must stand first. */
-export function withPool(program: Command, argv: readonly string[], io: Io): readonly string[] {
+/** The command that `argv` begins with, and the number of words that name it. */
+function commandIn(program: Command, argv: readonly string[]): [Command, number] {
   let [command, at] = [program, 0];
   for (let inner = innerCommand(command, argv[0]); inner; inner = innerCommand(command, argv[at])) {
     [command, at] = [inner, at + 1];
   }
+  return [command, at];
+}
+
+/** `argv` with `--pool`, if it names no pool, and the only pool or the name in it settles which one is meant. */
+export async function withSettledPool(program: Command, argv: readonly string[], cli: Cli): Promise<readonly string[]> {
+  const [command, at] = commandIn(program, argv);
+  const path = pathOf(command);
+  const isOwnChoice = NEVER_SETTLED.includes(path) || path === 'why' || argv.some((word) => UNSETTLING.test(word));
+  if (!IN_ONE_POOL.has(command) || isOwnChoice || cli.io.env.BERTH_POOL) return argv;
+  const { operands, option, prefix = prefixOfEnvironment(cli.io.env) } = wordsOf(command, argv.slice(at));
+  const own = command.registeredArguments.slice(takesArgument(command) ? 1 : 0);
+  const isComplete = operands.length >= own.filter(({ required }) => required).length;
+  if (option !== undefined || !isComplete || (takesArgument(command) && !lacksPool(command, operands))) return argv;
+  let pool: string | undefined;
+  await cli.run(prefix === undefined ? {} : { prefix }, async (run) => {
+    pool = await settledPool(run, subjectOf(own[0]?.name(), operands[0]));
+    return undefined;
+  });
+  if (pool !== undefined && hasOption(command, '--dry-run')) cli.io.err(`berth: the pool is ${pool}\n`);
+  return pool === undefined ? argv : argv.toSpliced(at, 0, `--pool=${pool}`);
+}
+
+/** `argv` with the pool where its command expects it. The names of the command must stand first. */
+export function withPool(program: Command, argv: readonly string[], io: Io): readonly string[] {
+  const [command, at] = commandIn(program, argv);
   if (!IN_ONE_POOL.has(command) || argv.some((word) => word === '--help' || word === '-h')) return argv;
   const { operands, option } = wordsOf(command, argv.slice(at));
   if (takesArgument(command) && !lacksPool(command, operands, option)) {
@@ -47,20 +81,22 @@ export function withPool(program: Command, argv: readonly string[], io: Io): rea
   return argv.toSpliced(at, 0, takesArgument(command) ? pool : `--pool=${pool}`);
 }
 
-/** The arguments of a command, and the value of `--pool`. */
-function wordsOf(command: Command, words: readonly string[]): { operands: string[]; option: string | undefined } {
+/** The arguments of a command, and the values of `--pool` and `--prefix`. */
+function wordsOf(
+  command: Command,
+  words: readonly string[],
+): { operands: string[]; option: string | undefined; prefix: string | undefined } {
   const [operands, rest]: [string[], string[]] = [[], [...words]];
-  let option: string | undefined;
+  const values = new Map<string, string | undefined>();
   for (let word = rest.shift(); word !== undefined; word = rest.shift()) {
     if (word === '--') operands.push(...rest.splice(0));
     else if (!/^-./.test(word)) operands.push(word);
-    else if (word.startsWith('--pool=')) option = word.slice('--pool='.length);
+    else if (word.includes('=')) values.set(word.replace(/=.*/s, ''), word.slice(word.indexOf('=') + 1));
     else if (command.options.some(({ long, short, required }) => required && [long, short].includes(word))) {
-      const value = rest.shift();
-      if (word === '--pool') option = value;
+      values.set(word, rest.shift());
     }
   }
-  return { operands, option };
+  return { operands, option: values.get('--pool'), prefix: values.get('--prefix') };
 }
 
 function lacksPool({ registeredArguments: all }: Command, operands: readonly string[], option?: string): boolean {

@@ -46,17 +46,21 @@ export function nodeCommands(cli: Cli): Command {
         },
       }),
     )
-    .addCommand(
-      changeCommand(cli, {
-        name: 'status',
-        argument: '<initializing|ready|disconnected|down>',
-        description: 'set the status of a node',
-        changeTo: (to) => (berth, pool, node) => berth.setNodeStatus(pool, node, to as 'ready'),
-      }),
-    )
+    .addCommand(statusCommand(cli).name('mark'))
+    .addCommand(statusCommand(cli), { hidden: true })
     .addCommand(labelCommand(cli))
     .addCommand(registerCommand(cli))
     .addCommand(removeCommand(cli));
+}
+
+/** The help knows it as `mark`, because every other command that is named `status` only reads. */
+function statusCommand(cli: Cli): Command {
+  return changeCommand(cli, {
+    name: 'status',
+    argument: '<initializing|ready|disconnected|down>',
+    description: 'set the status of a node, such as down for a machine that is dead',
+    changeTo: (to) => (berth, pool, node) => berth.setNodeStatus(pool, node, to as 'ready'),
+  });
 }
 
 function listCommand(cli: Cli): Command {

@@ -10,9 +10,11 @@ import { oneLine } from '../../schema.ts';
 import { whyWithPrefix } from '../../text.ts';
 import { type Cli, type CommandRun, commandOf } from '../frame/context.ts';
 import { NotThereError } from '../frame/io.ts';
-import { chosenPool, type PoolOptions, poolAndName, poolOption } from '../frame/pool-choice.ts';
+import { type PoolOptions, poolAndName, poolOption } from '../frame/pool-choice.ts';
+import { poolNames, poolsWith, severalPoolsError, subjectOf } from '../frame/pool-search.ts';
 import { table, time } from '../frame/table.ts';
 import { nodeGroupHint } from '../scaler/why-group.ts';
+import { explainOther } from './why-others.ts';
 
 interface WhyOptions extends PoolOptions {
   readonly service?: true;
@@ -20,20 +22,16 @@ interface WhyOptions extends PoolOptions {
 
 /** `berth why`. */
 export function whyCommand(cli: Cli): Command {
-  return commandOf('why', 'say why a node takes no tasks or rejects plans, or why a service or a slot does not run')
-    .usage('[options] [pool] <name>')
-    .argument('<pool>', 'the pool; may be left out')
-    .argument('[name]', 'a node, a service, a slot such as web#3, or an agent group')
+  return commandOf('why', 'say why something does not run or takes no tasks, and what to do next')
+    .argument('<pool>')
+    .argument('[name]', 'a service, a slot such as web#3, a task, a node, a node group, a pool, a volume or a plan')
     .addOption(poolOption())
     .option('--service', 'the name is that of a service, although a node has it too')
     .action((first: string, second: string | undefined, options: WhyOptions) =>
       cli.run(options, async (run) => {
-        const [named, name] = poolAndName(first, second);
+        const [named = options.pool, name] = poolAndName(first, second);
         try {
-          const pool = (await chosenPool(run, options, named)) as PoolName;
-          const asked = { pool, name, prefix: options.prefix };
-          const mayBeNode = !options.service && !/[#@]/.test(name);
-          if (!(mayBeNode && (await whyNode(run, asked)))) await whyService(run, asked, mayBeNode);
+          await explain(run, name, { ...options, ...(named !== undefined && { pool: named }) });
         } catch (error) {
           const isUnknown = error instanceof PoolNotFoundError || error instanceof NotThereError;
           const hint = isUnknown ? await nodeGroupHint(run) : undefined;
@@ -42,6 +40,36 @@ export function whyCommand(cli: Cli): Command {
         return undefined;
       }),
     );
+}
+
+async function explain(run: CommandRun, name: string, { pool: named, service, prefix }: WhyOptions): Promise<void> {
+  const pools = named === undefined ? await poolNames(run) : [named];
+  const mayBeOther = !service && !/[#@]/.test(name);
+  const pool = pools.length > 1 ? await poolOf(run, pools, name, mayBeOther) : pools[0];
+  let unknown = `nothing is named ${name}; correct the name (berth status, berth service list, berth node list)`;
+  if (pool !== undefined) {
+    const asked = { pool: pool as PoolName, name, prefix };
+    if (mayBeOther && (await whyNode(run, asked))) return;
+    const missing = await whyService(run, asked, mayBeOther);
+    if (missing === undefined) return;
+    unknown = missing;
+  }
+  // With BERTH_POOL, the name may still be that of another pool.
+  const isPool =
+    named !== undefined && named !== name && (await poolNames(run).catch((): string[] => [])).includes(name);
+  const other = mayBeOther ? await explainOther(run, isPool ? [name] : pools, name) : undefined;
+  if (!other) throw new NotThereError(unknown);
+  const explanation = whyWithPrefix(other, prefix);
+  run.print(explanation, () => textOf(explanation, []));
+}
+
+/** The only one of several pools that has a node or a service of this name. */
+async function poolOf(run: CommandRun, pools: string[], name: string, mayBeNode: boolean): Promise<string | undefined> {
+  const kinds = mayBeNode ? ['node', 'service'] : ['service'];
+  const subjects = kinds.flatMap((kind) => subjectOf(kind, name) ?? []);
+  const found = [...new Set((await Promise.all(subjects.map((one) => poolsWith(run, pools, one)))).flat())];
+  if (found.length > 1) throw severalPoolsError(found, name);
+  return found[0];
 }
 
 interface Asked {
@@ -66,16 +94,20 @@ async function whyNode({ berth, connection, print }: CommandRun, { pool, name, p
   return true;
 }
 
-async function whyService({ berth, connection, print }: CommandRun, { pool, name, prefix }: Asked, mayBeNode: boolean) {
+/** If there is no such service and the name `mayBeNode`, it prints nothing, and answers the error's message. */
+async function whyService(
+  { berth, connection, print }: CommandRun,
+  { pool, name, prefix }: Asked,
+  mayBeNode: boolean,
+): Promise<string | undefined> {
   const answer = await explainService({ connection, worker: berth }, pool, name);
   const explanation = whyWithPrefix(answer.explanation, prefix);
   if (!answer.known && mayBeNode) {
-    throw new NotThereError(
-      `there is no node ${name} in pool ${pool}, and no such service; correct the name (berth node list, berth service list), or check that your worker sends a plan for it${explanation.says.includes(NO_REJECTIONS) ? `\n${NO_REJECTIONS}` : ''}`,
-    );
+    return `there is no node ${name} in pool ${pool}, and no such service; correct the name (berth node list, berth service list), or check that your worker sends a plan for it${explanation.says.includes(NO_REJECTIONS) ? `\n${NO_REJECTIONS}` : ''}`;
   }
   const rows = explanation.rejections.map(({ at, code, planId, message }) => [time(at), code, planId, message]);
   print(explanation, () => textOf(explanation, [table(['time', 'code', 'plan', 'rejection'], rows, '')]));
+  return undefined;
 }
 
 function textOf({ says, next }: Explanation, tables: readonly string[]): string {

@@ -74,8 +74,14 @@ export interface AgentOptions {
   readonly allowMounts?: readonly string[] | undefined;
   /** The roles that services may name: ARNs, or beginnings of ARNs that end in `*`. Default: none. */
   readonly allowRoles?: readonly string[] | undefined;
-  /** The region, endpoint and credentials with which it assumes them. Default: the environment of the process. */
-  readonly awsEnv?: Readonly<Record<string, string | undefined>> | undefined;
+  /** How it reaches STS to assume them. Default: as the AWS SDK finds it. */
+  readonly sts?:
+    | {
+        readonly region?: string;
+        readonly endpoint?: string;
+        readonly credentials?: { accessKeyId: string; secretAccessKey: string; sessionToken?: string };
+      }
+    | undefined;
   /**
    * Gives every container its service's names in Docker's DNS from its start, for clients that do not read `/etc/hosts` and
    * for agents that share a daemon. Default false: a task with a health check is only in the hosts files.

@@ -1,5 +1,4 @@
 import { chunksOf } from '../chunks.ts';
-import { configOf } from '../client/connection.ts';
 import type { Launch } from './drivers/driver.ts';
 import { createRoleFiles, type RoleCredentials, readCredentials, writeCredentials } from './drivers/role-files.ts';
 import { expectMemory, secretsDirOf } from './drivers/task-files.ts';
@@ -22,7 +21,7 @@ export async function provideRole({ name, task, template }: Launch, options: Age
     throw new TaskRejection(`it cannot have the role ${template.role}: ${reasonOf(cause)}`, { cause });
   });
   const dir = secretsDirOf(options.stateDir, name);
-  createRoleFiles(dir, template, (options.awsEnv ?? process.env).AWS_REGION);
+  createRoleFiles(dir, template, options.sts?.region ?? process.env.AWS_REGION);
   writeCredentials(dir, credentials);
 }
 
@@ -63,13 +62,12 @@ export function isAllowed(role: string, patterns: readonly string[] = []): boole
 async function assumeRole(role: string, task: Launch['task'], options: AgentOptions): Promise<RoleCredentials> {
   if (!isAllowed(role, options.allowRoles)) throw new Error("the agent's --allow-role does not name it");
   const { fromTemporaryCredentials } = await import('@aws-sdk/credential-providers');
-  const env = options.awsEnv ?? process.env;
   // CloudTrail shows this name with each request of the task.
   const session = `${task.serviceId.slice(0, 37)}.${task.taskId.slice(-26)}`.replace(/[^\w+=,.@-]/g, '_');
   const { accessKeyId, secretAccessKey, sessionToken, expiration } = await fromTemporaryCredentials({
     params: { RoleArn: role, RoleSessionName: session, DurationSeconds: SESSION_SECONDS },
     clientConfig: {
-      ...configOf(env, env.AWS_ENDPOINT_URL_STS),
+      ...options.sts,
       requestHandler: { connectionTimeout: 5_000, requestTimeout: 10_000, throwOnRequestTimeout: true },
     },
   })();

@@ -371,30 +371,9 @@ describe('berth', () => {
     const help = await berth('--help');
     expect(help.status).toBe(0);
     expect(help.out.match(/^ {2}[a-z][\w-]+/gm)?.map((name) => name.trim())).toEqual([
-      'status',
-      'pool',
-      'node',
-      'snapshot',
-      'plan',
-      'apply',
-      'service',
-      'volume',
-      'task',
-      'scaler',
-      'quarantine',
-      'dead-letters',
-      'reports',
-      'agent',
-      'console',
-      'doctor',
-      'env',
-      'why',
-      'events',
-      'audit',
-      'sweep',
-      'migrate',
-      'completion',
-      'help',
+      ...['apply', 'status', 'why', 'events', 'console', 'doctor'],
+      ...['service', 'task', 'volume', 'node', 'pool', 'scaler', 'agent', 'plan', 'snapshot', 'env'],
+      ...['quarantine', 'dead-letters', 'reports', 'audit', 'sweep', 'migrate', 'completion', 'help'],
     ]);
     expect(help.out).toMatch(/Exit status:\n {2}0 {2}done/);
     expect(await berth('frob')).toMatchObject({ status: 2, err: expect.stringMatching(/unknown command 'frob'/) });

@@ -20,7 +20,7 @@ async function nodeWithSts(test: TestContext, sessionSeconds: number) {
   test.onTestFinished(sts.stop);
   return {
     sts,
-    node: await bed.newNode({ awsEnv: sts.awsEnv, allowRoles: ['arn:aws:iam::123456789012:role/shop-*'] }, test),
+    node: await bed.newNode({ sts: sts.config, allowRoles: ['arn:aws:iam::123456789012:role/shop-*'] }, test),
   };
 }
 

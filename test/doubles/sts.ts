@@ -40,11 +40,7 @@ export async function startSts(sessionSeconds: number) {
   });
   await once(server.listen(0, '127.0.0.1'), 'listening');
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
-  const awsEnv = {
-    AWS_ENDPOINT_URL_STS: url,
-    AWS_REGION: 'eu-north-1',
-    AWS_ACCESS_KEY_ID: AGENT_KEY,
-    AWS_SECRET_ACCESS_KEY: 'hidden-key-of-the-agent',
-  };
-  return { url, awsEnv, sessions, calls, state, stop: () => void server.close().closeAllConnections() };
+  const credentials = { accessKeyId: AGENT_KEY, secretAccessKey: 'hidden-key-of-the-agent' };
+  const config = { endpoint: url, region: 'eu-north-1', credentials };
+  return { url, config, sessions, calls, state, stop: () => void server.close().closeAllConnections() };
 }

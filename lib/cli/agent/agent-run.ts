@@ -5,6 +5,7 @@ import { findProgram } from '../../agent/drivers/process.ts';
 import { logsOf, slotsIn } from '../../agent/logs.ts';
 import { type AgentOptions, runAgent } from '../../agent/run-agent.ts';
 import { readRecords } from '../../agent/state.ts';
+import { configOf } from '../../client/connection.ts';
 import { connect } from '../../client/index.ts';
 import type { Cli, CommonOptions } from '../frame/context.ts';
 import { withEndingSignal } from '../frame/ending-signals.ts';
@@ -49,7 +50,7 @@ export async function serveAsAgent({ io }: Cli, options: ServeOptions): Promise<
         labels: options.label,
         allowMounts: allowMount,
         allowRoles: options.allowRole,
-        awsEnv: io.env,
+        sts: configOf(io.env, io.env.AWS_ENDPOINT_URL_STS),
         signal,
         log: (line) => io.out(print(line)),
         warn: (line) => io.err(`berth: ${line}\n`),

@@ -1,5 +1,5 @@
 import { chunksOf } from '../../chunks.ts';
-import { NodeNotFoundError, ServiceNotFoundError, TaskNotFoundError } from '../../client/index.ts';
+import { ServiceNotFoundError, TaskNotFoundError } from '../../client/index.ts';
 import { readNode } from '../../client/stored/nodes.ts';
 import { isId, type NodeId, type PoolName } from '../../ids.ts';
 import { isExercisePool } from '../../model/exercise-pool.ts';
@@ -11,14 +11,14 @@ import { BadInputError, NotThereError } from './io.ts';
 
 type Run = Pick<CommandRun, 'berth' | 'connection'>;
 
-/** Each throws one of `NOT_FOUND`, or answers false, if the pool has no such thing. */
+/** Each throws one of `NOT_FOUND`, or answers nothing, if the pool has no such thing. */
 const LOOKUPS = {
-  node: ({ connection }, pool, name) => readNode(connection, pool as PoolName, name as NodeId),
+  node: async ({ connection }, pool, name) => (await readNode(connection, pool as PoolName, name as NodeId)).account,
   service: ({ berth }, pool, name) => berth.serviceDetails(pool, name),
   task: ({ berth }, pool, name) => berth.findTask(pool, name),
   volume: async ({ berth }, pool, name) => (await berth.volumes(pool)).volumes.some((one) => one.name === name),
 } as const satisfies Record<string, (run: Run, pool: string, name: string) => Promise<unknown>>;
-const NOT_FOUND = [NodeNotFoundError, ServiceNotFoundError, TaskNotFoundError];
+const NOT_FOUND = [ServiceNotFoundError, TaskNotFoundError];
 const AT_ONCE = 10;
 
 export interface Subject {

@@ -204,8 +204,8 @@ describe('berth sweep and berth task history', () => {
     );
   });
 
-  it('list the pool as the optional argument', async () => {
-    expect((await berth('task', '--help')).out).toContain('history [options] [pool] <slot>');
+  it('leave the pool as an argument out of the help', async () => {
+    expect((await berth('task', '--help')).out).toContain('history <slot>');
   });
 
   it('reject an invalid slot', async () => {

@@ -65,7 +65,7 @@ describe.concurrent.each([
   it('shows any user of a container the credentials of its role, and then their successors', async (test) => {
     const sts = await startSts(4);
     test.onTestFinished(sts.stop);
-    const node = await newNode(test, { awsEnv: sts.awsEnv, allowRoles: [ROLE] });
+    const node = await newNode(test, { sts: sts.config, allowRoles: [ROLE] });
     node.start();
     const ask = 'eval "$(sed -n "s/^credential_process = //p" "$AWS_CONFIG_FILE")"';
     const line = `first=$(${ask}) || exit 1; until [ "$(${ask})" != "$first" ]; do sleep 0.2; done; ${ask}`;

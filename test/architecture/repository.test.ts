@@ -145,9 +145,10 @@ describe('package.json', () => {
 
   // The client of streams is published when its service changes, which is rare, and is in no bundle.
   // Those of CloudWatch and Lambda are five releases older than the others, share their core, and are in no function.
+  // That of load balancers is older too, and shares their core. `npm run truth` tests it in the scheduler's function.
   it.each([
     /^(@vitest\/|vitest$)/,
-    /^@aws-sdk\/(client|lib)-(?!dynamodb-streams|cloudwatch$|lambda$)/,
+    /^@aws-sdk\/(client|lib)-(?!dynamodb-streams|cloudwatch$|elastic-load-balancing-v2$|lambda$)/,
     /^@aws-lambda-powertools\//,
   ])('has one version of all packages that match %s', (family) => {
     const members = Object.entries(versions).filter(([name]) => family.test(name));

@@ -113,5 +113,8 @@ it('the scheduler keeps the targets of both types equal to the tasks, and tells 
   await start('lost', [missing]);
   const cause = expect.stringContaining('that group does not exist');
   await until(() => status('lost'), 'lost').toMatchObject({ condition: 'failing', cause });
-  expect(await bed.berth.serviceSummaries('prod')).toMatchObject([{ serviceId: 'lost', condition: 'failing' }, {}]);
+  expect(await bed.berth.serviceSummaries('prod')).toMatchObject([
+    { serviceId: 'lost', condition: 'failing' },
+    { serviceId: 'web' },
+  ]);
 });

@@ -77,7 +77,7 @@ function aboutDev(agents: string): string[] {
     'The pool dev has three nodes on this machine. Whoever reaches these ports can run programs here as you. To try:',
     '',
     `  berth apply -f ${shellWord(example)} --pool dev`,
-    '  berth service status --pool dev',
+    '  berth service show hello_web',
     `  berth agent logs hello_web --state-dir ${shellWord(agents)}`,
   ];
 }

@@ -97,6 +97,7 @@ export type { SlotHistory, TaskVerdict } from './retention/task-history.ts';
 export type { Applied, ApplyOptions } from './services/apply.ts';
 export type { SchedulerCalls } from './services/calls.ts';
 export type { FieldChange } from './services/difference.ts';
+export type { ServiceOverview, ShownRelease, ShownTemplate } from './services/overview.ts';
 export type { ScheduledServiceInput } from './services/spec.ts';
 export { type Endpoint, ServiceTimeoutError, type ServiceWaitOptions } from './services/status.ts';
 export type { ServiceChange } from './services/step.ts';

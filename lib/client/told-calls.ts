@@ -5,7 +5,7 @@ import type { Connection } from './connection.ts';
 
 type Calls = OperatorCalls &
   PooledHistoryCalls &
-  Pick<Berth, 'scaleReplicas' | 'rollbackService' | 'stopTask' | 'forgetVolume'>;
+  Pick<Berth, 'scaleReplicas' | 'rollbackService' | 'restartService' | 'stopTask' | 'forgetVolume'>;
 
 /** The calls of an operator that change something, each of which also stores an event. `apply` stores its own. */
 export function toldCalls(connection: Connection, calls: Calls): Partial<Calls> {
@@ -32,6 +32,9 @@ export function toldCalls(connection: Connection, calls: Calls): Partial<Calls> 
     }),
     rollbackService: told(calls.rollbackService, (_none, pool, service) =>
       ofService(pool, service, 'rollback', `rolled ${service} back`),
+    ),
+    restartService: told(calls.restartService, (_none, pool, service) =>
+      ofService(pool, service, 'restart', `restarted ${service}`),
     ),
     removeService: told(calls.removeService, (_sweep, pool, service) =>
       ofService(pool, service, 'remove', `removed ${service}`),

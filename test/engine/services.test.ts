@@ -45,6 +45,20 @@ it('rolls a broken version back by itself, and touches no server', SLOW, async (
   expect(await askAll(web)).toEqual(before);
 });
 
+it('restarts a service, shows it whole, and still rolls back to the release before', SLOW, async () => {
+  const shown = async () => JSON.parse((await berth('service show web --json')).out);
+  const [before, tasks] = [await shown(), await web.berth.serviceEndpoints('web', SERVICE)];
+  expect(await berth('service restart web')).toMatchObject({ status: 0 });
+  const after = await shown();
+  expect(
+    after.endpoints.filter(({ taskId }: { taskId: string }) => tasks.some((old) => old.taskId === taskId)),
+  ).toEqual([]);
+  expect([await versions(), after.releases.at(-1)]).toEqual([['v2', 'v2', 'v2'], before.releases.at(-1)]);
+  expect((await web.berth.apply('web', [web.release('v2')])).changes).toMatchObject([{ action: 'unchanged' }]);
+  const { out } = await berth('service show web');
+  expect(out).toMatch(/replicas: 3.*ENDPOINT.*RELEASE.*A rollback would change:/s);
+});
+
 it('says which port blocks a fifth replica, and scales down again', SLOW, async () => {
   const [{ port } = { port: 0 }] = await web.berth.serviceEndpoints('web', SERVICE);
   expect(await berth('service scale web --replicas 5')).toMatchObject({ status: 3 });

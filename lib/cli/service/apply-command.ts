@@ -1,10 +1,9 @@
 import { dirname } from 'node:path';
 import type { Command } from 'commander';
-import { type Applied, type FieldChange, PoolNotFoundError } from '../../client/index.ts';
+import { type Applied, PoolNotFoundError } from '../../client/index.ts';
 import { type Loss, lossOfSlots } from '../../client/removal/losses.ts';
 import type { ComposeFile } from '../../compose/read.ts';
 import { FILE_KINDS } from '../../input/limits.ts';
-import { clip } from '../../schema.ts';
 import { type Cli, type CommandRun, type CommonOptions, commandOf } from '../frame/context.ts';
 import { bytesOf, nameOfFile } from '../frame/input.ts';
 import { BadInputError, EXIT, type ExitStatus, type Io, NotThereError } from '../frame/io.ts';
@@ -12,6 +11,7 @@ import { counted, lossText, serviceNamed } from '../frame/loss-text.ts';
 import { fileOption } from '../frame/options.ts';
 import { countedNoun } from '../frame/table.ts';
 import { OrderedRelease, type Released } from './ordered-release.ts';
+import { fieldText } from './overview-text.ts';
 import { type Waited, type WaitOptions, waited, waitedFor, withWaitOptions } from './service-waiting.ts';
 
 interface ApplyOptions extends CommonOptions, WaitOptions {
@@ -152,10 +152,4 @@ function differenceText({ pool, createdPool, changes }: Applied, pruned: Pruned)
     ...fields.map((field) => `    ${fieldText(field)}`),
   ]);
   return [...(createdPool ? [`+ pool ${pool}: create`] : []), ...lines].join('\n');
-}
-
-function fieldText({ path, change, from, to }: FieldChange): string {
-  if (path === 'template.forced') return 'forced';
-  const values = [from, to].map((value) => clip(value ?? 'none', 200)).join(' -> ');
-  return `${path.replace(/^template\./, '')}: ${(from ?? to) === undefined ? change : values}`;
 }

@@ -16,7 +16,7 @@ import { counted, DRY_RUN, type DryRunOptions, isNothing, lossText, serviceNamed
 import { secondsOption } from '../frame/options.ts';
 import { fields, table, time } from '../frame/table.ts';
 import { POOL_HELP, removeCommand } from './service-remove-command.ts';
-import { rollbackCommand } from './service-rollback-command.ts';
+import { restartCommand, rollbackCommand } from './service-rollback-command.ts';
 import { scaleCommand } from './service-scale-command.ts';
 import { endpointsCommand, statusCommand } from './service-scheduled-commands.ts';
 import { servicesTable, showCommand, unreadLines } from './service-show.ts';
@@ -27,8 +27,9 @@ export function serviceCommands(cli: Cli): Command {
     .description('manage services: those that the scheduler keeps running, and how much history each keeps')
     .addCommand(listCommand(cli))
     .addCommand(showCommand(cli))
-    .addCommand(statusCommand(cli))
+    .addCommand(statusCommand(cli), { hidden: true })
     .addCommand(endpointsCommand(cli))
+    .addCommand(restartCommand(cli))
     .addCommand(rollbackCommand(cli))
     .addCommand(setCommand(cli))
     .addCommand(removeCommand(cli))

@@ -5,15 +5,28 @@ import { type PoolOptions, pooled } from './service-scheduled-commands.ts';
 import { type WaitOptions, waited, withWaitOptions } from './service-waiting.ts';
 
 export function rollbackCommand(cli: Cli): Command {
-  return withWaitOptions(pooled('rollback', 'update a service to what it ran before, and wait'))
+  return replacingCommand(
+    cli,
+    pooled('rollback', 'update a service to what it ran before, and wait'),
+    'rollbackService',
+  );
+}
+
+export function restartCommand(cli: Cli): Command {
+  const command = pooled('restart', 'replace the tasks of a service with the same build, as an update would, and wait');
+  return replacingCommand(cli, command, 'restartService');
+}
+
+function replacingCommand(cli: Cli, command: Command, call: 'rollbackService' | 'restartService'): Command {
+  return withWaitOptions(command)
     .argument('<service>')
     .action((serviceId: string, options: PoolOptions & WaitOptions) => {
-      const rollBack = async (run: CommandRun): Promise<ExitStatus> => {
-        await run.berth.rollbackService(options.pool, serviceId);
+      const replace = async (run: CommandRun): Promise<ExitStatus> => {
+        await run.berth[call](options.pool, serviceId);
         const { services, text, status } = await waited(run, options.pool, [serviceId], options);
         run.print({ pool: options.pool, serviceId, services }, () => text);
         return status;
       };
-      return cli.run(options, rollBack, ['sweep']);
+      return cli.run(options, replace, ['sweep']);
     });
 }

@@ -3,8 +3,9 @@ import type { ServiceStatus } from '../../client/index.ts';
 import { nameOfGroup } from '../../model/targets.ts';
 import { type Cli, type CommonOptions, commandOf } from '../frame/context.ts';
 import { table, time } from '../frame/table.ts';
+import { endpointsTable } from './overview-text.ts';
 import { logsAdvice, statusesText } from './service-waiting.ts';
-import { hostAndPort, traefikFileKeeper } from './traefik-file.ts';
+import { traefikFileKeeper } from './traefik-file.ts';
 
 /** The commands of `berth service` that need the scheduler. */
 
@@ -48,7 +49,7 @@ function slotsText(status: ServiceStatus): string {
   return [heading, slotTable, ...targetsText(status), ...logsAdvice(status)].join('\n\n');
 }
 
-function targetsText({ targets }: ServiceStatus): string[] {
+export function targetsText({ targets }: ServiceStatus): string[] {
   if (!targets) return [];
   const rows = targets.map(({ targetGroup, slot, nodeId, port, state, reason = '' }) => [
     nameOfGroup(targetGroup),
@@ -73,14 +74,8 @@ export function endpointsCommand(cli: Cli): Command {
       return cli.run({ ...(keep && { interval: 1 }), ...options }, async (run) => {
         const { berth, print } = run;
         const endpoints = await (keep ? keep(run) : berth.serviceEndpoints(options.pool, serviceId));
-        const rows = endpoints.map(({ address, port, protocol, target, slot, nodeId }) => [
-          hostAndPort({ address, port }),
-          `${target}/${protocol}`,
-          slot,
-          nodeId,
-        ]);
         print({ pool: options.pool, serviceId, endpoints }, () =>
-          table(['endpoint', 'target', 'slot', 'node'], rows, 'no task with a published port is running'),
+          endpointsTable(endpoints, 'no task with a published port is running'),
         );
         return undefined;
       });

@@ -1,23 +1,48 @@
 import type { Command } from 'commander';
-import type { ServiceDetails, ServiceSummary, Unread } from '../../client/index.ts';
+import type { ServiceDetails, ServiceOverview, ServiceStatus, ServiceSummary, Unread } from '../../client/index.ts';
 import { isLive } from '../../model/task.ts';
 import { oneLine } from '../../schema.ts';
 import { type Cli, commandOf } from '../frame/context.ts';
 import { chosenPool, type PoolOptions, poolOption } from '../frame/pool-choice.ts';
 import { fields, table, time } from '../frame/table.ts';
+import { definitionText, endpointsTable, releasesText } from './overview-text.ts';
+import { targetsText } from './service-scheduled-commands.ts';
+import { logsAdvice } from './service-waiting.ts';
 
 /** `berth service show`, and what it shares with the lists of services. */
 export function showCommand(cli: Cli): Command {
-  return commandOf('show', 'show a service and each of its slots, whoever places its tasks')
+  return commandOf(
+    'show',
+    'show a service: its slots, definition, endpoints and releases, and what a rollback would restore',
+  )
     .argument('<service>')
     .addOption(poolOption())
     .action((service: string, options: PoolOptions) =>
       cli.run(options, async (run) => {
         const details = await run.berth.serviceDetails(await chosenPool(run, options), service);
-        run.print(details, () => detailsText(details));
+        const { pool, placedBy } = details;
+        if (placedBy !== 'scheduler') return void run.print(details, () => detailsText(details));
+        // The slots are worth showing also if the definition is damaged, or the policy does not allow reading it.
+        const [overview, status] = await Promise.all([
+          run.berth.serviceOverview(pool, service),
+          run.berth.serviceStatus(pool, service),
+        ]).catch((error: Error) => {
+          run.io.err(`warning: the definition cannot be shown: ${oneLine(error.message, 1_000)}\n`);
+          return [];
+        });
+        run.print({ ...details, ...overview, targets: status?.targets }, () =>
+          [detailsText(details), ...(overview && status ? scheduledParts(overview, status) : [])]
+            .filter(Boolean)
+            .join('\n\n'),
+        );
         return undefined;
       }),
     );
+}
+
+function scheduledParts(overview: ServiceOverview, status: ServiceStatus): string[] {
+  const reached = [endpointsTable(overview.endpoints, ''), ...targetsText(status)];
+  return [...logsAdvice(status), definitionText(overview), ...reached, releasesText(overview)];
 }
 
 function statesText({ states }: ServiceSummary): string {

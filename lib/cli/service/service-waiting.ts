@@ -35,7 +35,7 @@ export async function waited(
   names: readonly string[],
   { detach, timeout = Number.POSITIVE_INFINITY }: WaitOptions,
 ): Promise<Waited> {
-  if (detach) return { services: [], text: `follow it with: berth service status --pool ${pool}`, status: EXIT.done };
+  if (detach) return { services: [], text: `follow it with: berth service list --pool ${pool} --watch`, status: EXIT.done };
   return waitedFor(await followed(run, pool, names, { timeoutMs: timeout * 1_000 }));
 }
 
@@ -94,7 +94,7 @@ export function statusesText(statuses: readonly ServiceStatus[]): string {
     const reasons = slots.flatMap(({ slot, reason }) =>
       reason === undefined || slot === causeSlot ? [] : `  ${slot}: ${reason}`,
     );
-    const more = `  and ${reasons.length - REASONS} more: berth service status ${serviceId} --pool ${pool}`;
+    const more = `  and ${reasons.length - REASONS} more: berth service show ${serviceId} --pool ${pool}`;
     return [
       `${serviceId}: ${summary}`,
       ...reasons.slice(0, REASONS),

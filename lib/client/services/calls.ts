@@ -1,7 +1,8 @@
 import type { ServiceStatus } from '../../model/service-status.ts';
 import { checkedPool, checkedService, checkedServiceRef } from '../names.ts';
 import { type Applied, type ApplyOptions, apply, type Scheduled } from './apply.ts';
-import { rollbackService, scaleReplicas } from './scale-and-rollback.ts';
+import { type ServiceOverview, serviceOverview } from './overview.ts';
+import { restartService, rollbackService, scaleReplicas } from './scale-and-rollback.ts';
 import type { ScheduledServiceInput } from './spec.ts';
 import {
   type Endpoint,
@@ -43,6 +44,13 @@ export interface SchedulerCalls {
    * the first. Throws ServiceChangeError if there was no other template.
    */
   rollbackService(pool: string, service: string): Promise<void>;
+  /**
+   * Replaces the tasks of a service by its update policy, with the same build. A job runs again. Throws ServiceChangeError
+   * while an update is paused.
+   */
+  restartService(pool: string, service: string): Promise<void>;
+  /** The definition, endpoints and releases of a service, and what a rollback would restore. */
+  serviceOverview(pool: string, service: string): Promise<ServiceOverview>;
   /** The address and port of each task that runs and is not told to stop, on a node that is not down and whose runtime answers. */
   serviceEndpoints(pool: string, service: string): Promise<Endpoint[]>;
 }
@@ -58,6 +66,8 @@ export function schedulerCalls(client: Scheduled): SchedulerCalls {
     scaleReplicas: async (pool, service, replicas) =>
       scaleReplicas(connection, checkedServiceRef(pool, service), replicas),
     rollbackService: async (pool, service) => rollbackService(connection, checkedServiceRef(pool, service)),
+    restartService: async (pool, service) => restartService(connection, checkedServiceRef(pool, service)),
+    serviceOverview: async (pool, service) => serviceOverview(client, checkedServiceRef(pool, service)),
     serviceEndpoints: async (pool, service) => serviceEndpoints(client, checkedServiceRef(pool, service)),
   };
 }

@@ -1,15 +1,25 @@
+import { ulid } from 'ulid';
 import { type Definition, MAX_REPLICAS } from '../../model/definition.ts';
 import type { ServiceRef } from '../../model/task.ts';
+import { hashOfTemplate, type Template } from '../../model/template.ts';
 import { rollbackTargetsOf, type SchedulerRecord } from '../../scheduler/record.ts';
 import { integer, parsed } from '../../schema.ts';
 import type { Connection } from '../connection.ts';
-import { reading, ServiceChangeError, ServiceNotFoundError, writeDefinition } from '../stored/definitions.ts';
+import {
+  reading,
+  releaseOf,
+  ServiceChangeError,
+  ServiceNotFoundError,
+  writeDefinition,
+  writeRelease,
+  writeTemplate,
+} from '../stored/definitions.ts';
 import { setRetention } from './apply.ts';
 
 /** Answers true if that changed the service. */
 export function scaleReplicas(connection: Connection, ref: ServiceRef, input: number): Promise<boolean> {
   const replicas = parsed(integer(0, MAX_REPLICAS), input, 'the number of replicas');
-  return change(connection, ref, (before) => {
+  return change(connection, ref, async (before) => {
     if (before.mode.startsWith('global')) {
       throw new ServiceChangeError(`service ${ref.serviceId} is ${before.mode}: it has one task on each node`);
     }
@@ -18,10 +28,58 @@ export function scaleReplicas(connection: Connection, ref: ServiceRef, input: nu
 }
 
 export async function rollbackService(connection: Connection, ref: ServiceRef): Promise<void> {
-  await change(connection, ref, (before, record) => {
-    const [template] = rollbackTargetsOf(before, record);
+  await change(connection, ref, async (before, record) => {
+    const template = await rollbackTargetOf(connection, before, record);
     if (!template) throw new ServiceChangeError(`service ${ref.serviceId} has had no other template to go back to`);
     return { ...before, template, previousTemplate: before.template, run: before.run + 1 };
+  });
+}
+
+/** A restart gives a template a mark that begins so, and goes on with the hash of the release that it repeats. */
+const RESTART = 'restart of ';
+
+/** The template that a rollback would restore. A restart that has completed is no release of its own to go back from. */
+export async function rollbackTargetOf(
+  connection: Connection,
+  definition: Definition,
+  record: SchedulerRecord | undefined,
+): Promise<string | undefined> {
+  const targets = rollbackTargetsOf(definition, record);
+  if (record?.rollout?.state !== 'complete' || record.rollout.template !== definition.template) return targets[0];
+  const originOf = async (hash: string): Promise<string> =>
+    originOfTemplate(hash, await reading(connection, (items) => items.readTemplate(definition.pool, hash)));
+  const own = await originOf(definition.template);
+  if (own === definition.template) return targets[0];
+  for (const target of targets) if ((await originOf(target)) !== own) return target;
+  return undefined;
+}
+
+function originOfTemplate(hash: string, template: Template | undefined): string {
+  return template?.forced?.startsWith(RESTART) ? (template.forced.slice(RESTART.length).split(' ')[0] ?? hash) : hash;
+}
+
+/** Replaces the tasks of a service as an update does, with the build and the settings that it runs. */
+export async function restartService(connection: Connection, ref: ServiceRef): Promise<void> {
+  const { pool, serviceId } = ref;
+  const mark = ulid();
+  await change(connection, ref, async (before, record) => {
+    const rollout = record?.rollout?.template === before.template ? record.rollout : undefined;
+    if (rollout?.state === 'paused') {
+      throw new ServiceChangeError(
+        `the update of ${serviceId} is paused, and a restart would go on with it; apply its file again, or run: berth service rollback ${serviceId} --pool ${pool}`,
+      );
+    }
+    const running = rollout?.target ?? before.template;
+    const stored = await reading(connection, (items) => items.readTemplate(pool, running));
+    if (!stored)
+      throw new ServiceChangeError(`the template of ${serviceId} is missing or damaged: apply its file again`);
+    const marked = { ...stored, forced: `${RESTART}${originOfTemplate(running, stored)} ${mark}` };
+    const template = hashOfTemplate(marked);
+    const { renewal: _renewal, ...release } = await releaseOf(connection, pool, running);
+    if (stored.driver === 'container') await writeRelease(connection, pool, template, release);
+    await writeTemplate(connection, pool, template, marked);
+    const previousTemplate = (await rollbackTargetOf(connection, before, record)) ?? running;
+    return { ...before, template, previousTemplate, run: before.run + 1 };
   });
 }
 
@@ -29,12 +87,12 @@ export async function rollbackService(connection: Connection, ref: ServiceRef): 
 async function change(
   connection: Connection,
   ref: ServiceRef,
-  changed: (before: Definition, record: SchedulerRecord | undefined) => Definition | undefined,
+  changed: (before: Definition, record: SchedulerRecord | undefined) => Promise<Definition | undefined>,
 ): Promise<boolean> {
   const read = () => reading(connection, (items) => items.readService(ref));
   for (let { definition, record } = await read(); ; ) {
     if (!definition || definition.removed) throw new ServiceNotFoundError(ref);
-    const after = changed(definition, record);
+    const after = await changed(definition, record);
     if (!after) return false;
     await setRetention(connection, after);
     if (await writeDefinition(connection, after, definition)) return true;

@@ -36,7 +36,7 @@ export function servingTasksOf(
   const up = new Map(
     nodes.filter((node) => used.has(node.nodeId) && node.status !== 'down').map((node) => [node.nodeId, node]),
   );
-  running.sort((a, b) => (a.slot ?? 0) - (b.slot ?? 0) || a.nodeId.localeCompare(b.nodeId));
+  running.sort((a, b) => (a.slot ?? 0) - (b.slot ?? 0) || (a.nodeId < b.nodeId ? -1 : 1));
   return running.flatMap((task) => {
     const [node, template] = [up.get(task.nodeId), templates.get(scheduledPayload(task.payload)?.template ?? '')];
     if (!node || !template || (runtimeStatusOf(node, template.driver) ?? 'ready') !== 'ready') return [];

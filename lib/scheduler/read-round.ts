@@ -7,8 +7,8 @@ import type { PlanResult } from '../model/result.ts';
 import { isTerminal } from '../model/task-states.ts';
 import type { Template } from '../model/template.ts';
 import { mismatchOf } from './placement/constraints.ts';
-import { isGlobal } from './placement/demand.ts';
-import type { SchedulerContext, SchedulerSnapshot } from './ports.ts';
+import { isGlobal, markersOn } from './placement/demand.ts';
+import type { SchedulerContext, SchedulerNode, SchedulerSnapshot } from './ports.ts';
 import { readDrained, readTemplates } from './reads.ts';
 import { replicasOf, slotsFor } from './reconcile/replicas.ts';
 import type { Slot } from './reconcile/round.ts';
@@ -163,7 +163,10 @@ export class RoundReader {
     if (definition.removed || !isGlobal(definition.mode)) return slotsFor(replicasOf(definition), progress);
     const nodes = (this.snapshot ?? (await this.refresh()))?.nodes ?? [];
     const driver = progress.driver ?? 'container';
-    const matching = nodes.filter((node) => node.status !== 'down' && !mismatchOf(definition, driver, node));
+    // The task of a global job may finish on a node that no longer matches.
+    const mayHaveTask = (node: SchedulerNode): boolean =>
+      !mismatchOf(definition, driver, node) || markersOn(node, definition.serviceId) > 0;
+    const matching = nodes.filter((node) => node.status !== 'down' && mayHaveTask(node));
     return ascending(matching.map(({ nodeId }) => keyOfNode(nodeId)));
   }
 

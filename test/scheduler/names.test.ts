@@ -43,6 +43,12 @@ it.each<[boolean, string[]]>([
   expect(addressesIn(await bed.run())).toEqual(addresses);
 });
 
+it('keeps the node of a global job that is allowed to finish there', async () => {
+  const bed = await withDb({ mode: 'global-job' }).run();
+  bed.define('shop_db', { constraints: [{ key: 'node.id', is: '!=', value: 'n1' }] });
+  expect(addressesIn(await bed.run())).toEqual(['10.0.0.1', '10.0.0.2']);
+});
+
 it('gives the address that a port is bound to, and never a loopback address', async () => {
   const bed = await withDb({}, 1).run();
   bed.register('n1', at('127.0.0.1'));

@@ -8,6 +8,8 @@ const SERVICES = ['s_a', 's_b', 's_c'];
 
 /** Every service has a name, and nodes change their addresses. */
 class NamedHistory extends History {
+  readonly wrongNames: string[] = [];
+
   constructor(seed: number) {
     super(seed, { services: SERVICES });
     for (const [at, serviceId] of SERVICES.entries()) {
@@ -38,7 +40,7 @@ class NamedHistory extends History {
         : undefined;
       for (const names of [this.names, this.stampedNames]) {
         const [is, should] = [names.get(serviceId)?.addresses, wanted].map((one) => JSON.stringify(one));
-        if (is !== should) this.violations.push(`the name of ${serviceId} has ${is}, and not ${should}`);
+        if (is !== should) this.wrongNames.push(`the name of ${serviceId} has ${is}, and not ${should}`);
       }
     }
     return super.pass();
@@ -50,10 +52,8 @@ it('at rest, a name has exactly the nodes of the serving tasks', { timeout: HIST
   let addresses = 0;
   for (let seed = RUN_SEED; seed < RUN_SEED + HISTORIES / 20 && found.length < 10; seed++) {
     // A short history ends while its accidents still matter.
-    const { violations, names } = await new NamedHistory(seed).play(5 + (seed % 30));
-    // The second invariant takes every read of a slot for a decision, which the read for a name is not.
-    const violation = violations.find((one) => !one.startsWith('2: '));
-    if (violation) found.push(`seed ${seed}: ${violation}`);
+    const { wrongNames, names } = await new NamedHistory(seed).play(5 + (seed % 30));
+    if (wrongNames.length > 0) found.push(`seed ${seed}: ${wrongNames[0]}`);
     for (const name of names.values()) addresses += name.addresses.length;
   }
   expect(found).toEqual([]);

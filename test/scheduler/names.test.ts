@@ -1,10 +1,15 @@
 import { expect, it } from 'vitest';
+import type { ServiceId } from '../../lib/ids.ts';
 import { MOST_NAME_ADDRESSES } from '../../lib/model/service-names.ts';
 import { TEMPLATE_KEYS_LABELS } from '../../lib/model/template-keys.ts';
 import type { SchedulerRecord } from '../../lib/scheduler/record.ts';
+import { servingTasksOf } from '../../lib/scheduler/serving.ts';
+import { PROD } from '../support/builders.ts';
 import { Bed } from './bed.ts';
+import { START_FIRST } from './services.ts';
 import type { ServiceSetup } from './world.ts';
 
+const DB = { pool: PROD, serviceId: 'shop_db' as ServiceId };
 const NETWORKS = [{ name: 'shop_default', aliases: ['db', 'postgres'] }];
 const PORT = { published: 5432, target: 5432 };
 const at = (ip: string) => ({ addresses: [{ ip }] });
@@ -41,6 +46,46 @@ it.each<[boolean, string[]]>([
   bed.register('n1', { ...at('10.0.0.1'), labels: { ...TEMPLATE_KEYS_LABELS } });
   bed.agent = () => undefined;
   expect(addressesIn(await bed.run())).toEqual(addresses);
+});
+
+it('leads to the old task alone while its successor starts', async () => {
+  const bed = await withDb({ update: START_FIRST }).run();
+  const before = addressesIn(bed);
+  bed.agent = () => undefined;
+  bed.define('shop_db', { image: 'v2' });
+  await bed.run(10);
+  expect([bed.where('shop_db'), addressesIn(bed)]).toEqual([['n1', 'n2'], before]);
+});
+
+it('leaves out a node that is down before its task is stopped', async () => {
+  const bed = await withDb({ replicas: 2 }).run();
+  const tasks = [...bed.tasks.values()];
+  bed.changeNode('n1', { status: 'down' });
+  expect(servingTasksOf(tasks, bed.nodes, bed.templates).map(({ node }) => node.nodeId)).toEqual(['n2']);
+});
+
+it('tells the agents also if the evaluation is killed before the stamp', async () => {
+  const bed = await withDb({}, 1).run();
+  bed.register('n1', at('10.0.0.9'));
+  bed.beforeCall = (call) => (call === 'stampNames' ? Promise.reject(new Error('killed')) : undefined);
+  await expect(bed.evaluate(DB)).rejects.toThrow('killed');
+  bed.beforeCall = () => undefined;
+  await bed.evaluate(DB);
+  expect(addressesIn(bed)).toEqual(['10.0.0.9']);
+});
+
+it('corrects what a late evaluation writes after another has found nothing to change', async () => {
+  const bed = await withDb({}, 1).run();
+  bed.register('n1', at('10.0.0.9'));
+  bed.beforeCall = async (call) => {
+    if (call !== 'writeRecord') return;
+    bed.beforeCall = () => undefined;
+    bed.register('n1', at('10.0.0.1'));
+    await bed.run();
+  };
+  await bed.evaluate(DB);
+  expect(addressesIn(bed)).toEqual(['10.0.0.9']);
+  expect(addressesIn(await bed.run())).toEqual(['10.0.0.1']);
 });
 
 it('keeps the node of a global job that is allowed to finish there', async () => {

@@ -68,3 +68,9 @@ export function statusWithPrefix<T extends { readonly problems: readonly { reado
 export function whyWithPrefix<T extends { readonly next: readonly string[] }>(why: T, prefix: string | undefined): T {
   return { ...why, next: why.next.map((command) => withPrefix(command, prefix)) };
 }
+
+/** A program's output without the terminal sequences that set colors and styles. */
+export function withoutColors(output: string): string {
+  // biome-ignore lint/suspicious/noControlCharactersInRegex: such a sequence begins with ESC
+  return output.replace(/\u001b\[[\d;]*m/g, '');
+}

@@ -22,6 +22,7 @@ export const DEV_AGENT = {
   // The nodes share one Docker, and only its DNS has the names of all of them.
   dnsAliases: true,
   endTasks: true,
+  sendLastLines: true,
 } as const satisfies Partial<AgentOptions>;
 
 /** Two of three may fall silent, which is what people try on one machine. */

@@ -56,7 +56,7 @@ export function summary(engine: Started, written: WrittenFiles): string {
     ...env,
     '',
     ...pools,
-    ...(agents === undefined ? [] : [...(written.machines ? aboutMachines() : aboutDev(agents)), '']),
+    ...(agents === undefined ? [] : [...(written.machines ? aboutMachines() : aboutDev()), '']),
     ...(page === undefined ? [] : [`The console is at ${page}`, '']),
     ...table,
     '',
@@ -71,14 +71,14 @@ function whereStateIs({ dataDir, foreign: { dynamodb, sqs } }: Started): string 
   return `tables ${at(ENDPOINT_ENV.dynamodb, dynamodb)}; queues ${at(ENDPOINT_ENV.sqs, sqs)}`;
 }
 
-function aboutDev(agents: string): string[] {
+function aboutDev(): string[] {
   const example = relative(process.cwd(), fromPackageRoot('examples/compose.yaml'));
   return [
     'The pool dev has three nodes on this machine. Whoever reaches these ports can run programs here as you. To try:',
     '',
     `  berth apply -f ${shellWord(example)} --pool dev`,
     '  berth service show hello_web',
-    `  berth agent logs hello_web --state-dir ${shellWord(agents)}`,
+    '  berth logs hello_web --pool dev',
   ];
 }
 

@@ -1,7 +1,9 @@
 import { writeFileSync } from 'node:fs';
+import { resolve } from 'node:path';
 import { Command } from 'commander';
 import { rejectRepeats } from '../lib/cli/frame/options.ts';
 import type { RunningConsole } from '../lib/console/server.ts';
+import { AGENTS_DIR_ENV } from '../lib/model/log-lines.ts';
 import { systemClock } from '../lib/time.ts';
 import type { SimulatedEks } from '../sim/eks/simulated-eks.ts';
 import { openDataDirectory } from './data-directory.ts';
@@ -126,7 +128,8 @@ async function run(options: Options, stopRequested: Promise<void>): Promise<numb
   const dev = options.dev && (await startDev(engine, machines, options, progress));
   if (cluster ?? machines) await firstTick(engine);
   const page = options.dev && (await startPage(engine));
-  if (writeEnv !== undefined) writeFileSync(writeEnv, `${exportLines(engine.env).join('\n')}\n`);
+  const env = { ...engine.env, ...(dev && { [AGENTS_DIR_ENV]: resolve(dev.stateDir) }) };
+  if (writeEnv !== undefined) writeFileSync(writeEnv, `${exportLines(env).join('\n')}\n`);
   const written = {
     env: writeEnv,
     kubeconfig,
@@ -135,7 +138,7 @@ async function run(options: Options, stopRequested: Promise<void>): Promise<numb
     machines: options.machines,
     console: page?.url,
   };
-  progress(`ready\n\n${summary(engine, written)}\n`);
+  progress(`ready\n\n${summary({ ...engine, env }, written)}\n`);
   return await untilStopped(engine, cluster ?? machines, dev, stopRequested);
 }
 

@@ -4,12 +4,20 @@ import { counted } from '../format.ts';
 import { Ago, CommandLine } from './basics.tsx';
 
 /** The answer of `berth why`. */
-export function Why({ why: { well, says, next } }: { readonly why: Explanation }): VNode {
+export function Why({ why: { well, says, next, lastFailure } }: { readonly why: Explanation }): VNode {
   return (
     <div class={`notice ${well ? 'plain' : 'warn'}`}>
       {says.map((sentence) => (
         <p key={sentence}>{sentence}</p>
       ))}
+      {lastFailure && (
+        <>
+          <p class="soft">
+            The last lines of {lastFailure.slot}, which failed on node {lastFailure.nodeId} <Ago at={lastFailure.at} />:
+          </p>
+          <pre class="output">{lastFailure.lastLines}</pre>
+        </>
+      )}
       {next.map((command) => (
         <CommandLine key={command} text={command} />
       ))}

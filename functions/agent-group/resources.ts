@@ -70,10 +70,10 @@ async function declareGroup(ports: Ports, properties: z.output<typeof groupSchem
       `there is already an agent group ${name}, with the Auto Scaling group ${declared.autoScalingGroup}: give this BerthAgents another id`,
     );
   }
-  const { labels, idleSeconds, spec } = JSON.parse(properties.Settings);
+  const { labels, idleSeconds, spec, logGroup } = JSON.parse(properties.Settings);
   const machine = { capacity: await ports.capacityOf(properties.InstanceType), labels };
   await suspendZoneRebalancing(ports.autoScaling, autoScalingGroup);
-  const group = { name, pool, autoScalingGroup, release, machine, idleSeconds, spec };
+  const group = { name, pool, autoScalingGroup, release, machine, idleSeconds, spec, ...(logGroup && { logGroup }) };
   await declareAgentGroup(tableOf(ports), group, ports.connection.clock());
 }
 

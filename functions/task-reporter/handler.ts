@@ -64,7 +64,10 @@ export async function handler(
       telemetry.tell(told);
       events.push(...historyOfTold(told, systemClock()));
     },
-    ended: (tasks) => ended.push(...tasks),
+    ended(tasks, lastLinesOf) {
+      ended.push(...tasks);
+      events.push(...tasks.flatMap((task) => historyOfEnd(task, lastLinesOf?.(task))));
+    },
     count: (what, count) => telemetry.count(what, count),
   };
   try {
@@ -76,7 +79,7 @@ export async function handler(
     await Promise.all([
       tellScheduler(ended, signal),
       putEvents(bus, eventBus, telemetry.events, signal).catch((error) => telemetry.unsent(error)),
-      history?.write({ events: [...events, ...ended.flatMap(historyOfEnd)] }, signal),
+      history?.write({ events }, signal),
     ]);
     telemetry.publish();
   }

@@ -31,7 +31,7 @@ import type { BerthControlPlaneProps, BerthGrantOptions } from './props.ts';
 import { agentGroupProblem, propsError, readProps } from './read-props.ts';
 import { settingsWith } from './settings.ts';
 import { addState, type BerthState } from './state.ts';
-import { statusStatements, viewerStatements } from './viewer-rights.ts';
+import { logStatements, statusStatements, viewerStatements } from './viewer-rights.ts';
 
 /** The tables without which `connect()` does not start. */
 const CLIENT_TABLES: readonly TableName[] = ['nodes', 'tasks', 'plans', 'pools'];
@@ -158,15 +158,19 @@ export class BerthControlPlane extends Construct {
     return this.grant(grantee, [
       ...operatorStatements(arns, jobs),
       ...statusStatements(arns, Stack.of(this), jobs),
+      ...logStatements(this.prefix, Stack.of(this), jobs),
       ...(jobs.includes('node-scaler') ? scalerOperatorStatements(arns, Stack.of(this), this.settings.clusters) : []),
       ...doctorStatements(Stack.of(this), this.state.eventBus && this.prefix, this.settings.clusters),
     ]);
   }
 
-  /** Lets `grantee` see what runs: `berth status`, the listings, `why`, `events` and the console. It can change nothing. */
+  /** Lets `grantee` see what runs: `berth status`, the listings, `why`, `logs`, `events` and the console. It can change nothing. */
   grantViewer(grantee: iam.IGrantable): iam.Grant {
     const [arns, jobs] = [stateArns(this, this.prefix), deployedJobs(this.settings)];
-    return this.grant(grantee, viewerStatements(arns, Stack.of(this), jobs, this.settings.clusters));
+    return this.grant(grantee, [
+      ...viewerStatements(arns, Stack.of(this), jobs, this.settings.clusters),
+      ...logStatements(this.prefix, Stack.of(this), jobs),
+    ]);
   }
 
   /**

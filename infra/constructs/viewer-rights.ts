@@ -1,4 +1,5 @@
 import type * as iam from 'aws-cdk-lib/aws-iam';
+import { logGroupNameOf } from '../../lib/model/agent-group.ts';
 import type { ClusterSettings } from '../../lib/node-scaler/state/cluster-settings.ts';
 import { BY_NODE_INDEX, BY_SERVICE_INDEX, type QueueName, type TableName } from '../../lib/store/tables.ts';
 import { allow } from './berth-function.ts';
@@ -46,6 +47,16 @@ export function statusStatements(
     // The request names no alarm, since CloudFormation makes up their names.
     allow('Alarms', `arn:${partition}:cloudwatch:${region}:${account}:alarm:*`, ['cloudwatch:DescribeAlarms']),
   ];
+}
+
+/** What `berth logs` reads: the log groups of the deployment's agent groups, which need the scheduler. */
+export function logStatements(
+  prefix: string,
+  { partition, region, account }: Place,
+  jobs: readonly DeployedJob[],
+): iam.PolicyStatement[] {
+  const groups = `arn:${partition}:logs:${region}:${account}:log-group:${logGroupNameOf(prefix, '*')}`;
+  return jobs.includes('scheduler') ? [allow('TaskLogs', groups, ['logs:FilterLogEvents'])] : [];
 }
 
 /** What `status`, the listings, `why`, `events` and the console read. */

@@ -13,7 +13,7 @@ import { changing, reading } from '../constructs/cluster-rights.ts';
 import { keyPolicyStatements, type Place } from '../constructs/encryption.ts';
 import { BERTH_JOBS } from '../constructs/job-names.ts';
 import { eventBusPhysicalName, nodeScalerRoleName, type StateArns } from '../constructs/names.ts';
-import { statusStatements, viewerStatements } from '../constructs/viewer-rights.ts';
+import { logStatements, statusStatements, viewerStatements } from '../constructs/viewer-rights.ts';
 
 /** The words in capitals are placeholders that users fill in. */
 const PLACE: Place = { partition: 'aws', region: 'REGION', account: 'ACCOUNT' };
@@ -40,11 +40,12 @@ export function policyDocuments(): Readonly<Record<string, object>> {
     actions: ['kms:*'],
     resources: ['*'],
   });
+  const logs = logStatements(DEFAULT_PREFIX, PLACE, JOBS);
   return {
     worker: ofIdentity(workerStatements(ARNS, POOLS)),
     agent: ofIdentity([...agentStatements(ARNS, POOLS), ...templateStatements(ARNS, POOLS)]),
-    operator: ofIdentity([...operatorStatements(ARNS, JOBS), ...statusStatements(ARNS, PLACE, JOBS)]),
-    viewer: ofIdentity(viewerStatements(ARNS, PLACE, JOBS, CLUSTERS)),
+    operator: ofIdentity([...operatorStatements(ARNS, JOBS), ...statusStatements(ARNS, PLACE, JOBS), ...logs]),
+    viewer: ofIdentity([...viewerStatements(ARNS, PLACE, JOBS, CLUSTERS), ...logs]),
     migrate: ofIdentity(migrationStatements(ARNS)),
     'scaler-operator': ofIdentity(scalerOperatorStatements(ARNS, PLACE, CLUSTERS)),
     doctor: ofIdentity(doctorStatements(PLACE, eventBusPhysicalName(DEFAULT_PREFIX), CLUSTERS)),

@@ -54,7 +54,7 @@ export class Janitor {
 
   async #removeContainer(record: TaskRecord): Promise<void> {
     const { stateDir, drivers, onContainerRemoved } = this.#parts;
-    const log = hasNeverRun(record) ? undefined : await drivers.container?.logOf(record as Launch);
+    const log = hasNeverRun(record) ? undefined : await drivers.container?.logOf(record as Launch, AGENT.savedLogLines);
     // A full disk needs the room more than the log.
     if (log) await writeFile(logFilesOf(stateDir, record.name)[1], log, { mode: 0o600 }).catch(() => undefined);
     await drivers.container?.remove(record.name);

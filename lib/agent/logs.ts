@@ -21,7 +21,7 @@ export interface TaskLog {
 }
 
 /** The directory itself if an agent has used it, or else those in it that agents have used, as of `berth up --dev`. */
-function stateDirsAt(dir: string): string[] {
+export function stateDirsAt(dir: string): string[] {
   const isUsed = (one: string): boolean => existsSync(join(one, 'tasks'));
   if (isUsed(dir)) return [dir];
   if (!statSync(dir, { throwIfNoEntry: false })?.isDirectory()) return [];
@@ -82,7 +82,7 @@ async function outputOf(
     const limits = { mostBytes: 3 * AGENT.logBytes, mergesErrors: true };
     return `${(await runCommand(runtime, ['logs', `--tail=${lines}`, name], limits)).output}`;
   }
-  const text = (await Promise.all(logFilesOf(stateDir, name).map(endOfFile))).join('');
+  const text = (await Promise.all(logFilesOf(stateDir, name).map((file) => endOfFile(file)))).join('');
   return text
     .split(/(?<=\n)/)
     .slice(-lines)
@@ -90,12 +90,12 @@ async function outputOf(
 }
 
 /** A log grows without a bound while no agent runs. */
-async function endOfFile(path: string): Promise<string> {
+export async function endOfFile(path: string, bytes: number = AGENT.logBytes): Promise<string> {
   const file = await open(path).catch((error) => (codeOf(error) === 'ENOENT' ? undefined : Promise.reject(error)));
   if (!file) return '';
   try {
     const { size } = await file.stat();
-    const length = Math.min(size, AGENT.logBytes);
+    const length = Math.min(size, bytes);
     const { buffer, bytesRead } = await file.read(Buffer.alloc(length), 0, length, size - length);
     return buffer.toString('utf8', 0, bytesRead);
   } finally {

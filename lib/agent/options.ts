@@ -43,6 +43,13 @@ export const AGENT = {
   unusedMs: 10_000,
   /** Lines that are saved of a container's log when the container is removed. */
   savedLogLines: 10_000,
+  /** What is read of a failed task's output, and for how long its report waits for that. */
+  lastOutputLines: 100,
+  lastOutputBytes: 16 * 1024,
+  lastOutputMs: 1_000,
+  /** How long a container waits for its log stream, and for how long none is asked for after a failure. */
+  logStreamMs: 3_000,
+  logStreamRestMs: 15_000,
   checkOutputBytes: 64 * 1024,
   logBytes: 10 * 1024 * 1024,
   secretBytes: 1024 * 1024,
@@ -87,6 +94,12 @@ export interface AgentOptions {
    * for agents that share a daemon. Default false: a task with a health check is only in the hosts files.
    */
   readonly dnsAliases?: boolean | undefined;
+  /** Sends the masked last lines of a failed task with its report, so that `berth why` shows them. Default false. */
+  readonly sendLastLines?: boolean | undefined;
+  /** The log group of CloudWatch to which Docker sends the output of containers that set no `logging`. Default: none. */
+  readonly logGroup?: string | undefined;
+  /** How it reaches CloudWatch Logs. Default: as the AWS SDK finds it. */
+  readonly logs?: AgentOptions['sts'];
   /** A directory with one file for each secret. */
   readonly secretsDir?: string | undefined;
   /** A shell command that prints the secret whose name is `$1`. It is asked for those that `secretsDir` lacks. */

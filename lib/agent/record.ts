@@ -5,6 +5,8 @@ import type { Template } from '../model/template.ts';
 export interface End {
   readonly state: 'complete' | 'shutdown' | 'failed' | 'rejected';
   readonly message: string;
+  /** The masked end of the output of a task that has failed. */
+  readonly lastLines?: string;
 }
 
 /** What a driver has settled for a task that its template leaves open. */

@@ -2,7 +2,7 @@ import type { Template } from '../model/template.ts';
 import { AGENT } from './options.ts';
 
 const SHOWN_CHARACTERS = 300;
-const SECRET_NAME = /PASS|PWD|SECRET|TOKEN|KEY|CREDENTIAL|AUTH/i;
+export const SECRET_NAME = /PASS|PWD|SECRET|TOKEN|KEY|CREDENTIAL|AUTH/i;
 
 /**
  * The end of a health check's output as one line for a report. It lacks the task's secrets, the values of variables that are
@@ -12,23 +12,23 @@ export function printableOutput(output: string, secrets: readonly string[], { en
   // A secret at the cut would not be recognized.
   if (Buffer.byteLength(output) >= AGENT.checkOutputBytes) return 'its output is too long to show';
   const variables = Object.entries(environment).flatMap(([name, value]) => (SECRET_NAME.test(name) ? [value] : []));
-  // A line that is much shorter than its secret, such as the brace of a JSON file, gives nothing away.
-  const partsOf = (secret: string): string[] => [
-    secret.trim(),
-    ...secret
-      .split(/[\r\n"'=]/)
-      .map((part) => part.trim())
-      .filter(({ length }) => length >= 4),
-  ];
   const hidden = [...secrets, ...variables]
     .flatMap(partsOf)
     .filter(Boolean)
     .sort((a, b) => b.length - a.length);
-  const line = hidden
-    .reduce((text, secret) => text.replaceAll(secret, '***'), output)
-    .replace(/(:\/\/[^\s:/@]*:)[^\s/]+@/g, '$1***@')
-    .replace(/\b(authorization|cookie):.*/gi, '$1: ***')
+  const line = withoutCredentials(hidden.reduce((text, secret) => text.replaceAll(secret, '***'), output))
     .replace(/[\s\p{Cc}]+/gu, ' ')
     .trim();
   return line.length > SHOWN_CHARACTERS ? `...${line.slice(-SHOWN_CHARACTERS)}` : line;
+}
+
+/** A secret and its pieces. A line that is much shorter than its secret, such as the brace of a JSON file, gives nothing away. */
+export function partsOf(secret: string): string[] {
+  const parts = secret.split(/[\r\n"'=]/).map((part) => part.trim());
+  return [secret.trim(), ...parts.filter(({ length }) => length >= 4)];
+}
+
+/** Masks passwords in URLs, and the values of headers that carry credentials. */
+export function withoutCredentials(text: string): string {
+  return text.replace(/(:\/\/[^\s:/@]*:)[^\s/]+@/g, '$1***@').replace(/\b(authorization|cookie):.*/gi, '$1: ***');
 }

@@ -8,7 +8,7 @@ import type { Task } from '../client/index.ts';
 import { templateSchema } from '../model/template.ts';
 import { Bell } from './bell.ts';
 import { owedReport } from './decide.ts';
-import type { Driver } from './drivers/driver.ts';
+import type { ContainerDriver, Driver } from './drivers/driver.ts';
 import type { AgentOptions } from './options.ts';
 import { Problems } from './problems.ts';
 import { nameOfTask, type Sighting } from './record.ts';
@@ -169,4 +169,30 @@ it('a stop delay counts from the first news of the stop, also over a restart of 
     await vi.advanceTimersByTimeAsync(1000);
   }
   expect(signalledAt).toEqual([8000]);
+});
+
+it.each([
+  ['sends its last lines', true, async () => Buffer.from('boom\n'), 'boom'],
+  ['sends none unless it is told to', false, async () => Buffer.from('boom\n'), undefined],
+  ['does not wait for a runtime that hangs', true, () => new Promise(() => undefined), undefined],
+  ['does not need a log that can be read', true, () => Promise.reject(new Error('away')), undefined],
+])('the report of a failed container %s', async (_what, sendLastLines, logOf, lastLines) => {
+  const stateDir = mkdtempSync(join(tmpdir(), 'berth-agent-test-'));
+  vi.useFakeTimers();
+  onTestFinished(() => {
+    vi.useRealTimers();
+    rmSync(stateDir, { recursive: true });
+  });
+  const [task, template] = [{ state: 'running' } as Task, templateSchema.parse({ image: 'i' })];
+  saveRecord(stateDir, { name: 'a', task, wanted: 'run', seenAt: 0, handle: 'h', template });
+  const look = async () => new Map([['a', { is: 'exited', status: 1 }]]);
+  const drivers = { container: { look, logOf } as unknown as ContainerDriver };
+  const options = { stateDir, sendLastLines, log: () => undefined } as unknown as AgentOptions;
+  const parts = { options, drivers, problems: new Problems(() => undefined), bell: new Bell() };
+  const agent = new Supervisor({ ...parts, onNews: () => undefined });
+  await agent.round();
+  await vi.waitFor(() => expect(agent.records[0]?.end).toBeDefined(), { timeout: 20_000 });
+  await agent.close();
+  const [report] = agent.records.map(owedReport);
+  expect([report?.state, report?.lastLines]).toEqual(['failed', lastLines]);
 });

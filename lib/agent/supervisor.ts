@@ -4,9 +4,13 @@ import { atMost, type Bell } from './bell.ts';
 import { type Clock, openClock } from './clock.ts';
 import { failuresAfter, gpusFor, isHeld, mayPrepare, nextStep, type Progress, reportOf, type Step } from './decide.ts';
 import type { Driver, Drivers, Launch } from './drivers/driver.ts';
+import { logFilesOf } from './drivers/process.ts';
 import { givenSecrets, removeSecrets } from './drivers/task-files.ts';
 import { Janitor } from './janitor.ts';
+import { lastLinesOf } from './last-lines.ts';
 import { hasNeverRun } from './leftovers.ts';
+import { LogGroup } from './log-group.ts';
+import { endOfFile } from './logs.ts';
 import { AGENT, type AgentOptions } from './options.ts';
 import { type Problems, reasonOf } from './problems.ts';
 import { type End, nameOfTask, type Resolved, type Sighting, type TaskRecord, TaskRejection } from './record.ts';
@@ -61,6 +65,7 @@ export class Supervisor {
   readonly #entries = new Map<string, Entry>();
   readonly #now: Clock;
   readonly #janitor: Janitor;
+  readonly #logGroup: LogGroup | undefined;
   readonly #readTemplate: AgentOptions['berth']['template'];
   #isInformed = false;
   #isLeaving = false;
@@ -70,6 +75,8 @@ export class Supervisor {
     this.#parts = parts;
     this.#now = openClock(parts.options.stateDir);
     this.#readTemplate = sharedTemplateReads(parts.options.berth);
+    const { logGroup } = parts.options;
+    this.#logGroup = logGroup === undefined ? undefined : new LogGroup(logGroup, parts.options);
     this.#janitor = new Janitor({
       stateDir: parts.options.stateDir,
       drivers: parts.drivers,
@@ -201,6 +208,7 @@ export class Supervisor {
     for (const { cancel } of steps) cancel.abort();
     const writing = steps.flatMap(({ step, done }) => (step === 'load' ? [] : [done]));
     await atMost(2 * AGENT.leaveMs, Promise.all([...writing, ...this.#janitor.removals]));
+    this.#logGroup?.close();
   }
 
   #unwanted({ record }: Entry): Pick<TaskRecord, 'unwantedAt'> {
@@ -294,7 +302,8 @@ export class Supervisor {
       this.#note(entry, { gpus: gpusFor(entry.record, this.records, this.#parts.options.capacity?.gpu) });
     }
     await provideRole(entry.record as Launch, this.#parts.options);
-    const resolved = await driver.prepare(entry.record as Launch, signal);
+    const launch = this.#logGroup ? await this.#logGroup.withLogging(entry.record as Launch) : (entry.record as Launch);
+    const resolved = await driver.prepare(launch, signal);
     if (resolved) this.#note(entry, changeFor(entry.record as Launch, resolved));
     entry.progress = { isPrepared: true };
     this.#parts.onWork?.(template.driver);
@@ -330,10 +339,28 @@ export class Supervisor {
     const hasExited = end.state === 'complete' || end.state === 'failed';
     const isInterrupted = hasExited && !record.stopping && (await isMachineStopping());
     const shutDown: End = { state: 'shutdown', message: 'the machine was shut down' };
-    this.#note(entry, { end: isInterrupted ? shutDown : end, endedAt: this.#now() });
+    const wantsLines = end.state === 'failed' && !isInterrupted && this.#parts.options.sendLastLines;
+    const lastLines = wantsLines
+      ? await atMost(AGENT.lastOutputMs, this.#lastLines(record as Launch)).catch(() => '')
+      : '';
+    const ownEnd: End = lastLines ? { ...end, lastLines } : end;
+    this.#note(entry, { end: isInterrupted ? shutDown : ownEnd, endedAt: this.#now() });
     await removeSecrets(this.#parts.options.stateDir, record.name);
     // A start that is still on its way must find no container. If this fails, the janitor tries again.
     if (hasNeverRun(entry.record)) await this.#driverOf(record)?.remove(record.name);
+  }
+
+  /** Undefined if its secrets are gone, as after a reboot, because they could not be masked. */
+  async #lastLines(launch: Launch): Promise<string | undefined> {
+    const { options, drivers } = this.#parts;
+    const secrets = await givenSecrets(options.stateDir, launch);
+    if (!secrets) return undefined;
+    const files = logFilesOf(options.stateDir, launch.name);
+    const output =
+      launch.template.driver === 'container'
+        ? (await drivers.container?.logOf(launch, AGENT.lastOutputLines))?.subarray(-AGENT.lastOutputBytes)
+        : (await Promise.all(files.map((file) => endOfFile(file, AGENT.lastOutputBytes)))).join('');
+    return lastLinesOf(`${output ?? ''}`.slice(-AGENT.lastOutputBytes), secrets, launch.template);
   }
 
   /** Changes a record. A full disk keeps no task from being stopped or reported. */

@@ -48,6 +48,7 @@ describe('the pages of docs', () => {
             'sweep',
             'snapshot',
             'why',
+            'logs',
             'events',
             'env',
             'doctor',

@@ -371,7 +371,7 @@ describe('berth', () => {
     const help = await berth('--help');
     expect(help.status).toBe(0);
     expect(help.out.match(/^ {2}[a-z][\w-]+/gm)?.map((name) => name.trim())).toEqual([
-      ...['apply', 'status', 'why', 'events', 'console', 'doctor'],
+      ...['apply', 'status', 'why', 'logs', 'events', 'console', 'doctor'],
       ...['service', 'task', 'volume', 'node', 'pool', 'scaler', 'agent', 'plan', 'snapshot', 'env'],
       ...['quarantine', 'dead-letters', 'reports', 'audit', 'sweep', 'migrate', 'completion', 'help'],
     ]);

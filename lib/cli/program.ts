@@ -19,6 +19,7 @@ import { queueMessageCommands } from './queue/queue-message-commands.ts';
 import { reportCommands } from './queue/report-commands.ts';
 import { scalerCommands } from './scaler/commands.ts';
 import { applyCommand } from './service/apply-command.ts';
+import { logsCommand } from './service/logs-command.ts';
 import { serviceCommands } from './service/service-commands.ts';
 import { completionCommand } from './setup/completion.ts';
 import { envCommand } from './setup/env-command.ts';
@@ -113,6 +114,7 @@ export function programOf(cli: Cli, installation?: Installation): Command {
   program.addCommand(doctorCommand(cli));
   program.addCommand(envCommand(cli));
   program.addCommand(whyCommand(cli));
+  program.addCommand(logsCommand(cli));
   program.addCommand(eventsCommand(cli));
   program.addCommand(auditCommand(cli));
   program.addCommand(sweepCommand(cli));

@@ -38,12 +38,19 @@ export const agentGroupSchema = z.object({
   idleSeconds: z._default(z.int().check(z.gte(0)), DEFAULT_IDLE_SECONDS),
   /** Fields of a GameServerNode's spec: `replicas`, `schedules`, `shrinkWindows`, `maxMachineHoursPerDay`, `joinSeconds`. */
   spec: z.record(z.string(), z.unknown()),
+  /** The log group of CloudWatch to which the containers of its machines write. */
+  logGroup: z.optional(z.string()),
 });
 export type AgentGroup = z.output<typeof agentGroupSchema>;
 export type AgentGroupInput = z.input<typeof agentGroupSchema>;
 
 /** The tag of a group's Auto Scaling group. Its value is the prefix of the deployment whose node scaler may change it. */
 export const AGENT_GROUP_TAG = 'berth:agents-of';
+
+/** The name of an agent group's log group. With `*` for the group, it is the pattern of all those of a deployment. */
+export function logGroupNameOf(prefix: string, group: string): string {
+  return `/berth/${prefix}/tasks/${group}`;
+}
 
 /** The node scaler, its commands and its metrics show all agent groups of a deployment as this cluster. */
 export const AGENTS_CLUSTER = { name: 'agents', region: 'berth', agents: true } as const;

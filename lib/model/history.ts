@@ -51,6 +51,8 @@ export interface HistoryEvent {
   /** `REGION/NAME` of the cluster, and the name of the GameServerNode. */
   readonly cluster?: string;
   readonly group?: string;
+  /** Of `task-failed`: the end of the task's output, if its agent has sent it. */
+  readonly lastLines?: string;
   /** Of `group-scaled`: the size from now on. */
   readonly size?: GroupSize;
   /** Of `group-scaled`: the size until now, unless it was not known. */

@@ -33,6 +33,9 @@ export const REPORTER = {
   writesAtOnce: 10,
 } as const;
 
+/** The end of a failed task's output that is kept with its event: so many lines, and so many characters in all. */
+export const LAST_LINES = { lines: 20, length: 2_000 } as const;
+
 export const HEARTBEAT_DEFAULTS = {
   /** Long enough for a machine to restart. */
   downAfterSeconds: 300,

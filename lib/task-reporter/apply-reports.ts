@@ -167,7 +167,7 @@ async function runRound(batch: Batch, work: NodeWork): Promise<Round> {
     messages,
   );
   const tasks = decideTasks({ pool: pool.pool, nodeId }, node.taskReports, stored);
-  batch.ended?.(tasks.endedBefore);
+  batch.ended?.(tasks.endedBefore, tasks.lastLinesOf);
   const account = node.account === before ? undefined : node.account;
   // Repeated reports wake too: the invocation that applied them may have died before it woke anybody.
   const mayHaveReconnected = node.heardAt !== undefined && messages.some(({ redelivered }) => redelivered);
@@ -200,7 +200,10 @@ async function runRound(batch: Batch, work: NodeWork): Promise<Round> {
       throw error;
     });
     batch.count('applied', node.applied + ends.length);
-    batch.ended?.(ends.map(({ image }) => image));
+    batch.ended?.(
+      ends.map(({ image }) => image),
+      tasks.lastLinesOf,
+    );
     for (const event of node.events) batch.tell(event);
     if (counted.event) batch.tell(counted.event);
   }

@@ -23,6 +23,8 @@ export interface TasksDecision {
   readonly endedBefore: readonly Task[];
   /** The first digest that was reported for each template, by its hash. */
   readonly digests: ReadonlyMap<string, { readonly digest: string; readonly messageId: string }>;
+  /** The last lines that were sent with a task's failure. They are no part of the task. */
+  readonly lastLinesOf: (task: TaskAddress) => string | undefined;
   readonly rejections: readonly ReportRejection[];
   /** The errors of damaged tasks, by the id of the message that reports on them. */
   readonly damaged: ReadonlyMap<string, PermanentError>;
@@ -46,6 +48,7 @@ export function decideTasks(
   const endedBefore: Task[] = [];
   const damaged = new Map<string, PermanentError>();
   const digests = new Map<string, { digest: string; messageId: string }>();
+  const lastLines = new Map<string, string>();
   for (const { message, place, report } of reports) {
     const { messageId, sentAt } = message;
     const address = addressOf(node, report);
@@ -67,6 +70,7 @@ export function decideTasks(
       const template = digest && scheduledPayload(before.payload)?.template;
       if (digest && template && !digests.has(template)) digests.set(template, { digest, messageId });
       const key = `${address.slotKey} ${address.taskId}`;
+      if (report.state === 'failed' && report.lastLines) lastLines.set(key, report.lastLines);
       const decision = decideReport(changes.get(key)?.image ?? before, { ...report, place }, sentAt);
       if (decision.kind === 'write')
         changes.set(key, { before, image: { ...decision.image, version: before.version + 1 } });
@@ -75,7 +79,8 @@ export function decideTasks(
   const all = [...changes.values()];
   const ends = all.filter(({ image }) => isTerminal(image.state));
   const advances = all.filter(({ image }) => !isTerminal(image.state));
-  return { ends, advances, endedBefore, digests, rejections, damaged };
+  const lastLinesOf = ({ slotKey, taskId }: TaskAddress): string | undefined => lastLines.get(`${slotKey} ${taskId}`);
+  return { ends, advances, endedBefore, digests, lastLinesOf, rejections, damaged };
 }
 
 function taskOrError(stored: Pick<Stored, 'task'>, address: TaskAddress): Task | PermanentError | undefined {

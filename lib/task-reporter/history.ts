@@ -6,13 +6,14 @@ import type { EpochMs } from '../time.ts';
 import type { ReporterEvent } from './events.ts';
 
 /** The event of a task that has ended; none if it has completed or was shut down. */
-export function historyOfEnd(task: Task): HistoryEvent[] {
+export function historyOfEnd(task: Task, lastLines?: string): HistoryEvent[] {
   const { pool, serviceId, nodeId, taskId, state, appliedAt: at } = task;
   if (state !== 'failed' && state !== 'rejected') return [];
   const slot = slotNameOf(task);
   const end = state === 'failed' ? `failed on node ${nodeId}` : `was rejected by the agent of node ${nodeId}`;
   const message = `Task ${taskId} of ${slot} ${end}${task.message ? `: ${task.message}` : '.'}`;
-  return [historyEvent({ at, kind: 'task-failed', level: 'warning', message, pool, serviceId, slot, nodeId, taskId })];
+  const about = { pool, serviceId, slot, nodeId, taskId, ...(lastLines && { lastLines }) };
+  return [historyEvent({ at, kind: 'task-failed', level: 'warning', message, ...about })];
 }
 
 /** The history of what the reporter tells at `at`. Only the one writer whose commit took effect tells it. */

@@ -130,7 +130,7 @@ export interface ReporterContext {
   /** Called as soon as what the event tells is stored. */
   readonly tell: (event: ReporterEvent) => void;
   /** Called with tasks whose end is stored. A task may come again with a repeated report. */
-  readonly ended?: (tasks: readonly Task[]) => void;
+  readonly ended?: (tasks: readonly Task[], lastLinesOf?: (task: TaskAddress) => string | undefined) => void;
   /** Called with the reports that have taken effect, and with each write that lost against another. */
   readonly count: (what: 'applied' | 'conflicts', count: number) => void;
 }

@@ -4,7 +4,7 @@ import { NODE_STATUSES, nodeSpecSchema } from '../model/node.ts';
 import { place } from '../model/placement.ts';
 import { imageDigest } from '../model/release.ts';
 import { epochMs, listOf, objectOf, oneOf, text } from '../schema.ts';
-import { REPORTER } from '../settings/reporter.ts';
+import { LAST_LINES, REPORTER } from '../settings/reporter.ts';
 
 /** The states that an agent may report. Plans set the earlier ones; only Berth and operators orphan a task. */
 const REPORTED_STATES = [
@@ -36,6 +36,8 @@ export const taskReportSchema = objectOf({
   message: z.optional(text(0, MESSAGE_LENGTH)),
   /** The registry's digest of the image that was pulled for a task of the scheduler. The first one of a release is kept. */
   imageDigest: z.optional(imageDigest),
+  /** The end of the output of a task that has failed, at most 2,000 characters. It is kept only with the event `task-failed`. */
+  lastLines: z.optional(text(0, LAST_LINES.length)),
 });
 export type TaskReport = z.output<typeof taskReportSchema>;
 

@@ -6,7 +6,7 @@ import { type RunningConsole, startConsole } from '../../lib/console/server.ts';
 import { startEngine } from '../../local/engine.ts';
 import { berthCommand } from '../support/command.ts';
 import { startBrowser } from './browser.ts';
-import { BAD_NODE, MARKUP, POOL, SECRET, stageTroubles, type Troubles } from './troubles.ts';
+import { BAD_NODE, LAST_LINES, MARKUP, POOL, SECRET, stageTroubles, type Troubles } from './troubles.ts';
 
 /** The console in Chromium, and the commands beside it, on an engine with troubles. */
 
@@ -154,6 +154,10 @@ it("shows markup in a task's message as text, and a payload only when asked", as
   const bodies: Promise<string>[] = [];
   page.on('response', (response) => bodies.push(response.text().catch(() => '')));
   await shows(page, MARKUP);
+  await shows(page, LAST_LINES);
+  expect(await page.locator('main img').count()).toBe(0);
+  const { out } = await berthCommand(troubles.engine.env, ['why', 'mailer', '--pool', POOL]);
+  expect(out).toContain('  | <img src=x onerror="document.title=2">\n  | \\u001b[2JError');
   for (const view of ['events', 'quarantine', `nodes?pool=${POOL}&node=node-3`, 'problems']) {
     await page.goto(`${site.url}#/${view}`);
     await shows(page, view.startsWith('nodes') ? 'Rejections' : /no mail server|JSON/);

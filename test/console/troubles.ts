@@ -13,6 +13,8 @@ import { type SimulatedEks, startSimulatedEks } from '../../sim/eks/simulated-ek
 export const POOL = 'prod';
 /** The agent's message of the failed task. */
 export const MARKUP = 'exit status 1: <img src=x onerror="document.title=1"> <b>no mail server</b>';
+export const LAST_LINES =
+  'connecting to ***\n<img src=x onerror="document.title=2">\n\u001b[2JError: connection refused';
 export const SECRET = 'password=correct-horse';
 export const BAD_NODE = 'node-12';
 
@@ -47,7 +49,10 @@ export async function stageTroubles(message: string = MARKUP): Promise<Troubles>
     await Promise.all([drainGames(engine, eks), quarantine(engine), runServices(berth)]);
     await run('proxy', 1, BAD_NODE);
     await run('mailer', 1, 'node-3');
-    await berth.reportTask({ ...taskOf('mailer', 1, 'node-3'), pool: POOL }, { state: 'failed', message });
+    await berth.reportTask(
+      { ...taskOf('mailer', 1, 'node-3'), pool: POOL },
+      { state: 'failed', message, lastLines: LAST_LINES },
+    );
     await rejectCheckout(berth);
     await until(async () => (await berth.serviceDetails(POOL, 'mailer')).states.failed === 1);
   } catch (error) {

@@ -22,7 +22,13 @@ beforeAll(async () => {
   engine = await startEngine({ scheduler: true });
   client = connect({ env: engine.env });
   await client.registerPool({ pool: 'prod', shards: 1 });
-  const machine = { node: 'n1', address: '127.0.0.2', runtime: 'false', stateDir: join(folder, 'state') };
+  const machine = {
+    node: 'n1',
+    address: '127.0.0.2',
+    runtime: 'false',
+    sendLastLines: true,
+    stateDir: join(folder, 'state'),
+  };
   const { signal } = ending;
   const log = () => undefined;
   agent = runAgent({ berth: client, pool: 'prod', ...machine, allowProcesses: true, endTasks: true, signal, log });
@@ -43,6 +49,11 @@ const FILE = `services:
     x-berth: { driver: process }
     command: [sh, -c, 'echo $$$$ > ${pidFile}; exec sleep 600']
     deploy: { restart_policy: { delay: 0s }, update_config: { monitor: 1s } }
+  crash:
+    x-berth: { driver: process }
+    command: [sh, -c, 'echo starting; echo "no route to $$DB" >&2; exit 1']
+    environment: { DB: db.internal }
+    deploy: { restart_policy: { delay: 1h } }
   huge:
     x-berth: { driver: process }
     command: [sleep, '600']
@@ -65,6 +76,22 @@ test('a process that is killed is replaced, and berth events tells of it', async
 
 test('berth why says what a blocked service lacks', async () => {
   await expect.poll(async () => (await berth('why prod s_huge')).out).toMatch(/^s_huge is blocked: .*cpu/is);
+});
+
+test('berth why shows the last lines of a task that has crashed, and suggests a command for its logs', async () => {
+  const why = async () => (await berth('why s_crash')).out;
+  await expect.poll(why).toMatch(/last lines of s_crash#1.*\n {2}\| starting\n {2}\| no route to \*\*\*\n/);
+  const [, suggested = ''] = /^next: berth (logs .*)/m.exec(await why()) ?? [];
+  const kept = await berth(suggested);
+  expect(kept).toMatchObject({ status: 0, out: expect.stringMatching(/s_crash#1 n1 \S+ \| no route to \*\*\*\n/) });
+  expect(kept.err).toContain('berth agent logs s_crash');
+
+  const env = { ...engine.env, BERTH_AGENTS_DIR: folder };
+  const logs = async (name: string) => JSON.parse((await berthCommand(env, ['logs', name, '--json', '--tail=1'])).out);
+  const whole = await logs('s_crash#1');
+  expect(whole).toMatchObject({ source: 'agents', lines: [{ slot: 's_crash#1', text: 'no route to db.internal' }] });
+  expect((await logs(whole.lines[0].taskId)).lines).toEqual(whole.lines);
+  expect(await berth('logs s_crush')).toMatchObject({ status: 1, err: expect.stringContaining('no service or task') });
 });
 
 test('the console serves its page and the status, and only with its token', async ({ onTestFinished }) => {

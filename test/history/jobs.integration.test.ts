@@ -1,3 +1,4 @@
+import { EventBridgeClient } from '@aws-sdk/client-eventbridge';
 import { DynamoDBDocumentClient, PutCommand, ScanCommand } from '@aws-sdk/lib-dynamodb';
 import type { Context, SQSRecord } from 'aws-lambda';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
@@ -41,9 +42,9 @@ async function place(slot: string, wants?: object, more?: object) {
   expect(await applier.invoke([recordOf(pool, plan)])).toEqual({ batchItemFailures: [] });
   return task;
 }
-const reportOf = (task: object, state: string, message?: string) =>
+const reportOf = (task: object, state: string, message?: string, lastLines?: unknown) =>
   sqsRecordOf(
-    { pool, nodeId: 'n1', reports: [{ kind: 'task', ...task, nodeId: undefined, state, message }] },
+    { pool, nodeId: 'n1', reports: [{ kind: 'task', ...task, nodeId: undefined, state, message, lastLines }] },
     { SentTimestamp: String(Date.now()) },
   );
 async function report(record: SQSRecord) {
@@ -67,6 +68,19 @@ describe('the stored events', () => {
     expect(ofHistory()).toHaveLength(1);
     const message = `Task ${bad.taskId} of web#2 failed on node n1: exit status 3`;
     expect(await events()).toMatchObject([{ kind: 'task-failed', slot: 'web#2', message }]);
+  });
+
+  it('are the only place of the last lines of a failed task, and lines that are unusable cost no report', async () => {
+    const [told, overlong] = [await place('web#1'), await place('web#2')];
+    const send = vi.spyOn(DynamoDBDocumentClient.prototype, 'send');
+    const sendToBus = vi.spyOn(EventBridgeClient.prototype, 'send');
+    await report(reportOf(told, 'failed', 'exit status 1', 'private words'));
+    await report(reportOf(overlong, 'failed', 'exit status 1', 'private words'.repeat(200)));
+    const holders = send.mock.calls.filter(([{ input }]) => JSON.stringify(input).includes('private words'));
+    expect(holders.map(([{ input }]) => input)).toMatchObject([{ TableName: 'History' }]);
+    expect(JSON.stringify([output.objects(), output.texts(), sendToBus.mock.calls])).not.toContain('private words');
+    const lines = Object.fromEntries((await events()).map(({ slot, lastLines }) => [slot, lastLines]));
+    expect(lines).toStrictEqual({ 'web#1': 'private words', 'web#2': undefined });
   });
 
   it('fail no work if their table is gone, and are written once by later deliveries', async () => {

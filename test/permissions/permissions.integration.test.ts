@@ -178,6 +178,10 @@ const QUEUE_URLS = (Object.keys(QUEUE_IDS) as (keyof typeof QUEUE_IDS)[])
   .flatMap((queue) => onBehalf(['sqs:GetQueueUrl'], queueArn(queuePhysicalName(DEFAULT_PREFIX, queue))));
 
 const ALARMS = onBehalf(['cloudwatch:DescribeAlarms'], 'arn:aws:cloudwatch:eu-central-1:111122223333:alarm:*');
+const TASK_LOGS = onBehalf(
+  ['logs:FilterLogEvents'],
+  'arn:aws:logs:eu-central-1:111122223333:log-group:/berth/Berth/tasks/workers',
+);
 
 /** The files of docs/policies by name, each with those who get its permissions. */
 const FILES: Readonly<Record<string, Holder['needed']>> = {
@@ -192,6 +196,7 @@ const FILES: Readonly<Record<string, Holder['needed']>> = {
     ...onBehalf(['dynamodb:GetItem'], 'arn:aws:dynamodb:eu-central-1:111122223333:table/Berth-Nodes'),
     ...onBehalf(['sqs:GetQueueUrl'], queueArn('Berth-plans.fifo')),
     ...ALARMS,
+    ...TASK_LOGS,
   ],
   operator: async () => {
     const all = async (log: RequestLog) => {
@@ -202,7 +207,7 @@ const FILES: Readonly<Record<string, Holder['needed']>> = {
       await calls.operator();
     };
     const needed = (await neededBy(all)).filter(({ resource }) => !resource.endsWith('Berth-Scaler'));
-    return [...needed, ...QUEUE_URLS, ...ALARMS];
+    return [...needed, ...QUEUE_URLS, ...ALARMS, ...TASK_LOGS];
   },
   'scaler-operator': () => neededBy((log) => scalerOperator(bed, log)),
   // The tests of the doctor compare this with the requests that it sends.
@@ -309,7 +314,7 @@ test('the scheduler may change the targets of no other group', async () => {
 
 test('docs/policies/viewer.json allows only reads, and receives no message', () => {
   const actions = [policyFile('viewer').Statement].flat().flatMap(({ Action }) => Action);
-  expect(actions.filter((action) => !/:(BatchGet|Get|Describe|Query$|Scan$)/.test(action))).toEqual([]);
+  expect(actions.filter((action) => !/:(BatchGet|Get|Describe|Filter|Query$|Scan$)/.test(action))).toEqual([]);
 });
 
 describe('the node scaler', () => {

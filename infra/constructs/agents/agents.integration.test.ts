@@ -146,11 +146,13 @@ describe('two groups beside a cluster of EKS, one of them in another stack', () 
     expect(settingsOf('Workers')).toEqual({
       labels: { disk: 'fast', 'berth.group': 'workers', 'node.platform.arch': 'x86_64' },
       idleSeconds: 60,
+      logGroup: '/berth/Berth/tasks/workers',
       spec: { replicas: 1, schedules: [OFFICE] },
     });
     expect(settingsOf('SpotArm')).toEqual({
       labels: { 'berth.group': 'spot-arm', 'berth.spot': 'true', 'node.platform.arch': 'aarch64' },
       idleSeconds: 600,
+      logGroup: '/berth/Berth/tasks/spot-arm',
       spec: { replicas: 0 },
     });
   });
@@ -164,10 +166,21 @@ describe('two groups beside a cluster of EKS, one of them in another stack', () 
     expect(rules.toSorted()).toEqual(['spot > spot -1', 'spot > workers 80', 'workers > workers -1']);
   });
 
-  test('a machine may read one file of the bucket, pull images, and open sessions', () => {
-    const { DownloadAgent, ...others } = statementsIn(rolePolicies(template, 'WorkersRole'));
+  test('a machine may read one file of the bucket, pull images, write its own logs, and open sessions', () => {
+    const { DownloadAgent, WriteLogs, ...others } = statementsIn(rolePolicies(template, 'WorkersRole'));
     expect(DownloadAgent).toMatchObject({ Action: 's3:GetObject', Resource: expect.stringMatching(/\/\w{64}\.mjs$/) });
+    expect(WriteLogs).toMatchObject({ Action: ['logs:CreateLogStream', 'logs:PutLogEvents'] });
+    expect(JSON.stringify(resourceOf(template, 'AWS::IAM::Role', 'WorkersRole'))).toContain('WorkersLogsTasks');
     expect(Object.keys(others)).toEqual(['LogInToEcr', 'PullImages', 'SessionManager']);
+  });
+
+  test('the containers of a group log to an encrypted log group that expires', () => {
+    expect(resourceOf(template, 'AWS::Logs::LogGroup', 'WorkersLogsTasks')).toMatchObject({
+      Properties: { LogGroupName: '/berth/Berth/tasks/workers', RetentionInDays: 14, KmsKeyId: expect.anything() },
+      DeletionPolicy: 'Delete',
+    });
+    const { LaunchTemplateData } = resourceOf(template, 'AWS::EC2::LaunchTemplate', 'Workers').Properties;
+    expect(JSON.stringify(LaunchTemplateData)).toContain('--send-last-lines --log-group /berth/Berth/tasks/workers');
   });
 
   test('cdk-nag finds nothing in what Berth adds', () => {
@@ -221,7 +234,9 @@ test('the release depends on the machine, and not on limits, schedules or the or
   const template = bed.template();
   const [first, ...others] = ids.map((id) => {
     const { InstanceType, Machine } = resourceOf(template, 'Custom::BerthAgentRelease', id).Properties;
-    return JSON.stringify([InstanceType, Machine]).replace(`berth.group=${id.toLowerCase()}`, '');
+    return JSON.stringify([InstanceType, Machine])
+      .replace(/\/tasks\/[\w-]+/, '')
+      .replace(`berth.group=${id.toLowerCase()}`, '');
   });
   expect(others.map((one) => one === first)).toEqual([...same.map(() => true), ...changed.map(() => false)]);
   // A parameter would be read again in every deployment.

@@ -3,14 +3,16 @@ import { CustomResource, Duration, Fn, Stack } from 'aws-cdk-lib';
 import * as autoscaling from 'aws-cdk-lib/aws-autoscaling';
 import * as ec2 from 'aws-cdk-lib/aws-ec2';
 import * as iam from 'aws-cdk-lib/aws-iam';
+import type * as logs from 'aws-cdk-lib/aws-logs';
 import { Asset } from 'aws-cdk-lib/aws-s3-assets';
 import { Construct } from 'constructs';
 import { built } from '../../../lib/installation/built.ts';
-import { AGENT_GROUP_LABELS, AGENT_GROUP_TAG } from '../../../lib/model/agent-group.ts';
+import { AGENT_GROUP_LABELS, AGENT_GROUP_TAG, logGroupNameOf } from '../../../lib/model/agent-group.ts';
 import { CHOSEN_PORTS } from '../../../lib/model/chosen-ports.ts';
 import { MACHINE_LABELS } from '../../../lib/model/definition.ts';
 import { acknowledge } from '../acknowledge.ts';
 import { addGroupFunction, GROUP_FUNCTION_SECONDS } from './group-function.ts';
+import { addLogGroup } from './log-group.ts';
 import { addMachineRole } from './machine-role.ts';
 import type { BerthAgentsProps, BerthServiceRoleProps } from './props.ts';
 import { type AgentsSettings, readAgentsProps } from './read-props.ts';
@@ -40,6 +42,8 @@ export class BerthAgents extends Construct implements ec2.IConnectable, iam.IGra
   /** The role of the machines. The agent uses it for images and secrets; containers cannot reach it. */
   readonly role: iam.IRole;
   readonly grantPrincipal: iam.IPrincipal;
+  /** The output of the containers, which `berth logs` reads. It is deleted with the group. */
+  readonly logGroup: logs.ILogGroup;
 
   constructor(scope: Construct, id: string, props: BerthAgentsProps) {
     super(scope, id);
@@ -50,7 +54,9 @@ export class BerthAgents extends Construct implements ec2.IConnectable, iam.IGra
     this.groupName = name;
 
     const agent = new Asset(this, 'Agent', { path: join(built('machine'), 'berth.mjs') });
-    this.role = addMachineRole(this, agent.bucket.arnForObjects(agent.s3ObjectKey));
+    const logGroup = logGroupNameOf(berth.prefix, name);
+    this.logGroup = addLogGroup(this, { name: logGroup, days: settings.logDays, keyArn });
+    this.role = addMachineRole(this, agent.bucket.arnForObjects(agent.s3ObjectKey), this.logGroup.logGroupArn);
     this.grantPrincipal = this.role;
     berth.grantAgent(this.role, { pools: [pool] });
     const description = 'Berth: machines of an agent group';
@@ -70,7 +76,7 @@ export class BerthAgents extends Construct implements ec2.IConnectable, iam.IGra
     };
     const environment = { ...berth.agentEnvironment, AWS_REGION: Stack.of(this).region };
     const scriptOf = (release: string): string =>
-      startUpScript({ agentUrl: agent.s3ObjectUrl, environment, pool, labels, release });
+      startUpScript({ agentUrl: agent.s3ObjectUrl, environment, pool, labels, logGroup, release });
     const isArm = instanceType.architecture === ec2.InstanceArchitecture.ARM_64;
     const imageId = props.machineImage?.getImage(this).imageId ?? newestImage(isArm);
 
@@ -103,6 +109,7 @@ export class BerthAgents extends Construct implements ec2.IConnectable, iam.IGra
       Settings: JSON.stringify({
         labels: { ...labels, [MACHINE_LABELS.arch]: isArm ? 'aarch64' : 'x86_64' },
         idleSeconds: settings.idleSeconds,
+        logGroup,
         spec: { replicas: settings.minNodes, schedules: settings.schedules },
       }),
     });

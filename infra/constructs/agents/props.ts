@@ -50,6 +50,12 @@ export interface BerthAgentsProps {
    */
   readonly diskGiB?: number | undefined;
   /**
+   * Days for which CloudWatch keeps the output of the containers. It must be one of CloudWatch's periods, such as 7, 30 or 365.
+   *
+   * @default 14
+   */
+  readonly logDays?: number | undefined;
+  /**
    * The subnets need a route to AWS's services and to your registries.
    *
    * @default - the private subnets with a NAT, else the public ones, else the isolated ones

@@ -1,5 +1,6 @@
 import { Stack, Token } from 'aws-cdk-lib';
 import * as ec2 from 'aws-cdk-lib/aws-ec2';
+import * as logs from 'aws-cdk-lib/aws-logs';
 import type { Construct } from 'constructs';
 import * as z from 'zod/mini';
 import { cronTimes } from '../../../lib/cron/croner.ts';
@@ -14,6 +15,10 @@ import type { BerthAgentsProps } from './props.ts';
 
 const label = (least: number) => text(least, BOUNDS.labelLength);
 
+const LOG_DAYS = Object.values(logs.RetentionDays).filter(
+  (days): days is logs.RetentionDays => typeof days === 'number' && days <= logs.RetentionDays.TEN_YEARS,
+);
+
 const schema = objectOf({
   pool: poolName,
   minNodes: z._default(integer(0, SCALER.maxReplicas), 0),
@@ -24,6 +29,7 @@ const schema = objectOf({
   schedules: z.optional(z.unknown()),
   idleSeconds: z._default(integer(0, MOST_SECONDS), DEFAULT_IDLE_SECONDS),
   diskGiB: z._default(integer(8, 16_384), 30),
+  logDays: z._default(z.literal(LOG_DAYS, { error: `one of ${LOG_DAYS.join(', ')}` }), 14),
 });
 
 /** The props with their defaults. */

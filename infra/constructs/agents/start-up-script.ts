@@ -10,6 +10,7 @@ export interface StartUp {
   readonly environment: Readonly<Record<string, string>>;
   readonly pool: string;
   readonly labels: Readonly<Record<string, string>>;
+  readonly logGroup: string;
   readonly release: string;
 }
 
@@ -20,7 +21,7 @@ const SECRET_COMMAND = `answer=$(aws secretsmanager get-secret-value --secret-id
  * The user data of a machine. If it fails, the machine does not join, and the node scaler replaces it. Any change to this
  * text replaces all machines, so it allows services every role and leaves the choice to IAM. `DESTDIR` lets a test run it in a folder.
  */
-export function startUpScript({ agentUrl, environment, pool, labels, release }: StartUp): string {
+export function startUpScript({ agentUrl, environment, pool, labels, logGroup, release }: StartUp): string {
   const variables = Object.entries(environment).map(([name, value]) => `${name}=${value}`);
   const options = Object.entries(labels)
     .sort(([a], [b]) => (a < b ? -1 : 1))
@@ -69,7 +70,7 @@ cat >"$root"/etc/berth/start-agent <<'END'
 exec berth agent --state-dir "$STATE_DIRECTORY" --pool=${shellWord(pool)} --node "$MACHINE_ID" "$@" \\
   --label "${AGENT_GROUP_LABELS.zone}=$MACHINE_ZONE" --label ${AGENT_GROUP_LABELS.release}=${release} \\
   ${options.join(' ')} \\
-  --allow-role '*' \\
+  --allow-role '*' --send-last-lines --log-group ${shellWord(logGroup)} \\
   --secret-command ${shellWord(SECRET_COMMAND)}
 END
 chmod 755 "$root"/etc/berth/start-agent

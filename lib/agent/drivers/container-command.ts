@@ -166,9 +166,9 @@ export function commandDriver({ runtime, options, onChange }: DriverParts): Cont
       // It fails for a container that has ended meanwhile, which the next look shows.
       await failureOf(['kill', `--signal=${signal}`, name]);
     },
-    async logOf({ name }) {
+    async logOf({ name }, lines) {
       const limits = { mostBytes: 3 * AGENT.logBytes, mergesErrors: true };
-      const { status, output } = await runCommand(runtime, ['logs', `--tail=${AGENT.savedLogLines}`, name], limits);
+      const { status, output } = await runCommand(runtime, ['logs', `--tail=${lines}`, name], limits);
       if (status) await list();
       return status ? undefined : output.subarray(-AGENT.logBytes);
     },

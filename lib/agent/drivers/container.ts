@@ -51,7 +51,7 @@ export function containerDriver(parts: DriverParts): ContainerDriver {
     start: async (launch) => (await driver()).start(launch),
     check: async (launch, options) => (await driver()).check(launch, options),
     signal: async (name, signal) => (await driver()).signal(name, signal),
-    logOf: async (launch) => (await driver()).logOf(launch),
+    logOf: async (launch, lines) => (await driver()).logOf(launch, lines),
     remove: async (name) => (await driver()).remove(name),
     publishNames: () => chosen?.publishNames?.(),
     pollNames: async () => chosen?.pollNames?.(),

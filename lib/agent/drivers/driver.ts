@@ -52,7 +52,7 @@ export interface ContainerDriver extends Driver {
   /** Asks the runtime for its containers. Throws if it does not answer. */
   probe(): Promise<void>;
   /** The end of a container's output. Undefined if there is none to read. */
-  logOf(launch: Launch): Promise<Buffer | undefined>;
+  logOf(launch: Launch, lines: number): Promise<Buffer | undefined>;
   /** Makes the services' names lead to the tasks that serve now. */
   publishNames?(): void;
   /** Follows the names that lead to other nodes. It makes no request while no container needs them. */

@@ -52,6 +52,11 @@ export function agentCommands(cli: Cli): Command {
     )
     .option('--secrets-dir <dir>', 'a directory with one file for each secret')
     .option('--secret-command <command>', 'a shell command that prints the secret whose name is "$1"')
+    .option('--send-last-lines', 'send the last lines of a failed task to Berth, with secrets and variables masked')
+    .option(
+      '--log-group <name>',
+      'send the output of containers to this log group of CloudWatch, unless they set logging',
+    )
     .option('--end-tasks', 'when the agent ends, stop its tasks and report the node as down')
     .option('--end-when-removed', 'end when the node is removed, in place of registering it again')
     .addCommand(logs)

@@ -17,7 +17,7 @@ type Passed = 'address' | 'capacity' | 'runtime' | 'allowProcesses' | 'secretsDi
 
 interface ServeOptions
   extends CommonOptions,
-    Pick<AgentOptions, Passed | 'endTasks' | 'endWhenRemoved' | 'dnsAliases'> {
+    Pick<AgentOptions, Passed | 'endTasks' | 'endWhenRemoved' | 'dnsAliases' | 'sendLastLines' | 'logGroup'> {
   readonly pool?: string;
   readonly node?: string;
   readonly stateDir?: string;
@@ -51,6 +51,7 @@ export async function serveAsAgent({ io }: Cli, options: ServeOptions): Promise<
         allowMounts: allowMount,
         allowRoles: options.allowRole,
         sts: configOf(io.env, io.env.AWS_ENDPOINT_URL_STS),
+        logs: configOf(io.env, io.env.AWS_ENDPOINT_URL_CLOUDWATCH_LOGS),
         signal,
         log: (line) => io.out(print(line)),
         warn: (line) => io.err(`berth: ${line}\n`),

@@ -106,7 +106,7 @@ async function applyFile(
     : undefined;
   const applied = released ? { ...planned, changes: released.changes, notApplied: released.notApplied } : planned;
   const { services, text, status } = released
-    ? outcomeOf(released)
+    ? outcomeOf(released, options.prefix)
     : dryRun
       ? DRY
       : await waited(run, pool, names, options);
@@ -121,8 +121,8 @@ async function applyFile(
   return overtaken.length > 0 ? EXIT.no : status;
 }
 
-function outcomeOf({ services, notApplied }: Released): Waited {
-  const outcome = waitedFor(services);
+function outcomeOf({ services, notApplied }: Released, prefix: string | undefined): Waited {
+  const outcome = waitedFor(services, prefix);
   if (notApplied.length === 0) return outcome;
   const held = `Not applied, because a service that comes first has failed: ${notApplied.join(', ')}. Fix it, and apply the file again.`;
   return { services, text: `${outcome.text}\n\n${held}`, status: EXIT.no };

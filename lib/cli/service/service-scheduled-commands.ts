@@ -24,17 +24,17 @@ export function statusCommand(cli: Cli): Command {
       cli.run(options, async ({ berth, print }) => {
         if (serviceId === undefined) {
           const services = await berth.serviceStatuses(options.pool);
-          print({ pool: options.pool, services }, () => statusesText(services));
+          print({ pool: options.pool, services }, () => statusesText(services, options.prefix));
         } else {
           const status = await berth.serviceStatus(options.pool, serviceId);
-          print(status, () => slotsText(status));
+          print(status, () => slotsText(status, options.prefix));
         }
         return undefined;
       }),
     );
 }
 
-function slotsText(status: ServiceStatus): string {
+function slotsText(status: ServiceStatus, prefix: string | undefined): string {
   const { serviceId, summary, digest, slots } = status;
   const rows = slots.map(({ slot, task, reason = '' }) => [
     slot,
@@ -46,7 +46,7 @@ function slotsText(status: ServiceStatus): string {
   ]);
   const slotTable = table(['slot', 'node', 'state', 'since', 'template', 'reason'], rows, 'no slots');
   const heading = `${serviceId}: ${summary}${digest === undefined ? '' : `\nimage digest: ${digest}`}`;
-  return [heading, slotTable, ...targetsText(status), ...logsAdvice(status)].join('\n\n');
+  return [heading, slotTable, ...targetsText(status), ...logsAdvice(status, prefix)].join('\n\n');
 }
 
 export function targetsText({ targets }: ServiceStatus): string[] {

@@ -11,5 +11,5 @@ it.each([
 ])('says where the output of a service is that is %s: %s', (condition, says) => {
   const counts = { desired: 1, running: 0, updated: 0 };
   const status = { pool: 'p', serviceId: 'web', mode: 'replicated', condition, summary: '', slots: [], ...counts };
-  expect(statusesText([status as unknown as ServiceStatus]).includes('berth agent logs web')).toBe(says);
+  expect(statusesText([status as unknown as ServiceStatus]).includes('berth logs web --pool ')).toBe(says);
 });

@@ -1,5 +1,6 @@
 import type { Command } from 'commander';
 import type { ServiceStatus, ServiceWaitOptions } from '../../client/index.ts';
+import { withPrefix } from '../../text.ts';
 import type { CommandRun } from '../frame/context.ts';
 import { EXIT, type ExitStatus } from '../frame/io.ts';
 import { secondsOption } from '../frame/options.ts';
@@ -10,6 +11,7 @@ import { table } from '../frame/table.ts';
 export interface WaitOptions {
   readonly detach?: true;
   readonly timeout?: number;
+  readonly prefix?: string;
 }
 
 export function withWaitOptions(command: Command): Command {
@@ -33,10 +35,11 @@ export async function waited(
   run: CommandRun,
   pool: string,
   names: readonly string[],
-  { detach, timeout = Number.POSITIVE_INFINITY }: WaitOptions,
+  { detach, timeout = Number.POSITIVE_INFINITY, prefix }: WaitOptions,
 ): Promise<Waited> {
-  if (detach) return { services: [], text: `follow it with: berth service list --pool ${pool} --watch`, status: EXIT.done };
-  return waitedFor(await followed(run, pool, names, { timeoutMs: timeout * 1_000 }));
+  if (detach)
+    return { services: [], text: `follow it with: berth service list --pool ${pool} --watch`, status: EXIT.done };
+  return waitedFor(await followed(run, pool, names, { timeoutMs: timeout * 1_000 }), prefix);
 }
 
 /** Progress goes to the standard error, a line for each step, so that the log of a pipeline shows it too. */
@@ -50,8 +53,8 @@ export function followed(
   return berth.waitForServices(pool, names, { ...options, onProgress });
 }
 
-export function waitedFor(services: readonly ServiceStatus[]): Waited {
-  return { services, text: statusesText(services), status: services.every(isWell) ? EXIT.done : EXIT.no };
+export function waitedFor(services: readonly ServiceStatus[], prefix?: string): Waited {
+  return { services, text: statusesText(services, prefix), status: services.every(isWell) ? EXIT.done : EXIT.no };
 }
 
 export function isWell({ condition }: ServiceStatus): boolean {
@@ -63,9 +66,10 @@ export function progressText({ condition, summary, updated }: ServiceStatus): st
 }
 
 /** Where the output of failed tasks is. Empty for a service whose trouble has left none. */
-export function logsAdvice({ serviceId, condition }: ServiceStatus): string[] {
+export function logsAdvice({ pool, serviceId, condition }: ServiceStatus, prefix?: string): string[] {
   const hasFailed = condition === 'failing' || condition === 'paused' || condition === 'rolled-back';
-  return hasFailed ? [`For a task's output, run on its node: berth agent logs ${serviceId}`] : [];
+  const command = withPrefix(`berth logs ${serviceId} --pool ${pool}`, prefix);
+  return hasFailed ? [`For the output of its tasks, run: ${command}`] : [];
 }
 
 /** Reasons that are shown for one service in a list of services. */
@@ -74,7 +78,7 @@ const REASONS = 5;
 /** `sha256:` and twelve digits, as Docker shortens an id. */
 const SHOWN_DIGEST = 19;
 
-export function statusesText(statuses: readonly ServiceStatus[]): string {
+export function statusesText(statuses: readonly ServiceStatus[], prefix?: string): string {
   const hasDigests = statuses.some(({ digest }) => digest !== undefined);
   const overview = table(
     ['service', 'mode', 'condition', 'running', 'up to date', ...(hasDigests ? ['digest'] : [])],
@@ -99,7 +103,7 @@ export function statusesText(statuses: readonly ServiceStatus[]): string {
       `${serviceId}: ${summary}`,
       ...reasons.slice(0, REASONS),
       ...(reasons.length > REASONS ? [more] : []),
-      ...logsAdvice(status).map((line) => `  ${line}`),
+      ...logsAdvice(status, prefix).map((line) => `  ${line}`),
     ].join('\n');
   });
   return [overview, ...troubles].join('\n\n');

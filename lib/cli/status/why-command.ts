@@ -14,6 +14,7 @@ import { type PoolOptions, poolAndName, poolOption } from '../frame/pool-choice.
 import { poolNames, poolsWith, severalPoolsError, subjectOf } from '../frame/pool-search.ts';
 import { table, time } from '../frame/table.ts';
 import { nodeGroupHint } from '../scaler/why-group.ts';
+import { lastLinesText } from '../service/last-lines-text.ts';
 import { explainOther } from './why-others.ts';
 
 interface WhyOptions extends PoolOptions {
@@ -110,9 +111,11 @@ async function whyService(
   return undefined;
 }
 
-function textOf({ says, next }: Explanation, tables: readonly string[]): string {
+function textOf({ says, next, lastFailure }: Explanation, tables: readonly string[]): string {
   const lines = (texts: readonly string[], start = '') => texts.map((text) => start + oneLine(text, 2_000)).join('\n');
-  return [lines(says), lines(next, 'next: '), ...tables].filter(Boolean).join('\n\n');
+  return [lines(says), lastFailure && lastLinesText(lastFailure), lines(next, 'next: '), ...tables]
+    .filter(Boolean)
+    .join('\n\n');
 }
 
 function nodeTables({ rejections: { codes, latest }, events, tasks }: NodeDetails): string[] {

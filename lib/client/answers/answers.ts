@@ -1,4 +1,4 @@
-import type { GroupSize } from '../../model/history.ts';
+import type { GroupSize, HistoryEvent } from '../../model/history.ts';
 import type { Eligibility, NodeStatus } from '../../model/node.ts';
 import type { Resources } from '../../model/resources.ts';
 import type { MachineOutlook, ServiceCondition } from '../../model/service-status.ts';
@@ -203,4 +203,6 @@ export interface Explanation {
   readonly next: readonly string[];
   /** The newest first. */
   readonly rejections: readonly ExplainedRejection[];
+  /** Of a service or a slot in trouble: the event of its latest failure, if that has `lastLines`. */
+  readonly lastFailure?: HistoryEvent;
 }

@@ -11,6 +11,7 @@ import { reportMessage } from '../../beds/reporter.ts';
 import type { TemplateJson } from '../../beds/synthesized.ts';
 import { keepOutput } from '../../support/output.ts';
 import { Boto } from '../aws/boto.ts';
+import { expectLogs } from './logs.ts';
 import { autoScaling } from './moto.ts';
 
 const CONTEXT = { getRemainingTimeInMillis: () => 55_000 } as Context;
@@ -68,7 +69,7 @@ async function deploy(template: TemplateJson, bed: BerthBed) {
   return { send, release };
 }
 
-it('a group of BerthAgents goes from 0 to 3 and back with its work, and can be deleted with machines', async () => {
+it('a group of BerthAgents goes from 0 to 3 and back with its work, has logs, and can be deleted with machines', async () => {
   const bed = await startBerthBed();
   onTestFinished(() => bed.stop());
   const template = templateWithGroup({ maxNodes: 5, idleSeconds: 0 });
@@ -85,6 +86,10 @@ it('a group of BerthAgents goes from 0 to 3 and back with its work, and can be d
   vi.stubEnv('POWERTOOLS_METRICS_NAMESPACE', 'Berth');
   keepOutput();
   const { send, release } = await deploy(template, bed);
+  await expectLogs(
+    env,
+    String(resourceOf(template, 'AWS::Logs::LogGroup', 'WorkersLogsTasks').Properties.LogGroupName),
+  );
   const scaler = await import('../../../functions/node-scaler/handler.ts');
   const scheduler = await import('../../../functions/scheduler/handler.ts');
   const schedule = async () => {

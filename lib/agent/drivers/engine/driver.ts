@@ -151,8 +151,8 @@ export class EngineDriver implements ContainerDriver {
     await this.#engine.json('POST', `/containers/${name}/kill`, { query: { signal } }).catch(ignoring(404, 409));
   }
 
-  async logOf({ name, template }: Launch): Promise<Buffer | undefined> {
-    const query = { stdout: 1, stderr: 1, tail: AGENT.savedLogLines };
+  async logOf({ name, template }: Launch, lines: number): Promise<Buffer | undefined> {
+    const query = { stdout: 1, stderr: 1, tail: lines };
     // Some log drivers cannot be read, and a damaged log must not keep the container for ever.
     const stream = await this.#engine
       .open('GET', `/containers/${name}/logs`, { query })

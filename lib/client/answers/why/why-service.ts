@@ -5,7 +5,7 @@ import { isLive, NO_SERVICE, placeOfSlot, slotKeyOfName, slotNameOf, type Task }
 import { InvalidInputError, shown } from '../../../schema.ts';
 import { EVENTS } from '../../../settings/stored-events.ts';
 import { queried } from '../../../store/pages.ts';
-import { ageText, countedNoun } from '../../../text.ts';
+import { ageText, countedNoun, shellWord } from '../../../text.ts';
 import type { EpochMs } from '../../../time.ts';
 import { isExpectedWait } from '../../agent-groups/outlook.ts';
 import { AGENTS_CLUSTER_ID } from '../../agent-groups/read.ts';
@@ -23,6 +23,7 @@ import { NO_REJECTIONS, unlessNoHistory } from '../events/events-table.ts';
 import { withHolders } from '../inventory/holders.ts';
 import { type UnplacedSlot, unplacedSlots } from '../inventory/unplaced.ts';
 import { explanationOf, type Finding } from './finding.ts';
+import { lastFailureOf } from './last-failure.ts';
 import { groupFindings } from './why-group.ts';
 import { isUnstarted } from './why-node.ts';
 
@@ -50,10 +51,23 @@ export async function explainService(client: Scheduled, pool: PoolName, name: st
   if (serviceId === NO_SERVICE || !(await isScheduled(client.connection, subject))) {
     const ofTasks = await ofWorker(client, subject);
     const ofGroup = ofTasks.known ? undefined : await groupFindings(client.connection, pool, name);
-    return ofGroup ? { explanation: explanationOf(ofGroup, []), known: true } : ofTasks;
+    return ofGroup
+      ? { explanation: explanationOf(ofGroup, []), known: true }
+      : withLastFailure(client.connection, subject, ofTasks);
   }
   const status = await serviceStatus(client, { pool, serviceId });
-  return { explanation: explanationOf(ofScheduler(status, subject), []), known: true };
+  const answer = { explanation: explanationOf(ofScheduler(status, subject), []), known: true };
+  return status.condition === 'blocked' ? answer : withLastFailure(client.connection, subject, answer);
+}
+
+async function withLastFailure(
+  connection: Connection,
+  { pool, serviceId, slot }: Subject,
+  { explanation, known }: ServiceExplanation,
+): Promise<ServiceExplanation> {
+  const isWanted = known && !explanation.well && serviceId !== NO_SERVICE;
+  const lastFailure = isWanted ? await lastFailureOf(connection, pool, slot ?? serviceId) : undefined;
+  return { explanation: { ...explanation, ...(lastFailure && { lastFailure }) }, known };
 }
 
 function subjectOf(pool: PoolName, name: string): Subject {
@@ -80,12 +94,11 @@ function ofScheduler(status: ServiceStatus, subject: Subject): Finding[] {
   const { pool, serviceId, slot } = subject;
   const trouble = TROUBLES.has(condition) && !isExpectedWait(machines);
   const events = `berth events --since 12h --pool ${pool} --service ${serviceId}`;
+  const logs = `berth logs ${shellWord(slot ?? serviceId)} --pool ${pool}`;
   // A task that finds no node leaves no event, and no output.
   const isBlocked = condition === 'blocked';
   const ofRoom = machines ? `berth scaler status --cluster ${AGENTS_CLUSTER_ID}` : `berth node list ${pool}`;
-  const next = [`berth service show ${serviceId} --pool ${pool}`, isBlocked ? ofRoom : events];
-  const output =
-    trouble && !isBlocked ? [{ says: `For a task's output, run on its node: berth agent logs ${serviceId}` }] : [];
+  const next = [`berth service show ${serviceId} --pool ${pool}`, ...(isBlocked ? [ofRoom] : [events, logs])];
   if (slot === undefined) {
     const told = slots.find((one) => one.slot === causeSlot)?.reason;
     const waiting = slots.filter(({ reason }) => reason !== undefined && reason !== told);
@@ -95,13 +108,12 @@ function ofScheduler(status: ServiceStatus, subject: Subject): Finding[] {
     return [
       { says: `${serviceId} is ${condition}: ${summary}`, trouble, next: trouble ? next : [] },
       ...others.slice(0, MOST),
-      ...output,
     ];
   }
   const own = slots.find((one) => one.slot === slot);
   if (!own) return [{ says: `${serviceId} has no slot ${slot}: it is to have ${countedNoun(desired, 'slot')}.`, next }];
   const outlook = machines ? [{ says: machines.message }] : [];
-  if (own.reason !== undefined) return [{ says: `${slot}: ${own.reason}`, trouble, next }, ...outlook, ...output];
+  if (own.reason !== undefined) return [{ says: `${slot}: ${own.reason}`, trouble, next }, ...outlook];
   return [{ says: own.task ? `${slot} is ${own.task.state} on node ${own.task.nodeId}.` : `${slot} is complete.` }];
 }
 

@@ -1,0 +1,85 @@
+import type { CloudWatchLogsClient } from '@aws-sdk/client-cloudwatch-logs';
+import { streamNameOf } from '../model/log-lines.ts';
+import { slotNameOf } from '../model/task.ts';
+import { atMost } from './bell.ts';
+import type { Launch } from './drivers/driver.ts';
+import { AGENT, type AgentOptions } from './options.ts';
+import { reasonOf } from './problems.ts';
+
+/** Both answers show that CloudWatch can be reached, and Docker repeats a request that was throttled. */
+const HARMLESS = /^(ResourceAlreadyExists|Throttling)/;
+
+/**
+ * Has Docker send the output of containers to a log group of CloudWatch.
+ *
+ * In its non-blocking mode, Docker's driver never fails a start. But while it cannot create a container's log stream, its queue
+ * fills, and a container with a full queue cannot end (https://github.com/moby/moby/issues/53143). So the agent creates the
+ * stream first, and if that fails, the container logs to a file on the node.
+ */
+export class LogGroup {
+  readonly #options: AgentOptions;
+  readonly #name: string;
+  #client: CloudWatchLogsClient | undefined;
+  /** CloudWatch is not asked before this time of `performance.now`, so that its trouble does not delay every start. */
+  #restsUntil = 0;
+
+  constructor(name: string, options: AgentOptions) {
+    this.#name = name;
+    this.#options = options;
+  }
+
+  /** `launch` with the logging of its container, unless its file sets that. Never throws. */
+  async withLogging(launch: Launch): Promise<Launch> {
+    const { task, template } = launch;
+    if (template.driver !== 'container' || template.logging) return launch;
+    const { logs, warn, log } = this.#options;
+    const stream = streamNameOf({ ...task, slot: slotNameOf(task) });
+    try {
+      const options = {
+        'awslogs-region': await this.#createStream(stream),
+        'awslogs-group': this.#name,
+        'awslogs-stream': stream,
+        ...(logs?.endpoint && { 'awslogs-endpoint': logs.endpoint }),
+        mode: 'non-blocking',
+        'max-buffer-size': `${AGENT.logBytes}`,
+        // Docker keeps a copy on the node, from which the agent reads the last lines.
+        'cache-max-size': `${AGENT.logBytes}`,
+        'cache-max-file': '2',
+      };
+      return { ...launch, template: { ...template, logging: { driver: 'awslogs', options } } };
+    } catch (error) {
+      (warn ?? log)(`the output of ${task.slotKey} stays on this node, and not in ${this.#name}: ${reasonOf(error)}`);
+      return launch;
+    }
+  }
+
+  /** Answers the region. Without one, Docker would ask the metadata service, and fail the start if that does not answer. */
+  async #createStream(logStreamName: string): Promise<string> {
+    if (performance.now() < this.#restsUntil) throw new Error('a request to CloudWatch Logs has just failed');
+    const { CloudWatchLogsClient, CreateLogStreamCommand } = await import('@aws-sdk/client-cloudwatch-logs');
+    this.#client ??= new CloudWatchLogsClient({ ...this.#options.logs });
+    const client = this.#client;
+    const ended = new AbortController();
+    const create = async (): Promise<string> => {
+      const command = new CreateLogStreamCommand({ logGroupName: this.#name, logStreamName });
+      await client.send(command, { abortSignal: ended.signal }).catch((error: Error) => {
+        if (!HARMLESS.test(error.name)) throw error;
+      });
+      return client.config.region();
+    };
+    try {
+      const region = await atMost(AGENT.logStreamMs, create());
+      if (region === undefined) throw new Error('CloudWatch Logs does not answer');
+      return region;
+    } catch (error) {
+      this.#restsUntil = performance.now() + AGENT.logStreamRestMs;
+      throw error;
+    } finally {
+      ended.abort();
+    }
+  }
+
+  close(): void {
+    this.#client?.destroy();
+  }
+}

@@ -84,7 +84,7 @@ async function unusedCopies(client: VolumeClient, which: Copies, volume: VolumeC
     const slot = await slotThatUses(client, which, copy);
     if (slot === undefined) continue;
     throw new VolumeInUseError(
-      `a task of ${slot} may still use volume ${name} on node ${copy.nodeId}, so nothing was forgotten; scale its service to 0 or remove it, and wait until the task has ended, or, if the machine is gone, run: berth node status ${pool} ${copy.nodeId} down`,
+      `a task of ${slot} may still use volume ${name} on node ${copy.nodeId}, so nothing was forgotten; scale its service to 0 or remove it, and wait until the task has ended, or, if the machine is gone, run: berth node mark ${copy.nodeId} down --pool ${pool}`,
     );
   }
   return copies;

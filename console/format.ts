@@ -29,6 +29,11 @@ export function clock(at: number): string {
   return CLOCK.format(at);
 }
 
+/** Without the domain that EC2 gives every machine of a region. */
+export function nodeName(name: string): string {
+  return name.replace(/\.(ec2|[\w-]+\.compute)\.internal$/, '');
+}
+
 export function resourceName(resource: string): string {
   return resource === 'cpu' ? 'CPU' : resource === 'memory' ? 'Memory' : resource === 'disk' ? 'Disk' : resource;
 }

@@ -14,11 +14,13 @@ import { Problems } from './views/problems.tsx';
 import { Quarantine } from './views/quarantine.tsx';
 import { Search } from './views/search.tsx';
 import { Services } from './views/services.tsx';
+import { Task } from './views/task.tsx';
 import type { ViewProps } from './views/view.ts';
 
 const VIEWS: ReadonlyMap<string, readonly [title: string, view: (props: ViewProps) => VNode]> = new Map([
   ['problems', ['Problems', Problems]],
   ['services', ['Services', Services]],
+  ['task', ['Task', Task]],
   ['nodes', ['Nodes', Nodes]],
   ['groups', ['Node groups', Groups]],
   ['events', ['Events', Events]],
@@ -31,7 +33,7 @@ function App(): VNode {
   const { view, query } = useRoute();
   const status = useAnswer('status', {});
   const [title, View] = VIEWS.get(view) ?? ['No such view', NoView];
-  const problems = status.value?.problems.length ?? 0;
+  const problems = status.value?.causes.length ?? 0;
   const main = useRef<HTMLElement>(null);
   const shown = useRef(`${view} ${query.service}`);
   useEffect(() => {

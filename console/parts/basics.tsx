@@ -1,7 +1,7 @@
 import type { ComponentChildren, VNode } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import type { Answer } from '../answers.ts';
-import { amount, clock, duration, resourceName } from '../format.ts';
+import { amount, clock, duration, nodeName, resourceName } from '../format.ts';
 import { change, href } from '../route.ts';
 
 export type Tone = 'good' | 'busy' | 'warn' | 'bad' | 'plain';
@@ -133,5 +133,20 @@ export function Filter({ value = '', hint }: { readonly value: string | undefine
 }
 
 export function NodeLink({ pool, node }: { readonly pool: string; readonly node: string }): VNode {
-  return <a href={href('nodes', { pool, node })}>{node}</a>;
+  return (
+    <a class="name" href={href('nodes', { pool, node })} title={node}>
+      {nodeName(node)}
+    </a>
+  );
+}
+
+/** Names with their values. One without a value is left out. */
+export function Facts({ facts }: { readonly facts: readonly (readonly [string, string | undefined])[] }): VNode {
+  return (
+    <dl class="facts card">
+      {facts.flatMap(([name, text]) =>
+        text === undefined ? [] : [<dt key={name}>{name}</dt>, <dd key={`${name} is`}>{text}</dd>],
+      )}
+    </dl>
+  );
 }

@@ -76,7 +76,7 @@ function optionsOf(series: readonly Series[]): Omit<Plot.Options, 'width' | 'hei
       { ...axis, size: 40, incrs: steps },
     ],
     series: [
-      { label: 'Time', value: (_plot, seconds) => (seconds === null ? '–' : clock(seconds * 1000)) },
+      { label: 'Time', value: (_plot, seconds) => (seconds === null ? '' : clock(seconds * 1000)) },
       ...series.map(({ label, colour, draw }): Plot.Series => {
         const paths =
           draw === 'bars' ? Plot.paths.bars?.({ align: 1, size: [0.85] }) : Plot.paths.stepped?.({ align: 1 });
@@ -85,7 +85,7 @@ function optionsOf(series: readonly Series[]): Omit<Plot.Options, 'width' | 'hei
           stroke: colourOf(colour),
           width: draw === 'bars' ? 0 : 2,
           points: { show: false },
-          value: (_plot, value) => value ?? '–',
+          value: (_plot, value) => value ?? '',
           ...(paths && { paths }),
           ...(draw === 'dashes' && { dash: [6, 4] }),
           ...((draw === 'area' || draw === 'bars') && { fill: colourOf(colour, draw === 'area' ? 20 : 100) }),

@@ -67,7 +67,10 @@ export function Events({ status, query }: ViewProps): VNode {
         <p class="notice warn">Until is earlier than From: swap the two.</p>
       )}
       <Loaded answer={answer}>
-        {({ events, more, keptDays }) => {
+        {({ events, repeats, more, keptDays }) => {
+          const repeatsOf = new Map(repeats.map((one) => [one.id, one]));
+          // A filter may match only one of the repeats, such as by its task.
+          const isFolded = !q;
           const shown = events.filter((one) =>
             matches(q, one.kind, one.message, one.serviceId, one.slot, one.nodeId, one.taskId, one.group),
           );
@@ -97,7 +100,7 @@ export function Events({ status, query }: ViewProps): VNode {
               </p>
               <Table
                 label="Events"
-                rows={shown.toReversed()}
+                rows={shown.filter(({ id }) => !isFolded || repeatsOf.has(id)).toReversed()}
                 keyOf={({ at, id }) => `${at} ${id}`}
                 empty={
                   q || about || pool
@@ -105,10 +108,21 @@ export function Events({ status, query }: ViewProps): VNode {
                     : 'No event is on record for this time.'
                 }
                 columns={{
-                  Time: ({ at }) => <time dateTime={new Date(at).toISOString()}>{clock(at)}</time>,
+                  Time: ({ at }) => (
+                    <time class="name" dateTime={new Date(at).toISOString()}>
+                      {clock(at)}
+                    </time>
+                  ),
                   Kind: ({ kind, level }) => <Badge state={kind} tone={level === 'warning' ? 'bad' : 'plain'} />,
                   About: (event) => <Subject event={event} />,
-                  What: ({ message }) => message,
+                  What: ({ id, message }) => {
+                    const { times = 1, since = 0 } = (isFolded && repeatsOf.get(id)) || {};
+                    return (
+                      <>
+                        {times > 1 && <Badge state={`${times} times since ${clock(since)}`} />} {message}
+                      </>
+                    );
+                  },
                 }}
               />
             </>

@@ -1,7 +1,7 @@
 import type { VNode } from 'preact';
 import type { GroupSummary, HistoryEvent } from '../../lib/client/index.ts';
 import { useAnswer } from '../answers.ts';
-import { clock, counted, DAY_MS, matches } from '../format.ts';
+import { clock, counted, DAY_MS, matches, nodeName } from '../format.ts';
 import { Ago, Badge, Choice, Filter, Loaded } from '../parts/basics.tsx';
 import { Chart } from '../parts/chart.tsx';
 import { Table } from '../parts/table.tsx';
@@ -130,7 +130,11 @@ function Group({ group: summary, events, range }: GroupProps): VNode {
             keyOf={({ node }) => node}
             empty=""
             columns={{
-              Node: ({ node }) => node,
+              Node: ({ node }) => (
+                <span class="name" title={node}>
+                  {nodeName(node)}
+                </span>
+              ),
               Begun: ({ since }) => since !== undefined && <Ago at={since} />,
               'Held by': ({ heldBy }) => heldBy,
             }}

@@ -1,6 +1,6 @@
 import type { VNode } from 'preact';
 import type { MapNode, TaskSummary } from '../../lib/client/index.ts';
-import { amount, byName, counted, resourceName } from '../format.ts';
+import { amount, byName, counted, nodeName, resourceName } from '../format.ts';
 import { resourcesOf, shareOf, stateOf } from '../node-sections.ts';
 import { Badge, toneOf } from '../parts/basics.tsx';
 
@@ -27,7 +27,7 @@ export function NodeCard({ node, href, chosen, tasks, palette }: CardProps): VNo
   return (
     <a class={`node-card ${toneOf(state)}${node.tasks === 0 ? ' unused' : ''}`} href={href} aria-current={chosen}>
       <span class="head">
-        <b>{node.nodeId}</b>
+        <b title={node.nodeId}>{nodeName(node.nodeId)}</b>
         {state !== 'ready' && <Badge state={state} />}
         <span class="soft">{counted(node.tasks, 'task')}</span>
       </span>

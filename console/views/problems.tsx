@@ -1,34 +1,65 @@
 import type { VNode } from 'preact';
 import type { BerthStatus, ProblemSubject, Unread } from '../../lib/client/index.ts';
 import { counted, number } from '../format.ts';
-import { CommandLine, Meter } from '../parts/basics.tsx';
+import { Ago, Badge, CommandLine, Meter } from '../parts/basics.tsx';
 import { Table } from '../parts/table.tsx';
 import { href } from '../route.ts';
 import type { ViewProps } from './view.ts';
 
 /** The answer of `berth status`. */
 export function Problems({ status }: ViewProps): VNode {
-  const { problems, unread, pools, backlog, notDeployed } = status;
+  const { problems, causes, unread, notDeployed } = status;
   return (
     <>
+      <Tiles status={status} />
       <UnreadParts unread={unread} />
       {problems.length === 0 && (
         <p class={`notice ${unread.length === 0 ? 'good' : 'plain'}`}>
           <strong>{unread.length === 0 ? 'All is well.' : 'No problem was found in what could be read.'}</strong>
         </p>
       )}
-      {problems.length > 0 && (
+      {causes.length > 0 && (
         <ul class="problems" aria-label="Problems">
-          {problems.map(({ code, subject, message, next }) => (
-            <li key={`${code} ${JSON.stringify(subject)} ${next}`}>
-              <SubjectLink subject={subject} />
-              <span>{message}</span>
-              <CommandLine text={next} />
+          {causes.map(({ problem: { code, subject, message, cause, next, severity = 'warning', since }, effects }) => (
+            <li key={`${code} ${JSON.stringify(subject)} ${next}`} class={severity}>
+              <div>
+                <SubjectLink subject={subject} />
+                <p>
+                  <Badge state={severity} tone={severity === 'critical' ? 'bad' : 'warn'} />
+                  {since !== undefined && (
+                    <span class="soft">
+                      began <Ago at={since} />
+                    </span>
+                  )}
+                </p>
+              </div>
+              <div>
+                <p>{cause ?? message}</p>
+                {effects.map((effect) => (
+                  <p key={effect.message} class="soft">
+                    So: {effect.message}
+                  </p>
+                ))}
+                <CommandLine text={next} />
+              </div>
             </li>
           ))}
         </ul>
       )}
-      <Tiles status={status} />
+      {!hasOnlyGroups(status) && <Placement status={status} />}
+      {notDeployed.length > 0 && <p class="soft">Not deployed: {notDeployed.join(', ')}.</p>}
+    </>
+  );
+}
+
+/** True for those who use only the node scaler. They need no pool. */
+function hasOnlyGroups({ pools, groups }: BerthStatus): boolean {
+  return pools.length === 0 && groups.length > 0;
+}
+
+function Placement({ status: { pools, backlog } }: { readonly status: BerthStatus }): VNode {
+  return (
+    <>
       <h2>Pools</h2>
       <Table
         label="Pools"
@@ -61,7 +92,6 @@ export function Problems({ status }: ViewProps): VNode {
           'In work': ({ inFlight }) => number(inFlight),
         }}
       />
-      {notDeployed.length > 0 && <p class="soft">Not deployed: {notDeployed.join(', ')}.</p>}
     </>
   );
 }
@@ -105,7 +135,8 @@ function SubjectLink({ subject }: { readonly subject: ProblemSubject }): VNode {
   }
 }
 
-function Tiles({ status: { pools, services, groups } }: { readonly status: BerthStatus }): VNode {
+function Tiles({ status }: { readonly status: BerthStatus }): VNode {
+  const { pools, services, groups } = status;
   const sum = (values: readonly number[]): number => values.reduce((a, b) => a + b, 0);
   const running = services.filter(({ condition }) => condition === 'running' || condition === 'complete');
   const tiles = [
@@ -121,7 +152,7 @@ function Tiles({ status: { pools, services, groups } }: { readonly status: Berth
   ] as const;
   return (
     <div class="tiles">
-      {tiles.map(([view, count, noun, more]) => (
+      {tiles.slice(hasOnlyGroups(status) ? -1 : 0).map(([view, count, noun, more]) => (
         <a key={noun} href={href(view)}>
           <b>{counted(count, noun)}</b> <span class="soft">{more}</span>
         </a>

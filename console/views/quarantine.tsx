@@ -25,8 +25,12 @@ export function Quarantine(): VNode {
             keyOf={({ messageId }) => messageId}
             empty="Nothing is in quarantine."
             columns={{
-              Came: ({ at }) => <Ago at={at} />,
-              Pool: ({ pool }) => pool,
+              Came: ({ at }) => (
+                <span class="name">
+                  <Ago at={at} />
+                </span>
+              ),
+              Pool: ({ pool }) => <span class="name">{pool}</span>,
               Reason: ({ reason, planIds, body }) => (
                 <>
                   {reason} {planIds.length > 0 && `(plan ${planIds.join(', ')})`}

@@ -1,13 +1,13 @@
 import type { VNode } from 'preact';
-import { useState } from 'preact/hooks';
 import type { ServiceDetails, ServiceSummary, SlotDetails, TaskSummary } from '../../lib/client/index.ts';
 import { useAnswer } from '../answers.ts';
 import { counted, duration, matches, number } from '../format.ts';
-import { Ago, Badge, Filter, Loaded, NodeLink, toneOf } from '../parts/basics.tsx';
+import { Ago, Badge, Filter, Loaded, NodeLink } from '../parts/basics.tsx';
 import { Table } from '../parts/table.tsx';
 import { Rejections, Why } from '../parts/why.tsx';
 import { presentOf } from '../present-task.ts';
 import { href } from '../route.ts';
+import { Overview } from './service-overview.tsx';
 
 interface ServiceProps {
   readonly pool: string;
@@ -53,6 +53,7 @@ export function Service({ pool, service, search }: ServiceProps): VNode {
               ),
             )}
           />
+          {value.placedBy === 'scheduler' && <Overview pool={pool} service={service} />}
           {why.value && why.value.rejections.length > 0 && (
             <>
               <h2>Rejections</h2>
@@ -65,21 +66,10 @@ export function Service({ pool, service, search }: ServiceProps): VNode {
   );
 }
 
-/** The slots by the state of their present task. What stays empty has no task. */
-export function Progress({ service: { states, desired = 0 } }: { readonly service: ServiceSummary }): VNode {
-  const counts = Object.entries(states);
-  const all = Math.max(
-    1,
-    desired,
-    counts.reduce((sum, [, count]) => sum + count, 0),
-  );
-  return (
-    <span class="bar">
-      {counts.map(([state, count]) => (
-        <i key={state} class={toneOf(state)} title={`${count} ${state}`} style={{ width: `${(100 * count) / all}%` }} />
-      ))}
-    </span>
-  );
+/** The share of the slots that run. */
+export function Progress({ service: { states, running, desired } }: { readonly service: ServiceSummary }): VNode {
+  const all = Math.max(1, running, desired ?? Object.values(states).reduce((sum, count) => sum + count, 0));
+  return <span class="bar">{running > 0 && <i class="good" style={{ width: `${(100 * running) / all}%` }} />}</span>;
 }
 
 function Rollout({ service: { states, desired, updated } }: { readonly service: ServiceDetails }): VNode {
@@ -99,7 +89,7 @@ function Slots({ slots }: { readonly slots: readonly SlotDetails[] }): VNode {
       keyOf={({ slot }) => slot}
       empty="No slot matches."
       columns={{
-        Slot: ({ slot }) => <b class="name">{slot}</b>,
+        Slot: ({ slot, task }) => <b class="name">{task ? <a href={taskHref(task)}>{slot}</a> : slot}</b>,
         State: ({ task, updated }) => (
           <>
             {task ? <Badge state={task.state} /> : <Badge state="no task" tone="warn" />}{' '}
@@ -108,11 +98,15 @@ function Slots({ slots }: { readonly slots: readonly SlotDetails[] }): VNode {
         ),
         Node: ({ task }) => task && <NodeLink pool={task.pool} node={task.nodeId} />,
         Since: ({ task }) => task && <Ago at={task.endedAt ?? task.startedAt ?? task.createdAt} />,
-        Reason: ({ reason, task }) => reason ?? task?.message,
+        Reason: ({ reason, task }) => reason ?? (task?.endedAt === undefined ? undefined : task.message),
         Tasks: ({ tasks }) => tasks.length > 0 && <History tasks={tasks} />,
       }}
     />
   );
+}
+
+function taskHref({ pool, serviceId, taskId }: TaskSummary): string {
+  return href('task', { pool, service: serviceId, task: taskId });
 }
 
 function History({ tasks }: { readonly tasks: readonly TaskSummary[] }): VNode {
@@ -128,26 +122,13 @@ function History({ tasks }: { readonly tasks: readonly TaskSummary[] }): VNode {
                 task.endedAt !== undefined &&
                 `, ran for ${duration(task.endedAt - task.startedAt)}`}
             </span>
-            {task.message && <span>{task.message}</span>}
-            <small class="soft">{task.taskId}</small>
-            <Payload task={task} />
+            {task.message && task.endedAt !== undefined && <span>{task.message}</span>}
+            <small>
+              <a href={taskHref(task)}>{task.taskId}</a>
+            </small>
           </li>
         ))}
       </ul>
     </details>
-  );
-}
-
-/** A payload may hold secrets, so it does not reach the browser until it is asked for. */
-function Payload({ task: { pool, taskId, slot } }: { readonly task: TaskSummary }): VNode {
-  const [shown, setShown] = useState(false);
-  const answer = useAnswer('payload', shown ? { pool, task: taskId, slot } : undefined);
-  return (
-    <div>
-      <button type="button" class="small" onClick={() => setShown(!shown)}>
-        {shown ? 'Hide' : 'Show'} payload
-      </button>
-      {shown && <Loaded answer={answer}>{({ payload }) => <pre>{payload || 'It has none.'}</pre>}</Loaded>}
-    </div>
   );
 }

@@ -1,8 +1,8 @@
-import type { BerthStatus } from '../../lib/client/index.ts';
+import type { Answers } from '../../lib/console/questions.ts';
 import type { Query } from '../route.ts';
 
 /** What every view gets. */
 export interface ViewProps {
-  readonly status: BerthStatus;
+  readonly status: Answers['status'];
   readonly query: Query;
 }

@@ -8,23 +8,34 @@ import type {
   NodeMap,
   QueueMessage,
   ServiceDetails,
+  ServiceOverview,
+  StatusProblem,
   TaskState,
   TaskSummary,
 } from '../client/index.ts';
+import { type FoldedEvent, foldedEvents } from '../model/history-fold.ts';
+import { type ProblemGroup, problemGroupsOf } from '../model/problem-groups.ts';
 import { statusWithPrefix, whyWithPrefix, withPrefix } from '../text.ts';
 import { CONSOLE } from './settings.ts';
 
 /** What the page can ask, with its answers. */
 export interface Answers {
-  readonly status: BerthStatus;
+  readonly status: BerthStatus & { readonly causes: readonly ProblemGroup<StatusProblem>[] };
   readonly service: ServiceDetails;
+  /** A command may hold secrets, so it is there only if `commands` was asked for. */
+  readonly overview: Pick<ServiceOverview, 'facts' | 'endpoints' | 'releases' | 'rollbackSays'>;
   readonly whyService: Explanation;
   readonly nodes: NodeMap;
   readonly whyNode: Explanation;
   /** The tasks that have not ended, of a pool or of a node. */
   readonly tasks: { readonly tasks: readonly TaskSummary[]; readonly more: boolean };
   readonly groups: NodeGroups;
-  readonly events: { readonly events: readonly HistoryEvent[]; readonly more: boolean; readonly keptDays: number };
+  readonly events: {
+    readonly events: readonly HistoryEvent[];
+    readonly repeats: readonly Repeat[];
+    readonly more: boolean;
+    readonly keptDays: number;
+  };
   readonly payload: { readonly payload: string };
   /** The bodies are there only if `bodies` was asked for. */
   readonly quarantine: readonly (Pick<QueueMessage, 'messageId' | 'pool' | 'planIds' | 'reason' | 'at'> & {
@@ -33,6 +44,9 @@ export interface Answers {
     readonly next: string;
   })[];
 }
+
+/** An event that stands for its repeats. */
+type Repeat = Omit<FoldedEvent, 'event'> & Pick<HistoryEvent, 'id'>;
 
 type Query = Readonly<Record<string, string | undefined>>;
 
@@ -60,7 +74,21 @@ const BODY_LENGTH = 4_000;
 
 /** Each question is one call of the client, which also checks the parameters. */
 export const QUESTIONS: { readonly [name in keyof Answers]: Question<Answers[name]> } = {
-  status: { takes: [], read: async (berth, _, { prefix }) => statusWithPrefix(await berth.status(), prefix) },
+  status: {
+    takes: [],
+    async read(berth, _, { prefix }) {
+      const status = statusWithPrefix(await berth.status(), prefix);
+      return { ...status, causes: problemGroupsOf(status.problems) };
+    },
+  },
+  overview: {
+    takes: ['pool', 'service', 'commands'],
+    async read(berth, { pool = '', service = '', commands }) {
+      const { facts, endpoints, releases, rollbackSays } = await berth.serviceOverview(pool, service);
+      const shown = facts.filter(([name]) => commands !== undefined || (name !== 'command' && name !== 'health check'));
+      return { facts: shown, endpoints, releases, rollbackSays };
+    },
+  },
   service: {
     takes: ['pool', 'service'],
     read: (berth, { pool = '', service = '' }) => berth.serviceDetails(pool, service),
@@ -84,15 +112,18 @@ export const QUESTIONS: { readonly [name in keyof Answers]: Question<Answers[nam
   groups: { takes: [], read: (berth) => berth.nodeGroups({ days: CONSOLE.daysAhead }) },
   events: {
     // `last` is in milliseconds before now, so that a page asks the same question while time passes.
-    takes: ['last', 'since', 'until', 'pool', 'kind'],
-    read: (berth, { last, since, until, pool, kind }, { now }) =>
-      berth.events({
+    takes: ['last', 'since', 'until', 'pool', 'kind', 'service'],
+    async read(berth, { last, since, until, pool, kind, service }, { now }) {
+      const page = await berth.events({
+        ...(service !== undefined && { service }),
         since: since === undefined ? now - Number(last) : Number(since),
         ...(until !== undefined && { until: Number(until) }),
         ...(pool !== undefined && { pool }),
         ...(kind !== undefined && { kinds: kind.split(',') as HistoryKind[] }),
         limit: CONSOLE.rows,
-      }),
+      });
+      return { ...page, repeats: foldedEvents(page.events).map(({ event, ...rest }) => ({ id: event.id, ...rest })) };
+    },
   },
   payload: {
     takes: ['pool', 'task', 'slot'],

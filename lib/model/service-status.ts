@@ -13,6 +13,8 @@ export interface ServiceStatus {
   /** The build of the release that its slots run or move to. Undefined until an agent has reported one. */
   readonly digest?: string;
   readonly condition: ServiceCondition;
+  /** When a condition began that is not `running` or `complete`, as far as the stored tasks tell. */
+  readonly since?: EpochMs;
   /** The condition in a sentence, with its cause. */
   readonly summary: string;
   /** What `summary` says after its counts. Undefined if it has only counts. */

@@ -1,11 +1,13 @@
 import type { NodeId } from '../ids.ts';
 import { type Definition, isJob } from '../model/definition.ts';
+import { amountOf } from '../model/resources.ts';
 import type { OwnedGroup } from '../model/targets.ts';
 import { isLive } from '../model/task.ts';
 import { isTerminal } from '../model/task-states.ts';
-import type { Template } from '../model/template.ts';
-import { closureOf } from './placement/constraints.ts';
-import type { Nodes } from './placement/room.ts';
+import { startDueAt, type Template } from '../model/template.ts';
+import { type EpochMs, isoTime } from '../time.ts';
+import { brokenConstraint, closureOf } from './placement/constraints.ts';
+import { amountText, type Nodes } from './placement/room.ts';
 import type { SchedulerNode } from './ports.ts';
 import { hasCrashed, hasFinished, isOnProbation, restartAfter } from './reconcile/restart.ts';
 import { brokenRule } from './reconcile/situation.ts';
@@ -44,7 +46,11 @@ export function standingOf(view: ServiceView, key: number, tasks: readonly SlotT
     return { kind: 'complete' };
   }
   const lack = progress.blocked.get(key);
-  if (lack) return { kind: 'blocked', reason: explain(lack, view.nodesByKey.get(lack.home ?? 0)?.nodeId) };
+  if (lack)
+    return {
+      kind: 'blocked',
+      reason: explain(lack, view.nodesByKey.get(lack.home ?? 0)?.nodeId) + roomText(view, lack),
+    };
   const head = tasks.findLast(isWanted);
   const own = view.nodesByKey.get(key);
   const closure = own && closureOf(definition, own);
@@ -124,6 +130,29 @@ function explain({ exclusions, pinned, moving }: Lack, home: NodeId | undefined)
   return `No node can take ${what}: ${reasons.join('; ')}.`;
 }
 
+/** It is the same for all slots of a service that may go anywhere. */
+const ROOM_TEXTS = new WeakMap<ServiceView, string>();
+
+/** The most that a node has free, of each resource of which none has enough. A node gives only its first shortage as a reason. */
+function roomText(view: ServiceView, { exclusions, pinned, moving }: Lack): string {
+  if (pinned || moving || !exclusions.some(({ code }) => code === 'no-room')) return '';
+  const known = ROOM_TEXTS.get(view);
+  if (known !== undefined) return known;
+  const { definition, nodes, template } = view;
+  const open = [...nodes.values()].filter(
+    (node) => !closureOf(definition, node) && !brokenConstraint(definition, node),
+  );
+  const shortages = Object.entries(template?.reservations ?? {}).flatMap(([name, amount]) => {
+    const most = open.reduce((best, { free }) => Math.max(best, amountOf(free, name)), 0);
+    return most < amount
+      ? `${amountText(name, amount)}, and no node has ${most > 0 ? `more than ${amountText(name, most)}` : 'any'} free`
+      : [];
+  });
+  const text = shortages.map((shortage) => ` It needs ${shortage}.`).join('');
+  ROOM_TEXTS.set(view, text);
+  return text;
+}
+
 function outdated({ rollout, failed }: Progress, key: number, head: SlotTask): Standing {
   const state = head.state === 'running' ? 'It runs' : `Its task is ${head.state}, and has`;
   if (rollout.state === 'paused')
@@ -150,6 +179,6 @@ function beforeRunning(task: SlotTask, tasks: readonly SlotTask[], definition: D
   const hasFailed = task.failures > 0 && !(ended && hasFinished(ended, definition));
   if (!hasFailed && task.probationSeconds === undefined)
     return starting(`Its task is ${task.state} on ${task.nodeId}.`);
-  const restart = `Restart ${crashesBefore(task)} follows on ${task.nodeId} after ${task.delaySeconds} seconds.`;
+  const restart = `Restart ${crashesBefore(task)} follows on ${task.nodeId} at ${isoTime(startDueAt(task) as EpochMs).replace(/\.\d+/, '')}.`;
   return { kind: 'failing', reason: ended ? `Its task ${endOf(ended)}. ${restart}` : restart };
 }

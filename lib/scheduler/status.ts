@@ -2,6 +2,7 @@ import { type Definition, isJob } from '../model/definition.ts';
 import type { ServiceCondition, ServiceStatus, SlotStatus } from '../model/service-status.ts';
 import { type OwnedGroup, targetStatusesOf } from '../model/targets.ts';
 import { isLive, slotNameOf, type Task } from '../model/task.ts';
+import { isTerminal } from '../model/task-states.ts';
 import { DRIVERS, type Template } from '../model/template.ts';
 import type { EpochMs } from '../time.ts';
 import { mismatchOf } from './placement/constraints.ts';
@@ -97,6 +98,7 @@ export function statusOf(input: StatusInput): ServiceStatus {
   const tally = `${running} of ${rows.length} ${isJob(mode) ? 'complete' : 'running'}${unknown > 0 ? `, ${unknown} unknown` : ''}`;
   const isShrinking = leaving.some((row) => row.tasks.some(isLive));
   const [condition, why] = damageOf(input, rows) ?? conditionOf(view, rows, isShrinking);
+  const since = sinceOf(view, condition, rows);
   const cause = typeof why === 'object' ? why.reason && `${why.slot}: ${why.reason}` : why;
   return {
     pool,
@@ -105,6 +107,7 @@ export function statusOf(input: StatusInput): ServiceStatus {
     version,
     template,
     condition,
+    ...(since === undefined ? {} : { since: since as EpochMs }),
     summary: `${tally}.${cause ? ` ${cause}` : ''}`,
     ...(cause ? { cause } : {}),
     ...(cause && typeof why === 'object' ? { causeSlot: why.slot } : {}),
@@ -115,6 +118,20 @@ export function statusOf(input: StatusInput): ServiceStatus {
     ...(targets.length > 0 ? { targets: targetStatusesOf(targets) } : {}),
     slots: [...rows, ...leaving].map((row) => slotStatusOf(row, isUnknown(row))),
   };
+}
+
+function sinceOf(
+  { definition, progress }: ServiceView,
+  condition: ServiceCondition,
+  rows: readonly Row[],
+): number | undefined {
+  if (condition === 'blocked') return progress.blockedSince;
+  if (condition === 'running' || condition === 'complete' || condition === 'unknown') return undefined;
+  if (condition !== 'failing') return definition.changedAt;
+  const { tasks = [] } = rows.find(({ kind }) => kind === 'failing') ?? {};
+  // The first task of a row of failures has none before it.
+  const first = tasks.findLast(({ failures }) => failures === 0) ?? tasks[0];
+  return first && isTerminal(first.state) ? first.appliedAt : undefined;
 }
 
 /** The keys and names of the slots that there are to be. */

@@ -66,7 +66,8 @@ const VIEWS = [
   ['problems', /Backlog/],
   ['services', /trainer/],
   [`services?pool=${POOL}&service=checkout`, /Rejections/],
-  [`services?pool=${POOL}&service=web`, /web#15/],
+  [`services?pool=${POOL}&service=web`, /web#15.*Definition.*web:1.*no earlier release/s],
+  [`task?pool=${POOL}&service=mailer&task=mailer-1`, /no mail server.*ended/s],
   ['nodes', /zone eu-central-1c/],
   [`nodes?pool=${POOL}&node=${BAD_NODE}`, /plan checkout-5/],
   ['nodes?pool=large', /150 nodes/],
@@ -105,6 +106,15 @@ it('shows a new task without being loaded again, and keeps the order', async () 
   await troubles.run('proxy', 10, 'node-1');
   await troubles.run('proxy', 2, 'node-2');
   await shows(page, /3 running.*proxy#1\s.*proxy#2.*proxy#10/s);
+});
+
+it('puts the totals above the problems, which have a severity, and fills a bar only for running tasks', async () => {
+  const page = await open();
+  await shows(page, /\d+ nodes.*Service trainer\s+critical\s*began.*Quarantine\s+warning/s);
+  await click(page, 'Services');
+  await shows(page, 'trainer');
+  const filled = (service: string) => page.getByRole('row').filter({ hasText: service }).locator('.bar i').count();
+  expect([await filled('mailer'), await filled('search')]).toEqual([0, 1]);
 });
 
 it('shows a task on the map that reserves nothing', async () => {
@@ -165,7 +175,9 @@ it("shows markup in a task's message as text, and a payload only when asked", as
   }
   expect((await Promise.all(bodies)).join()).not.toContain(SECRET);
   await page.goto(`${site.url}#/services?pool=${POOL}&service=mailer`);
-  await page.locator('summary').click();
+  await click(page, 'mailer#1');
+  await shows(page, MARKUP);
+  expect(await page.locator('main img').count()).toBe(0);
   await page.getByRole('button', { name: 'Show payload' }).click();
   await shows(page, SECRET);
 });

@@ -78,14 +78,14 @@ describe('the status of a service', () => {
       {},
       [end('failed'), run()],
       'failing 0/0/1',
-      'web#1: Its task failed on n1. Restart 1 follows on n1 after 5 seconds.',
+      'web#1: Its task failed on n1. Restart 1 follows on n1 at 2026-03-01T12:00:05Z.',
     ],
     [
       'whose failed task is deleted',
       {},
       [end('failed'), run(), (bed) => bed.reap()],
       'failing 0/0/1',
-      'web#1: Restart 1 follows on n1 after 5 seconds.',
+      'web#1: Restart 1 follows on n1 at 2026-03-01T12:00:05Z.',
     ],
     [
       'whose task has done its work',

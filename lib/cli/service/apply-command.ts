@@ -2,6 +2,7 @@ import { dirname } from 'node:path';
 import type { Command } from 'commander';
 import { type Applied, PoolNotFoundError } from '../../client/index.ts';
 import { type Loss, lossOfSlots } from '../../client/removal/losses.ts';
+import { fieldText } from '../../client/services/descriptions.ts';
 import type { ComposeFile } from '../../compose/read.ts';
 import { FILE_KINDS } from '../../input/limits.ts';
 import { type Cli, type CommandRun, type CommonOptions, commandOf } from '../frame/context.ts';
@@ -11,7 +12,6 @@ import { counted, lossText, serviceNamed } from '../frame/loss-text.ts';
 import { fileOption } from '../frame/options.ts';
 import { countedNoun } from '../frame/table.ts';
 import { OrderedRelease, type Released } from './ordered-release.ts';
-import { fieldText } from './overview-text.ts';
 import { type Waited, type WaitOptions, waited, waitedFor, withWaitOptions } from './service-waiting.ts';
 
 interface ApplyOptions extends CommonOptions, WaitOptions {

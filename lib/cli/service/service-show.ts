@@ -5,7 +5,7 @@ import { oneLine } from '../../schema.ts';
 import { type Cli, commandOf } from '../frame/context.ts';
 import { chosenPool, type PoolOptions, poolOption } from '../frame/pool-choice.ts';
 import { fields, table, time } from '../frame/table.ts';
-import { definitionText, endpointsTable, releasesText } from './overview-text.ts';
+import { endpointsTable, releasesText } from './overview-text.ts';
 import { targetsText } from './service-scheduled-commands.ts';
 import { logsAdvice } from './service-waiting.ts';
 
@@ -42,7 +42,7 @@ export function showCommand(cli: Cli): Command {
 
 function scheduledParts(overview: ServiceOverview, status: ServiceStatus): string[] {
   const reached = [endpointsTable(overview.endpoints, ''), ...targetsText(status)];
-  return [...logsAdvice(status), definitionText(overview), ...reached, releasesText(overview)];
+  return [...logsAdvice(status), fields(overview.facts), ...reached, releasesText(overview)];
 }
 
 function statesText({ states }: ServiceSummary): string {

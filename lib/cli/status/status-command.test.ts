@@ -51,7 +51,9 @@ describe('berth status', () => {
     await bed.berth.setEligibility('prod', 'n2', 'ineligible');
     const { status, out } = await berth('status');
     expect(status).toBe(3);
-    expect(out).toMatch(/^1 problem:\n {2}Node n2 of pool prod is ineligible: .*\n {4}next: berth why prod n2\n/);
+    expect(out).toMatch(
+      /^1 problem:\n {2}Node n2 of pool prod is ineligible: .*\n {4}next: berth why n2 --pool prod\n/,
+    );
     await bed.berth.setEligibility('prod', 'n2', 'eligible');
   });
 });

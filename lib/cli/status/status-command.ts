@@ -1,5 +1,6 @@
 import type { Command } from 'commander';
 import type { BerthStatus, GroupSummary, PoolSummary, QueueBacklog } from '../../client/index.ts';
+import { problemGroupsOf } from '../../model/problem-groups.ts';
 import { oneLine } from '../../schema.ts';
 import { ageText, countedNoun, statusWithPrefix } from '../../text.ts';
 import { type Cli, commandOf } from '../frame/context.ts';
@@ -33,8 +34,14 @@ function exitOf({ problems, unread }: BerthStatus): ExitStatus {
 function verdictOf({ problems, unread }: BerthStatus): string {
   if (problems.length === 0)
     return unread.length === 0 ? 'All is well.' : 'No problem was found, but not everything was read.';
-  const lines = problems.map(({ message, next }) => `  ${oneLine(message, 1_000)}\n    next: ${next}`);
-  return [`${countedNoun(problems.length, 'problem')}:`, ...lines].join('\n');
+  const lines = problemGroupsOf(problems).map(({ problem: { message, next }, effects }) =>
+    [
+      `  ${oneLine(message, 1_000)}`,
+      ...effects.map((one) => `    so: ${oneLine(one.message, 300)}`),
+      `    next: ${next}`,
+    ].join('\n'),
+  );
+  return [`${countedNoun(lines.length, 'problem')}:`, ...lines].join('\n');
 }
 
 /** Services that get a row. Those that are in trouble have a line among the problems. */
@@ -42,6 +49,10 @@ const SERVICE_ROWS = 40;
 
 function statusText(status: BerthStatus): string {
   const { pools, backlog, services, groups, notDeployed, unread, at } = status;
+  const ofPools = unread.find(({ what }) => what === 'the pools');
+  if (ofPools && status.problems.length + backlog.length + groups.length === 0) {
+    return `Berth cannot be reached: ${ofPools.reason.replace(/^\w+Error: /, '')}`;
+  }
   const others = services.length - SERVICE_ROWS;
   const isKnownEmpty = unread.length === 0 && !notDeployed.includes('plan applier');
   return [

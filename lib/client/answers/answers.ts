@@ -25,6 +25,14 @@ export interface StatusProblem {
   readonly message: string;
   /** The command to run next. */
   readonly next: string;
+  /** `message` without its subject, if that is shorter. */
+  readonly cause?: string;
+  /** `critical` if work does not run, or cannot be placed. */
+  readonly severity?: 'critical' | 'warning';
+  /** When it began, if that is known. */
+  readonly since?: EpochMs;
+  /** Set if it only follows from another problem: the place of that one in the list. */
+  readonly causedBy?: number;
 }
 
 /** A part that could not be read. */
@@ -73,6 +81,8 @@ export interface ServiceSummary {
   readonly updated?: number;
   /** Only for a blocked service of the scheduler in a pool with an agent group. */
   readonly machines?: MachineOutlook;
+  /** As in the status of a service of the scheduler. */
+  readonly since?: EpochMs;
   /** Slots by the state of their newest task. */
   readonly states: Readonly<Partial<Record<TaskState, number>>>;
 }

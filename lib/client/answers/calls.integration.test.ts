@@ -63,9 +63,9 @@ describe('status', () => {
     await bed.berth.setNodeStatus('prod', 'n10', 'down');
     const { problems } = await bed.berth.status();
     expect(problems.map(({ code, next }) => [code, next])).toEqual([
-      ['pool-unschedulable', 'berth node list prod'],
-      ['node-down', 'berth why prod n10'],
-      ['node-ineligible', 'berth why prod n2'],
+      ['pool-unschedulable', 'berth node list --pool prod'],
+      ['node-down', 'berth why n10 --pool prod'],
+      ['node-ineligible', 'berth why n2 --pool prod'],
       ['messages-parked', 'berth quarantine list'],
     ]);
     expect(problems[2]?.message).toMatch(/^Node n2 of pool prod is ineligible: an operator/);

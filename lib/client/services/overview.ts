@@ -3,6 +3,7 @@ import type { ServiceRef } from '../../model/task.ts';
 import type { Template } from '../../model/template.ts';
 import { reading, releaseOf, ServiceNotFoundError } from '../stored/definitions.ts';
 import type { Scheduled } from './apply.ts';
+import { type Fact, factsOf, rollbackLines } from './descriptions.ts';
 import { differences, type FieldChange } from './difference.ts';
 import { rollbackTargetOf } from './scale-and-rollback.ts';
 import { type Endpoint, serviceEndpoints } from './status.ts';
@@ -17,6 +18,9 @@ export interface ServiceOverview {
   readonly releases: readonly ShownRelease[];
   /** What a rollback would change in the template. Undefined if there is nothing to go back to. */
   readonly rollback: readonly FieldChange[] | undefined;
+  /** The definition and the rollback, for people. */
+  readonly facts: readonly Fact[];
+  readonly rollbackSays: readonly string[];
 }
 
 /** A template without the texts into which people put passwords. Variables, labels and configs have only their names. */
@@ -53,12 +57,15 @@ export async function serviceOverview(client: Scheduled, ref: ServiceRef): Promi
   }
   const [applied, earlier] = [templates.get('applied'), templates.get('rollback')];
   const unmarked = (template: Template | undefined): object => ({ template: { ...template, forced: undefined } });
+  const rollback = earlier && differences(unmarked(applied), unmarked(earlier));
   return {
     definition,
     template: applied && shownTemplate(applied),
     endpoints: await serviceEndpoints(client, ref),
     releases,
-    rollback: earlier && differences(unmarked(applied), unmarked(earlier)),
+    rollback,
+    facts: factsOf(definition, applied),
+    rollbackSays: rollbackLines(rollback),
   };
 }
 

@@ -126,8 +126,11 @@ function reasonOf({ code, message, claim }: Misfit, { reservations }: Template):
   if (code === 'max-tasks') return 'the node has its most tasks';
   const amount = Object.hasOwn(reservations, code) ? reservations[code] : undefined;
   if (amount === undefined) return code;
-  if (code === 'cpu') return `less than ${amount / 1000} CPU is free`;
-  return `less than ${amount}${code === 'memory' ? ' MiB' : ''} of ${code} is free`;
+  return `less than ${amountText(code, amount)} is free`;
+}
+
+export function amountText(resource: string, amount: number): string {
+  return resource === 'cpu' ? `${amount / 1000} CPU` : `${amount}${resource === 'memory' ? ' MiB' : ''} of ${resource}`;
 }
 
 /** Enters a placement, and the releases on its own node. Those on other nodes are in plans that may come later. */

@@ -77,7 +77,7 @@ export function serviceSummaryOf(facts: ServiceFacts): ServiceSummary {
     TASK_STATES.flatMap((state) => (byState.has(state) ? [[state, byState.get(state)?.length]] : [])),
   );
   if (status) {
-    const { condition, summary, running, desired, updated, machines } = status;
+    const { condition, summary, running, desired, updated, machines, since } = status;
     // A job counts the slots that are complete, and says so.
     const remark = isJob(status.mode) ? summary : status.cause;
     return {
@@ -91,6 +91,7 @@ export function serviceSummaryOf(facts: ServiceFacts): ServiceSummary {
       desired,
       updated,
       ...(machines ? { machines } : {}),
+      ...(since === undefined ? {} : { since }),
       states,
     };
   }

@@ -3,6 +3,7 @@ import { limitedClient } from '../../../aws/requests.ts';
 import { oneLine } from '../../../schema.ts';
 import { alarmMark } from '../../../store/tables.ts';
 import { shellWord } from '../../../text.ts';
+import type { EpochMs } from '../../../time.ts';
 import { type Connection, configOf, type Env } from '../../connection.ts';
 import type { StatusProblem } from '../answers.ts';
 import { byName, type Parts, prefixOf } from '../deployment.ts';
@@ -22,7 +23,10 @@ function isOf(prefix: string, { AlarmName = '', AlarmDescription = '' }: MetricA
   return AlarmDescription.includes(alarmMark(prefix)) || AlarmName.startsWith(`${prefix}Functions-Monitoring`);
 }
 
-function problemOf(prefix: string, { AlarmName = '', AlarmDescription = '' }: MetricAlarm): StatusProblem {
+function problemOf(
+  prefix: string,
+  { AlarmName = '', AlarmDescription = '', StateTransitionedTimestamp: at }: MetricAlarm,
+): StatusProblem {
   const [description = '', ...commands] = AlarmDescription.replace(alarmMark(prefix), '').split('\n');
   const name = /Monitoring(\w+?)[0-9A-F]{8}-/.exec(AlarmName)?.[1] ?? AlarmName;
   // Whoever may write alarms could put any line there, and this one is for pasting.
@@ -32,6 +36,7 @@ function problemOf(prefix: string, { AlarmName = '', AlarmDescription = '' }: Me
     subject: { kind: 'deployment' },
     message: `Alarm ${name} rings: ${oneLine(description.trim(), 1_000)}`,
     next: logs ?? `aws cloudwatch describe-alarms --alarm-names ${shellWord(AlarmName)}`,
+    ...(at && { since: at.getTime() as EpochMs }),
   };
 }
 

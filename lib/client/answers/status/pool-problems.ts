@@ -24,8 +24,18 @@ const OPEN_PLAN_MS = 120_000;
 /** Milliseconds that a task may wait for its agent, and that it may take over each later step, such as a pull. */
 const START_MS = { assigned: 60_000, later: 600_000 } as const;
 
+/** Milliseconds that a task may take to drain from its load balancer and to end. */
+const STOP_MS = 3_600_000;
+
+/** Milliseconds after which the scheduler should have seen a change of a service. */
+const PENDING_MS = 180_000;
+
 function berth(...words: string[]): string {
   return `berth ${words.map(shellWord).join(' ')}`;
+}
+
+function sinceOf(since: EpochMs | undefined): Pick<StatusProblem, 'since'> {
+  return since === undefined ? {} : { since };
 }
 
 /** A problem for each of a few nodes, or one for all. */
@@ -41,7 +51,9 @@ function ofNodes(
       code,
       subject: { kind: 'node', pool, nodeId: node.nodeId },
       message: `Node ${node.nodeId} of pool ${pool} is ${what}: ${causeOf(node)}.`,
-      next: berth('why', pool, node.nodeId),
+      next: berth('why', node.nodeId, '--pool', pool),
+      cause: `It is ${what}: ${causeOf(node)}.`,
+      ...sinceOf(what === 'ineligible' ? lastIneligibilityIn(node.events)?.at : node.agent?.silence?.heardAt),
     }));
   }
   const names = listed(
@@ -49,7 +61,7 @@ function ofNodes(
     ALIKE,
   );
   const message = `${nodes.length} nodes of pool ${pool} are ${what}: ${names}. Of ${first.nodeId}: ${causeOf(first)}.`;
-  return [{ code, subject: { kind: 'pool', pool }, message, next: berth('node', 'list', pool) }];
+  return [{ code, subject: { kind: 'pool', pool }, message, next: berth('node', 'list', '--pool', pool) }];
 }
 
 function ineligibleCause({ events, eligibleAt }: SeenNode, now: EpochMs): string {
@@ -97,20 +109,20 @@ export function nodeProblems(seen: HeardNodes, now: EpochMs): StatusProblem[] {
     code,
     subject: { kind: 'pool', pool },
     message,
-    next: berth(...next),
+    next: berth(...next, '--pool', pool),
   });
   const problems: StatusProblem[] = [];
   if (open && now - open.openedAt > OPEN_PLAN_MS) {
     const message = `Plan ${open.planId} has been open for ${ageText(now - open.openedAt)}, and all other plans of pool ${pool} wait for it.`;
-    problems.push(ofPool('plan-stuck', message, 'plan', 'resume', pool));
+    problems.push({ ...ofPool('plan-stuck', message, 'plan', 'resume'), since: open.openedAt });
   }
   // A pool without nodes, or whose nodes all leave, may be meant so. A service that waits for one is a problem of its own.
   if (nodes.some(({ drain }) => !drain) && !nodes.some(isSchedulable)) {
-    problems.push(ofPool('pool-unschedulable', `No node of pool ${pool} takes new tasks.`, 'node', 'list', pool));
+    problems.push(ofPool('pool-unschedulable', `No node of pool ${pool} takes new tasks.`, 'node', 'list'));
   }
   if (damaged.length > 0) {
     const message = `Pool ${pool} has damaged accounts, which no plan can use: ${listed(damaged, ALIKE)}.`;
-    problems.push(ofPool('node-damaged', message, 'audit', pool));
+    problems.push(ofPool('node-damaged', message, 'audit'));
   }
   const lost = (['down', 'disconnected'] as const).flatMap((status) => {
     const those = nodes.filter((node) => node.status === status && !isEndedByScaler(node));
@@ -134,7 +146,13 @@ function isOverdue(task: Task, now: EpochMs): boolean {
   );
 }
 
-/** Tasks that do not start although their node looks well. A node that is lost is a problem of its own. */
+/** Its agent has not confirmed the end, so it may still run. */
+function isUnstopped({ state, desiredState, desiredAt }: Task, now: EpochMs): boolean {
+  const isStopped = desiredState === 'shutdown' || desiredState === 'remove';
+  return isStopped && state === 'running' && now - desiredAt > STOP_MS;
+}
+
+/** Tasks that do not start or stop although their node looks well. A node that is lost is a problem of its own. */
 export function taskProblems(
   { pool: stored, nodes }: PoolNodes,
   tasks: readonly Task[],
@@ -144,24 +162,53 @@ export function taskProblems(
   const well = new Set(
     nodes.filter(({ status }) => status !== 'down' && status !== 'disconnected').map((node) => node.nodeId),
   );
-  const overdue = tasks.filter((task) => task.pool === pool && well.has(task.nodeId) && isOverdue(task, now));
-  const byNode = [...groupBy(overdue.sort(newestFirst).reverse(), ({ nodeId }) => nodeId).values()];
+  const own = tasks.filter((task) => task.pool === pool && well.has(task.nodeId));
   const unheard = hasHeartbeats(stored) ? '' : ' The pool has no heartbeats, so a dead agent is not noticed.';
-  return (byNode.length > ALIKE ? [overdue] : byNode).flatMap((own): StatusProblem[] => {
-    const [oldest] = own;
-    if (oldest === undefined) return [];
-    const { nodeId, state, appliedAt } = oldest;
+  const problemsOf = (verb: 'start' | 'stop', late: Task[]): StatusProblem[] => {
+    const byNode = [...groupBy(late.sort(newestFirst).reverse(), ({ nodeId }) => nodeId).values()];
     const isFolded = byNode.length > ALIKE;
-    const where = isFolded ? `${byNode.length} nodes` : `node ${nodeId}`;
-    return [
-      {
-        code: 'tasks-not-started',
+    return (isFolded ? [late] : byNode).map((some): StatusProblem => {
+      const oldest = some[0] as Task;
+      const { nodeId, state, appliedAt, desiredAt } = oldest;
+      const since = verb === 'start' ? appliedAt : desiredAt;
+      const how =
+        verb === 'start' ? `has been ${state} for ${ageText(now - since)}` : `was told to ${ageText(now - since)} ago`;
+      const where = isFolded ? `${byNode.length} nodes` : `node ${nodeId}`;
+      return {
+        code: verb === 'start' ? 'tasks-not-started' : 'tasks-not-stopped',
         subject: isFolded ? { kind: 'pool', pool } : { kind: 'node', pool, nodeId },
-        message: `${countedNoun(own.length, 'task')} on ${where} of pool ${pool} did not start: that of ${slotNameOf(oldest)} has been ${state} for ${ageText(now - appliedAt)}.${unheard}`,
-        next: berth('why', pool, nodeId),
-      },
-    ];
-  });
+        message: `${countedNoun(some.length, 'task')} on ${where} of pool ${pool} did not ${verb}: that of ${slotNameOf(oldest)} ${how}.${unheard}`,
+        next:
+          verb === 'start'
+            ? berth('why', nodeId, '--pool', pool)
+            : berth('task', 'show', oldest.taskId, '--pool', pool),
+        since,
+      };
+    });
+  };
+  return [
+    ...problemsOf(
+      'start',
+      own.filter((task) => isOverdue(task, now)),
+    ),
+    ...problemsOf(
+      'stop',
+      own.filter((task) => isUnstopped(task, now)),
+    ),
+  ];
+}
+
+/** Services whose change the scheduler has not even seen have one cause between them. */
+export function stalledProblems(pool: string, services: readonly ServiceSummary[], now: EpochMs): StatusProblem[] {
+  const stalled = services.filter(({ condition, since = now }) => condition === 'pending' && now - since > PENDING_MS);
+  if (stalled.length === 0) return [];
+  const since = Math.min(...stalled.map((one) => one.since ?? now)) as EpochMs;
+  const names = listed(
+    stalled.map(({ serviceId }) => serviceId),
+    ALIKE,
+  );
+  const message = `The scheduler has not acted on a change in pool ${pool} for ${ageText(now - since)}: ${names}.`;
+  return [{ code: 'scheduler-stalled', subject: { kind: 'pool', pool }, message, next: berth('doctor'), since }];
 }
 
 /** The summary of a rollout names the condition by itself. */
@@ -179,11 +226,13 @@ const SERVICES_NAMED = 10;
 export function serviceProblems(pool: string, services: readonly ServiceSummary[]): StatusProblem[] {
   const troubled = services.filter(({ condition, machines }) => TROUBLED.has(condition) && !isExpectedWait(machines));
   const problems = troubled.slice(0, SERVICES_NAMED).map(
-    ({ serviceId, condition, summary, placedBy }): StatusProblem => ({
+    ({ serviceId, condition, summary, placedBy, since }): StatusProblem => ({
       code: placedBy === 'worker' && condition === 'blocked' ? 'placement-rejected' : `service-${condition}`,
       subject: { kind: 'service', pool, serviceId },
       message: `Service ${serviceId} of pool ${pool}${TROUBLED.get(condition)}: ${summary}`,
-      next: berth('why', pool, serviceId),
+      next: berth('why', serviceId, '--pool', pool),
+      cause: summary,
+      ...sinceOf(since),
     }),
   );
   const others = troubled.slice(SERVICES_NAMED).map(({ serviceId }) => serviceId);

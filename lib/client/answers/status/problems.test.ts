@@ -103,7 +103,7 @@ describe('a pool', () => {
   it('may have a plan open for two minutes', () => {
     expect(problemsOf([], { open: { planId: 'p', openedAt: NOW - 120_000 } })).toEqual([]);
     expect(problemsOf([], { open: { planId: 'p', openedAt: NOW - 120_001 } })).toMatchObject([
-      { next: 'berth plan resume prod' },
+      { next: 'berth plan resume --pool prod' },
     ]);
   });
 
@@ -114,7 +114,7 @@ describe('a pool', () => {
       {
         code: 'node-silent',
         message: expect.stringMatching(/^Node n1 .* 31 s\. Berth has not marked it/),
-        next: 'berth why prod n1',
+        next: 'berth why n1 --pool prod',
       },
     ]);
     const stays = { code: 'node-silent', message: expect.stringContaining('marks no node and moves no task') };
@@ -135,7 +135,7 @@ describe('a pool', () => {
   it('says once that a service was rolled back', () => {
     const service = { serviceId: 'web', condition: 'rolled-back', summary: 'The update was rolled back.' };
     expect(serviceProblems('prod', [service as never])).toMatchObject([
-      { message: 'Service web of pool prod: The update was rolled back.', next: 'berth why prod web' },
+      { message: 'Service web of pool prod: The update was rolled back.', next: 'berth why web --pool prod' },
     ]);
   });
 

@@ -13,6 +13,7 @@ import type { ClusterView } from '../groups/over-clusters.ts';
 const WORST_FIRST = [
   'upgrade-unfinished',
   'plan-stuck',
+  'scheduler-stalled',
   'pool-unschedulable',
   'scaler-stopped',
   'alarm',
@@ -28,6 +29,7 @@ const WORST_FIRST = [
   'node-silent',
   'node-unresponsive',
   'tasks-not-started',
+  'tasks-not-stopped',
   'node-ineligible',
   'node-damaged',
   'task-damaged',

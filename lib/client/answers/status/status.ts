@@ -24,7 +24,8 @@ import { type ReadTasks, scannedTasks } from '../inventory/task-items.ts';
 import { unplacedSlots } from '../inventory/unplaced.ts';
 import { readAlarms } from './alarms.ts';
 import { queueLabel, readBacklog } from './backlog.ts';
-import { nodeProblems, serviceProblems, taskProblems } from './pool-problems.ts';
+import { withCauses } from './causes.ts';
+import { nodeProblems, serviceProblems, stalledProblems, taskProblems } from './pool-problems.ts';
 import { clusterProblems, queueProblems, upgradeProblem, worstFirst } from './problems.ts';
 
 export interface StatusOptions {
@@ -65,7 +66,9 @@ function damageProblems({ damaged }: ReadTasks, pool: PoolName): StatusProblem[]
   const ids = damaged.filter(({ slotKey }) => slotKey.split(/[#@]/)[0] === pool).map(({ taskId }) => taskId);
   if (ids.length === 0) return [];
   const message = `Pool ${pool} has damaged tasks, which may still run: ${listed(ids.sort(), 3)}.`;
-  return [{ code: 'task-damaged', subject: { kind: 'pool', pool }, message, next: `berth audit ${shellWord(pool)}` }];
+  return [
+    { code: 'task-damaged', subject: { kind: 'pool', pool }, message, next: `berth audit --pool ${shellWord(pool)}` },
+  ];
 }
 
 /** Reads the nodes, tasks and services of all pools, or of one. Tables that all pools share are read once. */
@@ -121,6 +124,7 @@ async function lookAtPools(connection: Connection, look: Look, all: Pools, only:
       ...taskProblems(nodes, scan.tasks, now),
       ...damageProblems(scan, name),
       ...serviceProblems(name, own),
+      ...stalledProblems(name, own, now),
     );
   }
   return { seen, services };
@@ -158,11 +162,11 @@ export async function readStatus(connection: Connection, only: PoolName | undefi
     look.read('the alarms', () => readAlarms(connection, look)),
   ]);
   for (const one of unread) look.add(one);
-  if (!deployed) look.notDeployed.add('node scaler');
+  if (!deployed && !look.unread.some(({ what }) => what === 'the pools')) look.notDeployed.add('node scaler');
   if (!deployed && look.notDeployed.has('plan applier')) throw noDeploymentError(connection);
   return {
     at: systemTime(connection),
-    problems: worstFirst([...look.problems, ...alarms, ...clusters.flatMap(clusterProblems)]),
+    problems: withCauses(worstFirst([...look.problems, ...alarms, ...clusters.flatMap(clusterProblems)])),
     ...placement,
     groups,
     notDeployed: [...look.notDeployed].sort(),

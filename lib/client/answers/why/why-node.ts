@@ -94,7 +94,7 @@ function status({ account: { nodeId, status: value, agent }, pool: { pool }, now
     ? `its agent has been silent for ${ageText(now - agent.silence.heardAt)}. It comes back when its agent reports again`
     : 'its agent or an operator has set that';
   const says = `Node ${nodeId} is ${value} and takes no new tasks: ${cause}.`;
-  return { says, trouble: true, next: [`berth node show ${pool} ${nodeId}`] };
+  return { says, trouble: true, next: [`berth node show ${nodeId} --pool ${pool}`] };
 }
 
 function runtime({ account: { nodeId }, profile }: Seen): Finding | undefined {
@@ -114,14 +114,17 @@ function eligibility({ account, events, pool: { pool }, explained, now }: Seen):
   const last = count && explained[0] ? ` ${rejectionText('The last task', explained[0])}` : '';
   const end = eligibleAt === undefined ? '' : ` It becomes eligible again in ${ageText(eligibleAt - now)}.`;
   const says = `Node ${nodeId} is ineligible${cause}${when}.${last}${end}`;
-  return { says, trouble: true, next: isDraining ? [] : [`berth node eligibility ${pool} ${nodeId} eligible`] };
+  const restore = isDraining ? [] : [`berth node eligibility ${nodeId} eligible --pool ${pool}`];
+  if (!count) return { says, trouble: true, next: restore };
+  const advice = ' Fix that first, or it will reject the next tasks too.';
+  return { says: says + advice, trouble: true, next: [`berth node show ${nodeId} --pool ${pool}`, ...restore] };
 }
 
 function drain({ account: { nodeId, drain: isDraining }, tasks, pool: { pool } }: Seen): Finding | undefined {
   if (!isDraining) return undefined;
   const left = tasks.length === 0 ? 'No task is left on it' : `It still has ${listed(tasks)}`;
   const says = `Node ${nodeId} is draining and takes no new tasks. ${left}.`;
-  return { says, trouble: true, next: [`berth node drain ${pool} ${nodeId} off`] };
+  return { says, trouble: true, next: [`berth node drain ${nodeId} off --pool ${pool}`] };
 }
 
 function tasksLeft({ tasks }: Seen): Finding | undefined {
@@ -166,7 +169,7 @@ function heartbeat({ account, pool: { pool, settings }, heardAt, now }: Seen): F
     ? `, and one is due every ${settings.heartbeatSeconds} s: check that its agent runs. Berth marks no node while more of the pool is silent than --max-lost allows`
     : '';
   const says = `The last heartbeat of node ${account.nodeId} came ${ageText(now - heardAt)} ago${overdue}.`;
-  return { says, trouble: isOverdue, next: isOverdue ? [`berth node list ${pool}`] : [] };
+  return { says, trouble: isOverdue, next: isOverdue ? [`berth node list --pool ${pool}`] : [] };
 }
 
 /** `4 tasks: web#1 (assigned), web#2 (assigned), db#1 (preparing) and 1 more`. */

@@ -97,7 +97,7 @@ function ofScheduler(status: ServiceStatus, subject: Subject): Finding[] {
   const logs = `berth logs ${shellWord(slot ?? serviceId)} --pool ${pool}`;
   // A task that finds no node leaves no event, and no output.
   const isBlocked = condition === 'blocked';
-  const ofRoom = machines ? `berth scaler status --cluster ${AGENTS_CLUSTER_ID}` : `berth node list ${pool}`;
+  const ofRoom = machines ? `berth scaler status --cluster ${AGENTS_CLUSTER_ID}` : `berth node list --pool ${pool}`;
   const next = [`berth service show ${serviceId} --pool ${pool}`, ...(isBlocked ? [ofRoom] : [events, logs])];
   if (slot === undefined) {
     const told = slots.find((one) => one.slot === causeSlot)?.reason;
@@ -188,7 +188,7 @@ function ofUnplaced(
   now: EpochMs,
 ): Finding {
   const says = `${message} That was ${ageText(now - at)} ago. This stands until your worker places the slot, the service is removed, or a day has passed.`;
-  return { says, trouble: true, next: [`berth plan show ${planId}`, `berth why ${pool} ${nodeId}`] };
+  return { says, trouble: true, next: [`berth plan show ${planId}`, `berth why ${nodeId} --pool ${pool}`] };
 }
 
 /** A slot stands as its newest live task does, or else as its newest one. */
@@ -199,13 +199,13 @@ function ofSlot(tasks: readonly Task[], now: EpochMs): Finding {
   const slot = slotNameOf(task);
   if (isUnstarted(task, now)) {
     const says = `${slot} was placed on node ${nodeId} ${ageText(now - task.createdAt)} ago, but has not started: it is ${state}.`;
-    return { says, trouble: true, next: [`berth why ${pool} ${nodeId}`] };
+    return { says, trouble: true, next: [`berth why ${nodeId} --pool ${pool}`] };
   }
   const isWanted = desiredState !== 'shutdown' && desiredState !== 'remove';
   const stands = `${slot} is ${state} on node ${nodeId}, for ${ageText(now - task.appliedAt)}`;
   if (isWanted && ['failed', 'rejected', 'orphaned'].includes(state)) {
     const says = `${slot} does not run: its task ${taskId} ended as ${state} on node ${nodeId} ${ageText(now - task.appliedAt)} ago${message ? ` (${message})` : ''}, and no plan has replaced it.`;
-    return { says, trouble: true, next: [`berth task history ${pool} '${slot}'`] };
+    return { says, trouble: true, next: [`berth task history '${slot}' --pool ${pool}`] };
   }
   return { says: `${stands}${isWanted ? '' : '; a plan has stopped it'}.` };
 }

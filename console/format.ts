@@ -29,9 +29,9 @@ export function clock(at: number): string {
   return CLOCK.format(at);
 }
 
-/** Without the domain that EC2 gives every machine of a region. */
+/** A name, or a sentence, without the domain that EC2 gives every machine of a region. */
 export function nodeName(name: string): string {
-  return name.replace(/\.(ec2|[\w-]+\.compute)\.internal$/, '');
+  return name.replace(/\.(ec2|[\w-]+\.compute)\.internal\b/g, '');
 }
 
 export function resourceName(resource: string): string {

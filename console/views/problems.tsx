@@ -1,6 +1,6 @@
 import type { VNode } from 'preact';
 import type { BerthStatus, ProblemSubject, Unread } from '../../lib/client/index.ts';
-import { counted, number } from '../format.ts';
+import { counted, nodeName, number } from '../format.ts';
 import { Ago, Badge, CommandLine, Meter } from '../parts/basics.tsx';
 import { Table } from '../parts/table.tsx';
 import { href } from '../route.ts';
@@ -34,7 +34,7 @@ export function Problems({ status }: ViewProps): VNode {
                 </p>
               </div>
               <div>
-                <p>{cause ?? message}</p>
+                <p>{nodeName(cause ?? message)}</p>
                 {effects.map((effect) => (
                   <p key={effect.message} class="soft">
                     So: {effect.message}
@@ -72,9 +72,11 @@ function Placement({ status: { pools, backlog } }: { readonly status: BerthStatu
           Tasks: ({ tasks }) => number(tasks),
           Reserved: ({ capacity, reserved }) => (
             <div class="meters">
-              {['cpu', 'memory'].map((name) => (
-                <Meter key={name} resource={name} capacity={capacity[name] ?? 0} reserved={reserved[name] ?? 0} />
-              ))}
+              {['cpu', 'memory']
+                .filter((name) => capacity[name])
+                .map((name) => (
+                  <Meter key={name} resource={name} capacity={capacity[name] ?? 0} reserved={reserved[name] ?? 0} />
+                ))}
             </div>
           ),
           Heartbeats: ({ heartbeats }) => (heartbeats ? 'on' : 'off: a dead node looks well'),

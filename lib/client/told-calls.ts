@@ -1,19 +1,17 @@
-import type { Berth, OperatorCalls, PooledHistoryCalls } from './berth.ts';
+import type { ReadCalls } from './answers/calls.ts';
 import { ofNode, ofPool, ofService } from './changes/subjects.ts';
-import { telling } from './changes/tell.ts';
+import { type Change, telling } from './changes/tell.ts';
 import type { Connection } from './connection.ts';
+import type { OperatorCalls, PooledHistoryCalls } from './operator-calls.ts';
+import type { SchedulerCalls } from './services/calls.ts';
+import type { VolumeCalls } from './volumes/calls.ts';
 
-type Calls = OperatorCalls &
-  PooledHistoryCalls &
-  Pick<Berth, 'scaleReplicas' | 'rollbackService' | 'restartService' | 'stopTask' | 'forgetVolume'>;
+type Calls = OperatorCalls & PooledHistoryCalls & SchedulerCalls & ReadCalls & VolumeCalls;
 
 /** The calls of an operator that change something, each of which also stores an event. `apply` stores its own. */
 export function toldCalls(connection: Connection, calls: Calls): Partial<Calls> {
   const told =
-    <A extends unknown[], T>(
-      call: (...given: A) => Promise<T>,
-      changeOf: (answer: T, ...given: A) => ReturnType<Parameters<typeof telling>[2]>,
-    ) =>
+    <A extends unknown[], T>(call: (...given: A) => Promise<T>, changeOf: (answer: T, ...given: A) => Change | false) =>
     (...given: A): Promise<T> =>
       telling(
         connection,

@@ -46,3 +46,9 @@ it('leaves out only the dependency that closes a cycle', () => {
 it('is silent about an optional dependency that is not there', () => {
   expect(withDb('{ cache: { condition: service_healthy, required: false } }').warnings).toEqual([]);
 });
+
+it('advises neither a port nor restarts for a migration that is not yet a job', () => {
+  const { warnings, defaultWarnings } = withDb(on('completed_successfully'));
+  const ofDb = [...warnings, ...defaultWarnings.filter((line) => line.includes('services.db'))];
+  expect(ofDb).toEqual([expect.stringContaining('never completes'), expect.stringContaining('to run it once, write')]);
+});

@@ -165,7 +165,10 @@ export class Field {
   }
 
   variables(): Variables {
-    const onUnset = (name: string): void => this.warn(`the variable ${name} is not set, and counts as empty`);
+    const adviceFor = (name: string): string =>
+      name.startsWith('BERTH_PORT_') ? `: for a shell in the task to fill it in, write $$${name}` : '';
+    const onUnset = (name: string): void =>
+      this.warn(`the variable ${name} is not set, and counts as empty${adviceFor(name)}`);
     return { ...this.reading.variables, onUnset };
   }
 

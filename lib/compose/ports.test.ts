@@ -18,3 +18,20 @@ it('adds no key to a template whose ports all have a number, so that its hash st
 it.each(['"8000-8010:80"', '{ target: 80, published: 8000-8010 }'])('refuses the range in %s', (written) => {
   expect(problemsOf(web(`ports: [${written}]`))).toEqual([expect.stringContaining('write "80" for any from 61000')]);
 });
+
+it('says how to pass the variable of a chosen port on', () => {
+  expect(read(web('command: serve $BERTH_PORT_80')).warnings).toEqual([
+    expect.stringContaining('write $$BERTH_PORT_80'),
+  ]);
+});
+
+it.each([
+  ['{ arn: $UNSET, port: 80 }', 'expected the ARN of a target group, got "$UNSET"'],
+  [
+    '{ arn: "arn:aws:elasticloadbalancing:eu-west-1:123456789012:targetgroup/web/0123456789abcdef", port: 8080 }',
+    '8080 is the port of the node: name that of the container, 80',
+  ],
+])('explains the target group %s', (group, problem) => {
+  const problems = problemsOf(web(`ports: ["8080:80"]\nx-berth: { target_groups: [${group}] }`));
+  expect(problems).toEqual([expect.stringContaining(problem)]);
+});

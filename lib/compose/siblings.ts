@@ -7,6 +7,7 @@ import { keepsItsNumber } from '../model/service-names.ts';
 import type { Template } from '../model/template.ts';
 import type { NamedService } from './dependencies.ts';
 import type { Field } from './field.ts';
+import { awaitedBy } from './warnings.ts';
 
 /** Warns where a service names another one that it would not find from another node. */
 
@@ -33,13 +34,14 @@ export function warnOfSiblings(services: readonly NamedService[], dependencies: 
   for (const one of services) byHost.set(one.name, one);
   const byId = new Map<string, NamedService>(services.map((one) => [one.service.serviceId, one]));
   const ofService = groupBy(dependencies, ({ serviceId }) => serviceId);
+  const toComplete = awaitedBy(services.map(({ field }) => field));
   for (const client of services) {
     const mentions = mentionsIn(client.service.template).filter(({ host }) => byHost.has(host));
     const named = new Map(mentions.map((mention) => [JSON.stringify(mention), mention])).values();
     const servers = new Set(mentions.map(({ host }) => byHost.get(host)));
-    const awaited = (ofService.get(client.service.serviceId) ?? []).flatMap(({ on, until }): Mention[] => {
+    const awaited = (ofService.get(client.service.serviceId) ?? []).flatMap(({ on }): Mention[] => {
       const server = byId.get(on);
-      const staysUp = server && until !== 'complete' && !isJob(server.service.mode);
+      const staysUp = server && !toComplete.has(server.name) && !isJob(server.service.mode);
       return staysUp && !servers.has(server) ? [{ key: 'depends_on', host: server.name }] : [];
     });
     for (const { key, host, port } of [...named, ...awaited]) {

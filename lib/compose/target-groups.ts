@@ -8,7 +8,7 @@ export function targetGroupsOf(field: Field, { ports = [], chosenPorts = [] }: P
   const published = [...new Set([...ports, ...chosenPorts].map(({ target }) => target))];
   const groups = field.items().flatMap((item) => {
     const entry = item.isMap ? item.fields('arn', 'port') : undefined;
-    const arn = (entry?.arn.required() ?? item).text();
+    const arn = (entry?.arn.required() ?? item).as('the ARN of a target group', (text) => text || undefined);
     const port = entry?.port.isThere ? entry.port.integer() : onlyPort(item, published);
     return arn === undefined || port === undefined ? [] : { arn, port };
   });

@@ -24,9 +24,10 @@ export function warnOfRestarts(service: ScheduledService, field: Field, isAwaite
     : field.at('restart').unlessEmpty().isThere;
   if (isChosen || isJob(service.mode) || (deploy.isThere && !isAwaited)) return;
   const why = isAwaited ? 'another service waits for its end, but it has no `restart`' : 'has no `restart`';
+  const advice = isAwaited ? 'to run it once, write' : 'write `restart: always`, or to run it once,';
   field.note(
     findings,
-    `${why}, so Berth starts it again whenever it ends, whereas Compose would not: write \`restart: always\`, or to run it once, \`mode: replicated-job\` under \`deploy\``,
+    `${why}, so Berth starts it again whenever it ends, whereas Compose would not: ${advice} \`mode: replicated-job\` under \`deploy\``,
   );
 }
 

@@ -103,7 +103,7 @@ it('changes and prunes nothing that depends on a failed migration', async () => 
   });
 });
 
-it('lists what it has not applied when it is interrupted', async () => {
+it('lists what it has not applied when it is interrupted, and the next one does not stop its migration', async () => {
   rmSync(broken);
   writeFileSync(held, '');
   const before = process.listeners('SIGINT');
@@ -111,6 +111,8 @@ it('lists what it has not applied when it is interrupted', async () => {
   await expect.poll(async () => (await pool.berth.serviceStatus('shop', 's_migrate')).running).toBe(1);
   for (const listener of process.listeners('SIGINT')) if (!before.includes(listener)) listener('SIGINT');
   expect(await applying).toMatchObject({ status: 1, err: expect.stringMatching(/not applied: s_web;.*interrupted/s) });
+  const next = await berth('apply -f - --timeout 1', stack('v4'));
+  expect(next).toMatchObject({ status: 1, err: expect.stringContaining('the earlier run of s_migrate has not ended') });
   writeFileSync(broken, '');
   rmSync(held);
   await expect

@@ -1,6 +1,14 @@
-import type { Applied, ApplyOptions, ServiceChange, ServiceStatus } from '../../client/index.ts';
+import {
+  type Applied,
+  type ApplyOptions,
+  type ServiceChange,
+  ServiceNotFoundError,
+  type ServiceStatus,
+  ServiceTimeoutError,
+} from '../../client/index.ts';
 import { predecessorsOf } from '../../client/services/predecessors.ts';
 import { nextServices, type Outcome } from '../../client/services/release-order.ts';
+import { pause } from '../../client/stored/retrying.ts';
 import type { ComposeFile } from '../../compose/read.ts';
 import { BerthError } from '../../errors.ts';
 import type { CommandRun } from '../frame/context.ts';
@@ -79,6 +87,7 @@ export class OrderedRelease {
     const next = (): string[] => nextServices(names, dependencies, this.#outcomes);
     for (let ready = next(); ready.length > 0; ready = next()) {
       signal.throwIfAborted();
+      for (const name of ready) await this.#letEarlierRunEnd(name, signal);
       await this.#apply(ready);
       const first = ready.filter((name) => awaited.has(name));
       const left = this.#notApplied.join(', ');
@@ -87,6 +96,29 @@ export class OrderedRelease {
     }
     const unfollowed = [...this.#outcomes.keys()].filter((name) => !awaited.has(name));
     await this.#follow(unfollowed, signal);
+  }
+
+  /** An update would stop the run of an interrupted apply, and leave its migration half done. */
+  async #letEarlierRunEnd(name: string, signal: AbortSignal): Promise<void> {
+    const { pool, changes } = this.#planned;
+    if (!this.#mustComplete(name) || !changes.some((one) => one.serviceId === name && one.replacesTasks)) return;
+    const isRunning = (): Promise<boolean> =>
+      this.#run.berth.serviceStatus(pool, name).then(
+        ({ slots }) => slots.some(({ task }) => task?.state === 'running'),
+        (error: unknown) => (error instanceof ServiceNotFoundError ? false : Promise.reject(error)),
+      );
+    if (!(await isRunning())) return;
+    const advice = `to stop it, run: berth service remove ${name} --pool ${pool}`;
+    this.#run.io.err(`waiting for the earlier run of ${name} to end; ${advice}\n`);
+    do {
+      if (this.#msLeft === 0) throw new ServiceTimeoutError(`the earlier run of ${name} has not ended; ${advice}`);
+      await pause(500, signal);
+    } while (await isRunning());
+  }
+
+  get #msLeft(): number {
+    const { timeout = Number.POSITIVE_INFINITY } = this.#options;
+    return Math.max(0, Math.round(timeout * 1_000 - (performance.now() - this.#began)));
   }
 
   async #apply(names: readonly string[]): Promise<void> {
@@ -132,8 +164,7 @@ export class OrderedRelease {
 
   async #follow(names: readonly string[], signal: AbortSignal): Promise<void> {
     if (names.length === 0) return;
-    const { timeout = Number.POSITIVE_INFINITY } = this.#options;
-    const timeoutMs = Math.max(0, Math.round(timeout * 1_000 - (performance.now() - this.#began)));
+    const timeoutMs = this.#msLeft;
     const untilComplete = names.filter((name) => this.#mustComplete(name));
     for (const status of await followed(this.#run, this.#planned.pool, names, { timeoutMs, signal, untilComplete })) {
       const isOurs = status.template === this.#changes.get(status.serviceId)?.template;

@@ -81,7 +81,7 @@ export interface ServiceSummary {
   readonly updated?: number;
   /** Only for a blocked service of the scheduler in a pool with an agent group. */
   readonly machines?: MachineOutlook;
-  /** As in the status of a service of the scheduler. */
+  /** When its condition began, if it is not well and that is known. */
   readonly since?: EpochMs;
   /** Slots by the state of their newest task. */
   readonly states: Readonly<Partial<Record<TaskState, number>>>;

@@ -15,7 +15,9 @@ export function* targetGroupFaults(mode: ServiceMode, template: Template): Gener
     if (!TARGET_GROUP_ARN.test(group.arn)) yield [path, `expected ${TARGET_GROUP_EXPECTED}`];
     else if (targetGroups.findIndex(({ arn }) => arn === group.arn) < at) yield [path, 'this group is listed twice'];
     if (!port) {
-      yield [path, `the service does not publish its port ${group.port}: add "${group.port}" to its ports`];
+      const inner = ports.find(({ published }) => published === group.port)?.target;
+      const unpublished = `the service does not publish its port ${group.port}: add "${group.port}" to its ports`;
+      yield [path, inner ? `${group.port} is the port of the node: name that of the container, ${inner}` : unpublished];
     } else if (isLoopback(port.hostIp ?? '')) {
       yield [path, `a load balancer cannot reach port ${group.port} on ${port.hostIp}: publish it without an address`];
     }

@@ -2,7 +2,7 @@ import { groupBy } from '../../../group-by.ts';
 import { isJob } from '../../../model/definition.ts';
 import type { ServiceStatus } from '../../../model/service-status.ts';
 import { isLive, type ServiceRef, slotNameOf, type Task } from '../../../model/task.ts';
-import { TASK_STATES } from '../../../model/task-states.ts';
+import { isTerminal, TASK_STATES } from '../../../model/task-states.ts';
 import { scheduledPayload } from '../../../model/template.ts';
 import { endOf } from '../../../scheduler/reconcile/slot-view.ts';
 import { ageText } from '../../../text.ts';
@@ -101,6 +101,7 @@ export function serviceSummaryOf(facts: ServiceFacts): ServiceSummary {
   const running = slots.filter(({ task }) => task && runs(task, facts)).length;
   // The sentence of a rejection names its slot.
   const cause = worst && (condition === 'blocked' ? worst.reason : `${worst.slot}: ${worst.reason}`);
+  const failed = condition === 'failing' ? slots.find(({ slot }) => slot === worst?.slot)?.task : undefined;
   const summary = `${running} running.${cause ? ` ${cause}` : ''}`;
   return {
     pool,
@@ -109,6 +110,7 @@ export function serviceSummaryOf(facts: ServiceFacts): ServiceSummary {
     condition,
     summary,
     ...(cause ? { remark: cause } : {}),
+    ...(failed && isTerminal(failed.state) && { since: failed.appliedAt }),
     running,
     states,
   };

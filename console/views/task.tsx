@@ -52,7 +52,19 @@ function Found({ task }: { readonly task: TaskSummary }): VNode {
           ['ended', endedAt === undefined ? undefined : `${clock(endedAt)}${ranFor}`],
         ]}
       />
+      {task.endedAt !== undefined && <LastLines task={task} />}
       <Payload task={task} />
+    </>
+  );
+}
+
+function LastLines({ task: { pool, slot, taskId, createdAt } }: { readonly task: TaskSummary }): VNode {
+  const answer = useAnswer('events', { since: String(createdAt), pool, service: slot, kind: 'task-failed' });
+  const lines = answer.value?.events.find((event) => event.taskId === taskId)?.lastLines;
+  return (
+    <>
+      {lines !== undefined && <h2>Last lines</h2>}
+      {lines !== undefined && <pre class="output">{lines}</pre>}
     </>
   );
 }

@@ -1,6 +1,6 @@
 import { hostname } from 'node:os';
 import type { Task } from '../client/index.ts';
-import { portsOfTask } from '../model/chosen-ports.ts';
+import { portsOfTask, variableOfPort } from '../model/chosen-ports.ts';
 import { scheduledPayload, type Template, templateSchema } from '../model/template.ts';
 import { roleVariablesOf } from './drivers/role-files.ts';
 import { secretsDirOf } from './drivers/task-files.ts';
@@ -36,17 +36,12 @@ export async function templateOf(task: Task, options: AgentOptions, read: ReadTe
 
 /**
  * Publishes the ports that were chosen for the task like any others. A process must listen on such a port itself, and a
- * container may have to tell it to its clients, so each is in a variable: `BERTH_PORT_80`, or `BERTH_PORT_53_UDP`.
+ * container may have to tell it to its clients, so each is in a variable.
  */
 function withChosenPorts(template: Template, task: Task): Template {
   if (!template.chosenPorts) return template;
   const ports = portsOfTask(template, task);
-  const variables = ports
-    .slice(template.ports.length)
-    .map(({ published, target, protocol }) => [
-      `BERTH_PORT_${target}${protocol === 'tcp' ? '' : `_${protocol.toUpperCase()}`}`,
-      `${published}`,
-    ]);
+  const variables = ports.slice(template.ports.length).map((port) => [variableOfPort(port), `${port.published}`]);
   return { ...template, ports, environment: { ...template.environment, ...Object.fromEntries(variables) } };
 }
 

@@ -25,13 +25,10 @@ it('says how to pass the variable of a chosen port on', () => {
   ]);
 });
 
-it.each([
-  ['{ arn: $UNSET, port: 80 }', 'expected the ARN of a target group, got "$UNSET"'],
-  [
-    '{ arn: "arn:aws:elasticloadbalancing:eu-west-1:123456789012:targetgroup/web/0123456789abcdef", port: 8080 }',
-    '8080 is the port of the node: name that of the container, 80',
-  ],
-])('explains the target group %s', (group, problem) => {
-  const problems = problemsOf(web(`ports: ["8080:80"]\nx-berth: { target_groups: [${group}] }`));
-  expect(problems).toEqual([expect.stringContaining(problem)]);
+it('warns of a process that may not know its chosen port, unless a health check would show that', () => {
+  const warningsOf = (rest: string) =>
+    read(`services: { web: { x-berth: { driver: process }, restart: always, ports: [80], ${rest} } }`).defaultWarnings;
+  expect(warningsOf('command: serve')).toEqual([expect.stringContaining('must listen on the port in BERTH_PORT_80')]);
+  expect(warningsOf('command: serve, healthcheck: { test: ask }')).toEqual([]);
+  expect(warningsOf('command: [sh, -c, "serve $$BERTH_PORT_80"]')).toEqual([]);
 });

@@ -20,6 +20,7 @@ import {
   warnOfHostname,
   warnOfRestarts,
   warnOfTwoWriters,
+  warnOfUnusedPort,
 } from './warnings.ts';
 
 export interface ComposeOptions extends Project {
@@ -89,6 +90,7 @@ function servicesOf(section: Field, stack: Stack, defaults: Findings): NamedServ
     warnOfRestarts(service, field, awaited.has(name), defaults);
     warnOfHostname(service, field, defaults);
     warnOfTwoWriters(service, field, defaults);
+    warnOfUnusedPort(service, field, defaults);
     return [{ name, service, field }];
   });
   warnOfCheckCycles(services, defaults);

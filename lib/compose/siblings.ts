@@ -104,7 +104,11 @@ function problemOf(client: ScheduledService, server: NamedService, port: number 
     : `add \`ports: [${entry}]\` to ${name}`;
   const which = wanted ? '' : ', with the port on which it listens';
   const limit = replicas > 1 ? `, and each node can run only one task of ${name}` : '';
-  return `which is found only if a task of it runs on the same node. To reach it from other nodes, ${change}${which}. That port is then open to everything that can reach the node's address${limit}`;
+  const problem =
+    open.length > 0
+      ? 'whose name leads to its node from elsewhere, where another service may have that port'
+      : 'which is found only if a task of it runs on the same node';
+  return `${problem}. To reach it from other nodes, ${change}${which}. That port is then open to everything that can reach the node's address${limit}`;
 }
 
 /** `expose` has no other effect, so what cannot be read is passed over. */

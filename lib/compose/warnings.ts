@@ -1,4 +1,5 @@
 import type { ScheduledService } from '../client/services/spec.ts';
+import { variableOfPort } from '../model/chosen-ports.ts';
 import { isJob } from '../model/definition.ts';
 import type { NamedService } from './dependencies.ts';
 import type { Field } from './field.ts';
@@ -93,4 +94,18 @@ export function warnOfTwoWriters(
       `the old task and the new one write to the volume ${written.source} at the same time: use stop-first, unless the program allows that`,
     );
   }
+}
+
+/** Nothing forwards a chosen port to a process, so one that listens elsewhere would run behind a dead endpoint. */
+export function warnOfUnusedPort({ template }: ScheduledService, field: Field, findings: Findings): void {
+  const { driver, chosenPorts: [port] = [], healthcheck, entrypoint = [], command = [] } = template;
+  if (driver !== 'process' || !port || healthcheck || [...entrypoint, ...command].join().includes('BERTH_PORT_'))
+    return;
+  const variable = variableOfPort(port);
+  field
+    .at('ports')
+    .note(
+      findings,
+      `the process must listen on the port in ${variable}, and not on ${port.target}: add a \`healthcheck\` that shows it does`,
+    );
 }

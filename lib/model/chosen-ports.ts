@@ -22,3 +22,8 @@ export function portsOfTask({ ports, chosenPorts = [] }: Template, task: Pick<Pl
   });
   return [...ports, ...chosen];
 }
+
+/** The variable in which a task finds a chosen port: `BERTH_PORT_80`, or `BERTH_PORT_53_UDP`. */
+export function variableOfPort({ target, protocol }: Pick<PublishedPort, 'target' | 'protocol'>): string {
+  return `BERTH_PORT_${target}${protocol === 'tcp' ? '' : `_${protocol.toUpperCase()}`}`;
+}

@@ -94,6 +94,12 @@ const roleArn = z.string().check(
   }),
 );
 
+/** Variables with which AWS's SDKs would use other credentials than those of a task's role. */
+export const BEFORE_ROLE = [
+  ...['AWS_ACCESS_KEY_ID', 'AWS_WEB_IDENTITY_TOKEN_FILE', 'AWS_PROFILE', 'AWS_DEFAULT_PROFILE'],
+  ...['AWS_CONFIG_FILE', 'AWS_SHARED_CREDENTIALS_FILE'],
+] as const;
+
 const containerPort = {
   target: integer(1, MAX_PORT),
   protocol: z._default(oneOf(PROTOCOLS), 'tcp'),

@@ -42,6 +42,8 @@ export function roleMountOf(secretsDir: string): Template['mounts'][number] {
 export function roleVariablesOf(secretsDir: string, template: Template): Record<string, string> {
   return {
     AWS_CONFIG_FILE: join(seenDirOf(secretsDir, template), 'config'),
+    // Keys that the image has in ~/.aws/credentials would come first.
+    AWS_SHARED_CREDENTIALS_FILE: '/dev/null',
     // Older SDKs for Go and JavaScript read that file only if they are told to.
     AWS_SDK_LOAD_CONFIG: '1',
     // An SDK that cannot run the process would otherwise go on to the credentials of the machine.

@@ -74,6 +74,28 @@ it('tells the scheduler of a changed service ahead of the stream, and works with
   expect([applied.status, applied.out, await told()]).toEqual([0, expect.stringContaining('~ s_web'), []]);
 });
 
+it('runs an unchanged migration again before a service with the same tag pulls it', async () => {
+  const stack = (variable: string, image: string) =>
+    JSON.stringify({
+      name: 'm',
+      services: {
+        migrate: { image, deploy: { mode: 'replicated-job' } },
+        web: {
+          image: 'app',
+          environment: [variable],
+          depends_on: { migrate: { condition: 'service_completed_successfully' } },
+        },
+      },
+    });
+  const runsAgain = async (image: string) => {
+    await berth('apply -f - --pool again --create --detach', stack('A=1', image));
+    const before = await bed.berth.serviceStatus('again', 'm_migrate');
+    await berth('apply -f - --pool again --timeout 0', stack('A=2', image));
+    return (await bed.berth.serviceStatus('again', 'm_migrate')).template !== before.template;
+  };
+  expect([await runsAgain('app'), await runsAgain('tool')]).toEqual([true, false]);
+});
+
 it('fails if somebody applies another release while it waits', async () => {
   const idle = (tag: string) => `${file(tag)}    deploy: { replicas: 0 }\n`;
   const ref = { pool: 'race', serviceId: 's_web' } as ServiceRef;

@@ -101,7 +101,8 @@ export class OrderedRelease {
   /** An update would stop the run of an interrupted apply, and leave its migration half done. */
   async #letEarlierRunEnd(name: string, signal: AbortSignal): Promise<void> {
     const { pool, changes } = this.#planned;
-    if (!this.#mustComplete(name) || !changes.some((one) => one.serviceId === name && one.replacesTasks)) return;
+    const isReplaced = changes.some((one) => one.serviceId === name && one.replacesTasks) || this.#mayBeOutdated(name);
+    if (!this.#mustComplete(name) || !isReplaced) return;
     const isRunning = (): Promise<boolean> =>
       this.#run.berth.serviceStatus(pool, name).then(
         ({ slots }) => slots.some(({ task }) => task?.state === 'running'),
@@ -136,8 +137,10 @@ export class OrderedRelease {
     }
     const failed = force ? [] : await this.#failedJobs(names);
     for (const name of failed) this.#run.io.err(`${name} has failed before, and is run again\n`);
+    const outdated = force ? [] : names.filter((name) => !failed.includes(name) && this.#mayBeOutdated(name));
+    for (const name of outdated) this.#run.io.err(`${name} is run again, because its image may have a new build\n`);
     for (const isRepeated of [false, true]) {
-      const some = services.filter(({ serviceId }) => failed.includes(serviceId) === isRepeated);
+      const some = services.filter(({ serviceId }) => [...failed, ...outdated].includes(serviceId) === isRepeated);
       if (some.length === 0) continue;
       const { changes } = await berth.apply(pool, some, { create, force: force || isRepeated, onWait });
       for (const change of changes) this.#changes.set(change.serviceId, change);
@@ -156,6 +159,19 @@ export class OrderedRelease {
       if (condition === 'failing' && slots.every(({ task }) => task?.state !== 'running')) failed.push(serviceId);
     }
     return failed;
+  }
+
+  /** True for an unchanged job whose image a service that waits for it is about to pull again, with whatever its tag names now. */
+  #mayBeOutdated(name: string): boolean {
+    const { services, dependencies } = this.#file;
+    const imageOf = (of: string) => services.find(({ serviceId }) => serviceId === of)?.template.image;
+    const changeOf = (of: string) => this.#planned.changes.find(({ serviceId }) => serviceId === of);
+    const image = imageOf(name);
+    if (image === undefined || image.includes('@') || changeOf(name)?.action !== 'unchanged') return false;
+    return dependencies.some(({ serviceId, on, until }) => {
+      const pulls = changeOf(serviceId)?.replacesTasks || changeOf(serviceId)?.action === 'create';
+      return on === name && until === 'complete' && pulls && imageOf(serviceId) === image;
+    });
   }
 
   #mustComplete(name: string): boolean {

@@ -2,7 +2,7 @@ import * as z from 'zod/mini';
 import { serviceId } from '../../ids.ts';
 import { policySchema } from '../../model/definition.ts';
 import { CHECK_TIMES } from '../../model/release.ts';
-import { TEMPLATE_BYTES, TEXT_LENGTH, type Template, templateSchema } from '../../model/template.ts';
+import { BEFORE_ROLE, TEMPLATE_BYTES, TEXT_LENGTH, type Template, templateSchema } from '../../model/template.ts';
 import { newerKeysOf } from '../../model/template-keys.ts';
 import { flag, listOf, objectOf, oneOf, parsed, text } from '../../schema.ts';
 import { BOUNDS } from '../../settings/settings.ts';
@@ -76,9 +76,6 @@ function* faultsOf({ mode, template, update, rollback }: ScheduledService): Gene
     yield [[name, 'order'], 'the old task of a global service holds its ports on the same node: use stop-first'];
   }
 }
-
-/** Variables that take precedence over the configuration which a task with a role gets. */
-const BEFORE_ROLE = ['AWS_ACCESS_KEY_ID', 'AWS_PROFILE', 'AWS_DEFAULT_PROFILE', 'AWS_CONFIG_FILE'];
 
 function* templateFaults(template: Template): Generator<Fault> {
   const { driver, image, entrypoint = [], command = [], ports, limits } = template;

@@ -1,5 +1,5 @@
 import { type CheckTime, type Release, usesImageHealthcheck, usesImageStopSignal } from '../../../model/release.ts';
-import type { Template } from '../../../model/template.ts';
+import { BEFORE_ROLE, type Template } from '../../../model/template.ts';
 import type { Resolved } from '../../record.ts';
 import { aliasesOn, labelsOf, loggingOf } from '../container-words.ts';
 import type { Launch } from '../driver.ts';
@@ -26,6 +26,8 @@ export function createBody(launch: Launch, parts: ContainerParts): object {
   const { template } = launch;
   const { entrypoint, networks } = template;
   const command = [...(entrypoint?.slice(1) ?? []), ...(template.command ?? [])];
+  // A name without a value removes the image's variable.
+  const unset = template.role === undefined ? [] : BEFORE_ROLE.filter((name) => !(name in template.environment));
   const endpoints = networks
     .slice(0, 1)
     .map((first) => [first.name, { Aliases: parts.isInDns ? aliasesOn(first) : [] }]);
@@ -34,7 +36,7 @@ export function createBody(launch: Launch, parts: ContainerParts): object {
     // An empty word clears the entrypoint of the image.
     Entrypoint: entrypoint && [entrypoint[0] ?? ''],
     Cmd: command.length > 0 ? command : undefined,
-    Env: Object.entries({ ...parts.variables, ...template.environment }).map((pair) => pair.join('=')),
+    Env: [...Object.entries({ ...parts.variables, ...template.environment }).map((pair) => pair.join('=')), ...unset],
     User: template.user,
     WorkingDir: template.workingDir,
     Hostname: template.hostname,

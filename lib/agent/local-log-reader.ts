@@ -87,7 +87,9 @@ function containerReader(dir: string, since: number): TaskReader {
       .sort();
     const lines = all.flatMap((line) => {
       const blank = line.indexOf(' ');
-      return seen.has(line) ? [] : [{ at: Date.parse(line.slice(0, blank)) as EpochMs, text: line.slice(blank + 1) }];
+      // Docker cuts a long line into pieces, and puts the line's time before each.
+      const text = line.replaceAll(line.slice(0, blank + 1), '');
+      return seen.has(line) ? [] : [{ at: Date.parse(line.slice(0, blank)) as EpochMs, text }];
     });
     if (all.length > 0) seen = new Set(all);
     from = Math.max(from, (lines.at(-1)?.at ?? 0) - OVERLAP_MS);

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { templateSchema } from '../model/template.ts';
 import { AGENT } from './options.ts';
-import { printableOutput } from './redact.ts';
+import { partsOf, printableOutput } from './redact.ts';
 
 const template = templateSchema.parse({ environment: { DB_PASSWORD: 'swordfish', HOST: 'db.internal' } });
 const secrets = ['pin\n', '{\n"token": "abcd1234"\n}'];
@@ -17,4 +17,12 @@ it.each([
   ['x'.repeat(AGENT.checkOutputBytes), 'its output is too long to show'],
 ])("a check's output becomes one short line without secrets (%#)", (output, line) => {
   expect(printableOutput(output, secrets, template)).toBe(line);
+});
+
+it.each([
+  ['postgres://app:s3cr%40t@db/shop', ['s3cr%40t', 's3cr@t']],
+  ['user: app\npassword: swordfish', ['swordfish']],
+  ['Server=db;Password=swordfish;Pooling=true', ['swordfish']],
+])('knows the password within %j', (secret, passwords) => {
+  expect(partsOf(secret)).toEqual(expect.arrayContaining(passwords));
 });

@@ -1,3 +1,4 @@
+import { unescape as percentDecoded } from 'node:querystring';
 import type { Template } from '../model/template.ts';
 import { AGENT } from './options.ts';
 
@@ -24,7 +25,12 @@ export function printableOutput(output: string, secrets: readonly string[], { en
 
 /** A secret and its pieces. A line that is much shorter than its secret, such as the brace of a JSON file, gives nothing away. */
 export function partsOf(secret: string): string[] {
-  const parts = secret.split(/[\r\n"'=]/).map((part) => part.trim());
+  const passwords = [...secret.matchAll(/:\/\/[^\s:/@]*:([^\s/]+)@/g)].flatMap(([, one = '']) => [
+    one,
+    percentDecoded(one),
+  ]);
+  const pieces = [/[\r\n"'=]/, /[\r\n"'=;&]|: /].flatMap((between) => secret.split(between));
+  const parts = [...new Set([...pieces, ...passwords].map((part) => part.trim()))];
   return [secret.trim(), ...parts.filter(({ length }) => length >= 4)];
 }
 

@@ -5,7 +5,7 @@ import { docker, IMAGE } from '../../../bench/dockerd.ts';
 import type { AgentOptions } from '../../../lib/agent/options.ts';
 import { type AgentBed, nameOf, outputOf, startAgentBed } from '../../agent/bed.ts';
 import { ROLE, startSts } from '../../doubles/sts.ts';
-import { inspect, NO_DIAL, runtime, SERVE, shell, wrapped } from './docker.ts';
+import { inspect, makeImage, NO_DIAL, runtime, SERVE, shell, wrapped } from './docker.ts';
 
 let bed: AgentBed;
 beforeAll(async () => {
@@ -68,8 +68,12 @@ describe.concurrent.each([
     const node = await newNode(test, { sts: sts.config, allowRoles: [ROLE] });
     node.start();
     const ask = 'eval "$(sed -n "s/^credential_process = //p" "$AWS_CONFIG_FILE")"';
-    const line = `first=$(${ask}) || exit 1; until [ "$(${ask})" != "$first" ]; do sleep 0.2; done; ${ask}`;
-    await node.place('a', shell(line, { role: ROLE, user: '7', readOnly: true }));
+    const image = `with-keys:${id}`;
+    await makeImage(image, '--env=AWS_ACCESS_KEY_ID=old', '--env=AWS_PROFILE=prod');
+    // A command that hides the Engine API cannot remove the variables of an image.
+    const clean = prelude ? '' : '[ -z "$AWS_ACCESS_KEY_ID$AWS_PROFILE" ] || exit 2;';
+    const line = `${clean} first=$(${ask}) || exit 1; until [ "$(${ask})" != "$first" ]; do sleep 0.2; done; ${ask}`;
+    await node.place('a', shell(line, { image, role: ROLE, user: '7', readOnly: true }));
     await node.reaches('a', 'complete');
     expect(JSON.parse((await outputOf(node.stateDir, 'web#1')) ?? '').AccessKeyId).toMatch(/^ASIA[1-9]/);
     expect(JSON.stringify(await inspect(nameOf(node.stateDir, 'a')))).not.toMatch(/hidden|AKIA/);

@@ -169,6 +169,7 @@ export class EngineDriver implements ContainerDriver {
   publishNames(): void {
     const { problems, records } = this.#parts;
     if (!this.#hasListed) return;
+    this.#remoteNames.noteStops();
     void problems.attempt('write the hosts files', async () => this.#names.publish(records(), this.#remoteNames.names));
   }
 

@@ -114,3 +114,16 @@ it('warns once of an older policy, and notices a newer one', async () => {
   await names.poll();
   expect(names.names).toEqual([dbAt('10.0.0.2')]);
 });
+
+it('reads the names once more when a task of the node is told to stop', async () => {
+  const node = newNode();
+  node.records = [recordOf('shop_web', 'back', { name: 'a', wanted: 'run' })];
+  const names = node.start();
+  await names.poll();
+  for (const wanted of ['run', 'stop', 'stop']) {
+    node.records = [recordOf('shop_web', 'back', { name: 'a', wanted })];
+    names.noteStops();
+    await vi.advanceTimersByTimeAsync(1);
+  }
+  expect(node.reads.map(({ consistent }) => consistent)).toEqual([false, true]);
+});

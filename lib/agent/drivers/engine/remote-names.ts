@@ -30,6 +30,7 @@ export class RemoteNames {
   #failure: 'denied' | 'other' | undefined;
   #readAt = Number.NEGATIVE_INFINITY;
   #startedAt = performance.now();
+  #stopped = new Set<string>();
 
   constructor(parts: Pick<DriverParts, 'options' | 'problems' | 'records'>, onChange: () => void) {
     const { stateDir, pool } = parts.options;
@@ -62,6 +63,16 @@ export class RemoteNames {
     // Containers that start together share the next read.
     this.#waiting ??= this.#readInTurn(true);
     await atMost(AGENT.namesWaitMs, this.#waiting);
+  }
+
+  /** A name that loses a task here may have got one elsewhere since the last poll. */
+  noteStops(): void {
+    const stopped = this.#parts
+      .records()
+      .filter((record) => record.wanted !== 'run' && !record.end && stackOfRecord(record));
+    const hasNew = stopped.some(({ name }) => !this.#stopped.has(name));
+    this.#stopped = new Set(stopped.map(({ name }) => name));
+    if (hasNew && this.names.length > 0) void this.refresh();
   }
 
   #readInTurn(consistent: boolean): Promise<void> {

@@ -114,6 +114,9 @@ export function Events({ status, query }: ViewProps): VNode {
                     </time>
                   ),
                   Kind: ({ kind, level }) => <Badge state={kind} tone={level === 'warning' ? 'bad' : 'plain'} />,
+                  ...(status.pools.length > 1 && {
+                    Pool: (event: HistoryEvent) => <span class="name">{event.pool}</span>,
+                  }),
                   About: (event) => <Subject event={event} />,
                   What: ({ id, message }) => {
                     const { times = 1, since = 0 } = (isFolded && repeatsOf.get(id)) || {};

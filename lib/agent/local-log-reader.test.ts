@@ -50,4 +50,6 @@ it('follows a container whose lines are equal, or come out of order', async () =
   print(1, 'late');
   expect(await read()).toEqual(['a late', 'a same']);
   expect(await read()).toEqual([]);
+  print(4, 'first piece, 2027-01-01T00:00:00.000000004Z second piece');
+  expect(await read()).toEqual(['a first piece, second piece']);
 });

@@ -187,9 +187,10 @@ function conditionOf(
   if (blocked !== undefined && !isBusy) return ['blocked', blocked];
   if (rollout.state === 'rolling-back')
     return ['rolling-back', `The update is rolling back, because ${rollout.cause}.`];
+  // A move off a node fixes no crash loop, whereas an update may.
+  if (failing !== undefined && rollout.state !== 'updating') return ['failing', failing];
   if (rollout.state === 'updating' || moves.size + waiting.size > 0)
     return ['updating', 'Slots are moving to new tasks.'];
-  if (failing !== undefined) return ['failing', failing];
   if (first('unknown') !== undefined) return ['unknown', first('unknown')];
   if (starting !== undefined || blocked !== undefined) return ['starting', starting ?? blocked];
   if (isShrinking || first('moving') !== undefined) return ['updating', first('moving') ?? 'Slots are being given up.'];

@@ -45,9 +45,10 @@ it('rolls a broken version back by itself, and touches no server', SLOW, async (
   expect(await askAll(web)).toEqual(before);
 });
 
-it('restarts a service, shows it whole, and still rolls back to the release before', SLOW, async () => {
+it('restarts a service twice, shows it whole, and still rolls back to the release before', SLOW, async () => {
   const shown = async () => JSON.parse((await berth('service show web --json')).out);
   const [before, tasks] = [await shown(), await web.berth.serviceEndpoints('web', SERVICE)];
+  await berth('service restart web --detach');
   expect(await berth('service restart web')).toMatchObject({ status: 0 });
   const after = await shown();
   expect(

@@ -10,7 +10,7 @@ import {
 import type { EpochMs } from '../../lib/time.ts';
 import { sized } from '../support/tries.ts';
 import { Bed } from './bed.ts';
-import { START_FIRST, withWeb } from './services.ts';
+import { cannotStart, START_FIRST, withWeb } from './services.ts';
 
 /** The codes of the problems that `berth status` would find in the bed's pool. */
 function problemsIn(bed: Bed): string[] {
@@ -60,6 +60,15 @@ it('shows no problem that lasts, whatever people do while nothing fails', async 
     expect(problemsIn(await bed.run(7_200))).toEqual([]);
   });
   await fc.assert(property, { numRuns: sized(40, 2_000) });
+});
+
+it('goes on naming a crash loop while the node of its waiting task is drained', async () => {
+  const bed = new Bed();
+  cannotStart(bed, () => true, 'failed');
+  bed.define('web', { replicas: 2, restart: { delaySeconds: 200 } });
+  await bed.run(30);
+  bed.changeNode(bed.unended[0]?.nodeId ?? '', { drain: true });
+  expect(problemsIn(await bed.run(1))).toEqual(['service-failing']);
 });
 
 it('finds a scheduler that does not act on a change', async () => {

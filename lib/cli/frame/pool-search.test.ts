@@ -1,3 +1,4 @@
+import { PassThrough } from 'node:stream';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { type BerthBed, startBerthBed } from '../../../test/beds/berth.ts';
 import { berthCommand } from '../../../test/support/command.ts';
@@ -68,6 +69,13 @@ describe('with several pools', () => {
     ['web-a', /^Task web-a of web#1 on node n1 has the state failed.*next: berth task show web-a --pool prod/s],
     ['test', /^Pool test has no problem/],
   ])('berth why explains %s', async (name, says) => expect((await berth(`why ${name}`)).out).toMatch(says));
+
+  it('berth service remove asks before it removes a service from two pools', async () => {
+    for (const pool of ['prod', 'test']) await bed.berth.apply(pool, [{ serviceId: 'twin', template: { image: 'a' } }]);
+    const asked = await berthCommand(bed.env, ['service', 'remove', 'twin'], 'n\n', new PassThrough());
+    expect(asked).toMatchObject({ status: 2, err: expect.stringContaining('from each of the pools prod, test') });
+    expect((await bed.berth.serviceStatus('prod', 'twin')).condition).toBe('pending');
+  });
 
   it('berth why explains a plan', async () => {
     await bed.berth.push({ planId: 'p1', pool: 'test', placements: [{ taskId: 'a', serviceId: 'x', nodeId: 'gone' }] });

@@ -66,7 +66,9 @@ export async function settledPool(run: Run, subject: Subject | undefined): Promi
   if (pools.length <= 1) return pools[0];
   if (!subject) throw severalPoolsError(pools);
   const { kind, name } = subject;
-  const found = await poolsWith(run, pools, subject);
+  let found = await poolsWith(run, pools, subject);
+  // `berth logs` takes a task in place of a service.
+  if (found.length === 0 && kind === 'service') found = await poolsWith(run, pools, { kind: 'task', name });
   if (found.length > 1) throw severalPoolsError(found, name);
   if (found.length === 1) return found[0];
   throw new NotThereError(`none of the pools ${listed(pools, 10)} has a ${kind} ${name}; see berth ${kind} list`);

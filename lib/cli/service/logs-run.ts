@@ -124,7 +124,7 @@ function notesOf(source: Source['source'], { serviceId, slot = serviceId }: LogS
 /** Every line begins with its task, so that no output can pass for that of another. `io` escapes control characters. */
 function printLines(io: Io, lines: readonly LogLine[], { json }: LogOptions): void {
   const textOf = ({ at, slot, nodeId, taskId, text }: LogLine): string =>
-    `${at === undefined ? '' : `${time(at)} `}${slot} ${nodeId} ${taskId.slice(0, 8)} | ${withoutColors(text)}`;
+    `${at === undefined ? '' : `${time(at)} `}${slot} ${nodeId} ${taskId} | ${withoutColors(text)}`;
   if (lines.length > 0) io.out(lines.map((line) => `${json ? JSON.stringify(line) : textOf(line)}\n`).join(''));
 }
 

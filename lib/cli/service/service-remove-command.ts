@@ -3,7 +3,9 @@ import type { Connection } from '../../client/connection.ts';
 import { isUnknownService, lossOfSlots, type ServiceName } from '../../client/removal/losses.ts';
 import { startSweep } from '../../client/retention/services.ts';
 import { readPools } from '../../client/stored/pools.ts';
+import { listed } from '../../text.ts';
 import { type Cli, type CommandRun, commandOf } from '../frame/context.ts';
+import { BadInputError, confirmed } from '../frame/io.ts';
 import {
   counted,
   DRY_RUN,
@@ -14,6 +16,7 @@ import {
   serviceNamed,
 } from '../frame/loss-text.ts';
 import type { PoolOptions } from '../frame/pool-choice.ts';
+import { poolNames, poolsWith } from '../frame/pool-search.ts';
 
 export const POOL_HELP = 'the pool of the service; to name none is deprecated';
 
@@ -32,10 +35,12 @@ export function removeCommand(cli: Cli): Command {
 }
 
 async function remove(
-  { berth, connection, io, print }: CommandRun,
+  run: CommandRun,
   serviceId: string,
   { pool, dryRun }: PoolOptions & DryRunOptions,
 ): Promise<undefined> {
+  const { berth, connection, io, print } = run;
+  if (pool === undefined) await confirmPools(run, serviceId, dryRun);
   const name = serviceNamed(pool, serviceId);
   const count = () => lossOfSlots(connection, name);
   const goes = await (dryRun ? count() : counted(count));
@@ -51,6 +56,17 @@ async function remove(
     const sweepId = await (pool === undefined ? berth.removeService(serviceId) : berth.removeService(pool, serviceId));
     print({ pool, serviceId, sweepId, goes }, () => `removed; sweep ${sweepId} deletes its tasks${lossLine(goes)}`);
   }
+}
+
+/** Without a pool, a service is removed from all of them. Scripts rely on that, but a person is asked first. */
+async function confirmPools(run: CommandRun, name: string, dryRun: true | undefined): Promise<void> {
+  const all = await poolNames(run);
+  // A role that may only remove a service need not be able to look at it.
+  const pools = all.length > 1 ? await poolsWith(run, all, { kind: 'service', name }).catch(() => []) : [];
+  if (pools.length < 2) return;
+  run.io.err(`warning: without --pool, this removes ${name} from each of the pools ${listed(pools, 10)}\n`);
+  if (dryRun || !run.io.terminal || (await confirmed(run.io, 'Remove it from all of them'))) return;
+  throw new BadInputError('nothing was removed; name the pool with --pool');
 }
 
 /** Scripts wait for the sweep that the answer names, so an unknown service gets one too. It finds no slot. */

@@ -1,3 +1,4 @@
+import { unlessNoHistory } from '../../client/answers/events/events-table.ts';
 import { explanationOf, type Finding } from '../../client/answers/why/finding.ts';
 import { explainService } from '../../client/answers/why/why-service.ts';
 import { NoSchedulerError } from '../../client/connection.ts';
@@ -15,11 +16,11 @@ type Explainer = (run: Run, pools: readonly string[], name: string) => Promise<r
 
 /** Undefined if nothing has the name. The search for a task comes last, because it scans a table. */
 export async function explainOther(run: Run, pools: readonly string[], name: string): Promise<Explanation | undefined> {
-  for (const explain of [ofPool, ofNodeGroup, ofVolume, ofPlan, ofTask]) {
+  for (const explain of [ofPool, ofNodeGroup, ofVolume, ofPlan]) {
     const findings = await explain(run, pools, name);
     if (findings) return explanationOf(findings, []);
   }
-  return undefined;
+  return ofTask(run, pools, name);
 }
 
 const ofPool: Explainer = async ({ berth }, pools, pool) => {
@@ -74,23 +75,28 @@ const ofPlan: Explainer = async ({ berth }, _pools, name) => {
   ];
 };
 
-const ofTask: Explainer = async (run, pools, name) => {
+async function ofTask(run: Run, pools: readonly string[], name: string): Promise<Explanation | undefined> {
   const pool = await onlyPoolWith(run, pools, { kind: 'task', name });
   if (pool === undefined) return undefined;
   const task = await run.berth.findTask(pool, name);
-  const { taskId, state, nodeId, message } = task;
+  const { taskId, state, nodeId, message, createdAt } = task;
   const slot = slotNameOf(task);
   const hasFailed = state === 'failed' || state === 'rejected';
   const { explanation } = await explainService({ connection: run.connection, worker: run.berth }, task.pool, slot);
-  return [
-    {
-      says: `Task ${taskId} of ${slot} on node ${nodeId} has the state ${state}${hasFailed && message ? `: ${message}` : '.'}`,
-      trouble: hasFailed || !explanation.well,
-      next: [`berth task show ${taskId} --pool ${pool}`, ...explanation.next],
-    },
-    ...explanation.says.map((says) => ({ says })),
-  ];
-};
+  const failures = await unlessNoHistory(() =>
+    run.berth.events({ since: createdAt, pool, service: slot, kinds: ['task-failed'] }),
+  );
+  const lastFailure = failures?.events.find((event) => event.taskId === taskId && event.lastLines);
+  const own = {
+    says: `Task ${taskId} of ${slot} on node ${nodeId} has the state ${state}${hasFailed && message ? `: ${message}` : '.'}`,
+    trouble: hasFailed || !explanation.well,
+    next: [`berth task show ${taskId} --pool ${pool}`, ...explanation.next],
+  };
+  return {
+    ...explanationOf([own, ...explanation.says.map((says) => ({ says }))], []),
+    ...(lastFailure && { lastFailure }),
+  };
+}
 
 async function onlyPoolWith(...[run, pools, subject]: Parameters<typeof poolsWith>): Promise<string | undefined> {
   const found = await poolsWith(run, pools, subject);

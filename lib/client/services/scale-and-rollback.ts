@@ -46,12 +46,23 @@ export async function rollbackTargetOf(
 ): Promise<string | undefined> {
   const targets = rollbackTargetsOf(definition, record);
   if (record?.rollout?.state !== 'complete' || record.rollout.template !== definition.template) return targets[0];
-  const originOf = async (hash: string): Promise<string> =>
-    originOfTemplate(hash, await reading(connection, (items) => items.readTemplate(definition.pool, hash)));
-  const own = await originOf(definition.template);
-  if (own === definition.template) return targets[0];
-  for (const target of targets) if ((await originOf(target)) !== own) return target;
+  const isRestarted = (await originOf(connection, definition.pool, definition.template)) !== definition.template;
+  return isRestarted ? otherRelease(connection, definition, targets) : targets[0];
+}
+
+/** The first of `hashes` that is not the release of `template`, or a restart of it. */
+async function otherRelease(
+  connection: Connection,
+  { pool, template }: Pick<Definition, 'pool' | 'template'>,
+  hashes: readonly string[],
+): Promise<string | undefined> {
+  const own = await originOf(connection, pool, template);
+  for (const hash of hashes) if ((await originOf(connection, pool, hash)) !== own) return hash;
   return undefined;
+}
+
+async function originOf(connection: Connection, pool: Definition['pool'], hash: string): Promise<string> {
+  return originOfTemplate(hash, await reading(connection, (items) => items.readTemplate(pool, hash)));
 }
 
 function originOfTemplate(hash: string, template: Template | undefined): string {
@@ -78,7 +89,8 @@ export async function restartService(connection: Connection, ref: ServiceRef): P
     const { renewal: _renewal, ...release } = await releaseOf(connection, pool, running);
     if (stored.driver === 'container') await writeRelease(connection, pool, template, release);
     await writeTemplate(connection, pool, template, marked);
-    const previousTemplate = (await rollbackTargetOf(connection, before, record)) ?? running;
+    const earlier = await otherRelease(connection, { pool, template: running }, rollbackTargetsOf(before, record));
+    const previousTemplate = earlier ?? running;
     return { ...before, template, previousTemplate, run: before.run + 1 };
   });
 }

@@ -44,7 +44,7 @@ const click = (page: Page, name: string) => page.getByRole('link', { name }).fir
 
 describe('the questions of somebody on call', () => {
   it.each([
-    ['is all well', 'status', 3, [], new RegExp(`${BAD_NODE}.*ineligible`)],
+    ['is all well', 'status', 3, [], new RegExp(`${BAD_NODE}.*ineligible`, 's')],
     ['why is my task not placed', `why ${POOL} trainer`, 0, ['Service trainer'], /gpu/],
     ["why is my worker's task not placed", `why ${POOL} checkout#1`, 0, ['Service checkout'], /443.*proxy#1/],
     ['what happened last night', 'events --since 12h', 0, ['Events'], /mailer#1.*no mail server/],

@@ -198,7 +198,10 @@ describe('a node', () => {
     );
     expect((await events()).filter(({ kind }) => kind === 'node-ineligible')).toHaveLength(1);
     expect((await berth(`why ${pool} n1`)).out).not.toContain('0 rejections');
-    expect(await berth(String(next[0]).slice('berth '.length))).toMatchObject({ status: 0 });
+    // The command that shows the cause comes first.
+    expect(next[0]).toMatch(/^berth node show/);
+    for (const command of next.slice(0, 2))
+      expect(await berth(command.slice('berth '.length))).toMatchObject({ status: 0 });
     expect((await bed.berth.explainNode(pool, 'n1')).says[0]).toBe('Node n1 takes new tasks.');
   });
 

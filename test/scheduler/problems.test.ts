@@ -62,13 +62,15 @@ it('shows no problem that lasts, whatever people do while nothing fails', async 
   await fc.assert(property, { numRuns: sized(40, 2_000) });
 });
 
-it('goes on naming a crash loop while the node of its waiting task is drained', async () => {
+it('goes on naming a crash loop while the node of its waiting task is drained, and a fix does not wait for it', async () => {
   const bed = new Bed();
-  cannotStart(bed, () => true, 'failed');
+  cannotStart(bed, (task) => bed.imageOf(task) === 'v1', 'failed');
   bed.define('web', { replicas: 2, restart: { delaySeconds: 200 } });
   await bed.run(30);
   bed.changeNode(bed.unended[0]?.nodeId ?? '', { drain: true });
   expect(problemsIn(await bed.run(1))).toEqual(['service-failing']);
+  bed.define('web', { image: 'v2' });
+  expect((await bed.run(20)).running('web')).toEqual(['v2', 'v2']);
 });
 
 it('finds a scheduler that does not act on a change', async () => {

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { lostLines, presentSurface, recordedSurface } from './surface.ts';
 
-test('nothing that was released is gone, renamed or newly required', { timeout: 180_000 }, async () => {
+test('nothing that was released is gone, renamed or newly required', async () => {
   const recorded = recordedSurface();
   const kinds = new Set(recorded.map((line) => line.split(' ')[0]));
   expect([...kinds]).toEqual(['command', 'event', 'export', 'field', 'import', 'script']);

@@ -229,6 +229,14 @@ async function rotate(older: string, current: string): Promise<void> {
   try {
     const last = fs.createReadStream(current, { start: size - AGENT.logBytes, end: size - 1 });
     await pipeline(last, fs.createWriteStream(older, { mode: 0o600 }));
+    // The task has gone on writing. Nothing else runs between this copy and the cut, so that little is lost.
+    const descriptor = fs.openSync(current, 'r');
+    try {
+      const rest = Buffer.allocUnsafe(Math.min(Math.max(0, fs.fstatSync(descriptor).size - size), AGENT.logBytes));
+      fs.appendFileSync(older, rest.subarray(0, fs.readSync(descriptor, rest, 0, rest.length, size)));
+    } finally {
+      fs.closeSync(descriptor);
+    }
   } finally {
     fs.truncateSync(current);
   }

@@ -11,7 +11,7 @@ import { type Endpoint, serviceEndpoints } from './status.ts';
 /** What a service of the scheduler is to run. It is plain JSON. */
 export interface ServiceOverview {
   readonly definition: Definition;
-  /** Undefined if it is missing or damaged. */
+  /** That of the release which its tasks run or move to. Undefined if it is missing or damaged. */
   readonly template: ShownTemplate | undefined;
   readonly endpoints: readonly Endpoint[];
   /** The one that was applied, the one that runs in its place after an automatic rollback, and the one that a rollback would restore. */
@@ -55,16 +55,16 @@ export async function serviceOverview(client: Scheduled, ref: ServiceRef): Promi
     releases.push({ role, template: hash, image: template?.image, digest });
     templates.set(role, template);
   }
-  const [applied, earlier] = [templates.get('applied'), templates.get('rollback')];
+  const [present, earlier] = [templates.get('running') ?? templates.get('applied'), templates.get('rollback')];
   const unmarked = (template: Template | undefined): object => ({ template: { ...template, forced: undefined } });
-  const rollback = earlier && differences(unmarked(applied), unmarked(earlier));
+  const rollback = earlier && differences(unmarked(present), unmarked(earlier));
   return {
     definition,
-    template: applied && shownTemplate(applied),
+    template: present && shownTemplate(present),
     endpoints: await serviceEndpoints(client, ref),
     releases,
     rollback,
-    facts: factsOf(definition, applied),
+    facts: factsOf(definition, present),
     rollbackSays: rollbackLines(rollback),
   };
 }

@@ -43,7 +43,9 @@ export function followMove(round: Round, slot: Slot): Followed {
   const { progress } = round;
   const move = openMoveOf(progress, slot.key);
   const wanted = slot.tasks.filter(isWanted);
-  const isSuperseded = move?.kind === 'update' && move.template !== progress.rollout.target;
+  // A relocation whose only task has not started, perhaps for a long restart delay, must not hold up an update.
+  const isIdle = wanted.length === 1 && wanted[0]?.state === 'assigned' && wanted[0].failures > 0;
+  const isSuperseded = (move?.kind === 'update' || isIdle) && move?.template !== progress.rollout.target;
   const hasEffect = move !== undefined && (wanted.at(-1)?.sequence ?? move.sequence) >= move.sequence;
   const begun = hasEffect && !isSuperseded ? move : undefined;
   if (wanted.length > 1) return { is: 'double', step: chooseTask(round, slot, wanted, begun) };

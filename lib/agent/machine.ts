@@ -3,7 +3,6 @@ import type { ReportInput } from '../client/index.ts';
 import { MACHINE_LABELS } from '../model/definition.ts';
 import { AGENT_LEVEL_LABELS } from '../model/template-keys.ts';
 import type { AgentOptions } from './options.ts';
-import { architecture } from './templates.ts';
 
 /** The address that was given, or the machine's first that others can reach. */
 export function addressOf({ address }: Pick<AgentOptions, 'address'>): string {
@@ -31,4 +30,10 @@ export function registrationOf(options: AgentOptions, driverLabels: Readonly<Rec
       ...AGENT_LEVEL_LABELS,
     },
   };
+}
+
+/** In the words of `uname -m`, which Swarm's constraints use. */
+export function architecture(): string {
+  const names: Record<string, string> = { x64: 'x86_64', arm64: 'aarch64' };
+  return names[process.arch] ?? process.arch;
 }

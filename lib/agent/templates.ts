@@ -4,6 +4,7 @@ import { portsOfTask, variableOfPort } from '../model/chosen-ports.ts';
 import { scheduledPayload, type Template, templateSchema } from '../model/template.ts';
 import { roleVariablesOf } from './drivers/role-files.ts';
 import { secretsDirOf } from './drivers/task-files.ts';
+import { architecture } from './machine.ts';
 import type { AgentOptions } from './options.ts';
 import { nameOfTask, TaskRejection } from './record.ts';
 
@@ -75,10 +76,4 @@ function withPlaceholders(template: Template, task: Task, host: string): Templat
       target: fill(mount.target),
     })),
   };
-}
-
-/** In the words of `uname -m`, which Swarm's constraints use. */
-export function architecture(): string {
-  const names: Record<string, string> = { x64: 'x86_64', arm64: 'aarch64' };
-  return names[process.arch] ?? process.arch;
 }

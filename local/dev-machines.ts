@@ -1,8 +1,8 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { architecture } from '../lib/agent/machine.ts';
 import { runAgent } from '../lib/agent/run-agent.ts';
-import { architecture } from '../lib/agent/templates.ts';
 import { openConnection } from '../lib/client/connection.ts';
 import { type Berth, connect } from '../lib/client/index.ts';
 import { AGENT_GROUP_LABELS, AGENT_GROUP_TAG } from '../lib/model/agent-group.ts';

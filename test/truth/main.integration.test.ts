@@ -25,6 +25,6 @@ it('npm run truth names both ways to an API server', async () => {
 
 it('npm run truth names the parts that there are if it is asked for another one', async () => {
   const { output, status } = await truth('nothing');
-  expect(output).toContain('there is no part nothing; the parts are aws, clouds, containers, filters,');
+  expect(output).toContain('there is no part nothing; the parts are application, aws, clouds, containers, filters,');
   expect(status).toBe(1);
 });

@@ -1,9 +1,13 @@
 /** Everything that a program can name, one line for each. surface.txt records it, and may only grow. */
 import { execFileSync } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
+import { Readable } from 'node:stream';
 import ts from 'typescript';
 import { parse } from 'yaml';
 import { fromProjectRoot } from '../../infra/project-root.ts';
+import { everyCommand, pathOf } from '../../lib/cli/frame/command-tree.ts';
+import { cliOf } from '../../lib/cli/frame/context.ts';
+import { programOf } from '../../lib/cli/program.ts';
 import manifest from '../../package.json' with { type: 'json' };
 import { berthCommand } from '../support/command.ts';
 
@@ -18,7 +22,7 @@ export function recordedSurface(): string[] {
 export async function presentSurface(): Promise<string[]> {
   return [
     ...exportLines({ berth: 'lib/client/index.ts', 'berth/cdk': 'infra/constructs/index.ts' }),
-    ...(await commandLines([])),
+    ...(await commandLines()),
     ...toolLines(),
     ...Object.keys(manifest.scripts).map((name) => `script ${name}`),
     ...Object.keys(manifest.exports).map((path) => `import ${path}`),
@@ -54,12 +58,15 @@ function flagLines(command: string, help: string): string[] {
   return [`command ${command}`, ...flags.flatMap((flag) => (flag ? `command ${command} ${flag}` : []))];
 }
 
-async function commandLines(words: readonly string[]): Promise<string[]> {
-  const { out } = await berthCommand({}, [...words, '--help']);
-  const lines = flagLines(['berth', ...words].join(' '), out);
-  const inner = out.split('\nCommands:\n')[1]?.split('\n\n')[0] ?? '';
-  for (const [, name = ''] of inner.matchAll(/^ {2}([a-z][\w-]*)/gm)) {
-    if (name !== 'help') lines.push(...(await commandLines([...words, name])));
+/** With the commands that the help no longer lists. */
+async function commandLines(): Promise<string[]> {
+  const lines: string[] = [];
+  const ignore = (): void => undefined;
+  const cli = cliOf({ out: ignore, err: ignore, input: Readable.from([]), env: {} }, ignore);
+  for (const command of everyCommand(programOf(cli))) {
+    const words = pathOf(command).split(' ').filter(Boolean);
+    const { out } = await berthCommand({}, [...words, '--help']);
+    lines.push(...flagLines(['berth', ...words].join(' '), out));
   }
   return lines;
 }

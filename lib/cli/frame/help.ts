@@ -11,6 +11,8 @@ const GROUPS: Readonly<Record<string, readonly string[]>> = {
   'Other commands:': ['completion'],
 };
 
+const POOL = '[--pool NAME]';
+
 /** Groups the help of `program`, and has each command teach `--pool` only. The pool as an argument keeps working. */
 export function arrangeHelp(program: Command): void {
   const order = Object.values(GROUPS).flat();
@@ -23,11 +25,11 @@ export function arrangeHelp(program: Command): void {
     const [first] = command.registeredArguments;
     if (first?.name() === 'pool' && !pathOf(command).startsWith('pool ')) {
       first.description = '';
-      command.usage(['[options]', ...command.registeredArguments.slice(1).map(termOf)].join(' '));
+      command.usage(['[options]', POOL, ...command.registeredArguments.slice(1).map(termOf)].join(' '));
     }
     command.configureHelp({
       subcommandTerm: (one) =>
-        [one.name(), one.usage().replace(/\[(options(\.\.\.)?|command)\] ?/g, '')].join(' ').trim(),
+        [one.name(), one.usage().replace(/\[(options(\.\.\.)?|command|--pool NAME)\] ?/g, '')].join(' ').trim(),
       visibleArguments: ({ registeredArguments }) =>
         registeredArguments.filter(({ description }) => description !== ''),
     });

@@ -125,7 +125,8 @@ function evictor(api: KubernetesApi, dryRun?: readonly ['All']): Cluster['evictP
       if (isGone(error)) return 'evicted';
       // The status does not tell: 429 is also throttling, and a pod with two budgets is answered with 500.
       if (!(error instanceof CallError && /disruption budget|PodDisruptionBudget/.test(error.message))) throw error;
-      onBlocked?.(error.message);
+      // The request that the message begins with says nothing that the caller does not know.
+      onBlocked?.(error.message.replace(/^POST \S+ of \S+: /, ''));
       return 'blocked';
     }
     return 'evicted';

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { NODE_ANNOTATIONS } from '../../lib/node-scaler/state/annotations.ts';
 import { POD_ANNOTATIONS } from '../../lib/node-scaler/state/observation.ts';
 import { ClusterBed, MINUTE_MS } from '../beds/scaler-cluster.ts';
-import { changeGroup } from '../beds/scaler-pool.ts';
+import { changeGroup, nextTick, settledPool } from '../beds/scaler-pool.ts';
 
 /** Two nodes that joined an hour ago, with the default spec unless `spec` says otherwise. */
 function bedWith(spec: object, arrange: (bed: ClusterBed) => unknown = () => undefined): ClusterBed {
@@ -184,4 +184,12 @@ describe('a node group that stays away from its target', () => {
     await bed.pass();
     expect(reasonOf(bed)).toBe('ProviderFrozen');
   });
+});
+
+it('names the annotation of a pod that keeps its node', async () => {
+  const bed = settledPool(2, 0);
+  marked(bed);
+  const waits = [];
+  for (let tick = 0; tick < 3; tick++) waits.push((await nextTick(bed)).status.drains?.[0]?.waitsFor);
+  expect(waits.at(-1)).toContain(`until you remove the annotation ${POD_ANNOTATIONS.safeToEvict}`);
 });

@@ -177,7 +177,9 @@ function refusalText(refusals: readonly Refusal[], end: EpochMs | undefined): st
   const text = `${cause} prevents the eviction of pods (${namesOf(refusals.map(({ pod }) => pod))})`;
   const told = failed ?? refusals[0];
   const whole = told?.answer ? `${text}: ${oneLine(told.answer, SCALER.reasonLength)}` : text;
-  if (failed !== undefined || end === undefined) return whole;
+  if (failed !== undefined) return whole;
+  if (end === undefined)
+    return `${whole.replace(/\.$/, '')}. They stay until the budget allows it, so add a replica or loosen the budget`;
   return `${whole}; with ignoreBudgetsAtZero they end with the machine all the same after ${isoTime(end)}`;
 }
 

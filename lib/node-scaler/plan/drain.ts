@@ -21,6 +21,7 @@ import {
   isEmpty,
   isProtected,
   type Load,
+  markOf,
   nodeOf,
   type SessionRules,
   SPARE_KINDS,
@@ -225,7 +226,9 @@ function loadText(load: Load, rules: SessionRules): string {
       'game server pods that have not ended',
       others,
     ),
-    ...part(markedPods.length, 'pod that must not be evicted', 'pods that must not be evicted', markedPods),
+    ...part(markedPods.length, 'pod that must not be evicted', 'pods that must not be evicted', markedPods).map(
+      (text) => `${text} until you remove ${[...new Set(markedPods.map(markOf))].join(' and ')}`,
+    ),
   ].join(', ');
 }
 

@@ -72,10 +72,12 @@ export function forbidsDisruption({ annotations }: Pick<ObservedPod, 'annotation
   return DO_NOT_DISRUPT.test(annotations?.[POD_ANNOTATIONS.doNotDisrupt] ?? '');
 }
 
-/** Agones turns `eviction.safe: Never` into the label. */
-function isMarked(pod: ObservedPod): boolean {
-  const marks = [pod.annotations?.[POD_ANNOTATIONS.safeToEvict], pod.labels['agones.dev/safe-to-evict']];
-  return marks.includes('false') || forbidsDisruption(pod);
+/** What keeps a pod from being evicted. Agones turns `eviction.safe: Never` into the label. */
+export function markOf(pod: ObservedPod): string | undefined {
+  if (pod.annotations?.[POD_ANNOTATIONS.safeToEvict] === 'false')
+    return `the annotation ${POD_ANNOTATIONS.safeToEvict}`;
+  if (pod.labels['agones.dev/safe-to-evict'] === 'false') return 'the label agones.dev/safe-to-evict';
+  return forbidsDisruption(pod) ? `the annotation ${POD_ANNOTATIONS.doNotDisrupt}` : undefined;
 }
 
 /**
@@ -94,9 +96,9 @@ export function podRoles({ sessions }: SessionRules): (pod: ObservedPod) => PodR
   return (pod) => {
     if (!isRunning(pod)) return 'ignored';
     if (isRunningGamePod(pod)) return 'game';
-    if (isServer(pod.labels)) return isAllocated(pod.labels) || isMarked(pod) ? 'session' : 'idle';
+    if (isServer(pod.labels)) return isAllocated(pod.labels) || markOf(pod) !== undefined ? 'session' : 'idle';
     if (pod.mirror || pod.ownerKind === 'DaemonSet' || pod.ownerKind === 'Node') return 'ignored';
-    return isMarked(pod) ? 'marked' : 'plain';
+    return markOf(pod) !== undefined ? 'marked' : 'plain';
   };
 }
 

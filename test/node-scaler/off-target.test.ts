@@ -188,7 +188,8 @@ describe('a node group that stays away from its target', () => {
 
 it('names the annotation of a pod that keeps its node', async () => {
   const bed = settledPool(2, 0);
-  marked(bed);
+  for (const node of ['n1', 'n2'])
+    bed.addPod(node, `job-${node}`, { annotations: { [POD_ANNOTATIONS.safeToEvict]: 'false' } });
   const waits = [];
   for (let tick = 0; tick < 3; tick++) waits.push((await nextTick(bed)).status.drains?.[0]?.waitsFor);
   expect(waits.at(-1)).toContain(`until you remove the annotation ${POD_ANNOTATIONS.safeToEvict}`);

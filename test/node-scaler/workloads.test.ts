@@ -52,7 +52,9 @@ describe('a machine', () => {
       onBlocked?.('budget web needs 2 pods');
       return 'blocked';
     };
-    expect((await nextTick(bed)).status.drains?.[0]?.waitsFor).toMatch(/default\/second\): budget web needs 2 pods$/);
+    expect((await nextTick(bed)).status.drains?.[0]?.waitsFor).toMatch(
+      /default\/second\): budget web needs 2 pods\. They stay until/,
+    );
     bed.world.cluster.checkEviction = async () => 'evicted';
     expect(await did(bed)).toEqual(removalOf('n2'));
   });

@@ -49,6 +49,6 @@ it('is silent about an optional dependency that is not there', () => {
 
 it('advises neither a port nor restarts for a migration that is not yet a job', () => {
   const { warnings, defaultWarnings } = withDb(on('completed_successfully'));
-  const ofDb = [...warnings, ...defaultWarnings.filter((line) => line.includes('services.db'))];
+  const ofDb = [...warnings, ...defaultWarnings.filter((line) => /services\.db|the service db/.test(line))];
   expect(ofDb).toEqual([expect.stringContaining('never completes'), expect.stringContaining('to run it once, write')]);
 });

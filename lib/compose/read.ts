@@ -63,7 +63,7 @@ export function readCompose(bytes: Buffer, options: ComposeOptions): ComposeFile
   const defaults = new Findings();
   const named = servicesOf(top.services, stackOf(name, top, fileReader(options.directory)), defaults);
   const dependencies = dependenciesOf(named);
-  warnOfSiblings(named, dependencies);
+  warnOfSiblings(named, dependencies, defaults);
   warnOfExternalVolumes(top.volumes, defaults);
   const problems = reading.problems.lines();
   if (problems.length > 0) throw invalid(documents.map((file) => file.name).join(' with '), problems);

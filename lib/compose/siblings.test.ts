@@ -1,8 +1,10 @@
 import { expect, it } from 'vitest';
 import { read, web } from '../../test/support/compose.ts';
 
-const warningsOf = (client: string, db = '', rest = '') =>
-  read(web(client, `  db: { image: db, ${db} }\n${rest}`)).warnings.filter((line) => line.includes('the service db'));
+function warningsOf(client: string, db = '', rest = ''): string[] {
+  const { warnings, defaultWarnings } = read(web(client, `  db: { image: db, ${db} }\n${rest}`));
+  return [...warnings, ...defaultWarnings].filter((line) => line.includes('the service db'));
+}
 const URL = 'environment: { DATABASE_URL: "postgres://shop:secret@db:5432/shop" }';
 const advice = (port: number | string) => `add \`ports: [{ target: ${port}, published: ${port}, mode: host }]\` to db`;
 

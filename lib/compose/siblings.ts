@@ -7,6 +7,7 @@ import { keepsItsNumber } from '../model/service-names.ts';
 import type { Template } from '../model/template.ts';
 import type { NamedService } from './dependencies.ts';
 import type { Field } from './field.ts';
+import type { Findings } from './findings.ts';
 import { awaitedBy } from './warnings.ts';
 
 /** Warns where a service names another one that it would not find from another node. */
@@ -28,7 +29,11 @@ interface Port {
   readonly protocol?: string | undefined;
 }
 
-export function warnOfSiblings(services: readonly NamedService[], dependencies: readonly Dependency[]): void {
+export function warnOfSiblings(
+  services: readonly NamedService[],
+  dependencies: readonly Dependency[],
+  defaults: Findings,
+): void {
   const byHost = new Map<string, NamedService>();
   for (const one of services) for (const alias of aliasesOf(one.service.template)) byHost.set(alias, one);
   for (const one of services) byHost.set(one.name, one);
@@ -45,11 +50,12 @@ export function warnOfSiblings(services: readonly NamedService[], dependencies: 
       return staysUp && !servers.has(server) ? [{ key: 'depends_on', host: server.name }] : [];
     });
     for (const { key, host, port } of [...named, ...awaited]) {
-      if (client.field.reading.warnings.hasMore) return;
+      if (client.field.reading.warnings.hasMore || defaults.hasMore) return;
       const server = byHost.get(host) as NamedService;
       const problem = server === client ? undefined : problemOf(client.service, server, port);
-      const verb = key === 'depends_on' ? 'names' : 'seems to name';
-      if (problem) client.field.at(key).warn(`${verb} the service ${server.name}, ${problem}`);
+      if (!problem) continue;
+      if (key === 'depends_on') client.field.at(key).note(defaults, `names the service ${server.name}, ${problem}`);
+      else client.field.at(key).warn(`seems to name the service ${server.name}, ${problem}`);
     }
   }
 }

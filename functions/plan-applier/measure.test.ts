@@ -9,7 +9,7 @@ import { PoolMeasure } from './measure.ts';
 
 let output: Output;
 beforeEach(() => {
-  vi.stubEnv('POWERTOOLS_METRICS_NAMESPACE', 'berth');
+  vi.stubEnv('POWERTOOLS_METRICS_NAMESPACE', 'Berth');
   output = keepOutput();
 });
 
@@ -78,7 +78,7 @@ describe('the metrics of a pool', () => {
     measure.publish();
     const count = (value: number) => [value, 'Count'];
     expect(published()).toMatchObject({
-      namespace: 'berth',
+      namespace: 'Berth',
       metrics: {
         'plan.applied': count(2),
         'plan.partial': count(1),

@@ -40,7 +40,7 @@ it.each([failing('ResourceNotFoundException'), () => new Promise(() => undefined
     onTestFinished(() => void vi.useRealTimers());
     const { group, send, warn } = groupThat(answer);
     const first = group.withLogging(launchOf());
-    await vi.waitFor(() => expect(send).toHaveBeenCalled(), { timeout: 20_000 });
+    await expect.poll(() => send.mock.calls.length).toBe(1);
     await vi.advanceTimersByTimeAsync(AGENT.logStreamMs);
     expect([await first, await group.withLogging(launchOf())]).toEqual([launchOf(), launchOf()]);
     expect(send).toHaveBeenCalledTimes(1);

@@ -191,7 +191,7 @@ it.each([
   const parts = { options, drivers, problems: new Problems(() => undefined), bell: new Bell() };
   const agent = new Supervisor({ ...parts, onNews: () => undefined });
   await agent.round();
-  await vi.waitFor(() => expect(agent.records[0]?.end).toBeDefined(), { timeout: 20_000 });
+  await expect.poll(() => agent.records[0]?.end).toBeDefined();
   await agent.close();
   const [report] = agent.records.map(owedReport);
   expect([report?.state, report?.lastLines]).toEqual(['failed', lastLines]);

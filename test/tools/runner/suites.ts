@@ -17,15 +17,10 @@ export const LONG_ONLY = [
 ];
 
 /**
- * Test files of `npm test` that get a process of their own, because they or their beds replace or reload modules, or depend on
- * what a module has read from the environment. All other
+ * Test files of `npm test` that get a process of their own, because they or their beds replace or reload modules. All other
  * files share processes, which saves loading the same modules hundreds of times.
  */
-export const ALONE = [
-  'lib/errors.test.ts',
-  'functions/plan-applier/measure.test.ts',
-  'test/monitoring/metrics.test.ts',
-];
+export const ALONE = ['lib/errors.test.ts'];
 
 /** The same for `npm run test:integration`. */
 export const ALONE_IN_INTEGRATION = [

@@ -191,7 +191,7 @@ it.each([
   const parts = { options, drivers, problems: new Problems(() => undefined), bell: new Bell() };
   const agent = new Supervisor({ ...parts, onNews: () => undefined });
   await agent.round();
-  await expect.poll(() => agent.records[0]?.end).toBeDefined();
+  await expect.poll(() => vi.advanceTimersByTimeAsync(50).then(() => agent.records[0]?.end)).toBeDefined();
   await agent.close();
   const [report] = agent.records.map(owedReport);
   expect([report?.state, report?.lastLines]).toEqual(['failed', lastLines]);

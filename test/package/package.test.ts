@@ -232,13 +232,15 @@ describe('berth init', () => {
   });
 });
 
-it('the example with a group of agents is synthesized, and its machines get an agent that runs without packages', async () => {
-  cpSync(fromPackageRoot('examples/cdk/agents.mjs'), join(withCdk, 'agents.mjs'));
-  await runIn(withCdk, ['node', 'agents.mjs'], { CDK_OUTDIR: 'agents' });
-  const template = readFileSync(join(withCdk, 'agents/Services.template.json'), 'utf8');
-  const agent = join(folder, 'berth.mjs');
-  cpSync(join(withCdk, `agents/asset.${/[0-9a-f]{64}\.mjs/.exec(template)?.[0]}`), agent);
-  expect(await runIn(folder, ['node', agent, 'agent', '--help'])).toContain('--secret-command');
+onlyInLongRun(() => {
+  it('the example with a group of agents is synthesized, and its machines get an agent that runs without packages', async () => {
+    cpSync(fromPackageRoot('examples/cdk/agents.mjs'), join(withCdk, 'agents.mjs'));
+    await runIn(withCdk, ['node', 'agents.mjs'], { CDK_OUTDIR: 'agents' });
+    const template = readFileSync(join(withCdk, 'agents/Services.template.json'), 'utf8');
+    const agent = join(folder, 'berth.mjs');
+    cpSync(join(withCdk, `agents/asset.${/[0-9a-f]{64}\.mjs/.exec(template)?.[0]}`), agent);
+    expect(await runIn(folder, ['node', agent, 'agent', '--help'])).toContain('--secret-command');
+  });
 });
 
 // TypeScript 6 takes many times as long as TypeScript 7.

@@ -22,8 +22,8 @@ it.each([
   [on('completed_successfully'), '', 'never completes'],
   [on('completed_successfully'), 'restart: always', 'never completes'],
   [on('started'), '', 'is applied first'],
-  ['[db]', '', 'is applied first'],
-  ['db', '', 'is applied first'],
+  ['[db]', '', 'is ignored: services start together'],
+  ['db', '', 'is ignored: services start together'],
   ['{ db: }', '', 'is applied first'],
 ])('warns, and does not wait for %s if the service has "%s"', (dependsOn, db, warning) => {
   const { dependencies, warnings } = withDb(dependsOn, db);
@@ -37,6 +37,18 @@ it.each([
   ['[web]', 'closes a cycle'],
 ])('warns of %s, and accepts the file', (dependsOn, warning) => {
   expect(withDb(dependsOn)).toMatchObject({ dependencies: [], warnings: [expect.stringContaining(warning)] });
+});
+
+it('warns once of a list, and does not call it ignored in a file that awaits something', () => {
+  const warningsWith = (db: string) =>
+    read(
+      web('depends_on: [db, job]', `  db: { image: db, ${db} }\n  job: { image: job, restart: "no" }\n`),
+    ).warnings.filter((line) => line.includes('services.web.depends_on'));
+  expect(warningsWith('')).toEqual([expect.stringContaining('depends_on: is ignored')]);
+  expect(warningsWith('depends_on: { job: { condition: service_completed_successfully } }')).toEqual([
+    expect.stringContaining('depends_on[0]: is applied first'),
+    expect.stringContaining('depends_on[1]: is applied first'),
+  ]);
 });
 
 it('leaves out only the dependency that closes a cycle', () => {

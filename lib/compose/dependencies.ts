@@ -16,6 +16,14 @@ interface Entry {
   readonly field: Field;
 }
 
+interface Unconditional {
+  readonly dependsOn: Field;
+  readonly entry: Field;
+}
+
+const CONDITIONS = ['service_healthy', 'service_completed_successfully'] as const;
+type Condition = (typeof CONDITIONS)[number];
+
 const NO_WAIT = 'apply does not wait for it';
 
 /** The answer has no cycle. */
@@ -24,6 +32,7 @@ export function dependenciesOf(services: readonly NamedService[]): Dependency[] 
   const found: Dependency[] = [];
   const seen = new Set<string>();
   const path = new Set<string>();
+  const unconditional: Unconditional[] = [];
   const visit = ({ name, service, field }: NamedService): void => {
     if (seen.has(name)) return;
     seen.add(name);
@@ -37,14 +46,31 @@ export function dependenciesOf(services: readonly NamedService[]): Dependency[] 
         entry.field.warn(`closes a cycle of dependencies, so ${NO_WAIT}: take one of them out`);
       } else {
         visit(first);
-        const until = awaitedState(entry.field, first.service);
+        const condition = conditionOf(entry.field);
+        if (!condition) unconditional.push({ dependsOn: field.at('depends_on'), entry: entry.field });
+        const until = awaitedState(entry.field, condition, first.service);
         found.push({ serviceId: service.serviceId, on: first.service.serviceId, until, isRequired });
       }
     }
     path.delete(name);
   };
   services.forEach(visit);
+  warnOfUnconditional(unconditional, found);
   return found;
+}
+
+/** A file that awaits nothing is applied at once, so a list of names has no effect in it. */
+function warnOfUnconditional(unconditional: readonly Unconditional[], all: readonly Dependency[]): void {
+  const awaitsNothing = all.every(({ until }) => until === 'applied');
+  for (const { dependsOn, entry } of unconditional) {
+    if (awaitsNothing && !dependsOn.isMap) {
+      dependsOn.ignore('services start together, so a task must wait for what it needs');
+    } else {
+      entry.warn(
+        `is applied first, but ${NO_WAIT}: to wait, write \`condition: service_healthy\` or \`service_completed_successfully\``,
+      );
+    }
+  }
 }
 
 function entriesOf(dependsOn: Field): Entry[] {
@@ -57,8 +83,16 @@ function wordOf(field: Field): string | undefined {
   return typeof field.value === 'object' ? undefined : field.text();
 }
 
-function awaitedState(entry: Field, { mode, restart, template }: ScheduledService): Dependency['until'] {
-  const condition = wordOf(entry.at('condition')) ?? 'service_started';
+function conditionOf(entry: Field): Condition | undefined {
+  const written = wordOf(entry.at('condition'));
+  return CONDITIONS.find((condition) => condition === written);
+}
+
+function awaitedState(
+  entry: Field,
+  condition: Condition | undefined,
+  { mode, restart, template }: ScheduledService,
+): Dependency['until'] {
   if (/^(true|yes|on|y)$/i.test(wordOf(entry.at('restart')) ?? '')) {
     entry.at('restart').ignore('a change of one service restarts no other');
   }
@@ -71,10 +105,6 @@ function awaitedState(entry: Field, { mode, restart, template }: ScheduledServic
     if (template.healthcheck ?? template.imageHealthcheck) return 'healthy';
     entry.warn(
       `has no health check in this file, so ${NO_WAIT}: give it a \`healthcheck\`, which needs only an \`interval\` if its image has a check`,
-    );
-  } else {
-    entry.warn(
-      `is applied first, but ${NO_WAIT}: to wait, write \`condition: service_healthy\` or \`service_completed_successfully\``,
     );
   }
   return 'applied';

@@ -24,9 +24,9 @@ it('no file of npm test uses kubectl or Python', () => {
   expect(integration.filter(usesTool)).not.toEqual([]);
 });
 
-it('the files that replace or reload modules, and no others, are listed to run alone in test/tools/runner/suites.ts', () => {
+it('the files that replace or reload modules or watch sockets, and no others, are listed to run alone in test/tools/runner/suites.ts', () => {
   const changesModules = (path: string) =>
-    /\b(vi\.(mock|doMock|resetModules)|start(Applier|Reaper)Bed)\(/.test(read(path));
+    /\b(vi\.(mock|doMock|resetModules)|start(Applier|Reaper)Bed)\(|spyOn\(Socket\./.test(read(path));
   expect(filesOf(['alone', 'integration-alone']).sort()).toEqual(
     [...quick, ...integration].filter(changesModules).sort(),
   );

@@ -30,10 +30,10 @@ export const LONG_ONLY = [
 ];
 
 /**
- * Test files of `npm test` that get a process of their own, because they or their beds replace or reload modules. All other
- * files share processes, which saves loading the same modules hundreds of times.
+ * Test files of `npm test` that get a process of their own, because they or their beds replace or reload modules, or watch
+ * every socket. All other files share processes, which saves loading the same modules hundreds of times.
  */
-export const ALONE = ['lib/errors.test.ts'];
+export const ALONE = ['lib/errors.test.ts', 'lib/cli/scaler/check-file.test.ts'];
 
 /** The same for `npm run test:integration`. */
 export const ALONE_IN_INTEGRATION = [

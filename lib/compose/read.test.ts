@@ -182,7 +182,7 @@ volumes: [/var/run/docker.sock:/s]`;
   const { warnings } = read(web(lines, '  db: { image: db }\nnetworks: { n: { driver: overlay } }'));
   expect(warnings).toEqual(
     [
-      ':4: .*does not wait',
+      ':4: .*must wait for what it needs',
       ':5: .*routing mesh',
       ':6: .*NONE is not set',
       ':6: .*service db',

@@ -351,7 +351,9 @@ describe('berth', () => {
     expect(await berthCommand(env, ['pool', 'list', '--prefix', 'No_'])).toMatchObject({ status: 2 });
     const unknown = await berthCommand(env, ['pool', 'list', '--prefix', 'Staging']);
     expect(unknown).toMatchObject({ status: 2 });
-    expect(unknown.err).toMatch(/^berth: using the Berth at http\S+ instead of AWS, because AWS_ENDPOINT_URL is set/);
+    expect(unknown.err).toMatch(
+      /^berth: using the Berth at http\S+ instead of AWS, because AWS_ENDPOINT_URL_DYNAMODB is set/,
+    );
     expect(unknown.err).toMatch(/--prefix Staging: there is no queue of that name in this region and account/);
     const fifo = { FifoQueue: 'true' };
     await bed.sqs.send(new CreateQueueCommand({ QueueName: 'Staging-plans.fifo', Attributes: fifo }));

@@ -70,9 +70,9 @@ async function connected(
   const serviceWatch = new ServiceWatch(io.env, (line) => io.err(`${line}\n`));
   let berth: ReturnType<typeof berthOver> | undefined;
   try {
-    const endpoint = io.env.AWS_ENDPOINT_URL_DYNAMODB ?? io.env.AWS_ENDPOINT_URL;
-    if (prefix !== undefined && endpoint !== undefined) {
-      io.err(`berth: using the Berth at ${endpoint} instead of AWS, because AWS_ENDPOINT_URL is set\n`);
+    const variable = ['AWS_ENDPOINT_URL_DYNAMODB', 'AWS_ENDPOINT_URL'].find((name) => io.env[name] !== undefined);
+    if (prefix !== undefined && variable !== undefined) {
+      io.err(`berth: using the Berth at ${io.env[variable]} instead of AWS, because ${variable} is set\n`);
     }
     const env = await clientEnvironment(io.env, prefix, needs, serviceWatch);
     const onUnreceived = (_queue: string, count: number): void =>

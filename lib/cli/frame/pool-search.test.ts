@@ -90,6 +90,7 @@ describe('with several pools', () => {
     onTestFinished(() => spy.mockRestore());
     const asked = await berthCommand(bed.env, ['service', 'remove', 'other'], 'n\n', new PassThrough());
     expect(asked.status).toBe(status);
+    expect(asked.err.includes('the search for those pools failed')).toBe(status === 2);
   });
 
   it('berth why explains a plan', async () => {

@@ -65,10 +65,14 @@ async function confirmPools(run: CommandRun, name: string, dryRun: true | undefi
   if (all.length < 2) return;
   // A role that may only remove a service need not be able to look at it. After any other failure, every pool may have it.
   const pools = await poolsWith(run, all, { kind: 'service', name }).catch((error: unknown) =>
-    error instanceof BugError && error.denied ? [] : all,
+    error instanceof BugError && error.denied ? [] : undefined,
   );
-  if (pools.length < 2) return;
-  run.io.err(`warning: without --pool, this removes ${name} from each of the pools ${listed(pools, 10)}\n`);
+  if (pools && pools.length < 2) return;
+  run.io.err(
+    pools
+      ? `warning: without --pool, this removes ${name} from each of the pools ${listed(pools, 10)}\n`
+      : `warning: without --pool, this removes ${name} from every pool that has it, and the search for those pools failed\n`,
+  );
   if (dryRun || !run.io.terminal || (await confirmed(run.io, 'Remove it from all of them'))) return;
   throw new BadInputError('nothing was removed; specify the pool with --pool');
 }

@@ -89,7 +89,7 @@ export const CLUSTER_SCENES: readonly Scene[] = [
         (stage) => stage.berth.reportTask({ ...taskOn(stage), pool: TASK_POOL }, { state: 'complete' }),
       ],
     ],
-    onCall: [15, /of Berth/],
+    onCall: [15, /1 task has not ended in Berth/],
     claims: ({ at, last }) => ({
       'the machine stays while the task runs': at(24).desired.join() === '1',
       'it is terminated after the task ends': last.desired.join() === '0',

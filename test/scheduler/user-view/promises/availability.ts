@@ -122,7 +122,15 @@ function* checkRollback({ service, slot, release, previous }: Container, { prove
   const crash = service.containers.find(
     (one) => one.release === release && hasFailed(one) && !one.isDoomed && isWithin(replacedAt - (one.endedAt ?? 0)),
   );
-  if (crash)
+  // A release seems to have recovered if its next task was on a machine that Berth did not yet know to be gone.
+  const seemedWell = service.containers.some(
+    (one) =>
+      one.release === release &&
+      one.end === 'interrupted' &&
+      (one.endedAt ?? 0) < replacedAt &&
+      (one.lostAt ?? replacedAt) >= replacedAt,
+  );
+  if (crash && !seemedWell)
     yield `${slot} goes back to r${release.number}, which failed at ${crash.endedAt} s, and not to r${proven.number}`;
 }
 

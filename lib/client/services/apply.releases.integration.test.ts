@@ -137,7 +137,7 @@ it('resolves an earlier tag again, unless its tasks still run', async () => {
   await p.pulled(first.template, digestOf(1));
   const second = await p.applied(api('2'));
   await p.pulled(second.template, digestOf(2));
-  await p.recorded('complete', second.template);
+  await p.recorded('complete', first.template);
   const third = await p.applied(api('latest'));
   expect(third.fields?.map(({ path }) => path)).toEqual(['template.image']);
   expect(await bed.berth.release(p.pool, third.template)).toEqual({ usesImageDefaults: true });
@@ -146,12 +146,23 @@ it('resolves an earlier tag again, unless its tasks still run', async () => {
   expect(await p.applied(api('2'))).toMatchObject({ action: 'update', template: second.template });
 });
 
+it('continues the release that runs, if a change is taken back before the scheduler has seen it', async () => {
+  const p = await newBed();
+  const first = await p.applied(api('1'));
+  const { template } = await p.applied(api('2'));
+  await p.pulled(template, digestOf(2));
+  await p.recorded('complete', first.template);
+  await p.applied(api('3'));
+  expect(await p.applied(api('2'))).toMatchObject({ template });
+});
+
 it('renews a release without a digest when a file returns to it, but not while it runs', async () => {
   const p = await newBed();
   const { template } = await p.applied(api('local'));
   await p.applied(api('local', { replicas: 2 }));
   expect(await bed.berth.release(p.pool, template)).toEqual({ usesImageDefaults: true });
-  await p.recorded('complete', (await p.applied(api('2'))).template);
+  await p.applied(api('2'));
+  await p.recorded('complete', template);
   expect(await p.applied(api('local'))).toMatchObject({ template });
   expect(await bed.berth.release(p.pool, template)).toEqual({ usesImageDefaults: true, renewal: expect.any(String) });
 });

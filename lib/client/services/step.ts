@@ -49,7 +49,9 @@ export async function stepOf(
   }
   const read = releaseReader(connection, pool);
   const [old, record] = await Promise.all([live && read(live.template), live && recordOf(connection, live)]);
-  const running = [live?.template, record?.stable].flatMap((hash) => hash ?? []);
+  // The target of rollbacks stays the earlier release until the next change, although none of its tasks is left.
+  const completed = record?.rollout?.state === 'complete' ? record.rollout.target : record?.stable;
+  const running = [live?.template, completed].flatMap((hash) => hash ?? []);
   const chosen = await chooseRelease(service, { running, read });
   const hash = hashOfTemplate(chosen.template);
   const isSame = hash === live?.template;

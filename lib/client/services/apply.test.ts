@@ -128,7 +128,7 @@ it('creates a pool that notices dead nodes, and warns of one that does not', asy
   const warnings = async () => (await bed.berth.apply('made', [api()])).warnings.join();
   expect(await warnings()).toBe('');
   await bed.berth.changePool('made', { maxLostPercent: null });
-  expect(await warnings()).toContain('--max-lost 50');
+  expect(await warnings()).toBe('');
   await bed.berth.changePool('made', { heartbeatSeconds: null });
   expect(await warnings()).toContain('--heartbeat');
 });

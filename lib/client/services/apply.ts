@@ -4,7 +4,6 @@ import { type Definition, isJob, SCHEDULER_EVAL_SUFFIX } from '../../model/defin
 import type { Pool, PoolSettingsInput } from '../../model/pool.ts';
 import { isLive } from '../../model/task.ts';
 import { clip, InvalidInputError } from '../../schema.ts';
-import { HEARTBEAT_DEFAULTS } from '../../settings/reporter.ts';
 import { sideBySide } from '../../side-by-side.ts';
 import { reservationWarnings } from '../agent-groups/warnings.ts';
 import { ofService } from '../changes/subjects.ts';
@@ -93,7 +92,7 @@ export async function apply(
   // Every service is judged before the first is written.
   const [steps, ...advice] = await sideBySide([
     stepsOf(client, { name, pool, defined }, services),
-    pool ? poolWarnings(client, pool) : [],
+    pool ? poolWarnings(pool) : [],
     options.prune ? [] : leftWarnings(left),
     reservationWarnings(connection, name, services),
     volumeWarnings(connection, name, services, prunedIds),
@@ -201,16 +200,9 @@ export async function setRetention(
   await setService(connection, { pool, serviceId, ...wanted, ...kept }, { onWait });
 }
 
-async function poolWarnings({ worker }: Scheduled, { pool, settings }: Pool): Promise<string[]> {
-  if (settings.heartbeatSeconds === undefined) {
-    return [
-      `pool ${pool} does not notice a dead node, whose tasks are then never replaced; run: berth pool set ${pool} --heartbeat 90`,
-    ];
-  }
-  const count = (await worker.snapshot(pool)).nodes.filter(({ status }) => status !== 'down').length;
-  const share = Math.ceil(100 / count);
-  if (count < 2 || share <= (settings.maxLostPercent ?? HEARTBEAT_DEFAULTS.maxLostPercent)) return [];
+function poolWarnings({ pool, settings }: Pool): string[] {
+  if (settings.heartbeatSeconds !== undefined) return [];
   return [
-    `pool ${pool} takes one dead node of its ${count} for an outage, and does not replace its tasks; run: berth pool set ${pool} --max-lost ${share}`,
+    `pool ${pool} does not notice a dead node, whose tasks are then never replaced; run: berth pool set ${pool} --heartbeat 90`,
   ];
 }

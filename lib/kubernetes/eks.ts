@@ -11,6 +11,8 @@ export interface EksCluster {
   /** Its name in EKS. */
   readonly cluster: string;
   readonly region: string;
+  /** Its AWS account, if `eks` may be a client of another one. */
+  readonly account?: string | undefined;
   /** A client for the account of the cluster. */
   readonly eks: EKSClient;
   /** Credentials of a role that an access entry of the cluster names. The same object again reuses its token. */
@@ -28,7 +30,7 @@ export interface EksCluster {
  */
 export async function connectToEks(of: EksCluster): Promise<KubernetesApi> {
   const { cluster, region, eks, credentials, clock, signal, bounds } = of;
-  const endpoint = await endpointOf(cluster, eks, signal);
+  const endpoint = await endpointOf(of);
   return connectToApi(endpoint, {
     token: eksToken({ cluster, region, credentials, sha256: eks.config.sha256, clock }),
     signal,
@@ -36,13 +38,18 @@ export async function connectToEks(of: EksCluster): Promise<KubernetesApi> {
   });
 }
 
-async function endpointOf(name: string, eks: EKSClient, signal: AbortSignal | undefined): Promise<Endpoint> {
+async function endpointOf({ cluster: name, account, eks, signal }: EksCluster): Promise<Endpoint> {
   const { cluster } = await eks
     .send(new DescribeClusterCommand({ name }), abortable(signal))
     .catch((error: unknown) => {
       const { kind, code, message } = awsError(error);
       throw new CallError(kind, code, `DescribeCluster of ${name}: ${message}`, { cause: error });
     });
+  const found = cluster?.arn?.split(':')[4];
+  if (account !== undefined && found !== undefined && found !== account) {
+    const message = `cluster ${name} is in account ${account}, but these credentials reach another cluster of that name, in account ${found}: pass --kubeconfig`;
+    throw new CallError('rejected', 'OtherAccount', message);
+  }
   const data = cluster?.certificateAuthority?.data;
   if (!cluster?.endpoint || !data) {
     const code = String(cluster?.status);

@@ -64,6 +64,20 @@ const environment = () => ({
 });
 const berth = (...words: string[]) => berthCommand(environment(), ['scaler', ...words]);
 
+it('a command does not take a cluster of its own account for one with a role in another', async () => {
+  const pauseIn = (account: string) => {
+    const clusters = [{ name: 'game', region: 'us-east-1', roleArn: `arn:aws:iam::${account}:role/scaler` }];
+    return berthCommand({ ...environment(), [CLUSTERS_ENV]: JSON.stringify(clusters) }, ['scaler', 'pause', 'nowhere']);
+  };
+  const before = outside.kubernetes.requests.length;
+  expect(await pauseIn('111111111111')).toMatchObject({
+    status: 1,
+    out: expect.stringMatching(/is in account 111111111111, but these credentials reach .* account 000000000000/),
+  });
+  expect(outside.kubernetes.requests).toHaveLength(before);
+  expect((await pauseIn('000000000000')).err).toContain('the cluster has: games');
+});
+
 describe('berth scaler check', () => {
   it('shows what the next tick would do, object by object, and changes nothing', async () => {
     const before = [outside.requests.length, outside.kubernetes.requests.length] as const;

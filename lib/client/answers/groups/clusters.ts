@@ -5,6 +5,7 @@ import { BadInputError } from '../../../input/bytes.ts';
 import type { KubernetesApi } from '../../../kubernetes/api.ts';
 import { connectToEks } from '../../../kubernetes/eks.ts';
 import {
+  accountOfCluster,
   type ClusterSettings,
   clusterIdOf,
   isAwsRegion,
@@ -196,7 +197,8 @@ export async function reachKubernetes(
   if (onRequest) for (const client of Object.values(clients)) countRequests(client, onRequest);
   const { eks } = clients;
   const ofEks = { cluster: settings.name, region: settings.region, eks, credentials: eks.config.credentials };
-  const direct = await (byKubeconfig?.() ?? connectToEks({ ...ofEks, clock: systemClock }));
+  const direct = await (byKubeconfig?.() ??
+    connectToEks({ ...ofEks, account: accountOfCluster(settings), clock: systemClock }));
   const api: KubernetesApi = {
     request(request) {
       onRequest?.();

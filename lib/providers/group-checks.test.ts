@@ -100,6 +100,7 @@ it.each([
     { Tags: [{ Key: 'kubernetes.io/cluster/other', Value: 'owned' }] },
     /tagged for cluster other, but this is cluster game/,
   ],
+  ['of agents', { Tags: [{ Key: 'berth:agents-of', Value: 'Berth' }] }, /is an agent group of Berth/],
   ['that counts processors', { DesiredCapacityType: 'vcpu' }, /counted in vcpu/],
   ['that counts weights', { MixedInstancesPolicy: OVERRIDES }, /counted in weights/],
 ] as const)('checkGroup has a problem with a group %s', (_, more, problem) => {

@@ -1,4 +1,5 @@
 import type { AutoScalingGroup } from '@aws-sdk/client-auto-scaling';
+import { AGENT_GROUP_TAG } from '../model/agent-group.ts';
 import type { Validation } from '../node-scaler/state/ports.ts';
 import type { Problem } from '../schema.ts';
 import { SCALER } from '../settings/settings.ts';
@@ -32,7 +33,7 @@ export function nodegroupWarnings(details: GroupDetails, checked: Checked): stri
   return warningsOf(details, checked).filter((warning) => !known.includes(warning));
 }
 
-function problemsOf({ name, group }: GroupDetails, { cluster, managed, path }: Checked): Problem[] {
+function problemsOf({ name, group }: GroupDetails, { cluster, managed, path, isOfAgents }: Checked): Problem[] {
   const problems: Problem[] = [];
   const nodegroup = tagOf(group, 'eks:nodegroup-name');
   if (!managed && nodegroup !== undefined) {
@@ -42,6 +43,10 @@ function problemsOf({ name, group }: GroupDetails, { cluster, managed, path }: C
   const owners = (group.Tags ?? []).flatMap(({ Key = '' }) => /^kubernetes\.io\/cluster\/(.+)$/.exec(Key)?.[1] ?? []);
   if (!managed && owners.length > 0 && !owners.includes(cluster)) {
     const message = `group ${name} is tagged for cluster ${owners.join(', ')}, but this is cluster ${cluster}: name a group of this cluster, or correct its tag kubernetes.io/cluster/…`;
+    problems.push({ path, message });
+  }
+  if (!isOfAgents && tagOf(group, AGENT_GROUP_TAG) !== undefined) {
+    const message = `group ${name} is an agent group of Berth, whose machines are not in this cluster: name a group of this cluster`;
     problems.push({ path, message });
   }
   if (!countsMachines(group)) {

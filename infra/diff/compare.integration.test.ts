@@ -198,6 +198,12 @@ describe('the diff of a deployment that chooses jobs', () => {
     expect(text).toContain('npx cdk deploy --exclusively BerthFunctions');
   });
 
+  test('tells to deploy the functions first if the scheduler goes', () => {
+    expect(compared(templatesOf({ scheduler: true }), bare).text).toContain(
+      'cannot remove the node stream while the scheduler reads it. Deploy the functions first: npx cdk deploy --exclusively BerthFunctions',
+    );
+  });
+
   test('warns of nothing if jobs are added and limits are lifted', () => {
     const small = templatesOf({ jobs: ['plan-applier', 'task-reaper'], maxMemoryMiB: 512, maxConcurrency: 10 });
     expect(compared(small, bare).loses).toBe(false);

@@ -143,16 +143,18 @@ function jobHints(before: Templates, after: Templates, chosen: string): string[]
   return [...after].flatMap(([stack, template]) => {
     const [old, next] = [before.get(stack), settingsOf(template)];
     if (old === undefined || stack !== stateStackName(next.prefix)) return [];
-    const gone = jobsLeftOut(settingsOf(old), next);
-    if (gone.length === 0) return [];
+    const was = settingsOf(old);
+    const gone = jobsLeftOut(was, next);
+    const first = (stream: string, reader: string): string =>
+      `${stack} cannot remove the ${stream} stream while the ${reader} reads it. Deploy the functions first: npx cdk ` +
+      `deploy --exclusively ${next.prefix}Functions${chosen}`;
+    const ofScheduler = was.scheduler && !next.scheduler ? [first('node', 'scheduler')] : [];
+    if (gone.length === 0) return ofScheduler;
     const back =
       `The state of ${gone.join(', ')} stays in the account under its names. Before you add a job again, delete its ` +
       `state, or import it: npx cdk import ${stack}${chosen}`;
-    if (!gone.includes('plan-applier') || !gone.includes('task-reaper')) return [back];
-    const first =
-      `${stack} cannot remove the task stream while the task reaper reads it. Deploy the functions first: npx cdk ` +
-      `deploy --exclusively ${next.prefix}Functions${chosen}`;
-    return [first, back];
+    const losesTasks = gone.includes('plan-applier') && gone.includes('task-reaper');
+    return [...(losesTasks ? [first('task', 'task reaper')] : ofScheduler), back];
   });
 }
 

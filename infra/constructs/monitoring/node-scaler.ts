@@ -25,7 +25,7 @@ export function scalerAlarms(prefix: string, { fn, clusters, isEssential }: Scal
     {
       id: 'NodeScalerErrors',
       alarmDescription:
-        'The node scaler failed, timed out or was not invoked for three ticks in a row: check its logs.',
+        'The node scaler failed, timed out or was dropped by Lambda for three ticks in a row: check its logs.',
       // Lambda drops the event of a tick that it could not start within a minute.
       metric: sumOf('failed ticks', {
         errors: fn.metricErrors(sum),
@@ -69,7 +69,7 @@ function clusterAlarms(prefix: string, cluster: string, at: number, { tick, ofPr
   return [
     {
       id: `ClusterUnobserved ${of}`,
-      alarmDescription: `Cluster ${cluster}, or the provider of one of its node groups, could not be read for four ticks in a row, so nothing was changed there. berth scaler status shows whether the cause is the endpoint, a missing permission or the function.`,
+      alarmDescription: `Cluster ${cluster}, or the provider of one of its node groups, could not be read for four ticks in a row, so those node groups were not scaled. berth scaler status shows whether the cause is the endpoint, a missing permission or the function.`,
       // A tick that is not started, or never ends, reports nothing and counts as unobserved. FILL needs at least one
       // value among those that CloudWatch looks at, which are more than four. So the alarm rings when ticks stop, and not
       // before the first one.

@@ -92,7 +92,7 @@ function Placement({ status: { pools, backlog } }: { readonly status: BerthStatu
         empty={backlog.length === 0 ? 'No queue was read.' : 'No messages are waiting in any queue.'}
         columns={{
           Queue: ({ queue }) => (queue === 'quarantine' ? <a href={href('quarantine')}>{queue}</a> : queue),
-          Waiting: ({ waiting, parked }) => `${number(waiting)}${parked ? ', for a person' : ''}`,
+          Waiting: ({ waiting, parked }) => `${number(waiting)}${parked ? ' (needs attention)' : ''}`,
           'In flight': ({ inFlight }) => number(inFlight),
         }}
       />

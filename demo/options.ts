@@ -105,7 +105,7 @@ export function demoCommand(name: string): Command {
     .addOption(
       new Option(
         '--services',
-        'show the scheduler instead: a rollout, a crash, a lost node and a bad release that rolls back',
+        'show the scheduler instead: a rollout, a bad release that rolls back, a crash and a lost node',
       ).conflicts([
         'nodes',
         'tasks',

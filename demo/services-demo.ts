@@ -47,13 +47,18 @@ async function play(run: Run): Promise<void> {
 
   print('\n2. Version 2 is rolled out start-first, under steady requests');
   await withoutGap(run, release(run, 'v2', 'running'));
+  await served(run, 'v2');
+
+  // This comes before the crash, which would make the young version 2 unfit as the target of a rollback.
+  print('\n3. A release that crashes on startup is applied, and rolls back automatically');
+  await withoutGap(run, release(run, 'broken', 'rolled-back'));
   const [crashed, lost] = (await served(run, 'v2')) as [Answer, Answer];
 
-  print(`\n3. The process of ${crashed.slot} crashes: kill -9 ${crashed.pid}`);
+  print(`\n4. The process of ${crashed.slot} crashes: kill -9 ${crashed.pid}`);
   process.kill(crashed.pid, 'SIGKILL');
   await served(run, 'v2', async ({ pid }) => pid === crashed.pid);
 
-  print(`\n4. Node ${lost.nodeId} loses its network. In this pool it is down after ${HEARTBEAT_SECONDS} s of silence`);
+  print(`\n5. Node ${lost.nodeId} loses its network. In this pool it is down after ${HEARTBEAT_SECONDS} s of silence`);
   web.cutOff.add(lost.nodeId);
   await served(run, 'v2', async ({ nodeId }) => {
     if (nodeId !== lost.nodeId) return false;
@@ -61,10 +66,6 @@ async function play(run: Run): Promise<void> {
     await engine.functions.get('TaskReporter')?.invoke({ kind: 'HeartbeatCheck' });
     return true;
   });
-
-  print('\n5. A release that crashes on startup is applied, and rolls back automatically');
-  await withoutGap(run, release(run, 'broken', 'rolled-back'));
-  await served(run, 'v2');
   print('\nTo try it with a file of your own: berth up --dev, and berth apply -f compose.yaml --pool dev');
 }
 

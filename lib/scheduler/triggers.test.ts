@@ -35,6 +35,7 @@ it('the reporter tells only of tasks of the scheduler that nobody has stopped, o
     ({ slotKey: `prod#web#${slot}`, state: 'failed', desiredState: 'running', payload: '#berth x', ...more }) as Task;
   const tasks = [ended(1), ended(2), ended(3, { desiredState: 'shutdown' }), ended(4, { payload: 'sleep 1' })];
   expect(afterUnexpectedEnds(tasks)).toEqual([{ pool: 'prod', serviceId: 'web', slots: ['web#1', 'web#2'] }]);
+  expect(afterUnexpectedEnds([ended(1, { slotKey: 'berth-doctor#doctor-scheduled#1' })])).toEqual([]);
 });
 
 const node = { ...accountWith({ capacity: { cpu: 10 } }), free: { cpu: 5 }, namedBytes: 40 };

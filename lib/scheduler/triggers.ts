@@ -2,6 +2,7 @@ import { groupBy } from '../group-by.ts';
 import type { PoolName, ServiceId } from '../ids.ts';
 import type { Account } from '../model/account.ts';
 import { evalIdOf } from '../model/definition.ts';
+import { EXERCISE_POOL } from '../model/exercise-pool.ts';
 import { amountOf } from '../model/resources.ts';
 import { NO_SERVICE, placeOfSlot, type Task } from '../model/task.ts';
 import { isTerminal, type TaskState } from '../model/task-states.ts';
@@ -31,13 +32,15 @@ export function afterTaskChange(before: TaskImage, after: TaskImage | undefined)
 
 /**
  * The evaluations that the task reporter sends ahead of the stream, for tasks of the scheduler that have ended by themselves.
- * Tasks that were stopped are left to the stream, so that an update costs no further evaluations.
+ * Tasks that were stopped are left to the stream, so that an update costs no further evaluations. So are those of the doctor,
+ * which tests the stream.
  */
 export function afterUnexpectedEnds(ended: readonly Task[]): Evaluation[] {
   const unexpected = ended.filter(
     (task) => task.payload?.startsWith(PAYLOAD_PREFIX) && task.desiredState === 'running',
   );
-  return mergedEvaluations(unexpected.flatMap((task) => afterTaskChange({ ...task, state: 'running' }, task) ?? []));
+  const evaluations = unexpected.flatMap((task) => afterTaskChange({ ...task, state: 'running' }, task) ?? []);
+  return mergedEvaluations(evaluations.filter(({ pool }) => pool !== EXERCISE_POOL));
 }
 
 const NODE_STATE = ['incarnation', 'status', 'eligibility', 'eligibleAt', 'drain', 'profile'] as const;

@@ -2,6 +2,7 @@ import { PutCommand } from '@aws-sdk/lib-dynamodb';
 import { BerthError, BugError } from '../../errors.ts';
 import type { PoolName } from '../../ids.ts';
 import type { Definition } from '../../model/definition.ts';
+import { isExerciseService } from '../../model/exercise-pool.ts';
 import type { Release } from '../../model/release.ts';
 import type { OwnedGroup } from '../../model/targets.ts';
 import type { ServiceRef } from '../../model/task.ts';
@@ -124,11 +125,11 @@ const TELL_MS = 1_000;
 
 /**
  * The table's stream tells the scheduler too, a quarter of a second later. So a failure does not matter, and a role with the
- * policy of an earlier release may lack the right.
+ * policy of an earlier release may lack the right. The doctor's service is left to the stream, which it tests.
  */
 async function tellScheduler({ sqs, planQueueUrl }: Connection, { pool, serviceId }: ServiceRef): Promise<void> {
   const url = queueUrlBeside(planQueueUrl, 'evaluations');
-  if (url === undefined) return;
+  if (url === undefined || isExerciseService({ pool, serviceId })) return;
   await sendEvaluation({ sqs, url, signal: AbortSignal.timeout(TELL_MS) }, { pool, serviceId }).catch(() => undefined);
 }
 

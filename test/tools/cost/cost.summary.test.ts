@@ -8,7 +8,7 @@ function amountsOf(page: string, rows: RegExp): string[] {
 }
 
 it.each([
-  ['docs/limits.md', /^\| (Default|With |Node scaler|A node|Another)|^The metrics of event sources/, 11],
+  ['docs/limits.md', /^\| (Default|With |Node scaler|A node|Another)|^Lambda also publishes metrics/, 11],
   ['README.md', /\$\d/, 3],
 ])('%s repeats only monthly costs that docs/cost.md computes', (page, rows, count) => {
   const repeated = amountsOf(page, rows);

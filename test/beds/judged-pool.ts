@@ -141,7 +141,10 @@ function checked(pool: JudgedPool): JudgedPool {
     if (stored !== expected) checkSame('Once', `the result of ${planId}`, stored, expected);
   }
   checkBooks(state, views[0]);
-  for (const plan of plans.values()) if (isOpen(plan.planId)) checkSlots(state, plan);
+  const batch = [...committed.keys()].filter(isOpen);
+  for (const plan of plans.values()) {
+    if (isOpen(plan.planId)) checkSlots(state, plan, batch.slice(batch.indexOf(plan.planId) + 1));
+  }
   if (open?.phase !== 'decided') checkWhole(state, views[0]);
   return pool;
 }

@@ -67,12 +67,19 @@ export function checkBooks({ accounts, tasks, volumes }: Items, model: PoolModel
   }
 }
 
-/** Holds between the parts of `plan`: an agent never sees a task beside the one that it replaces. */
-export function checkSlots({ tasks }: Items, plan: Plan): void {
+/**
+ * Holds between the parts of `plan`: an agent never sees a task beside the one that it replaces. The `later` plans of its batch
+ * may add tasks to the slot, as they could after it.
+ */
+export function checkSlots({ tasks }: Items, plan: Plan, later: readonly string[]): void {
   for (const placement of plan.placements) {
     if (placement.replaces === undefined || tasks.get(keyOf(placement))?.planId !== plan.planId) continue;
     const live = [...tasks.values()].filter(
-      (task) => slotOf(task) === slotOf(placement) && task.desiredState === 'running' && !hasEnded(task),
+      (task) =>
+        !later.includes(task.planId) &&
+        slotOf(task) === slotOf(placement) &&
+        task.desiredState === 'running' &&
+        !hasEnded(task),
     );
     if (live.length > 1) violated('One task a slot', `${live.map(keyOf).join(' and ')} are live`);
   }

@@ -9,6 +9,7 @@ import type { Rival } from './placement/preemption.ts';
 import { type Nodes, nodesAt } from './placement/room.ts';
 import type { Evaluation, SchedulerContext, SchedulerNode } from './ports.ts';
 import { readHolds, readRivals, readTemplates } from './reads.ts';
+import { templatesOf } from './state/needs.ts';
 import type { Blocked } from './state/record.ts';
 import { isNumbered } from './state/slot-keys.ts';
 import { LONGEST_TIMER_SECONDS } from './turns.ts';
@@ -141,7 +142,7 @@ class PoolEvaluation {
     const waker = new Waker({ tested, changed }, holds, random);
     const rivalsByPriority = new Map<number, Rival[]>();
     for (const some of chunksOf(queue, AT_ONCE)) {
-      const hashes = some.flatMap(({ needs }) => needs.map(({ template }) => template));
+      const hashes = some.flatMap(({ needs }) => needs.flatMap(templatesOf));
       const templates = await readTemplates(store, pool, hashes);
       for (const { definition, needs, place } of some) {
         if (!this.#takeTurn()) return place;

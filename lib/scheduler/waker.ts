@@ -6,7 +6,7 @@ import type { Hold } from './placement/holds.ts';
 import { Placer } from './placement/placer.ts';
 import { prospectsOf, type Rival } from './placement/preemption.ts';
 import { Vacancies } from './placement/vacancies.ts';
-import { type Lack, lacksOf } from './state/needs.ts';
+import { type Lack, lacksOf, templatesOf } from './state/needs.ts';
 import type { SchedulerNode } from './state/node.ts';
 import type { Need } from './state/record.ts';
 import { byKey } from './state/slot-keys.ts';
@@ -54,12 +54,12 @@ export class Waker {
   wake({ definition, needs, templates, rivals }: Sleeper): Woken {
     const woken: Woken = new Map();
     for (const need of needs) {
-      const template = templates.get(need.template);
-      if (!template) continue;
-      const lacks = lacksOf([need]);
-      const prospects = rivals.length > 0 ? prospectsOf(this.#changed.values(), definition, template, rivals) : [];
-      this.#wakeThoseThatFit(lacks, definition, template, woken);
-      this.#wakeThoseThatMayFit(lacks, new Set(prospects), woken);
+      for (const template of templatesOf(need).flatMap((hash) => templates.get(hash) ?? [])) {
+        const lacks = new Map([...lacksOf([need])].filter(([slot]) => !woken.has(slot)));
+        const prospects = rivals.length > 0 ? prospectsOf(this.#changed.values(), definition, template, rivals) : [];
+        this.#wakeThoseThatFit(lacks, definition, template, woken);
+        this.#wakeThoseThatMayFit(lacks, new Set(prospects), woken);
+      }
     }
     return woken;
   }

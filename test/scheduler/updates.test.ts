@@ -100,6 +100,17 @@ describe('an update', () => {
     expect((await bed.run(5)).status('web')).toMatchObject({ condition: 'running', updated: 1 });
   });
 
+  it('restarts a lost replica with its own template when room comes for that, but not for the new one', async () => {
+    const bed = await withWeb({ cpu: 4 }, { nodes: 1 });
+    bed.define('web', { image: 'v2', cpu: 20 });
+    await bed.run(60);
+    bed.changeNode('n1', { status: 'down' });
+    expect((await bed.run(60)).status('web')).toMatchObject({ condition: 'blocked', running: 0 });
+    bed.register('n2');
+    expect((await bed.run(10)).where('web')).toEqual(['n2']);
+    expect(bed.status('web')).toMatchObject({ condition: 'blocked', running: 1, updated: 0 });
+  });
+
   it('keeps a bad release from spreading while it is paused, and a newer one takes over its slot first', async () => {
     const bed = await withWeb({ replicas: 3 });
     bed.agent = (task, usual) =>

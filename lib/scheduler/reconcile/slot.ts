@@ -1,6 +1,7 @@
 import { isJob } from '../../model/definition.ts';
 import { brokenConstraint } from '../placement/constraints.ts';
 import { isPinning } from '../placement/demand.ts';
+import type { Lack } from '../state/needs.ts';
 import { enterTrial, leaveRollout, openMoveOf } from '../state/progress.ts';
 import { hasTurn } from './budget.ts';
 import { type Aim, beginMove, followMove } from './move.ts';
@@ -83,7 +84,13 @@ function decideServiceSlot(round: Round, slot: Slot): Step {
   // Until it can move, the slot is kept running as it is. A new task is looked at again, and then asks for its move.
   const meanwhile = stay();
   if (hasOrders(meanwhile)) return { ...meanwhile, again: true };
-  return step.waits ? { ...meanwhile, waits: true } : step;
+  return step.lack ? { ...step, lack: withEarlier(step.lack, meanwhile.lack) } : { ...meanwhile, waits: true };
+}
+
+/** A slot that can neither move nor restart is woken by room for either, if both may use the same nodes. */
+function withEarlier(move: Lack, restart: Lack | undefined): Lack {
+  const isAlike = restart && restart.pinned === move.pinned && restart.home === move.home;
+  return isAlike && restart.template !== move.template ? { ...move, earlier: restart.template } : move;
 }
 
 /** The move that the slot needs, if any. `recount`: that depends on how the moves under way end. */

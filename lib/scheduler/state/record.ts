@@ -50,6 +50,8 @@ export type Exclusion = z.output<typeof exclusionSchema>;
 /** Blocked slots that lack the same thing. */
 const needSchema = z.object({
   template: z.string(),
+  /** The slots have no task, and would restart with this earlier template if only that one found room. */
+  earlier: z.optional(z.string()),
   /** True if each slot can only be on its home. */
   pinned: z.boolean(),
   /** True if each slot has a task on its home, and waits to move. */

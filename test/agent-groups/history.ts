@@ -78,7 +78,9 @@ export class History {
       JSON.stringify([bed.alive(), bed.placed.size, bed.unended.length, bed.nodes.map(({ drain }) => drain)]);
     const isSuspended = () =>
       [...bed.groups.values()].some(({ status }) => /stopped launching them/.test(JSON.stringify(status)));
-    for (let before = '', rounds = 0; before !== state() || isSuspended(); rounds++) {
+    // A task that was placed with a volume keeps its machine for an hour, even if it never says that it has started.
+    const isClaimed = () => bed.volumeCopies.get('data')?.claims.some(({ at }) => bed.now < at + 65 * 60_000);
+    for (let before = '', rounds = 0; before !== state() || isSuspended() || isClaimed(); rounds++) {
       if (rounds === 15) return this.#breach('it does not come to rest');
       before = state();
       await bed.elapse(22, 60);

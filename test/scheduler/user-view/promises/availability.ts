@@ -41,10 +41,8 @@ export class Availability implements Watcher {
     memory.busyAt = this.#facts.time;
 
     const kept = keptSlots(service);
-    // A global service has no replica on a machine that is down.
-    const lapsed =
-      service.sketch.mode === 'global' ? service.containers.filter(({ machine }) => machine.known === 'down') : [];
-    for (const slot of memory.moved) if (!kept.has(slot) || slotsOf(lapsed).has(slot)) memory.moved.delete(slot);
+    for (const slot of memory.moved) if (!kept.has(slot)) memory.moved.delete(slot);
+    forgetLapsed(service, memory);
     const stopped = dismissed.filter((container) => serves(container) && !hasOlderTwin(container));
     const moving = stopped.filter(({ slot }) => kept.has(slot));
     yield* this.#checkBudget(service, memory, moving);
@@ -54,6 +52,11 @@ export class Availability implements Watcher {
       ({ previous, release }) => previous && previous.release !== release && isReplaced(previous),
     );
     for (const { slot } of [...moving, ...updated]) memory.moved.add(slot);
+  }
+
+  settled(): Iterable<string> {
+    for (const [service, memory] of this.#memories) forgetLapsed(service, memory);
+    return [];
   }
 
   /** Whatever disturbs a service makes Berth place a task, except a silent machine, which only makes this more lenient. */
@@ -136,4 +139,10 @@ function* checkRollback({ service, slot, release, previous }: Container, { prove
 
 function isWithin(secondsBefore: number): boolean {
   return secondsBefore > 10 && secondsBefore < PROVEN_SECONDS;
+}
+
+/** A global service has no replica on a machine that is down. */
+function forgetLapsed({ sketch, containers }: Service, { moved }: Memory): void {
+  if (sketch.mode !== 'global') return;
+  for (const { slot, machine } of containers) if (machine.known === 'down') moved.delete(slot);
 }

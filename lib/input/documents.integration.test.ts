@@ -70,6 +70,7 @@ describe('the format', () => {
     ['a: &x [*x]', 'f:1:8: aliases need an anchor before them'],
     ['```json\n{"a": 1}\n```', 'f:1:1 is neither YAML nor JSON: the line is a Markdown code fence'],
     ['a: 1\nb:\u00a02\nc: 3', 'f:2:1 is neither YAML nor JSON: the line has a no-break space'],
+    ['# a\nb:\u00a02\n\n# c\nd: 3', 'f:2:1 is neither YAML nor JSON: the line has a no-break space'],
     ['a: 1\n<<: 2', 'f:2:1: << merges objects only'],
     ['[]', 'f is an empty list; expected a plan as JSON or YAML'],
   ])('is reported with line, cause and mend: %j', (text, message) => {

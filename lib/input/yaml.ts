@@ -60,9 +60,21 @@ function pasted(text: string, offset: number): string | undefined {
   return line.includes('\u00a0') ? 'the line has a no-break space (U+00A0): use an ordinary space' : undefined;
 }
 
+/** A no-break space after a colon makes the line one string, which the parser notices only after the comments below it. */
+function startOfMistake(text: string, offset: number): number {
+  for (let end = text.lastIndexOf('\n', offset - 1); end > 0; ) {
+    const start = text.lastIndexOf('\n', end - 1) + 1;
+    const line = text.slice(start, end).trimStart();
+    if (line !== '' && !line.startsWith('#')) return /^[\w.-]+:\u00a0/.test(line) ? start : offset;
+    end = start - 1;
+  }
+  return offset;
+}
+
 function* composed(source: Source): Generator<Document.Parsed> {
   let first: TextError | undefined;
-  const fail = (offset: number, code: string): never => {
+  const fail = (noticedAt: number, code: string): never => {
+    const offset = startOfMistake(source.text, noticedAt);
     const what = source.kind.dialect === 'kubeconfig' ? 'is not valid YAML' : 'is neither YAML nor JSON';
     first ??= new TextError(
       source,

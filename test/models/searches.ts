@@ -31,6 +31,8 @@ const BATCH = {
 };
 
 const TWO = { rivals: 1, crashes: 1, lostAnswers: 1, tornReads: 1 };
+/** For lanes beside other writers, where both together have more states than fit into Node's heap. */
+const RIVAL_OR_FAULTS = [{ budget: { rivals: 1 } }, { budget: { ...TWO, rivals: 0 } }];
 
 export const SEARCHES = {
   rivals: {
@@ -222,7 +224,7 @@ export const SEARCHES = {
     ],
     ends: ['applied rejected', 'partial rejected'],
     budget: { lostAnswers: 1 },
-    large: [{ budget: TWO }],
+    large: RIVAL_OR_FAULTS,
   },
   laneVolume: {
     about: 'a batch that hands a volume of the pool on, and marks a node whose eligibility an operator sets',
@@ -236,6 +238,6 @@ export const SEARCHES = {
     writes: [END_T, { do: 'ineligible', node: 'n2' }, { do: 'eligible', node: 'n2' }],
     ends: ['applied partial'],
     budget: { crashes: 1 },
-    large: [{ budget: TWO }],
+    large: RIVAL_OR_FAULTS,
   },
 } satisfies Record<string, SizedSearch>;

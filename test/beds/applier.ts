@@ -4,6 +4,7 @@ import type { PlanInput } from '../../lib/model/plan.ts';
 import type { PoolSettingsInput } from '../../lib/model/pool.ts';
 import { EVENT_BUS_ENV } from '../../lib/store/tables.ts';
 import { type BusEvent, startEventBus } from '../../local/event-bus/server.ts';
+import { keepEnvironment } from '../support/environment.ts';
 import { sqsRecordOf, startBerthBed } from './berth.ts';
 
 export type ApplierBed = Awaited<ReturnType<typeof startApplierBed>>;
@@ -17,7 +18,7 @@ export async function startApplierBed() {
     events.push(event);
   });
   // Not set with vi.stubEnv, which is undone before each test: the SDK reads its endpoints when it first needs them.
-  const before = { ...process.env };
+  const restoreEnvironment = keepEnvironment();
   Object.assign(process.env, bed.env, {
     [EVENT_BUS_ENV]: 'berth',
     POWERTOOLS_METRICS_NAMESPACE: 'berth',
@@ -51,7 +52,7 @@ export async function startApplierBed() {
     quarantined: async () =>
       (await bed.received('quarantine')).map(({ body, attributes }) => ({ body, ...attributes })),
     async stop() {
-      process.env = before;
+      restoreEnvironment();
       await bus.close();
       await bed.stop();
     },

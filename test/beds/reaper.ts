@@ -18,6 +18,7 @@ import { taskItem } from '../../lib/store/records.ts';
 import { serviceItem } from '../../lib/store/services.ts';
 import { operationOf } from '../doubles/faulty-client.ts';
 import { PROD, taskOf } from '../support/builders.ts';
+import { keepEnvironment } from '../support/environment.ts';
 import { sqsRecordOf, startBerthBed } from './berth.ts';
 
 /** A request to DynamoDB: the operation, such as `Query` or `BatchGetItem`, and its input. */
@@ -35,7 +36,7 @@ export async function startReaperBed() {
   const { client, tables } = bed.database;
   // Assigned and not stubbed, since stubs are removed before each test: the SDK reads its endpoints when it first needs
   // them.
-  const before = { ...process.env };
+  const restoreEnvironment = keepEnvironment();
   Object.assign(process.env, bed.env);
   vi.resetModules();
   const reaper: { handler: (event: DynamoDBStreamEvent, context: Context) => Promise<DynamoDBBatchResponse> } =
@@ -93,7 +94,7 @@ export async function startReaperBed() {
     },
     received: bed.received,
     async stop() {
-      process.env = before;
+      restoreEnvironment();
       await bed.stop();
     },
   };

@@ -1,6 +1,6 @@
 import { DynamoDBDocumentClient } from '@aws-sdk/lib-dynamodb';
 import type { Context, SQSRecord } from 'aws-lambda';
-import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
+import { beforeAll, describe, expect, it, vi } from 'vitest';
 import { publishScalerMetrics } from '../../functions/node-scaler/metrics.ts';
 import type { ClusterReport } from '../../functions/node-scaler/telemetry.ts';
 import { publishReturned } from '../../functions/returned.ts';
@@ -14,7 +14,6 @@ import { keepOutput } from '../support/output.ts';
 type Lines = readonly Readonly<Record<string, unknown>>[];
 
 const CLUSTER = { name: 'game', region: 'eu-central-1' };
-const before = { ...process.env };
 let template: TemplateJson;
 let alarms: ReadonlyMap<string, AlarmProperties>;
 /** The lines that each function writes in an invocation in which its role lacks the rights to the tables. */
@@ -55,9 +54,6 @@ beforeAll(async () => {
     sweeper: await linesOf(() => sweeper.handler({ Records: [page] }, context)),
   };
   rejects.mockRestore();
-});
-afterAll(() => {
-  process.env = before;
 });
 
 function statesOf(name: string, cloud: CloudWatch, minutes = 60): AlarmState[] {

@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { afterAll, afterEach, vi } from 'vitest';
+import { keepEnvironment } from './environment.ts';
 import { RUN_SEED } from './tries.ts';
 
 // Runs before every test file.
@@ -10,9 +11,10 @@ afterEach(({ task }) => {
 });
 
 // Files share processes, so each leaves the environment and the clock as it has found them.
-const environment = { ...process.env };
+const { env } = process;
+const restoreEnvironment = keepEnvironment();
 afterAll(() => {
   vi.useRealTimers().unstubAllEnvs().unstubAllGlobals();
-  for (const name of Object.keys(process.env)) if (!(name in environment)) delete process.env[name];
-  Object.assign(process.env, environment);
+  if (process.env !== env) throw new Error('This file has replaced process.env. Restore it with keepEnvironment.');
+  restoreEnvironment();
 });

@@ -259,6 +259,11 @@ spec:
                   items:
                     type: object
                     required: [name, timezone, cron, durationMinutes, replicas]
+                    x-kubernetes-validations:
+                      - rule: >-
+                          !has(self.maxReplicas) || self.maxReplicas >= self.replicas
+                        message: "expected at least the replicas of the schedule: raise it, or lower replicas"
+                        fieldPath: .maxReplicas
                     properties:
                       name:
                         type: string
@@ -324,6 +329,14 @@ spec:
                         minimum: 0
                         maximum: 10000
                         description: Target number of nodes while the window is open, within the group's limits.
+                      maxReplicas:
+                        type: integer
+                        format: int32
+                        minimum: 0
+                        maximum: 10000
+                        description: >-
+                          While the window is open, Berth adds nodes up to this number for Pending pods that a new node could run, and
+                          removes nodes that stay empty, down to replicas. Default is replicas.
                       leadSeconds:
                         type: integer
                         format: int32

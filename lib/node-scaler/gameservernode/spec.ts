@@ -27,6 +27,7 @@ const windowFields = {
 const schedule = objectOf({
   ...windowFields,
   replicas,
+  maxReplicas: z.optional(replicas),
   leadSeconds: z._default(integer(0, SCALER.maxLeadSeconds), 0),
 });
 
@@ -175,6 +176,7 @@ export function readSpec(written: unknown, times: CronTimes, isStored = false): 
   };
   const problems = [
     ...spec.schedules.flatMap((one, at) => scheduleProblems(one, `spec.schedules[${at}]`, times, isStored)),
+    ...spec.schedules.flatMap((one, at) => rangeProblems(one, `spec.schedules[${at}]`)),
     ...spec.overrides.flatMap((one, at) => overrideProblems(one, `spec.overrides[${at}]`)),
     ...nameProblems('spec.schedules', spec.schedules),
     ...nameProblems('spec.overrides', spec.overrides),
@@ -214,6 +216,11 @@ function scheduleProblems(
       ? []
       : [{ path: `${path}.timezone`, message: `expected an IANA time zone such as Europe/Berlin, got "${timezone}"` }]),
   ];
+}
+
+function rangeProblems({ replicas, maxReplicas = replicas }: Schedule, path: string): Problem[] {
+  const message = 'expected at least the replicas of the schedule: raise it, or lower replicas';
+  return maxReplicas < replicas ? [{ path: `${path}.maxReplicas`, message }] : [];
 }
 
 function overrideProblems({ start, end }: Override, path: string): Problem[] {

@@ -35,6 +35,7 @@ const FULL = {
       cron: '0 17 * * FRI',
       durationMinutes: 60,
       replicas: 4,
+      maxReplicas: 10_000,
       leadSeconds: 5,
       suspend: false,
     },

@@ -157,6 +157,7 @@ const schedules: PoolSpecs = {
   ...each('cron', CRONS, withSchedule('cron')),
   ...each('timezone', [...ZONES, 'US/Pacific', ' Europe/Berlin', 'x'.repeat(65)], withSchedule('timezone')),
   ...each('leadSeconds', [null, 86_400, 86_401], withSchedule('leadSeconds')),
+  ...each('maxReplicas', [null, 0, 100, 10_001], withSchedule('maxReplicas')),
   ...each('durationMinutes', [0, 11_520, 11_521, 1.5], withSchedule('durationMinutes')),
   ...each('suspend', [true], withSchedule('suspend')),
 };

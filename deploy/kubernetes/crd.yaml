@@ -599,6 +599,12 @@ spec:
                   description: >-
                     If true, and while the target is 0, a pod that is protected only by a disruption budget is terminated with its machine after
                     evictionSeconds. Sessions and pods that are marked as not to be evicted still keep their node.
+                drainJobsSeconds:
+                  type: integer
+                  minimum: 0
+                  maximum: 31622400
+                  description: >-
+                    Seconds after its cordon that a node waits for the pods of running Jobs, before they are evicted. Default 0.
                 drainTasksSeconds:
                   type: integer
                   minimum: 0

@@ -1,6 +1,12 @@
 import * as z from 'zod/mini';
 import { amountOfQuantity } from '../model/quantity.ts';
-import { type ObservedPod, POD_ANNOTATIONS, type Requests, type Waiting } from '../node-scaler/state/observation.ts';
+import {
+  type Constraints,
+  type ObservedPod,
+  POD_ANNOTATIONS,
+  type Requests,
+  type Waiting,
+} from '../node-scaler/state/observation.ts';
 import type { EpochMs } from '../time.ts';
 import { bool, list, name, type Shape, shape, shapeOf, text, texts, timeOf, unread } from './fields.ts';
 
@@ -17,7 +23,7 @@ const pod = shape({
     annotations: texts,
     deletionTimestamp: z.nullish(text),
     deletionGracePeriodSeconds: z.nullish(z.number()),
-    ownerReferences: list(shape({ kind: text, controller: z.nullish(bool) })),
+    ownerReferences: list(shape({ kind: text, name: z.nullish(text), controller: z.nullish(bool) })),
   }),
   spec: z.nullish(
     shape({
@@ -29,6 +35,8 @@ const pod = shape({
       nodeSelector: unread,
       affinity: unread,
       tolerations: unread,
+      priority: z.nullish(z.number()),
+      volumes: unread,
     }),
   ),
   status: z.nullish(shape({ phase: z.nullish(text), startTime: unread, conditions: unread })),
@@ -41,23 +49,21 @@ const required = shape({
   nodeSelectorTerms: list(shape({ matchExpressions: requirements, matchFields: requirements })),
 });
 
-/** These fields are read only for the few pods without a node. */
-const unbound = shape({
-  spec: shape({
-    nodeSelector: texts,
-    affinity: z.nullish(
-      shape({
-        nodeAffinity: z.nullish(shape({ requiredDuringSchedulingIgnoredDuringExecution: z.nullish(required) })),
-      }),
-    ),
-    tolerations: list(shape({ key: orEmpty, operator: orEmpty, value: orEmpty, effect: orEmpty })),
-  }),
-  status: shape({ conditions: list(shape({ type: text, reason: z.nullish(text), lastTransitionTime: unread })) }),
+const placement = shape({
+  nodeSelector: texts,
+  affinity: z.nullish(
+    shape({
+      nodeAffinity: z.nullish(shape({ requiredDuringSchedulingIgnoredDuringExecution: z.nullish(required) })),
+    }),
+  ),
+  tolerations: list(shape({ key: orEmpty, operator: orEmpty, value: orEmpty, effect: orEmpty })),
 });
 
 export const PODS: Shape<ObservedPod> = shapeOf('pods', pod, (read) => {
   const { metadata, spec, status } = read;
   const deletion = timeOf(metadata.deletionTimestamp);
+  const owner = metadata.ownerReferences?.find(({ controller }) => controller === true);
+  const mayMove = spec?.nodeName && owner?.kind !== 'GameServer' && owner?.kind !== 'DaemonSet';
   return {
     namespace: metadata.namespace,
     name: metadata.name,
@@ -66,11 +72,16 @@ export const PODS: Shape<ObservedPod> = shapeOf('pods', pod, (read) => {
     nodeName: spec?.nodeName || undefined,
     labels: metadata.labels ?? {},
     annotations: annotationsOf(read),
-    ownerKind: metadata.ownerReferences?.find(({ controller }) => controller === true)?.kind,
+    ownerKind: owner?.kind,
+    ownerName: owner?.kind === 'GameServer' ? undefined : withoutTemplateHash(owner?.name ?? undefined, read),
     mirror: metadata.annotations?.['kubernetes.io/config.mirror'] === undefined ? undefined : true,
     deleting: metadata.deletionTimestamp ? true : undefined,
     // A pod without a phase counts as running.
     phase: status?.phase ?? '',
+    ready: entriesOf(status?.conditions).some((one) => one?.type === 'Ready' && one.status === 'True') || undefined,
+    priority: spec?.priority || undefined,
+    hasClaim: entriesOf(spec?.volumes).some((one) => one?.persistentVolumeClaim) || undefined,
+    constraints: mayMove && isConstrained(read) ? constraintsOf(read) : undefined,
     startedAt: timeOf(status?.startTime),
     deletedAt: deletion && ((deletion - (metadata.deletionGracePeriodSeconds ?? 0) * 1000) as EpochMs),
     graceSeconds: metadata.deletionGracePeriodSeconds ?? undefined,
@@ -78,6 +89,17 @@ export const PODS: Shape<ObservedPod> = shapeOf('pods', pod, (read) => {
     waiting: spec?.nodeName ? undefined : waitingOf(read),
   };
 });
+
+/** A list that every pod has. To check its entries with a schema would copy each of them. */
+function entriesOf(value: unknown): readonly (Readonly<Record<string, unknown>> | null)[] {
+  return Array.isArray(value) ? value : [];
+}
+
+/** A Deployment names each of its ReplicaSets by its own name and this label. */
+function withoutTemplateHash(owner: string | undefined, { metadata }: Pod): string | undefined {
+  const hash = metadata.labels?.['pod-template-hash'];
+  return hash !== undefined && owner?.endsWith(`-${hash}`) ? owner.slice(0, -hash.length - 1) : owner;
+}
 
 function annotationsOf({ metadata }: Pod): ObservedPod['annotations'] {
   let kept: Record<string, string> | undefined;
@@ -111,18 +133,38 @@ function requested({ spec }: Pod, resource: keyof Requests): number {
 }
 
 function waitingOf(read: Pod): Waiting | undefined {
-  const { spec, status } = unbound.safeParse(read).data ?? {};
-  const condition = status?.conditions?.find(
-    ({ type, reason }) => type === 'PodScheduled' && reason === 'Unschedulable',
+  const condition = entriesOf(read.status?.conditions).find(
+    (one) => one?.type === 'PodScheduled' && one.reason === 'Unschedulable',
   );
   const since = timeOf(condition?.lastTransitionTime);
-  if (spec === undefined || since === undefined) return undefined;
-  const terms = spec.affinity?.nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution?.nodeSelectorTerms;
-  return {
-    since,
-    nodeSelector: spec.nodeSelector ?? {},
+  if (since === undefined) return undefined;
+  const constraints = constraintsOf(read);
+  const message = typeof condition?.message === 'string' ? condition.message : undefined;
+  return constraints && { ...constraints, since, message };
+}
+
+/** The API server gives every pod tolerations for nodes that are not ready, which say nothing about where it may go. */
+function isConstrained({ spec }: Pod): boolean {
+  const isDefault = (key: unknown): boolean => typeof key === 'string' && key.startsWith('node.kubernetes.io/');
+  return (
+    Boolean(spec?.nodeSelector ?? spec?.affinity) || !entriesOf(spec?.tolerations).every((one) => isDefault(one?.key))
+  );
+}
+
+/** The pods of a workload follow each other in a list, so they can share one object. */
+let last: { readonly written: string; readonly constraints: Constraints | undefined } | undefined;
+
+function constraintsOf({ spec }: Pod): Constraints | undefined {
+  const written = JSON.stringify([spec?.nodeSelector, spec?.affinity, spec?.tolerations]);
+  if (last?.written === written) return last.constraints;
+  const read = placement.safeParse(spec ?? {}).data;
+  const terms = read?.affinity?.nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution?.nodeSelectorTerms;
+  const constraints = read && {
+    nodeSelector: read.nodeSelector ?? {},
     // The only field is `metadata.name`. Read as a label that no node has, it gives the right answer for a new node.
     affinity: terms?.map((term) => [...(term.matchExpressions ?? []), ...(term.matchFields ?? [])]),
-    tolerations: spec.tolerations ?? [],
+    tolerations: read.tolerations ?? [],
   };
+  last = { written, constraints };
+  return constraints;
 }

@@ -134,6 +134,28 @@ describe('a pod read by readObject', () => {
     expect(readObject(PODS, { metadata: pod, spec: { nodeName } }).nodeName).toBeUndefined();
   });
 
+  it('has what a drain needs to know: its Deployment, readiness, priority, claim and constraints', () => {
+    const ownerReferences = [{ kind: 'ReplicaSet', name: 'web-5d9', controller: true }];
+    const read = (spec: object, status: string) =>
+      readObject(PODS, {
+        metadata: { ...pod, labels: { 'pod-template-hash': '5d9' }, ownerReferences },
+        spec: { nodeName: 'n1', ...spec },
+        status: { conditions: [null, { type: 'Ready', status }] },
+      });
+    const volumes = [{ persistentVolumeClaim: { claimName: 'data' } }];
+    for (const nodeSelector of [{ disk: 'ssd' }, { disk: 'hdd' }]) {
+      expect(read({ priority: 7, volumes, nodeSelector }, 'True')).toMatchObject({
+        ownerName: 'web',
+        ready: true,
+        priority: 7,
+        hasClaim: true,
+        constraints: { nodeSelector },
+      });
+    }
+    const usual = { volumes: [{ ephemeral: {} }], tolerations: [{ key: 'node.kubernetes.io/not-ready' }] };
+    expect(read(usual, 'False')).toMatchObject({ ready: undefined, hasClaim: undefined, constraints: undefined });
+  });
+
   it('has an empty phase if it names none', () => {
     expect(readObject(PODS, { metadata: pod }).phase).toBe('');
   });

@@ -54,6 +54,7 @@ const FULL = {
   honourSafeToEvict: true,
   evictionSeconds: 60,
   ignoreBudgetsAtZero: true,
+  drainJobsSeconds: 1800,
   drainTasksSeconds: 60,
   joinSeconds: 60,
   replaceNotReady: true,

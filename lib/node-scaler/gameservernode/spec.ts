@@ -131,6 +131,7 @@ const specSchema = objectOf({
   honourSafeToEvict: off,
   evictionSeconds: z._default(seconds(0), SCALER.evictionSeconds),
   ignoreBudgetsAtZero: off,
+  drainJobsSeconds: z.optional(seconds(0)),
   drainTasksSeconds: z.optional(seconds(0)),
   joinSeconds: z._default(seconds(60), SCALER.joinSeconds),
   replaceNotReady: off,

@@ -86,9 +86,15 @@ export interface Requirement {
   readonly values: readonly string[];
 }
 
-/** A pod for which the scheduler has found no node, and the nodes that it would accept. */
-export interface Waiting {
+/** A pod for which the scheduler has found no node. */
+export interface Waiting extends Constraints {
   readonly since: EpochMs;
+  /** The scheduler's reason, such as "0/3 nodes are available: 3 Insufficient cpu." */
+  readonly message?: string | undefined;
+}
+
+/** The nodes that a pod accepts. */
+export interface Constraints {
   readonly nodeSelector: Readonly<Record<string, string>>;
   /** The terms of its required node affinity, of which one has to be met. Undefined: it has none. */
   readonly affinity?: readonly (readonly Requirement[])[] | undefined;
@@ -104,7 +110,17 @@ export interface ObservedPod {
   readonly labels: Readonly<Record<string, string>>;
   /** Kind of the controlling owner. Undefined: there is none. */
   readonly ownerKind?: string | undefined;
+  /** Name of that owner, or of the Deployment behind it. Undefined for the pod of a GameServer. */
+  readonly ownerName?: string | undefined;
   readonly phase: string;
+  /** True if the condition Ready is True. */
+  readonly ready?: boolean | undefined;
+  /** `spec.priority`. Undefined: 0. */
+  readonly priority?: number | undefined;
+  /** True if it mounts a PersistentVolumeClaim that outlives it. */
+  readonly hasClaim?: boolean | undefined;
+  /** Set for a pod on a node, unless it has none or belongs to a GameServer or a DaemonSet. */
+  readonly constraints?: Constraints | undefined;
   /** `status.startTime`. */
   readonly startedAt?: EpochMs | undefined;
   readonly uid?: string | undefined;

@@ -3,7 +3,8 @@ import { amountOfQuantity } from '../../model/quantity.ts';
 import { SCALER } from '../../settings/settings.ts';
 import { hasLasted } from './annotations.ts';
 import { classify, type NodePool, nodesOf } from './node-pool.ts';
-import type { ObservedNode, ObservedPod, PoolState, Requirement, Taint, Waiting } from './observation.ts';
+import type { ObservedNode, ObservedPod, PoolState } from './observation.ts';
+import { mayRunOn } from './pod-fit.ts';
 import { isRunning, podRoles } from './sessions.ts';
 
 /** Finds how many game servers fit on a node of a pool, and which waiting pods a new node would take. */
@@ -93,32 +94,6 @@ function takenBy(state: PoolState, pool: NodePool, pods: readonly ObservedPod[])
   return [...kinds.values()].filter(([pod]) => pod !== undefined && nodes.some((node) => takes(node, pod))).flat();
 }
 
-/** Follows the scheduler's plugins NodeAffinity, TaintToleration and NodeResourcesFit. */
 function takes(node: EmptyNode, { waiting, requests }: ObservedPod): boolean {
-  if (waiting === undefined || placesOn(node, requests) < 1) return false;
-  const isMet = (term: readonly Requirement[]) => term.length > 0 && term.every((one) => meets(node, one));
-  return (
-    Object.entries(waiting.nodeSelector).every(([label, value]) => node.labels[label] === value) &&
-    (waiting.affinity?.some(isMet) ?? true) &&
-    node.taints.every((taint) => tolerates(waiting, taint))
-  );
-}
-
-function meets({ labels }: EmptyNode, { key, operator, values }: Requirement): boolean {
-  const value = Object.hasOwn(labels, key) ? labels[key] : undefined;
-  if (value === undefined) return operator === 'NotIn' || operator === 'DoesNotExist';
-  if (operator === 'In') return values.includes(value);
-  if (operator === 'NotIn') return !values.includes(value);
-  if (operator === 'Gt') return Number(value) > Number(values[0]);
-  if (operator === 'Lt') return Number(value) < Number(values[0]);
-  return operator === 'Exists';
-}
-
-function tolerates({ tolerations }: Waiting, taint: Taint): boolean {
-  return tolerations.some(
-    ({ key, operator, value, effect }) =>
-      (key === '' || key === taint.key) &&
-      (effect === '' || effect === taint.effect) &&
-      (operator === 'Exists' || value === (taint.value ?? '')),
-  );
+  return waiting !== undefined && placesOn(node, requests) >= 1 && mayRunOn(node, waiting);
 }

@@ -1,0 +1,34 @@
+import type { Constraints, ObservedNode, Requirement, Taint } from './observation.ts';
+
+type Host = Pick<ObservedNode, 'labels' | 'taints'>;
+
+const UNCONSTRAINED: Constraints = { nodeSelector: {}, tolerations: [] };
+
+/** True if a pod may run on a node that has room for it. Follows the scheduler's plugins NodeAffinity and TaintToleration. */
+export function mayRunOn(node: Host, constraints: Constraints = UNCONSTRAINED): boolean {
+  const isMet = (term: readonly Requirement[]): boolean => term.length > 0 && term.every((one) => meets(node, one));
+  return (
+    node.taints.every((taint) => taint.effect === 'PreferNoSchedule' || tolerates(constraints, taint)) &&
+    Object.entries(constraints.nodeSelector).every(([label, value]) => node.labels[label] === value) &&
+    (constraints.affinity?.some(isMet) ?? true)
+  );
+}
+
+function meets({ labels }: Host, { key, operator, values }: Requirement): boolean {
+  const value = Object.hasOwn(labels, key) ? labels[key] : undefined;
+  if (value === undefined) return operator === 'NotIn' || operator === 'DoesNotExist';
+  if (operator === 'In') return values.includes(value);
+  if (operator === 'NotIn') return !values.includes(value);
+  if (operator === 'Gt') return Number(value) > Number(values[0]);
+  if (operator === 'Lt') return Number(value) < Number(values[0]);
+  return operator === 'Exists';
+}
+
+function tolerates({ tolerations }: Constraints, taint: Taint): boolean {
+  return tolerations.some(
+    ({ key, operator, value, effect }) =>
+      (key === '' || key === taint.key) &&
+      (effect === '' || effect === taint.effect) &&
+      (operator === 'Exists' || value === (taint.value ?? '')),
+  );
+}

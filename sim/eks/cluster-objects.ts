@@ -4,7 +4,7 @@ import type { KubeObject, ObjectInput } from '../kubernetes/kube-object.ts';
 /** Creates and reads the Kubernetes objects of a cluster of game servers. */
 
 export const NODEGROUP_LABEL = 'eks.amazonaws.com/nodegroup';
-const ZONE_LABEL = 'topology.kubernetes.io/zone';
+export const ZONE_LABEL = 'topology.kubernetes.io/zone';
 const ROLE_LABEL = 'agones.dev/role';
 export const FLEET_LABEL = 'agones.dev/fleet';
 const DEV_ADDRESS = 'agones.dev/dev-address';

@@ -1,5 +1,8 @@
+import type { EpochMs } from '../clock.ts';
 import type { KubeObject } from '../kubernetes/kube-object.ts';
-import { isBeingDeleted, isCordoned, isReady, podInput } from './cluster-objects.ts';
+import { kubeTime } from '../kubernetes/object-store.ts';
+import { isBeingDeleted, isReady, podInput, ZONE_LABEL } from './cluster-objects.ts';
+import { hasFinished, schedule } from './pod-scheduler.ts';
 import type { SimulatedCluster } from './simulated-cluster.ts';
 
 const NAMESPACE = 'default';
@@ -12,42 +15,76 @@ export interface Deployment {
   readonly graceSeconds: number;
 }
 
-/** Keeps the pods of Deployments, as their controller, the scheduler and the kubelets do. */
+export interface Workload extends Pick<Deployment, 'name' | 'replicas'> {
+  /**
+   * Default ReplicaSet. Each pod of a StatefulSet has a volume, which stays in the zone of its first node. A Job needs
+   * `replicas` completions, and starts a pod that has failed again from the beginning.
+   */
+  readonly kind?: 'ReplicaSet' | 'StatefulSet' | 'Job';
+  /** Default: it has no disruption budget. */
+  readonly minAvailable?: number | undefined;
+  /** Default 30. */
+  readonly graceSeconds?: number;
+  readonly requests?: Readonly<Record<string, string>>;
+  readonly nodeSelector?: Readonly<Record<string, string>>;
+  /** The zone of volumes that exist already. */
+  readonly volumeZone?: string;
+  /** How long a pod of a Job runs. */
+  readonly runSeconds?: number;
+}
+
+/** Keeps the pods of Deployments, StatefulSets and Jobs, as their controllers, the scheduler and the kubelets do. */
 export class Deployments {
   readonly #cluster: SimulatedCluster;
-  readonly #deployments: readonly Deployment[];
+  readonly #workloads = new Map<string, Workload>();
+  readonly #completions = new Map<string, number>();
+  /** By the name of the pod. */
+  readonly #volumeZones = new Map<string, string | undefined>();
   #made = 0;
 
-  constructor(cluster: SimulatedCluster, deployments: readonly Deployment[]) {
+  constructor(cluster: SimulatedCluster, workloads: readonly Workload[]) {
     this.#cluster = cluster;
-    this.#deployments = deployments;
-    for (const { name, minAvailable } of deployments) {
-      cluster.content.add('poddisruptionbudgets', {
+    for (const workload of workloads) this.apply(workload);
+  }
+
+  /** Adds a workload, or changes the number of its replicas. */
+  apply(workload: Workload): void {
+    const { name, minAvailable } = workload;
+    if (!this.#workloads.has(name) && minAvailable !== undefined) {
+      this.#cluster.content.add('poddisruptionbudgets', {
         apiVersion: 'policy/v1',
         kind: 'PodDisruptionBudget',
         metadata: { name, namespace: NAMESPACE },
         spec: { minAvailable, selector: { matchLabels: { app: name } } },
       });
     }
+    this.#workloads.set(name, workload);
   }
 
   /** Moves every pod one step: a new one gets its node in one call, and is ready in the next. */
   advance(now: number): void {
-    for (const deployment of this.#deployments) {
-      for (const pod of this.#podsOf(deployment)) this.#runOnNode(pod, now);
-      const staying = this.#podsOf(deployment).filter((pod) => !isBeingDeleted(pod));
-      for (let count = staying.length; count < deployment.replicas; count++) this.#create(deployment);
-      for (const pod of this.#podsOf(deployment)) if (pod.spec.nodeName === undefined) this.#schedule(pod);
+    for (const workload of this.#workloads.values()) {
+      for (const pod of this.#podsOf(workload)) this.#runOnNode(pod, workload, now);
+      this.#scale(workload);
+      for (const pod of this.#podsOf(workload)) if (pod.spec.nodeName === undefined) this.#schedule(pod, workload, now);
     }
+    if (this.#volumeZones.size > 0) this.#attachVolumes();
   }
 
   /** The number of pods that serve requests. */
-  available(deployment: Deployment): number {
-    return this.#podsOf(deployment).filter((pod) => isReady(pod) && !isBeingDeleted(pod) && this.#runs(pod)).length;
+  available(workload: Workload): number {
+    return this.#podsOf(workload).filter((pod) => isReady(pod) && !isBeingDeleted(pod) && this.#runs(pod)).length;
   }
 
-  #podsOf({ name }: Deployment): KubeObject[] {
-    return this.#cluster.store.list('pods', NAMESPACE).filter(({ metadata }) => metadata.labels?.app === name);
+  /** The number of pods of a Job that have run to their end. */
+  completions({ name }: Workload): number {
+    return this.#completions.get(name) ?? 0;
+  }
+
+  #podsOf({ name }: Workload): KubeObject[] {
+    return this.#cluster.store
+      .list('pods', NAMESPACE)
+      .filter((pod) => pod.metadata.labels?.app === name && !hasFinished(pod));
   }
 
   #runs({ spec }: KubeObject): boolean {
@@ -55,37 +92,82 @@ export class Deployments {
   }
 
   /** A pod takes its whole grace period to shut down. */
-  #runOnNode(pod: KubeObject, now: number): void {
-    const { content } = this.#cluster;
+  #runOnNode(pod: KubeObject, workload: Workload, now: number): void {
+    const { content, store } = this.#cluster;
     const { name, deletionTimestamp } = pod.metadata;
+    const { startTime = kubeTime(now as EpochMs) } = pod.status;
+    const { runSeconds = Number.POSITIVE_INFINITY } = workload;
     if (deletionTimestamp !== undefined) {
       if (Date.parse(deletionTimestamp) <= now) content.remove('pods', name, NAMESPACE);
+    } else if (this.#runs(pod) && now >= Date.parse(startTime) + runSeconds * 1000) {
+      store.updateStatus('pods', { ...pod, status: { phase: 'Succeeded', startTime } });
+      this.#completions.set(workload.name, this.completions(workload) + 1);
     } else if (pod.spec.nodeName !== undefined && isReady(pod) !== this.#runs(pod)) {
       const conditions = [{ type: 'Ready', status: this.#runs(pod) ? 'True' : 'False' }];
-      this.#cluster.store.updateStatus('pods', { ...pod, status: { phase: 'Running', conditions } });
+      store.updateStatus('pods', { ...pod, status: { phase: 'Running', startTime, conditions } });
     }
   }
 
-  #create({ name, graceSeconds }: Deployment): void {
-    const owner = { apiVersion: 'apps/v1', kind: 'ReplicaSet', name, uid: `uid-of-${name}` };
-    const pod = podInput({ name: `${name}-${++this.#made}`, phase: 'Pending', labels: { app: name }, owner });
+  /** A StatefulSet waits until a pod is gone before it makes another of that name. The others give up unbound pods first. */
+  #scale(workload: Workload): void {
+    const { content } = this.#cluster;
+    const pods = this.#podsOf(workload);
+    const staying = pods
+      .filter((pod) => !isBeingDeleted(pod))
+      .sort((a, b) => Number(!a.spec.nodeName) - Number(!b.spec.nodeName));
+    const names = Array.from({ length: workload.replicas - this.completions(workload) }, (_, at) =>
+      workload.kind === 'StatefulSet'
+        ? `${workload.name}-${at}`
+        : (staying[at]?.metadata.name ?? `${workload.name}-${++this.#made}`),
+    );
+    for (const name of names) if (!pods.some(({ metadata }) => metadata.name === name)) this.#create(name, workload);
+    for (const { metadata, spec } of staying.filter((pod) => !names.includes(pod.metadata.name))) {
+      if (spec.nodeName === undefined) content.remove('pods', metadata.name, NAMESPACE);
+      else content.markDeleted('pods', metadata.name, undefined, NAMESPACE);
+    }
+  }
+
+  #create(podName: string, { name, kind = 'ReplicaSet', graceSeconds = 30, requests, nodeSelector }: Workload): void {
+    const owner = { apiVersion: kind === 'Job' ? 'batch/v1' : 'apps/v1', kind, name, uid: `uid-of-${name}` };
+    const volume = { name: 'data', persistentVolumeClaim: { claimName: `data-${podName}` } };
     this.#cluster.content.add('pods', {
-      ...pod,
-      spec: { ...(pod.spec as object), terminationGracePeriodSeconds: graceSeconds },
+      ...podInput({ name: podName, phase: 'Pending', labels: { app: name }, owner }),
+      spec: {
+        containers: [{ name: 'main', image: 'example.com/main', resources: requests && { requests } }],
+        nodeSelector,
+        volumes: kind === 'StatefulSet' ? [volume] : undefined,
+        terminationGracePeriodSeconds: graceSeconds,
+      },
     });
   }
 
-  /** The emptiest node gets the pod, as by the default scheduler. */
-  #schedule({ metadata }: KubeObject): void {
-    const { store, machines, content } = this.#cluster;
-    const pods = store.list('pods');
-    const load = (node: string) => pods.filter(({ spec }) => spec.nodeName === node).length;
-    const [nodeName] = store
-      .list('nodes')
-      .filter((node) => isReady(node) && !isCordoned(node) && machines.isRunning(node.metadata.name))
-      .map((node) => node.metadata.name)
-      .sort((a, b) => load(a) - load(b));
-    if (nodeName === undefined) return;
-    content.change('pods', metadata.name, (pod) => ({ ...pod, spec: { ...pod.spec, nodeName } }), NAMESPACE);
+  /** The time of the condition stays that of the first failure, however its message changes. */
+  #schedule(pod: KubeObject, { volumeZone }: Workload, now: number): void {
+    const { store, content } = this.#cluster;
+    const { name } = pod.metadata;
+    const choice = schedule(pod, store.list('nodes'), store.list('pods'), this.#volumeZones.get(name) ?? volumeZone);
+    if ('node' in choice) {
+      const { name: nodeName, labels } = choice.node.metadata;
+      if (pod.spec.volumes) this.#volumeZones.set(name, labels?.[ZONE_LABEL]);
+      const bound = content.change('pods', name, (one) => ({ ...one, spec: { ...one.spec, nodeName } }), NAMESPACE);
+      store.updateStatus('pods', { ...bound, status: { phase: 'Pending' } });
+      return;
+    }
+    const { lastTransitionTime = kubeTime(now as EpochMs), message } = pod.status.conditions?.[0] ?? {};
+    if (message === choice.message) return;
+    const condition = { type: 'PodScheduled', status: 'False', reason: 'Unschedulable', lastTransitionTime, ...choice };
+    store.updateStatus('pods', { ...pod, status: { phase: 'Pending', conditions: [condition] } });
+  }
+
+  #attachVolumes(): void {
+    const { store } = this.#cluster;
+    const pods = store.list('pods').filter(({ metadata }) => this.#volumeZones.has(metadata.name));
+    for (const node of store.list('nodes')) {
+      const volumesAttached = pods
+        .filter(({ spec }) => spec.nodeName === node.metadata.name)
+        .map(({ metadata }) => ({ name: `kubernetes.io/csi/ebs.csi.aws.com^vol-${metadata.name}`, devicePath: '' }));
+      if (JSON.stringify(volumesAttached) === JSON.stringify(node.status.volumesAttached ?? [])) continue;
+      store.updateStatus('nodes', { ...node, status: { ...node.status, volumesAttached } });
+    }
   }
 }

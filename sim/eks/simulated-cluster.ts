@@ -147,6 +147,6 @@ export class SimulatedCluster {
       return [spec, ...(spec.schedules ?? []), ...(spec.overrides ?? []), ...buffer];
     });
     if (own.length === 0) return undefined;
-    return Math.max(min, ...own.map(({ replicas }) => Number(replicas)));
+    return Math.max(min, ...own.map(({ replicas, maxReplicas }) => Number(maxReplicas ?? replicas)));
   }
 }

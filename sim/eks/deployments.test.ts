@@ -1,0 +1,53 @@
+import { expect, test } from 'vitest';
+import { ClusterTestBed, cordon } from './cluster-test-bed.ts';
+import { Deployments, type Workload } from './deployments.ts';
+
+/** Two nodes, each in a zone of its own, whose pods have started. */
+function running(workload: Workload) {
+  const bed = new ClusterTestBed();
+  const cluster = bed.running(2, { nodegroups: [{ name: 'a', max: 2, desired: 2, zones: ['zone-a', 'zone-b'] }] });
+  const deployments = new Deployments(cluster, [workload]);
+  const pass = (minutes: number): void => {
+    for (let minute = 0; minute < minutes; minute++) {
+      bed.pass(60);
+      deployments.advance(bed.now);
+    }
+  };
+  pass(2);
+  const waiting = () =>
+    cluster.store.list('pods').flatMap(({ spec, status }) => (spec.nodeName ? [] : status.conditions));
+  return { cluster, deployments, pass, waiting };
+}
+
+test.each([
+  ['cpu', '1960m'],
+  ['memory', '7Gi'],
+])('a pod waits if no node has the %s that it requests', (resource, quantity) => {
+  const web = { name: 'web', replicas: 5, requests: { [resource]: quantity } };
+  const { deployments, pass, waiting } = running(web);
+  pass(3);
+  expect(deployments.available(web)).toBe(4);
+  const message = `0/2 nodes are available: 2 Insufficient ${resource}.`;
+  expect(waiting()).toMatchObject([{ reason: 'Unschedulable', lastTransitionTime: '2026-01-15T12:03:00Z', message }]);
+});
+
+test('the pod of a StatefulSet returns only to the zone of its volume', () => {
+  const { cluster, pass, waiting } = running({ name: 'db', kind: 'StatefulSet', replicas: 1 });
+  const node = cluster.store.get('pods', 'db-0', 'default')?.spec.nodeName;
+  expect(cluster.store.get('nodes', node)?.status.volumesAttached).toHaveLength(1);
+  cordon(cluster, node);
+  cluster.content.markDeleted('pods', 'db-0', undefined, 'default');
+  pass(1);
+  expect(waiting()[0].message).toContain("1 node(s) didn't match PersistentVolume's node affinity");
+  expect(cluster.store.get('nodes', node)?.status.volumesAttached).toHaveLength(0);
+});
+
+test('a Job completes once, and loses the work of a pod that is deleted', () => {
+  const job: Workload = { name: 'job', kind: 'Job', replicas: 2, runSeconds: 300 };
+  const { cluster, deployments, pass } = running(job);
+  cluster.content.markDeleted('pods', 'job-1', undefined, 'default');
+  pass(5);
+  expect(deployments.completions(job)).toBe(1);
+  pass(20);
+  expect(deployments.completions(job)).toBe(2);
+});

@@ -677,7 +677,7 @@ spec:
                   description: The number of active nodes that Berth works towards now, within the group's limits.
                 targetSource:
                   type: string
-                  description: The source of the target now - base (replicas), schedule, override or buffer.
+                  description: The source of the target now - base (replicas), schedule, override, buffer or demand (maxReplicas of a schedule).
                 lastObservedAt:
                   type: string
                   format: date-time
@@ -881,7 +881,7 @@ spec:
                     properties:
                       type:
                         type: string
-                        description: Valid, AtTarget, TargetClamped or Degraded.
+                        description: Valid, AtTarget, TargetClamped or Degraded. PodsWaiting and FollowsPods are listed only while they are true.
                       status:
                         type: string
                         enum: ["True", "False", Unknown]

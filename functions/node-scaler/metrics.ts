@@ -34,6 +34,7 @@ const METRICS_OF_REASONS: Readonly<Record<DegradedReason, string | undefined>> =
   NodeNotInGroup: 'degraded',
   NodesShareMachine: 'degraded',
   NodesUnusable: 'degraded',
+  PodsPending: 'degraded',
   BufferUnknown: 'degraded',
   LeftCordoned: 'degraded',
   ChangedByOthers: 'degraded',

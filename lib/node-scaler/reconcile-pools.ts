@@ -2,6 +2,7 @@ import { SCALER } from '../settings/settings.ts';
 import type { Clock, EpochMs } from '../time.ts';
 import { execute } from './act/execute.ts';
 import type { CronTimes } from './gameservernode/cron-times.ts';
+import { followsPods } from './gameservernode/target.ts';
 import { watchedMachines } from './plan/announcements.ts';
 import { type BoundedPlan, withBoundedRounds } from './plan/broken-nodes.ts';
 import { lookAt, machineHoursOf, withinBudget } from './plan/budget.ts';
@@ -29,6 +30,7 @@ import {
 import { deletionReasons } from './report/events.ts';
 import { failedWrites } from './report/failed-writes.ts';
 import { nodegroupWarningsOf, reportUpdate } from './report/nodegroup-notes.ts';
+import { reportPods } from './report/pending-pods.ts';
 import { poolStatusOf } from './report/status.ts';
 import type { PlannedAction } from './state/actions.ts';
 import { undeclaredTaints } from './state/health.ts';
@@ -86,11 +88,13 @@ export async function reconcilePools(listed: readonly TickObject[], ports: TickP
     if ('outcome' in one) return one.outcome;
     if (!snapshot?.ok) return snapshot && unobserved(one.name, 'cluster', snapshot.error);
     const { deleting, memory } = named(objects, one.name);
-    const olderBuffers = acted
+    const older = withMemories
       .slice(0, acted.indexOf(one))
-      .flatMap(({ name, spec, group, ledger }) => (spec.buffer ? [{ object: name, spec, group, ledger }] : []));
+      .map(({ name, spec, group, ledger, memory }) => ({ object: name, spec, group, ledger, memory }));
+    const olderBuffers = older.filter(({ spec }) => spec.buffer);
+    const olderWithMaxReplicas = older.filter(({ spec }) => spec.schedules.some(followsPods));
     return containBug(ports, () =>
-      actOn({ ...one, deleting, memory, olderBuffers }, snapshot.value, registered, ports),
+      actOn({ ...one, deleting, memory, olderBuffers, olderWithMaxReplicas }, snapshot.value, registered, ports),
     );
   };
   const outcomes = await runAll(prepared, outcomeOf);
@@ -216,15 +220,22 @@ async function actOn(
   ];
   const blocked = plan.idleReason ? [] : drainsBlocked(drainsOf(poolState, plan.pool, context.waits), poolState);
   const missed = offTarget(poolState, plan, { ...context, findings: [...found, ...blocked] });
-  const findings = [...found, ...missed.findings];
+  const pods = reportPods(poolState, plan);
+  const findings = [...found, ...missed.findings, ...pods.findings];
   const warnings = [...(plan.buffer?.warnings ?? []), ...one.warnings, ...nodegroupWarnings];
   // Pods come and go, so a status that named them would change in every tick.
   if (ports.isDry) warnings.push(...ownerlessWarnings(plan.pool));
   const acted = ports.isDry ? { ledger: one.ledger, waits: context.waits } : context;
-  const status = poolStatusOf(poolState, plan, { ...acted, findings, warnings }, ports.times);
+  const status = poolStatusOf(
+    poolState,
+    plan,
+    { ...acted, findings, warnings, conditions: pods.conditions },
+    ports.times,
+  );
   const machines = watchedMachines(poolState.group, actions);
   const memory = {
     ...one.memory,
+    ...pods.memory,
     seen: lookAt(poolState, plan.pool),
     buffer: plan.buffer?.memory,
     demand: snapshot.demand?.memory,
@@ -275,7 +286,7 @@ async function planAgain(one: Prepared, snapshot: ClusterSnapshot, ports: TickPo
 }
 
 async function planFor(
-  { name, spec, provider, ledger, deleting, memory, olderBuffers }: Prepared,
+  { name, spec, provider, ledger, deleting, memory, olderBuffers, olderWithMaxReplicas }: Prepared,
   group: Group | undefined,
   snapshot: ClusterSnapshot,
   ports: TickPorts,
@@ -296,6 +307,7 @@ async function planFor(
     deleting,
     memory,
     olderBuffers,
+    olderWithMaxReplicas,
     onlyEnding: ports.onlyEnding,
     budgetSpent: budget !== undefined && machineHoursOf({ memory, now }) >= budget,
     now,

@@ -390,8 +390,16 @@ export const SCALER = {
   eventsAtOnce: 8,
   /** Seconds after which such an event is dropped. The cluster would have deleted it by then (--event-ttl). */
   unsentEventSeconds: 60 * MINUTE,
-  /** Seconds that a server pod has to be Unschedulable before a buffer makes room for it. */
+  /** Seconds that a pod has to be Unschedulable before room is made for it. */
   unschedulableSeconds: 30,
+  /** Seconds after which it is reported, unless nodes are on their way. A rollout frees room sooner. */
+  pendingPodSeconds: 5 * MINUTE,
+  /** Seconds within which a ready node gets its pods. Its storage and device plugins have to start first. */
+  schedulingSeconds: 2 * MINUTE,
+  /** Seconds for which a pool without nodes expects new ones to be like its last. */
+  modelNodeSeconds: DAY,
+  /** Zones that are remembered for one object. No region has as many. */
+  zonesRemembered: 10,
   /** Seconds for which a buffer expects the place of an ending server to come free. */
   vacatingSeconds: 2 * MINUTE,
   /** Seconds after which a buffer reports that the fleets do not fill it. */

@@ -282,6 +282,7 @@ describe('bad props', () => {
     [{ diskGiB: 4 }, 'diskGiB: '],
     [{ schedules: [{ ...OFFICE, timezone: 'Berlin' }] }, ': schedules[0].timezone: expected an IANA time zone'],
     [{ schedules: [{ ...OFFICE, replicas: 4 }] }, 'schedules[0].replicas: 4 is more than maxNodes'],
+    [{ schedules: [{ ...OFFICE, maxReplicas: 3 }] }, 'schedules[0].maxReplicas: an agent group always grows'],
     [{ labels: { 'berth.spot': 'true' } }, 'labels.berth.spot: Berth sets'],
     [{ labels: { 'a=b': 'c' } }, 'a name may have only'],
     [{ labels: { a: 'b\nEND' } }, 'control characters'],

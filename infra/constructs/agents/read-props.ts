@@ -79,6 +79,11 @@ function tokenProblems(given: object): Problem[] {
 function sizeProblems({ minNodes, maxNodes, schedules }: z.output<typeof schema>): Problem[] {
   const read = readSpec({ replicas: minNodes, schedules }, cronTimes);
   if ('problems' in read) return read.problems.map((one) => ({ ...one, path: one.path.replace(/^spec\./, '') }));
+  const ranged = read.spec.schedules.findIndex(({ maxReplicas }) => maxReplicas !== undefined);
+  if (ranged >= 0) {
+    const message = 'an agent group always grows with its work, up to maxNodes: remove it';
+    return [{ path: `schedules[${ranged}].maxReplicas`, message }];
+  }
   const sizes = read.spec.schedules.map(({ replicas }, at) => ({ path: `schedules[${at}].replicas`, size: replicas }));
   return [{ path: 'minNodes', size: minNodes }, ...sizes]
     .filter(({ size }) => size > maxNodes)

@@ -33,3 +33,10 @@ it('a schedule that falls to a floor is named as the cause', async () => {
 it('the timetable of a pool with a buffer says that it leaves the buffer out', async () => {
   expect(timetablesText(await weekOf({ buffer: { places: 1 } }))).toContain('the buffer may ask for more');
 });
+
+it('the timetable of a pool with maxReplicas says that it leaves the pods out', async () => {
+  const schedules = [
+    { name: 's', timezone: 'UTC', cron: '0 8 * * *', durationMinutes: 60, replicas: 1, maxReplicas: 2 },
+  ];
+  expect(timetablesText(await weekOf({ schedules }))).toContain('the workload may ask for more');
+});

@@ -30,14 +30,15 @@ function poolText(pool: PoolTimetable): string {
 }
 
 function timetableText(pool: PoolTimetable): string {
-  const { object, state, problems, course, paused, buffered, followsWork, windows } = pool;
+  const { object, state, problems, course, paused, buffered, followsWork, followsPods, windows } = pool;
   if (course === undefined) {
     return [`${object}: ${state}`, ...problems.map((problem) => lineOf(`${object}: ${problemText(problem)}`))].join(
       '\n',
     );
   }
-  const raisedBy = followsWork ? 'the workload' : 'the buffer';
-  const alone = followsWork || buffered ? ` (from the timetable only: ${raisedBy} may ask for more)` : '';
+  const raisedBy = followsWork || followsPods ? 'the workload' : 'the buffer';
+  const alone =
+    followsWork || followsPods || buffered ? ` (from the timetable only: ${raisedBy} may ask for more)` : '';
   const held = paused ? `${alone}, but paused: nothing is changed` : alone;
   if (windows === 0) return `${object}: always ${course.start.replicas}${held}`;
   const span = spanText(course);

@@ -1,7 +1,7 @@
 import { SCALER } from '../../settings/settings.ts';
 import type { EpochMs } from '../../time.ts';
 import type { CronTimes } from './cron-times.ts';
-import type { CronWindow, GameServerNodeSpec, Override } from './spec.ts';
+import type { CronWindow, GameServerNodeSpec, Override, Schedule } from './spec.ts';
 
 /** The number of nodes that a pool is to have, and which part of the spec asks for it. */
 export interface Target {
@@ -32,6 +32,18 @@ export function targetWithDemand(spec: Timetable, nodes: number, now: EpochMs, t
   const planned = targetAt(spec, now, times);
   const rules = nodes > planned.replicas && exactOverridesAt(spec, now).length === 0;
   return rules ? { replicas: nodes, source: 'demand' } : planned;
+}
+
+/** True if a schedule lets its pool grow for pods. */
+export function followsPods({ replicas, maxReplicas = replicas }: Schedule): boolean {
+  return maxReplicas > replicas;
+}
+
+/** The most nodes that pods may ask for at `now`. Undefined: no open schedule follows them, or an override sets the target. */
+export function maxReplicasAt(spec: Timetable, now: EpochMs, times: CronTimes): number | undefined {
+  const open = spec.schedules.filter((one) => followsPods(one) && closingOf(one, now, times) !== undefined);
+  if (open.length === 0 || exactOverridesAt(spec, now).length > 0) return undefined;
+  return Math.max(...open.map(({ maxReplicas = 0 }) => maxReplicas));
 }
 
 function overridesAt({ overrides }: Timetable, now: EpochMs): Override[] {
@@ -79,14 +91,16 @@ export interface Transition {
 }
 
 /**
- * The first change of the target's size after `now`. Undefined: there is none, or none within the number of
+ * The first change of the target's size, or of `maxReplicas`, after `now`. Undefined: there is none, or none within the number of
  * boundaries that are searched.
  */
 export function nextTransition(spec: Timetable, now: EpochMs, times: CronTimes): Transition | undefined {
   const present = targetAt(spec, now, times);
+  const most = maxReplicasAt(spec, now, times);
   let left = Math.ceil(SCALER.previewLooks / Math.max(1, spec.schedules.length));
   for (const boundary of boundaries(spec, now, times)) {
-    if (boundary.target.replicas !== present.replicas) return boundary;
+    if (boundary.target.replicas !== present.replicas || maxReplicasAt(spec, boundary.at, times) !== most)
+      return boundary;
     left -= 1;
     if (left === 0) return undefined;
   }

@@ -10,6 +10,7 @@ import { type NodePool, nodesOf, type PoolNode } from '../state/node-pool.ts';
 import type { PoolState } from '../state/observation.ts';
 import { placesByRequests, waitingFor } from '../state/places.ts';
 import { useOf } from '../state/sessions.ts';
+import { holdsAbove } from './hold-down.ts';
 
 /** Lets the target of a pool follow demand. docs/reference-node-groups.md explains the sum. */
 
@@ -61,9 +62,7 @@ export function planBuffer(buffer: BufferSpec, state: PoolState, pool: NodePool,
   const { needed, sum } = sumOf(placed, demand, places.placesPerNode);
   const most = buffer.maxReplicas ?? SCALER.maxReplicas;
   const nodes = Math.min(needed, most);
-  const holds = (state.memory?.buffer?.asked ?? [{ nodes: active + pool.pending, at: now }])
-    .map((one) => ({ ...one, nodes: Math.min(one.nodes, most) }))
-    .filter((one) => one.nodes > nodes && !hasLasted(one.at, buffer.holdDownSeconds, now));
+  const holds = holdsAbove({ nodes, most, seconds: buffer.holdDownSeconds }, state.memory?.buffer?.asked, state, pool);
   const [hold] = holds;
   const held = hold?.nodes ?? nodes;
   const planned = targetAt(spec, now, times);

@@ -13,6 +13,7 @@ import { planWarnings } from './announcements.ts';
 import { type BufferPlan, planBuffer } from './buffer.ts';
 import { withDiscards } from './dead-machines.ts';
 import { goingOf, planDrain, planRemovals } from './drain.ts';
+import { type PodDemand, planPodDemand } from './pod-demand.ts';
 import { planProtection, planSessionRules } from './protection.ts';
 import { planAnnounced, planDown, turnoverOf, withoutDeadNodes } from './scale-down.ts';
 import { aboveMaximum, planRestore, planUp } from './scale-up.ts';
@@ -28,6 +29,8 @@ export interface TickPlan {
   readonly mayShrink: boolean;
   /** Undefined if the pool has no buffer. */
   readonly buffer?: BufferPlan | undefined;
+  /** Undefined unless a schedule with `maxReplicas` is open. */
+  readonly podDemand?: PodDemand | undefined;
   readonly planned: readonly PlannedAction[];
   readonly findings: readonly Finding[];
   /** The notes to store in the ledger. A tick that does nothing has only those of `cloudNotesOf`. */
@@ -51,9 +54,11 @@ export function planTick(poolState: PoolState, times: CronTimes): TickPlan {
   const { spec, group, now } = poolState;
   const pool = classify(poolState);
   const buffer = spec.buffer && planBuffer(spec.buffer, poolState, pool, times);
-  const target = buffer?.target ?? targetWithDemand(spec, poolState.snapshot.demand?.nodes ?? 0, now, times);
+  const asked = buffer?.target ?? targetWithDemand(spec, poolState.snapshot.demand?.nodes ?? 0, now, times);
+  const podDemand = planPodDemand(asked, poolState, pool, times);
+  const target = podDemand?.target ?? asked;
   const effective = clamp(target.replicas, group);
-  const seen = { pool, target, effective, buffer, mayShrink: mayShrinkAt(spec, now, times) };
+  const seen = { pool, target, effective, buffer, podDemand, mayShrink: mayShrinkAt(spec, now, times) };
   const idleReason = idleReasonOf(poolState);
   const joins = planJoins(poolState);
   if (idleReason !== undefined) {

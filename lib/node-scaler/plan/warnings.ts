@@ -4,6 +4,7 @@ import { listed } from '../../text.ts';
 import type { EpochMs } from '../../time.ts';
 import { isCloudProvider } from '../gameservernode/config.ts';
 import type { GameServerNodeSpec } from '../gameservernode/spec.ts';
+import { followsPods } from '../gameservernode/target.ts';
 import type { Finding, TickError } from '../state/actions.ts';
 import { cordonerOf, hasAnnotationOf, hasLasted, isAhead, isPendingDelete } from '../state/annotations.ts';
 import { deadMachinesOf } from '../state/dead-machines.ts';
@@ -19,11 +20,13 @@ import {
 } from '../state/observation.ts';
 import { fullName, isEmpty, sessionsOn } from '../state/sessions.ts';
 import { deadMachineFindings } from './dead-machines.ts';
+import { withoutNetworkPods } from './network-pods.ts';
 import { isOnlyUnusable, isOutage } from './scale-down.ts';
 
 /** Problems that only a person can solve. Each would cost a machine for good if nobody was warned. */
 export function warningsOf(poolState: PoolState, pool: NodePool): Finding[] {
   return [
+    ...withoutNetworkPods(poolState, pool),
     ...notReady(poolState, pool),
     ...deadMachineFindings(poolState),
     ...unusable(pool),
@@ -289,8 +292,11 @@ export function limitWarnings(spec: Timetable, group: Group | undefined, now: Ep
   if (group === undefined || isUnmade(group)) return [];
   const { min, max } = group;
   const asked = askedBy(spec, now);
+  const ceilings = spec.schedules
+    .filter(followsPods)
+    .map(({ name, maxReplicas = 0 }) => ({ what: `maxReplicas of schedule "${name}"`, replicas: maxReplicas }));
   const [above, below] = [
-    asked.filter(({ replicas }) => replicas > max),
+    [...asked, ...ceilings].filter(({ replicas }) => replicas > max),
     asked.filter(({ replicas }) => replicas < min),
   ];
   return [

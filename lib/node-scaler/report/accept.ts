@@ -211,7 +211,9 @@ export function concluded(
   return { ...outcome, problems: mistake.problems, status: { ...outcome.status, conditions } };
 }
 
-export interface Prepared extends Accepted, Pick<PoolState, 'deleting' | 'memory' | 'olderBuffers'> {
+export interface Prepared
+  extends Accepted,
+    Pick<PoolState, 'deleting' | 'memory' | 'olderBuffers' | 'olderWithMaxReplicas'> {
   readonly ports: ObjectPorts;
   readonly provider: Provider;
   readonly ledger: Ledger;

@@ -24,7 +24,7 @@ import type { TickContext } from '../state/tick-context.ts';
 export type ValidReason = InvalidReason | 'ProviderUnreachable' | 'ConflictingGameServerNode' | 'Accepted';
 
 export interface Condition {
-  readonly type: 'Valid' | 'AtTarget' | 'TargetClamped' | 'Degraded';
+  readonly type: 'Valid' | 'AtTarget' | 'TargetClamped' | 'Degraded' | 'PodsWaiting' | 'FollowsPods';
   /** Unknown: the pool was not read. */
   readonly status: 'True' | 'False' | 'Unknown';
   readonly reason: string;
@@ -87,6 +87,8 @@ interface Acted extends Partial<Pick<TickContext, 'actions' | 'changed' | 'waits
   readonly findings: readonly Finding[];
   /** The warnings of the provider. */
   readonly warnings: readonly string[];
+  /** The conditions that are shown only while they are true. */
+  readonly conditions?: readonly Condition[];
   readonly ledger: Ledger;
 }
 
@@ -134,6 +136,7 @@ export function poolStatusOf(before: PoolState, planned: TickPlan, acted: Acted,
       atTarget(plan),
       clampedCondition(plan, poolState),
       degraded([...plan.findings, ...found]),
+      ...(acted.conditions ?? []),
     ],
     degraded: reasonsOf([...plan.findings, ...found]),
   };

@@ -160,6 +160,7 @@ export const DEGRADED_REASONS = [
   'DrainBlocked',
   'NodesUnusable',
   'AboveTarget',
+  'PodsPending',
 ] as const;
 
 export type DegradedReason = (typeof DEGRADED_REASONS)[number];

@@ -48,6 +48,10 @@ const NEVER_SHARED = /^(node\.(cloudprovider\.)?kubernetes\.io|aws-node-terminat
  */
 const STARTUP = /^([^=:]+\/agent-not-ready[=:]|(startup|ignore)-taint\.cluster-autoscaler\.kubernetes\.io\/)/;
 
+export function isStartupTaint(text: string): boolean {
+  return STARTUP.test(text);
+}
+
 /** MemoryPressure is missing: it only keeps off pods without requests. */
 const BAD_CONDITIONS = new Set(['DiskPressure', 'PIDPressure', 'NetworkUnavailable']);
 

@@ -18,6 +18,30 @@ const buffer = z.object({
   unfilledSince: z.optional(epochMs),
 });
 
+/** The pods that began to wait until `newest`, and how many they were. */
+const cohort = z.object({ newest: epochMs, count: z.int() });
+
+const emptyNode = z.object({
+  labels: z.record(z.string(), z.string()),
+  taints: z.readonly(z.array(z.object({ key: z.string(), value: z.optional(z.string()), effect: z.string() }))),
+  cpu: z.number(),
+  memory: z.number(),
+  pods: z.number(),
+  devices: z.readonly(z.array(z.string())),
+});
+
+const podDemand = z.object({
+  asked: buffer.shape.asked,
+  /** The size that waiting pods have asked for, since when the pool has had it, and the rounds that have failed before. */
+  round: z.optional(
+    z.object({ at: epochMs, pods: cohort, nodes: z.int(), readyAt: z.optional(epochMs), failures: z.int() }),
+  ),
+  /** The pods that new nodes have not helped. */
+  givenUp: z.optional(cohort),
+  /** A node of the pool, and when it was last seen. */
+  model: z.optional(z.object({ node: emptyNode, at: epochMs })),
+});
+
 const missedTargets = z.array(z.object({ target: z.int(), since: epochMs }));
 
 export const memorySchema = z.partial(
@@ -27,6 +51,12 @@ export const memorySchema = z.partial(
     /** The last look at the pool: its machines then, and their hours in that day (UTC) until then. */
     seen: z.object({ at: epochMs, machines: z.int(), hours: z.number() }),
     buffer,
+    /** Kept while a schedule with `maxReplicas` is open. */
+    podDemand,
+    /** Since when pods have waited for this pool, without the hours in which it slept. */
+    podsWaitSince: epochMs,
+    /** See `zonesOfPool`. */
+    zones: z.array(z.string()),
     demand: z.object({
       /** Since when the work has not needed each node. The time starts again if `index` changes. */
       idle: z.array(z.object({ node: z.string(), since: epochMs, index: z.int() })),
@@ -65,6 +95,7 @@ export const memorySchema = z.partial(
 );
 
 export type PoolMemory = Readonly<z.output<typeof memorySchema>>;
+export type PodDemandMemory = Readonly<z.output<typeof podDemand>>;
 export type BufferMemory = Readonly<z.output<typeof buffer>>;
 
 /** The memories of a cluster by the uid of their objects, so that a new object of an old name starts without one. */

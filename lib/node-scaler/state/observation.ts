@@ -456,6 +456,10 @@ export interface PoolState {
   readonly memory?: PoolMemory | undefined;
   /** The older objects of the cluster that have a buffer. */
   readonly olderBuffers?: readonly Pick<PoolState, 'object' | 'spec' | 'group' | 'ledger'>[] | undefined;
+  /** Those that have a schedule with `maxReplicas`. */
+  readonly olderWithMaxReplicas?:
+    | readonly Pick<PoolState, 'object' | 'spec' | 'group' | 'ledger' | 'memory'>[]
+    | undefined;
   /** True if nodes that are ineligible in Berth are to be replaced. */
   readonly replaceIneligible: boolean;
   /** True in the tick of an event, which only acts on nodes that AWS ends: limits per tick are limits per minute. */

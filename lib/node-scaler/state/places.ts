@@ -10,18 +10,27 @@ import { isRunning, podRoles } from './sessions.ts';
 /** Finds how many game servers fit on a node of a pool, and which waiting pods a new node would take. */
 
 /** A node as it would be with nothing but its DaemonSets. A resource that it does not report is infinite. */
-interface EmptyNode extends Pick<ObservedNode, 'labels' | 'taints'> {
+export interface EmptyNode extends Pick<ObservedNode, 'labels' | 'taints'> {
   readonly cpu: number;
   readonly memory: number;
   readonly pods: number;
+  /** The names of its extended resources, such as `nvidia.com/gpu`. */
+  readonly devices: readonly string[];
 }
 
-function emptyNodesOf({ snapshot }: PoolState, pool: NodePool): EmptyNode[] {
+function emptyActiveNodes(state: PoolState, pool: NodePool): EmptyNode[] {
+  return emptyNodesOf(
+    state,
+    nodesOf(pool, 'active').map(({ node }) => node),
+  );
+}
+
+export function emptyNodesOf({ snapshot }: PoolState, nodes: readonly ObservedNode[]): EmptyNode[] {
   const daemons = groupBy(
     snapshot.pods.filter((pod) => pod.ownerKind === 'DaemonSet' && isRunning(pod)),
     ({ nodeName }) => nodeName,
   );
-  return nodesOf(pool, 'active').map(({ node }) => {
+  return nodes.map((node) => {
     const own = daemons.get(node.name) ?? [];
     const has = (resource: string) =>
       amountOfQuantity(node.allocatable[resource] ?? '', resource === 'cpu' ? 'thousandths' : 'ones') ??
@@ -37,6 +46,7 @@ function emptyNodesOf({ snapshot }: PoolState, pool: NodePool): EmptyNode[] {
       cpu: left('cpu'),
       memory: left('memory'),
       pods: has('pods') - own.length,
+      devices: Object.keys(node.allocatable).filter((resource) => resource.includes('/') && has(resource) > 0),
     };
   });
 }
@@ -46,7 +56,7 @@ function serverPodsOf({ spec }: PoolState, pods: readonly ObservedPod[]): Observ
   return pods.filter((pod) => ['game', 'session', 'idle'].includes(roleOf(pod)));
 }
 
-function placesOn(node: EmptyNode, requests: ObservedPod['requests']): number {
+export function placesOn(node: EmptyNode, requests: ObservedPod['requests']): number {
   const by = (resource: 'cpu' | 'memory') =>
     requests?.[resource] ? node[resource] / requests[resource] : Number.POSITIVE_INFINITY;
   return Math.floor(Math.min(by('cpu'), by('memory'), node.pods));
@@ -63,7 +73,7 @@ export function placesByRequests(state: PoolState, pool: NodePool): number | und
   const largest = (resource: 'cpu' | 'memory') =>
     pods.reduce((most, { requests }) => Math.max(most, requests?.[resource] ?? 0), 0);
   const requests = { cpu: largest('cpu'), memory: largest('memory') };
-  const places = Math.min(...emptyNodesOf(state, pool).map((node) => placesOn(node, requests)));
+  const places = Math.min(...emptyActiveNodes(state, pool).map((node) => placesOn(node, requests)));
   return Number.isFinite(places) ? Math.max(1, places) : undefined;
 }
 
@@ -88,7 +98,7 @@ export function waitingFor(state: PoolState, pool: NodePool): { readonly fit: nu
 }
 
 function takenBy(state: PoolState, pool: NodePool, pods: readonly ObservedPod[]): ObservedPod[] {
-  const nodes = emptyNodesOf(state, pool);
+  const nodes = emptyActiveNodes(state, pool);
   // The pods of a fleet are alike, and thousands of them must not each be tried on thousands of nodes.
   const kinds = groupBy(pods, ({ waiting, requests }) => JSON.stringify([{ ...waiting, since: 0 }, requests]));
   return [...kinds.values()].filter(([pod]) => pod !== undefined && nodes.some((node) => takes(node, pod))).flat();

@@ -3,6 +3,7 @@ import { checkObjects } from '../../../node-scaler/dry-run.ts';
 import { type Course, courseOf } from '../../../node-scaler/gameservernode/course.ts';
 import { readSpec } from '../../../node-scaler/gameservernode/spec.ts';
 import { misreadZones, specWarnings } from '../../../node-scaler/gameservernode/spec-warnings.ts';
+import { followsPods } from '../../../node-scaler/gameservernode/target.ts';
 import type { TickObject } from '../../../node-scaler/report/accept.ts';
 import type { Problem } from '../../../schema.ts';
 import { SCALER } from '../../../settings/settings.ts';
@@ -28,6 +29,8 @@ export interface PoolTimetable {
   readonly paused?: boolean;
   /** Set if it has a buffer, which may raise the target above the course. */
   readonly buffered?: true | undefined;
+  /** Set if a schedule has `maxReplicas`, so that pods may raise the target above the course. */
+  readonly followsPods?: true | undefined;
   /** Set for an agent group, whose work may raise the target above the course. */
   readonly followsWork?: true;
   /** How many schedules and overrides it has, past ones included. Without any, the target never changes. */
@@ -77,6 +80,7 @@ export async function timetablesOf(
       ...(warnings.length > 0 && { warnings }),
       paused: spec.paused,
       buffered: spec.buffer && true,
+      followsPods: spec.schedules.some(followsPods) || undefined,
       ...(followsWork && { followsWork }),
       windows: spec.schedules.length + spec.overrides.length,
       course,

@@ -1,0 +1,35 @@
+import { SCALER } from '../../settings/settings.ts';
+import { listed } from '../../text.ts';
+import type { Finding } from '../state/actions.ts';
+import { hasLasted } from '../state/annotations.ts';
+import { isYoung } from '../state/health.ts';
+import type { NodePool } from '../state/node-pool.ts';
+import type { ObservedNode, PoolState } from '../state/observation.ts';
+
+/** The pods of the DaemonSets of the usual network plugins. */
+const NETWORK_POD =
+  /^(aws-node-(?!termination)|netd|anetd|azure-cn[is])|cilium|calico|canal|flannel|weave|antrea|kindnet|kube-router|ovn/;
+
+/**
+ * Names the deadlock of a cluster that has slept: the API server creates no pod while a webhook does not answer, the webhook
+ * needs a ready node, and a node is not ready without its network pod (aws/amazon-vpc-cni-k8s#1278).
+ */
+export function withoutNetworkPods(state: PoolState, pool: NodePool): Finding[] {
+  const unready = pool.nodes.filter(({ node, live }) => live && wasNeverReady(node) && !isYoung(node, state));
+  if (unready.length === 0 || state.snapshot.demand !== undefined) return [];
+  const networkPods = state.snapshot.pods.filter(
+    ({ ownerKind, name }) => ownerKind === 'DaemonSet' && NETWORK_POD.test(name),
+  );
+  const served = new Set(networkPods.map(({ nodeName }) => nodeName));
+  const names = unready.map(({ node }) => node.name).filter((name) => !served.has(name));
+  if (names.length === 0) return [];
+  const message = `new nodes are not ready and have no network pod, such as aws-node: ${listed(names, SCALER.namesInMessage)}. A likely cause is an admission webhook that went to sleep with the last node, and now blocks the creation of pods. To find it, run \`kubectl get events -A --field-selector reason=FailedCreate\`. Then exempt kube-system and the webhook's own namespace with its namespaceSelector`;
+  return [{ reason: 'NodesNotReady', message }];
+}
+
+/** A kubelet that runs reports False from its start. The condition of one that is silent is Unknown. */
+function wasNeverReady({ conditions = [], createdAt }: ObservedNode): boolean {
+  return conditions.some(
+    ({ type, status, since = createdAt }) => type === 'Ready' && status === 'False' && !hasLasted(createdAt, 60, since),
+  );
+}

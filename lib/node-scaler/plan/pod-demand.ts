@@ -1,0 +1,110 @@
+import { SCALER } from '../../settings/settings.ts';
+import type { CronTimes } from '../gameservernode/cron-times.ts';
+import { maxReplicasAt, type Target } from '../gameservernode/target.ts';
+import { hasLasted } from '../state/annotations.ts';
+import type { PodDemandMemory } from '../state/memory.ts';
+import { classify, type NodePool, nodesOf } from '../state/node-pool.ts';
+import type { PoolState } from '../state/observation.ts';
+import { emptyNodesOf } from '../state/places.ts';
+import {
+  type AlikePods,
+  isExpendable,
+  modelNodesOf,
+  onlyPods,
+  podsIn,
+  type WaitingPod,
+  waitingPodsOf,
+} from '../state/waiting-pods.ts';
+import { holdsAbove } from './hold-down.ts';
+import { isUnused, planRounds } from './pod-rounds.ts';
+import { mayBeCordoned, turnoverOf } from './scale-down.ts';
+
+/** Lets the target follow the pods while a schedule with `maxReplicas` is open. docs/reference-node-groups.md has the rules. */
+
+export interface PodDemand {
+  readonly target: Target;
+  readonly maxReplicas: number;
+  /** The nodes that have pods, and those together with the nodes that waiting pods ask for. */
+  readonly used: number;
+  readonly needed: number;
+  readonly waiting: readonly AlikePods[];
+  readonly unhelped: ReadonlySet<WaitingPod>;
+  readonly memory: PodDemandMemory;
+}
+
+/** Raises the target that the rest of the spec has `planned`. Undefined: the pool does not follow its pods now. */
+export function planPodDemand(
+  planned: Target,
+  state: PoolState,
+  pool: NodePool,
+  times: CronTimes,
+): PodDemand | undefined {
+  const { spec, now, group, capabilities, snapshot, memory } = state;
+  const maxReplicas = maxReplicasAt(spec, now, times);
+  if (maxReplicas === undefined || !capabilities.changesSize || snapshot.demand !== undefined) return undefined;
+  const most = Math.min(maxReplicas, group?.max ?? maxReplicas);
+  const waiting = waitingPodsOf(state, pool);
+  const asking = withoutThoseOfOlder(askingForNodes(waiting), state, times);
+  const used = usedNodes(state, pool, asking.length > 0, planned);
+  const fewest = Math.max(planned.replicas, group?.min ?? 0);
+  const { needed, unhelped, round, givenUp } = planRounds(asking, { used, fewest, most }, state, pool);
+  const nodes = Math.min(needed, most);
+  const holds = holdsAbove({ nodes, most, seconds: SCALER.holdDownSeconds }, memory?.podDemand?.asked, state, pool);
+  const held = holds[0]?.nodes ?? nodes;
+  return {
+    target: held > planned.replicas ? { replicas: held, source: 'demand' } : planned,
+    maxReplicas,
+    used,
+    needed,
+    waiting,
+    unhelped,
+    memory: { asked: [...holds, { nodes, at: now }], round, givenUp, model: modelOf(state, pool) },
+  };
+}
+
+function askingForNodes(waiting: readonly AlikePods[]): AlikePods[] {
+  return onlyPods(
+    waiting.filter(({ obstacle }) => obstacle === undefined),
+    (pod) => !isExpendable(pod),
+  );
+}
+
+/** A pod that several pools could run is left to the oldest that can still grow, but only for `joinSeconds`. */
+function withoutThoseOfOlder(waiting: AlikePods[], state: PoolState, times: CronTimes): AlikePods[] {
+  const { olderWithMaxReplicas = [], spec, memory, now } = state;
+  if (waiting.length === 0) return waiting;
+  const taken = new Set(
+    olderWithMaxReplicas.flatMap((older) => {
+      const most = maxReplicasAt(older.spec, now, times);
+      if (most === undefined || older.spec.paused) return [];
+      const its = { ...state, ...older };
+      const pool = classify(its);
+      const isFull = nodesOf(pool, 'active').length >= Math.min(most, older.group?.max ?? most);
+      return isFull ? [] : podsIn(askingForNodes(waitingPodsOf(its, pool)));
+    }),
+  );
+  const isOverdue = (pod: WaitingPod): boolean =>
+    [pod.waiting.since, memory?.podsWaitSince].every((since) => hasLasted(since, spec.joinSeconds, now));
+  return onlyPods(waiting, (pod) => !taken.has(pod) || isOverdue(pod));
+}
+
+/**
+ * A node that cannot be removed counts, or one with pods would go in its place. So does one that is not ready while pods
+ * wait, because it has no room for them. A node and its replacement count once, or each rotation would raise the target.
+ */
+function usedNodes(state: PoolState, pool: NodePool, doPodsWait: boolean, planned: Target): number {
+  const used = nodesOf(pool, 'active').filter(
+    (one) => !isUnused(one) || (doPodsWait ? !one.node.ready : !mayBeCordoned(one)),
+  ).length;
+  const lastTarget = Math.max(planned.replicas, state.memory?.podDemand?.asked[0]?.nodes ?? used);
+  return used <= lastTarget ? used : Math.max(lastTarget, used - turnoverOf(state, pool, true).replaced.size);
+}
+
+/** A pool without nodes judges pods by its last node, but not for ever: its machines may be of another type by now. */
+function modelOf(state: PoolState, pool: NodePool): PodDemandMemory['model'] {
+  const [node] = emptyNodesOf(state, modelNodesOf(pool).slice(0, 1));
+  // JSON has no infinite numbers.
+  if (node !== undefined && Number.isFinite(node.cpu + node.memory + node.pods)) return { node, at: state.now };
+  const last = state.memory?.podDemand?.model;
+  return hasLasted(last?.at, SCALER.modelNodeSeconds, state.now) ? undefined : last;
+}

@@ -1,0 +1,153 @@
+import { groupBy } from '../../group-by.ts';
+import { oneLine } from '../../schema.ts';
+import { SCALER } from '../../settings/settings.ts';
+import { countedNoun, listed } from '../../text.ts';
+import type { TickPlan } from '../plan/plan.ts';
+import type { PodDemand } from '../plan/pod-demand.ts';
+import type { Finding } from '../state/actions.ts';
+import { hasLasted } from '../state/annotations.ts';
+import { readinessSince } from '../state/health.ts';
+import type { PoolMemory } from '../state/memory.ts';
+import { nodesOf } from '../state/node-pool.ts';
+import type { ObservedPod, PoolState } from '../state/observation.ts';
+import { fullName, podRoles } from '../state/sessions.ts';
+import {
+  type AlikePods,
+  isExpendable,
+  onlyPods,
+  type WaitingPod,
+  waitingPodsOf,
+  zonesOfPool,
+} from '../state/waiting-pods.ts';
+import type { Condition } from './status.ts';
+
+/** Reports the pods that stay Pending. It uses conditions alone, which every version of the CRD stores. */
+
+interface PodsReport {
+  readonly findings: readonly Finding[];
+  /** What is worth knowing, and fires no alarm. */
+  readonly conditions: readonly Condition[];
+  readonly memory: Pick<PoolMemory, 'podsWaitSince' | 'zones' | 'podDemand'>;
+}
+
+const CAUSES_SHOWN = 3;
+
+export function reportPods(state: PoolState, plan: TickPlan): PodsReport {
+  const { spec, memory, now } = state;
+  const { pool, podDemand, effective } = plan;
+  const isAwake = (effective.replicas > 0 || podDemand !== undefined) && !state.deleting;
+  const waiting = isAwake ? (podDemand?.waiting ?? waitingPodsOf(state, pool)) : [];
+  const podsWaitSince = waiting.length === 0 ? undefined : (memory?.podsWaitSince ?? now);
+  const growing = waiting.length > 0 && isGrowing(state, plan);
+  // In the morning the pods have waited all night, so their own time says nothing.
+  const overdue = onlyPods(waiting, ({ waiting: { since } }) =>
+    growing
+      ? [since, podsWaitSince].every((one) => hasLasted(one, spec.joinSeconds, now))
+      : hasLasted(since, SCALER.pendingPodSeconds, now),
+  );
+  const roleOf = podRoles(spec);
+  const isProblem = (pod: WaitingPod): boolean =>
+    !spec.paused && !isExpendable(pod) && !['game', 'session', 'idle'].includes(roleOf(pod));
+  const harmless = [
+    ...textsOf(
+      onlyPods(overdue, (pod) => !isProblem(pod)),
+      state,
+      plan,
+    ),
+    ...(isAwake ? notStarted(state, plan) : []),
+  ];
+  const zones = zonesOfPool(state, pool);
+  return {
+    findings: textsOf(onlyPods(overdue, isProblem), state, plan).map((message) => ({ reason: 'PodsPending', message })),
+    conditions: [...noted('PodsWaiting', harmless), ...noted('FollowsPods', podDemand ? [sumText(podDemand)] : [])],
+    memory: { podsWaitSince, zones: zones.length > 0 ? zones : undefined, podDemand: podDemand?.memory },
+  };
+}
+
+function noted(type: Condition['type'], texts: readonly string[]): Condition[] {
+  return texts.length === 0 ? [] : [{ type, status: 'True', reason: type, message: texts.join('; ') }];
+}
+
+/** True while nodes are on their way, or have only just come. */
+function isGrowing({ now }: PoolState, { pool, effective, podDemand }: TickPlan): boolean {
+  const active = nodesOf(pool, 'active');
+  const readyAt = podDemand?.memory.round?.readyAt;
+  const mayOrderMore = readyAt !== undefined && active.length < (podDemand?.maxReplicas ?? 0);
+  return (
+    active.length < effective.replicas ||
+    mayOrderMore ||
+    active.some(({ node }) => !hasLasted(readinessSince(node) ?? node.createdAt, SCALER.schedulingSeconds, now))
+  );
+}
+
+/** One text for each cause. None names a time, so that the status does not change in every tick. */
+function textsOf(waiting: readonly AlikePods[], state: PoolState, plan: TickPlan): string[] {
+  if (waiting.length === 0) return [];
+  const limit = limitText(state, plan);
+  const explained = waiting.flatMap(({ pods, obstacle }) => {
+    const [said] = pods[0]?.waiting.message?.split(/\.? (?:no new claims to deallocate|preemption:)|\.$/) ?? [];
+    const quoted = said ? `The scheduler says "${oneLine(said, SCALER.reasonLength)}". ` : '';
+    return pods.map((pod) => {
+      const kind = plan.podDemand?.unhelped.has(pod)
+        ? 'unhelped'
+        : (obstacle ?? (isExpendable(pod) ? 'expendable' : undefined));
+      return { pod, cause: quoted + (kind === undefined ? limit : OBSTACLES[kind]) };
+    });
+  });
+  const causes = [...groupBy(explained, ({ cause }) => cause)].map(([cause, all]) => ({
+    cause,
+    pods: all.map(({ pod }) => pod),
+  }));
+  const rest = causes.slice(CAUSES_SHOWN).flatMap(({ pods }) => pods);
+  return [
+    ...causes
+      .slice(0, CAUSES_SHOWN)
+      .map(({ cause, pods }) => `${countedNoun(pods.length, 'pod')} cannot be scheduled: ${namesOf(pods)}. ${cause}`),
+    ...(rest.length === 0 ? [] : [`${rest.length} more cannot be scheduled for other reasons: ${namesOf(rest)}`]),
+  ];
+}
+
+const OBSTACLES = {
+  size: 'Even an empty node of this group is too small: lower the requests, or use other machines',
+  claim: 'More nodes would not help: check the volume claim',
+  expendable: 'Berth adds no nodes for a priority below -10',
+  unhelped:
+    'Spare nodes did not help, so Berth has stopped ordering nodes for these pods. It tries again when one of them is scheduled or deleted',
+} as const;
+
+function limitText({ spec, group }: PoolState, { pool, effective, target, podDemand }: TickPlan): string {
+  const { replicas } = effective;
+  const ready = nodesOf(pool, 'active').filter(({ node }) => node.ready).length;
+  if (spec.paused) return 'The node group is paused';
+  if (ready < replicas) return `The node group has ${ready} of ${countedNoun(replicas, 'node')} ready`;
+  if (replicas === group?.max) return `The group is at its maximum of ${replicas}: raise it`;
+  if (podDemand !== undefined) {
+    const { maxReplicas } = podDemand;
+    return replicas < maxReplicas
+      ? 'Berth is checking whether more nodes help'
+      : `The node group is at the schedule's maxReplicas of ${maxReplicas}: raise it`;
+  }
+  if (target.source === 'override') return `An override sets the target of ${replicas}: raise it, or remove it`;
+  return `The node group is at its target of ${replicas}: raise replicas, or let it grow with maxReplicas in a schedule`;
+}
+
+/** These pods have room. What keeps them, such as an image or a volume, is known only to their kubelet. */
+function notStarted({ spec, now }: PoolState, { pool }: TickPlan): string[] {
+  const isStuck = ({ phase, deleting, startedAt }: ObservedPod): boolean =>
+    phase === 'Pending' && !deleting && hasLasted(startedAt, spec.joinSeconds, now);
+  const pods = pool.nodes.flatMap(({ plainPods = [], markedPods }) => [...plainPods, ...markedPods].filter(isStuck));
+  if (pods.length === 0) return [];
+  return [
+    `pods have a node, but their containers have not started: ${namesOf(pods)}. \`kubectl describe pod\` shows why`,
+  ];
+}
+
+function sumText({ used, needed, maxReplicas, target }: PodDemand): string {
+  const isHeld = target.source === 'demand' && target.replicas > needed;
+  const held = isHeld ? `. Empty nodes are kept for ${SCALER.holdDownSeconds / 60} minutes` : '';
+  return `pods use ${countedNoun(used, 'node')}, waiting pods ask for ${Math.max(0, needed - used)} more, and the schedule allows ${maxReplicas}${held}`;
+}
+
+function namesOf(pods: readonly ObservedPod[]): string {
+  return listed(pods.map(fullName), SCALER.namesInMessage);
+}

@@ -1,0 +1,134 @@
+import { groupBy } from '../../group-by.ts';
+import { SCALER } from '../../settings/settings.ts';
+import { nodegroupsOf, taintsOf } from '../gameservernode/config.ts';
+import { hasLasted } from './annotations.ts';
+import { isStartupTaint, taintText } from './health.ts';
+import { type NodePool, nodesOf } from './node-pool.ts';
+import type { ObservedNode, ObservedPod, PoolState, Waiting } from './observation.ts';
+import { type EmptyNode, emptyNodesOf, placesOn } from './places.ts';
+import { mayRunOn } from './pod-fit.ts';
+import { podRoles } from './sessions.ts';
+
+/** Finds the pods without a node that a pool should run, and what a new node of the pool would do for them. */
+
+export const ZONE_LABEL = 'topology.kubernetes.io/zone';
+const NODEGROUP_LABEL = 'eks.amazonaws.com/nodegroup';
+
+export type WaitingPod = ObservedPod & { readonly waiting: Waiting };
+
+/** Pods that ask the same of a node. */
+export interface AlikePods {
+  readonly pods: readonly WaitingPod[];
+  /** A new node that could run one of them. Undefined: none could, or the pool has no node to judge by. */
+  readonly node?: EmptyNode | undefined;
+  /** Why no new node would run them: they ask for more than it has, or their volume claim is not ready. */
+  readonly obstacle?: 'size' | 'claim' | undefined;
+}
+
+/** What the scheduler says of a claim that is missing or unbound, before it has looked at any node. */
+const UNREADY_CLAIM = /unbound immediate PersistentVolumeClaims|persistentvolumeclaim "/;
+
+export function waitingPodsOf(state: PoolState, pool: NodePool): AlikePods[] {
+  const { snapshot, spec, now } = state;
+  const roleOf = podRoles(spec);
+  const waiting = snapshot.pods.filter(
+    (pod): pod is WaitingPod =>
+      hasLasted(pod.waiting?.since, SCALER.unschedulableSeconds, now) && !pod.deleting && roleOf(pod) !== 'ignored',
+  );
+  if (waiting.length === 0) return [];
+  const own = newNodesOf(state, pool);
+  const members = new Set(pool.nodes.map(({ node }) => node.uid));
+  const others = emptyNodesOf(
+    state,
+    snapshot.nodes.filter(({ uid }) => !members.has(uid)),
+  );
+  const alike = groupBy(waiting, (pod) => JSON.stringify([{ ...pod.waiting, since: 0 }, pod.requests]));
+  return [...alike.values()].flatMap((pods): AlikePods[] => {
+    const pod = pods[0] as WaitingPod;
+    if (own.length === 0 ? !mayBelongTo(state, pod) : !own.some((node) => mayRunOn(node, pod.waiting))) return [];
+    if (UNREADY_CLAIM.test(pod.waiting.message ?? '')) return [{ pods, obstacle: 'claim' }];
+    const node = hostOf(pod, own);
+    if (node !== undefined || own.length === 0) return [{ pods, node }];
+    return hostOf(pod, others) === undefined ? [{ pods, obstacle: 'size' }] : [];
+  });
+}
+
+/** True for a pod that only keeps room for others, or uses what is left. The limit is that of Cluster Autoscaler. */
+export function isExpendable({ priority = 0 }: ObservedPod): boolean {
+  return priority < -10;
+}
+
+/** The zones that the group launches in, or else those in which it has had nodes. */
+export function zonesOfPool({ group, memory }: PoolState, { nodes }: NodePool): string[] {
+  const zones = group?.zones?.enabled ?? [
+    ...(memory?.zones ?? []),
+    ...nodes.flatMap(({ node }) => node.labels[ZONE_LABEL] ?? []),
+  ];
+  return [...new Set(zones)].slice(0, SCALER.zonesRemembered);
+}
+
+/** The nodes that show what a new one will be like. */
+export function modelNodesOf(pool: NodePool): ObservedNode[] {
+  return nodesOf(pool, 'active').flatMap(({ node }) => (node.ready ? [node] : []));
+}
+
+function newNodesOf(state: PoolState, pool: NodePool): EmptyNode[] {
+  const present = emptyNodesOf(state, modelNodesOf(pool));
+  const model = present[0] ?? state.memory?.podDemand?.model?.node;
+  if (model === undefined) return [];
+  const inZones = zonesOfPool(state, pool).map((zone) => ({
+    ...model,
+    labels: { ...model.labels, [ZONE_LABEL]: zone },
+  }));
+  return [model, ...inZones, ...present];
+}
+
+/** Requests for devices such as GPUs are not read, but the scheduler names those that it could not meet. */
+function hostOf({ requests, waiting }: WaitingPod, nodes: readonly EmptyNode[]): EmptyNode | undefined {
+  const devices = waiting.message?.match(/(?<=Insufficient )[\w.-]+\/[\w.-]*\w/g) ?? [];
+  return nodes.find(
+    (node) =>
+      placesOn(node, requests) >= 1 && devices.every((one) => node.devices.includes(one)) && mayRunOn(node, waiting),
+  );
+}
+
+/** Without a node, only the name and the taints of the group are known. */
+function mayBelongTo({ spec, group, ledger }: PoolState, { waiting }: WaitingPod): boolean {
+  const named = waiting.nodeSelector[NODEGROUP_LABEL];
+  if (spec.provider === 'eks' && named !== undefined && !nodegroupsOf(spec.config).includes(named)) return false;
+  const taints = taintsOf((group?.taints?.map(taintText) ?? ledger.groupTaints)?.join(','))
+    .filter(({ key }) => !isStartupTaint(`${key}:`))
+    .map(({ key, value, effect = 'NoSchedule' }) => ({ key, value, effect }));
+  return mayRunOn({ labels: {}, taints }, { nodeSelector: {}, tolerations: waiting.tolerations });
+}
+
+/** The number of new nodes that the pods fill, the largest pods first. Without a node to judge by, one is tried. */
+export function nodesFor(waiting: readonly AlikePods[]): number {
+  const nodes: EmptyNode[] = [];
+  const placesFor = ({ node, pods }: AlikePods): number => (node ? placesOn(node, pods[0]?.requests) : 0);
+  for (const { pods, node: model } of [...waiting].sort((a, b) => placesFor(a) - placesFor(b))) {
+    if (model === undefined) return 1;
+    const { requests = { cpu: 0, memory: 0 }, waiting: constraints } = pods[0] as WaitingPod;
+    for (let at = 0, left = pods.length; left > 0; at++) {
+      const node = nodes[at] ?? model;
+      const count = Math.min(left, placesOn(node, requests));
+      if (count < 1 || !mayRunOn(node, constraints)) continue;
+      nodes[at] = {
+        ...node,
+        cpu: node.cpu - count * requests.cpu,
+        memory: node.memory - count * requests.memory,
+        pods: node.pods - count,
+      };
+      left -= count;
+    }
+  }
+  return nodes.length;
+}
+
+export function podsIn(waiting: readonly AlikePods[]): WaitingPod[] {
+  return waiting.flatMap(({ pods }) => pods);
+}
+
+export function onlyPods(waiting: readonly AlikePods[], isKept: (pod: WaitingPod) => boolean): AlikePods[] {
+  return waiting.map((alike) => ({ ...alike, pods: alike.pods.filter(isKept) })).filter(({ pods }) => pods.length > 0);
+}

@@ -1,0 +1,84 @@
+import type { ClusterOutcome } from '../../lib/node-scaler/reconcile-cluster.ts';
+import type { StatusJson } from '../../lib/node-scaler/report/status-json.ts';
+import type { EpochMs } from '../../lib/time.ts';
+import { Deployments, type Workload } from '../../sim/eks/deployments.ts';
+import type { ScalingGroup } from '../../sim/eks/scaling-group.ts';
+import type { KubeObject } from '../../sim/kubernetes/kube-object.ts';
+import { HttpWorld } from './scaler-http.ts';
+
+export const ZONES = ['us-east-1a', 'us-east-1b', 'us-east-1c'] as const;
+
+/** A window that opens at noon, when the beds start. */
+export function daytime(replicas: number, maxReplicas?: number, durationMinutes = 600): { schedules: object[] } {
+  return { schedules: [{ name: 'day', timezone: 'UTC', cron: '0 12 * * *', durationMinutes, replicas, maxReplicas }] };
+}
+
+/** A simulated node group `a` of at most twelve nodes, with ordinary workloads that have run for five minutes. */
+export class WorkloadBed {
+  readonly world: HttpWorld;
+  readonly group: ScalingGroup;
+  readonly workloads: Deployments;
+  /** For each tick, its outcome and the desired capacity after it. */
+  readonly outcomes: ClusterOutcome[] = [];
+  readonly sizes: number[] = [];
+
+  static async start(nodes: number, workloads: readonly Workload[], zones = 3): Promise<WorkloadBed> {
+    return new WorkloadBed(await HttpWorld.start(0, 0), nodes, workloads, zones);
+  }
+
+  private constructor(world: HttpWorld, desired: number, workloads: readonly Workload[], zones: number) {
+    const cluster = world.outside.cluster();
+    this.world = world;
+    this.group = cluster.addNodegroup({
+      name: 'a',
+      max: 12,
+      desired,
+      zones: [ZONES[0], ...ZONES.slice(1, zones)],
+    }).group;
+    this.workloads = new Deployments(cluster, workloads);
+    for (let minute = 0; minute < 5; minute++) this.passMinute();
+  }
+
+  /** Applies the object of a node group, which has the group's name. */
+  put(spec: object, name = 'a'): void {
+    this.world.outside.content.putGameServerNode({
+      name,
+      spec: { replicas: 0, provider: 'eks', config: { nodegroup: name }, ...spec },
+    });
+  }
+
+  async run(minutes: number): Promise<void> {
+    for (let minute = 0; minute < minutes; minute++) {
+      this.passMinute();
+      this.outcomes.push((await this.world.scaler.run().done) as ClusterOutcome);
+      this.sizes.push(this.group.desired);
+    }
+  }
+
+  status(): StatusJson | undefined {
+    return this.world.outside.cluster().store.get('gameservernodes', 'a')?.status;
+  }
+
+  message(type = 'Degraded'): string | undefined {
+    return this.status()?.conditions.find((one) => one.type === type)?.message;
+  }
+
+  unscheduled(): KubeObject[] {
+    return this.world.outside
+      .cluster()
+      .store.list('pods')
+      .filter(({ spec }) => spec.nodeName === undefined);
+  }
+
+  /** Broken invariants and lost sessions. */
+  harm(): string[] {
+    const { violations, killedSessions } = this.world.outside;
+    return [...violations, ...killedSessions.map(({ server, cause }) => `${server} was lost: ${cause}`)];
+  }
+
+  passMinute(): void {
+    this.world.now = (this.world.now + 60_000) as EpochMs;
+    this.world.outside.settle();
+    this.workloads.advance(this.world.now);
+  }
+}

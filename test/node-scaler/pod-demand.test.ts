@@ -1,0 +1,108 @@
+import { expect, onTestFinished, test } from 'vitest';
+import type { Workload } from '../../sim/eks/deployments.ts';
+import { daytime, WorkloadBed, ZONES } from '../beds/scaler-workloads.ts';
+
+/** Three of its pods fit on a node. */
+const web = (replicas: number): Workload => ({ name: 'web', replicas, requests: { cpu: '1300m' } });
+const db = (volumeZone: string): Workload => ({ name: 'db', kind: 'StatefulSet', replicas: 1, volumeZone });
+
+async function started(nodes: number, spec: object, workloads: Workload[], zones = 3): Promise<WorkloadBed> {
+  const bed = await WorkloadBed.start(nodes, workloads, zones);
+  onTestFinished(async () => {
+    await bed.world.close();
+    expect(bed.harm()).toEqual([]);
+  });
+  bed.put(spec);
+  return bed;
+}
+
+const course = ({ sizes }: WorkloadBed): number[] => sizes.filter((size, at) => size !== sizes[at - 1]);
+const reports = ({ outcomes }: WorkloadBed) => outcomes.flatMap((one) => (one.kind === 'done' ? one.objects : []));
+
+test('a group grows for its pods in one order, gives back empty nodes, and sleeps when the window closes', async () => {
+  const bed = await started(1, daytime(1, 10, 25), [web(3)]);
+  bed.workloads.apply(web(10));
+  await bed.run(6);
+  expect(bed.workloads.available(web(10))).toBe(10);
+  expect(bed.status()).toMatchObject({ effectiveTarget: 4, targetSource: 'demand' });
+  bed.workloads.apply(web(4));
+  await bed.run(10);
+  expect(bed.message('FollowsPods')).toMatch(/^pods use 2 nodes, .* Empty nodes are kept for 10 minutes/);
+  await bed.run(3);
+  expect(course(bed)).toEqual([1, 4, 2]);
+  expect(reports(bed).flatMap(({ report }) => report.actions.map(({ kind }) => kind))).not.toContain('pod-evicted');
+  await bed.run(7);
+  expect(bed.group.desired).toBe(0);
+  expect(reports(bed).flatMap(({ status }) => status.degraded)).toEqual([]);
+});
+
+test('a group without nodes tries one, grows to maxReplicas, and then names that limit', async () => {
+  const bed = await started(0, daytime(0, 3), [web(12)]);
+  await bed.run(6);
+  expect(reports(bed).flatMap(({ status }) => status.degraded)).toEqual([]);
+  await bed.run(4);
+  expect(course(bed)).toEqual([1, 3]);
+  expect(bed.message()).toMatch(/^3 pods cannot be scheduled: .* the schedule's maxReplicas of 3/);
+});
+
+test('a group that has given back its last node does not try another for a pod that is too large', async () => {
+  const bed = await started(0, daytime(0, 3), [{ name: 'big', replicas: 1, requests: { memory: '64Gi' } }]);
+  await bed.run(18);
+  expect(course(bed)).toEqual([1, 0]);
+  expect(bed.message()).toContain('Even an empty node of this group is too small');
+});
+
+test('nodes are added until one is in the zone of a volume', async () => {
+  const bed = await started(1, daytime(1, 10), [web(1), db(ZONES[2])]);
+  await bed.run(9);
+  expect(course(bed)).toEqual([2, 3]);
+  expect(bed.unscheduled()).toEqual([]);
+});
+
+test('nodes that do not help a pod are given back, and other pods still get theirs', async () => {
+  const bed = await started(1, daytime(1, 10), [web(3), db('elsewhere')], 2);
+  await bed.run(24);
+  expect(course(bed)).toEqual([2, 3, 1]);
+  expect(bed.message()).toMatch(/default\/db-0.*PersistentVolume's node affinity.*has stopped ordering/);
+  bed.workloads.apply(web(4));
+  await bed.run(8);
+  expect(course(bed)).toEqual([2, 3, 1, 2]);
+  bed.world.outside.content.remove('pods', 'db-0', 'default');
+  await bed.run(2);
+  expect(bed.group.desired).toBe(3);
+});
+
+test('ordering also stops if other pods move onto every new node', async () => {
+  const bed = await started(1, daytime(1, 10), [db('elsewhere'), { name: 'small', replicas: 1 }], 1);
+  for (let replicas = 2; replicas < 16; replicas++) {
+    bed.workloads.apply({ name: 'small', replicas });
+    await bed.run(1);
+  }
+  expect(course(bed)).toEqual([2, 3]);
+  expect(bed.message()).toContain('has stopped ordering');
+});
+
+test('a rotation does not raise the target, although the replacement gets pods', async () => {
+  const bed = await started(
+    1,
+    { ...daytime(1, 10), rotate: { olderThanSeconds: 240 } },
+    [{ name: 'small', replicas: 1 }],
+    1,
+  );
+  for (let replicas = 2; replicas < 8; replicas++) {
+    bed.workloads.apply({ name: 'small', replicas });
+    await bed.run(1);
+    expect(bed.status()?.effectiveTarget).toBe(1);
+  }
+  expect(bed.sizes).toContain(2);
+});
+
+test('of two groups, the younger grows only for the pods that the older has no room for', async () => {
+  const bed = await started(1, daytime(1, 3), [web(3)]);
+  const { group } = bed.world.outside.cluster().addNodegroup({ name: 'b', max: 9, desired: 1 });
+  await bed.run(2);
+  bed.put(daytime(1, 9), 'b');
+  bed.workloads.apply(web(15));
+  await bed.run(7);
+  expect([bed.group.desired, group.desired, bed.unscheduled().length]).toEqual([3, 2, 0]);
+});

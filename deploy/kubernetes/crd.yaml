@@ -597,7 +597,7 @@ spec:
                 ignoreBudgetsAtZero:
                   type: boolean
                   description: >-
-                    If true, and while the target is 0, a pod that is protected only by a disruption budget is terminated with its machine after
+                    If true, and while the target is 0, a pod that is protected only by a disruption budget or a webhook is terminated with its machine after
                     evictionSeconds. Sessions and pods that are marked as not to be evicted still keep their node.
                 drainJobsSeconds:
                   type: integer
@@ -605,6 +605,11 @@ spec:
                   maximum: 31622400
                   description: >-
                     Seconds after its cordon that a node waits for the pods of running Jobs, before they are evicted. Default 0.
+                loadBalancerSeconds:
+                  type: integer
+                  minimum: 0
+                  maximum: 3600
+                  description: Seconds that a drained node keeps running after it has been excluded from load balancers. Default 60.
                 drainTasksSeconds:
                   type: integer
                   minimum: 0

@@ -73,8 +73,8 @@ export function clusterOf(api: KubernetesApi): Cluster {
 
     readGameServer: (server) => found(api, GAME_SERVERS, gameServerPath(server)),
 
-    async patchNode({ name, uid, resourceVersion }, { annotations, unschedulable }) {
-      const metadata = { uid, resourceVersion, annotations };
+    async patchNode({ name, uid, resourceVersion }, { annotations, labels, unschedulable }) {
+      const metadata = { uid, resourceVersion, annotations, labels };
       const request: KubernetesRequest = {
         method: 'PATCH',
         path: nodePath(name),

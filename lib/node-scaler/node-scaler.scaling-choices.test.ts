@@ -15,7 +15,7 @@ import {
 import { SCALER } from '../settings/settings.ts';
 import type { EpochMs } from '../time.ts';
 import { planRemovals } from './plan/drain.ts';
-import { victimsOf } from './plan/scale-down.ts';
+import { victimsOf } from './plan/node-order.ts';
 import { planUp } from './plan/scale-up.ts';
 import { planJoins } from './plan/warnings.ts';
 import type { Selection } from './state/membership.ts';

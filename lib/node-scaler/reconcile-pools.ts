@@ -39,15 +39,16 @@ import type { Memories } from './state/memory.ts';
 import { undoneCordonsOf } from './state/node-pool.ts';
 import type { ClusterSnapshot, Group, PoolState } from './state/observation.ts';
 import type { Cluster, ObjectPorts } from './state/ports.ts';
+import { refusalsAfter } from './state/refusals.ts';
 import {
   type Answer,
   answerTo,
   onlyOnce,
-  type RegisteredPools,
   type Registrations,
   rememberNotes,
   type TickContext,
 } from './state/tick-context.ts';
+import { Workloads } from './state/workloads.ts';
 
 export interface TickPorts {
   readonly cluster: Cluster;
@@ -84,6 +85,7 @@ export async function reconcilePools(listed: readonly TickObject[], ports: TickP
   const acted = prepared.flatMap((one) => ('outcome' in one ? [] : [one]));
   const withMemories = acted.map((one) => ({ ...one, memory: named(objects, one.name).memory }));
   const registered = snapshot?.ok ? await ports.registrations?.read(withMemories, snapshot.value) : undefined;
+  let workloads: Workloads | undefined;
   const outcomeOf = async (one: Prepared | Settled): Promise<ObjectOutcome | undefined> => {
     if ('outcome' in one) return one.outcome;
     if (!snapshot?.ok) return snapshot && unobserved(one.name, 'cluster', snapshot.error);
@@ -93,8 +95,10 @@ export async function reconcilePools(listed: readonly TickObject[], ports: TickP
       .map(({ name, spec, group, ledger, memory }) => ({ object: name, spec, group, ledger, memory }));
     const olderBuffers = older.filter(({ spec }) => spec.buffer);
     const olderWithMaxReplicas = older.filter(({ spec }) => spec.schedules.some(followsPods));
+    workloads ??= new Workloads(snapshot.value);
+    const shared = { registered, workloads };
     return containBug(ports, () =>
-      actOn({ ...one, deleting, memory, olderBuffers, olderWithMaxReplicas }, snapshot.value, registered, ports),
+      actOn({ ...one, deleting, memory, olderBuffers, olderWithMaxReplicas }, snapshot.value, shared, ports),
     );
   };
   const outcomes = await runAll(prepared, outcomeOf);
@@ -183,7 +187,7 @@ async function runAll<T>(
 async function actOn(
   one: Prepared,
   sharedSnapshot: ClusterSnapshot,
-  registered: RegisteredPools | undefined,
+  { registered, workloads }: Pick<TickContext, 'registered' | 'workloads'>,
   ports: TickPorts,
 ): Promise<ObjectOutcome> {
   const { name } = one;
@@ -199,7 +203,7 @@ async function actOn(
       : seen;
   if ('outcome' in decided) return decided.outcome;
   const { poolState, plan } = decided;
-  const context = { ...contextOf(one, ports), pool: plan.pool, group: poolState.group, registered };
+  const context = { ...contextOf(one, ports), pool: plan.pool, group: poolState.group, registered, workloads };
   await execute(plan.planned, context);
   await registered?.sync(context, poolState, plan.pool);
   const isNew = ports.isDry === true || ports.edited?.has(name) === true;
@@ -210,12 +214,13 @@ async function actOn(
   const { actions, errors, outOfTime } = context;
   const writes = failedWrites(errors, poolState);
   const left = leftCordoned(poolState, plan.pool);
+  const others = changedByOthers(poolState, plan);
   const found = [
     ...context.findings,
     ...admissionFindings(errors),
     ...writes.findings,
     ...left.findings,
-    ...changedByOthers(poolState, plan),
+    ...others.findings,
     ...(plan.buffer?.findings ?? []),
   ];
   const blocked = plan.idleReason ? [] : drainsBlocked(drainsOf(poolState, plan.pool, context.waits), poolState);
@@ -243,6 +248,8 @@ async function actOn(
     offTarget: missed.memory,
     brokenRounds: decided.rounds[mayHaveOrdered(context) ? 'afterOrder' : 'otherwise'],
     foreignCordons: left.memory,
+    contest: others.memory,
+    refusals: refusalsAfter(poolState, plan.pool, context.refusing),
     sizes: sizesAfter(poolState, context),
     undoneCordons: undoneCordonsOf(poolState, context.changed),
   };
@@ -322,7 +329,7 @@ async function planFor(
 function contextOf(
   { name, spec, provider, ledger, ports: own }: Prepared,
   ports: TickPorts,
-): Omit<TickContext, 'pool' | 'registered'> {
+): Omit<TickContext, 'pool' | 'registered' | 'workloads'> {
   return {
     object: name,
     cluster: ports.cluster,
@@ -337,6 +344,7 @@ function contextOf(
     spec,
     changed: new Map(),
     waits: new Map(),
+    refusing: new Set(),
     throttled: new Set(),
     halted: false,
     outOfTime: false,

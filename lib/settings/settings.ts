@@ -466,6 +466,18 @@ export const SCALER = {
   groupsPerPool: 5,
   /** Default of the seconds that the pods of a node get to leave. Cluster-autoscaler's max-graceful-termination-sec. */
   evictionSeconds: 10 * MINUTE,
+  /** Default of the seconds between a node's exclusion from load balancers and the end of its machine. */
+  loadBalancerSeconds: MINUTE,
+  /** Nodes with a refused eviction that are remembered for one object, and for how many seconds: a schedule's period. */
+  refusalsRemembered: 100,
+  refusalSeconds: 7 * DAY,
+  /** Seconds after which a node that could not go in place of a stuck one is asked again. */
+  askAgainSeconds: 10 * MINUTE,
+  /** Work limit for one choice of nodes: how often a pod is tried on a node. It takes some tenths of a second. */
+  fitLooks: 3_000_000,
+  /** So many increases by another autoscaler within `contestSeconds` suspend shrinking for as long again. */
+  contestIncreases: 3,
+  contestSeconds: 120 * MINUTE,
   /** Longest wait for the volumes of an emptied node to be detached. */
   detachSeconds: 120,
   /** Default of the seconds after which an update of a group by EKS is reported, if the pool has to grow. */

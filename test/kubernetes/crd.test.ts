@@ -55,6 +55,7 @@ const FULL = {
   evictionSeconds: 60,
   ignoreBudgetsAtZero: true,
   drainJobsSeconds: 1800,
+  loadBalancerSeconds: 300,
   drainTasksSeconds: 60,
   joinSeconds: 60,
   replaceNotReady: true,

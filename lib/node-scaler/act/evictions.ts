@@ -1,14 +1,16 @@
-import { oneLine } from '../../schema.ts';
 import { SCALER } from '../../settings/settings.ts';
-import { listed } from '../../text.ts';
 import { type EpochMs, isoTime } from '../../time.ts';
-import { hasLasted, isAhead, NODE_ANNOTATIONS, sinceCordonOf } from '../state/annotations.ts';
-import { readinessSince } from '../state/health.ts';
+import { goingOf } from '../plan/drain.ts';
+import { hasLasted, NODE_ANNOTATIONS, sinceCordonOf } from '../state/annotations.ts';
 import type { PoolNode } from '../state/node-pool.ts';
 import type { ObservedNode, ObservedPod } from '../state/observation.ts';
 import { fullName, podRoles } from '../state/sessions.ts';
-import { attempt, mayBegin, patchNode, readNode, type TickContext } from '../state/tick-context.ts';
-import { rejectDrain, rejectRemoval } from './validation.ts';
+import { attempt, patchNode, type TickContext } from '../state/tick-context.ts';
+import { isCritical, needsCriticalPods } from '../state/workloads.ts';
+import { askAll, namesOf, objectionTo, type Refusal, refusalOf, refusalText } from './eviction-requests.ts';
+import { type Drain, endingOf, endsWithMachine, isNewcomer, waitsForGrace } from './grace.ts';
+import { exclude, isDeregistering } from './load-balancers.ts';
+import { rejectRemoval } from './validation.ts';
 
 /** Empties a node of the pods that are no games, before its machine ends. */
 
@@ -20,83 +22,138 @@ interface Emptying {
   readonly ignoresBudgets: boolean;
 }
 
-/** Why a pod was not evicted. */
-interface Refusal {
-  readonly pod: ObservedPod;
-  readonly isByBudget: boolean;
-  /** The words of the API server. Empty: it was not asked, or gave none. */
-  readonly answer: string;
-}
-
 /**
  * Evicts the pods of a node, and returns the node once its machine may end. Each pod has `evictionSeconds` from its
  * own eviction or deletion. One that cannot be evicted keeps the node, which is reported after that time.
  */
 export async function emptyNode(context: TickContext, emptying: Emptying): Promise<ObservedNode | undefined> {
-  const { planned, fresh, pods, ignoresBudgets } = emptying;
-  if (pods.length === 0) return withoutVolumes(context, fresh);
-  const { node, since } = (await stamped(context, fresh, 'evictingSince')) ?? {};
-  if (node === undefined || since === undefined) return undefined;
-  const running = pods.filter((pod) => !pod.deleting && !isNewcomer(pod, since));
-  const refusals = await askAll(context, planned, running, refusalOf);
-  if (refusals === undefined) return undefined;
-  const overdue = hasLasted(since, context.spec.evictionSeconds, context.clock());
-  const isKept = (refused: readonly Refusal[]) => {
-    const keeping = refused.filter(({ isByBudget }) => !(ignoresBudgets && overdue && isByBudget));
-    const end = ignoresBudgets ? ((since + context.spec.evictionSeconds * 1000) as EpochMs) : undefined;
-    if (keeping.length > 0) context.waits.set(node.name, { what: refusalText(keeping, end), overdue });
-    return keeping.length > 0;
-  };
-  if (isKept(refusals)) return undefined;
-  const left = running.length === refusals.length ? pods : await plainPodsOn(context, planned, node);
-  if (left === undefined) return undefined;
-  if (left.length === 0) return withoutVolumes(context, node);
-  const newcomers = left.filter((pod) => isNewcomer(pod, since) && !isOwedGrace(context, pod, since));
-  const refused = new Set(refusals.map(({ pod }) => fullName(pod)));
-  const ending = left.filter((pod) => !newcomers.includes(pod) && !refused.has(fullName(pod)));
-  const asked = new Set(running.map(fullName));
-  const inGrace = ending.filter((pod) =>
-    hasTimeLeft(context, asked.has(fullName(pod)) ? { ...pod, deletedAt: context.clock() } : pod, node, since),
-  );
-  if (inGrace.length > 0) {
-    context.waits.set(node.name, { what: graceText(inGrace), overdue: false });
-    return undefined;
+  const { fresh, pods } = emptying;
+  if (pods.length === 0) {
+    const node = await exclude(context, fresh);
+    return node && released(context, node, true);
   }
-  const objections = await askAll(context, planned, newcomers, objectionTo);
-  if (objections === undefined || isKept(objections)) return undefined;
-  if (left.length === newcomers.length) return withoutVolumes(context, node);
-  if (ending.length > 0 && node.ready) {
-    const message = `pods on node ${node.name} did not terminate within evictionSeconds, and will be terminated with its machine: ${namesOf(ending)}`;
+  const begun = await stamped(context, fresh, 'evictingSince');
+  if (begun === undefined) return undefined;
+  const drain: Drain = { ...emptying, ...begun, evicted: new Set(), overruled: new Set() };
+  if (!(await evictInOrder(context, drain))) return undefined;
+  // Not sooner: with `externalTrafficPolicy: Local`, a pod that stays is reached only through its own node.
+  const excluded = await exclude(context, drain.node);
+  if (excluded === undefined || waitsForGrace(context, drain, drain.pods)) return undefined;
+  const newcomers = drain.pods.filter((pod) => endsWithMachine(context, pod, drain.since));
+  const objections = await askAll(context, drain.planned, newcomers, (pod) => ask(context, drain, pod, objectionTo));
+  if (objections === undefined || isKept(context, drain, objections)) return undefined;
+  const emptied = await released(context, excluded, drain.pods.length === newcomers.length);
+  const ending = endingOf(context, drain, drain.pods);
+  if (emptied?.ready && ending.length > 0) {
+    const message = `pods on node ${emptied.name} did not terminate within evictionSeconds, and will be terminated with its machine: ${namesOf(ending)}`;
     context.findings.push({ reason: 'DrainBlocked', message });
   }
-  return node;
+  return emptied;
 }
 
-/**
- * True if a pod came after the evictions began, so it tolerates the cordon or names the node. Its successor would come
- * back too, so it is not evicted and ends with the machine. The start of a pod is in whole seconds.
- */
-function isNewcomer({ startedAt }: ObservedPod, since: EpochMs): boolean {
-  return startedAt !== undefined && startedAt > since - 1000;
+/** Evicts the critical pods once the others have ended, which may need them until then. True if no pod is left to evict. */
+async function evictInOrder(context: TickContext, drain: Drain): Promise<boolean> {
+  const isToEvict = (pod: ObservedPod): boolean => !pod.deleting && !isNewcomer(pod, drain.since);
+  const ordinary = (): ObservedPod[] => drain.pods.filter((pod) => !isCritical(pod));
+  if (!(await evict(context, drain, ordinary().filter(isToEvict)))) return false;
+  const critical = drain.pods.filter((pod) => isCritical(pod) && isToEvict(pod));
+  if (critical.length === 0) return true;
+  if (waitsForGrace(context, drain, ordinary())) return false;
+  const irreplaceable = critical.filter((pod) => pod.ready && !context.workloads.hasNodeFor(pod));
+  const state = { spec: context.spec, now: context.clock() };
+  const busy =
+    irreplaceable.length > 0 &&
+    goingOf(context.pool).find((one) => one.node.uid !== drain.node.uid && needsCriticalPods(one, drain.since, state));
+  if (!busy) return evict(context, drain, critical);
+  const what = `critical pods (${namesOf(irreplaceable)}) have no other node, and stay for the pods on ${busy.node.name}`;
+  context.waits.set(drain.node.name, { what, overdue: false });
+  return false;
 }
 
-/**
- * True if a newcomer is ending, and started within `evictionSeconds` of the first eviction. Later ones are not waited
- * for, or a pod that keeps coming back would keep the node for good.
- */
-function isOwedGrace({ spec }: TickContext, { deleting, startedAt }: ObservedPod, since: EpochMs): boolean {
-  return deleting === true && !hasLasted(since, spec.evictionSeconds, startedAt ?? since);
+/** Evicts `pods`, except the last ready replicas that still wait for another. True if none of them keeps the node. */
+async function evict(context: TickContext, drain: Drain, pods: readonly ObservedPod[]): Promise<boolean> {
+  if (pods.length === 0) return true;
+  const { workloads, spec } = context;
+  const now = context.clock();
+  const hasWaited = hasLasted(sinceCordonOf(drain.node, 'awaitingSince', now) ?? now, spec.evictionSeconds, now);
+  const last: ObservedPod[] = [];
+  const refusals = await askAll(context, drain.planned, pods, async (pod) => {
+    if (drain.node.ready && workloads.isLastReady(pod) && workloads.hasNodeFor(pod)) last.push(pod);
+    if (last.includes(pod) && !hasWaited) return undefined;
+    const refusal = await ask(context, drain, pod, refusalOf);
+    drain[refusal === undefined ? 'evicted' : 'overruled'].add(fullName(pod));
+    return refusal;
+  });
+  if (refusals === undefined) return false;
+  const isEvicted = (pod: ObservedPod): boolean => drain.evicted.has(fullName(pod));
+  if (last.some(isEvicted)) {
+    const message = `the last ready replicas of their workloads (${namesOf(last.filter(isEvicted))}) were evicted from node ${drain.node.name}, because no other became ready within evictionSeconds`;
+    context.findings.push({ reason: 'DrainBlocked', message });
+  }
+  const isTimed = await timeReplicas(context, drain, !last.every(isEvicted));
+  if (isKept(context, drain, refusals) || !isTimed) return false;
+  if (last.length > 0 && !hasWaited) {
+    const what = `the last ready replicas of their workloads (${namesOf(last)}) stay until another is ready, for at most evictionSeconds`;
+    context.waits.set(drain.node.name, { what, overdue: false });
+    return false;
+  }
+  const left = pods.some(isEvicted) ? await plainPodsOn(context, drain.planned, drain.node) : drain.pods;
+  drain.pods = left ?? drain.pods;
+  return left !== undefined;
 }
 
-/** True if the machine has to wait for a pod that is ending, or has only just been asked to. `since` stands in for an unknown time of its deletion. */
-function hasTimeLeft({ spec, clock }: TickContext, pod: ObservedPod, node: ObservedNode, since: EpochMs): boolean {
-  const now = clock();
-  const { deleting, deletedAt, graceSeconds = 0 } = pod;
-  const known = deletedAt === undefined || isAhead(deletedAt, now) ? undefined : deletedAt;
-  if (node.ready) return !hasLasted(deleting ? (known ?? since) : now, spec.evictionSeconds, now);
-  // No kubelet confirms the end now. Only a pod that was told before can be shutting down.
-  const wasTold = known !== undefined && known < (readinessSince(node) ?? 0);
-  return wasTold && !hasLasted(known, Math.min(graceSeconds, spec.evictionSeconds), now);
+/** A webhook that hangs would use up every tick before the last pod, so its expired refusal stands for the whole node. */
+async function ask(
+  context: TickContext,
+  drain: Drain,
+  pod: ObservedPod,
+  request: typeof objectionTo,
+): Promise<Refusal | undefined> {
+  if (drain.hanging !== undefined) return { ...drain.hanging, pod };
+  const refusal = await request(context, pod, drain.ignoresBudgets);
+  if (refusal?.isSlow && hasExpired(context, drain, refusal)) drain.hanging = refusal;
+  return refusal;
+}
+
+function hasExpired({ spec, clock }: TickContext, { ignoresBudgets, since }: Drain, { by }: Refusal): boolean {
+  return ignoresBudgets && by !== 'error' && hasLasted(since, spec.evictionSeconds, clock());
+}
+
+/** Starts the time of a wait for replicas, or clears it so that critical pods get their own. False: the write failed. */
+async function timeReplicas(context: TickContext, drain: Drain, isWaiting: boolean): Promise<boolean> {
+  const now = context.clock();
+  const isTimed = sinceCordonOf(drain.node, 'awaitingSince', now) !== undefined;
+  // A pod that is refused is asked for in every tick, and must not start the time of a critical one again.
+  if (isTimed === isWaiting || (isTimed && drain.evicted.size === 0)) return true;
+  const annotations = { [NODE_ANNOTATIONS.awaitingSince]: isWaiting ? isoTime(now) : null };
+  const answer = await patchNode(context, drain.node, { annotations });
+  if (answer.ok) drain.node = answer.value;
+  return answer.ok;
+}
+
+/** True if one of `refusals` keeps the node. */
+function isKept(context: TickContext, drain: Drain, refusals: readonly Refusal[]): boolean {
+  const { node, since, ignoresBudgets } = drain;
+  const { evictionSeconds } = context.spec;
+  const overdue = hasLasted(since, evictionSeconds, context.clock());
+  const keeping = refusals.filter((refusal) => !hasExpired(context, drain, refusal));
+  if (keeping.length === 0) return false;
+  const end = ignoresBudgets ? ((since + evictionSeconds * 1000) as EpochMs) : undefined;
+  context.waits.set(node.name, { what: refusalText(keeping, end), overdue });
+  if (overdue) context.refusing.add(node.name);
+  return true;
+}
+
+/** Returns the node once its load balancers have let go of it, and its volumes too if its pods are gone. */
+async function released(
+  context: TickContext,
+  fresh: ObservedNode,
+  arePodsGone: boolean,
+): Promise<ObservedNode | undefined> {
+  const node = arePodsGone ? await withoutVolumes(context, fresh) : fresh;
+  if (node === undefined || !isDeregistering(context, node)) return node;
+  context.waits.set(node.name, { what: 'it is leaving its load balancers', overdue: false });
+  return undefined;
 }
 
 /**
@@ -125,79 +182,6 @@ async function stamped(
   return answer.ok ? { node: answer.value, since: now } : undefined;
 }
 
-/** Undefined: the tick or the drain ended before all pods were asked for. */
-async function askAll(
-  context: TickContext,
-  planned: PoolNode,
-  pods: readonly ObservedPod[],
-  ask: typeof refusalOf,
-): Promise<Refusal[] | undefined> {
-  const refusals: Refusal[] = [];
-  const isStillDraining = drainCheck(context);
-  for (const pod of pods) {
-    if (!mayBegin(context, 'evictPod') || !(await isStillDraining(planned))) return undefined;
-    const refusal = await ask(context, pod);
-    if (refusal !== undefined) refusals.push(refusal);
-  }
-  return refusals;
-}
-
-/** Evicts a pod in exactly the version that was seen, because a label may make it a session. Undefined: it is ending. */
-export async function refusalOf(context: TickContext, pod: ObservedPod): Promise<Refusal | undefined> {
-  const refusal = await answerOf(context, pod, 'evictPod');
-  if (refusal !== undefined) return refusal;
-  context.actions.push({ kind: 'pod-evicted', namespace: pod.namespace, name: pod.name, node: pod.nodeName ?? '' });
-  return undefined;
-}
-
-/** Asks whether a pod could be evicted, and leaves it running. */
-function objectionTo(context: TickContext, pod: ObservedPod): Promise<Refusal | undefined> {
-  return answerOf(context, pod, 'checkEviction');
-}
-
-async function answerOf(
-  context: TickContext,
-  pod: ObservedPod,
-  call: 'evictPod' | 'checkEviction',
-): Promise<Refusal | undefined> {
-  let answer = '';
-  if (!mayBegin(context, 'evictPod')) return { pod, isByBudget: false, answer };
-  const onBlocked = (words: string) => {
-    answer = words;
-  };
-  const result = await attempt(context, 'evictPod', pod.name, async () => context.cluster[call]?.(pod, onBlocked));
-  if (!result.ok) return { pod, isByBudget: false, answer: result.error.message };
-  return result.value === 'blocked' ? { pod, isByBudget: true, answer } : undefined;
-}
-
-/** @param end when budgets stop keeping the node, if they ever do */
-function refusalText(refusals: readonly Refusal[], end: EpochMs | undefined): string {
-  const failed = refusals.find(({ isByBudget }) => !isByBudget);
-  const cause = failed === undefined ? 'a disruption budget' : 'an error';
-  const text = `${cause} prevents the eviction of pods (${namesOf(refusals.map(({ pod }) => pod))})`;
-  const told = failed ?? refusals[0];
-  const whole = told?.answer ? `${text}: ${oneLine(told.answer, SCALER.reasonLength)}` : text;
-  if (failed !== undefined) return whole;
-  if (end === undefined)
-    return `${whole.replace(/\.$/, '')}. They stay until the budget allows it, so add a replica or relax the budget`;
-  return `${whole}; with ignoreBudgetsAtZero they are terminated with the machine anyway after ${isoTime(end)}`;
-}
-
-/** A dry run evicts nothing, so the pods that it waits for may still be running. */
-function graceText(pods: readonly ObservedPod[]): string {
-  const part = (words: string, some: readonly ObservedPod[]) =>
-    some.length > 0 ? [`${words} (${namesOf(some)})`] : [];
-  const [ending, running] = [pods.filter((pod) => pod.deleting), pods.filter((pod) => !pod.deleting)];
-  return [
-    ...part('evicted pods are still terminating', ending),
-    ...part('pods have not been evicted yet', running),
-  ].join('; ');
-}
-
-function namesOf(pods: readonly ObservedPod[]): string {
-  return listed(pods.map(fullName), SCALER.namesInMessage);
-}
-
 /** Lists the pods of a node, and returns those to evict. Undefined: the node must not be removed. */
 export async function plainPodsOn(
   context: TickContext,
@@ -214,19 +198,4 @@ export async function plainPodsOn(
   });
   const roleOf = podRoles(spec);
   return rejection === undefined ? pods.value.filter((pod) => roleOf(pod) === 'plain') : undefined;
-}
-
-/** Returns a check to make before each delete. It reads a node again after a few deletes, or after those on another. */
-export function drainCheck(context: TickContext): (node: PoolNode) => Promise<boolean> {
-  const stopped = new Set<PoolNode>();
-  let last: { readonly node: PoolNode; deletes: number } | undefined;
-  return async (node) => {
-    if (stopped.has(node)) return false;
-    if (last?.node !== node || last.deletes === SCALER.deletesPerRead) {
-      last = { node, deletes: 0 };
-      if (rejectDrain(await readNode(context, node), node, context.object) !== undefined) stopped.add(node);
-    }
-    last.deletes += 1;
-    return !stopped.has(node);
-  };
 }

@@ -26,7 +26,8 @@ import {
   withoutOrder,
 } from '../state/tick-context.ts';
 import { discardMachines } from './discard.ts';
-import { drainCheck, refusalOf } from './evictions.ts';
+import { drainCheck, objectionTo, refusalOf } from './eviction-requests.ts';
+import { rejoin, withRejoin } from './load-balancers.ts';
 import { endTogether, finishMachine, removeDrainedNode, revive, stillEmpty } from './terminate.ts';
 import { rejectClearAnnotations, rejectCordon, rejectUncordon } from './validation.ts';
 
@@ -78,6 +79,10 @@ async function carryOut(action: PlannedAction, context: TickContext): Promise<vo
     case 'uncordon':
     case 'cordon':
       return patch(context, action);
+    case 'rejoin':
+      return rejoin(context, action.node);
+    case 'swap':
+      return swap(context, action.stuck, action.node);
     case 'increase':
       return increase(context, action.order);
     case 'drain':
@@ -108,11 +113,25 @@ async function patch(
     kind === 'cordon' ? cordonAnnotations(context.object, context.clock(), action.why) : NO_ANNOTATIONS;
   // Left out of the patch, the field stays as it is.
   const unschedulable = kind === 'clear-annotations' ? {} : { unschedulable: kind === 'cordon' };
-  const answer = await patchNode(context, fresh, { ...unschedulable, annotations });
+  const answer = await patchNode(context, fresh, withRejoin(fresh, { ...unschedulable, annotations }));
   if (!answer.ok) return;
   if (kind === 'cordon' && !fresh.unschedulable)
     context.actions.push({ kind: 'cordoned', node: name, why: action.why });
-  if (kind === 'uncordon') context.actions.push({ kind: 'uncordoned', node: name });
+  if (kind === 'uncordon') context.actions.push({ kind: 'uncordoned', node: name, why: action.why });
+}
+
+/** The uncordon comes first, so that a tick which dies in between leaves a node too many, and not one too few. */
+async function swap(context: TickContext, stuck: PoolNode, node: PoolNode): Promise<void> {
+  for (const pod of node.plainPods ?? []) {
+    if (!mayBegin(context, 'evictPod')) return;
+    if ((await objectionTo(context, pod, true)) !== undefined) return void context.refusing.add(node.node.name);
+  }
+  await patch(context, {
+    kind: 'uncordon',
+    node: stuck,
+    why: `its drain is stuck, and ${node.node.name} can go instead`,
+  });
+  if (context.changed.get(stuck.node.name)?.unschedulable === false) await patch(context, { kind: 'cordon', node });
 }
 
 /** Orders machines. If the provider cannot be asked for its size, the order is written to the ledger first. */

@@ -4,6 +4,7 @@ import { announcementOf, holdOn, isLost } from '../state/health.ts';
 import { lifeOf, type PoolNode } from '../state/node-pool.ts';
 import type { Group, ObservedNode, PoolState } from '../state/observation.ts';
 import { forbidsDisruption, isEmpty, loadOf, nodeOf, type Residents } from '../state/sessions.ts';
+import { awaitedJobs } from '../state/workloads.ts';
 
 /**
  * The checks right before each action, on data that has just been read. Since the plan was made, pods may have been
@@ -65,9 +66,10 @@ export function rejectRemoval(
   if (!hasSettled({ cordonedAt: cordonedAtOf(fresh, now) }, now)) return 'its cordon is too recent';
   if (planned.live && forbidsDisruption(fresh)) return 'it must not be disrupted';
   const here = { pods, servers: servers.filter((server) => nodeOf(server) === fresh.name) };
-  return isEmpty(loadOf(here, spec, spec.replaceNotReady && isLost(fresh, state)))
-    ? undefined
-    : 'games are running on it';
+  const load = loadOf(here, spec, spec.replaceNotReady && isLost(fresh, state));
+  if (!isEmpty(load)) return 'games are running on it';
+  const jobs = awaitedJobs({ ...load, node: fresh, cordonedAt: cordonedAtOf(fresh, now) }, state);
+  return planned.live && jobs.length > 0 ? 'Jobs are running on it' : undefined;
 }
 
 /** Why the machine of `instance` must not be ended while `group` is as it is now. Undefined: it may. */

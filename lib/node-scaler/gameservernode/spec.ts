@@ -132,6 +132,7 @@ const specSchema = objectOf({
   evictionSeconds: z._default(seconds(0), SCALER.evictionSeconds),
   ignoreBudgetsAtZero: off,
   drainJobsSeconds: z.optional(seconds(0)),
+  loadBalancerSeconds: z.optional(integer(0, 3600)),
   drainTasksSeconds: z.optional(seconds(0)),
   joinSeconds: z._default(seconds(60), SCALER.joinSeconds),
   replaceNotReady: off,
@@ -317,7 +318,18 @@ function recordIn(value: unknown): Readonly<Record<string, unknown>> {
   return typeof value === 'object' && value !== null ? (value as Record<string, unknown>) : {};
 }
 
-function defaultDrainWarning({ sessions, evictionSeconds }: z.output<typeof specSchema>): number {
-  if (sessions !== 'none') return SCALER.drainWarningSeconds;
-  return Math.max(SCALER.drainWarningWithoutSessionsSeconds, evictionSeconds + SCALER.afterEvictionSeconds);
+/** The seconds by which the waits that an object asks for may lengthen a drain. */
+export function extraDrainSeconds({
+  drainJobsSeconds = 0,
+  loadBalancerSeconds = 0,
+}: z.output<typeof specSchema>): number {
+  return drainJobsSeconds + loadBalancerSeconds;
+}
+
+function defaultDrainWarning(spec: z.output<typeof specSchema>): number {
+  const withoutSessions = Math.max(
+    SCALER.drainWarningWithoutSessionsSeconds,
+    spec.evictionSeconds + SCALER.afterEvictionSeconds,
+  );
+  return (spec.sessions === 'none' ? withoutSessions : SCALER.drainWarningSeconds) + extraDrainSeconds(spec);
 }

@@ -29,6 +29,7 @@ import {
   useOf,
 } from '../state/sessions.ts';
 import type { Wait } from '../state/tick-context.ts';
+import { awaitedJobs } from '../state/workloads.ts';
 
 /** Deletes the servers without a session on the nodes in `going`, which include the nodes that this tick cordons. */
 export function planDrain({ spec }: PoolState, going: readonly PoolNode[]): PartialPlan {
@@ -197,6 +198,9 @@ function blockerOf(one: PoolNode, poolState: PoolState, pool: NodePool): string 
   if (!live) return undefined;
   if (node.keptBy !== undefined) return `it holds ${node.keptBy}`;
   if (forbidsDisruption(node)) return `the node has the annotation ${POD_ANNOTATIONS.doNotDisrupt}`;
+  const jobs = awaitedJobs(one, poolState).map(fullName);
+  if (jobs.length > 0)
+    return `Jobs are still running (${listed(jobs, SCALER.namesInMessage)}), and have drainJobsSeconds to finish`;
   // To end such a machine would lower the desired capacity, and the group would lose a second one.
   const endsByItself = trouble?.kind === 'ending' || (trouble?.kind === 'at-risk' && pool.surplus > 0);
   return group !== undefined && endsByItself ? `AWS is terminating its machine (${trouble.what})` : undefined;

@@ -1,6 +1,7 @@
 import { SCALER } from '../../settings/settings.ts';
 import { countedNoun, listed } from '../../text.ts';
 import type { EpochMs } from '../../time.ts';
+import { extraDrainSeconds } from '../gameservernode/spec.ts';
 import type { DegradedReason, Finding } from '../state/actions.ts';
 import { hasLasted, isAhead } from '../state/annotations.ts';
 import type { PoolMemory } from '../state/memory.ts';
@@ -80,7 +81,7 @@ export function offTarget(
 
 /** Longer than `joinSeconds`, so that the findings which know a cause come first. */
 function allowedSeconds(side: Side, { spec, group }: PoolState): number {
-  const toEvict = side === 'above' ? spec.evictionSeconds + SCALER.afterEvictionSeconds : 0;
+  const toEvict = side === 'above' ? spec.evictionSeconds + SCALER.afterEvictionSeconds + extraDrainSeconds(spec) : 0;
   return Math.max(2 * spec.joinSeconds, toEvict, group?.updating ? spec.updateWarningSeconds : 0);
 }
 

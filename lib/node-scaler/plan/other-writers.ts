@@ -1,6 +1,7 @@
 import { SCALER } from '../../settings/settings.ts';
 import type { Finding } from '../state/actions.ts';
 import { hasLasted } from '../state/annotations.ts';
+import { contestAfter, suspensionText } from '../state/contest.ts';
 import { poolKeyOf } from '../state/membership.ts';
 import type { PoolMemory } from '../state/memory.ts';
 import { partsAfter } from '../state/node-groups.ts';
@@ -49,13 +50,25 @@ export function sizesAfter(state: PoolState, { actions, errors, ledger }: TickCo
   return { desired, ledger: ledger.version };
 }
 
-export function changedByOthers(state: PoolState, plan: TickPlan): Finding[] {
-  return changesOf(state)
-    .filter(({ from, to }) => !mayBeOwn(to - from, state, plan))
-    .map(({ name, from, to }) => ({
+export function changedByOthers(
+  state: PoolState,
+  plan: TickPlan,
+): { readonly findings: readonly Finding[]; readonly memory: PoolMemory['contest'] } {
+  const changes = changesOf(state).filter(({ from, to }) => !mayBeOwn(to - from, state, plan));
+  const isAbove = nodesOf(plan.pool, 'active').length + plan.pool.pending > plan.effective.replicas;
+  const memory = contestAfter(state, isAbove && changes.some(({ from, to }) => to > from));
+  const suspension = suspensionText({ memory: { contest: memory }, now: state.now });
+  if (suspension !== undefined) {
+    const message = `${suspension}. The group still grows to its target. Take it out of the other autoscaler, which is usually cluster-autoscaler. To shrink sooner, pause the node group for a minute`;
+    return { findings: [{ reason: 'ChangedByOthers', message }], memory };
+  }
+  const findings = changes.map(
+    ({ name, from, to }): Finding => ({
       reason: 'ChangedByOthers',
       message: `somebody else has changed the desired capacity of ${name} from ${from} to ${to}. Scaling continues, but shrinking a group this way terminates machines regardless of what runs on them. The usual causes are Terraform without ignore_changes on the desired size, cluster-autoscaler, and a scheduled action of the group`,
-    }));
+    }),
+  );
+  return { findings, memory };
 }
 
 /** True if a tick that died may have made the change. Such a tick leaves a gap, and no memory. */

@@ -2,7 +2,8 @@ import { SCALER } from '../../settings/settings.ts';
 import type { CronTimes } from '../gameservernode/cron-times.ts';
 import { type Clamped, clamp, mayShrinkAt, type Target, targetWithDemand } from '../gameservernode/target.ts';
 import { type Finding, NOTHING, type PartialPlan, type PlannedAction } from '../state/actions.ts';
-import { hasAnnotationOf, hasLasted, isOnHold, isPendingDelete } from '../state/annotations.ts';
+import { hasAnnotationOf, hasLasted, isExcluded, isOnHold, isPendingDelete } from '../state/annotations.ts';
+import { suspensionText } from '../state/contest.ts';
 import { deadMachinesOf } from '../state/dead-machines.ts';
 import { readinessSince, taintText } from '../state/health.ts';
 import { groupFindings, unmetOrdersOf } from '../state/node-groups.ts';
@@ -17,6 +18,7 @@ import { type PodDemand, planPodDemand } from './pod-demand.ts';
 import { planProtection, planSessionRules } from './protection.ts';
 import { planAnnounced, planDown, turnoverOf, withoutDeadNodes } from './scale-down.ts';
 import { aboveMaximum, planRestore, planUp } from './scale-up.ts';
+import { planSwap } from './stuck-drains.ts';
 import { planJoins, warningsOf } from './warnings.ts';
 
 /** The actions of a tick for one pool, in order, and the reasons for them. */
@@ -25,7 +27,7 @@ export interface TickPlan {
   /** The target of the spec, before the limits of the provider are applied. */
   readonly target: Target;
   readonly effective: Clamped;
-  /** False outside of the shrink windows. */
+  /** False outside of the shrink windows, and while shrinking is suspended. */
   readonly mayShrink: boolean;
   /** Undefined if the pool has no buffer. */
   readonly buffer?: BufferPlan | undefined;
@@ -58,7 +60,8 @@ export function planTick(poolState: PoolState, times: CronTimes): TickPlan {
   const podDemand = planPodDemand(asked, poolState, pool, times);
   const target = podDemand?.target ?? asked;
   const effective = clamp(target.replicas, group);
-  const seen = { pool, target, effective, buffer, podDemand, mayShrink: mayShrinkAt(spec, now, times) };
+  const mayShrink = mayShrinkAt(spec, now, times) && suspensionText(poolState) === undefined;
+  const seen = { pool, target, effective, buffer, podDemand, mayShrink };
   const idleReason = idleReasonOf(poolState);
   const joins = planJoins(poolState);
   if (idleReason !== undefined) {
@@ -160,6 +163,9 @@ function partsOf(
     { ...warningsOfEnds(poolState, pool), findings: [] },
     planProtection(poolState, pool, target),
     down,
+    mayShrink && [up, announced, down].every(({ planned }) => planned.length === 0)
+      ? planSwap(poolState, pool)
+      : NOTHING,
     planDrain(poolState, [...draining, ...nodesIn(announced, 'cordon'), ...nodesIn(down, 'cordon')]),
     planRemovals(poolState, pool, staying, target === 0 && seen.target.replicas === 0),
   ];
@@ -203,8 +209,12 @@ function hasNextLife({ node, ours, live, instance = '' }: PoolNode, state: PoolS
 function planAnnotations({ object }: PoolState, pool: NodePool): PartialPlan {
   const planned = pool.nodes.flatMap((one): PlannedAction[] => {
     if (one.node.deleting || isOnHold(one.node)) return [];
+    if (one.ours && one.class === 'draining' && isExcluded(one.node) && !isEmpty(one))
+      return [{ kind: 'rejoin', node: one }];
     if (one.ours) return one.cordonedAt === undefined ? [{ kind: 'cordon', node: one }] : [];
-    const isStale = hasAnnotationOf(object, one.node) || (isPendingDelete(one.node) && !one.node.unschedulable);
+    const isStale =
+      hasAnnotationOf(object, one.node) ||
+      ((isPendingDelete(one.node) || isExcluded(one.node)) && !one.node.unschedulable);
     return isStale ? [{ kind: 'clear-annotations', node: one }] : [];
   });
   return { planned, findings: [] };

@@ -3,7 +3,7 @@ import { aGroup, ago, aNode, aPoolNode, aSpec, NOW } from '../../../test/beds/sc
 import { cordonedAtOf, NODE_ANNOTATIONS } from '../state/annotations.ts';
 import { detectProvider, isLasting } from '../state/detect-provider.ts';
 import { instanceOf, isClaimed, membershipOf, poolKeyOf, unknownInstances } from '../state/membership.ts';
-import { byUncordonOrder } from './scale-down.ts';
+import { byUncordonOrder } from './node-order.ts';
 
 /** Tests which pool a node belongs to, and which node is chosen first. */
 

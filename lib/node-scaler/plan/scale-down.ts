@@ -1,12 +1,16 @@
 import { SCALER } from '../../settings/settings.ts';
 import { NOTHING, type PartialPlan } from '../state/actions.ts';
 import { hasLasted, isOnHold } from '../state/annotations.ts';
+import { suspensionText } from '../state/contest.ts';
 import { hasJustRecovered, holdOn, isLost } from '../state/health.ts';
 import { isLate, minimumGuard, nodegroupOf } from '../state/node-groups.ts';
 import { expectedMachines, isAnnounced, type NodePool, nodesOf, type PoolNode } from '../state/node-pool.ts';
 import type { PoolState } from '../state/observation.ts';
-import { forbidsDisruption, sessionsOn } from '../state/sessions.ts';
+import { refusedIn } from '../state/refusals.ts';
+import { forbidsDisruption } from '../state/sessions.ts';
 import { goingOf, loweredCapacity, TERMINATE_SUSPENDED } from './drain.ts';
+import { isDeadWeight, victimsOf } from './node-order.ts';
+import { Relocation } from './relocation.ts';
 
 const NOT_TO_BE_SCALED_DOWN = 'cluster-autoscaler.kubernetes.io/scale-down-disabled';
 
@@ -92,10 +96,6 @@ export function isOutage({ nodes }: NodePool): boolean {
   return notReady.length > Math.max(1, (live.length * SCALER.notReadyPercent) / 100);
 }
 
-function isDeadWeight(one: PoolNode): boolean {
-  return !one.node.ready && sessionsOn(one) === 0;
-}
-
 /** A test for the nodes whose cordon or uncordon the cluster has rejected. */
 export function rejectedIn({ ledger }: PoolState): (one: PoolNode) => boolean {
   const uids = new Set(ledger.rejected?.map(({ uid }) => uid));
@@ -137,7 +137,12 @@ export function planDown(
     (one) => mayBeCordoned(one) && (mayShrink || (replaced.has(one) && !one.node.ready)),
   );
   if (candidates.length === 0) {
-    return { ...NOTHING, limitedBy: mayShrink ? 'no active node can be cordoned' : 'no shrink window is open' };
+    return {
+      ...NOTHING,
+      limitedBy: mayShrink
+        ? 'no active node can be cordoned'
+        : (suspensionText(poolState) ?? 'no shrink window is open'),
+    };
   }
   // A node that is emptied but cannot be removed would help nobody.
   if (group?.terminateSuspended) return { planned: [], findings: [TERMINATE_SUSPENDED] };
@@ -147,7 +152,11 @@ export function planDown(
   const ownExcess = Math.min(above, candidates.filter((one) => unneeded?.(one)).length);
   const excess = Math.max(above - endedByGroup(poolState, pool), demand ? ownExcess : Number.NEGATIVE_INFINITY);
   const limit = spec.maxNodesDownPerTick ?? Number.POSITIVE_INFINITY;
-  const victims = victimsOf(candidates, active, Math.min(excess, room, limit), {
+  const count = Math.min(excess, room, limit);
+  const hasChoice = count > 0 && count < candidates.length && pool.nodes.some(({ plainPods }) => plainPods);
+  const victims = victimsOf(candidates, active, count, {
+    relocation: hasChoice ? new Relocation(poolState.snapshot, goingOf(pool)) : undefined,
+    refused: refusedIn(poolState),
     // Otherwise the replacement of a node whose condition flaps would be removed and ordered again and again.
     replaced: (one) => replaced.has(one) || hasJustRecovered(one.node, poolState),
     unneeded,
@@ -194,85 +203,4 @@ function headroomOf({ group }: PoolState, pool: NodePool): number {
   if (group === undefined) return Number.POSITIVE_INFINITY;
   const going = pool.nodes.filter((one) => one.ours && one.live && !isOnHold(one.node)).length + pool.orphans.length;
   return Math.max(0, group.desired - group.min - going);
-}
-
-/** The order in which nodes are chosen. Both orders are total, so a repeated tick chooses the same nodes. */
-
-type Compare = (a: PoolNode, b: PoolNode) => number;
-
-function by(...keys: readonly ((one: PoolNode) => number | string)[]): Compare {
-  return (a, b) => {
-    for (const key of keys) {
-      const [x, y] = [key(a), key(b)];
-      if (x !== y) return x < y ? -1 : 1;
-    }
-    return 0;
-  };
-}
-
-const createdAt = ({ node }: PoolNode) => node.createdAt;
-const name = ({ node }: PoolNode) => node.name;
-
-/** The node to uncordon first: the one with the most games, because it would be the last to empty. */
-export const byUncordonOrder: Compare = by(
-  ({ node }) => Number(node.ineligible),
-  ({ gamePods }) => -gamePods,
-  ({ protectedServers }) => -protectedServers,
-  createdAt,
-  name,
-);
-
-/** `admits` is asked once for each node whose turn has come. A node that it rejects is passed over. */
-type Preferences = {
-  readonly [which in 'unneeded' | 'replaced' | 'avoided' | 'due' | 'late' | 'admits']?:
-    | ((one: PoolNode) => boolean)
-    | undefined;
-};
-
-/**
- * Chooses `count` of `candidates` to drain: first those that are not ready and have no session, then those that are
- * ineligible in Berth, then those that are being replaced, then those with the fewest
- * sessions, servers and pods to evict. Between equals, the node in the fullest zone goes first. Otherwise the group would become unbalanced, and
- * its own rebalancing would end machines with games on them.
- */
-export function victimsOf(
-  candidates: readonly PoolNode[],
-  active: readonly PoolNode[],
-  count: number,
-  preferences: Preferences = {},
-): PoolNode[] {
-  const { unneeded, replaced, avoided, due, late, admits } = preferences;
-  const zones = new Map<string, number>();
-  for (const { node } of active) zones.set(zoneOf(node), (zones.get(zoneOf(node)) ?? 0) + 1);
-  const order = by(
-    (one) => Number(!unneeded?.(one)),
-    // A node that is replaced stays the first even if its cordon is rejected. Its replacement would go otherwise.
-    (one) => Number(avoided?.(one) === true && !replaced?.(one)),
-    (one) => Number(!isDeadWeight(one)),
-    ({ node }) => Number(!node.ineligible),
-    (one) => Number(!replaced?.(one)),
-    sessionsOn,
-    (one) => Number(!due?.(one)),
-    (one) => Number(!late?.(one)),
-    ({ servers, idlePods }) => servers.length + idlePods.length,
-    ({ plainPods }) => plainPods?.length ?? 0,
-    ({ node }) => -(zones.get(zoneOf(node)) ?? 0),
-    createdAt,
-    name,
-  );
-  const left = [...candidates];
-  const victims: PoolNode[] = [];
-  while (victims.length < count && left.length > 0) {
-    const victim = left.reduce((first, other) => (order(other, first) < 0 ? other : first));
-    left.splice(left.indexOf(victim), 1);
-    if (admits?.(victim) === false) continue;
-    victims.push(victim);
-    const zone = zoneOf(victim.node);
-    zones.set(zone, (zones.get(zone) ?? 0) - 1);
-  }
-  return victims;
-}
-
-function zoneOf({ labels }: PoolNode['node']): string {
-  return labels['topology.kubernetes.io/zone'] ?? '';
 }

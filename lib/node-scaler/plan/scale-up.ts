@@ -4,7 +4,8 @@ import { type Finding, NOTHING, type PartialPlan, type PlannedAction } from '../
 import { planOrders, roomInGroups } from '../state/node-groups.ts';
 import { countedSurplus, type NodePool, nodesOf, type PoolNode } from '../state/node-pool.ts';
 import type { PoolState } from '../state/observation.ts';
-import { byUncordonOrder, rejectedIn, rotationOf } from './scale-down.ts';
+import { byUncordonOrder } from './node-order.ts';
+import { rejectedIn, rotationOf } from './scale-down.ts';
 
 /**
  * Uncordons nodes and orders machines while there are fewer active and pending nodes than `target` and `replacements`
@@ -109,7 +110,7 @@ function obtainableMachines(poolState: PoolState): number {
  * True if the node may be uncordoned. A node that takes no games adds no capacity, and one that is to be replaced would
  * be cordoned again.
  */
-function mayBeUncordoned(
+export function mayBeUncordoned(
   { class: nodeClass, node, trouble }: PoolNode,
   { replaceIneligible, snapshot }: PoolState,
 ): boolean {

@@ -118,7 +118,7 @@ function actionTexts(action: Action): EventText[] {
     case 'pod-evicted':
       return normal('PodEvicted', `pod ${action.namespace}/${action.name} is evicted from node ${action.node}`);
     case 'uncordoned':
-      return normal('NodeUncordoned', `node ${action.node} is uncordoned`);
+      return normal('NodeUncordoned', `node ${action.node} is uncordoned${inBrackets(action.why)}`);
     case 'increased':
       return normal(
         'NodesOrdered',

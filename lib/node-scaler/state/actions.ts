@@ -24,7 +24,11 @@ export type PlannedAction =
    * look like one of the scaler.
    */
   | { readonly kind: 'clear-annotations'; readonly node: PoolNode }
-  | { readonly kind: 'uncordon'; readonly node: PoolNode }
+  | { readonly kind: 'uncordon'; readonly node: PoolNode; readonly why?: string }
+  /** Put a draining node back into its load balancers, because a game has come to it. */
+  | { readonly kind: 'rejoin'; readonly node: PoolNode }
+  /** Uncordon `stuck` and cordon `node`, if the pods of that one may be evicted. */
+  | { readonly kind: 'swap'; readonly stuck: PoolNode; readonly node: PoolNode }
   | { readonly kind: 'increase'; readonly order: Order }
   /** `why` is set if the node is replaced, and not simply one too many. */
   | { readonly kind: 'cordon'; readonly node: PoolNode; readonly why?: string | undefined }
@@ -71,8 +75,8 @@ export const NOTHING: PartialPlan = { planned: [], findings: [] };
 
 /** Something that a tick has done. Used for events and metrics. */
 export type Action =
-  | { readonly kind: 'cordoned'; readonly node: string; readonly why?: string | undefined }
-  | { readonly kind: 'uncordoned' | 'node-deleted'; readonly node: string }
+  | { readonly kind: 'cordoned' | 'uncordoned'; readonly node: string; readonly why?: string | undefined }
+  | { readonly kind: 'node-deleted'; readonly node: string }
   | { readonly kind: 'pod-evicted'; readonly namespace: string; readonly name: string; readonly node: string }
   | { readonly kind: 'increased'; readonly by: number; readonly part?: string | undefined }
   | { readonly kind: 'session-warned'; readonly namespace: string; readonly name: string; readonly what: string }

@@ -18,6 +18,10 @@ export const NODE_ANNOTATIONS = {
   evictingSince: 'stable.agones.dev/evicting-since',
   /** Since when the node has waited only for its volumes to be detached, as in RFC 3339. */
   detachingSince: 'stable.agones.dev/detaching-since',
+  /** Since when the last ready replica of a workload has waited on the node for another, as in RFC 3339. */
+  awaitingSince: 'stable.agones.dev/awaiting-replica-since',
+  /** When the scaler excluded the node from load balancers, as in RFC 3339. Without it, the label is somebody else's. */
+  excludedSince: 'stable.agones.dev/excluded-since',
   /** Written by people, with any value: the scaler does nothing to the node, even if it has cordoned it. */
   hold: 'stable.agones.dev/hold',
 } as const;
@@ -37,6 +41,7 @@ export const NO_ANNOTATIONS: Annotations = {
   [NODE_ANNOTATIONS.pendingDelete]: null,
   [NODE_ANNOTATIONS.evictingSince]: null,
   [NODE_ANNOTATIONS.detachingSince]: null,
+  [NODE_ANNOTATIONS.awaitingSince]: null,
 };
 
 interface Annotated {
@@ -61,6 +66,11 @@ export function isPendingDelete({ annotations }: Annotated): boolean {
   return annotations[NODE_ANNOTATIONS.pendingDelete] !== undefined;
 }
 
+/** True if the scaler has excluded the node from load balancers. */
+export function isExcluded({ annotations }: Annotated): boolean {
+  return annotations[NODE_ANNOTATIONS.excludedSince] !== undefined;
+}
+
 export function isOnHold({ annotations }: Annotated): boolean {
   return annotations[NODE_ANNOTATIONS.hold] !== undefined;
 }
@@ -76,12 +86,10 @@ export function cordonedAtOf({ annotations }: Annotated, now: EpochMs): EpochMs 
   return timeIn(annotations[NODE_ANNOTATIONS.cordonedAt] ?? '', now);
 }
 
+type DrainStep = 'evictingSince' | 'awaitingSince' | 'excludedSince' | 'detachingSince';
+
 /** When the scaler began a step of the node's drain. Undefined: it has not since the cordon. */
-export function sinceCordonOf(
-  node: Annotated,
-  step: 'evictingSince' | 'detachingSince',
-  now: EpochMs,
-): EpochMs | undefined {
+export function sinceCordonOf(node: Annotated, step: DrainStep, now: EpochMs): EpochMs | undefined {
   const since = timeIn(node.annotations[NODE_ANNOTATIONS[step]] ?? '', now);
   return since !== undefined && since >= (cordonedAtOf(node, now) ?? now) ? since : undefined;
 }

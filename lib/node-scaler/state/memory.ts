@@ -75,6 +75,10 @@ export const memorySchema = z.partial(
       ledger: z.int(),
       unsteady: z.optional(z.boolean()),
     }),
+    /** When others have lately raised the group above its target, and since when that has suspended shrinking. */
+    contest: z.object({ increases: z.array(epochMs), since: z.optional(epochMs) }),
+    /** Nodes on which an eviction was last refused `at`. `wasDrained`: in a drain, and not only in a trial. */
+    refusals: z.array(z.object({ uid: z.string(), at: epochMs, wasDrained: z.boolean() })),
     /** Since when the group has had fewer or more active nodes than each of its targets, and each surplus machine. */
     offTarget: z.object({
       below: missedTargets,

@@ -58,6 +58,8 @@ export interface Cluster {
 export interface NodePatch {
   readonly unschedulable?: boolean;
   readonly annotations: Annotations;
+  /** Null removes a label. */
+  readonly labels?: Readonly<Record<string, string | null>>;
 }
 
 export interface Validation {

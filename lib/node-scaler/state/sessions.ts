@@ -72,9 +72,14 @@ export function forbidsDisruption({ annotations }: Pick<ObservedPod, 'annotation
   return DO_NOT_DISRUPT.test(annotations?.[POD_ANNOTATIONS.doNotDisrupt] ?? '');
 }
 
+/** True if a pod asks not to be evicted because it ends by itself. */
+export function runsToCompletion({ annotations }: ObservedPod): boolean {
+  return annotations?.[POD_ANNOTATIONS.safeToEvict] === 'on-completion';
+}
+
 /** What keeps a pod from being evicted. Agones turns `eviction.safe: Never` into the label. */
 export function markOf(pod: ObservedPod): string | undefined {
-  if (pod.annotations?.[POD_ANNOTATIONS.safeToEvict] === 'false')
+  if (pod.annotations?.[POD_ANNOTATIONS.safeToEvict] === 'false' || runsToCompletion(pod))
     return `the annotation ${POD_ANNOTATIONS.safeToEvict}`;
   if (pod.labels['agones.dev/safe-to-evict'] === 'false') return 'the label agones.dev/safe-to-evict';
   return forbidsDisruption(pod) ? `the annotation ${POD_ANNOTATIONS.doNotDisrupt}` : undefined;

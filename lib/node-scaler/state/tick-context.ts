@@ -18,6 +18,7 @@ import type {
   PoolState,
 } from './observation.ts';
 import type { Cluster, LedgerStore, NodePatch, Provider } from './ports.ts';
+import type { Workloads } from './workloads.ts';
 
 /** The state that all actions for one object share: the ports, the deadline, and the results so far. */
 export interface ObjectContext {
@@ -52,6 +53,9 @@ export interface TickContext extends ObjectContext {
   readonly changed: Map<string, ObservedNode>;
   /** The reasons why drains wait that only the actions have found, by node. */
   readonly waits: Map<string, Wait>;
+  /** Names of the nodes on which evictions were refused: for too long in a drain, or in a trial. */
+  readonly refusing: Set<string>;
+  readonly workloads: Workloads;
   /** Milliseconds before the deadline that the running step leaves to later ones. */
   reservedMs?: number;
   /** The nodes whose machines are ended together, after all other actions. */

@@ -131,6 +131,7 @@ export class ScalerWorld {
       },
       deleteGameServer: (server) => call('deleteGameServer', server.name, () => this.#deleteServer(server)),
       evictPod: (pod) => call('evictPod', pod.name, () => this.#evict(pod)),
+      checkEviction: ({ name }) => call('checkEviction', name, () => (this.budgeted.has(name) ? 'blocked' : 'evicted')),
       warnGameServer: ({ namespace, name }) =>
         call('warnGameServer', name, () => {
           const server = this.servers.get(`${namespace}/${name}`);
@@ -167,7 +168,10 @@ export class ScalerWorld {
     };
   }
 
-  #patchNode({ name, uid, resourceVersion }: ObservedNode, { unschedulable, annotations }: NodePatch): ObservedNode {
+  #patchNode(
+    { name, uid, resourceVersion }: ObservedNode,
+    { unschedulable, annotations, labels }: NodePatch,
+  ): ObservedNode {
     const node = this.nodes.get(name);
     if (node?.uid !== uid || node.resourceVersion !== resourceVersion) throw conflict(`node ${name} has changed`);
     this.log.judge({ kind: 'node annotated', node: name, isOnHold: this.#isOnHold(name) });
@@ -176,11 +180,11 @@ export class ScalerWorld {
     } else {
       this.log.add({ kind: unschedulable && !node.unschedulable ? 'node cordoned' : 'node annotated', node: name });
     }
-    const merged = Object.entries({ ...node.annotations, ...annotations }).filter((entry) => entry[1] !== null);
     const changed: ObservedNode = {
       ...node,
       unschedulable: unschedulable ?? node.unschedulable,
-      annotations: Object.fromEntries(merged) as Record<string, string>,
+      annotations: withoutNulls({ ...node.annotations, ...annotations }),
+      labels: withoutNulls({ ...node.labels, ...labels }),
       resourceVersion: this.nextVersion(),
     };
     this.nodes.set(name, changed);
@@ -277,6 +281,10 @@ export class ScalerWorld {
     if (this.elsewhere.has(instance)) return 'elsewhere';
     return this.group?.instances.has(instance) ? 'here' : 'gone';
   }
+}
+
+function withoutNulls(merged: NodePatch['annotations']): Record<string, string> {
+  return Object.fromEntries(Object.entries(merged).filter((entry): entry is [string, string] => entry[1] !== null));
 }
 
 function isKept(pod: ObservedPod): boolean {

@@ -1,0 +1,125 @@
+import { ADMISSION_DENIED } from '../../errors.ts';
+import { oneLine } from '../../schema.ts';
+import { SCALER } from '../../settings/settings.ts';
+import { listed } from '../../text.ts';
+import { type EpochMs, isoTime } from '../../time.ts';
+import type { PoolNode } from '../state/node-pool.ts';
+import type { ObservedPod } from '../state/observation.ts';
+import { fullName } from '../state/sessions.ts';
+import { answerTo, mayBegin, note, readNode, type TickContext } from '../state/tick-context.ts';
+import { rejectDrain } from './validation.ts';
+
+/** Asks the API server to evict pods, and sorts its refusals. */
+
+/** Why a pod was not evicted. */
+export interface Refusal {
+  readonly pod: ObservedPod;
+  readonly by: keyof typeof CAUSES;
+  /** The words of the API server. Empty: it was not asked, or gave none. */
+  readonly answer: string;
+  /** True if the request, or the API server's call of a webhook, ran into its time-out. */
+  readonly isSlow?: boolean;
+}
+
+const CAUSES = { budget: 'a disruption budget', webhook: 'an admission webhook or policy', error: 'an error' } as const;
+
+/** Undefined: the tick or the drain ended before all pods were asked for. */
+export async function askAll(
+  context: TickContext,
+  planned: PoolNode,
+  pods: readonly ObservedPod[],
+  ask: (pod: ObservedPod) => Promise<Refusal | undefined>,
+): Promise<Refusal[] | undefined> {
+  const refusals: Refusal[] = [];
+  const isStillDraining = drainCheck(context);
+  for (const pod of pods) {
+    if (!mayBegin(context, 'evictPod') || !(await isStillDraining(planned))) return undefined;
+    const refusal = await ask(pod);
+    if (refusal !== undefined) refusals.push(refusal);
+  }
+  return refusals;
+}
+
+/**
+ * Evicts a pod in exactly the version that was seen, because a label may make it a session. Undefined: it is ending.
+ *
+ * @param expectsWebhooks true if the refusal of a webhook is no error of the tick
+ */
+export async function refusalOf(
+  context: TickContext,
+  pod: ObservedPod,
+  expectsWebhooks = false,
+): Promise<Refusal | undefined> {
+  // Recorded before the request, because other objects evict at the same time.
+  context.workloads.evicted.add(fullName(pod));
+  const refusal = await answerOf(context, pod, 'evictPod', expectsWebhooks);
+  if (refusal === undefined) {
+    context.actions.push({ kind: 'pod-evicted', namespace: pod.namespace, name: pod.name, node: pod.nodeName ?? '' });
+  } else if (refusal.by !== 'error' && !refusal.isSlow) {
+    context.workloads.evicted.delete(fullName(pod));
+  }
+  return refusal;
+}
+
+/** Asks whether a pod could be evicted, and leaves it running. */
+export function objectionTo(
+  context: TickContext,
+  pod: ObservedPod,
+  expectsWebhooks: boolean,
+): Promise<Refusal | undefined> {
+  return answerOf(context, pod, 'checkEviction', expectsWebhooks);
+}
+
+async function answerOf(
+  context: TickContext,
+  pod: ObservedPod,
+  call: 'evictPod' | 'checkEviction',
+  expectsWebhooks: boolean,
+): Promise<Refusal | undefined> {
+  let answer = '';
+  if (!mayBegin(context, 'evictPod')) return { pod, by: 'error', answer };
+  const onBlocked = (words: string): void => {
+    answer = words;
+  };
+  const result = await answerTo(async () => context.cluster[call]?.(pod, onBlocked));
+  if (result.ok) return result.value === 'blocked' ? { pod, by: 'budget', answer } : undefined;
+  const { code, message } = result.error;
+  // A webhook that fails closed and cannot be reached is answered with 500, and only the API server's words tell.
+  const isByWebhook = code === ADMISSION_DENIED || message.includes('failed calling webhook');
+  if (!isByWebhook || !expectsWebhooks) note(context, 'evictPod', pod.name, result.error);
+  // By default the API server waits as long for a webhook as the scaler waits for the API server.
+  const isSilent = code === 'ETIMEDOUT';
+  const isSlow = isSilent || /deadline exceeded|Timeout exceeded/.test(message);
+  return { pod, by: isByWebhook || (isSilent && expectsWebhooks) ? 'webhook' : 'error', answer: message, isSlow };
+}
+
+/** @param end when budgets and webhooks stop keeping the node, if they ever do */
+export function refusalText(refusals: readonly Refusal[], end: EpochMs | undefined): string {
+  const first = (cause: Refusal['by']): Refusal | undefined => refusals.find(({ by }) => by === cause);
+  const { by = 'budget', answer } = first('error') ?? first('webhook') ?? first('budget') ?? {};
+  const text = `${CAUSES[by]} prevents the eviction of pods (${namesOf(refusals.map(({ pod }) => pod))})`;
+  const whole = answer ? `${text}: ${oneLine(answer, SCALER.reasonLength)}` : text;
+  if (end !== undefined && by !== 'error')
+    return `${whole}; with ignoreBudgetsAtZero they are terminated with the machine anyway after ${isoTime(end)}`;
+  if (by !== 'budget') return whole;
+  return `${whole.replace(/\.$/, '')}. They stay until the budget allows it, so add a replica or relax the budget`;
+}
+
+export function namesOf(pods: readonly ObservedPod[]): string {
+  return listed(pods.map(fullName), SCALER.namesInMessage);
+}
+
+/** Returns a check to make before each delete. It reads a node again after a few deletes, or after those on another. */
+export function drainCheck(context: TickContext): (node: PoolNode) => Promise<boolean> {
+  const stopped = new Set<PoolNode>();
+  let last: { readonly node: PoolNode; deletes: number } | undefined;
+  return async (node) => {
+    if (stopped.has(node)) return false;
+    if (last?.node !== node || last.deletes === SCALER.deletesPerRead) {
+      last = { node, deletes: 0 };
+      if (rejectDrain(await readNode(context, node), node, context.object) !== undefined) stopped.add(node);
+    }
+    last.deletes += 1;
+    return !stopped.has(node);
+  };
+}

@@ -1,0 +1,114 @@
+import type { PoolNode } from '../state/node-pool.ts';
+import { runsToCompletion, sessionsOn } from '../state/sessions.ts';
+import { type Relocation, zoneOf } from './relocation.ts';
+
+/** The order in which nodes are chosen. Both orders are total, so a repeated tick chooses the same nodes. */
+
+type Compare = (a: PoolNode, b: PoolNode) => number;
+
+function by(...keys: readonly ((one: PoolNode) => number | string)[]): Compare {
+  return (a, b) => {
+    for (const key of keys) {
+      const [x, y] = [key(a), key(b)];
+      if (x !== y) return x < y ? -1 : 1;
+    }
+    return 0;
+  };
+}
+
+const createdAt = ({ node }: PoolNode) => node.createdAt;
+const name = ({ node }: PoolNode) => node.name;
+
+/** The node to uncordon first: the one with the most games, because it would be the last to empty. */
+export const byUncordonOrder: Compare = by(
+  ({ node }) => Number(node.ineligible),
+  ({ gamePods }) => -gamePods,
+  ({ protectedServers }) => -protectedServers,
+  createdAt,
+  name,
+);
+
+/** `admits` is asked once for each node whose turn has come. A node that it rejects is passed over. */
+type Preferences = {
+  readonly [which in 'unneeded' | 'replaced' | 'avoided' | 'due' | 'late' | 'refused' | 'admits']?:
+    | ((one: PoolNode) => boolean)
+    | undefined;
+} & { readonly relocation?: Relocation | undefined };
+
+/**
+ * Chooses `count` of `candidates` to drain: first those that are not ready and have no session, then those that are
+ * ineligible in Berth, then those that are being replaced, then those with the fewest sessions and servers, then those
+ * whose other pods move most easily. Between equals, the node in the fullest zone goes first. Otherwise the group would
+ * become unbalanced, and its own rebalancing would end machines with games on them.
+ */
+export function victimsOf(
+  candidates: readonly PoolNode[],
+  active: readonly PoolNode[],
+  count: number,
+  preferences: Preferences = {},
+): PoolNode[] {
+  const { admits, relocation } = preferences;
+  const zones = new Map<string, number>();
+  for (const { node } of active) zones.set(zoneOf(node), (zones.get(zoneOf(node)) ?? 0) + 1);
+  const byZone = by(({ node }) => -(zones.get(zoneOf(node)) ?? 0), createdAt, name);
+  const left = candidates.map((one) => ({ one, rank: rankOf(one, preferences) }));
+  const victims: PoolNode[] = [];
+  while (victims.length < count && left.length > 0) {
+    const first = left.reduce((a, b) => ((byRank(b.rank, a.rank) || byZone(b.one, a.one)) < 0 ? b : a));
+    const victim = first.one;
+    if (relocation?.hasWorsened(victim)) {
+      // Room has become scarce. To find that out for one node at a time would take a round for each.
+      const worse = left.filter(({ one }) => relocation.strands(one) === 0 && relocation.hasWorsened(one));
+      for (const entry of [first, ...worse]) entry.rank = rankOf(entry.one, preferences);
+      continue;
+    }
+    left.splice(left.indexOf(first), 1);
+    if (admits?.(victim) === false) continue;
+    victims.push(victim);
+    relocation?.remove(victim);
+    const zone = zoneOf(victim.node);
+    zones.set(zone, (zones.get(zone) ?? 0) - 1);
+  }
+  return victims;
+}
+
+/** The first number that differs decides, and the node with the lower one goes first. */
+function rankOf(one: PoolNode, preferences: Preferences): number[] {
+  const { unneeded, replaced, avoided, due, late, refused, relocation } = preferences;
+  const { node, servers, idlePods, markedPods, plainPods = [] } = one;
+  return [
+    Number(!unneeded?.(one)),
+    // A node that is replaced stays the first even if its cordon is rejected. Its replacement would go otherwise.
+    Number(avoided?.(one) === true && !replaced?.(one)),
+    Number(!isDeadWeight(one)),
+    Number(!node.ineligible),
+    Number(!replaced?.(one)),
+    sessionsOn(one) - markedPods.filter(runsToCompletion).length,
+    Number(!due?.(one)),
+    Number(!late?.(one)),
+    servers.length + idlePods.length,
+    relocation?.strands(one) ?? 0,
+    Number(refused?.(one) === true),
+    unfinishedOn(one),
+    // Even where such a pod fits, others may take the room in its zone before it has stopped.
+    plainPods.filter(({ hasClaim }) => hasClaim).length,
+    plainPods.length,
+  ];
+}
+
+function byRank(a: readonly number[], b: readonly number[]): number {
+  const at = a.findIndex((value, index) => value !== b[index]);
+  return at < 0 ? 0 : (a[at] ?? 0) - (b[at] ?? 0);
+}
+
+export function isDeadWeight(one: PoolNode): boolean {
+  return !one.node.ready && sessionsOn(one) === 0;
+}
+
+/** Number of pods whose work an eviction would lose or a drain would wait for: those of Jobs, and those without an owner. */
+export function unfinishedOn({ plainPods = [], markedPods }: PoolNode): number {
+  const lost = plainPods.filter(
+    ({ ownerKind, deleting }) => !deleting && (ownerKind === 'Job' || ownerKind === undefined),
+  );
+  return lost.length + markedPods.filter(runsToCompletion).length;
+}

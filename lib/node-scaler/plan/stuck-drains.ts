@@ -1,0 +1,69 @@
+import { SCALER } from '../../settings/settings.ts';
+import { NOTHING, type PartialPlan } from '../state/actions.ts';
+import { hasLasted, NODE_ANNOTATIONS } from '../state/annotations.ts';
+import { minimumGuard } from '../state/node-groups.ts';
+import { type NodePool, nodesOf, type PoolNode } from '../state/node-pool.ts';
+import type { ObservedNode, PoolState } from '../state/observation.ts';
+import { refusalsOf, refusedIn } from '../state/refusals.ts';
+import { sessionsOn } from '../state/sessions.ts';
+import { goingOf } from './drain.ts';
+import { unfinishedOn, victimsOf } from './node-order.ts';
+import { Relocation } from './relocation.ts';
+import { mayBeCordoned, rejectedIn, rotationOf } from './scale-down.ts';
+import { mayBeUncordoned } from './scale-up.ts';
+
+/**
+ * Gives up one stuck drain for that of a node which can go without harm. A node that has been stuck does not stand in
+ * for another, so the choice never goes back and forth.
+ */
+export function planSwap(state: PoolState, pool: NodePool): PartialPlan {
+  if (state.spec.maxNodesDownPerTick === 0 || state.group?.terminateSuspended || !state.capabilities.changesSize)
+    return NOTHING;
+  const all = stuckNodes(state, pool);
+  // They take turns, because there may be a stand-in for only some of them.
+  const stuck = all[Math.floor(state.now / (SCALER.tickSeconds * 1000)) % all.length];
+  const node = stuck && standInFor(stuck, state, pool);
+  return stuck && node ? { planned: [{ kind: 'swap', stuck, node }], findings: [] } : NOTHING;
+}
+
+/** The nodes that are merely too many, and on which evictions have been refused for `evictionSeconds`. */
+function stuckNodes(state: PoolState, pool: NodePool): PoolNode[] {
+  const [refusals, isRejected] = [refusalsOf(state), rejectedIn(state)];
+  const isKept = ({ node, plainPods }: PoolNode): boolean => {
+    const refusal = refusals.get(node.uid);
+    return plainPods !== undefined && refusal !== undefined && refusal.at === state.memory?.seen?.at;
+  };
+  const hasToGo = (one: PoolNode): boolean =>
+    one.node.annotations[NODE_ANNOTATIONS.cordonedFor] !== undefined ||
+    one.node.ineligible ||
+    rotationOf(one, state) !== undefined;
+  return goingOf(pool).filter((one) => isKept(one) && mayBeUncordoned(one, state) && !hasToGo(one) && !isRejected(one));
+}
+
+function standInFor(stuck: PoolNode, state: PoolState, pool: NodePool): PoolNode | undefined {
+  const { snapshot, group, now } = state;
+  const [refusals, isRejected] = [refusalsOf(state), rejectedIn(state)];
+  const mayBeAsked = ({ node }: PoolNode): boolean => {
+    const refusal = refusals.get(node.uid);
+    return refusal === undefined || (!refusal.wasDrained && hasLasted(refusal.at, SCALER.askAgainSeconds, now));
+  };
+  const active = nodesOf(pool, 'active');
+  const free = active.filter(
+    (one) => sessionsOn(one) + unfinishedOn(one) === 0 && mayBeCordoned(one) && mayBeAsked(one) && !isRejected(one),
+  );
+  if (free.length === 0) return undefined;
+  const others = { ...pool, nodes: pool.nodes.filter((one) => one !== stuck) };
+  const nodes = snapshot.nodes.map((node) => (node.uid === stuck.node.uid ? uncordoned(node) : node));
+  const relocation = new Relocation({ ...snapshot, nodes }, goingOf(others));
+  const harmless = free.filter((one) => !relocation.isExhausted && !relocation.hasWorsened(one));
+  const preferences = { refused: refusedIn(state), admits: group?.parts && minimumGuard(state, others) };
+  return victimsOf(harmless, [...active, stuck], 1, preferences)[0];
+}
+
+function uncordoned(node: ObservedNode): ObservedNode {
+  return {
+    ...node,
+    unschedulable: false,
+    taints: node.taints.filter(({ key }) => key !== 'node.kubernetes.io/unschedulable'),
+  };
+}

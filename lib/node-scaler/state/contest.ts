@@ -1,0 +1,35 @@
+import { SCALER } from '../../settings/settings.ts';
+import { type EpochMs, isoTime } from '../../time.ts';
+import { hasLasted, isAhead } from './annotations.ts';
+import type { PoolMemory } from './memory.ts';
+import type { PoolState } from './observation.ts';
+
+/** Ends a contest with another autoscaler, which orders a machine for each one that the scaler removes. */
+
+type Remembered = Pick<PoolState, 'memory' | 'now'>;
+
+function isRecent(at: EpochMs, now: EpochMs): boolean {
+  return !hasLasted(at, SCALER.contestSeconds, now) && !isAhead(at, now);
+}
+
+/** Why the pool does not shrink. Undefined: shrinking is not suspended. */
+export function suspensionText({ memory, now }: Remembered): string | undefined {
+  const since = memory?.contest?.since;
+  if (since === undefined || !isRecent(since, now)) return undefined;
+  const until = isoTime((since + SCALER.contestSeconds * 1000) as EpochMs);
+  return `shrinking is suspended until ${until}, because somebody else keeps raising the desired capacity`;
+}
+
+/** @param isRaised true if somebody has raised the group above its target since the last tick */
+export function contestAfter(state: PoolState, isRaised: boolean): PoolMemory['contest'] {
+  const { spec, snapshot, memory, now } = state;
+  // No other autoscaler sees the work of an agent group.
+  if (spec.paused || snapshot.demand !== undefined) return undefined;
+  if (suspensionText(state) !== undefined) return memory?.contest;
+  const increases = [
+    ...(memory?.contest?.increases ?? []).filter((at) => isRecent(at, now)),
+    ...(isRaised ? [now] : []),
+  ];
+  if (increases.length >= SCALER.contestIncreases) return { increases: [], since: now };
+  return increases.length > 0 ? { increases } : undefined;
+}

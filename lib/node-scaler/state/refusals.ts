@@ -1,0 +1,31 @@
+import { SCALER } from '../../settings/settings.ts';
+import { hasLasted, isAhead } from './annotations.ts';
+import type { PoolMemory } from './memory.ts';
+import type { NodePool, PoolNode } from './node-pool.ts';
+import type { PoolState } from './observation.ts';
+
+/** Remembers the nodes on which evictions were refused, so that others are chosen before them. */
+
+type Refusal = NonNullable<PoolMemory['refusals']>[number];
+
+/** By the uid of their nodes. */
+export function refusalsOf({ memory, now }: PoolState): ReadonlyMap<string, Refusal> {
+  const recent = memory?.refusals?.filter(({ at }) => !hasLasted(at, SCALER.refusalSeconds, now) && !isAhead(at, now));
+  return new Map(recent?.map((one) => [one.uid, one]));
+}
+
+/** A test for the nodes that would probably refuse again. */
+export function refusedIn(state: PoolState): (one: PoolNode) => boolean {
+  const refusals = refusalsOf(state);
+  return ({ node, plainPods }) => plainPods !== undefined && refusals.has(node.uid);
+}
+
+/** @param refusing names of the nodes that have refused in this tick */
+export function refusalsAfter(state: PoolState, pool: NodePool, refusing: ReadonlySet<string>): PoolMemory['refusals'] {
+  const before = refusalsOf(state);
+  const all = pool.nodes.flatMap(({ node: { name, uid }, ours }) =>
+    refusing.has(name) ? { uid, at: state.now, wasDrained: ours } : (before.get(uid) ?? []),
+  );
+  all.sort((a, b) => Number(b.wasDrained) - Number(a.wasDrained) || b.at - a.at);
+  return all.length > 0 ? all.slice(0, SCALER.refusalsRemembered) : undefined;
+}

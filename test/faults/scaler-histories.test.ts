@@ -38,6 +38,23 @@ const KNOWN: [ScalerHistory][] = [
       ],
     },
   ],
+  // A tick ends both machines of a full group. Only the repeated tick has room to order two.
+  [
+    {
+      ...{ isLeased: false, kind: 'eks', nodes: 2, replicas: 0, min: 0, span: 0, limit: undefined, servers: [] },
+      steps: [
+        step(0, [due()]),
+        {
+          ...step(1, [due({ kind: 'rejected', call: 0 })]),
+          events: [
+            { kind: 'toggle-ready', at: 0 },
+            { kind: 'toggle-ready', at: 1 },
+            { kind: 'retarget', replicas: 2 },
+          ],
+        },
+      ],
+    },
+  ],
 ];
 
 describe('over random histories without a lease', () => {

@@ -60,8 +60,8 @@ function bedOf({ isLeased, kind, replicas, nodes, min, span, limit, servers, rul
 
 /**
  * Runs the same tick twice without faults: the second run must change nothing. Three changes are allowed. If deletes
- * are limited per tick, the second run deletes the next servers. If the first run ended a machine, the second may
- * order one that there was no room for before. If the first run ordered a machine for a group at its minimum, the second
+ * are limited per tick, the second run deletes the next servers. If the first run ended machines, the second may
+ * order as many, for which there was no room. If the first run ordered a machine for a group at its minimum, the second
  * may remove a node.
  */
 async function runTwice(bed: LeaseBed, functions: Functions): Promise<string[]> {
@@ -71,7 +71,8 @@ async function runTwice(bed: LeaseBed, functions: Functions): Promise<string[]> 
   const first = bed.takeLog();
   await functions.tick();
   const second = bed.takeLog();
-  const mayOrder = active + pending < target && first.instancesDeleted.length > 0 && second.increaseBy === 1;
+  const mayOrder =
+    active + pending < target && second.increaseBy > 0 && second.increaseBy <= first.instancesDeleted.length;
   const mayRemove = first.increaseBy > 0 && desired <= min;
   const repeated = second.changed.filter(({ kind }) => {
     if (kind === 'capacity changed') return !mayOrder;

@@ -61,7 +61,7 @@ export const GROUP_KEYS = { nodegroup: 'eks', nodegroups: 'eks', autoScalingGrou
 export function configProblems(provider: ProviderName, config: Config): Problem[] {
   // To a hook, the keys that name groups are its own.
   const found = [
-    ...(provider === 'custom' ? [] : groupProblems(provider, config)),
+    ...(provider === 'custom' ? [] : [...groupProblems(provider, config), ...qualifiedNames(config)]),
     ...commonProblems(config),
     ...selectorSlips(config),
   ];
@@ -94,6 +94,18 @@ function* groupProblems(provider: ProviderName, config: Config): KeyProblems {
   const names = config.nodegroups === undefined ? [] : nodegroupsOf(config);
   if (names.includes('') || new Set(names).size < names.length || names.length > SCALER.groupsPerPool) {
     yield ['nodegroups', `expected 1 to ${SCALER.groupsPerPool} unique names separated by commas`];
+  }
+}
+
+/** CloudFormation's id of a node group is CLUSTER/NAME, Terraform's is CLUSTER:NAME, and its ARN has the name before a UUID. */
+function* qualifiedNames(config: Config): KeyProblems {
+  for (const written of nodegroupsOf(config)) {
+    const [, name] = /^(?:arn:[^/]+\/)?[\w-]+[/:]([\w-]+)/.exec(written) ?? [];
+    if (name === undefined) continue;
+    yield [
+      config.nodegroups === undefined ? 'nodegroup' : 'nodegroups',
+      `expected the name of the node group without its cluster: write "${name}". In the CDK, use scheduleNodegroup or the feature flag @aws-cdk/aws-eks:nodegroupNameAttribute`,
+    ];
   }
 }
 

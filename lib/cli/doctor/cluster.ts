@@ -8,14 +8,14 @@ import {
 } from '../../client/answers/groups/clusters.ts';
 import { poolView } from '../../client/answers/groups/group-view.ts';
 import { CallError } from '../../errors.ts';
+import { objectsIn } from '../../installation/manifest-objects.ts';
+import { manifestText } from '../../installation/manifests.ts';
 import type { KubernetesApi } from '../../kubernetes/api.ts';
 import { type ClusterSettings, clusterIdOf, isAwsRegion } from '../../node-scaler/state/cluster-settings.ts';
 import type { Remembered } from '../../store/scaler-store.ts';
 import { systemClock } from '../../time.ts';
 import type { CommandRun } from '../frame/context.ts';
 import { dryTick } from '../scaler/check.ts';
-import { objectsIn } from '../scaler/manifest-objects.ts';
-import { manifestText } from '../scaler/manifests.ts';
 import { bindingFindings, cloudPoolFindings, identityVerdict } from './clouds.ts';
 import { type Finding, findingsOf, IN_AWS, IN_CLUSTER, reading, skipped, unlessMissing, warning } from './finding.ts';
 import { poolVerdicts } from './group-verdicts.ts';
@@ -131,7 +131,7 @@ async function poolFindings(
       ((gke ?? aks) && 'docs/clouds.md#apply-the-object-on-gke-or-aks') ??
       (kubernetes && 'docs/reference-node-groups.md#running-the-example-hook');
     const example = page ? `${page} has` : 'berth scaler manifests --example office-hours prints';
-    const mend = `${example} one to start from`;
+    const mend = `${page ? '' : 'apply the berth.yaml of berth init --eks, or your own object: '}${example} one to start from`;
     return findingsOf({ check: 'pools', subject: cluster }, pools, IN_CLUSTER, () =>
       warning('there is no GameServerNode', mend),
     );

@@ -121,9 +121,12 @@ it('names the fields and rights that older manifests lack', () => {
   });
   const pairs = [
     [role('get', 'patch'), role('get', 'watch')],
-    [kind({ a: {}, b: {} }), kind({ a: {} })],
+    [kind({ a: {}, b: { properties: { c: {} } } }), kind({ a: {} })],
   ] as const;
-  expect(installedVerdicts(pairs)[0]?.message).toBe('K n lacks patch nodes; K n lacks spec.b');
+  expect(installedVerdicts(pairs)).toMatchObject([
+    { outcome: 'problem', message: 'K n lacks patch nodes' },
+    { outcome: 'warning', message: 'K n is older than this Berth, whose manifest adds the fields spec.b' },
+  ]);
 });
 
 const group = (name: string, MinSize: number, MaxSize: number, tags = {}, Tags: object[] = []) =>

@@ -60,7 +60,11 @@ export function boundsVerdict(
 /** Tools that write back the size of their own files, by the tags that they leave. */
 const MAKERS: readonly (readonly [tag: RegExp, tool: string, mend: string])[] = [
   [/^alpha\.eksctl\.io\//, 'eksctl', 'do not run eksctl scale nodegroup on it'],
-  [/^aws:cloudformation:/, 'CloudFormation', 'omit DesiredSize or DesiredCapacity from its template'],
+  [
+    /^aws:cloudformation:/,
+    'CloudFormation',
+    'omit DesiredSize or DesiredCapacity from its template before you change a size there; scheduleNodegroup has omitDesiredSize for that',
+  ],
   [/terraform/i, 'Terraform', 'put scaling_config[0].desired_size, or desired_capacity, into ignore_changes'],
 ];
 

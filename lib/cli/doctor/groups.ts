@@ -7,6 +7,7 @@ import { DescribeNodegroupCommand } from '@aws-sdk/client-eks';
 import type { groupClients } from '../../client/answers/groups/clusters.ts';
 import { cronTimes } from '../../cron/croner.ts';
 import type { KubernetesApi } from '../../kubernetes/api.ts';
+import { askedSizes } from '../../node-scaler/gameservernode/asked-sizes.ts';
 import { nodegroupsOf } from '../../node-scaler/gameservernode/config.ts';
 import { readSpec } from '../../node-scaler/gameservernode/spec.ts';
 import type { ClusterSettings } from '../../node-scaler/state/cluster-settings.ts';
@@ -28,12 +29,13 @@ export async function groupFindings(
   const skip = (why: string) => [bounds, writers].map((about) => ({ ...about, ...skipped(why) }));
   const read = readSpec(object.spec, cronTimes, true);
   if ('problems' in read) return skip('the object is invalid');
-  const { provider, config, replicas, schedules, overrides, buffer } = read.spec;
+  const { provider, config, replicas } = read.spec;
   const names = nodegroupsOf(config);
   if (provider === 'custom' || (names.length === 0 && !config.autoScalingGroup))
     return skip('it does not specify a group');
-  const windows = [...schedules.filter(({ suspend }) => !suspend), ...overrides.filter(({ end }) => end > now)];
-  const targets = [replicas, ...windows.map((one) => one.replicas), Math.max(replicas, buffer?.maxReplicas ?? 0)];
+  const targets = askedSizes(read.spec, now).map(({ size, onlyRaises }) =>
+    onlyRaises ? Math.max(replicas, size) : size,
+  );
   const groups = await reading(() =>
     Promise.all(
       names.length > 0

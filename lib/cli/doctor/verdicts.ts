@@ -2,7 +2,7 @@ import type { AccessEntry, Cluster } from '@aws-sdk/client-eks';
 import { haveTicksStopped } from '../../client/stored/ticks.ts';
 import type { ClusterSettings } from '../../node-scaler/state/cluster-settings.ts';
 import type { Remembered } from '../../store/scaler-store.ts';
-import { ageText } from '../../text.ts';
+import { ageText, listed } from '../../text.ts';
 import type { EpochMs } from '../../time.ts';
 import { ok, problem, type Verdict, warning } from './finding.ts';
 
@@ -121,14 +121,26 @@ function contentOf({ spec, rules, subjects, roleRef }: Manifest): string[] {
   ];
 }
 
+/** What `wanted` has and `found` lacks. A new field stands for those inside of it. */
+function additionsOf(wanted: Manifest, found: Manifest): string[] {
+  const has = new Set(contentOf(found));
+  const lacking = contentOf(wanted).filter((one) => !has.has(one));
+  return lacking.filter((one) => !lacking.some((outer) => one.startsWith(`${outer}.`)));
+}
+
 /** Compares the objects of this version of Berth with those of the cluster, which are undefined where it has none. */
 export function installedVerdicts(pairs: readonly (readonly [Manifest, Manifest | undefined])[]): Verdict[] {
-  const problems = pairs.flatMap(([wanted, found]) => {
+  const problems: string[] = [];
+  const verdicts: Verdict[] = [];
+  for (const [wanted, found] of pairs) {
     const name = `${wanted.kind} ${wanted.metadata.name}`;
-    if (found === undefined) return [`${name} is not installed`];
-    const has = new Set(contentOf(found));
-    const lacking = contentOf(wanted).filter((one) => !has.has(one));
-    return lacking.length === 0 ? [] : [`${name} lacks ${lacking.slice(0, 10).join(', ')}`];
-  });
-  return [problems.length === 0 ? ok('installed and up to date') : problem(problems.join('; '), APPLY)];
+    const added = found && listed(additionsOf(wanted, found), 10);
+    if (added === '') continue;
+    if (added === undefined) problems.push(`${name} is not installed`);
+    else if (wanted.spec?.versions === undefined) problems.push(`${name} lacks ${added}`);
+    // Existing objects work with an older definition.
+    else verdicts.push(warning(`${name} is older than this Berth, whose manifest adds the fields ${added}`, APPLY));
+  }
+  if (problems.length > 0) verdicts.unshift(problem(problems.join('; '), APPLY));
+  return verdicts.length > 0 ? verdicts : [ok('installed and up to date')];
 }

@@ -1,16 +1,8 @@
-import { readFileSync } from 'node:fs';
 import { type Command, Option } from 'commander';
-import { fromPackageRoot } from '../../installation/root.ts';
+import { INSTALLED_MANIFESTS, manifestText } from '../../installation/manifests.ts';
 import { type Cli, type CommonOptions, commandOf } from '../frame/context.ts';
 
-/** The files of deploy/kubernetes that every cluster needs. */
-const INSTALLED = ['crd', 'rbac', 'rbac-users', 'flow-schema'];
 const EXAMPLES = ['office-hours', 'pool', 'rbac-hook-service'];
-
-/** The text of a file of deploy/kubernetes, by its name without `.yaml`. */
-export function manifestText(name: string): string {
-  return readFileSync(fromPackageRoot('deploy/kubernetes', `${name}.yaml`), 'utf8');
-}
 
 /** `berth scaler manifests`. */
 export function manifestsCommand(cli: Cli): Command {
@@ -21,9 +13,9 @@ export function manifestsCommand(cli: Cli): Command {
     .addOption(new Option('--example <name>', 'print this example instead').choices(EXAMPLES))
     .action((options: CommonOptions & { readonly example?: string }) =>
       cli.runOffline(options, async ({ print }) => {
-        const names = options.example === undefined ? INSTALLED : [`examples/${options.example}`];
-        const text = names.map(manifestText).join('---\n').trimEnd();
-        const items = options.json && (await import('./manifest-objects.ts')).objectsIn(text);
+        const names = options.example === undefined ? INSTALLED_MANIFESTS : [`examples/${options.example}`];
+        const text = manifestText(...names).trimEnd();
+        const items = options.json && (await import('../../installation/manifest-objects.ts')).objectsIn(text);
         print({ apiVersion: 'v1', kind: 'List', items }, () => text);
         return undefined;
       }),

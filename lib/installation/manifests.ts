@@ -1,0 +1,16 @@
+import { readFileSync } from 'node:fs';
+import { fromPackageRoot } from './root.ts';
+
+/** The files of deploy/kubernetes that give permissions, and a share of the API server. */
+export const PERMISSION_MANIFESTS: readonly string[] = ['rbac', 'rbac-users', 'flow-schema'];
+
+/** The files of deploy/kubernetes that every cluster needs. */
+export const INSTALLED_MANIFESTS: readonly string[] = ['crd', ...PERMISSION_MANIFESTS];
+
+/** `drainJobsSeconds` of the objects that Berth writes for its users. A Job that never ends then costs an hour a day. */
+export const DRAIN_JOBS_SECONDS = 3600;
+
+/** The text of files of deploy/kubernetes, by their names without `.yaml`. */
+export function manifestText(...names: readonly string[]): string {
+  return names.map((name) => readFileSync(fromPackageRoot('deploy/kubernetes', `${name}.yaml`), 'utf8')).join('---\n');
+}

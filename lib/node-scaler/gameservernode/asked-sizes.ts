@@ -1,0 +1,31 @@
+import type { EpochMs } from '../../time.ts';
+import type { GameServerNodeSpec } from './spec.ts';
+
+/** A number of nodes, and the field that has it. */
+export interface AskedSize {
+  readonly path: string;
+  readonly size: number;
+  /** True if it can only raise the target, so that it may be below the group's minimum. */
+  readonly onlyRaises: boolean;
+}
+
+/** The sizes that a spec can ask for from `now` on, which the limits of its group must allow. */
+export function askedSizes({ replicas, schedules, overrides, buffer }: GameServerNodeSpec, now: EpochMs): AskedSize[] {
+  const asked = (path: string, size: number | undefined, onlyRaises = false): AskedSize[] =>
+    size === undefined ? [] : [{ path, size, onlyRaises }];
+  return [
+    ...asked('replicas', replicas),
+    ...schedules.flatMap((one, at) =>
+      one.suspend
+        ? []
+        : [
+            ...asked(`schedules[${at}].replicas`, one.replicas),
+            ...asked(`schedules[${at}].maxReplicas`, one.maxReplicas, true),
+          ],
+    ),
+    ...overrides.flatMap((one, at) =>
+      one.end > now ? asked(`overrides[${at}].replicas`, one.replicas, one.floor) : [],
+    ),
+    ...asked('buffer.maxReplicas', buffer?.maxReplicas, true),
+  ];
+}

@@ -1,5 +1,5 @@
 import { Command } from 'commander';
-import { InitError, initApp } from '../infra/init/index.ts';
+import { InitError, type InitOptions, initApp } from '../infra/init/index.ts';
 import { EXIT, type ExitStatus } from '../lib/cli/frame/io.ts';
 import { rejectRepeats } from '../lib/cli/frame/options.ts';
 import { PACKAGE_ROOT } from '../lib/installation/root.ts';
@@ -14,6 +14,8 @@ export function initCommand(name: string): Command {
       'path or git URL from which the app installs Berth (default: the source of this installation)',
     )
     .option('--agents', 'add the scheduler, and machines that scale with the workload')
+    .option('--eks <cluster>', 'deploy only the node scaler, for this existing EKS cluster; needs --nodegroup')
+    .option('--nodegroup <name>', 'managed node group of that cluster, for which a manifest with a schedule is written')
     .exitOverride(({ exitCode }) => process.exit(exitCode === 0 ? EXIT.done : EXIT.badInput));
 }
 
@@ -24,7 +26,13 @@ export function init(argv: readonly string[]): ExitStatus {
   const [directory = ''] = command.parse(argv, { from: 'user' }).args;
   try {
     console.log(
-      printable(initApp({ directory, packageRoot: PACKAGE_ROOT, ...command.opts<{ from?: string; agents?: true }>() })),
+      printable(
+        initApp({
+          directory,
+          packageRoot: PACKAGE_ROOT,
+          ...command.opts<Omit<InitOptions, 'directory' | 'packageRoot'>>(),
+        }),
+      ),
     );
     return EXIT.done;
   } catch (error) {

@@ -13,6 +13,10 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import cdkJson from '../../cdk.json' with { type: 'json' };
+import { cronTimes } from '../../lib/cron/croner.ts';
+import { objectsIn } from '../../lib/installation/manifest-objects.ts';
+import { INSTALLED_MANIFESTS, manifestText } from '../../lib/installation/manifests.ts';
+import { readSpec } from '../../lib/node-scaler/gameservernode/spec.ts';
 import { fromProjectRoot } from '../project-root.ts';
 import { InitError, initApp } from './index.ts';
 
@@ -48,6 +52,34 @@ beforeEach(() => {
   scratch = mkdtempSync(join(tmpdir(), 'berth-init-'));
 });
 afterEach(() => rmSync(scratch, { recursive: true, force: true }));
+
+describe('for an existing node group', () => {
+  const init = (options: object) => initApp({ directory: at('app'), packageRoot: berthIn('checkout'), ...options });
+
+  test.each([
+    ['Spot_Workers_', 'spot-workers'],
+    ['123', '123'],
+  ])('one manifest has a valid object for %s, and all that the cluster needs', (nodegroup, name) => {
+    expect(init({ eks: 'live', nodegroup })).toMatch(/cdk -- deploy\n +kubectl apply -f berth.yaml.*\n.*doctor/);
+    const [object, ...others] = objectsIn(readFileSync(at('app/berth.yaml'), 'utf8')) as { spec: unknown }[];
+    expect(object).toMatchObject({ metadata: { name } });
+    expect(readSpec(object?.spec, cronTimes)).toMatchObject({
+      spec: { config: { nodegroup }, sessions: 'none', drainJobsSeconds: 3600, ignoreBudgetsAtZero: false },
+    });
+    expect(others).toEqual(objectsIn(manifestText(...INSTALLED_MANIFESTS)));
+  });
+
+  test.each([
+    ['--nodegroup is missing', { eks: 'live' }],
+    ['--eks is missing', { nodegroup: 'workers' }],
+    ['--eks: expected only the name', { eks: "it's", nodegroup: 'workers' }],
+    ['--nodegroup: expected only the name', { eks: 'live', nodegroup: 'live/workers' }],
+    ['specify only one of them', { eks: 'live', nodegroup: 'workers', agents: true }],
+  ])('nothing is written after "%s"', (says, options) => {
+    expect(() => init(options)).toThrow(rejection(says));
+    expect(existsSync(at('app'))).toBe(false);
+  });
+});
 
 test('the app has exact versions, the flags of the CDK, and installs a folder as a copy', () => {
   const text = initApp({ directory: at('my app'), packageRoot: berthIn('checkout') });

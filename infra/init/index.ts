@@ -2,10 +2,23 @@ import { existsSync, lstatSync, mkdirSync, realpathSync, rmSync, writeFileSync }
 import { basename, dirname, join, relative, resolve, sep } from 'node:path';
 import { shellWord } from '../../lib/text.ts';
 import { appFiles } from './app-files.ts';
+import { APPLY_MANIFEST, eksFiles } from './eks-files.ts';
 import { InitError } from './init-error.ts';
 import { type BerthSource, sourceNamed, sourceOfInstalled } from './source.ts';
 
 export { InitError };
+
+const PLAIN_STEP = '  npm run berth -- pool list --prefix Berth   # with only the node scaler: scaler status';
+const AGENTS_STEP =
+  '  npm run berth -- apply -f compose.yaml --pool prod --prefix Berth   # with your own Compose file';
+const EKS_STEPS: readonly string[] = [
+  `  ${APPLY_MANIFEST}`,
+  '  npm run berth -- doctor --prefix Berth   # prints any missing step',
+  '',
+  "Before you start, edit the schedule at the top of berth.yaml, and set AWS_REGION to the cluster's region.",
+  'The cluster needs the authentication mode API or API_AND_CONFIG_MAP.',
+  'In a new cluster, kubectl first says that it does not know the kind GameServerNode, and then creates the object.',
+];
 
 export interface InitOptions {
   /** Folder of the new app. It is made if it does not exist, and may hold other files. */
@@ -16,6 +29,9 @@ export interface InitOptions {
   readonly from?: string | undefined;
   /** Adds the scheduler, a VPC and a `BerthAgents`. Default: false. */
   readonly agents?: boolean | undefined;
+  /** An existing EKS cluster and one of its node groups, for an app with only the node scaler and a manifest. */
+  readonly eks?: string | undefined;
+  readonly nodegroup?: string | undefined;
 }
 
 /**
@@ -24,11 +40,13 @@ export interface InitOptions {
  * @throws InitError if one of its files exists, the folder cannot be written, or the source cannot be used. No file is
  * written then
  */
-export function initApp({ directory, packageRoot, from, agents }: InitOptions): string {
+export function initApp({ directory, packageRoot, from, agents, eks, nodegroup }: InitOptions): string {
   if (directory === '') throw new InitError('the folder name is empty: specify a folder, or . for the current one');
+  const isForEks = (eks ?? nodegroup) !== undefined;
+  if (isForEks && agents) throw new InitError('--agents and --eks write different apps: specify only one of them');
   const source = from === undefined ? sourceOfInstalled(packageRoot) : sourceNamed(from, process.cwd());
   const berth = dependencyOn(source, realPathOf(resolve(directory)));
-  const files = appFiles(packageRoot, berth, agents);
+  const files = { ...appFiles(packageRoot, berth, agents), ...(isForEks && eksFiles(eks, nodegroup)) };
   writeNew(directory, files);
   return [
     `Wrote a CDK app into ${directory}: ${Object.keys(files).join(', ')}.`,
@@ -39,9 +57,7 @@ export function initApp({ directory, packageRoot, from, agents }: InitOptions): 
     '  npm run cdk -- synth --quiet   # needs no account',
     '  npm run cdk -- bootstrap       # once for each account and region',
     '  npm run cdk -- deploy',
-    agents
-      ? '  npm run berth -- apply -f compose.yaml --pool prod --prefix Berth   # with your own Compose file'
-      : '  npm run berth -- pool list --prefix Berth   # with only the node scaler: scaler status',
+    ...(isForEks ? EKS_STEPS : [agents ? AGENTS_STEP : PLAIN_STEP]),
   ].join('\n');
 }
 

@@ -51,8 +51,13 @@ export function deploymentOf(input: unknown): { readonly deployment: Deployment 
   const outcome = deploymentSchema.safeParse(input);
   if (!outcome.success) return { problems: problemsOf(outcome.error, input) };
   const { $schema: _, ...deployment } = outcome.data;
-  const problems = [...commonProblems(deployment), ...vpcProblems(deployment)];
+  const problems = [...commonProblems(deployment), ...idleProblems(deployment), ...vpcProblems(deployment)];
   return problems.length > 0 ? { problems } : { deployment };
+}
+
+function idleProblems({ jobs, clusters }: Deployment): Problem[] {
+  if (clusters.length > 0 || !jobs?.includes('node-scaler') || jobs.includes('plan-applier')) return [];
+  return [{ path: 'clusters', message: 'nothing would run without a cluster: add a cluster, or add other jobs' }];
 }
 
 function vpcProblems({ vpc, clusters }: Deployment): Problem[] {

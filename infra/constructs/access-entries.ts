@@ -1,6 +1,6 @@
 import { CfnCondition, CfnResource, Fn, Stack } from 'aws-cdk-lib';
 import { Construct } from 'constructs';
-import { isOwnEks } from '../../lib/node-scaler/state/cluster-settings.ts';
+import { type ClusterSettings, isOwnEks } from '../../lib/node-scaler/state/cluster-settings.ts';
 import type { CommonSettings } from './common-settings.ts';
 
 /**
@@ -10,21 +10,44 @@ import type { CommonSettings } from './common-settings.ts';
  */
 export function addAccessEntries(scope: Construct, settings: CommonSettings, roleArn: () => string): void {
   if (!settings.accessEntries) return;
+  for (const cluster of settings.clusters.filter(isOwnEks)) accessEntryOf(scope, cluster, roleArn());
+}
+
+/** The entry for one cluster. It is added to `home`, unless that or `scope` has it. */
+export function accessEntryOf(
+  scope: Construct,
+  { name, region }: ClusterSettings,
+  roleArn: string,
+  home: Construct = scope,
+): Construct {
   const stack = Stack.of(scope);
-  for (const { name, region } of settings.clusters.filter(isOwnEks)) {
-    // The id follows the cluster, not its place in the list: a moved entry would collide with the one that exists.
-    const parent = new Construct(scope, `Access${JSON.stringify(stack.resolve([region, name]))}`);
-    const entry = new CfnResource(parent, 'Entry', {
-      type: 'AWS::EKS::AccessEntry',
-      properties: {
-        ClusterName: name,
-        PrincipalArn: roleArn(),
-        Type: 'STANDARD',
-        KubernetesGroups: ['berth:node-scaler'],
-      },
-    });
-    if (region === stack.region) continue;
-    const expression = Fn.conditionEquals(Fn.ref('AWS::Region'), region);
-    entry.cfnOptions.condition = new CfnCondition(parent, 'IsHere', { expression });
+  // The id follows the cluster, not its place in the list: a moved entry would collide with the one that exists.
+  const id = `Access${JSON.stringify(stack.resolve([region, name]))}`;
+  const existing = [scope, home]
+    .map(({ node }) => node.tryFindChild(id))
+    .find((one) => one instanceof Access && one.cluster === name);
+  if (existing !== undefined) return existing;
+  const parent = new Access(home, id, name);
+  const entry = new CfnResource(parent, 'Entry', {
+    type: 'AWS::EKS::AccessEntry',
+    properties: {
+      ClusterName: name,
+      PrincipalArn: roleArn,
+      Type: 'STANDARD',
+      KubernetesGroups: ['berth:node-scaler'],
+    },
+  });
+  if (region === stack.region) return parent;
+  const expression = Fn.conditionEquals(Fn.ref('AWS::Region'), region);
+  entry.cfnOptions.condition = new CfnCondition(parent, 'IsHere', { expression });
+  return parent;
+}
+
+class Access extends Construct {
+  readonly cluster: string;
+
+  constructor(scope: Construct, id: string, cluster: string) {
+    super(scope, id);
+    this.cluster = cluster;
   }
 }

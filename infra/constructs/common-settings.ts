@@ -138,7 +138,6 @@ function jobProblems(settings: CommonSettings): Problem[] {
     if (clusters.length > 0)
       add('clusters', 'only the node scaler uses them: add "node-scaler" to jobs, or remove them');
   } else if (!jobs.includes('plan-applier')) {
-    if (clusters.length === 0) add('clusters', 'nothing would run without a cluster: add a cluster, or add other jobs');
     for (const [at, { pools }] of clusters.entries()) {
       if (pools.length === 0) continue;
       add(`clusters[${at}].pools`, 'pools require the plan applier: add "plan-applier" to jobs, or remove them');

@@ -235,7 +235,6 @@ test.each<[says: string, props: (stack: Stack) => object]>([
   ],
   ['targetGroups[0]: expected the ARN of a target group', () => ({ scheduler: true, targetGroups: ['web'] })],
   ['vpcFunctions: it is only used with vpc', () => ({ vpcFunctions: 'all' })],
-  ['vpc: nothing would run', (stack) => ({ vpc: vpcIn(stack) })],
   [
     'vpcSubnets: a function has no public address',
     (stack) => ({ vpc: vpcIn(stack), vpcFunctions: 'all', vpcSubnets: { subnetType: ec2.SubnetType.PUBLIC } }),

@@ -8,7 +8,12 @@ import * as scheduler from 'aws-cdk-lib/aws-scheduler';
 import type * as sqs from 'aws-cdk-lib/aws-sqs';
 import { Construct } from 'constructs';
 import { AGENTS_CLUSTER } from '../../lib/model/agent-group.ts';
-import { ALL_OR_ONE_POOL, clustersJson } from '../../lib/node-scaler/state/cluster-settings.ts';
+import {
+  ALL_OR_ONE_POOL,
+  type ClusterSettings,
+  clusterIdOf,
+  clustersJson,
+} from '../../lib/node-scaler/state/cluster-settings.ts';
 import { shown } from '../../lib/schema.ts';
 import { CLUSTERS_ENV, QUEUE_ENV, type QueueName, TABLES, type TableName } from '../../lib/store/tables.ts';
 import { addAccessEntries } from './access-entries.ts';
@@ -27,8 +32,10 @@ import { addFunctions, type Functions } from './functions.ts';
 import { type BerthJob, deployedJobs, jobsOf } from './job-names.ts';
 import { stateArns } from './names.ts';
 import { addNetwork, type FunctionsNetwork } from './network.ts';
+import type { BerthNodegroupProps, EksNodegroup } from './nodegroups/props.ts';
+import { ScheduledNodegroups } from './nodegroups/scheduled-nodegroups.ts';
 import type { BerthControlPlaneProps, BerthGrantOptions } from './props.ts';
-import { agentGroupProblem, propsError, readProps } from './read-props.ts';
+import { agentGroupProblem, checkWithoutClusters, propsError, readProps } from './read-props.ts';
 import { settingsWith } from './settings.ts';
 import { addState, type BerthState } from './state.ts';
 import { logStatements, statusStatements, viewerStatements } from './viewer-rights.ts';
@@ -37,6 +44,7 @@ import { logStatements, statusStatements, viewerStatements } from './viewer-righ
 const CLIENT_TABLES: readonly TableName[] = ['nodes', 'tasks', 'plans', 'pools'];
 
 const READ_TOO_EARLY = `operatorEnvironment was read before this group was added, so its ${CLUSTERS_ENV} lacks the agent groups: read it after the first BerthAgents`;
+const READ_BEFORE_CLUSTER = `operatorEnvironment was read before a cluster was added, so its ${CLUSTERS_ENV} lacks that cluster: read it after the last scheduleNodegroup`;
 
 /**
  * Berth in a stack of your own: its tables, queues, event bus, functions, alarms and dashboard.
@@ -63,6 +71,8 @@ export class BerthControlPlane extends Construct {
   /** The constructs of the agent groups, by the groups' names. */
   readonly #agentGroups = new Map<string, Construct>();
   readonly #operators: iam.IGrantable[] = [];
+  readonly #viewers: iam.IGrantable[] = [];
+  #nodegroups: ScheduledNodegroups | undefined;
   #hasGivenClusters = false;
 
   constructor(scope: Construct, id: string, props: BerthControlPlaneProps = {}) {
@@ -87,6 +97,9 @@ export class BerthControlPlane extends Construct {
     orderAfter(functions, state, vpc);
     addAccessEntries(this, this.settings, () => this.nodeScalerRole.roleArn);
     this.allowServices(props);
+    this.node.addValidation({
+      validate: () => (this.settings.clusters.length > 0 ? [] : checkWithoutClusters(this, props)),
+    });
   }
 
   /** The FIFO queue to which workers send plans. */
@@ -167,10 +180,31 @@ export class BerthControlPlane extends Construct {
   /** Lets `grantee` see what runs: `berth status`, the listings, `why`, `logs`, `events` and the console. It can change nothing. */
   grantViewer(grantee: iam.IGrantable): iam.Grant {
     const [arns, jobs] = [stateArns(this, this.prefix), deployedJobs(this.settings)];
+    this.#viewers.push(grantee);
     return this.grant(grantee, [
       ...viewerStatements(arns, Stack.of(this), jobs, this.settings.clusters),
       ...logStatements(this.prefix, Stack.of(this), jobs),
     ]);
+  }
+
+  /**
+   * Scales a managed node group of `aws-eks` or `aws-eks-v2`. This adds its cluster to the node scaler, with the access
+   * entry, the custom resource definition, its permissions and the group's object. It never changes the group's sizes or
+   * the cluster's authentication mode. See `docs/node-groups.md`.
+   *
+   * @returns the construct that applies the object. Let it depend on whatever needs nodes during the first deployment
+   * @throws SettingsError with everything that would keep the schedule from working
+   */
+  scheduleNodegroup(nodegroup: EksNodegroup, props: BerthNodegroupProps): Construct {
+    this.need('node-scaler', 'scheduleNodegroup');
+    this.#nodegroups ??= new ScheduledNodegroups({
+      scope: this,
+      roleArn: this.nodeScalerRole.roleArn,
+      vpcId: this.#props.vpc?.vpcId,
+      clusters: () => this.settings.clusters,
+      putCluster: (cluster) => this.#putCluster(cluster),
+    });
+    return this.#nodegroups.add(nodegroup, props);
   }
 
   /**
@@ -199,6 +233,21 @@ export class BerthControlPlane extends Construct {
       if (this.#hasGivenClusters) Annotations.of(group).addWarningV2('berth:operatorEnvironment', READ_TOO_EARLY);
     }
     return { state: this.node.findChild('State'), keyArn: this.key?.keyArn };
+  }
+
+  /** Adds or replaces an EKS cluster, and extends the earlier grants to it. The CDK drops the statements that repeat. */
+  #putCluster(cluster: ClusterSettings): void {
+    const byId = new Map([...this.settings.clusters, cluster].map((one) => [clusterIdOf(one), one]));
+    this.settings = readProps(this, { ...this.#props, clusters: [...byId.values()] });
+    this.#setClusters(this.settings.clusters);
+    const [arns, stack, jobs] = [stateArns(this, this.prefix), Stack.of(this), deployedJobs(this.settings)];
+    const ofOperators = [
+      ...scalerOperatorStatements(arns, stack, [cluster]),
+      ...doctorStatements(stack, undefined, [cluster]),
+    ];
+    for (const operator of this.#operators) this.grant(operator, ofOperators);
+    for (const viewer of this.#viewers) this.grant(viewer, viewerStatements(arns, stack, jobs, [cluster]));
+    if (this.#hasGivenClusters) Annotations.of(this).addWarningV2('berth:operatorEnvironment', READ_BEFORE_CLUSTER);
   }
 
   /** The Sids are left out: a role may get several grants, and IAM rejects a policy that has one Sid twice. */

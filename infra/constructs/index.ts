@@ -3,5 +3,6 @@ export { BerthAgents } from './agents/agents.ts';
 export type { BerthAgentsProps, BerthSchedule, BerthServiceRoleProps } from './agents/props.ts';
 export { BerthControlPlane } from './control-plane.ts';
 export type { BerthJob } from './job-names.ts';
+export type { BerthNodegroupProps, BerthNodegroupSchedule } from './nodegroups/props.ts';
 export type { BerthCluster, BerthControlPlaneProps, BerthGrantOptions } from './props.ts';
 export { SettingsError } from './settings.ts';

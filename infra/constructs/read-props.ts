@@ -1,4 +1,4 @@
-import { Stack, Token } from 'aws-cdk-lib';
+import { Annotations, Stack, Token } from 'aws-cdk-lib';
 import type { Construct } from 'constructs';
 import { type ClusterSettings, isOnEks } from '../../lib/node-scaler/state/cluster-settings.ts';
 import { type Problem, problemsOf, shown } from '../../lib/schema.ts';
@@ -39,6 +39,21 @@ export function readProps(scope: Construct, props: BerthControlPlaneProps): Comm
   return { ...outcome.data, clusters: clusters.map(withDefaults), ...(targetGroups && { targetGroups }) };
 }
 
+/**
+ * The errors of a control plane that still has no cluster at synthesis. A node scaler that has nothing to do is only
+ * warned of, so that the last schedule can be removed without the table and the role.
+ */
+export function checkWithoutClusters(scope: Construct, { vpc, vpcFunctions, jobs }: BerthControlPlaneProps): string[] {
+  if (jobs?.includes('plan-applier') === false) {
+    const message = 'nothing would run without a cluster: call scheduleNodegroup, add clusters, or add other jobs';
+    Annotations.of(scope).addWarningV2('berth:noCluster', message);
+  }
+  if (vpc === undefined || vpcFunctions === 'all') return [];
+  return [
+    'vpc: nothing would run in this VPC, because there is no node scaler: call scheduleNodegroup, add clusters, set vpcFunctions to "all", or remove vpc',
+  ];
+}
+
 /** The error for problems with the props of a construct. It names the construct, since an app may have several. */
 export function propsError(scope: Construct, problems: readonly Problem[]): SettingsError {
   return new SettingsError(
@@ -72,6 +87,15 @@ export function agentGroupProblem(
     path: 'pool',
     message: `the agent groups of a control plane can use at most ${SCALER.poolsPerCluster} pools: use one that another group already uses`,
   };
+}
+
+/** The props that have a token at any depth. */
+export function tokenProblems(given: object): Problem[] {
+  const hasToken = (value: unknown): boolean =>
+    Token.isUnresolved(value) ||
+    (typeof value === 'object' && value !== null && Object.entries(value).flat().some(hasToken));
+  const message = 'the value is needed at synthesis, but this is a token: write the value itself';
+  return Object.entries(given).flatMap(([path, value]) => (hasToken(value) ? [{ path, message }] : []));
 }
 
 function explained(given: Readonly<Record<string, unknown>>): (problem: Problem) => Problem {
@@ -161,7 +185,7 @@ function objectProblems(stack: Stack, { alarmTopic, encryptionKey }: BerthContro
 }
 
 function vpcProblems(props: BerthControlPlaneProps): Problem[] {
-  const { vpc, vpcFunctions, vpcSubnets, securityGroups, clusters = [] } = props;
+  const { vpc, vpcFunctions, vpcSubnets, securityGroups } = props;
   if (vpc === undefined) {
     const useless = Object.entries({ vpcFunctions, vpcSubnets, securityGroups }).filter(([, one]) => one !== undefined);
     return useless.map(([path]) => ({ path, message: 'it is only used with vpc: add the VPC, or remove it' }));
@@ -172,10 +196,6 @@ function vpcProblems(props: BerthControlPlaneProps): Problem[] {
   }
   if (![undefined, 'node-scaler', 'all'].includes(vpcFunctions)) {
     problems.push({ path: 'vpcFunctions', message: `expected one of node-scaler, all, got ${shown(vpcFunctions)}` });
-  } else if (vpcFunctions !== 'all' && clusters?.length === 0) {
-    const message =
-      'nothing would run in this VPC, because there is no node scaler: add clusters, set vpcFunctions to "all", or remove vpc';
-    problems.push({ path: 'vpc', message });
   }
   if (securityGroups !== undefined && !(securityGroups.length >= 1 && securityGroups.length <= 5)) {
     problems.push({ path: 'securityGroups', message: `expected 1 to 5 groups, got ${shown(securityGroups)}` });

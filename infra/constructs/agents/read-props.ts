@@ -1,4 +1,4 @@
-import { Stack, Token } from 'aws-cdk-lib';
+import { Stack } from 'aws-cdk-lib';
 import * as ec2 from 'aws-cdk-lib/aws-ec2';
 import * as logs from 'aws-cdk-lib/aws-logs';
 import type { Construct } from 'constructs';
@@ -10,7 +10,7 @@ import { MOST_SECONDS, readSpec } from '../../../lib/node-scaler/gameservernode/
 import { flag, integer, objectOf, type Problem, problemsOf, recordOf, shown, text } from '../../../lib/schema.ts';
 import { BOUNDS, SCALER } from '../../../lib/settings/settings.ts';
 import { BerthControlPlane } from '../control-plane.ts';
-import { propsError } from '../read-props.ts';
+import { propsError, tokenProblems } from '../read-props.ts';
 import type { BerthAgentsProps } from './props.ts';
 
 const label = (least: number) => text(least, BOUNDS.labelLength);
@@ -66,14 +66,6 @@ export function readAgentsProps(scope: Construct, props: BerthAgentsProps): Agen
   }
   if (!outcome.success || problems.length > 0) throw propsError(scope, problems);
   return { ...outcome.data, name, subnets: subnetsOf(scope, props) };
-}
-
-function tokenProblems(given: object): Problem[] {
-  const hasToken = (value: unknown): boolean =>
-    Token.isUnresolved(value) ||
-    (typeof value === 'object' && value !== null && Object.entries(value).flat().some(hasToken));
-  const message = 'the value is needed at synthesis, but this is a token: write the value itself';
-  return Object.entries(given).flatMap(([path, value]) => (hasToken(value) ? [{ path, message }] : []));
 }
 
 function sizeProblems({ minNodes, maxNodes, schedules }: z.output<typeof schema>): Problem[] {

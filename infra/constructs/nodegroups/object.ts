@@ -1,0 +1,69 @@
+import { Token } from 'aws-cdk-lib';
+import type { Construct } from 'constructs';
+import * as z from 'zod/mini';
+import { cronTimes } from '../../../lib/cron/croner.ts';
+import { DRAIN_JOBS_SECONDS } from '../../../lib/installation/manifests.ts';
+import { type GameServerNodeSpec, readSpec } from '../../../lib/node-scaler/gameservernode/spec.ts';
+import { misreadZones, specWarnings } from '../../../lib/node-scaler/gameservernode/spec-warnings.ts';
+import { flag, objectOf, type Problem, problemsOf } from '../../../lib/schema.ts';
+import { tokenProblems } from '../read-props.ts';
+import type { BerthNodegroupProps } from './props.ts';
+
+const NAME = 'a name of up to 63 lowercase letters, digits and inner hyphens';
+const ofSpec = z.optional(z.unknown());
+
+/** The rules that the props have besides those of a spec. */
+const optionsSchema = objectOf({
+  name: z.string({ error: NAME }).check(z.regex(/^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/, { error: NAME })),
+  omitDesiredSize: z.optional(flag),
+  accessEntry: z.optional(flag),
+  config: z.optional(objectOf({ taints: ofSpec, pool: ofSpec, replaceIneligible: ofSpec })),
+});
+
+/** The GameServerNode of a node group. */
+export interface NodegroupObject {
+  readonly name: string;
+  readonly manifest: object;
+  /** The spec as the node scaler reads it, with all defaults. */
+  readonly spec: GameServerNodeSpec;
+  readonly warnings: readonly string[];
+}
+
+/** `addNodegroupCapacity('Workers')` makes a construct with the id `NodegroupWorkers`. */
+function nameAfter({ node }: Construct): string {
+  const words = node.id.replace(/^Nodegroup(?=.)/, '').toLowerCase();
+  return words.match(/[a-z0-9]+/g)?.join('-') ?? '';
+}
+
+/** Writes the object that `props` describe, or lists their problems. `groupName` may be a token. */
+export function objectFor(
+  nodegroup: Construct,
+  groupName: string,
+  props: BerthNodegroupProps,
+): NodegroupObject | { readonly problems: readonly Problem[] } {
+  const { cluster: _, ...values } = props ?? {};
+  const tokens = tokenProblems(values);
+  if (tokens.length > 0) return { problems: tokens };
+  const { name = nameAfter(nodegroup), omitDesiredSize, accessEntry, config, ...fields } = values;
+  const options = { name, omitDesiredSize, accessEntry, config };
+  const specOf = (group: string): object => ({
+    provider: 'eks',
+    ...(fields.buffer === undefined && { sessions: 'none' }),
+    drainJobsSeconds: DRAIN_JOBS_SECONDS,
+    ...defined(fields),
+    config: { ...defined(config ?? {}), nodegroup: group },
+  });
+  const { error } = optionsSchema.safeParse(options);
+  const read = readSpec(specOf(Token.isUnresolved(groupName) ? 'token' : groupName), cronTimes);
+  const problems = [
+    ...(error === undefined ? [] : problemsOf(error, options)),
+    ...('problems' in read ? read.problems : misreadZones(read.spec)),
+  ].map(({ path, message }) => ({ path: path.replace(/^spec\.?/, ''), message }));
+  if ('problems' in read || problems.length > 0) return { problems };
+  const head = { apiVersion: 'stable.agones.dev/v1alpha1', kind: 'GameServerNode', metadata: { name } };
+  return { name, manifest: { ...head, spec: specOf(groupName) }, spec: read.spec, warnings: specWarnings(read.spec) };
+}
+
+function defined(fields: object): object {
+  return Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== undefined));
+}

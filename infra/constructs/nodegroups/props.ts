@@ -1,0 +1,72 @@
+import type * as eks from 'aws-cdk-lib/aws-eks';
+import type * as eksV2 from 'aws-cdk-lib/aws-eks-v2';
+import type { GameServerNodeSpec } from '../../../lib/node-scaler/gameservernode/spec.ts';
+
+export type EksNodegroup = eks.INodegroup | eksV2.INodegroup;
+
+/** Under `exactOptionalPropertyTypes`, the CDK's classes do not match their own interfaces. */
+export type EksCluster = eks.ICluster | eks.Cluster | eksV2.ICluster | eksV2.Cluster;
+
+type Optional<T> = { readonly [Field in keyof T]?: T[Field] | undefined };
+type Spec = Required<GameServerNodeSpec>;
+type Schedule = Spec['schedules'][number];
+
+/** The fields that the call sets itself, or that are not written as they are read. */
+type OwnFields = 'provider' | 'grpcHook' | 'config' | 'schedules' | 'overrides' | 'buffer' | 'rotate' | 'protectWhile';
+
+/** A recurring window. With `maxReplicas`, the group follows its pods between `replicas` and that number. */
+export type BerthNodegroupSchedule = Readonly<Omit<Schedule, 'leadSeconds'>> & Optional<Pick<Schedule, 'leadSeconds'>>;
+
+/** Props of `scheduleNodegroup`. Most are the fields of a GameServerNode, which `docs/node-group-rules.md` describes. */
+export interface BerthNodegroupProps extends Optional<Omit<Spec, OwnFields>> {
+  /** The number of nodes outside of schedules and overrides. */
+  readonly replicas: number;
+  readonly schedules?: readonly BerthNodegroupSchedule[] | undefined;
+  /** One-time windows, with times such as `2027-03-01T08:00:00Z`. */
+  readonly overrides?:
+    | readonly Readonly<Omit<Spec['overrides'][number], 'start' | 'end'> & Record<'start' | 'end', string>>[]
+    | undefined;
+  readonly buffer?: Optional<Spec['buffer']>;
+  readonly rotate?: Optional<Spec['rotate']>;
+  readonly protectWhile?: Optional<Spec['protectWhile']>;
+  /** The keys of `config` that do not select nodes. The node scaler gets its permissions for `pool`. */
+  readonly config?: Optional<{ taints: string; pool: string; replaceIneligible: 'true' | 'false' }> | undefined;
+  /**
+   * The pods that are sessions besides the games of Agones, which always are.
+   *
+   * @default - 'none', so that Agones is not needed. A `buffer` needs Agones, unless you set this
+   */
+  readonly sessions?: Spec['sessions'];
+  /**
+   * Seconds that a draining node waits for its running Jobs.
+   *
+   * @default 3600
+   */
+  readonly drainJobsSeconds?: number | undefined;
+  /**
+   * The name of the object, which `kubectl` and `berth scaler` take.
+   *
+   * @default - the id of the node group in lower case
+   */
+  readonly name?: string | undefined;
+  /**
+   * The cluster of an imported node group.
+   *
+   * @default - the node group's own
+   */
+  readonly cluster?: EksCluster | undefined;
+  /**
+   * Takes `DesiredSize` out of the node group's template, so that no deployment resizes the group. Set it once the
+   * group exists, and before you change a size. EKS cannot create or replace a group while it is set.
+   *
+   * @default false
+   */
+  readonly omitDesiredSize?: boolean | undefined;
+  /**
+   * False if the node scaler's role is already in the Kubernetes group `berth:node-scaler`, through your own access
+   * entry or `aws-auth`. A cluster that `clusters` lists with a `roleArn` never gets an entry.
+   *
+   * @default true
+   */
+  readonly accessEntry?: boolean | undefined;
+}

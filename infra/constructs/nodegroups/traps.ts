@@ -1,0 +1,85 @@
+import type { AskedSize } from '../../../lib/node-scaler/gameservernode/asked-sizes.ts';
+import type { Problem } from '../../../lib/schema.ts';
+import type { ClusterFacts, GroupFacts } from './eks-facts.ts';
+
+/** The settings that CloudFormation would accept, but with which a schedule does not work. Pure. */
+
+export interface Setup {
+  readonly cluster: ClusterFacts;
+  readonly group: GroupFacts;
+  /** The VPC of the node scaler. */
+  readonly vpcId: string | undefined;
+  readonly needsEntry: boolean;
+  readonly omitsDesiredSize: boolean;
+}
+
+export function* clusterTraps({ cluster, vpcId, needsEntry }: Setup): Generator<Problem> {
+  const path = 'cluster';
+  if (needsEntry && cluster.isConfigMap) {
+    const message =
+      'its authentication mode is CONFIG_MAP, which has no access entries: set authenticationMode to API_AND_CONFIG_MAP, which cannot be undone, or map nodeScalerRole to the group berth:node-scaler in aws-auth and set accessEntry: false';
+    yield { path, message };
+  }
+  if (!cluster.hasKubectl) {
+    const message =
+      'it has no kubectl provider, so the CDK cannot apply manifests: set kubectlProviderOptions of the cluster, import it with kubectlProvider, or use berth init --eks';
+    yield { path, message };
+  }
+  if (vpcId === undefined && isClosed(cluster)) {
+    const what = cluster.endpoint === 'private' ? 'is private' : 'admits only listed addresses';
+    const message = `its endpoint ${what}, so the node scaler cannot reach it: set vpc: cluster.vpc on the control plane`;
+    yield { path, message };
+  }
+}
+
+export function* sizeTraps({ group, omitsDesiredSize }: Setup, asked: readonly AskedSize[]): Generator<Problem> {
+  const { minSize = 0, maxSize = Number.POSITIVE_INFINITY } = group;
+  const advice = omitsDesiredSize
+    ? ''
+    : '. If the group exists, set omitDesiredSize: true before you change a size, or the deployment can terminate its machines';
+  for (const { path, size, onlyRaises } of asked) {
+    if (size > maxSize) {
+      yield {
+        path,
+        message: `${size} is above the group's maxSize of ${maxSize}: lower it, or raise maxSize${advice}`,
+      };
+    } else if (size < minSize && !onlyRaises) {
+      yield {
+        path,
+        message: `${size} is below the group's minSize of ${minSize}: raise it, or lower minSize${advice}`,
+      };
+    }
+  }
+  if (omitsDesiredSize && group.resource === undefined) {
+    const message = 'the node group is imported, so its template is not part of this app: remove the prop';
+    yield { path: 'omitDesiredSize', message };
+  }
+}
+
+/** What may be right, but only the user can know. The id is for `acknowledgeWarning`. */
+export function* warningsOf(setup: Setup): Generator<readonly [id: string, message: string]> {
+  const { cluster, group, vpcId } = setup;
+  if (group.resource !== undefined && !setup.omitsDesiredSize) {
+    yield [
+      'berth:desiredSize',
+      `The template sets DesiredSize to ${group.desiredSize ?? 'a parameter'}, which is minSize unless you set desiredSize. A deployment that changes a size can reset the group to that number, and terminate machines with their pods and games. Once the group exists, set omitDesiredSize: true in scheduleNodegroup, before you change any size.`,
+    ];
+  }
+  if (isClosed(cluster) && vpcId !== cluster.privateVpcId) {
+    yield [
+      'berth:endpoint',
+      "The cluster's endpoint is not open to all, and the node scaler runs in another VPC. Give it a route to the endpoint, and admit it on port 443.",
+    ];
+  }
+  const unchecked = [
+    ...(cluster.endpoint === undefined ? ["the cluster's authentication mode and endpoint"] : []),
+    ...(group.minSize === undefined || group.maxSize === undefined ? ["the group's minSize and maxSize"] : []),
+  ];
+  if (unchecked.length > 0) {
+    yield ['berth:unchecked', `Synthesis cannot see ${unchecked.join(', or ')}. Run berth doctor after you deploy.`];
+  }
+}
+
+function isClosed({ endpoint }: ClusterFacts): boolean {
+  return endpoint === 'private' || endpoint === 'limited';
+}

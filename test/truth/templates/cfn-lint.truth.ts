@@ -1,0 +1,42 @@
+import { spawnSync } from 'node:child_process';
+import { mkdirSync, readFileSync, renameSync, rmSync, symlinkSync } from 'node:fs';
+import { join } from 'node:path';
+import * as ec2 from 'aws-cdk-lib/aws-ec2';
+import { expect, it, onTestFinished } from 'vitest';
+import { built } from '../../../lib/installation/built.ts';
+import { fromPackageRoot } from '../../../lib/installation/root.ts';
+import { AgentsStack } from '../../beds/agents-stack.ts';
+import { synthesizeExample } from '../../beds/nodegroup-app.ts';
+import { temporaryFolder } from '../command.ts';
+
+/** The CDK writes a `DependsOn` also where a reference implies it. */
+const NEEDLESS_DEPENDENCY = 'W3005';
+
+function findingsIn(...files: readonly string[]): unknown {
+  const options = ['--format', 'json', '--ignore-checks', NEEDLESS_DEPENDENCY, '--template', ...files];
+  return JSON.parse(spawnSync(process.env.TRUTH_CFN_LINT ?? '', options, { encoding: 'utf8' }).stdout);
+}
+
+it('cfn-lint finds nothing in a control plane with groups of both architectures', { timeout: 120_000 }, () => {
+  const bed = new AgentsStack();
+  onTestFinished(() => bed.close());
+  bed.add('Workers');
+  const machineImage = ec2.MachineImage.latestAmazonLinux2023({ cpuType: ec2.AmazonLinuxCpuType.ARM_64 });
+  bed.add('Spot', { spot: true, instanceType: new ec2.InstanceType('c7g.large'), machineImage });
+  bed.app.synth();
+  expect(findingsIn(join(bed.outdir, bed.stack.templateFile))).toEqual([]);
+});
+
+it('cfn-lint finds nothing in the example with a node group, before and after it omits DesiredSize', async () => {
+  built('library');
+  const project = temporaryFolder();
+  onTestFinished(() => rmSync(project, { recursive: true }));
+  mkdirSync(join(project, 'node_modules'));
+  symlinkSync(fromPackageRoot(), join(project, 'node_modules/berth'));
+  symlinkSync(fromPackageRoot('node_modules/aws-cdk-lib'), join(project, 'node_modules/aws-cdk-lib'));
+  const first = join(project, 'first.json');
+  renameSync(await synthesizeExample(project), first);
+  const later = await synthesizeExample(project, (app) => app.replace('DesiredSize: false', 'DesiredSize: true'));
+  expect([first, later].map((file) => readFileSync(file, 'utf8').includes('"DesiredSize"'))).toEqual([true, false]);
+  expect(findingsIn(first, later)).toEqual([]);
+});

@@ -7,6 +7,7 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vites
 import { fromPackageRoot, PACKAGE_ROOT } from '../../lib/installation/root.ts';
 import manifest from '../../package.json' with { type: 'json' };
 import { anchorsOf } from '../architecture/references.ts';
+import { manifestsOf, synthesizeExample } from '../beds/nodegroup-app.ts';
 import { blockWith } from '../support/code-blocks.ts';
 import { pythonWithBoto3 } from '../support/python.ts';
 import { onlyInLongRun, sized } from '../support/tries.ts';
@@ -206,6 +207,28 @@ describe('the README and the first steps', () => {
     expect(await runIn(withCdk, ['node', saved(withCdk, 'readme.mjs', program)])).toContain('sqs:SendMessage');
   });
 
+  it('schedule the node group of the example app', async () => {
+    const call = blockWith(README, 'js', 'scheduleNodegroup');
+    expect(blockWith('docs/node-groups.md', 'js', 'scheduleNodegroup')).toBe(call);
+    const file = await synthesizeExample(withCdk, (app) => app.replace(/^const berth.*/ms, call));
+    const [definition, , object] = manifestsOf(JSON.parse(readFileSync(file, 'utf8')));
+    expect(definition).toMatchObject([{ kind: 'CustomResourceDefinition' }]);
+    expect(object).toMatchObject([{ spec: { schedules: [{ maxReplicas: 10 }] } }]);
+  });
+
+  const initEks = typed(
+    'berth init --eks live --nodegroup workers office',
+    'berth scaler timetable -f office/berth.yaml',
+  );
+  it('write an app and a manifest for an existing node group', async () => {
+    expect(await runIn(withCdk, ['sh', '-ec', `${SET_PATH}\n${initEks}`])).toMatch(/0 -> 3.*weekdays/);
+    await runIn(join(withCdk, 'office'), ['node', fromPackageRoot('node_modules/tsx/dist/cli.mjs'), 'app.ts'], {
+      CDK_OUTDIR: 'out',
+    });
+    const template = readFileSync(join(withCdk, 'office/out/Berth.template.json'), 'utf8');
+    expect(template).toMatch(/AWS::EKS::AccessEntry[^}]*"ClusterName": "live"/);
+  });
+
   const planTwice = typed(UP, 'node try.mjs', 'node try.mjs');
   it('send a plan, which gets the same result when it is sent again', async () => {
     saved(plain, 'try.mjs', blockWith(README, 'ts', 'berth.submit('));
@@ -255,19 +278,12 @@ describe('the README and the first steps', () => {
     expect(await inTwoTerminals(`${tools}\n${python}`)).toMatch(/^applied \[\]$.*applied/ms);
   });
 
-  const nodeGroup = typed(
-    blockWith(FIRST_STEPS, 'sh', 'kubectl'),
-    'cp readme.yaml office-hours.yaml',
-    'berth scaler timetable -f office-hours.yaml',
-    'export KUBECONFIG=kubeconfig.yaml',
-    'kubectl apply -f office-hours.yaml',
-  );
+  const nodeGroup = typed(blockWith(FIRST_STEPS, 'sh', 'kubectl'));
   it('scale the node group of a simulated cluster', async () => {
-    saved(plain, 'readme.yaml', blockWith(README, 'yaml', 'GameServerNode'));
     // Both commands exit with 3 while the node group is not as it should be.
     const tolerant = nodeGroup.replace(/^berth scaler (check -f \S+|status)/gm, '$& || [ $? = 3 ]');
     expect(await inTwoTerminals(tolerant)).toMatch(
-      /\noffice-hours +eks, group of .*office-hours created\noffice-hours: override manual asks for 4 nodes.*\b10\b[^\n]*weekdays.*office-hours (configured|unchanged)/s,
+      /\noffice-hours +eks, group of .*office-hours created\noffice-hours: override manual asks for 4 nodes/s,
     );
   });
 
@@ -363,13 +379,16 @@ describe.each(sized(['typescript-native'], ['typescript-native', 'typescript']))
   const PROGRAM = `
     import { Stack } from 'aws-cdk-lib';
     import { connect, type PlanResult } from 'berth';
-    import { BerthControlPlane } from 'berth/cdk';
+    import { BerthControlPlane, type BerthNodegroupProps } from 'berth/cdk';
     import type { Task } from 'berth/lib/client/index.ts';
     export const result: Promise<PlanResult> = connect().submit({ planId: 'p', pool: 'prod', placements: [] });
     // @ts-expect-error
     connect().submit({ planId: 1, pool: 'prod' });
     // @ts-expect-error
     export const state: Task['state'] = 'asleep';
+    export const night: BerthNodegroupProps = { replicas: 0, evictionSeconds: 60, rotate: { olderThanSeconds: 60 } };
+    // @ts-expect-error
+    export const wrong: BerthNodegroupProps = { replicas: 0, evictionSeconds: '60' };
     export const url: string = new BerthControlPlane(new Stack(), 'Berth', { prefix: 'Mine' }).planQueue.queueUrl;
     // @ts-expect-error
     new BerthControlPlane(new Stack(), 'Other', { prefix: 1 });`;

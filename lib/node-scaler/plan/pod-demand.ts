@@ -5,6 +5,7 @@ import { hasLasted } from '../state/annotations.ts';
 import type { PodDemandMemory } from '../state/memory.ts';
 import { classify, type NodePool, nodesOf } from '../state/node-pool.ts';
 import type { PoolState } from '../state/observation.ts';
+import { perSnapshot } from '../state/per-snapshot.ts';
 import { emptyNodesOf } from '../state/places.ts';
 import {
   type AlikePods,
@@ -73,19 +74,25 @@ function askingForNodes(waiting: readonly AlikePods[]): AlikePods[] {
 function withoutThoseOfOlder(waiting: AlikePods[], state: PoolState, times: CronTimes): AlikePods[] {
   const { olderWithMaxReplicas = [], spec, memory, now } = state;
   if (waiting.length === 0) return waiting;
-  const taken = new Set(
-    olderWithMaxReplicas.flatMap((older) => {
-      const most = maxReplicasAt(older.spec, now, times);
-      if (most === undefined || older.spec.paused) return [];
-      const its = { ...state, ...older };
-      const pool = classify(its);
-      const isFull = nodesOf(pool, 'active').length >= Math.min(most, older.group?.max ?? most);
-      return isFull ? [] : podsIn(askingForNodes(waitingPodsOf(its, pool)));
-    }),
-  );
+  const known = takenByObject(state.snapshot);
+  const taken = olderWithMaxReplicas.map((older) => {
+    const pods = known.get(older.object) ?? new Set(takenBy({ ...state, ...older }, times));
+    known.set(older.object, pods);
+    return pods;
+  });
   const isOverdue = (pod: WaitingPod): boolean =>
     [pod.waiting.since, memory?.podsWaitSince].every((since) => hasLasted(since, spec.joinSeconds, now));
-  return onlyPods(waiting, (pod) => !taken.has(pod) || isOverdue(pod));
+  return onlyPods(waiting, (pod) => !taken.some((pods) => pods.has(pod)) || isOverdue(pod));
+}
+
+const takenByObject = perSnapshot(() => new Map<string, ReadonlySet<WaitingPod>>());
+
+function takenBy(state: PoolState, times: CronTimes): WaitingPod[] {
+  const most = maxReplicasAt(state.spec, state.now, times);
+  if (most === undefined || state.spec.paused) return [];
+  const pool = classify(state);
+  const isFull = nodesOf(pool, 'active').length >= Math.min(most, state.group?.max ?? most);
+  return isFull ? [] : podsIn(askingForNodes(waitingPodsOf(state, pool)));
 }
 
 /**

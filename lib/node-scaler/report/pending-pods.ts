@@ -15,6 +15,7 @@ import {
   type AlikePods,
   isExpendable,
   onlyPods,
+  podsIn,
   type WaitingPod,
   waitingPodsOf,
   zonesOfPool,
@@ -87,17 +88,14 @@ function textsOf(waiting: readonly AlikePods[], state: PoolState, plan: TickPlan
   const explained = waiting.flatMap(({ pods, obstacle }) => {
     const [said] = pods[0]?.waiting.message?.split(/\.? (?:no new claims to deallocate|preemption:)|\.$/) ?? [];
     const quoted = said ? `The scheduler says "${oneLine(said, SCALER.reasonLength)}". ` : '';
-    return pods.map((pod) => {
-      const kind = plan.podDemand?.unhelped.has(pod)
-        ? 'unhelped'
-        : (obstacle ?? (isExpendable(pod) ? 'expendable' : undefined));
-      return { pod, cause: quoted + (kind === undefined ? limit : OBSTACLES[kind]) };
+    const byAdvice = groupBy(pods, (pod) => {
+      if (plan.podDemand?.unhelped.has(pod)) return OBSTACLES.unhelped;
+      if (obstacle !== undefined) return OBSTACLES[obstacle];
+      return isExpendable(pod) ? OBSTACLES.expendable : limit;
     });
+    return [...byAdvice].map(([advice, those]) => ({ pods: those, cause: quoted + advice }));
   });
-  const causes = [...groupBy(explained, ({ cause }) => cause)].map(([cause, all]) => ({
-    cause,
-    pods: all.map(({ pod }) => pod),
-  }));
+  const causes = [...groupBy(explained, ({ cause }) => cause)].map(([cause, all]) => ({ cause, pods: podsIn(all) }));
   const rest = causes.slice(CAUSES_SHOWN).flatMap(({ pods }) => pods);
   return [
     ...causes

@@ -4,6 +4,7 @@ import { SCALER } from '../../settings/settings.ts';
 import { hasLasted } from './annotations.ts';
 import { classify, type NodePool, nodesOf } from './node-pool.ts';
 import type { ObservedNode, ObservedPod, PoolState } from './observation.ts';
+import { perSnapshot } from './per-snapshot.ts';
 import { mayRunOn } from './pod-fit.ts';
 import { isRunning, podRoles } from './sessions.ts';
 
@@ -25,11 +26,15 @@ function emptyActiveNodes(state: PoolState, pool: NodePool): EmptyNode[] {
   );
 }
 
-export function emptyNodesOf({ snapshot }: PoolState, nodes: readonly ObservedNode[]): EmptyNode[] {
-  const daemons = groupBy(
-    snapshot.pods.filter((pod) => pod.ownerKind === 'DaemonSet' && isRunning(pod)),
+const daemonsByNode = perSnapshot(({ pods }) =>
+  groupBy(
+    pods.filter((pod) => pod.ownerKind === 'DaemonSet' && isRunning(pod)),
     ({ nodeName }) => nodeName,
-  );
+  ),
+);
+
+export function emptyNodesOf({ snapshot }: Pick<PoolState, 'snapshot'>, nodes: readonly ObservedNode[]): EmptyNode[] {
+  const daemons = daemonsByNode(snapshot);
   return nodes.map((node) => {
     const own = daemons.get(node.name) ?? [];
     const has = (resource: string) =>

@@ -5,6 +5,7 @@ import { hasLasted } from './annotations.ts';
 import { isStartupTaint, taintText } from './health.ts';
 import { type NodePool, nodesOf } from './node-pool.ts';
 import type { ObservedNode, ObservedPod, PoolState, Waiting } from './observation.ts';
+import { perSnapshot } from './per-snapshot.ts';
 import { type EmptyNode, emptyNodesOf, placesOn } from './places.ts';
 import { mayRunOn } from './pod-fit.ts';
 import { podRoles } from './sessions.ts';
@@ -28,27 +29,31 @@ export interface AlikePods {
 /** What the scheduler says of a claim that is missing or unbound, before it has looked at any node. */
 const UNREADY_CLAIM = /unbound immediate PersistentVolumeClaims|persistentvolumeclaim "/;
 
+const unschedulableIn = perSnapshot(({ pods }): AlikePods[] => {
+  const waiting = pods.filter((pod): pod is WaitingPod => pod.waiting !== undefined && !pod.deleting);
+  const alike = groupBy(waiting, (pod) => JSON.stringify([{ ...pod.waiting, since: 0 }, pod.requests]));
+  return [...alike.values()].map((those) => ({ pods: those }));
+});
+
+const emptyNodesIn = perSnapshot((snapshot) => emptyNodesOf({ snapshot }, snapshot.nodes));
+
 export function waitingPodsOf(state: PoolState, pool: NodePool): AlikePods[] {
   const { snapshot, spec, now } = state;
   const roleOf = podRoles(spec);
-  const waiting = snapshot.pods.filter(
-    (pod): pod is WaitingPod =>
-      hasLasted(pod.waiting?.since, SCALER.unschedulableSeconds, now) && !pod.deleting && roleOf(pod) !== 'ignored',
+  const waiting = onlyPods(
+    unschedulableIn(snapshot),
+    (pod) => hasLasted(pod.waiting.since, SCALER.unschedulableSeconds, now) && roleOf(pod) !== 'ignored',
   );
   if (waiting.length === 0) return [];
   const own = newNodesOf(state, pool);
-  const members = new Set(pool.nodes.map(({ node }) => node.uid));
-  const others = emptyNodesOf(
-    state,
-    snapshot.nodes.filter(({ uid }) => !members.has(uid)),
-  );
-  const alike = groupBy(waiting, (pod) => JSON.stringify([{ ...pod.waiting, since: 0 }, pod.requests]));
-  return [...alike.values()].flatMap((pods): AlikePods[] => {
+  const members = new Set<ObservedNode | undefined>(pool.nodes.map(({ node }) => node));
+  return waiting.flatMap(({ pods }): AlikePods[] => {
     const pod = pods[0] as WaitingPod;
     if (own.length === 0 ? !mayBelongTo(state, pod) : !own.some((node) => mayRunOn(node, pod.waiting))) return [];
     if (UNREADY_CLAIM.test(pod.waiting.message ?? '')) return [{ pods, obstacle: 'claim' }];
     const node = hostOf(pod, own);
     if (node !== undefined || own.length === 0) return [{ pods, node }];
+    const others = emptyNodesIn(snapshot).filter((_, at) => !members.has(snapshot.nodes[at]));
     return hostOf(pod, others) === undefined ? [{ pods, obstacle: 'size' }] : [];
   });
 }

@@ -73,6 +73,17 @@ describe('a pod without room', () => {
     expect(degraded()).toContain('default/web');
   });
 
+  test('is not crowded out of the message by blocked drains', async () => {
+    for (let count = 0; count < 40; count++) {
+      const node = bed.addNode();
+      bed.addServer(node, 'Allocated');
+      bed.drain(node, 2_000);
+    }
+    wait('web');
+    await bed.pass();
+    expect(degraded()).toMatch(/has been draining.*default\/web.*has been draining/);
+  });
+
   test('is left to another group whose nodes are large enough', async () => {
     bed.world.nodes.set('n9', aNode('n9', { providerId: '', labels: {}, allocatable: { cpu: '16' } }));
     wait('big', cores(8));
@@ -132,7 +143,7 @@ describe('with maxReplicas', () => {
   });
 
   test('an override decides', async () => {
-    bed.extra.overrides = [{ name: 'o', start: '2026-01-01T00:00:00Z', end: '2027-01-01T00:00:00Z', replicas: 2 }];
+    bed.extra.overrides = [{ name: 'o', start: '2026-01-01T00:00:00Z', end: '2026-01-15T13:00:00Z', replicas: 2 }];
     wait('web');
     await bed.pass();
     expect(degraded()).toContain('An override sets the target of 2');

@@ -37,7 +37,7 @@ export interface Rounds extends Pick<PodDemandMemory, 'round' | 'givenUp'> {
 export function planRounds(all: readonly AlikePods[], sizes: Sizes, state: PoolState, pool: NodePool): Rounds {
   const { now, spec, memory } = state;
   const before = spec.paused ? undefined : memory?.podDemand;
-  const givenUp = before?.givenUp && isUnchanged(before.givenUp, all) ? before.givenUp : undefined;
+  const givenUp = before?.givenUp?.most === sizes.most && isUnchanged(before.givenUp, all) ? before.givenUp : undefined;
   const unhelped = unhelpedOf(givenUp, all);
   const waiting = onlyPods(all, (pod) => !unhelped.has(pod));
   const sum = sizes.used + nodesFor(waiting);
@@ -57,10 +57,10 @@ export function planRounds(all: readonly AlikePods[], sizes: Sizes, state: PoolS
   if (!hasLasted(round.readyAt, SCALER.schedulingSeconds, now)) {
     return { needed: Math.min(round.nodes + forNewer, most), round, givenUp, unhelped };
   }
-  const verdict = verdictOn(round, waiting, state, pool);
+  const verdict = verdictOn({ ...round, isLast: round.nodes >= sizes.most }, waiting, state, pool);
   if (verdict === 'go on') return begin(sum, 0);
   if (verdict === 'try another') return begin(round.nodes + Math.max(1, forNewer), round.failures + 1);
-  const failed = cohortOf(membersOf(round.pods, all));
+  const failed = { ...cohortOf(membersOf(round.pods, all)), most: sizes.most };
   return { needed: sizes.used, givenUp: failed, unhelped: unhelpedOf(failed, all) };
 }
 
@@ -80,10 +80,10 @@ function withArrival(round: Round, pool: NodePool, now: EpochMs): Round {
 
 /**
  * A node that the scheduler leaves empty shows that another would not help, at least in its zone. A new node that other
- * pods have taken shows less, so one more is tried.
+ * pods have taken shows less, so one more is tried. `isLast`: the limits allow no other.
  */
 function verdictOn(
-  round: Round,
+  round: Round & { readonly isLast: boolean },
   waiting: readonly AlikePods[],
   state: PoolState,
   pool: NodePool,
@@ -92,6 +92,7 @@ function verdictOn(
   if (offered.length === 0 || !isUnchanged(round.pods, waiting)) return 'go on';
   const zones = membersOf(round.pods, waiting).some(mayNeedZone) ? Math.max(1, zonesOfPool(state, pool).length) : 1;
   const tried = new Set(offered.filter(isUnused).map(({ node }) => node.labels[ZONE_LABEL]));
+  if (round.isLast) return tried.size > 0 ? 'give up' : 'go on';
   // The cloud chooses the zone, the emptiest first. It may add two nodes to each of the others before it takes the right one.
   return tried.size >= zones || round.failures + 1 >= 2 * zones ? 'give up' : 'try another';
 }

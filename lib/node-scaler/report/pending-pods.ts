@@ -57,9 +57,10 @@ export function reportPods(state: PoolState, plan: TickPlan): PodsReport {
     ),
     ...(isAwake ? notStarted(state, plan) : []),
   ];
+  const message = textsOf(onlyPods(overdue, isProblem), state, plan).join('; ');
   const zones = zonesOfPool(state, pool);
   return {
-    findings: textsOf(onlyPods(overdue, isProblem), state, plan).map((message) => ({ reason: 'PodsPending', message })),
+    findings: message === '' ? [] : [{ reason: 'PodsPending', message }],
     conditions: [...noted('PodsWaiting', harmless), ...noted('FollowsPods', podDemand ? [sumText(podDemand)] : [])],
     memory: { podsWaitSince, zones: zones.length > 0 ? zones : undefined, podDemand: podDemand?.memory },
   };
@@ -110,7 +111,7 @@ const OBSTACLES = {
   claim: 'More nodes would not help: check the volume claim',
   expendable: 'Berth adds no nodes for a priority below -10',
   unhelped:
-    'Spare nodes did not help, so Berth has stopped ordering nodes for these pods. It tries again when one of them is scheduled or deleted',
+    'Spare nodes did not help, so Berth has stopped ordering nodes for these pods. It tries again when one of them is scheduled or deleted, or when maxReplicas changes',
 } as const;
 
 function limitText({ spec, group }: PoolState, { pool, effective, target, podDemand }: TickPlan): string {

@@ -267,8 +267,10 @@ function reasonsOf(findings: readonly Finding[]): DegradedReason[] {
 function degraded(findings: readonly Finding[]): Condition {
   const [first] = reasonsOf(findings);
   if (first === undefined) return { type: 'Degraded', status: 'False', reason: 'AsExpected', message: '' };
-  const messages = DEGRADED_REASONS.flatMap((reason) =>
+  const byReason = DEGRADED_REASONS.map((reason) =>
     findings.filter((finding) => finding.reason === reason).map(({ message }) => message),
   );
+  // The end of a long message is cut off, and many blocked drains must not hide another reason.
+  const messages = [...byReason.flatMap((those) => those.slice(0, 2)), ...byReason.flat()];
   return { type: 'Degraded', status: 'True', reason: first, message: [...new Set(messages)].join('; ') };
 }

@@ -36,8 +36,8 @@ const podDemand = z.object({
   round: z.optional(
     z.object({ at: epochMs, pods: cohort, nodes: z.int(), readyAt: z.optional(epochMs), failures: z.int() }),
   ),
-  /** The pods that new nodes have not helped. */
-  givenUp: z.optional(cohort),
+  /** The pods that new nodes have not helped, and the most nodes that were allowed then. */
+  givenUp: z.optional(z.extend(cohort, { most: z.int() })),
   /** A node of the pool, and when it was last seen. */
   model: z.optional(z.object({ node: emptyNode, at: epochMs })),
 });

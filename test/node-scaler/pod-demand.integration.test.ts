@@ -59,6 +59,15 @@ test('nodes are added until one is in the zone of a volume', async () => {
   expect(bed.unscheduled()).toEqual([]);
 });
 
+test('a search for a zone ends at maxReplicas, and goes on when that is raised', async () => {
+  const bed = await started(2, daytime(1, 2), [web(1), db(ZONES[2])]);
+  await bed.run(4);
+  expect(bed.message()).toContain('has stopped ordering');
+  bed.put(daytime(1, 3));
+  await bed.run(6);
+  expect(bed.unscheduled()).toEqual([]);
+});
+
 test('nodes that do not help a pod are given back, and other pods still get theirs', async () => {
   const bed = await started(1, daytime(1, 10), [web(3), db('elsewhere')], 2);
   await bed.run(24);

@@ -34,7 +34,7 @@ export class WorkloadBed {
       max: 12,
       desired,
       zones: [ZONES[0], ...ZONES.slice(1, zones)],
-    }).group;
+    }).group as ScalingGroup;
     this.workloads = new Deployments(cluster, workloads);
     for (let minute = 0; minute < 5; minute++) this.passMinute();
   }

@@ -113,5 +113,5 @@ test('of two groups, the younger grows only for the pods that the older has no r
   bed.put(daytime(1, 9), 'b');
   bed.workloads.apply(web(15));
   await bed.run(7);
-  expect([bed.group.desired, group.desired, bed.unscheduled().length]).toEqual([3, 2, 0]);
+  expect([bed.group.desired, group?.desired, bed.unscheduled().length]).toEqual([3, 2, 0]);
 });

@@ -4,7 +4,7 @@ import { type CondaProgram, located, toolOf } from '../conda.ts';
 import type { Part, Progress, Running } from '../part.ts';
 import { startApiServer } from './api-server.ts';
 
-const API_SERVER: CondaProgram = { program: 'kube-apiserver', package: 'kubernetes-server', version: '1.34.3' };
+export const API_SERVER: CondaProgram = { program: 'kube-apiserver', package: 'kubernetes-server', version: '1.34.3' };
 const ETCD: CondaProgram = { program: 'etcd', package: 'etcd', version: '3.4.16' };
 
 /** The simulated Kubernetes API, the manifests and the node scaler beside the API server of Kubernetes itself. */

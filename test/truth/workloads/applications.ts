@@ -1,0 +1,89 @@
+import { parse } from 'yaml';
+import { blockWith } from '../../support/code-blocks.ts';
+
+/** What runs in the cluster. Each pod has the label `app`. */
+
+export const ZONE = 'topology.kubernetes.io/zone';
+export const ZONES = ['eu-central-1a', 'eu-central-1b', 'eu-central-1c'] as const;
+export const VOLUME_ZONE = ZONES[2];
+
+function template(app: string, cpu: string, spec: object = {}): object {
+  const containers = [{ name: app, image: app, resources: { requests: { cpu } } }];
+  return { metadata: { labels: { app } }, spec: { containers, ...spec } };
+}
+
+function workload(kind: string, fullName: string, spec: object): object {
+  const [namespace, name] = fullName.split('/');
+  const selector = { matchLabels: { app: name } };
+  return { apiVersion: 'apps/v1', kind, metadata: { namespace, name }, spec: { selector, ...spec } };
+}
+
+/** A node is ready once this pod runs on it. */
+export const NETWORK: object = workload('DaemonSet', 'kube-system/network', {
+  template: template('network', '0', { hostNetwork: true, tolerations: [{ operator: 'Exists' }] }),
+});
+
+const STORAGE = { accessModes: ['ReadWriteOnce'], storageClassName: '' };
+
+export const APPLICATIONS: readonly object[] = [
+  workload('Deployment', 'default/web', { replicas: 2, template: template('web', '500m') }),
+  workload('Deployment', 'default/api', { replicas: 5, template: template('api', '1') }),
+  {
+    apiVersion: 'policy/v1',
+    kind: 'PodDisruptionBudget',
+    metadata: { name: 'api' },
+    spec: { minAvailable: 4, selector: { matchLabels: { app: 'api' } } },
+  },
+  workload('Deployment', 'kube-system/policy', { replicas: 2, template: template('policy', '100m') }),
+  {
+    apiVersion: 'v1',
+    kind: 'PersistentVolume',
+    metadata: { name: 'data' },
+    spec: {
+      ...STORAGE,
+      capacity: { storage: '1Gi' },
+      csi: { driver: 'ebs.csi.aws.com', volumeHandle: 'vol-1' },
+      nodeAffinity: {
+        required: { nodeSelectorTerms: [{ matchExpressions: [{ key: ZONE, operator: 'In', values: [VOLUME_ZONE] }] }] },
+      },
+    },
+  },
+  workload('StatefulSet', 'default/db', {
+    replicas: 1,
+    serviceName: 'db',
+    template: template('db', '1100m'),
+    volumeClaimTemplates: [
+      { metadata: { name: 'data' }, spec: { ...STORAGE, resources: { requests: { storage: '1Gi' } } } },
+    ],
+  }),
+];
+
+const APART = {
+  topologyKey: 'kubernetes.io/hostname',
+  namespaces: ['kube-system'],
+  labelSelector: { matchLabels: { app: 'policy' } },
+};
+const affinity = { podAntiAffinity: { requiredDuringSchedulingIgnoredDuringExecution: [APART] } };
+
+/** It fails for good if its pod is evicted. Its node has no pod of `policy`, and so outlasts the webhook. */
+export const JOB: object = {
+  apiVersion: 'batch/v1',
+  kind: 'Job',
+  metadata: { name: 'report' },
+  spec: { backoffLimit: 0, template: template('report', '100m', { restartPolicy: 'Never', affinity }) },
+};
+
+/** The webhook of `policy`, without which no pod is created or evicted, except in the namespaces that the guide exempts. */
+export function webhookAt(url: string, caPem: string): object {
+  const webhook = {
+    name: 'policy.example.com',
+    clientConfig: { url, caBundle: Buffer.from(caPem).toString('base64') },
+    rules: [{ apiGroups: [''], apiVersions: ['v1'], operations: ['CREATE'], resources: ['pods', 'pods/eviction'] }],
+    failurePolicy: 'Fail',
+    sideEffects: 'None',
+    admissionReviewVersions: ['v1'],
+    ...parse(blockWith('docs/node-groups.md', 'yaml', 'namespaceSelector')),
+  };
+  const kind = 'ValidatingWebhookConfiguration';
+  return { apiVersion: 'admissionregistration.k8s.io/v1', kind, metadata: { name: 'policy' }, webhooks: [webhook] };
+}

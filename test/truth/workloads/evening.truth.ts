@@ -1,0 +1,131 @@
+import { rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { App, Stack } from 'aws-cdk-lib';
+import { afterAll, expect, test } from 'vitest';
+import { BerthControlPlane } from '../../../infra/constructs/index.ts';
+import { initApp } from '../../../infra/init/index.ts';
+import { PACKAGE_ROOT } from '../../../lib/installation/root.ts';
+import { kubeconfigText } from '../../../sim/kubernetes/kubeconfig.ts';
+import { clusterIn, manifestsOf } from '../../beds/nodegroup-app.ts';
+import { runIn } from '../../package/packed.ts';
+import { blockWith } from '../../support/code-blocks.ts';
+import { Kubectl } from '../../support/kubectl.ts';
+import { temporaryFolder } from '../command.ts';
+import { clientOf } from '../kubernetes/client.ts';
+import { POOLS, post } from '../kubernetes/objects.ts';
+import { realServer } from '../kubernetes/servers.ts';
+import { APPLICATIONS, JOB, NETWORK } from './applications.ts';
+import { appOf, pathOf } from './kubelets.ts';
+import { type Office, openOffice } from './office.ts';
+
+const folder = temporaryFolder();
+const client = clientOf(realServer());
+const kubectl = new Kubectl(folder);
+const { url, ca, tokens } = realServer();
+kubectl.use(kubeconfigText({ name: 'truth', url, caPem: ca, token: tokens.admin }));
+afterAll(() => void [client.close(), rmSync(folder, { recursive: true })]);
+
+/** Writes one object after the other, as the CDK's kubectl provider does. */
+async function apply(...objects: readonly object[]): Promise<void> {
+  const file = join(folder, 'manifest.json');
+  writeFileSync(file, objects.map((one) => JSON.stringify(one)).join(''));
+  await kubectl.say('apply', '--validate=strict', '-f', file);
+}
+
+function synthesizedManifests(): object[][] {
+  const app = new App({ outdir: join(folder, 'cdk.out'), builtinCloudFormationValidation: false });
+  const stack = new Stack(app, 'Office');
+  const nodegroup = clusterIn(stack, 'aws-eks-v2').addNodegroupCapacity('Workers', { minSize: 0, maxSize: 10 });
+  const timezone = 'Europe/Berlin';
+  new BerthControlPlane(stack, 'Berth', { jobs: ['node-scaler'] }).scheduleNodegroup(nodegroup, {
+    replicas: 0,
+    ignoreBudgetsAtZero: true,
+    schedules: [
+      { name: 'day', timezone, cron: '0 8 * * MON-FRI', durationMinutes: 660, replicas: 6, maxReplicas: 10 },
+      { name: 'evening', timezone, cron: '0 19 * * MON-FRI', durationMinutes: 180, replicas: 3 },
+    ],
+  });
+  return manifestsOf(app.synth().getStackByName('Office').template, { ClusterNodegroup: 'workers' });
+}
+
+/**
+ * The pods of two nodes in each zone. Removing the three nodes with the fewest pods would evict both replicas of `web`,
+ * and leave no room for `db` in the zone of its volume.
+ */
+const LAYOUT = [['web'], ['policy', 'api'], ['web'], ['policy', 'api'], ['db'], ['api', 'api', 'api']];
+
+/** Starts the applications where LAYOUT says. Every later pod is placed by the scheduler. */
+async function startApplications({ machines, kubelets }: Office): Promise<void> {
+  const nodes = machines()
+    .toSorted((a, b) => a.zone.localeCompare(b.zone))
+    .map(({ node }) => node);
+  await kubectl.say('cordon', ...nodes);
+  await apply(...APPLICATIONS);
+  const unplaced = () => kubelets.list('/api/v1/pods?fieldSelector=spec.nodeName%3D');
+  await expect.poll(unplaced).toHaveLength(LAYOUT.flat().length);
+  const places = LAYOUT.flatMap((apps, at) => apps.map((app) => ({ app, name: nodes[at] })));
+  for (const pod of await unplaced()) {
+    const [place] = places.splice(
+      places.findIndex(({ app }) => app === appOf(pod)),
+      1,
+    );
+    const binding = { metadata: { name: pod.metadata.name }, target: { name: place?.name } };
+    expect(await client.ask(post(`${pathOf(pod)}/binding`, binding))).toMatchObject({ status: 201 });
+  }
+  await kubectl.say('uncordon', ...nodes);
+}
+
+test('the command that berth init --eks prints installs its manifest in an empty cluster', async () => {
+  const directory = join(folder, 'app');
+  const printed = initApp({ directory, packageRoot: PACKAGE_ROOT, eks: 'live', nodegroup: 'workers' });
+  const [command = ''] = /kubectl apply.*/.exec(printed) ?? [];
+  expect(blockWith('docs/node-groups.md', 'sh', 'init --eks')).toContain(command);
+  await runIn(directory, ['sh', '-c', command], { HOME: directory, KUBECONFIG: join(folder, 'kubeconfig') });
+  await expect.poll(() => client.ask({ path: `${POOLS}/workers`, as: 'scaler' })).toMatchObject({ status: 200 });
+  await kubectl.say('delete', '-f', join(directory, 'berth.yaml'));
+});
+
+test('the applications run through the evening, sleep at night, and come back in the morning', async () => {
+  for (const objects of synthesizedManifests()) await apply(...objects);
+  await expect.poll(() => client.ask({ path: POOLS, as: 'scaler' })).toMatchObject({ status: 200 });
+  const office = await openOffice(client);
+  const { kubelets, jumpTo, pass } = office;
+  const state = async () => ({ machines: office.machines().length, ...(await office.ready()) });
+  const running = { web: 2, api: 5, db: 1, policy: 2, report: 0 };
+  await apply(NETWORK);
+  jumpTo(18);
+  await pass(5);
+  await startApplications(office);
+  await pass(1);
+  await apply(office.webhook);
+  expect(await state(), 'by day').toEqual({ machines: 6, ...running });
+
+  jumpTo(19);
+  const fewest = await pass(15);
+  expect.soft(await state(), 'in the evening').toEqual({ machines: 3, ...running });
+  expect.soft(fewest.web, 'replicas of web that served throughout').toBeGreaterThanOrEqual(1);
+  expect.soft(fewest.api, 'replicas that the budget keeps').toBeGreaterThanOrEqual(4);
+
+  jumpTo(21.75);
+  await apply(JOB);
+  const reports = async () => (await kubelets.pods()).filter((pod) => appOf(pod) === 'report');
+  await expect.poll(reports).toHaveLength(1);
+  await pass(2);
+  jumpTo(22);
+  expect(await pass(15), 'while the Job runs').toMatchObject({ report: 1 });
+  for (const pod of await reports()) await kubelets.setPhase(pod, 'Succeeded');
+  await expect.poll(() => kubelets.list('/apis/batch/v1/jobs')).toMatchObject([{ status: { succeeded: 1 } }]);
+  await pass(25);
+  expect(await state(), 'at night').toEqual({ machines: 0, web: 0, api: 0, db: 0, policy: 0, report: 0 });
+  expect(office.refused, 'what the sleeping webhook has failed').toContain('Eviction');
+
+  jumpTo(24 + 8);
+  await pass(8);
+  expect(await state(), 'in the morning').toEqual({ machines: 6, ...running });
+
+  // These need more than six nodes.
+  await kubectl.say('scale', 'deployment/api', '--replicas=26');
+  await pass(10);
+  expect(await office.ready(), 'with more pods').toEqual({ ...running, api: 26 });
+  expect(office.machines().length).toBeLessThan(10);
+});

@@ -1,0 +1,101 @@
+import { AutoScalingClient } from '@aws-sdk/client-auto-scaling';
+import { EKSClient } from '@aws-sdk/client-eks';
+import { expect, onTestFinished } from 'vitest';
+import { cronTimes } from '../../../lib/cron/croner.ts';
+import { reconcileCluster } from '../../../lib/node-scaler/reconcile-cluster.ts';
+import { reachOver } from '../../../lib/providers/reach-cluster.ts';
+import type { EpochMs } from '../../../lib/time.ts';
+import type { Machine } from '../../../sim/eks/machines.ts';
+import { startSimulatedEks } from '../../../sim/eks/simulated-eks.ts';
+import { MemoryLeaseStore } from '../../doubles/memory-lease-store.ts';
+import { startHttpsServer } from '../../kubernetes/https-server.ts';
+import type { Client } from '../kubernetes/client.ts';
+import { scalerApi } from '../kubernetes/real-pool.ts';
+import { webhookAt, ZONES } from './applications.ts';
+import { FastClock } from './fast-clock.ts';
+import { appOf, isReady, Kubelets } from './kubelets.ts';
+import { unsettled } from './unsettled.ts';
+
+/** The number of ready pods of each application. */
+type Ready = Record<string, number>;
+
+/** The node group `workers` of a simulated EKS, whose nodes are in the real cluster. It ends with the test. */
+export interface Office {
+  readonly kubelets: Kubelets;
+  /** The configuration of a webhook that answers only while a pod of `policy` is ready. */
+  readonly webhook: object;
+  /** The kinds of the objects for which that webhook was asked in vain. */
+  readonly refused: ReadonlySet<string>;
+  machines(): Machine[];
+  ready(): Promise<Ready>;
+  /** Sets the clock to an hour of Berlin on the first day. 24 and more are on the second. */
+  jumpTo(hour: number): void;
+  /** Runs a tick for each minute. Returns the fewest ready pods that each application had after any of them. */
+  pass(minutes: number): Promise<Ready>;
+}
+
+/** The beginning of a Thursday in Berlin. */
+const MIDNIGHT = Date.parse('2060-01-15T00:00:00+01:00') as EpochMs;
+const MINUTE = 60_000;
+
+export async function openOffice(client: Client): Promise<Office> {
+  const clock = new FastClock(MIDNIGHT);
+  const nodegroups = [{ name: 'workers', min: 0, max: 10, desired: 0, zones: ZONES }];
+  const aws = await startSimulatedEks({ clock: clock.now, clusters: [{ name: 'live', nodegroups }] });
+  onTestFinished(() => aws.close());
+  const tick = tickerOf(aws.endpoints, clock);
+  const kubelets = new Kubelets(client);
+  const policy = await startHttpsServer();
+  onTestFinished(() => policy.close());
+  const refused = new Set<string>();
+  let isAwake = false;
+  policy.answer(({ body }) => {
+    const { request, ...head } = body as { request: { uid: string; kind: { kind: string } } };
+    if (isAwake) return { json: { ...head, response: { uid: request.uid, allowed: true } } };
+    refused.add(request.kind.kind);
+    return { status: 503, text: 'no pod is ready' };
+  });
+
+  const machines = (): Machine[] => aws.machines.list().filter(({ ending }) => ending === undefined);
+  async function ready(): Promise<Ready> {
+    const nodes = new Set(machines().map(({ node }) => node));
+    const pods = (await kubelets.pods()).filter((pod) => isReady(pod) && nodes.has(pod.spec.nodeName));
+    const apps = ['web', 'api', 'db', 'policy', 'report'];
+    return Object.fromEntries(apps.map((app) => [app, pods.filter((pod) => appOf(pod) === app).length]));
+  }
+  async function settle(): Promise<void> {
+    isAwake = (await ready()).policy !== 0;
+    await expect.poll(() => unsettled(kubelets)).toEqual([]);
+  }
+  async function pass(minutes: number): Promise<Ready> {
+    const fewest: Ready = {};
+    for (let minute = 0; minute < minutes; minute++) {
+      clock.set((clock.now() + MINUTE) as EpochMs);
+      aws.settle();
+      await kubelets.play(aws.machines.list());
+      await settle();
+      await tick();
+      for (const [app, count] of Object.entries(await ready())) fewest[app] = Math.min(count, fewest[app] ?? count);
+      await settle();
+    }
+    return fewest;
+  }
+  const jumpTo = (hour: number): void => clock.set((MIDNIGHT + hour * 60 * MINUTE) as EpochMs);
+  return { kubelets, webhook: webhookAt(policy.url, policy.caPem), refused, machines, ready, jumpTo, pass };
+}
+
+/** Ticks as the deployed function runs them, with its permissions in the cluster. */
+function tickerOf(endpoints: Readonly<Record<'eks' | 'autoScaling', string>>, time: FastClock): () => Promise<void> {
+  const settings = { name: 'live', region: 'eu-central-1', groups: [], pools: [] };
+  const sdk = { region: settings.region, credentials: { accessKeyId: 'scaler', secretAccessKey: 'secret' } };
+  const eks = new EKSClient({ ...sdk, endpoint: endpoints.eks });
+  const autoScaling = new AutoScalingClient({ ...sdk, endpoint: endpoints.autoScaling });
+  const [api, clock] = [time.onto(scalerApi()), time.now];
+  const reach = async () => reachOver(api, { settings, eks, autoScaling, clock });
+  const ports = { leases: new MemoryLeaseStore(), reach, times: cronTimes, clock };
+  return async () => {
+    const until = (clock() + 50_000) as EpochMs;
+    const due = { cluster: 'live', scheduledAt: clock(), holder: String(clock()), until, deadline: until };
+    expect(await reconcileCluster(due, ports)).toMatchObject({ kind: 'done', errors: [] });
+  };
+}

@@ -1,0 +1,55 @@
+import type { KubeObject } from '../../../sim/kubernetes/kube-object.ts';
+import { NODES } from '../kubernetes/objects.ts';
+import { VOLUME_ZONE, ZONE } from './applications.ts';
+import { appOf, isReady, type Kubelets, NODE_CPU } from './kubelets.ts';
+
+/** What the scheduler and the controllers still have to do. The test's clock waits for them, so their speed changes no result. */
+export async function unsettled(kubelets: Kubelets): Promise<string[]> {
+  const [all, nodes, deployments, sets, budgets] = await Promise.all([
+    kubelets.pods(),
+    kubelets.list(NODES),
+    kubelets.list('/apis/apps/v1/deployments'),
+    kubelets.list('/apis/apps/v1/statefulsets'),
+    kubelets.list('/apis/policy/v1/poddisruptionbudgets'),
+  ]);
+  const pods = all.filter(({ status }) => ['Pending', 'Running'].includes(status.phase));
+  const of = (app: string): KubeObject[] => pods.filter((pod) => appOf(pod) === app);
+  const isAdmitted = ({ metadata }: KubeObject): boolean =>
+    metadata.namespace === 'kube-system' || of('policy').some(isReady);
+  const staying = (app: string): KubeObject[] => of(app).filter(({ metadata }) => !metadata.deletionTimestamp);
+  const short = [
+    ...deployments.filter(({ metadata, spec }) => staying(metadata.name).length !== spec.replicas),
+    ...sets.filter(({ metadata, spec }) => of(metadata.name).length !== spec.replicas),
+  ];
+  const work = {
+    'create the pods of': short.filter(isAdmitted),
+    'create the network pod of': nodes.filter(
+      (node) => !isReady(node) && !of('network').some(({ spec }) => spec.nodeName === node.metadata.name),
+    ),
+    'remove the taints of': nodes.filter((node) => isOpen(node) && node.spec.taints?.length > 0),
+    schedule: pods.filter((pod) => appOf(pod) !== 'network' && awaitsScheduler(pod, nodes, pods)),
+    'count the pods of': budgets.filter(
+      ({ metadata, status }) => status.currentHealthy !== of(metadata.name).filter(isReady).length,
+    ),
+  };
+  return Object.entries(work).flatMap(([what, objects]) => objects.map(({ metadata }) => `${what} ${metadata.name}`));
+}
+
+function isOpen(node: KubeObject): boolean {
+  return isReady(node) && !node.spec.unschedulable;
+}
+
+function awaitsScheduler(pod: KubeObject, nodes: readonly KubeObject[], pods: readonly KubeObject[]): boolean {
+  if (pod.spec.nodeName !== undefined) return false;
+  if (pod.status.conditions === undefined) return true;
+  return nodes.filter(isOpen).some(({ metadata }) => {
+    const together = [pod, ...pods.filter(({ spec }) => spec.nodeName === metadata.name)];
+    const hasRoom = together.reduce((sum, one) => sum + milliCpuOf(one), 0) <= NODE_CPU * 1000;
+    return hasRoom && (appOf(pod) !== 'db' || metadata.labels?.[ZONE] === VOLUME_ZONE);
+  });
+}
+
+function milliCpuOf({ spec }: KubeObject): number {
+  const cpu: string = spec.containers[0].resources.requests.cpu;
+  return Number.parseInt(cpu, 10) * (cpu.endsWith('m') ? 1 : 1000);
+}

@@ -1,6 +1,8 @@
 import { createHash, randomUUID } from 'node:crypto';
+import type { OutgoingHttpHeaders } from 'node:http';
 import { devNull } from 'node:os';
-import { DynamoDBClient } from '@aws-sdk/client-dynamodb';
+import { join } from 'node:path';
+import { pathToFileURL } from 'node:url';
 import type { ChangeMessageVisibilityBatchRequest, SendMessageRequest } from '@aws-sdk/client-sqs';
 import type { Evaluation } from '../../lib/scheduler/ports.ts';
 import { groupOfEvaluation } from '../../lib/scheduler/triggers.ts';
@@ -12,23 +14,23 @@ import { clientEnvironment } from '../../local/local-environment.ts';
 import type { Attributes } from '../../sim/dynamodb/requested-actions.ts';
 import { HAND_OVER_MS } from '../virtual-time.ts';
 import { ModelledFunction } from './modelled-function.ts';
+import { interceptRequests, type ModelledResponse, NOWHERE } from './modelled-http.ts';
 import { ModelledTables } from './modelled-tables.ts';
-import { ProcessClock, replace } from './process-clock.ts';
+import { ProcessClock } from './process-clock.ts';
 
 /** A request to SQS or EventBridge. */
 const SEND_MS = HAND_OVER_MS / 2;
-/** No request is sent there: the model answers all of them. */
-const NOWHERE = 'http://127.0.0.1:9';
 /** Time on the virtual clock after which work is given up. */
 const PATIENCE_MS = 600_000;
 
-interface HttpRequest {
-  readonly headers: Readonly<Record<string, string>>;
-  readonly body: string | Uint8Array;
+export interface Setup {
+  /** The folder of the built functions. */
+  readonly bundles: string;
+  readonly countsCpu: boolean;
 }
 
 /**
- * The real handlers of the scheduler and the plan applier with their deployed settings, on a virtual clock. The model answers
+ * The bundles of the scheduler and the plan applier with their deployed settings, on a virtual clock. The model answers
  * every request of the AWS SDK in this process, so a deployment needs a process of its own.
  */
 export class Deployment {
@@ -38,7 +40,7 @@ export class Deployment {
   readonly scheduler: ModelledFunction;
 
   /** Runs `work` on the clock of a new deployment. Clients find it by the environment of the process. */
-  static async run<T>(countsCpu: boolean, work: (deployment: Deployment) => Promise<T>): Promise<T> {
+  static async run<T>({ bundles, countsCpu }: Setup, work: (deployment: Deployment) => Promise<T>): Promise<T> {
     const clock = new ProcessClock();
     const tables = await ModelledTables.start(clock);
     try {
@@ -49,7 +51,7 @@ export class Deployment {
         AWS_SHARED_CREDENTIALS_FILE: devNull,
         POWERTOOLS_METRICS_NAMESPACE: 'Berth',
       });
-      const moduleOf = (name: string): URL => new URL(`../../functions/${name}/handler.ts`, import.meta.url);
+      const moduleOf = (name: string): URL => pathToFileURL(join(bundles, name, 'index.mjs'));
       // The plans of one pool are one message group, which only one environment gets at a time.
       const visibilitySeconds = QUEUES.planVisibilitySeconds;
       const applier = { ...APPLIER, module: moduleOf('plan-applier'), maxConcurrency: 1, visibilitySeconds };
@@ -58,8 +60,7 @@ export class Deployment {
         applier: await ModelledFunction.load(clock, applier, countsCpu),
         scheduler: await ModelledFunction.load(clock, scheduler, countsCpu),
       });
-      const transport = Object.getPrototypeOf(new DynamoDBClient().config.requestHandler);
-      replace(transport, 'handle', (request: HttpRequest) => deployment.#handle(request));
+      interceptRequests((headers, body) => deployment.#handle(headers, body));
       return await clock.run(() => work(deployment));
     } finally {
       await tables.stop();
@@ -103,19 +104,18 @@ export class Deployment {
     throw new Error(`${stored} tasks were placed, but ${tasks} were expected: the bench measured something else`);
   }
 
-  async #handle({ headers, body }: HttpRequest): Promise<object> {
+  async #handle(headers: OutgoingHttpHeaders, body: string | Buffer): Promise<ModelledResponse> {
     const { clock } = this;
     const caller = clock.host;
     await clock.sleep(0, clock.model);
-    const [service = '', operation = ''] = (headers['x-amz-target'] ?? '').split('.');
-    const input = JSON.parse(typeof body === 'string' ? body : new TextDecoder().decode(body)) as Attributes;
+    const [service = '', operation = ''] = String(headers['x-amz-target']).split('.');
+    const input = JSON.parse(body.toString()) as Attributes;
     const answer: Answer = service.startsWith('DynamoDB')
       ? await this.tables.answer(operation, input)
       : { status: 200, body: await this.#deliver(operation, input) };
     const bytes = Buffer.from(JSON.stringify(answer.body));
     await clock.sleep(0, caller);
-    const json = { 'content-type': 'application/x-amz-json-1.0' };
-    return { response: { statusCode: answer.status, headers: json, body: bytes } };
+    return { statusCode: answer.status, body: bytes };
   }
 
   async #deliver(operation: string, input: Attributes): Promise<Attributes> {

@@ -1,15 +1,17 @@
 import { nodeNames, ownNodes, PLACEMENTS, planOn } from '../../demo/run/load.ts';
 import { berthOver } from '../../lib/client/berth.ts';
 import { openConnection } from '../../lib/client/connection.ts';
-import { type Berth, PlanTimeoutError } from '../../lib/client/index.ts';
+import type { Berth } from '../../lib/client/index.ts';
 import { readDefinition, writeDefinition } from '../../lib/client/stored/definitions.ts';
-import { Submitter } from '../../lib/client/worker/submit.ts';
-import type { PoolName, ServiceId } from '../../lib/ids.ts';
+import type { NodeId, PoolName, ServiceId } from '../../lib/ids.ts';
 import type { Definition } from '../../lib/model/definition.ts';
 import { driverLabel } from '../../lib/model/template.ts';
+import { RESULT_WAIT_MS } from '../../lib/scheduler/pace.ts';
+import { accountKey } from '../../lib/store/account-item.ts';
 import { expectStatuses } from '../bed.ts';
-import { Deployment } from './deployment.ts';
-import { replace } from './process-clock.ts';
+import { Deployment, type Setup } from './deployment.ts';
+import type { ModelledFunction } from './modelled-function.ts';
+import { endTasksDuring } from './task-ends.ts';
 
 const POOL = 'scale' as PoolName;
 /** Workers that make a backlog. Each has up to 100 plans without a result. */
@@ -26,6 +28,8 @@ export interface Load {
   /** Comes first and is not measured, so that the code is compiled and the environments know the pool. */
   readonly warmUp: Work;
   readonly work: Work;
+  /** Tasks that end each second during `work`. */
+  readonly ends?: number;
   readonly countsCpu: boolean;
 }
 
@@ -34,7 +38,7 @@ export interface Outcome {
   /** From the first message in a queue until the plan applier has returned for the last time. */
   readonly seconds: number;
   readonly plans: number;
-  /** Plans for whose results the sender waited in vain, or that expired. */
+  /** Plans that took longer than the scheduler waits for a result. */
   readonly timedOut: number;
   readonly schedulerCpuMs: number;
   readonly applierCpuMs: number;
@@ -45,8 +49,8 @@ export interface Outcome {
 }
 
 /** Runs a load in a new deployment. Throws unless all its tasks are placed. */
-export function runLoad({ nodes: count, shards, warmUp, work, countsCpu }: Load): Promise<Outcome> {
-  return Deployment.run(countsCpu, async (deployment) => {
+export function runLoad({ nodes: count, shards, warmUp, work, ends = 0, ...setup }: Load & Setup): Promise<Outcome> {
+  return Deployment.run(setup, async (deployment) => {
     const { clock, tables, applier, scheduler } = deployment;
     const berth = berthOver(openConnection());
     const nodes = nodeNames(count);
@@ -54,8 +58,9 @@ export function runLoad({ nodes: count, shards, warmUp, work, countsCpu }: Load)
     await berth.registerPool({ pool: POOL, shards });
     await berth.registerNodes(nodes.map((nodeId) => ({ pool: POOL, nodeId, ...node })));
 
+    const accounts = nodes.map((nodeId) => accountKey(POOL, shards, nodeId as NodeId));
     let placed = 0;
-    const perform = async (next: Work): Promise<Omit<Outcome, 'plans' | 'timedOut'>> => {
+    const perform = async (next: Work, perSecond: number): Promise<Outcome> => {
       const begin = 'plans' in next ? backlog(next.plans, placed, nodes) : await services(next, placed);
       const placements = 'plans' in next ? next.plans * PLACEMENTS : next.services * next.replicas;
       placed += placements;
@@ -63,8 +68,10 @@ export function runLoad({ nodes: count, shards, warmUp, work, countsCpu }: Load)
       tables.throttled.clear();
       tables.writeUnits.clear();
       const before = { at: clock.now, scheduler: scheduler.cpuMs, applier: applier.cpuMs };
-      await Promise.all([begin(deployment), deployment.untilPlaced(placed)]);
+      const placing = Promise.all([begin(deployment), deployment.untilPlaced(placed)]);
+      await endTasksDuring(placing, clock, { accounts, perSecond });
       return {
+        ...countPlans(applier.finished.splice(0)),
         placements,
         seconds: (applier.returnedAt - before.at) / 1000,
         schedulerCpuMs: scheduler.cpuMs - before.scheduler,
@@ -73,9 +80,8 @@ export function runLoad({ nodes: count, shards, warmUp, work, countsCpu }: Load)
         throttled: Object.fromEntries(tables.throttled),
       };
     };
-    await perform(warmUp);
-    const plans = countPlans();
-    return { ...(await perform(work)), ...plans };
+    await perform(warmUp, 0);
+    return perform(work, ends);
   });
 }
 
@@ -108,20 +114,7 @@ async function services(work: Exclude<Work, { plans: number }>, placed: number):
   return (deployment) => deployment.forward(ids.map((serviceId) => ({ pool: POOL, serviceId })));
 }
 
-/** Counts the plans that the clients of this process submit from now on. */
-function countPlans(): Pick<Outcome, 'plans' | 'timedOut'> {
-  const counts = { plans: 0, timedOut: 0 };
-  const { submit } = Submitter.prototype;
-  replace(Submitter.prototype, 'submit', async function (this: Submitter, ...args: Parameters<typeof submit>) {
-    counts.plans++;
-    try {
-      const result = await submit.apply(this, args);
-      if (result.status === 'expired') counts.timedOut++;
-      return result;
-    } catch (error) {
-      if (error instanceof PlanTimeoutError) counts.timedOut++;
-      throw error;
-    }
-  });
-  return counts;
+function countPlans(messages: ModelledFunction['finished']): Pick<Outcome, 'plans' | 'timedOut'> {
+  const times = messages.flatMap(({ body, ms }) => [JSON.parse(body)].flat().map(() => ms));
+  return { plans: times.length, timedOut: times.filter((ms) => ms > RESULT_WAIT_MS).length };
 }

@@ -21,11 +21,13 @@ interface Environment {
   readonly handler: (event: SQSEvent, context: Partial<Context>) => Promise<SQSBatchResponse>;
 }
 
-/** A Lambda function with its FIFO queue. Each environment is a copy of the handler's module, and none starts cold. */
+/** A Lambda function with its FIFO queue. Each environment is a copy of the bundle, and none starts cold. */
 export class ModelledFunction {
   readonly queue = new FifoQueue();
   /** When its last invocation returned. */
   returnedAt = 0;
+  /** The messages that it has finished, each with the milliseconds since it was sent. */
+  readonly finished: { readonly body: string; readonly ms: number }[] = [];
   /** Why an invocation threw or timed out. */
   failure: unknown;
   readonly #clock: ProcessClock;
@@ -79,7 +81,10 @@ export class ModelledFunction {
     if (clock.now > end) throw new Error(`${this.#settings.module.pathname} has timed out`);
     this.returnedAt = clock.now;
     await clock.sleep(HAND_OVER_MS / 2);
-    this.queue.settle(batch, new Set(batchItemFailures.map(({ itemIdentifier }) => itemIdentifier)));
+    const failed = new Set(batchItemFailures.map(({ itemIdentifier }) => itemIdentifier));
+    for (const { id, body, sentAt } of batch)
+      if (!failed.has(id)) this.finished.push({ body, ms: Date.now() - sentAt });
+    this.queue.settle(batch, failed);
     this.#idle.push(environment);
     this.poll();
   }

@@ -1,4 +1,5 @@
 import { fork } from 'node:child_process';
+import { built } from '../../lib/installation/built.ts';
 import { clock, count, type Measure } from '../figure.ts';
 import { fitTestsAfterRoom } from './fit-tests.ts';
 import type { Load, Outcome, Work } from './loads.ts';
@@ -12,8 +13,9 @@ const SMALL_SERVICES: Work = { services: 80, replicas: 2 };
 
 interface Rate {
   readonly what: string;
-  readonly load: Pick<Load, 'warmUp' | 'work'>;
+  readonly load: Pick<Load, 'warmUp' | 'work' | 'ends'>;
   readonly atLeast: number;
+  readonly aim?: number;
   readonly aimWithCpu?: number;
 }
 
@@ -22,6 +24,12 @@ const RATES: Readonly<Record<string, Rate>> = {
     what: 'a backlog of ordinary plans',
     load: { warmUp: { plans: 200 }, work: { plans: 2_000 } },
     atLeast: 1_500,
+  },
+  steady: {
+    what: 'a backlog while 1,000 tasks end each second',
+    load: { warmUp: { plans: 200 }, work: { plans: 1_000 }, ends: 1_000 },
+    atLeast: 1_200,
+    aim: 1_500,
   },
   replicas: {
     what: '10,000 replicas of one service',
@@ -82,12 +90,12 @@ export async function scale(rows: readonly string[], onProgress: OnProgress): Pr
 }
 
 async function rateOf(rate: Rate, countsCpu: boolean, onProgress: OnProgress): Promise<Measure[]> {
-  const { what, load, atLeast, aimWithCpu } = rate;
+  const { what, load, atLeast, aim = 3_750, aimWithCpu } = rate;
   const { placements, seconds } = await outcomeOf({ ...POOL, ...load, countsCpu }, onProgress);
   return [
     countsCpu
       ? { ...clock(`${what}, with CPU time`, placements / seconds, { unit: '/s' }), aim: aimWithCpu }
-      : { ...count(`${what}, without CPU time`, placements / seconds, { unit: '/s', atLeast }), aim: 3_750 },
+      : { ...count(`${what}, without CPU time`, placements / seconds, { unit: '/s', atLeast }), aim },
   ];
 }
 
@@ -95,7 +103,7 @@ async function rateOf(rate: Rate, countsCpu: boolean, onProgress: OnProgress): P
 async function outcomeOf(load: Load, onProgress: OnProgress): Promise<Outcome> {
   const outcome = await new Promise<Outcome>((resolve, reject) => {
     let answer: Outcome | undefined;
-    fork(new URL('load-process.ts', import.meta.url), [JSON.stringify(load)], {
+    fork(new URL('load-process.ts', import.meta.url), [JSON.stringify({ ...load, bundles: built('functions') })], {
       stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
     })
       .on('message', (message) => {

@@ -4,7 +4,7 @@ import { type Definition, evalIdOf } from '../model/definition.ts';
 import type { PlanResult } from '../model/result.ts';
 import type { EpochMs } from '../time.ts';
 import { keepName } from './keep-name.ts';
-import { firstRoundSize, nextRoundSize } from './pace.ts';
+import { firstRoundSize, nextRoundSize, RESULT_WAIT_MS } from './pace.ts';
 import { isGlobal } from './placement/demand.ts';
 import { HELD } from './placement/holds.ts';
 import { type Batch, batchesOf, rejectedSlots } from './plans.ts';
@@ -23,7 +23,6 @@ import { TargetKeeper } from './target-keeper.ts';
 import { LONGEST_TIMER_SECONDS, nextSlots, nextWake } from './turns.ts';
 import { startedTasksOf, withClaims, withStartedTasks, writeVolumes } from './volumes.ts';
 
-const RESULT_WAIT_MS = 10_000;
 /** Rounds whose plans are all rejected before an evaluation backs off. The first are taken for lost races. */
 const QUICK_TRIES = 3;
 const MOST_ROUNDS = 200;

@@ -4,7 +4,9 @@
  */
 
 const SLOTS = { least: 50, first: 100, most: 5_000 } as const;
-/** Well below the ten seconds for which a plan is waited for, since other services may grow their rounds too. */
+/** How long a round waits for the results of its plans. */
+export const RESULT_WAIT_MS = 10_000;
+/** Well below `RESULT_WAIT_MS`, since other services may grow their rounds too. */
 const ROUND_MS = 4_000;
 /** A round without plans says nothing about the applier. */
 const QUIET_GROWTH = 4;

@@ -69,8 +69,35 @@ export function writeJson(file: string, value: unknown, isDurable: boolean): voi
   }
 }
 
+/** A copy of a task's record from just before its start. It is never replaced, so a loss of power cannot damage it later. */
+const START_FILE = 'started.json';
+
+/** Puts on the disk that a task is about to start. Other tasks go on meanwhile. */
+export async function saveStart(stateDir: string, record: TaskRecord): Promise<void> {
+  const dir = taskDir(stateDir, record.name);
+  const file = join(dir, START_FILE);
+  fs.mkdirSync(dir, { recursive: true, mode: 0o700 });
+  fs.writeFileSync(file, JSON.stringify(record), { mode: 0o600 });
+  const folders = process.platform === 'win32' ? [] : [dir, dirname(dir), stateDir];
+  await Promise.all([flush(file, 'r+'), ...folders.map((folder) => flush(folder, 'r'))]);
+}
+
+async function flush(path: string, flags: string): Promise<void> {
+  const handle = await fs.promises.open(path, flags);
+  await handle.sync().finally(() => handle.close());
+}
+
+/**
+ * It waits for the disk only if the record says how a started task ends, shows that a volume has data on this node, or is the
+ * only proof of a start.
+ */
 export function saveRecord(stateDir: string, record: TaskRecord): void {
-  writeJson(join(taskDir(stateDir, record.name), 'record.json'), record, record.startedAt !== undefined);
+  const { name, startedAt, stopping, end, handle, template } = record;
+  const dir = taskDir(stateDir, name);
+  const hasData = (): boolean => Boolean(handle && template?.mounts.some(({ type }) => type === 'volume'));
+  const isDurable =
+    startedAt !== undefined && Boolean(stopping || end || !fs.existsSync(join(dir, START_FILE)) || hasData());
+  writeJson(join(dir, 'record.json'), record, isDurable);
 }
 
 /** A damaged record is left out. Its task comes again with Berth's answer, and its driver finds it by its name. */
@@ -80,8 +107,12 @@ export function readRecords(stateDir: string): TaskRecord[] {
 }
 
 export function readRecord(stateDir: string, name: string): TaskRecord | undefined {
-  const record = readJson<TaskRecord>(join(taskDir(stateDir, name), 'record.json'));
-  return record?.name === name && record.task ? record : undefined;
+  const read = (file: string): TaskRecord | undefined => {
+    const record = readJson<TaskRecord>(join(taskDir(stateDir, name), file));
+    return record?.name === name && record.task ? record : undefined;
+  };
+  const latest = read('record.json');
+  return latest?.startedAt !== undefined || latest?.end ? latest : (read(START_FILE) ?? latest);
 }
 
 export function readNodeState(stateDir: string): NodeState | undefined {

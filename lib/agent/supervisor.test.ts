@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, promises, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setImmediate as turn } from 'node:timers/promises';
@@ -12,7 +12,7 @@ import type { ContainerDriver, Driver } from './drivers/driver.ts';
 import type { AgentOptions } from './options.ts';
 import { Problems } from './problems.ts';
 import { nameOfTask, type Sighting } from './record.ts';
-import { saveRecord } from './state.ts';
+import { saveRecord, taskDir } from './state.ts';
 import { Supervisor } from './supervisor.ts';
 
 const ACTS = [
@@ -27,6 +27,7 @@ const ACTS = [
   'kill',
   'kill-before',
   'kill-after',
+  'power-cut',
 ];
 const act = fc.oneof(fc.constantFrom('round', 'round', 'answer'), fc.constantFrom(...ACTS));
 const histories = fc.array(fc.tuple(act, fc.nat(2)), { minLength: 20, maxLength: 50 });
@@ -89,13 +90,48 @@ function worldIn(stateDir: string) {
       const report = agent.records.map(owedReport).find((one) => one?.slot === at);
       if (report) change(at, { state: report.state });
     }
+    if (what === 'power-cut') {
+      // A record that was not flushed comes back empty, or as it was before the start.
+      for (const { startedAt: _started, handle: _handle, ...record } of agent.records) {
+        if (record.end || record.stopping) continue;
+        writeFileSync(join(taskDir(stateDir, record.name), 'record.json'), at === 0 ? JSON.stringify(record) : '');
+      }
+      world.seen.clear();
+      world.kill = 'kill';
+    }
     if (what.startsWith('kill')) world.kill = what;
     if (world.kill === 'kill') [agent, world.kill] = [newAgent(), ''];
   }
   return Object.assign(world, { take });
 }
 
+/** Lets `sync` stand in for each flush that does not block. */
+function replaceFlushes(sync: (path: unknown) => Promise<void>) {
+  const open = vi.spyOn(promises, 'open');
+  open.mockImplementation(async (path) => ({ sync: () => sync(path), close: async () => undefined }) as never);
+  onTestFinished(() => open.mockRestore());
+}
+
+it('a task starts only when that is on the disk, and a slow flush holds up no other task', async () => {
+  const stateDir = mkdtempSync(join(tmpdir(), 'berth-agent-test-'));
+  onTestFinished(() => rmSync(stateDir, { recursive: true }));
+  const world = worldIn(stateDir);
+  const [file = '', folder] = world.names.map((name) => taskDir(stateDir, name));
+  const slow: (() => void)[] = [];
+  replaceFlushes(async (path) => {
+    if (path === join(file, 'started.json') || path === folder) await new Promise<void>((done) => slow.push(done));
+  });
+  for (const what of ['answer', 'round', 'round', 'round']) await world.take(what);
+  expect(world.starts).toEqual(world.names.slice(2));
+  for (const done of slow) done();
+  await turn();
+  expect(world.starts).toHaveLength(3);
+  for (const what of ['power-cut', 'answer', 'round', 'round', 'round']) await world.take(what, 1);
+  expect(world.starts).toHaveLength(3);
+});
+
 it('no task starts twice or is stopped unasked, and Berth comes to show what runs, wherever the agent is killed', async () => {
+  replaceFlushes(async () => undefined);
   const property = fc.asyncProperty(histories, async (history) => {
     const stateDir = mkdtempSync(join(tmpdir(), 'berth-agent-test-'));
     try {

@@ -17,7 +17,7 @@ import { type End, nameOfTask, type Resolved, type Sighting, type TaskRecord, Ta
 import { printableOutput } from './redact.ts';
 import { provideRole } from './roles.ts';
 import { isMachineStopping } from './shutdown.ts';
-import { readRecords, saveRecord } from './state.ts';
+import { readRecords, saveRecord, saveStart } from './state.ts';
 import { sharedTemplateReads, templateOf } from './templates.ts';
 
 interface Entry {
@@ -324,8 +324,8 @@ export class Supervisor {
   async #start(entry: Entry, driver: Driver): Promise<void> {
     const startedAt = this.#now();
     try {
-      saveRecord(this.#parts.options.stateDir, { ...entry.record, startedAt });
-      entry.record = { ...entry.record, startedAt };
+      await saveStart(this.#parts.options.stateDir, { ...entry.record, startedAt });
+      this.#note(entry, { startedAt });
       this.#note(entry, { handle: await driver.start(entry.record as Launch) });
       this.#parts.onWork?.((entry.record as Launch).template.driver);
     } catch (error) {

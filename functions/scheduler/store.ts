@@ -3,6 +3,7 @@ import type { Connection } from '../../lib/client/connection.ts';
 import { NodeNotFoundError, PlanTimeoutError, PoolNotFoundError, type PoolSnapshot } from '../../lib/client/index.ts';
 import { systemTime } from '../../lib/client/system-time.ts';
 import { workerCalls } from '../../lib/client/worker/calls.ts';
+import { Submitter } from '../../lib/client/worker/submit.ts';
 import type { PoolName } from '../../lib/ids.ts';
 import { placeOfSlot, slotKeyOfName, type Task } from '../../lib/model/task.ts';
 import type { Template } from '../../lib/model/template.ts';
@@ -33,6 +34,7 @@ const MOST_READ_AGAIN = 10_000;
 export function schedulerStores(connection: Connection): (signal?: AbortSignal) => SchedulerStore {
   const { dynamo, sqs, tables } = connection;
   const worker = workerCalls(connection);
+  const submitter = new Submitter(connection);
   const templates = new Map<string, Template>();
   const snapshots = new Map<PoolName, PoolSnapshot>();
   return (signal) => {
@@ -73,7 +75,8 @@ export function schedulerStores(connection: Connection): (signal?: AbortSignal) 
         if (snapshot) snapshots.set(pool, snapshot);
         return snapshot;
       }),
-      submit: (plan, timeoutMs) => unless(PlanTimeoutError, worker.submit(plan, { timeoutMs, ...ending })),
+      submit: (plan, timeoutMs, onSent) =>
+        unless(PlanTimeoutError, submitter.submit(plan, { timeoutMs, ...ending }, onSent)),
       send: (evaluation, delaySeconds = 0) =>
         delaySeconds > 0
           ? sendTimer({ sqs, url: connection.queueUrl('schedulerTimers'), signal }, evaluation, delaySeconds)

@@ -4,7 +4,7 @@ import { type Definition, evalIdOf } from '../model/definition.ts';
 import type { PlanResult } from '../model/result.ts';
 import type { EpochMs } from '../time.ts';
 import { keepName } from './keep-name.ts';
-import { firstRoundSize, nextRoundSize, RESULT_WAIT_MS } from './pace.ts';
+import { FULL_ROUND, firstRoundSize, nextRoundSize, RESULT_WAIT_MS } from './pace.ts';
 import { isGlobal } from './placement/demand.ts';
 import { HELD } from './placement/holds.ts';
 import { type Batch, batchesOf, rejectedSlots } from './plans.ts';
@@ -14,9 +14,10 @@ import { readNeighbours, readVictims } from './reads.ts';
 import { forgetOldMoves, noteCalm } from './reconcile/budget.ts';
 import { type Decision, decide } from './reconcile/decide.ts';
 import { adoptDefinition, finishRollout, queueAllSlots } from './reconcile/rollout.ts';
-import { type Facts, type Neighbours, NeighboursNeeded, type Slot } from './reconcile/round.ts';
+import { type Facts, type Neighbours, NeighboursNeeded } from './reconcile/round.ts';
 import { forgetOldSuspects } from './reconcile/suspects.ts';
 import { RecordKeeper } from './record-keeper.ts';
+import { type DecidedRound, decideAhead, isConfirmed } from './round-ahead.ts';
 import { endPauses, forgetSlot, requeue, setUnsettled } from './state/progress.ts';
 import { keyOfName, keyOfNode } from './state/slot-keys.ts';
 import { TargetKeeper } from './target-keeper.ts';
@@ -140,6 +141,7 @@ class ServiceEvaluation {
     const record = this.#record;
     let [fruitless, quiet] = [0, 0];
     let size = firstRoundSize(record.progress.stalls);
+    let ahead: DecidedRound | undefined;
     for (let round = 0; ; round++) {
       const begin = clock();
       endPauses(record.progress, this.#now);
@@ -148,26 +150,35 @@ class ServiceEvaluation {
       if (round >= MOST_ROUNDS || (round > 0 && clock() >= deadline)) return fruitless > 0 ? 'stalled' : 'more';
       if (round > 0 && keys.length >= LARGE_ROUND && (await this.#isOutdated())) return 'more';
       if (record.hasNewNeeds) await record.save();
-      const reading = await this.#reader.read(keys, record.progress);
-      if (!reading) return 'no-pool';
-      const read = new Set(reading.slots.map(({ key }) => key));
-      for (const key of keys) if (!read.has(key)) forgetSlot(record.progress, key);
-      const decision = await this.#decideWithVolumes(reading);
+      const decision = ahead ?? (await this.#readAndDecide(keys));
+      ahead = undefined;
+      if (decision === 'no-pool') return decision;
       if (!decision) continue;
-      await this.#remindOfSlots(reading.slots, decision);
+      await this.#remindOfSlots(decision);
       for (const key of keys) this.#named.delete(key);
       record.progress = decision.progress;
-      const batches = batchesOf(decision.steps);
+      const { batches } = decision;
       quiet = batches.length === 0 ? quiet + 1 : 0;
       const decidedAt = clock();
-      const results = batches.length === 0 ? [] : await this.#submit(batches);
+      const meanwhile = (): void => {
+        if (size === FULL_ROUND) ahead = this.#decideAhead(decision);
+      };
+      const results = batches.length === 0 ? [] : await this.#submit(batches, meanwhile);
       const ordered = batches.reduce((sum, { slots }) => sum + slots.size, 0);
       size = nextRoundSize(size, { ordered, ms: Math.max(decidedAt - begin, clock() - decidedAt) });
+      if (ahead && !isConfirmed(ahead, results, size, this.#now)) ahead = undefined;
       if (batches.length === 0) continue;
       if (results.includes(undefined)) return 'stalled';
       fruitless = results.some(hasEffect) ? 0 : fruitless + 1;
       if (fruitless >= (decision.progress.stalls > 0 ? 1 : QUICK_TRIES)) return 'stalled';
     }
+  }
+
+  #decideAhead(last: DecidedRound): DecidedRound | undefined {
+    const { progress } = this.#record;
+    const turn = { named: this.#named, now: this.#now, quiet: 0, size: FULL_ROUND };
+    const slots = this.#reader.unusedSlots(nextSlots(progress, this.#definition, turn));
+    return slots && decideAhead(last, slots, progress, turn.now);
   }
 
   /** True if the service was scaled, updated or removed since this evaluation began. */
@@ -181,7 +192,12 @@ class ServiceEvaluation {
    * Volumes are stored before any plan, which may have the tasks deleted that they are known from. Undefined if another
    * service has changed one meanwhile, so that the round must be read again.
    */
-  async #decideWithVolumes(reading: RoundReading): Promise<Decision | undefined> {
+  async #readAndDecide(keys: readonly number[]): Promise<DecidedRound | 'no-pool' | undefined> {
+    const readAt = this.#now;
+    const reading = await this.#reader.read(keys, this.#record.progress);
+    if (!reading) return 'no-pool';
+    const read = new Set(reading.slots.map(({ key }) => key));
+    for (const key of keys) if (!read.has(key)) forgetSlot(this.#record.progress, key);
     const { random, newId } = this.#context;
     const { slots, snapshot, templates, drained } = reading;
     const definition = this.#definition;
@@ -195,7 +211,9 @@ class ServiceEvaluation {
     const facts = { definition, now, stopRelease, templates, volumes, drained, rejecting, targetGroups, random, newId };
     const decision = await this.#decide(facts, reading);
     const claimed = withClaims(volumes, decision.steps.values(), { serviceId, templates, now });
-    return (await writeVolumes(this.#context, pool, reading.volumes, claimed)) ? decision : undefined;
+    if (!(await writeVolumes(this.#context, pool, reading.volumes, claimed))) return undefined;
+    const batches = batchesOf(decision.steps);
+    return { ...decision, facts: { ...facts, neighbours: this.#neighbours }, slots, batches, readAt };
   }
 
   /** Most rounds choose no node, so the rest of the pool is read only when a slot turns out to need it. */
@@ -222,7 +240,7 @@ class ServiceEvaluation {
   }
 
   /** Sends a timer that names the slots which need another look. Like the service's own, it goes before the record. */
-  async #remindOfSlots(slots: readonly Slot[], { steps }: Decision): Promise<void> {
+  async #remindOfSlots({ slots, steps }: DecidedRound): Promise<void> {
     const now = this.#now;
     const reminded = slots.filter(({ key }) => steps.get(key)?.lookAt !== undefined);
     const bySeconds = groupBy(reminded, ({ key }) => Math.ceil(((steps.get(key)?.lookAt ?? now) - now) / 1000));
@@ -233,8 +251,8 @@ class ServiceEvaluation {
     );
   }
 
-  /** Stores that plans may be on their way, sends them, and enters the results that arrive. */
-  async #submit(batches: readonly Batch[]): Promise<(PlanResult | undefined)[]> {
+  /** Stores that plans may be on their way, sends them, calls `meanwhile`, and enters the results that arrive. */
+  async #submit(batches: readonly Batch[], meanwhile?: () => void): Promise<(PlanResult | undefined)[]> {
     const { store, newId, log } = this.#context;
     const { pool, serviceId, priority } = this.#definition;
     const { progress } = this.#record;
@@ -245,8 +263,12 @@ class ServiceEvaluation {
     await this.#record.save();
     const snapshotIndex = this.#reader.snapshot?.index ?? 0;
     const common = { pool, evalId: evalIdOf(this.#definition), fence, priority, snapshotIndex };
+    let unsent = batches.length;
+    const onSent = (): void => {
+      if (--unsent === 0) meanwhile?.();
+    };
     const results = await Promise.all(
-      batches.map(({ orders }) => store.submit({ planId: newId(), ...common, ...orders }, RESULT_WAIT_MS)),
+      batches.map(({ orders }) => store.submit({ planId: newId(), ...common, ...orders }, RESULT_WAIT_MS, onSent)),
     );
     for (const [at, batch] of batches.entries()) this.#enterResult(batch, results[at]);
     const applied = results.filter((result) => result?.status === 'applied').length;

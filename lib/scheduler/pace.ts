@@ -3,7 +3,9 @@
  * large as fits `ROUND_MS` at the speed of the one before it, so all evaluations slow down when the applier is behind.
  */
 
-const SLOTS = { least: 50, first: 100, most: 5_000 } as const;
+/** The slots of one full plan. Larger rounds would leave less to decide while the applier works. */
+export const FULL_ROUND = 2_000;
+const SLOTS = { least: 50, first: 100, most: FULL_ROUND } as const;
 /** How long a round waits for the results of its plans. */
 export const RESULT_WAIT_MS = 10_000;
 /** Well below `RESULT_WAIT_MS`, since other services may grow their rounds too. */

@@ -78,8 +78,11 @@ export interface SchedulerStore {
     pool: PoolName,
     options?: { readonly atLeast?: number; readonly nodes?: readonly string[] },
   ): Promise<SchedulerSnapshot | undefined>;
-  /** Sends a plan, and waits. Undefined if it has no result after `waitMs`; it may take effect later. Keeps the order of calls. */
-  submit(plan: PlanInput, waitMs: number): Promise<PlanResult | undefined>;
+  /**
+   * Sends a plan, calls `onSent`, and waits. Undefined if it has no result after `waitMs`; it may take effect later. Keeps the
+   * order of calls.
+   */
+  submit(plan: PlanInput, waitMs: number, onSent?: () => void): Promise<PlanResult | undefined>;
   /** Queues an evaluation, at once or after up to 900 seconds. It arrives at least once. */
   send(evaluation: Evaluation, delaySeconds?: number): Promise<void>;
 }

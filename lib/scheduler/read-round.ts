@@ -69,6 +69,16 @@ export class RoundReader {
     for (const slot of slots) this.#unused.delete(slot);
   }
 
+  /** The slots of `keys`, if none of them needs a read. */
+  unusedSlots(keys: readonly number[]): Slot[] | undefined {
+    if (keys.length === 0 || !keys.every((key) => this.#unused.has(key))) return undefined;
+    return keys.map((key) => ({ ...this.#numberedPlace(key), tasks: [], isUnused: true }));
+  }
+
+  #numberedPlace(key: number): Omit<Slot, 'tasks'> {
+    return { key, name: `${this.#definition.serviceId}#${key}`, nodeId: undefined };
+  }
+
   /** Makes the next snapshot show what a plan has done, or why it was rejected. */
   noteResult({ index, rejectedNodes }: PlanResult): void {
     this.#index = Math.max(this.#index, index);
@@ -192,7 +202,7 @@ export class RoundReader {
     const { pool, serviceId } = this.#definition;
     const nodes = byKey(keys.every(isNumbered) ? [] : (this.snapshot?.nodes ?? []));
     const places = keys.flatMap((key): Omit<Slot, 'tasks'>[] => {
-      if (isNumbered(key)) return [{ key, name: `${serviceId}#${key}`, nodeId: undefined }];
+      if (isNumbered(key)) return [this.#numberedPlace(key)];
       const nodeId = nodes.get(key)?.nodeId;
       return nodeId ? [{ key, name: `${serviceId}@${nodeId}`, nodeId }] : [];
     });

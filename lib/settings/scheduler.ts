@@ -6,8 +6,8 @@ const TIMEOUT = 50;
 export const SCHEDULER = {
   /** Seconds that one invocation may take. */
   timeoutSeconds: TIMEOUT,
-  /** Snapshots of large pools are cached, and ranking their nodes takes CPU. */
-  memoryMiB: 1_024,
+  /** CPU comes with memory, and this is one whole core. Placing many replicas is limited by it. */
+  memoryMiB: 1_769,
   /** No round begins when fewer milliseconds are left: it may wait ten seconds for a barrier, and ten for its plans. */
   reserveMs: 28_000,
   /** A running request is aborted when this many milliseconds are left until the time-out. */

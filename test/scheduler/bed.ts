@@ -95,8 +95,9 @@ export class Bed extends World {
       readTasksOfNode: async (_pool, node) =>
         [...this.tasks.values()].filter(({ nodeId, state }) => nodeId === node && !isTerminal(state)),
       snapshot: async () => ({ ...this.item, nodes: this.nodes }),
-      submit: (plan) => {
+      submit: (plan, _waitMs, onSent) => {
         this.sent.push(plan);
+        onSent?.();
         const result = this.plansDone.then(() => this.transport(plan)).finally(() => this.observe());
         this.plansDone = result.catch(() => undefined);
         return result;

@@ -64,15 +64,19 @@ export class Submitter {
     await inTime(planId, {}, (signal) => this.#outboxOf(pool).send({ planId, body: () => body, signal }));
   }
 
-  async submit(input: PlanInput, options: SubmitOptions): Promise<PlanResult> {
+  /** `onSent` is called when the plan is in the queue. Computing before that would hold the plan back. */
+  async submit(input: PlanInput, options: SubmitOptions, onSent?: () => void): Promise<PlanResult> {
     const { plan, body } = sendablePlan(input);
     const { planId, pool } = plan;
     const hasExpiry = plan.validForSeconds !== undefined || plan.notAfter !== undefined;
+    let own: string | undefined;
     const { result, fingerprint } = await inTime(planId, options, async (signal, leftMs) => {
       await this.#outboxOf(pool).send({ planId, body: () => (hasExpiry ? body : validFor(body, leftMs())), signal });
+      own = fingerprintOf(JSON.parse(body));
+      onSent?.();
       return this.#waiters.wait(planId, signal);
     });
-    if (fingerprint !== fingerprintOf(JSON.parse(body))) throw new PlanIdReusedError(plan, result);
+    if (fingerprint !== own) throw new PlanIdReusedError(plan, result);
     return result;
   }
 

@@ -5,7 +5,7 @@ import { isGlobal } from '../placement/demand.ts';
 import { needsRoom } from '../placement/holds.ts';
 import { Placer } from '../placement/placer.ts';
 import type { Victim } from '../placement/preemption.ts';
-import { nodesAt } from '../placement/room.ts';
+import { type Nodes, nodesAt } from '../placement/room.ts';
 import type { SchedulerNode } from '../state/node.ts';
 import { block, copyOf, finishLook, forgetHealth, type Progress, requeue } from '../state/progress.ts';
 import { RoundBudget } from './budget.ts';
@@ -23,6 +23,8 @@ const MOST_HOMES = 500;
 export interface Decision {
   readonly progress: Progress;
   readonly steps: ReadonlyMap<number, Step>;
+  /** With the placements of the steps. */
+  readonly nodes: Nodes;
 }
 
 /**
@@ -60,7 +62,7 @@ export function decide(
   doubtLacks(progress, before, steps);
   // The pool's evaluation wakes only one slot for each node with victims. If that one can preempt, others may too.
   if ([...steps.values()].some(({ preemptions }) => preemptions?.length)) requeue(progress, progress.blocked.keys());
-  return { progress, steps };
+  return { progress, steps, nodes: round.nodes };
 }
 
 function lookOf(facts: Facts, before: Progress, snapshot: readonly SchedulerNode[]): Look {

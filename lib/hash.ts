@@ -5,6 +5,11 @@ export function sha256(text: string): Buffer {
   return hash('sha256', text, 'buffer');
 }
 
+/** The same in base64url. */
+export function sha256Text(text: string): string {
+  return hash('sha256', text, 'base64url');
+}
+
 /** The first four bytes of the SHA-256 of `text` as a number, big-endian. A text is cheaper to allocate than a buffer. */
 export function sha256Start(text: string): number {
   return Number.parseInt(hash('sha256', text).slice(0, 8), 16);

@@ -1,4 +1,4 @@
-import { sha256 } from '../hash.ts';
+import { sha256Text } from '../hash.ts';
 import { ANY_ADDRESS, readAddress } from './address.ts';
 import type { Placement } from './placement.ts';
 import { slotNameOf, type TaskRef } from './task.ts';
@@ -55,7 +55,7 @@ const SHOWN = 12;
  * and id. It has at most 21 characters, because each kilobyte of an account is charged with every placement.
  */
 export function holderOf(ref: TaskRef): string {
-  const hash = sha256(`${slotNameOf(ref)} ${ref.taskId}`).toString('base64url', 0, 6);
+  const hash = sha256Text(`${slotNameOf(ref)} ${ref.taskId}`).slice(0, 8);
   return `${ref.taskId.slice(-SHOWN)}#${hash}`;
 }
 

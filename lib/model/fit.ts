@@ -25,7 +25,7 @@ export interface Misfit {
  * need none of that resource.
  */
 export function misfitOf(account: Account, exchange: Exchange): Misfit | undefined {
-  const after = exchanged(account, { gives: exchange.gives, takes: [] });
+  const after = exchange.gives.length > 0 ? exchanged(account, { gives: exchange.gives, takes: [] }) : account;
   const asked = exchange.takes.flatMap(({ claims }) => claims);
   const ofKind = (kind: Claim['kind']) => asked.filter((claim) => claim.kind === kind);
   const amounts = sumResources(exchange.takes.map(({ resources }) => resources));
@@ -179,8 +179,11 @@ export function volumeConflict(
   if (volumes.length === 0) return undefined;
   const writers = new Map<ClaimKey, string>();
   const sharers = new Map<ClaimKey, string>();
-  for (const [key, holder] of account.claims) writers.set(key, holder);
-  for (const [key, tasks] of account.sharers) for (const task of tasks) sharers.set(key, task);
+  for (const { key, mode } of volumes) {
+    const writer = account.claims.get(key);
+    if (writer !== undefined) writers.set(key, writer);
+    if (mode === 'exclusive') for (const task of account.sharers.get(key) ?? []) sharers.set(key, task);
+  }
   for (const claim of volumes) {
     const holder = writers.get(claim.key) ?? (claim.mode === 'exclusive' ? sharers.get(claim.key) : undefined);
     if (holder !== undefined) {

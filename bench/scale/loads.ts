@@ -1,4 +1,5 @@
-import { nodeNames, ownNodes, PLACEMENTS, planOn } from '../../demo/run/load.ts';
+import { nodeNames, PLACEMENTS, planOn } from '../../demo/run/load.ts';
+import { seededRandom } from '../../demo/workload/random.ts';
 import { berthOver } from '../../lib/client/berth.ts';
 import { openConnection } from '../../lib/client/connection.ts';
 import type { Berth } from '../../lib/client/index.ts';
@@ -88,13 +89,15 @@ export function runLoad({ nodes: count, shards, warmUp, work, ends = 0, ...setup
 /** Begins work that has been prepared. */
 type Begin = (deployment: Deployment) => unknown;
 
-/** Plans of five placements on five nodes, which all workers submit at once. */
+/** Plans of five placements on random nodes, which all workers submit at once. */
 function backlog(plans: number, placed: number, nodes: readonly string[]): Begin {
   const workers = Array.from({ length: WORKERS }, () => berthOver(openConnection()));
+  const random = seededRandom(1 + placed);
+  const anyNode = (): string => nodes[random.integer(0, nodes.length - 1)] as string;
   return async () => {
     const results = Array.from({ length: plans }, (_, nth) => {
       const at = placed / PLACEMENTS + nth;
-      const { placements = [], ...plan } = planOn(POOL, at, ownNodes(at, nodes));
+      const { placements = [], ...plan } = planOn(POOL, at, Array.from({ length: PLACEMENTS }, anyNode));
       const own = placements.map((placement) => ({ ...placement, serviceId: `service-${at}` }));
       return (workers[nth % WORKERS] as Berth).submit({ ...plan, placements: own });
     });

@@ -1,7 +1,7 @@
 import { TransactWriteCommand } from '@aws-sdk/lib-dynamodb';
+import { seededRandom } from '../../demo/workload/random.ts';
 import { openConnection } from '../../lib/client/connection.ts';
 import { ConflictError, RetryError } from '../../lib/errors.ts';
-import { sha256 } from '../../lib/hash.ts';
 import type { AccountKey } from '../../lib/store/account-item.ts';
 import { storeError } from '../../lib/store/errors.ts';
 import { versionWrite } from '../../lib/store/writes.ts';
@@ -30,10 +30,11 @@ export async function endTasksDuring(
       await end(key);
     }
   };
+  const random = seededRandom(2);
   let isOver = perSecond === 0;
   const writes = [work.finally(() => (isOver = true))];
   while (!isOver) {
-    writes.push(end(accounts[sha256(String(writes.length)).readUInt32BE() % accounts.length] as AccountKey));
+    writes.push(end(accounts[random.integer(0, accounts.length - 1)] as AccountKey));
     await clock.sleep(1000 / perSecond, clock.model);
   }
   await Promise.all(writes);

@@ -70,8 +70,10 @@ export interface Account {
   readonly version: number;
   /** The pool's index at the last commit that changed the account. */
   readonly index: number;
-  /** What the last commits have taken, the oldest first. It may lack any of them, and then excuses fewer rejections. */
+  /** What the last commits have taken, the oldest first. */
   readonly taken?: readonly Taken[] | undefined;
+  /** The index of the last commit that `taken` may lack. */
+  readonly forgotten?: number | undefined;
 }
 
 /** What one commit has taken of a node. */
@@ -182,6 +184,7 @@ export function accountOf(spec: NodeSpec, before?: Account, incarnation = 'unsto
     profile: (before?.profile ?? 0) + 1,
     version: (before?.version ?? 0) + 1,
     index: before?.index ?? 0,
+    ...(before?.taken && { taken: before.taken, forgotten: before.forgotten }),
   };
 }
 

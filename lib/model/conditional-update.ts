@@ -1,4 +1,4 @@
-import { type Exchange, type Holding, namedBytesOf, type Taken } from './account.ts';
+import { type Account, type Exchange, type Holding, namedBytesOf, type Taken } from './account.ts';
 import { type ClaimKey, isPort, portOf, portsOverlap } from './claims.ts';
 import { sumResources } from './fit.ts';
 
@@ -29,6 +29,10 @@ export interface ConditionalChange {
   readonly leaves: ReadonlyMap<ClaimKey, ReadonlySet<string>>;
   /** Replaces what the account remembers of its last commits. */
   readonly taken?: readonly Taken[] | undefined;
+  /** The last commit that `taken` lacks. If it is undefined, `taken` lacks all earlier commits. */
+  readonly forgotten?: number | undefined;
+  /** For the part of an open plan: the index of its commit, and the incarnation that the account must have. */
+  readonly decided?: { readonly index: number; readonly incarnation: string };
 }
 
 export type Demand = 'there' | 'ready' | 'schedulable';
@@ -86,6 +90,23 @@ export function addExchange(
     named: conditionalNamed(before.named, exchange),
     claims,
     ...shares,
+  };
+}
+
+/**
+ * `change` for the part of an open plan, which nothing may reject: it asks for no room, and for no state of the node.
+ * Undefined if it has claims, whose conditions are stricter than the rules. `account` is the one that it leaves.
+ */
+export function asDecided(change: ConditionalChange, account: Account): ConditionalChange | undefined {
+  const shared = [...change.joins.keys(), ...change.leaves.keys()];
+  if (change.claims.size > 0 || shared.some((key) => isPort(key) || account.claims.has(key))) return undefined;
+  const { index, incarnation } = account;
+  return {
+    ...change,
+    demand: 'there',
+    need: NOTHING.need,
+    named: { net: change.named.net },
+    decided: { index, incarnation },
   };
 }
 

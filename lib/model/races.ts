@@ -1,40 +1,62 @@
 import { RACES } from '../settings/settings.ts';
 import type { EpochMs } from '../time.ts';
 import { type Account, type Exchange, exchanged, type Released, type Taken } from './account.ts';
-import { type Claim, type ClaimKey, claimsWithout, holderHash } from './claims.ts';
+import { claimsWithout, holderHash } from './claims.ts';
 import { misfitOf, sumResources } from './fit.ts';
 import { holdingOf } from './holding.ts';
+import type { Pool } from './pool.ts';
 import { amountOf } from './resources.ts';
 import type { Task } from './task.ts';
 
 /**
  * Workers that plan at the same time ask for the same room, and all but one are rejected. That says nothing against the
  * node, so its account remembers what the last commits have taken, and the tracker excuses a rejection that these explain.
+ * That memory is bounded. Where it has a gap, the node gets the benefit of the doubt until the worker has a newer snapshot.
  */
 
-/** `earlier` with what `exchange` takes in the commit `index`. */
+type Memory = Pick<Account, 'taken' | 'forgotten'>;
+
+/** The memory of an account, with what `exchange` takes in the commit `index`. */
 export function withTaken(
-  earlier: readonly Taken[] | undefined,
+  { taken: earlier = [], forgotten = 0 }: Memory,
   { gives, takes }: Exchange,
   { index, now }: { readonly index: number; readonly now: EpochMs },
-): readonly Taken[] | undefined {
-  if (takes.length === 0) return earlier;
-  const same = earlier?.find((taken) => taken.index === index);
+): Memory {
+  if (takes.length === 0) return earlier.length > 0 ? { taken: earlier, forgotten } : {};
+  const same = earlier.find((taken) => taken.index === index);
   const released = sumResources(gives.map(({ resources }) => resources));
   const amounts = [...sumResources([same?.amounts ?? {}, ...takes.map(({ resources }) => resources)])]
     .map(([name, amount]) => [name, amount - (released.get(name) ?? 0)] as const)
     .filter(([, amount]) => amount > 0 && Number.isSafeInteger(amount));
-  // A claim that passes from one task to the next was never free.
-  const passed = new Set(gives.flatMap(({ claims }) => claims.map(({ key }) => key)));
-  const fresh = takes.flatMap(({ claims }) => claims).filter(({ key }) => !passed.has(key));
-  const holders = [...new Set([...(same?.holders ?? []), ...fresh.map(({ holder }) => holderHash(holder))])];
-  const taken: Taken = {
-    index,
-    at: now,
-    amounts: Object.fromEntries(amounts.slice(0, RACES.names)),
-    ...(holders.length > 0 ? { holders: holders.slice(0, RACES.names) } : {}),
-  };
-  return bounded([...(earlier ?? []).filter((one) => one !== same), taken], now);
+  const entry: Taken = { ...same, index, at: now, amounts: Object.fromEntries(amounts.slice(0, RACES.names)) };
+  const all = withHolders([...earlier.filter((one) => one !== same), entry], { gives, takes });
+  const taken = bounded(all, now);
+  return { taken, forgotten: Math.max(forgotten, all.findLast((one) => !taken.includes(one))?.index ?? 0) };
+}
+
+/**
+ * Adds the tasks that get claims to the last of `commits`. A claim that passes from one task to the next was never free, so
+ * its new holder belongs to the commit of the old one.
+ */
+function withHolders(commits: readonly Taken[], { gives, takes }: Exchange): readonly Taken[] {
+  const claims = takes.flatMap((take) => take.claims);
+  if (claims.length === 0) return commits;
+  const givers = new Map(gives.flatMap((give) => give.claims.map(({ key, holder }) => [key, holderHash(holder)])));
+  return commits.map((commit) => {
+    const { holders = [] } = commit;
+    const own = claims.filter(({ key }) => {
+      const giver = givers.get(key);
+      return giver === undefined ? commit === commits.at(-1) : holders.includes(giver);
+    });
+    if (own.length === 0) return commit;
+    const all = new Set([...holders, ...own.map(({ holder }) => holderHash(holder))]);
+    return { ...commit, holders: [...all].slice(0, RACES.holders) };
+  });
+}
+
+/** True if a commit may have taken more than its entry has room for. */
+function isFull({ amounts, holders = [] }: Taken): boolean {
+  return holders.length >= RACES.holders || Object.keys(amounts).length >= RACES.names;
 }
 
 /** The oldest two entries outlast the others, because an old entry is what shows that a snapshot is frozen. */
@@ -56,33 +78,49 @@ interface Loser {
  * True if `exchange`, which does not fit `account`, would fit without the commits after `snapshotIndex`, and the worker
  * has missed none of them for longer than `RACES.excusedSeconds` when it sent its plan.
  */
-export function isLostRace(account: Account, exchange: Exchange, { snapshotIndex, sentAt, stops }: Loser): boolean {
-  const missed = (account.taken ?? []).filter(({ index }) => index > snapshotIndex);
+export function isLostRace(
+  account: Account,
+  exchange: Exchange,
+  { snapshotIndex, sentAt, stops }: Loser,
+  { delayed }: Pool,
+): boolean {
+  const { taken = [], forgotten = 0 } = account;
+  const missed = taken.filter(({ index }) => index > snapshotIndex);
   if (snapshotIndex === 0 || missed.length === 0) return false;
-  if (missed.some(({ at }) => at < sentAt - RACES.excusedSeconds * 1000)) return false;
+  const oldest = sentAt - RACES.excusedSeconds * 1000;
+  if (missed.some(({ index, at }) => (index === delayed?.index ? delayed.endedAt : at) < oldest)) return false;
+  const won = forgotten > snapshotIndex || missed.some(isFull) ? heldByAll(account) : heldBy(account, missed);
   // A commit that stopped the same task has handed that task's room on, and so has not noted it as taken.
+  const seenAt = Math.max(oldest, taken.findLast(({ index }) => index <= snapshotIndex)?.at ?? 0);
   const handedOn = stops
-    .filter((task) => task.released && missed.some(({ at }) => at === task.desiredAt))
+    .filter(
+      ({ released, desiredAt = 0 }) => released && (desiredAt > seenAt || missed.some(({ at }) => at === desiredAt)),
+    )
     .map(holdingOf);
   const passed = handedOn.flatMap(({ claims }) => claims);
   const takes = exchange.takes.map((take) => ({ ...take, claims: claimsWithout(take.claims, passed) }));
-  const { free, ...before } = exchanged(account, { gives: [heldBy(account, missed), ...handedOn], takes: [] });
+  const { free, ...before } = exchanged(account, { gives: [won, ...handedOn], takes: [] });
   // What was taken may have been released since, and is then counted twice.
   const capped = Object.entries(free).map(([name, left]) => [name, Math.min(left, amountOf(account.capacity, name))]);
   return misfitOf({ ...before, free: Object.fromEntries(capped) }, { ...exchange, takes }) === undefined;
 }
 
-/** Everything that `commits` have taken, as if one task held it. */
-function heldBy({ claims, sharers }: Account, commits: readonly Taken[]): Released {
+/** Everything that the tasks of a node can hold, as if one task held it. */
+function heldByAll({ capacity, claims, sharers }: Account): Released {
+  return {
+    resources: capacity,
+    claims: [
+      ...[...claims].map(([key, holder]) => ({ key, holder, mode: 'exclusive' as const })),
+      ...[...sharers].flatMap(([key, all]) => [...all].map((holder) => ({ key, holder, mode: 'shared' as const }))),
+    ],
+  };
+}
+
+/** The part of that which `commits` have taken. */
+function heldBy(account: Account, commits: readonly Taken[]): Released {
   const winners = new Set(commits.flatMap(({ holders = [] }) => holders));
-  const held: (readonly [ClaimKey, string, Claim['mode']])[] = [
-    ...[...claims].map(([key, holder]) => [key, holder, 'exclusive'] as const),
-    ...[...sharers].flatMap(([key, holders]) => [...holders].map((holder) => [key, holder, 'shared'] as const)),
-  ];
   return {
     resources: Object.fromEntries(sumResources(commits.map(({ amounts }) => amounts))),
-    claims: held
-      .filter(([, holder]) => winners.has(holderHash(holder)))
-      .map(([key, holder, mode]) => ({ key, holder, mode })),
+    claims: heldByAll(account).claims.filter(({ holder }) => winners.has(holderHash(holder))),
   };
 }

@@ -94,7 +94,10 @@ async function drive(start: Run, context: ApplyContext): Promise<Applied> {
       if (answersIn(answer).some(({ type }) => type === 'written')) failures = [];
       if (worst.type === 'cancelled')
         failures.push(new ConflictError('another writer changed the items of a transaction'));
-      if (worst.type === 'unanswered') await pause(context, failures.push(worst.error) - 1, worst.error);
+      // The end of a task takes no longer than the part that it has cancelled, and a pause would hold up all lanes.
+      const isPassing = answer.type === 'each' && failures.length === 0;
+      if (worst.type === 'unanswered' && isPassing && worst.error instanceof ConflictError) failures.push(worst.error);
+      else if (worst.type === 'unanswered') await pause(context, failures.push(worst.error) - 1, worst.error);
     }
   } catch (error) {
     return finish(run, context, error instanceof Error ? error : new Error(String(error)));

@@ -12,7 +12,7 @@ export interface Waiting {
 /**
  * The first of `pending` that can be decided together as one open plan. The commit point holds the id and the fence of each,
  * and the end writes all results, so each of the two must fit a transaction of `allowance` actions. No two of the plans name
- * the same task, so that lanes can write a stop before everything else.
+ * the same task, so that each is written as it was read.
  */
 export function batchOf(pending: readonly Delivery[], allowance: number): Waiting[] {
   const batch: Waiting[] = [];

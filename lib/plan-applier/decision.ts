@@ -78,7 +78,12 @@ export interface Group {
   /** The incarnation of the account that they were decided on; undefined if none was read. */
   readonly incarnation: string | undefined;
   readonly operations: readonly Operation[];
+  /** Set if the next group belongs into the same transaction. */
+  readonly tie?: Tie;
 }
+
+/** What two groups share. If their items are too large for one transaction, a `plan` is cut before a `move`. */
+export type Tie = 'plan' | 'move';
 
 export type Operation = TaskOperation | Count;
 

@@ -132,6 +132,7 @@ describe.each(SIZES)('a node, $size,', ({ allowance }) => {
         ...accountWith(n1, [placementOf('a', after)]),
         index: 2,
         version: expect.any(Number),
+        forgotten: 0,
         taken: [expect.objectContaining({ index: 2 })],
       });
     });

@@ -156,7 +156,11 @@ function groupsOf(state: WorkingState, accepted: readonly NodePart[], early: Rea
   return [...first, ...rest];
 }
 
-function groupOf(state: WorkingState, nodeId: NodeId, entries: readonly { readonly operation: Operation }[]): Group {
+export function groupOf(
+  state: WorkingState,
+  nodeId: NodeId,
+  entries: readonly { readonly operation: Operation }[],
+): Group {
   const { account } = state.node(nodeId);
   return { nodeId, incarnation: account?.incarnation, operations: entries.map(({ operation }) => operation) };
 }
@@ -194,7 +198,11 @@ function countRejections(
     const { nodeId, account, takes } = part;
     if (!counts || !account) continue;
     const stops = part.releases.flatMap(({ task }) => task ?? []);
-    if (!state.pool.countRaces && exchange && isLostRace(account, exchange, { snapshotIndex, sentAt, stops })) {
+    if (
+      !state.pool.countRaces &&
+      exchange &&
+      isLostRace(account, exchange, { snapshotIndex, sentAt, stops }, state.pool)
+    ) {
       raced.push(nodeId);
       continue;
     }

@@ -91,6 +91,8 @@ interface Update {
   readonly kind: 'account';
   readonly key: NodeId;
   readonly change: ConditionalChange;
+  /** The account afterwards, if it was read. If others have written it since, this lacks their changes and their versions. */
+  readonly expected?: Account | undefined;
 }
 
 export type Write = Put | Update;

@@ -1,44 +1,70 @@
-import { groupBy } from '../group-by.ts';
-import type { NodeId } from '../ids.ts';
 import type { Plan } from '../model/plan.ts';
 import { slotNameOf, taskKeyOf } from '../model/task.ts';
 import { APPLIER } from '../settings/settings.ts';
 import { changesTasks, type Lane, type Member, type Operation, type Stage, type Step } from './decision.ts';
+import { cutOutside, PART_OVERHEAD } from './ties.ts';
 import type { WorkingState } from './working-state.ts';
 
-/** Actions of a part that are left for the cursor of its lane and for the pool's item. */
-const OVERHEAD = 2;
+/** Steps that must be written one after the other, because they share nodes, slots or volumes. */
+interface Strand {
+  readonly stage: number;
+  readonly steps: Step[];
+  /** What it has been the last to touch. */
+  readonly keys: Set<string>;
+}
 
 /**
- * Divides the changes of tasks into lanes that can be written side by side. A lane has all operations of its nodes, in
- * their order, and one lane has all nodes that touch a volume of the pool. That leaves one tie between lanes: a slot that is
- * filled on another node. Such stops are a stage of their own, which is written first. `state` is the one before the plans.
+ * Divides the changes of tasks into lanes that can be written side by side. Steps that share something keep their order:
+ * they are in one lane, or in successive stages. Tied steps stay together, and so join the strands of their nodes. If those
+ * are too long for one transaction, the steps begin a strand in the next stage instead. Otherwise many moves would join all
+ * nodes into one lane. `state` is the one before the plans.
  */
 export function stagesOf(state: WorkingState, members: readonly Member[], allowance: number): Stage[] {
-  const placements = members.flatMap(({ plan }) => plan.placements);
-  let filled: Map<string, typeof placements> | undefined;
-  const onVolumes = new Set<NodeId>();
-  const first: Step[] = [];
-  const rest: Step[] = [];
-  for (const [member, { plan, decision }] of members.entries()) {
-    for (const group of decision.groups.filter(changesTasks)) {
-      const early: Operation[] = [];
-      const late: Operation[] = [];
-      for (const operation of group.operations) {
-        if (claimsPoolVolume(state, plan, operation)) onVolumes.add(group.nodeId);
-        const ending = operation.do === 'stop' || operation.do === 'preempt' ? orderOf(plan, operation) : undefined;
-        if (ending) filled ??= groupBy(placements, slotNameOf);
-        const isAwaited = ending && filled?.get(slotNameOf(ending))?.some(({ nodeId }) => nodeId !== group.nodeId);
-        (isAwaited ? early : late).push(operation);
-      }
-      if (early.length > 0) first.push({ ...group, member, operations: early });
-      if (late.length > 0) rest.push({ ...group, member, operations: late });
+  const keysOf = sharedKeys(state, members);
+  const steps = members.flatMap(({ decision }, member) =>
+    decision.groups.filter(changesTasks).map((group) => ({ member, ...group })),
+  );
+  const stages: Set<Strand>[] = [];
+  const lastOn = new Map<string, Strand>();
+  for (const unit of cutOutside(['plan', 'move'], steps)) {
+    const keys = unit.flatMap(keysOf);
+    const earlier = [...new Set(keys.flatMap((key) => lastOn.get(key) ?? []))];
+    const stage = Math.max(0, ...earlier.map((strand) => strand.stage));
+    const met = earlier.filter((strand) => strand.stage === stage);
+    const waits =
+      met.length > 1 && actionsOf([...met.flatMap((one) => one.steps), ...unit]) > allowance - PART_OVERHEAD;
+    const fresh: Strand = { stage: waits ? stage + 1 : stage, steps: [], keys: new Set() };
+    const [strand = fresh, ...joined] = waits ? [] : met;
+    for (const other of joined) stages[stage]?.delete(other);
+    strand.steps.push(...joined.flatMap((other) => other.steps), ...unit);
+    for (const key of [...joined.flatMap((other) => [...other.keys]), ...keys]) {
+      lastOn.get(key)?.keys.delete(key);
+      lastOn.set(key, strand);
+      strand.keys.add(key);
     }
+    stages[strand.stage] = (stages[strand.stage] ?? new Set()).add(strand);
   }
-  const ownerOf = ({ nodeId }: Step): string => (onVolumes.has(nodeId) ? '#volumes' : nodeId);
-  return [first, rest]
-    .filter((steps) => steps.length > 0)
-    .map((steps) => lanesOf([...groupBy(steps, ownerOf).values()], allowance));
+  return stages.map((strands) =>
+    lanesOf(
+      [...strands].map((strand) => strand.steps),
+      allowance,
+    ),
+  );
+}
+
+/** Names what a step may share with others: its node, the volumes of the pool, and slots in which a task is stopped. */
+function sharedKeys(state: WorkingState, members: readonly Member[]): (step: Step) => string[] {
+  const vacated = new Set(members.flatMap(({ plan }) => [...plan.stops, ...plan.preemptions].map(slotNameOf)));
+  return ({ member, nodeId, operations }) => {
+    const { plan } = members[member] as Member;
+    const keys: string[] = [nodeId];
+    for (const operation of operations) {
+      const order = vacated.size > 0 && orderOf(plan, operation);
+      if (order && vacated.has(slotNameOf(order))) keys.push(`slot ${slotNameOf(order)}`);
+      if (claimsPoolVolume(state, plan, operation)) keys.push('#volumes');
+    }
+    return keys;
+  };
 }
 
 function orderOf({ stops, preemptions, placements }: Plan, operation: Operation) {
@@ -57,8 +83,10 @@ function claimsPoolVolume(state: WorkingState, plan: Plan, operation: Operation)
 /** Packs `units`, which must each stay in one lane, into transactions, and gives each of those to the shortest lane. */
 function lanesOf(units: readonly Lane[], allowance: number): Lane[] {
   const total = units.reduce((sum, unit) => sum + actionsOf(unit), 0);
-  // Smaller transactions are faster, so little work is spread over more lanes.
-  const size = Math.min(allowance - OVERHEAD, Math.max(allowance / 2, Math.ceil(total / (APPLIER.lanes - 1))));
+  // A small transaction is faster, and meets fewer ends of tasks. One lane is spare, because units leave gaps.
+  const evenShare = Math.ceil(total / (APPLIER.lanes - 1));
+  const smallest = Math.min(allowance / 2, APPLIER.leastPartActions);
+  const size = Math.min(allowance - PART_OVERHEAD, Math.max(smallest, evenShare));
   const lanes = Array.from({ length: APPLIER.lanes }, () => ({ steps: [] as Step[], actions: 0 }));
   let [lane] = lanes;
   let room = size;

@@ -130,7 +130,7 @@ export class Links {
   /** True if `release` is committed, as far as is known. `part` is evaluated again if that changes. */
   #reliesOn(part: NodePart, release: Release): boolean {
     const { order } = release;
-    const successor = 'preemptedBy' in order ? order.preemptedBy : 'replacedBy' in order ? order.replacedBy : undefined;
+    const successor = successorOf(order);
     const served = successor && this.#plan.nodeOfTask.get(successor);
     const others = [order.nodeId, served ?? part.nodeId].filter((node) => node !== part.nodeId);
     if (others.some((node) => this.#rejected.has(node))) return false;
@@ -167,7 +167,12 @@ function indexOf(parts: readonly NodePart[]) {
   return { nodeOfTask, endings, takesBySlot, takesByVolume, releasesByVolume };
 }
 
-function holdingsOf(entries: readonly (Take | Release)[]): Holding[] {
+/** The placement that a stop or preemption names. */
+export function successorOf(order: Release['order']): TaskId | undefined {
+  return 'preemptedBy' in order ? order.preemptedBy : 'replacedBy' in order ? order.replacedBy : undefined;
+}
+
+export function holdingsOf(entries: readonly (Take | Release)[]): Holding[] {
   return entries.flatMap(({ holding }) => holding ?? []);
 }
 

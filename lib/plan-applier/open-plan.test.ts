@@ -56,8 +56,8 @@ describe('an open plan', () => {
     expect(
       pool.commits.filter((commit) => stepOf(commit) === 'part').map(({ writes }) => writes.map(({ key }) => key)),
     ).toEqual([
-      ['web#1 old', 'web#1 a', 'n1'],
-      ['web#1 b', 'web#1 c', 'n2'],
+      ['n1', 'web#1 old', 'web#1 a'],
+      ['n2', 'web#1 b', 'web#1 c'],
     ]);
     expect(pool.commits.at(-1)?.record).toEqual({ index: 2, nodes: ['n1', 'n2'] });
   });

@@ -2,6 +2,7 @@ import { PermanentError } from '../errors.ts';
 import { sha256 } from '../hash.ts';
 import { nodesOf, type Plan } from '../model/plan.ts';
 import type { DecidedPlan, OpenPlan, UndecidedPlan } from '../model/pool.ts';
+import { slotNameOf } from '../model/task.ts';
 import { APPLIER } from '../settings/settings.ts';
 import { batchOf, type Waiting } from './batch.ts';
 import { carryOutGroup, takeFenceAndMarks } from './carry-out.ts';
@@ -13,6 +14,7 @@ import { stagesOf } from './lanes.ts';
 import { continueDecided, putResult } from './parts.ts';
 import type { Delivery } from './plan-message.ts';
 import type { CommitRequest, Request, Run } from './run.ts';
+import { withTies } from './ties.ts';
 import type { WorkingState } from './working-state.ts';
 
 /**
@@ -66,7 +68,11 @@ function decide(run: Run, start: WorkingState, open: UndecidedPlan): Request {
   const followers = followersOf(run, state, open);
   if (state.misses > 0) return readMissed(state);
 
-  const { members, after } = decideEach(state, [{ delivery: deliveryOf(state, open, plan), plan }, ...followers]);
+  const batch = [{ delivery: deliveryOf(state, open, plan), plan }, ...followers];
+  lookUpAll(state, batch);
+  if (state.misses > 0) return readMissed(state);
+
+  const { members, after } = decideEach(state, batch, run.allowance);
   if (state.misses > 0) return readMissed(state);
   const decisions = members.map(({ decision }) => decision);
   if (!decisions.some(({ groups }) => groups.some(changesTasks)) && after.fits(run.allowance)) {
@@ -104,29 +110,44 @@ function followersOf({ pending, allowance, careful }: Run, state: WorkingState, 
   return followers;
 }
 
+/** Finds out what the plans need to have read, which is much cheaper than deciding about them. */
+function lookUpAll(state: WorkingState, batch: readonly Waiting[]): void {
+  try {
+    for (const { plan } of batch) {
+      if (plan.evalId !== undefined && plan.fence !== undefined) state.get('fence', plan.evalId);
+      state.lookUp(plan);
+      for (const order of plan.placements) if (order.replaces !== undefined) state.get('slot', slotNameOf(order));
+    }
+  } catch (error) {
+    // The decision meets the same error if it needs that item.
+    if (!(error instanceof PermanentError)) throw error;
+  }
+}
+
 /**
  * Decides about the plans in order, each on the state that the ones before it leave, as far as one transaction can hold
  * their results. Throws PermanentError if the first one needs a damaged item.
  */
-function decideEach(start: WorkingState, batch: readonly Waiting[]): { members: Member[]; after: WorkingState } {
+function decideEach(
+  start: WorkingState,
+  batch: readonly Waiting[],
+  allowance: number,
+): { members: Member[]; after: WorkingState } {
   const state = start.fork();
   const members: Member[] = [];
   let resultBytes = 0;
-  let lacksTasks: boolean | undefined;
   try {
     for (const { delivery, plan } of batch) {
-      const decision = evaluatePlan(state, delivery);
+      const decision = withTies(state, plan, evaluatePlan(state, delivery), allowance);
       const member = { plan, fingerprint: delivery.fingerprint, decision };
-      // The first pass only finds out what to read.
-      lacksTasks ??= state.missed.some(({ kind }) => kind === 'task');
-      if (!lacksTasks) tryOut(state, member, members.length === batch.length - 1);
+      tryOut(state, member, members.length === batch.length - 1);
       members.push(member);
       resultBytes += JSON.stringify(decision.result).length;
       if (resultBytes > APPLIER.commitBytes / 2) break;
     }
   } catch (error) {
     if (members.length === 0 || !(error instanceof PermanentError)) throw error;
-    return decideEach(start, batch.slice(0, members.length));
+    return decideEach(start, batch.slice(0, members.length), allowance);
   }
   return { members, after: state };
 }

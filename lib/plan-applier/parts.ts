@@ -2,13 +2,14 @@ import { groupBy } from '../group-by.ts';
 import type { Plan } from '../model/plan.ts';
 import type { DecidedPlan } from '../model/pool.ts';
 import { taskKeyOf } from '../model/task.ts';
-import { PLATFORM, RESULTS } from '../settings/settings.ts';
+import { PLATFORM, RACES, RESULTS } from '../settings/settings.ts';
 import { expiryAfter } from '../time.ts';
 import { carryOutGroup } from './carry-out.ts';
 import { changesTasks, type Lane, type Member, membersOf, operationsIn, type Stage, type Step } from './decision.ts';
 import { changesOf, readMissed, readOf } from './evaluate-batch.ts';
 import type { Commit } from './items.ts';
 import type { Request } from './run.ts';
+import { cutOutside } from './ties.ts';
 import type { WorkingState } from './working-state.ts';
 
 /**
@@ -82,7 +83,12 @@ function markRemoved(work: Work): Request | undefined {
         const task = order && removedServices.includes(order.serviceId) && state.get('task', taskKeyOf(order));
         if (!task || task.desiredState === 'remove') continue;
         const entry = stops.push({ ...order, desiredState: 'remove' }) - 1;
-        steps.push({ ...group, member, operations: [{ do: 'stop', entry }] });
+        steps.push({
+          nodeId: group.nodeId,
+          incarnation: group.incarnation,
+          member,
+          operations: [{ do: 'stop', entry }],
+        });
       }
     }
   }
@@ -120,7 +126,9 @@ function end({ state, open, members }: Work): Request {
     ...result.ineligibleNodes,
   ]);
   const record = changesOf(open.index, [...new Set(nodes)], outcomes);
-  return { type: 'commit', commit: state.commit({ open: undefined }, record), outcomes };
+  const isLate = state.now - open.openedAt > (RACES.excusedSeconds * 1000) / 2;
+  const delayed = isLate ? { index: open.index, endedAt: state.now } : state.pool.delayed;
+  return { type: 'commit', commit: state.commit({ open: undefined, delayed }, record), outcomes };
 }
 
 /** An item that has taken the placeholder's place stays, so that the plan ends all the same. */
@@ -133,22 +141,29 @@ export function putResult(state: WorkingState, { fingerprint, decision: { result
 /** The writes of one transaction, which begins after the first `done` operations of `lane`, and the operations in it. */
 function partOf({ state, members, allowance }: Work, lane: Lane, done: number) {
   const mostMisses = state.misses + PLATFORM.batchGetKeys;
-  const fill = (steps: Lane, least: number) => {
+  const fill = (units: readonly Lane[], least: number) => {
     let part = { state, operations: 0 };
-    for (const step of steps) {
+    for (const unit of units) {
       const next = part.state.fork();
-      const { plan, decision } = members[step.member] as Member;
-      carryOutGroup(next, plan, decision, step);
+      for (const step of unit) {
+        const { plan, decision } = members[step.member] as Member;
+        carryOutGroup(next, plan, decision, step);
+      }
       if (!next.fits(allowance) && part.operations >= least) break;
-      part = { state: next, operations: part.operations + step.operations.length };
+      part = { state: next, operations: part.operations + operationsIn(unit) };
       if (state.misses >= mostMisses) break;
     }
     return part;
   };
-  // A part holds whole nodes. Only a node that is too large for a transaction of its own is cut.
-  const steps = stepsFrom(lane, done, allowance);
-  const whole = fill(steps, 0);
-  return whole.operations > 0 ? whole : fill(steps.slice(0, 1).flatMap(oneByOne), 1);
+  // A small plan, a move or a group is cut only if it is too large for a transaction of its own.
+  let steps = stepsFrom(lane, done, allowance);
+  for (const ties of [['plan', 'move'], ['move'], []] as const) {
+    const units = cutOutside(ties, steps);
+    const part = fill(units, 0);
+    if (part.operations > 0) return part;
+    steps = units[0] ?? [];
+  }
+  return fill(steps.flatMap(oneByOne), 1);
 }
 
 /** The steps without the first `done` operations, as far as a transaction of `allowance` actions could get. */
@@ -161,11 +176,11 @@ function stepsFrom(lane: Lane, done: number, allowance: number): Step[] {
     const operations = step.operations.slice(skipped, skipped + most);
     skipped = Math.max(0, skipped - step.operations.length);
     if (operations.length > 0) left.push({ ...step, operations });
-    if (left.length === allowance || operations.length === most) break;
+    if ((left.length >= allowance && !step.tie) || operations.length === most) break;
   }
   return left;
 }
 
-function oneByOne(step: Step): Step[] {
-  return step.operations.map((operation) => ({ ...step, operations: [operation] }));
+function oneByOne(step: Step): Lane[] {
+  return step.operations.map((operation) => [{ ...step, operations: [operation] }]);
 }

@@ -108,7 +108,10 @@ function committed(run: Run, { commit, parks }: CommitRequest): Run {
 }
 
 function writtenBy({ writes }: Commit): Found[] {
-  return writes.flatMap((write) => ('value' in write ? [write] : []));
+  return writes.flatMap((write): Found[] => {
+    if ('value' in write) return [write];
+    return write.expected ? [{ kind: 'account', key: write.key, value: write.expected }] : [];
+  });
 }
 
 /** A part without an answer is sent again. If it has taken effect, its cursor then shows that. */

@@ -2,7 +2,7 @@ import { PermanentError } from '../errors.ts';
 import type { NodeId } from '../ids.ts';
 import { type Account, accountAt, type Exchange, exchanged, isSchedulable } from '../model/account.ts';
 import { isListed } from '../model/claims.ts';
-import { addExchange, type ConditionalChange, type Demand } from '../model/conditional-update.ts';
+import { addExchange, asDecided, type ConditionalChange, type Demand } from '../model/conditional-update.ts';
 import { exchangeOf, type TaskChange } from '../model/holding.ts';
 import type { Plan } from '../model/plan.ts';
 import type { Changes, Marks, Pool } from '../model/pool.ts';
@@ -262,27 +262,35 @@ export class WorkingState {
   #exchange(node: NodeId, exchange: Exchange, demand: Demand): void {
     const id = idOf('account', node);
     const earlier = this.#updates.get(node);
-    const isReplaced = this.#isExact || (this.#puts.has(id) && !earlier);
-    const change = isReplaced ? undefined : addExchange(earlier, exchange, demand);
-    const stored = change ? this.presume('account', node) : this.get('account', node);
-    const taken = withTaken((stored ?? earlier)?.taken, exchange, this);
-    if (stored) this.putAccount({ ...exchanged(accountAt(stored, this.now), exchange), ...(taken && { taken }) });
-    if (change && (stored ? passesLikeFit(stored, change) : !this.knows('account', node))) {
-      this.#updates.set(node, taken ? { ...change, taken } : change);
+    const isPart = this.pool.open?.phase === 'decided';
+    const isReplaced = (this.#isExact && !isPart) || (this.#puts.has(id) && !earlier);
+    const added = isReplaced ? undefined : addExchange(earlier, exchange, demand);
+    const stored = added ? this.presume('account', node) : this.get('account', node);
+    const memory = withTaken(stored ?? earlier ?? {}, exchange, this);
+    if (!stored) {
+      if (added && !this.knows('account', node)) this.#updates.set(node, { ...added, taken: memory.taken });
+      return;
     }
+    const account = { ...exchanged(accountAt(stored, this.now), exchange), ...memory, index: this.index };
+    this.putAccount(account);
+    const change = added && (isPart ? asDecided(added, account) : passesLikeFit(stored, added) && added);
+    if (change) this.#updates.set(node, { ...change, ...memory });
   }
 
   /** True if the writes and the pool's item fit one transaction of `allowance` actions. */
   fits(allowance: number): boolean {
     // An account can be in both maps, so their sum is an upper bound. It saves listing the writes after each plan.
     if (!this.#isExact && this.#puts.size + this.#updates.size < allowance) return true;
-    const { writes } = this;
-    if (writes.length + 1 > allowance) return false;
-    return !this.#isExact || writes.reduce((sum, write) => sum + bytesOf(write), 0) <= APPLIER.commitBytes;
+    if (!this.#isExact) return this.writes.length < allowance;
+    let bytes = 0;
+    for (const put of this.#puts.size < allowance ? this.#puts.values() : []) bytes += bytesOf(put);
+    return this.#puts.size < allowance && bytes <= APPLIER.commitBytes;
   }
 
   get writes(): Write[] {
-    const updates = [...this.#updates].map(([key, change]): Write => ({ kind: 'account', key, change }));
+    const updates = [...this.#updates].map(
+      ([key, change]): Write => ({ kind: 'account', key, change, expected: this.found('account', key)?.value }),
+    );
     const puts = [...this.#puts.values()].filter((put) => put.kind !== 'account' || !this.#updates.has(put.key));
     return [...updates, ...puts];
   }
@@ -301,7 +309,7 @@ export class WorkingState {
     return this.#basis.known.get(idOf(kind, key))?.round ?? 0;
   }
 
-  /** True if accounts are written whole, so that no condition asks for room and the size of each write is known. */
+  /** True if all accounts are read, so that no condition asks for room and the size of each write is known. */
   get #isExact(): boolean {
     return this.#basis.reads === 'everything' || this.pool.open !== undefined;
   }
@@ -324,25 +332,21 @@ function passesLikeFit(stored: Account, { claims, joins, leaves }: ConditionalCh
   return isSchedulable(stored) && claims.size + joins.size + leaves.size === 0;
 }
 
-const sizes = new WeakMap<Write, number>();
+const sizes = new WeakMap<Put, number>();
 
-function asList(_name: string, inner: unknown): unknown {
-  return inner instanceof Map || inner instanceof Set ? [...inner] : inner;
-}
-
-/** JSON leaves out the content of maps and sets. Only those get a replacer, which makes `JSON.stringify` much slower. */
-function bytesIn(item: object | undefined): number {
-  if (!item) return 0;
-  const lists = Object.values(item).filter((one) => (one instanceof Map || one instanceof Set) && one.size > 0);
-  return (
-    Buffer.byteLength(JSON.stringify(item)) + (lists.length > 0 ? Buffer.byteLength(JSON.stringify(lists, asList)) : 0)
-  );
+/** About the bytes that a value takes in an item. Walking it is several times faster than writing its JSON. */
+function bytesIn(value: unknown): number {
+  if (typeof value === 'string') return 3 + Buffer.byteLength(value);
+  if (typeof value !== 'object' || value === null) return 10;
+  let bytes = 3;
+  if (Symbol.iterator in value) for (const entry of value as Iterable<unknown>) bytes += bytesIn(entry);
+  else for (const name in value) bytes += name.length + bytesIn(value[name as keyof object]);
+  return bytes;
 }
 
 /** The approximate size of a write: the item before it and after it. */
-function bytesOf(write: Write): number {
-  const bytes =
-    sizes.get(write) ?? ('change' in write ? bytesIn(write.change) : bytesIn(write.before) + bytesIn(write.value));
+function bytesOf(write: Put): number {
+  const bytes = sizes.get(write) ?? bytesIn(write.before) + bytesIn(write.value);
   sizes.set(write, bytes);
   return bytes;
 }

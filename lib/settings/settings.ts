@@ -56,8 +56,10 @@ export const APPLIER = {
   commitBytes: PLATFORM.transactionBytes / 2,
   /** Reads of one pool that are under way at the same time. */
   readsAtOnce: 48,
-  /** Transactions of one open plan that are under way at the same time. */
-  lanes: 16,
+  /** Transactions of one open plan that are under way at the same time. The SDK keeps up to 50 connections. */
+  lanes: 48,
+  /** Work is not spread over smaller transactions than this, because each costs a request and the write of a cursor. */
+  leastPartActions: 20,
   /** A single plan with less work than for this many lanes is written in one line. */
   leastLanes: 3,
   /** Waiting plans that would fill this many transactions are decided together. Opening and ending take as long as three. */
@@ -208,6 +210,7 @@ export const RACES = {
   /** Most commits that an account remembers, and most resources and holders of each. */
   commits: 20,
   names: 16,
+  holders: 100,
 } as const;
 
 /** Limits for the history of a slot. */

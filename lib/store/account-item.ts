@@ -112,7 +112,11 @@ const accountSchema = z.object({
   index: z.int(),
   // It decides only whether a rejection counts, so a record that cannot be read is as good as none.
   taken: z.catch(z.optional(z.array(takenSchema)), undefined),
+  forgotten: z.catch(z.optional(z.int()), undefined),
 });
+
+/** Compiled at its first use, because many commands read no account. */
+let compiledSchema: typeof accountSchema | undefined;
 
 /** Attributes that `accountItem` computes. */
 const DERIVED = new Set(['poolShard', 'schedulable', 'namedBytes', 'reservedNumbers']);
@@ -122,7 +126,8 @@ const isDerived = (name: string): boolean => DERIVED.has(name) || SETS.test(name
 export function accountFromItem(item: Readonly<Record<string, unknown>>): Account {
   checkFormatOf({ format: formatOfAccount(item) });
   const what = `account of node ${String(item.nodeId)}`;
-  const stored = withAdditions(fromItem(accountSchema, item, what), item, isDerived);
+  compiledSchema ??= z.compile(accountSchema);
+  const stored = withAdditions(fromItem(compiledSchema, item, what), item, isDerived);
   const claims = new Map(Object.entries(stored.claims) as [ClaimKey, string][]);
   const sharers = new Map<ClaimKey, Set<string>>();
   const damaged = (name: string) =>

@@ -81,16 +81,22 @@ const DEMANDS: Readonly<Record<Demand, (update: Update) => string>> = {
 };
 
 /**
- * The update of an account that was not read: it applies `change` on the condition that every part of it fits. `index`
+ * The update of an account that was not read: it applies `change` on the condition that every part of it fits. `poolIndex`
  * is the pool's index of the commit; it is left out if no plan causes the change.
  */
-export function conditionalUpdate(change: ConditionalChange, index?: number): UpdateExpression {
+export function conditionalUpdate(change: ConditionalChange, poolIndex?: number): UpdateExpression {
+  const { index = poolIndex, incarnation } = change.decided ?? {};
   const update = new Update();
   const version = update.path('version');
   update.conditions.push(DEMANDS[change.demand](update));
   update.clauses.SET.push(`${version} = ${version} + ${update.value(1)}`);
+  if (incarnation) update.conditions.push(`${update.path('incarnation')} = ${update.value(incarnation)}`);
+  if (change.taken) {
+    const forgotten = change.forgotten === undefined ? update.path('index') : update.value(change.forgotten);
+    update.clauses.SET.push(`${update.path('forgotten')} = ${forgotten}`);
+    update.clauses.SET.push(`${update.path('taken')} = ${update.value(change.taken)}`);
+  }
   if (index !== undefined) update.clauses.SET.push(`${update.path('index')} = ${update.value(index)}`);
-  if (change.taken) update.clauses.SET.push(`${update.path('taken')} = ${update.value(change.taken)}`);
   addAmounts(update, change);
   addClaims(update, change);
   addSharedVolumes(update, change);

@@ -148,7 +148,7 @@ function resultAction(table: string, pool: PoolName, { key, value }: Put<'result
 }
 
 /** The attributes of the pool's item that the applier writes. */
-const POOL_FIELDS = ['index', 'open', 'marks', 'recent', 'log', 'crowdedUntil'] as const;
+const POOL_FIELDS = ['index', 'open', 'marks', 'recent', 'log', 'crowdedUntil', 'delayed'] as const;
 
 /** Changes the pool's item if nobody else has moved it on. This is the fence between two appliers of one pool. */
 export function poolAction(table: string, before: Pool, after: Pool): TransactWriteItem {

@@ -6,6 +6,7 @@ import type { Decision, StoredDecision } from '../../lib/plan-applier/decision.t
 import type { Answer, CommitRequest } from '../../lib/plan-applier/run.ts';
 import { MemoryState } from '../doubles/memory-store.ts';
 import { writeAsOther } from '../doubles/other-writers.ts';
+import { checkMoves } from '../models/atomic-moves.ts';
 import { afterOther, keyOf, type OtherWrite, type PoolModel } from '../models/pool-model.ts';
 import {
   checkBooks,
@@ -22,6 +23,7 @@ import { poolOf } from '../support/plans.ts';
 export interface JudgedPool {
   readonly state: MemoryState & { readonly pool: Pool };
   readonly views: Views;
+  readonly allowance: number;
   /** Every plan that may be delivered, by id. */
   readonly plans: ReadonlyMap<string, Plan>;
   /** The results of the plans that are committed, in that order. An open plan is here from its commit point on. */
@@ -30,6 +32,8 @@ export interface JudgedPool {
 
 export interface PoolSetup {
   readonly nodes: readonly NodeSpec[];
+  /** Most actions of one transaction. */
+  readonly allowance: number;
   /** Default `plan`. */
   readonly stopRelease?: StopRelease;
   /** Rejections that make a node ineligible. Default 100. */
@@ -39,7 +43,7 @@ export interface PoolSetup {
 }
 
 export function judgedPool(
-  { nodes, stopRelease = 'plan', threshold = 100, marks = 1 }: PoolSetup,
+  { nodes, allowance, stopRelease = 'plan', threshold = 100, marks = 1 }: PoolSetup,
   plans: readonly Plan[],
 ): JudgedPool {
   const settings = { stopRelease, tracker: { threshold, markBurst: marks } };
@@ -57,7 +61,13 @@ export function judgedPool(
     writeAsOther(state, { do: 'register', spec });
     model = afterOther(model, { do: 'register', spec });
   }
-  return { state, views: [model], plans: new Map(plans.map((plan) => [plan.planId, plan])), committed: new Map() };
+  return {
+    state,
+    allowance,
+    views: [model],
+    plans: new Map(plans.map((plan) => [plan.planId, plan])),
+    committed: new Map(),
+  };
 }
 
 /** The stored result of a plan. */
@@ -81,6 +91,7 @@ export function afterCommit(pool: JudgedPool, request: CommitRequest): { pool: J
   const state = copyOf(pool.state);
   const outcome = state.commit(request.commit);
   if (outcome !== 'committed') return { pool, answer: { type: 'cancelled', ...outcome } };
+  checkPart(pool, request);
   const committed = new Map(pool.committed);
   let { views } = pool;
   const decisions = decisionsOf(pool.state.pool, state, request);
@@ -99,6 +110,19 @@ export function afterCommit(pool: JudgedPool, request: CommitRequest): { pool: J
     pool: checked({ ...pool, state, committed, views: isTry ? views : [views[0]] }),
     answer: { type: 'written' },
   };
+}
+
+/** Only the parts of an open plan can tear a move apart. Any other commit is checked to be whole. */
+function checkPart({ state, plans, committed, views, allowance }: JudgedPool, { commit }: CommitRequest): void {
+  const { open } = state.pool;
+  if (open?.phase !== 'decided') return;
+  const claims = [...plans.values()].flatMap(({ placements }) => placements.flatMap((one) => one.volumes));
+  const volumes = new Set(claims.flatMap(({ scope, source }) => (scope === 'pool' ? source : []))).size;
+  for (const [planId, plan] of plans) {
+    if (committed.get(planId)?.index !== open.index) continue;
+    const placed = plan.placements.map(keyOf).filter((key) => views[0].tasks.get(key)?.placedBy === planId);
+    checkMoves(plan, new Set(placed), { commit, allowance, volumes });
+  }
 }
 
 /** The decisions that a transaction has committed. */

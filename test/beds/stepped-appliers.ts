@@ -21,8 +21,6 @@ export const MACHINE = { nextStep, afterAnswer, afterCommit, afterWrite };
 export type Machine = typeof MACHINE;
 
 export interface Scenario extends PoolSetup {
-  /** Most actions of one transaction. */
-  readonly allowance: number;
   /** Plans that are applied before anything else happens. */
   readonly given?: readonly PlanInput[];
   /** The plans of the queue, in order. */

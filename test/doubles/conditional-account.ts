@@ -5,7 +5,7 @@ import type { ConditionalChange } from '../../lib/model/conditional-update.ts';
 /** The account after the update of lib/store/account-update.ts; undefined if one of its conditions fails. */
 export function conditionallyChanged(account: Account, change: ConditionalChange, index?: number): Account | undefined {
   const holds = [demanded, enough, hasRoom, unclaimed, hasPortsAlone].every((condition) => condition(account, change));
-  return holds ? changed(account, change, index) : undefined;
+  return holds ? changed(account, change, change.decided?.index ?? index) : undefined;
 }
 
 const numberOf = (key: string) => (key.startsWith('port/') ? key.split('/')[2] : undefined);
@@ -22,7 +22,8 @@ export function hasPortsAlone(account: Account, { claims, joins, leaves }: Condi
   return ![...sharing, ...holding].some(([key]) => numbers.includes(numberOf(key) ?? ''));
 }
 
-function demanded(account: Account, { demand }: ConditionalChange): boolean {
+function demanded(account: Account, { demand, decided }: ConditionalChange): boolean {
+  if (decided && decided.incarnation !== account.incarnation) return false;
   if (demand === 'there') return true;
   const ready = account.status === 'ready';
   return demand === 'ready' ? ready : ready && account.eligibility === 'eligible' && !account.drain;
@@ -88,6 +89,6 @@ function changed(account: Account, change: ConditionalChange, index: number | un
     if (left.length > 0) sharers.set(key, new Set(left));
     else sharers.delete(key);
   }
-  const taken = change.taken && { taken: change.taken };
+  const taken = change.taken && { taken: change.taken, forgotten: change.forgotten ?? account.index };
   return { ...account, ...taken, free, claims, sharers, version: account.version + 1, index: index ?? account.index };
 }

@@ -52,8 +52,8 @@ export class MemoryState {
     if (isFenced) return { found, pool: this.pool };
     if (found.length > 0) return { found };
     if (pool && this.pool !== 'missing') {
-      const { index, open, marks, recent, log, crowdedUntil } = pool.after;
-      this.pool = { ...this.pool, index, open, marks, recent, log, crowdedUntil };
+      const { index, open, marks, recent, log, crowdedUntil, delayed } = pool.after;
+      this.pool = { ...this.pool, index, open, marks, recent, log, crowdedUntil, delayed };
     }
     for (const [at, { kind, key }] of writes.entries()) this.#mapOf(kind).set(key, values[at]);
     return 'committed';

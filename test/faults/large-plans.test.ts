@@ -8,7 +8,7 @@ const LARGE = { placements: 5_000, nodes: 1_000, allowance: 100 };
 
 function storedIn({ pool: { state } }: World): string {
   // `taken` is longer if the account was read before it was written.
-  const accounts = [...state.accounts.values()].map(({ taken: _taken, ...account }) => account);
+  const accounts = [...state.accounts.values()].map(({ taken: _taken, forgotten: _forgotten, ...account }) => account);
   // Lanes write their tasks in any order.
   const tasks = [...state.tasks].sort(([a], [b]) => a.localeCompare(b));
   return JSON.stringify([state.pool, accounts, tasks, [...state.windows], [...state.plans]]);

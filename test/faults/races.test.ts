@@ -1,10 +1,12 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { accountOf } from '../../lib/model/account.ts';
 import { applyPlans } from '../../lib/plan-applier/apply-plans.ts';
 import { readMessage } from '../../lib/plan-applier/plan-message.ts';
 import { RACES } from '../../lib/settings/settings.ts';
 import type { EpochMs } from '../../lib/time.ts';
-import { PoolInMemory, SIZES } from '../beds/pool-in-memory.ts';
+import { fail, PoolInMemory, SIZES } from '../beds/pool-in-memory.ts';
+import { node } from '../support/scenarios.ts';
 
 let count = 0;
 const task = (nodeId: string, wants: object) => ({
@@ -114,6 +116,63 @@ describe.each(SIZES)('a rejection, $size,', ({ allowance }) => {
     await place(pool, cpu(6), index);
     await place(pool, { ...cpu(4), ...port(80) }, index);
     expect(counted(pool)).toBe(2);
+  });
+});
+
+describe('workers that lose a race', () => {
+  const numbers = (length: number) => Array.from({ length }, (_, at) => at);
+  const KINDS = {
+    ports: (at: number) => port(7000 + at),
+    cores: (at: number) => ({ cores: [at] }),
+    devices: (at: number) => ({ devices: [`d${at}`] }),
+    resources: (at: number) => ({ resources: { [`r${at % 20}`]: 1 } }),
+  };
+  const newPool = (tasks: number) => {
+    const capacity = Object.fromEntries(numbers(20).map((at) => [`r${at}`, tasks / 20]));
+    const devices = numbers(tasks).map((at) => ({ id: `d${at}` }));
+    return new PoolInMemory({ nodes: { n1: { capacity, cores: numbers(tasks), devices, reservedPorts: '80' } } });
+  };
+
+  describe.each(Object.entries(KINDS))('for %s', (_kind, wants) => {
+    it.each([
+      [40, 40],
+      [120, 120],
+      [40, 8],
+      [40, 1],
+    ])('count for nothing if the winner has placed %i tasks, %i in each commit', async (tasks, each) => {
+      for (const crowdedUntil of [0, 1_000]) {
+        const pool = newPool(tasks);
+        pool.pool = { ...pool.item, crowdedUntil };
+        const winners = numbers(tasks).map((at) => task('n1', wants(at)));
+        while (winners.length > 0) await send(pool, [{ placements: winners.splice(0, each) }]);
+        const losers = numbers(tasks).map((at) => ({ snapshotIndex: 1, placements: [task('n1', wants(at))] }));
+        expect([new Set(await send(pool, losers)), counted(pool)]).toEqual([new Set(['rejected']), 0]);
+        // No race explains a reserved port, or a mistake on a current snapshot.
+        await place(pool, port(80), 1);
+        await place(pool, wants(0), pool.item.index);
+        expect(counted(pool)).toBe(2);
+      }
+    });
+  });
+
+  it('count for nothing if the port has passed on to a third task, and the node has registered again', async () => {
+    const pool = new PoolInMemory();
+    pool.pool = { ...pool.item, crowdedUntil: 1_000 };
+    const winner = task('n1', port(80));
+    await send(pool, [{ placements: [winner] }]);
+    await send(pool, [{ stops: [stopOf(winner)], placements: [task('n1', port(80))] }]);
+    pool.accounts.set('n1', accountOf(node('n1'), pool.accounts.get('n1')));
+    expect([await place(pool, port(80), 1), counted(pool)]).toEqual(['rejected', 0]);
+    expect([await place(pool, port(80), 2), counted(pool)]).toEqual(['rejected', 1]);
+  });
+
+  it('count for nothing if a plan that stayed open for minutes has held their snapshots back', async () => {
+    const pool = new PoolInMemory({ allowance: 1 });
+    pool.beforeNext('end', () => fail());
+    await pool.deliver({ placements: [task('n1', cpu(1))] });
+    pool.now += 180_000;
+    const rivals = [1, 2].map(() => ({ snapshotIndex: 1, placements: [task('n1', cpu(6))] }));
+    expect([await send(pool, rivals, pool.now - 60_000), counted(pool)]).toEqual([['applied', 'rejected'], 0]);
   });
 });
 

@@ -122,7 +122,7 @@ export function randomScenario(dice: Dice, pool = 'prod'): Scenario {
   const earlier: Place[] = [];
   return {
     nodes: nodes.map((nodeId) => randomNode(dice, pool, nodeId)),
-    allowance: dice.pick([4, 5, 8, 12, 100]),
+    allowance: dice.pick([4, 5, 6, 8, 12, 100]),
     stopRelease: dice.oneIn(5) ? 'terminal' : 'plan',
     threshold: dice.pick([1, 2, 3, 100]),
     marks: dice.pick([1, 2]),

@@ -14,6 +14,7 @@ export type Property =
   | 'No overcommit'
   | 'Books add up'
   | 'One task a slot'
+  | 'Atomic moves'
   | 'By the rules'
   | 'Whole'
   | 'Once'

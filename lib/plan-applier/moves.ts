@@ -1,0 +1,151 @@
+import { groupBy } from '../group-by.ts';
+import type { NodeId } from '../ids.ts';
+import { type Account, type Exchange, exchanged } from '../model/account.ts';
+import { misfitOf } from '../model/fit.ts';
+import { exchangedVolume, freeVolume, type PoolVolume, poolVolumesOf, volumeMisfitOf } from '../model/pool-volume.ts';
+import { slotNameOf } from '../model/task.ts';
+import { holdingsOf, type Release, successorOf, type Take } from './links.ts';
+import type { WorkingState } from './working-state.ts';
+
+/** Tasks that are stopped or preempted, with their successors. The two halves of an update in place are a move too. */
+export interface Move {
+  readonly releases: readonly Release[];
+  readonly takes: readonly Take[];
+}
+
+/** A successor is a placement in the same slot, or the one that `replacedBy` or `preemptedBy` names. */
+export function movesIn({ releases, takes }: Move): Move[] {
+  const slotOfTask = new Map(takes.map(({ order }) => [order.taskId, slotNameOf(order)]));
+  const filled = new Set(takes.map(({ order }) => slotNameOf(order)));
+  const joined = new Map<string, string>();
+  const rootOf = (slot: string): string => {
+    let root = slot;
+    while (joined.has(root)) root = joined.get(root) as string;
+    return root;
+  };
+  const servedBy = ({ order }: Release): string => {
+    const successor = successorOf(order);
+    return rootOf((successor && slotOfTask.get(successor)) ?? slotNameOf(order));
+  };
+  // A task can have two successors: one takes its room, and another its slot.
+  for (const release of releases) {
+    const [own, served] = [rootOf(slotNameOf(release.order)), servedBy(release)];
+    if (own !== served && filled.has(own)) joined.set(own, served);
+  }
+  const bySlot = groupBy(releases, servedBy);
+  return [...groupBy(takes, ({ order }) => rootOf(slotNameOf(order)))]
+    .map(([slot, own]) => ({ releases: bySlot.get(slot) ?? [], takes: own }))
+    .filter((move) => move.releases.length > 0);
+}
+
+/**
+ * Orders moves so that each finds its room free, after the releases of `freed`. Moves that need each other's room, as in a
+ * swap, become one. If that one is not `isSmall`, the ring is opened: one move releases first, and takes after the others.
+ */
+export function orderMoves(
+  state: WorkingState,
+  moves: readonly Move[],
+  freed: readonly Release[],
+  isSmall: (move: Move) => boolean,
+): Move[] {
+  const room = new Room(state, moves);
+  room.enter({ releases: freed, takes: [] });
+  const ownerOf = new Map(moves.flatMap((move) => move.releases.map((release) => [release, move] as const)));
+  const unvisited = new Set(moves);
+  const ordered: Move[] = [];
+  const write = (move: Move): void => {
+    room.enter(move);
+    ordered.push(move);
+  };
+  for (const first of unvisited) {
+    // Each move of the path waits for the one after it.
+    const path = [first];
+    for (let move = path.pop(); move; move = path.pop()) {
+      unvisited.delete(move);
+      const awaited = room.awaitedBy(move);
+      const ring =
+        awaited.size === 0 ? -1 : path.findLastIndex(({ releases }) => releases.some((one) => awaited.has(one)));
+      const [next] = awaited;
+      if (!next) write(move);
+      else if (ring < 0) path.push(move, ownerOf.get(next) as Move);
+      else {
+        const merged = joinMoves([...path.slice(ring), move]);
+        const head = path[ring] as Move;
+        if (isSmall(merged)) path.splice(ring, path.length, merged);
+        else {
+          write({ ...head, takes: [] });
+          path[ring] = { ...head, releases: [] };
+          path.push(move);
+        }
+      }
+    }
+  }
+  return ordered;
+}
+
+function joinMoves(moves: readonly Move[]): Move {
+  return { releases: moves.flatMap(({ releases }) => releases), takes: moves.flatMap(({ takes }) => takes) };
+}
+
+/** What a move releases and takes: on `node`, or on all nodes. */
+export function exchangeIn({ releases, takes }: Move, node?: NodeId): Exchange {
+  const isThere = ({ order }: Release | Take): boolean => node === undefined || order.nodeId === node;
+  return { gives: holdingsOf(releases.filter(isThere)), takes: holdingsOf(takes.filter(isThere)) };
+}
+
+export function nodesIn(entries: readonly (Release | Take)[]): Set<NodeId> {
+  return new Set(entries.map(({ order }) => order.nodeId));
+}
+
+/** The accounts and the volumes of the pool, as the moves so far leave them. */
+class Room {
+  readonly #state: WorkingState;
+  readonly #accounts = new Map<NodeId, Account | undefined>();
+  readonly #volumes = new Map<string, PoolVolume>();
+  /** The releases that are still to come. */
+  readonly #coming: Set<Release>;
+
+  constructor(state: WorkingState, moves: readonly Move[]) {
+    const { releases, takes } = joinMoves(moves);
+    this.#state = state;
+    this.#coming = new Set(releases.filter(({ holding }) => holding));
+    for (const node of nodesIn(takes)) this.#accounts.set(node, state.node(node).account);
+  }
+
+  enter(move: Move): void {
+    for (const release of move.releases) this.#coming.delete(release);
+    for (const node of nodesIn([...move.releases, ...move.takes])) {
+      const account = this.#accounts.get(node);
+      if (account) this.#accounts.set(node, exchanged(account, exchangeIn(move, node)));
+    }
+    const exchange = exchangeIn(move);
+    for (const source of poolVolumesOf(exchange)) {
+      this.#volumes.set(source, exchangedVolume(this.#volumeOf(source), exchange));
+    }
+  }
+
+  /** The releases of other moves that would help `move` past its first obstacle. There are none if it fits. */
+  awaitedBy(move: Move): Set<Release> {
+    const others = (): Release[] => [...this.#coming].filter((release) => !move.releases.includes(release));
+    for (const node of nodesIn(move.takes)) {
+      const account = this.#accounts.get(node);
+      const misfit = account && misfitOf(account, exchangeIn(move, node));
+      if (!misfit) continue;
+      const there = others().filter(({ order }) => order.nodeId === node);
+      const helpful = there.filter(({ holding }) =>
+        misfit.holder
+          ? holding?.claims.some(({ holder }) => holder === misfit.holder)
+          : holding?.resources[misfit.code],
+      );
+      if (there.length > 0) return new Set(helpful.length > 0 ? helpful : there);
+    }
+    const exchange = exchangeIn(move);
+    const busy = poolVolumesOf(exchange).filter((source) => volumeMisfitOf(this.#volumeOf(source), exchange));
+    const holdsOne = ({ holding }: Release) => holding?.claims.some(({ poolVolume = '' }) => busy.includes(poolVolume));
+    return new Set(busy.length > 0 ? others().filter(holdsOne) : []);
+  }
+
+  #volumeOf(source: string): PoolVolume {
+    return this.#volumes.get(source) ?? this.#state.get('volume', source) ?? freeVolume(source);
+  }
+}

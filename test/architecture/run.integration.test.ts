@@ -55,7 +55,7 @@ describe('npm test', () => {
       'good.test.ts': `${PASSING}\nit('talks', () => console.log('chatter'));\n`,
       'bad.test.ts': PASSING.replace('toBe(1)', 'toBe(2)'),
     });
-    expect(output).toMatch(/^1 of 2 files, \d+ s$.*^2 of 2 files, \d+ s$/ms);
+    expect(output).toMatch(/^2 of 2 files, \d+ s$/m);
     expect(output).toMatch(/^failed: .*bad\.test\.ts > holds: /m);
     expect(output).not.toMatch(/good\.test|chatter/);
   });

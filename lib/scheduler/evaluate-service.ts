@@ -17,7 +17,7 @@ import { adoptDefinition, finishRollout, queueAllSlots } from './reconcile/rollo
 import { type Facts, type Neighbours, NeighboursNeeded } from './reconcile/round.ts';
 import { forgetOldSuspects } from './reconcile/suspects.ts';
 import { RecordKeeper } from './record-keeper.ts';
-import { type DecidedRound, decideAhead, isConfirmed } from './round-ahead.ts';
+import { type DecidedRound, decideAhead, isConfirmed, LEAST_OVERLAPPED_ROUND } from './round-ahead.ts';
 import { endPauses, forgetSlot, requeue, setUnsettled } from './state/progress.ts';
 import { keyOfName, keyOfNode } from './state/slot-keys.ts';
 import { TargetKeeper } from './target-keeper.ts';
@@ -161,7 +161,7 @@ class ServiceEvaluation {
       quiet = batches.length === 0 ? quiet + 1 : 0;
       const decidedAt = clock();
       const meanwhile = (): void => {
-        if (size === FULL_ROUND) ahead = this.#decideAhead(decision);
+        if (keys.length >= LEAST_OVERLAPPED_ROUND) ahead = this.#decideAhead(decision);
       };
       const results = batches.length === 0 ? [] : await this.#submit(batches, meanwhile);
       const ordered = batches.reduce((sum, { slots }) => sum + slots.size, 0);

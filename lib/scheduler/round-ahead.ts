@@ -19,8 +19,10 @@ export interface DecidedRound extends Decision {
   readonly readAt: number;
 }
 
-/** Well below the age at which a lost race would count against its node. */
-const OLDEST_SNAPSHOT_MS = (RACES.excusedSeconds * 1000) / 2;
+/** Leaves two seconds to send a plan before a lost race would count against its node. */
+const OLDEST_SNAPSHOT_MS = (RACES.excusedSeconds - 2) * 1000;
+/** A smaller round is the first of its evaluation, or shows that the applier is behind. */
+export const LEAST_OVERLAPPED_ROUND = FULL_ROUND / 4;
 
 /** True for a round that only gives new slots their first tasks. Anything else needs a current view of the pool. */
 function onlyFills({ slots, steps, progress, facts }: DecidedRound): boolean {

@@ -95,11 +95,10 @@ export function addExchange(
 
 /**
  * `change` for the part of an open plan, which nothing may reject: it asks for no room, and for no state of the node.
- * Undefined if it has claims, whose conditions are stricter than the rules. `account` is the one that it leaves.
+ * Undefined if it has ports that no condition can check. `account` is the one that it leaves.
  */
 export function asDecided(change: ConditionalChange, account: Account): ConditionalChange | undefined {
-  const shared = [...change.joins.keys(), ...change.leaves.keys()];
-  if (change.claims.size > 0 || shared.some((key) => isPort(key) || account.claims.has(key))) return undefined;
+  if (account.reservedRanges.size > 0 && [...change.claims.keys()].some(isPort)) return undefined;
   const { index, incarnation } = account;
   return {
     ...change,

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { fail, PoolInMemory, placement, taskRef } from '../../test/beds/pool-in-memory.ts';
 import { deliveryOf } from '../../test/support/plans.ts';
-import { RetryError } from '../errors.ts';
+import { ConflictError, RetryError } from '../errors.ts';
 import type { ServiceId } from '../ids.ts';
 import type { PlanInput } from '../model/plan.ts';
 import { APPLIER } from '../settings/settings.ts';
@@ -121,6 +121,29 @@ describe('a backlog of small plans', () => {
     });
     await pool.results(long, ...plansOf(1));
     expect([...pool.tasks.values()].map(({ desiredState }) => desiredState)).toEqual(Array(22).fill('remove'));
+  });
+
+  it.each([
+    ['an amount', {}],
+    ['a port', { ports: [{ ip: '10.0.0.1', value: 80 }] }],
+  ])('repeats no part for %s because a task has ended since its node was read', async (_what, wants) => {
+    const pool = newPool();
+    pool.beforeNext('part', () => {
+      for (const [node, account] of pool.accounts) {
+        pool.accounts.set(node, { ...account, free: { ...account.free, cpu: 11 }, version: account.version + 1 });
+      }
+    });
+    await pool.results(
+      ...plansOf(8).map(({ placements = [] }) => ({ placements: placements.map((one) => ({ ...one, ...wants })) })),
+    );
+    expect([pool.requests.filter((request) => request === 'part').length, pool.freeCpu()]).toEqual([8, 5]);
+  });
+
+  it('repeats a part at once that has met the end of a task', async () => {
+    const pool = newPool();
+    pool.beforeNext('part', () => fail(new ConflictError('busy')));
+    await pool.results(...plansOf(8));
+    expect([pool.pauses, pool.tasks.size]).toEqual([[], 16]);
   });
 
   it('pauses after a throttled part, sends only that again, and shows its progress', async () => {

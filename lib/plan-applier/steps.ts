@@ -130,7 +130,8 @@ function afterParts(run: Run, commits: readonly Commit[], answers: readonly Answ
 }
 
 function cancelled(run: Run, { pool, found }: Cancelled): Run {
-  const next = withSeen({ ...run, pool: pool ?? run.pool }, found);
+  const shown = found.map((item) => (item.kind === 'account' ? { ...item, hasCancelled: true } : item));
+  const next = withSeen({ ...run, pool: pool ?? run.pool }, shown);
   const isUndecided = next.pool !== 'missing' && next.pool?.open?.phase === 'undecided';
   // Somebody else has committed. No condition proves a rejection, or that a task is gone: both hold at the index that a
   // commit demands only if their items were seen after that index was. So everything that was seen before is forgotten,

@@ -16,9 +16,9 @@ import type { Commit, DocumentKind, Found, KeyOf, Kind, Put, Ref, ValueOf, Write
 
 /**
  * The items that were read, or shown by a failed condition, by `idOf`. They may be out of date. An item with a higher
- * `round` was seen later; those of one round were seen in any order.
+ * `round` was seen later; those of one round were seen in any order. `hasCancelled` marks one that a failed condition has shown.
  */
-export type Known = ReadonlyMap<string, Found & { readonly round?: number }>;
+export type Known = ReadonlyMap<string, Found & { readonly round?: number; readonly hasCancelled?: boolean }>;
 
 export function idOf(kind: Kind, key: string): string {
   return `${kind} ${key}`;
@@ -263,7 +263,9 @@ export class WorkingState {
     const id = idOf('account', node);
     const earlier = this.#updates.get(node);
     const isPart = this.pool.open?.phase === 'decided';
-    const isReplaced = (this.#isExact && !isPart) || (this.#puts.has(id) && !earlier);
+    // Conditions on claims are stricter than the rules, so a part tries them only once.
+    const mayUpdate = isPart ? !this.#basis.known.get(id)?.hasCancelled : !this.#isExact;
+    const isReplaced = !mayUpdate || (this.#puts.has(id) && !earlier);
     const added = isReplaced ? undefined : addExchange(earlier, exchange, demand);
     const stored = added ? this.presume('account', node) : this.get('account', node);
     const memory = withTaken(stored ?? earlier ?? {}, exchange, this);

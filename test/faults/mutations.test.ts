@@ -160,7 +160,12 @@ const MUTATIONS: readonly (readonly [Property, string, keyof typeof SEARCHES, Ed
       'if (isOutOfReach(run, open) || (open && open.planId !== run.pending[0]?.planId))',
     ],
   ],
-  ['Ends', 'a part asks for room', 'largeNode', ['working-state', 'asDecided(added, account)', 'added']],
+  [
+    'Ends',
+    'a part keeps asking for a core that is withdrawn',
+    'largeNode',
+    ['working-state', '!this.#basis.known.get(id)?.hasCancelled', 'true'],
+  ],
   [
     'Ends',
     'an applier learns nothing from a cancelled commit',

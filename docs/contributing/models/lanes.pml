@@ -12,6 +12,7 @@
  *
  * Switches:
  *   VOLUME   X takes a volume of the pool that W holds
+ *   RELATIVE a part changes an account by a difference, whatever its version
  *   FAULTS   how often an applier dies, a request is throttled, or an answer is lost
  *   E_END E_SERVICE E_FOREIGN E_READER  what else goes on
  *   M_...    mutations: each takes one rule of the protocol away
@@ -30,7 +31,7 @@
 #define CAP 2
 #define MUST(p, x) assert((x) || p == 0)
 
-/* Lane 0 is the first stage: the stop whose slot is filled on another node. Lanes 1 and 2 are the second stage. */
+/* Lane 0 is the first stage: the stop of a move that fits no transaction. Lanes 1 and 2 are the second stage. */
 #if defined(VOLUME) && !defined(M_VOLUMEAPART)
 #define LENGTH(l) (l == 0 -> 1 : (l == 1 -> 4 : 0))
 #define OP(l, at) (l == 0 -> T : W + at)
@@ -117,12 +118,16 @@ inline part(l, heard) {
   :: true ->
 #endif
     if
-#ifdef M_NOACCVER
+#if defined(M_NOACCVER) || defined(RELATIVE)
     :: (t < U -> IN(holds, t) == IN(r_holds, t) : !IN(stored, t)) ->
 #else
     :: ver[n] == r_ver[n] && (t < U -> IN(holds, t) == IN(r_holds, t) : !IN(stored, t)) ->
 #endif
+#ifdef RELATIVE
+      write(t, IN(r_holds, t), free[n]);
+#else
       write(t, IN(r_holds, t), r_free[n]);
+#endif
       cursor[l] = at[l] + 1;
       if :: t == U -> marked = r_removed :: else fi;
       if :: heard -> at[l]++; r_free[n] = free[n]; r_ver[n] = ver[n]; if :: t == U -> r_u = 1 :: else fi :: else fi

@@ -4,8 +4,8 @@ import { verdictOf } from './spin.ts';
 
 const MODEL = 'lanes.pml';
 
-const SMALL = ['FAULTS=1 E_FOREIGN E_READER E_SERVICE', 'FAULTS=0 E_END', 'FAULTS=1 VOLUME'];
-const LARGE = ['', 'VOLUME '].map((volume) => `${volume}FAULTS=2 E_END E_SERVICE E_FOREIGN E_READER`);
+const SMALL = ['FAULTS=1 E_FOREIGN E_READER E_SERVICE', 'FAULTS=0 E_END', 'FAULTS=0 E_END RELATIVE', 'FAULTS=1 VOLUME'];
+const LARGE = ['', 'VOLUME ', 'RELATIVE '].map((kind) => `${kind}FAULTS=2 E_END E_SERVICE E_FOREIGN E_READER`);
 
 it.each(sized(drawn(SMALL, 1), [...SMALL, ...LARGE]))('lanes keep every property with %s', async (switches) => {
   expect(await verdictOf(MODEL, switches)).toBe('holds');

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { unknownVolume } from '../../lib/model/volume-copies.ts';
 import { type EpochMs, isoTime } from '../../lib/time.ts';
 import { VOLUME } from '../scheduler/services.ts';
 import type { ServiceSetup } from '../scheduler/world.ts';
@@ -25,6 +26,18 @@ const toZero = (bed: GroupsBed) => {
 };
 
 describe('an empty node', () => {
+  it('stays if it has gained a volume since the tick first read it', async () => {
+    const bed = new GroupsBed();
+    bed.define('web', { cpu: 1 });
+    await bed.elapse(3);
+    const uses = bed.live('web').map(({ nodeId, serviceId }) => ({ nodeId, serviceId, slots: [1] }));
+    bed.remove('web');
+    bed.beforeRequest = (name) =>
+      name === 'tasksOn' && bed.volumeCopies.set('data', { ...unknownVolume('data'), version: 1, uses });
+    await bed.elapse(20, 60);
+    expect([bed.volumeCopies.size, bed.alive()]).toEqual([1, [uses[0]?.nodeId]]);
+  });
+
   it('goes after the idle time, also with global tasks, and leaves nothing behind', async () => {
     const bed = new GroupsBed();
     bed.define('logs', { mode: 'global', cpu: 1 });

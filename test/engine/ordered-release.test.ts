@@ -142,3 +142,19 @@ it("empties Traefik's file of a service that is gone, and overwrites no other fi
     err: expect.stringContaining('would be overwritten'),
   });
 });
+
+it("does not take somebody else's release of a service for the one that it waits for", async () => {
+  const service = (test: string, more = {}) => ({
+    command: ['sleep', '600'],
+    healthcheck: { test, start_period: '10m', start_interval: '100ms' },
+    'x-berth': { driver: 'process', stop_delay: '0s' },
+    deploy: { update_config: { monitor: '0s' } },
+    ...more,
+  });
+  const apply = (services: object) => berth('apply -f - --json', JSON.stringify({ name: 'r', services }));
+  const web = service('true', { depends_on: { db: { condition: 'service_healthy' } } });
+  const ours = apply({ db: service('false'), web });
+  await expect.poll(async () => (await pool.berth.tasksByService('shop', 'r_db')).tasks.length).toBe(1);
+  expect((await apply({ db: service('true') })).status).toBe(0);
+  expect(JSON.parse((await ours).out)).toMatchObject({ notApplied: ['r_web'] });
+});

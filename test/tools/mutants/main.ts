@@ -16,7 +16,8 @@ const TESTS: Readonly<Record<string, string>> = {
   'lib/model': 'lib/model/*.test.ts',
   'lib/cron': 'lib/cron/*.test.ts',
   'lib/task-reaper': 'lib/task-reaper/*.test.ts lib/model/task*.test.ts',
-  'lib/plan-applier': 'lib/plan-applier/{apply-plans,check-plan,evaluate-*,events,open-plan,plan-message*}.test.ts',
+  'lib/plan-applier':
+    'lib/plan-applier/{apply-plans,batch,check-plan,evaluate-*,events,moves,open-plan,plan-message*}.test.ts',
   'lib/node-scaler/gameservernode': 'lib/node-scaler/gameservernode/*.test.ts',
   'lib/node-scaler/registration': 'lib/node-scaler/registration/*.test.ts',
   'lib/node-scaler': 'lib/node-scaler/{,plan/,act/,report/,state/}*.test.ts',

@@ -3,18 +3,13 @@ import { sha256 } from '../hash.ts';
 import { type EvalId, poolName, serviceId } from '../ids.ts';
 import { epochMs, flag, integer, listOf, objectOf, oneOf, quantity, text } from '../schema.ts';
 import { BOUNDS } from '../settings/settings.ts';
+import { SCHEDULER_EVAL_SUFFIX, SERVICE_MODES } from './service-kinds.ts';
 import { type ServiceRef, serviceKeyOf } from './task.ts';
 import { templateHash } from './template.ts';
 
 /** A definition says how the scheduler keeps a service running. Only the client writes it. Its defaults are Swarm's. */
 
-/** SwarmKit's four modes: a number of slots, or one task on each node; tasks of jobs run to their end once. */
-export const SERVICE_MODES = ['replicated', 'global', 'replicated-job', 'global-job'] as const;
-export type ServiceMode = (typeof SERVICE_MODES)[number];
-
-export function isJob(mode: ServiceMode): boolean {
-  return mode === 'replicated-job' || mode === 'global-job';
-}
+export { isJob, SCHEDULER_EVAL_SUFFIX, SERVICE_MODES, type ServiceMode } from './service-kinds.ts';
 
 export const MAX_REPLICAS = 10_000;
 
@@ -93,9 +88,6 @@ export const definitionSchema = objectOf({
   changedAt: epochMs,
 });
 export type Definition = z.output<typeof definitionSchema>;
-
-/** The `evalId` of every plan and task of the scheduler ends with this. */
-export const SCHEDULER_EVAL_SUFFIX = '/berth';
 
 export function evalIdOf(ref: ServiceRef): EvalId {
   return `${sha256(serviceKeyOf(ref)).toString('hex', 0, 16)}${SCHEDULER_EVAL_SUFFIX}` as EvalId;

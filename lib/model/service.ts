@@ -3,9 +3,9 @@ import { poolName, serviceId } from '../ids.ts';
 import { integer, objectOf, oneOf, quantity } from '../schema.ts';
 import { HISTORY } from '../settings/settings.ts';
 import type { EpochMs, EpochSeconds } from '../time.ts';
-import { SERVICE_MODES } from './definition.ts';
+import { SERVICE_MODES } from './service-kinds.ts';
 
-export { isJob, SERVICE_MODES, type ServiceMode } from './definition.ts';
+export { isJob, SERVICE_MODES, type ServiceMode } from './service-kinds.ts';
 
 const ATTEMPTS = 'a whole number of 0 or more';
 

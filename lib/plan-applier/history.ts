@@ -1,5 +1,5 @@
 import { groupBy } from '../group-by.ts';
-import { SCHEDULER_EVAL_SUFFIX } from '../model/definition.ts';
+import { SCHEDULER_EVAL_SUFFIX } from '../model/service-kinds.ts';
 import type { HistoryEntries, HistoryEvent, RejectedSlot } from '../model/history.ts';
 import { historyEvent } from '../model/history-event.ts';
 import type { Plan } from '../model/plan.ts';

@@ -1,9 +1,9 @@
 import { groupBy } from '../group-by.ts';
-import { SCHEDULER_EVAL_SUFFIX } from '../model/service-kinds.ts';
 import type { HistoryEntries, HistoryEvent, RejectedSlot } from '../model/history.ts';
 import { historyEvent } from '../model/history-event.ts';
 import type { Plan } from '../model/plan.ts';
 import type { PlanResult } from '../model/result.ts';
+import { SCHEDULER_EVAL_SUFFIX } from '../model/service-kinds.ts';
 import { slotNameOf } from '../model/task.ts';
 import type { EpochMs } from '../time.ts';
 import type { Applied } from './apply-plans.ts';

@@ -21,6 +21,8 @@ export interface GroupFacts {
   readonly minSize: number | undefined;
   readonly maxSize: number | undefined;
   readonly desiredSize: number | undefined;
+  /** False if the group is imported, or the app has taken the property out itself. */
+  readonly hasDesiredSize: boolean;
 }
 
 /** Neither module has a public property for these. If they go away, the cluster is treated like an imported one. */
@@ -29,6 +31,11 @@ interface Hidden {
   readonly endpointAccess?: {
     readonly _config?: { privateAccess: boolean; publicAccess: boolean; publicCidrs?: readonly string[] };
   };
+}
+
+/** Where `addPropertyOverride` keeps its values. A deleted property is there as undefined. */
+interface Overridden {
+  readonly rawOverrides?: { readonly Properties?: { readonly ScalingConfig?: object } };
 }
 
 function known<T>(value: T): T | undefined {
@@ -67,12 +74,19 @@ export function groupFacts(nodegroup: EksNodegroup): GroupFacts {
   const isOwn = CfnResource.isCfnResource(defaultChild) && defaultChild.cfnResourceType === 'AWS::EKS::Nodegroup';
   const resource = isOwn ? (defaultChild as eks.CfnNodegroup) : undefined;
   const sizes = resource?.scalingConfig as eks.CfnNodegroup.ScalingConfigProperty | undefined;
+  const { MinSize, MaxSize, DesiredSize } = {
+    MinSize: sizes?.minSize,
+    MaxSize: sizes?.maxSize,
+    DesiredSize: sizes?.desiredSize,
+    ...(resource as Overridden | undefined)?.rawOverrides?.Properties?.ScalingConfig,
+  };
   return {
     // Without a feature flag, `nodegroupName` of a group of this app is CLUSTER/NAME.
     name: known(resource?.nodegroupName) ?? resource?.attrNodegroupName ?? nodegroup.nodegroupName,
     resource,
-    minSize: known(sizes?.minSize),
-    maxSize: known(sizes?.maxSize),
-    desiredSize: known(sizes?.desiredSize),
+    minSize: known(MinSize),
+    maxSize: known(MaxSize),
+    desiredSize: known(DesiredSize),
+    hasDesiredSize: DesiredSize !== undefined,
   };
 }

@@ -17,7 +17,7 @@ afterAll(() => rmSync(outdir, { recursive: true, force: true }));
 
 const DAY = { name: 'day', timezone: 'Europe/Berlin', cron: '0 8 * * MON-FRI', durationMinutes: 660, replicas: 3 };
 const PROPS = { replicas: 0, schedules: [{ ...DAY, maxReplicas: 10 }] };
-const SIZES = { minSize: 0, maxSize: 10 };
+const SIZES = { minSize: 0, desiredSize: 3, maxSize: 10 };
 
 const newStack = () => new Stack(new App({ outdir, builtinCloudFormationValidation: false }), 'Mine');
 const berthIn = (stack: Stack, props: BerthControlPlaneProps = {}) =>
@@ -118,6 +118,7 @@ describe.each<EksModule>(['aws-eks', 'aws-eks-v2'])('scheduleNodegroup with %s',
     expect(rules).toEqual(Array(2).fill(expect.stringMatching(/"FromPort":443,"GroupId".*Near/)));
     expect(ownOf(template, 'AWS::EKS::AccessEntry')).toHaveLength(2);
     expect(groups.map(warningsOf)).toEqual([[], ['berth:endpoint']]);
+    expect(JSON.stringify(berth.node.findAll().map(({ node }) => node.metadata))).not.toContain('Ignoring Egress');
   });
 
   test.each([
@@ -164,6 +165,26 @@ describe('scheduleNodegroup', () => {
     },
   );
 
+  test.each([
+    [false, 'this deployment terminates'],
+    [true, 'Removing scheduleNodegroup'],
+  ])('warns of a desiredSize of 0 if omitDesiredSize is %s', (omitDesiredSize, says) => {
+    const stack = newStack();
+    const group = clusterIn(stack, 'aws-eks-v2').addNodegroupCapacity('Workers', { minSize: 0, maxSize: 10 });
+    berthIn(stack).scheduleNodegroup(group, { ...PROPS, omitDesiredSize });
+    expect(JSON.stringify(group.node.metadata)).toContain(says);
+  });
+
+  test("reads overridden sizes, which a cluster's default group needs", () => {
+    const stack = newStack();
+    const group = clusterIn(stack, 'aws-eks', { defaultCapacity: 2 }).defaultNodegroup as eks.Nodegroup;
+    const resource = group.node.defaultChild as eks.CfnNodegroup;
+    resource.addPropertyOverride('ScalingConfig', { MinSize: 0, MaxSize: 10 });
+    resource.addPropertyDeletionOverride('ScalingConfig.DesiredSize');
+    berthIn(stack).scheduleNodegroup(group, PROPS);
+    expect(warningsOf(group)).toEqual([]);
+  });
+
   test('shares the entry of a listed cluster, allows its pool, and keeps its permissions', () => {
     const stack = newStack();
     const group = clusterIn(stack, 'aws-eks-v2', { clusterName: 'live' }).addNodegroupCapacity('Workers', SIZES);
@@ -192,7 +213,10 @@ describe('scheduleNodegroup', () => {
     const day = (fields: object) => ({ schedules: [{ ...DAY, ...fields }] });
 
     test.each<[RegExp, object]>([
-      [/NodegroupWorkers: replicas: 0 is below the group's minSize of 1.*omitDesiredSize/, { replicas: 0 }],
+      [
+        /NodegroupWorkers: replicas: 0 is below the group's minSize of 1.*omitDesiredSize: true in the same/,
+        { replicas: 0 },
+      ],
       [/schedules\[0].replicas: 6 is above the group's maxSize of 5/, day({ replicas: 6 })],
       [/schedules\[0].maxReplicas: 6 is above/, day({ maxReplicas: 6 })],
       [/overrides\[0].replicas: 99 is above/, { overrides: [{ ...past, end: '2999-01-01T00:00:00Z' }] }],

@@ -57,7 +57,8 @@ export interface BerthNodegroupProps extends Optional<Omit<Spec, OwnFields>> {
   readonly cluster?: EksCluster | undefined;
   /**
    * Takes `DesiredSize` out of the node group's template, so that no deployment resizes the group. Set it once the
-   * group exists, and before you change a size. EKS cannot create or replace a group while it is set.
+   * group exists, at the latest when you change a size. EKS cannot create or replace a group while it is set.
+   * Removing the prop or the call resizes the group to its `desiredSize`, without a drain.
    *
    * @default false
    */

@@ -62,6 +62,8 @@ export class ScheduledNodegroups {
     if (needsEntry) scheduled.admit(settings, roleArn);
     if (vpcId !== undefined && vpcId === facts.privateVpcId) {
       scope.connections.allowTo(cluster, ec2.Port.HTTPS, 'Berth: the node scaler');
+      // The outbound half of the rule is needed only by a security group that limits outbound traffic.
+      Annotations.of(scope).acknowledgeWarning('@aws-cdk/aws-ec2:ipv4IgnoreEgressRule');
     }
     const applied = scheduled.add(object, group.name);
     if (group.resource !== undefined) applied.node.addDependency(group.resource);

@@ -34,9 +34,10 @@ export function* clusterTraps({ cluster, vpcId, needsEntry }: Setup): Generator<
 
 export function* sizeTraps({ group, omitsDesiredSize }: Setup, asked: readonly AskedSize[]): Generator<Problem> {
   const { minSize = 0, maxSize = Number.POSITIVE_INFINITY } = group;
-  const advice = omitsDesiredSize
-    ? ''
-    : '. If the group exists, set omitDesiredSize: true before you change a size, or the deployment can terminate its machines';
+  const advice =
+    omitsDesiredSize || !group.hasDesiredSize
+      ? ''
+      : '. If the group exists, set omitDesiredSize: true in the same deployment, or the change can terminate its machines';
   for (const { path, size, onlyRaises } of asked) {
     if (size > maxSize) {
       yield {
@@ -59,10 +60,19 @@ export function* sizeTraps({ group, omitsDesiredSize }: Setup, asked: readonly A
 /** What may be right, but only the user can know. The id is for `acknowledgeWarning`. */
 export function* warningsOf(setup: Setup): Generator<readonly [id: string, message: string]> {
   const { cluster, group, vpcId } = setup;
-  if (group.resource !== undefined && !setup.omitsDesiredSize) {
+  if (group.desiredSize === 0) {
+    const danger = setup.omitsDesiredSize
+      ? 'Removing scheduleNodegroup or omitDesiredSize would put that into the template, and terminate every machine without a drain.'
+      : 'If the group exists and that is a change, this deployment terminates every machine without a drain, unless you set omitDesiredSize: true.';
+    yield [
+      'berth:emptyGroup',
+      `The group's desiredSize, which defaults to minSize, is 0. ${danger} Set desiredSize to the size that the group needs without Berth.`,
+    ];
+  }
+  if (group.hasDesiredSize && !setup.omitsDesiredSize) {
     yield [
       'berth:desiredSize',
-      `The template sets DesiredSize to ${group.desiredSize ?? 'a parameter'}, which is minSize unless you set desiredSize. A deployment that changes a size can reset the group to that number, and terminate machines with their pods and games. Once the group exists, set omitDesiredSize: true in scheduleNodegroup, before you change any size.`,
+      `The template sets DesiredSize to ${group.desiredSize ?? 'a parameter'}, which is minSize unless you set desiredSize. A deployment that changes a size can reset the group to that number, and terminate machines with their pods and games. Once the group exists, set omitDesiredSize: true in scheduleNodegroup, at the latest when you change a size.`,
     ];
   }
   if (isClosed(cluster) && vpcId !== cluster.privateVpcId) {

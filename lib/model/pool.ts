@@ -113,8 +113,8 @@ export interface Pool {
   readonly removedServices?: readonly ServiceId[] | undefined;
   /** The applier reads accounts before it writes them while the index is below this, because nodes were full lately. */
   readonly crowdedUntil?: number | undefined;
-  /** The last open plan that was slow to end. No snapshot had its index before `endedAt`. */
-  readonly delayed?: { readonly index: number; readonly endedAt: EpochMs } | undefined;
+  /** The indexes of the last open plans that were slow to end. A snapshot may have lacked them until `endedAt`. */
+  readonly delayed?: { readonly from: number; readonly to: number; readonly endedAt: EpochMs } | undefined;
 }
 
 /** The changes of one commit. */

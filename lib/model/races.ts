@@ -4,7 +4,7 @@ import { type Account, type Exchange, exchanged, type Released, type Taken } fro
 import { claimsWithout, holderHash } from './claims.ts';
 import { misfitOf, sumResources } from './fit.ts';
 import { holdingOf } from './holding.ts';
-import type { Pool } from './pool.ts';
+import type { DecidedPlan, Pool } from './pool.ts';
 import { amountOf } from './resources.ts';
 import type { Task } from './task.ts';
 
@@ -66,6 +66,14 @@ function bounded(list: readonly Taken[], now: EpochMs): readonly Taken[] {
   return kept.length > RACES.commits ? [...kept.slice(0, 2), ...kept.slice(2 - RACES.commits)] : kept;
 }
 
+/** `delayed` after the end of `open`. An earlier delay stays while plans that it has misled may still be in the queue. */
+export function delayedAfter({ delayed }: Pool, open: DecidedPlan, now: EpochMs): Pool['delayed'] {
+  const excusedMs = RACES.excusedSeconds * 1000;
+  if (now - open.openedAt <= excusedMs / 2) return delayed;
+  const from = delayed && open.receivedAt <= delayed.endedAt + excusedMs ? delayed.from : open.index;
+  return { from, to: open.index, endedAt: now };
+}
+
 /** A plan that was rejected. */
 interface Loser {
   readonly snapshotIndex: number;
@@ -88,7 +96,9 @@ export function isLostRace(
   const missed = taken.filter(({ index }) => index > snapshotIndex);
   if (snapshotIndex === 0 || missed.length === 0) return false;
   const oldest = sentAt - RACES.excusedSeconds * 1000;
-  if (missed.some(({ index, at }) => (index === delayed?.index ? delayed.endedAt : at) < oldest)) return false;
+  const visibleAt = ({ index, at }: Taken): EpochMs =>
+    delayed && delayed.from <= index && index <= delayed.to ? delayed.endedAt : at;
+  if (missed.some((commit) => visibleAt(commit) < oldest)) return false;
   const won = forgotten > snapshotIndex || missed.some(isFull) ? heldByAll(account) : heldBy(account, missed);
   // A commit that stopped the same task has handed that task's room on, and so has not noted it as taken.
   const seenAt = Math.max(oldest, taken.findLast(({ index }) => index <= snapshotIndex)?.at ?? 0);

@@ -15,8 +15,12 @@ const task = (taskId: string, slot: number, at: number) => ({
 const FULL = { resources: { cpu: 10 } };
 
 /** Moves the task of each slot from the node of its number to `to`. Answers the most slots that were ever without a task. */
-async function move(count: number, to: (slot: number) => number, { wants = FULL as object, isOnePlan = true } = {}) {
-  const pool = new PoolInMemory({ nodes: Object.fromEntries(times(2 * count, (at) => [`n${at}`, {}])) });
+async function move(
+  count: number,
+  to: (slot: number) => number,
+  { wants = FULL as object, isOnePlan = true, spec = {} } = {},
+) {
+  const pool = new PoolInMemory({ nodes: Object.fromEntries(times(2 * count, (at) => [`n${at}`, spec])) });
   await pool.results({ placements: times(count, (at) => ({ ...task('old', at, at), ...wants })) });
   let mostDown = 0;
   let leastFree = 0;
@@ -51,6 +55,12 @@ describe('no slot is without a task after any write', () => {
 
 it('a ring of full nodes that fits no transaction leaves only one slot without a task', async () => {
   expect((await move(90, (at) => (at + 1) % 90)).mostDown).toBe(1);
+});
+
+it('so does a ring whose nodes are too large for one transaction', async () => {
+  const spec = { devices: times(256, (at) => ({ id: `${at}`.padStart(128, 'd') })) };
+  const inRing = (at: number) => (at < 30 ? (at + 1) % 30 : 40 + at);
+  expect((await move(40, inRing, { spec })).mostDown).toBe(1);
 });
 
 it('random batches of moves and gangs on crowded nodes keep all properties after every write', () => {

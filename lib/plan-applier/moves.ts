@@ -4,8 +4,9 @@ import { type Account, type Exchange, exchanged } from '../model/account.ts';
 import { misfitOf } from '../model/fit.ts';
 import { exchangedVolume, freeVolume, type PoolVolume, poolVolumesOf, volumeMisfitOf } from '../model/pool-volume.ts';
 import { slotNameOf } from '../model/task.ts';
+import { APPLIER } from '../settings/settings.ts';
 import { holdingsOf, type Release, successorOf, type Take } from './links.ts';
-import type { WorkingState } from './working-state.ts';
+import { bytesIn, type WorkingState } from './working-state.ts';
 
 /** Tasks that are stopped or preempted, with their successors. The two halves of an update in place are a move too. */
 export interface Move {
@@ -40,7 +41,7 @@ export function movesIn({ releases, takes }: Move): Move[] {
 
 /**
  * Orders moves so that each finds its room free, after the releases of `freed`. Moves that need each other's room, as in a
- * swap, become one. If that one is not `isSmall`, the ring is opened: one move releases first, and takes after the others.
+ * swap, become one. If that fits no transaction, the ring is opened: one move releases first, and takes after the others.
  */
 export function orderMoves(
   state: WorkingState,
@@ -71,7 +72,7 @@ export function orderMoves(
       else {
         const merged = joinMoves([...path.slice(ring), move]);
         const head = path[ring] as Move;
-        if (isSmall(merged)) path.splice(ring, path.length, merged);
+        if (isSmall(merged) && room.bytesOf(merged) <= APPLIER.commitBytes) path.splice(ring, path.length, merged);
         else {
           write({ ...head, takes: [] });
           path[ring] = { ...head, releases: [] };
@@ -143,6 +144,14 @@ class Room {
     const busy = poolVolumesOf(exchange).filter((source) => volumeMisfitOf(this.#volumeOf(source), exchange));
     const holdsOne = ({ holding }: Release) => holding?.claims.some(({ poolVolume = '' }) => busy.includes(poolVolume));
     return new Set(busy.length > 0 ? others().filter(holdsOne) : []);
+  }
+
+  /** The size of a move's transaction, which counts each item before and after. A quarter is added for what it changes. */
+  bytesOf(move: Move): number {
+    const entries = [...move.releases, ...move.takes];
+    const accounts = [...nodesIn(entries)].map((node) => this.#accounts.get(node) ?? this.#state.node(node).account);
+    const volumes = poolVolumesOf(exchangeIn(move)).map((source) => this.#volumeOf(source));
+    return 2.5 * bytesIn([accounts, volumes, entries.map(({ task, order }) => task ?? order)]);
   }
 
   #volumeOf(source: string): PoolVolume {

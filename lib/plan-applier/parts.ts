@@ -1,8 +1,9 @@
 import { groupBy } from '../group-by.ts';
 import type { Plan } from '../model/plan.ts';
 import type { DecidedPlan } from '../model/pool.ts';
+import { delayedAfter } from '../model/races.ts';
 import { taskKeyOf } from '../model/task.ts';
-import { PLATFORM, RACES, RESULTS } from '../settings/settings.ts';
+import { PLATFORM, RESULTS } from '../settings/settings.ts';
 import { expiryAfter } from '../time.ts';
 import { carryOutGroup } from './carry-out.ts';
 import { changesTasks, type Lane, type Member, membersOf, operationsIn, type Stage, type Step } from './decision.ts';
@@ -126,8 +127,7 @@ function end({ state, open, members }: Work): Request {
     ...result.ineligibleNodes,
   ]);
   const record = changesOf(open.index, [...new Set(nodes)], outcomes);
-  const isLate = state.now - open.openedAt > (RACES.excusedSeconds * 1000) / 2;
-  const delayed = isLate ? { index: open.index, endedAt: state.now } : state.pool.delayed;
+  const delayed = delayedAfter(state.pool, open, state.now);
   return { type: 'commit', commit: state.commit({ open: undefined, delayed }, record), outcomes };
 }
 

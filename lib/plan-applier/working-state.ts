@@ -337,7 +337,7 @@ function passesLikeFit(stored: Account, { claims, joins, leaves }: ConditionalCh
 const sizes = new WeakMap<Put, number>();
 
 /** About the bytes that a value takes in an item. Walking it is several times faster than writing its JSON. */
-function bytesIn(value: unknown): number {
+export function bytesIn(value: unknown): number {
   if (typeof value === 'string') return 3 + Buffer.byteLength(value);
   if (typeof value !== 'object' || value === null) return 10;
   let bytes = 3;

@@ -92,7 +92,7 @@ const poolItemSchema = z.object({
   log: z.optional(z.object({ page: pageRefSchema, commits: z.int(), reads: z.int() })),
   removedServices: z.optional(z.array(serviceId)),
   crowdedUntil: z.optional(z.int()),
-  delayed: z.optional(z.object({ index: z.int(), endedAt: storedMs })),
+  delayed: z.optional(z.object({ from: z.int(), to: z.int(), endedAt: storedMs })),
 });
 
 export function poolItem(pool: Pool): Item {

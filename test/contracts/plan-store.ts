@@ -94,7 +94,7 @@ export function planStoreContract(open: (pool: Pool | 'missing', account: Accoun
         recent: [{ index: 8, nodes: [N1] }],
         log: { commits: 7, reads: 9 },
         crowdedUntil: 40,
-        delayed: { index: 1, endedAt: NOW },
+        delayed: { from: 1, to: 1, endedAt: NOW },
       };
       expect(await store.commit(commitOf(pool, [], moved))).toBe('committed');
       expect(await store.commit(commitOf(pool))).toEqual({ found: [], pool: { ...pool, ...moved } });

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { accountOf } from '../../lib/model/account.ts';
-import { applyPlans } from '../../lib/plan-applier/apply-plans.ts';
+import { applyPlans, resumePool } from '../../lib/plan-applier/apply-plans.ts';
 import { readMessage } from '../../lib/plan-applier/plan-message.ts';
 import { RACES } from '../../lib/settings/settings.ts';
 import type { EpochMs } from '../../lib/time.ts';
@@ -166,13 +166,19 @@ describe('workers that lose a race', () => {
     expect([await place(pool, port(80), 2), counted(pool)]).toEqual(['rejected', 1]);
   });
 
-  it('count for nothing if a plan that stayed open for minutes has held their snapshots back', async () => {
+  it.each([1, 2])('count for nothing if %i plans that stayed open have held their snapshots back', async (plans) => {
     const pool = new PoolInMemory({ allowance: 1 });
-    pool.beforeNext('end', () => fail());
-    await pool.deliver({ placements: [task('n1', cpu(1))] });
-    pool.now += 180_000;
+    for (const name of ['n1', 'n2'].slice(0, plans)) {
+      pool.beforeNext('end', () => fail());
+      await pool.deliver({ placements: [task(name, cpu(1))] });
+      pool.now += 180_000;
+      await resumePool(pool.item.pool, pool.context());
+    }
     const rivals = [1, 2].map(() => ({ snapshotIndex: 1, placements: [task('n1', cpu(6))] }));
-    expect([await send(pool, rivals, pool.now - 60_000), counted(pool)]).toEqual([['applied', 'rejected'], 0]);
+    expect([await send(pool, rivals, pool.now - 180_000 * plans + 60_000), counted(pool)]).toEqual([
+      ['applied', 'rejected'],
+      0,
+    ]);
   });
 });
 

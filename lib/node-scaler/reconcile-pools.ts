@@ -95,7 +95,7 @@ export async function reconcilePools(listed: readonly TickObject[], ports: TickP
       .map(({ name, spec, group, ledger, memory }) => ({ object: name, spec, group, ledger, memory }));
     const olderBuffers = older.filter(({ spec }) => spec.buffer);
     const olderWithMaxReplicas = older.filter(({ spec }) => spec.schedules.some(followsPods));
-    workloads ??= new Workloads(snapshot.value);
+    workloads ??= new Workloads(snapshot.value, ports.memories);
     const shared = { registered, workloads };
     return containBug(ports, () =>
       actOn({ ...one, deleting, memory, olderBuffers, olderWithMaxReplicas }, snapshot.value, shared, ports),
@@ -250,6 +250,7 @@ async function actOn(
     foreignCordons: left.memory,
     contest: others.memory,
     refusals: refusalsAfter(poolState, plan.pool, context.refusing),
+    reduced: workloads.reducedBy(plan.pool, poolState),
     sizes: sizesAfter(poolState, context),
     undoneCordons: undoneCordonsOf(poolState, context.changed),
   };

@@ -474,6 +474,9 @@ export const SCALER = {
   /** Nodes with a refused eviction that are remembered for one object, and for how many seconds: a schedule's period. */
   refusalsRemembered: 100,
   refusalSeconds: 7 * DAY,
+  /** Workloads with missing replicas that are remembered for one object, and for how many seconds: not until the next evening. */
+  reducedRemembered: 200,
+  reducedSeconds: DAY / 2,
   /** Seconds after which a node that could not go in place of a stuck one is asked again. */
   askAgainSeconds: 10 * MINUTE,
   /** Work limit for one choice of nodes: how often a pod is tried on a node. It takes some tenths of a second. */

@@ -3,6 +3,7 @@ import { ADMISSION_DENIED, CallError } from '../../lib/errors.ts';
 import { POD_ANNOTATIONS } from '../../lib/node-scaler/state/observation.ts';
 import type { EpochMs } from '../../lib/time.ts';
 import type { ScalerBed } from '../beds/scaler.ts';
+import { ClusterBed, MINUTE_MS } from '../beds/scaler-cluster.ts';
 import { did, drainingPool, nextTick, removalOf, settledPool } from '../beds/scaler-pool.ts';
 import { pass } from '../beds/scaler-registered.ts';
 import type { Intercept, WorldCall } from '../doubles/scaler/world.ts';
@@ -55,6 +56,24 @@ describe('the last ready replica', () => {
     expect(await did(bed)).toEqual([]);
     bed.addPod('n1', 'c', API);
     expect(await did(bed)).toEqual(['pod-evicted b']);
+  });
+
+  it.each([
+    ['waits for a replacement that cannot be created', 60, undefined],
+    ['counts as the only one a day after the other has gone', 24 * 60, true],
+  ])('%s', async (_, minutes, deleting) => {
+    const bed = new ClusterBed();
+    bed.addPod('n2', 'a', API);
+    bed.addPod(bed.addNode(), 'b', API);
+    bed.drain('n2');
+    await bed.pass();
+    bed.removeServer('a');
+    bed.later(minutes * MINUTE_MS);
+    await bed.pass();
+    bed.replicas = 1;
+    bed.drain('n3');
+    await bed.pass(2);
+    expect(bed.world.pods.get('default/b')?.deleting).toBe(deleting);
   });
 
   it('goes after evictionSeconds with a report, and a critical one then has its own time', async () => {

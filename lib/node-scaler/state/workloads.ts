@@ -1,7 +1,9 @@
 import { groupBy } from '../../group-by.ts';
+import { SCALER } from '../../settings/settings.ts';
 import type { EpochMs } from '../../time.ts';
 import { hasLasted } from './annotations.ts';
-import type { PoolNode } from './node-pool.ts';
+import type { Memories, PoolMemory } from './memory.ts';
+import type { NodePool, PoolNode } from './node-pool.ts';
 import type { ClusterSnapshot, ObservedNode, ObservedPod, PoolState } from './observation.ts';
 import { mayRunOn } from './pod-fit.ts';
 import { fullName, isRunning, runsToCompletion } from './sessions.ts';
@@ -52,11 +54,13 @@ export class Workloads {
   /** Full names of the pods that this tick has evicted, or may have. */
   readonly evicted = new Set<string>();
   readonly #snapshot: ClusterSnapshot;
+  readonly #reduced: ReadonlySet<string>;
   #replicas: ReadonlyMap<string | undefined, readonly ObservedPod[]> | undefined;
   #serving: readonly ObservedPod[] | undefined;
 
-  constructor(snapshot: ClusterSnapshot) {
+  constructor(snapshot: ClusterSnapshot, memories: Memories = new Map()) {
     this.#snapshot = snapshot;
+    this.#reduced = new Set([...memories.values()].flatMap(({ reduced = [] }) => reduced.map((one) => one.workload)));
   }
 
   /** True if an application on another node may get requests through this one. The scaler may not list Services. */
@@ -74,8 +78,36 @@ export class Workloads {
   isLastReady(pod: ObservedPod): boolean {
     const workload = workloadOf(pod);
     if (workload === undefined || !pod.ready) return false;
+    const others = this.#replicasOf(workload).filter(({ name }) => name !== pod.name);
+    return (others.length > 0 || this.#reduced.has(workload)) && !others.some((one) => one.ready && this.#stays(one));
+  }
+
+  /**
+   * The workloads that the drains of a pool have left with one ready replica. If a quota or a webhook rejects the
+   * replacements, no pod shows that there should be several, and the scaler may not read their owners.
+   */
+  reducedBy({ nodes }: NodePool, { memory, now }: PoolState): PoolMemory['reduced'] {
+    const times = new Map(memory?.reduced?.map(({ workload, at }) => [workload, at]));
+    for (const pod of nodes.flatMap(({ ours, plainPods = [] }) => (ours ? plainPods : []))) {
+      const workload = workloadOf(pod);
+      if (workload !== undefined && this.evicted.has(fullName(pod))) times.set(workload, now);
+    }
+    const isReduced = (workload: string): boolean => {
+      const staying = this.#replicasOf(workload).filter((one) => this.#stays(one));
+      return staying.length > 0 && staying.filter(({ ready }) => ready).length < 2;
+    };
+    const reduced = [...times]
+      .filter(([workload, at]) => !hasLasted(at, SCALER.reducedSeconds, now) && isReduced(workload))
+      .map(([workload, at]) => ({ workload, at }));
+    return reduced.length > 0 ? reduced.slice(-SCALER.reducedRemembered) : undefined;
+  }
+
+  #replicasOf(workload: string): readonly ObservedPod[] {
     this.#replicas ??= groupBy(this.#snapshot.pods.filter(isRunning), workloadOf);
-    const others = (this.#replicas.get(workload) ?? []).filter(({ name }) => name !== pod.name);
-    return others.length > 0 && !others.some((one) => one.ready && !one.deleting && !this.evicted.has(fullName(one)));
+    return this.#replicas.get(workload) ?? [];
+  }
+
+  #stays(pod: ObservedPod): boolean {
+    return !pod.deleting && !this.evicted.has(fullName(pod));
   }
 }

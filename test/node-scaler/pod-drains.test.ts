@@ -157,6 +157,12 @@ describe('a node in load balancers', () => {
     return bed;
   }
 
+  it.each(['DaemonSet', 'Job', 'Node'])('leaves them if only the pod of a %s serves', async (ownerKind) => {
+    const bed = drainingPool();
+    bed.addPod('n1', 'ingress', { ownerKind, ready: true });
+    expect([await did(bed), labelOf(bed)]).toEqual([[], 'true']);
+  });
+
   it('leaves them after its last game, and loadBalancerSeconds before its machine ends', async () => {
     const bed = serving();
     const game = bed.addServer('n2', 'Allocated');

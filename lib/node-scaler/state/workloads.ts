@@ -63,9 +63,9 @@ export class Workloads {
     this.#reduced = new Set([...memories.values()].flatMap(({ reduced = [] }) => reduced.map((one) => one.workload)));
   }
 
-  /** True if an application on another node may get requests through this one. The scaler may not list Services. */
+  /** True if a pod on another node may get requests through this one. The scaler may not list Services. */
   mayForward({ name }: ObservedNode): boolean {
-    this.#serving ??= this.#snapshot.pods.filter(({ ready, ownerKind }) => ready && !WITHOUT_REPLICAS.has(ownerKind));
+    this.#serving ??= this.#snapshot.pods.filter(({ ready, ownerKind }) => ready && ownerKind !== 'GameServer');
     return this.#serving.some(({ nodeName }) => nodeName !== name);
   }
 

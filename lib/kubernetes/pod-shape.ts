@@ -7,11 +7,12 @@ import {
   type Requests,
   type Waiting,
 } from '../node-scaler/state/observation.ts';
+import { meets } from '../node-scaler/state/pod-fit.ts';
 import type { EpochMs } from '../time.ts';
 import { bool, list, name, type Shape, shape, shapeOf, text, texts, timeOf, unread } from './fields.ts';
 
 const resources = z.nullish(shape({ requests: texts }));
-const containers = list(shape({ resources, restartPolicy: z.nullish(text) }));
+const containers = list(shape({ resources, ports: unread, restartPolicy: z.nullish(text) }));
 
 const pod = shape({
   metadata: shape({
@@ -59,11 +60,20 @@ const placement = shape({
   tolerations: list(shape({ key: orEmpty, operator: orEmpty, value: orEmpty, effect: orEmpty })),
 });
 
+const podTerm = shape({
+  topologyKey: text,
+  namespaces: list(text),
+  labelSelector: z.nullish(shape({ matchLabels: texts, matchExpressions: requirements })),
+});
+const antiAffinity = shape({
+  podAntiAffinity: z.nullish(shape({ requiredDuringSchedulingIgnoredDuringExecution: list(podTerm) })),
+});
+
 export const PODS: Shape<ObservedPod> = shapeOf('pods', pod, (read) => {
   const { metadata, spec, status } = read;
   const deletion = timeOf(metadata.deletionTimestamp);
   const owner = metadata.ownerReferences?.find(({ controller }) => controller === true);
-  const mayMove = spec?.nodeName && owner?.kind !== 'GameServer' && owner?.kind !== 'DaemonSet';
+  const isOrdinary = owner?.kind !== 'GameServer' && owner?.kind !== 'DaemonSet';
   return {
     namespace: metadata.namespace,
     name: metadata.name,
@@ -81,7 +91,8 @@ export const PODS: Shape<ObservedPod> = shapeOf('pods', pod, (read) => {
     ready: entriesOf(status?.conditions).some((one) => one?.type === 'Ready' && one.status === 'True') || undefined,
     priority: spec?.priority || undefined,
     hasClaim: entriesOf(spec?.volumes).some((one) => one?.persistentVolumeClaim) || undefined,
-    constraints: mayMove && isConstrained(read) ? constraintsOf(read) : undefined,
+    exclusive: isOrdinary ? exclusiveOf(read) : undefined,
+    constraints: isOrdinary && spec?.nodeName && isConstrained(read) ? constraintsOf(read) : undefined,
     startedAt: timeOf(status?.startTime),
     deletedAt: deletion && ((deletion - (metadata.deletionGracePeriodSeconds ?? 0) * 1000) as EpochMs),
     graceSeconds: metadata.deletionGracePeriodSeconds ?? undefined,
@@ -130,6 +141,27 @@ function requested({ spec }: Pod, resource: keyof Requests): number {
   }
   for (const container of spec?.containers ?? []) running += amount(container.resources?.requests);
   return (amount(spec?.resources?.requests) || Math.max(peak, running)) + amount(spec?.overhead);
+}
+
+/** The host ports of a pod, and the terms of its required anti-affinity that keep its own kind off its node. */
+function exclusiveOf({ metadata, spec }: Pod): string[] | undefined {
+  const apart = spec?.affinity ? antiAffinity.safeParse(spec.affinity).data?.podAntiAffinity : undefined;
+  const keys = (apart?.requiredDuringSchedulingIgnoredDuringExecution ?? [])
+    .filter((term) => term.topologyKey === 'kubernetes.io/hostname' && selects(term, metadata))
+    .map(({ labelSelector }) => JSON.stringify([metadata.namespace, labelSelector]));
+  for (const { ports } of spec?.containers ?? []) {
+    for (const port of entriesOf(ports)) if (port?.hostPort) keys.push(`${port.hostPort}/${port.protocol ?? 'TCP'}`);
+  }
+  return keys.length > 0 ? keys : undefined;
+}
+
+function selects({ labelSelector, namespaces }: z.output<typeof podTerm>, metadata: Pod['metadata']): boolean {
+  if (!labelSelector || (namespaces?.length && !namespaces.includes(metadata.namespace))) return false;
+  const labels = metadata.labels ?? {};
+  return (
+    Object.entries(labelSelector.matchLabels ?? {}).every(([label, value]) => labels[label] === value) &&
+    (labelSelector.matchExpressions ?? []).every((one) => meets({ labels }, one))
+  );
 }
 
 function waitingOf(read: Pod): Waiting | undefined {

@@ -156,6 +156,19 @@ describe('a pod read by readObject', () => {
     expect(read(usual, 'False')).toMatchObject({ ready: undefined, hasClaim: undefined, constraints: undefined });
   });
 
+  it.each([
+    [{}, 2],
+    [{ topologyKey: 'rack' }, 1],
+    [{ namespaces: ['other'] }, 1],
+    [{ labelSelector: { matchLabels: { app: 'db' } } }, 1],
+    [{ labelSelector: { matchExpressions: [{ key: 'app', operator: 'In', values: ['db'] }] } }, 1],
+  ])('is exclusive by a host port, and by an anti-affinity to its own kind on a node: %j', (change, keys) => {
+    const term = { topologyKey: 'kubernetes.io/hostname', labelSelector: { matchLabels: { app: 'web' } }, ...change };
+    const affinity = { podAntiAffinity: { requiredDuringSchedulingIgnoredDuringExecution: [term] } };
+    const spec = { affinity, containers: [{ ports: [{ hostPort: 80 }, { containerPort: 81 }] }] };
+    expect(readObject(PODS, { metadata: { ...pod, labels: { app: 'web' } }, spec }).exclusive).toHaveLength(keys);
+  });
+
   it('has an empty phase if it names none', () => {
     expect(readObject(PODS, { metadata: pod }).phase).toBe('');
   });

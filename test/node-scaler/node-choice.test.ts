@@ -9,6 +9,7 @@ type Pod = Partial<ObservedPod>;
 
 const cores = (count: number): Pod => ({ requests: { cpu: count * 1000, memory: 0 } });
 const DB: Pod = { ...cores(2), hasClaim: true };
+const APART: Pod = { ...cores(1), exclusive: ['web'] };
 const IN_A: Pod = { constraints: { nodeSelector: { [ZONE]: 'a' }, tolerations: [] } };
 
 /** Gives each node four cores, a letter of `zones`, and its pods, which are named n1-0, n1-1, … */
@@ -28,6 +29,7 @@ it.each<[string, string, Pod[][], string[]]>([
   ['one node of that zone if several go', 'aabb', [[DB], [DB], [DB, {}], [DB, {}]], ['n1', 'n3']],
   ['a node with a volume, if one without can go', 'aa', [[DB], [{}, {}]], ['n2']],
   ['a node whose pod has no room elsewhere', 'aaa', [[cores(3)], [cores(1), cores(1)], [cores(2), {}, {}]], ['n2']],
+  ['replicas that cannot share a node', 'aaa', [[APART], [APART], [cores(2), cores(2)]], ['n3']],
   ['the only node that a pod accepts', 'ab', [[IN_A], [{}, {}]], ['n2']],
   [
     'a volume before another pod, if one must be left without a node',

@@ -137,6 +137,12 @@ describe('with maxReplicas', () => {
     expect(bed.condition('Valid')?.message).toContain('maximum of 20: maxReplicas of schedule "day" (30)');
   });
 
+  test('pods that cannot share a node get one each in a single order, and others join them', async () => {
+    for (const [at, key] of [...'aaabb'].entries()) wait(`web-${at}`, { exclusive: [key] });
+    await bed.pass();
+    expect(bed.world.group?.desired).toBe(5);
+  });
+
   test('the end of the window is the next change, although replicas stays the same', async () => {
     await bed.pass();
     expect(bed.status().nextTransition).toMatchObject({ at: '2026-01-15T22:00:00.000Z' });

@@ -2,7 +2,7 @@ import { amountOfQuantity } from '../../model/quantity.ts';
 import { SCALER } from '../../settings/settings.ts';
 import type { PoolNode } from '../state/node-pool.ts';
 import type { ClusterSnapshot, ObservedNode, ObservedPod } from '../state/observation.ts';
-import { mayRunOn } from '../state/pod-fit.ts';
+import { collides, mayRunOn } from '../state/pod-fit.ts';
 import { isRunning } from '../state/sessions.ts';
 import { takesPods } from '../state/workloads.ts';
 
@@ -19,6 +19,8 @@ interface Mover {
 interface Host {
   readonly node: ObservedNode;
   readonly guests: Mover[];
+  /** The `exclusive` keys of its pods. */
+  readonly taken: string[];
   cpu: number;
   memory: number;
   pods: number;
@@ -104,7 +106,8 @@ export class Relocation {
       const host = this.#hosts[this.#next] as Host;
       this.#looks += 1;
       const hasRoom = host.pods >= 1 && host.cpu >= cpu && host.memory >= memory && host.node.name !== from.node.name;
-      if (hasRoom && (zone === undefined || zone === zoneOf(host.node)) && mayRunOn(host.node, pod.constraints)) {
+      const isInReach = zone === undefined || zone === zoneOf(host.node);
+      if (hasRoom && isInReach && !collides(pod, host.taken) && mayRunOn(host.node, pod.constraints)) {
         occupy(host, pod, 1);
         return host;
       }
@@ -118,11 +121,22 @@ export class Relocation {
 function emptyHost(node: ObservedNode): Host {
   const has = (resource: string, unit: 'thousandths' | 'ones'): number =>
     amountOfQuantity(node.allocatable[resource] ?? '', unit) ?? Number.POSITIVE_INFINITY;
-  return { node, guests: [], cpu: has('cpu', 'thousandths'), memory: has('memory', 'ones'), pods: has('pods', 'ones') };
+  return {
+    node,
+    guests: [],
+    taken: [],
+    cpu: has('cpu', 'thousandths'),
+    memory: has('memory', 'ones'),
+    pods: has('pods', 'ones'),
+  };
 }
 
-function occupy(host: Host, { requests }: ObservedPod, times: 1 | -1): void {
+function occupy(host: Host, { requests, exclusive = [] }: ObservedPod, times: 1 | -1): void {
   host.cpu -= times * (requests?.cpu ?? 0);
   host.memory -= times * (requests?.memory ?? 0);
   host.pods -= times;
+  for (const key of exclusive) {
+    if (times > 0) host.taken.push(key);
+    else host.taken.splice(host.taken.indexOf(key), 1);
+  }
 }

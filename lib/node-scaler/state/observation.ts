@@ -121,6 +121,8 @@ export interface ObservedPod {
   readonly hasClaim?: boolean | undefined;
   /** Set for a pod on a node, unless it has none or belongs to a GameServer or a DaemonSet. */
   readonly constraints?: Constraints | undefined;
+  /** Two pods that have one of these keys in common cannot share a node. Not read for GameServers and DaemonSets. */
+  readonly exclusive?: readonly string[] | undefined;
   /** `status.startTime`. */
   readonly startedAt?: EpochMs | undefined;
   readonly uid?: string | undefined;

@@ -1,4 +1,4 @@
-import type { Constraints, ObservedNode, Requirement, Taint } from './observation.ts';
+import type { Constraints, ObservedNode, ObservedPod, Requirement, Taint } from './observation.ts';
 
 type Host = Pick<ObservedNode, 'labels' | 'taints'>;
 
@@ -14,7 +14,12 @@ export function mayRunOn(node: Host, constraints: Constraints = UNCONSTRAINED): 
   );
 }
 
-function meets({ labels }: Host, { key, operator, values }: Requirement): boolean {
+/** True if a pod cannot join a node whose pods have the `exclusive` keys `taken`. */
+export function collides({ exclusive }: ObservedPod, taken: readonly string[]): boolean {
+  return exclusive?.some((key) => taken.includes(key)) ?? false;
+}
+
+export function meets({ labels }: Pick<Host, 'labels'>, { key, operator, values }: Requirement): boolean {
   const value = Object.hasOwn(labels, key) ? labels[key] : undefined;
   if (value === undefined) return operator === 'NotIn' || operator === 'DoesNotExist';
   if (operator === 'In') return values.includes(value);

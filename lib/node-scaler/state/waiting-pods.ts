@@ -7,7 +7,7 @@ import { type NodePool, nodesOf } from './node-pool.ts';
 import type { ObservedNode, ObservedPod, PoolState, Waiting } from './observation.ts';
 import { perSnapshot } from './per-snapshot.ts';
 import { type EmptyNode, emptyNodesOf, placesOn } from './places.ts';
-import { mayRunOn } from './pod-fit.ts';
+import { collides, mayRunOn } from './pod-fit.ts';
 import { podRoles } from './sessions.ts';
 
 /** Finds the pods without a node that a pool should run, and what a new node of the pool would do for them. */
@@ -31,7 +31,7 @@ const UNREADY_CLAIM = /unbound immediate PersistentVolumeClaims|persistentvolume
 
 const unschedulableIn = perSnapshot(({ pods }): AlikePods[] => {
   const waiting = pods.filter((pod): pod is WaitingPod => pod.waiting !== undefined && !pod.deleting);
-  const alike = groupBy(waiting, (pod) => JSON.stringify([{ ...pod.waiting, since: 0 }, pod.requests]));
+  const alike = groupBy(waiting, (pod) => JSON.stringify([{ ...pod.waiting, since: 0 }, pod.requests, pod.exclusive]));
   return [...alike.values()].map((those) => ({ pods: those }));
 });
 
@@ -109,20 +109,22 @@ function mayBelongTo({ spec, group, ledger }: PoolState, { waiting }: WaitingPod
 
 /** The number of new nodes that the pods fill, the largest pods first. Without a node to judge by, one is tried. */
 export function nodesFor(waiting: readonly AlikePods[]): number {
-  const nodes: EmptyNode[] = [];
+  const nodes: (EmptyNode & { readonly taken: readonly string[] })[] = [];
   const placesFor = ({ node, pods }: AlikePods): number => (node ? placesOn(node, pods[0]?.requests) : 0);
   for (const { pods, node: model } of [...waiting].sort((a, b) => placesFor(a) - placesFor(b))) {
     if (model === undefined) return 1;
-    const { requests = { cpu: 0, memory: 0 }, waiting: constraints } = pods[0] as WaitingPod;
+    const pod = pods[0] as WaitingPod;
+    const { requests = { cpu: 0, memory: 0 }, waiting: constraints, exclusive = [] } = pod;
     for (let at = 0, left = pods.length; left > 0; at++) {
-      const node = nodes[at] ?? model;
-      const count = Math.min(left, placesOn(node, requests));
-      if (count < 1 || !mayRunOn(node, constraints)) continue;
+      const node = nodes[at] ?? { ...model, taken: [] };
+      const count = Math.min(exclusive.length > 0 ? 1 : left, placesOn(node, requests));
+      if (count < 1 || collides(pod, node.taken) || !mayRunOn(node, constraints)) continue;
       nodes[at] = {
         ...node,
         cpu: node.cpu - count * requests.cpu,
         memory: node.memory - count * requests.memory,
         pods: node.pods - count,
+        taken: [...node.taken, ...exclusive],
       };
       left -= count;
     }

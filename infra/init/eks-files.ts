@@ -1,4 +1,9 @@
-import { DRAIN_JOBS_SECONDS, INSTALLED_MANIFESTS, manifestText } from '../../lib/installation/manifests.ts';
+import {
+  DRAIN_JOBS_SECONDS,
+  INSTALLED_MANIFESTS,
+  LOAD_BALANCER_SECONDS,
+  manifestText,
+} from '../../lib/installation/manifests.ts';
 import { shown } from '../../lib/schema.ts';
 import { InitError } from './init-error.ts';
 
@@ -75,6 +80,8 @@ spec:
   ignoreBudgetsAtZero: false
   # How long a draining node waits for its running Jobs.
   drainJobsSeconds: ${DRAIN_JOBS_SECONDS}
+  # How long a machine keeps running after it has left its load balancers. Match their deregistration delay.
+  loadBalancerSeconds: ${LOAD_BALANCER_SECONDS}
   # Agones is not needed. If the cluster has it, its games still keep their nodes.
   sessions: none
   provider: eks

@@ -10,6 +10,9 @@ export const INSTALLED_MANIFESTS: readonly string[] = ['crd', ...PERMISSION_MANI
 /** `drainJobsSeconds` of the objects that Berth writes for its users. A Job that never ends then costs an hour a day. */
 export const DRAIN_JOBS_SECONDS = 3600;
 
+/** How long a node of such an object keeps running outside its load balancers: the default deregistration delay of AWS. */
+export const LOAD_BALANCER_SECONDS = 300;
+
 /** The text of files of deploy/kubernetes, by their names without `.yaml`. */
 export function manifestText(...names: readonly string[]): string {
   return names.map((name) => readFileSync(fromPackageRoot('deploy/kubernetes', `${name}.yaml`), 'utf8')).join('---\n');

@@ -250,7 +250,7 @@ async function actOn(
     foreignCordons: left.memory,
     contest: others.memory,
     refusals: refusalsAfter(poolState, plan.pool, context.refusing),
-    reduced: workloads.reducedBy(plan.pool, poolState),
+    reduced: workloads.reducedBy(plan.pool, poolState, context.changed),
     sizes: sizesAfter(poolState, context),
     undoneCordons: undoneCordonsOf(poolState, context.changed),
   };

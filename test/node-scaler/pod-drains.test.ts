@@ -76,6 +76,19 @@ describe('the last ready replica', () => {
     expect(bed.world.pods.get('default/b')?.deleting).toBe(deleting);
   });
 
+  it('waits if the other has vanished since the cordon, without any tick noting an eviction', async () => {
+    const bed = new ClusterBed();
+    bed.addServer('n1', 'Allocated');
+    for (const name of ['a', 'b']) bed.addPod('n2', name, API);
+    bed.replicas = 1;
+    await bed.pass();
+    bed.removeServer('a');
+    await bed.pass(3);
+    expect(bed.world.pods.get('default/b')).not.toHaveProperty('deleting', true);
+    await bed.pass(10);
+    expect(bed.world.pods.get('default/b')?.deleting).toBe(true);
+  });
+
   it('goes after evictionSeconds with a report, and a critical one then has its own time', async () => {
     const bed = drainingPool({ evictionSeconds: 120 });
     bed.addPod('n2', 'a', API);

@@ -58,6 +58,7 @@ describe.each<EksModule>(['aws-eks', 'aws-eks-v2'])('scheduleNodegroup with %s',
         replicas: 1,
         buffer: { places: 5 },
         drainJobsSeconds: 0,
+        loadBalancerSeconds: 30,
         omitDesiredSize: true,
       });
       template = templateOf(stack);
@@ -74,8 +75,8 @@ describe.each<EksModule>(['aws-eks', 'aws-eks-v2'])('scheduleNodegroup with %s',
       const object = (name: string, nodegroup: string, spec: object) =>
         expect.objectContaining({ metadata: { name }, spec: { provider: 'eks', config: { nodegroup }, ...spec } });
       expect(manifestsOf(template, { ClusterNodegroupWorkers: 'made' }).flat().slice(-2)).toEqual([
-        object('workers', 'made', { ...PROPS, sessions: 'none', drainJobsSeconds: 3600 }),
-        object('games', 'arena', { replicas: 1, buffer: { places: 5 }, drainJobsSeconds: 0 }),
+        object('workers', 'made', { ...PROPS, sessions: 'none', drainJobsSeconds: 3600, loadBalancerSeconds: 300 }),
+        object('games', 'arena', { replicas: 1, buffer: { places: 5 }, drainJobsSeconds: 0, loadBalancerSeconds: 30 }),
       ]);
       expect(JSON.stringify(ownOf(template, MANIFEST)[2])).toContain('"NodegroupName"]');
     });

@@ -2,7 +2,7 @@ import { Token } from 'aws-cdk-lib';
 import type { Construct } from 'constructs';
 import * as z from 'zod/mini';
 import { cronTimes } from '../../../lib/cron/croner.ts';
-import { DRAIN_JOBS_SECONDS } from '../../../lib/installation/manifests.ts';
+import { DRAIN_JOBS_SECONDS, LOAD_BALANCER_SECONDS } from '../../../lib/installation/manifests.ts';
 import { type GameServerNodeSpec, readSpec } from '../../../lib/node-scaler/gameservernode/spec.ts';
 import { misreadZones, specWarnings } from '../../../lib/node-scaler/gameservernode/spec-warnings.ts';
 import { flag, objectOf, type Problem, problemsOf } from '../../../lib/schema.ts';
@@ -50,6 +50,7 @@ export function objectFor(
     provider: 'eks',
     ...(fields.buffer === undefined && { sessions: 'none' }),
     drainJobsSeconds: DRAIN_JOBS_SECONDS,
+    loadBalancerSeconds: LOAD_BALANCER_SECONDS,
     ...defined(fields),
     config: { ...defined(config ?? {}), nodegroup: group },
   });

@@ -144,7 +144,7 @@ function notStarted({ spec, now }: PoolState, { pool }: TickPlan): string[] {
 function sumText({ used, needed, maxReplicas, target }: PodDemand): string {
   const isHeld = target.source === 'demand' && target.replicas > needed;
   const held = isHeld ? `. Empty nodes are kept for ${SCALER.holdDownSeconds / 60} minutes` : '';
-  return `pods use ${countedNoun(used, 'node')}, waiting pods ask for ${Math.max(0, needed - used)} more, and the schedule allows ${maxReplicas}${held}`;
+  return `pods use ${countedNoun(used, 'node')}, waiting pods ask for ${Math.max(0, needed - used)} beyond those, and the schedule allows ${maxReplicas}${held}`;
 }
 
 function namesOf(pods: readonly ObservedPod[]): string {

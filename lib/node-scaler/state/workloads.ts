@@ -83,21 +83,34 @@ export class Workloads {
   }
 
   /**
-   * The workloads that the drains of a pool have left with one ready replica. If a quota or a webhook rejects the
-   * replacements, no pod shows that there should be several, and the scaler may not read their owners.
+   * The workloads that the drains of a pool have left with one ready replica, or are about to. If a quota or a webhook rejects the
+   * replacements, no pod shows that there should be several, and the scaler may not read their owners. They are noted from
+   * the cordon on, because a tick that evicts may die before it stores its memory.
    */
-  reducedBy({ nodes }: NodePool, { memory, now }: PoolState): PoolMemory['reduced'] {
+  reducedBy(
+    { nodes }: NodePool,
+    { memory, now }: PoolState,
+    changed: ReadonlyMap<string, ObservedNode>,
+  ): PoolMemory['reduced'] {
     const times = new Map(memory?.reduced?.map(({ workload, at }) => [workload, at]));
-    for (const pod of nodes.flatMap(({ ours, plainPods = [] }) => (ours ? plainPods : []))) {
-      const workload = workloadOf(pod);
-      if (workload !== undefined && this.evicted.has(fullName(pod))) times.set(workload, now);
+    const draining = nodes.filter(({ ours, node }) => ours || changed.get(node.name)?.unschedulable);
+    const leaving = new Set(
+      draining.flatMap(({ plainPods = [] }) => plainPods.flatMap((pod) => workloadOf(pod) ?? [])),
+    );
+    // A pod that is ending beside its own successor is no second replica.
+    for (const workload of leaving) {
+      if (this.#replicasOf(workload).filter(({ deleting }) => !deleting).length > 1) times.set(workload, now);
     }
     const isReduced = (workload: string): boolean => {
       const staying = this.#replicasOf(workload).filter((one) => this.#stays(one));
       return staying.length > 0 && staying.filter(({ ready }) => ready).length < 2;
     };
     const reduced = [...times]
-      .filter(([workload, at]) => !hasLasted(at, SCALER.reducedSeconds, now) && isReduced(workload))
+      .filter(
+        ([workload, at]) =>
+          !hasLasted(at, SCALER.reducedSeconds, now) && (isReduced(workload) || leaving.has(workload)),
+      )
+      .sort(([a], [b]) => this.#replicasOf(b).length - this.#replicasOf(a).length)
       .map(([workload, at]) => ({ workload, at }));
     return reduced.length > 0 ? reduced.slice(-SCALER.reducedRemembered) : undefined;
   }

@@ -22,7 +22,7 @@ export function resumeCommand(cli: Cli): Command {
           stateText(
             pool,
             state,
-            `the plan is still open after ${timeout} s; see the plan applier's logs for the cause`,
+            `the plan is still open after ${timeout} s. After a crash its queue is held for a few minutes, so try again, or see the plan applier's logs for the cause`,
           ),
         );
         return state.kind === 'open' ? EXIT.failed : EXIT.done;

@@ -16,5 +16,5 @@ export function openPlanLine(open: OpenPlan): string {
 
 function progressText(open: OpenPlan): string {
   if (open.phase === 'undecided') return `not decided yet, attempt ${open.tries}`;
-  return `committed at index ${open.index}, ${open.done} of ${open.total} operations written`;
+  return `committed at index ${open.index}, at least ${open.done} of ${open.total} operations written`;
 }

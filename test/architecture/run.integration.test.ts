@@ -22,6 +22,7 @@ const RUNS_TESTS = [
   'test/support/announce.ts',
   'test/support/no-account.ts',
   'test/support/seeded.ts',
+  'test/support/environment.ts',
   'test/support/tries.ts',
 ];
 

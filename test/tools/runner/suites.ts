@@ -10,22 +10,10 @@ export const INTEGRATION = [
 
 /** Slow files that only `npm run test:long` runs, since others cover their subject. */
 export const LONG_ONLY = [
-  // `npm run truth -- office-hours` follows the same five steps.
-  'test/engine/office-hours.test.ts',
-  // test/node-scaler plays such incidents, and test/monitoring checks their alarms.
-  'demo/scenes/scenes.integration.test.ts',
   // These test the commands that run tests and benchmarks. `.ci/run` uses most of them itself.
   'test/architecture/{run,ci}.integration.test.ts',
   'test/{truth,cases}/main.integration.test.ts',
   'bench/{applier,main}.test.ts',
-  // test/package starts the engine and the demo from the installed package.
-  'demo/{main,scaler-demo,office-hours-demo}.integration.test.ts',
-  'local/main.integration.test.ts',
-  // Histories of the scaler also run against stores in memory.
-  'test/faults/scaler-cloud-histories.test.ts',
-  // Examples that need many processes. The agent and the scaler have tests of their own.
-  'examples/{agent,node-hook}.test.ts',
-  'test/engine/node-scaler-kubectl.test.ts',
 ];
 
 /**

@@ -5,7 +5,6 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { makeOwnTmp } from '../test/support/own-tmp.ts';
-import { onlyInLongRun } from '../test/support/tries.ts';
 
 let folder: string;
 beforeEach(async () => {
@@ -89,38 +88,36 @@ test('replays a trace with shared and whole GPUs, tasks that wait, and one that 
   expect(await leftBehind()).toEqual([]);
 });
 
-onlyInLongRun(() => {
-  test('a bad node rejects plans until it becomes ineligible, and without the tracker it goes on', async () => {
-    const files = await trace('n1,8000,8000,0,\n', 'cpu,1000,100,0,0,,LS,Running,0,100,0\n');
-    const [json, report] = [join(folder, 'summary.json'), join(folder, 'report.html')];
-    const { status, stdout, stderr } = await start(...files, '--bad-nodes', '1', '--json', json, '--report', report)
-      .ended;
-    expect({ status, stderr: status === 0 ? '' : stderr }).toEqual({ status: 0, stderr: '' });
-    const { tasks, badNodes, invariants, rejections } = JSON.parse(await readFile(json, 'utf8'));
-    const [bad] = badNodes.nodes;
-    expect(tasks).toMatchObject({ placed: 5, ended: { complete: 5 } });
-    expect(bad).toMatchObject({
-      nodeId: 'bad-node-1',
-      rejections: 40,
-      evaluations: { rejected: 4, placedAfterMark: 4 },
-      eligibility: 'ineligible',
-      event: 'made ineligible: rejected 40 times in 120 seconds',
-    });
-    expect(bad.marked.planId).toMatch(/^demo-worker-\d-\d+$/);
-    expect(rejections['max-tasks']).toBe(40);
-    expect(badNodes.withoutTracker).toEqual({
-      evaluations: 4,
-      plans: 80,
-      rejections: 80,
-      placed: 0,
-      eligibility: 'eligible',
-    });
-    expect(invariants.every((it: { broken: number; checked: number }) => it.broken === 0 && it.checked > 0)).toBe(true);
-    expect(stdout).toContain('1 of them bad: here 40 rejections in 120 s make a node ineligible, usually 100 in 300 s');
-    expect(stdout).toMatch(/ {2}bad-node-1 +40 {2}rejections, then ineligible, /);
-    expect(await readFile(report, 'utf8')).toContain('Rejections of each bad node');
-    expect(await leftBehind()).toEqual([]);
+test('a bad node rejects plans until it becomes ineligible, and without the tracker it goes on', async () => {
+  const files = await trace('n1,8000,8000,0,\n', 'cpu,1000,100,0,0,,LS,Running,0,100,0\n');
+  const [json, report] = [join(folder, 'summary.json'), join(folder, 'report.html')];
+  const { status, stdout, stderr } = await start(...files, '--bad-nodes', '1', '--json', json, '--report', report)
+    .ended;
+  expect({ status, stderr: status === 0 ? '' : stderr }).toEqual({ status: 0, stderr: '' });
+  const { tasks, badNodes, invariants, rejections } = JSON.parse(await readFile(json, 'utf8'));
+  const [bad] = badNodes.nodes;
+  expect(tasks).toMatchObject({ placed: 5, ended: { complete: 5 } });
+  expect(bad).toMatchObject({
+    nodeId: 'bad-node-1',
+    rejections: 40,
+    evaluations: { rejected: 4, placedAfterMark: 4 },
+    eligibility: 'ineligible',
+    event: 'made ineligible: rejected 40 times in 120 seconds',
   });
+  expect(bad.marked.planId).toMatch(/^demo-worker-\d-\d+$/);
+  expect(rejections['max-tasks']).toBe(40);
+  expect(badNodes.withoutTracker).toEqual({
+    evaluations: 4,
+    plans: 80,
+    rejections: 80,
+    placed: 0,
+    eligibility: 'eligible',
+  });
+  expect(invariants.every((it: { broken: number; checked: number }) => it.broken === 0 && it.checked > 0)).toBe(true);
+  expect(stdout).toContain('1 of them bad: here 40 rejections in 120 s make a node ineligible, usually 100 in 300 s');
+  expect(stdout).toMatch(/ {2}bad-node-1 +40 {2}rejections, then ineligible, /);
+  expect(await readFile(report, 'utf8')).toContain('Rejections of each bad node');
+  expect(await leftBehind()).toEqual([]);
 });
 
 test('Ctrl-C during a replay stops the engine, deletes temporary files, and exits with 130', async () => {
@@ -135,15 +132,13 @@ test('Ctrl-C during a replay stops the engine, deletes temporary files, and exit
   expect(await leftBehind()).toEqual([]);
 });
 
-onlyInLongRun(() => {
-  test('Ctrl-C during the demo of the node scaler does the same', async () => {
-    const { child, ended, stdout } = start('--scaler');
-    await expect.poll(stdout).toContain('16:00: target 3; 3 active');
-    child.kill('SIGINT');
-    const { status, stderr } = await ended;
-    expect({ status, last: stderr.trimEnd().split('\n').at(-1) }).toEqual({ status: 130, last: 'stopped by SIGINT' });
-    expect(await leftBehind()).toEqual([]);
-  });
+test('Ctrl-C during the demo of the node scaler does the same', async () => {
+  const { child, ended, stdout } = start('--scaler');
+  await expect.poll(stdout).toContain('16:00: target 3; 3 active');
+  child.kill('SIGINT');
+  const { status, stderr } = await ended;
+  expect({ status, last: stderr.trimEnd().split('\n').at(-1) }).toEqual({ status: 130, last: 'stopped by SIGINT' });
+  expect(await leftBehind()).toEqual([]);
 });
 
 describe('exits with 2 and without a stack trace before anything starts, given', () => {

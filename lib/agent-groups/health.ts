@@ -1,6 +1,7 @@
 import type { NodeId, PoolName, ServiceId } from '../ids.ts';
 import type { Definition } from '../model/definition.ts';
 import { isLive, type Task } from '../model/task.ts';
+import type { Template } from '../model/template.ts';
 import { onlyOnce } from '../node-scaler/state/tick-context.ts';
 import { budgetOf, policyOf } from '../scheduler/reconcile/budget.ts';
 import { isUnderWay } from '../scheduler/reconcile/rollout.ts';
@@ -16,13 +17,14 @@ export interface ServiceHealth {
 
 export type PoolHealth = ReadonlyMap<ServiceId, ServiceHealth>;
 
-/** What a tick reads only if a task moves, could move or keeps failing. Both throw CallErrors. */
+/** What a tick reads only if a task moves, could move or keeps failing. All throw CallErrors. */
 export interface HealthReads {
   services(): Promise<PoolHealth>;
   liveTasksOn(node: NodeId): Promise<SlotTask[]>;
+  templatesOf(tasks: readonly SlotTask[]): Promise<Template[]>;
 }
 
-export function healthReads(tables: AgentTables, pool: PoolName, { definitions }: PoolWork): HealthReads {
+export function healthReads(tables: AgentTables, pool: PoolName, { definitions, templates }: PoolWork): HealthReads {
   const tasks = new Map<NodeId, Promise<readonly Task[]>>();
   return {
     services: onlyOnce(async () => {
@@ -39,6 +41,11 @@ export function healthReads(tables: AgentTables, pool: PoolName, { definitions }
       const read = tasks.get(node) ?? tables.readTasks(pool, node);
       tasks.set(node, read);
       return slotTasksOf((await read).filter(isLive));
+    },
+    async templatesOf(some) {
+      const hashes = [...new Set(some.flatMap(({ template }) => template ?? []))].sort();
+      const read = await Promise.all(hashes.map((hash) => templates.get(hash) ?? tables.readTemplate(pool, hash)));
+      return read.flatMap((template) => template ?? []);
     },
   };
 }

@@ -24,6 +24,8 @@ export interface NodeLoad {
   /** All of those. Tasks of global services are left out, since they end with their node. */
   readonly tasks: number;
   readonly globals: number;
+  /** True if the tasks reserve something else than their definitions say. */
+  readonly hasOtherSizes: boolean;
   /** The data that would be lost with the node. Undefined: none. */
   readonly data: string | undefined;
 }
@@ -58,7 +60,12 @@ export function loadOn(node: AgentNode, work: PoolWork, volumes: ReadonlyMap<Nod
   const volume = volumes.get(node.nodeId);
   const pinned = here.find(({ definition, template }) => isPinning(definition, template))?.definition.serviceId;
   const data = volume === undefined ? pinned && `a volume of ${pinned}` : `the volume ${volume}`;
-  return { services, jobs, foreign: tasks - jobs - sum(services), tasks, globals, data };
+  const defined = (name: string): number =>
+    here.reduce((n, { count, template }) => n + count * amountOf(template?.reservations ?? {}, name), 0);
+  const hasOtherSizes = here
+    .flatMap(({ template }) => Object.keys(template?.reservations ?? {}))
+    .some((name) => defined(name) !== amountOf(node.capacity, name) - amountOf(node.free, name));
+  return { services, jobs, foreign: tasks - jobs - sum(services), tasks, globals, hasOtherSizes, data };
 }
 
 /** The largest first. */

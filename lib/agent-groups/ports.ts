@@ -66,6 +66,7 @@ export interface AgentTables extends Pick<NodeRegistry, 'register' | 'tasksOn'> 
   /** One node without `unheardSince`, and its mark. */
   readNode(pool: PoolName, node: NodeId): Promise<{ readonly node?: AgentNode; readonly mark: NodeMark }>;
   readWork(pool: PoolName): Promise<PoolWork>;
+  readTemplate(pool: PoolName, hash: string): Promise<Template | undefined>;
   /** By service. */
   readRecords(pool: PoolName): Promise<ReadonlyMap<string, SchedulerRecord>>;
   /** It alone reads an index, which may lack the newest tasks. */

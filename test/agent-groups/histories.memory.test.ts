@@ -16,6 +16,7 @@ it.each([
   ['a full disk strands the only replica', 4275],
   ['the tasks of a node fit on a smaller machine in only one way', 1505],
   ['a replica of the earlier release needs more room than the paused one', 710_383],
+  ['machines are replaced at maxNodes beside a smaller release that is paused', 1_557_710_142],
   ['a paused release runs everywhere but on a full disk', 720_138],
   ['a service is scaled to one replica while it moves', 720_303],
   ['a paused release runs only in a slot that was filled during the pause', 34_744_758],

@@ -129,8 +129,7 @@ export class History {
         bed.alive(),
         countsTasks && bed.placed.size,
         bed.unended.length,
-        // The hourly tries of several such moves overlap, and touch no task.
-        this.#lacksRoomToMove || bed.nodes.map(({ drain, relocations }) => [drain, relocations]),
+        bed.nodes.map(({ drain, relocations }) => [drain, relocations]),
       ]);
     const isSuspended = () =>
       [...bed.groups.values()].some(({ status }) => /stopped launching them/.test(JSON.stringify(status)));

@@ -114,6 +114,17 @@ describe('a new image', () => {
     expect(new Set(moved.map(({ createdAt }) => createdAt)).size).toBe(4);
   });
 
+  it('is planned for the tasks that run, and not for a larger release that was rolled back', async () => {
+    const bed = await withServices({
+      web: { replicas: 4, cpu: 4, update: { ...START_FIRST, failureAction: 'rollback' } },
+    });
+    bed.define('web', { image: 'bad', cpu: 9 });
+    const before = (await bed.elapse(40, 60)).machines.size;
+    bed.declare('workers', { release: 'r2' });
+    await bed.elapse(55, 60);
+    expect([releases(bed), bed.serving('web').length, bed.machines.size - before]).toEqual([['r2', 'r2'], 4, 2]);
+  });
+
   it('moves nothing while the health of services cannot be read, and the group still grows', async () => {
     const bed = await withServices({ web: { cpu: 6 } });
     bed.beforeRequest = (name) => name === 'readRecords' && Promise.reject(new CallError('denied', 'Denied', 'no'));

@@ -10,6 +10,7 @@ import { lacksOf } from '../../scheduler/state/needs.ts';
 import { keyOfNode } from '../../scheduler/state/slot-keys.ts';
 import { activeIn, type SeenGroup } from '../group.ts';
 import { bySize, type Replicas } from '../load.ts';
+import { sizedReplicas } from '../moves/as-running.ts';
 import { type PackedPool, packMove, type Source, type Wish, whyNotMoved } from '../moves/proposal.ts';
 import type { Bin } from '../packing.ts';
 import type { PoolWork } from '../ports.ts';
@@ -54,7 +55,7 @@ export async function findWays(pool: PackedPool): Promise<Way[]> {
 }
 
 async function findWay(pool: PackedPool, wish: Wish, pinned: PinnedSlot): Promise<Pick<Way, 'wish' | 'obstacle'>> {
-  const { move, node, load, agent } = wish.member;
+  const { move, node, agent } = wish.member;
   if (move) return move.is === 'open' ? {} : { obstacle: `the last move was called off because ${move.why}` };
   if (wish.seen.spec.paused || isOnHold(node) || !node.ready)
     return { obstacle: 'its node is paused, on hold or silent' };
@@ -64,7 +65,7 @@ async function findWay(pool: PackedPool, wish: Wish, pinned: PinnedSlot): Promis
     undo();
     return proposal !== undefined;
   };
-  const others = load.services
+  const others = (await sizedReplicas(pool, wish.member))
     .filter((one) => !isPinning(one.definition, one.template) && fits([{ ...one, count: 1 }]))
     .sort(bySize);
   const obstacles = await Promise.all(others.map((one) => whyNotMoved(pool, [one])));

@@ -6,6 +6,7 @@ import { keyOfNode } from '../../scheduler/state/slot-keys.ts';
 import { activeIn, isOutdated, type Member, retryText, type SeenGroup } from '../group.ts';
 import { isHealthy, whyBusy } from '../health.ts';
 import type { Replicas } from '../load.ts';
+import { readRunningReplicas } from '../moves/as-running.ts';
 import {
   isOnlyReplica,
   keepsApart,
@@ -43,7 +44,7 @@ export async function proposeReplacement(pool: PackedPool): Promise<Proposal | u
     const [busy] = here.flatMap((one) => (one.definition.mode === 'replicated' && whyBusy(one)) || []);
     if (busy) obstacles.set(member, busy);
     if (busy || packing.isUsed(member) || tried++ >= MOST_TRIED) continue;
-    const proposal = packTasks(pool, { seen, member });
+    const proposal = packTasks(pool, { seen, member }, await readRunningReplicas(pool, member));
     if (!proposal) continue;
     const globals = here
       .filter((one) => one.definition.mode === 'global' && isHealthy(one, keyOfNode(agent.nodeId)))
@@ -54,8 +55,7 @@ export async function proposeReplacement(pool: PackedPool): Promise<Proposal | u
 }
 
 /** If the group's limits allow it, no task moves twice, and replicas that are apart stay so. */
-function packTasks(pool: PackedPool, source: Source): Proposal | undefined {
-  const leaving = source.member.load.services;
+function packTasks(pool: PackedPool, source: Source, leaving: readonly Replicas[]): Proposal | undefined {
   const isLasting = ({ seen, member }: Bin): boolean =>
     !seen || !member || !isOutdated(seen, member) || !mayBeCordoned(member);
   const isBest = (bin: Bin, replicas: Replicas): boolean =>

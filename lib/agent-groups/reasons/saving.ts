@@ -4,6 +4,7 @@ import { wastesGpu } from '../../scheduler/placement/cost.ts';
 import { byCost, isSmaller } from '../cost.ts';
 import { activeIn, comingMachines, type Member, type SeenGroup, type SeenPool } from '../group.ts';
 import { isSized, type Replicas } from '../load.ts';
+import { sizedReplicas } from '../moves/as-running.ts';
 import {
   isOnlyReplica,
   keepsApart,
@@ -41,7 +42,7 @@ export async function proposeSaving(pool: PackedPool): Promise<Proposal | undefi
     if (!obstacle) {
       if (tried++ >= MOST_TRIED) break;
       const undo = packing.mark();
-      const proposal = packTasks(pool, source);
+      const proposal = packTasks(pool, source, await sizedReplicas(pool, source.member));
       obstacle = proposal && (await whyNotSaved(pool, source));
       if (proposal && !obstacle) return proposal;
       undo();
@@ -96,8 +97,7 @@ function candidatesOf(pool: PackedPool): Source[] {
 }
 
 /** If it answers undefined, the caller takes back what was packed. */
-function packTasks(pool: PackedPool, source: Source): Proposal | undefined {
-  const leaving = source.member.load.services;
+function packTasks(pool: PackedPool, source: Source, leaving: readonly Replicas[]): Proposal | undefined {
   const atFloor = pool.groups.filter((seen) => activeIn(seen).length <= seen.floor);
   const staysAnyway = ({ seen, member }: Bin): boolean =>
     !seen || (member !== undefined && (atFloor.includes(seen) || !mayBeCordoned(member)));

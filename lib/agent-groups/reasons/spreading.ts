@@ -8,6 +8,7 @@ import { byCost } from '../cost.ts';
 import { activeIn } from '../group.ts';
 import { healthyReplicas } from '../health.ts';
 import { isSized, type Replicas } from '../load.ts';
+import { sizedReplicas } from '../moves/as-running.ts';
 import { type PackedPool, type Proposal, packMove, type Source, sourcesOf, whyNotMoved } from '../moves/proposal.ts';
 import type { Bin } from '../packing.ts';
 import { turnOfHour } from './turns.ts';
@@ -37,7 +38,8 @@ export async function proposeSpreading(pool: PackedPool): Promise<Proposal | und
   const crowds = crowdsOf(pool);
   for (const crowd of turnOfHour(crowds, MOST_TRIED, pool.now)) {
     const { seen, member, replicas } = crowd;
-    const leaving = [{ ...replicas, count: 1 }];
+    const running = (await sizedReplicas(pool, member)).find(({ definition }) => definition === replicas.definition);
+    const leaving = [{ ...(running ?? replicas), count: 1 }];
     const undo = pool.packing.mark();
     const proposal = packMove(pool, {
       seen,

@@ -84,6 +84,7 @@ export function agentTables(
       }),
     readWork: (pool) =>
       call((_, db) => retrying(async () => readWork(schedulerItems(db), pool, await readAllVolumes(db, pool)))),
+    readTemplate: (pool, hash) => call((_, db) => retrying(() => schedulerItems(db).readTemplate(pool, hash))),
     readRecords: (pool) => call((_, db) => retrying(() => readRecords(db, pool))),
     readTasks: (pool, node) =>
       call(async (bounded) => {

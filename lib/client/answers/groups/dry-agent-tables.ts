@@ -7,12 +7,13 @@ export function dryAgentTables({
   readNode,
   readWork,
   readRecords,
+  readTemplate,
   readTasks,
   tasksOn,
 }: AgentTables): AgentTables {
   const skip = async (): Promise<void> => undefined;
   return {
-    ...{ readGroups, readNodes, readNode, readWork, readRecords, readTasks, tasksOn },
+    ...{ readGroups, readNodes, readNode, readWork, readRecords, readTemplate, readTasks, tasksOn },
     register: async () => [],
     writeChanges: skip,
     writeStatus: skip,

@@ -1,0 +1,36 @@
+import { amountOf } from '../../model/resources.ts';
+import type { Template } from '../../model/template.ts';
+import type { Member, SeenPool } from '../group.ts';
+import type { Replicas } from '../load.ts';
+
+/**
+ * The replicas of a node with the templates that they run. A task keeps its template when it moves, and after an update that
+ * was paused or rolled back, that is not the one of its definition.
+ */
+export async function readRunningReplicas({ health }: SeenPool, { agent, load }: Member): Promise<readonly Replicas[]> {
+  const tasks = load.services.length > 0 ? await health.liveTasksOn(agent.nodeId) : [];
+  return Promise.all(
+    load.services.map(async (replicas) => {
+      const own = tasks.filter(({ serviceId }) => serviceId === replicas.definition.serviceId);
+      const [first, ...others] = await health.templatesOf(own);
+      return first ? { ...replicas, template: others.reduce(covering, first) } : replicas;
+    }),
+  );
+}
+
+/** For what every tick considers. It reads only if the node's account shows other sizes than the definitions have. */
+export async function sizedReplicas(pool: SeenPool, member: Member): Promise<readonly Replicas[]> {
+  return member.load.hasOtherSizes ? readRunningReplicas(pool, member) : member.load.services;
+}
+
+/** A plan does not say which replica goes where, so each gets the room of the largest. */
+function covering(a: Template, b: Template): Template {
+  const most = (name: string): [string, number] => [
+    name,
+    Math.max(amountOf(a.reservations, name), amountOf(b.reservations, name)),
+  ];
+  return {
+    ...(b.ports.length > a.ports.length ? b : a),
+    reservations: Object.fromEntries(Object.keys({ ...a.reservations, ...b.reservations }).map(most)),
+  };
+}

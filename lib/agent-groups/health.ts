@@ -58,6 +58,11 @@ export function healthyReplicas({ definition, progress: { down, failing, unknown
   return definition.replicas - new Set([...down, ...failing, ...unknown]).size;
 }
 
+/** True if all slots run the template of the definition. */
+export function isRolledOut({ progress: { rollout, failed } }: ServiceHealth): boolean {
+  return rollout.state === 'complete' && failed.size === 0;
+}
+
 /** True if to move a replica could leave the service without one. */
 export function hasNoSpareReplica(service: ServiceHealth): boolean {
   return policyOf(service.definition, service.progress.rollout).order !== 'start-first' && healthyReplicas(service) < 2;

@@ -261,7 +261,10 @@ export class History {
               600_000,
         );
       const { length } = bed.serving(name);
-      if (length < replicas && (hasStayedUp || this.#fullDisks.size === 0) && !hasGivenUp)
+      // A paused update can leave slots with an earlier release that has never run. No machine is ordered for that.
+      const hasRun = (hash: string) => bed.history(name).some((one) => one.template === hash && one.stateTimes.running);
+      const hopeless = bed.live(name).filter((task) => this.#fullDisks.size > 0 && !hasRun(task.template));
+      if (length < replicas - hopeless.length && (hasStayedUp || this.#fullDisks.size === 0) && !hasGivenUp)
         this.#breach(`${length} of ${replicas} replicas of ${name} serve`);
     }
   }

@@ -4,7 +4,7 @@ import { hasLasted } from '../../node-scaler/state/annotations.ts';
 import { markersOn } from '../../scheduler/placement/demand.ts';
 import { keyOfNode } from '../../scheduler/state/slot-keys.ts';
 import { activeIn, isOutdated, type Member, retryText, type SeenGroup } from '../group.ts';
-import { isHealthy, whyBusy } from '../health.ts';
+import { isHealthy, isRolledOut, whyBusy } from '../health.ts';
 import type { Replicas } from '../load.ts';
 import { readRunningReplicas } from '../moves/as-running.ts';
 import {
@@ -44,7 +44,8 @@ export async function proposeReplacement(pool: PackedPool): Promise<Proposal | u
     const [busy] = here.flatMap((one) => (one.definition.mode === 'replicated' && whyBusy(one)) || []);
     if (busy) obstacles.set(member, busy);
     if (busy || packing.isUsed(member) || tried++ >= MOST_TRIED) continue;
-    const proposal = packTasks(pool, { seen, member }, await readRunningReplicas(pool, member));
+    const leaving = here.every(isRolledOut) ? member.load.services : await readRunningReplicas(pool, member);
+    const proposal = packTasks(pool, { seen, member }, leaving);
     if (!proposal) continue;
     const globals = here
       .filter((one) => one.definition.mode === 'global' && isHealthy(one, keyOfNode(agent.nodeId)))

@@ -16,14 +16,13 @@ it.each([
   ['a full disk strands the only replica', 4275],
   ['the tasks of a node fit on a smaller machine in only one way', 1505],
   ['a replica of the earlier release needs more room than the paused one', 710_383],
-  ['machines are replaced at maxNodes beside a smaller release that is paused', 1_557_710_142],
   ['a paused release runs everywhere but on a full disk', 720_138],
   ['a service is scaled to one replica while it moves', 720_303],
   ['a paused release runs only in a slot that was filled during the pause', 34_744_758],
   ['maxNodes holds up the second of two drains for maintenance', 561_203_519],
   ['a deployment follows a move that was called off', 903_311_520],
   ['a task leaves after its move was called off', 903_312_825],
-  ['replicas that fail everywhere meet on one machine', 903_311_029],
+  ['a paused update leaves a slot with a release that has never run', 903_311_029],
 ])('a rare history: %s', async (_, seed) => {
   expect((await new History(seed).play()).breaches).toEqual([]);
 });

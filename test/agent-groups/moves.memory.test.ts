@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { moveIn } from '../../lib/agent-groups/move-state.ts';
 import { outlookOf } from '../../lib/client/agent-groups/outlook.ts';
 import { CallError } from '../../lib/errors.ts';
 import { textsOf } from '../../lib/node-scaler/report/events.ts';
@@ -125,6 +126,15 @@ describe('a new image', () => {
     expect([releases(bed), bed.serving('web').length, bed.machines.size - before]).toEqual([['r2', 'r2'], 4, 2]);
   });
 
+  it('begins no move that would fit only with a smaller release that is paused', async () => {
+    const bed = await withServices({ web: { replicas: 2, cpu: 7, update: START_FIRST } }, { workers: { max: 2 } });
+    bed.define('web', { image: 'bad', cpu: 1 });
+    (await bed.elapse(20, 60)).declare('workers', { release: 'r2' });
+    await bed.elapse(30, 60);
+    expect(JSON.stringify(bed.actions)).not.toContain('move-called-off');
+    expect(kept(bed)).toContain('maxNodes leaves no room');
+  });
+
   it('moves nothing while the health of services cannot be read, and the group still grows', async () => {
     const bed = await withServices({ web: { cpu: 6 } });
     bed.beforeRequest = (name) => name === 'readRecords' && Promise.reject(new CallError('denied', 'Denied', 'no'));
@@ -155,6 +165,19 @@ describe('saving a machine', () => {
     expect([bed.placed.size, kept(bed)]).toEqual([2, expect.stringContaining('start-first')]);
     bed.define('a', { update: START_FIRST });
     expect((await bed.elapse(25, 60)).alive()).toEqual(bed.where('b'));
+  });
+
+  it('does not spread replicas that all fail', async () => {
+    const bed = await withServices({
+      web: { replicas: 2, cpu: 1, image: 'bad', update: START_FIRST, restart: { delaySeconds: 3_600 } },
+    });
+    bed.declare('workers', { spec: { replicas: 2 } });
+    const purposes = new Set();
+    for (let minute = 0; minute < 40; minute++) {
+      for (const { annotations } of (await bed.elapse(1, 60)).marks.values())
+        purposes.add(moveIn(annotations)?.purpose);
+    }
+    expect([bed.alive().length, purposes.has('rearrange')]).toEqual([2, false]);
   });
 
   it('goes on beside a paused update, and names it', async () => {

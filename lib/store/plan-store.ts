@@ -2,7 +2,6 @@ import { type DynamoDBDocumentClient, GetCommand, PutCommand } from '@aws-sdk/li
 import { abortable } from '../aws/requests.ts';
 import { BugError, ConflictError, PermanentError, RetryError } from '../errors.ts';
 import { isId, type PlanId, type PoolName } from '../ids.ts';
-import { isExercisePool } from '../model/exercise-pool.ts';
 import type { Pool } from '../model/pool.ts';
 import type { PlanResult } from '../model/result.ts';
 import { isLive, slotKeyOfName, taskKeyOf } from '../model/task.ts';
@@ -25,6 +24,7 @@ import {
   valueIn,
 } from './plan-items.ts';
 import { poolFromItem, taskFromItem } from './records.ts';
+import { isRemovedPool } from './removed-pool.ts';
 import { TABLES } from './tables.ts';
 import { transactionCommand } from './transaction-command.ts';
 
@@ -45,7 +45,7 @@ export function planStore(dynamo: DynamoDBDocumentClient, tables: PlanTables, si
         ReturnConsumedCapacity: 'INDEXES',
       });
       const { Item } = await orStoreError(dynamo.send(command, abortable(signal)));
-      return poolIn(Item);
+      return poolIn(db, Item);
     },
     async read(pool, refs) {
       const found: Found[] = [];
@@ -120,7 +120,8 @@ function parsed({ kind, key }: Ref, parse: () => Found['value']): Found {
   }
 }
 
-async function transact({ dynamo, tables, signal }: PlanDatabase, commit: Commit): Promise<Cancelled | 'committed'> {
+async function transact(db: PlanDatabase, commit: Commit): Promise<Cancelled | 'committed'> {
+  const { dynamo, tables, signal } = db;
   const { pool, name, writes } = commit;
   // Without a pool only results are written, whose keys need no shards.
   const home = pool?.after ?? commit.home ?? { pool: name, shards: 1, index: 0 };
@@ -136,27 +137,31 @@ async function transact({ dynamo, tables, signal }: PlanDatabase, commit: Commit
     const failure = storeError(error);
     const reasons = cancellationReasons(error) ?? [];
     if (!(failure instanceof ConflictError) || !reasons.some(hasFailed)) throw failure;
-    if (reasons.length === TransactItems.length) return cancelledBy(reasons, commit);
+    if (reasons.length === TransactItems.length) return cancelledBy(db, reasons, commit);
     const message = `a transaction of ${TransactItems.length} actions was cancelled with ${reasons.length} reasons`;
     throw new BugError(message, { cause: error });
   }
 }
 
-function cancelledBy(reasons: readonly CancellationReason[], { pool, writes }: Commit): Cancelled {
+async function cancelledBy(
+  db: PlanDatabase,
+  reasons: readonly CancellationReason[],
+  { pool, writes }: Commit,
+): Promise<Cancelled> {
   const found = writes.flatMap((write, at) => {
     const reason = reasons[pool ? at + 1 : at];
     return reason && hasFailed(reason) ? [foundIn(write, failedItem(reason))] : [];
   });
   const [first] = reasons;
   if (!pool || !first || !hasFailed(first)) return { found };
-  return { found, pool: poolIn(failedItem(first)) };
+  return { found, pool: await poolIn(db, failedItem(first)) };
 }
 
-/** A late plan brings a removed pool back, except that of the doctor's exercise: nobody would remove it again. */
-function poolIn(item: Item | undefined): Pool | 'missing' {
+/** A removed pool counts as missing, because a commit would move its index and so bring it back. */
+async function poolIn(db: PlanDatabase, item: Item | undefined): Promise<Pool | 'missing'> {
   if (!item) return 'missing';
   const pool = poolFromItem(item);
-  return item.removedIndex === pool.index && isExercisePool(pool) ? 'missing' : pool;
+  return (await orStoreError(isRemovedPool(db, item))) ? 'missing' : pool;
 }
 
 function hasFailed({ Code }: CancellationReason): boolean {

@@ -67,6 +67,8 @@ export async function planApplier(log: RequestLog): Promise<void> {
     expect(decided).toMatchObject([{ result: { status: 'partial', ineligibleNodes: ['n2'] } }]);
   }
   await store.read(pool, [{ kind: 'plan', key: 'hash' }]);
+  const removed = () => ({ Item: { ...poolItem(pool), removedIndex: pool.index } });
+  expect(await planStore(log.answering('dynamodb', removed), TABLES).readPool(PROD)).toBe('missing');
   await upkeep.openPools(db);
   await upkeep.highestScore(db, pool, NOW);
   await upkeep.countStall(db, 'm', 1, NOW);

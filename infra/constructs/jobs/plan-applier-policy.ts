@@ -18,7 +18,13 @@ export function planApplierStatements(
       'dynamodb:Scan',
       'dynamodb:UpdateItem',
     ]),
-    allow('Nodes', tableArn('nodes'), ['dynamodb:BatchGetItem', 'dynamodb:PutItem', 'dynamodb:UpdateItem']),
+    // The query shows whether a pool that is marked as removed has a node after all.
+    allow('Nodes', tableArn('nodes'), [
+      'dynamodb:BatchGetItem',
+      'dynamodb:PutItem',
+      'dynamodb:Query',
+      'dynamodb:UpdateItem',
+    ]),
     // A slot is queried for a placement with `replaces`. The applier deletes no task.
     allow('Tasks', tableArn('tasks'), ['dynamodb:BatchGetItem', 'dynamodb:PutItem', 'dynamodb:Query']),
     // A result is put once, and never changed or deleted.

@@ -80,7 +80,7 @@ test('the role of the plan applier has exactly these permissions', () => {
             {
               Sid: 'Nodes',
               Effect: 'Allow',
-              Action: ['dynamodb:BatchGetItem', 'dynamodb:PutItem', 'dynamodb:UpdateItem'],
+              Action: ['dynamodb:BatchGetItem', 'dynamodb:PutItem', 'dynamodb:Query', 'dynamodb:UpdateItem'],
               Resource: tableArn('Berth-Nodes'),
             },
             {

@@ -1,3 +1,4 @@
+import { randomUUID } from 'node:crypto';
 import { SendMessageCommand } from '@aws-sdk/client-sqs';
 import { UpdateCommand } from '@aws-sdk/lib-dynamodb';
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
@@ -26,6 +27,13 @@ beforeEach(async () => {
 const node = () => ({ pool, nodeId: 'n1', capacity: { cpu: 10 } });
 const isListed = async () => (await bed.berth.pools()).some((one) => one.pool === pool);
 const isMark = (command: object) => command instanceof UpdateCommand;
+
+async function resultOfPlan(): Promise<unknown> {
+  const planId = randomUUID();
+  await bed.berth.push({ planId, pool });
+  await bed.applyWaiting();
+  return bed.berth.result(planId);
+}
 
 /** A client that runs `meanwhile` around the first request that `picks` chooses. */
 function interrupted(
@@ -109,6 +117,7 @@ it('a node that registers after the check keeps the pool, also if the removal is
   });
   await expect(berth.removePool(pool)).rejects.toThrow('killed');
   expect((await bed.berth.snapshot(pool)).nodes).toHaveLength(1);
+  expect(await resultOfPlan()).toMatchObject({ status: 'applied' });
 });
 
 it('a registration that is written after the whole removal brings the pool back', async () => {
@@ -124,6 +133,15 @@ it('an apply that is written after the whole removal brings the pool back', asyn
   const berth = interrupted(isWrite, (send) => bed.berth.removePool(pool).then(send));
   await berth.apply(pool, [{ serviceId: 'db', template: { image: 'db:1' } }]);
   expect(await isListed()).toBe(true);
+});
+
+it.each([false, true])('a late plan is invalid, and the pool stays removed (cached: %s)', async (isCached) => {
+  if (isCached) await resultOfPlan();
+  await bed.berth.removePool(pool);
+  expect(await resultOfPlan()).toMatchObject({ status: 'invalid' });
+  expect(await isListed()).toBe(false);
+  await bed.berth.registerPool({ pool });
+  expect(await resultOfPlan()).toMatchObject({ status: 'applied' });
 });
 
 it('a plan that comes twice, or a late report, does not bring the pool back', async () => {

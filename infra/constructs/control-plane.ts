@@ -47,7 +47,7 @@ import { logStatements, statusStatements, viewerStatements } from './viewer-righ
 /** The tables without which `connect()` does not start. */
 const CLIENT_TABLES: readonly TableName[] = ['nodes', 'tasks', 'plans', 'pools'];
 
-const READ_TOO_EARLY = `operatorEnvironment was read before this group was added, so its ${CLUSTERS_ENV} lacks the agent groups: read it after the first BerthAgents`;
+const READ_TOO_EARLY = `operatorEnvironment was read before this group was added, so its ${CLUSTERS_ENV} lacks this group's pool: read it after the last BerthAgents`;
 const READ_BEFORE_CLUSTER = `operatorEnvironment was read before a cluster was added, so its ${CLUSTERS_ENV} lacks that cluster: read it after the last scheduleNodegroup`;
 
 /**
@@ -253,10 +253,10 @@ export class BerthControlPlane extends Construct {
       const others = clusters.filter(({ agents }) => !agents);
       this.settings = readProps(this, { ...this.#props, clusters: [...others, { ...AGENTS_CLUSTER, pools }] });
       this.#setClusters(this.settings.clusters);
+      if (this.#hasGivenClusters) Annotations.of(group).addWarningV2('berth:operatorEnvironment', READ_TOO_EARLY);
     }
     if (before === undefined) {
       for (const operator of this.#operators) this.grant(operator, [seeingGroups()]);
-      if (this.#hasGivenClusters) Annotations.of(group).addWarningV2('berth:operatorEnvironment', READ_TOO_EARLY);
     }
     return { state: this.node.findChild('State'), keyArn: this.key?.keyArn };
   }

@@ -262,6 +262,14 @@ test('a deployment without BerthAgents has no node scaler, and one with a cluste
   expect(JSON.stringify(ofScaler.map(([, { Properties }]) => Properties))).not.toMatch(/-Scheduler|GetRecords/);
 });
 
+test('an environment that was read between two groups gets a warning if it lacks the pool of the second', () => {
+  const bed = bedOf();
+  bed.add();
+  expect(bed.berth.operatorEnvironment.BERTH_CLUSTERS).not.toContain('far');
+  expect(JSON.stringify(bed.add('Same').node.metadata)).not.toContain('read it after');
+  expect(JSON.stringify(bed.add('Far', { pool: 'far' }).node.metadata)).toContain('read it after');
+});
+
 test('a group alone adds no right for EKS; an earlier operator may see it, and an earlier environment gets a warning', () => {
   const bed = bedOf();
   bed.berth.grantOperator(new iam.Role(bed.stack, 'Operator', { assumedBy: new iam.AccountRootPrincipal() }));

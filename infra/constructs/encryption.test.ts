@@ -42,6 +42,16 @@ describe('a private deployment', () => {
     );
   });
 
+  test('has an alarm for the first message in that queue', () => {
+    const [, alarm] = byType(functions, 'AWS::CloudWatch::Alarm').find(([id]) => id.includes('EventsDead')) ?? [];
+    const Dimensions = [{ Name: 'QueueName', Value: state.Resources.DeadEvents?.Properties.QueueName }];
+    const ofQueue = { MetricStat: { Metric: { Dimensions } } };
+    expect(alarm?.Properties).toMatchObject({
+      Threshold: 1,
+      Metrics: [{ Expression: 'waiting + hidden' }, ofQueue, ofQueue],
+    });
+  });
+
   test('warms up the tables that every placement writes, with their indexes', () => {
     const warm = byType(state, 'AWS::DynamoDB::Table').filter(([, { Properties }]) => Properties.WarmThroughput);
     expect(warm.map(([id]) => id).sort()).toEqual(['Nodes', 'Plans', 'Tasks']);

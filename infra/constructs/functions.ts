@@ -96,6 +96,7 @@ export function addFunctions(scope: Construct, props: FunctionsProps): Functions
       reporter,
       scheduler,
       schedules,
+      hasKey: encryptionKey !== undefined,
       scaler: scaler && { fn: scaler.fn, clusters },
     });
     if (scaler) complete(scaler);

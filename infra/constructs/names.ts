@@ -33,6 +33,11 @@ export function eventBusPhysicalName(prefix: string): string {
   return prefix;
 }
 
+/** Name of the queue for events that the bus cannot encrypt or decrypt. */
+export function deadEventsPhysicalName(prefix: string): string {
+  return `${prefix}-events-dead`;
+}
+
 /**
  * Name of the node scaler's role. It names the region, because names of roles are unique in an account: the same prefix can
  * be used in two regions. IAM allows 64 characters, and the longest prefix and region take 59.

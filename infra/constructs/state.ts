@@ -13,6 +13,7 @@ import { encryptWith } from './encryption.ts';
 import { deployedJobs, JOB_OF_TABLE } from './job-names.ts';
 import { addNodeScalerRole } from './jobs/node-scaler-role.ts';
 import {
+  deadEventsPhysicalName,
   EVENT_BUS_ID,
   eventBusPhysicalName,
   QUEUE_IDS,
@@ -213,7 +214,7 @@ class State implements BerthState {
   private addDeadEvents(bus: events.EventBus): void {
     const name = eventBusPhysicalName(this.props.prefix);
     const queue = new sqs.Queue(this.scope, 'DeadEvents', {
-      queueName: `${this.props.prefix}-events-dead`,
+      queueName: deadEventsPhysicalName(this.props.prefix),
       encryption: sqs.QueueEncryption.SQS_MANAGED,
       enforceSSL: true,
       retentionPeriod: Duration.days(14),

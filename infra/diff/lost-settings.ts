@@ -23,7 +23,7 @@ const PROPERTIES: Readonly<Record<string, string>> = {
 
 /** What a setting makes besides properties. */
 const MADE: Readonly<Record<string, RegExp>> = {
-  encryptionKeyArn: /DeadEvents|-events-dead|EventBus.*DeadLetterConfig/,
+  encryptionKeyArn: /DeadEvents|EventsDeadLettered|-events-dead|EventBus.*DeadLetterConfig/,
 };
 
 /** The settings of `before` that `after` lacks. A setting with another value has changed and is not lost. */

@@ -2,7 +2,7 @@ import * as cloudwatch from 'aws-cdk-lib/aws-cloudwatch';
 import type * as lambda from 'aws-cdk-lib/aws-lambda';
 import type { ClusterSettings } from '../../../lib/node-scaler/state/cluster-settings.ts';
 import type { TableName } from '../../../lib/store/tables.ts';
-import type { QueueName } from '../names.ts';
+import { deadEventsPhysicalName, type QueueName } from '../names.ts';
 import type { Settings } from '../settings.ts';
 import { withLogs } from './logs.ts';
 import {
@@ -40,6 +40,8 @@ export interface Monitored {
   readonly history: HistoryKeepers | undefined;
   readonly reporter: Consumer | undefined;
   readonly scheduler?: SchedulerFunctions | undefined;
+  /** True if the user's own key encrypts the event bus. */
+  readonly hasKey: boolean;
   readonly schedules: { readonly groupName: string };
   /** The node scaler and its clusters, if it is deployed. */
   readonly scaler?: { readonly fn: lambda.IFunction; readonly clusters: readonly ClusterSettings[] } | undefined;
@@ -60,6 +62,7 @@ export function alarmsOf(props: Monitored): BerthAlarm[] {
     ...withLogs([notStarted(props, planApplier), triggersDropped(props)], applier, reaper, sweeper),
     ...withLogs(tableAlarms(props), applier, props.reporter?.fn),
     ...withLogs(queueAlarms(props), applier),
+    ...(props.hasKey ? [deadEvents(props)] : []),
     ...withLogs(history ? reaperBacklog(props, history) : [], reaper, sweeper),
   ];
 }
@@ -225,7 +228,7 @@ function tableAlarms({ prefix }: Monitored): BerthAlarm[] {
 const PLAN_BACKLOG = 40_000;
 
 /** The parts of an alarm that rings while a queue holds any message. */
-export function parkedIn(prefix: string, queue: QueueName) {
+export function parkedIn(prefix: string, queue: QueueName | 'eventsDead') {
   // A listing hides messages for two minutes, so hidden ones count too. SQS reports nothing about a queue that was not
   // used for six hours, though its messages are still there: the alarm then stays as it is.
   return {
@@ -273,6 +276,16 @@ function queueAlarms({ prefix, settings }: Monitored): BerthAlarm[] {
       ...parked('quarantine'),
     },
   ];
+}
+
+function deadEvents({ prefix }: Monitored): BerthAlarm {
+  return {
+    id: 'EventsDeadLettered',
+    alarmDescription:
+      'The event bus could not encrypt or decrypt events, so your rules have missed them. Check that the key is ' +
+      `enabled and that its policy allows EventBridge. The events are in the queue ${deadEventsPhysicalName(prefix)}.`,
+    ...parkedIn(prefix, 'eventsDead'),
+  };
 }
 
 function reaperBacklog({ prefix }: Monitored, { reaper }: HistoryKeepers): BerthAlarm[] {

@@ -82,7 +82,11 @@ test('docs/alarms.md says for each alarm how long it takes to fire, and what to 
   const page = readFileSync(fromProjectRoot('docs/alarms.md'), 'utf8');
   const [, table = ''] = page.split('## When an alarm fires');
   const rows = table.split('\n').flatMap((line) => /^\| `(\w+)(?: …)?` \| [^|]+ \| [^|]+ \|$/.exec(line)?.[1] ?? []);
-  const alarms = new Map([...alarmsOf(withScaler), ...alarmsOf(synthesized({ scheduler: true }).functions)]);
+  const encryptionKeyArn = 'arn:aws:kms:eu-central-1:111122223333:key/1234abcd-12ab-34cd-56ef-1234567890ab';
+  const alarms = new Map([
+    ...alarmsOf(withScaler),
+    ...alarmsOf(synthesized({ scheduler: true, encryptionKeyArn }).functions),
+  ]);
   const names = [...alarms].map(([id]) => id.replace(/^Monitoring(.*).{8}$/, '$1').replace('eucentral1game', ''));
   expect(rows.toSorted()).toEqual(names.toSorted());
 });

@@ -2,7 +2,7 @@ import { Duration } from 'aws-cdk-lib';
 import * as cloudwatch from 'aws-cdk-lib/aws-cloudwatch';
 import type * as lambda from 'aws-cdk-lib/aws-lambda';
 import type { TableName } from '../../../lib/store/tables.ts';
-import { type QueueName, queuePhysicalName, tablePhysicalName } from '../names.ts';
+import { deadEventsPhysicalName, type QueueName, queuePhysicalName, tablePhysicalName } from '../names.ts';
 
 /** The period of all metrics of alarms and graphs. */
 export const MINUTE = Duration.minutes(1);
@@ -65,8 +65,10 @@ export function ownMetric(
   return new cloudwatch.Metric({ namespace: prefix, metricName, dimensionsMap, statistic: 'Sum', period: MINUTE });
 }
 
-export function queueMetric(prefix: string, queue: QueueName, metricName: string): cloudwatch.Metric {
-  const dimensionsMap = { QueueName: queuePhysicalName(prefix, queue) };
+export function queueMetric(prefix: string, queue: QueueName | 'eventsDead', metricName: string): cloudwatch.Metric {
+  const dimensionsMap = {
+    QueueName: queue === 'eventsDead' ? deadEventsPhysicalName(prefix) : queuePhysicalName(prefix, queue),
+  };
   return new cloudwatch.Metric({
     namespace: 'AWS/SQS',
     metricName,

@@ -152,6 +152,7 @@ export function privateCost(template: TemplateJson): Cost {
     'instead, the three interface endpoints of the node scaler in two zones': endpoints(3),
     'the five interface endpoints of all functions in two zones': endpoints(5),
     'your own key': PRICES.key,
+    'with it, the alarm `EventsDeadLettered`': 2 * PRICES.alarmMetric,
     'with it, each sender to a queue: two requests in five minutes': (MINUTES / 5) * 2 * PRICES.keyRequest,
   };
 }

@@ -234,7 +234,7 @@ spec:
                       fieldPath: .taints
                 paused:
                   type: boolean
-                  description: If true, Berth reports the state of the node group and changes nothing.
+                  description: If true, Berth reports the state of the node group, and does not scale, cordon or drain it.
                 maxGameServerDeletesPerTick:
                   type: integer
                   format: int64

@@ -1,4 +1,6 @@
 import { describe, expect, it } from 'vitest';
+import { cordonsText } from '../../lib/cli/scaler/cordons.ts';
+import { cordonsIn } from '../../lib/client/answers/groups/cordons.ts';
 import { ADMISSION_DENIED, CallError } from '../../lib/errors.ts';
 import { POD_ANNOTATIONS } from '../../lib/node-scaler/state/observation.ts';
 import type { EpochMs } from '../../lib/time.ts';
@@ -199,6 +201,24 @@ describe('a node in load balancers', () => {
       await did(bed);
       expect(labelOf(bed)).toBe(own);
     }
+  });
+
+  it('rejoins them while its group is paused, once somebody uncordons it', async () => {
+    const bed = serving();
+    await did(bed);
+    bed.extra.paused = true;
+    expect([await did(bed), labelOf(bed)]).toEqual([[], 'true']);
+    bed.changeNode('n2', { unschedulable: false });
+    await did(bed);
+    expect([labelOf(bed), bed.world.nodes.get('n2')?.unschedulable]).toEqual([undefined, false]);
+  });
+
+  it('is shown with the command that lets it rejoin, if its object is deleted', async () => {
+    const bed = serving();
+    const advice = () => cordonsText(cordonsIn([...bed.world.nodes.values()], [], new Map())).slice(1);
+    expect(advice()).toEqual([]);
+    await did(bed);
+    expect(advice()).toEqual([expect.stringMatching(`^n2: .*kubectl label node NODE ${LABEL}-$`)]);
   });
 
   it.each([

@@ -1,4 +1,5 @@
 import type { Cordons } from '../../client/answers/groups/cordons.ts';
+import { EXCLUDED_LABEL } from '../../node-scaler/state/annotations.ts';
 import { SCALER } from '../../settings/settings.ts';
 import { listed } from '../../text.ts';
 import { countedNoun } from '../frame/table.ts';
@@ -6,7 +7,7 @@ import { lineOf } from './view.ts';
 import { wordsOf } from './words.ts';
 
 /** A line for each deleted object, with as many names of nodes as a line has room for. */
-export function cordonsText({ leftCordoned = [], nodesProblem }: Cordons, cluster = ''): string[] {
+export function cordonsText({ leftCordoned = [], leftExcluded, nodesProblem }: Cordons, cluster = ''): string[] {
   const most = SCALER.namesInMessage;
   const lines = leftCordoned.slice(0, most).map(({ object, nodes }) => {
     const named = nodes.slice(0, most).join(' ');
@@ -16,6 +17,12 @@ export function cordonsText({ leftCordoned = [], nodesProblem }: Cordons, cluste
   const others = leftCordoned.length - lines.length;
   if (others > 0)
     lines.push(`and nodes cordoned by ${countedNoun(others, 'more object')} that no longer exist: see --json`);
+  if (leftExcluded !== undefined) {
+    const command = `kubectl label node NODE ${EXCLUDED_LABEL}-`;
+    lines.push(
+      `${listed(leftExcluded, most)}: also taken out of load balancers; before you uncordon one, run ${command}`,
+    );
+  }
   if (nodesProblem !== undefined) {
     lines.push(`the nodes could not be listed, so nodes that were left cordoned are not shown: ${nodesProblem}`);
   }

@@ -1,24 +1,21 @@
 import { ADMISSION_DENIED } from '../../errors.ts';
 import { SCALER } from '../../settings/settings.ts';
 import { isoTime } from '../../time.ts';
-import { hasLasted, isExcluded, NODE_ANNOTATIONS, sinceCordonOf } from '../state/annotations.ts';
+import { EXCLUDED_LABEL, hasLasted, isExcluded, NODE_ANNOTATIONS, sinceCordonOf } from '../state/annotations.ts';
 import type { PoolNode } from '../state/node-pool.ts';
 import type { ObservedNode } from '../state/observation.ts';
 import type { NodePatch } from '../state/ports.ts';
 import { mayBegin, patchNode, readNode, type TickContext } from '../state/tick-context.ts';
 import { rejectDrain } from './validation.ts';
 
-/** A load balancer with instance targets sends requests through every node without this label, even a cordoned one. */
-const EXCLUDED = 'node.kubernetes.io/exclude-from-external-load-balancers';
-
 /** Takes a node out of its load balancers, and returns it as it is then. Undefined: the next tick has to try again. */
 export async function exclude(context: TickContext, node: ObservedNode): Promise<ObservedNode | undefined> {
-  if (!context.workloads.mayForward(node) || !node.ready || Object.hasOwn(node.labels, EXCLUDED)) return node;
+  if (!context.workloads.mayForward(node) || !node.ready || Object.hasOwn(node.labels, EXCLUDED_LABEL)) return node;
   // A tool that keeps removing the label must not start the wait again.
   if (sinceCordonOf(node, 'excludedSince', context.clock()) !== undefined) return node;
   if (!mayBegin(context, 'annotate')) return undefined;
   const annotations = { [NODE_ANNOTATIONS.excludedSince]: isoTime(context.clock()) };
-  const answer = await patchNode(context, node, { annotations, labels: { [EXCLUDED]: 'true' } });
+  const answer = await patchNode(context, node, { annotations, labels: { [EXCLUDED_LABEL]: 'true' } });
   if (answer.ok) return answer.value;
   // A policy against changes of labels is reported, and does not keep the machine running.
   return answer.error.code === ADMISSION_DENIED ? node : undefined;
@@ -36,7 +33,7 @@ export function withRejoin(node: ObservedNode, patch: NodePatch): NodePatch {
   return {
     ...patch,
     annotations: { ...patch.annotations, [NODE_ANNOTATIONS.excludedSince]: null },
-    labels: { [EXCLUDED]: null },
+    labels: { [EXCLUDED_LABEL]: null },
   };
 }
 

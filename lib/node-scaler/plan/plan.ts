@@ -74,7 +74,7 @@ export function planTick(poolState: PoolState, times: CronTimes): TickPlan {
     const plan = idleReason === 'ProviderFrozen' ? planFrozen(poolState, idle) : idle;
     if (poolState.onlyEnding) return plan;
     const protection = spec.paused ? planSessionRules(poolState) : planProtection(poolState, pool, effective.replicas);
-    return { ...plan, planned: [...plan.planned, ...protection.planned] };
+    return { ...plan, planned: [...plan.planned, ...pool.nodes.flatMap(rejoinIfUncordoned), ...protection.planned] };
   }
   const parts = partsOf(poolState, seen, seen.mayShrink);
   const needed = effective.replicas + turnoverOf(poolState, pool, seen.mayShrink).replaced.size;
@@ -129,6 +129,13 @@ function planEnding(poolState: PoolState, whole: NodePool): PlannedAction[] {
 
 function warningsOfEnds(poolState: PoolState, pool: NodePool): PartialPlan {
   return pool.nodes.some(({ trouble }) => trouble?.kind === 'ending') ? planWarnings(poolState, pool) : NOTHING;
+}
+
+/** Whoever uncordons a node wants it to serve, so its exclusion from load balancers ends even while its group is left alone. */
+function rejoinIfUncordoned(one: PoolNode): PlannedAction[] {
+  const { node } = one;
+  if (node.deleting || isOnHold(node)) return [];
+  return isExcluded(node) && !node.unschedulable ? [{ kind: 'clear-annotations', node: one }] : [];
 }
 
 function idleReasonOf({ deleting, spec, group }: PoolState): TickPlan['idleReason'] {

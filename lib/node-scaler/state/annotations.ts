@@ -66,6 +66,9 @@ export function isPendingDelete({ annotations }: Annotated): boolean {
   return annotations[NODE_ANNOTATIONS.pendingDelete] !== undefined;
 }
 
+/** A load balancer with instance targets sends requests through every node without this label, even a cordoned one. */
+export const EXCLUDED_LABEL = 'node.kubernetes.io/exclude-from-external-load-balancers';
+
 /** True if the scaler has excluded the node from load balancers. */
 export function isExcluded({ annotations }: Annotated): boolean {
   return annotations[NODE_ANNOTATIONS.excludedSince] !== undefined;

@@ -1,5 +1,6 @@
 import { CallError } from '../../../errors.ts';
 import { cordonsOfDeletedObjects } from '../../../node-scaler/plan/warnings.ts';
+import { isExcluded } from '../../../node-scaler/state/annotations.ts';
 import type { Ledger, ObservedNode } from '../../../node-scaler/state/observation.ts';
 import type { InspectableCluster } from '../../../providers/reach-cluster.ts';
 
@@ -7,6 +8,8 @@ import type { InspectableCluster } from '../../../providers/reach-cluster.ts';
 export interface Cordons {
   /** The nodes, by the deleted object that cordoned them. */
   readonly leftCordoned?: readonly { readonly object: string; readonly nodes: readonly string[] }[];
+  /** Those of them that the object had also taken out of their load balancers. */
+  readonly leftExcluded?: readonly string[];
   /** Why the nodes could not be listed: a user may be allowed to read only the objects of a cluster. */
   readonly nodesProblem?: string;
 }
@@ -33,5 +36,11 @@ export function cordonsIn(
   const isLeaving = (object: string, { uid }: ObservedNode) =>
     ledgers.get(object)?.pendingDeletions.some((one) => one.uid === uid) ?? false;
   const left = cordonsOfDeletedObjects(nodes, new Set(objects.map(({ name }) => name)), isLeaving);
-  return left.size === 0 ? {} : { leftCordoned: [...left].map(([object, names]) => ({ object, nodes: names })) };
+  if (left.size === 0) return {};
+  const excluded = new Set(nodes.filter(isExcluded).map(({ name }) => name));
+  const leftExcluded = [...left.values()].flat().filter((name) => excluded.has(name));
+  return {
+    leftCordoned: [...left].map(([object, names]) => ({ object, nodes: names })),
+    ...(leftExcluded.length > 0 && { leftExcluded }),
+  };
 }

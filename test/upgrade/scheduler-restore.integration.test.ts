@@ -1,7 +1,7 @@
 import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { PurgeQueueCommand } from '@aws-sdk/client-sqs';
+import { PurgeQueueCommand, SendMessageCommand } from '@aws-sdk/client-sqs';
 import { expect, onTestFinished, test } from 'vitest';
 import { processId } from '../../lib/agent/pids.ts';
 import { runAgent } from '../../lib/agent/run-agent.ts';
@@ -91,14 +91,22 @@ test('a restored scheduler keeps running tasks and finished jobs, and catches up
   });
   const job = service('job', { mode: 'replicated-job' }, 'true');
   const file = (release: string): string =>
-    JSON.stringify({ name: 's', services: { db: service('db'), job, web: service(release, { replicas: 2 }) } });
+    JSON.stringify({
+      name: 's',
+      services: {
+        db: service('db'),
+        job,
+        web: service(release, { replicas: 2 }),
+        logs: service(release, { mode: 'global' }),
+      },
+    });
   const APPLY = 'apply -f - --pool prod';
 
   const old = await deploy();
   old.engine.eventSources.resume();
   await run(old, `${APPLY} --create --detach`, file('v1'));
   const stopAgent = startAgent(old, join(folder, 'agent'));
-  await expect.poll(() => starts('')).toHaveLength(4);
+  await expect.poll(() => starts('')).toHaveLength(5);
   await run(old, APPLY, file('v1'));
   await old.engine.eventSources.pause();
   await run(old, `${APPLY} --detach`, JSON.stringify({ name: 't', services: { queued: service('queued') } }));
@@ -112,7 +120,7 @@ test('a restored scheduler keeps running tasks and finished jobs, and catches up
   const [db, later] = [alive('db'), [...alive('v2'), ...alive('queued')]];
 
   const next = await deploy();
-  const { eventSources, functions, queues } = next.engine;
+  const { eventSources, queues } = next.engine;
   await next.rows.add(backup);
   // On AWS, restored items never pass through a stream.
   eventSources.resume('SchedulerForwarder');
@@ -121,16 +129,17 @@ test('a restored scheduler keeps running tasks and finished jobs, and catches up
   eventSources.resume();
   for (const [, line = ''] of STEPS.matchAll(/^ +berth ([^#\n]+)/gm)) {
     const words = line.trim().replace('Berth2', 'Berth').replace('POOL', 'prod').replace('compose.yaml', '-');
-    await run(next, words.replace('SERVICE', 's_web'), file('v2'));
+    await run(next, words.replace('SERVICE', 's_web').replace('GLOBAL', 's_logs'), file('v2'));
   }
+  const [, body = '', queue] = /send-message --message-body '(.*?)'.*?--queue-name Berth2(\S+)/s.exec(STEPS) ?? [];
+  const message = { QueueUrl: queues.get(`Berth${queue}`)?.url, MessageBody: body.replace('POOL', 'prod') };
+  await next.connection.sqs.send(new SendMessageCommand(message));
   startAgent(next, join(folder, 'agent'));
   await expect.poll(() => later.filter((pid) => processId(pid) !== undefined)).toEqual([]);
-  await expect.poll(() => [alive('v1').length, alive('v2').length]).toEqual([0, 2]);
-
-  await functions.get('SchedulerForwarder')?.invoke({ kind: 'SchedulerPass' });
+  await expect.poll(() => [alive('v1').length, alive('v2').length]).toEqual([0, 3]);
   await expect.poll(() => alive('queued')).toHaveLength(1);
   await run(next, APPLY, file('v2'));
   expect([alive('db'), starts('db').length, starts('job').length]).toEqual([db, 1, 1]);
-  expect(starts('v1'), 'the release of the backup does not start again').toHaveLength(2);
+  expect(starts('v1'), 'the release of the backup does not start again').toHaveLength(3);
   expect(await next.berth.audit('prod')).toMatchObject({ drifts: [], homeless: [] });
 });

@@ -33,6 +33,14 @@ export function eventBusPhysicalName(prefix: string): string {
   return prefix;
 }
 
+export function eventBusArnOf(scope: Construct, prefix: string): string {
+  return Stack.of(scope).formatArn({
+    service: 'events',
+    resource: 'event-bus',
+    resourceName: eventBusPhysicalName(prefix),
+  });
+}
+
 /** Name of the queue for events that the bus cannot encrypt or decrypt. */
 export function deadEventsPhysicalName(prefix: string): string {
   return `${prefix}-events-dead`;

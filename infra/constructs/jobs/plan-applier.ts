@@ -1,9 +1,9 @@
-import { Duration, Stack } from 'aws-cdk-lib';
+import { Duration } from 'aws-cdk-lib';
 import * as lambda from 'aws-cdk-lib/aws-lambda';
 import { Construct } from 'constructs';
 import { EVENT_BUS_ENV } from '../../../lib/store/tables.ts';
 import { allow, BerthFunction, type VpcSettings } from '../berth-function.ts';
-import { eventBusPhysicalName } from '../names.ts';
+import { eventBusArnOf, eventBusPhysicalName } from '../names.ts';
 import type { Schedules } from '../schedules.ts';
 import type { Settings } from '../settings.ts';
 import { planApplierStatements } from './plan-applier-policy.ts';
@@ -27,11 +27,7 @@ export class PlanApplier extends Construct {
     { prefix, settings: { applier }, schedules, vpc, eventDays }: PlanApplierProps,
   ) {
     super(scope, id);
-    const eventBusArn = Stack.of(this).formatArn({
-      service: 'events',
-      resource: 'event-bus',
-      resourceName: eventBusPhysicalName(prefix),
-    });
+    const eventBusArn = eventBusArnOf(this, prefix);
     const made = new BerthFunction(this, 'Applier', {
       prefix,
       name: 'plan-applier',

@@ -1,4 +1,4 @@
-import { Duration, Stack } from 'aws-cdk-lib';
+import { Duration } from 'aws-cdk-lib';
 import type * as iam from 'aws-cdk-lib/aws-iam';
 import * as lambda from 'aws-cdk-lib/aws-lambda';
 import { SqsDlq } from 'aws-cdk-lib/aws-lambda-event-sources';
@@ -8,7 +8,7 @@ import { EVENT_BUS_ENV } from '../../../lib/store/tables.ts';
 import { acknowledge } from '../acknowledge.ts';
 import { allow, allowReceiving, BerthFunction, type FunctionResources, type VpcSettings } from '../berth-function.ts';
 import { workerStatements } from '../client-rights.ts';
-import { eventBusPhysicalName, tablePhysicalName } from '../names.ts';
+import { eventBusArnOf, eventBusPhysicalName, tablePhysicalName } from '../names.ts';
 import type { Schedules } from '../schedules.ts';
 import type { Settings } from '../settings.ts';
 import { FORWARDER_FILTERS } from './forwarder-filters.ts';
@@ -54,7 +54,7 @@ export class Scheduler extends Construct {
     const { prefix, vpc, eventDays, targetGroups = [] } = props;
     const { scheduler } = props.settings;
     const bus = eventBusPhysicalName(prefix);
-    const busArn = Stack.of(this).formatArn({ service: 'events', resource: 'event-bus', resourceName: bus });
+    const busArn = eventBusArnOf(this, prefix);
     const made = new BerthFunction(this, 'Scheduler', {
       prefix,
       name: 'scheduler',

@@ -1,10 +1,10 @@
-import { Duration, Stack } from 'aws-cdk-lib';
+import { Duration } from 'aws-cdk-lib';
 import type * as iam from 'aws-cdk-lib/aws-iam';
 import * as lambda from 'aws-cdk-lib/aws-lambda';
 import { Construct } from 'constructs';
 import { BY_NODE_INDEX, EVENT_BUS_ENV } from '../../../lib/store/tables.ts';
 import { allow, allowReceiving, BerthFunction, type FunctionResources, type VpcSettings } from '../berth-function.ts';
-import { eventBusPhysicalName } from '../names.ts';
+import { eventBusArnOf, eventBusPhysicalName } from '../names.ts';
 import type { Schedules } from '../schedules.ts';
 import type { Settings } from '../settings.ts';
 
@@ -33,7 +33,7 @@ export class TaskReporter extends Construct {
   ) {
     super(scope, id);
     const eventBus = eventBusPhysicalName(prefix);
-    const eventBusArn = Stack.of(this).formatArn({ service: 'events', resource: 'event-bus', resourceName: eventBus });
+    const eventBusArn = eventBusArnOf(this, prefix);
     const made = new BerthFunction(this, 'Reporter', {
       prefix,
       name: 'task-reporter',

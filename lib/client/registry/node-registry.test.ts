@@ -173,3 +173,16 @@ describe('a failed call of the node registry', () => {
     expect(await seen('n1')).toMatchObject({ labels: { mark: 'ours' } });
   });
 });
+
+it('reports each change of a status once', async () => {
+  const events: string[] = [];
+  const registry = nodeRegistry(
+    { ...bed.connection, onEvent: ({ kind, level }) => events.push(`${kind} ${level}`) },
+    PROD,
+  );
+  for (const change of [{}, { status: 'down' }, { status: 'down' }, {}, { drain: true }, { status: 'down' }]) {
+    const [seen] = await registry.list(pool);
+    await registry.register([{ spec: specOf('n1', change), ...(seen && { seen }) }]);
+  }
+  expect(events).toEqual(['node-down warning', 'node-reconnected info', 'node-down info']);
+});

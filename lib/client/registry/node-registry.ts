@@ -11,6 +11,8 @@ import {
 } from '../../errors.ts';
 import type { NodeId, PoolName } from '../../ids.ts';
 import { type Account, accountAt } from '../../model/account.ts';
+import type { HistoryEvent } from '../../model/history.ts';
+import { historyEvent } from '../../model/history-event.ts';
 import { sharesOf } from '../../model/owners.ts';
 import type { Profile } from '../../model/profile.ts';
 import { TASKS_RESOURCE } from '../../model/resources.ts';
@@ -29,6 +31,11 @@ import { NodeNotFoundError, readNodes } from '../stored/nodes.ts';
 import { allNodes } from '../stored/pool-nodes.ts';
 import { PoolNotFoundError, poolsShards, readPool } from '../stored/pools.ts';
 
+export interface RegistryConnection extends NodeConnection {
+  /** Called with the event of each node that is marked as down, or as ready again. */
+  readonly onEvent?: (event: HistoryEvent) => void;
+}
+
 /** The cluster whose nodes are registered, and the pools that its settings name. */
 export type Registrar = Pick<NodeRegistry, 'cluster' | 'allowedPools'>;
 
@@ -40,7 +47,7 @@ export type Registrar = Pick<NodeRegistry, 'cluster' | 'allowedPools'>;
  * Permissions on the tables: Pools GetItem, BatchGetItem, UpdateItem; Nodes BatchGetItem, Query, PutItem, UpdateItem,
  * DeleteItem; Tasks BatchGetItem, Scan, PutItem, and Query of its index by node; Rejections DeleteItem.
  */
-export function nodeRegistry(connection: NodeConnection, registrar: Registrar, signal?: AbortSignal): NodeRegistry {
+export function nodeRegistry(connection: RegistryConnection, registrar: Registrar, signal?: AbortSignal): NodeRegistry {
   const call = <T>(what: (bounded: NodeConnection) => Promise<T>) => answered(connection, signal, what);
   return {
     ...registrar,
@@ -53,17 +60,35 @@ export function nodeRegistry(connection: NodeConnection, registrar: Registrar, s
         const stored = shards === undefined ? [] : await allNodes(bounded, name, shards);
         return registered(stored, bounded.clock()).map(({ node }) => node);
       }),
-    register: (nodes) =>
-      call((bounded) =>
-        registerNodesAsSeen(
-          bounded,
-          nodes.map(({ spec }) => spec),
-          new Map(nodes.flatMap(({ seen }) => (seen ? [[seen.nodeId, seen.revision] as const] : []))),
-        ),
-      ),
+    register: (nodes) => call((bounded) => register(bounded, nodes, connection.onEvent)),
     remove: (pool, { nodeId, revision }, { force }) =>
       call((bounded) => remove(bounded, pool as PoolName, nodeId as NodeId, { force, revision })),
   };
+}
+
+async function register(
+  connection: NodeConnection,
+  nodes: Parameters<NodeRegistry['register']>[0],
+  onEvent: RegistryConnection['onEvent'],
+): ReturnType<NodeRegistry['register']> {
+  const left = await registerNodesAsSeen(
+    connection,
+    nodes.map(({ spec }) => spec),
+    new Map(nodes.flatMap(({ seen }) => (seen ? [[seen.nodeId, seen.revision] as const] : []))),
+  );
+  for (const { spec, seen } of nodes) {
+    const { pool, nodeId, status } = spec;
+    if (!seen || seen.status === status || left.some((one) => one === nodeId)) continue;
+    const about = { at: connection.clock(), pool, nodeId };
+    if (status === 'down') {
+      const message = `Node ${nodeId} is down: Kubernetes no longer lists it as a ready node of its group.`;
+      onEvent?.(historyEvent({ ...about, kind: 'node-down', level: seen.drain ? 'info' : 'warning', message }));
+    } else if (status === 'ready') {
+      const message = `Node ${nodeId} is ready in Kubernetes.`;
+      onEvent?.(historyEvent({ ...about, kind: 'node-reconnected', level: 'info', message }));
+    }
+  }
+  return left;
 }
 
 async function read(

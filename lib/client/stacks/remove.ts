@@ -1,4 +1,6 @@
+import { PermanentError } from '../../errors.ts';
 import type { PoolName } from '../../ids.ts';
+import { oneLine } from '../../schema.ts';
 import { ofService } from '../changes/subjects.ts';
 import { telling } from '../changes/tell.ts';
 import { passOver } from '../passed-over.ts';
@@ -35,13 +37,24 @@ export async function removeStack(
   const { volumes, damaged } = await listVolumes(connection, worker, pool);
   damaged.forEach(passOver(connection, 'the list of kept volumes may be incomplete'));
   const sweepIds: string[] = [];
+  const left: string[] = [];
   for (const serviceId of dryRun ? [] : services) {
-    // By itself, `removeService` carries on if it may not read the definition.
-    await markRemoved(connection, { pool, serviceId }, (denial) => Promise.reject(denial));
+    try {
+      // By itself, `removeService` carries on if it may not read the definition.
+      await markRemoved(connection, { pool, serviceId }, (denial) => Promise.reject(denial));
+    } catch (error) {
+      if (!(error instanceof PermanentError)) throw error;
+      left.push(`${serviceId} was not removed, because ${oneLine(error.message, 300)}`);
+      continue;
+    }
     const event = ofService(pool, serviceId, 'remove', `removed ${serviceId} with stack ${stack}`);
     const remove = (): Promise<string> => removeService(connection, { pool, serviceId });
     sweepIds.push(await telling(connection, remove, () => event));
     onRemoved?.(serviceId);
+  }
+  if (left.length > 0) {
+    const remedy = 'Restore or delete the item in the Scheduler table, and run berth service remove for that service';
+    throw new PermanentError([...left, remedy].join('. '));
   }
   return { services, sweepIds, keptVolumes: volumesOf(stack, stacks, volumes) };
 }

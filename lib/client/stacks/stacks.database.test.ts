@@ -1,6 +1,7 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
+import { PutCommand } from '@aws-sdk/lib-dynamodb';
 import { afterAll, beforeAll, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
 import { type BerthBed, startBerthBed } from '../../../test/beds/berth.ts';
 import { berthCommand } from '../../../test/support/command.ts';
@@ -57,6 +58,17 @@ it('lists, explains and removes a stack, and keeps its volumes and a stack with 
   expect(await live()).toEqual(['shop_eu_db', 'shop_eu_web']);
   expect((await bed.berth.volumes(pool)).volumes).toHaveLength(3);
   expect(await berth('stack remove sho')).toMatchObject({ status: 1, err: expect.stringContaining('no stack sho') });
+});
+
+it('removes the other services of a stack that has a damaged one, and names that', async () => {
+  await bed.berth.apply(pool, servicesOf('s'));
+  const Item = { poolKind: `${pool}#definitions`, name: 's_db', stack: 's' };
+  await bed.connection.dynamo.send(new PutCommand({ TableName: bed.connection.schedulerTable(), Item }));
+  expect(await berth('stack remove s')).toMatchObject({
+    status: 1,
+    err: expect.stringMatching(/s_db was not removed.*Restore or delete/),
+  });
+  expect(await live()).toEqual([]);
 });
 
 it.each(['down', 'stack rm s', 'service remove a b', 'apply -f - --prune'])(

@@ -17,6 +17,7 @@ const task = (text: string) => {
 
 it.each([
   ['assigned/running', 'running/running', true],
+  ['assigned/running', 'preparing/running', true],
   ['running/running', 'failed/running', true],
   ['running/shutdown', 'shutdown/shutdown', true],
   ['running/running', 'running/shutdown', true],

@@ -1,25 +1,39 @@
 import { DynamoDBClient } from '@aws-sdk/client-dynamodb';
 import { afterAll, beforeAll, beforeEach, expect, it, vi } from 'vitest';
+import { type SimulatedEks, startSimulatedEks } from '../../sim/eks/simulated-eks.ts';
 import { type BerthBed, startBerthBed } from '../../test/beds/berth.ts';
 import { berthCommand } from '../../test/support/command.ts';
 import { placed, reported } from '../../test/support/running.ts';
 import { readDefinition } from '../client/stored/definitions.ts';
 import { openApi } from '../console/api.ts';
+import { AGENT_GROUP_TAG, AGENTS_CLUSTER } from '../model/agent-group.ts';
 import { evalIdOf } from '../model/definition.ts';
 import type { ServiceRef } from '../model/task.ts';
+import { declareAgentGroup } from '../store/agent-group-items.ts';
+import { CLUSTERS_ENV } from '../store/tables.ts';
+import { systemClock } from '../time.ts';
 import { logAdvice } from './doctor/log-groups.ts';
 
 /** Runs a command to learn its kinds of requests, such as `Query Berth-Tasks`, and then again while each kind fails. */
 
 let bed: BerthBed;
+let outside: SimulatedEks;
 beforeAll(async () => {
   bed = await startBerthBed('Berth');
   await bed.berth.registerPool({ pool: 'prod', shards: 1, settings: { heartbeatSeconds: 3_600 } });
   await bed.berth.registerNode({ pool: 'prod', nodeId: 'n1', capacity: { cpu: 1000 } });
   await reported(bed, await placed(bed, { taskId: 'web-a', slot: 1, nodeId: 'n1' }), 'failed');
   await define('api');
+  outside = await startSimulatedEks({ clock: systemClock, dynamics: false });
+  outside.groups.add({ name: 'asg', max: 2, tags: { [AGENT_GROUP_TAG]: 'Berth' }, newInstancesProtected: true });
+  const machine = { capacity: { cpu: 1000 }, labels: {} };
+  await declareAgentGroup(
+    { dynamo: bed.connection.dynamo, table: bed.connection.schedulerTable() },
+    { name: 'workers', pool: 'prod', autoScalingGroup: 'asg', release: 'r1', machine, spec: {} },
+    systemClock(),
+  );
 });
-afterAll(() => bed.stop());
+afterAll(() => Promise.all([bed.stop(), outside.close()]));
 
 const refOf = (serviceId: string) => ({ pool: 'prod', serviceId }) as ServiceRef;
 const define = (serviceId: string) => bed.berth.apply('prod', [{ serviceId, template: { image: 'a' } }]);
@@ -32,6 +46,9 @@ const ANSWERS: Readonly<Record<string, object>> = {
   ListStacks: { StackSummaries: [{ StackName: 'Mine', StackStatus: 'CREATE_COMPLETE' }] },
   ListEventSourceMappings: { EventSourceMappings: [] },
 };
+
+const FILE =
+  'services: { a: { image: b }, b: { image: b, depends_on: { a: { condition: service_started, restart: true } } } }';
 
 let onRequest: ((kind: string) => void) | undefined;
 beforeEach(() => {
@@ -56,9 +73,19 @@ beforeEach(() => {
 });
 
 async function run(line: string, watch: (kind: string) => void) {
-  const env = { ...bed.env, AWS_ENDPOINT_URL: bed.database.url, AWS_ENDPOINT_URL_CLOUDWATCH: bed.database.url };
+  const env = {
+    ...bed.env,
+    AWS_ENDPOINT_URL: bed.database.url,
+    AWS_ENDPOINT_URL_CLOUDWATCH: bed.database.url,
+    AWS_ENDPOINT_URL_EKS: outside.endpoints.eks,
+    AWS_ENDPOINT_URL_AUTO_SCALING: outside.endpoints.autoScaling,
+    [CLUSTERS_ENV]: JSON.stringify([
+      { name: 'game', region: 'us-east-1' },
+      { ...AGENTS_CLUSTER, pools: ['prod'] },
+    ]),
+  };
   onRequest = watch;
-  const answer = await berthCommand(env, [...line.split(' '), '--prefix=Berth'], 'services: { a: { image: b } }');
+  const answer = await berthCommand(env, [...line.split(' '), '--prefix=Berth'], FILE);
   onRequest = undefined;
   return answer;
 }
@@ -72,7 +99,7 @@ const refusing = (refused: string, name: string) => (kind: string) => {
 
 const CAUSES = {
   AccessDeniedException: /not authorized to perform|allow (dynamodb|sqs|lambda|reading)|is denied/,
-  ThrottlingException: /kept throttling \w+|(warning:|not read:|unread|cannot read) .*Rate exceeded/,
+  ThrottlingException: /kept throttling \w+|(warning:|not read:|not be read:|unread|cannot read) .*Rate exceeded/,
 };
 
 interface Case {
@@ -92,9 +119,11 @@ const REMOVED: Case['claim'] = [
 const APPLY = 'apply -f - --stack NAME --pool prod';
 
 const CASES: readonly Case[] = [
-  ...['status', 'doctor', 'why n1', 'why web', 'why api', 'why web-a', 'why prod', 'why nothing'].map((line) => ({
-    line,
-  })),
+  ...['status', 'doctor', 'why n1', 'why web', 'why api', 'why web-a', 'why prod', 'why workers', 'why nothing'].map(
+    (line) => ({
+      line,
+    }),
+  ),
   { line: 'service remove NAME --pool prod' },
   { line: 'service remove NAME_a --pool prod', prepare, claim: REMOVED },
   {
@@ -120,7 +149,9 @@ it.each(CASES)(
       const name = `s${runs++}`;
       await prepare?.(name);
       const { status, out, err } = await run(line.replace('NAME', name), watch);
-      const isFalse = claim?.[0].test(out) === true && !(await claim[1](name));
+      // An ordered release prints its plan first.
+      const isTakenBack = err.includes(`not applied: ${name}_a`);
+      const isFalse = claim?.[0].test(out) === true && !isTakenBack && !(await claim[1](name));
       return { status, isFalse, out, text: (out + err).replaceAll(name, 'NAME').replace(/\d+ (s|min)\b/g, 'a time') };
     };
     const kinds = new Set<string>();

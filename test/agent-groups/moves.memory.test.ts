@@ -172,12 +172,11 @@ describe('saving a machine', () => {
       web: { replicas: 2, cpu: 1, image: 'bad', update: START_FIRST, restart: { delaySeconds: 3_600 } },
     });
     bed.declare('workers', { spec: { replicas: 2 } });
-    const purposes = new Set();
+    const states = new Set();
     for (let minute = 0; minute < 40; minute++) {
-      for (const { annotations } of (await bed.elapse(1, 60)).marks.values())
-        purposes.add(moveIn(annotations)?.purpose);
+      for (const { annotations } of (await bed.elapse(1, 60)).marks.values()) states.add(moveIn(annotations)?.is);
     }
-    expect([bed.alive().length, purposes.has('rearrange')]).toEqual([2, false]);
+    expect([bed.alive().length, states.has('open')]).toEqual([2, false]);
   });
 
   it('goes on beside a paused update, and names it', async () => {

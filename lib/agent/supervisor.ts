@@ -2,36 +2,17 @@ import { type AgentTasks, BugError, type Task } from '../client/index.ts';
 import type { DriverName } from '../model/template.ts';
 import { atMost, type Bell } from './bell.ts';
 import { type Clock, openClock } from './clock.ts';
-import { failuresAfter, gpusFor, isHeld, mayPrepare, nextStep, type Progress, reportOf, type Step } from './decide.ts';
-import type { Driver, Drivers, Launch } from './drivers/driver.ts';
-import { logFilesOf } from './drivers/process.ts';
-import { givenSecrets, removeSecrets } from './drivers/task-files.ts';
+import { isHeld, mayPrepare, nextStep, reportOf, type Step } from './decide.ts';
+import { type Drivers, driverOf } from './drivers/driver.ts';
 import { Janitor } from './janitor.ts';
-import { lastLinesOf } from './last-lines.ts';
-import { hasNeverRun } from './leftovers.ts';
-import { LogGroup } from './log-group.ts';
-import { endOfFile } from './logs.ts';
 import { AGENT, type AgentOptions } from './options.ts';
 import { type Problems, reasonOf } from './problems.ts';
-import {
-  type End,
-  nameOfTask,
-  type Resolved,
-  type Sighting,
-  type TaskRecord,
-  TaskRejection,
-  type Withdrawal,
-} from './record.ts';
-import { printableOutput } from './redact.ts';
-import { provideRole } from './roles.ts';
-import { isMachineStopping } from './shutdown.ts';
-import { readRecords, saveRecord, saveStart } from './state.ts';
-import { sharedTemplateReads, templateOf } from './templates.ts';
+import { nameOfTask, type Sighting, type TaskRecord, TaskRejection, type Withdrawal } from './record.ts';
+import { readRecords, saveRecord } from './state.ts';
+import { Steps, type TaskEntry } from './steps.ts';
 import { beginWithdrawal } from './withdrawal.ts';
 
-interface Entry {
-  record: TaskRecord;
-  progress: Progress;
+interface Entry extends TaskEntry {
   /** The step that is under way. A task takes one at a time. */
   busy?:
     | {
@@ -41,8 +22,6 @@ interface Entry {
         readonly cancel: AbortController;
       }
     | undefined;
-  /** No step is taken before this time of `performance.now`. */
-  restsUntil?: number;
   pausedAt?: number | undefined;
 }
 
@@ -65,18 +44,13 @@ function isLasting(error: unknown): boolean {
   return error instanceof TaskRejection || name === 'NoSchedulerError' || path !== undefined;
 }
 
-function changeFor({ template }: Launch, { stopSignal, healthcheck, ...rest }: Resolved = {}): Partial<TaskRecord> {
-  return { ...rest, template: { ...template, ...(stopSignal && { stopSignal }), ...(healthcheck && { healthcheck }) } };
-}
-
 /** Brings the tasks of the node to what Berth last wanted. It never waits for Berth, so an outage holds nothing up. */
 export class Supervisor {
   readonly #parts: SupervisorParts;
   readonly #entries = new Map<string, Entry>();
   readonly #now: Clock;
   readonly #janitor: Janitor;
-  readonly #logGroup: LogGroup | undefined;
-  readonly #readTemplate: AgentOptions['berth']['template'];
+  readonly #steps: Steps;
   #isInformed = false;
   #isLeaving = false;
   #isClosed = false;
@@ -84,9 +58,12 @@ export class Supervisor {
   constructor(parts: SupervisorParts) {
     this.#parts = parts;
     this.#now = openClock(parts.options.stateDir, (error) => parts.problems.passOver('store the clock', error));
-    this.#readTemplate = sharedTemplateReads(parts.options.berth);
-    const { logGroup } = parts.options;
-    this.#logGroup = logGroup === undefined ? undefined : new LogGroup(logGroup, parts.options);
+    this.#steps = new Steps({
+      ...parts,
+      now: this.#now,
+      records: () => this.records,
+      note: (entry, change) => this.#note(entry, change),
+    });
     this.#janitor = new Janitor({
       stateDir: parts.options.stateDir,
       drivers: parts.drivers,
@@ -221,9 +198,9 @@ export class Supervisor {
       await this.#parts.bell.sleep(Math.min(pause, AGENT.soonestPollMs));
     }
     const left = this.records.filter(({ isRemoved }) => !isRemoved);
-    const { problems } = this.#parts;
+    const { drivers, problems } = this.#parts;
     const removals = left.map((record) =>
-      this.#driverOf(record)
+      driverOf(drivers, record)
         ?.remove(record.name)
         .catch((error: unknown) => problems.passOver(`remove ${record.name}`, error)),
     );
@@ -238,16 +215,12 @@ export class Supervisor {
     for (const { cancel } of steps) cancel.abort();
     const writing = steps.flatMap(({ step, done }) => (step === 'load' ? [] : [done]));
     await atMost(2 * AGENT.leaveMs, Promise.all([...writing, ...this.#janitor.removals]));
-    this.#logGroup?.close();
+    this.#steps.close();
   }
 
   #unwanted({ record }: Entry): Pick<TaskRecord, 'unwantedAt' | 'withdrawal'> {
     if (record.unwantedAt !== undefined) return {};
     return { unwantedAt: this.#now(), withdrawal: beginWithdrawal(record, this.records) };
-  }
-
-  #driverOf({ template }: TaskRecord): Driver | undefined {
-    return template && this.#parts.drivers[template.driver];
   }
 
   async #look(records: readonly TaskRecord[]): Promise<Map<string, Sighting | undefined>> {
@@ -271,7 +244,8 @@ export class Supervisor {
     const { problems, bell } = this.#parts;
     const what = `${step.do} ${entry.record.task.slotKey}`;
     const cancel = new AbortController();
-    const done = this.#take(entry, step, cancel.signal)
+    const done = this.#steps
+      .take(entry, step, cancel.signal)
       .then(() => problems.over(what))
       .catch((error: unknown) => {
         if (cancel.signal.aborted) return;
@@ -287,121 +261,6 @@ export class Supervisor {
         bell.ring();
       });
     entry.busy = { step: step.do, since: this.#now(), done, cancel };
-  }
-
-  async #take(entry: Entry, step: Step, signal: AbortSignal): Promise<void> {
-    const { options, drivers } = this.#parts;
-    const launch = entry.record as Launch;
-    const driver = this.#driverOf(entry.record) as Driver;
-    switch (step.do) {
-      case 'wait':
-        return;
-      case 'finish':
-        return this.#finish(entry, step.end);
-      case 'load': {
-        const template = await templateOf(entry.record.task, options, this.#readTemplate);
-        signal.throwIfAborted();
-        if (drivers[template.driver]) return this.#note(entry, { template });
-        throw new TaskRejection('this agent does not run containers: install Docker, or see --runtime');
-      }
-      case 'prepare':
-        return this.#prepare(entry, driver, signal);
-      case 'start':
-        return this.#start(entry, driver);
-      case 'adopt':
-        entry.progress = {};
-        return this.#note(entry, {
-          ...changeFor(launch, step.resolved),
-          handle: step.handle,
-          startedAt: entry.record.startedAt ?? this.#now(),
-          healthy: launch.task.state === 'running',
-        });
-      case 'check':
-        return this.#check(entry, driver, signal);
-      case 'signal':
-        this.#note(entry, { stopping: { at: this.#now(), end: step.end } });
-        return driver.signal(launch.name, launch.template.stopSignal);
-      case 'kill':
-        entry.restsUntil = performance.now() + AGENT.retryMs;
-        return driver.signal(launch.name, 'SIGKILL');
-    }
-  }
-
-  async #prepare(entry: Entry, driver: Driver, signal: AbortSignal): Promise<void> {
-    const { template, gpus } = entry.record as Launch;
-    if (template.driver === 'container' && template.reservations.gpu && !gpus) {
-      this.#note(entry, { gpus: gpusFor(entry.record, this.records, this.#parts.options.capacity?.gpu) });
-    }
-    await provideRole(entry.record as Launch, this.#parts.options);
-    const launch = this.#logGroup ? await this.#logGroup.withLogging(entry.record as Launch) : (entry.record as Launch);
-    const resolved = await driver.prepare(launch, signal);
-    if (resolved) this.#note(entry, changeFor(entry.record as Launch, resolved));
-    entry.progress = { isPrepared: true };
-    this.#parts.onWork?.(template.driver);
-  }
-
-  async #check(entry: Entry, driver: Driver, signal: AbortSignal): Promise<void> {
-    const launch = entry.record as Launch;
-    const before = entry.progress.failedChecks ?? 0;
-    const wantsOutput = before + 1 >= (launch.template.healthcheck?.retries ?? 0);
-    const { isHealthy, output } = await driver.check(launch, { signal, wantsOutput });
-    const failedChecks = isHealthy ? 0 : failuresAfter(entry.record, before, this.#now());
-    const secrets = wantsOutput && !isHealthy ? await this.#secretsOf(launch) : undefined;
-    const checkOutput = secrets && output && printableOutput(output, secrets, launch.template);
-    entry.progress = { checkedAt: this.#now(), failedChecks, checkOutput };
-    if (isHealthy && !entry.record.healthy) this.#note(entry, { healthy: true });
-  }
-
-  async #start(entry: Entry, driver: Driver): Promise<void> {
-    const startedAt = this.#now();
-    try {
-      await saveStart(this.#parts.options.stateDir, { ...entry.record, startedAt });
-      this.#note(entry, { startedAt });
-      this.#note(entry, { handle: await driver.start(entry.record as Launch) });
-      this.#parts.onWork?.((entry.record as Launch).template.driver);
-    } catch (error) {
-      // It may run all the same. The next look decides, and it has this end unless it is seen to run.
-      entry.progress = { rejection: reasonOf(error) };
-    }
-  }
-
-  async #finish(entry: Entry, end: End): Promise<void> {
-    const { record } = entry;
-    const { warn, log } = this.#parts.options;
-    const hasExited = end.state === 'complete' || end.state === 'failed';
-    const isInterrupted = hasExited && !record.stopping && (await isMachineStopping(this.#parts.problems));
-    const shutDown: End = { state: 'shutdown', message: 'the machine was shut down' };
-    const wantsLines = end.state === 'failed' && !isInterrupted && this.#parts.options.sendLastLines;
-    const lastLines = wantsLines
-      ? await atMost(AGENT.lastOutputMs, this.#lastLines(record as Launch)).catch((error: unknown) => {
-          (warn ?? log)(`the last lines of ${record.task.slotKey} are not sent: ${reasonOf(error)}`);
-        })
-      : '';
-    const ownEnd: End = lastLines ? { ...end, lastLines } : end;
-    this.#note(entry, { end: isInterrupted ? shutDown : ownEnd, endedAt: this.#now() });
-    await removeSecrets(this.#parts.options.stateDir, record.name);
-    // A start that is still on its way must find no container. If this fails, the janitor tries again.
-    if (hasNeverRun(entry.record)) await this.#driverOf(record)?.remove(record.name);
-  }
-
-  #secretsOf(launch: Launch): Promise<string[] | undefined> {
-    const { options, problems } = this.#parts;
-    return givenSecrets(options.stateDir, launch).catch((error: unknown) =>
-      problems.passOver(`mask the secrets of ${launch.task.slotKey}, so its output is not reported`, error),
-    );
-  }
-
-  /** Undefined if its secrets are gone, as after a reboot, because they could not be masked. */
-  async #lastLines(launch: Launch): Promise<string | undefined> {
-    const { options, drivers } = this.#parts;
-    const secrets = await this.#secretsOf(launch);
-    if (!secrets) return undefined;
-    const files = logFilesOf(options.stateDir, launch.name);
-    const output =
-      launch.template.driver === 'container'
-        ? (await drivers.container?.logOf(launch, AGENT.lastOutputLines))?.subarray(-AGENT.lastOutputBytes)
-        : (await Promise.all(files.map((file) => endOfFile(file, AGENT.lastOutputBytes)))).join('');
-    return lastLinesOf(`${output ?? ''}`.slice(-AGENT.lastOutputBytes), secrets, launch.template);
   }
 
   /** Changes a record. A full disk keeps no task from being stopped or reported. */

@@ -68,6 +68,10 @@ export interface Drivers {
   container?: ContainerDriver;
 }
 
+export function driverOf(drivers: Drivers, { template }: TaskRecord): Driver | undefined {
+  return template && drivers[template.driver];
+}
+
 export interface DriverParts {
   /** The command, such as `docker`. */
   readonly runtime: string;

@@ -100,6 +100,7 @@ export type { SchedulerCalls } from './services/calls.ts';
 export type { FieldChange } from './services/difference.ts';
 export type { ApplyOptions, ReleaseOrder, ReleaseProgress } from './services/ordered-release.ts';
 export type { ServiceOverview, ShownRelease, ShownTemplate } from './services/overview.ts';
+export type { RestartDependentsOptions, RestartedDependents } from './services/restart-dependents.ts';
 export type { ScheduledServiceInput } from './services/spec.ts';
 export type { StackSource } from './services/stack-source.ts';
 export { type Endpoint, ServiceTimeoutError, type ServiceWaitOptions } from './services/status.ts';

@@ -216,8 +216,15 @@ it('restarts dependents with a service for as long as the file asks for it', asy
   }
 });
 
+it('restarts dependents for a program, after the service itself', async () => {
+  await pool.berth.restartService('shop', 'p_web');
+  const { services, notRestarted } = await pool.berth.restartDependents('shop', 'p_web');
+  expect([services.length, notRestarted, noted()]).toEqual([3, [], ['v3', 'proxy', 'edge']]);
+});
+
 it('only names the restart if the service has no tasks, is scaled, or is not waited for', async () => {
   await berth('service scale p_web --replicas 0');
+  expect((await pool.berth.restartDependents('shop', 'p_web')).notRestarted).toEqual(['p_proxy', 'p_edge']);
   for (const line of ['restart p_web', 'restart p_web --detach', 'scale p_web --replicas 1']) {
     expect((await berth(`service ${line}`)).err.match(ADVICE)).toEqual(['run: berth service restart p_proxy']);
   }

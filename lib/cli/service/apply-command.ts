@@ -11,6 +11,7 @@ import { passOver } from '../../client/passed-over.ts';
 import { type Loss, lossOfSlots } from '../../client/removal/losses.ts';
 import { changesAddresses, withRestartsAfter } from '../../client/services/dependent-restarts.ts';
 import { fieldText } from '../../client/services/descriptions.ts';
+import { oweRestarts } from '../../client/services/restart-dependents.ts';
 import type { ComposeFile } from '../../compose/read.ts';
 import { BerthError } from '../../errors.ts';
 import { FILE_KINDS } from '../../input/limits.ts';
@@ -23,7 +24,7 @@ import { counted, lossText, serviceNamed } from '../frame/loss-text.ts';
 import { fileOption } from '../frame/options.ts';
 import { countedNoun } from '../frame/table.ts';
 import { releaseProgressText } from './release-progress-text.ts';
-import { oweRestarts, pausedWarnings, warnOfRestarts } from './service-dependents.ts';
+import { pausedWarnings, warnOfRestarts } from './service-dependents.ts';
 import { type Waited, type WaitOptions, waited, waitedFor, withWaitOptions } from './service-waiting.ts';
 
 interface ApplyOptions extends CommonOptions, WaitOptions {

@@ -1,12 +1,13 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { lossOfSlots } from '../../client/removal/losses.ts';
+import { oweRestarts } from '../../client/services/restart-dependents.ts';
 import { parsed } from '../../schema.ts';
 import { slotRanges } from '../../task-reaper/sweep.ts';
 import { type Cli, type CommandRun, type CommonOptions, commandOf } from '../frame/context.ts';
 import { BadInputError, type ExitStatus } from '../frame/io.ts';
 import { counted, type DryRunOptions, lossLine, lossText, serviceNamed } from '../frame/loss-text.ts';
 import { repeatable, wholeNumberOption } from '../frame/options.ts';
-import { oweRestarts, warnOfRestarts } from './service-dependents.ts';
+import { warnOfRestarts } from './service-dependents.ts';
 import { type WaitOptions, waited, withWaitOptions } from './service-waiting.ts';
 
 interface ScaleOptions extends CommonOptions, WaitOptions, DryRunOptions {

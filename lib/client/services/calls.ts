@@ -3,6 +3,7 @@ import { checkedPool, checkedService, checkedServiceRef } from '../names.ts';
 import { type Applied, apply, type Scheduled } from './apply.ts';
 import { type ApplyOptions, applyInOrder } from './ordered-release.ts';
 import { type ServiceOverview, serviceOverview } from './overview.ts';
+import { type RestartDependentsOptions, type RestartedDependents, restartDependents } from './restart-dependents.ts';
 import { restartService, rollbackService, scaleReplicas } from './scale-and-rollback.ts';
 import type { ScheduledServiceInput } from './spec.ts';
 import {
@@ -50,6 +51,11 @@ export interface SchedulerCalls {
    * while an update is paused.
    */
   restartService(pool: string, service: string): Promise<void>;
+  /**
+   * Waits for a service, and then restarts those that depend on it with `restart: true`, and theirs in turn. Call it after
+   * `restartService`, `rollbackService` or `scaleReplicas`. If it is interrupted, the next ordered release makes up for it.
+   */
+  restartDependents(pool: string, service: string, options?: RestartDependentsOptions): Promise<RestartedDependents>;
   /** The definition, endpoints and releases of a service, and what a rollback would restore. */
   serviceOverview(pool: string, service: string): Promise<ServiceOverview>;
   /** The address and port of each task that runs and is not told to stop, on a node that is not down and whose runtime answers. */
@@ -71,6 +77,8 @@ export function schedulerCalls(client: Scheduled): SchedulerCalls {
       scaleReplicas(connection, checkedServiceRef(pool, service), replicas),
     rollbackService: async (pool, service) => rollbackService(connection, checkedServiceRef(pool, service)),
     restartService: async (pool, service) => void (await restartService(connection, checkedServiceRef(pool, service))),
+    restartDependents: async (pool, service, options) =>
+      restartDependents(client, checkedServiceRef(pool, service), options),
     serviceOverview: async (pool, service) => serviceOverview(client, checkedServiceRef(pool, service)),
     serviceEndpoints: async (pool, service) => serviceEndpoints(client, checkedServiceRef(pool, service)),
   };

@@ -21,7 +21,8 @@ import {
 import { predecessorsOf } from './predecessors.ts';
 import { checkedDependencies, nextServices, type Outcome } from './release-order.ts';
 import { trackRelease } from './release-tracking.ts';
-import { oweRestart, restartService } from './scale-and-rollback.ts';
+import { restartDependent } from './restart-dependents.ts';
+import { oweRestart } from './scale-and-rollback.ts';
 import { checkedServices, type ScheduledService, type ScheduledServiceInput } from './spec.ts';
 import { ServiceTimeoutError, serviceStatus, waitForServices } from './status.ts';
 import type { ServiceChange } from './step.ts';
@@ -236,17 +237,7 @@ class OrderedRelease {
     if (['paused', 'rolled-back'].includes((await serviceStatus(this.#client, ref)).condition)) return false;
     this.#tell({ kind: 'restart', serviceId });
     await this.#oweRestartsAfter(serviceId);
-    const event = ofService(
-      this.#pool,
-      serviceId,
-      'restart',
-      `restarted ${serviceId} after a service that it depends on`,
-    );
-    const template = await telling(
-      connection,
-      () => restartService(connection, ref),
-      () => event,
-    );
+    const template = await restartDependent(connection, ref);
     const change = this.#changes.get(serviceId);
     if (change) this.#changes.set(serviceId, { ...asRestart(change), template });
     return true;

@@ -7,6 +7,7 @@ import {
   heartbeatPause,
   mayPrepare,
   nextStep,
+  nextToReplace,
   owedReport,
   pollPause,
   type Situation,
@@ -190,4 +191,14 @@ it('an agent asks sooner after a change, and costs less than half a dollar a mon
   expect([15, 600].map(heartbeatPause)).toEqual([5000, 30_000]);
   const cost = idleNodeCost({ pollSeconds: pollPause(3_600_000) / 1000, heartbeatSeconds: heartbeatPause() / 1000 });
   expect(Object.values(cost).reduce((sum, part) => sum + part)).toBeLessThan(0.5);
+});
+
+it.each<[string, object, string | undefined]>([
+  ['serves', { handle: 'h' }, 'a'],
+  ['starts', {}, undefined],
+  ['stops', { handle: 'h', stopping: {} }, undefined],
+  ['has no successor yet', { end: stopped }, undefined],
+  ['is gone', { end: stopped, wanted: 'gone' }, 'a'],
+])('a task with a defect takes its turn by a replica that %s', (_what, other, next) => {
+  expect(nextToReplace([recordOf({ handle: 'h' }), recordOf({ name: 'b', ...other })], ['a'])).toBe(next);
 });

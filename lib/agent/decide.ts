@@ -58,6 +58,7 @@ export function nextStep(situation: Situation): Step {
     case 'running':
       if (stop && !isHeld(situation)) return whileStopping(situation, stop);
       if (record.handle === undefined) return { do: 'adopt', handle: sighting.handle, resolved: sighting.resolved };
+      if (!stop && sighting.defect) return { do: 'signal', end: { state: 'shutdown', message: sighting.defect } };
       return stop ? whileHeld(situation, stop) : whileRunning(situation);
     case 'exited':
       // A task that heeds its stop signal exits with 0, and is not complete for that.
@@ -207,6 +208,15 @@ export function failuresAfter({ template, startedAt = 0, healthy }: TaskRecord, 
   if (healthy || !check) return before + 1;
   const beyond = (now - startedAt) / 1000 - check.startPeriodSeconds;
   return beyond >= (before + 1) * check.intervalSeconds ? before + 1 : before;
+}
+
+/** The first of the tasks `unfit` whose service has no task on this node that is starting or stopping. */
+export function nextToReplace(records: readonly TaskRecord[], unfit: readonly string[]): string | undefined {
+  // The successor of a task that has ended is not known before Berth has seen that end.
+  const changing = records.filter((one) => (one.end ? one.wanted !== 'gone' : one.stopping || !hasServed(one)));
+  const mayGo = ({ task }: TaskRecord): boolean =>
+    !changing.some((one) => one.task.serviceId === task.serviceId && (one.stopping || !unfit.includes(one.name)));
+  return records.find((record) => unfit.includes(record.name) && mayGo(record))?.name;
 }
 
 export type TaskReport = Extract<ReportInput, { kind: 'task' }>;

@@ -71,6 +71,8 @@ export type Sighting =
       readonly handle: string;
       readonly resolved?: Resolved | undefined;
       readonly isPaused?: boolean | undefined;
+      /** Why it must make way for a new task, through no fault of its own. */
+      readonly defect?: string | undefined;
     }
   | {
       readonly is: 'exited';

@@ -18,6 +18,10 @@ export const serviceNameSchema = z.object({
   networks: z.array(z.object({ name: z.string(), aliases: z.array(z.string()) })),
   /** Those of the nodes on which the service has a serving task, in ascending order. */
   addresses: z.array(addressText),
+  /** The ports, such as `80/tcp`, that lead to the service at each of these addresses. */
+  ports: z.optional(z.array(z.string())),
+  /** True if it publishes no such port. Its names are listed so that no other stack's service answers to them. */
+  isLocal: z.optional(z.boolean()),
 });
 export type ServiceName = z.output<typeof serviceNameSchema>;
 
@@ -47,4 +51,8 @@ export function isLoopback(address: string): boolean {
 /** True if other nodes can reach the port under the number that it has in the container. */
 export function keepsItsNumber({ published, target, hostIp = '' }: Template['ports'][number]): boolean {
   return published === target && !isLoopback(hostIp);
+}
+
+export function portName({ target, protocol }: Pick<Template['ports'][number], 'target' | 'protocol'>): string {
+  return `${target}/${protocol}`;
 }

@@ -4,6 +4,7 @@ import {
   isLoopback,
   keepsItsNumber,
   MOST_NAME_ADDRESSES,
+  portName,
   type ServiceName,
   stackOfService,
 } from '../model/service-names.ts';
@@ -13,7 +14,7 @@ import type { RecordKeeper } from './record-keeper.ts';
 import type { ServingTask } from './serving.ts';
 import type { Progress } from './state/progress.ts';
 
-/** Brings the item up to date by which agents find the service on other nodes. Most services have none, and cost nothing here. */
+/** Brings the item up to date by which agents find the service on other nodes. Only a service with a published port costs reads of tasks. */
 export async function keepName(
   context: SchedulerContext,
   definition: Definition,
@@ -32,19 +33,30 @@ async function readName(
 ): Promise<ServiceName | undefined> {
   const template = removed ? undefined : await store.readTemplate(pool, progress.rollout.target);
   const stack = template && stackOfService(serviceId, template);
-  if (stack === undefined || !template?.ports.some(keepsItsNumber)) return undefined;
+  if (stack === undefined || !template) return undefined;
+  const name = { serviceId, stack, networks: template.networks };
+  let ports = template.ports.filter(keepsItsNumber).map(portName);
+  if (ports.length === 0) return { ...name, addresses: [], isLocal: true };
   const addresses = new Set<string>();
   // The members of a cluster must find each other before any of them is healthy.
   const options = { early: template.resolveBeforeHealthy };
   for await (const serving of reader.servingTasks(progress, MOST_NAME_ADDRESSES, options)) {
-    for (const address of serving.flatMap(addressOf)) if (addresses.size < MOST_NAME_ADDRESSES) addresses.add(address);
+    for (const task of serving) {
+      const address = addressOf(task);
+      if (address === undefined || addresses.size >= MOST_NAME_ADDRESSES) continue;
+      addresses.add(address);
+      const offered = task.ports
+        .filter((port) => keepsItsNumber(port) && readAddress(port.address) === address)
+        .map(portName);
+      ports = ports.filter((port) => offered.includes(port));
+    }
     if (addresses.size >= MOST_NAME_ADDRESSES) break;
   }
-  return { serviceId, stack, networks: template.networks, addresses: [...addresses].sort() };
+  return { ...name, addresses: [...addresses].sort(), ports };
 }
 
-/** None if the task's release publishes no such port, or its node has no IP address that others can reach. */
-function addressOf({ ports }: ServingTask): string[] {
+/** Undefined if the task's release publishes no such port, or its node has no IP address that others can reach. */
+function addressOf({ ports }: ServingTask): string | undefined {
   const address = readAddress(ports.find(keepsItsNumber)?.address ?? '');
-  return address === undefined || address === ANY_ADDRESS || isLoopback(address) ? [] : [address];
+  return address === undefined || address === ANY_ADDRESS || isLoopback(address) ? undefined : address;
 }

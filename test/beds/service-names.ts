@@ -11,10 +11,11 @@ export async function storeName(
   inPool: string,
   stack: string,
   addresses: readonly string[],
+  more: Partial<ServiceName> = {},
 ): Promise<ServiceName> {
   const items = schedulerItems({ dynamo: connection.dynamo, table: connection.schedulerTable(), templates: new Map() });
   const networks = [{ name: `${stack}_default`, aliases: ['db'] }];
-  const name = serviceNameSchema.parse({ serviceId: `${stack}_db`, stack, networks, addresses });
+  const name = serviceNameSchema.parse({ serviceId: `${stack}_db`, stack, networks, addresses, ...more });
   const ref = { pool: poolName.parse(inPool), serviceId: name.serviceId };
   const before = (await items.readService(ref)).record?.version;
   await items.writeRecord(ref, recordSchema.parse({ version: (before ?? 0) + 1 }), before, { name });

@@ -26,7 +26,13 @@ const addressesIn = (bed: Bed) => bed.stampedNames.get('shop_db')?.addresses;
 it('follows the nodes of the serving tasks, and goes with its service', async () => {
   const bed = await withDb({ replicas: 2 }).run();
   expect([...bed.stampedNames.values()]).toEqual([
-    { serviceId: 'shop_db', stack: 'shop', networks: NETWORKS, addresses: ['10.0.0.1', '10.0.0.2'] },
+    {
+      serviceId: 'shop_db',
+      stack: 'shop',
+      networks: NETWORKS,
+      addresses: ['10.0.0.1', '10.0.0.2'],
+      ports: ['5432/tcp'],
+    },
   ]);
   bed.register('n1', at('10.0.0.9'));
   expect(addressesIn(await bed.run())).toEqual(['10.0.0.2', '10.0.0.9']);
@@ -107,11 +113,26 @@ it.each<[string, ServiceSetup]>([
   ['another number', { ports: [{ ...PORT, published: 15432 }] }],
   ['a loopback address', { ports: [{ ...PORT, hostIp: '127.0.0.1' }] }],
   ['a chosen port', { ports: [], chosenPorts: [{ target: 5432 }] }],
-  ['no network', { networks: [] }],
-])('a service with %s has no name, and reads no more than one without ports', async (_what, service) => {
-  const [bed, plain] = [await withDb(service).run(), await withDb({ ports: [] }).run()];
-  expect([bed.names.size, bed.calls]).toEqual([0, plain.calls]);
+])(
+  'a service with %s has a name without addresses, and reads no more than one without ports',
+  async (_what, service) => {
+    const [bed, plain] = [await withDb(service).run(), await withDb({ ports: [] }).run()];
+    expect(bed.stampedNames.get('shop_db')).toMatchObject({ networks: NETWORKS, addresses: [], isLocal: true });
+    expect(bed.calls).toEqual(plain.calls);
+  },
+);
+
+it('a service without a network has no name', async () => {
+  const bed = await withDb({ networks: [] }).run();
+  expect(bed.names.size).toBe(0);
   expect(bed.calls).not.toContain('stampNames');
+});
+
+it('lists a new port only when every address has it', async () => {
+  const bed = await withDb({ replicas: 2, update: { delaySeconds: 60 } }).run();
+  bed.define('shop_db', { ports: [PORT, { published: 53, target: 53, protocol: 'udp' }] });
+  expect((await bed.run(20)).stampedNames.get('shop_db')?.ports).toEqual(['5432/tcp']);
+  expect((await bed.run(120)).stampedNames.get('shop_db')?.ports).toEqual(['5432/tcp', '53/udp']);
 });
 
 it('gives a service of an earlier release its name in the hourly pass, without a plan', async () => {

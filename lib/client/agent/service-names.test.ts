@@ -37,3 +37,13 @@ it('also answers the services of other stacks on the given networks', async () =
   const joined = await bed.berth.serviceNames('shared', ['app'], { since, networks: ['data_default'] });
   expect([since.names, joined.names]).toEqual([[], [db]]);
 });
+
+it('answers a service without published ports only with `networks`, and says if the pool has no other', async () => {
+  const db = await storeName(bed.connection, 'near', 'app', [], { isLocal: true });
+  expect((await bed.berth.serviceNames('near', ['app'])).names).toEqual([]);
+  const since = await bed.berth.serviceNames('near', ['app'], { networks: [] });
+  const again = () => bed.berth.serviceNames('near', ['app'], { since, networks: [] });
+  expect(await again()).toMatchObject({ names: [db], isLocal: true });
+  await storeName(bed.connection, 'near', 'other', []);
+  expect(await again()).not.toHaveProperty('isLocal');
+});

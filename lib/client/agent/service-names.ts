@@ -12,12 +12,14 @@ export interface ServiceNames {
   /** Those that were asked for, if any. */
   readonly networks?: readonly string[] | undefined;
   readonly names: readonly ServiceName[];
+  /** True if `networks` were asked for, and no name of the whole pool leads to other nodes. */
+  readonly isLocal?: boolean | undefined;
 }
 
 export interface ServiceNamesOptions {
   /** The last answer. While nothing changes, the call is then one small read for any number of stacks. */
   readonly since?: ServiceNames | undefined;
-  /** Also answers the services of other stacks on these networks. After a change, that reads all names of the pool. */
+  /** Also answers the services of other stacks on these networks, and those with `isLocal`. After a change, that reads all names of the pool. */
   readonly networks?: readonly string[] | undefined;
   /** Also sees a change of the last second, at twice the price. Default false. */
   readonly consistent?: boolean | undefined;
@@ -43,12 +45,13 @@ export async function serviceNames(
     const near = all.filter(
       (one) => stacks.includes(one.stack) || one.networks.some(({ name }) => networks.includes(name)),
     );
-    return { stamp, stacks, networks, names: near };
+    const isLocal = isKnown ? since.isLocal : all.every((one) => one.isLocal);
+    return { stamp, stacks, networks, names: near, ...(isLocal && { isLocal }) };
   }
   const names = stacks.map((stack) =>
     since?.stamp === stamp && since.stacks.includes(stack)
       ? since.names.filter((name) => name.stack === stack)
       : retrying(() => readNamesOfStack(db, pool, stack), signal),
   );
-  return { stamp, stacks, names: (await Promise.all(names)).flat() };
+  return { stamp, stacks, names: (await Promise.all(names)).flat().filter(({ isLocal }) => !isLocal) };
 }

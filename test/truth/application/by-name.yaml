@@ -16,16 +16,16 @@ services:
       migrate: { condition: service_completed_successfully }
     deploy:
       replicas: 2
-      update_config: { monitor: 1s }
+      update_config: { failure_action: rollback }
 
   nginx:
     image: 127.0.0.1:9/nginx
+    ports: [{ target: 80, published: 80, mode: host }]
     configs: [{ source: site, target: /etc/nginx/conf.d/default.conf }]
     depends_on:
       api: { condition: service_healthy, restart: true }
     deploy:
       mode: global
-      update_config: { parallelism: 0, monitor: 2s }
 
   caller:
     image: 127.0.0.1:9/web1

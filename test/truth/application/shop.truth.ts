@@ -70,19 +70,20 @@ function startAgent(node: Node): Promise<unknown> {
   });
 }
 
-/** Runs a command that must succeed, and answers all that it prints. */
-async function berth(line: string, more = ['--pool=shop'], variables = {}): Promise<string> {
+/** Runs a command that must end with the status `expected`, and answers all that it prints. */
+async function berth(line: string, more = ['--pool=shop'], variables = {}, expected = 0): Promise<string> {
   const { status, out, err } = await berthCommand({ ...engine.env, ...variables }, [...line.split(' '), ...more]);
-  expect(status, `berth ${line}\n${out}${err}\n${warnings.join('\n')}`).toBe(0);
+  expect(status, `berth ${line}\n${out}${err}\n${warnings.join('\n')}`).toBe(expected);
   return out + err;
 }
 
-function apply(web: string, more = ''): Promise<string> {
+function apply(web: string, more = '', expected = 0): Promise<string> {
   const variables = { WEB_IMAGE: imageOf(web), DB_IMAGE: imageOf('db'), DB_PASSWORD: 'open-sesame' };
   return berth(
     `apply --timeout 4m -f examples/shop.yaml -f test/truth/application/by-name.yaml ${more}`.trim(),
     ['--pool=shop'],
     variables,
+    expected,
   );
 }
 
@@ -122,9 +123,20 @@ async function expectCalled(release: string): Promise<void> {
 }
 
 async function expectProxied(release: string): Promise<void> {
-  expect(await runInEach(tasksOf('nginx'), 'wget -qO- http://127.0.0.1/')).toEqual(
-    NODES.map(() => expect.stringContaining(release)),
-  );
+  // nginx takes its addresses in turn.
+  for (const _turn of NODES) {
+    expect(await runInEach(tasksOf('nginx'), 'wget -qO- http://127.0.0.1/')).toEqual(
+      NODES.map(() => expect.stringContaining(release)),
+    );
+  }
+}
+
+async function expectNewProxies(change: () => Promise<unknown>): Promise<void> {
+  const before = tasksOf('nginx').map(({ name }) => name);
+  await change();
+  expect(tasksOf('nginx').filter(({ name }) => before.includes(name))).toEqual([]);
+  await expectProxied('web2');
+  await expectCalled('web2');
 }
 
 /** Waits until only the tasks that are wanted are left and each has answered. No request may have failed. */
@@ -172,9 +184,10 @@ it('runs the stack without a warning, and its programs find each other from thei
   await Promise.all([expectServed('web1', 3), expectCalled('web1'), expectProxied('web1')]);
 });
 
-it("spreads a client's calls over the other nodes, and lists all tasks under Swarm's name", async () => {
-  const apart = callers.find(({ node }) => tasksOf('api').every((api) => api.node !== node)) as Running;
-  await until(async () => new Set((await linesOf(apart)).map((line) => line.split(' ')[2])).size).toBe(2);
+it("spreads every client's calls over the replicas, and lists all tasks under Swarm's name", async () => {
+  for (const caller of callers) {
+    await until(async () => new Set((await linesOf(caller)).map((line) => line.split(' ')[2])).size).toBe(2);
+  }
   const count = `python3 -c 'import socket; print(len(socket.gethostbyname_ex("tasks.api")[2]))'`;
   expect(await runInEach(callers, count)).toEqual(['2', '2', '2']);
 });
@@ -185,16 +198,29 @@ it('fails no request in a rollout, and nginx serves the new release when apply e
   await Promise.all([expectServed('web2', 3), expectCalled('web2')]);
 });
 
+it('restarts nginx after an automatic rollback', async () => {
+  writeFileSync(join(dir, 'bad.yaml'), 'services: { api: { command: [sh, -c, exit 1] } }');
+  await expectNewProxies(() => apply('web2', `-f ${dir}/bad.yaml`, 3));
+});
+
+it('restarts nginx for a program that restarts the service behind it', async ({ onTestFinished }) => {
+  const client = connect({ env: engine.env });
+  onTestFinished(() => client.close());
+  await client.restartService('shop', 'shop_api');
+  await expectNewProxies(() => client.restartDependents('shop', 'shop_api'));
+});
+
 it('fails no request in a scale-up', async () => {
   await berth('service scale shop_web --replicas 4 --timeout 2m');
   await expectServed('web2', 4);
 });
 
-it('fails no request and no query while an agent is down, nor when it is back', async () => {
+it('fails no request and no query while an agent is down, nor when it is back without its state', async () => {
   const all = () => ['web', 'api', 'worker', 'caller'].flatMap((service) => tasksOf(service));
   const before = all();
   await agents.get(SECOND)?.();
   await expectCalled('web2');
+  rmSync(SECOND.stateDir, { recursive: true });
   await startAgent(SECOND);
   await Promise.all([expectServed('web2', 4), expectCalled('web2')]);
   expect(all()).toEqual(before);
@@ -228,6 +254,36 @@ it("serves another stack on its network, spreads calls within a node, fills DNS 
   expect(await runIn(tool, 'nslookup -type=a listed. 127.0.0.11')).toContain('Name:');
   const firsts = new Set<string | undefined>();
   await until(async () => firsts.add((await runIn(tool, 'getent ahosts checked')).split(' ')[0]).size).toBe(2);
+});
+
+it("keeps calls to an unpublished port on their node, and sends none to another stack's namesake", async () => {
+  const deploy = { update_config: { monitor: '0s' } };
+  const image = imageOf('web1');
+  const services = {
+    db: { image, deploy: { replicas: 0 } },
+    listed: { image, deploy: { ...deploy, placement: { constraints: ['node.id == n3'] } } },
+    both: {
+      image,
+      command: ['sh', '-c', 'python3 /programs/web.py 8002 & python3 /programs/web.py 8001'],
+      ports: [{ target: 8001, published: 8001, mode: 'host' }],
+      healthcheck: { test: 'wget -q -O /dev/null http://127.0.0.1:8002/' },
+      deploy: { ...deploy, mode: 'global' },
+    },
+    tool: { image, deploy: { ...deploy, placement: { constraints: ['node.id == n2'] } } },
+  };
+  const networks = { default: { name: 'shop_default', external: true } };
+  writeFileSync(join(dir, 'third.yaml'), JSON.stringify({ name: 'third', services, networks }));
+  await berth(`apply --timeout 2m -f ${dir}/third.yaml`);
+  const [tool] = tasksOf('tool', 'third');
+  const turns = new Set<string | undefined>();
+  while (turns.size < NODES.length) {
+    turns.add(/^.*\ttasks\.both$/m.exec(await runIn(tool, 'sleep 1; cat /etc/hosts'))?.[0]);
+    expect(await runIn(tool, 'wget -qO- http://both:8002/')).toContain('web1');
+  }
+  expect(await runIn(tool, 'pg_isready -U postgres -h shop_db -t 30; pg_isready -U postgres -h db; true')).toMatch(
+    /accepting.*\n.*no response/,
+  );
+  expect(await runIn(tool, 'wget -qO- http://listed/ 2>&1; true')).toContain('unreachable');
 });
 
 it('has every acknowledged row after a restart of Docker', async () => {

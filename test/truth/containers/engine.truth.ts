@@ -2,7 +2,6 @@ import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { docker, IMAGE, restartDockerd } from '../../../bench/dockerd.ts';
-import { hostsFileOf } from '../../../lib/agent/drivers/engine/hosts-file.ts';
 import { type AgentBed, nameOf, outputOf, startAgentBed } from '../../agent/bed.ts';
 import { exists, IDLE, inspect, makeImage, NO_DIAL, runtime, shell, wrapped } from './docker.ts';
 
@@ -239,19 +238,35 @@ it('a task that a restart of Docker has ended is neither complete nor failed, wi
   }
 });
 
-it("warns of a file that the image's user cannot read, and of a hosts file that is lost", async (test) => {
+it("warns of a file that the image's user cannot read", async (test) => {
   const node = await bed.newNode({ runtime }, test);
   const lines: string[] = [];
   node.start({ log: (line) => void lines.push(line) });
   const image = `${IMAGE}-user`;
   await makeImage(image, '--user=1005:1005');
   const configs = [{ target: '/key', content: 'x', mode: 0o440 }];
-  await node.place('a', shell(IDLE, { image, configs, networks: [{ name: 'lost' }] }));
+  await node.place('a', shell(IDLE, { image, configs }));
   await node.reaches('a', 'running');
   expect(lines.join()).toMatch(/\/key belongs to root.*uid: "1005"/);
-  expect(lines.join()).not.toContain('--force');
-  rmSync(hostsFileOf(node.stateDir, nameOf(node.stateDir, 'a')));
-  await expect.poll(() => lines.join()).toMatch(/hosts file is missing.*--force/);
+});
+
+it('keeps names up to date after its state is lost, and ends a task whose hosts file it cannot write', async (test) => {
+  const node = await bed.newNode({ runtime }, test);
+  const agent = node.start();
+  const run = async (id: string, more = {}): Promise<string> => {
+    await node.place(id, shell(IDLE, { networks: [{ name: 'lost', aliases: [id] }], ...more }));
+    await node.reaches(id, 'running');
+    return nameOf(node.stateDir, id);
+  };
+  const client = await run('client');
+  await run('sealed', { readOnly: true });
+  await agent.stop();
+  rmSync(node.stateDir, { recursive: true });
+  node.start();
+  await node.reaches('sealed', 'shutdown', expect.stringContaining('hosts file was deleted'));
+  await run('late', { healthcheck: { command: ['true'] } });
+  await exec(client, 'ping -c 1 late');
+  expect(await exec(client, 'cat /etc/hosts')).toMatch(/\tlate$/m);
 });
 
 it.for([

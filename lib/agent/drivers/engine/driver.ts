@@ -4,6 +4,7 @@ import { unkeptPathsOf } from '../../../model/image-volumes.ts';
 import type { Template } from '../../../model/template.ts';
 import { unreadableFilesOf } from '../../../model/unreadable-files.ts';
 import { atMost } from '../../bell.ts';
+import { nextToReplace } from '../../decide.ts';
 import { AGENT } from '../../options.ts';
 import { type Resolved, type Sighting, TaskRejection } from '../../record.ts';
 import { jsonIn } from '../../state.ts';
@@ -32,7 +33,7 @@ const RESOLVED_LABEL = 'berth.resolved';
 /** A look waits this long for a container that has changed, so that one which hangs hides no other. */
 const PATIENCE_MS = 250;
 const MOUNT_HOSTS = "give a container the agent's hosts file, so it finds only services on this node";
-const LOST_HOSTS = 'its hosts file is missing from the state directory: restart the service with `berth apply --force`';
+const LOST_HOSTS = "its hosts file was deleted from the agent's state directory";
 
 /** Runs containers through Docker's Engine API. */
 export class EngineDriver implements ContainerDriver {
@@ -50,6 +51,8 @@ export class EngineDriver implements ContainerDriver {
   readonly #logging = new WeakMap<Daemon, Promise<DaemonLogging | undefined>>();
   /** False until the first listing. Names that were published before it would be empty. */
   #hasListed = false;
+  /** The task that is to be replaced because its hosts file is lost. */
+  #unfit: string | undefined;
 
   constructor(engine: EngineConnection, parts: DriverParts) {
     const { pool, node, stateDir } = parts.options;
@@ -111,7 +114,7 @@ export class EngineDriver implements ContainerDriver {
       !!template.resolveBeforeHealthy ||
       !!template.dnsAliases ||
       !!options.dnsAliases ||
-      neighbours.some((neighbour) => !existsSync(hostsFileOf(options.stateDir, neighbour)));
+      neighbours.some((neighbour) => !this.#names.fileOf(neighbour));
     const labels = { ...this.#labels, [RESOLVED_LABEL]: JSON.stringify(resolved) };
     const variables = proxyVariablesOf(this.#parts.runtime, process.env, problems);
     const daemonLogging =
@@ -212,13 +215,24 @@ export class EngineDriver implements ContainerDriver {
     void problems.attempt('write the hosts files', async () => this.#names.publish(records(), this.#remoteNames.names));
   }
 
-  pollNames(): Promise<void> {
+  async pollNames(): Promise<void> {
     const { problems, records } = this.#parts;
-    for (const serviceId of this.#names.servicesWithLostFiles(records()))
-      problems.passOver(`update the names that ${serviceId} sees`, LOST_HOSTS);
+    const remote = this.#remoteNames;
+    // Addresses that cannot be confirmed take no calls from a local task.
+    await problems.attempt('read the ports of the containers', () =>
+      this.#names.readPorts(records(), remote.isOutdated ? [] : remote.names),
+    );
     this.#names.rotate();
     this.publishNames();
-    return this.#remoteNames.poll();
+    // The poll reads the names for these tasks, and not for those that are loaded meanwhile.
+    const polled = records();
+    await remote.poll();
+    if (remote.isOutdated) return;
+    const lost = await this.#names.recoverFiles(polled);
+    for (const [name, error] of lost)
+      problems.passOver(`restore the hosts file of ${name}, so its task will be replaced`, error);
+    this.#unfit = nextToReplace(records(), [...lost.keys()]);
+    this.publishNames();
   }
 
   async removeLeftovers(isLeaving: boolean): Promise<void> {
@@ -239,6 +253,7 @@ export class EngineDriver implements ContainerDriver {
   }
 
   close(): void {
+    this.#names.close();
     this.#engine.close();
   }
 
@@ -255,6 +270,7 @@ export class EngineDriver implements ContainerDriver {
         handle: `container ${name}`,
         resolved: jsonIn(container.labels[RESOLVED_LABEL]),
         isPaused: container.isPaused,
+        defect: name === this.#unfit ? LOST_HOSTS : undefined,
       };
     }
     if (!container?.exit) return { is: 'absent' };

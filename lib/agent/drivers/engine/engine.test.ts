@@ -96,6 +96,32 @@ it.each<[string, Partial<Peer>, boolean, string[]]>([
   expect(hostLinesOf({ ...client, stack: 'shop' }, peers)).toEqual(lines);
 });
 
+it.each<[string, Peer]>([
+  ['by an alias', peer('2', { isInDns: true })],
+  ['by its hostname', { ...client, hostname: 'api' }],
+  [
+    'as soon as it starts',
+    { ...peer('2', { isInDns: true }), networks: [{ name: 'back', aliases: ['api'], addresses: [] }] },
+  ],
+])('a name without a reachable task leads nowhere if DNS knows a namesake %s', (_what, namesake) => {
+  const lines = (sharesDns: boolean) =>
+    hostLinesOf({ ...client, stack: 'shop' }, [{ ...namesake, stack: 'blog' }], [remote('shop', [])], 0, { sharesDns });
+  expect([lines(false), lines(true)]).toEqual([['255.255.255.255\tapi'], []]);
+});
+
+it.each<[string[], string[] | undefined, string[]]>([
+  [['80/tcp'], ['80/tcp', '81/tcp'], ['1 10.0.0.2', '10.0.0.2 10.0.0.1']],
+  [['80/tcp', '80/udp'], ['80/tcp'], ['1', '1']],
+  [['80/tcp'], undefined, ['1', '1']],
+  [[], ['80/tcp'], ['1', '1']],
+])('a local task that listens on %j and nodes that publish %j take the turns %j', (ports, published, turns) => {
+  const name = { ...remote('shop', ['10.0.0.1', '10.0.0.2']), ports: published };
+  const lines = [0, 1].map((turn) =>
+    hostLinesOf(client, [peer('1', { stack: 'shop', ports })], [name], turn, { address: '10.0.0.1' }),
+  );
+  expect(lines.map((all) => ofApi(all).join(' ').replaceAll('\tapi', '')).sort()).toEqual(turns);
+});
+
 it('a client begins with each task in turn', () => {
   const firsts = [0, 1, 2].map((turn) => hostLinesOf(client, [peer('1'), peer('2'), peer('3')], [], turn)[0]);
   expect(new Set(firsts).size).toBe(3);

@@ -1,12 +1,16 @@
 import { existsSync } from 'node:fs';
 import { readAddress } from '../../../model/address.ts';
-import { type ServiceName, withSwarmNames } from '../../../model/service-names.ts';
+import { isLoopback, type ServiceName, withSwarmNames } from '../../../model/service-names.ts';
+import { awaitsOtherNodes } from '../../../model/stop-delay.ts';
 import { addressOf } from '../../machine.ts';
 import type { AgentOptions } from '../../options.ts';
 import type { TaskRecord } from '../../record.ts';
+import { hasDns } from '../container-words.ts';
 import type { Containers } from './containers.ts';
 import { hostsFileOf, writeHostLines } from './hosts-file.ts';
-import { hostLinesOf, type Peer } from './names.ts';
+import { HostsMounts } from './hosts-mounts.ts';
+import { readListeningPorts } from './listening-ports.ts';
+import { hostLinesOf, type Peer, type Place } from './names.ts';
 import { stackOfRecord } from './remote-names.ts';
 
 /** Is `false` on a container that has no aliases in Docker's DNS. */
@@ -18,15 +22,18 @@ export const HOSTS_LABEL = 'berth.hosts';
 /** Keeps the hosts files of the node's containers up to date. */
 export class NameService {
   readonly #stateDir: string;
-  readonly #address: string | undefined;
+  readonly #place: Place;
   readonly #containers: Containers;
+  readonly #mounts = new HostsMounts();
+  #ports = new Map<string, readonly string[]>();
   #published = '';
   #turn = 0;
   #written = new Map<string, string>();
 
-  constructor(options: Pick<AgentOptions, 'stateDir' | 'address'>, containers: Containers) {
+  constructor(options: Pick<AgentOptions, 'stateDir' | 'address' | 'dnsAliases'>, containers: Containers) {
     this.#stateDir = options.stateDir;
-    this.#address = readAddress(addressOf(options));
+    const address = addressOf(options);
+    this.#place = { address: readAddress(address), sharesDns: !!options.dnsAliases && isLoopback(address) };
     this.#containers = containers;
   }
 
@@ -41,33 +48,69 @@ export class NameService {
     this.#turn++;
   }
 
-  /** The services with a running container whose hosts file was deleted. Its mount would not follow a new file. */
-  servicesWithLostFiles(records: readonly TaskRecord[]): string[] {
-    const lost = records.filter(({ name }) => {
-      const container = this.#containers.lastSeen(name);
-      return (
-        container?.is === 'running' &&
-        container.labels[HOSTS_LABEL] === 'true' &&
-        !existsSync(hostsFileOf(this.#stateDir, name))
-      );
-    });
-    return [...new Set(lost.map(({ task }) => task.serviceId))].sort();
+  /** Undefined if the task has no hosts file that the agent can write. */
+  fileOf(name: string): string | undefined {
+    const file = hostsFileOf(this.#stateDir, name);
+    return this.#mounts.reopenedFileOf(name) ?? (existsSync(file) ? file : undefined);
+  }
+
+  /** Finds out on which ports those tasks listen whose calls could also go to the other nodes of `names`. */
+  async readPorts(records: readonly TaskRecord[], names: readonly ServiceName[]): Promise<void> {
+    const spread = names.filter(({ addresses }) => addresses.some((one) => one !== this.#place.address));
+    const ports = new Map<string, readonly string[]>();
+    try {
+      for (const { name, task, template, wanted } of this.#running(records)) {
+        // Replicas that do not wait for other nodes before they stop would drop these calls.
+        if (wanted !== 'run' || !template || !awaitsOtherNodes(template)) continue;
+        const mount = spread.some(({ serviceId }) => serviceId === task.serviceId) && (await this.#mounts.find(name));
+        if (mount) ports.set(name, await readListeningPorts(mount.processDir));
+      }
+    } finally {
+      this.#ports = ports;
+    }
+  }
+
+  /** Gets hold of the hosts files that were deleted under running containers. Answers the tasks for which that fails, and why. */
+  async recoverFiles(records: readonly TaskRecord[]): Promise<Map<string, unknown>> {
+    const running = this.#running(records);
+    const lost = new Map<string, unknown>();
+    this.#mounts.keepOnly(running.map(({ name }) => name));
+    // A file would lose the names of the containers that the agent has not yet taken over.
+    if (running.some(({ handle, wanted }) => handle === undefined && wanted === 'run')) return lost;
+    for (const { name, template } of running) {
+      if (!template?.networks.some(hasDns) || this.fileOf(name)) continue;
+      const mount = await this.#mounts.find(name);
+      if (!mount) {
+        if (this.#containers.lastSeen(name)?.labels[HOSTS_LABEL] === 'true')
+          lost.set(name, 'the agent cannot see its processes');
+        continue;
+      }
+      try {
+        this.#mounts.reopen(name, mount);
+        this.noteNewFile(name);
+      } catch (error) {
+        lost.set(name, error);
+      }
+    }
+    return lost;
+  }
+
+  close(): void {
+    this.#mounts.keepOnly([]);
   }
 
   /** Throws the first error, after it has tried all files. */
   publish(records: readonly TaskRecord[], names: readonly ServiceName[]): void {
     const open = records.filter(({ template, end }) => template?.driver === 'container' && !end);
     const peers = open.map((record) => this.#peerOf(record));
-    // The agent knows sooner than the scheduler what serves on its own node.
-    const remote = names.map((name) => ({ ...name, addresses: name.addresses.filter((one) => one !== this.#address) }));
-    const summary = JSON.stringify([peers, remote, this.#turn]);
+    const summary = JSON.stringify([peers, names, this.#turn]);
     if (summary === this.#published) return;
     const written = new Map<string, string>();
     const errors: unknown[] = [];
     for (const [at, { name, template }] of open.entries()) {
-      const file = hostsFileOf(this.#stateDir, name);
-      if (!template || !existsSync(file)) continue;
-      const lines = hostLinesOf(peers[at] as Peer, peers, remote, this.#turn);
+      const file = this.fileOf(name);
+      if (!template || !file) continue;
+      const lines = hostLinesOf(peers[at] as Peer, peers, names, this.#turn, this.#place);
       try {
         if (this.#written.get(name) !== `${lines}`) writeHostLines(file, lines, template);
         written.set(name, `${lines}`);
@@ -78,6 +121,10 @@ export class NameService {
     this.#written = written;
     this.#published = errors.length > 0 ? '' : summary;
     if (errors.length > 0) throw errors[0];
+  }
+
+  #running(records: readonly TaskRecord[]): TaskRecord[] {
+    return records.filter(({ name, end }) => !end && this.#containers.lastSeen(name)?.is === 'running');
   }
 
   #peerOf(record: TaskRecord): Peer {
@@ -96,6 +143,7 @@ export class NameService {
       isLeaving: answers && wanted !== 'run',
       laterAliases: networks[0]?.aliases.filter((alias) => !template?.networks[0]?.aliases.includes(alias)) ?? [],
       isInDns: container?.labels[DNS_LABEL] !== 'false',
+      ports: this.#ports.get(name),
     };
   }
 }

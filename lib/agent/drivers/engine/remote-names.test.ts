@@ -90,16 +90,19 @@ it('gives containers that start together one consistent read, and lets them star
   expect([await refreshed, node.reads.length]).toEqual(['started', 2]);
 });
 
-it('reads once a minute in a pool without names, except just after a start', async () => {
-  const node = newNode();
-  node.answer = async () => ({ stacks: ['shop'], names: [] });
-  const names = node.start();
-  await pollFor(names, 11);
-  expect(node.reads).toHaveLength(12 + 10);
-  await names.refresh();
-  await pollFor(names, 1);
-  expect(node.reads).toHaveLength(22 + 1 + 12);
-});
+it.each([{}, { stamp: '1', isLocal: true }])(
+  'reads once a minute after %j, except just after a start',
+  async (pool) => {
+    const node = newNode();
+    node.answer = async () => ({ ...pool, stacks: ['shop'], names: [] });
+    const names = node.start();
+    await pollFor(names, 11);
+    expect(node.reads).toHaveLength(12 + 10);
+    await names.refresh();
+    await pollFor(names, 1);
+    expect(node.reads).toHaveLength(22 + 1 + 12);
+  },
+);
 
 it('warns once of an older policy, and notices a newer one', async () => {
   const node = newNode();

@@ -48,10 +48,16 @@ export class RemoteNames {
     return this.#answer?.names ?? [];
   }
 
-  /** Is called every `AGENT.namesMs`. It reads less often if that is not allowed, or if the pool has long had no name. */
+  /** True while reads fail for a reason that may pass. */
+  get isOutdated(): boolean {
+    return this.#failure === 'other';
+  }
+
+  /** Is called every `AGENT.namesMs`. It reads less often if that is not allowed, or if no name of the pool crosses nodes. */
   async poll(): Promise<void> {
     const now = performance.now();
-    const isUnused = this.#answer?.stamp === undefined && now - this.#startedAt >= AGENT.unusedNamesMs;
+    const isLocal = this.#answer?.stamp === undefined || this.#answer.isLocal;
+    const isUnused = isLocal && now - this.#startedAt >= AGENT.unusedNamesMs;
     if ((isUnused || this.#failure === 'denied') && now - this.#readAt < AGENT.unusedNamesMs) return;
     await this.#readInTurn(false);
   }

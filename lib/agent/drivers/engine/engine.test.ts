@@ -105,7 +105,7 @@ it.each<[string, Peer]>([
   ],
 ])('a name without a reachable task leads nowhere if DNS knows a namesake %s', (_what, namesake) => {
   const lines = (sharesDns: boolean) =>
-    hostLinesOf({ ...client, stack: 'shop' }, [{ ...namesake, stack: 'blog' }], [remote('shop', [])], 0, { sharesDns });
+    hostLinesOf({ ...client, stack: 'shop' }, [{ ...namesake, stack: 'blog' }], [remote('shop', [])], { sharesDns });
   expect([lines(false), lines(true)]).toEqual([['255.255.255.255\tapi'], []]);
 });
 
@@ -117,13 +117,13 @@ it.each<[string[], string[] | undefined, string[]]>([
 ])('a local task that listens on %j and nodes that publish %j take the turns %j', (ports, published, turns) => {
   const name = { ...remote('shop', ['10.0.0.1', '10.0.0.2']), ports: published };
   const lines = [0, 1].map((turn) =>
-    hostLinesOf(client, [peer('1', { stack: 'shop', ports })], [name], turn, { address: '10.0.0.1' }),
+    hostLinesOf(client, [peer('1', { stack: 'shop', ports })], [name], { turn, address: '10.0.0.1' }),
   );
   expect(lines.map((all) => ofApi(all).join(' ').replaceAll('\tapi', '')).sort()).toEqual(turns);
 });
 
 it('a client begins with each task in turn', () => {
-  const firsts = [0, 1, 2].map((turn) => hostLinesOf(client, [peer('1'), peer('2'), peer('3')], [], turn)[0]);
+  const firsts = [0, 1, 2].map((turn) => hostLinesOf(client, [peer('1'), peer('2'), peer('3')], [], { turn })[0]);
   expect(new Set(firsts).size).toBe(3);
 });
 

@@ -110,7 +110,7 @@ export class NameService {
     for (const [at, { name, template }] of open.entries()) {
       const file = this.fileOf(name);
       if (!template || !file) continue;
-      const lines = hostLinesOf(peers[at] as Peer, peers, names, this.#turn, this.#place);
+      const lines = hostLinesOf(peers[at] as Peer, peers, names, { ...this.#place, turn: this.#turn });
       try {
         if (this.#written.get(name) !== `${lines}`) writeHostLines(file, lines, template);
         written.set(name, `${lines}`);

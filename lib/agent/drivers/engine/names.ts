@@ -43,8 +43,7 @@ export function hostLinesOf(
   self: Peer,
   peers: readonly Peer[],
   remote: readonly ServiceName[] = [],
-  turn = 0,
-  place: Place = {},
+  { turn = 0, ...place }: Place & { readonly turn?: number } = {},
 ): string[] {
   const first = sha256(self.name).readUInt32BE() + turn;
   const [holders, elsewhere] = [peersByName(self, peers), servicesElsewhere(self, remote)];

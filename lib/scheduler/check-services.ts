@@ -2,6 +2,7 @@ import type { PoolName, ServiceId } from '../ids.ts';
 import { markersOn } from './placement/demand.ts';
 import type { SchedulerStore } from './ports.ts';
 import type { Trouble } from './state/record.ts';
+import { isAlarming } from './trouble.ts';
 
 /**
  * The periodic check behind the alarm for services. Evaluations keep an item for each service that is in trouble, so the check
@@ -19,8 +20,8 @@ export async function checkServices(store: SchedulerStore, pool: PoolName, now: 
   const changed = [...known, ...unheard].filter((serviceId) => known.has(serviceId) !== unheard.has(serviceId));
   await Promise.all(changed.map((serviceId) => store.send({ pool, serviceId, isUnheard: unheard.has(serviceId) })));
   const lasting: Trouble[] = [];
-  for (const { serviceId, alarmAt } of troubles) {
-    if (alarmAt > now || lasting.length === MOST_NAMED) continue;
+  for (const { serviceId } of troubles.filter((trouble) => isAlarming(trouble, now))) {
+    if (lasting.length === MOST_NAMED) break;
     // A release that does not know these items leaves them behind.
     const { definition, record } = await store.readService({ pool, serviceId });
     if (definition && record?.trouble) lasting.push(record.trouble);

@@ -27,6 +27,11 @@ export type SchedulerEvent =
       readonly detail: AboutService & { readonly template: string };
     };
 
+/** An update that has no task to replace is complete at once, but has not finished before a task of it has run. */
+function finishOf({ rollout }: SchedulerRecord): number | undefined {
+  return rollout?.state === 'complete' && rollout.proven ? rollout.completeAt : undefined;
+}
+
 /** The events of one write of a service's record, whose stored events are `history`. */
 export function busEventsOf(
   { pool, serviceId, removed }: Definition,
@@ -35,13 +40,14 @@ export function busEventsOf(
   now: EpochMs,
 ): SchedulerEvent[] {
   const about = { pool, serviceId, sequence: after.version, appliedAt: isoTime(now) };
-  const { template = '', state } = after.rollout ?? {};
+  const { template = '' } = after.rollout ?? {};
   const detail = { ...about, template };
   const events = history.flatMap(({ kind }): SchedulerEvent[] => {
     if (kind === 'rollout-paused') return [{ type: 'Rollout Paused', detail }];
-    if (kind === 'rolled-back') return [{ type: 'Rollout Rolled Back', detail }];
-    return kind === 'rollout-finished' && state === 'complete' ? [{ type: 'Rollout Finished', detail }] : [];
+    return kind === 'rolled-back' ? [{ type: 'Rollout Rolled Back', detail }] : [];
   });
+  const finish = finishOf(after);
+  if (finish !== undefined && finish !== finishOf(before)) events.push({ type: 'Rollout Finished', detail });
   if (before.trouble?.health === after.trouble?.health) return events;
   const health = after.trouble?.health ?? (removed ? 'removed' : 'healthy');
   const previous = before.trouble?.health ?? 'healthy';

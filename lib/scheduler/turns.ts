@@ -3,6 +3,7 @@ import { budgetOf, hasTurn } from './reconcile/budget.ts';
 import { isSurplus } from './reconcile/replicas.ts';
 import type { Progress } from './state/progress.ts';
 import { ascending } from './state/slot-keys.ts';
+import { recoveryEndOf } from './trouble.ts';
 
 const LONGEST_BACK_OFF_SECONDS = 60;
 export const LONGEST_TIMER_SECONDS = 900;
@@ -32,9 +33,11 @@ export function nextSlots(progress: Progress, definition: Definition, { named, n
 }
 
 /** When the service needs an evaluation although nothing has happened. */
-export function nextWake({ moves, stalls, reviewAt }: Progress, now: number): number | undefined {
+export function nextWake(progress: Progress, now: number): number | undefined {
+  const { moves, stalls, reviewAt, trouble } = progress;
   // A stalled service has not looked at its moves, so their times may have passed.
   if (stalls > 0) return now + Math.min(2 ** (stalls - 1), LONGEST_BACK_OFF_SECONDS) * 1000;
   const times = [...moves.values()].map(({ checkAt }) => checkAt).concat(reviewAt ?? []);
+  if (trouble?.recoveredAt !== undefined) times.push(recoveryEndOf(progress, trouble.recoveredAt));
   return times.length > 0 ? Math.min(...times) : undefined;
 }

@@ -101,8 +101,39 @@ it.each<[string, string, ServiceSetup, Change, Change]>([
   expect(await bed.watch(70)).not.toContain(false);
   expect([bed.status('web').condition, bed.healths]).toEqual([health, [health]]);
   fix(bed);
-  expect((await bed.watch(16)).at(-1)).toBe(false);
+  expect((await bed.watch(21)).at(-1)).toBe(false);
   expect([bed.healths.at(-1), bed.troubles.size]).toEqual(['healthy', 0]);
+});
+
+it.each<[string, Change]>([
+  ['a release that crashes too', apply({ image: 'v2' })],
+  ['the loss of its node', (bed) => bed.changeNode(bed.where('web')[0] ?? '', { status: 'down' })],
+])('a crash loop does not count as healthy after %s', async (_, change) => {
+  const bed = await watched();
+  crashing(30)(bed);
+  await bed.watch(25);
+  change(bed);
+  expect(await bed.watch(30)).not.toContain(false);
+  expect(bed.healths).toEqual(['failing']);
+});
+
+it('a short failure does not fire the alarm, even if a wait for machines follows it', async () => {
+  const bed = await watched({ image: 'bad' });
+  await bed.watch(3);
+  FIX(bed);
+  await bed.watch(4);
+  bed.define('web', only('n9'));
+  await bed.watch(14);
+  expect([(await bed.watch(0)).includes(true), bed.healths]).toEqual([false, ['failing', 'blocked']]);
+});
+
+it('the alarm fires and stays for a service that goes from one trouble to the next', async () => {
+  const bed = await watched({ cpu: 6, replicas: 3 });
+  for (let turn = 0; turn < 12; turn++) {
+    status(turn % 2 ? 'ready' : 'disconnected')(bed);
+    await bed.watch(5);
+  }
+  expect((await bed.watch(0)).slice(37)).not.toContain(false);
 });
 
 it('the alarm clears only when the last service in trouble is gone', async () => {
@@ -187,6 +218,19 @@ describe('the bus', () => {
       'serviceId',
       'template',
     ]);
+  });
+
+  it('hears that a rollout has finished only when a task of it has run, and only once', async () => {
+    const bed = await watched(only('n9'));
+    const finished = () => bed.published.filter(({ type }) => type === 'Rollout Finished');
+    bed.define('web', { image: 'v2' });
+    await bed.watch(2);
+    expect(finished()).toEqual([]);
+    bed.register('n9');
+    await bed.watch(2);
+    bed.define('web', { replicas: 3 });
+    await bed.watch(2);
+    expect(finished()).toHaveLength(1);
   });
 
   it('hears nothing of a single restart', async () => {

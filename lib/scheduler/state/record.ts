@@ -84,6 +84,8 @@ export const troubleSchema = z.object({
   health: z.enum(['failing', 'blocked', 'unknown', 'paused']),
   since: z.number(),
   alarmAt: z.number(),
+  /** When the failure stopped. The trouble ends once the service has stayed well. */
+  recoveredAt: z.optional(z.number()),
   isUnheard: z.optional(z.boolean()),
 });
 export type Trouble = z.output<typeof troubleSchema>;

@@ -63,7 +63,7 @@ async function remove({ berth, io, print }: CommandRun, stack: string, options: 
   const removed = await berth.removeStack(pool, stack, { dryRun, onRemoved });
   const first = dryRun
     ? `would remove stack ${stack} from pool ${pool}, with all tasks of ${removed.services.join(', ')}`
-    : `removed stack ${stack} from pool ${pool}; berth stack list shows it until its tasks have stopped`;
+    : `removed stack ${stack} from pool ${pool}; its tasks stop in the background`;
   print({ pool, stack, ...removed, dryRun }, () => [first, ...keptText(removed.keptVolumes, options)].join('\n\n'));
 }
 

@@ -27,7 +27,7 @@ import type { WorkerCalls } from '../worker/calls.ts';
 import { differences } from './difference.ts';
 import { trackRelease } from './release-tracking.ts';
 import { checkedServices, type ScheduledService, type ScheduledServiceInput } from './spec.ts';
-import { checkStackSource, type StackSource } from './stack-source.ts';
+import { checkStackSource, type StackSource, takeoverWarnings } from './stack-source.ts';
 import { type ServiceChange, type Step, stepOf } from './step.ts';
 
 export interface WriteOptions {
@@ -113,7 +113,7 @@ export async function apply(
     reservationWarnings(connection, name, services),
     volumeWarnings(connection, name, services, prunedIds),
   ]);
-  const doubts = options.isPart ? [] : checkStackSource(options.source, steps, left);
+  const doubts = options.isPart ? [] : [...checkStackSource(options.source, steps, left), ...takeoverWarnings(steps)];
   const changes = new Map(steps.map((step) => [step, step.change]));
   const changing = steps.flatMap(({ change }) => (change.action === 'unchanged' ? [] : change.serviceId));
   const notApplied = new Set([...changing, ...prunedIds]);

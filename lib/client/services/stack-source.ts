@@ -39,6 +39,15 @@ export function checkStackSource(
   return doubt ? [`${subject}, and ${doubt}. ${advice}`] : [];
 }
 
+/** Service `c` of stack `a_b` has the same name as service `b_c` of stack `a`. */
+export function takeoverWarnings(steps: readonly Step[]): string[] {
+  return steps.flatMap(({ before, service: { serviceId, stack } }) =>
+    stack && before?.stack && !before.removed && before.stack !== stack
+      ? `stack ${stack} replaces service ${serviceId} of stack ${before.stack}. To keep both, rename one of them and apply both stacks again`
+      : [],
+  );
+}
+
 /** The default names of a Compose file all stand for the same one. */
 function stemOf(file: string): string {
   return file.toLowerCase().replace(/^docker-(?=compose\.)|\.ya?ml$/g, '');

@@ -29,5 +29,6 @@ export async function listStacks(client: Scheduled, pool: PoolName): Promise<Sta
         .filter(({ serviceId }) => own.includes(serviceId))
         .map(({ serviceId, condition, running, desired }) => ({ serviceId, condition, running, desired })),
       notApplied: unfinished.find((one) => one.stack === stack)?.notApplied ?? [],
-    }));
+    }))
+    .filter(({ services }) => services.length > 0);
 }

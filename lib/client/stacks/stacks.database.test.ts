@@ -1,7 +1,7 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { PutCommand } from '@aws-sdk/lib-dynamodb';
+import { DeleteCommand, PutCommand } from '@aws-sdk/lib-dynamodb';
 import { afterAll, beforeAll, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
 import { type BerthBed, startBerthBed } from '../../../test/beds/berth.ts';
 import { berthCommand } from '../../../test/support/command.ts';
@@ -12,6 +12,7 @@ import type { EpochMs } from '../../time.ts';
 import { reading } from '../stored/definitions.ts';
 import { readOpenReleases, writeStackRelease } from '../stored/stack-releases.ts';
 import { withVolumeTable } from '../volumes/stored.ts';
+import { listStacks } from './list.ts';
 
 /** No scheduler runs here, so an ordered release waits for its first service until it is stopped. */
 
@@ -104,6 +105,23 @@ it('does not let another file of the same folder replace an application', async 
     err: expect.stringContaining('not staging.yml'),
   });
   expect(await applyFile('stacks/stats.yml', 'stats:1', '--detach --stack stacks')).toMatchObject(quiet);
+});
+
+it('warns once when a service replaces one of another stack', async () => {
+  await berth('apply -f - --detach --stack a_b', 'services: { c: { image: a } }');
+  const replace = async () => (await berth('apply -f - --detach --stack a', 'services: { b_c: { image: b } }')).err;
+  expect(await replace()).toContain('stack a replaces service a_b_c of stack a_b');
+  expect(await replace()).not.toContain('replaces service');
+});
+
+it('does not list a stack whose removal ends while it is read', async () => {
+  await bed.berth.apply(pool, servicesOf('s').slice(0, 1));
+  const snapshot = async () => {
+    const Key = { poolKind: `${pool}#definitions`, name: 's_db' };
+    await bed.connection.dynamo.send(new DeleteCommand({ TableName: bed.connection.schedulerTable(), Key }));
+    return bed.berth.snapshot(pool);
+  };
+  expect(await listStacks({ connection: bed.connection, worker: { ...bed.berth, snapshot } }, pool)).toEqual([]);
 });
 
 it('leaves a stack whose file is not known unchanged, and only warns of another repository', async () => {

@@ -59,14 +59,16 @@ async function run({ engine }: Deployment, line: string, file: string): Promise<
   expect(status, `${line}\n${out}${err}`).toBe(0);
 }
 
-/** Returns the function that stops the agent. Its tasks keep running. */
-function startAgent({ berth }: Deployment, stateDir: string): () => Promise<void> {
+/** Starts two agents, so that a global service has a slot that an update reaches late. Stopping them leaves their tasks running. */
+function startAgents({ berth }: Deployment, folder: string): () => Promise<void> {
   const ending = new AbortController();
-  const machine = { pool: 'prod', node: 'n1', address: '127.0.0.1', allowProcesses: true, stateDir };
-  const agent = runAgent({ berth, ...machine, signal: ending.signal, log: () => undefined });
-  const stop = (): Promise<void> => {
+  const machine = { pool: 'prod', address: '127.0.0.1', allowProcesses: true };
+  const agents = ['n1', 'n2'].map((node) =>
+    runAgent({ berth, ...machine, node, stateDir: join(folder, node), signal: ending.signal, log: () => undefined }),
+  );
+  const stop = async (): Promise<void> => {
     ending.abort();
-    return agent;
+    await Promise.all(agents);
   };
   onTestFinished(stop);
   return stop;
@@ -105,8 +107,8 @@ test('a restored scheduler keeps running tasks and finished jobs, and catches up
   const old = await deploy();
   old.engine.eventSources.resume();
   await run(old, `${APPLY} --create --detach`, file('v1'));
-  const stopAgent = startAgent(old, join(folder, 'agent'));
-  await expect.poll(() => starts('')).toHaveLength(5);
+  const stopAgents = startAgents(old, join(folder, 'agent'));
+  await expect.poll(() => starts('')).toHaveLength(6);
   await run(old, APPLY, file('v1'));
   await old.engine.eventSources.pause();
   await run(old, `${APPLY} --detach`, JSON.stringify({ name: 't', services: { queued: service('queued') } }));
@@ -116,7 +118,7 @@ test('a restored scheduler keeps running tasks and finished jobs, and catches up
   old.engine.eventSources.resume();
   await run(old, APPLY, file('v2'));
   await expect.poll(() => alive('queued')).toHaveLength(1);
-  await stopAgent();
+  await stopAgents();
   const [db, later] = [alive('db'), [...alive('v2'), ...alive('queued')]];
 
   const next = await deploy();
@@ -134,12 +136,12 @@ test('a restored scheduler keeps running tasks and finished jobs, and catches up
   const [, body = '', queue] = /send-message --message-body '(.*?)'.*?--queue-name Berth2(\S+)/s.exec(STEPS) ?? [];
   const message = { QueueUrl: queues.get(`Berth${queue}`)?.url, MessageBody: body.replace('POOL', 'prod') };
   await next.connection.sqs.send(new SendMessageCommand(message));
-  startAgent(next, join(folder, 'agent'));
+  startAgents(next, join(folder, 'agent'));
   await expect.poll(() => later.filter((pid) => processId(pid) !== undefined)).toEqual([]);
-  await expect.poll(() => [alive('v1').length, alive('v2').length]).toEqual([0, 3]);
+  await expect.poll(() => [alive('v1').length, alive('v2').length]).toEqual([0, 4]);
   await expect.poll(() => alive('queued')).toHaveLength(1);
   await run(next, APPLY, file('v2'));
   expect([alive('db'), starts('db').length, starts('job').length]).toEqual([db, 1, 1]);
-  expect(starts('v1'), 'the release of the backup does not start again').toHaveLength(3);
+  expect(starts('v1'), 'the release of the backup does not start again').toHaveLength(4);
   expect(await next.berth.audit('prod')).toMatchObject({ drifts: [], homeless: [] });
 });

@@ -61,6 +61,15 @@ describe('a new image', () => {
     expect([bed.machines.size, bed.history('web').length, [...bed.degraded]]).toEqual([3, 2, ['NewNodesBroken']]);
   });
 
+  it('is not blamed for one full disk, while a global service runs on its other machines', async () => {
+    const bed = await withServices({ logs: { mode: 'global', cpu: 1 }, web: { replicas: 3, cpu: 6 } });
+    bed.declare('workers', { release: 'r2' });
+    const [task] = (await bed.elapse(20, 60)).serving('logs').filter(isOnNew(bed));
+    cannotStart(bed, ({ nodeId }) => nodeId === task?.nodeId);
+    bed.report(task, 'failed');
+    expect([releases(await bed.elapse(50, 60)), [...bed.degraded]]).toEqual([['r2', 'r2', 'r2'], []]);
+  });
+
   it('gives a task back as soon as the scheduler has given up on it', async () => {
     const bed = await withServices({ web: { cpu: 6, progressDeadlineSeconds: 60 } });
     FAILURES['hang in their start'](bed);

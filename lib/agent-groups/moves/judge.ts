@@ -105,11 +105,16 @@ function slotsOf(move: OpenMove, facts: MoveFacts): MovedSlot[] {
   return slots;
 }
 
-function globalSlotsOf({ globals }: OpenMove, { services, newNodes = [] }: MoveFacts): MovedSlot[] {
+/** If a global service is healthy on half of the new nodes, the image is sound. Then it may fail where this move sends nothing. */
+function globalSlotsOf({ globals, plan }: OpenMove, { services, newNodes = [] }: MoveFacts): MovedSlot[] {
+  const targets = new Set(plan.map(({ to }) => keyOfNode(to)));
   return globals.flatMap((one) => {
-    const progress = services.get(one.serviceId)?.progress;
-    const placed = newNodes.map(keyOfNode).filter((slot) => progress && !progress.blocked.has(slot));
-    return placed.map((slot) => ({ ...one, slot, wasHealthy: true, stage: 'left' }));
+    const service = services.get(one.serviceId);
+    if (!service) return [];
+    const placed = newNodes.map(keyOfNode).filter((slot) => !service.progress.blocked.has(slot));
+    const isSound = 2 * placed.filter((slot) => isHealthy(service, slot)).length >= placed.length;
+    const watched = placed.filter((slot) => !isSound || targets.has(slot) || !service.progress.failing.has(slot));
+    return watched.map((slot) => ({ ...one, slot, wasHealthy: true, stage: 'left' }));
   });
 }
 

@@ -8,7 +8,7 @@ import type { Evaluation, SchedulerContext } from './ports.ts';
 import type { RoundReader, RoundReading } from './read-round.ts';
 import type { RecordKeeper } from './record-keeper.ts';
 import type { Progress } from './state/progress.ts';
-import { isAccepted } from './targets/admission.ts';
+import { obstacleIn } from './targets/admission.ts';
 import { awaitsCall, checkPauseMs } from './targets/compare.ts';
 import { checkGroup, type GroupCheck } from './targets/group-calls.ts';
 import { keyOfTarget, type SlotReading, targetsOf, withServingTasks } from './targets/ownership.ts';
@@ -130,12 +130,14 @@ export class TargetKeeper {
 /** The slots whose health or move depends on what a check has found. */
 function slotsWithNews(before: readonly OwnedGroup[], after: readonly OwnedGroup[]): string[] {
   const standings = (groups: readonly OwnedGroup[]): [string, string][] =>
-    groups.flatMap(({ arn, problem, targets }) => {
-      const isUnusable = problem !== undefined && problem.kind !== 'failed';
-      return targets
+    groups.flatMap((group) =>
+      group.targets
         .filter(({ isLeaving }) => !isLeaving)
-        .map((one): [string, string] => [`${keyOfTarget(arn, one)} ${isAccepted(one)} ${isUnusable}`, one.slot]);
-    });
+        .map((one): [string, string] => {
+          const obstacle = obstacleIn([{ ...group, targets: [one] }], group.arn, one.taskId);
+          return [`${keyOfTarget(group.arn, one)} ${obstacle?.kind}`, one.slot];
+        }),
+    );
   const known = new Map(standings(before));
   return [...new Set(standings(after).flatMap(([standing, slot]) => (known.has(standing) ? [] : slot)))];
 }

@@ -83,6 +83,20 @@ it.each<[string, string, ServiceSetup, Change, Change]>([
     FIX,
   ],
   ['a global service that crashes', 'failing', { mode: 'global' }, crashing(10), FIX],
+  [
+    'a failed update that leaves the old task',
+    'failing',
+    { update: { order: 'start-first', failureAction: 'continue' } },
+    apply({ image: 'bad' }),
+    FIX,
+  ],
+  [
+    'a global task that crashes until its node is down',
+    'failing',
+    { mode: 'global', restart: { condition: 'none' } },
+    (bed) => bed.report(bed.live('web@n1')[0], 'failed'),
+    (bed) => bed.changeNode('n1', { status: 'down' }),
+  ],
   ['a service without room', 'blocked', { cpu: 5_000 }, NOTHING, apply({ cpu: 1 })],
   [
     'a global service that no node matches',

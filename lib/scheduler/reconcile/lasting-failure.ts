@@ -35,7 +35,9 @@ function keepsFailing(round: Look, { key }: Slot, task: SlotTask): boolean {
   if (progress.failed.has(key) && task.template !== progress.rollout.target) return true;
   if (isOnProbation(task, now)) {
     const isLate = task.state !== 'running' && now > task.createdAt + RESTART_SECONDS * 1000;
-    if (isLate || progress.broken.has(key)) return true;
+    // A first restart may have counted only because its load balancer checked it too early.
+    const isFirstRun = task.state === 'running' && task.failures + (task.interruptions ?? 0) <= 1;
+    if (isLate || (progress.broken.has(key) && !isFirstRun)) return true;
   }
   // A new target may fail its first health checks. Its move has a deadline for that.
   return (

@@ -9,7 +9,7 @@ export function lacksVerdict(state: string): boolean {
 }
 
 /** A target of a group without a load balancer, or without health checks, never becomes healthy, so nothing waits for that. */
-export function isAccepted({ isLeaving, state, isLeftOut }: Target): boolean {
+function isAccepted({ isLeaving, state, isLeftOut }: Target): boolean {
   return !isLeaving && (state === 'healthy' || (lacksVerdict(state) && !isLeftOut));
 }
 
@@ -31,7 +31,7 @@ export function obstacleOf(
   return worst('lasting') ?? worst('trouble') ?? obstacles[0];
 }
 
-function obstacleIn(groups: readonly OwnedGroup[], arn: string, taskId: string): Obstacle | undefined {
+export function obstacleIn(groups: readonly OwnedGroup[], arn: string, taskId: string): Obstacle | undefined {
   const { problem, targets = [] } = groups.find((group) => group.arn === arn) ?? {};
   const target = targets.find((one) => one.taskId === taskId && !one.isLeaving);
   const group = `target group ${nameOfGroup(arn)}`;

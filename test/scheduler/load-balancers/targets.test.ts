@@ -1,6 +1,7 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { CallError } from '../../../lib/errors.ts';
 import { MOST_TARGETS } from '../../../lib/model/targets.ts';
+import { isAlarming } from '../../../lib/scheduler/trouble.ts';
 import { extremes, PORT_80, START_FIRST } from '../services.ts';
 import type { ServiceSetup, Setup } from '../world.ts';
 import { BalancedBed, CHOSEN } from './balanced-bed.ts';
@@ -213,6 +214,17 @@ it('a drain moves no second replica while the first is not healthy in the group'
   expect([seen.least, bed.where('web')]).toEqual([1, ['n2', 'n2']]);
 });
 
+it('a single restart that fails its first health checks does not fire the alarm', async () => {
+  const bed = await balanced();
+  await bed.run(700);
+  const booting = vi.spyOn(bed, 'imageOf').mockImplementation(({ failures }) => (failures > 0 ? 'sick' : 'v1'));
+  bed.report(bed.live('web')[0], 'failed');
+  await bed.run(90);
+  booting.mockRestore();
+  await bed.run(400);
+  expect([...bed.troubles.values()].map((trouble) => isAlarming(trouble, bed.now))).toEqual([false]);
+});
+
 it('an outage of the load balancer holds up no restart, and a stop only until its deadline', async () => {
   const bed = await balanced({ drainDeadlineSeconds: 100 });
   throttle(bed);
@@ -235,6 +247,7 @@ it.each<[string, ServiceSetup, GroupSetup, string, string]>([
 ])('a service is not running while its group %s', async (_name, service, group, condition, cause) => {
   const bed = await balanced(service, group);
   expect(bed.status('web')).toMatchObject({ condition, cause: expect.stringContaining(cause) });
+  expect(bed.troubles.get('web')?.health).toBe(condition === 'failing' ? condition : undefined);
 });
 
 it.each([

@@ -99,7 +99,9 @@ it.each([
 it.each([
   ['node remove a n1 --pool b', {}, 'the pool is given twice'],
   ['node remove n1', { BERTH_POOL: '--force' }, 'BERTH_POOL: expected the name of a pool'],
-  ['node remove', {}, 'missing required argument'],
+  ['node remove', {}, "missing required argument 'node'"],
+  ['why', {}, 'run berth why <name>'],
+  ['why --pool a', {}, 'run berth why <name>'],
   ['pool ls --json -o table', {}, 'conflict'],
   ['pool ls -o yaml', {}, 'json, table'],
   ['pool ls --interval 0', {}, 'from 1s to 1h'],

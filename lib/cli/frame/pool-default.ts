@@ -63,6 +63,8 @@ export function withPool(program: Command, argv: readonly string[], io: Io): rea
   const [command, at] = commandIn(program, argv);
   if (!IN_ONE_POOL.has(command) || argv.some((word) => word === '--help' || word === '-h')) return argv;
   const { operands, option } = wordsOf(command, argv.slice(at));
+  const missing = takesArgument(command) ? command.registeredArguments[operands.length + 1] : undefined;
+  if (missing && operands.length === 0) throw missingArgumentError(command, missing.name());
   if (takesArgument(command) && !lacksPool(command, operands, option)) {
     const [first] = operands;
     if (operands.length < command.registeredArguments.length || first === (option ?? first)) return argv;
@@ -70,14 +72,7 @@ export function withPool(program: Command, argv: readonly string[], io: Io): rea
   }
   const pool = option ?? (io.env.BERTH_POOL || undefined);
   // Commander would take the first word for the pool, and ask for the argument that was given.
-  const missing =
-    takesArgument(command) && operands.length > 0 ? command.registeredArguments[operands.length + 1] : undefined;
-  if (pool === undefined && missing?.required) {
-    const usage = command.registeredArguments.slice(1).map((argument) => `<${argument.name()}>`);
-    throw new BadInputError(
-      `missing required argument '${missing.name()}': run berth ${pathOf(command)} ${usage.join(' ')}`,
-    );
-  }
+  if (pool === undefined && missing?.required) throw missingArgumentError(command, missing.name());
   if (pool === undefined) return argv;
   if (!takesArgument(command) && option !== undefined) return argv;
   if (!isId(pool) || pool.startsWith('-')) {
@@ -88,6 +83,11 @@ export function withPool(program: Command, argv: readonly string[], io: Io): rea
     command.hook('preAction', () => io.err(`berth: the pool is ${pool}, from BERTH_POOL\n`));
   }
   return argv.toSpliced(at, 0, takesArgument(command) ? pool : `--pool=${pool}`);
+}
+
+function missingArgumentError(command: Command, name: string): BadInputError {
+  const usage = command.registeredArguments.slice(1).map((argument) => `<${argument.name()}>`);
+  return new BadInputError(`missing required argument '${name}': run berth ${pathOf(command)} ${usage.join(' ')}`);
 }
 
 /** The arguments of a command, and the values of `--pool` and `--prefix`. */

@@ -128,7 +128,7 @@ async function whyService(
   const answer = await explainService({ connection, worker: berth }, pool, name);
   const explanation = whyWithPrefix(answer.explanation, prefix);
   if (!answer.known && mayBeNode) {
-    return `there is no node ${name} in pool ${pool}, and no such service; correct the name (berth node list, berth service list), or check that your worker sends a plan for it${explanation.says.includes(NO_REJECTIONS) ? `\n${NO_REJECTIONS}` : ''}`;
+    return `there is no node ${name} in pool ${pool}, and no such service or stack; correct the name (berth node list, berth service list, berth stack list), or check that your worker sends a plan for it${explanation.says.includes(NO_REJECTIONS) ? `\n${NO_REJECTIONS}` : ''}`;
   }
   const rows = explanation.rejections.map(({ at, code, planId, message }) => [time(at), code, planId, message]);
   print(explanation, () => textOf(explanation, [table(['time', 'code', 'plan', 'rejection'], rows, '')]));

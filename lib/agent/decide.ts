@@ -3,6 +3,7 @@ import { groupBy } from '../group-by.ts';
 import { stopDelaySecondsOf, undrainedStopDelaySecondsOf } from '../model/stop-delay.ts';
 import { compareStates } from '../model/task-states.ts';
 import { scheduledPayload } from '../model/template.ts';
+import { LATE_START_SECONDS } from '../settings/scheduler.ts';
 import { AGENT } from './options.ts';
 import { type End, hasServed, type Resolved, type Sighting, type TaskRecord } from './record.ts';
 
@@ -219,6 +220,15 @@ export function nextToReplace(records: readonly TaskRecord[], unfit: readonly st
   return records.find((record) => unfit.includes(record.name) && mayGo(record))?.name;
 }
 
+const LATE = `it has not started within ${LATE_START_SECONDS / 60} minutes`;
+
+/** True if a task of the scheduler has just become late, as when a pull hangs. Only a report makes the scheduler look at it. */
+export function hasBecomeLate({ task, wanted, handle, seenAt, isLate }: TaskRecord, now: number): boolean {
+  if (isLate || handle !== undefined || wanted !== 'run' || task.desiredState !== 'running') return false;
+  const payload = scheduledPayload(task.payload);
+  return payload !== undefined && now > seenAt + (payload.delaySeconds + LATE_START_SECONDS) * 1000;
+}
+
 export type TaskReport = Extract<ReportInput, { kind: 'task' }>;
 
 /** The state that a task has on this node, if it has one that is worth a report. */
@@ -233,7 +243,7 @@ export function reportOf(record: TaskRecord): TaskReport | undefined {
     ...(imageVolumes.length > 0 && { imageVolumes: [...imageVolumes] }),
   } as const;
   if (end) return { ...about, ...end };
-  if (handle === undefined) return undefined;
+  if (handle === undefined) return record.isLate ? { ...about, state: 'preparing', message: LATE } : undefined;
   return { ...about, state: healthy || !template?.healthcheck ? 'running' : 'starting', message: handle };
 }
 

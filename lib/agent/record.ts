@@ -41,6 +41,8 @@ export interface TaskRecord extends Pick<Resolved, 'imageId' | 'imageDigest' | '
   readonly wanted: 'run' | 'stop' | 'gone';
   /** The start delay counts from here. */
   readonly seenAt: number;
+  /** True once its start has been late. */
+  readonly isLate?: boolean;
   /** What it runs, with the placeholders and the image's defaults filled in. */
   readonly template?: Template;
   /** Stored before the start, so that no crash can lead to a second one. */

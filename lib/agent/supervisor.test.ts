@@ -6,7 +6,7 @@ import fc from 'fast-check';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { sized } from '../../test/support/tries.ts';
 import type { Task } from '../client/index.ts';
-import { templateSchema } from '../model/template.ts';
+import { payloadText, templateSchema } from '../model/template.ts';
 import { Bell } from './bell.ts';
 import { owedReport } from './decide.ts';
 import type { ContainerDriver, Driver } from './drivers/driver.ts';
@@ -234,4 +234,30 @@ it.each([
   const [report] = agent.records.map(owedReport);
   expect([report?.state, report?.lastLines]).toEqual(['failed', lastLines]);
   expect(warn.mock.calls).toEqual(what.includes('can be read') ? [[expect.stringMatching(/not sent: away$/)]] : []);
+});
+
+it('reports a task whose pull hangs, five minutes after its restart delay', async () => {
+  const stateDir = mkdtempSync(join(tmpdir(), 'berth-agent-test-'));
+  vi.useFakeTimers({ now: 0 });
+  onTestFinished(() => {
+    vi.useRealTimers();
+    rmSync(stateDir, { recursive: true });
+  });
+  const payload = payloadText({ template: 'a'.repeat(32), sequence: 2, failures: 1, delaySeconds: 60 });
+  const task = { ...worldIn(stateDir).tasks[0], payload } as Task;
+  const template = templateSchema.parse({ driver: 'process' });
+  saveRecord(stateDir, { name: nameOfTask(task), task, wanted: 'run', seenAt: 0, template });
+  const driver = { look: async () => new Map(), prepare: () => new Promise(() => undefined) } as unknown as Driver;
+  const options = { stateDir, log: () => undefined } as unknown as AgentOptions;
+  const parts = { options, drivers: { process: driver }, problems: new Problems(() => undefined), bell: new Bell() };
+  const onNews = vi.fn();
+  const agent = new Supervisor({ ...parts, onNews });
+  agent.learn({ version: '', run: [task], stop: [], ended: [] });
+  const states = [];
+  for (const seconds of [0, 350, 20, 600]) {
+    vi.advanceTimersByTime(seconds * 1000);
+    await agent.round();
+    states.push(agent.records.map(owedReport)[0]?.state);
+  }
+  expect([states, onNews.mock.calls.length]).toEqual([[undefined, undefined, 'preparing', 'preparing'], 1]);
 });

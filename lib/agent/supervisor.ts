@@ -2,7 +2,7 @@ import { type AgentTasks, BugError, type Task } from '../client/index.ts';
 import type { DriverName } from '../model/template.ts';
 import { atMost, type Bell } from './bell.ts';
 import { type Clock, openClock } from './clock.ts';
-import { isHeld, mayPrepare, nextStep, reportOf, type Step } from './decide.ts';
+import { hasBecomeLate, isHeld, mayPrepare, nextStep, reportOf, type Step } from './decide.ts';
 import { type Drivers, driverOf } from './drivers/driver.ts';
 import { Janitor } from './janitor.ts';
 import { AGENT, type AgentOptions } from './options.ts';
@@ -152,6 +152,7 @@ export class Supervisor {
       const isUnwanted = (record.wanted !== 'run' || isLeaving) && !isHeld({ record, isLeaving, now: this.#now() });
       if (isUnwanted && (busy?.step === 'prepare' || busy?.step === 'check')) busy.cancel.abort();
     }
+    for (const entry of open) if (hasBecomeLate(entry.record, this.#now())) this.#note(entry, { isLate: true });
     // A look says nothing about a task whose step may have ended in the middle of it.
     const idle = open.filter(({ busy }) => !busy);
     const wasLeaving = this.#isLeaving;

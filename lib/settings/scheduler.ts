@@ -53,3 +53,6 @@ export const TARGET_GROUPS_ENV = 'BERTH_TARGET_GROUPS';
 
 /** The variable with the key of a tag. The target groups that have it are allowed too. */
 export const TARGET_GROUP_TAG_ENV = 'BERTH_TARGET_GROUP_TAG';
+
+/** A task that takes longer than this to start is late. Its agent reports that, and if it is a restart, it counts as a failure. */
+export const LATE_START_SECONDS = 300;

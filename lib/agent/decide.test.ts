@@ -202,3 +202,8 @@ it.each<[string, object, string | undefined]>([
 ])('a task with a defect takes its turn by a replica that %s', (_what, other, next) => {
   expect(nextToReplace([recordOf({ handle: 'h' }), recordOf({ name: 'b', ...other })], ['a'])).toBe(next);
 });
+
+it('a task with a defect is stopped as one that has not failed', () => {
+  const situation = { record: recordOf({ handle: 'h' }), progress: {}, sighting: { ...running, defect: 'lost' } };
+  expect(nextStep(situation as Situation)).toEqual({ do: 'signal', end: { state: 'shutdown', message: 'lost' } });
+});

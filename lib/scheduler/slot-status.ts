@@ -9,6 +9,7 @@ import { type EpochMs, isoTime } from '../time.ts';
 import { brokenConstraint, closureOf } from './placement/constraints.ts';
 import { amountText, type Nodes } from './placement/room.ts';
 import type { SchedulerNode } from './ports.ts';
+import { stuckAt } from './reconcile/lasting-failure.ts';
 import { hasCrashed, hasFinished, isOnProbation, restartAfter } from './reconcile/restart.ts';
 import { brokenRule } from './reconcile/situation.ts';
 import { completesRun, endOf, hasExited, isOfRun, isWanted, mayRun, type SlotTask } from './reconcile/slot-view.ts';
@@ -72,6 +73,11 @@ export function standingOf(view: ServiceView, key: number, tasks: readonly SlotT
   if (hasExited(head)) return afterExit(head, definition);
   if (hasCrashed(head, definition)) return { kind: 'failing', reason: `Its task ${endOf(head)}. It will be replaced.` };
   if (!mayRun(head, nodes)) return starting(`Its task was lost with node ${head.nodeId}, and will be replaced.`);
+  if (view.now >= stuckAt(head, definition))
+    return {
+      kind: 'failing',
+      reason: `Its task has still not started on ${head.nodeId}. Check that node's agent log.`,
+    };
   if (head.state !== 'running') return beforeRunning(head, tasks, definition);
   if (isInCrashLoop(head, tasks, view.now)) return afterCrashes(head, tasks);
   const obstacle = obstacleOf(view.targets, head.taskId, view.template);

@@ -131,6 +131,29 @@ it.each<[string, Change]>([
   expect(bed.healths).toEqual(['failing']);
 });
 
+it.each<[string, number, Change]>([
+  ['a crash', 18, crash],
+  ['the loss of a node', 28, (bed) => bed.changeNode(bed.where('web')[0] ?? '', { status: 'down' })],
+])('a pull that hangs after %s fires the alarm within %i minutes', async (_, minutes, change) => {
+  const bed = await watched();
+  await bed.watch(11);
+  bed.agent = ({ state, createdAt }) =>
+    state === 'assigned' && bed.now > createdAt + 305_000 ? 'preparing' : undefined;
+  change(bed);
+  const states = await bed.watch(minutes);
+  expect([states.at(-10), states.at(-1), bed.status('web').condition]).toEqual([false, true, 'failing']);
+});
+
+it('the alarm stays for a crash loop of long and short runs', async () => {
+  const bed = await watched();
+  crashAfter(bed, 500, () => true);
+  crashAfter(bed, 20, ({ sequence }) => sequence % 2 === 0);
+  await bed.watch(30);
+  const { length } = bed.healths;
+  expect(await bed.watch(90)).not.toContain(false);
+  expect(bed.healths.slice(length - 1)).toEqual(['failing']);
+});
+
 it('a short failure does not fire the alarm, even if a wait for machines follows it', async () => {
   const bed = await watched({ image: 'bad' });
   await bed.watch(3);

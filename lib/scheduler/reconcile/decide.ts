@@ -120,10 +120,10 @@ function roundOf(look: Look, victims: readonly Victim[]): Round {
 function observeSlot(round: Look, slot: Slot, situation: SlotSituation): number | undefined {
   const isUp = slot.nodeId !== undefined && round.nodes.get(slot.nodeId)?.status !== 'down';
   const isKept = situation === 'closed' && round.definition.mode === 'global' && isUp && stillCounts(round, slot);
-  const recoversAt = noteLastingFailure(round, slot, situation);
-  if (situation === 'service' || isKept) return noteHealth(round, slot);
+  const changesAt = noteLastingFailure(round, slot, situation);
+  if (situation === 'service' || isKept) return noteHealth(round, slot) ?? changesAt;
   forgetHealth(round.progress, slot.key);
-  return recoversAt;
+  return changesAt;
 }
 
 /** A slot that gets no new task is not waited for, unless it may have been broken by the update that is under way. */

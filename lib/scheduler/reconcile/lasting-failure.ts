@@ -1,4 +1,5 @@
-import { isJob } from '../../model/definition.ts';
+import { type Definition, isJob } from '../../model/definition.ts';
+import { LATE_START_SECONDS } from '../../settings/scheduler.ts';
 import { include, openMoveOf } from '../state/progress.ts';
 import { presentTask } from './health.ts';
 import { hasCrashed, isOnProbation, probationEndOf, type Restart, restartAfter } from './restart.ts';
@@ -8,8 +9,14 @@ import { isOfRun, mayRun, type SlotTask } from './slot-view.ts';
 
 /** Tells a slot that keeps failing from one that is restarted once, which is no news and costs no further write. */
 
-/** A first restart that takes longer than this is a failure too. */
-const RESTART_SECONDS = 300;
+/** A start that follows no crash may take this long, as for the first pull of a large image. */
+const STUCK_SECONDS = 900;
+
+/** When a task that its agent has reported as late begins to count as failing. */
+export function stuckAt(task: SlotTask, { progressDeadlineSeconds }: Definition): number {
+  if (task.state !== 'preparing') return Number.POSITIVE_INFINITY;
+  return task.createdAt + (task.delaySeconds + Math.max(STUCK_SECONDS, progressDeadlineSeconds)) * 1000;
+}
 
 /** Answers when the answer changes by itself. */
 export function noteLastingFailure(round: Look, slot: Slot, situation: SlotSituation): number | undefined {
@@ -22,19 +29,22 @@ export function noteLastingFailure(round: Look, slot: Slot, situation: SlotSitua
     ? keepsFailing(round, slot, task) || (situation === 'closed' && hasCrashed(task, definition))
     : false;
   include(progress.broken, slot.key, isBroken);
-  return task && isBroken && mayRun(task, nodes) && isOnProbation(task, round.now) ? probationEndOf(task) : undefined;
+  if (!counts || !mayRun(task, nodes)) return undefined;
+  if (!isBroken) return task.state === 'preparing' ? stuckAt(task, definition) : undefined;
+  return isOnProbation(task, round.now) ? probationEndOf(task) : undefined;
 }
 
 function keepsFailing(round: Look, { key }: Slot, task: SlotTask): boolean {
   const { definition, progress, nodes, now } = round;
   if (hasCrashed(task, definition)) {
     const restart = restartAfter(task, definition, now);
-    return typeof restart === 'string' || isRepeated(restart, task) || restart.delaySeconds > RESTART_SECONDS;
+    return typeof restart === 'string' || isRepeated(restart, task) || restart.delaySeconds > LATE_START_SECONDS;
   }
   if (!mayRun(task, nodes)) return false;
+  if (now >= stuckAt(task, definition)) return true;
   if (progress.failed.has(key) && task.template !== progress.rollout.target) return true;
   if (isOnProbation(task, now)) {
-    const isLate = task.state !== 'running' && now > task.createdAt + RESTART_SECONDS * 1000;
+    const isLate = task.state !== 'running' && now > task.createdAt + LATE_START_SECONDS * 1000;
     // A first restart may have counted only because its load balancer checked it too early.
     const isFirstRun = task.state === 'running' && task.failures + (task.interruptions ?? 0) <= 1;
     if (isLate || (progress.broken.has(key) && !isFirstRun)) return true;

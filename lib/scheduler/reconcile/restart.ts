@@ -60,7 +60,8 @@ function probationAfter(task: SlotTask, definition: Definition): Pick<Restart, '
   if (!hasCrashed(task, definition)) return {};
   const ranSeconds = Math.ceil((ranFor(task, task.appliedAt) ?? 0) / 1000);
   // A quick failure on a broken node does not hide that an earlier task of the row has crashed late.
-  const earlier = task.probationSeconds === STAYED_UP_SECONDS ? 0 : (task.probationSeconds ?? 0);
+  const followsLongRun = task.probationSeconds === STAYED_UP_SECONDS && task.failures <= 1;
+  const earlier = followsLongRun ? 0 : (task.probationSeconds ?? 0);
   const seconds = Math.max(2 * ranSeconds, earlier, definition.update.monitorSeconds);
   return { probationSeconds: Math.min(seconds, STAYED_UP_SECONDS) };
 }

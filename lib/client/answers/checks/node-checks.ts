@@ -3,8 +3,9 @@ import { lastIneligibilityIn } from '../../../model/eligibility-events.ts';
 import { isSetByReport, lastSetAt } from '../../../model/field-times.ts';
 import type { Pool } from '../../../model/pool.ts';
 import { isLive, slotNameOf, type Task } from '../../../model/task.ts';
-import { startDueAt } from '../../../model/template.ts';
+import { scheduledPayload, startDueAt } from '../../../model/template.ts';
 import { runtimeStatusOf } from '../../../scheduler/placement/constraints.ts';
+import { LATE_START_SECONDS } from '../../../settings/scheduler.ts';
 import { ageText } from '../../../text.ts';
 import type { EpochMs } from '../../../time.ts';
 import { isEndedByScaler } from '../../agent-groups/nodes.ts';
@@ -111,6 +112,13 @@ const STOP_MS = 3_600_000;
 export function isStartOverdue(task: Task, now: EpochMs): boolean {
   const { state, desiredState, appliedAt, desiredAt } = task;
   if (!isLive(task) || state === 'running' || (desiredState === 'ready' && state === 'ready')) return false;
+  // Berth's agent reports this state when a start is late already.
+  if (
+    state === 'preparing' &&
+    appliedAt - startDueAt(task) >= LATE_START_SECONDS * 1000 &&
+    scheduledPayload(task.payload)
+  )
+    return true;
   return now - Math.max(appliedAt, desiredAt, startDueAt(task)) > START_MS[state === 'assigned' ? state : 'later'];
 }
 

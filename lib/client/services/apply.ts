@@ -113,7 +113,10 @@ export async function apply(
     reservationWarnings(connection, name, services),
     volumeWarnings(connection, name, services, prunedIds),
   ]);
-  const doubts = options.isPart ? [] : [...checkStackSource(options.source, steps, left), ...takeoverWarnings(steps)];
+  const images = options.source?.isNamedByFolder && !options.isPart ? await readImages(connection, pruned) : [];
+  const doubts = options.isPart
+    ? []
+    : [...checkStackSource(options.source, steps, left, images), ...takeoverWarnings(steps)];
   const changes = new Map(steps.map((step) => [step, step.change]));
   const changing = steps.flatMap(({ change }) => (change.action === 'unchanged' ? [] : change.serviceId));
   const notApplied = new Set([...changing, ...prunedIds]);
@@ -246,4 +249,11 @@ function poolWarnings({ pool, settings }: Pool): string[] {
   return [
     `pool ${pool} does not notice a dead node, whose tasks are then never replaced; run: ${heartbeatsCommand(pool)}`,
   ];
+}
+
+async function readImages(connection: Connection, definitions: readonly Definition[]): Promise<string[]> {
+  const templates = await Promise.all(
+    definitions.map(({ pool, template }) => reading(connection, (items) => items.readTemplate(pool, template))),
+  );
+  return templates.flatMap((template) => template?.image ?? []);
 }

@@ -30,7 +30,7 @@ export function checkedDependencies(names: readonly string[], input: readonly De
   const subject = 'the list of dependencies';
   const name = z
     .string()
-    .check(z.refine((one) => names.includes(one), { error: 'one of the services that are applied' }));
+    .check(z.refine((one) => names.includes(one), { error: 'expected one of the services that are applied' }));
   const until = oneOf(['applied', 'healthy', 'complete']);
   const schema = objectOf({ serviceId: name, on: name, until, isRequired: flag, restarts: z.optional(flag) });
   const dependencies = parsed(listOf(schema, 250_000), input, subject);

@@ -12,11 +12,15 @@ export interface StackSource {
   readonly isNamedByFolder: boolean;
 }
 
-/** `left` are the stack's other services. Throws ServiceChangeError if both the file and an image's repository differ. */
+/**
+ * `left` are the stack's other services, and `prunedImages` their images if they are to be pruned. Throws ServiceChangeError
+ * if both the file and an image's repository differ.
+ */
 export function checkStackSource(
   source: StackSource | undefined,
   steps: readonly Step[],
   left: readonly Definition[],
+  prunedImages: readonly string[] = [],
 ): string[] {
   if (!source?.isNamedByFolder) return [];
   const { file } = source;
@@ -31,6 +35,15 @@ export function checkStackSource(
   if (taken?.before) {
     throw new ServiceChangeError(
       `nothing was applied: ${subject}, and ${fileText(taken.before)}; ${imageText(taken)}. ${advice}`,
+    );
+  }
+  const repositories = steps.map(({ service }) => repositoryOf(service.template.image ?? ''));
+  const isAllNew = steps.every(({ change }) => change.action === 'create');
+  const lost =
+    isAllNew && prunedImages.some((image) => !repositories.includes(repositoryOf(image))) && left.find(isOther);
+  if (lost) {
+    throw new ServiceChangeError(
+      `nothing was applied: ${subject}, and ${fileText(lost)}; --prune would remove all its services. ${advice}`,
     );
   }
   const changed = steps.filter(({ change }) => change.action !== 'unchanged');

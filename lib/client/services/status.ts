@@ -156,7 +156,10 @@ export async function waitForServices(
     const looks = [];
     for (const [serviceId, waiting] of left) {
       const seen = await look(client, { pool, serviceId }, { snapshot, groups }, sound);
-      if (!seen) throw new ServiceNotFoundError({ pool, serviceId });
+      if (!seen) {
+        const removed = `service ${serviceId} was removed from pool ${pool} during the wait`;
+        throw new ServiceNotFoundError({ pool, serviceId }, latest.has(serviceId) ? removed : undefined);
+      }
       const { status, definition } = seen;
       if (gist(status) !== gist(latest.get(serviceId))) onProgress?.(status);
       latest.set(serviceId, status);

@@ -124,6 +124,34 @@ it('does not list a stack whose removal ends while it is read', async () => {
   expect(await listStacks({ connection: bed.connection, worker: { ...bed.berth, snapshot } }, pool)).toEqual([]);
 });
 
+it('does not let another file prune a whole application, unless it has the same images', async () => {
+  const prune = (name: string, image: string, flags = '--detach') => {
+    const services = {
+      [name]: { image },
+      [`${name}2`]: { image, depends_on: { [name]: { condition: 'service_healthy' } } },
+    };
+    writeFileSync(join(dir, `${name}.yml`), JSON.stringify({ services }));
+    return berth(`apply -f ${join(dir, `${name}.yml`)} --prune ${flags}`);
+  };
+  await prune('blue', 'shop:1');
+  const before = await definitions();
+  for (const flags of ['--detach', '--timeout 0'])
+    expect(await prune('blog', 'blog:1', flags)).toMatchObject({
+      status: 1,
+      err: expect.stringContaining('would remove all'),
+    });
+  expect(await definitions()).toEqual(before);
+  expect(await prune('green', 'shop:2')).toMatchObject({ status: 0 });
+});
+
+it('a wait says that its service was removed', async () => {
+  await bed.berth.apply(pool, servicesOf('s'));
+  const Key = { poolKind: `${pool}#definitions`, name: 's_db' };
+  const onProgress = () =>
+    bed.connection.dynamo.send(new DeleteCommand({ TableName: bed.connection.schedulerTable(), Key }));
+  await expect(bed.berth.waitForServices(pool, ['s_db'], { onProgress })).rejects.toThrow('s_db was removed');
+});
+
 it('leaves a stack whose file is not known unchanged, and only warns of another repository', async () => {
   const file = join(dir, 'app.yml');
   const stack = dir.replace(/.*\//, '').toLowerCase();

@@ -139,9 +139,7 @@ async function reportOf(settings: ClusterSettings, cause: Cause, left: TimeLeft)
       const objects = tellingSizes(connected.objects, { cluster, clock: systemClock }, onEvent);
       return { ...connected, objects };
     },
-    registrations: registrationsIn(
-      nodeRegistry({ ...nodes, onEvent }, { cluster, allowedPools: settings.pools }, signal),
-    ),
+    registrations: registrationsIn(nodeRegistry(nodes, { cluster, allowedPools: settings.pools }, signal, onEvent)),
     times: cronTimes,
     clock: systemClock,
   };

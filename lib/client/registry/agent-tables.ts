@@ -38,12 +38,12 @@ import { allNodes } from '../stored/pool-nodes.ts';
 import { poolsShards } from '../stored/pools.ts';
 import { retrying } from '../stored/retrying.ts';
 import { batchGet } from '../stored/table-reads.ts';
-import { answered, nodeRegistry, type RegistryConnection } from './node-registry.ts';
+import { answered, nodeRegistry, type OnEvent } from './node-registry.ts';
 
-type OnEvent = (event: HistoryEvent) => void;
-
-export interface AgentsConnection extends RegistryConnection {
+export interface AgentsConnection extends NodeConnection {
   readonly schedulerTable: () => string;
+  /** Called with the event of each node that is marked as down. */
+  readonly onEvent?: OnEvent;
 }
 
 /**

@@ -176,10 +176,7 @@ describe('a failed call of the node registry', () => {
 
 it('reports each change of a status once', async () => {
   const events: string[] = [];
-  const registry = nodeRegistry(
-    { ...bed.connection, onEvent: ({ kind, level }) => events.push(`${kind} ${level}`) },
-    PROD,
-  );
+  const registry = nodeRegistry(bed.connection, PROD, undefined, ({ kind, level }) => events.push(`${kind} ${level}`));
   for (const change of [{}, { status: 'down' }, { status: 'down' }, {}, { drain: true }, { status: 'down' }]) {
     const [seen] = await registry.list(pool);
     await registry.register([{ spec: specOf('n1', change), ...(seen && { seen }) }]);

@@ -31,10 +31,8 @@ import { NodeNotFoundError, readNodes } from '../stored/nodes.ts';
 import { allNodes } from '../stored/pool-nodes.ts';
 import { PoolNotFoundError, poolsShards, readPool } from '../stored/pools.ts';
 
-export interface RegistryConnection extends NodeConnection {
-  /** Called with the event of each node that is marked as down, or as ready again. */
-  readonly onEvent?: (event: HistoryEvent) => void;
-}
+/** Called with the event of each node that is marked as down, or as ready again. */
+export type OnEvent = (event: HistoryEvent) => void;
 
 /** The cluster whose nodes are registered, and the pools that its settings name. */
 export type Registrar = Pick<NodeRegistry, 'cluster' | 'allowedPools'>;
@@ -47,7 +45,12 @@ export type Registrar = Pick<NodeRegistry, 'cluster' | 'allowedPools'>;
  * Permissions on the tables: Pools GetItem, BatchGetItem, UpdateItem; Nodes BatchGetItem, Query, PutItem, UpdateItem,
  * DeleteItem; Tasks BatchGetItem, Scan, PutItem, and Query of its index by node; Rejections DeleteItem.
  */
-export function nodeRegistry(connection: RegistryConnection, registrar: Registrar, signal?: AbortSignal): NodeRegistry {
+export function nodeRegistry(
+  connection: NodeConnection,
+  registrar: Registrar,
+  signal?: AbortSignal,
+  onEvent?: OnEvent,
+): NodeRegistry {
   const call = <T>(what: (bounded: NodeConnection) => Promise<T>) => answered(connection, signal, what);
   return {
     ...registrar,
@@ -60,7 +63,7 @@ export function nodeRegistry(connection: RegistryConnection, registrar: Registra
         const stored = shards === undefined ? [] : await allNodes(bounded, name, shards);
         return registered(stored, bounded.clock()).map(({ node }) => node);
       }),
-    register: (nodes) => call((bounded) => register(bounded, nodes, connection.onEvent)),
+    register: (nodes) => call((bounded) => register(bounded, nodes, onEvent)),
     remove: (pool, { nodeId, revision }, { force }) =>
       call((bounded) => remove(bounded, pool as PoolName, nodeId as NodeId, { force, revision })),
   };
@@ -69,7 +72,7 @@ export function nodeRegistry(connection: RegistryConnection, registrar: Registra
 async function register(
   connection: NodeConnection,
   nodes: Parameters<NodeRegistry['register']>[0],
-  onEvent: RegistryConnection['onEvent'],
+  onEvent: OnEvent | undefined,
 ): ReturnType<NodeRegistry['register']> {
   const left = await registerNodesAsSeen(
     connection,

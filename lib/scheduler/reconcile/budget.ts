@@ -1,4 +1,5 @@
 import type { Definition, RolloutPolicy } from '../../model/definition.ts';
+import { HELD } from '../placement/holds.ts';
 import { include, type Progress } from '../state/progress.ts';
 import type { Rollout } from '../state/record.ts';
 import { STAYED_UP_SECONDS } from './restart.ts';
@@ -38,13 +39,24 @@ export interface Budget {
 /** The unhealthy slots that a budget depends on. */
 interface Unhealthy {
   readonly casualties: Set<number>;
-  /** The slots that are away and not blocked, and so are expected back. */
+  /** The slots that are away and expected back. */
   readonly awaited: Set<number>;
 }
 
 function unhealthyOf(progress: Progress): Unhealthy {
   const away = [...progress.down, ...progress.unknown];
-  return { casualties: casualtiesOf(progress), awaited: new Set(away.filter((slot) => !progress.blocked.has(slot))) };
+  return { casualties: casualtiesOf(progress), awaited: new Set(away.filter((slot) => isExpected(slot, progress))) };
+}
+
+/** What perhaps only the move of another slot can lift, so that to wait for it could last for ever. */
+const LIFTED_BY_MOVES: readonly string[] = ['no-room', 'replicas-per-node', HELD];
+
+/** A slot that cannot move still has its present task, which may come up. */
+function isExpected(slot: number, { blocked }: Progress): boolean {
+  const lack = blocked.get(slot);
+  return (
+    !lack || (Boolean(lack.moving) && !lack.exclusions.some(({ code }) => !code || LIFTED_BY_MOVES.includes(code)))
+  );
 }
 
 const NO_SLOTS: ReadonlySet<number> = new Set();
@@ -96,9 +108,9 @@ export class RoundBudget {
   /** Enters what has been decided about `slot`. */
   review(slot: number): void {
     if (!this.#known) return;
-    const { down, unknown, blocked } = this.#progress;
+    const { down, unknown } = this.#progress;
     include(this.#known.casualties, slot, isCasualty(slot, this.#progress));
-    include(this.#known.awaited, slot, (down.has(slot) || unknown.has(slot)) && !blocked.has(slot));
+    include(this.#known.awaited, slot, (down.has(slot) || unknown.has(slot)) && isExpected(slot, this.#progress));
   }
 }
 

@@ -24,3 +24,7 @@ it('random histories keep the five promises, and recover when the faults end', {
 it('a bad release blames no node although a slot has given up its move to it, and is healthy', async () => {
   expect([...(await play(drawStory(821_383_426))).breaches.keys()]).toEqual([]);
 });
+
+it('the last replica is spared for a restart whose slot matches no node any more', async () => {
+  expect([...(await play(drawStory(196_823_023))).breaches.keys()]).toEqual([]);
+});

@@ -4,6 +4,7 @@ import { type Definition, isJob, SCHEDULER_EVAL_SUFFIX } from '../../model/defin
 import type { Pool, PoolSettingsInput } from '../../model/pool.ts';
 import type { ServiceStatus } from '../../model/service-status.ts';
 import { isLive } from '../../model/task.ts';
+import { readTemplates } from '../../scheduler/reads.ts';
 import { clip, InvalidInputError } from '../../schema.ts';
 import { sideBySide } from '../../side-by-side.ts';
 import { reservationWarnings } from '../agent-groups/warnings.ts';
@@ -113,7 +114,7 @@ export async function apply(
     reservationWarnings(connection, name, services),
     volumeWarnings(connection, name, services, prunedIds),
   ]);
-  const images = options.source?.isNamedByFolder && !options.isPart ? await readImages(connection, pruned) : [];
+  const images = options.source?.isNamedByFolder && !options.isPart ? await readImages(connection, name, pruned) : [];
   const doubts = options.isPart
     ? []
     : [...checkStackSource(options.source, steps, left, images), ...takeoverWarnings(steps)];
@@ -251,9 +252,13 @@ function poolWarnings({ pool, settings }: Pool): string[] {
   ];
 }
 
-async function readImages(connection: Connection, definitions: readonly Definition[]): Promise<string[]> {
-  const templates = await Promise.all(
-    definitions.map(({ pool, template }) => reading(connection, (items) => items.readTemplate(pool, template))),
-  );
-  return templates.flatMap((template) => template?.image ?? []);
+async function readImages(
+  connection: Connection,
+  pool: PoolName,
+  definitions: readonly Definition[],
+): Promise<string[]> {
+  if (definitions.length === 0) return [];
+  const hashes = definitions.map(({ template }) => template);
+  const templates = await reading(connection, (items) => readTemplates(items, pool, hashes));
+  return [...templates.values()].flatMap((template) => template?.image ?? []);
 }

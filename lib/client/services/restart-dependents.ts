@@ -102,7 +102,7 @@ async function canRestart(
   { serviceId, restartsAfter = [] }: Dependent,
 ): Promise<boolean> {
   const statuses = new Map<string, ServiceStatus>(
-    (await serviceStatuses(client, pool)).map((one) => [one.serviceId, one]),
+    (await serviceStatuses(client, pool, [serviceId, ...restartsAfter])).map((one) => [one.serviceId, one]),
   );
   const own = statuses.get(serviceId);
   if (!own || own.condition === 'paused' || own.condition === 'rolled-back') return false;

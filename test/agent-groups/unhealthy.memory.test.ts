@@ -57,6 +57,23 @@ it('reports tasks that cannot leave a machine before its maintenance', async () 
   expect([await degradedAfter(bed, 20), bed.serving('app')]).toMatchObject([['DrainBlocked'], [{ nodeId: node }]]);
 });
 
+it('orders a machine for a slot that a paused update has left on a full disk, if its release runs elsewhere', async () => {
+  const bed = new GroupsBed();
+  let isOutage = true;
+  let full: string[] = [];
+  cannotStart(bed, ({ nodeId }) => full.includes(nodeId));
+  cannotStart(bed, () => isOutage, 'failed');
+  bed.define('b', { replicas: 2, cpu: 4 });
+  bed.define('db', { cpu: 4, mounts: VOLUME });
+  (await bed.elapse(10, 60)).define('a', { replicas: 4, cpu: 3, update: { ...START_FIRST, parallelism: 2 } });
+  full = (await bed.elapse(4, 60)).alive().slice(0, 2);
+  (await bed.elapse(40, 60)).define('a', { cpu: 1, update: { order: 'stop-first', parallelism: 2 } });
+  await bed.elapse(6, 60);
+  isOutage = false;
+  await bed.elapse(60, 120);
+  expect([bed.status('a').condition, bed.serving('a').length]).toEqual(['paused', 4]);
+});
+
 describe('a machine with a volume', () => {
   it.each(['stop', 'hang'] as const)('survives a %s, while its other tasks get another machine', async (fault) => {
     const [bed, node] = await running({ mounts: VOLUME });

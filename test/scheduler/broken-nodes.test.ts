@@ -214,6 +214,35 @@ describe('no node is blamed', () => {
   );
 });
 
+describe('while an update is paused, a node that rejects an earlier release', () => {
+  /** Slot 1 has the paused release, and slots 2 and 3 have one that was never good as a whole. */
+  async function paused(): Promise<Bed> {
+    const bed = new Bed({ nodes: 3 });
+    cannotStart(bed, ({ slot }) => slot === 1, 'failed');
+    bed.define('web', { replicas: 3 });
+    (await bed.run()).define('web', { image: 'v2' });
+    expect((await bed.run(2_000)).status('web')).toMatchObject({ condition: 'paused', running: 2 });
+    return bed;
+  }
+
+  it('is a suspect if that release runs elsewhere', async () => {
+    const bed = await paused();
+    const [task] = bed.live('web#2');
+    cannotStart(bed, ({ nodeId }) => nodeId === task.nodeId);
+    for (const node of ['n1', 'n2', 'n3'])
+      if (node !== task.nodeId) bed.changeNode(node, { eligibility: 'ineligible' });
+    bed.report(task, 'failed');
+    expect(suspectsOf(await bed.run(60))).toEqual([task.nodeId]);
+  });
+
+  it('is none if that release has stopped running everywhere', async () => {
+    const bed = await paused();
+    cannotStart(bed, () => true);
+    for (const slot of ['web#2', 'web#3']) bed.report(bed.live(slot)[0], 'failed');
+    expect(suspectsOf(await bed.run(6))).toEqual([]);
+  });
+});
+
 describe('a container runtime that does not answer', () => {
   it('makes its replicas unknown and gets no container, and later its tasks are replaced', async () => {
     const bed = await withWeb({ replicas: 2 });

@@ -3,6 +3,7 @@ import { mismatchOf } from '../placement/constraints.ts';
 import type { Progress } from '../state/progress.ts';
 import { hasLasted } from './good-release.ts';
 import { EARLY_MS, hasCrashed, hasFinished, isEarly, isOnProbation, MOST_BLAMED } from './restart.ts';
+import { isFinished, isUnderWay } from './rollout.ts';
 import type { Look, Slot } from './round.ts';
 import { isWanted, type SlotTask } from './slot-view.ts';
 import { blameNode, clearNode, isAvoided } from './suspects.ts';
@@ -14,10 +15,10 @@ const SHARED_BY = { unproven: 2, lasted: 3, running: MOST_BLAMED } as const;
 
 export function noteSuspects(round: Look, slots: readonly Slot[]): void {
   const { definition, progress, now } = round;
-  const running = runningRelease(progress);
+  const running = runningReleases(progress);
   const heads = slots.flatMap(({ tasks }) => tasks.findLast(isWanted) ?? []);
   for (const head of heads) {
-    if (hasCrashed(head, definition) && isEarly(head, now)) noteFailure(round, head, head.template === running);
+    if (hasCrashed(head, definition) && isEarly(head, now)) noteFailure(round, head, running.has(head.template));
   }
   for (const head of heads) if (hasWorked(round, head)) noteSuccess(round, head);
 }
@@ -33,18 +34,16 @@ export function clearsNodeAt({ progress, now }: Look, { tasks }: Slot): number |
 
 /** True if a task of a release that has run could not start, or has crashed early while another replica is healthy. */
 export function mayBeNodesFault({ progress, now }: Look, task: SlotTask): boolean {
-  return task.state === 'rejected' || (isEarly(task, now) && task.template === runningRelease(progress));
+  return task.state === 'rejected' || (isEarly(task, now) && runningReleases(progress).has(task.template));
 }
 
-/** The present release, if it is rolled out or paused, and a slot with it is known to be healthy. */
-function runningRelease({ rollout, down, failing, unknown, moved, behind, size = 0 }: Progress): string | undefined {
-  const unhealthy = new Set([...down, ...failing, ...unknown]);
-  const isRolledOut = rollout.state === 'complete' || rollout.state === 'rolled-back';
-  const runs =
-    rollout.state === 'paused'
-      ? [...moved].some((slot) => !unhealthy.has(slot) && !behind.has(slot))
-      : isRolledOut && unhealthy.size < size;
-  return rollout.proven && runs ? rollout.target : undefined;
+/** The releases with which a slot is known to be healthy. While slots are being updated, that proves nothing yet. */
+function runningReleases({ rollout, down, failing, unknown, healthyWith = {}, size = 0 }: Progress): Set<string> {
+  const releases = new Set(isUnderWay(rollout) ? [] : Object.keys(healthyWith));
+  const others = new Set([...down, ...failing, ...unknown, ...Object.values(healthyWith).flat()]);
+  if (isFinished(rollout) && others.size < size) releases.add(rollout.target);
+  if (!rollout.proven) releases.delete(rollout.target);
+  return releases;
 }
 
 function noteFailure(round: Look, task: SlotTask, runsElsewhere: boolean): void {

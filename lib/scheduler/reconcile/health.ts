@@ -1,9 +1,10 @@
-import { enterHealth, include, openMoveOf, type SlotHealth } from '../state/progress.ts';
+import { enterHealth, openMoveOf, type SlotHealth } from '../state/progress.ts';
+import { withHealthySlot } from '../state/releases.ts';
 import { NOT_ALLOWED } from '../targets/admission.ts';
 import { mayBeNodesFault } from './blame.ts';
 import { reviewStable } from './good-release.ts';
 import { hasCrashed, hasStayedUp, isOnProbation, probationEndOf, restartAfter } from './restart.ts';
-import { countFailure, isUnderWay, mayTurnBack } from './rollout.ts';
+import { countFailure, isFinished, isUnderWay, mayTurnBack } from './rollout.ts';
 import { type Look, obstacleTo, type Slot } from './round.ts';
 import { endOf, isWanted, mayRun, type SlotTask } from './slot-view.ts';
 
@@ -34,8 +35,8 @@ export function noteHealth(round: Look, slot: Slot): number | undefined {
   const task = presentTask(round, slot);
   const health = healthOf(round, task);
   enterHealth(progress, slot.key, health);
+  noteRelease(round, slot, isHealthy(health) ? task?.template : undefined);
   if (!task) return undefined;
-  include(progress.behind, slot.key, progress.moved.has(slot.key) && task.template !== progress.rollout.target);
   reviewStable(progress, round.definition, task, round.now);
   countForbiddenGroup(round, slot, task);
   if (task.template === progress.rollout.target && !openMoveOf(progress, slot.key)) {
@@ -46,11 +47,21 @@ export function noteHealth(round: Look, slot: Slot): number | undefined {
   return health.isFailing && mayRun(task, nodes) ? probationEndOf(task) : undefined;
 }
 
+function isHealthy({ isDown, isUnknown, isFailing }: SlotHealth): boolean {
+  return !isDown && !isUnknown && !isFailing;
+}
+
+function noteRelease({ progress }: Look, { key }: Slot, template: string | undefined): void {
+  const { rollout, healthyWith } = progress;
+  const isUsual = isFinished(rollout) && template === rollout.target;
+  progress.healthyWith = withHealthySlot(healthyWith, key, isUsual ? undefined : template);
+}
+
 /** A release that nobody has seen fail is steady anyway, so that it has lasted is noted only when a task of it fails. */
-function noteProof({ progress, now }: Look, task: SlotTask, { isDown, isUnknown, isFailing }: SlotHealth): void {
-  const hasLasted = isFailing && hasStayedUp(task, now);
+function noteProof({ progress, now }: Look, task: SlotTask, health: SlotHealth): void {
+  const hasLasted = health.isFailing && hasStayedUp(task, now);
   if (hasLasted) progress.rollout = { ...progress.rollout, proven: true, lasted: true };
-  else if (!isDown && !isUnknown && !isFailing) progress.rollout = { ...progress.rollout, proven: true };
+  else if (isHealthy(health)) progress.rollout = { ...progress.rollout, proven: true };
 }
 
 /** Notes whether the cause of a pause has passed. `health` is that of a task of the paused release. */

@@ -3,6 +3,7 @@ import { type Definition, isJob } from '../../model/definition.ts';
 import { isGlobal } from '../placement/demand.ts';
 import { beginRollout, endPauses, enterHealth, failSlot, type Progress, requeue } from '../state/progress.ts';
 import type { Rollout } from '../state/record.ts';
+import { withoutRelease } from '../state/releases.ts';
 import { keyOfNode, range } from '../state/slot-keys.ts';
 import { policyOf } from './budget.ts';
 import { promoteRelease } from './good-release.ts';
@@ -83,6 +84,10 @@ export function isUnderWay({ state }: Rollout): boolean {
   return state === 'updating' || state === 'rolling-back';
 }
 
+export function isFinished({ state }: Rollout): boolean {
+  return state === 'complete' || state === 'rolled-back';
+}
+
 /** True if the rollout is complete, but its release is so young that crashes still roll it back. */
 export function mayTurnBack({ rollout, stable }: Progress, { update }: Definition, now: number): boolean {
   const { state, lasted, target, judgedUntil = 0 } = rollout;
@@ -118,4 +123,5 @@ export function finishRollout(progress: Progress, now: number): void {
     state: rollout.state === 'updating' ? 'complete' : 'rolled-back',
     completeAt: now,
   };
+  progress.healthyWith = withoutRelease(progress.healthyWith, rollout.target);
 }

@@ -1,5 +1,6 @@
 import { type Lack, lacksOf, needsOf } from './needs.ts';
 import type { Move, Rollout, SchedulerRecord } from './record.ts';
+import { withHealthySlot } from './releases.ts';
 import { isNumbered, setOf, setText } from './slot-keys.ts';
 
 /**
@@ -25,7 +26,6 @@ const SETS = [
   'failing',
   'broken',
   'moved',
-  'behind',
   'vacated',
 ] as const;
 type SetName = (typeof SETS)[number];
@@ -174,8 +174,10 @@ export function leaveRollout({ moves, failed }: Progress, slot: number): void {
 }
 
 /** Takes a slot that does not count any more out of the health of its service. */
-export function forgetHealth({ down, unknown, failing, moved, behind }: Progress, slot: number): void {
-  for (const set of [down, unknown, failing, moved, behind]) set.delete(slot);
+export function forgetHealth(progress: Progress, slot: number): void {
+  const { down, unknown, failing, moved, healthyWith } = progress;
+  for (const set of [down, unknown, failing, moved]) set.delete(slot);
+  progress.healthyWith = withHealthySlot(healthyWith, slot);
 }
 
 /** Takes a slot that cannot be looked at out of everything that would bring it up again, or wait for it. */

@@ -143,8 +143,8 @@ export const recordSchema = z.object({
   /** Slots that an update or a relocation has moved, and since when none has moved or been unhealthy. */
   moved: slots,
   calmSince: z.optional(z.number()),
-  /** Moved slots that still have an earlier release, as after a start-first move that was given up. */
-  behind: slots,
+  /** Some healthy slots of each release. The target of a finished rollout is left out. */
+  healthyWith: z.optional(z.record(z.string(), z.array(z.int()))),
   moves: z._default(z.array(moveSchema), []),
   rollout: z.optional(rolloutSchema),
   /** The last good release before the present one. */

@@ -5,7 +5,7 @@ import * as lambda from 'aws-cdk-lib/aws-lambda';
 import * as logs from 'aws-cdk-lib/aws-logs';
 import * as sqs from 'aws-cdk-lib/aws-sqs';
 import { Construct } from 'constructs';
-import { built } from '../../lib/installation/built.ts';
+import { builtOnce } from '../../lib/installation/built.ts';
 import { EVENT_DAYS_ENV } from '../../lib/settings/stored-events.ts';
 import { QUEUE_ENV, TABLES, type TableName } from '../../lib/store/tables.ts';
 import { acknowledge } from './acknowledge.ts';
@@ -61,7 +61,7 @@ export class BerthFunction extends Construct {
     });
     this.fn = new lambda.Function(this, 'Function', {
       description: props.description,
-      code: lambda.Code.fromAsset(join(built('functions'), props.name)),
+      code: lambda.Code.fromAsset(join(builtOnce('functions'), props.name)),
       handler: 'index.handler',
       runtime: lambda.Runtime.NODEJS_24_X,
       architecture: lambda.Architecture.ARM_64,

@@ -24,3 +24,12 @@ export function built(part: BuildPart, root: string = PACKAGE_ROOT): string {
   if (status !== 0) throw new Error(`dist/${part} cannot be built: fix the errors above, then run npm run build`);
   return folder;
 }
+
+const checked = new Map<BuildPart, string>();
+
+/** Like `built`, but a process looks at the sources only the first time. A synthesis asks for each of its functions. */
+export function builtOnce(part: BuildPart): string {
+  const folder = checked.get(part) ?? built(part);
+  checked.set(part, folder);
+  return folder;
+}

@@ -6,7 +6,7 @@ import * as iam from 'aws-cdk-lib/aws-iam';
 import type * as logs from 'aws-cdk-lib/aws-logs';
 import { Asset } from 'aws-cdk-lib/aws-s3-assets';
 import { Construct } from 'constructs';
-import { built } from '../../../lib/installation/built.ts';
+import { builtOnce } from '../../../lib/installation/built.ts';
 import { AGENT_GROUP_LABELS, AGENT_GROUP_TAG, logGroupNameOf } from '../../../lib/model/agent-group.ts';
 import { CHOSEN_PORTS } from '../../../lib/model/chosen-ports.ts';
 import { MACHINE_LABELS } from '../../../lib/model/definition.ts';
@@ -61,7 +61,7 @@ export class BerthAgents extends Construct implements ec2.IConnectable, iam.IGra
     const { state, keyArn } = berth.addAgentGroup(this, name, pool);
     this.groupName = name;
 
-    const agent = new Asset(this, 'Agent', { path: join(built('machine'), 'berth.mjs') });
+    const agent = new Asset(this, 'Agent', { path: join(builtOnce('machine'), 'berth.mjs') });
     const logGroup = logGroupNameOf(berth.prefix, name);
     this.logGroup = addLogGroup(this, { name: logGroup, days: settings.logDays, keyArn });
     this.role = addMachineRole(this, {

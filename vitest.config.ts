@@ -33,19 +33,28 @@ export const settings: TestUserConfig = {
   unstubGlobals: true,
 };
 
+const IS_NODE_24 = Number.parseInt(process.versions.node, 10) >= 24;
+
+/** Short tests end before V8's costliest compiler pays off, and its threads would find no idle core. */
+const FOR_SHORT_TESTS = ['--no-turbofan', '--single-threaded', '--min-semi-space-size=32'];
+
 /**
  * Most files share processes, in which Node loads the modules itself. That takes a quarter less CPU time than Vite's module
  * runner, which only the files that replace modules need.
  */
-const SHARING: TestUserConfig = {
+export const SHARING: TestUserConfig = {
   isolate: false,
   experimental: { viteModuleRunner: false, nodeLoader: false },
   execArgv: [
-    ...(Number.parseInt(process.versions.node, 10) < 24 ? ['--import', 'tsx/esm'] : []),
+    ...(IS_NODE_24 ? [] : ['--import', 'tsx/esm']),
     // WebAssembly strips types and validates templates. Optimizing it takes longer than running it.
     '--liftoff-only',
+    ...(IS_NODE_24 && process.env.FULL_SIZE === undefined ? FOR_SHORT_TESTS : []),
   ],
 };
+
+/** A poll of these tests often runs a whole command, and would take the cores from the work that it waits for. */
+export const SLOW_POLLS: TestUserConfig = { expect: { poll: { ...settings.expect?.poll, interval: 300 } } };
 
 const project = (name: string, own: TestUserConfig) => ({ test: { ...settings, name, ...own } });
 
@@ -65,6 +74,7 @@ export default defineConfig({
         exclude: [...NOT_OURS, ...ALONE_IN_INTEGRATION],
         globalSetup: BUILD_FIRST,
         ...SHARING,
+        ...SLOW_POLLS,
       }),
     ],
     coverage: {

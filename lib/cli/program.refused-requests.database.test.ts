@@ -4,6 +4,7 @@ import { type SimulatedEks, startSimulatedEks } from '../../sim/eks/simulated-ek
 import { type BerthBed, startBerthBed } from '../../test/beds/berth.ts';
 import { berthCommand } from '../../test/support/command.ts';
 import { placed, reported } from '../../test/support/running.ts';
+import { RUN_SEED, sized } from '../../test/support/tries.ts';
 import { readDefinition } from '../client/stored/definitions.ts';
 import { openApi } from '../console/api.ts';
 import { AGENT_GROUP_TAG, AGENTS_CLUSTER } from '../model/agent-group.ts';
@@ -158,9 +159,10 @@ it.each(CASES)(
     const sound = await attempt((kind) => kinds.add(kind));
     expect(kinds.size).toBeGreaterThan(3);
     expect(sound).toMatchObject({ isFalse: false, out: expect.stringMatching(claim?.[0] ?? /^/) });
-    for (const [error, cause] of Object.entries(CAUSES)) {
+    for (const [turn, [error, cause]] of Object.entries(CAUSES).entries()) {
       expect(sound.text).not.toMatch(cause);
-      for (const kind of kinds) {
+      // Every kind fails in one of the two ways, and in both at full size.
+      for (const kind of [...kinds].sort().filter((_, at) => sized((at + RUN_SEED) % 2 === turn, true))) {
         const { status, text, isFalse } = await attempt(refusing(kind, error));
         const about = `${error} of ${kind}`;
         // Queries take the place of this scan.

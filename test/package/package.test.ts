@@ -13,7 +13,7 @@ import { blockWith } from '../support/code-blocks.ts';
 import { pythonWithBoto3 } from '../support/python.ts';
 import { freePort } from '../truth/server.ts';
 import { installInto, pack, runIn, userEnv } from './packed.ts';
-import { commandsIn, commandsOf, linesOf } from './typed.ts';
+import { commandsIn, commandsOf, INSTALL_FROM_GIT, linesOf, SET_PATH } from './typed.ts';
 
 /** Berth as people get it: packed, and installed in empty projects outside of the checkout. */
 
@@ -145,7 +145,6 @@ describe('the README and the first steps', () => {
     return lines.join('\n');
   }
 
-  const SET_PATH = typed('export PATH="$PWD/node_modules/.bin:$PATH"');
   const inShell = (script: string, env = {}) => runIn(plain, ['sh', '-ec', `${SET_PATH}\n${script}`], env);
 
   /** Runs the `berth up` of a script, its other lines in a second terminal, and presses Ctrl-C. Answers what those printed. */
@@ -186,12 +185,7 @@ describe('the README and the first steps', () => {
     expect(commandsIn(text)).toEqual(['ls web#1', 'A=b jq .']);
   });
 
-  const install = typed('mkdir mine && cd mine && npm init -y', 'npm install git+file:///path/to/berth', SET_PATH);
-  it('install Berth from a git URL', async () => {
-    const script = `${install.replace('/path/to/berth', () => `"${PACKAGE_ROOT}"`)}\nberth --version`;
-    const printed = await runIn(folder, ['sh', '-ec', script], { npm_config_prefer_offline: 'true' });
-    expect(printed.trim().split('\n').at(-1)).toBe(manifest.version);
-  });
+  typed(INSTALL_FROM_GIT);
 
   const init = typed('berth init my-berth');
   it('write an app', async () => {

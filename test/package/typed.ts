@@ -7,6 +7,12 @@ const BLOCK = /^ *```(\w*)\n(.*?)^ *```/gms;
 /** Code in a sentence is a command if it has several words, and begins like a program and not like a setting or an output. */
 const COMMAND = /^(?:[A-Z_]+=\S+ )*(?:\.|[a-z][\w./-]*) /;
 
+export const SET_PATH = 'export PATH="$PWD/node_modules/.bin:$PATH"';
+/** It takes so long that it has a test file of its own. */
+export const INSTALL_FROM_GIT = `mkdir mine && cd mine && npm init -y
+npm install git+file:///path/to/berth
+${SET_PATH}`;
+
 /** The lines of a script, without their comments. */
 export function linesOf(script: string): string[] {
   const lines = script.split('\n').map((line) => line.replace(/(?:^|\s)#.*/, '').trim());

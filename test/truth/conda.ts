@@ -20,8 +20,17 @@ export function toolOf({ program, package: name, askVersion = '--version' }: Con
   };
 }
 
+/** Parts that run side by side may need the same package, so they take turns. */
+let turn: Promise<unknown> = Promise.resolve();
+
 /** The program from PATH if it is there. Otherwise it is installed from conda-forge, once. */
-export async function located(wanted: CondaProgram, progress: Progress): Promise<string> {
+export function located(wanted: CondaProgram, progress: Progress): Promise<string> {
+  const path = turn.then(() => locate(wanted, progress));
+  turn = Promise.allSettled([path]);
+  return path;
+}
+
+async function locate(wanted: CondaProgram, progress: Progress): Promise<string> {
   const { program, package: name, version, askVersion = '--version' } = wanted;
   const works = (path: string) => has({ name, proof: [path, askVersion] });
   if (works(program)) return program;

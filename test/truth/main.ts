@@ -87,20 +87,19 @@ function stop(signal: NodeJS.Signals): void {
 }
 process.on('SIGINT', stop).on('SIGTERM', stop);
 
-/** These parts take longest, and wait for their servers much of the time. */
-const LONGEST = ['aws', 'containers'];
+/** These parts take longest, so they begin first. */
+const LONGEST = ['aws', 'application', 'containers', 'workloads', 'templates'];
+/** More than two cores, since parts wait for their servers much of the time. */
+const LANES = 4;
 
-async function runInTurn(parts: readonly Part[]): Promise<Outcome[]> {
-  const outcomes: Outcome[] = [];
-  for (const part of parts) if (!commands.stopped) outcomes.push(await run(part));
-  return outcomes;
-}
-
-/** Runs the longest parts side by side, and beside them the others in turn. */
 async function runAll(parts: readonly Part[]): Promise<Outcome[]> {
-  const isLong = ({ name }: Part) => LONGEST.includes(name);
-  const lanes = [...parts.filter(isLong).map((part) => [part]), parts.filter((part) => !isLong(part))];
-  const outcomes = (await Promise.all(lanes.map(runInTurn))).flat();
+  const rank = ({ name }: Part): number => [...LONGEST, name].indexOf(name);
+  const waiting = parts.toSorted((a, b) => rank(a) - rank(b)).values();
+  const outcomes: Outcome[] = [];
+  const lane = async (): Promise<void> => {
+    for (const part of waiting) if (!commands.stopped) outcomes.push(await run(part));
+  };
+  await Promise.all(Array.from({ length: LANES }, lane));
   return outcomes.sort((a, b) => a.part.localeCompare(b.part));
 }
 

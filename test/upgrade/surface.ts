@@ -34,9 +34,16 @@ export async function presentSurface(): Promise<string[]> {
 /** The exports, and the methods and fields that Berth itself declares for each. */
 function exportLines(entries: Readonly<Record<string, string>>): string[] {
   const { options } = ts.convertCompilerOptionsFromJson(JSON.parse(textOf('tsconfig.json')).compilerOptions, '.');
+  // The members that these packages declare are not recorded, and reading them would take most of the time.
+  const isNeeded = (path: string): boolean => !/node_modules\/(aws-cdk-lib|@aws-sdk|@smithy)\//.test(path);
+  const host = {
+    ...ts.createCompilerHost(options),
+    fileExists: (path: string) => isNeeded(path) && ts.sys.fileExists(path),
+  };
   const program = ts.createProgram(
     Object.values(entries).map((path) => fromProjectRoot(path)),
     options,
+    host,
   );
   const checker = program.getTypeChecker();
   const isOurs = ({ name, declarations = [] }: ts.Symbol) =>

@@ -1,5 +1,6 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { fromPackageRoot } from '../../../lib/installation/root.ts';
 import { DEFAULT_PREFIX } from '../../../lib/store/tables.ts';
 import { makeCertificates } from '../../../sim/kubernetes/certificates.ts';
 import { runCommand, temporaryFolder } from '../command.ts';
@@ -75,7 +76,9 @@ export const part: Part = {
     const server = await startServer(command, () => isListening(port));
     try {
       progress('cdk bootstrap');
-      await runCommand({ command: ['npx', 'cdk', 'bootstrap'], env }, progress);
+      // In the checkout it would synthesize the app first.
+      const bootstrap = [fromPackageRoot('node_modules/.bin/cdk'), 'bootstrap', `aws://${ACCOUNT}/${REGION}`];
+      await runCommand({ command: bootstrap, env, cwd: folder }, progress);
       progress('cdk deploy --all');
       await deploy({ env, progress });
       return { env: { ...env, ...clientEnv(DEFAULT_PREFIX, `${endpoint}/${ACCOUNT}`) }, stop: () => server.stop() };

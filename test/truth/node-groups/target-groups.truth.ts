@@ -52,9 +52,7 @@ it('the scheduler keeps the targets of both types equal to the tasks, and tells 
   vi.stubEnv('POWERTOOLS_METRICS_NAMESPACE', 'Berth');
   keepOutput();
   // The function reads its environment when it is loaded, and another test of this part loads it too.
-  vi.resetModules();
-  onTestFinished(() => void vi.resetModules());
-  const { handler } = await import('../../../functions/scheduler/handler.ts');
+  const { handler } = await import(new URL('../../../functions/scheduler/handler.ts?again', import.meta.url).href);
   vi.useFakeTimers({ toFake: ['Date'], shouldAdvanceTime: true });
   onTestFinished(() => void vi.useRealTimers());
   const evaluateAfter = async (seconds: number, serviceId = 'web') => {

@@ -17,7 +17,7 @@ export type Bed = Awaited<ReturnType<typeof startBed>>;
 export async function startBed(onProgress: (step: string) => void, { scheduler = false } = {}) {
   // The limits go by real time, so a faster machine would count more requests.
   const partitionLimits = { readUnits: 1e9, writeUnits: 1e9 };
-  const engine = await startEngine({ paused: 'all', partitionLimits, onProgress, scheduler });
+  const engine = await startEngine({ warm: true, paused: 'all', partitionLimits, onProgress, scheduler });
   const { eventSources, meter } = engine;
   const connection = openConnection({ env: engine.env });
   const berth = berthOver(connection);

@@ -53,6 +53,7 @@ export async function workloadDemo(options: WorkloadDemo): Promise<number> {
   const display = progressDisplay(options);
   display.step('starting Berth on this machine');
   const engine = await startEngine({
+    warm: true,
     // The checks at the end need every task, so the reaper would have nothing to do.
     paused: ['TaskReaper'],
     // More processes than free cores would only compile the same code again.

@@ -72,6 +72,11 @@ export interface EngineOptions {
    * accounts; new ones may have only 10.
    */
   readonly accountConcurrency?: number | undefined;
+  /**
+   * True to load every function at the start, so that an invalid bundle fails then and the first event does not wait.
+   * Default: true with an `assembly`. Otherwise a function is loaded for its first event, as on Lambda.
+   */
+  readonly warm?: boolean | undefined;
   /** Processes that one function may have on this machine. Further invocations wait. Default 8. */
   readonly maxConcurrency?: number | undefined;
   /**
@@ -184,6 +189,7 @@ async function start(options: EngineOptions, cleanup: Cleanup): Promise<Engine> 
       clock,
       maxConcurrency: options.maxConcurrency ?? MAX_CONCURRENCY,
       accountConcurrency,
+      warm: options.warm ?? options.assembly !== undefined,
       onOutput: log,
     },
     cleanup,

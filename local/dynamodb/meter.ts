@@ -26,6 +26,8 @@ export interface MeterOptions {
   readonly partitionLimits?: PartitionLimits | undefined;
   /** Answers eventually consistent reads. Default: they see all writes. */
   readonly follower?: Follower | undefined;
+  /** Called after a request that may have changed the table. */
+  readonly onWrite?: (table: string) => void;
 }
 
 interface Request {
@@ -47,17 +49,19 @@ export class Meter {
   readonly #throughput: PartitionThroughput;
   readonly #transactions: OpenTransactions;
   readonly #follower: Follower | undefined;
+  readonly #onWrite: MeterOptions['onWrite'];
   readonly #consumers = new Map<string, LoopbackServer>();
   readonly #usage = new Map<string, Map<string, OperationUsage>>();
 
   /** @param endpoint URL of DynamoDB */
-  constructor(endpoint: string, { tables, access, partitionLimits, follower }: MeterOptions = {}) {
+  constructor(endpoint: string, { tables, access, partitionLimits, follower, onWrite }: MeterOptions = {}) {
     this.#database = new Upstream(endpoint);
     this.#tables = tables ?? new TableKeys({ region: '', account: '' }, []);
     this.#access = access;
     this.#throughput = new PartitionThroughput(this.#tables, partitionLimits);
     this.#transactions = new OpenTransactions(this.#tables);
     this.#follower = follower;
+    this.#onWrite = onWrite;
   }
 
   /** The URL at which requests are counted for `consumer`. */
@@ -147,7 +151,9 @@ export class Meter {
     } finally {
       // Also after a broken connection, since the write may have taken effect.
       for (const { name, table, attributes } of carriedOut) {
-        if (!READS.has(name)) this.#follower?.follow(tableName(table), [attributes]);
+        if (READS.has(name)) continue;
+        this.#follower?.follow(tableName(table), [attributes]);
+        this.#onWrite?.(tableName(table));
       }
     }
   }

@@ -101,7 +101,8 @@ export async function startMeter(resources: Resources, settings: MeterSettings, 
   const lag = () => delay(lagMs, undefined, { ref: false });
   const follower = lagMs > 0 ? await startFollower({ url, tables, keys, lag }, cleanup) : undefined;
   streams.onExpired = (table, deleted) => follower?.follow(table, deleted);
-  const meter = new Meter(url, { tables: keys, access, partitionLimits, follower });
+  const onWrite = (table: string): void => streams.countWrite(table);
+  const meter = new Meter(url, { tables: keys, access, partitionLimits, follower, onWrite });
   cleanup.add(() => meter.close());
   return meter;
 }

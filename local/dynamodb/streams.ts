@@ -17,6 +17,7 @@ export class Streams {
   /** Readers that search the streams for deletes by TTL. */
   readonly #readers = new Map<string, StreamReader>();
   readonly #expiries = new Set<string>();
+  readonly #writes = new Map<string, number>();
 
   constructor(client: DynamoDBStreamsClient, dynamodb: DynamoDBClient, tables: readonly CreatedTable[]) {
     this.client = client;
@@ -34,6 +35,15 @@ export class Streams {
     } finally {
       this.#readings.delete(reading);
     }
+  }
+
+  /** How many writes to a table the engine has seen. Others may write to a database that it has not started. */
+  writesTo(table: string): number {
+    return this.#writes.get(table) ?? 0;
+  }
+
+  countWrite(table: string): void {
+    this.#writes.set(table, this.writesTo(table) + 1);
   }
 
   /** True if the change is a delete by `expire`. */
@@ -59,6 +69,7 @@ export class Streams {
     for (const table of this.tables) {
       const deleted = await expireItems(this.#dynamodb, table, now);
       if (table.streamArn !== undefined && deleted.length > 0) await this.#mark(table.streamArn, table, deleted);
+      if (deleted.length > 0) this.countWrite(table.name);
       this.onExpired(table.name, deleted);
       count += deleted.length;
     }

@@ -1,8 +1,9 @@
 import { DeleteItemCommand, PutItemCommand } from '@aws-sdk/client-dynamodb';
 import { marshall } from '@aws-sdk/util-dynamodb';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import type { EpochMs } from '../../lib/time.ts';
 import { numbered, StreamBed } from '../../test/beds/stream.ts';
+import { Streams } from '../dynamodb/streams.ts';
 import { MovableClock } from '../functions/movable-clock.ts';
 import { BUNDLE_FILES } from '../test-assembly.ts';
 
@@ -55,6 +56,18 @@ describe('a change', () => {
     expect(removed.dynamodb).not.toHaveProperty('NewImage');
     expect(removed).not.toHaveProperty('userIdentity');
     expect(removed.eventID).not.toBe(inserted.eventID);
+  });
+
+  test.each(['the engine', 'another program'])('by %s ends the rest of a quiet stream', async (writer) => {
+    const [polls, reads] = [vi.spyOn(Streams.prototype, 'writesTo'), vi.spyOn(Streams.prototype, 'read')];
+    const counted = vi.spyOn(Streams.prototype, 'countWrite');
+    if (writer === 'another program') counted.mockReturnValue();
+    await bed.start();
+    bed.engine.eventSources.resume();
+    await expect.poll(() => polls.mock.calls.length - reads.mock.calls.length).toBeGreaterThan(2);
+    await bed.put('a/1');
+    await expect.poll(() => bed.got()).toHaveLength(1);
+    expect(counted).toHaveBeenCalledWith('Things');
   });
 
   test('that passes no filter causes no invocation, and is counted', async () => {

@@ -16,6 +16,8 @@ import { ShardProgress } from './stream-progress.ts';
 /** Milliseconds between reads of an empty stream. The pause doubles up to the cap, which is Lambda's rate. */
 const POLL_MS = 10;
 const POLL_CAP_MS = 250;
+/** Reads in a row that are left out while the engine sees no write. They would be most of the work of an idle engine. */
+const MOST_SKIPPED = 10;
 /** Milliseconds between checks by `idle`. */
 const IDLE_POLL_MS = 10;
 const RETRY_MS = 1_000;
@@ -41,6 +43,7 @@ export class StreamEventSource extends EventSource {
   /** Key of its checkpoints. */
   readonly #id: string;
   readonly #mapping: StreamMapping;
+  readonly #table: string;
   readonly #keys: readonly string[];
   /** The positions at which an earlier engine stopped. */
   readonly #positions: Positions;
@@ -52,6 +55,8 @@ export class StreamEventSource extends EventSource {
   #hurried = 0;
   /** Milliseconds between the last read and the next. */
   #rest = POLL_MS;
+  /** The number of writes before the last read, if that found nothing. */
+  #quiet: { readonly writes: number; skipped: number } | undefined;
   /** Ends the wait between two reads. */
   #readNow: () => void = () => undefined;
 
@@ -64,6 +69,7 @@ export class StreamEventSource extends EventSource {
     if (table === undefined) throw templateError(declared, `no table of the template has the stream ${sourceArn}`);
     this.#id = `${declared.stack.name}/${declared.logicalId}`;
     this.#mapping = streamMapping(resources, declaredMapping);
+    this.#table = table.name;
     this.#keys = table.keys;
     this.#positions = checkpoints.positions(this.#id, sourceArn) ?? {};
     this.#function = functionOf(context, declared, functionName);
@@ -93,7 +99,7 @@ export class StreamEventSource extends EventSource {
 
   protected async step(): Promise<void> {
     const isFull = this.#lanes().reduce((sum, lane) => sum + lane.length, 0) >= READ_AHEAD;
-    const read = isFull ? 0 : await this.#read();
+    const read = isFull ? 0 : await this.#readIfChanged();
     this.#wake();
     this.#rest = read === 0 ? Math.min(this.#rest * 2, POLL_CAP_MS) : POLL_MS;
     if (read > 0 || this.paused) return;
@@ -109,6 +115,17 @@ export class StreamEventSource extends EventSource {
 
   protected settled(): Promise<unknown> {
     return Promise.all(this.#lanes().map((lane) => lane.settled()));
+  }
+
+  async #readIfChanged(): Promise<number> {
+    const writes = this.context.streams.writesTo(this.#table);
+    if (this.#hurried === 0 && this.#quiet?.writes === writes && this.#quiet.skipped < MOST_SKIPPED) {
+      this.#quiet.skipped += 1;
+      return 0;
+    }
+    const read = await this.#read();
+    this.#quiet = read === 0 ? { writes, skipped: 0 } : undefined;
+    return read;
   }
 
   /** Reads the next records and returns their number. */

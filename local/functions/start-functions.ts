@@ -26,12 +26,13 @@ export interface FunctionsOptions {
   readonly maxConcurrency: number;
   /** Lambda's limit of concurrent invocations of all functions that have none of their own. */
   readonly accountConcurrency: number;
+  /** True to start an environment of each function at once. */
+  readonly warm: boolean;
   readonly onOutput: (functionName: string, ...output: Parameters<FunctionRunnerOptions['onOutput']>) => void;
 }
 
 /**
- * Starts the functions of the template, each with one warm environment. So an invalid bundle fails now, and the first event
- * does not wait. Returns the functions by short name.
+ * Starts the functions of the template, and returns them by short name.
  *
  * @throws FunctionInitError
  */
@@ -64,7 +65,7 @@ export async function startFunctions(
     functions.set(name, runner);
     cleanup.add(() => runner.stop());
   }
-  await Promise.all([...functions.values()].map((runner) => runner.warm()));
+  if (options.warm) await Promise.all([...functions.values()].map((runner) => runner.warm()));
   return functions;
 }
 

@@ -116,7 +116,12 @@ let callers: Running[] = [];
 async function expectCalled(release: string): Promise<void> {
   const waits = tasksOf('caller').map(async (caller) => {
     const { length } = await linesOf(caller);
-    await until(async () => (await linesOf(caller)).slice(length + 10).join()).toMatch(new RegExp(`${release}|failed`));
+    await until(async () => {
+      // A drain stops the caller of its node last.
+      if (!tasksOf('caller').some(({ name }) => name === caller.name)) return true;
+      const lines = (await linesOf(caller)).slice(length);
+      return lines.join().includes('failed') || lines.slice(5).join().includes(release);
+    }).toBe(true);
   });
   await Promise.all(waits);
   expect((await Promise.all(callers.map(linesOf))).flat().filter((line) => !line.startsWith('200 '))).toEqual([]);

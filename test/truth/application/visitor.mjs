@@ -1,4 +1,4 @@
-// Asks the URL twenty times a second until its input closes, and prints a line for each answer. It never tries again.
+// Asks the URL ten times a second until its input closes, and prints a line for each answer. It never tries again.
 process.stdin.on('end', () => process.exit()).resume();
 
 setInterval(async () => {
@@ -8,4 +8,4 @@ setInterval(async () => {
   } catch (error) {
     console.log(`failed: ${error.cause?.code ?? error.message}`);
   }
-}, 50);
+}, 100);

@@ -18,7 +18,7 @@ function findingsIn(...files: readonly string[]): unknown {
   return JSON.parse(spawnSync(process.env.TRUTH_CFN_LINT ?? '', options, { encoding: 'utf8' }).stdout);
 }
 
-it('cfn-lint finds nothing in a control plane with groups of both architectures', { timeout: 120_000 }, () => {
+it('cfn-lint finds nothing in a control plane with groups of both architectures', () => {
   const bed = new AgentsStack();
   onTestFinished(() => bed.close());
   bed.add('Workers');
@@ -42,7 +42,7 @@ it('cfn-lint finds nothing in the example with a node group, before and after it
   expect(findingsIn(first, later)).toEqual([]);
 });
 
-it('cfn-lint finds nothing when every prop and grant is used, in one stack and in two', { timeout: 300_000 }, () => {
+it('cfn-lint finds nothing when every prop and grant is used, in one stack and in two', () => {
   const folder = temporaryFolder();
   onTestFinished(() => rmSync(folder, { recursive: true }));
   const files = LAYOUTS.filter(({ hasFlags }) => hasFlags)

@@ -10,4 +10,4 @@ for count in itertools.count():
             print(answer.status, answer.read().decode(), flush=True)
     except Exception as error:
         print("failed:", error, flush=True)
-    time.sleep(0.1)
+    time.sleep(0.25)

@@ -41,9 +41,9 @@ const BAD_OPTIONS: Readonly<Record<string, string>> = {
 export const listing: Theme = {
   name: 'listing nodes',
   async play({ ask, prepare }) {
-    for (const of of ['a', 'b', 'c', 'd', 'e']) {
-      const labels = { contract: 'yes', of, n: String(of.charCodeAt(0)) };
-      await prepare(post(NODES, node(`contract-${of}`, { labels }, of === 'e' ? { unschedulable: true } : {})));
+    for (const letter of ['a', 'b', 'c', 'd', 'e']) {
+      const labels = { contract: 'yes', of: letter, n: String(letter.charCodeAt(0)) };
+      await prepare(post(NODES, node(`contract-${letter}`, { labels }, letter === 'e' ? { unschedulable: true } : {})));
     }
     const own = `${NODES}?${OWN_ONLY}`;
     await ask(

@@ -228,11 +228,11 @@ describe('while an update is paused, a node that rejects an earlier release', ()
   it('is a suspect if that release runs elsewhere', async () => {
     const bed = await paused();
     const [task] = bed.live('web#2');
-    cannotStart(bed, ({ nodeId }) => nodeId === task.nodeId);
+    cannotStart(bed, ({ nodeId }) => nodeId === task?.nodeId);
     for (const node of ['n1', 'n2', 'n3'])
-      if (node !== task.nodeId) bed.changeNode(node, { eligibility: 'ineligible' });
+      if (node !== task?.nodeId) bed.changeNode(node, { eligibility: 'ineligible' });
     bed.report(task, 'failed');
-    expect(suspectsOf(await bed.run(60))).toEqual([task.nodeId]);
+    expect(suspectsOf(await bed.run(60))).toEqual([task?.nodeId]);
   });
 
   it('is none if that release has stopped running everywhere', async () => {

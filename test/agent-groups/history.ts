@@ -127,6 +127,7 @@ export class History {
     const state = () =>
       JSON.stringify([
         bed.alive(),
+        [...bed.groups.keys()].map((name) => bed.aws.get(name)?.desired),
         countsTasks && bed.placed.size,
         bed.unended.length,
         bed.nodes.map(({ drain, relocations }) => [drain, relocations]),

@@ -3,6 +3,7 @@ import type { HistoryEvent } from '../model/history.ts';
 import { historyEvent } from '../model/history-event.ts';
 import { listed } from '../text.ts';
 import type { EpochMs } from '../time.ts';
+import { isFinished } from './reconcile/rollout.ts';
 import type { Rollout, SchedulerRecord } from './state/record.ts';
 
 type Step = readonly [HistoryEvent['kind'], HistoryEvent['level'], string];
@@ -58,7 +59,7 @@ function stepsOf(service: string, before: SchedulerRecord, after: SchedulerRecor
   }
   if (state === was) return steps;
   if (state === 'paused') steps.push(['rollout-paused', 'warning', `The rollout of ${service} is paused: ${cause}.`]);
-  if (state === 'complete' || state === 'rolled-back') {
+  if (isFinished(rollout)) {
     const what = state === 'complete' ? 'rollout' : 'rollback';
     steps.push(['rollout-finished', 'info', `The ${what} of ${service} to template ${short(target)} finished.`]);
   }

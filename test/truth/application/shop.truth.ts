@@ -113,12 +113,10 @@ const runInEach = (tasks: readonly Running[], line: string) => Promise.all(tasks
 let callers: Running[] = [];
 
 /** Waits until each caller has got the release again. No call may have failed. */
-async function expectCalled(release: string): Promise<void> {
-  const waits = tasksOf('caller').map(async (caller) => {
+async function expectCalled(release: string, staying = tasksOf('caller')): Promise<void> {
+  const waits = staying.map(async (caller) => {
     const { length } = await linesOf(caller);
     await until(async () => {
-      // A drain stops the caller of its node last.
-      if (!tasksOf('caller').some(({ name }) => name === caller.name)) return true;
       const lines = (await linesOf(caller)).slice(length);
       return lines.join().includes('failed') || lines.slice(5).join().includes(release);
     }).toBe(true);
@@ -237,7 +235,9 @@ it('fails no request in a drain', async () => {
   await until(() => [...tasksOf('web'), ...tasksOf('api')].map((task) => task.node === node)).toEqual(
     Array(6).fill(false),
   );
-  await Promise.all([expectServed('web2', 4), expectCalled('web2')]);
+  // The drain stops the caller of that node last.
+  const staying = tasksOf('caller').filter((caller) => caller.node !== node);
+  await Promise.all([expectServed('web2', 4), expectCalled('web2', staying)]);
   await berth(`node drain shop ${node.id} off`, []);
 });
 

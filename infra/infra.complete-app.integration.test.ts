@@ -1,3 +1,4 @@
+import { readFileSync } from 'node:fs';
 import { Stack } from 'aws-cdk-lib';
 import { Template } from 'aws-cdk-lib/assertions';
 import * as elb from 'aws-cdk-lib/aws-elasticloadbalancingv2';
@@ -50,6 +51,23 @@ describe.each(LAYOUTS)('every prop and grant together, with %j', (layout) => {
     for (const template of templates) expect(() => Template.fromJSON(template)).not.toThrow();
     expect(quotaProblems({ all: all.Resources })).toEqual([]);
     expect(JSON.stringify(all)).not.toContain('Token[');
+  });
+
+  test.each([
+    ['plan applier', 'BerthFunctionsPlanApplier'],
+    ['task reporter', 'BerthFunctionsTaskReporter'],
+    ['task reaper', 'BerthFunctionsTaskReaper'],
+    ['task sweeper', 'BerthFunctionsTaskSweeper'],
+    ['scheduler', 'BerthFunctionsScheduler'],
+    ['node scaler', 'BerthFunctionsNodeScaler'],
+  ])('lets the %s call only services whose VPC endpoints the manual lists', (name, owner) => {
+    const rows = readFileSync('docs/reference-deployment.md', 'utf8').split('## VPC endpoints')[1]?.split('\n');
+    const row = rows?.find((line) => line.split('|')[1]?.includes(name));
+    const services = new Set(rightsOf(all, owner).map((right) => right.split(':')[0]));
+    // AWS itself uses these permissions, from outside the VPC.
+    for (const service of ['logs', 'xray', 'kms', 'ec2', 'lambda']) services.delete(service);
+    expect(services).toContain('dynamodb');
+    for (const service of services) expect(row).toContain(`\`${service}\``);
   });
 
   test('gives users and groups what a role gets', () => {

@@ -187,7 +187,7 @@ describe('berth plan', () => {
     expect(checked.out).toMatch(/^PLAN +STATUS +INDEX +PLACED +STOPPED +PREEMPTED +REJECTED BY\nx1 +applied +\d+ +1/);
     expect(checked.out).not.toContain('alone');
     const both = await berth('plan', 'check', file('a.json', plan('xa')), file('b.json', plan('xb')));
-    expect(both.out).toMatch(/\neach plan was checked separately: .*\n$/);
+    expect(both.out).toMatch(/\nthis is a preview: nothing was sent\neach plan was checked separately: .*\n$/);
     const rejected = await berth('plan', 'check', file('big.json', plan('x2', 'n1', 5000)));
     expect(rejected.status).toBe(3);
     expect(rejected.out).toMatch(/x2 +n1 +cpu +5000 of cpu asked for, 1000 of 1000 free/);

@@ -129,6 +129,7 @@ function checkCommand(cli: Cli): Command {
               checks.map(({ result }) => result),
               plans,
             ),
+            'this is a preview: nothing was sent',
             ...notes,
           ].join('\n'),
         );

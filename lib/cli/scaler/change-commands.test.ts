@@ -71,8 +71,10 @@ it('override keeps one that somebody adds at the same time, and says if that one
   await berth('override a --replicas 7 --for 1h');
   expect(await berth('override a --replicas 5 --for 90m')).toMatchObject({
     status: 3,
-    out: expect.stringContaining('sets the target to 40'),
+    out: expect.stringContaining('sets the target to 40: remove it with --remove --name launch'),
   });
+  expect((await berth('override a --replicas 50 --floor --for 1h')).out).toContain('40: leave out --floor, or remove');
+  await berth('override a --replicas 5 --for 90m');
   await berth('override a --remove --name launch');
   const [{ start, end, ...override }, ...others] = specs()[0].overrides;
   expect([override, Date.parse(end) - Date.parse(start), others]).toMatchObject([

@@ -3,7 +3,7 @@ import { telling } from '../../client/changes/tell.ts';
 import { cronTimes } from '../../cron/croner.ts';
 import { CallError } from '../../errors.ts';
 import { readSpec } from '../../node-scaler/gameservernode/spec.ts';
-import { targetAt } from '../../node-scaler/gameservernode/target.ts';
+import { exactOverridesAt, targetAt } from '../../node-scaler/gameservernode/target.ts';
 import { NODE_ANNOTATIONS } from '../../node-scaler/state/annotations.ts';
 import { clusterIdOf } from '../../node-scaler/state/cluster-settings.ts';
 import type { InspectableCluster } from '../../providers/reach-cluster.ts';
@@ -84,7 +84,8 @@ function obstacleTo({ replicas, floor, start }: Override, spec: RawSpec): string
   if (read.spec.paused) return 'the node group is paused: run berth scaler resume';
   const target = targetAt(read.spec, start, cronTimes).replicas;
   if (floor ? target >= replicas : target === replicas) return undefined;
-  return `another active override sets the target to ${target}: remove it with --remove --name NAME`;
+  const other = exactOverridesAt(read.spec, start).find((one) => one.replicas === target)?.name;
+  return `another active override sets the target to ${target}: ${floor ? 'leave out --floor, or ' : ''}remove it with --remove --name ${other}`;
 }
 
 /** Changes the named objects, or all of the cluster. Throws BadInputError before any change if a name is unknown. */

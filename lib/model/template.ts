@@ -221,6 +221,8 @@ const payloadSchema = z.object({
   probationSeconds: z.optional(z.number()),
   /** Where the last of those tasks have failed early, and when. `twice`: so often there that it was no accident. */
   failedOn: z.optional(z.array(z.object({ nodeId, at: z.number(), twice: z.boolean() }))),
+  /** True if it takes the place of a task that was running, so that an early exit with 0 is a failure. */
+  mustRun: z.optional(z.boolean()),
 });
 export type ScheduledPayload = z.output<typeof payloadSchema>;
 

@@ -10,7 +10,7 @@ import { brokenConstraint, closureOf } from './placement/constraints.ts';
 import { amountText, type Nodes } from './placement/room.ts';
 import type { SchedulerNode } from './ports.ts';
 import { stuckAt } from './reconcile/lasting-failure.ts';
-import { hasCrashed, hasFinished, isOnProbation, restartAfter } from './reconcile/restart.ts';
+import { hasCrashed, hasFinished, isComplete, isOnProbation, restartAfter } from './reconcile/restart.ts';
 import { brokenRule } from './reconcile/situation.ts';
 import { completesRun, endOf, hasExited, isOfRun, isWanted, mayRun, type SlotTask } from './reconcile/slot-view.ts';
 import type { Lack } from './state/needs.ts';
@@ -184,6 +184,10 @@ function afterExit(task: SlotTask, definition: Definition): Standing {
     return { kind: 'failing', reason: `${end} It has reached its restart limit of ${maxAttempts}.` };
   if (restart !== 'not-wanted')
     return { kind: hasFinished(task, definition) ? 'starting' : 'failing', reason: `${end} It will be restarted.` };
+  if (task.state === 'complete' && !isComplete(task, definition)) {
+    const advice = 'If it is meant to end, remove the service and apply it as a job.';
+    return { kind: 'failing', reason: `${end} It had replaced a running task, and ended too early. ${advice}` };
+  }
   const reason = `${end} The restart condition is ${condition}.`;
   return { kind: task.state === 'complete' ? 'ended' : 'failing', reason };
 }

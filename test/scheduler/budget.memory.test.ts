@@ -356,13 +356,6 @@ describe('a paused release', () => {
     (await bed.run(60)).define('web', { replicas: 3 });
     expect((await bed.run()).running('web')).toEqual(images);
   });
-
-  it('is none if its one-shot task exits with 0', async () => {
-    const bed = await withWeb({ restart: { condition: 'on-failure' }, replicas: 2 });
-    cannotStart(bed, (task) => bed.imageOf(task) === 'v2', 'complete');
-    bed.define('web', { image: 'v2' });
-    expect((await bed.run(1)).status('web').condition).toBe('complete');
-  });
 });
 
 describe('the last good release', () => {

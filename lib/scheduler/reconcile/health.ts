@@ -3,7 +3,7 @@ import { withHealthySlot } from '../state/releases.ts';
 import { NOT_ALLOWED } from '../targets/admission.ts';
 import { mayBeNodesFault } from './blame.ts';
 import { reviewStable } from './good-release.ts';
-import { hasCrashed, hasStayedUp, isOnProbation, probationEndOf, restartAfter } from './restart.ts';
+import { hasCrashed, hasStayedUp, isComplete, isOnProbation, probationEndOf, restartAfter } from './restart.ts';
 import { countFailure, isFinished, isUnderWay, mayTurnBack } from './rollout.ts';
 import { type Look, obstacleTo, type Slot } from './round.ts';
 import { endOf, isWanted, mayRun, type SlotTask } from './slot-view.ts';
@@ -21,7 +21,7 @@ function healthOf(round: Look, task: SlotTask | undefined): SlotHealth {
   const { definition, nodes, now } = round;
   if (!task) return { isDown: true, isUnknown: false, isFailing: false };
   const isRunning = task.state === 'running' && mayRun(task, nodes) && !obstacleTo(round, task);
-  const isDone = task.state === 'complete' && typeof restartAfter(task, definition, now) === 'string';
+  const isDone = isComplete(task, definition) && typeof restartAfter(task, definition, now) === 'string';
   return {
     isDown: !isRunning && !isDone,
     isUnknown: isRunning && nodes.get(task.nodeId)?.status !== 'ready',

@@ -2,7 +2,7 @@ import { longestStopDelaySecondsOf } from '../../model/stop-delay.ts';
 import { dropMove, enterMove, finishMove, openMoveOf } from '../state/progress.ts';
 import type { Move } from '../state/record.ts';
 import { hasTurn, policyOf } from './budget.ts';
-import { FRESH, type Restart, restartAfter, rowOf } from './restart.ts';
+import { FRESH, isComplete, type Restart, restartAfter, rowOf } from './restart.ts';
 import { countFailure } from './rollout.ts';
 import { obstacleTo, type Round, type Slot, type Step, stopsOf } from './round.ts';
 import { endOf, hasExited, hasVanished, isWanted, mayRun, ranFor, type SlotTask } from './slot-view.ts';
@@ -114,7 +114,7 @@ function judge(round: Round, move: Move, task: SlotTask | undefined): Verdict {
   const monitor = policyOf(definition, progress.rollout).monitorSeconds * 1000;
   const ran = task && ranFor(task, now);
   if (task && hasExited(task)) {
-    const isDone = task.state === 'complete' && definition.restart.condition !== 'any';
+    const isDone = isComplete(task, definition) && definition.restart.condition !== 'any';
     const hasOutlived = monitor > 0 && (ran ?? 0) >= monitor;
     return isDone || hasOutlived ? PASSED : { is: 'failed', cause: endOf(task) };
   }

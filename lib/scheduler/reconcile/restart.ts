@@ -32,10 +32,20 @@ export function hasStayedUp(task: SlotTask, now: number, seconds: number = STAYE
   return (ranFor(task, now) ?? 0) >= seconds * 1000;
 }
 
+/** True if the task has run for so long that an exit with 0 is not early. */
+export function hasWorked(task: SlotTask, { update }: Definition, now: number): boolean {
+  return (ranFor(task, now) ?? 0) >= Math.max(REAL_WORK_MS, task.mustRun ? update.monitorSeconds * 1000 : 0);
+}
+
 /** True if the task has exited with 0, and that is no sign of trouble. */
-export function hasFinished(task: SlotTask, { restart, mode }: Definition): boolean {
-  const hasWorked = (ranFor(task, task.appliedAt) ?? 0) >= REAL_WORK_MS;
-  return task.state === 'complete' && (hasWorked || isJob(mode) || restart.condition !== 'any');
+export function hasFinished(task: SlotTask, definition: Definition): boolean {
+  const mayEndEarly = isJob(definition.mode) || (definition.restart.condition !== 'any' && !task.mustRun);
+  return task.state === 'complete' && (mayEndEarly || hasWorked(task, definition, task.appliedAt));
+}
+
+/** True if the task has exited with 0, unless it had to keep running and has not. */
+export function isComplete(task: SlotTask, definition: Definition): boolean {
+  return task.mustRun ? hasFinished(task, definition) : task.state === 'complete';
 }
 
 /** True if the task's end is a sign of trouble. To vanish once is none: machines are restarted. */

@@ -11,6 +11,7 @@ import { preemptionFor } from '../placement/preemption.ts';
 import type { Lack } from '../state/needs.ts';
 import type { Exclusion } from '../state/record.ts';
 import { keyOfNode } from '../state/slot-keys.ts';
+import { mustRunAfter } from './must-run.ts';
 import { requestToLeave, returnOf } from './relocations.ts';
 import type { Restart } from './restart.ts';
 import { neighboursOf, type Round, refOf, type Slot, type Step, stopsOf } from './round.ts';
@@ -78,10 +79,20 @@ export function placeSuccessor(round: Round, slot: Slot, succession: Succession)
   for (const victim of found.victims) victims.delete(victim);
   const sequence = nextSequence(round, slot);
   const delaySeconds = isReturn ? 0 : succession.delaySeconds;
+  const mustRun = mustRunAfter(round, lastOf(slot), { template, startFirst }) || undefined;
   return {
     placement: {
       ...demand,
-      payload: payloadText({ template, sequence, failures, delaySeconds, interruptions, probationSeconds, failedOn }),
+      payload: payloadText({
+        template,
+        sequence,
+        failures,
+        delaySeconds,
+        interruptions,
+        probationSeconds,
+        failedOn,
+        mustRun,
+      }),
       desiredState: !startFirst && slot.tasks.some((task) => isAwaited(round, task)) ? 'ready' : 'running',
       // The condition would cost the applier a query.
       ...(startFirst || slot.isUnused ? {} : { replaces: wanted.find(isLive)?.taskId ?? null }),

@@ -5,7 +5,7 @@ import { hasOption, innerCommand, pathOf } from './command-tree.ts';
 import type { Cli } from './context.ts';
 import { prefixOfEnvironment } from './environment.ts';
 import { BadInputError, type Io } from './io.ts';
-import { settledPool, subjectOf } from './pool-search.ts';
+import { type Subject, settledPool, subjectOf } from './pool-search.ts';
 
 /** A command about one pool takes it by `--pool`, as its first argument if it has one, from BERTH_POOL, or finds it. */
 
@@ -45,13 +45,13 @@ export async function withSettledPool(program: Command, argv: readonly string[],
   const path = pathOf(command);
   const isOwnChoice = NEVER_SETTLED.includes(path) || path === 'why' || argv.some((word) => UNSETTLING.test(word));
   if (!IN_ONE_POOL.has(command) || isOwnChoice || cli.io.env.BERTH_POOL) return argv;
-  const { operands, option, prefix = prefixOfEnvironment(cli.io.env) } = wordsOf(command, argv.slice(at));
+  const { operands, option, filter, prefix = prefixOfEnvironment(cli.io.env) } = wordsOf(command, argv.slice(at));
   const own = command.registeredArguments.slice(takesArgument(command) ? 1 : 0);
   const isComplete = operands.length >= own.filter(({ required }) => required).length;
   if (option !== undefined || !isComplete || (takesArgument(command) && !lacksPool(command, operands))) return argv;
   let pool: string | undefined;
   await cli.run(prefix === undefined ? {} : { prefix }, async (run) => {
-    pool = await settledPool(run, subjectOf(own[0]?.name(), operands[0]));
+    pool = await settledPool(run, subjectOf(own[0]?.name(), operands[0]) ?? filter);
     return undefined;
   });
   if (pool !== undefined && hasOption(command, '--dry-run')) cli.io.err(`berth: the pool is ${pool}\n`);
@@ -90,11 +90,11 @@ function missingArgumentError(command: Command, name: string): BadInputError {
   return new BadInputError(`missing required argument '${name}': run berth ${pathOf(command)} ${usage.join(' ')}`);
 }
 
-/** The arguments of a command, and the values of `--pool` and `--prefix`. */
+/** The arguments of a command, the values of `--pool` and `--prefix`, and what `--service` or `--node` names. */
 function wordsOf(
   command: Command,
   words: readonly string[],
-): { operands: string[]; option: string | undefined; prefix: string | undefined } {
+): { operands: string[]; option: string | undefined; prefix: string | undefined; filter: Subject | undefined } {
   const [operands, rest]: [string[], string[]] = [[], [...words]];
   const values = new Map<string, string | undefined>();
   for (let word = rest.shift(); word !== undefined; word = rest.shift()) {
@@ -105,7 +105,8 @@ function wordsOf(
       values.set(word, rest.shift());
     }
   }
-  return { operands, option: values.get('--pool'), prefix: values.get('--prefix') };
+  const filter = subjectOf('service', values.get('--service')) ?? subjectOf('node', values.get('--node'));
+  return { operands, option: values.get('--pool'), prefix: values.get('--prefix'), filter };
 }
 
 function lacksPool({ registeredArguments: all }: Command, operands: readonly string[], option?: string): boolean {

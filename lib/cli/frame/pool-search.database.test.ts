@@ -49,6 +49,8 @@ describe('with several pools', () => {
     ['node mark n1 ready', 'prod'],
     ['node status prod n1 ready', 'prod'],
     ['service endpoints trial', 'test'],
+    ['task list --service trial', 'test'],
+    ['task list --node n1', 'prod'],
     ['service scale shop --replicas 1 --detach', 'prod'],
   ])('berth %s finds the pool %s by the name', async (line, pool) => expect(await poolOf(line)).toBe(pool));
 
@@ -57,6 +59,7 @@ describe('with several pools', () => {
     ['why both', 2, 'both is in prod, test'],
     ['node drain t1', 2, "missing required argument 'on|off'"],
     ['node eligibility t1', 2, "missing required argument 'eligible|ineligible'"],
+    ['task list --node both', 2, 'both is in prod, test'],
     ['snapshot', 2, 'there are prod, test'],
     ['service endpoints shpo', 1, 'none of the pools prod, test has a service shpo'],
     ['why shpo', 1, 'nothing is named shpo'],

@@ -127,6 +127,11 @@ it("copies a config into the template, and never a secret's value", () => {
   expect(JSON.stringify(file)).not.toContain('hunter2');
 });
 
+it('reports only the variable if an image needs one that is not set', () => {
+  const problems = problemsOf('services: { web: { image: "web:${TAG:?}" } }');
+  expect(problems).toEqual([expect.stringContaining('the variable TAG is required')]);
+});
+
 it('lists every problem with its line', () => {
   const lines = `privileged: true
 ports: [80, "8000-8010:80"]

@@ -188,7 +188,8 @@ function checkedService(name: string, field: Field, stack: Stack): ScheduledServ
     const written = (key: string) => key.replace(/Seconds$/, '').replace(/[A-Z]/g, (one) => `_${one.toLowerCase()}`);
     const parts = (isFreeText(path) ? [head] : [head, ...keys].map(written)).filter((key) => key !== '');
     const at = parts.reduce((outer, key) => outer.at(/^\d+$/.test(key) ? Number(key) : key), field);
-    at.refuse(message);
+    // An image that is written but cannot be read has its own problem, and is not missing.
+    if (head !== 'image' || !at.isThere || at.text() !== undefined) at.refuse(message);
   }
   return data;
 }

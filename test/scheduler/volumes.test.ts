@@ -71,6 +71,15 @@ describe('a slot follows its data', () => {
     expect(copiesOf(await bed.run())).toEqual(['n1']);
   });
 
+  it('and waits for its copy to be forgotten if a constraint names another node, as after a restore', async () => {
+    const bed = await withData();
+    bed.define('web', { replicas: 0 });
+    (await bed.run(60)).define('web', { replicas: 1, ...only('n1') });
+    expect((await bed.run(60)).where('web')).toEqual([]);
+    bed.forgetCopy('data', 'n2');
+    expect((await bed.run(60)).where('web')).toEqual(['n1']);
+  });
+
   it('and stays blocked while its volumes are on two nodes', async () => {
     const bed = await withData();
     bed.define('other', { mounts: mountsOf('logs'), ...only('n1') });

@@ -131,7 +131,7 @@ test('a restored scheduler keeps running tasks and finished jobs, and catches up
   eventSources.resume();
   for (const [, line = ''] of STEPS.matchAll(/^ +berth ([^#\n]+)/gm)) {
     const words = line.trim().replace('Berth2', 'Berth').replace('POOL', 'prod').replace('compose.yaml', '-');
-    await run(next, words.replace('SERVICE', 's_web').replace('GLOBAL', 's_logs'), file('v2'));
+    await run(next, words.replace('SERVICE', 's_web').replace('GLOBAL', 's_logs').replace('STACK', 's'), file('v2'));
   }
   const [, body = '', queue] = /send-message --message-body '(.*?)'.*?--queue-name Berth2(\S+)/s.exec(STEPS) ?? [];
   const message = { QueueUrl: queues.get(`Berth${queue}`)?.url, MessageBody: body.replace('POOL', 'prod') };

@@ -1,3 +1,4 @@
+import type { DynamoDBDocumentClient } from '@aws-sdk/lib-dynamodb';
 import { nodeNames, planOn } from '../demo/run/load.ts';
 import { roomyPool, VirtualApplier } from './applier.ts';
 import { type Bed, expectStatuses } from './bed.ts';
@@ -13,7 +14,8 @@ export async function large(bed: Bed): Promise<Measure[]> {
     0,
     nodes.flatMap((node) => Array(5).fill(node)),
   );
-  const run = await new VirtualApplier(bed).apply([{ ...plan, allAtOnce: true }]);
+  const connection = { ...bed.connection, dynamo: oneAtATime(bed.connection.dynamo) };
+  const run = await new VirtualApplier({ ...bed, connection }).apply([{ ...plan, allAtOnce: true }]);
   expectStatuses(run.results, { applied: 1 });
   const title = '5,000 placements on 1,000 nodes';
   return [
@@ -22,4 +24,15 @@ export async function large(bed: Bed): Promise<Measure[]> {
     count(`${title}: write units per placement`, run.writeUnits / run.placements, { unit: 'WCU', atMost: 4.5 }),
     count(`${title}: the pool waits for`, run.seconds, { unit: 's' }),
   ];
+}
+
+/** On a slow machine, some of the parallel transactions would time out, and their retries would change the counts. */
+function oneAtATime(dynamo: DynamoDBDocumentClient): DynamoDBDocumentClient {
+  let previous: Promise<unknown> = Promise.resolve();
+  const send = (command: object): Promise<unknown> => {
+    const answer = previous.then(() => (dynamo.send as (command: object) => Promise<unknown>)(command));
+    previous = Promise.allSettled([answer]);
+    return answer;
+  };
+  return { send } as unknown as DynamoDBDocumentClient;
 }

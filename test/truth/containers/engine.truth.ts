@@ -86,7 +86,8 @@ describe.concurrent('an agent with the Engine API', () => {
     const secrets = [{ name: 'key', target: '/key' }];
     await node.place('tells', shell(IDLE, { secrets, ...check('sh', '-c', 'echo "denied: $(cat /key)" >&2; false') }));
     await node.place('lacks', shell(IDLE, check('curl')));
-    await node.place('greedy', shell('exec tail /dev/zero', { limits: { memory: 16 } }));
+    // containerd can miss that a container runs out of memory in the moment of its start.
+    await node.place('greedy', shell('sleep 2; exec tail /dev/zero', { limits: { memory: 16 } }));
     await node.reaches('tells', 'failed', 'its health check has failed 1 times: denied: ***');
     await node.reaches('lacks', 'failed', expect.stringContaining('not found'));
     await node.reaches('greedy', 'failed', 'out of memory (exit status 137)');

@@ -4,8 +4,8 @@ import { expect, it } from 'vitest';
 import type { EngineConnection } from './connection.ts';
 import { Containers } from './containers.ts';
 
-/** What is known of a running container after these events and its exit with 137, without another request. */
-async function exitAfter(earlier: readonly [string, string?][], PortBindings: object): Promise<unknown> {
+/** Sends these events about a running container, which exits with `exitCode`. */
+async function containersAfter(heard: readonly [string, string?][], PortBindings: object, exitCode: number) {
   const events = new PassThrough();
   const running = { Id: '1', State: { Status: 'running' }, Config: { Labels: {} }, HostConfig: { PortBindings } };
   const json = async (_method: string, path: string) => (path === '/containers/a/json' ? running : []);
@@ -14,19 +14,35 @@ async function exitAfter(earlier: readonly [string, string?][], PortBindings: ob
   await containers.daemon();
   containers.noteChange('a');
   await containers.update('a');
-  for (const [Action, signal] of [...earlier, ['die']]) {
-    events.write(`${JSON.stringify({ Action, Actor: { Attributes: { name: 'a', signal, exitCode: '137' } } })}\n`);
+  for (const [Action, signal] of heard) {
+    events.write(
+      `${JSON.stringify({ Action, Actor: { Attributes: { name: 'a', signal, exitCode: `${exitCode}` } } })}\n`,
+    );
   }
   await turn();
+  Object.assign(running.State, { Status: 'exited', ExitCode: exitCode });
+  return containers;
+}
+
+/** What is known of the container after these events and its exit, without another request. */
+async function exitAfter(earlier: readonly [string, string?][], ports: object, exitCode: number): Promise<unknown> {
+  const containers = await containersAfter([...earlier, ['die']], ports, exitCode);
   return containers.isCurrent('a') ? containers.lastSeen('a')?.exit?.status : 'to be inspected';
 }
 
-it.each<[string, [string, string?][], object, unknown]>([
-  ['has crashed', [], {}, 137],
-  ['was killed', [['kill', '9']], {}, 137],
-  ['may have been stopped by a daemon that shuts down', [['kill', '15']], {}, 'to be inspected'],
-  ['has run out of memory', [['oom']], {}, 'to be inspected'],
-  ['still holds a port', [], { '80/tcp': [] }, 'to be inspected'],
-])('the exit of a container that %s', async (_what, earlier, ports, expected) => {
-  expect(await exitAfter(earlier, ports)).toBe(expected);
+it.each<[string, [string, string?][], object, number, unknown]>([
+  ['has crashed', [], {}, 1, 1],
+  ['was killed', [['kill', '9']], {}, 137, 137],
+  ['was killed, but not through Docker', [], {}, 137, 'to be inspected'],
+  ['may have been stopped by a daemon that shuts down', [['kill', '15']], {}, 137, 'to be inspected'],
+  ['has run out of memory', [['oom']], {}, 1, 'to be inspected'],
+  ['still holds a port', [], { '80/tcp': [] }, 1, 'to be inspected'],
+])('the exit of a container that %s', async (_what, earlier, ports, exitCode, expected) => {
+  expect(await exitAfter(earlier, ports, exitCode)).toBe(expected);
+});
+
+it('a container has run out of memory even if that event follows its exit', async () => {
+  const containers = await containersAfter([['die'], ['oom']], {}, 137);
+  await containers.update('a');
+  expect(containers.lastSeen('a')?.exit).toMatchObject({ status: 137, isOutOfMemory: true });
 });

@@ -155,7 +155,8 @@ export class Containers {
     const wasStopped = wasStoppedByOthers(entry);
     // A daemon that shuts down stops its containers in the same way, but accepts no new connection by then.
     if (wasStopped) await this.#reconnectIfRestarted();
-    return { ...container, exit: { status: State.ExitCode, isOutOfMemory: !!State.OOMKilled, wasStopped } };
+    const isOutOfMemory = Boolean(State.OOMKilled || entry.hasRunOutOfMemory);
+    return { ...container, exit: { status: State.ExitCode, isOutOfMemory, wasStopped } };
   }
 
   async #reconnectIfRestarted(): Promise<void> {
@@ -252,6 +253,8 @@ function plainExitOf(entry: Entry, status: number): Container | undefined {
   const { known, changes, setup, hasRunOutOfMemory } = entry;
   if (known?.is !== 'running' || changes > 0 || !setup || !Number.isInteger(status)) return undefined;
   if (setup.hasPorts || hasRunOutOfMemory || wasStoppedByOthers(entry)) return undefined;
+  // A SIGKILL that Docker has not sent may be for lack of memory, and containerd can report that after the exit.
+  if (status === 137 && !entry.signals.has('9')) return undefined;
   return { ...known, is: 'exited', exit: { status, isOutOfMemory: false, wasStopped: false } };
 }
 

@@ -11,6 +11,7 @@ import { isGlobal, markersOn } from './placement/demand.ts';
 import type { SchedulerContext, SchedulerNode, SchedulerSnapshot } from './ports.ts';
 import { readDrained, readTemplates } from './reads.ts';
 import { replicasOf, slotsFor } from './reconcile/replicas.ts';
+import { isUnderWay } from './reconcile/rollout.ts';
 import type { Slot } from './reconcile/round.ts';
 import { isWanted, slotTasksOf } from './reconcile/slot-view.ts';
 import { runningTemplatesOf, type ServingOptions, type ServingTask, servingTasksOf } from './serving.ts';
@@ -126,9 +127,12 @@ export class RoundReader {
     }
     const nodes = new Map(keys.every(isNumbered) ? [] : snapshot.nodes.map((node) => [node.nodeId, node]));
     const slots = found.filter(({ nodeId }) => nodeId === undefined || nodes.has(nodeId));
-    const draining = slots.flatMap(({ nodeId }) =>
-      mode === 'global' && nodeId && nodes.get(nodeId)?.drain ? [nodeId] : [],
-    );
+    // Where a stopped task keeps its room, the snapshot does not tell an update whether a draining node still serves.
+    const isUnclear = snapshot.settings.stopRelease === 'terminal' && isUnderWay(rollout);
+    const isNeeded = (node: SchedulerNode): boolean =>
+      slots.some(({ nodeId }) => nodeId === node.nodeId) || (isUnclear && markersOn(node, serviceId) > 0);
+    const draining =
+      mode === 'global' ? snapshot.nodes.flatMap((node) => (node.drain && isNeeded(node) ? node.nodeId : [])) : [];
     const [drained, volumes] = await Promise.all([
       readDrained(store, pool, draining),
       this.#readVolumes(slotVolumeNames(serviceId, slots, templates)),

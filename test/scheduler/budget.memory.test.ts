@@ -164,6 +164,32 @@ describe('the last replica that serves', () => {
     },
   );
 
+  it.each(['plan', 'terminal'] as const)(
+    'of a global service is kept beside a drained node (%s)',
+    async (stopRelease) => {
+      const bed = await withWeb({ mode: 'global' }, { nodes: 3, settings: { stopRelease } });
+      bed.agent = (task, usual) => (task.nodeId === 'n1' ? undefined : usual);
+      bed.changeNode('n1', { drain: true });
+      bed.changeNode('n2', { status: 'disconnected' });
+      (await bed.run()).define('web', { image: 'v2' });
+      (await bed.run(10)).changeNode('n2', { eligibility: 'ineligible' });
+      expect((await bed.run(50)).running('web@n3')).toEqual(['v1']);
+      bed.changeNode('n2', { status: 'ready', eligibility: 'eligible' });
+      expect((await bed.run(60)).running('web@n3')).toEqual(['v2']);
+    },
+  );
+
+  it('of a global service is kept while a draining node restarts the other one', async () => {
+    const bed = await withWeb({ replicas: 2, cpu: 6 });
+    bed.define('logs', { mode: 'global' });
+    (await bed.run(60)).changeNode('n1', { drain: true });
+    await bed.run();
+    bed.agent = (task, usual) => (usual === 'running' && task.nodeId === 'n1' ? undefined : usual);
+    bed.report(bed.live('logs@n1')[0], 'failed');
+    bed.define('logs', { image: 'v2' });
+    expect((await bed.run(60)).running('logs@n2')).toEqual(['v1']);
+  });
+
   it.each([1, 3])('is kept if a bad release comes with more replicas than %i', async (replicas) => {
     const bed = await withWeb({ replicas });
     bed.define('web', { image: 'bad', replicas: replicas + 2 });

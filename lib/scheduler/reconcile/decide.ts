@@ -10,6 +10,7 @@ import type { Victim } from '../placement/preemption.ts';
 import { type Nodes, nodesAt } from '../placement/room.ts';
 import type { SchedulerNode } from '../state/node.ts';
 import { block, copyOf, finishLook, forgetHealth, type Progress, requeue } from '../state/progress.ts';
+import { keyOfNode } from '../state/slot-keys.ts';
 import { clearsNodeAt, noteSuspects } from './blame.ts';
 import { RoundBudget } from './budget.ts';
 import { noteLasting } from './good-release.ts';
@@ -43,7 +44,7 @@ export function decide(
   slots: readonly Slot[],
   { nodes, victims = [] }: { readonly nodes: readonly SchedulerNode[]; readonly victims?: readonly Victim[] },
 ): Decision {
-  const look = lookOf(facts, before, nodes);
+  const look = lookOf(facts, before, slots, nodes);
   const { progress } = look;
   // The health of all slots is known before the first is decided, so that no move begins beside a failure.
   const looks = slots.map((slot) => {
@@ -74,19 +75,20 @@ export function decide(
   return { progress, steps, nodes: round.nodes };
 }
 
-function isAway({ down, unknown }: Progress, { key }: Slot): boolean {
+function isAway({ down, unknown }: Progress, { key }: Pick<Slot, 'key'>): boolean {
   return down.has(key) || unknown.has(key);
 }
 
-function lookOf(facts: Facts, before: Progress, snapshot: readonly SchedulerNode[]): Look {
+function lookOf(facts: Facts, before: Progress, slots: readonly Slot[], snapshot: readonly SchedulerNode[]): Look {
   const { definition, templates, now } = facts;
   const progress = copyOf(before);
   const driver = templates.get(progress.rollout.target)?.driver ?? 'container';
   progress.driver = driver;
-  progress.size = isGlobal(definition.mode)
-    ? snapshot.filter((node) => !mismatchOf(definition, driver, node) && mayHaveReplica(definition, node)).length
-    : definition.replicas;
-  const hasNoSlot = isGlobal(definition.mode) && progress.size + progress.done.size === 0;
+  const hosts = isGlobal(definition.mode)
+    ? snapshot.filter((node) => !mismatchOf(definition, driver, node) && mayHaveReplica(definition, node))
+    : undefined;
+  progress.size = hosts?.filter((node) => !isEmptied(facts, before, slots, node)).length ?? definition.replicas;
+  const hasNoSlot = hosts?.length === 0 && progress.done.size === 0;
   progress.isUnmatched = (hasNoSlot && snapshot.some(({ drain }) => !drain)) || undefined;
   return { ...facts, progress, nodes: nodesAt(snapshot, now as EpochMs, driver) };
 }
@@ -94,6 +96,20 @@ function lookOf(facts: Facts, before: Progress, snapshot: readonly SchedulerNode
 /** Counting other nodes would hide that only one replica of a global service is left. */
 function mayHaveReplica({ mode, serviceId }: Definition, node: SchedulerNode): boolean {
   return isOpenToGlobal(mode, node) || (node.status !== 'down' && markersOn(node, serviceId) > 0);
+}
+
+/** True if a drain has taken the node's replica of a global service, so that it neither serves nor is expected back. */
+function isEmptied(
+  { definition, drained }: Facts,
+  before: Progress,
+  slots: readonly Slot[],
+  node: SchedulerNode,
+): boolean {
+  if (!node.drain) return false;
+  if (drained.has(node.nodeId)) return true;
+  const key = keyOfNode(node.nodeId);
+  const isExpected = isAway(before, { key }) || slots.some((slot) => slot.key === key);
+  return !isExpected && markersOn(node, definition.serviceId) === 0;
 }
 
 function roundOf(look: Look, victims: readonly Victim[]): Round {

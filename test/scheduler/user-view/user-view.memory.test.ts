@@ -28,3 +28,7 @@ it('a bad release blames no node although a slot has given up its move to it, an
 it('the last replica is spared for a restart whose slot matches no node any more', async () => {
   expect([...(await play(drawStory(196_823_023))).breaches.keys()]).toEqual([]);
 });
+
+it('a drained node does not hide that a global service has only one replica left', async () => {
+  expect([...(await play(drawStory(1_811_183_259))).breaches.keys()]).toEqual([]);
+});

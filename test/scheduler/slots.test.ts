@@ -188,6 +188,41 @@ it('lets the task of a global job finish on a node that no longer meets the cons
   expect((await (await bed.run()).pass()).running('web')).toEqual(['v1']);
 });
 
+describe.each(['constraint', 'label'])('a global job that loses a node by a %s', (cause) => {
+  const job = { mode: 'global-job', constraints: [{ key: 'disk', is: '!=', value: 'hdd' }] } as const;
+  const exclude = (bed: Bed) =>
+    cause === 'label'
+      ? bed.register('n1', { labels: { disk: 'hdd' } })
+      : bed.define('web', { constraints: [{ key: 'node.id', is: '!=', value: 'n1' }] });
+
+  it('completes without the task that was waiting to start there', async () => {
+    const bed = await withWeb(job);
+    bed.agent = (task, usual) => (task.nodeId === 'n1' ? undefined : usual);
+    bed.define('web', { image: 'v2' });
+    expect((await bed.run()).live('web@n1')).toMatchObject([{ desiredState: 'ready' }]);
+    exclude(bed);
+    bed.agent = (_task, usual) => usual;
+    (await bed.run(60)).report(bed.live('web@n2')[0], 'complete');
+    expect((await bed.run()).live('web')).toEqual([]);
+    expect(bed.status('web')).toMatchObject({ condition: 'complete', desired: 1 });
+    bed.define('web', { constraints: [] });
+    expect((await bed.run()).running('web@n1')).toEqual(['v2']);
+  });
+
+  it('no longer counts as failing for a task that has failed there', async () => {
+    const bed = await withWeb({ ...job, restart: { condition: 'none' } });
+    bed.report(bed.live('web@n1')[0], 'failed');
+    bed.report(bed.live('web@n2')[0], 'complete');
+    expect((await bed.run(60)).records.get('web')?.broken).toBeTruthy();
+    exclude(bed);
+    expect((await bed.run(60)).status('web').condition).toBe('complete');
+    expect(bed.records.get('web')?.broken).toBeFalsy();
+    bed.define('web', { constraints: [] });
+    expect((await bed.run(60)).status('web').condition).toBe('failing');
+    expect(bed.records.get('web')?.broken).toBeTruthy();
+  });
+});
+
 it('runs a global job again on a new node with the name of a removed one', async () => {
   const bed = await withWeb({ mode: 'global-job' }, { nodes: 1 });
   bed.report(bed.live('web')[0], 'complete');

@@ -21,7 +21,8 @@ export function stuckAt(task: SlotTask, { progressDeadlineSeconds }: Definition)
 /** Answers when the answer changes by itself. */
 export function noteLastingFailure(round: Look, slot: Slot, situation: SlotSituation): number | undefined {
   const { definition, progress, nodes } = round;
-  const task = situation === 'surplus' ? undefined : presentTask(round, slot);
+  const isOver = situation === 'finishing' && !slot.tasks.some((one) => mayRun(one, nodes));
+  const task = situation === 'surplus' || isOver ? undefined : presentTask(round, slot);
   const node = slot.nodeId && nodes.get(slot.nodeId);
   const isExpected = !slot.nodeId || (node && node.status !== 'down' && !node.drain);
   const counts = task && isExpected && (!isJob(definition.mode) || isOfRun(task, definition));

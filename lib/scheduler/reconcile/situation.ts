@@ -28,9 +28,9 @@ export function situationOf(round: Look, slot: Slot): SlotSituation {
   if (!node) return isSurplus(slot.key, definition, progress) ? 'surplus' : usual;
   if (removed || !isGlobal(mode)) return 'surplus';
   if (mismatchOf(definition, progress.driver ?? 'container', node)) {
-    return isJob(mode) && slot.tasks.some((task) => isWanted(task) && isOfRun(task, definition))
-      ? 'finishing'
-      : 'surplus';
+    // A task that is still `ready` would wait forever, because nothing is started on such a node.
+    const begun = slot.tasks.filter((task) => isWanted(task) && task.desiredState !== 'ready');
+    return isJob(mode) && begun.some((task) => isOfRun(task, definition)) ? 'finishing' : 'surplus';
   }
   if (drained.has(node.nodeId)) return 'drained';
   return isOpenToGlobal(mode, node) ? usual : 'closed';

@@ -306,7 +306,9 @@ export class History extends Bed {
       const isOver = hasPassed || !this.#isHealthy(task) || this.now >= since + DEADLINE_SECONDS * 1000;
       const { seen, vacated = '' } = this.records.get(serviceId) ?? {};
       const gaps = setOf(vacated);
-      const isGivenUp = gaps.has(task.slot ?? 0) || (task.slot ?? 0) > (seen?.replicas ?? 0) + gaps.size;
+      const { constraints = [] } = this.definitions.get(serviceId) ?? {};
+      const isExcluded = task.slot === undefined && constraints.some(({ value }) => value === task.nodeId);
+      const isGivenUp = isExcluded || gaps.has(task.slot ?? 0) || (task.slot ?? 0) > (seen?.replicas ?? 0) + gaps.size;
       return slot.startsWith(serviceId) && !isOver && !isGivenUp && aim === this.#aimOf(serviceId);
     });
     if (!isJob(mode) && moving.length > (update?.parallelism ?? 1)) {

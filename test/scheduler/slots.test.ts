@@ -4,6 +4,17 @@ import { Bed } from './bed.ts';
 import { extremes, START_FIRST, withWeb } from './services.ts';
 
 describe('restarts', () => {
+  it.each([
+    [10, true],
+    [700, false],
+  ])('count a slot as failing that is interrupted %i s after a crash: %s', async (seconds, isFailing) => {
+    const bed = await withWeb();
+    (await bed.run(30)).report(bed.live('web')[0], 'failed');
+    (await bed.run(seconds)).report(bed.live('web')[0], 'shutdown');
+    expect(Boolean((await bed.run()).records.get('web')?.failing)).toBe(isFailing);
+    expect((await bed.run(300)).records.get('web')?.failing).toBeFalsy();
+  });
+
   it('leave a task complete that exits with 0 under on-failure, whatever the reaper does', async () => {
     const bed = await withWeb({ restart: { condition: 'on-failure' } });
     bed.report(bed.live('web')[0], 'complete');

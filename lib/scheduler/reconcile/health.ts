@@ -3,10 +3,18 @@ import { withHealthySlot } from '../state/releases.ts';
 import { NOT_ALLOWED } from '../targets/admission.ts';
 import { mayBeNodesFault } from './blame.ts';
 import { reviewStable } from './good-release.ts';
-import { hasCrashed, hasStayedUp, isComplete, isOnProbation, probationEndOf, restartAfter } from './restart.ts';
+import {
+  hasCrashed,
+  hasStayedUp,
+  isComplete,
+  isOnProbation,
+  probationEndOf,
+  repeatedProbation,
+  restartAfter,
+} from './restart.ts';
 import { countFailure, isFinished, isUnderWay, mayTurnBack } from './rollout.ts';
 import { type Look, obstacleTo, type Slot } from './round.ts';
-import { endOf, isWanted, mayRun, type SlotTask } from './slot-view.ts';
+import { endOf, hasVanished, isWanted, mayRun, type SlotTask } from './slot-view.ts';
 
 /** What a look at a slot says about the health of its service and its release. */
 
@@ -22,10 +30,13 @@ function healthOf(round: Look, task: SlotTask | undefined): SlotHealth {
   if (!task) return { isDown: true, isUnknown: false, isFailing: false };
   const isRunning = task.state === 'running' && mayRun(task, nodes) && !obstacleTo(round, task);
   const isDone = isComplete(task, definition) && typeof restartAfter(task, definition, now) === 'string';
+  const isUnproven = hasVanished(task)
+    ? repeatedProbation(task, now).probationSeconds !== undefined
+    : mayRun(task, nodes) && isOnProbation(task, now);
   return {
     isDown: !isRunning && !isDone,
     isUnknown: isRunning && nodes.get(task.nodeId)?.status !== 'ready',
-    isFailing: !isDone && (hasCrashed(task, definition) || (mayRun(task, nodes) && isOnProbation(task, now))),
+    isFailing: !isDone && (hasCrashed(task, definition) || isUnproven),
   };
 }
 

@@ -1,5 +1,5 @@
 import { type Definition, isJob } from '../../model/definition.ts';
-import { hasExited, hasVanished, ranFor, type SlotTask } from './slot-view.ts';
+import { hasExited, hasVanished, isWanted, ranFor, type SlotTask } from './slot-view.ts';
 
 /** A task that has run this long has stayed up: it ends a row of failures, and its release is good. */
 export const STAYED_UP_SECONDS = 600;
@@ -76,6 +76,15 @@ function probationAfter(task: SlotTask, definition: Definition): Pick<Restart, '
   return { probationSeconds: Math.min(seconds, STAYED_UP_SECONDS) };
 }
 
+/**
+ * A reboot or the loss of a node is no recovery, so the successor repeats the probation. Berth hears of both late, and
+ * cannot tell whether a task that has not stayed up was still running when its probation ended.
+ */
+export function repeatedProbation(task: SlotTask, now: number): Pick<Restart, 'probationSeconds'> {
+  const { probationSeconds } = task;
+  return probationSeconds !== undefined && isWanted(task) && !hasStayedUp(task, now) ? { probationSeconds } : {};
+}
+
 export function isEarly(task: SlotTask, now: number): boolean {
   return (ranFor(task, now) ?? 0) < EARLY_MS;
 }
@@ -101,17 +110,18 @@ export function restartAfter(
   const before = inRow(task, task.failures, window, now);
   const lost = inRow(task, task.interruptions, STAYED_UP_SECONDS, now);
   const trial = { ...probationAfter(task, definition), ...blameAfter(task) };
+  const repeated = repeatedProbation(task, now);
   // It has not ended by itself, so it is replaced whatever the condition says, and uses up no attempt.
   if (hasVanished(task)) {
     const delaySeconds = delayAfter(before + lost, restart);
-    return { failures: before, interruptions: lost + 1, delaySeconds, elsewhere: lost > 0, ...trial };
+    return { failures: before, interruptions: lost + 1, delaySeconds, elsewhere: lost > 0, ...repeated, ...trial };
   }
   // A drain has acknowledged its end, and was called off. That does not cut short the delay of a crash loop.
   if (mode === 'global' && task.desiredState === 'shutdown' && hasExited(task) && task.appliedAt <= task.desiredAt) {
     const left = delayAfter(before + lost, restart) - (now - task.appliedAt) / 1000;
     return { ...FRESH, failures: before + 1, delaySeconds: Math.max(0, Math.ceil(left)) };
   }
-  if (!hasExited(task) || task.desiredState === 'shutdown') return { ...FRESH, failures: before };
+  if (!hasExited(task) || task.desiredState === 'shutdown') return { ...FRESH, failures: before, ...repeated };
   if (restart.condition === 'none' || (restart.condition === 'on-failure' && task.state === 'complete')) {
     return 'not-wanted';
   }

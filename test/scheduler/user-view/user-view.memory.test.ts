@@ -32,3 +32,10 @@ it('the last replica is spared for a restart whose slot matches no node any more
 it('a drained node does not hide that a global service has only one replica left', async () => {
   expect([...(await play(drawStory(1_811_183_259))).breaches.keys()]).toEqual([]);
 });
+
+it.each([
+  ['a reboot does not make a crashing release the target of a rollback', 260_109_057],
+  ['a lost node does not let a crashing release blame a sound one', 260_107_005],
+])('%s', async (_name, seed) => {
+  expect([...(await play(drawStory(seed))).breaches.keys()]).toEqual([]);
+});

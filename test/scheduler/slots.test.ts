@@ -8,10 +8,13 @@ describe('restarts', () => {
     [10, true],
     [700, false],
   ])('count a slot as failing that is interrupted %i s after a crash: %s', async (seconds, isFailing) => {
-    const bed = await withWeb();
+    const bed = await withWeb({}, { nodes: 1 });
     (await bed.run(30)).report(bed.live('web')[0], 'failed');
     (await bed.run(seconds)).report(bed.live('web')[0], 'shutdown');
-    expect(Boolean((await bed.run()).records.get('web')?.failing)).toBe(isFailing);
+    for (const eligibility of ['ineligible', 'eligible'] as const) {
+      bed.changeNode('n1', { eligibility });
+      expect(Boolean((await bed.run()).records.get('web')?.failing)).toBe(isFailing);
+    }
     expect((await bed.run(300)).records.get('web')?.failing).toBeFalsy();
   });
 

@@ -203,7 +203,7 @@ it('lets the task of a global job finish on a node that no longer meets the cons
 });
 
 describe.each(['constraint', 'label'])('a global job that loses a node by a %s', (cause) => {
-  const job = { mode: 'global-job', constraints: [{ key: 'disk', is: '!=', value: 'hdd' }] } as const;
+  const job = { mode: 'global-job' as const, constraints: [{ key: 'disk', is: '!=', value: 'hdd' } as const] };
   const exclude = (bed: Bed) =>
     cause === 'label'
       ? bed.register('n1', { labels: { disk: 'hdd' } })

@@ -1,6 +1,7 @@
 import { randomInt } from 'node:crypto';
 import { availableParallelism } from 'node:os';
 import { fileURLToPath } from 'node:url';
+import { register } from 'tsx/esm/api';
 import { defineConfig, type TestUserConfig } from 'vitest/config';
 import { FIXED_SEED } from './test/support/fixed-seed.ts';
 import { forgetAccount, NO_ACCOUNT } from './test/support/no-account.ts';
@@ -35,6 +36,9 @@ export const settings: TestUserConfig = {
 
 const IS_NODE_24 = Number.parseInt(process.versions.node, 10) >= 24;
 
+// Node also loads the global setup of a project that shares processes, and does so in this process.
+if (!IS_NODE_24) register();
+
 /** Short tests end before V8's costliest compiler pays off, and its threads would find no idle core. */
 const FOR_SHORT_TESTS = ['--no-turbofan', '--single-threaded', '--min-semi-space-size=32'];
 
@@ -67,7 +71,13 @@ export default defineConfig({
     sequence: { sequencer: LongestFirst },
     projects: [
       project('alone', { include: ALONE, exclude: NOT_QUICK }),
-      project('shared', { include: ['**/*.test.ts'], exclude: [...NOT_QUICK, ...ALONE], ...SHARING }),
+      project('shared', {
+        include: ['**/*.test.ts'],
+        exclude: [...NOT_QUICK, ...ALONE],
+        // It builds nothing for these files, but shows that this version of Node can start the other suites.
+        globalSetup: BUILD_FIRST,
+        ...SHARING,
+      }),
       project('integration-alone', { include: ALONE_IN_INTEGRATION, exclude: NOT_OURS, globalSetup: BUILD_FIRST }),
       project('integration', {
         include: INTEGRATION,

@@ -16,7 +16,8 @@ function outcomeOf(definition: Definition, record: SchedulerRecord | undefined):
   if (record?.rollout?.template !== definition.template) return 'unfinished';
   if (isGoodRelease(definition, record)) return 'succeeded';
   const isStopped = record.rollout.state !== 'updating' && record.rollout.state !== 'complete';
-  return isStopped || record.failed.length + record.failing.length > 0 ? 'failed' : 'unfinished';
+  const hasCrashed = record.failed.length + record.failing.length > 0 || record.rollout.doubtedAt !== undefined;
+  return isStopped || hasCrashed ? 'failed' : 'unfinished';
 }
 
 /** The stored log with the present release first. One that an earlier version of Berth applied has only an outcome. */

@@ -34,11 +34,19 @@ export function clearsNodeAt({ progress, now }: Look, { tasks }: Slot): number |
 
 /** True if a task of a release that has run could not start, or has crashed early while another replica is healthy. */
 export function mayBeNodesFault({ progress, now }: Look, task: SlotTask): boolean {
-  return task.state === 'rejected' || (isEarly(task, now) && runningReleases(progress).has(task.template));
+  if (task.state === 'rejected') return progress.rollout.proven === true;
+  return isEarly(task, now) && runningReleases(progress).has(task.template);
 }
 
 /** The releases with which a slot is known to be healthy. While slots are being updated, that proves nothing yet. */
-function runningReleases({ rollout, down, failing, unknown, healthyWith = {}, size = 0 }: Progress): Set<string> {
+export function runningReleases({
+  rollout,
+  down,
+  failing,
+  unknown,
+  healthyWith = {},
+  size = 0,
+}: Progress): Set<string> {
   const releases = new Set(isUnderWay(rollout) ? [] : Object.keys(healthyWith));
   const others = new Set([...down, ...failing, ...unknown, ...Object.values(healthyWith).flat()]);
   if (isFinished(rollout) && others.size < size) releases.add(rollout.target);

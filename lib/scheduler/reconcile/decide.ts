@@ -9,10 +9,11 @@ import { Placer } from '../placement/placer.ts';
 import type { Victim } from '../placement/preemption.ts';
 import { type Nodes, nodesAt } from '../placement/room.ts';
 import type { SchedulerNode } from '../state/node.ts';
-import { block, copyOf, finishLook, forgetHealth, type Progress, requeue } from '../state/progress.ts';
+import { block, copyOf, finishLook, forgetHealth, isAway, type Progress, requeue } from '../state/progress.ts';
 import { keyOfNode } from '../state/slot-keys.ts';
 import { clearsNodeAt, noteSuspects } from './blame.ts';
 import { RoundBudget } from './budget.ts';
+import { noteDoubt, reviewDoubt } from './doubt.ts';
 import { noteLasting } from './good-release.ts';
 import { noteHealth } from './health.ts';
 import { noteLastingFailure } from './lasting-failure.ts';
@@ -52,11 +53,13 @@ export function decide(
     return { slot, situation, lookAt: observeSlot(look, slot, situation) };
   });
   noteSuspects(look, slots);
+  noteDoubt(look, before, slots);
   const round = roundOf(look, victims);
   const homes = new Map(progress.homes.map((home) => [home.slot, home]));
   const steps = new Map<number, Step>();
   for (const { slot, situation, lookAt } of looks) {
-    const step = { lookAt: lookAt ?? clearsNodeAt(round, slot), ...decideSlot(round, slot, situation) };
+    const provenAt = reviewDoubt(round, before, slot);
+    const step = { lookAt: lookAt ?? clearsNodeAt(round, slot) ?? provenAt, ...decideSlot(round, slot, situation) };
     // Only when the slot stops serving or gets orders, because the record is written then in any case.
     const isLeaving = !isAway(before, slot) && (isAway(progress, slot) || hasOrders(step));
     if (isLeaving && !isJob(facts.definition.mode)) noteLasting(progress, slot.tasks, facts.now);
@@ -73,10 +76,6 @@ export function decide(
   // The pool's evaluation wakes only one slot for each node with victims. If that one can preempt, others may too.
   if ([...steps.values()].some(({ preemptions }) => preemptions?.length)) requeue(progress, progress.blocked.keys());
   return { progress, steps, nodes: round.nodes };
-}
-
-function isAway({ down, unknown }: Progress, { key }: Pick<Slot, 'key'>): boolean {
-  return down.has(key) || unknown.has(key);
 }
 
 function lookOf(facts: Facts, before: Progress, slots: readonly Slot[], snapshot: readonly SchedulerNode[]): Look {

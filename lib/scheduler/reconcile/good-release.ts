@@ -2,6 +2,7 @@ import type { Definition } from '../../model/definition.ts';
 import { type Progress, progressOf } from '../state/progress.ts';
 import type { SchedulerRecord } from '../state/record.ts';
 import { hasCrashed, hasStayedUp, STAYED_UP_SECONDS } from './restart.ts';
+import type { Look } from './round.ts';
 import { isWanted, type SlotTask } from './slot-view.ts';
 
 /**
@@ -10,7 +11,8 @@ import { isWanted, type SlotTask } from './slot-view.ts';
  */
 function goodRelease({ rollout, failed, failing, size = 0 }: Progress, { update }: Definition): string | undefined {
   const isSteady = new Set([...failed, ...failing]).size <= update.maxFailureRatio * size;
-  return rollout.state === 'complete' && rollout.proven && (rollout.lasted || isSteady) ? rollout.target : undefined;
+  const isProven = rollout.proven && rollout.doubtedAt === undefined;
+  return rollout.state === 'complete' && isProven && (rollout.lasted || isSteady) ? rollout.target : undefined;
 }
 
 /** True if the release is known to have stayed up. */
@@ -37,12 +39,13 @@ export function promoteRelease(progress: Progress, definition: Definition): void
 }
 
 /** Judges a young target of rollbacks by a task of it that was still running, or has come back. */
-export function reviewStable(progress: Progress, definition: Definition, task: SlotTask, now: number): void {
+export function reviewStable({ progress, definition, now }: Look, task: SlotTask, wasAway: boolean): void {
   if (progress.fallback === undefined || task.template !== progress.stable) return;
   const isGood = hasStayedUp(task, now);
   const hasFailed = task.state === 'failed' && hasCrashed(task, definition);
   if (hasFailed && !isGood) progress.stable = progress.fallback;
-  if (hasFailed || isGood) progress.fallback = undefined;
+  // Nobody knows for how long a task has run whose node was down.
+  if (hasFailed || (isGood && !wasAway)) progress.fallback = undefined;
 }
 
 /** The templates that a user's rollback can go to, the best first. The record may not have seen `definition` yet. */

@@ -1,4 +1,4 @@
-import { enterHealth, openMoveOf, type SlotHealth } from '../state/progress.ts';
+import { enterHealth, isAway, openMoveOf, type SlotHealth } from '../state/progress.ts';
 import { withHealthySlot } from '../state/releases.ts';
 import { NOT_ALLOWED } from '../targets/admission.ts';
 import { mayBeNodesFault } from './blame.ts';
@@ -45,10 +45,11 @@ export function noteHealth(round: Look, slot: Slot): number | undefined {
   const { progress, nodes } = round;
   const task = presentTask(round, slot);
   const health = healthOf(round, task);
+  const wasAway = isAway(progress, slot);
   enterHealth(progress, slot.key, health);
   noteRelease(round, slot, isHealthy(health) ? task?.template : undefined);
   if (!task) return undefined;
-  reviewStable(progress, round.definition, task, round.now);
+  reviewStable(round, task, wasAway);
   countForbiddenGroup(round, slot, task);
   if (task.template === progress.rollout.target && !openMoveOf(progress, slot.key)) {
     noteProof(round, task, health);
@@ -98,9 +99,10 @@ function countForbiddenGroup(round: Look, { key }: Slot, task: SlotTask): void {
 function countLateFailure(round: Look, { key, name }: Slot, task: SlotTask): void {
   const { definition, progress, nodes, now } = round;
   const { rollout, moved, failed, urgent } = progress;
-  if (failed.has(key) || !hasCrashed(task, definition)) return;
+  if (!hasCrashed(task, definition)) return;
   // An urgent slot has crashed before this rollout began.
-  const isMoved = isUnderWay(rollout) && moved.has(key) && !urgent.has(key);
+  const isMoved = isUnderWay(rollout) && moved.has(key) && !urgent.has(key) && !failed.has(key);
+  // A slot that had no node until the rollout was complete may have failed its move already, without any consequence.
   const isLate = mayTurnBack(progress, definition, now) && !mayBeNodesFault(round, task);
   if (!isMoved && !isLate) return;
   // One late crash may be an accident. It only holds the budget, until the successor has stayed up or crashed too.

@@ -99,6 +99,10 @@ export function enterHealth({ down, unknown, failing }: Progress, slot: number, 
   include(failing, slot, health.isFailing);
 }
 
+export function isAway({ down, unknown }: Progress, { key }: { readonly key: number }): boolean {
+  return down.has(key) || unknown.has(key);
+}
+
 /** Enters what a look has come to. `again` keeps the slot's place among the urgent ones. */
 export function finishLook(
   progress: Progress,

@@ -1,0 +1,160 @@
+import { describe, expect, it } from 'vitest';
+import { releaseLogOf } from '../../lib/client/services/release-log.ts';
+import type { Bed } from './bed.ts';
+import { cannotStart, only, withWeb } from './services.ts';
+import type { ServiceSetup } from './world.ts';
+
+/** v1 has stayed up on the only node. A task of v2 has crashed, and its successor has been running for a few seconds. */
+async function crashing(service: ServiceSetup = {}, afterSeconds = 45): Promise<Bed> {
+  const bed = await withWeb({ cpu: 2, update: { failureAction: 'rollback' }, ...service }, { nodes: 1 });
+  (await bed.run(700)).define('web', { image: 'v2' });
+  (await bed.run(afterSeconds)).report(bed.live('web')[0], 'failed');
+  return bed.run(10);
+}
+
+/** What a rollback of the next release would restore. */
+async function nextTarget(bed: Bed): Promise<string | undefined> {
+  bed.define('web', { image: 'bad' });
+  return bed.templates.get((await bed.run()).records.get('web')?.stable ?? '')?.image;
+}
+
+const down = (bed: Bed) => bed.changeNode('n1', { status: 'down' });
+const back = (bed: Bed) => bed.changeNode('n1', { status: 'ready' });
+const GLOBAL = { mode: 'global' } as const;
+
+const LOSSES: [string, ServiceSetup, (bed: Bed) => unknown][] = [
+  ['its node is down', {}, down],
+  ['its node is disconnected', {}, (bed) => bed.changeNode('n1', { status: 'disconnected' })],
+  ['its node is removed', {}, (bed) => bed.removeNode('n1')],
+  ['it is scaled to 0', {}, (bed) => bed.define('web', { replicas: 0 })],
+  ['it is preempted', {}, (bed) => bed.define('urgent', { cpu: 10, priority: 100 })],
+  ['it is global, and its node is down', GLOBAL, down],
+  ['it is global, and its node is drained', GLOBAL, (bed) => bed.changeNode('n1', { drain: true })],
+  ['it is global, and its node is removed', GLOBAL, (bed) => bed.removeNode('n1')],
+];
+
+describe('a crashing release', () => {
+  describe.each([5, 200, 4000])('is no target of rollbacks %i s after', (seconds) => {
+    it.each(LOSSES)('%s', async (_name, service, lose) => {
+      const bed = await crashing(service);
+      lose(bed);
+      expect(await nextTarget(await (await bed.run(seconds)).pass())).toBe('v1');
+    });
+  });
+
+  it('is no target if it is scaled to 0 before its task is replaced', async () => {
+    const bed = await crashing({ restart: { condition: 'none' }, update: {} });
+    bed.define('web', { replicas: 0 });
+    expect(await nextTarget(await bed.run(5))).toBe('v1');
+  });
+
+  it('is no target if the longest probation runs out on a disconnected node', async () => {
+    const bed = await crashing({}, 400);
+    bed.changeNode('n1', { status: 'disconnected' });
+    expect(await nextTarget(await bed.run(700))).toBe('v1');
+  });
+
+  it('is no target if its probation ran out before the loss of its node was noticed', async () => {
+    const bed = await crashing();
+    down(await bed.run(120));
+    expect(await nextTarget(await bed.run(5))).toBe('v1');
+  });
+
+  it('is logged as failed', async () => {
+    const bed = await crashing();
+    down(bed);
+    const [definition] = (await bed.run()).definitions.values();
+    expect(definition && releaseLogOf(definition, bed.records.get('web'))[0]?.outcome).toBe('failed');
+  });
+
+  it.each(['failed', 'rejected'] as const)('is passed over by the rollback of one that has %s', async (state) => {
+    const bed = await crashing();
+    cannotStart(bed, (task) => bed.imageOf(task) === 'bad', state);
+    down(bed);
+    (await bed.run(900)).define('web', { image: 'bad' });
+    (await bed.run(5)).register('n2');
+    expect((await bed.run(120)).live('web').map((task) => bed.imageOf(task))).toEqual(['v1']);
+  });
+});
+
+describe('a release that was crashing when it lost its node', () => {
+  describe.each<[string, (bed: Bed) => unknown]>([
+    ['on a new node', (bed) => bed.register('n2')],
+    ['on that node', back],
+  ])('and runs %s', (_name, recover) => {
+    it.each([
+      [590, 'v1'],
+      [610, 'v2'],
+    ])('for %i s leaves the target at %s', async (seconds, target) => {
+      const bed = await crashing();
+      down(bed);
+      recover(await bed.run(900));
+      expect(await nextTarget(await bed.run(seconds))).toBe(target);
+    });
+  });
+
+  it.each([{}, GLOBAL])('does not pass for the time that a rebooted node was away (%o)', async (service) => {
+    const bed = await crashing(service);
+    down(bed);
+    back(await bed.run(900));
+    (await bed.run(2)).report(bed.live('web')[0], 'shutdown');
+    expect(await nextTarget(await bed.run(20))).toBe('v1');
+  });
+
+  it('is good once a task has done its work', async () => {
+    const bed = await crashing();
+    down(bed);
+    (await bed.run(900)).register('n2');
+    (await bed.run(60)).report(bed.live('web')[0], 'complete');
+    expect(await nextTarget(await bed.run(20))).toBe('v2');
+  });
+
+  it('is good if it is healthy in another slot', async () => {
+    const bed = await withWeb({ replicas: 2, cpu: 10 });
+    (await bed.run(700)).define('web', { image: 'v2' });
+    (await bed.run(45)).report(bed.live('web#1')[0], 'failed');
+    (await bed.run(10)).changeNode(bed.live('web#1')[0]?.nodeId ?? '', { status: 'down' });
+    expect(await nextTarget(await bed.run(5))).toBe('v2');
+  });
+
+  it('is good if it was healthy in another slot while the rollout went on', async () => {
+    const bed = await withWeb({ replicas: 3, cpu: 10, update: { delaySeconds: 100 } }, { nodes: 3 });
+    (await bed.run(700)).define('web', { image: 'v2' });
+    (await bed.run(130)).report(bed.live('web#2')[0], 'failed');
+    (await bed.run(10)).changeNode(bed.live('web#2')[0]?.nodeId ?? '', { status: 'down' });
+    expect((await bed.run()).records.get('web')?.rollout?.state).toBe('updating');
+    bed.define('web', { replicas: 2 });
+    expect(await nextTarget(await bed.run(300))).toBe('v2');
+  });
+
+  it('does not put the next release in doubt', async () => {
+    const bed = await crashing();
+    bed.define('web', { image: 'v3' });
+    expect(await nextTarget(await bed.run(30))).toBe('v3');
+  });
+});
+
+it.each([
+  ['has passed its probation', 45, 120],
+  ['had stayed up before it crashed', 700, 0],
+])('a release that %s stays good when it is scaled to 0', async (_name, ran, seconds) => {
+  const bed = await crashing({}, ran);
+  (await bed.run(seconds)).define('web', { replicas: 0 });
+  expect(await nextTarget(await bed.run(5))).toBe('v2');
+});
+
+it('a release stays good whose task does its work and exits during its probation', async () => {
+  const bed = await crashing({ restart: { condition: 'on-failure' } });
+  (await bed.run(30)).report(bed.live('web')[0], 'complete');
+  (await bed.run()).define('web', { replicas: 0 });
+  expect(await nextTarget(await bed.run(20))).toBe('v2');
+});
+
+it('a young target of rollbacks does not count the time for which its node is down as uptime', async () => {
+  const bed = await withWeb(only('n1'));
+  (await bed.run(700)).define('web', { image: 'v2' });
+  down(await bed.run(30));
+  (await bed.run()).define('web', { image: 'v3' });
+  const { fallback = '' } = (await (await bed.run(900)).pass()).records.get('web') ?? {};
+  expect(bed.templates.get(fallback)?.image).toBe('v1');
+});

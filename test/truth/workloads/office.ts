@@ -10,6 +10,7 @@ import { startSimulatedEks } from '../../../sim/eks/simulated-eks.ts';
 import { MemoryLeaseStore } from '../../doubles/memory-lease-store.ts';
 import { startHttpsServer } from '../../kubernetes/https-server.ts';
 import type { Client } from '../kubernetes/client.ts';
+import { MERGE, patch } from '../kubernetes/objects.ts';
 import { scalerApi } from '../kubernetes/real-pool.ts';
 import { webhookAt, ZONES } from './applications.ts';
 import { FastClock } from './fast-clock.ts';
@@ -64,7 +65,9 @@ export async function openOffice(client: Client): Promise<Office> {
     return Object.fromEntries(apps.map((app) => [app, pods.filter((pod) => appOf(pod) === app).length]));
   }
   async function settle(): Promise<void> {
+    const wasAwake = isAwake;
     isAwake = (await ready()).policy !== 0;
+    if (isAwake && !wasAwake) await endBackOff(client, clock.now());
     await expect.poll(() => unsettled(kubelets)).toEqual([]);
   }
   async function pass(minutes: number): Promise<Ready> {
@@ -82,6 +85,20 @@ export async function openOffice(client: Client): Promise<Office> {
   }
   const jumpTo = (hour: number): void => clock.set((MIDNIGHT + hour * 60 * MINUTE) as EpochMs);
   return { kubelets, webhook: webhookAt(policy.url, policy.caPem), refused, machines, ready, jumpTo, pass };
+}
+
+/**
+ * A controller whose pods were refused waits for up to 1,000 seconds of real time, which the test's clock does not
+ * shorten. A change of its object makes it try again at once.
+ */
+async function endBackOff(client: Client, now: EpochMs): Promise<void> {
+  const change = { metadata: { annotations: { 'example.com/retried-at': String(now) } } };
+  for (const kind of ['replicasets', 'statefulsets']) {
+    const path = `/apis/apps/v1/namespaces/default/${kind}`;
+    for (const { metadata } of (await client.ask({ path })).body.items) {
+      expect(await client.ask(patch(`${path}/${metadata.name}`, MERGE, change))).toMatchObject({ status: 200 });
+    }
+  }
 }
 
 /** Ticks as the deployed function runs them, with its permissions in the cluster. */

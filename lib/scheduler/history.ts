@@ -61,7 +61,8 @@ function stepsOf(service: string, before: SchedulerRecord, after: SchedulerRecor
   if (state === 'paused') steps.push(['rollout-paused', 'warning', `The rollout of ${service} is paused: ${cause}.`]);
   if (isFinished(rollout)) {
     const what = state === 'complete' ? 'rollout' : 'rollback';
-    steps.push(['rollout-finished', 'info', `The ${what} of ${service} to template ${short(target)} finished.`]);
+    const but = state === 'complete' && !rollout.proven ? ', but none of its tasks is healthy yet' : '';
+    steps.push(['rollout-finished', 'info', `The ${what} of ${service} to template ${short(target)} finished${but}.`]);
   }
   return steps;
 }

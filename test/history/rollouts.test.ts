@@ -13,6 +13,15 @@ it.each([
   expect((await bed.run(200)).told.map(({ kind }) => kind)).toEqual(kinds);
 });
 
+it.each([
+  [1, /finished\.$/],
+  [0, /finished, but none of its tasks is healthy yet\.$/],
+])('an update of %i running tasks says whether the release has run', async (replicas, message) => {
+  const bed = await withWeb({ replicas });
+  bed.define('web', { image: 'v2', replicas: 1 });
+  expect((await bed.run(60)).told.at(-1)?.message).toMatch(message);
+});
+
 it('plans that come to nothing are told once', async () => {
   const bed = await withWeb({ replicas: 1 });
   bed.transport = async () => undefined;

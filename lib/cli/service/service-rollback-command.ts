@@ -11,7 +11,7 @@ import { type PoolOptions, pooled } from './service-scheduled-commands.ts';
 import { type WaitOptions, withWaitOptions } from './service-waiting.ts';
 
 export function rollbackCommand(cli: Cli): Command {
-  return withWaitOptions(pooled('rollback', 'roll a service back to its previous release, and wait'))
+  return withWaitOptions(pooled('rollback', 'roll a service back to its last good release, and wait'))
     .argument('<service>')
     .option('--dry-run', 'only show the releases, and what would change')
     .action((serviceId: string, options: PoolOptions & WaitOptions & DryRunOptions) =>

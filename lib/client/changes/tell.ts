@@ -53,7 +53,7 @@ export async function telling<T>(
       await dynamo.send(new PutCommand({ TableName, ...put }), abortable(signal));
     }
   } catch (error) {
-    passOver(connection, 'the change was made, but berth events will not show it')(error);
+    passOver(connection, 'the change was made, but berth events might not show it')(error);
     RESTING.set(dynamo, performance.now() + EVENTS.restMs);
   }
   return answer;

@@ -14,7 +14,7 @@ import { RoundReader, type RoundReading } from './read-round.ts';
 import { readNeighbours, readTemplates, readVictims } from './reads.ts';
 import { forgetOldMoves, noteCalm } from './reconcile/budget.ts';
 import { type Decision, decide } from './reconcile/decide.ts';
-import { forgetUnreadSlot } from './reconcile/doubt.ts';
+import { forgetUnreadSlot, noteSilence } from './reconcile/doubt.ts';
 import { adoptDefinition, finishRollout, queueAllSlots } from './reconcile/rollout.ts';
 import { type Facts, type Neighbours, NeighboursNeeded } from './reconcile/round.ts';
 import { forgetOldSuspects } from './reconcile/suspects.ts';
@@ -127,8 +127,8 @@ class ServiceEvaluation {
   /** Enters what the message and a changed definition ask for in `todo`, which every later write stores. */
   async #queueSlots(): Promise<EvaluationEnd | undefined> {
     const { progress } = this.#record;
-    const { slots = [], all, isUnheard = progress.isUnheard } = this.#evaluation;
-    progress.isUnheard = isUnheard || undefined;
+    const { slots = [], isUnheard = progress.isUnheard ?? false } = this.#evaluation;
+    const all = noteSilence(progress, isUnheard, this.#now) || this.#evaluation.all;
     const { serviceId, mode, version } = this.#definition;
     const isNew = progress.seen?.version !== version;
     const needsNodes = (isNew || all) && (isGlobal(mode) || progress.seen?.global);

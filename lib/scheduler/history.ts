@@ -54,7 +54,7 @@ function stepsOf(service: string, before: SchedulerRecord, after: SchedulerRecor
   const steps: Step[] = [];
   if (isNew)
     steps.push(['rollout-started', 'info', `The rollout of ${service} to template ${short(template)} started.`]);
-  if (target !== template && (was === 'updating' || was === 'complete')) {
+  if (target !== template && (was === 'updating' || was === 'complete' || old.target !== target)) {
     steps.push(['rolled-back', 'warning', `${service} is being rolled back to template ${short(target)}: ${cause}.`]);
   }
   if (state === was) return steps;

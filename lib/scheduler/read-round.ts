@@ -113,13 +113,18 @@ export class RoundReader {
   }
 
   /** Reads the slots, and after them the nodes, so that no task is on a node that is too new for the snapshot. */
-  async read(keys: readonly number[], { rollout, stable, moves }: Progress): Promise<RoundReading | undefined> {
+  async read(
+    keys: readonly number[],
+    { rollout, stable, fallback, moves }: Progress,
+  ): Promise<RoundReading | undefined> {
     const { store } = this.#context;
     const { pool, serviceId, mode, removed } = this.#definition;
     if (!keys.every(isNumbered) && !this.snapshot && !(await this.refresh())) return undefined;
     const found = await this.#readSlots(keys);
     const tasks = found.flatMap((slot) => slot.tasks);
     const hashes = [rollout.target, stable, ...[...tasks, ...moves.values()].map(({ template }) => template)];
+    // A crash of a young target of rollbacks can begin a rollback to the one before it.
+    if (tasks.some(({ template, state }) => template === stable && state === 'failed')) hashes.push(fallback);
     const [snapshot, templates] = await Promise.all([this.#snapshotFor(found), readTemplates(store, pool, hashes)]);
     if (!snapshot) return undefined;
     if (!removed && !templates.has(rollout.target)) {

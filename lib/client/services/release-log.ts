@@ -16,7 +16,7 @@ function outcomeOf(definition: Definition, record: SchedulerRecord | undefined):
   if (record?.rollout?.template !== definition.template) return 'unfinished';
   if (isGoodRelease(definition, record)) return 'succeeded';
   const isStopped = record.rollout.state !== 'updating' && record.rollout.state !== 'complete';
-  const hasCrashed = record.failed.length + record.failing.length > 0 || record.rollout.doubtedAt !== undefined;
+  const hasCrashed = record.failed.length + record.failing.length > 0 || record.rollout.doubt?.crashed;
   return isStopped || hasCrashed ? 'failed' : 'unfinished';
 }
 

@@ -18,6 +18,7 @@ import { noteLasting } from './good-release.ts';
 import { noteHealth } from './health.ts';
 import { noteLastingFailure } from './lasting-failure.ts';
 import { recallsOf } from './relocations.ts';
+import { restartJudging } from './rollout.ts';
 import { type Facts, hasOrders, type Look, type Round, type Slot, type Step } from './round.ts';
 import { isOpenToGlobal, type SlotSituation, situationOf } from './situation.ts';
 import { decideSlot } from './slot.ts';
@@ -62,7 +63,8 @@ export function decide(
     const step = { lookAt: lookAt ?? clearsNodeAt(round, slot) ?? provenAt, ...decideSlot(round, slot, situation) };
     // Only when the slot stops serving or gets orders, because the record is written then in any case.
     const isLeaving = !isAway(before, slot) && (isAway(progress, slot) || hasOrders(step));
-    if (isLeaving && !isJob(facts.definition.mode)) noteLasting(progress, slot.tasks, facts.now);
+    const mayProve = isLeaving && !isJob(facts.definition.mode) && !before.rollout.doubt;
+    if (mayProve) noteLasting(progress, slot.tasks, facts.now);
     steps.set(slot.key, step);
     finishLook(progress, slot.key, step);
     if (step.lack) block(progress, slot.key, step.lack);
@@ -72,6 +74,7 @@ export function decide(
     if (nodeId) homes.set(slot.key, { slot: slot.key, nodeId });
   }
   progress.homes = [...homes.values()].sort((a, b) => a.slot - b.slot);
+  restartJudging(progress, before.rollout, facts.now);
   doubtLacks(progress, before, steps);
   // The pool's evaluation wakes only one slot for each node with victims. If that one can preempt, others may too.
   if ([...steps.values()].some(({ preemptions }) => preemptions?.length)) requeue(progress, progress.blocked.keys());

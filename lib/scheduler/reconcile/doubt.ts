@@ -8,45 +8,65 @@ import type { Look, Slot } from './round.ts';
 import type { SlotTask } from './slot-view.ts';
 
 /**
- * A crashing slot also stops counting as failing when it loses its node, is preempted or is scaled away. That is no
- * recovery. If no other slot speaks for the release, it is in doubt, and no target of rollbacks, until a task has stayed up.
+ * Berth cannot tell how long a task runs on a node that is lost or silent. A crashing slot also stops counting as failing
+ * when it is preempted or scaled away. If no other slot speaks for a release that has not stayed up yet, it is then in
+ * doubt, until a task is seen to stay up. One that was crashing is no target of rollbacks meanwhile.
  */
+
+const STAYED_UP_MS = STAYED_UP_SECONDS * 1000;
 
 /** Puts the present release in doubt, if the slots' health that has just been entered calls for it. */
 export function noteDoubt(round: Look, before: Progress, slots: readonly Slot[]): void {
-  if (slots.some((slot) => isCutShort(round, before, slot))) doubtRelease(round.progress, round.now);
+  const { definition, progress, now } = round;
+  if (isJob(definition.mode)) return;
+  for (const { key, tasks } of slots) {
+    const task = tasks.at(-1);
+    if (task?.template !== progress.rollout.target || hasFinished(task, definition)) continue;
+    const isYoung = !hasStayedUp(task, now) || before.failing.has(key) || isSilentWhileYoung(progress, now);
+    if (!isYoung) continue;
+    const isUnseen = !isWatched(round, task);
+    const isUnrecovered = isUnseen ? task.probationSeconds !== undefined : isOnProbation(task, now);
+    const crashed = !progress.failing.has(key) && (hasCrashed(task, definition) || isUnrecovered);
+    if (crashed || (isUnseen && task.stateTimes.running !== undefined)) doubtRelease(progress, now, crashed);
+  }
 }
 
 /** Takes out a slot that cannot be looked at, such as that of a global service whose node was removed. */
 export function forgetUnreadSlot(progress: Progress, slot: number, now: number): void {
   const { failing, moved, rollout } = progress;
-  if (failing.has(slot) && (isFinished(rollout) || moved.has(slot))) doubtRelease(progress, now);
+  if (failing.has(slot) && (isFinished(rollout) || moved.has(slot))) doubtRelease(progress, now, true);
   forgetSlot(progress, slot);
 }
 
-function doubtRelease(progress: Progress, now: number): void {
-  const { rollout, healthyWith } = progress;
-  if (rollout.lasted || rollout.doubtedAt !== undefined) return;
-  if (healthyWith?.[rollout.target] || runningReleases(progress).has(rollout.target)) return;
-  progress.rollout = { ...rollout, doubtedAt: now };
+/** Enters what the periodic check says about silent nodes. True if the slots must be looked at because of that. */
+export function noteSilence(progress: Progress, isUnheard: boolean, now: number): boolean {
+  if (isUnheard === Boolean(progress.isUnheard)) return false;
+  progress.isUnheard = isUnheard || undefined;
+  const { rollout } = progress;
+  if (rollout.doubt) progress.rollout = { ...rollout, doubt: { ...rollout.doubt, since: now } };
+  return rollout.doubt !== undefined || isSilentWhileYoung(progress, now);
 }
 
-/** True if the slot has crashed with the present release, and is not failing although nobody has seen it recover. */
-function isCutShort(round: Look, before: Progress, { key, tasks }: Slot): boolean {
-  const { definition, progress, now } = round;
-  const task = tasks.at(-1);
-  if (task?.template !== progress.rollout.target || isJob(definition.mode) || progress.failing.has(key)) return false;
-  if (hasFinished(task, definition) || (hasStayedUp(task, now) && !before.failing.has(key))) return false;
-  if (hasCrashed(task, definition)) return true;
-  return isWatched(round, task) ? isOnProbation(task, now) : task.probationSeconds !== undefined;
+/** The periodic check finds a silent node several minutes late. */
+function isSilentWhileYoung({ isUnheard, rollout: { judgedUntil, lasted } }: Progress, now: number): boolean {
+  return Boolean(isUnheard) && !lasted && judgedUntil !== undefined && now < judgedUntil + STAYED_UP_MS;
+}
+
+function doubtRelease(progress: Progress, now: number, crashed: boolean): void {
+  const { rollout, healthyWith } = progress;
+  if (rollout.lasted || rollout.doubt?.crashed) return;
+  // Slots on silent nodes still count as healthy.
+  const runsElsewhere = healthyWith?.[rollout.target] || runningReleases(progress).has(rollout.target);
+  if (runsElsewhere && !isSilentWhileYoung(progress, now)) return;
+  progress.rollout = { ...rollout, doubt: { since: rollout.doubt?.since ?? now, ...(crashed && { crashed }) } };
 }
 
 /** Ends the doubt if the slot's task has stayed up or done its work. Otherwise answers when it will have stayed up. */
 export function reviewDoubt(round: Look, before: Progress, slot: Slot): number | undefined {
   const { definition, progress, now } = round;
-  const { doubtedAt, ...rollout } = progress.rollout;
-  const task = doubtedAt === undefined ? undefined : presentTask(round, slot);
-  if (doubtedAt === undefined || task?.template !== rollout.target) return undefined;
+  const { doubt, ...rollout } = progress.rollout;
+  const task = doubt && presentTask(round, slot);
+  if (!doubt || task?.template !== rollout.target) return undefined;
   if (hasFinished(task, definition)) {
     progress.rollout = rollout;
     return undefined;
@@ -54,12 +74,13 @@ export function reviewDoubt(round: Look, before: Progress, slot: Slot): number |
   if (task.state !== 'running' || !isWatched(round, task) || isAway(progress, slot)) return undefined;
   // A node is ready again before its agent has reported which tasks are gone. That of a global slot changes the size.
   const isBack = isAway(before, slot) || before.size !== progress.size;
-  const since = isBack && hasStayedUp(task, now) ? now : doubtedAt;
-  const endsAt = Math.max(since, task.stateTimes.running ?? now) + STAYED_UP_SECONDS * 1000;
-  progress.rollout = now < endsAt ? { ...rollout, doubtedAt: since } : { ...rollout, proven: true, lasted: true };
-  return now < endsAt ? endsAt : undefined;
+  const since = isBack && hasStayedUp(task, now) ? now : doubt.since;
+  const endsAt = Math.max(since, task.stateTimes.running ?? now) + STAYED_UP_MS;
+  const isOver = now >= endsAt;
+  progress.rollout = isOver ? { ...rollout, proven: true, lasted: true } : { ...rollout, doubt: { ...doubt, since } };
+  return isOver ? undefined : endsAt;
 }
 
-function isWatched({ nodes }: Look, { state, nodeId }: SlotTask): boolean {
-  return state !== 'orphaned' && nodes.get(nodeId)?.status === 'ready';
+function isWatched({ nodes, progress }: Look, { state, nodeId }: SlotTask): boolean {
+  return state !== 'orphaned' && nodes.get(nodeId)?.status === 'ready' && !progress.isUnheard;
 }

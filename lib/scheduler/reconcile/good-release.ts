@@ -11,7 +11,7 @@ import { isWanted, type SlotTask } from './slot-view.ts';
  */
 function goodRelease({ rollout, failed, failing, size = 0 }: Progress, { update }: Definition): string | undefined {
   const isSteady = new Set([...failed, ...failing]).size <= update.maxFailureRatio * size;
-  const isProven = rollout.proven && rollout.doubtedAt === undefined;
+  const isProven = rollout.proven && !rollout.doubt?.crashed;
   return rollout.state === 'complete' && isProven && (rollout.lasted || isSteady) ? rollout.target : undefined;
 }
 
@@ -24,7 +24,7 @@ export function hasLasted({ rollout, stable, fallback }: Progress, template: str
 export function noteLasting(progress: Progress, tasks: readonly SlotTask[], now: number): void {
   const { rollout } = progress;
   if (tasks.some((task) => isWanted(task) && task.template === rollout.target && hasStayedUp(task, now))) {
-    progress.rollout = { ...rollout, proven: true, lasted: true };
+    progress.rollout = { ...rollout, proven: true, lasted: true, doubt: undefined };
   }
 }
 
@@ -33,7 +33,8 @@ export function promoteRelease(progress: Progress, definition: Definition): void
   const { rollout, stable, fallback } = progress;
   const good = goodRelease(progress, definition);
   if (good === undefined) return;
-  const isYoung = definition.changedAt < (rollout.completeAt ?? Number.NEGATIVE_INFINITY) + STAYED_UP_SECONDS * 1000;
+  const { completeAt = Number.NEGATIVE_INFINITY, judgedUntil = 0, doubt } = rollout;
+  const isYoung = doubt || definition.changedAt < Math.max(completeAt + STAYED_UP_SECONDS * 1000, judgedUntil);
   progress.fallback = isYoung && !rollout.lasted ? (fallback ?? stable) : undefined;
   progress.stable = good;
 }
@@ -42,10 +43,11 @@ export function promoteRelease(progress: Progress, definition: Definition): void
 export function reviewStable({ progress, definition, now }: Look, task: SlotTask, wasAway: boolean): void {
   if (progress.fallback === undefined || task.template !== progress.stable) return;
   const isGood = hasStayedUp(task, now);
+  // Nobody knows for how long a task has run whose node was down or silent.
+  if (isGood && (wasAway || progress.isUnheard)) return;
   const hasFailed = task.state === 'failed' && hasCrashed(task, definition);
   if (hasFailed && !isGood) progress.stable = progress.fallback;
-  // Nobody knows for how long a task has run whose node was down.
-  if (hasFailed || (isGood && !wasAway)) progress.fallback = undefined;
+  if (hasFailed || isGood) progress.fallback = undefined;
 }
 
 /** The templates that a user's rollback can go to, the best first. The record may not have seen `definition` yet. */

@@ -71,7 +71,7 @@ function noteRelease({ progress }: Look, { key }: Slot, template: string | undef
 
 /** A release that nobody has seen fail is steady anyway, so that it has lasted is noted only when a task of it fails. */
 function noteProof({ progress, now }: Look, task: SlotTask, health: SlotHealth): void {
-  const hasLasted = health.isFailing && hasStayedUp(task, now);
+  const hasLasted = health.isFailing && hasStayedUp(task, now) && !progress.rollout.doubt;
   if (hasLasted) progress.rollout = { ...progress.rollout, proven: true, lasted: true };
   else if (isHealthy(health)) progress.rollout = { ...progress.rollout, proven: true };
 }

@@ -64,20 +64,26 @@ export function countFailure(
   nodes: Nodes,
 ): void {
   const { rollout, stable, failed, size = 0 } = progress;
-  const { failureAction, maxFailureRatio } = policyOf(definition, rollout);
+  const { failureAction, maxFailureRatio } = isLate ? definition.update : policyOf(definition, rollout);
   failSlot(progress, slot);
   const isOpen = isUnderWay(rollout) || isLate;
   if (!isOpen || failureAction === 'continue' || failed.size <= maxFailureRatio * size) return;
-  if (rollout.state === 'rolling-back') {
-    progress.rollout = { ...rollout, state: 'paused', cause: `${rollout.cause}; in the rollback ${cause}` };
+  if (rollout.state === 'rolling-back' || rollout.state === 'rolled-back') {
+    const both = `${rollout.cause}; in the rollback ${cause}`;
+    // A young target that has crashed has been replaced by the one before it.
+    if (stable !== undefined && stable !== rollout.target) rollBack(progress, definition, both, nodes);
+    else progress.rollout = { ...rollout, state: 'paused', cause: both };
   } else if (failureAction === 'pause') {
     progress.rollout = { ...rollout, state: 'paused', cause };
   } else if (stable === undefined || stable === rollout.target) {
     progress.rollout = { ...rollout, state: 'paused', cause: `${cause}; there is no template to roll back to` };
-  } else {
-    beginRollout(progress, { template: rollout.template, target: stable, state: 'rolling-back', cause });
-    queueAllSlots(progress, definition, nodes);
-  }
+  } else rollBack(progress, definition, cause, nodes);
+}
+
+function rollBack(progress: Progress, definition: Definition, cause: string, nodes: Nodes): void {
+  const { rollout, stable = rollout.target } = progress;
+  beginRollout(progress, { template: rollout.template, target: stable, state: 'rolling-back', cause });
+  queueAllSlots(progress, definition, nodes);
 }
 
 export function isUnderWay({ state }: Rollout): boolean {
@@ -88,11 +94,20 @@ export function isFinished({ state }: Rollout): boolean {
   return state === 'complete' || state === 'rolled-back';
 }
 
-/** True if the rollout is complete, but its release is so young that crashes still roll it back. */
+/** True if the rollout is finished, but its release has run so little that crashes still roll it back. */
 export function mayTurnBack({ rollout, stable }: Progress, { update }: Definition, now: number): boolean {
-  const { state, lasted, target, judgedUntil = 0 } = rollout;
-  const canGoBack = update.failureAction === 'rollback' && stable !== undefined && stable !== target;
-  return canGoBack && state === 'complete' && !lasted && now < judgedUntil;
+  const { state, proven, lasted, doubt, target, judgedUntil, completeAt = 0 } = rollout;
+  if (update.failureAction !== 'rollback' || stable === undefined || stable === target || lasted) return false;
+  // Only a young target of rollbacks loses its place, and only by a crash.
+  if (state === 'rolled-back') return now < completeAt + STAYED_UP_SECONDS * 1000;
+  return state === 'complete' && judgedUntil !== undefined && (now < judgedUntil || !proven || doubt !== undefined);
+}
+
+/** A release that had to wait for a node or a replica is judged from its first healthy task on. */
+export function restartJudging(progress: Progress, before: Rollout, now: number): void {
+  const { rollout } = progress;
+  if (before.proven || !rollout.proven || rollout.judgedUntil === undefined) return;
+  progress.rollout = { ...rollout, judgedUntil: now + STAYED_UP_SECONDS * 1000 };
 }
 
 /** Starts the time for which a new release is judged. */

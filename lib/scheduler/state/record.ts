@@ -33,8 +33,8 @@ const rolloutSchema = z.object({
   /** When it was complete, and true once a task of it has stayed up so long that later crashes say nothing about it. */
   completeAt: z.optional(z.number()),
   lasted: z.optional(z.boolean()),
-  /** Set from when a crashing slot is lost or given up, until a task has stayed up. Only what runs after this time counts. */
-  doubtedAt: z.optional(z.number()),
+  /** Set while only uptime that is seen after `since` counts. `crashed`: it was crashing when its slots were lost. */
+  doubt: z.optional(z.object({ since: z.number(), crashed: z.optional(z.boolean()) })),
   /** Until then crashes can roll it back, even if it is complete. */
   judgedUntil: z.optional(z.number()),
   /** True while the slots that have paused it run it after all. */

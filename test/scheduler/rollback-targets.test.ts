@@ -1,7 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { releaseLogOf } from '../../lib/client/services/release-log.ts';
+import type { ServiceId } from '../../lib/ids.ts';
+import { PROD } from '../support/builders.ts';
 import type { Bed } from './bed.ts';
-import { cannotStart, only, withWeb } from './services.ts';
+import { cannotStart, crashAfter, only, tick, withWeb } from './services.ts';
 import type { ServiceSetup } from './world.ts';
 
 /** v1 has stayed up on the only node. A task of v2 has crashed, and its successor has been running for a few seconds. */
@@ -157,4 +159,106 @@ it('a young target of rollbacks does not count the time for which its node is do
   (await bed.run()).define('web', { image: 'v3' });
   const { fallback = '' } = (await (await bed.run(900)).pass()).records.get('web') ?? {};
   expect(bed.templates.get(fallback)?.image).toBe('v1');
+});
+
+/** v1 has stayed up on the only node, and v2 is going to crash whenever it has run for `seconds`. */
+async function withBadRelease(seconds: number, service: ServiceSetup = {}): Promise<Bed> {
+  const bed = await withWeb({ update: { failureAction: 'rollback' }, ...service }, { nodes: 1 });
+  crashAfter(bed, seconds, (task) => bed.imageOf(task) === 'v2');
+  return bed.run(700);
+}
+
+const images = (bed: Bed) => bed.live('web').map((task) => bed.imageOf(task));
+
+describe('a young release on a node that is silent, but stays ready,', () => {
+  const check = (bed: Bed, isUnheard: boolean) => bed.send({ pool: PROD, serviceId: 'web' as ServiceId, isUnheard });
+
+  /** The periodic check finds the silence late, and the agent returns after a quarter of an hour. */
+  async function silence(bed: Bed, late: number): Promise<void> {
+    const { agent } = bed;
+    bed.agent = () => undefined;
+    check(await bed.run(late), true);
+    (await (await bed.run(900 - late)).pass()).agent = agent;
+  }
+
+  it.each([200, 650])('is no target of rollbacks if it was crashing (found after %i s)', async (late) => {
+    const bed = await crashing();
+    await silence(bed, late);
+    bed.report(bed.live('web')[0], 'shutdown');
+    check(await bed.run(5), false);
+    expect(await nextTarget(await bed.run(20))).toBe('v1');
+  });
+
+  it.each(['failed', 'shutdown'] as const)('is rolled back if it is %s, and then keeps crashing', async (state) => {
+    const bed = await withBadRelease(30);
+    bed.define('web', { image: 'v2' });
+    await silence(await bed.run(10), 400);
+    bed.report(bed.live('web')[0], state);
+    expect(images(await tick(bed, 120, 5))).toEqual(['v1']);
+  });
+
+  it.each([
+    [300, 'v1'],
+    [610, undefined],
+  ])('is a target %i s after a reboot, with the fallback %s', async (seconds, behind) => {
+    const bed = await withWeb({}, { nodes: 1 });
+    (await bed.run(700)).define('web', { image: 'v2' });
+    await silence(await bed.run(10), 400);
+    bed.report(bed.live('web')[0], 'shutdown');
+    check(await bed.run(), false);
+    expect(await nextTarget(await bed.run(seconds))).toBe('v2');
+    expect(bed.templates.get(bed.records.get('web')?.fallback ?? '')?.image).toBe(behind);
+  });
+
+  it('differs from an old one, which is not rolled back for the crashes of a new replica', async () => {
+    const bed = await withWeb({ update: { failureAction: 'rollback' } }, { nodes: 1 });
+    (await bed.run(700)).define('web', { image: 'v2' });
+    (await bed.run(5000)).define('web', { replicas: 2 });
+    await silence(await bed.run(10), 200);
+    crashAfter(bed, 70, ({ slot }) => slot === 2);
+    expect(images(await tick(bed, 300, 5))).toEqual(['v2', 'v2']);
+  });
+});
+
+describe('a crashing release is rolled back', () => {
+  it('after its node was down for longer than it is judged', async () => {
+    const bed = await withBadRelease(30);
+    bed.define('web', { image: 'v2' });
+    down(await bed.run(10));
+    back(await bed.run(900));
+    expect(images(await tick(bed, 120, 5))).toEqual(['v1']);
+  });
+
+  describe.each([0, 30])('that runs for %i s', (seconds) => {
+    it.each([570, 5000])('after it has waited %i s for its first replica', async (wait) => {
+      const bed = await withBadRelease(seconds);
+      if (seconds === 0) cannotStart(bed, (task) => bed.imageOf(task) === 'v2', 'failed');
+      bed.define('web', { image: 'v2', replicas: 0 });
+      (await bed.run(wait)).define('web', { replicas: 1 });
+      expect(images(await tick(bed, 120, 5))).toEqual(['v1']);
+    });
+  });
+
+  it.each([
+    [1, 40],
+    [3, 40],
+    [3, 18],
+  ])('although it is itself the target of a rollback (%i replicas, after %i s)', async (replicas, seconds) => {
+    const bed = await withBadRelease(seconds, { replicas });
+    bed.define('web', { image: 'v2' });
+    (await bed.run(16)).define('web', { image: 'bad' });
+    expect(images(await tick(bed, 200))).toEqual(Array(replicas).fill('v1'));
+    expect(bed.status('web')).toMatchObject({ condition: 'rolled-back', running: replicas });
+    expect(bed.told.at(-2)).toMatchObject({ kind: 'rolled-back' });
+  });
+});
+
+it('a rollback goes no further back once its young target has run for ten minutes', async () => {
+  const bed = await withWeb({ replicas: 2, update: { failureAction: 'rollback' } }, { nodes: 1 });
+  (await bed.run(700)).define('web', { image: 'v2' });
+  (await bed.run(30)).define('web', { image: 'bad' });
+  (await bed.run(30)).report(bed.live('web#1')[0], 'failed');
+  (await bed.run(5000)).define('web', { replicas: 3 });
+  crashAfter(bed, 70, ({ slot }) => slot === 3);
+  expect(images(await tick(bed, 300, 5))).toEqual(['v2', 'v2', 'v2']);
 });

@@ -210,6 +210,16 @@ describe('a young release on a node that is silent, but stays ready,', () => {
     expect(bed.templates.get(bed.records.get('web')?.fallback ?? '')?.image).toBe(behind);
   });
 
+  it.each([
+    [590, 'v1'],
+    [610, 'v2'],
+  ])('that was crashing, and runs for %i s after the silence, leaves the target at %s', async (seconds, target) => {
+    const bed = await crashing();
+    await silence(bed, 200);
+    check(await bed.run(900), false);
+    expect(await nextTarget(await bed.run(seconds))).toBe(target);
+  });
+
   it('differs from an old one, which is not rolled back for the crashes of a new replica', async () => {
     const bed = await withWeb({ update: { failureAction: 'rollback' } }, { nodes: 1 });
     (await bed.run(700)).define('web', { image: 'v2' });
@@ -251,6 +261,15 @@ describe('a crashing release is rolled back', () => {
     expect(bed.status('web')).toMatchObject({ condition: 'rolled-back', running: replicas });
     expect(bed.told.at(-2)).toMatchObject({ kind: 'rolled-back' });
   });
+});
+
+it('a rollback goes further back if its young target cannot start any more', async () => {
+  const bed = await withBadRelease(1000);
+  bed.define('web', { image: 'v2' });
+  cannotStart(await bed.run(30), (task) => bed.imageOf(task) === 'v2', 'failed');
+  bed.reap();
+  bed.define('web', { image: 'bad' });
+  expect(images(await bed.run(60))).toEqual(['v1']);
 });
 
 it('a rollback goes no further back once its young target has run for ten minutes', async () => {

@@ -63,7 +63,9 @@ export async function readNeighbours(
     settings.heartbeatSeconds === undefined ? [] : store.readUnheard(pool),
   ]);
   const holds = await readHolds(store, pool, definitions, notices);
-  return { holds, suspects: notices.flatMap(({ suspects }) => suspects), unheard: new Set(unheard) };
+  // The service's own suspects are in its record, which is newer than its notice.
+  const others = notices.filter(({ serviceId }) => serviceId !== definition.serviceId);
+  return { holds, suspects: others.flatMap(({ suspects }) => suspects), unheard: new Set(unheard) };
 }
 
 /** The services that `definition` may preempt. */

@@ -2,10 +2,10 @@ import type { NodeId } from '../../ids.ts';
 import { mismatchOf } from '../placement/constraints.ts';
 import type { Progress } from '../state/progress.ts';
 import { hasLasted } from './good-release.ts';
-import { EARLY_MS, hasCrashed, hasFinished, isEarly, isOnProbation, MOST_BLAMED } from './restart.ts';
+import { EARLY_MS, hasCrashed, hasFinished, hasStayedUp, isEarly, isOnProbation, MOST_BLAMED } from './restart.ts';
 import { isFinished, isUnderWay } from './rollout.ts';
 import type { Look, Slot } from './round.ts';
-import { isWanted, type SlotTask } from './slot-view.ts';
+import { isWanted, mayRun, type SlotTask } from './slot-view.ts';
 import { blameNode, clearNode, isAvoided } from './suspects.ts';
 
 /** Decides whether the failure of a task is its node's fault. */
@@ -21,6 +21,17 @@ export function noteSuspects(round: Look, slots: readonly Slot[]): void {
     if (hasCrashed(head, definition) && isEarly(head, now)) noteFailure(round, head, running.has(head.template));
   }
   for (const head of heads) if (hasWorked(round, head)) noteSuccess(round, head);
+  for (const head of heads) if (!running.has(head.template)) withdrawBlame(round, head);
+}
+
+/** A task may only have seemed to work, on a node that was gone already. Then nothing speaks for a new release. */
+function withdrawBlame({ progress, nodes, now }: Look, task: SlotTask): void {
+  const { template, failedOn = [], state } = task;
+  const isLost = state === 'orphaned' || (state === 'running' && !mayRun(task, nodes));
+  if (!isLost || hasStayedUp(task, now) || hasLasted(progress, template)) return;
+  progress.suspects = progress.suspects.filter(
+    (one) => one.template !== template || !failedOn.some(({ nodeId, at }) => nodeId === one.nodeId && at === one.at),
+  );
 }
 
 /** When a task on a suspect will have run long enough to clear it. Nothing else would bring its slot up then. */

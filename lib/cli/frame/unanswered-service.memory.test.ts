@@ -140,8 +140,11 @@ it.each([
   const { status, out, err } = await berthCommand(env, words);
   expect([status, out]).toEqual([1, '']);
   const silence = `${service} at ${nobody} is not responding (ECONNREFUSED)`;
-  expect(err.replace(/^berth: using the Berth at [^\n]*\n/, '')).toBe(
-    `${silence}; retrying for up to 2 s\nberth: ${silence}: check AWS_ENDPOINT_URL, and that the local engine is running (berth up)\n`,
+  // The search has only the SDK's attempts. Their pauses are random, and can be over before a wait is announced.
+  const notice = `${silence}; retrying for up to 2 s\n`;
+  expect(err.includes(notice) || service === 'SQS').toBe(true);
+  expect(err.replace(/^berth: using the Berth at [^\n]*\n/, '').replace(notice, '')).toBe(
+    `berth: ${silence}: check AWS_ENDPOINT_URL, and that the local engine is running (berth up)\n`,
   );
 });
 

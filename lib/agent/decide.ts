@@ -6,6 +6,7 @@ import { scheduledPayload } from '../model/template.ts';
 import { LATE_START_SECONDS } from '../settings/scheduler.ts';
 import { AGENT } from './options.ts';
 import { type End, hasServed, type Resolved, type Sighting, type TaskRecord } from './record.ts';
+import { ranSecondsOf } from './uptime.ts';
 
 /** The decisions of an agent, from data to data. */
 
@@ -242,7 +243,8 @@ export function reportOf(record: TaskRecord): TaskReport | undefined {
     ...(imageDigest && { imageDigest }),
     ...(imageVolumes.length > 0 && { imageVolumes: [...imageVolumes] }),
   } as const;
-  if (end) return { ...about, ...end };
+  const ranSeconds = ranSecondsOf(record);
+  if (end) return { ...about, ...end, ...(ranSeconds !== undefined && { ranSeconds }) };
   if (handle === undefined) return record.isLate ? { ...about, state: 'preparing', message: LATE } : undefined;
   return { ...about, state: healthy || !template?.healthcheck ? 'running' : 'starting', message: handle };
 }

@@ -51,6 +51,9 @@ export interface TaskRecord extends Pick<Resolved, 'imageId' | 'imageDigest' | '
   readonly handle?: string;
   /** True after the first success of its health check. */
   readonly healthy?: boolean;
+  readonly healthyAt?: number;
+  /** When it was last seen running. The disk has an earlier time, because few sightings are stored (`uptime.ts`). */
+  readonly sightedAt?: number;
   /** When the agent learned that it is not wanted any more. Its stop delay counts from here. */
   readonly unwantedAt?: number;
   readonly withdrawal?: Withdrawal | undefined;

@@ -120,14 +120,15 @@ export class Steps {
     const secrets = wantsOutput && !isHealthy ? await this.#secretsOf(launch) : undefined;
     const checkOutput = secrets && output && printableOutput(output, secrets, launch.template);
     entry.progress = { checkedAt: this.#parts.now(), failedChecks, checkOutput };
-    if (isHealthy && !entry.record.healthy) this.#parts.note(entry, { healthy: true });
+    if (isHealthy && !entry.record.healthy) this.#parts.note(entry, { healthy: true, healthyAt: this.#parts.now() });
   }
 
   async #start(entry: TaskEntry, driver: Driver): Promise<void> {
     const startedAt = this.#parts.now();
+    const start = { startedAt, sightedAt: startedAt };
     try {
-      await saveStart(this.#parts.options.stateDir, { ...entry.record, startedAt });
-      this.#parts.note(entry, { startedAt });
+      await saveStart(this.#parts.options.stateDir, { ...entry.record, ...start });
+      this.#parts.note(entry, start);
       this.#parts.note(entry, { handle: await driver.start(entry.record as Launch) });
       this.#parts.onWork?.((entry.record as Launch).template.driver);
     } catch (error) {

@@ -10,6 +10,7 @@ import { type Problems, reasonOf } from './problems.ts';
 import { nameOfTask, type Sighting, type TaskRecord, TaskRejection, type Withdrawal } from './record.ts';
 import { readRecords, saveRecord } from './state.ts';
 import { Steps, type TaskEntry } from './steps.ts';
+import { isWorthStoring } from './uptime.ts';
 import { beginWithdrawal } from './withdrawal.ts';
 
 interface Entry extends TaskEntry {
@@ -169,8 +170,9 @@ export class Supervisor {
     for (const entry of idle) {
       // The agent has ended during the look, or the last rounds of an agent that leaves have overtaken it.
       if (this.#isClosed || wasLeaving !== this.#isLeaving) break;
+      const sighting = sightings.get(entry.record.name);
+      if (sighting?.is === 'running') this.#noteSighting(entry, shared.now);
       const { record, progress, restsUntil = 0 } = entry;
-      const sighting = sightings.get(record.name);
       entry.pausedAt = sighting?.is === 'running' && sighting.isPaused ? (entry.pausedAt ?? shared.now) : undefined;
       const step = nextStep({ ...shared, record, progress, sighting, pausedAt: entry.pausedAt });
       const rest = step.do === 'finish' ? 0 : restsUntil - performance.now();
@@ -217,6 +219,11 @@ export class Supervisor {
     const writing = steps.flatMap(({ step, done }) => (step === 'load' ? [] : [done]));
     await atMost(2 * AGENT.leaveMs, Promise.all([...writing, ...this.#janitor.removals]));
     this.#steps.close();
+  }
+
+  #noteSighting(entry: Entry, sightedAt: number): void {
+    if (isWorthStoring(entry.record, sightedAt)) this.#note(entry, { sightedAt });
+    else entry.record = { ...entry.record, sightedAt };
   }
 
   #unwanted({ record }: Entry): Pick<TaskRecord, 'unwantedAt' | 'withdrawal'> {

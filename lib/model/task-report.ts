@@ -10,6 +10,8 @@ export interface StateReport {
   readonly message?: string | undefined;
   /** The agent's own time. */
   readonly reportedAt?: EpochMs | undefined;
+  /** With an end: for how long the agent knows the task to have been running. */
+  readonly ranSeconds?: number | undefined;
   /** The place of the report in its message. */
   readonly place?: number;
 }
@@ -31,7 +33,7 @@ export type ReportDecision =
  */
 export function decideReport(
   task: Task,
-  { state, message, reportedAt, place }: StateReport,
+  { state, message, reportedAt, ranSeconds, place }: StateReport,
   now: EpochMs,
 ): ReportDecision {
   if (isTerminal(task.state) || compareStates(state, task.state) <= 0) return { kind: 'unchanged' };
@@ -46,8 +48,16 @@ export function decideReport(
     message,
     reportedAt,
     appliedPlace: place,
+    ...(isTerminal(state) && isLate(task, ranSeconds, now) && { ranSeconds }),
   };
   return { kind: 'write', image, exchange: release ? { gives: [holdingOf(task)], takes: [] } : undefined };
+}
+
+/** An end that is reported within this time is taken to have happened when it was reported. */
+const PROMPT_SECONDS = 10;
+
+function isLate({ stateTimes: { running } }: Task, ranSeconds: number | undefined, now: EpochMs): boolean {
+  return running !== undefined && ranSeconds !== undefined && now - running > (ranSeconds + PROMPT_SECONDS) * 1000;
 }
 
 /**

@@ -18,6 +18,9 @@ it.each([
   [{ message: { text: 'x' }, reportedAt: 'yesterday' }, {}],
   [{ reportedAt: 1798200378330.6 }, { reportedAt: 1798200378331 }],
   [{ reportedAt: 1.8e18 }, {}],
+  [{ ranSeconds: 29.6 }, { ranSeconds: 30 }],
+  [{ ranSeconds: -3 }, {}],
+  [{ ranSeconds: '30s' }, {}],
   [{ reportedAt: -1, exitCode: 3 }, {}],
 ])('an end counts in spite of a field that decides nothing (%#)', (fields, kept) => {
   expect(read({ reports: [{ ...END, ...fields }] })).toStrictEqual([{ ...END, ...kept }]);

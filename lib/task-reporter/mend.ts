@@ -42,14 +42,15 @@ export function mendedReport(input: unknown): unknown {
   if (input.kind === 'registration') return withoutOptionalNulls(schema, input);
   const known = onlyFieldsOf(schema, input);
   if (input.kind !== 'task') return withoutOptionalNulls(schema, known);
-  const { message, reportedAt, imageDigest, imageVolumes, lastLines, ...deciding } = known;
+  const { message, reportedAt, ranSeconds, imageDigest, imageVolumes, lastLines, ...deciding } = known;
   const { shape } = taskReportSchema;
   const text = typeof message === 'string' ? clip(message, MESSAGE_LENGTH) : undefined;
-  const time = typeof reportedAt === 'number' ? Math.round(reportedAt) : undefined;
+  const rounded = (value: unknown): number | undefined => (typeof value === 'number' ? Math.round(value) : undefined);
   return withoutOptionalNulls(schema, {
     ...deciding,
     message: shape.message.safeParse(message).data ?? text ?? null,
-    reportedAt: shape.reportedAt.safeParse(time).data ?? null,
+    reportedAt: shape.reportedAt.safeParse(rounded(reportedAt)).data ?? null,
+    ranSeconds: shape.ranSeconds.safeParse(rounded(ranSeconds)).data ?? null,
     imageDigest: shape.imageDigest.safeParse(imageDigest).data ?? null,
     imageVolumes: shape.imageVolumes.safeParse(imageVolumes).data ?? null,
     lastLines: shape.lastLines.safeParse(lastLines).data ?? null,

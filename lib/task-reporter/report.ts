@@ -4,7 +4,7 @@ import { imageVolumes } from '../model/image-volumes.ts';
 import { NODE_STATUSES, nodeSpecSchema } from '../model/node.ts';
 import { place } from '../model/placement.ts';
 import { imageDigest } from '../model/release.ts';
-import { epochMs, listOf, objectOf, oneOf, text } from '../schema.ts';
+import { epochMs, integer, listOf, objectOf, oneOf, text } from '../schema.ts';
 import { LAST_LINES, REPORTER } from '../settings/reporter.ts';
 
 /** The states that an agent may report. Plans set the earlier ones; only Berth and operators orphan a task. */
@@ -33,6 +33,8 @@ export const taskReportSchema = objectOf({
   state: oneOf(REPORTED_STATES),
   /** When that was by the agent's clock, in milliseconds since 1970. It is for information only. */
   reportedAt: z.optional(epochMs),
+  /** With an end: for how many seconds the task is known to have been `running`. It counts if the report is late. */
+  ranSeconds: z.optional(integer(0, Number.MAX_SAFE_INTEGER)),
   /** The reason, for people to read. At most 400 characters. */
   message: z.optional(text(0, MESSAGE_LENGTH)),
   /** The registry's digest of the image that was pulled for a task of the scheduler. The first one of a release is kept. */

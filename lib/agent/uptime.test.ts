@@ -1,0 +1,138 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import type { Task } from '../client/index.ts';
+import { type TemplateInput, templateSchema } from '../model/template.ts';
+import { Bell } from './bell.ts';
+import { owedReport } from './decide.ts';
+import type { Driver } from './drivers/driver.ts';
+import type { AgentOptions } from './options.ts';
+import { Problems } from './problems.ts';
+import { nameOfTask, type Sighting, type TaskRecord } from './record.ts';
+import { saveRecord } from './state.ts';
+import { Supervisor } from './supervisor.ts';
+import { isWorthStoring } from './uptime.ts';
+
+const task = { slotKey: 'p#s#1', serviceId: 's', state: 'assigned', desiredState: 'running', version: 1 } as Task;
+const name = nameOfTask(task);
+const EXITED: Sighting = { is: 'exited', status: 1 };
+
+/** A node with one task, which starts in the first round. */
+function nodeWith(template: TemplateInput = {}, stored: Partial<TaskRecord> = {}) {
+  const stateDir = mkdtempSync(join(tmpdir(), 'berth-agent-test-'));
+  vi.useFakeTimers({ now: 0 });
+  onTestFinished(() => {
+    vi.useRealTimers();
+    rmSync(stateDir, { recursive: true });
+  });
+  const parsed = templateSchema.parse({ driver: 'process', ...template });
+  saveRecord(stateDir, { name, task, wanted: 'run', seenAt: 0, template: parsed, ...stored });
+  const runtime = { sighting: { is: 'absent' } as Sighting | undefined, isHealthy: false };
+  const driver = {
+    look: async () => (runtime.sighting ? new Map([[name, runtime.sighting]]) : Promise.reject(new Error('away'))),
+    prepare: async () => undefined,
+    remove: async () => undefined,
+    check: async () => ({ isHealthy: runtime.isHealthy }),
+    start: async () => {
+      runtime.sighting = { is: 'running', handle: 'h' };
+      return 'h';
+    },
+  } as unknown as Driver;
+  const options = { stateDir, log: () => undefined } as unknown as AgentOptions;
+  const parts = { options, drivers: { process: driver }, problems: new Problems(() => undefined), bell: new Bell() };
+  const newAgent = () => new Supervisor({ ...parts, onNews: () => undefined });
+  let agent = newAgent();
+  /** Takes rounds while no time passes. */
+  const until = async (test: (record: TaskRecord) => unknown) => {
+    while (!agent.records.some(test)) await agent.round().then(() => vi.advanceTimersByTimeAsync(0));
+  };
+  return Object.assign(runtime, {
+    async start() {
+      agent.learn({ version: '', run: [task], stop: [], ended: [] });
+      await until(({ handle }) => handle);
+    },
+    async watch(seconds: number) {
+      for (let passed = 0; passed < seconds; passed += 2) {
+        await vi.advanceTimersByTimeAsync(2000);
+        await agent.round().then(() => vi.advanceTimersByTimeAsync(0));
+      }
+    },
+    async restartAfter(seconds: number) {
+      await vi.advanceTimersByTimeAsync(seconds * 1000);
+      agent = newAgent();
+    },
+    async reportedAfter(sighting: Sighting) {
+      runtime.sighting = sighting;
+      await until(({ end }) => end);
+      await agent.close();
+      await vi.advanceTimersByTimeAsync(3_600_000);
+      return agent.records.map(owedReport)[0];
+    },
+  });
+}
+
+it('an end that is seen at once has the whole time, however late it is sent', async () => {
+  const node = nodeWith();
+  await node.start();
+  await node.watch(30);
+  await vi.advanceTimersByTimeAsync(1000);
+  expect(await node.reportedAfter(EXITED)).toMatchObject({ state: 'failed', ranSeconds: 31 });
+});
+
+it('the time for which the runtime did not answer is left out', async () => {
+  const node = nodeWith();
+  await node.start();
+  await node.watch(30);
+  node.sighting = undefined;
+  await node.watch(700);
+  expect(await node.reportedAfter(EXITED)).toMatchObject({ ranSeconds: 30 });
+});
+
+it.each([
+  [0, EXITED],
+  [30, EXITED],
+  [900, { is: 'absent' } as const],
+])('a new agent knows four fifths of the %i s that were watched', async (seconds, sighting) => {
+  const node = nodeWith();
+  await node.start();
+  await node.watch(seconds);
+  await node.restartAfter(600);
+  const ranSeconds = (await node.reportedAfter(sighting))?.ranSeconds;
+  expect(ranSeconds).toBeGreaterThanOrEqual(seconds * 0.8);
+  expect(ranSeconds).toBeLessThanOrEqual(seconds);
+});
+
+it('a task that a new agent finds running has run all the time', async () => {
+  const node = nodeWith();
+  await node.start();
+  await node.restartAfter(600);
+  await node.watch(2);
+  expect(await node.reportedAfter(EXITED)).toMatchObject({ ranSeconds: 602 });
+});
+
+it.each([
+  [true, 20],
+  [false, undefined],
+])('the time before a task is healthy (%s) is left out', async (isHealthy, ranSeconds) => {
+  const node = nodeWith({ healthcheck: { command: ['true'], startPeriodSeconds: 900, startIntervalSeconds: 1 } });
+  await node.start();
+  await node.watch(100);
+  node.isHealthy = isHealthy;
+  await node.watch(22);
+  expect((await node.reportedAfter(EXITED))?.ranSeconds).toBe(ranSeconds);
+});
+
+it('no time is made up for a task that only an older agent has seen', async () => {
+  const node = nodeWith({}, { startedAt: 0, handle: 'h' });
+  await node.restartAfter(5000);
+  expect(await node.reportedAfter(EXITED)).not.toHaveProperty('ranSeconds');
+});
+
+it('a task that runs for a day has fewer than 50 sightings stored', () => {
+  const times = Array.from({ length: 43_200 }, (_, round) => round * 2000);
+  const stored = times.filter((sightedAt) =>
+    isWorthStoring({ startedAt: 0, sightedAt } as TaskRecord, sightedAt + 2000),
+  );
+  expect(stored.length).toBeLessThan(50);
+});

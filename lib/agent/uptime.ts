@@ -1,0 +1,29 @@
+import { hasServed, type TaskRecord } from './record.ts';
+
+/**
+ * How long a task is known to have run. An agent that was down, or whose machine or runtime was, learns of an end late,
+ * and a runtime does not know when the power failed. So only the time up to the last sighting counts.
+ */
+
+/** A task whose end is found within this time of its last sighting has run until then. */
+const WATCHED_MS = 10_000;
+/** A sighting is stored whenever the task's age has grown by this factor, which is about 60 times in a year. */
+const GROWTH = 1.25;
+
+/** The seconds for which a task that has ended was running. Undefined if it never was, or only under an older agent. */
+export function ranSecondsOf(record: TaskRecord): number | undefined {
+  const { startedAt, healthyAt, sightedAt, endedAt } = record;
+  const since = healthyAt ?? startedAt;
+  if (since === undefined || sightedAt === undefined || endedAt === undefined || !hasServed(record)) return undefined;
+  const isWatched = sightedAt <= endedAt && endedAt <= sightedAt + WATCHED_MS;
+  return Math.max(0, Math.ceil(((isWatched ? endedAt : sightedAt) - since) / 1000));
+}
+
+/** True if a sighting at `now` is to be stored. */
+export function isWorthStoring({ startedAt, healthyAt, sightedAt }: TaskRecord, now: number): boolean {
+  const since = healthyAt ?? startedAt;
+  if (since === undefined) return false;
+  const stepAt = (time: number): number =>
+    Math.floor(Math.log(Math.max(1, (time - since) / WATCHED_MS)) / Math.log(GROWTH));
+  return sightedAt === undefined || stepAt(now) > stepAt(sightedAt);
+}

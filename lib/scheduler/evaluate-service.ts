@@ -9,12 +9,13 @@ import { FULL_ROUND, firstRoundSize, nextRoundSize, RESULT_WAIT_MS } from './pac
 import { isGlobal, isPinning } from './placement/demand.ts';
 import { HELD } from './placement/holds.ts';
 import { type Batch, batchesOf, rejectedSlots } from './plans.ts';
-import type { Evaluation, SchedulerContext } from './ports.ts';
+import type { Evaluation, SchedulerContext, SchedulerSnapshot } from './ports.ts';
 import { RoundReader, type RoundReading } from './read-round.ts';
 import { readNeighbours, readTemplates, readVictims } from './reads.ts';
 import { forgetOldMoves, noteCalm } from './reconcile/budget.ts';
 import { type Decision, decide } from './reconcile/decide.ts';
 import { forgetUnreadSlot, noteSilence } from './reconcile/doubt.ts';
+import { promoteRelease } from './reconcile/good-release.ts';
 import { adoptDefinition, finishRollout, queueAllSlots } from './reconcile/rollout.ts';
 import { type Facts, type Neighbours, NeighboursNeeded } from './reconcile/round.ts';
 import { forgetOldSuspects } from './reconcile/suspects.ts';
@@ -45,6 +46,10 @@ export async function evaluateService(
   const { definition, record } = await context.store.readService({ pool: evaluation.pool, serviceId });
   if (!definition) return;
   await new ServiceEvaluation(evaluation, context, definition, new RecordKeeper(context, definition, record)).run();
+}
+
+function hasHeartbeats(snapshot: SchedulerSnapshot | undefined): boolean {
+  return snapshot?.settings.heartbeatSeconds !== undefined;
 }
 
 /** `more`: work is left that could go on at once. `stalled`: plans come to nothing. */
@@ -129,14 +134,18 @@ class ServiceEvaluation {
     const { progress } = this.#record;
     const { slots = [], isUnheard = progress.isUnheard ?? false } = this.#evaluation;
     const all = noteSilence(progress, isUnheard, this.#now) || this.#evaluation.all;
-    const { serviceId, mode, version } = this.#definition;
+    const { serviceId, mode, version, template } = this.#definition;
     const isNew = progress.seen?.version !== version;
     const needsNodes = (isNew || all) && (isGlobal(mode) || progress.seen?.global);
-    if (needsNodes && !(await this.#reader.refresh())) return 'no-pool';
-    const nodes = this.#reader.snapshot?.nodes ?? [];
+    const isNewRelease = isNew && template !== progress.rollout.template;
+    const needsSettings = isNewRelease && progress.stable !== undefined;
+    if ((needsNodes || needsSettings) && !(await this.#reader.refresh())) return 'no-pool';
+    const { snapshot } = this.#reader;
+    const nodes = snapshot?.nodes ?? [];
     forgetOldMoves(progress, this.#now);
     forgetOldSuspects(progress, this.#now);
     const from = progress.extent;
+    if (isNewRelease) promoteRelease(progress, this.#definition, hasHeartbeats(snapshot));
     if (isNew) adoptDefinition(progress, this.#definition, nodes, await this.#givesUpData());
     if (all) queueAllSlots(progress, this.#definition, nodes);
     const ofNodes = isGlobal(mode) ? this.#changedNodes.map(keyOfNode) : [];
@@ -250,11 +259,11 @@ class ServiceEvaluation {
     const { pool, serviceId } = definition;
     const now = this.#now;
     const volumes = withStartedTasks(reading.volumes, startedTasksOf(slots), templates);
-    const { stopRelease } = snapshot.settings;
+    const rules = { stopRelease: snapshot.settings.stopRelease, hasHeartbeats: hasHeartbeats(snapshot) };
     const rejecting = this.#reader.rejectingNodes(snapshot);
     const owned = await this.#targets.readForRound(reading, this.#record.progress);
     const targetGroups = { owned, allowed: await allowedGroupsOf(this.#context.targetGroups, templates.values()) };
-    const facts = { definition, now, stopRelease, templates, volumes, drained, rejecting, targetGroups, random, newId };
+    const facts = { definition, now, ...rules, templates, volumes, drained, rejecting, targetGroups, random, newId };
     const decision = await this.#decide(facts, reading);
     const claimed = withClaims(volumes, decision.steps.values(), { serviceId, templates, now });
     if (!(await writeVolumes(this.#context, pool, reading.volumes, claimed))) return undefined;

@@ -20,6 +20,7 @@ async function nextTarget(bed: Bed): Promise<string | undefined> {
   return bed.templates.get((await bed.run()).records.get('web')?.stable ?? '')?.image;
 }
 
+const images = (bed: Bed) => bed.live('web').map((task) => bed.imageOf(task));
 const down = (bed: Bed) => bed.changeNode('n1', { status: 'down' });
 const back = (bed: Bed) => bed.changeNode('n1', { status: 'ready' });
 const GLOBAL = { mode: 'global' } as const;
@@ -75,7 +76,7 @@ describe('a crashing release', () => {
     down(bed);
     (await bed.run(900)).define('web', { image: 'bad' });
     (await bed.run(5)).register('n2');
-    expect((await bed.run(120)).live('web').map((task) => bed.imageOf(task))).toEqual(['v1']);
+    expect(images(await bed.run(120))).toEqual(['v1']);
   });
 });
 
@@ -167,8 +168,6 @@ async function withBadRelease(seconds: number, service: ServiceSetup = {}): Prom
   crashAfter(bed, seconds, (task) => bed.imageOf(task) === 'v2');
   return bed.run(700);
 }
-
-const images = (bed: Bed) => bed.live('web').map((task) => bed.imageOf(task));
 
 describe('a young release on a node that is silent, but stays ready,', () => {
   const check = (bed: Bed, isUnheard: boolean) => bed.send({ pool: PROD, serviceId: 'web' as ServiceId, isUnheard });

@@ -39,7 +39,7 @@ export function crashAfter(bed: Bed, seconds: number, test: (task: SlotTask) => 
 }
 
 /** Lets time pass in steps, so that agents can act although nothing else happens. */
-export async function tick(bed: Bed, seconds: number, step = 1): Promise<Bed> {
+export async function tick<B extends Bed>(bed: B, seconds: number, step = 1): Promise<B> {
   for (let passed = 0; passed < seconds; passed += step) await bed.run(step);
   return bed;
 }

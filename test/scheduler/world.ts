@@ -187,10 +187,10 @@ export class World extends PoolInMemory {
   }
 
   /** An agent's report, as the reporter decides it. */
-  report(which: Task | undefined, state: TaskState, message?: string): void {
+  report(which: Task | undefined, state: TaskState, message?: string, ranSeconds?: number): void {
     if (!which) throw new Error('there is no such task');
     const task = this.tasks.get(taskKeyOf(which));
-    const decision = task && decideReport(task, { state, message }, this.now as EpochMs);
+    const decision = task && decideReport(task, { state, message, ranSeconds }, this.now as EpochMs);
     if (decision?.kind !== 'write') return;
     this.tasks.set(taskKeyOf(which), decision.image);
     const account = this.accounts.get(which.nodeId);

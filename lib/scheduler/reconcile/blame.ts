@@ -65,6 +65,11 @@ export function runningReleases({
   return releases;
 }
 
+/** True if some slot is healthy with the release, even one that a rollout has yet to judge or to move. */
+export function isHealthyElsewhere(progress: Progress, template: string): boolean {
+  return progress.healthyWith?.[template] !== undefined || runningReleases(progress).has(template);
+}
+
 function noteFailure(round: Look, task: SlotTask, runsElsewhere: boolean): void {
   const { progress, now } = round;
   const { nodeId, template, appliedAt: at, failedOn = [] } = task;

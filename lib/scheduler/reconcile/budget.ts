@@ -1,6 +1,6 @@
 import type { Definition, RolloutPolicy } from '../../model/definition.ts';
 import { HELD } from '../placement/holds.ts';
-import { include, type Progress } from '../state/progress.ts';
+import { include, isAway, type Progress } from '../state/progress.ts';
 import type { Rollout } from '../state/record.ts';
 import { STAYED_UP_SECONDS } from './restart.ts';
 
@@ -17,9 +17,10 @@ export function policyOf(definition: Definition, { template, target }: Rollout):
 }
 
 /** True if the slot was moved, and is unhealthy now. One that runs and asks for its next move does not hold that up. */
-function isCasualty(slot: number, { moved, moves, down, unknown, failing, waiting, blocked }: Progress): boolean {
+function isCasualty(slot: number, progress: Progress): boolean {
+  const { moved, moves, failing, waiting, blocked } = progress;
   if (!moved.has(slot) || moves.has(slot)) return false;
-  return down.has(slot) || unknown.has(slot) || (failing.has(slot) && !waiting.has(slot) && !blocked.has(slot));
+  return isAway(progress, { key: slot }) || (failing.has(slot) && !waiting.has(slot) && !blocked.has(slot));
 }
 
 function casualtiesOf(progress: Progress): Set<number> {
@@ -108,9 +109,8 @@ export class RoundBudget {
   /** Enters what has been decided about `slot`. */
   review(slot: number): void {
     if (!this.#known) return;
-    const { down, unknown } = this.#progress;
     include(this.#known.casualties, slot, isCasualty(slot, this.#progress));
-    include(this.#known.awaited, slot, (down.has(slot) || unknown.has(slot)) && isExpected(slot, this.#progress));
+    include(this.#known.awaited, slot, isAway(this.#progress, { key: slot }) && isExpected(slot, this.#progress));
   }
 }
 

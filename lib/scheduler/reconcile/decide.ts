@@ -14,8 +14,8 @@ import { keyOfNode } from '../state/slot-keys.ts';
 import { clearsNodeAt, noteSuspects } from './blame.ts';
 import { RoundBudget } from './budget.ts';
 import { noteDoubt, reviewDoubt } from './doubt.ts';
-import { noteLasting } from './good-release.ts';
 import { noteHealth } from './health.ts';
+import { noteEnds, noteLasting } from './lasting.ts';
 import { noteLastingFailure } from './lasting-failure.ts';
 import { recallsOf } from './relocations.ts';
 import { restartJudging } from './rollout.ts';
@@ -50,6 +50,7 @@ export function decide(
   const { progress } = look;
   // The health of all slots is known before the first is decided, so that no move begins beside a failure.
   const looks = slots.map((slot) => {
+    noteEnds(look, slot);
     const situation = situationOf(look, slot);
     return { slot, situation, lookAt: observeSlot(look, slot, situation) };
   });
@@ -64,7 +65,7 @@ export function decide(
     // Only when the slot stops serving or gets orders, because the record is written then in any case.
     const isLeaving = !isAway(before, slot) && (isAway(progress, slot) || hasOrders(step));
     const mayProve = isLeaving && !isJob(facts.definition.mode) && !before.rollout.doubt;
-    if (mayProve) noteLasting(progress, slot.tasks, facts.now);
+    if (mayProve) noteLasting(round, slot);
     steps.set(slot.key, step);
     finishLook(progress, slot.key, step);
     if (step.lack) block(progress, slot.key, step.lack);

@@ -1,6 +1,6 @@
 import { isJob } from '../../model/definition.ts';
 import { forgetSlot, isAway, type Progress } from '../state/progress.ts';
-import { runningReleases } from './blame.ts';
+import { isHealthyElsewhere } from './blame.ts';
 import { presentTask } from './health.ts';
 import { hasCrashed, hasFinished, hasStayedUp, isOnProbation, STAYED_UP_SECONDS } from './restart.ts';
 import { isFinished } from './rollout.ts';
@@ -53,20 +53,20 @@ function isSilentWhileYoung({ isUnheard, rollout: { judgedUntil, lasted } }: Pro
 }
 
 function doubtRelease(progress: Progress, now: number, crashed: boolean): void {
-  const { rollout, healthyWith } = progress;
+  const { rollout } = progress;
   if (rollout.lasted || rollout.doubt?.crashed) return;
   // Slots on silent nodes still count as healthy.
-  const runsElsewhere = healthyWith?.[rollout.target] || runningReleases(progress).has(rollout.target);
-  if (runsElsewhere && !isSilentWhileYoung(progress, now)) return;
+  if (isHealthyElsewhere(progress, rollout.target) && !isSilentWhileYoung(progress, now)) return;
   progress.rollout = { ...rollout, doubt: { since: rollout.doubt?.since ?? now, ...(crashed && { crashed }) } };
 }
 
 /** Ends the doubt if the slot's task has stayed up or done its work. Otherwise answers when it will have stayed up. */
 export function reviewDoubt(round: Look, before: Progress, slot: Slot): number | undefined {
-  const { definition, progress, now } = round;
+  const { definition, progress, hasHeartbeats, now } = round;
+  if (!progress.rollout.doubt) return undefined;
   const { doubt, ...rollout } = progress.rollout;
-  const task = doubt && presentTask(round, slot);
-  if (!doubt || task?.template !== rollout.target) return undefined;
+  const task = presentTask(round, slot);
+  if (task?.template !== rollout.target) return undefined;
   if (hasFinished(task, definition)) {
     progress.rollout = rollout;
     return undefined;
@@ -76,11 +76,15 @@ export function reviewDoubt(round: Look, before: Progress, slot: Slot): number |
   const isBack = isAway(before, slot) || before.size !== progress.size;
   const since = isBack && hasStayedUp(task, now) ? now : doubt.since;
   const endsAt = Math.max(since, task.stateTimes.running ?? now) + STAYED_UP_MS;
-  const isOver = now >= endsAt;
-  progress.rollout = isOver ? { ...rollout, proven: true, lasted: true } : { ...rollout, doubt: { ...doubt, since } };
-  return isOver ? undefined : endsAt;
+  if (now < endsAt) {
+    progress.rollout = { ...rollout, doubt: { ...doubt, since } };
+    return endsAt;
+  }
+  progress.rollout = { ...rollout, proven: true, ...(hasHeartbeats && { lasted: true }) };
+  return undefined;
 }
 
-function isWatched({ nodes, progress }: Look, { state, nodeId }: SlotTask): boolean {
-  return state !== 'orphaned' && nodes.get(nodeId)?.status === 'ready' && !progress.isUnheard;
+function isWatched({ nodes, progress }: Look, { state, nodeId, ranSeconds }: SlotTask): boolean {
+  const hasEndedUnseen = state === 'orphaned' || ranSeconds !== undefined;
+  return !hasEndedUnseen && nodes.get(nodeId)?.status === 'ready' && !progress.isUnheard;
 }

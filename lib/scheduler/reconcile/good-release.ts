@@ -1,9 +1,7 @@
 import type { Definition } from '../../model/definition.ts';
 import { type Progress, progressOf } from '../state/progress.ts';
 import type { SchedulerRecord } from '../state/record.ts';
-import { hasCrashed, hasStayedUp, STAYED_UP_SECONDS } from './restart.ts';
-import type { Look } from './round.ts';
-import { isWanted, type SlotTask } from './slot-view.ts';
+import { STAYED_UP_SECONDS } from './restart.ts';
 
 /**
  * The present release, if it is good: its rollout is complete, a task of it was healthy, and no more slots are failing
@@ -20,34 +18,15 @@ export function hasLasted({ rollout, stable, fallback }: Progress, template: str
   return (template === rollout.target && rollout.lasted === true) || (template === stable && fallback === undefined);
 }
 
-/** Notes that the present release has stayed up, if one of a slot's tasks shows that. */
-export function noteLasting(progress: Progress, tasks: readonly SlotTask[], now: number): void {
-  const { rollout } = progress;
-  if (tasks.some((task) => isWanted(task) && task.template === rollout.target && hasStayedUp(task, now))) {
-    progress.rollout = { ...rollout, proven: true, lasted: true, doubt: undefined };
-  }
-}
-
 /** Makes the present release the target of rollbacks, if it is good. One that is young has the one before it behind it. */
-export function promoteRelease(progress: Progress, definition: Definition): void {
+export function promoteRelease(progress: Progress, definition: Definition, hasHeartbeats: boolean): void {
   const { rollout, stable, fallback } = progress;
   const good = goodRelease(progress, definition);
   if (good === undefined) return;
   const { completeAt = Number.NEGATIVE_INFINITY, judgedUntil = 0, doubt } = rollout;
   const isYoung = doubt || definition.changedAt < Math.max(completeAt + STAYED_UP_SECONDS * 1000, judgedUntil);
-  progress.fallback = isYoung && !rollout.lasted ? (fallback ?? stable) : undefined;
+  progress.fallback = (isYoung || !hasHeartbeats) && !rollout.lasted ? (fallback ?? stable) : undefined;
   progress.stable = good;
-}
-
-/** Judges a young target of rollbacks by a task of it that was still running, or has come back. */
-export function reviewStable({ progress, definition, now }: Look, task: SlotTask, wasAway: boolean): void {
-  if (progress.fallback === undefined || task.template !== progress.stable) return;
-  const isGood = hasStayedUp(task, now);
-  // Nobody knows for how long a task has run whose node was down or silent.
-  if (isGood && (wasAway || progress.isUnheard)) return;
-  const hasFailed = task.state === 'failed' && hasCrashed(task, definition);
-  if (hasFailed && !isGood) progress.stable = progress.fallback;
-  if (hasFailed || isGood) progress.fallback = undefined;
 }
 
 /** The templates that a user's rollback can go to, the best first. The record may not have seen `definition` yet. */

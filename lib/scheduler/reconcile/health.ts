@@ -2,7 +2,7 @@ import { enterHealth, isAway, openMoveOf, type SlotHealth } from '../state/progr
 import { withHealthySlot } from '../state/releases.ts';
 import { NOT_ALLOWED } from '../targets/admission.ts';
 import { mayBeNodesFault } from './blame.ts';
-import { reviewStable } from './good-release.ts';
+import { reviewStable } from './lasting.ts';
 import {
   hasCrashed,
   hasStayedUp,
@@ -12,7 +12,7 @@ import {
   repeatedProbation,
   restartAfter,
 } from './restart.ts';
-import { countFailure, isFinished, isUnderWay, mayTurnBack } from './rollout.ts';
+import { countFailure, extendJudging, isFinished, isUnderWay, mayTurnBack } from './rollout.ts';
 import { type Look, obstacleTo, type Slot } from './round.ts';
 import { endOf, hasVanished, isWanted, mayRun, type SlotTask } from './slot-view.ts';
 
@@ -52,6 +52,7 @@ export function noteHealth(round: Look, slot: Slot): number | undefined {
   reviewStable(round, task, wasAway);
   countForbiddenGroup(round, slot, task);
   if (task.template === progress.rollout.target && !openMoveOf(progress, slot.key)) {
+    extendJudging(progress, task);
     noteProof(round, task, health);
     noteRecovery(round, slot, health);
     countLateFailure(round, slot, task);

@@ -6,9 +6,9 @@ import type { Rollout } from '../state/record.ts';
 import { withoutRelease } from '../state/releases.ts';
 import { keyOfNode, range } from '../state/slot-keys.ts';
 import { policyOf } from './budget.ts';
-import { promoteRelease } from './good-release.ts';
 import { isSurplus, replicasOf, resizeSlots, slotsFor } from './replicas.ts';
-import { STAYED_UP_SECONDS } from './restart.ts';
+import { EARLY_MS, STAYED_UP_SECONDS } from './restart.ts';
+import type { SlotTask } from './slot-view.ts';
 
 type Nodes = Iterable<{ readonly nodeId: string }>;
 
@@ -33,7 +33,6 @@ export function adoptDefinition(progress: Progress, definition: Definition, node
   else if (seen.replicas === replicas) requeue(progress, progress.blocked.keys());
   // The room that is held for a global service may be free for others now.
   if (seen?.global) progress.untold = true;
-  if (template !== rollout.template) promoteRelease(progress, definition);
   // Changes may be seen together. A template that has come back, as after a removal or a pause, gets another try.
   const isAnother = template !== rollout.template || (seen !== undefined && seen.run !== run);
   if (isAnother || (isJob(mode) && rollout.state !== 'complete')) {
@@ -105,16 +104,30 @@ export function mayTurnBack({ rollout, stable }: Progress, { update }: Definitio
 
 /** A release that had to wait for a node or a replica is judged from its first healthy task on. */
 export function restartJudging(progress: Progress, before: Rollout, now: number): void {
-  const { rollout } = progress;
-  if (before.proven || !rollout.proven || rollout.judgedUntil === undefined) return;
-  progress.rollout = { ...rollout, judgedUntil: now + STAYED_UP_SECONDS * 1000 };
+  const { proven, judgedUntil } = progress.rollout;
+  if (!before.proven && proven && judgedUntil !== undefined) judgeFrom(progress, now);
+}
+
+/** A restart that has waited for a silent node must not use up the time for which its release is judged. */
+export function extendJudging(progress: Progress, task: SlotTask): void {
+  const { judgedUntil = 0 } = progress.rollout;
+  const { failures, interruptions, createdAt, delaySeconds, stateTimes } = task;
+  const dueAt = createdAt + delaySeconds * 1000;
+  const startedAt = stateTimes.starting ?? stateTimes.running ?? stateTimes.failed ?? dueAt;
+  const hasWaited = (failures > 0 || interruptions !== undefined) && startedAt > dueAt + EARLY_MS;
+  if (hasWaited && dueAt < judgedUntil && judgedUntil < startedAt + STAYED_UP_SECONDS * 1000) {
+    judgeFrom(progress, startedAt);
+  }
 }
 
 /** Starts the time for which a new release is judged. */
 function beginJudging(progress: Progress, now: number): void {
-  const { rollout } = progress;
-  if (rollout.state !== 'updating' || rollout.judgedUntil !== undefined) return;
-  progress.rollout = { ...rollout, judgedUntil: now + STAYED_UP_SECONDS * 1000 };
+  const { state, judgedUntil } = progress.rollout;
+  if (state === 'updating' && judgedUntil === undefined) judgeFrom(progress, now);
+}
+
+function judgeFrom(progress: Progress, time: number): void {
+  progress.rollout = { ...progress.rollout, judgedUntil: time + STAYED_UP_SECONDS * 1000 };
 }
 
 /** The slots that have crashed after their move, and have neither recovered nor counted as failed yet. */

@@ -51,6 +51,7 @@ export function hasStarted({ state, stateTimes, createdAt, delaySeconds, applied
 
 /** Milliseconds for which the task has run, up to its end or to `now`. Undefined if it never ran. */
 export function ranFor(task: Task, now: number): number | undefined {
+  if (task.ranSeconds !== undefined) return task.ranSeconds * 1000;
   const { running } = task.stateTimes;
   return running === undefined ? undefined : Math.max(0, (isTerminal(task.state) ? task.appliedAt : now) - running);
 }

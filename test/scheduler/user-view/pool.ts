@@ -301,7 +301,10 @@ export class Pool extends Bed implements Facts {
     if (machine.fault === 'dead-runtime' && !needsNoRuntime) return;
     container.isEndReported = true;
     container.lostAt ??= this.time;
-    this.report(this.placed.get(container.taskId), REPORTED_AS[end]);
+    const { startedAt, endedAt = this.time } = container;
+    const hasOlderAgent = machine.name === 'n2';
+    const ranSeconds = startedAt === undefined || hasOlderAgent ? undefined : endedAt - startedAt;
+    this.report(this.placed.get(container.taskId), REPORTED_AS[end], undefined, ranSeconds);
   }
 
   #tellBerth(machine: Machine, fault: Fault | undefined, known: Machine['known']): void {

@@ -4,7 +4,7 @@ import { EngineWay } from './engine-way.ts';
 import { type NumberedCase, verdictOf } from './suite.ts';
 
 /** Every case runs through the pure code. `npm run test:long` also runs all of them through the engine. */
-const DRAWN_CASES = 40;
+const DRAWN_CASES = 12;
 
 /** Runs some of `cases` through the local engine. `more` defines other tests that use the engine. */
 export function testEngineCases(cases: readonly NumberedCase[], more?: (engine: () => EngineWay) => void): void {

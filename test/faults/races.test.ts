@@ -7,6 +7,7 @@ import { RACES } from '../../lib/settings/settings.ts';
 import type { EpochMs } from '../../lib/time.ts';
 import { fail, PoolInMemory, SIZES } from '../beds/pool-in-memory.ts';
 import { node } from '../support/scenarios.ts';
+import { sized } from '../support/tries.ts';
 
 let count = 0;
 const task = (nodeId: string, wants: object) => ({
@@ -196,7 +197,8 @@ describe('the tracker', () => {
     expect(pool.accounts.get('n1')?.taken?.length).toBeLessThanOrEqual(RACES.commits);
   });
 
-  it('takes out three bad nodes and no healthy one while 16 workers race for 1,000 rounds', async () => {
+  it('takes out three bad nodes and no healthy one while 16 workers race for hundreds of rounds', async () => {
+    const rounds = sized(300, 1_000);
     const random = fc.sample(fc.nat(), 4_001);
     let drawn = 0;
     const next = (below: number) => ((random[drawn++ % random.length] ?? 0) >> 3) % below;
@@ -210,7 +212,7 @@ describe('the tracker', () => {
     const pool = new PoolInMemory({ nodes });
     await send(pool, [{ placements: [task('held', port(80))] }]);
     const lost: string[] = [];
-    for (let round = 0; round < 1_000; round++) {
+    for (let round = 0; round < rounds; round++) {
       const snapshotIndex = pool.item.index;
       const bad = ['port', 'held', 'small'][round % 3] as string;
       const placed = [task(bad, cpu(1)), task(bad, bad === 'small' ? cpu(8) : port(80))];
@@ -231,6 +233,6 @@ describe('the tracker', () => {
       pool.now += 100;
     }
     expect(ineligible(pool)).toEqual(['port', 'held', 'small']);
-    expect(lost.filter((node) => /^h\d/.test(node)).length).toBeGreaterThan(5_000);
+    expect(lost.filter((node) => /^h\d/.test(node)).length).toBeGreaterThan(5 * rounds);
   }, 120_000);
 });

@@ -37,26 +37,26 @@ export function drawn<T>(all: readonly T[], short: number, full: number = all.le
 const many = (short: number, full: number) => Number(asked ?? sized(short, full));
 
 /** Histories of plans. One takes some ten milliseconds of one core. */
-export const HISTORIES = many(200, 5_000);
+export const HISTORIES = many(100, 5_000);
 
 /** Milliseconds that trying them may take: no test passes or fails by its duration. */
 export const HISTORIES_MS = 600_000 + HISTORIES * 1_000;
 
 /** Histories of slots, which take some three milliseconds each. */
-export const SLOT_HISTORIES = many(1_000, 5_000);
+export const SLOT_HISTORIES = many(500, 5_000);
 
 export const SLOT_HISTORIES_MS = 600_000 + SLOT_HISTORIES * 1_000;
 
 /** Histories of what the users of the scheduler see, which take some fifty milliseconds each. */
-export const USER_HISTORIES = many(60, 5_000);
+export const USER_HISTORIES = many(40, 5_000);
 
 export const USER_HISTORIES_MS = 600_000 + USER_HISTORIES * 1_000;
 
 /** Histories of the scaler in memory. */
-export const TICK_HISTORIES = many(150, 2_000);
+export const TICK_HISTORIES = many(60, 2_000);
 
 /** Histories of the scaler over HTTP, which take a second each. */
 export const HTTP_HISTORIES = Math.ceil(many(300, 1_000) / 100);
 
 /** Histories of agent groups, which take some hundred milliseconds each. */
-export const GROUP_HISTORIES = many(12, 300);
+export const GROUP_HISTORIES = many(6, 300);

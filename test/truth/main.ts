@@ -90,7 +90,7 @@ process.on('SIGINT', stop).on('SIGTERM', stop);
 /** These parts take longest, so they begin first. */
 const LONGEST = ['aws', 'application', 'containers', 'workloads', 'templates'];
 /** More than two cores, since parts wait for their servers much of the time. */
-const LANES = 3;
+const LANES = 4;
 
 async function runAll(parts: readonly Part[]): Promise<Outcome[]> {
   const rank = ({ name }: Part): number => [...LONGEST, name].indexOf(name);

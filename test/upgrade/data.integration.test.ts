@@ -127,7 +127,7 @@ test('a migration that is killed after any request and run again has the same en
   const end = await rows.read();
   expect(requests).toBeGreaterThan(40);
   const numbers = Array.from({ length: requests }, (_, at) => at + 1);
-  for (const last of drawn(numbers, 10)) {
+  for (const last of drawn(numbers, 4)) {
     await rows.replace(dumpOf(1));
     const killed = await migration(last);
     const again = await migration();

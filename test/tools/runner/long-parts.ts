@@ -13,7 +13,7 @@ const PATHS: Readonly<Record<string, RegExp>> = {
 };
 
 /** The parts of `npm run truth` that have two sizes. */
-export const LONG_TRUTH_PARTS: readonly string[] = ['containers', 'model'];
+export const LONG_TRUTH_PARTS: readonly string[] = ['aws', 'containers', 'model'];
 
 export const LONG_PARTS: readonly string[] = [...Object.keys(PATHS), ...LONG_TRUTH_PARTS];
 

@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { fromPackageRoot } from '../../../lib/installation/root.ts';
 import { DEFAULT_PREFIX } from '../../../lib/store/tables.ts';
 import { makeCertificates } from '../../../sim/kubernetes/certificates.ts';
+import { sized } from '../../support/tries.ts';
 import { runCommand, temporaryFolder } from '../command.ts';
 import type { Part } from '../part.ts';
 import { installedPrograms, PYTHON } from '../python.ts';
@@ -13,6 +14,17 @@ import { deploy } from './deploy.ts';
 const ACCOUNT = '123456789012';
 const REGION = 'eu-central-1';
 
+/** All of these run on the local database and queues too. ministack takes several times as long for them. */
+const STORE_SUITES = [
+  'lib/store/{plan-store,scaler-store,slot-store.reads,slot-store.writes}.database.test.ts',
+  'test/faults/discarded-messages.test.ts',
+];
+const CLIENT_SUITES = [
+  'lib/client/{agent,operator,retention,worker}/*.test.ts',
+  'lib/client/registry/node-registry.test.ts',
+  'test/faults/plans-in-dynamodb.test.ts',
+];
+
 /**
  * A deployment on ministack, which carries out CloudFormation templates, runs the functions and enforces their policies.
  * Berth's buckets, queues and roles demand TLS, so it serves with a certificate.
@@ -21,12 +33,7 @@ export const part: Part = {
   name: 'aws',
   beside: 'ministack 1.5.33',
   needs: [PYTHON],
-  suites: [
-    'lib/client/{agent,operator,retention,worker}/*.test.ts',
-    'lib/client/registry/node-registry.test.ts',
-    'lib/store/{plan-store,scaler-store,slot-store.reads,slot-store.writes}.database.test.ts',
-    'test/faults/{discarded-messages,plans-in-dynamodb}.test.ts',
-  ],
+  suites: sized(STORE_SUITES, [...STORE_SUITES, ...CLIENT_SUITES]),
   async start(progress) {
     const programs = await installedPrograms(progress);
     const folder = temporaryFolder();

@@ -7,7 +7,7 @@ import { hasServed, type TaskRecord } from './record.ts';
 
 /** A task whose end is found within this time of its last sighting has run until then. */
 const WATCHED_MS = 10_000;
-/** A sighting is stored whenever the task's age has grown by this factor, which is about 60 times in a year. */
+/** A sighting is stored whenever the task's age has grown by this factor, which is about 70 times in a year. */
 const GROWTH = 1.25;
 
 /** The seconds for which a task that has ended was running. Undefined if it never was, or only under an older agent. */

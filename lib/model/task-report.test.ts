@@ -34,6 +34,17 @@ describe('decideReport', () => {
     expect(decision).toMatchObject({ image: { appliedAt: NOW, stateTimes: { running: NOW } } });
   });
 
+  it.each([
+    ['late', 30, at(-570_000)],
+    ['within ten seconds', 590, NOW],
+    ['with more time than has passed', 9000, NOW],
+    ['without a duration', undefined, NOW],
+  ])('dates an end that is reported %s', (_name, ranSeconds, failed) => {
+    const task = taskOf('t1', {}, { state: 'running', stateTimes: { running: at(-600_000) } });
+    const decision = decideReport(task, { state: 'failed', ranSeconds }, NOW);
+    expect(decision).toMatchObject({ image: { appliedAt: NOW, stateTimes: { failed } } });
+  });
+
   it('drops the message of the state before', () => {
     const decision = decideReport(taskOf('t1', {}, { state: 'ready', message: 'pulled' }), { state: 'running' }, NOW);
     expect(decision.kind === 'write' && decision.image.message).toBeUndefined();

@@ -43,21 +43,22 @@ export function decideReport(
     version: task.version + 1,
     state,
     appliedAt: now,
-    stateTimes: { ...task.stateTimes, [state]: now },
+    stateTimes: { ...task.stateTimes, [state]: isTerminal(state) ? endTimeOf(task, ranSeconds, now) : now },
     released: task.released || release,
     message,
     reportedAt,
     appliedPlace: place,
-    ...(isTerminal(state) && isLate(task, ranSeconds, now) && { ranSeconds }),
   };
   return { kind: 'write', image, exchange: release ? { gives: [holdingOf(task)], takes: [] } : undefined };
 }
 
 /** An end that is reported within this time is taken to have happened when it was reported. */
-const PROMPT_SECONDS = 10;
+const PROMPT_MS = 10_000;
 
-function isLate({ stateTimes: { running } }: Task, ranSeconds: number | undefined, now: EpochMs): boolean {
-  return running !== undefined && ranSeconds !== undefined && now - running > (ranSeconds + PROMPT_SECONDS) * 1000;
+function endTimeOf({ stateTimes: { running } }: Task, ranSeconds: number | undefined, now: EpochMs): EpochMs {
+  if (running === undefined || ranSeconds === undefined) return now;
+  const endedAt = running + ranSeconds * 1000;
+  return endedAt < now - PROMPT_MS ? (endedAt as EpochMs) : now;
 }
 
 /**

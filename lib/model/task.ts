@@ -99,9 +99,7 @@ export const taskSchema = objectOf({
   appliedPlace: z.optional(z.int()),
   /** When the current state was entered according to the agent. It is for information only. */
   reportedAt: z.optional(epochMs),
-  /** For how long it had been running, according to its agent. Only a task whose end was reported late has this. */
-  ranSeconds: z.optional(z.int()),
-  /** The `appliedAt` of each state that the task has had. */
+  /** The `appliedAt` of each state that it has had. An end that was reported late has the time up to which it ran. */
   stateTimes: z.partialRecord(z.enum(TASK_STATES), epochMs),
   /** When the desired state last changed. */
   desiredAt: epochMs,

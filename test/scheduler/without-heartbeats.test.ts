@@ -11,7 +11,7 @@ const ROLLBACK = { failureAction: 'rollback' } as const;
 /** A pool that does not notice a dead node. Its agents say for how long each task has run. */
 class Unwatched extends Bed {
   /** The seconds after which a task of an image crashes. */
-  readonly lifetimes: Record<string, number> = { bad: 0 };
+  readonly lifetimes: Record<string, number> = { bad: 0, bad2: 0 };
   #awaySince: number | undefined;
 
   constructor() {
@@ -49,11 +49,11 @@ class Unwatched extends Bed {
   }
 
   /** Applies a release that crashes at once, and answers the images that its rollback has started. */
-  async afterBadRelease(): Promise<(string | undefined)[]> {
+  async afterBadRelease(bad = 'bad'): Promise<(string | undefined)[]> {
     const before = this.history('web').length;
-    this.define('web', { image: 'bad', update: ROLLBACK });
+    this.define('web', { image: bad, update: ROLLBACK });
     const started = (await tick(this, 120, 5)).history('web').slice(before);
-    return [...new Set(started.map((task) => this.imageOf(task)))].filter((image) => image !== 'bad');
+    return [...new Set(started.map((task) => this.imageOf(task)))].filter((image) => image !== bad);
   }
 }
 
@@ -116,14 +116,22 @@ it('a crashing release has not stayed up on a dead node that is removed', async 
   expect(await (await tick(bed, 45, 5)).afterBadRelease()).toEqual(['v1']);
 });
 
+it('a rollback goes no further back than a release whose tasks have done their work', async () => {
+  const bed = await withV2(Infinity);
+  for (let task = 0; task < 10; task++) (await bed.run(100)).report(bed.live('web')[0], 'complete');
+  (await bed.run(20)).define('web', { image: 'bad' });
+  (await bed.run()).lifetimes.v2 = 30;
+  expect((await tick(bed, 300, 5)).images).toEqual(['v2']);
+});
+
 describe('a release that has stayed up', () => {
   const old = async (service: ServiceSetup = {}) => (await withV2(Infinity, service)).run(5000);
 
-  it('is restored, although it crashes now', async () => {
+  it('stays the target of rollbacks, although it crashes now', async () => {
     const bed = await old();
     bed.define('web', { image: 'bad' });
     (await bed.run()).lifetimes.v2 = 30;
-    expect((await tick(bed, 300, 5)).history('web').at(-1)).toSatisfy((task) => bed.imageOf(task) === 'v2');
+    expect(await (await tick(bed, 300, 5)).afterBadRelease('bad2')).toEqual(['v2']);
   });
 
   it('stays good if it crashes after a drain', async () => {

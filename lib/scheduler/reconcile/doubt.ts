@@ -5,7 +5,7 @@ import { presentTask } from './health.ts';
 import { hasCrashed, hasFinished, hasStayedUp, isOnProbation, STAYED_UP_SECONDS } from './restart.ts';
 import { isFinished } from './rollout.ts';
 import type { Look, Slot } from './round.ts';
-import type { SlotTask } from './slot-view.ts';
+import { hasEndedUnseen, type SlotTask } from './slot-view.ts';
 
 /**
  * Berth cannot tell how long a task runs on a node that is lost or silent. A crashing slot also stops counting as failing
@@ -84,7 +84,6 @@ export function reviewDoubt(round: Look, before: Progress, slot: Slot): number |
   return undefined;
 }
 
-function isWatched({ nodes, progress }: Look, { state, nodeId, ranSeconds }: SlotTask): boolean {
-  const hasEndedUnseen = state === 'orphaned' || ranSeconds !== undefined;
-  return !hasEndedUnseen && nodes.get(nodeId)?.status === 'ready' && !progress.isUnheard;
+function isWatched({ nodes, progress }: Look, task: SlotTask): boolean {
+  return !hasEndedUnseen(task) && nodes.get(task.nodeId)?.status === 'ready' && !progress.isUnheard;
 }

@@ -1,7 +1,7 @@
 import { isJob } from '../../model/definition.ts';
 import { isTerminal } from '../../model/task-states.ts';
 import { isHealthyElsewhere } from './blame.ts';
-import { hasCrashed, hasStayedUp } from './restart.ts';
+import { hasCrashed, hasFinished, hasStayedUp } from './restart.ts';
 import type { Look, Slot } from './round.ts';
 import { isWanted, type SlotTask } from './slot-view.ts';
 
@@ -21,13 +21,15 @@ export function noteLasting(round: Look, { tasks }: Slot): void {
 /** In a pool without heartbeats, enters what the ended tasks of a slot show about their releases. */
 export function noteEnds(round: Look, { tasks }: Slot): void {
   const { definition, progress, hasHeartbeats, now } = round;
-  if (hasHeartbeats || isJob(definition.mode)) return;
+  if (hasHeartbeats) return;
   for (const task of tasks) {
-    if (!isTerminal(task.state) || task.state === 'orphaned' || !hasStayedUp(task, now)) continue;
-    if (task.template === progress.stable) progress.fallback = undefined;
+    const hasLasted = isTerminal(task.state) && task.state !== 'orphaned' && hasStayedUp(task, now);
+    // The tasks of some services do their work in less time than it takes to stay up.
+    if (task.template === progress.stable && (hasLasted || hasFinished(task, definition)))
+      progress.fallback = undefined;
     // A release that is applied a second time is judged anew.
     const isPresent = task.template === progress.rollout.target && task.appliedAt >= definition.changedAt;
-    if (isPresent && !progress.rollout.doubt) markLasted(round);
+    if (hasLasted && isPresent && !progress.rollout.doubt && !isJob(definition.mode)) markLasted(round);
   }
 }
 

@@ -51,9 +51,17 @@ export function hasStarted({ state, stateTimes, createdAt, delaySeconds, applied
 
 /** Milliseconds for which the task has run, up to its end or to `now`. Undefined if it never ran. */
 export function ranFor(task: Task, now: number): number | undefined {
-  if (task.ranSeconds !== undefined) return task.ranSeconds * 1000;
   const { running } = task.stateTimes;
-  return running === undefined ? undefined : Math.max(0, (isTerminal(task.state) ? task.appliedAt : now) - running);
+  return running === undefined ? undefined : Math.max(0, (isTerminal(task.state) ? endedAt(task) : now) - running);
+}
+
+function endedAt({ state, stateTimes, appliedAt }: Task): number {
+  return stateTimes[state] ?? appliedAt;
+}
+
+/** True if the task was lost with its node, or its agent has reported its end late. */
+export function hasEndedUnseen(task: Task): boolean {
+  return task.state === 'orphaned' || (isTerminal(task.state) && endedAt(task) < task.appliedAt);
 }
 
 export function isOfRun(task: SlotTask, { run, template }: Definition): boolean {

@@ -50,14 +50,7 @@ export function mayBeNodesFault({ progress, now }: Look, task: SlotTask): boolea
 }
 
 /** The releases with which a slot is known to be healthy. While slots are being updated, that proves nothing yet. */
-export function runningReleases({
-  rollout,
-  down,
-  failing,
-  unknown,
-  healthyWith = {},
-  size = 0,
-}: Progress): Set<string> {
+function runningReleases({ rollout, down, failing, unknown, healthyWith = {}, size = 0 }: Progress): Set<string> {
   const releases = new Set(isUnderWay(rollout) ? [] : Object.keys(healthyWith));
   const others = new Set([...down, ...failing, ...unknown, ...Object.values(healthyWith).flat()]);
   if (isFinished(rollout) && others.size < size) releases.add(rollout.target);

@@ -66,8 +66,8 @@ export default defineConfig({
   test: {
     env: NO_ACCOUNT,
     globalSetup: ['test/support/announce.ts'],
-    // More than cores, since tests of engines spend about half of their time waiting.
-    maxWorkers: Math.min(4, availableParallelism() + 2),
+    // One more than cores, since tests of engines wait at times. More would stretch them, and they poll all the while.
+    maxWorkers: Math.min(4, availableParallelism() + 1),
     sequence: { sequencer: LongestFirst },
     projects: [
       project('alone', { include: ALONE, exclude: NOT_QUICK }),

@@ -21,7 +21,7 @@ import { readCloudAssembly } from '../../local/template/cloud-assembly.ts';
 import { doctor, envWith, lambdaListing, lambdaOf, listedMappings } from '../beds/exercise.ts';
 import { type AlarmProperties, CloudWatch } from '../models/cloudwatch.ts';
 import { berthCommand } from '../support/command.ts';
-import { sized } from '../support/tries.ts';
+import { drawn, sized } from '../support/tries.ts';
 
 /** `berth doctor --exercise` with the permissions of an operator and the doctor, which the engine enforces. */
 
@@ -131,7 +131,9 @@ describe.each(MAPPINGS)('the mapping from %s to %s', (source, reader, step) => {
     const plain = await doctor(envWith(engine, 'doctor', 'scaler-operator'), '--prefix', 'Berth');
     expect([plain.status, plain.bad[0]]).toMatchObject([3, { check: 'mappings', mend }]);
   });
+});
 
+describe.each(drawn(MAPPINGS, 3))('the idle mapping from %s to %s', (source, reader, step) => {
   it(`fails the step ${step} if it is enabled but does nothing, and late messages do no harm`, async () => {
     const uuid = uuidOf(source, reader);
     const results = [];

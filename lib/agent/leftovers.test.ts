@@ -42,6 +42,12 @@ it('an agent keeps the last image that has stayed up, however many releases fail
   expect(idsOf(uses)).toEqual(['image 7', 'image 6']);
 });
 
+it('an image has not stayed up if its task was only found ended after a long silence', () => {
+  const record = recordOf(1, 3_600_000);
+  const after = (ms: number) => usesAfter([], [{ ...record, sightedAt: record.seenAt + ms }], NOW)[0]?.hasStayedUp;
+  expect([after(8000), after(AGENT.stayedUpMs)]).toEqual([false, true]);
+});
+
 it('an agent gives up the images of a removed service at once, and those of an idle one after days', () => {
   const uses = usesAfter([], [recordOf(1, 0)], NOW);
   expect(usesAfter(uses, [recordOf(1, 0, 'remove')], NOW)).toEqual([]);

@@ -2,7 +2,8 @@ import { groupBy } from '../group-by.ts';
 import { scheduledPayload } from '../model/template.ts';
 import { newestFirst } from './decide.ts';
 import { AGENT } from './options.ts';
-import type { TaskRecord } from './record.ts';
+import { hasServed, type TaskRecord } from './record.ts';
+import { ranSecondsOf } from './uptime.ts';
 
 /** Decides which containers and images a node still needs. */
 
@@ -82,8 +83,9 @@ export function usesAfter(before: readonly ImageUse[], records: readonly TaskRec
   });
 }
 
-function hasStayedUp({ startedAt, endedAt, handle, healthy, template, end }: TaskRecord, now: number): boolean {
+function hasStayedUp(record: TaskRecord, now: number): boolean {
+  const { startedAt = now, endedAt = now, end } = record;
   if (end?.state === 'complete') return true;
-  const hasServed = handle !== undefined && (!!healthy || !template?.healthcheck);
-  return hasServed && (endedAt ?? now) - (startedAt ?? now) >= AGENT.stayedUpMs;
+  const seconds = ranSecondsOf(record) ?? (endedAt - startedAt) / 1000;
+  return hasServed(record) && seconds * 1000 >= AGENT.stayedUpMs;
 }

@@ -117,6 +117,10 @@ export interface Pool {
   readonly delayed?: { readonly from: number; readonly to: number; readonly endedAt: EpochMs } | undefined;
 }
 
+export function hasHeartbeats({ settings }: Pick<Pool, 'settings'>): boolean {
+  return settings.heartbeatSeconds !== undefined;
+}
+
 /** The changes of one commit. */
 export interface Changes {
   readonly index: number;

@@ -2,6 +2,7 @@ import { groupBy } from '../group-by.ts';
 import type { NodeId, ServiceId } from '../ids.ts';
 import { type Definition, evalIdOf } from '../model/definition.ts';
 import { EXERCISE_POOL } from '../model/exercise-pool.ts';
+import { hasHeartbeats } from '../model/pool.ts';
 import type { PlanResult } from '../model/result.ts';
 import type { EpochMs } from '../time.ts';
 import { keepName } from './keep-name.ts';
@@ -9,7 +10,7 @@ import { FULL_ROUND, firstRoundSize, nextRoundSize, RESULT_WAIT_MS } from './pac
 import { isGlobal, isPinning } from './placement/demand.ts';
 import { HELD } from './placement/holds.ts';
 import { type Batch, batchesOf, rejectedSlots } from './plans.ts';
-import type { Evaluation, SchedulerContext, SchedulerSnapshot } from './ports.ts';
+import type { Evaluation, SchedulerContext } from './ports.ts';
 import { RoundReader, type RoundReading } from './read-round.ts';
 import { readNeighbours, readTemplates, readVictims } from './reads.ts';
 import { forgetOldMoves, noteCalm } from './reconcile/budget.ts';
@@ -46,10 +47,6 @@ export async function evaluateService(
   const { definition, record } = await context.store.readService({ pool: evaluation.pool, serviceId });
   if (!definition) return;
   await new ServiceEvaluation(evaluation, context, definition, new RecordKeeper(context, definition, record)).run();
-}
-
-function hasHeartbeats(snapshot: SchedulerSnapshot | undefined): boolean {
-  return snapshot?.settings.heartbeatSeconds !== undefined;
 }
 
 /** `more`: work is left that could go on at once. `stalled`: plans come to nothing. */
@@ -145,7 +142,7 @@ class ServiceEvaluation {
     forgetOldMoves(progress, this.#now);
     forgetOldSuspects(progress, this.#now);
     const from = progress.extent;
-    if (isNewRelease) promoteRelease(progress, this.#definition, hasHeartbeats(snapshot));
+    if (isNewRelease) promoteRelease(progress, this.#definition, !!snapshot && hasHeartbeats(snapshot));
     if (isNew) adoptDefinition(progress, this.#definition, nodes, await this.#givesUpData());
     if (all) queueAllSlots(progress, this.#definition, nodes);
     const ofNodes = isGlobal(mode) ? this.#changedNodes.map(keyOfNode) : [];

@@ -1,13 +1,13 @@
 import { Command } from 'commander';
 import { readPoolGroups } from '../../client/agent-groups/read.ts';
 import { avoidanceText, readAvoidance } from '../../client/answers/inventory/avoided-nodes.ts';
-import { hasHeartbeats } from '../../client/answers/inventory/node-summary.ts';
 import { readHeartbeat, readHeartbeats } from '../../client/answers/inventory/nodes.ts';
 import type { Connection } from '../../client/connection.ts';
 import { NodeHoldsTasksError, type NodeView } from '../../client/index.ts';
 import { readNode } from '../../client/stored/nodes.ts';
 import { systemTime } from '../../client/system-time.ts';
 import { nodeId, poolName } from '../../ids.ts';
+import { hasHeartbeats } from '../../model/pool.ts';
 import { isTerminal } from '../../model/task-states.ts';
 import { BERTH_LABELS } from '../../node-scaler/registration/node-spec.ts';
 import { parsed } from '../../schema.ts';

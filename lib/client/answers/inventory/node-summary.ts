@@ -1,5 +1,5 @@
 import { type Account, isSchedulable } from '../../../model/account.ts';
-import type { Pool } from '../../../model/pool.ts';
+import { hasHeartbeats, type Pool } from '../../../model/pool.ts';
 import type { Profile } from '../../../model/profile.ts';
 import { amountOf, checkOrder, type Resources, TASKS_RESOURCE } from '../../../model/resources.ts';
 import type { EpochMs } from '../../../time.ts';
@@ -21,10 +21,6 @@ export interface HeardNodes extends PoolNodes {
   readonly heard: ReadonlyMap<string, EpochMs>;
   /** For each node that has sent none, when the check for silence has first seen it. */
   readonly awaited: ReadonlyMap<string, EpochMs>;
-}
-
-export function hasHeartbeats({ settings }: Pick<Pool, 'settings'>): boolean {
-  return settings.heartbeatSeconds !== undefined;
 }
 
 function reservedOf({ capacity, free }: Account, name: string): number {

@@ -2,7 +2,7 @@ import { ScanCommand } from '@aws-sdk/lib-dynamodb';
 import { groupBy } from '../../../group-by.ts';
 import type { NodeId, PoolName } from '../../../ids.ts';
 import { accountAt } from '../../../model/account.ts';
-import type { Pool } from '../../../model/pool.ts';
+import { hasHeartbeats, type Pool } from '../../../model/pool.ts';
 import type { Profile } from '../../../model/profile.ts';
 import { timesInside } from '../../../model/rejection-window.ts';
 import { accountFromItem, heartbeatKey } from '../../../store/account-item.ts';
@@ -18,7 +18,7 @@ import { readPool } from '../../stored/pools.ts';
 import { systemTime } from '../../system-time.ts';
 import type { NodeMap } from '../answers.ts';
 import { byName, isCausedBy } from '../deployment.ts';
-import { type HeardNodes, hasHeartbeats, mapNodeOf, type PoolNodes } from './node-summary.ts';
+import { type HeardNodes, mapNodeOf, type PoolNodes } from './node-summary.ts';
 
 /** Items up to which one scan reads the Nodes table: some seventy nodes. Queries take up to three requests a shard. */
 const SMALL_TABLE = 300;

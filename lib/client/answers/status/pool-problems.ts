@@ -1,6 +1,6 @@
 import { groupBy } from '../../../group-by.ts';
 import { isSchedulable } from '../../../model/account.ts';
-import type { Pool } from '../../../model/pool.ts';
+import { hasHeartbeats, type Pool } from '../../../model/pool.ts';
 import type { ServiceStatus } from '../../../model/service-status.ts';
 import type { Task } from '../../../model/task.ts';
 import { poolSilence } from '../../../task-reporter/silence.ts';
@@ -11,7 +11,7 @@ import type { ServiceSummary, StatusProblem } from '../answers.ts';
 import { NODE_TROUBLE_CODES, type NodeTrouble, nodeTroublesOf } from '../checks/node-checks.ts';
 import { isServiceStalled, isServiceTroubled } from '../checks/service-checks.ts';
 import type { Avoidance } from '../inventory/avoided-nodes.ts';
-import { type HeardNodes, hasHeartbeats, type PoolNodes } from '../inventory/node-summary.ts';
+import type { HeardNodes, PoolNodes } from '../inventory/node-summary.ts';
 
 /** The problems of a pool, with those that the checks find in its nodes and services. */
 

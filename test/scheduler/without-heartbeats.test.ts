@@ -186,10 +186,11 @@ it('whenever its node is silent, a service ends on its last sound release', asyn
       await (await tick(bed, one.after * 5, 5)).silence(one.seconds, { isOff: one.isOff, meanwhile });
     }
     if (bad === 'after it') applyBad();
-    const { rollout } = (await tick(bed, 1500, 10)).records.get('web') ?? {};
+    const { rollout, stable } = (await tick(bed, 1500, 10)).records.get('web') ?? {};
+    const sound = lifetime === Infinity ? 'v2' : 'v1';
     // A rollback whose tasks went to the silent node pauses at its deadline, and says so.
-    if (rollout?.state === 'paused' && /rollback .* did not run within/.test(rollout.cause ?? '')) return;
-    expect(bed.images).toEqual([lifetime === Infinity ? 'v2' : 'v1']);
+    const isPaused = rollout?.state === 'paused' && /rollback .* did not run within/.test(rollout.cause ?? '');
+    expect(isPaused ? [bed.templates.get(stable ?? '')?.image] : bed.images).toEqual([sound]);
   });
   await fc.assert(property, { numRuns: sized(20, 1000) });
 });

@@ -70,6 +70,11 @@ it('.ci/run repeats the times, the failures and what it has left out before its 
   ]);
 });
 
+it('.ci/run names the tools that it could not install, and goes on', async () => {
+  const { last } = await runCi({ ...answering(PASSING), python3: 'exit 1', 'apt-get': 'exit 100' });
+  expect(last(2)).toEqual([expect.stringMatching(/^not installed: .*python3-venv/), '17 passed, 0 failed']);
+});
+
 it('.ci/run fails if the packages cannot be installed', async () => {
   const { last, status } = await runCi({ npm: 'exit 7' });
   expect([last(1), status]).toEqual([['0 passed, 1 failed'], 7]);

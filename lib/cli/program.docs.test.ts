@@ -75,5 +75,7 @@ describe('the pages of docs', () => {
     const plans = [...read('workers.md').matchAll(/```json\n(.*?)```/gs)].map(([, json]) => JSON.parse(json ?? ''));
     expect(plans).toHaveLength(1);
     for (const plan of plans) expect(checkPlan(plan)).toHaveProperty('plan');
+    const [, capacity = ''] = /registerNode\(.*capacity: \{(.*?)\}/.exec(read('workers.md')) ?? [];
+    expect(Object.keys(plans[0].placements[0].resources).filter((name) => !capacity.includes(`${name}:`))).toEqual([]);
   });
 });

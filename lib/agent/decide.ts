@@ -192,7 +192,8 @@ function whileRunning({ record, progress, pausedAt, now }: Situation): Step {
   if (!check) return WAIT;
   const { checkedAt, failedChecks = 0, checkOutput } = progress;
   if (failedChecks >= check.retries) {
-    const message = `its health check has failed ${failedChecks} times${checkOutput ? `: ${checkOutput}` : ''}`;
+    const times = failedChecks === 1 ? 'once' : `${failedChecks} times`;
+    const message = `its health check has failed ${times}${checkOutput ? `: ${checkOutput}` : ''}`;
     return { do: 'signal', end: { state: 'failed', message } };
   }
   if (checkedAt === undefined) return { do: 'check' };

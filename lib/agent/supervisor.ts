@@ -10,7 +10,7 @@ import { type Problems, reasonOf } from './problems.ts';
 import { nameOfTask, type Sighting, type TaskRecord, TaskRejection, type Withdrawal } from './record.ts';
 import { readRecords, saveRecord } from './state.ts';
 import { Steps, type TaskEntry } from './steps.ts';
-import { isWorthStoring } from './uptime.ts';
+import { hasServedUntil, isWorthStoring } from './uptime.ts';
 import { beginWithdrawal } from './withdrawal.ts';
 
 interface Entry extends TaskEntry {
@@ -171,7 +171,7 @@ export class Supervisor {
       // The agent has ended during the look, or the last rounds of an agent that leaves have overtaken it.
       if (this.#isClosed || wasLeaving !== this.#isLeaving) break;
       const sighting = sightings.get(entry.record.name);
-      if (sighting?.is === 'running') this.#noteSighting(entry, shared.now);
+      if (sighting?.is === 'running' && !sighting.isPaused) this.#noteSighting(entry, shared.now);
       const { record, progress, restsUntil = 0 } = entry;
       entry.pausedAt = sighting?.is === 'running' && sighting.isPaused ? (entry.pausedAt ?? shared.now) : undefined;
       const step = nextStep({ ...shared, record, progress, sighting, pausedAt: entry.pausedAt });
@@ -222,6 +222,7 @@ export class Supervisor {
   }
 
   #noteSighting(entry: Entry, sightedAt: number): void {
+    if (!hasServedUntil(entry.record, entry.progress, sightedAt)) return;
     if (isWorthStoring(entry.record, sightedAt)) this.#note(entry, { sightedAt });
     else entry.record = { ...entry.record, sightedAt };
   }

@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { expect, it, onTestFinished, vi } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { Task } from '../client/index.ts';
 import { type TemplateInput, templateSchema } from '../model/template.ts';
 import { Bell } from './bell.ts';
@@ -121,6 +121,66 @@ it.each([
   node.isHealthy = isHealthy;
   await node.watch(22);
   expect((await node.reportedAfter(EXITED))?.ranSeconds).toBe(ranSeconds);
+});
+
+describe('a task with a health check', () => {
+  async function healthyFor20Seconds(intervalSeconds = 5) {
+    const node = nodeWith({ healthcheck: { command: ['true'], intervalSeconds, retries: 3 } });
+    node.isHealthy = true;
+    await node.start();
+    await node.watch(22);
+    return node;
+  }
+
+  describe.each([
+    ['its agent is down', (node) => node.restartAfter(600)],
+    ['its agent is frozen', () => vi.advanceTimersByTimeAsync(600_000)],
+    [
+      'its runtime does not answer',
+      async (node) => {
+        const { sighting } = node;
+        node.sighting = undefined;
+        await node.watch(600);
+        node.sighting = sighting;
+      },
+    ],
+  ] as [string, (node: ReturnType<typeof nodeWith>) => Promise<unknown>][])('while %s', (_name, lookAway) => {
+    it.each([
+      [false, 16, 22],
+      [true, 620, 630],
+    ])('has served only if it passes a check afterwards (%s)', async (isHealthy, least, most) => {
+      const node = await healthyFor20Seconds();
+      node.isHealthy = isHealthy;
+      await lookAway(node);
+      await node.watch(8);
+      const ranSeconds = (await node.reportedAfter(EXITED))?.ranSeconds;
+      expect(ranSeconds).toBeGreaterThanOrEqual(least);
+      expect(ranSeconds).toBeLessThanOrEqual(most);
+    });
+  });
+
+  it('has served through a pause of its agent in which no check was due', async () => {
+    const node = await healthyFor20Seconds(3600);
+    await vi.advanceTimersByTimeAsync(600_000);
+    await node.watch(2);
+    expect((await node.reportedAfter(EXITED))?.ranSeconds).toBe(622);
+  });
+
+  it('has served until its end if its agent has seen it fail its checks', async () => {
+    const node = await healthyFor20Seconds(30);
+    node.isHealthy = false;
+    await node.watch(50);
+    expect((await node.reportedAfter(EXITED))?.ranSeconds).toBe(70);
+  });
+});
+
+it('the time for which a container may have been paused is left out', async () => {
+  const node = nodeWith();
+  await node.start();
+  await node.restartAfter(600);
+  node.sighting = { is: 'running', handle: 'h', isPaused: true };
+  await node.watch(2);
+  expect(await node.reportedAfter(EXITED)).toMatchObject({ ranSeconds: 0 });
 });
 
 it('no time is made up for a task that only an older agent has seen', async () => {

@@ -19,6 +19,24 @@ export function ranSecondsOf(record: TaskRecord): number | undefined {
   return Math.max(0, Math.ceil(((isWatched ? endedAt : sightedAt) - since) / 1000));
 }
 
+/** What this agent knows of a task's last health check. */
+interface LastCheck {
+  readonly checkedAt?: number | undefined;
+  readonly failedChecks?: number | undefined;
+}
+
+/**
+ * True if a task that is seen running at `now` has served until then. Nobody checks its health while it is not watched,
+ * so it may have hung all that time, unless a check has passed since.
+ */
+export function hasServedUntil(record: TaskRecord, { checkedAt, failedChecks }: LastCheck, now: number): boolean {
+  const { template, healthy, sightedAt } = record;
+  if (!template?.healthcheck || !healthy) return true;
+  if (sightedAt !== undefined && now <= sightedAt + WATCHED_MS) return true;
+  const intervalMs = template.healthcheck.intervalSeconds * 1000;
+  return checkedAt !== undefined && failedChecks === 0 && now <= checkedAt + intervalMs + WATCHED_MS;
+}
+
 /** True if a sighting at `now` is to be stored. */
 export function isWorthStoring({ startedAt, healthyAt, sightedAt }: TaskRecord, now: number): boolean {
   const since = healthyAt ?? startedAt;

@@ -247,27 +247,28 @@ export class History {
     // Where the only agent falls silent, nobody knows whether its tasks run.
     for (const name of bed.unheard.size === 0 ? SERVICES : []) {
       const { replicas = 0, template } = bed.definitions.get(name) ?? {};
-      const hasStayedUp = bed
-        .history(name)
-        .some(
-          ({ stateTimes: { running = Infinity }, state, appliedAt, ...task }) =>
-            task.template === template &&
-            running > (this.#changedAt.get(name) ?? 0) &&
-            Math.min(
-              state === 'running' ? bed.now : appliedAt,
-              bed.machines.get(task.nodeId)?.silentSince ?? Infinity,
-              this.#stoppedAt.get(task.taskId) ?? Infinity,
-            ) -
-              running >
-              600_000,
-        );
+      const hasStayedUp = this.#hasStayedUp(name, template, this.#changedAt.get(name));
       const { length } = bed.serving(name);
-      // A paused update can leave slots with an earlier release that has never run. No machine is ordered for that.
-      const hasRun = (hash: string) => bed.history(name).some((one) => one.template === hash && one.stateTimes.running);
-      const hopeless = bed.live(name).filter((task) => this.#fullDisks.size > 0 && !hasRun(task.template));
+      // A paused update can leave slots with an earlier release that has not stayed up. No machine is ordered for that.
+      const hopeless = bed
+        .live(name)
+        .filter((task) => this.#fullDisks.size > 0 && !this.#hasStayedUp(name, task.template));
       if (length < replicas - hopeless.length && (hasStayedUp || this.#fullDisks.size === 0) && !hasGivenUp)
         this.#breach(`${length} of ${replicas} replicas of ${name} serve`);
     }
+  }
+
+  /** True if a task of the release that began after `since` has really run for ten minutes. */
+  #hasStayedUp(name: string, template: string | undefined, since = 0): boolean {
+    const { bed } = this;
+    return bed.history(name).some(({ stateTimes: { running = Infinity }, state, appliedAt, ...task }) => {
+      const until = Math.min(
+        state === 'running' ? bed.now : appliedAt,
+        bed.machines.get(task.nodeId)?.silentSince ?? Infinity,
+        this.#stoppedAt.get(task.taskId) ?? Infinity,
+      );
+      return task.template === template && running > since && until - running > 600_000;
+    });
   }
 
   /** Only a volume or maxNodes keeps a machine that must be replaced. */

@@ -1,5 +1,5 @@
 import type { ReadCalls } from './answers/calls.ts';
-import { ofNode, ofPool, ofService } from './changes/subjects.ts';
+import { ofNode, ofPool, ofService, ofStoppedTask } from './changes/subjects.ts';
 import { type Change, telling } from './changes/tell.ts';
 import type { Connection } from './connection.ts';
 import type { OperatorCalls, PooledHistoryCalls } from './operator-calls.ts';
@@ -37,15 +37,7 @@ export function toldCalls(connection: Connection, calls: Calls): Partial<Calls> 
     removeService: told(calls.removeService, (_sweep, pool, service) =>
       ofService(pool, service, 'remove', `removed ${service}`),
     ),
-    stopTask: told(
-      calls.stopTask,
-      ({ task: { pool, serviceId, taskId, nodeId }, result }) =>
-        result?.status === 'applied' && {
-          ...ofService(pool, serviceId, 'stop', `stopped task ${taskId}`),
-          taskId,
-          nodeId,
-        },
-    ),
+    stopTask: told(calls.stopTask, ofStoppedTask),
     setDrain: told(
       calls.setDrain,
       (changed, pool, node, drain) =>

@@ -135,6 +135,7 @@ describe('berth task stop', () => {
       status: 0,
       out: expect.stringContaining('already stopped'),
     });
+    expect((await berth('events')).out.match(/stopped task web-a/g)).toHaveLength(1);
   });
 
   it('confirms an end, as the history advises', async () => {

@@ -1,6 +1,8 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { taskSummaryOf } from '../../client/answers/inventory/task-items.ts';
 import { isReplaced, isStopped, ofWholeId, stopTask } from '../../client/answers/inventory/tasks.ts';
+import { ofStoppedTask } from '../../client/changes/subjects.ts';
+import { telling } from '../../client/changes/tell.ts';
 import type { StoppedTask, Task, TaskFilter, TaskList, TaskState } from '../../client/index.ts';
 import { systemTime } from '../../client/system-time.ts';
 import { slotNameOf } from '../../model/task.ts';
@@ -125,7 +127,7 @@ export function stopCommand(cli: Cli): Command {
   const command = commandOf('stop', 'stop a task permanently, or confirm that it has ended; asks for confirmation')
     .option('--yes', 'do not ask for confirmation; requires the full id')
     .option('--dry-run', 'show what would be stopped, without changing anything');
-  return aboutTask<StopOptions>(cli, command, async ({ berth, io, print }, task, { yes, dryRun }) => {
+  return aboutTask<StopOptions>(cli, command, async ({ berth, connection, io, print }, task, { yes, dryRun }) => {
     const named = `task ${task.taskId} of ${slotNameOf(task)}, which is ${task.state} on node ${task.nodeId}`;
     const act = isTerminal(task.state) ? `confirm the end of ${named}` : `stop ${named}`;
     const then = isReplaced(task) ? '; the scheduler will start another in its place' : '';
@@ -139,7 +141,7 @@ export function stopCommand(cli: Cli): Command {
       io.err('nothing was stopped\n');
       return EXIT.no;
     }
-    const outcome = await stopTask(berth, task);
+    const outcome = await telling(connection, () => stopTask(berth, task), ofStoppedTask);
     print(outcome, () => stoppedText(outcome, then));
     return outcome.stopped ? undefined : EXIT.no;
   });

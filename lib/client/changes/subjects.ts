@@ -1,7 +1,14 @@
+import type { StoppedTask } from '../answers/inventory/tasks.ts';
 import type { Change } from './tell.ts';
 
 export function ofService(pool: string, serviceId: string, code: string, did: string): Change {
   return { kind: 'service-changed', pool, serviceId, code, did };
+}
+
+export function ofStoppedTask({ task: { pool, serviceId, taskId, nodeId }, result }: StoppedTask): Change | false {
+  return (
+    result?.status === 'applied' && { ...ofService(pool, serviceId, 'stop', `stopped task ${taskId}`), taskId, nodeId }
+  );
 }
 
 export function ofNode(pool: string, nodeId: string, code: string, did: string): Change {

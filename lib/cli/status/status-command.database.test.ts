@@ -135,7 +135,7 @@ describe('berth task stop', () => {
       status: 0,
       out: expect.stringContaining('already stopped'),
     });
-    expect((await berth('events')).out.match(/stopped task web-a/g)).toHaveLength(1);
+    expect((await berth('events', '--service=web#1')).out.match(/stopped task web-a of web#1/g)).toHaveLength(1);
   });
 
   it('confirms an end, as the history advises', async () => {

@@ -5,10 +5,10 @@ export function ofService(pool: string, serviceId: string, code: string, did: st
   return { kind: 'service-changed', pool, serviceId, code, did };
 }
 
-export function ofStoppedTask({ task: { pool, serviceId, taskId, nodeId }, result }: StoppedTask): Change | false {
-  return (
-    result?.status === 'applied' && { ...ofService(pool, serviceId, 'stop', `stopped task ${taskId}`), taskId, nodeId }
-  );
+export function ofStoppedTask({ task, result }: StoppedTask): Change | false {
+  if (result?.status !== 'applied') return false;
+  const { pool, serviceId, slot, taskId, nodeId } = task;
+  return { ...ofService(pool, serviceId, 'stop', `stopped task ${taskId} of ${slot}`), slot, taskId, nodeId };
 }
 
 export function ofNode(pool: string, nodeId: string, code: string, did: string): Change {

@@ -120,6 +120,7 @@ class Play {
         queueMicrotask(() => this.#setNetwork(object, false));
       }
     });
+    const before = this.#nodes().map(({ metadata }) => metadata.name);
     const outcome = await this.#cloud.tick(TICK_MINUTES);
     stop();
     if (outcome?.kind !== 'done') throw new Error(`the tick ended with ${JSON.stringify(outcome)}`);
@@ -131,7 +132,10 @@ class Play {
       above: add(this.#away.above, this.#cloud.running().length - waiting.length > this.#target),
     };
     const away = Math.max(this.#away.below, this.#away.above);
-    if (away > PROBLEM_MINUTES && this.#degraded().status !== 'True') {
+    // A machine that this tick has ended is still shutting down. It counts again if the next tick finds it running.
+    const left = this.#cloud.running().filter((name) => !name || !before.includes(name) || store.get('nodes', name));
+    const isOver = this.#away.below === 0 && left.length - waiting.length <= this.#target;
+    if (away > PROBLEM_MINUTES && !isOver && this.#degraded().status !== 'True') {
       this.#broken.push(`no problem after ${away} minutes: ${this.#seen()}`);
     }
     if (away > ALARM_MINUTES) this.#alarmIsDue.push(this.#outcomes.length - 1);

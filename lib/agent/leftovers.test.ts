@@ -42,8 +42,10 @@ it('an agent keeps the last image that has stayed up, however many releases fail
   expect(idsOf(uses)).toEqual(['image 7', 'image 6']);
 });
 
-it('an image has not stayed up if its task was only found ended after a long silence', () => {
-  const record = recordOf(1, 3_600_000);
+it.each([
+  ['ended', recordOf(1, 3_600_000)],
+  ['not served again', recordOf(1)],
+])('a long silence does not make an image stay up whose task has %s', (_what, record) => {
   const after = (ms: number) => usesAfter([], [{ ...record, sightedAt: record.seenAt + ms }], NOW)[0]?.hasStayedUp;
   expect([after(8000), after(AGENT.stayedUpMs)]).toEqual([false, true]);
 });

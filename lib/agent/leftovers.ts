@@ -84,7 +84,7 @@ export function usesAfter(before: readonly ImageUse[], records: readonly TaskRec
 }
 
 function hasStayedUp(record: TaskRecord, now: number): boolean {
-  const { startedAt = now, endedAt = now, end } = record;
+  const { startedAt = now, sightedAt = now, endedAt = sightedAt, end } = record;
   if (end?.state === 'complete') return true;
   const seconds = ranSecondsOf(record) ?? (endedAt - startedAt) / 1000;
   return hasServed(record) && seconds * 1000 >= AGENT.stayedUpMs;

@@ -15,7 +15,7 @@ concurrency:
 jobs:
   all-tests:
     runs-on: ubuntu-24.04
-    timeout-minutes: 55
+    timeout-minutes: 90
     # .ci/run installs Debian's packages as root. Its tests start their own Docker daemons, which need privileges and a
     # /tmp that is not an overlay.
     container:

@@ -10,6 +10,9 @@ export type EpochSeconds = number & { readonly __unit: 'epoch-s' };
 /** Returns the present time. Passed to everything that needs the time, so that a test can control it. */
 export type Clock = () => EpochMs;
 
+/** Waits for `ms` milliseconds. Throws the reason of `signal` once that is aborted. */
+export type Sleep = (ms: number, signal?: AbortSignal) => Promise<void>;
+
 export const systemClock: Clock = () => Date.now() as EpochMs;
 
 /** `at` in whole seconds, plus `seconds`: the form in which an expiry time is stored. */

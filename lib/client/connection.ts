@@ -7,8 +7,9 @@ import { parsed } from '../schema.ts';
 import { dynamoClient } from '../store/dynamo.ts';
 import { guardWrites } from '../store/format-gate.ts';
 import { QUEUE_ENV, type QueueName, requiredEnv, TABLES, type TableNames, tableNamesFromEnv } from '../store/tables.ts';
-import { type Clock, systemClock } from '../time.ts';
+import { type Clock, type Sleep, systemClock } from '../time.ts';
 import { type OnWarning, warningOnce } from './passed-over.ts';
+import { pause } from './stored/retrying.ts';
 import { correctedClock } from './system-time.ts';
 
 /** The clients, names and caches that all calls share. */
@@ -42,6 +43,10 @@ export interface Connection {
   readonly clock: Clock;
   /** The clock of AWS, if `clock` may differ from it. Read it by `systemTime`. */
   readonly systemClock?: Clock;
+  /** The pause between two looks of a call that waits for Berth. */
+  readonly sleep: Sleep;
+  /** Milliseconds since some fixed moment, by which waits are measured. They pass during `sleep`, and never jump back. */
+  readonly elapsed: () => number;
   /** Numbers of shards of the pools that were read. They never change. */
   readonly shards: Map<PoolName, number>;
   /** The pool of deprecated calls that name none. */
@@ -54,6 +59,7 @@ export const NOT_DEPLOYED = 'not-deployed';
 /** The part of a connection that reads and writes nodes and pools. It knows neither queues nor plans. */
 export interface NodeConnection extends Pick<Connection, 'rejectionsTable' | 'clock' | 'systemClock' | 'shards'> {
   readonly dynamo: Pick<DynamoDBDocumentClient, 'send'>;
+  readonly sleep?: Sleep;
   readonly tables: Pick<TableNames, 'nodes' | 'tasks' | 'pools'>;
 }
 
@@ -81,7 +87,12 @@ export interface ConnectOptions {
    */
   readonly env?: Readonly<Record<string, string | undefined>>;
   /** A clock for tests, which is trusted. Default: this machine's, corrected by that of AWS for times that are stored. */
-  readonly clock?: Clock;
+  readonly clock?: Clock | undefined;
+  /**
+   * A pause for tests, which every call that waits for Berth makes between two looks. Together with `clock`, it must move
+   * that clock, which then measures the time-outs. Default: a real pause, and time-outs in real time.
+   */
+  readonly sleep?: Sleep | undefined;
   /**
    * The pool of deprecated calls that name none. Default: they search all pools, which the policy of an agent does not
    * allow.
@@ -99,7 +110,7 @@ export type Env = NonNullable<ConnectOptions['env']>;
 
 /** Throws an error that names the variable if a required one is not set. */
 export function openConnection(options: ConnectOptions = {}): Connection {
-  const { env = process.env, clock = systemClock, pool, onRequest } = options;
+  const { env = process.env, clock = systemClock, sleep, pool, onRequest } = options;
   const tables = tableNamesFromEnv(env, ['nodes', 'tasks', 'plans', 'pools']);
   const planQueueUrl = requiredEnv(env, QUEUE_ENV.plans);
   const dynamo = dynamoClient({ ...configOf(env, env.AWS_ENDPOINT_URL_DYNAMODB), maxAttempts: MAX_ATTEMPTS });
@@ -128,6 +139,8 @@ export function openConnection(options: ConnectOptions = {}): Connection {
     env,
     clock,
     ...(clock === systemClock ? { systemClock: correctedClock(dynamo, clock) } : {}),
+    sleep: sleep ?? pause,
+    elapsed: sleep && clock !== systemClock ? clock : () => performance.now(),
     shards: new Map(),
     ...(pool === undefined ? {} : { pool: parsed(poolName, pool, 'the name of the pool') }),
   };

@@ -46,7 +46,7 @@ export async function exerciseDeployment(
     add([{ ...finding, outcome: 'unread', message, mend: 'check --prefix, AWS_REGION and the credentials' }]);
     return true;
   }
-  const line = waitLine(io);
+  const line = waitLine(run);
   const print: Add = (findings) => {
     line.clear();
     add(findings);
@@ -91,7 +91,7 @@ async function withoutPlanQueue({ env, connection }: CommandRun, prefix: string)
 /** The mappings of the deployment, once none is on its way to `Enabled` any more or the time is over. */
 async function startedMappings(connection: Connection, prefix: string, patience: Patience): Promise<Mapping[]> {
   let mappings: Mapping[] = [];
-  await waitFor(patience, 'Lambda to enable the mappings', async () => {
+  await waitFor(connection, patience, 'Lambda to enable the mappings', async () => {
     mappings = await expectedMappings(connection, await readMappings(connection.env ?? {}, prefix));
     return mappings.every(isEnabled) || !mappings.filter((one) => !isEnabled(one)).every(isStarting);
   }).catch((error: unknown) => {
@@ -132,17 +132,21 @@ async function interruptible(io: Io, work: (signal: AbortSignal) => Promise<void
 const NOTE_MS = 30_000;
 
 /** Shows what is awaited: on one line of the terminal, or else now and then on standard error. */
-function waitLine({ terminal, err }: Io): { show: (awaited: string, waitedMs: number) => void; clear: () => void } {
+function waitLine({ io, connection }: CommandRun): {
+  show: (awaited: string, waitedMs: number) => void;
+  clear: () => void;
+} {
+  const { terminal, err } = io;
   const clear = (): void => void terminal?.write('\r\u001b[K');
-  let notedAt = performance.now();
+  let notedAt = connection.elapsed();
   return {
     clear,
     show(awaited, waitedMs) {
       const text = `waiting for ${awaited}: ${Math.floor(waitedMs / 1000)} s`;
       clear();
       terminal?.write(`  ${text}`);
-      if (terminal || Math.min(waitedMs, performance.now() - notedAt) < NOTE_MS) return;
-      notedAt = performance.now();
+      if (terminal || Math.min(waitedMs, connection.elapsed() - notedAt) < NOTE_MS) return;
+      notedAt = connection.elapsed();
       err(`berth: ${text}\n`);
     },
   };

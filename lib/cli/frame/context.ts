@@ -88,7 +88,8 @@ async function connected(
       hasWarned = true;
       warn(message);
     };
-    const connection = { ...openConnection({ env: connectable(env), onWarning }), onUnreceived };
+    const { clock, sleep } = io;
+    const connection = { ...openConnection({ env: connectable(env), onWarning, clock, sleep }), onUnreceived };
     serviceWatch.observe('dynamodb', connection.dynamo);
     serviceWatch.observe('sqs', connection.sqs);
     berth = berthOver(connection);

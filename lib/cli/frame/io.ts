@@ -2,6 +2,7 @@ import type { SingleBar } from 'cli-progress';
 import { BerthError } from '../../errors.ts';
 import { BadInputError } from '../../input/bytes.ts';
 import { printable } from '../../schema.ts';
+import type { Clock, Sleep } from '../../time.ts';
 
 /** The parts of its process that the command uses. */
 export interface Io {
@@ -15,6 +16,9 @@ export interface Io {
   readonly screen?: { write(text: string): unknown; readonly rows?: number; readonly columns?: number } | undefined;
   /** Ends `--watch`. A process needs none: Ctrl-C ends it. */
   readonly signal?: AbortSignal | undefined;
+  /** The clock and the pause of a test, as `connect` takes them. A process needs neither. */
+  readonly clock?: Clock | undefined;
+  readonly sleep?: Sleep | undefined;
 }
 
 /** `io` that escapes control characters in what it prints: names and messages come from others and may hold them. */

@@ -1,6 +1,7 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import { type Command, InvalidArgumentError, Option } from 'commander';
+import { pause } from '../../client/stored/retrying.ts';
 import { oneLine, printable } from '../../schema.ts';
+import { isoTime, systemClock } from '../../time.ts';
 import { failureOf } from './failure.ts';
 import { EXIT, type Io } from './io.ts';
 import { secondsOption } from './options.ts';
@@ -41,13 +42,14 @@ interface Shown {
 
 /** Repeats `reading` until the process ends or `io.signal` aborts. Wrong input is thrown, unless it has been read before. */
 export async function watch(io: Io, { json, interval = INTERVAL.byDefault }: WatchOptions, reading: Reading) {
+  const { clock = systemClock, sleep = pause } = io;
   const screen = json ? undefined : io.screen;
   let last: (Shown & { readonly at: string }) | undefined;
   let lastNotes = '';
   let hasFailed = false;
   while (!io.signal?.aborted) {
     const before = last;
-    const at = new Date().toISOString().replace(/\.\d+/, '');
+    const at = isoTime(clock()).replace(/\.\d+/, '');
     let notes = '';
     const err = (text: string): void => {
       notes += text;
@@ -72,7 +74,7 @@ export async function watch(io: Io, { json, interval = INTERVAL.byDefault }: Wat
       if (last && last.state !== before?.state) io.out(json ? `${last.text}\n` : `--- ${at}\n${last.text}\n`);
     }
     lastNotes = notes;
-    await sleep(interval * 1000, undefined, { signal: io.signal }).catch(() => undefined);
+    await sleep(interval * 1000, io.signal).catch(() => undefined);
   }
 }
 

@@ -4,7 +4,6 @@ import { InvalidInputError, PoolNotFoundError } from '../../client/index.ts';
 import type { PoolSettingsInput } from '../../model/pool.ts';
 import { marksAt } from '../../model/rejection-window.ts';
 import { HEARTBEAT_DEFAULTS } from '../../settings/reporter.ts';
-import { systemClock } from '../../time.ts';
 import { type Cli, type CommonOptions, commandOf } from '../frame/context.ts';
 import { BadInputError, NotThereError } from '../frame/io.ts';
 import { repeatable, secondsOption, wholeNumberOption } from '../frame/options.ts';
@@ -58,7 +57,7 @@ function showCommand(cli: Cli): Command {
   return commandOf('show', 'show the settings of a pool, and the number of its nodes in each state')
     .argument('<pool>')
     .action((name: string, options: CommonOptions) =>
-      cli.run(options, async ({ berth, print }) => {
+      cli.run(options, async ({ berth, connection, print }) => {
         const { nodes, readAt: _when, readUnits: _units, wakeUps: _wakeUps, ...pool } = await berth.snapshot(name);
         const count = {
           schedulable: nodes.filter(({ schedulable }) => schedulable).length,
@@ -66,7 +65,7 @@ function showCommand(cli: Cli): Command {
           draining: nodes.filter(({ drain }) => drain).length,
           notReady: nodes.filter(({ status }) => status !== 'ready').length,
         };
-        const marksLeft = marksAt(pool.marks, systemClock(), pool.settings.tracker);
+        const marksLeft = marksAt(pool.marks, connection.clock(), pool.settings.tracker);
         print({ ...pool, marksLeft, nodes: { all: nodes.length, ...count } }, () =>
           fields([
             ...poolPairs(pool),

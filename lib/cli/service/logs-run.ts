@@ -132,7 +132,7 @@ async function follow(io: Io, { source, read }: Source, options: LogOptions, sig
   let told: string | undefined;
   while (!signal.aborted) {
     try {
-      await pause(FOLLOW_MS[source], signal);
+      await (io.sleep ?? pause)(FOLLOW_MS[source], signal);
       printLines(io, await read(), options);
       if (told !== undefined) io.err('berth: the logs can be read again\n');
       told = undefined;

@@ -28,7 +28,7 @@ export function traefikFileKeeper(service: Named, file: string): (run: CommandRu
       if (text !== before) replaceFile(file, text);
     };
     try {
-      const endpoints = await watch.read({ connection, worker: berth }, ref, performance.now());
+      const endpoints = await watch.read({ connection, worker: berth }, ref, connection.elapsed());
       if (endpoints !== last?.endpoints) last = { endpoints, declared: await declaredPorts(connection, ref) };
       replace(traefikText(service, last.declared, endpoints));
       return endpoints;

@@ -35,7 +35,7 @@ export async function telling<T>(
   call: () => Promise<T>,
   changeOf: (answer: T) => Change | false | undefined,
 ): Promise<T> {
-  const began = performance.now();
+  const began = connection.elapsed();
   const answer = await call();
   const change = changeOf(answer);
   const TableName = connection.env?.[TABLES.history.env];
@@ -45,7 +45,7 @@ export async function telling<T>(
   const caller = callerOf(connection);
   const now = systemTime(connection);
   // The event has the time at which the call began, so that it stands before those of its effects.
-  const at = (now - Math.round(performance.now() - began)) as EpochMs;
+  const at = (now - Math.round(connection.elapsed() - began)) as EpochMs;
   const event = historyEvent({ ...about, at, level: 'info', caller, message: `${caller} ${did}.` }, ulid());
   const signal = AbortSignal.timeout(EVENTS.writeMs);
   try {
@@ -54,7 +54,7 @@ export async function telling<T>(
     }
   } catch (error) {
     passOver(connection, 'the change was made, but berth events might not show it')(error);
-    RESTING.set(dynamo, performance.now() + EVENTS.restMs);
+    RESTING.set(dynamo, connection.elapsed() + EVENTS.restMs);
   }
   return answer;
 }

@@ -9,7 +9,6 @@ import { epochMs, objectOf, oneOf, parsed, text } from '../../schema.ts';
 import type * as agent from '../agent/calls.ts';
 import type { Connection } from '../connection.ts';
 import { readTasks } from '../stored/node-tasks.ts';
-import { pause } from '../stored/retrying.ts';
 import { candidatePools, inSeveralPools } from './pools.ts';
 
 const refSchema = objectOf(place);
@@ -102,9 +101,9 @@ function taskFinder(connection: Connection): (ref: Ref) => Promise<Task | undefi
 }
 
 async function outcomeOf(connection: Connection, task: Task, state: TaskState, waitMs: number): Promise<ReportOutcome> {
-  const deadline = performance.now() + waitMs;
-  for (let ms = FIRST_PAUSE_MS; performance.now() < deadline; ms = Math.min(2 * ms, LONGEST_PAUSE_MS)) {
-    await pause(ms);
+  const deadline = connection.elapsed() + waitMs;
+  for (let ms = FIRST_PAUSE_MS; connection.elapsed() < deadline; ms = Math.min(2 * ms, LONGEST_PAUSE_MS)) {
+    await connection.sleep(ms);
     const [now] = await readTasks(connection, [task]);
     // The reaper may delete a task as soon as it has ended, and its id may then be used again.
     if (now?.createdAt !== task.createdAt) return isTerminal(state) ? 'applied' : 'not-found';

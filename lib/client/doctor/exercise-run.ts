@@ -2,7 +2,6 @@ import { ulid } from 'ulid';
 import { BerthError } from '../../errors.ts';
 import { type Berth, berthOver } from '../berth.ts';
 import type { Connection } from '../connection.ts';
-import { pause } from '../stored/retrying.ts';
 import { ExerciseLease } from './lease.ts';
 import type { MappedJob } from './mappings.ts';
 
@@ -39,22 +38,23 @@ export interface Patience {
 
 /** Asks `read` until it answers something true. Throws a StepError of the kind `late`, or the reason of the signal. */
 export async function waitFor<T>(
+  connection: Connection,
   patience: Patience,
   awaited: string,
   read: () => Promise<T | false | undefined>,
 ): Promise<T> {
-  const start = performance.now();
+  const start = connection.elapsed();
   for (;;) {
     const { timeoutMs, signal, onWait } = patience;
     signal?.throwIfAborted();
     const value = await read();
     if (value) return value;
-    const waitedMs = performance.now() - start;
+    const waitedMs = connection.elapsed() - start;
     if (waitedMs >= timeoutMs)
       throw new StepError('late', `timed out after ${timeoutMs / 1000} s waiting for ${awaited}`);
     onWait?.(awaited, waitedMs);
     // A tenth of the time so far: the time of a step is that exact, and a long wait costs few requests.
-    await pause(Math.min(Math.max(waitedMs / 10, 100), 2_000), signal);
+    await connection.sleep(Math.min(Math.max(waitedMs / 10, 100), 2_000), signal);
   }
 }
 
@@ -82,7 +82,7 @@ export class ExerciseRun {
 
   /** Waits as `waitFor` does, and keeps the lease meanwhile. */
   until<T>(awaited: string, read: () => Promise<T | false | undefined>): Promise<T> {
-    return waitFor(this.patience, awaited, async () => {
+    return waitFor(this.connection, this.patience, awaited, async () => {
       await this.keepLease();
       return read();
     });

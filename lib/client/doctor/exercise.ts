@@ -27,7 +27,8 @@ const PREPARE: Step = {
   async run(run) {
     if (await run.lease.take()) return makePool(run);
     run.patience.onBusy?.();
-    await waitFor(run.patience, 'the end of another exercise', () => run.lease.take()).catch((error: unknown) => {
+    const taken = (): Promise<boolean> => run.lease.take();
+    await waitFor(run.connection, run.patience, 'the end of another exercise', taken).catch((error: unknown) => {
       throw error instanceof StepError ? new StepError('busy', error.message) : error;
     });
     return makePool(run);
@@ -112,8 +113,8 @@ async function attempt(
   step: Step,
   about: Pick<StepResult, 'step' | 'mappings'>,
 ): Promise<StepResult> {
-  const start = performance.now();
-  const timed = () => ({ ...about, ms: Math.round(performance.now() - start) });
+  const start = run.connection.elapsed();
+  const timed = () => ({ ...about, ms: Math.round(run.connection.elapsed() - start) });
   const { signal } = run.patience;
   try {
     signal?.throwIfAborted();

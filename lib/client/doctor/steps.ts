@@ -8,7 +8,6 @@ import { QUEUES } from '../../settings/settings.ts';
 import type { TaskVerdict } from '../retention/task-history.ts';
 import type { ScheduledServiceInput } from '../services/spec.ts';
 import { reading } from '../stored/definitions.ts';
-import { pause } from '../stored/retrying.ts';
 import { type ExerciseRun, StepError } from './exercise-run.ts';
 import type { MappedJob, MappingName } from './mappings.ts';
 
@@ -108,7 +107,7 @@ async function applyService(run: ExerciseRun): Promise<string> {
   await run.berth.apply(pool, [serviceOf('1')]);
   await run.until('the scheduler to evaluate the service', async () => (await recordOf(run))?.needs[0]);
   // That evaluation would find the node eligible, and hide a stream of nodes that does not work.
-  await pause(SETTLE_MS, run.patience.signal);
+  await run.connection.sleep(SETTLE_MS, run.patience.signal);
   return 'the scheduler evaluated a new service';
 }
 

@@ -13,7 +13,7 @@ import { type DamagedTask, isOn, readTasks, type StoredTaskKey, scanTasks, tasks
 import { readAccounts, readNode } from '../stored/nodes.ts';
 import { queryAccounts } from '../stored/pool-nodes.ts';
 import { readPool } from '../stored/pools.ts';
-import { pause, retrying } from '../stored/retrying.ts';
+import { retrying } from '../stored/retrying.ts';
 import { systemTime } from '../system-time.ts';
 import { auditVolumes, readVolumes, type VolumeDrift } from './audit-volumes.ts';
 import { nodeWrites } from './change-node.ts';
@@ -132,7 +132,7 @@ export async function audit(
       }
     }
     if (open.size === 0 || reads === FULL_READS) break;
-    await pause(PAUSE_MS);
+    await connection.sleep(PAUSE_MS);
     open = await readAccounts(connection, name, pool.shards, open.keys());
     read = await readAllTasks(connection, name, onProgress, open);
   }
@@ -228,7 +228,7 @@ async function isFineOnCloserRead(
     if (!before || !after) return true;
     const holdings = [...tasks.values()].filter(({ released }) => !released).map(holdingOf);
     if (isSameVersion(before, after) && driftOf(after, holdings).length === 0) return true;
-    await pause(PAUSE_MS);
+    await connection.sleep(PAUSE_MS);
   }
   return false;
 }

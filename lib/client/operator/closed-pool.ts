@@ -3,7 +3,7 @@ import { BerthError } from '../../errors.ts';
 import type { PoolName } from '../../ids.ts';
 import { sendResume } from '../../store/queue.ts';
 import type { Connection } from '../connection.ts';
-import { pause, retrying } from '../stored/retrying.ts';
+import { retrying } from '../stored/retrying.ts';
 
 /** Changes that must not be made while a plan is open: its tasks may be committed without being written yet. */
 
@@ -51,7 +51,7 @@ export async function afterOpenPlan<T>(
       if (!(error instanceof PlanOpenError)) throw error;
       if (waited === 0) await retrying(() => sendResume(connection.sqs, connection.planQueueUrl, pool));
       if (!(waited < waitMs)) throw error;
-      await pause(PAUSE_MS);
+      await connection.sleep(PAUSE_MS);
     }
   }
 }

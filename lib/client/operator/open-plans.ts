@@ -10,7 +10,7 @@ import { sendResume } from '../../store/queue.ts';
 import type { EpochMs } from '../../time.ts';
 import type { Connection } from '../connection.ts';
 import { readPool } from '../stored/pools.ts';
-import { pause, retrying } from '../stored/retrying.ts';
+import { retrying } from '../stored/retrying.ts';
 
 /** The state of a pool's open plan after a call about it. */
 export type OpenPlanState =
@@ -42,7 +42,7 @@ export async function resumeOpenPlan(
     const state = await stateOf(connection, pool, open.planId);
     if (state.kind !== 'open' || waited >= timeoutMs) return state;
     onProgress?.(state.open);
-    await pause(POLL_MS);
+    await connection.sleep(POLL_MS);
   }
 }
 
@@ -86,7 +86,7 @@ export function applierContext(connection: Connection): ApplyContext {
     store: planStore(dynamo, tables),
     clock,
     deadline,
-    sleep: (ms) => pause(ms),
+    sleep: connection.sleep,
     random: Math.random,
     pools: new Map(),
   };

@@ -135,7 +135,7 @@ export async function removeNode(
       if ((await orphanAll(tasksOfNode(connection, pool, node))) > 0) {
         read = 0;
       } else if (read < INDEX_READS) {
-        await pause(READ_PAUSE_MS * read);
+        await (connection.sleep ?? pause)(READ_PAUSE_MS * read);
       } else {
         const { account } = await readNode(connection, pool, node);
         const found = await orphanAll(pagesOf(scanTasks(connection, pool, { node, onDamaged: () => undefined })));

@@ -28,7 +28,7 @@ import { expiryAfter } from '../../time.ts';
 import type { Connection } from '../connection.ts';
 import { markRemoved } from '../stored/definitions.ts';
 import { getPool, poolShards, readPool } from '../stored/pools.ts';
-import { pause, retrying } from '../stored/retrying.ts';
+import { retrying } from '../stored/retrying.ts';
 import { scanned } from '../stored/table-reads.ts';
 import { systemTime } from '../system-time.ts';
 import { refuseIfScheduled } from './unread-definition.ts';
@@ -132,7 +132,7 @@ async function replaceService(
   spec: ServiceSpec,
   { waitMs = REMOVAL_WAIT_MS, onWait = () => undefined }: SetServiceOptions,
 ): Promise<Item | undefined> {
-  const deadline = performance.now() + waitMs;
+  const deadline = connection.elapsed() + waitMs;
   let isResumed = false;
   for (let waits = 0; ; waits++) {
     const before = await readRecord(connection, serviceKeyOf(spec));
@@ -148,12 +148,12 @@ async function replaceService(
       const { pool, serviceId } = spec;
       await startSweep(connection, { reason: 'service-removed', pool, serviceId }, resumedSweepId(before, ulid()));
     }
-    if (performance.now() >= deadline) {
+    if (connection.elapsed() >= deadline) {
       throw new RetryError(
         `service ${spec.serviceId} of pool ${spec.pool} is still being removed after ${waitMs} ms, and was not set; try again when the sweep of its removal has finished`,
       );
     }
-    await pause(Math.min(1_000, 50 * 2 ** waits));
+    await connection.sleep(Math.min(1_000, 50 * 2 ** waits));
   }
 }
 

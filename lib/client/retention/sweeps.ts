@@ -5,7 +5,6 @@ import { sweepKey } from '../../store/keys.ts';
 import { sweepFromItem } from '../../store/sweep-store.ts';
 import { type SweepRecord, sweepIdSchema } from '../../task-reaper/sweep.ts';
 import type { Connection } from '../connection.ts';
-import { pause } from '../stored/retrying.ts';
 import { FailedPages } from './failed-pages.ts';
 import { readRecord } from './services.ts';
 
@@ -74,9 +73,9 @@ export async function waitForSweep(
   }: SweepWaitOptions = {},
 ): Promise<SweepRecord> {
   parsed(sweepIdSchema, sweepId, 'the id of the sweep');
-  const until = performance.now() + timeoutMs;
+  const until = connection.elapsed() + timeoutMs;
   const abandoned = new FailedPages(connection, sweepId);
-  let moved = performance.now();
+  let moved = connection.elapsed();
   for (let page = -1; ; ) {
     // The queue is read before the record: a page that failed here may have been done by another delivery, and then it
     // is done.
@@ -86,12 +85,12 @@ export async function waitForSweep(
     if (failed !== undefined && failed >= (record?.page ?? 0)) throw new SweepFailedError(sweepId, failed);
     if (record && record.page > page) {
       onProgress(record);
-      moved = performance.now();
+      moved = connection.elapsed();
     }
     page = record?.page ?? -1;
-    const left = Math.min(until, moved + stalledMs) - performance.now();
-    if (left <= 0) throw notDone(sweepId, record, performance.now() >= until ? timeoutMs : undefined, stalledMs);
-    await pause(Math.min(READ_MS, left), signal);
+    const left = Math.min(until, moved + stalledMs) - connection.elapsed();
+    if (left <= 0) throw notDone(sweepId, record, connection.elapsed() >= until ? timeoutMs : undefined, stalledMs);
+    await connection.sleep(Math.min(READ_MS, left), signal);
   }
 }
 

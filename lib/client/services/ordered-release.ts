@@ -7,7 +7,6 @@ import { telling } from '../changes/tell.ts';
 import { checkedService } from '../names.ts';
 import { removeService } from '../retention/services.ts';
 import { readDefinition, ServiceNotFoundError } from '../stored/definitions.ts';
-import { pause } from '../stored/retrying.ts';
 import { type Applied, apply, type Scheduled, type WriteOptions } from './apply.ts';
 import {
   asRestart,
@@ -86,13 +85,14 @@ class OrderedRelease {
   readonly #stack: Stack;
   readonly #planned: Applied;
   readonly #options: Options;
-  readonly #began = performance.now();
+  readonly #began: number;
   readonly #changes = new Map<string, ServiceChange>();
   readonly #statuses = new Map<string, ServiceStatus>();
   readonly #outcomes = new Map<string, Outcome>();
 
   constructor(client: Scheduled, stack: Stack, planned: Applied, options: Options) {
     this.#client = client;
+    this.#began = client.connection.elapsed();
     this.#pool = planned.pool as PoolName;
     this.#stack = stack;
     this.#planned = planned;
@@ -170,13 +170,13 @@ class OrderedRelease {
     this.#tell({ kind: 'earlier-run', serviceId: name });
     do {
       if (this.#msLeft === 0) throw new ServiceTimeoutError(`the earlier run of ${name} has not finished; ${advice}`);
-      await pause(500, this.#options.signal);
+      await this.#client.connection.sleep(500, this.#options.signal);
     } while (await isRunning());
   }
 
   get #msLeft(): number {
     const { timeoutMs = Number.POSITIVE_INFINITY } = this.#options;
-    return Math.max(0, Math.round(timeoutMs - (performance.now() - this.#began)));
+    return Math.max(0, Math.round(timeoutMs - (this.#client.connection.elapsed() - this.#began)));
   }
 
   async #apply(names: readonly string[]): Promise<void> {

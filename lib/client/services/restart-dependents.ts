@@ -38,10 +38,10 @@ export async function restartDependents(
   { pool, serviceId }: ServiceRef,
   { timeoutMs = Number.POSITIVE_INFINITY, signal, onProgress }: RestartDependentsOptions = {},
 ): Promise<RestartedDependents> {
-  const deadline = performance.now() + timeoutMs;
+  const deadline = client.connection.elapsed() + timeoutMs;
   const follow = (name: string): Promise<ServiceStatus[]> =>
     waitForServices(client, pool, [checkedService(name)], {
-      timeoutMs: Math.max(0, Math.round(deadline - performance.now())),
+      timeoutMs: Math.max(0, Math.round(deadline - client.connection.elapsed())),
       onProgress: (status) => onProgress?.({ kind: 'status', status }),
       ...(signal && { signal }),
     });

@@ -11,7 +11,6 @@ import { oneLine } from '../../schema.ts';
 import { withOutlook } from '../agent-groups/outlook.ts';
 import { type PoolGroups, poolGroupsOnce } from '../agent-groups/read.ts';
 import { ownedGroupsOf, readDefinition, reading, releaseOf, ServiceNotFoundError } from '../stored/definitions.ts';
-import { pause } from '../stored/retrying.ts';
 import { unheardNodes } from '../stored/unheard.ts';
 import { systemTime } from '../system-time.ts';
 import type { PoolSnapshot } from '../worker/snapshot.ts';
@@ -144,7 +143,7 @@ export async function waitForServices(
   services: readonly ServiceId[],
   { timeoutMs = Number.POSITIVE_INFINITY, signal, onProgress, untilComplete = [] }: ServiceWaitOptions = {},
 ): Promise<ServiceStatus[]> {
-  const began = performance.now();
+  const began = client.connection.elapsed();
   const left = new Map(services.map((serviceId) => [serviceId, new Waiting(untilComplete.includes(serviceId))]));
   const latest = new Map<ServiceId, ServiceStatus>();
   const sound = new Map<string, Template>();
@@ -168,13 +167,13 @@ export async function waitForServices(
     }
     for (const serviceId of finished(looks)) left.delete(serviceId as ServiceId);
     if (left.size === 0) return services.flatMap((serviceId) => latest.get(serviceId) ?? []);
-    const waited = performance.now() - began;
+    const waited = client.connection.elapsed() - began;
     if (waited >= timeoutMs) {
       const states = [...left.keys()].map((serviceId) => `${serviceId}: ${latest.get(serviceId)?.summary}`);
       throw new ServiceTimeoutError(`timed out waiting, but the scheduler keeps working. ${states.join(' ')}`);
     }
     // Each look reads every task, so a long wait looks less often.
-    await pause(Math.min(250 + waited / 20, 5_000, timeoutMs - waited), signal);
+    await client.connection.sleep(Math.min(250 + waited / 20, 5_000, timeoutMs - waited), signal);
   }
 }
 

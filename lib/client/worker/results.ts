@@ -1,4 +1,3 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import { PermanentError, RetryError } from '../../errors.ts';
 import type { PlanId } from '../../ids.ts';
 import type { PlanResult, StoredResult } from '../../model/result.ts';
@@ -9,10 +8,11 @@ import { resultFromItem } from '../../store/records.ts';
 import type { Connection } from '../connection.ts';
 import { retrying } from '../stored/retrying.ts';
 import { batchGet } from '../stored/table-reads.ts';
-import { untilAborted } from './waiting.ts';
+import { type TimeLimit, untilAborted } from './waiting.ts';
 
 interface Waiter {
   readonly planId: PlanId;
+  readonly limit: TimeLimit;
   readonly resolve: (stored: StoredResult) => void;
   readonly reject: (error: unknown) => void;
 }
@@ -27,7 +27,7 @@ const MS_PER_KEY = 1;
 export class ResultWaiters {
   readonly #connection: Connection;
   readonly #waiters = new Set<Waiter>();
-  /** When the newest wait began, by `performance.now()`. */
+  /** When the newest wait began, by `Connection.elapsed`. */
   #newestAt = 0;
   #isPolling = false;
   /** Why the latest attempt to read results has failed, if it has. */
@@ -38,12 +38,13 @@ export class ResultWaiters {
   }
 
   /** The result of a plan. Rejects with the signal's reason, or with PermanentError if the stored result is damaged. */
-  wait(planId: PlanId, signal: AbortSignal): Promise<StoredResult> {
+  wait(planId: PlanId, limit: TimeLimit): Promise<StoredResult> {
+    const { signal } = limit;
     return untilAborted(signal, (resolve, reject) => {
-      const waiter = { planId, resolve, reject };
+      const waiter = { planId, limit, resolve, reject };
       this.#waiters.add(waiter);
       signal.addEventListener('abort', () => this.#waiters.delete(waiter), { once: true });
-      this.#newestAt = performance.now();
+      this.#newestAt = this.#connection.elapsed();
       if (!this.#isPolling) void this.#poll();
     });
   }
@@ -56,8 +57,10 @@ export class ResultWaiters {
     this.#isPolling = true;
     while (this.#waiters.size > 0) {
       await this.#read();
-      const patience = Math.min(LONGEST_MS, (performance.now() - this.#newestAt) / 4);
-      if (this.#waiters.size > 0) await sleep(Math.max(SHORTEST_MS, patience, this.#waiters.size * MS_PER_KEY));
+      const patience = Math.min(LONGEST_MS, (this.#connection.elapsed() - this.#newestAt) / 4);
+      for (const { limit } of this.#waiters) limit.abortIfOver();
+      if (this.#waiters.size === 0) break;
+      await this.#connection.sleep(Math.max(SHORTEST_MS, patience, this.#waiters.size * MS_PER_KEY));
     }
     this.#isPolling = false;
     this.#failure = undefined;

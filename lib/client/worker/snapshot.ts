@@ -12,7 +12,6 @@ import { wokenSince } from '../../store/wake-up.ts';
 import type { EpochMs } from '../../time.ts';
 import type { Connection } from '../connection.ts';
 import { type ProfileCache, queryAccounts, readProfiles, withCommits } from '../stored/pool-nodes.ts';
-import { pause } from '../stored/retrying.ts';
 import { batchGet } from '../stored/table-reads.ts';
 import { systemTime } from '../system-time.ts';
 import { changedNodes, type PoolHead, readHead } from './changes.ts';
@@ -124,13 +123,13 @@ export async function headAtLeast(
   { signal, ...wait }: IndexOptions,
 ): Promise<PoolHead> {
   const { atLeast, timeoutMs } = parsed(waitSchema, wait, 'an option of the snapshot');
-  const begin = performance.now();
+  const begin = connection.elapsed();
   for (let ms = SHORTEST_MS; ; ms = Math.min(LONGEST_MS, ms * 2)) {
     const head = await readHead(connection, name);
     if (head.index >= atLeast) return head;
-    const left = timeoutMs - (performance.now() - begin);
+    const left = timeoutMs - (connection.elapsed() - begin);
     if (left <= 0) throw new PoolIndexTimeoutError(head, atLeast, timeoutMs);
-    await pause(Math.min(ms, left), signal);
+    await connection.sleep(Math.min(ms, left), signal);
   }
 }
 

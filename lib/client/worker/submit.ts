@@ -10,7 +10,7 @@ import type { Connection } from '../connection.ts';
 import { messageBody } from '../message-body.ts';
 import { Outbox } from './outbox.ts';
 import { ResultWaiters } from './results.ts';
-import { inTime, type SubmitOptions } from './waiting.ts';
+import { inTime, type SubmitOptions, type TimeLimit } from './waiting.ts';
 
 /** Thrown when the id of a plan belongs to an earlier plan with other content or of another pool. This plan has no effect. */
 export class PlanIdReusedError extends BerthError {
@@ -61,7 +61,9 @@ export class Submitter {
   async push(input: PlanInput): Promise<void> {
     const { plan, body } = sendablePlan(input);
     const { planId, pool } = plan;
-    await inTime(planId, {}, (signal) => this.#outboxOf(pool).send({ planId, body: () => body, signal }));
+    await inTime(planId, {}, this.#connection, ({ signal }) =>
+      this.#outboxOf(pool).send({ planId, body: () => body, signal }),
+    );
   }
 
   /** `onSent` is called when the plan is in the queue. Computing before that would hold the plan back. */
@@ -70,23 +72,23 @@ export class Submitter {
     const { planId, pool } = plan;
     const hasExpiry = plan.validForSeconds !== undefined || plan.notAfter !== undefined;
     let own: string | undefined;
-    const { result, fingerprint } = await inTime(
-      planId,
-      options,
-      async (signal, leftMs) => {
-        await this.#outboxOf(pool).send({ planId, body: () => (hasExpiry ? body : validFor(body, leftMs())), signal });
-        own = fingerprintOf(JSON.parse(body));
-        onSent?.();
-        return this.#waiters.wait(planId, signal);
-      },
-      this.#waiters,
-    );
+    const { result, fingerprint } = await this.#resultInTime(planId, options, async (limit) => {
+      const { signal, leftMs } = limit;
+      await this.#outboxOf(pool).send({ planId, body: () => (hasExpiry ? body : validFor(body, leftMs())), signal });
+      own = fingerprintOf(JSON.parse(body));
+      onSent?.();
+      return this.#waiters.wait(planId, limit);
+    });
     if (fingerprint !== own) throw new PlanIdReusedError(plan, result);
     return result;
   }
 
   async wait(planId: PlanId, options: SubmitOptions): Promise<PlanResult> {
-    return (await inTime(planId, options, (signal) => this.#waiters.wait(planId, signal), this.#waiters)).result;
+    return (await this.#resultInTime(planId, options, (limit) => this.#waiters.wait(planId, limit))).result;
+  }
+
+  #resultInTime<T>(planId: PlanId, options: SubmitOptions, work: (limit: TimeLimit) => Promise<T>): Promise<T> {
+    return inTime(planId, options, { elapsed: this.#connection.elapsed, reads: this.#waiters }, work);
   }
 
   #outboxOf(pool: PoolName): Outbox {

@@ -3,7 +3,6 @@ import type { NodeId, ServiceId } from '../../ids.ts';
 import type { Task } from '../../model/task.ts';
 import { tasksOf } from '../agent/tasks-of.ts';
 import type { DamagedTask } from '../stored/node-tasks.ts';
-import { pause } from '../stored/retrying.ts';
 import { readServiceTasks } from '../stored/service-tasks.ts';
 import { headAtLeast, type IndexOptions, type PoolReader, WAIT_MS } from './snapshot.ts';
 
@@ -20,18 +19,18 @@ const LAG_MS = 100;
 
 export async function tasksByNode(reader: PoolReader, node: NodeId, options: IndexOptions = {}): Promise<TasksAtIndex> {
   const { timeoutMs = WAIT_MS, signal } = options;
-  const deadline = performance.now() + timeoutMs;
+  const deadline = reader.connection.elapsed() + timeoutMs;
   const { index } = await headAtLeast(reader, options);
   for (;;) {
     const { version, run, stop, damaged } = await tasksOf(reader.connection, reader.name, node, { signal });
     if (damaged) return { index, tasks: [...run, ...stop], damaged };
     if (version !== undefined) return { index, tasks: [...run, ...stop] };
-    if (performance.now() >= deadline) {
+    if (reader.connection.elapsed() >= deadline) {
       throw new RetryError(
         `the tasks of node ${node} did not add up to its account within ${timeoutMs} ms; try again, and if the problem persists, run: berth audit --pool ${reader.name}`,
       );
     }
-    await pause(LAG_MS, signal);
+    await reader.connection.sleep(LAG_MS, signal);
   }
 }
 

@@ -31,24 +31,34 @@ export class PlanTimeoutError extends BerthError {
 /** A timer of more milliseconds would fire at once. */
 const timeoutSchema = integer(0, 2 ** 31 - 1);
 
-/**
- * Runs `work` with a signal that aborts at the time-out (with PlanTimeoutError), with the caller's signal, and when the work
- * has ended. `leftMs` answers the time until the time-out.
- */
+export interface TimeLimit {
+  /** Aborts at the time-out (with PlanTimeoutError), with the caller's signal, and when the work has ended. */
+  readonly signal: AbortSignal;
+  /** Milliseconds until the time-out. */
+  leftMs(): number;
+  /** The timer of the time-out runs in real time, so it does not notice that a test has moved the clock. */
+  abortIfOver(): void;
+}
+
+/** Runs `work` within the time-out. `reads` knows why results cannot be read, if they cannot. */
 export async function inTime<T>(
   planId: PlanId,
   { timeoutMs = 60_000, signal }: SubmitOptions,
-  work: (signal: AbortSignal, leftMs: () => number) => Promise<T>,
-  reads?: { readonly failure: Error | undefined },
+  { elapsed, reads }: { readonly elapsed: () => number; readonly reads?: { readonly failure: Error | undefined } },
+  work: (limit: TimeLimit) => Promise<T>,
 ): Promise<T> {
-  const deadline = performance.now() + parsed(timeoutSchema, Math.ceil(timeoutMs), 'timeoutMs');
+  const deadline = elapsed() + parsed(timeoutSchema, Math.ceil(timeoutMs), 'timeoutMs');
   const over = new AbortController();
-  const timer = setTimeout(() => over.abort(new PlanTimeoutError(planId, timeoutMs, reads?.failure)), timeoutMs);
+  const timeOut = (): void => over.abort(new PlanTimeoutError(planId, timeoutMs, reads?.failure));
+  const timer = setTimeout(timeOut, timeoutMs);
   try {
-    return await work(
-      signal ? AbortSignal.any([signal, over.signal]) : over.signal,
-      () => deadline - performance.now(),
-    );
+    return await work({
+      signal: signal ? AbortSignal.any([signal, over.signal]) : over.signal,
+      leftMs: () => deadline - elapsed(),
+      abortIfOver() {
+        if (elapsed() >= deadline) timeOut();
+      },
+    });
   } finally {
     clearTimeout(timer);
     over.abort('done');

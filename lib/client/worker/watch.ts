@@ -4,7 +4,6 @@ import type { Changes } from '../../model/pool.ts';
 import { amountOf } from '../../model/resources.ts';
 import type { PlanResult } from '../../model/result.ts';
 import { integer, objectOf, parsed, quantity } from '../../schema.ts';
-import { pause } from '../stored/retrying.ts';
 import { batchGet } from '../stored/table-reads.ts';
 import { commitsAfter, readHead, withEarlierCommits } from './changes.ts';
 import { outcomeOf } from './results.ts';
@@ -65,7 +64,7 @@ export async function* watchPool(
   const options = parsed(optionsSchema, { ...rest, since: last?.index ?? since }, 'an option of the watch');
   for (;;) {
     signal?.throwIfAborted();
-    const next = performance.now() + options.intervalMs;
+    const next = connection.elapsed() + options.intervalMs;
     const read = await readHead(connection, name);
     const from = Math.max(last?.index ?? options.since ?? read.index, read.index - MOST_COMMITS);
     const head = await withEarlierCommits(connection, read, from);
@@ -79,7 +78,7 @@ export async function* watchPool(
     ];
     last = snapshot;
     if (!isQuiet || entries.length > 0) yield { snapshot, entries };
-    await pause(Math.max(0, next - performance.now()), signal);
+    await connection.sleep(Math.max(0, next - connection.elapsed()), signal);
   }
 }
 

@@ -6,7 +6,6 @@ import { EVENTS } from '../../../settings/stored-events.ts';
 import { EVENTS_PARTITION, entryAt, eventFromItem, type StoredEvent } from '../../../store/history-items.ts';
 import { pagesOf } from '../../../store/pages.ts';
 import type { Connection } from '../../connection.ts';
-import { pause } from '../../stored/retrying.ts';
 import { systemTime } from '../../system-time.ts';
 import { historyPage } from './events-table.ts';
 
@@ -110,7 +109,7 @@ export async function* followEvents(
   let hasFailed = false;
   try {
     for (;;) {
-      await pause(everyMs, signal);
+      await connection.sleep(everyMs, signal);
       const now = systemTime(connection);
       const since = Math.min(readAt, now) - EVENTS.overlapMs;
       const events: HistoryEvent[] = [];

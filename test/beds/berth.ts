@@ -7,7 +7,7 @@ import { applyPlans, resumePool } from '../../lib/plan-applier/apply-plans.ts';
 import { readMessage } from '../../lib/plan-applier/plan-message.ts';
 import { planStore } from '../../lib/store/plan-store.ts';
 import { QUEUE_ENV, type QueueName } from '../../lib/store/tables.ts';
-import type { EpochMs } from '../../lib/time.ts';
+import { type EpochMs, type Sleep, systemClock } from '../../lib/time.ts';
 import { invocationAt } from '../support/plans.ts';
 import { startDatabase } from './database.ts';
 import { startQueues } from './queues.ts';
@@ -15,25 +15,30 @@ import { reporterOver } from './reporter.ts';
 
 export type BerthBed = Awaited<ReturnType<typeof startBerthBed>>;
 
-/** Berth without its functions: it has its own tables and queues, and applies plans when a test says so. */
-export async function startBerthBed(prefix?: string) {
+/**
+ * Berth without its functions: it has its own tables and queues, and applies plans when a test says so. With `sleep`, the
+ * client pauses by it, and the queues follow the bed's clock. `startRunningBerth` adds the jobs in that way.
+ */
+export async function startBerthBed(prefix?: string, sleep?: Sleep) {
   const database = await startDatabase(prefix);
-  const { endpoint, urls: queues, stop: stopQueues } = await startQueues(database.env.AWS_ACCESS_KEY_ID, prefix);
   /** The time of the client's clock. It begins with the system's time, and a test moves it by assignment. */
   const bed = { now: Date.now() as EpochMs };
   const clock = () => bed.now;
+  const started = await startQueues(database.env.AWS_ACCESS_KEY_ID, prefix, sleep ? clock : systemClock);
+  const { endpoint, urls: queues, local: localQueues, stop: stopQueues } = started;
   const names = Object.keys(QUEUE_ENV) as QueueName[];
   const env: Readonly<Record<string, string>> = {
     ...database.env,
     AWS_ENDPOINT_URL_SQS: endpoint,
     ...Object.fromEntries(names.map((name) => [QUEUE_ENV[name], queues[name]])),
   };
-  const connection = openConnection({ env, clock });
+  const connection = openConnection({ env, clock, sleep });
   const berth = berthOver(connection);
   return Object.assign(bed, {
     env,
     database,
     queues,
+    localQueues,
     sqs: connection.sqs,
     connection,
     berth,

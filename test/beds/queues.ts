@@ -1,24 +1,27 @@
 import { CreateQueueCommand, SQSClient } from '@aws-sdk/client-sqs';
 import { QUEUE_IDS, type QueueName, queuePhysicalName } from '../../lib/store/tables.ts';
+import { type Clock, systemClock } from '../../lib/time.ts';
 import { Queues } from '../../sim/sqs/queues.ts';
 import { startSqsServer } from '../../sim/sqs/server.ts';
 
 export interface TestQueues {
   readonly endpoint: string;
   readonly urls: { readonly [name in QueueName]: string };
+  /** Undefined if the queues are those of a running service. */
+  readonly local?: Queues;
   stop(): Promise<void>;
 }
 
 const FIFO = { FifoQueue: 'true', DeduplicationScope: 'messageGroup', FifoThroughputLimit: 'perMessageGroupId' };
 
 /** Every queue of Berth, in this process or in the running service that `npm run truth` names in the environment. */
-export async function startQueues(account: string, prefix?: string): Promise<TestQueues> {
+export async function startQueues(account: string, prefix?: string, clock: Clock = systemClock): Promise<TestQueues> {
   const running = process.env.AWS_ENDPOINT_URL_SQS;
-  return running === undefined ? simulatedQueues(prefix) : queuesOf(running, account, prefix);
+  return running === undefined ? simulatedQueues(prefix, clock) : queuesOf(running, account, prefix);
 }
 
-async function simulatedQueues(prefix?: string): Promise<TestQueues> {
-  const local = await Queues.open({ region: 'us-east-1', account: '000000000000' });
+async function simulatedQueues(prefix: string | undefined, clock: Clock): Promise<TestQueues> {
+  const local = await Queues.open({ region: 'us-east-1', account: '000000000000', clock });
   // The queues are in this process: a poll that finds nothing proves that there is nothing, so that none needs to wait.
   const receive = local.receive.bind(local);
   local.receive = (name, request) => receive(name, { ...request, waitSeconds: 0 });
@@ -31,7 +34,7 @@ async function simulatedQueues(prefix?: string): Promise<TestQueues> {
     await server.close();
     local.close();
   };
-  return { endpoint: server.url, urls, stop };
+  return { endpoint: server.url, urls, local, stop };
 }
 
 async function queuesOf(endpoint: string, account: string, prefix?: string): Promise<TestQueues> {

@@ -1,12 +1,13 @@
+import type { Io } from '../../lib/cli/frame/io.ts';
 import { run } from '../../lib/cli/program.ts';
 
 /** Runs `berth` with these words in this process. */
-export async function berthCommand(
-  env: Readonly<Record<string, string | undefined>>,
-  words: readonly string[],
-  input = '',
-  terminal?: NodeJS.WritableStream,
-) {
+export function berthCommand(env: Io['env'], words: readonly string[], input = '', terminal?: NodeJS.WritableStream) {
+  return berthCommandWith({ env, terminal }, words, input);
+}
+
+/** The same with further parts of a process, such as its clock. */
+export async function berthCommandWith(io: Omit<Io, 'out' | 'err' | 'input'>, words: readonly string[], input = '') {
   let [out, err] = ['', ''];
   const status = await run(words, {
     out: (text) => {
@@ -18,8 +19,7 @@ export async function berthCommand(
     input: (async function* () {
       yield Buffer.from(input);
     })(),
-    env,
-    terminal,
+    ...io,
   });
   return { status, out, err };
 }

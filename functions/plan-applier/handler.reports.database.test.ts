@@ -210,6 +210,17 @@ describe('the log', () => {
     );
   });
 
+  it('has a warning for a node that stays eligible only because of the rate limit', async () => {
+    const { pool, plan } = await rejection();
+    await applier.bed.berth.changePool(pool, { tracker: { markBurst: 1 } });
+    await applier.bed.berth.registerNode({ pool, nodeId: 'n2', capacity: { cpu: 10 } });
+    const other = planOn(pool, 11);
+    const onSecond = { ...other, placements: other.placements.map((task) => ({ ...task, nodeId: 'n2' })) };
+    await applier.invoke([recordOf(pool, plan), recordOf(pool, onSecond)]);
+    const message = 'node would be made ineligible: withheld by rate limit';
+    expect(output.objects()).toContainEqual(expect.objectContaining({ level: 'WARN', message, pool, nodeId: 'n2' }));
+  });
+
   it('has a warning for a plan id that is used again with another content, and no decision', async () => {
     const pool = await applier.newPool();
     const plan = planOn(pool, 1);

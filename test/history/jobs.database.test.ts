@@ -101,6 +101,13 @@ describe('the stored events', () => {
     expect((await events()).map(({ kind }) => kind).sort()).toEqual(['placement-rejected', 'task-failed']);
   });
 
+  it('tell of a message that is no plan, but not what it holds', async () => {
+    await applier.invoke([recordOf(pool, '{"password": "hidden')]);
+    const { out } = await berth('events --kind message-quarantined --json');
+    expect(out).toContain('berth quarantine list');
+    expect(out).not.toContain('hidden');
+  });
+
   it('are kept for the days of the deployment', async () => {
     await applier.startAnew({ BERTH_EVENT_DAYS: '3' });
     await place('web#1', { resources: { cpu: 11 } });

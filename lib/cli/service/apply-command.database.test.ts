@@ -7,7 +7,7 @@ import { fromPackageRoot } from '../../installation/root.ts';
 import type { ServiceRef } from '../../model/task.ts';
 import { recordSchema } from '../../scheduler/record.ts';
 
-/** No scheduler runs here. test/engine/services.test.ts has the commands that wait for it. */
+/** No scheduler runs here. test/services has the commands that wait for it. */
 
 let bed: BerthBed;
 beforeAll(async () => {

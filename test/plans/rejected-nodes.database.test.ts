@@ -1,30 +1,18 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { type Berth, connect, type PlanInput, type PlanResult } from '../../lib/client/index.ts';
+import type { Berth, PlanInput, PlanResult } from '../../lib/client/index.ts';
 import type { TrackerSettings } from '../../lib/model/pool.ts';
-import { type Engine, startEngine } from '../../local/engine.ts';
-import type { BusEvent } from '../../local/event-bus/server.ts';
+import { type RunningBerth, startRunningBerth } from '../beds/running-berth.ts';
 
-/** The loop of hashicorp/nomad#13017 in the whole system: workers choose a node again and again that rejects their plans. */
+/** The loop of hashicorp/nomad#13017: workers choose a node again and again that rejects their plans. */
 
-let engine: Engine;
+let bed: RunningBerth;
 let berth: Berth;
-const events: BusEvent[] = [];
-const log: string[] = [];
 
 beforeAll(async () => {
-  engine = await startEngine({ onEvent: (event) => events.push(event), onLog: ({ line }) => log.push(line) });
-  berth = connect({ env: engine.env });
+  bed = await startRunningBerth();
+  ({ berth } = bed);
 });
-
-afterAll(async () => {
-  berth?.close();
-  await engine?.stop();
-});
-
-/** True if a line of the log holds all of `texts`. Lines arrive later than the results that they are about. */
-function logged(...texts: string[]): boolean {
-  return log.some((line) => texts.every((text) => line.includes(text)));
-}
+afterAll(() => bed.stop());
 
 /** Makes a pool of two good nodes, and of bad ones that take no tasks but look best to a worker that ignores task limits. */
 async function makePool(pool: string, bad: number, tracker: Partial<TrackerSettings>): Promise<void> {
@@ -71,19 +59,6 @@ test('the tracker makes a bad node ineligible at the threshold, and the next pla
   const { account, profile } = await berth.node('tracked', 'bad-0');
   expect(account.eligibility).toBe('ineligible');
   expect(profile?.events.map(({ message }) => message)).toEqual(['made ineligible: rejected 5 times in 300 seconds']);
-  // On a slow machine the applier leaves events to its schedule, and some may come twice.
-  await engine.functions.get('PlanApplier')?.invoke({ kind: 'PlanUpkeep' });
-  const told = events.flatMap(({ detailType, detail }) => {
-    const { pool, planId, nodeId = '' } = detail as Record<string, string>;
-    return pool === 'tracked' ? `${planId} ${detailType} ${nodeId}`.trim() : [];
-  });
-  expect(new Set(told)).toEqual(
-    new Set([
-      ...[0, 1, 2, 3, 4].flatMap((at) => [`tracked-try-${at} Plan Rejected`, `tracked-try-${at} Plan Refused`]),
-      'tracked-try-4 Node Made Ineligible bad-0',
-    ]),
-  );
-  await expect.poll(() => logged('node made ineligible', 'bad-0')).toBe(true);
 });
 
 test('without the tracker a bad node rejects every plan', async () => {
@@ -104,7 +79,6 @@ test('the rate limit lets ten nodes be made ineligible at once, and an eleventh 
   }
   expect(ineligible.slice(0, 10)).toEqual(Array.from({ length: 10 }, (_, at) => [`bad-${at}`]));
   expect(ineligible[10]).toEqual([]);
-  await expect.poll(() => logged('withheld by rate limit', 'bad-10')).toBe(true);
 
   await berth.changePool('many', { tracker: { markRatePerSecond: 1000 } });
   expect(await reject(3, 10)).toEqual(['bad-10']);
@@ -122,12 +96,15 @@ test('a node that an operator makes eligible again is made ineligible only after
 });
 
 test('a node becomes eligible again after the time that its pool sets', async () => {
-  await berth.registerPool({ pool: 'timed', settings: { tracker: { threshold: 1 }, ineligibleForSeconds: 1 } });
+  await berth.registerPool({ pool: 'timed', settings: { tracker: { threshold: 1 }, ineligibleForSeconds: 60 } });
   await berth.registerNode({ nodeId: 'n', pool: 'timed', capacity: { cpu: 100 } });
   const big = { ...planFor('timed', 'big', 'n') };
   await berth.submit({
     ...big,
     placements: big.placements?.map((task) => ({ ...task, resources: { cpu: 1000 } })) ?? [],
   });
-  await expect.poll(async () => (await berth.submit(planFor('timed', `p-${Date.now()}`, 'n'))).status).toBe('applied');
+  await bed.pass(58);
+  expect((await berth.submit(planFor('timed', 'early', 'n'))).status).toBe('rejected');
+  await bed.pass(2);
+  expect((await berth.submit(planFor('timed', 'late', 'n'))).status).toBe('applied');
 });

@@ -19,6 +19,8 @@ const POOL = 'scale' as PoolName;
 const WORKERS = 10;
 /** A pause after which every partition key has all its capacity back. */
 const REST_MS = 5_000;
+/** Real time between two lines of progress. The virtual clock leaves `setInterval` alone. */
+const PROGRESS_MS = 10_000;
 
 /** Ordinary plans from workers, or services for the scheduler. */
 export type Work = { readonly plans: number } | { readonly services: number; readonly replicas: number };
@@ -50,7 +52,10 @@ export interface Outcome {
 }
 
 /** Runs a load in a new deployment. Throws unless all its tasks are placed. */
-export function runLoad({ nodes: count, shards, warmUp, work, ends = 0, ...setup }: Load & Setup): Promise<Outcome> {
+export function runLoad(
+  { nodes: count, shards, warmUp, work, ends = 0, ...setup }: Load & Setup,
+  onProgress: (line: string) => void,
+): Promise<Outcome> {
   return Deployment.run(setup, async (deployment) => {
     const { clock, tables, applier, scheduler } = deployment;
     const berth = berthOver(openConnection());
@@ -70,7 +75,11 @@ export function runLoad({ nodes: count, shards, warmUp, work, ends = 0, ...setup
       tables.writeUnits.clear();
       const before = { at: clock.now, scheduler: scheduler.cpuMs, applier: applier.cpuMs };
       const placing = Promise.all([begin(deployment), deployment.untilPlaced(placed)]);
-      await endTasksDuring(placing, clock, { accounts, perSecond });
+      const progress = setInterval(() => {
+        const [{ plans }, seconds] = [countPlans(applier.finished), (clock.now - before.at) / 1000];
+        onProgress(`placing ${placements} tasks: ${plans} plans after ${seconds.toFixed(2)} s on the virtual clock`);
+      }, PROGRESS_MS);
+      await endTasksDuring(placing, clock, { accounts, perSecond }).finally(() => clearInterval(progress));
       return {
         ...countPlans(applier.finished.splice(0)),
         placements,

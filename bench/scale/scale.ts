@@ -107,7 +107,8 @@ async function outcomeOf(load: Load, onProgress: OnProgress): Promise<Outcome> {
       stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
     })
       .on('message', (message) => {
-        answer = message as Outcome;
+        if (typeof message === 'string') onProgress(`  ${message}`);
+        else answer = message as Outcome;
       })
       .on('error', reject)
       .on('close', (status) => (answer ? resolve(answer) : reject(new Error(`the load ended with status ${status}`))));

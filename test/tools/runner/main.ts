@@ -48,12 +48,9 @@ async function namesFiles(args: readonly string[]): Promise<boolean> {
 /** Files that the user names run whichever suite they belong to. */
 async function quick(args: readonly string[]): Promise<TestCounts> {
   const projects = (await namesFiles(args)) ? [] : projectFlags('quick');
-  // The checks get one core beside the tests. Each further worker would load and compile all modules once more.
-  // CI accepts that, since the checks end long before the tests, and their core would be idle from then on.
-  const cores = availableParallelism() - (process.env.CI ? 0 : 1);
-  const workers = args.some((arg) => /^--max-?workers/i.test(arg))
-    ? []
-    : [`--maxWorkers=${Math.max(1, Math.min(4, cores))}`];
+  // These tests seldom wait, and each further worker would load and compile all modules once more.
+  const isChosen = args.some((arg) => /^--max-?workers/i.test(arg));
+  const workers = isChosen ? [] : [`--maxWorkers=${Math.min(4, availableParallelism())}`];
   return runBoth(
     checks().filter((command) => !STYLE_CHECK.test(command)),
     [...projects, ...workers, ...args],

@@ -36,7 +36,8 @@ it('npm test goes on after each kind of failure, prints it, and fails', async ()
   expect(outcome.output).toMatch(
     /SEED=\d+$.*^4 of 4 files, .*^failed: \S*bad\.test\.ts > holds: .*^42\nfailed: echo/ms,
   );
-  expect(outcome.output).not.toMatch(/good\.test|chatter/);
+  expect(outcome.output).toMatch(/^ +\d+\.\d s {2}good\.test\.ts$/m);
+  expect(outcome.output).not.toContain('chatter');
 });
 
 it('npm test runs the tests that are named, and builds nothing for those in memory', async () => {

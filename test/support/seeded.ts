@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { afterAll, afterEach, vi } from 'vitest';
+import { cpuSeconds } from './cpu-time.ts';
 import { keepEnvironment } from './environment.ts';
 import { RUN_SEED } from './tries.ts';
 
@@ -17,4 +18,10 @@ afterAll(() => {
   vi.useRealTimers().unstubAllEnvs().unstubAllGlobals();
   if (process.env !== env) throw new Error('This file has replaced process.env. Restore it with keepEnvironment.');
   restoreEnvironment();
+});
+
+const cpuBefore = cpuSeconds();
+// biome-ignore lint/correctness/noEmptyPattern: Vitest demands a pattern for the fixtures.
+afterAll(({}, file) => {
+  file.meta.cpuSeconds = cpuSeconds() - cpuBefore;
 });

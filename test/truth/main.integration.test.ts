@@ -14,7 +14,7 @@ async function truth(args: string) {
 it('npm run truth leaves out a part whose tools are missing, names them, and fails if nothing else ran', async () => {
   const { output, status } = await truth('filters kubernetes');
   expect(output).toContain('no kube-apiserver (or micromamba');
-  expect(output).toMatch(/^filters .* left out: this machine has no JDK 17 or later, no Maven$/m);
+  expect(output).toMatch(/^filters .* \d+ +- +- +- +left out: this machine has no JDK 17 or later, no Maven$/m);
   expect(output.trimEnd()).toMatch(/\n0 passed, 1 failed$/);
   expect(status).toBe(1);
 });

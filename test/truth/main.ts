@@ -11,7 +11,7 @@ import { Commands } from '../tools/runner/commands.ts';
 import { tallyOf } from '../tools/runner/tally.ts';
 import { comparisonsOf } from './comparisons.ts';
 import { LeftOutError, type Part, type Running } from './part.ts';
-import { countsOf, type Outcome, summaryTable } from './summary.ts';
+import { countsOf, type Outcome, summaryTable, type TimedOutcome } from './summary.ts';
 
 const FOLDER = 'test/truth';
 
@@ -92,12 +92,16 @@ const LONGEST = ['aws', 'application', 'containers', 'workloads', 'templates'];
 /** More than two cores, since parts wait for their servers much of the time. */
 const LANES = 4;
 
-async function runAll(parts: readonly Part[]): Promise<Outcome[]> {
+async function runAll(parts: readonly Part[]): Promise<TimedOutcome[]> {
   const rank = ({ name }: Part): number => [...LONGEST, name].indexOf(name);
   const waiting = parts.toSorted((a, b) => rank(a) - rank(b)).values();
-  const outcomes: Outcome[] = [];
+  const outcomes: TimedOutcome[] = [];
   const lane = async (): Promise<void> => {
-    for (const part of waiting) if (!commands.stopped) outcomes.push(await run(part));
+    for (const part of waiting) {
+      if (commands.stopped) return;
+      const began = performance.now();
+      outcomes.push({ ...(await run(part)), seconds: Math.round((performance.now() - began) / 1000) });
+    }
   };
   await Promise.all(Array.from({ length: LANES }, lane));
   return outcomes.sort((a, b) => a.part.localeCompare(b.part));

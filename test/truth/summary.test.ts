@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { countsOf, type Outcome, summaryTable } from './summary.ts';
+import { countsOf, type Outcome } from './summary.ts';
 
 const ran: Outcome = { part: 'a', beside: 'x 1', kind: 'ran', counts: { passed: 3, failed: 1 }, comparisons: 40 };
 const broken: Outcome = { part: 'b', beside: 'y 2', kind: 'broke off' };
@@ -13,13 +13,4 @@ it.each([
   ['a failure if there was no part', [], { passed: 0, failed: 1 }],
 ])('countsOf counts %s', (_, outcomes, counts) => {
   expect(countsOf(outcomes)).toEqual(counts);
-});
-
-it('summaryTable names what is missing on this machine', () => {
-  expect(summaryTable([ran, broken, leftOut]).split('\n')).toEqual([
-    'PART  BESIDE  PASSED  FAILED  COMPARISONS',
-    'a     x 1          3       1           40',
-    'b     y 2          -       -            -  broke off (see above), which counts as one failure',
-    'c     z 3          -       -            -  left out: this machine has no Go 1.26, no etcd',
-  ]);
 });

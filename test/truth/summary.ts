@@ -8,6 +8,9 @@ export type Outcome = { readonly part: string; readonly beside: string } & (
   | { readonly kind: 'left out'; readonly missing: readonly string[] }
 );
 
+/** `seconds` is the time from the start of a part to its end, during which other parts share the cores. */
+export type TimedOutcome = Outcome & { readonly seconds: number };
+
 /**
  * The tests over all parts. A part that broke off counts as one failed test. A part that was left out counts as
  * nothing; if every part was left out, nothing was compared, and that is a failure.
@@ -25,11 +28,11 @@ export function countsOf(outcomes: readonly Outcome[]): TestCounts {
 }
 
 /** A line for each part: how it went, and what to install for those that were left out. */
-export function summaryTable(outcomes: readonly Outcome[]): string {
-  const head = ['part', 'beside', 'passed', 'failed', 'comparisons', ''];
+export function summaryTable(outcomes: readonly TimedOutcome[]): string {
+  const head = ['part', 'beside', 'seconds', 'passed', 'failed', 'comparisons', ''];
   return table(
     head,
-    outcomes.map((outcome) => [outcome.part, outcome.beside, ...cellsOf(outcome)]),
+    outcomes.map((outcome) => [outcome.part, outcome.beside, outcome.seconds, ...cellsOf(outcome)]),
     'no part',
   );
 }

@@ -4,15 +4,14 @@ import { DefaultReporter } from 'vitest/node';
 /** The time between two lines of progress where the output is not a terminal. */
 const PROGRESS_MS = 8_000;
 
-/** How many files a run names as its slowest, if it has more. */
-const SLOWEST = 10;
+/** How many files a run names as its most expensive. */
+const MOST_EXPENSIVE = 20;
 
-/** Prints progress, failures, the slowest files and the summary. Other files and tests that pass get no line. */
+/** Prints progress, failures, the most expensive files and the summary. Other files and tests that pass get no line. */
 export default class ProgressReporter extends DefaultReporter {
   #files = 0;
   #done = 0;
   #timer: NodeJS.Timeout | undefined;
-  readonly #seconds = new Map<string, number>();
   readonly #began = performance.now();
 
   override onTestRunStart(specifications: readonly TestSpecification[]): void {
@@ -24,19 +23,22 @@ export default class ProgressReporter extends DefaultReporter {
   override onTestRunEnd(...outcome: Parameters<DefaultReporter['onTestRunEnd']>): void {
     clearInterval(this.#timer);
     this.#printProgress();
-    if (this.#seconds.size > SLOWEST) {
-      const slowest = [...this.#seconds].sort(([, a], [, b]) => b - a).slice(0, SLOWEST);
-      this.log('\nThe slowest files:');
-      for (const [file, seconds] of slowest) this.log(`${seconds.toFixed(0).padStart(5)} s  ${file}`);
-    }
+    this.#printCosts(outcome[0]);
     super.onTestRunEnd(...outcome);
   }
 
   protected override printTestModule(module: TestModule): void {
     if (module.state() === 'failed') super.printTestModule(module);
-    const { collectDuration, duration } = module.diagnostic();
-    this.#seconds.set(module.relativeModuleId, (collectDuration + duration) / 1000);
     this.#done += 1;
+  }
+
+  #printCosts(modules: readonly TestModule[]): void {
+    const costs = modules.map((module) => ({ file: module.relativeModuleId, seconds: module.meta().cpuSeconds ?? 0 }));
+    const total = costs.reduce((sum, { seconds }) => sum + seconds, 0);
+    this.log(`\nThe files used ${total.toFixed(0)} s of CPU time, with their child processes. The most expensive:`);
+    for (const { file, seconds } of costs.sort((a, b) => b.seconds - a.seconds).slice(0, MOST_EXPENSIVE)) {
+      this.log(`${seconds.toFixed(1).padStart(7)} s  ${file}`);
+    }
   }
 
   #printProgress(): void {

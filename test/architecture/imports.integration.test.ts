@@ -1,5 +1,5 @@
 import { createRequire } from 'node:module';
-import type { IConfiguration, IRegularForbiddenRuleType } from 'dependency-cruiser';
+import type { IConfiguration, ICruiseResult, IRegularForbiddenRuleType } from 'dependency-cruiser';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { type Files, fixture, type ShellOutcome, shell } from './fixture.ts';
 import { folderCycles } from './folder-cycles.ts';
@@ -106,7 +106,7 @@ const dependencies = ['zod', '@aws-sdk/client-dynamodb', '@aws-lambda-powertools
 const isTest = (path: string) => /\.test\.ts$|^test\//.test(path);
 
 describe('imports between the folders', () => {
-  let repository: { modules: { source: string; dependencies: { resolved: string; couldNotResolve: boolean }[] }[] };
+  let repository: ICruiseResult;
   beforeAll(async () => {
     const { output } = await shell(
       `${readJson<Manifest>('package.json').scripts['check:imports']} --output-type json`,
@@ -115,10 +115,8 @@ describe('imports between the folders', () => {
     repository = JSON.parse(output) as typeof repository;
   });
 
-  it('reports no allowed import', async () => {
-    const allowed = { ...TARGETS, ...ALLOWED, 'lib/store/uses.ts': importing('./tables.ts') };
-    const { status, output } = await fixture(allowed, dependencies).script('check:imports');
-    expect(status, output).toBe(0);
+  it('break no rule in this repository', () => {
+    expect(repository.summary.violations.map(({ rule, from, to }) => `${rule.name}: ${from} -> ${to}`)).toEqual([]);
   });
 
   it('reports each forbidden import and nothing else', async () => {

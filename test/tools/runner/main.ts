@@ -15,6 +15,9 @@ const commands = new Commands();
 /** These judge the source and not what it does, and would be a fifth of the CPU time of `npm test`. */
 const STYLE_CHECK = /\b(lint|format:check|dead-code|check:imports)$/;
 
+/** test/architecture/imports.integration.test.ts runs this one, since it also needs the list of all imports. */
+const RUN_BY_A_TEST = 'npm run check:imports';
+
 /** The commands of the script `check` in package.json. Here the others run too after one has failed. */
 function checks(): string[] {
   const { scripts } = JSON.parse(readFileSync('package.json', 'utf8')) as { scripts: Record<string, string> };
@@ -71,7 +74,7 @@ async function integration(args: readonly string[]): Promise<TestCounts> {
   const missing = INTEGRATION_TOOLS.filter((tool) => !has(tool));
   if (missing.length === 0)
     return runBoth(
-      checks().filter((command) => STYLE_CHECK.test(command)),
+      checks().filter((command) => STYLE_CHECK.test(command) && command !== RUN_BY_A_TEST),
       all,
     );
   for (const { name } of missing) console.log(`failed: this machine has no ${name}`);

@@ -20,8 +20,10 @@ interface Started {
   stdout(): string;
 }
 
+/** Without options it runs `npm run demo`. Otherwise it runs `berth demo`, the same program, whose bundle loads sooner. */
 function start(...argv: readonly string[]): Started {
-  const child = spawn(process.execPath, ['--import', 'tsx', 'demo/main.ts', ...argv], {
+  const program = argv.length === 0 ? ['--import', 'tsx', 'demo/main.ts'] : ['bin/berth.mjs', 'demo'];
+  const child = spawn(process.execPath, [...program, ...argv], {
     cwd: join(import.meta.dirname, '..'),
     env: { PATH: process.env.PATH, HOME: process.env.HOME, TMPDIR: join(folder, 'tmp') },
     stdio: ['ignore', 'pipe', 'pipe'],

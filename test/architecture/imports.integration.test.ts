@@ -26,7 +26,6 @@ const TARGETS: Files = {
   'sim/clock.ts': 'export const clock = 1;\n',
   'bench/main.ts': "import { demo } from '../demo/main.ts';\nexport const bench = demo;\n",
   'test/helper.ts': "import { put } from '../lib/store/put.ts';\nexport const helper = put;\n",
-  'lib/hash.ts': "import { createHash } from 'node:crypto';\nexport const hash = createHash;\n",
 };
 
 /** Allowed imports, which must not be reported. */
@@ -83,6 +82,8 @@ const WRONG: readonly (readonly [file: string, imported: string, rule: string])[
   ['lib/task-reaper/to-logger.ts', '@aws-lambda-powertools/logger', 'pure-imports-no-package'],
   ['lib/model/to-file.ts', 'node:fs', 'pure-imports-no-builtin'],
   ['lib/plan-applier/to-crypto.ts', 'node:crypto', 'pure-imports-no-builtin'],
+  ['lib/gzip.ts', 'node:os', 'compression-only'],
+  ['lib/hash.ts', 'node:os', 'hashes-only'],
   ['lib/store/to-dev.ts', 'typescript', 'no-dev-dependency-in-production'],
   ['functions/one/to-dev.ts', 'typescript', 'no-dev-dependency-in-production'],
   ['local/to-nowhere.ts', './nowhere.ts', 'no-unresolvable'],
@@ -137,16 +138,8 @@ describe('imports between the folders', () => {
     );
   });
 
-  it('lets lib/gzip.ts only compress, and lib/hash.ts only hash', async () => {
-    const files = { 'lib/gzip.ts': importing('node:os'), 'lib/hash.ts': importing('node:os') };
-    expect(reported((await fixture(files).script('check:imports')).output)).toEqual([
-      'compression-only: lib/gzip.ts',
-      'hashes-only: lib/hash.ts',
-    ]);
-  });
-
   it('has a forbidden import here for every rule', () => {
-    const elsewhere = ['no-cycle', 'no-orphan', 'hashes-only', 'compression-only'];
+    const elsewhere = ['no-cycle', 'no-orphan'];
     const shown = new Set([...WRONG.map(([, , rule]) => rule), ...elsewhere]);
     expect([...shown].sort()).toEqual((rules.forbidden ?? []).map(({ name }) => name).sort());
   });

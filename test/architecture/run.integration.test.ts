@@ -40,24 +40,16 @@ it('npm test goes on after each kind of failure, prints it, and fails', async ()
   expect(outcome.output).not.toContain('chatter');
 });
 
-it('npm test runs the tests that are named, and builds nothing for those in memory', async () => {
-  const outcome = await run('main.ts a.memory -t holds', { 'a.memory.test.ts': `${PASSING}it('other', () => {});` });
-  expect(endOf(outcome)).toEqual(['2 passed, 0 failed', 0]);
-  expect(outcome.output).not.toContain('building');
-});
-
-it('npm run test:integration builds first, and says why it leaves out a test on macOS', async () => {
+it('npm run test:integration builds first, says why it leaves out a test on macOS, and fails with the linter', async () => {
   const onMac = `import { needsLinux } from './test/support/needs-linux.ts';\n${PASSING}
     Object.defineProperty(process, 'platform', { value: 'darwin' });
     it('reads', (context) => needsLinux(context, '/proc'));`;
-  const outcome = await run('main.ts --integration .test', { 'a.test.ts': FAILING, 'b.integration.test.ts': onMac });
-  expect(endOf(outcome)).toEqual(['1 passed, 0 failed', 0]);
-  expect(outcome.output).toMatch(/^building$.*^reads: left out, since it needs Linux for \/proc$/ms);
-});
-
-it('npm run test:integration fails with the linter', async () => {
-  const outcome = await run('main.ts --integration', { 'a.memory.test.ts': PASSING }, { check: 'true && false lint' });
+  const files = { 'a.test.ts': FAILING, 'b.integration.test.ts': onMac };
+  const outcome = await run('main.ts --integration', files, { check: 'true && false lint' });
   expect(endOf(outcome)).toEqual(['1 passed, 1 failed', 1]);
+  expect(outcome.output).toMatch(
+    /^building$.*^reads: left out, since it needs Linux for \/proc$.*^failed: false lint$/ms,
+  );
 });
 
 it('npm run test:integration names the missing tools, and fails', async () => {

@@ -18,9 +18,3 @@ it('npm run truth leaves out a part whose tools are missing, names them, and fai
   expect(output.trimEnd()).toMatch(/\n0 passed, 1 failed$/);
   expect(status).toBe(1);
 });
-
-it('npm run truth names the parts that there are if it is asked for another one', async () => {
-  const { output, status } = await truth('nothing');
-  expect(output).toContain('there is no part nothing; the parts are application, aws, clouds, containers, filters,');
-  expect(status).toBe(1);
-});

@@ -1,12 +1,11 @@
 import { randomInt } from 'node:crypto';
 import { availableParallelism } from 'node:os';
 import { fileURLToPath } from 'node:url';
-import { register } from 'tsx/esm/api';
 import { defineConfig, type TestUserConfig } from 'vitest/config';
 import { FIXED_SEED } from './test/support/fixed-seed.ts';
 import { forgetAccount, NO_ACCOUNT } from './test/support/no-account.ts';
 import { LongestFirst } from './test/tools/runner/longest-first.ts';
-import { ALONE, ALONE_IN_INTEGRATION, INTEGRATION } from './test/tools/runner/suites.ts';
+import { ALONE, INTEGRATION } from './test/tools/runner/suites.ts';
 
 forgetAccount();
 
@@ -17,8 +16,6 @@ process.env.SEED ||= String(process.env.FULL_SIZE === undefined ? FIXED_SEED : r
 process.env.NODE_COMPILE_CACHE ??= fileURLToPath(new URL('node_modules/.cache/compiled', import.meta.url));
 
 const NOT_OURS = ['**/node_modules/**', '**/cdk.out/**', 'out/**', 'dist/**'];
-const NOT_QUICK = [...NOT_OURS, ...INTEGRATION];
-const BUILD_FIRST = ['test/support/build-first.ts'];
 
 export const settings: TestUserConfig = {
   environment: 'node',
@@ -35,9 +32,6 @@ export const settings: TestUserConfig = {
 };
 
 const IS_NODE_24 = Number.parseInt(process.versions.node, 10) >= 24;
-
-// Node also loads the global setup of a project that shares processes, and does so in this process.
-if (!IS_NODE_24) register();
 
 /** Short tests end before V8's costliest compiler pays off, and its threads would find no idle core. */
 const FOR_SHORT_TESTS = ['--no-turbofan', '--single-threaded', '--min-semi-space-size=32'];
@@ -65,27 +59,14 @@ const project = (name: string, own: TestUserConfig) => ({ test: { ...settings, n
 export default defineConfig({
   test: {
     env: NO_ACCOUNT,
-    globalSetup: ['test/support/announce.ts'],
+    globalSetup: ['test/support/announce.ts', 'test/support/build-first.ts'],
     // One more than cores, since tests of engines wait at times. More would stretch them, and they poll all the while.
     maxWorkers: Math.min(4, availableParallelism() + 1),
     sequence: { sequencer: LongestFirst },
     projects: [
-      project('alone', { include: ALONE, exclude: NOT_QUICK }),
-      project('shared', {
-        include: ['**/*.test.ts'],
-        exclude: [...NOT_QUICK, ...ALONE],
-        // It builds nothing for these files, but shows that this version of Node can start the other suites.
-        globalSetup: BUILD_FIRST,
-        ...SHARING,
-      }),
-      project('integration-alone', { include: ALONE_IN_INTEGRATION, exclude: NOT_OURS, globalSetup: BUILD_FIRST }),
-      project('integration', {
-        include: INTEGRATION,
-        exclude: [...NOT_OURS, ...ALONE_IN_INTEGRATION],
-        globalSetup: BUILD_FIRST,
-        ...SHARING,
-        ...SLOW_POLLS,
-      }),
+      project('quick', { include: ['**/*.test.ts'], exclude: [...NOT_OURS, ...ALONE, ...INTEGRATION], ...SHARING }),
+      project('integration', { include: INTEGRATION, exclude: [...NOT_OURS, ...ALONE], ...SHARING, ...SLOW_POLLS }),
+      project('integration-alone', { include: ALONE }),
     ],
     coverage: {
       provider: 'v8',

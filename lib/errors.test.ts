@@ -1,4 +1,4 @@
-import { describe, expect, it, vi } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { BerthError, BugError, CallError, ConflictError, isStoreError, PermanentError, RetryError } from './errors.ts';
 
 const ERRORS = [
@@ -18,8 +18,7 @@ describe('instanceof', () => {
   });
 
   it('recognises the errors of another copy of the package', async () => {
-    vi.resetModules();
-    const copy = await import('./errors.ts');
+    const copy: typeof import('./errors.ts') = await import(new URL('errors.ts?copy', import.meta.url).href);
     expect(copy.RetryError).not.toBe(RetryError);
     const error = new copy.RetryError('busy', { afterMs: 5 });
     expect(error instanceof RetryError && error.afterMs).toBe(5);

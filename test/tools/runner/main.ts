@@ -7,7 +7,6 @@ import { readFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { has, INTEGRATION_TOOLS } from '../../support/tools.ts';
 import { Commands } from './commands.ts';
-import { projectFlags } from './suites.ts';
 import { type TestCounts, tallyOf } from './tally.ts';
 
 const commands = new Commands();
@@ -50,7 +49,7 @@ async function namesFiles(args: readonly string[]): Promise<boolean> {
 
 /** Files that the user names run whichever suite they belong to. */
 async function quick(args: readonly string[]): Promise<TestCounts> {
-  const projects = (await namesFiles(args)) ? [] : projectFlags('quick');
+  const projects = (await namesFiles(args)) ? [] : ['--project=quick'];
   // These tests seldom wait, and each further worker would load and compile all modules once more.
   const isChosen = args.some((arg) => /^--max-?workers/i.test(arg));
   const workers = isChosen ? [] : [`--maxWorkers=${Math.min(4, availableParallelism())}`];
@@ -69,7 +68,7 @@ async function runBoth(chosen: readonly string[], args: readonly string[]): Prom
 
 /** A missing tool is told at once and not after minutes. Files that the user names may not need it, so they run. */
 async function integration(args: readonly string[]): Promise<TestCounts> {
-  const all = [...projectFlags('integration'), ...args];
+  const all = ['--project=integration*', ...args];
   if (await namesFiles(args)) return runTests(all);
   const missing = INTEGRATION_TOOLS.filter((tool) => !has(tool));
   if (missing.length === 0)

@@ -2,6 +2,7 @@ import { once } from 'node:events';
 import type { AddressInfo } from 'node:net';
 import { createServer } from 'node:net';
 import { inspect } from 'node:util';
+import { gzipSync } from 'node:zlib';
 import { generate } from 'selfsigned';
 import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { makeCertificates } from '../../sim/kubernetes/certificates.ts';
@@ -255,6 +256,20 @@ describe('an answer of the API server', () => {
   it('of a megabyte makes no message of a megabyte', async () => {
     server.answer(() => ({ status: 502, text: 'x'.repeat(1_000_000) }));
     expect((await errorOf(client().request(READ))).message.length).toBeLessThanOrEqual(400);
+  });
+
+  it('is asked for with gzip, and its limit counts the inflated bytes', async () => {
+    const text = JSON.stringify({ name: 'ü'.repeat(1_000) });
+    server.answer(() => ({ text: gzipSync(text), headers: { 'content-encoding': 'gzip' } }));
+    const within = (answerBytes: number) => client({ bounds: { answerBytes } }).request(READ);
+    expect(await within(Buffer.byteLength(text))).toEqual(JSON.parse(text));
+    expect(server.requests[0]?.headers['accept-encoding']).toBe('gzip');
+    expect(await errorOf(within(Buffer.byteLength(text) - 1))).toMatchObject({ code: 'ETOOLARGE' });
+  });
+
+  it('whose gzip data is cut short is a failed request', async () => {
+    server.answer(() => ({ text: gzipSync('{"items":[]}').subarray(0, 15), headers: { 'content-encoding': 'gzip' } }));
+    expect(await errorOf(client().request(READ))).toMatchObject({ kind: 'rejected', code: 'Z_BUF_ERROR' });
   });
 
   it('that is too large is not read to its end', async () => {

@@ -63,8 +63,8 @@ export function connectToApi(endpoint: Endpoint, options: ApiOptions): Kubernete
     const text = body === undefined ? undefined : JSON.stringify(body);
     const headers: Record<string, string> = {
       accept: 'application/json',
-      // Pages have megabytes: compressing them costs the API server more than a cloud's network saves.
-      'accept-encoding': 'identity',
+      // A NAT gateway bills every byte, and a list of pods shrinks to a fraction. Short answers come uncompressed.
+      'accept-encoding': 'gzip',
       'user-agent': 'berth-node-scaler',
     };
     if (bearer !== undefined) headers.authorization = `Bearer ${bearer}`;

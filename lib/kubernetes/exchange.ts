@@ -2,6 +2,7 @@ import { isAscii } from 'node:buffer';
 import type { ClientRequest, IncomingHttpHeaders, IncomingMessage } from 'node:http';
 import { Agent, type RequestOptions, request as send } from 'node:https';
 import type { TLSSocket } from 'node:tls';
+import { gunzipSync } from 'node:zlib';
 import { BerthError } from '../errors.ts';
 
 /** The address of an API server, and the certificates that it is checked against. The check cannot be switched off. */
@@ -20,6 +21,7 @@ export interface Endpoint {
 export interface Bounds {
   readonly connectMs: number;
   readonly requestMs: number;
+  /** Counts the bytes of a compressed answer after they are inflated. */
   readonly answerBytes: number;
 }
 
@@ -145,14 +147,25 @@ async function textOf(answer: IncomingMessage, answerBytes: number): Promise<str
   for await (const chunk of answer as AsyncIterable<Buffer>) {
     bytes += chunk.length;
     // Leaving the loop closes the connection.
-    if (bytes > answerBytes) {
-      throw new ExchangeError('ETOOLARGE', true, `its response is larger than ${answerBytes} bytes`);
-    }
+    if (bytes > answerBytes) throw tooLarge(answerBytes);
     chunks.push(chunk);
   }
-  const all = Buffer.concat(chunks, bytes);
+  const sent = Buffer.concat(chunks, bytes);
+  const all = answer.headers['content-encoding'] === 'gzip' && bytes > 0 ? inflated(sent, answerBytes) : sent;
   // Nearly all answers are ASCII, which needs only a copy. Decoding them as UTF-8 takes as long as parsing.
   return all.toString(isAscii(all) ? 'latin1' : 'utf8');
+}
+
+function inflated(packed: Buffer, answerBytes: number): Buffer {
+  try {
+    return gunzipSync(packed, { maxOutputLength: answerBytes, chunkSize: 256 * 1024 });
+  } catch (error) {
+    throw (error as NodeJS.ErrnoException).code === 'ERR_BUFFER_TOO_LARGE' ? tooLarge(answerBytes) : error;
+  }
+}
+
+function tooLarge(answerBytes: number): ExchangeError {
+  return new ExchangeError('ETOOLARGE', true, `its response is larger than ${answerBytes} bytes`);
 }
 
 function exchangeError(error: unknown, { sent, end }: State): ExchangeError {

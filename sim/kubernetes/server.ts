@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { createServer } from 'node:https';
+import { gzipSync } from 'node:zlib';
 import type { Clock } from '../clock.ts';
 import { serveOnLoopback } from '../loopback-server.ts';
 import { ApiError, errorStatusOf } from './api-error.ts';
@@ -64,6 +65,9 @@ export interface SimulatedKubernetesApi {
 }
 
 const MOST_REQUESTS = 10_000;
+
+/** The API server compresses only answers with more bytes than this, and at the lowest level. */
+const GZIP_ABOVE = 128 * 1024;
 
 /** Stands for the answer to a watch, which is a stream. */
 const STREAM: ApiAnswer = { status: 200, body: {} };
@@ -206,5 +210,8 @@ function send(response: ServerResponse, { status, body, warnings = [] }: ApiAnsw
       warnings.map((warning) => `299 - ${JSON.stringify(warning)}`),
     );
   if (details?.retryAfterSeconds !== undefined) response.setHeader('retry-after', details.retryAfterSeconds);
-  response.writeHead(status).end(isEncoded ? body : JSON.stringify(body));
+  const content = isEncoded ? body : JSON.stringify(body);
+  const isPacked = content.length > GZIP_ABOVE && /\bgzip\b/.test(`${response.req.headers['accept-encoding']}`);
+  if (isPacked) response.setHeader('content-encoding', 'gzip');
+  response.writeHead(status).end(isPacked ? gzipSync(content, { level: 1 }) : content);
 }

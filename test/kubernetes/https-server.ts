@@ -18,7 +18,7 @@ export type Reply =
   | {
       readonly status?: number;
       readonly json?: unknown;
-      readonly text?: string;
+      readonly text?: string | Buffer;
       readonly headers?: Record<string, string>;
     }
   /** The server never answers. `beginning` is a part of the answer that it sends first. */

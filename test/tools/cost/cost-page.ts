@@ -130,14 +130,14 @@ function unitsTable(): string {
 }
 
 function assumedTable(): string {
-  const { tick, tickWriteUnits, run, heartbeats, pollsAMinute, metricsOfSource, podBytes } = ASSUMED;
+  const { tick, tickWriteUnits, run, heartbeats, pollsAMinute, metricsOfSource, podBytes, compressedShare } = ASSUMED;
   const rows = Object.entries({
     'a tick of the node scaler': `${tick.seconds} s, ${tick.logBytes} bytes of log, ${tickWriteUnits} write units for each cluster`,
     'another scheduled run': `${run.seconds} s, ${run.logBytes} bytes of log, ${run.readUnits} read units`,
     'a batch of heartbeats': `${heartbeats.seconds} s, ${heartbeats.logBytes} bytes of log; ${100 * heartbeats.tracedShare} % are traced`,
     'an idle queue': `${pollsAMinute} requests a minute by Lambda`,
     'an event source': `${metricsOfSource.queue} metrics for a queue, ${metricsOfSource.stream} for a stream; one has data at rest`,
-    'a pod': `${podBytes} bytes`,
+    'a pod': `${podBytes} bytes, of which gzip leaves ${100 * compressedShare} %`,
   });
   return table(['assumed', ''], rows);
 }

@@ -21,6 +21,8 @@ export const ASSUMED = {
   pollsAMinute: 15,
   metricsOfSource: { queue: 5, stream: 6 },
   podBytes: 6144,
+  /** What gzip leaves of a list of pods. */
+  compressedShare: 0.1,
 } as const;
 
 /** DynamoDB's units for a node without tasks. test/tools/cost/cost.integration.test.ts measures them. */
@@ -148,7 +150,7 @@ export function privateCost(template: TemplateJson): Cost {
   return {
     'a NAT gateway': HOURS * PRICES.natHour,
     'each 1,000 pods that the node scaler lists through it':
-      ((ticks * 1000 * ASSUMED.podBytes) / 2 ** 30) * PRICES.natGb,
+      ((ticks * 1000 * ASSUMED.podBytes * ASSUMED.compressedShare) / 2 ** 30) * PRICES.natGb,
     'instead, the three interface endpoints of the node scaler in two zones': endpoints(3),
     'the five interface endpoints of all functions in two zones': endpoints(5),
     'your own key': PRICES.key,

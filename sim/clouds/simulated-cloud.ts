@@ -1,5 +1,6 @@
 import type { Clock } from '../clock.ts';
 import { Agenda } from '../eks/agenda.ts';
+import { AgonesController } from '../eks/agones-controller.ts';
 import { Fleets } from '../eks/fleets.ts';
 import { runGameServers } from '../eks/game-servers.ts';
 import { runPodGc } from '../eks/pod-gc.ts';
@@ -29,10 +30,11 @@ export async function startSimulatedCloud<Api extends { readonly routes: readonl
   const agenda = new Agenda({ clock, dynamics: true });
   const store = new ObjectStore({ clock: () => agenda.now(), seed: 'cloud' });
   const [identities, machines] = [new Identities(clock), new CloudMachines(store, agenda)];
-  const fleets = new Fleets({ store, agenda });
-  runPodGc({ store, agenda });
   const isRunning = (node: string) => machines.running.has(node);
-  runGameServers({ store, agenda, perNode: 4, rulesOf: (server) => fleets.rulesOf(server), isRunning });
+  const controller = new AgonesController(store, agenda, isRunning);
+  const fleets = new Fleets({ store, agenda, controller });
+  runPodGc({ store, agenda });
+  runGameServers({ store, agenda, controller, perNode: 4, rulesOf: (server) => fleets.rulesOf(server), isRunning });
   const kubernetes = await startKubernetesApi({
     store,
     clock,

@@ -45,10 +45,10 @@ export class ClusterContent {
   }
 
   /** Adds a game server and its pod, unless `pod` is false. Development servers and servers without a node have no pod. */
-  addGameServer(server: GameServerSettings & { readonly pod?: boolean }): KubeObject {
+  addGameServer(server: GameServerSettings & Pick<PodSettings, 'requests'> & { readonly pod?: boolean }): KubeObject {
     const object = this.add('gameservers', gameServerInput(server), server);
     const runs = server.node !== undefined && server.devAddress === undefined;
-    if (runs && server.pod !== false) this.addPod(gamePodOf(object));
+    if (runs && server.pod !== false) this.addPod({ ...gamePodOf(object), requests: server.requests });
     return object;
   }
 

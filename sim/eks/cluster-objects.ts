@@ -143,6 +143,8 @@ export interface PodSettings {
   /** Default Running. */
   readonly phase?: string;
   readonly labels?: Readonly<Record<string, string>>;
+  /** Quantities by resource. Default: it requests nothing. */
+  readonly requests?: Readonly<Record<string, string>> | undefined;
   readonly owner?: { readonly apiVersion: string; readonly kind: string; readonly name: string; readonly uid: string };
 }
 
@@ -152,6 +154,7 @@ export function podInput({
   node,
   phase = 'Running',
   labels,
+  requests,
   owner,
 }: PodSettings): ObjectInput {
   return {
@@ -164,7 +167,7 @@ export function podInput({
       ownerReferences: owner && [{ ...owner, controller: true, blockOwnerDeletion: true }],
     },
     spec: {
-      containers: [{ name: 'main', image: 'example.com/main' }],
+      containers: [{ name: 'main', image: 'example.com/main', ...(requests && { resources: { requests } }) }],
       nodeName: node,
     },
     status: { phase },

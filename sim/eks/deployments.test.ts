@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
-import { ClusterTestBed, cordon } from './cluster-test-bed.ts';
+import { CONTROLLER_LABELS } from './agones-controller.ts';
+import { ClusterTestBed, cordon, names, nodes } from './cluster-test-bed.ts';
 import { Deployments, type Workload } from './deployments.ts';
 
 /** Two nodes, each in a zone of its own, whose pods have started. */
@@ -16,7 +17,7 @@ function running(workload: Workload) {
   pass(2);
   const waiting = () =>
     cluster.store.list('pods').flatMap(({ spec, status }) => (spec.nodeName ? [] : status.conditions));
-  return { cluster, deployments, pass, waiting };
+  return { bed, cluster, deployments, pass, waiting };
 }
 
 test.each([
@@ -29,6 +30,35 @@ test.each([
   expect(deployments.available(web)).toBe(4);
   const message = `0/2 nodes are available: 2 Insufficient ${resource}.`;
   expect(waiting()).toMatchObject([{ reason: 'Unschedulable', lastTransitionTime: '2026-01-15T12:03:00Z', message }]);
+});
+
+test.each([
+  [0, 0, []],
+  [1_000, 1, [{ cause: 'its pod was deleted' }]],
+])('a pod of priority %i that finds no room preempts %i games', (priority, available, killed) => {
+  const { bed, cluster, deployments, pass } = running({ name: 'none', replicas: 0 });
+  for (const [at, node] of names([...nodes(cluster), ...nodes(cluster)]).entries()) {
+    cluster.content.addGameServer({ name: `game-${at}`, state: 'Allocated', node, requests: { cpu: '1960m' } });
+  }
+  const dns = { name: 'dns', replicas: 1, priority, requests: { cpu: '100m' } };
+  deployments.apply(dns);
+  pass(2);
+  expect(deployments.available(dns)).toBe(available);
+  expect(bed.verdicts.killedSessions).toMatchObject(killed);
+});
+
+test('Agones removes a server that has ended only while a pod of its controller runs', () => {
+  const agones = { name: 'agones', replicas: 1, labels: CONTROLLER_LABELS };
+  const { cluster, deployments, pass } = running(agones);
+  cluster.content.addGameServer({ name: 'match', state: 'Allocated', node: names(nodes(cluster))[0] as string });
+  deployments.apply({ ...agones, replicas: 0 });
+  pass(1);
+  cluster.fleets.endGame('match');
+  pass(10);
+  expect(names(cluster.store.list('pods'))).toEqual(['match']);
+  deployments.apply(agones);
+  pass(3);
+  expect(cluster.store.list('gameservers')).toEqual([]);
 });
 
 test('the pod of a StatefulSet returns only to the zone of its volume', () => {

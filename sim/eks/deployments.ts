@@ -27,6 +27,9 @@ export interface Workload extends Pick<Deployment, 'name' | 'replicas'> {
   readonly graceSeconds?: number;
   readonly requests?: Readonly<Record<string, string>>;
   readonly nodeSelector?: Readonly<Record<string, string>>;
+  /** Default 0. A pod that finds no room preempts pods of a lower priority. */
+  readonly priority?: number;
+  readonly labels?: Readonly<Record<string, string>>;
   /** The zone of volumes that exist already. */
   readonly volumeZone?: string;
   /** How long a pod of a Job runs. */
@@ -66,6 +69,8 @@ export class Deployments {
     for (const workload of this.#workloads.values()) {
       for (const pod of this.#podsOf(workload)) this.#runOnNode(pod, workload, now);
       this.#scale(workload);
+    }
+    for (const workload of [...this.#workloads.values()].sort((a, b) => (b.priority ?? 0) - (a.priority ?? 0))) {
       for (const pod of this.#podsOf(workload)) if (pod.spec.nodeName === undefined) this.#schedule(pod, workload, now);
     }
     if (this.#volumeZones.size > 0) this.#attachVolumes();
@@ -127,14 +132,16 @@ export class Deployments {
     }
   }
 
-  #create(podName: string, { name, kind = 'ReplicaSet', graceSeconds = 30, requests, nodeSelector }: Workload): void {
+  #create(podName: string, workload: Workload): void {
+    const { name, kind = 'ReplicaSet', graceSeconds = 30, requests, nodeSelector, priority, labels } = workload;
     const owner = { apiVersion: kind === 'Job' ? 'batch/v1' : 'apps/v1', kind, name, uid: `uid-of-${name}` };
     const volume = { name: 'data', persistentVolumeClaim: { claimName: `data-${podName}` } };
     this.#cluster.content.add('pods', {
-      ...podInput({ name: podName, phase: 'Pending', labels: { app: name }, owner }),
+      ...podInput({ name: podName, phase: 'Pending', labels: { ...labels, app: name }, owner }),
       spec: {
         containers: [{ name: 'main', image: 'example.com/main', resources: requests && { requests } }],
         nodeSelector,
+        priority,
         volumes: kind === 'StatefulSet' ? [volume] : undefined,
         terminationGracePeriodSeconds: graceSeconds,
       },
@@ -148,6 +155,7 @@ export class Deployments {
     const choice = schedule(pod, store.list('nodes'), store.list('pods'), this.#volumeZones.get(name) ?? volumeZone);
     if ('node' in choice) {
       const { name: nodeName, labels } = choice.node.metadata;
+      for (const { metadata } of choice.victims) content.remove('pods', metadata.name, metadata.namespace);
       if (pod.spec.volumes) this.#volumeZones.set(name, labels?.[ZONE_LABEL]);
       const bound = content.change('pods', name, (one) => ({ ...one, spec: { ...one.spec, nodeName } }), NAMESPACE);
       store.updateStatus('pods', { ...bound, status: { phase: 'Pending' } });

@@ -3,8 +3,9 @@ import { ApiError } from '../kubernetes/api-error.ts';
 import type { KubeObject } from '../kubernetes/kube-object.ts';
 import type { ObjectStore } from '../kubernetes/object-store.ts';
 import type { Agenda } from './agenda.ts';
+import type { AgonesController } from './agones-controller.ts';
 import { FLEET_LABEL, gameServerInput, isBeingDeleted, isInUse, stateOf } from './cluster-objects.ts';
-import { writeState } from './game-servers.ts';
+import { type GameServersSettings, writeState } from './game-servers.ts';
 import { allocationOrder, gamesByNode, type PlacementRules } from './placement.ts';
 
 export interface FleetSettings extends Partial<PlacementRules> {
@@ -26,15 +27,17 @@ const SPENT = new Set(['Shutdown', 'Error', 'Unhealthy']);
 export class Fleets {
   readonly #store: ObjectStore;
   readonly #agenda: Agenda;
+  readonly #controller: AgonesController;
   readonly #fleets = new Map<string, Fleet>();
   /** Names of the fleets whose replicas are to be checked. */
   readonly #due = new Set<string>();
   /** Number of servers made so far, by fleet, so that names do not depend on what other fleets do. */
   readonly #made = new Map<string, number>();
 
-  constructor({ store, agenda }: { readonly store: ObjectStore; readonly agenda: Agenda }) {
+  constructor({ store, agenda, controller }: Pick<GameServersSettings, 'store' | 'agenda' | 'controller'>) {
     this.#store = store;
     this.#agenda = agenda;
+    this.#controller = controller;
     store.onChange(({ resource, object }) => {
       if (resource === 'gameservers') this.#checkSoon(object.metadata.labels?.[FLEET_LABEL] ?? '');
     });
@@ -99,7 +102,7 @@ export class Fleets {
   #checkSoon(name: string): void {
     if (!this.#fleets.has(name) || this.#due.has(name) || !this.#agenda.dynamics) return;
     this.#due.add(name);
-    this.#agenda.after(0, () => {
+    this.#controller.after(0, () => {
       this.#due.delete(name);
       this.#bringToReplicas(this.#fleet(name));
     });

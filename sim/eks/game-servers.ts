@@ -1,6 +1,7 @@
 import type { KubeObject } from '../kubernetes/kube-object.ts';
 import type { ObjectChange, ObjectStore } from '../kubernetes/object-store.ts';
 import type { Agenda } from './agenda.ts';
+import type { AgonesController } from './agones-controller.ts';
 import { AGONES_FINALIZER, gamePodOf, isBeingDeleted, isGamePod, podInput, stateOf } from './cluster-objects.ts';
 import { gamesByNode, nodeFor, type PlacementRules } from './placement.ts';
 import { TIMINGS } from './timings.ts';
@@ -8,6 +9,7 @@ import { TIMINGS } from './timings.ts';
 export interface GameServersSettings {
   readonly store: ObjectStore;
   readonly agenda: Agenda;
+  readonly controller: AgonesController;
   /** Number of game pods that fit on a node. */
   readonly perNode: number;
   /** The placement rules of a server's fleet. */
@@ -39,7 +41,7 @@ class GameServerController {
   }
 
   react({ type, resource, object, previous }: ObjectChange): void {
-    const soon = (act: () => void) => this.#settings.agenda.after(0, act);
+    const soon = (act: () => void) => this.#settings.controller.after(0, act);
     if (resource === 'gameservers' && type !== 'DELETED') {
       const state = stateOf(object);
       if (isBeingDeleted(object)) {
@@ -49,7 +51,7 @@ class GameServerController {
       } else if (state === 'Shutdown' || state === 'Unhealthy') {
         soon(() => this.#delete(object));
       } else if (state === 'Error') {
-        this.#settings.agenda.after(ERROR_SECONDS, () => this.#delete(object));
+        this.#settings.controller.after(ERROR_SECONDS, () => this.#delete(object));
       }
     }
     if (resource === 'pods' && type === 'DELETED' && isGamePod(object)) soon(() => this.#podGone(object));
@@ -81,7 +83,7 @@ class GameServerController {
   }
 
   #schedule(): void {
-    const { store, agenda, perNode, rulesOf } = this.#settings;
+    const { store, controller, perNode, rulesOf } = this.#settings;
     const games = gamesByNode(store.list('pods'));
     const waiting = store.list('pods').filter((pod) => isGamePod(pod) && pod.spec?.nodeName === undefined);
     for (const pod of waiting) {
@@ -92,7 +94,7 @@ class GameServerController {
       games.set(node, (games.get(node) ?? 0) + 1);
       store.update('pods', { ...pod, spec: { ...pod.spec, nodeName: node } });
       writeState(store, server, 'Scheduled', { nodeName: node });
-      agenda.after(TIMINGS.serverReadySeconds, () => this.#becomeReady(server));
+      controller.after(TIMINGS.serverReadySeconds, () => this.#becomeReady(server));
     }
   }
 

@@ -52,13 +52,38 @@ function objectionTo(
     : "node(s) didn't match PersistentVolume's node affinity";
 }
 
-/** The emptiest node that can run the pod, or the message of its condition PodScheduled. `zone` is that of its volume. */
+function priorityOf({ spec }: KubeObject): number {
+  return spec.priority ?? 0;
+}
+
+/** A node for a pod, and the pods that it preempts there. */
+interface Choice {
+  readonly node: KubeObject;
+  readonly victims: readonly KubeObject[];
+}
+
+/** Takes all pods of a lower priority off the node, and puts back as many as still fit, the highest first. */
+function preemptionOn(node: KubeObject, pod: KubeObject, residents: readonly KubeObject[], zone?: string): Choice[] {
+  const lower = residents.filter((one) => priorityOf(one) < priorityOf(pod));
+  const staying = residents.filter((one) => !lower.includes(one));
+  if (lower.length === 0 || objectionTo(node, pod, staying, zone) !== undefined) return [];
+  const victims: KubeObject[] = [];
+  for (const one of lower.sort((a, b) => priorityOf(b) - priorityOf(a))) {
+    (objectionTo(node, pod, [...staying, one], zone) === undefined ? staying : victims).push(one);
+  }
+  return [{ node, victims }];
+}
+
+/**
+ * The emptiest node that can run the pod, else the one with the least important victims, else the message of its
+ * condition PodScheduled. `zone` is that of its volume.
+ */
 export function schedule(
   pod: KubeObject,
   nodes: readonly KubeObject[],
   pods: readonly KubeObject[],
   zone: string | undefined,
-): { readonly node: KubeObject } | { readonly message: string } {
+): Choice | { readonly message: string } {
   if (nodes.length === 0) return { message: 'no nodes available to schedule pods' };
   const judged = nodes.map((node) => {
     const residents = pods.filter((one) => one.spec.nodeName === node.metadata.name && !hasFinished(one));
@@ -70,7 +95,12 @@ export function schedule(
       (a, b) =>
         requested(a.residents, 'cpu') - requested(b.residents, 'cpu') || a.residents.length - b.residents.length,
     );
-  if (best !== undefined) return { node: best.node };
+  if (best !== undefined) return { node: best.node, victims: [] };
+  const highest = ({ victims }: Choice): number => Math.max(...victims.map(priorityOf));
+  const [preemption] = judged
+    .flatMap(({ node, residents }) => preemptionOn(node, pod, residents, zone))
+    .sort((a, b) => highest(a) - highest(b) || a.victims.length - b.victims.length);
+  if (preemption !== undefined) return preemption;
   const objections = judged.map(({ objection }) => objection);
   const counted = [...new Set(objections)].map((one) => `${objections.filter((other) => other === one).length} ${one}`);
   return { message: `0/${nodes.length} nodes are available: ${counted.sort().join(', ')}.` };

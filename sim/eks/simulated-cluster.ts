@@ -1,6 +1,7 @@
 import type { EpochMs } from '../clock.ts';
 import { ObjectStore } from '../kubernetes/object-store.ts';
 import type { Agenda } from './agenda.ts';
+import { AgonesController } from './agones-controller.ts';
 import type { AutoScalingGroups } from './auto-scaling-groups.ts';
 import { ClusterContent } from './cluster-content.ts';
 import type { Nodegroup } from './eks-server.ts';
@@ -91,14 +92,17 @@ export class SimulatedCluster {
       }
     };
     this.content = new ClusterContent({ store, machines, checker: this.checker, atTime });
-    this.fleets = new Fleets({ store, agenda });
+    const isRunning = (node: string): boolean => machines.isRunning(node);
+    const controller = new AgonesController(store, agenda, isRunning);
+    this.fleets = new Fleets({ store, agenda, controller });
     runPodGc({ store, agenda });
     runGameServers({
       store,
       agenda,
+      controller,
       perNode: gameServersPerNode,
       rulesOf: (server) => this.fleets.rulesOf(server),
-      isRunning: (node) => machines.isRunning(node),
+      isRunning,
     });
     for (const one of settings.nodegroups ?? []) this.addNodegroup(one);
     for (const one of settings.autoScalingGroups ?? []) groups.add({ ...one, cluster: name });

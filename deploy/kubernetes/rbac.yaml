@@ -19,7 +19,7 @@ rules:
     verbs: [create]
   - apiGroups: [agones.dev]
     resources: [gameservers]
-    # patch: an annotation tells a session that AWS is about to end its machine.
+    # patch: a label shows that its node is draining, and an annotation that AWS is about to end its machine.
     verbs: [get, list, patch, delete]
   - apiGroups: [stable.agones.dev]
     resources: [gameservernodes]

@@ -1,4 +1,4 @@
-import { DynamoDBDocumentClient } from '@aws-sdk/lib-dynamodb';
+import { DynamoDBDocumentClient, ScanCommand } from '@aws-sdk/lib-dynamodb';
 import type { Context } from 'aws-lambda';
 import { afterAll, beforeAll, beforeEach, describe, expect, test, vi } from 'vitest';
 import { CallError } from '../../lib/errors.ts';
@@ -112,6 +112,17 @@ describe("the node scaler's handler", () => {
     // Nothing has changed, and nothing is wrong.
     expect(lines()).toEqual([]);
     expect(output.texts()).toEqual([]);
+  });
+
+  test('stores the events of a drain', async () => {
+    const bed = new ScalerBed('eks', 0);
+    bed.addNode();
+    reached.set('game', async () => clusterWith(bed));
+    await tick();
+    const { Items = [] } = await database.client.send(new ScanCommand({ TableName: database.tables.history }));
+    expect(Items.map(({ event }) => event)).toContainEqual(
+      expect.objectContaining({ kind: 'node-cordoned', cluster: 'eu-central-1/game', group: 'pool', nodeId: 'n1' }),
+    );
   });
 
   test('registers no nodes in a pool that the settings of the cluster do not name', async () => {

@@ -7,6 +7,7 @@ import type { AgentsConnection } from '../../lib/client/registry/agent-tables.ts
 import { nodeRegistry } from '../../lib/client/registry/node-registry.ts';
 import { cronTimes } from '../../lib/cron/croner.ts';
 import type { HistoryEvent } from '../../lib/model/history.ts';
+import { historyEvent } from '../../lib/model/history-event.ts';
 import { type ClusterTick, reconcileCluster } from '../../lib/node-scaler/reconcile-cluster.ts';
 import { registrationsIn } from '../../lib/node-scaler/registration/sync.ts';
 import {
@@ -146,6 +147,8 @@ async function reportOf(settings: ClusterSettings, cause: Cause, left: TimeLeft)
   const outcome = await reconcileCluster({ cluster, ...cause, holder, until, deadline }, ports)
     .catch((failure: unknown): ClusterReport['outcome'] => ({ kind: 'failed', failure }))
     .finally(() => connected?.close());
+  const ofDrains = outcome.kind === 'done' ? outcome.objects.flatMap((one) => one.history ?? []) : [];
+  events.push(...ofDrains.map((event) => historyEvent({ ...event, cluster }, event.message)));
   await history?.write({ events }, signal);
   return { cluster, outcome, seconds: (systemClock() - begun) / 1000 };
 }

@@ -135,4 +135,5 @@ export class AgentCluster implements Cluster, Objects {
   readonly deleteGameServer: Cluster['deleteGameServer'] = notOnAgents;
   readonly evictPod: Cluster['evictPod'] = notOnAgents;
   readonly warnGameServer: Cluster['warnGameServer'] = notOnAgents;
+  readonly labelGameServer: Cluster['labelGameServer'] = notOnAgents;
 }

@@ -1,5 +1,6 @@
 import { CallError } from '../errors.ts';
 import {
+  DRAINING_LABEL,
   MACHINE_ENDS,
   type ObservedGameServer,
   type ObservedNode,
@@ -94,15 +95,10 @@ export function clusterOf(api: KubernetesApi): Cluster {
       await remove(api, gameServerPath(server), { uid, resourceVersion });
     },
 
-    async warnGameServer(server, text) {
-      const body = { metadata: { uid: server.uid, annotations: { [MACHINE_ENDS]: text } } };
-      const [query, contentType] = [{ fieldManager: FIELD_MANAGER }, 'application/merge-patch+json'] as const;
-      try {
-        await api.request({ method: 'PATCH', path: gameServerPath(server), query, contentType, body });
-      } catch (error) {
-        if (!isGone(error)) throw error;
-      }
-    },
+    warnGameServer: (server, text) => patchServer(api, server, { annotations: { [MACHINE_ENDS]: text } }),
+
+    labelGameServer: (server, isDraining) =>
+      patchServer(api, server, { labels: { [DRAINING_LABEL]: isDraining ? 'true' : null } }),
 
     evictPod: evictor(api),
 
@@ -112,6 +108,17 @@ export function clusterOf(api: KubernetesApi): Cluster {
       await remove(api, nodePath(name), { uid });
     },
   };
+}
+
+/** Changes the metadata of a server, whatever its version. A server that is gone counts as changed. */
+async function patchServer(api: KubernetesApi, server: ObservedGameServer, metadata: object): Promise<void> {
+  const body = { metadata: { uid: server.uid, ...metadata } };
+  const [query, contentType] = [{ fieldManager: FIELD_MANAGER }, 'application/merge-patch+json'] as const;
+  try {
+    await api.request({ method: 'PATCH', path: gameServerPath(server), query, contentType, body });
+  } catch (error) {
+    if (!isGone(error)) throw error;
+  }
 }
 
 function evictor(api: KubernetesApi, dryRun?: readonly ['All']): Cluster['evictPod'] {

@@ -37,6 +37,7 @@ const pod = shape({
       affinity: unread,
       tolerations: unread,
       priority: z.nullish(z.number()),
+      preemptionPolicy: unread,
       volumes: unread,
     }),
   ),
@@ -74,6 +75,8 @@ export const PODS: Shape<ObservedPod> = shapeOf('pods', pod, (read) => {
   const deletion = timeOf(metadata.deletionTimestamp);
   const owner = metadata.ownerReferences?.find(({ controller }) => controller === true);
   const isOrdinary = owner?.kind !== 'GameServer' && owner?.kind !== 'DaemonSet';
+  // The successor of a game server matters only if it may preempt others.
+  const mayCompete = isOrdinary || (owner?.kind === 'GameServer' && Boolean(spec?.priority));
   return {
     namespace: metadata.namespace,
     name: metadata.name,
@@ -90,9 +93,10 @@ export const PODS: Shape<ObservedPod> = shapeOf('pods', pod, (read) => {
     phase: status?.phase ?? '',
     ready: entriesOf(status?.conditions).some((one) => one?.type === 'Ready' && one.status === 'True') || undefined,
     priority: spec?.priority || undefined,
+    neverPreempts: spec?.preemptionPolicy === 'Never' || undefined,
     hasClaim: entriesOf(spec?.volumes).some((one) => one?.persistentVolumeClaim) || undefined,
     exclusive: isOrdinary ? exclusiveOf(read) : undefined,
-    constraints: isOrdinary && spec?.nodeName && isConstrained(read) ? constraintsOf(read) : undefined,
+    constraints: mayCompete && spec?.nodeName && isConstrained(read) ? constraintsOf(read) : undefined,
     startedAt: timeOf(status?.startTime),
     deletedAt: deletion && ((deletion - (metadata.deletionGracePeriodSeconds ?? 0) * 1000) as EpochMs),
     graceSeconds: metadata.deletionGracePeriodSeconds ?? undefined,

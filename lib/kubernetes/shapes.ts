@@ -1,5 +1,6 @@
 import * as z from 'zod/mini';
 import {
+  DRAINING_LABEL,
   type GameServerNodeObject,
   MACHINE_ENDS,
   type ObservedGameServer,
@@ -134,6 +135,7 @@ export const GAME_SERVERS: Shape<ObservedGameServer> = shapeOf(
     deleting: isSet(metadata.deletionTimestamp),
     development: metadata.annotations?.['agones.dev/dev-address'] !== undefined,
     warned: metadata.annotations?.[MACHINE_ENDS] !== undefined || undefined,
+    draining: metadata.labels?.[DRAINING_LABEL] !== undefined || undefined,
     createdAt: timeOf(metadata.creationTimestamp),
     deletedAt: timeOf(metadata.deletionTimestamp),
     fleet: metadata.labels?.['agones.dev/fleet'],

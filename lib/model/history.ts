@@ -4,6 +4,15 @@ import type { EpochMs } from '../time.ts';
 export const CHANGE_KINDS = ['service-changed', 'node-changed', 'pool-changed', 'group-changed'] as const;
 export type ChangeKind = (typeof CHANGE_KINDS)[number];
 
+/** The kinds of events that tell how the node scaler drains a node. */
+export const DRAIN_KINDS = [
+  'node-cordoned',
+  'node-uncordoned',
+  'pods-evicted',
+  'drain-blocked',
+  'node-removed',
+] as const;
+
 /** What Berth keeps for `berth events`. Readers must expect further kinds. */
 export const HISTORY_KINDS = [
   'task-failed',
@@ -22,6 +31,7 @@ export const HISTORY_KINDS = [
   'service-blocked',
   'tasks-moving',
   'message-quarantined',
+  ...DRAIN_KINDS,
   ...CHANGE_KINDS,
 ] as const;
 export type HistoryKind = (typeof HISTORY_KINDS)[number];

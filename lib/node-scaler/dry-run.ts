@@ -26,6 +26,7 @@ export function dryCluster(cluster: Cluster): Cluster {
     },
     deleteGameServer: async () => undefined,
     warnGameServer: async () => undefined,
+    labelGameServer: async () => undefined,
     deleteNode: async () => undefined,
   };
 }
@@ -128,6 +129,7 @@ export function checkObjects(objects: readonly TickObject[], times: CronTimes): 
       podsOn: unseen,
       evictPod: unseen,
       warnGameServer: unseen,
+      labelGameServer: unseen,
       listGameServers: unseen,
       readGameServer: unseen,
       patchNode: unseen,

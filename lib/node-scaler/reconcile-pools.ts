@@ -1,18 +1,15 @@
 import { SCALER } from '../settings/settings.ts';
 import type { Clock, EpochMs } from '../time.ts';
+import { labelDrainingServers } from './act/draining-labels.ts';
 import { execute } from './act/execute.ts';
 import type { CronTimes } from './gameservernode/cron-times.ts';
+import type { GameServerNodeSpec } from './gameservernode/spec.ts';
 import { followsPods } from './gameservernode/target.ts';
-import { watchedMachines } from './plan/announcements.ts';
-import { type BoundedPlan, withBoundedRounds } from './plan/broken-nodes.ts';
-import { lookAt, machineHoursOf, withinBudget } from './plan/budget.ts';
-import { drainsBlocked, drainsOf } from './plan/drain.ts';
-import { leftCordoned } from './plan/left-cordoned.ts';
-import { offTarget } from './plan/off-target.ts';
-import { changedByOthers, mayBeUpdating, sizesAfter } from './plan/other-writers.ts';
-import { planTick, type TickPlan } from './plan/plan.ts';
+import { withBoundedRounds } from './plan/broken-nodes.ts';
+import { machineHoursOf, withinBudget } from './plan/budget.ts';
+import { mayBeUpdating } from './plan/other-writers.ts';
+import { planTick } from './plan/plan.ts';
 import { watchesForUpdate } from './plan/protection.ts';
-import { admissionFindings, ownerlessWarnings } from './plan/warnings.ts';
 import {
   type Accepted,
   accepted,
@@ -27,19 +24,15 @@ import {
   withoutAgones,
   withoutShared,
 } from './report/accept.ts';
-import { deletionReasons } from './report/events.ts';
-import { failedWrites } from './report/failed-writes.ts';
 import { nodegroupWarningsOf, reportUpdate } from './report/nodegroup-notes.ts';
-import { reportPods } from './report/pending-pods.ts';
-import { poolStatusOf } from './report/status.ts';
+import { type ActedObject, type Decided, outcomeOf } from './report/object-outcome.ts';
 import type { PlannedAction } from './state/actions.ts';
 import { undeclaredTaints } from './state/health.ts';
 import { unknownInstances } from './state/membership.ts';
 import type { Memories } from './state/memory.ts';
-import { undoneCordonsOf } from './state/node-pool.ts';
 import type { ClusterSnapshot, Group, PoolState } from './state/observation.ts';
 import type { Cluster, ObjectPorts } from './state/ports.ts';
-import { refusalsAfter } from './state/refusals.ts';
+import { SessionNeeds } from './state/session-needs.ts';
 import {
   type Answer,
   answerTo,
@@ -81,28 +74,43 @@ export interface TickPorts {
  */
 export async function reconcilePools(listed: readonly TickObject[], ports: TickPorts): Promise<ObjectOutcome[]> {
   const remembered = listed.map((object) => ({ ...object, memory: ports.memories?.get(object.uid ?? '') }));
-  const { objects, prepared, snapshot } = await observe(remembered, ports, preparer(ports));
+  const { objects, specs, prepared, snapshot } = await observe(remembered, ports, preparer(ports));
   const acted = prepared.flatMap((one) => ('outcome' in one ? [] : [one]));
   const withMemories = acted.map((one) => ({ ...one, memory: named(objects, one.name).memory }));
   const registered = snapshot?.ok ? await ports.registrations?.read(withMemories, snapshot.value) : undefined;
-  let workloads: Workloads | undefined;
-  const outcomeOf = async (one: Prepared | Settled): Promise<ObjectOutcome | undefined> => {
-    if ('outcome' in one) return one.outcome;
-    if (!snapshot?.ok) return snapshot && unobserved(one.name, 'cluster', snapshot.error);
+  let shared: Shared | undefined;
+  const act = async (one: Prepared | Settled): Promise<ActedObject | Settled | undefined> => {
+    if ('outcome' in one) return one;
+    if (!snapshot?.ok) return snapshot && { outcome: unobserved(one.name, 'cluster', snapshot.error) };
     const { deleting, memory } = named(objects, one.name);
     const older = withMemories
       .slice(0, acted.indexOf(one))
       .map(({ name, spec, group, ledger, memory }) => ({ object: name, spec, group, ledger, memory }));
     const olderBuffers = older.filter(({ spec }) => spec.buffer);
     const olderWithMaxReplicas = older.filter(({ spec }) => spec.schedules.some(followsPods));
-    workloads ??= new Workloads(snapshot.value, ports.memories);
-    const shared = { registered, workloads };
+    shared ??= sharedOf(snapshot.value, specs, ports);
+    const parts = { ...shared, registered };
     return containBug(ports, () =>
-      actOn({ ...one, deleting, memory, olderBuffers, olderWithMaxReplicas }, snapshot.value, shared, ports),
+      actOn({ ...one, deleting, memory, olderBuffers, olderWithMaxReplicas }, snapshot.value, parts, ports),
     );
   };
-  const outcomes = await runAll(prepared, outcomeOf);
+  const results = (await runAll(prepared, act)).filter((result) => result !== undefined);
+  const contexts = results.flatMap((result) => ('outcome' in result ? [] : [result.context]));
+  if (snapshot?.ok) await containBug(ports, () => labelDrainingServers(snapshot.value, contexts));
+  const outcomes = await Promise.all(
+    results.map((result) =>
+      'outcome' in result ? result.outcome : containBug(ports, async () => outcomeOf(result, ports)),
+    ),
+  );
   return outcomes.flatMap((outcome) => (outcome ? [concluded(named(objects, outcome.name), outcome)] : []));
+}
+
+/** What the drains of all objects of a cluster know together. */
+type Shared = Pick<TickContext, 'workloads' | 'needs'>;
+
+function sharedOf(snapshot: ClusterSnapshot, specs: readonly GameServerNodeSpec[], { memories }: TickPorts): Shared {
+  const workloads = new Workloads(snapshot, memories);
+  return { workloads, needs: new SessionNeeds(snapshot, specs, workloads) };
 }
 
 function named(objects: readonly TickObject[], name: string): TickObject {
@@ -112,6 +120,8 @@ function named(objects: readonly TickObject[], name: string): TickObject {
 interface Observed {
   /** The objects with the specs that they are worked on by. */
   readonly objects: readonly TickObject[];
+  /** The valid specs, including those of objects whose provider does not answer. */
+  readonly specs: readonly GameServerNodeSpec[];
   /** The oldest first. */
   readonly prepared: readonly (Prepared | Settled)[];
   readonly snapshot: Answer<ClusterSnapshot> | undefined;
@@ -133,11 +143,12 @@ async function observe(objects: readonly TickObject[], ports: TickPorts, prepare
   const byProviders = withLastValid(objects, ready);
   if (byProviders) return observe(byProviders, ports, prepareOnce);
   const snapshot = ready.every((one) => 'outcome' in one) ? undefined : await answerTo(() => ports.cluster.snapshot());
-  if (!snapshot?.ok) return { objects, prepared: ready, snapshot };
+  const specs = read.flatMap((one) => ('outcome' in one ? [] : [one.spec]));
+  if (!snapshot?.ok) return { objects, specs, prepared: ready, snapshot };
   const apart = withoutShared(ready, read, snapshot.value);
   const prepared = snapshot.value.withoutAgones ? apart.map(withoutAgones) : apart;
   const byCluster = withLastValid(objects, prepared);
-  return byCluster ? observe(byCluster, ports, prepareOnce) : { objects, prepared, snapshot };
+  return byCluster ? observe(byCluster, ports, prepareOnce) : { objects, specs, prepared, snapshot };
 }
 
 type Preparer = (object: TickObject, one: Accepted) => Promise<Prepared | Settled | undefined>;
@@ -187,13 +198,14 @@ async function runAll<T>(
 async function actOn(
   one: Prepared,
   sharedSnapshot: ClusterSnapshot,
-  { registered, workloads }: Pick<TickContext, 'registered' | 'workloads'>,
+  shared: Shared & Pick<TickContext, 'registered'>,
   ports: TickPorts,
-): Promise<ObjectOutcome> {
+): Promise<ActedObject | Settled> {
   const { name } = one;
+  const { registered } = shared;
   const snapshot = registered?.snapshotFor(one.spec) ?? sharedSnapshot;
   const seen = await planFor(one, one.group, snapshot, ports);
-  if ('outcome' in seen) return seen.outcome;
+  if ('outcome' in seen) return seen;
   const decided =
     seen.plan.planned.some(changesPool) ||
     hasUnknownTaints(seen) ||
@@ -201,9 +213,9 @@ async function actOn(
     watchesForUpdate(seen.poolState)
       ? await planAgain(one, snapshot, ports)
       : seen;
-  if ('outcome' in decided) return decided.outcome;
+  if ('outcome' in decided) return decided;
   const { poolState, plan } = decided;
-  const context = { ...contextOf(one, ports), pool: plan.pool, group: poolState.group, registered, workloads };
+  const context = { ...contextOf(one, ports), pool: plan.pool, group: poolState.group, ...shared };
   await execute(plan.planned, context);
   await registered?.sync(context, poolState, plan.pool);
   const isNew = ports.isDry === true || ports.edited?.has(name) === true;
@@ -211,70 +223,7 @@ async function actOn(
   const frozenGroups = plan.waitsForUpdate ? await reportUpdate(context, poolState) : [];
   const operations = one.provider.operations?.known() ?? [];
   await rememberNotes(context, { ...plan.notes, nodegroupWarnings, frozenGroups, operations });
-  const { actions, errors, outOfTime } = context;
-  const writes = failedWrites(errors, poolState);
-  const left = leftCordoned(poolState, plan.pool);
-  const others = changedByOthers(poolState, plan);
-  const found = [
-    ...context.findings,
-    ...admissionFindings(errors),
-    ...writes.findings,
-    ...left.findings,
-    ...others.findings,
-    ...(plan.buffer?.findings ?? []),
-  ];
-  const blocked = plan.idleReason ? [] : drainsBlocked(drainsOf(poolState, plan.pool, context.waits), poolState);
-  const missed = offTarget(poolState, plan, { ...context, findings: [...found, ...blocked] });
-  const pods = reportPods(poolState, plan);
-  const findings = [...found, ...missed.findings, ...pods.findings];
-  const warnings = [
-    ...(plan.buffer?.warnings ?? []),
-    ...one.warnings,
-    ...nodegroupWarnings,
-    ...(poolState.group?.readWarnings ?? []),
-  ];
-  // Pods come and go, so a status that named them would change in every tick.
-  if (ports.isDry) warnings.push(...ownerlessWarnings(plan.pool));
-  const acted = ports.isDry ? { ledger: one.ledger, waits: context.waits } : context;
-  const status = poolStatusOf(
-    poolState,
-    plan,
-    { ...acted, findings, warnings, conditions: pods.conditions },
-    ports.times,
-  );
-  const machines = watchedMachines(poolState.group, actions);
-  const memory = {
-    ...one.memory,
-    ...pods.memory,
-    seen: lookAt(poolState, plan.pool),
-    buffer: plan.buffer?.memory,
-    demand: snapshot.demand?.memory,
-    failed: writes.failed,
-    offTarget: missed.memory,
-    brokenRounds: decided.rounds[mayHaveOrdered(context) ? 'afterOrder' : 'otherwise'],
-    foreignCordons: left.memory,
-    contest: others.memory,
-    refusals: refusalsAfter(poolState, plan.pool, context.refusing),
-    reduced: workloads.reducedBy(plan.pool, poolState, context.changed),
-    sizes: sizesAfter(poolState, context),
-    undoneCordons: undoneCordonsOf(poolState, context.changed),
-  };
-  const report = { actions, reasons: deletionReasons(context), errors, findings, outOfTime };
-  const withTasks = plan.pool.nodes.flatMap(({ node, instance }) =>
-    instance !== undefined && (node.tasks || snapshot.tasksUnknown) ? [instance] : [],
-  );
-  return { name, status, memory, problems: [], report, machines, ...(withTasks.length > 0 && { withTasks }) };
-}
-
-interface Decided {
-  readonly poolState: PoolState;
-  readonly plan: TickPlan;
-  readonly rounds: BoundedPlan['memory'];
-}
-
-function mayHaveOrdered({ actions, errors }: TickContext): boolean {
-  const isUnanswered = errors.some(({ operation, kind }) => operation === 'increase' && kind === 'unknown');
-  return isUnanswered || actions.some(({ kind }) => kind === 'increased');
+  return { one, decided, context, nodegroupWarnings };
 }
 
 /** True if the action changes more than the ledger. */
@@ -335,7 +284,7 @@ async function planFor(
 function contextOf(
   { name, spec, provider, ledger, ports: own }: Prepared,
   ports: TickPorts,
-): Omit<TickContext, 'pool' | 'registered' | 'workloads'> {
+): Omit<TickContext, 'pool' | 'registered' | keyof Shared> {
   return {
     object: name,
     cluster: ports.cluster,

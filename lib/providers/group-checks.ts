@@ -89,10 +89,10 @@ function spotWarnings({ name, group, nodegroup }: GroupDetails, { managed, isOfA
   const share = group.MixedInstancesPolicy?.InstancesDistribution?.OnDemandPercentageAboveBaseCapacity ?? 100;
   if (share >= 100 && nodegroup?.capacityType !== 'SPOT') return [];
   const remedy = managed
-    ? 'EKS itself drains a node at risk, even during games, so create a node group for games with `aws eks create-nodegroup --capacity-type ON_DEMAND`'
+    ? 'EKS itself drains a node at risk, whatever runs there, so create a node group for work that must not be interrupted with `aws eks create-nodegroup --capacity-type ON_DEMAND`'
     : `set OnDemandPercentageAboveBaseCapacity to 100 with \`${GROUP} --auto-scaling-group-name ${shellWord(name)} --mixed-instances-policy …\``;
   return [
-    `group ${name} may run Spot instances, which AWS terminates with two minutes' notice, even during games: ${remedy}`,
+    `group ${name} may run Spot instances, which AWS terminates with two minutes' notice, whatever runs there: ${remedy}`,
   ];
 }
 
@@ -103,7 +103,7 @@ function balanceWarnings({ name, group }: GroupDetails, { managed, protects }: C
     if (!managed || !isSuspended(group, 'AZRebalance')) return [];
     const resume = `aws autoscaling resume-processes --auto-scaling-group-name ${shellWord(name)} --scaling-processes AZRebalance`;
     return [
-      `AZRebalance of group ${name} is suspended, so updates of its node group may fail: set spec.protectFromScaleIn to true instead, wait for the event MachinesProtected if games are running, and run \`${resume}\``,
+      `AZRebalance of group ${name} is suspended, so updates of its node group may fail: set spec.protectFromScaleIn to true instead, wait for the event MachinesProtected if sessions are running, and run \`${resume}\``,
     ];
   }
   const bare = Instances.filter(({ ProtectedFromScaleIn }) => ProtectedFromScaleIn !== true).length;
@@ -111,7 +111,7 @@ function balanceWarnings({ name, group }: GroupDetails, { managed, protects }: C
   const fresh = `${GROUP} --auto-scaling-group-name ${shellWord(name)} --new-instances-protected-from-scale-in`;
   const old = `aws autoscaling set-instance-protection --auto-scaling-group-name ${shellWord(name)} --protected-from-scale-in --instance-ids …`;
   return [
-    `group ${name} may terminate any instance to balance its zones, even during games and after any scale-down, and ${bare} of ${Instances.length} are not protected from that: remove spec.protectFromScaleIn: false, or run \`${fresh}\`, and \`${old}\` for those that are running`,
+    `group ${name} may terminate any instance to balance its zones, whatever runs on it, which any scale-down can cause, and ${bare} of ${Instances.length} are not protected from that: remove spec.protectFromScaleIn: false, or run \`${fresh}\`, and \`${old}\` for those that are running`,
   ];
 }
 
@@ -122,23 +122,23 @@ function* replacementWarnings(
 ): Generator<string> {
   const update = `${GROUP} --auto-scaling-group-name ${shellWord(name)}`;
   if (group.MaxInstanceLifetime) {
-    yield `group ${name} has a maximum instance lifetime of ${group.MaxInstanceLifetime} s, and terminates older machines even during games: use spec.rotate.olderThanSeconds, and run \`${update} --max-instance-lifetime 0\``;
+    yield `group ${name} has a maximum instance lifetime of ${group.MaxInstanceLifetime} s, and terminates older machines, whatever runs there: use spec.rotate.olderThanSeconds, and run \`${update} --max-instance-lifetime 0\``;
   }
   if (group.CapacityRebalance) {
     const remedy = managed
       ? 'EKS needs it for Spot, so only ON_DEMAND avoids it'
       : `run \`${update} --no-capacity-rebalance\`, and Berth replaces them`;
-    yield `group ${name} has capacity rebalancing, and terminates Spot machines at risk even during games: ${remedy}`;
+    yield `group ${name} has capacity rebalancing, and terminates Spot machines at risk, whatever runs there: ${remedy}`;
   }
   if (/ELB|VPC_LATTICE/.test(group.HealthCheckType ?? '')) {
-    yield `group ${name} has health checks of type ${group.HealthCheckType}, and terminates a machine that fails them even during games: run \`${update} --health-check-type EC2\``;
+    yield `group ${name} has health checks of type ${group.HealthCheckType}, and terminates a machine that fails them, whatever runs there: run \`${update} --health-check-type EC2\``;
   }
   if (group.WarmPoolConfiguration?.InstanceReusePolicy?.ReuseOnScaleIn) {
     yield `group ${name} reuses machines through its warm pool, so one may return with its previous Node and cordon: set ReuseOnScaleIn of the warm pool to false`;
   }
   if (nodegroup?.nodeRepairConfig?.enabled) {
     const { nodegroupName } = nodegroup;
-    yield `node group ${nodegroupName} has node repair, and EKS replaces an unhealthy node even during games: use spec.replaceNotReady, and run \`${NODEGROUP} --cluster-name ${cluster} --nodegroup-name ${nodegroupName} --node-repair-config enabled=false\``;
+    yield `node group ${nodegroupName} has node repair, and EKS replaces an unhealthy node, whatever runs there: use spec.replaceNotReady, and run \`${NODEGROUP} --cluster-name ${cluster} --nodegroup-name ${nodegroupName} --node-repair-config enabled=false\``;
   }
 }
 
@@ -208,7 +208,7 @@ function rivalWarnings({ name, group }: GroupDetails, { managed }: Checked): str
     if (tag === undefined || (managed && tag === CLUSTER_AUTOSCALER)) continue;
     const remedy = `aws autoscaling delete-tags --tags ${shellWord(tagArgument(name, tag))}`;
     warnings.push(
-      `group ${name} has the tag ${tag}, so ${rival} would manage it and might terminate nodes with games: if one runs in this cluster, run \`${remedy}\``,
+      `group ${name} has the tag ${tag}, so ${rival} would manage it and might terminate nodes that are in use: if one runs in this cluster, run \`${remedy}\``,
     );
   }
   const operator = group.Operator?.Principal;

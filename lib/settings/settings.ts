@@ -397,6 +397,11 @@ export const SCALER = {
   unschedulableSeconds: 30,
   /** Seconds after which it is reported, unless nodes are on their way. A rollout frees room sooner. */
   pendingPodSeconds: 5 * MINUTE,
+  /**
+   * Seconds after which younger groups also order nodes for a pod that may need a zone. The machine of the oldest group
+   * has usually come by then, and that of the right one still comes within ten minutes.
+   */
+  wrongZoneSeconds: 4 * MINUTE,
   /** Seconds within which a ready node gets its pods. Its storage and device plugins have to start first. */
   schedulingSeconds: 2 * MINUTE,
   /** Seconds for which a pool without nodes expects new ones to be like its last. */
@@ -522,6 +527,12 @@ export const SCALER = {
   registryCallMs: 8_000,
   /** Names that a message lists, of servers, machines or schedules, before it counts the others. */
   namesInMessage: 5,
+  /** Servers whose label about a drain one tick sets or removes. That takes some seconds. */
+  labelsPerTick: 500,
+  /** Nodes of one object that get a stored event of their own, for each kind in one tick. More are summed up. */
+  drainEventsPerKind: 5,
+  /** Waiting drains of one object that have had their event: the oldest. The others get theirs as these end. */
+  blockedDrainsRemembered: 100,
   /** Drains that a status lists. Each takes a few hundred bytes of the 1.5 MB that etcd allows for an object. */
   drainsShown: 500,
   /** Characters of the reason that a status gives for one drain or hold. */

@@ -50,9 +50,13 @@ export class WorkloadBed {
   async run(minutes: number): Promise<void> {
     for (let minute = 0; minute < minutes; minute++) {
       this.passMinute();
-      this.outcomes.push((await this.world.scaler.run().done) as ClusterOutcome);
-      this.sizes.push(this.group.desired);
+      await this.tick();
     }
+  }
+
+  async tick(): Promise<void> {
+    this.outcomes.push((await this.world.scaler.run().done) as ClusterOutcome);
+    this.sizes.push(this.group.desired);
   }
 
   status(): StatusJson | undefined {

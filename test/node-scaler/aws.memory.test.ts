@@ -181,7 +181,13 @@ describe('an end that AWS announces', () => {
     play(0);
     await announce('stopping');
     await ticks(1);
-    expect(world.outside.requests.filter(({ operation }) => operation === 'patch gameservers')).toHaveLength(1);
+    const patches = world.outside.kubernetes.requests.filter(
+      ({ verb, resource }) => `${verb} ${resource}` === 'patch gameservers',
+    );
+    expect(patches.map(({ body }) => Object.keys((body as { metadata: object }).metadata))).toEqual([
+      ['uid', 'annotations'],
+      ['uid', 'labels'],
+    ]);
     expect(condition('Degraded')).toMatch(/^ReplacementSuspended: .*HealthCheck.*default\/match-0/);
     expect([desired(), cordoned()]).toEqual([[1], [machine(0).node]]);
   });

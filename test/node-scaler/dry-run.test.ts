@@ -6,7 +6,7 @@ import { registrationsIn } from '../../lib/node-scaler/registration/sync.ts';
 import type { ObjectOutcome } from '../../lib/node-scaler/report/accept.ts';
 import type { EpochMs } from '../../lib/time.ts';
 import { OBJECT, ScalerBed } from '../beds/scaler.ts';
-import { drainingPool } from '../beds/scaler-pool.ts';
+import { drainingPool, settledPool } from '../beds/scaler-pool.ts';
 import { MemoryRegistry } from '../doubles/memory-registry.ts';
 
 async function dryTick(bed: ScalerBed, isDry = false): Promise<ObjectOutcome | undefined> {
@@ -123,4 +123,21 @@ it('does not say of a running pod that it is ending', async () => {
   expect((await dryTick(bed, true))?.status.drains).toMatchObject([
     { waitsFor: 'evicted pods are still terminating (default/db); pods have not been evicted yet (default/web)' },
   ]);
+});
+
+it.each([
+  ['can share their nodes', {}, true, true],
+  ['cannot share their nodes', { taints: [{ key: 'games', effect: 'NoSchedule' }] }, true, false],
+  ['can share their nodes, but the tick is real', {}, false, false],
+])('warns only in a check of pods that outrank games, where they %s', async (_, gameNode, isDry, warns) => {
+  const bed = settledPool(2, 2, { config: { nodegroup: 'games', taints: 'games' } });
+  bed.changeNode('n1', gameNode);
+  bed.addServer('n1', 'Ready');
+  bed.addPod('n2', 'dns', { priority: 2_000_000_000 });
+  bed.addPod('n2', 'web');
+  bed.addPod('n1', 'network', { priority: 2_000_001_000, ownerKind: 'DaemonSet' });
+  const { status } = (await dryTick(bed, isDry)) as ObjectOutcome;
+  const expected = warns ? expect.stringMatching(/higher priority.*: default\/dns\. .*tainted node group/) : '';
+  expect(status.conditions[0]).toMatchObject({ type: 'Valid', status: 'True', message: expected });
+  expect(status.degraded).toEqual([]);
 });

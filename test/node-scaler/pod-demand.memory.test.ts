@@ -115,3 +115,37 @@ test('of two groups, the younger grows only for the pods that the older has no r
   await bed.run(7);
   expect([bed.group.desired, group?.desired, bed.unscheduled().length]).toEqual([3, 2, 0]);
 });
+
+test.each([
+  ['the youngest', 2, [2, 2, 2]],
+  ['the oldest', 0, [2, 1, 1]],
+])(
+  'with one group for each zone, a volume in the zone of %s gets its node within ten minutes',
+  async (_, at, sizes) => {
+    const bed = await started(1, daytime(1, 10), [], 1);
+    const others = ['b', 'c'].map((name, nth) => {
+      bed.put(daytime(1, 10), name);
+      return bed.world.outside.cluster().addNodegroup({ name, max: 9, desired: 1, zones: [ZONES[nth + 1] as string] });
+    });
+    await bed.run(3);
+    bed.workloads.apply({ name: 'web', replicas: 3, requests: { cpu: '3' } });
+    await bed.run(1);
+    const database = { ...db(ZONES[at] as string), requests: { cpu: '2' } };
+    bed.workloads.apply(database);
+    await bed.run(10);
+    expect(bed.workloads.available(database)).toBe(1);
+    expect([bed.group, ...others.map(({ group }) => group)].map((group) => group?.desired)).toEqual(sizes);
+  },
+);
+
+test('a pod goes to the next group as soon as the older one has given up on it', async () => {
+  const bed = await started(1, daytime(1, 10), [], 1);
+  const { group } = bed.world.outside.cluster().addNodegroup({ name: 'b', max: 9, desired: 1 });
+  bed.put(daytime(1, 10), 'b');
+  await bed.run(3);
+  bed.workloads.apply({ name: 'web', replicas: 2, requests: { cpu: '3' } });
+  // Berth reads no resource besides CPU and memory from a pod, so only the scheduler knows that no node can run it.
+  bed.workloads.apply({ name: 'odd', replicas: 1, requests: { 'hugepages-2Mi': '2Mi' } });
+  await bed.run(10);
+  expect([bed.group.desired, group?.desired]).toEqual([2, 2]);
+});

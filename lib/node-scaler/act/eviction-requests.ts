@@ -93,16 +93,26 @@ async function answerOf(
   return { pod, by: isByWebhook || (isSilent && expectsWebhooks) ? 'webhook' : 'error', answer: message, isSlow };
 }
 
-/** @param end when budgets and webhooks stop keeping the node, if they ever do */
-export function refusalText(refusals: readonly Refusal[], end: EpochMs | undefined): string {
+export function gravestOf(refusals: readonly Refusal[]): Refusal | undefined {
   const first = (cause: Refusal['by']): Refusal | undefined => refusals.find(({ by }) => by === cause);
-  const { by = 'budget', answer } = first('error') ?? first('webhook') ?? first('budget') ?? {};
+  return first('error') ?? first('webhook') ?? first('budget');
+}
+
+/**
+ * @param end when budgets and webhooks stop keeping the node, if they ever do
+ * @param isToZero true if the target is 0 and no node remains for another replica
+ */
+export function refusalText(refusals: readonly Refusal[], end: EpochMs | undefined, isToZero: boolean): string {
+  const { by = 'budget', answer } = gravestOf(refusals) ?? {};
   const text = `${CAUSES[by]} prevents the eviction of pods (${namesOf(refusals.map(({ pod }) => pod))})`;
   const whole = answer ? `${text}: ${oneLine(answer, SCALER.reasonLength)}` : text;
   if (end !== undefined && by !== 'error')
     return `${whole}; with ignoreBudgetsAtZero they are terminated with the machine anyway after ${isoTime(end)}`;
+  const sentence = whole.replace(/\.$/, '');
+  if (isToZero && by !== 'error')
+    return `${sentence}. No other node can run them, so set ignoreBudgetsAtZero to let them end with the machine`;
   if (by !== 'budget') return whole;
-  return `${whole.replace(/\.$/, '')}. They stay until the budget allows it, so add a replica or relax the budget`;
+  return `${sentence}. They stay until the budget allows it, so add a replica or relax the budget`;
 }
 
 export function namesOf(pods: readonly ObservedPod[]): string {

@@ -5,9 +5,9 @@ import { hasLasted, NODE_ANNOTATIONS, sinceCordonOf } from '../state/annotations
 import type { PoolNode } from '../state/node-pool.ts';
 import type { ObservedNode, ObservedPod } from '../state/observation.ts';
 import { fullName, podRoles } from '../state/sessions.ts';
-import { attempt, patchNode, type TickContext } from '../state/tick-context.ts';
+import { attempt, patchNode, type TickContext, type Wait, waitForSessions } from '../state/tick-context.ts';
 import { isCritical, needsCriticalPods } from '../state/workloads.ts';
-import { askAll, namesOf, objectionTo, type Refusal, refusalOf, refusalText } from './eviction-requests.ts';
+import { askAll, gravestOf, namesOf, objectionTo, type Refusal, refusalOf, refusalText } from './eviction-requests.ts';
 import { type Drain, endingOf, endsWithMachine, isNewcomer, waitsForGrace } from './grace.ts';
 import { exclude, isDeregistering } from './load-balancers.ts';
 import { rejectRemoval } from './validation.ts';
@@ -19,7 +19,7 @@ interface Emptying {
   readonly fresh: ObservedNode;
   /** The pods to evict, listed after `fresh` was read. */
   readonly pods: readonly ObservedPod[];
-  readonly ignoresBudgets: boolean;
+  readonly isToZero: boolean;
 }
 
 /**
@@ -34,13 +34,16 @@ export async function emptyNode(context: TickContext, emptying: Emptying): Promi
   }
   const begun = await stamped(context, fresh, 'evictingSince');
   if (begun === undefined) return undefined;
-  const drain: Drain = { ...emptying, ...begun, evicted: new Set(), overruled: new Set() };
+  const ignoresBudgets = emptying.isToZero && context.spec.ignoreBudgetsAtZero;
+  const drain: Drain = { ...emptying, ...begun, ignoresBudgets, evicted: new Set(), overruled: new Set(), holds: [] };
   if (!(await evictInOrder(context, drain))) return undefined;
   // Not sooner: with `externalTrafficPolicy: Local`, a pod that stays is reached only through its own node.
   const excluded = await exclude(context, drain.node);
   if (excluded === undefined || waitsForGrace(context, drain, drain.pods)) return undefined;
   const newcomers = drain.pods.filter((pod) => endsWithMachine(context, pod, drain.since));
-  const objections = await askAll(context, drain.planned, newcomers, (pod) => ask(context, drain, pod, objectionTo));
+  const objections = await askAll(context, drain.planned, newcomers, async (pod) =>
+    staysForSessions(context, drain, pod) ? undefined : ask(context, drain, pod, objectionTo),
+  );
   if (objections === undefined || isKept(context, drain, objections)) return undefined;
   const emptied = await released(context, excluded, drain.pods.length === newcomers.length);
   const ending = endingOf(context, drain, drain.pods);
@@ -66,7 +69,7 @@ async function evictInOrder(context: TickContext, drain: Drain): Promise<boolean
     goingOf(context.pool).find((one) => one.node.uid !== drain.node.uid && needsCriticalPods(one, drain.since, state));
   if (!busy) return evict(context, drain, critical);
   const what = `critical pods (${namesOf(irreplaceable)}) have no other node, and stay for the pods on ${busy.node.name}`;
-  context.waits.set(drain.node.name, { what, overdue: false });
+  context.waits.set(drain.node.name, { what, overdue: false, cause: 'job' });
   return false;
 }
 
@@ -80,6 +83,7 @@ async function evict(context: TickContext, drain: Drain, pods: readonly Observed
   const refusals = await askAll(context, drain.planned, pods, async (pod) => {
     if (drain.node.ready && workloads.isLastReady(pod) && workloads.hasNodeFor(pod)) last.push(pod);
     if (last.includes(pod) && !hasWaited) return undefined;
+    if (staysForSessions(context, drain, pod)) return undefined;
     const refusal = await ask(context, drain, pod, refusalOf);
     drain[refusal === undefined ? 'evicted' : 'overruled'].add(fullName(pod));
     return refusal;
@@ -94,12 +98,19 @@ async function evict(context: TickContext, drain: Drain, pods: readonly Observed
   if (isKept(context, drain, refusals) || !isTimed) return false;
   if (last.length > 0 && !hasWaited) {
     const what = `the last ready replicas of their workloads (${namesOf(last)}) stay until another is ready, for at most evictionSeconds`;
-    context.waits.set(drain.node.name, { what, overdue: false });
+    context.waits.set(drain.node.name, { what, overdue: false, cause: 'replica' });
     return false;
   }
   const left = pods.some(isEvicted) ? await plainPodsOn(context, drain.planned, drain.node) : drain.pods;
   drain.pods = left ?? drain.pods;
   return left !== undefined;
+}
+
+/** True if sessions keep a pod. That never expires, not even with `ignoreBudgetsAtZero`. */
+function staysForSessions({ needs }: TickContext, drain: Drain, pod: ObservedPod): boolean {
+  const hold = needs.release(pod, drain.node);
+  if (hold !== undefined) drain.holds.push(hold);
+  return hold !== undefined;
 }
 
 /** A webhook that hangs would use up every tick before the last pod, so its expired refusal stands for the whole node. */
@@ -111,7 +122,11 @@ async function ask(
 ): Promise<Refusal | undefined> {
   if (drain.hanging !== undefined) return { ...drain.hanging, pod };
   const refusal = await request(context, pod, drain.ignoresBudgets);
-  if (refusal?.isSlow && hasExpired(context, drain, refusal)) drain.hanging = refusal;
+  if (refusal === undefined) return undefined;
+  const isExpired = hasExpired(context, drain, refusal);
+  if (refusal.isSlow && isExpired) drain.hanging = refusal;
+  // After an error or a time-out, the pod may have been evicted all the same.
+  if (!isExpired && refusal.by !== 'error' && !refusal.isSlow) context.needs.keep(pod);
   return refusal;
 }
 
@@ -131,17 +146,26 @@ async function timeReplicas(context: TickContext, drain: Drain, isWaiting: boole
   return answer.ok;
 }
 
-/** True if one of `refusals` keeps the node. */
+/** True if sessions or one of `refusals` keep the node. */
 function isKept(context: TickContext, drain: Drain, refusals: readonly Refusal[]): boolean {
-  const { node, since, ignoresBudgets } = drain;
-  const { evictionSeconds } = context.spec;
-  const overdue = hasLasted(since, evictionSeconds, context.clock());
+  const { node, holds } = drain;
   const keeping = refusals.filter((refusal) => !hasExpired(context, drain, refusal));
-  if (keeping.length === 0) return false;
-  const end = ignoresBudgets ? ((since + evictionSeconds * 1000) as EpochMs) : undefined;
-  context.waits.set(node.name, { what: refusalText(keeping, end), overdue });
-  if (overdue) context.refusing.add(node.name);
-  return true;
+  const wait = keeping.length === 0 ? undefined : waitFor(context, drain, keeping);
+  if (wait?.overdue) context.refusing.add(node.name);
+  if (holds.length > 0) waitForSessions(context, node.name, holds, wait);
+  else if (wait !== undefined) context.waits.set(node.name, wait);
+  return holds.length > 0 || wait !== undefined;
+}
+
+function waitFor({ spec, clock, workloads }: TickContext, drain: Drain, refusals: readonly Refusal[]): Wait {
+  const { since, ignoresBudgets } = drain;
+  const end = ignoresBudgets ? ((since + spec.evictionSeconds * 1000) as EpochMs) : undefined;
+  const isToZero = drain.isToZero && !refusals.some(({ pod }) => workloads.hasNodeFor(pod));
+  return {
+    what: refusalText(refusals, end, isToZero),
+    overdue: hasLasted(since, spec.evictionSeconds, clock()),
+    cause: gravestOf(refusals)?.by,
+  };
 }
 
 /** Returns the node once its load balancers have let go of it, and its volumes too if its pods are gone. */

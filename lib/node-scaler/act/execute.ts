@@ -23,6 +23,7 @@ import {
   rememberOperations,
   serversOf,
   type TickContext,
+  waitForSessions,
   withoutOrder,
 } from '../state/tick-context.ts';
 import { discardMachines } from './discard.ts';
@@ -93,7 +94,7 @@ async function carryOut(action: PlannedAction, context: TickContext): Promise<vo
       return protect(context, action);
     case 'remove':
       if (!(await protectBeforeEnd(context, action.node.node.name, action.node.instance))) return;
-      return removeDrainedNode(context, action.node, action.ignoresBudgets);
+      return removeDrainedNode(context, action.node, action.isToZero);
   }
 }
 
@@ -182,6 +183,7 @@ async function increase(context: TickContext, { entry, instances, ...order }: Or
  */
 async function deleteServers(context: TickContext, nodes: readonly PoolNode[], limit: number): Promise<void> {
   if (!mayBegin(context, 'deleteGameServer')) return;
+  const { needs } = context;
   const isStillDraining = drainCheck(context);
   let left = limit;
   for (const spare of await deletableSpares(context, nodes)) {
@@ -189,6 +191,12 @@ async function deleteServers(context: TickContext, nodes: readonly PoolNode[], l
     if (isLimited && left === 0) continue;
     if (!mayBegin(context, 'deleteGameServer')) return;
     if (!(await isStillDraining(spare.on)) || !mayBegin(context, 'deleteGameServer')) continue;
+    const hold =
+      'pod' in spare ? needs.release(spare.pod, spare.on.node) : needs.releaseServer(spare.server, spare.on.node);
+    if (hold !== undefined) {
+      waitForSessions(context, spare.on.node.name, [hold]);
+      continue;
+    }
     const stays =
       'pod' in spare ? (await refusalOf(context, spare.pod)) !== undefined : await deleteServer(context, spare.server);
     // A server that a webhook or a budget protects must not use up the limit: every tick would try the same one first.
@@ -210,7 +218,7 @@ async function deletableSpares(context: TickContext, nodes: readonly PoolNode[])
   const deletable = spares.filter((spare) => !kept.has(spare));
   for (const [{ on }, what] of kept) {
     const overdue = deletable.length === 0 && hasLasted(on.cordonedAt, spec.joinSeconds, context.clock());
-    context.waits.set(on.node.name, { what, overdue });
+    context.waits.set(on.node.name, { what, overdue, cause: 'minimum' });
   }
   return deletable;
 }

@@ -3,6 +3,7 @@ import { hasLasted, isAhead } from '../state/annotations.ts';
 import { readinessSince } from '../state/health.ts';
 import type { PoolNode } from '../state/node-pool.ts';
 import type { ObservedNode, ObservedPod } from '../state/observation.ts';
+import type { SessionHold } from '../state/session-needs.ts';
 import { fullName } from '../state/sessions.ts';
 import type { TickContext } from '../state/tick-context.ts';
 import { namesOf, type Refusal } from './eviction-requests.ts';
@@ -12,6 +13,7 @@ import { namesOf, type Refusal } from './eviction-requests.ts';
 /** A drain whose evictions have begun. */
 export interface Drain {
   readonly planned: PoolNode;
+  readonly isToZero: boolean;
   readonly ignoresBudgets: boolean;
   readonly since: EpochMs;
   /** The node and its pods as they were last seen. */
@@ -20,6 +22,8 @@ export interface Drain {
   /** Full names of the pods that this tick has evicted, and of those whose refusal has expired. */
   readonly evicted: Set<string>;
   readonly overruled: Set<string>;
+  /** Why pods stay for the sake of sessions. */
+  readonly holds: SessionHold[];
   /** The expired refusal of a webhook that does not answer. */
   hanging?: Refusal;
 }

@@ -33,11 +33,7 @@ import { rejectMachine } from './validation.ts';
  * again, end the machine, delete the Node object, clear the intent. If a tick dies in between, the next one continues.
  * A Node is never deleted while its machine may still run.
  */
-export async function removeDrainedNode(
-  context: TickContext,
-  planned: PoolNode,
-  ignoresBudgets = false,
-): Promise<void> {
+export async function removeDrainedNode(context: TickContext, planned: PoolNode, isToZero = false): Promise<void> {
   if (!mayBegin(context, 'endMachine') || !mayBegin(context, 'deleteNode') || !mayBegin(context, 'read')) return;
   if (context.ending?.length === SCALER.machinesEndedTogether || (await serversOf(context)) === undefined) return;
   // Read before its pods. The annotation is only written to this version, so nobody can have uncordoned the node in
@@ -51,7 +47,7 @@ export async function removeDrainedNode(
   const mayRunTasks = machine === 'live' || (fresh.ready && !isPendingDelete(fresh));
   if (mayRunTasks && (await hasTasks(context, planned))) return;
   if (machine === 'live') {
-    const emptied = await emptyNode(context, { planned, fresh, pods, ignoresBudgets });
+    const emptied = await emptyNode(context, { planned, fresh, pods, isToZero });
     const ending = emptied && (await intendEnd(context, planned, emptied));
     if (ending === undefined) return;
     if (context.provider.operations !== undefined) {

@@ -67,7 +67,8 @@ export function courseOf(
   return { from, until, capped: false, start, changes };
 }
 
-function windowsAt(
+/** The windows that cause a change. */
+export function windowsAt(
   spec: Timetable,
   { at, from, target: to }: Omit<TargetChange, 'windows'>,
   times: CronTimes,

@@ -26,9 +26,10 @@ import {
   type SessionRules,
   SPARE_KINDS,
   type SpareKind,
+  sessionsOn,
   useOf,
 } from '../state/sessions.ts';
-import type { Wait } from '../state/tick-context.ts';
+import type { Wait, WaitCause } from '../state/tick-context.ts';
 import { awaitedJobs } from '../state/workloads.ts';
 
 /** Deletes the servers without a session on the nodes in `going`, which include the nodes that this tick cordons. */
@@ -138,7 +139,6 @@ export function planRemovals(
   const { group } = poolState;
   let room = group === undefined ? Number.POSITIVE_INFINITY : Math.max(0, group.desired - group.min);
   const planned: Removal[] = [];
-  const ignoresBudgets = isToZero && poolState.spec.ignoreBudgetsAtZero;
   for (const node of empty.sort(byCordon)) {
     if (node.live && group?.terminateSuspended) {
       if (!findings.includes(TERMINATE_SUSPENDED)) findings.push(TERMINATE_SUSPENDED);
@@ -155,7 +155,7 @@ export function planRemovals(
       continue;
     }
     if (node.live) room -= 1;
-    planned.push({ kind: 'remove', node, ...(ignoresBudgets && { ignoresBudgets }) });
+    planned.push({ kind: 'remove', node, ...(isToZero && { isToZero }) });
   }
   return { planned: inFairOrder(planned, poolState.now), findings };
 }
@@ -287,23 +287,35 @@ export function loweredCapacity(group: Group, pool: NodePool): Finding[] {
 
 export interface Drain extends PoolNode {
   readonly waitsFor: string | undefined;
-  readonly overdue: boolean;
+  /** See `Wait`. */
+  readonly cause: WaitCause | undefined;
+  /** True if it has waited for so long that it is reported as blocked. */
+  readonly isReported: boolean;
 }
 
 /** The nodes that are going, the oldest first. */
 export function drainsOf(poolState: PoolState, pool: NodePool, waits: ReadonlyMap<string, Wait>): Drain[] {
+  const { spec, now } = poolState;
   return goingOf(pool)
     .sort(byCordon)
     .map((one) => {
       const wait = waits.get(one.node.name);
-      const reasons = [blockerOf(one, poolState, pool), wait?.what].filter((reason) => reason !== undefined);
-      return { ...one, waitsFor: reasons.join('; ') || undefined, overdue: wait?.overdue ?? false };
+      const blocker = blockerOf(one, poolState, pool);
+      const waitsFor = [blocker, wait?.what].filter((reason) => reason !== undefined).join('; ') || undefined;
+      const isLong = wait?.overdue || hasLasted(one.cordonedAt, wait?.warningSeconds ?? spec.drainWarningSeconds, now);
+      const cause = wait?.cause ?? (blocker === undefined ? undefined : workOn(one, poolState));
+      return { ...one, waitsFor, cause, isReported: waitsFor !== undefined && isLong };
     });
 }
 
-export function drainsBlocked(drains: readonly Drain[], { spec, now }: PoolState): Finding[] {
-  return drains.flatMap(({ node, cordonedAt = now, waitsFor, overdue }) => {
-    if (waitsFor === undefined || !(overdue || hasLasted(cordonedAt, spec.drainWarningSeconds, now))) return [];
+function workOn(one: PoolNode, poolState: PoolState): WaitCause | undefined {
+  if (sessionsOn(one) > 0) return 'session';
+  return awaitedJobs(one, poolState).length > 0 ? 'job' : undefined;
+}
+
+export function drainsBlocked(drains: readonly Drain[], { now }: PoolState): Finding[] {
+  return drains.flatMap(({ node, cordonedAt = now, waitsFor, isReported }) => {
+    if (waitsFor === undefined || !isReported) return [];
     const minutes = Math.floor((now - cordonedAt) / 60_000);
     const time = minutes < 60 ? `${minutes} min` : `${Math.floor(minutes / 60)} h`;
     return [{ reason: 'DrainBlocked', message: blockedDrainText(node.name, time, waitsFor) }];

@@ -1,6 +1,7 @@
 import type { PoolNode } from '../state/node-pool.ts';
+import { zoneOf } from '../state/room.ts';
 import { runsToCompletion, sessionsOn } from '../state/sessions.ts';
-import { type Relocation, zoneOf } from './relocation.ts';
+import type { Relocation } from './relocation.ts';
 
 /** The order in which nodes are chosen. Both orders are total, so a repeated tick chooses the same nodes. */
 

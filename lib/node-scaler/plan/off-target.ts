@@ -65,7 +65,9 @@ export function offTarget(
 ): { readonly findings: readonly Finding[]; readonly memory: PoolMemory['offTarget'] } {
   const { spec, capabilities, deleting, now } = state;
   if (spec.paused || deleting || !capabilities.changesSize) return { findings: [], memory: undefined };
-  const surplus = surplusMachines(state, plan.pool);
+  const surplus = surplusMachines(state, plan.pool).filter(
+    ({ name }) => acted.waits.get(name)?.cause !== 'session-need',
+  );
   const memory = timesOf(state, plan, surplus);
   const times = { below: memory.below, above: [...memory.above, ...memory.machines] };
   const known = [...plan.findings, ...acted.findings];

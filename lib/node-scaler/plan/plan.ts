@@ -144,6 +144,10 @@ function idleReasonOf({ deleting, spec, group }: PoolState): TickPlan['idleReaso
   return group?.steady === false ? 'ProviderFrozen' : undefined;
 }
 
+/**
+ * The steps of a tick. They are carried out in this order, and a tick may run out of time after any of them. So what
+ * players wait for comes first, and what takes long or cannot be undone comes last.
+ */
 function partsOf(
   poolState: PoolState,
   seen: Pick<TickPlan, 'pool' | 'target' | 'effective'>,
@@ -152,30 +156,37 @@ function partsOf(
   const target = seen.effective.replicas;
   const { pool, revivals } = withNextLives(poolState, seen.pool);
   const turnover = turnoverOf(poolState, pool, mayShrink);
+
+  // 1. Finish what earlier ticks have left half done, so that no later step builds on it.
+  const repair = [planLedger(poolState, pool), revivals, planAnnotations(poolState, pool)];
+
+  // 2. Grow before anything shrinks, so that a failure on the way down keeps nobody waiting.
   const up = withDiscards(poolState, planUp(poolState, pool, target, turnover.replaced.size));
+  const grow = [up, planRestore(poolState, pool, target, up)];
   const returning = new Set(nodesIn(up, 'uncordon').map(({ node }) => node.uid));
+
+  // 3. Cordon the nodes that AWS ends, and tell their sessions, which have only two minutes.
   const announced = planAnnounced(pool, target - returning.size);
+  const heedAws = [announced, { ...warningsOfEnds(poolState, pool), findings: [] }];
+
+  // 4. Protect machines before any is removed, since a removal may make the group rebalance its zones.
+  const protect = planProtection(poolState, pool, target);
+
+  // 5. Choose the nodes to go, unless others have just returned. Only a tick that changes no size swaps a stuck drain.
   const down =
     returning.size > 0 ? NOTHING : withoutDeadNodes(poolState, turnover, planDown(poolState, pool, target, turnover));
+  const keepsSize = [up, announced, down].every(({ planned }) => planned.length === 0);
+  const choose = [down, mayShrink && keepsSize ? planSwap(poolState, pool) : NOTHING];
+
+  // 6. Delete idle servers after all cordons, or their fleets would replace them on nodes that are going too.
   const draining = goingOf(pool, returning).filter((one) => one.live || one.node.announced !== undefined);
+  const drain = planDrain(poolState, [...draining, ...nodesIn(announced, 'cordon'), ...nodesIn(down, 'cordon')]);
+
+  // 7. Evict the other pods, and end the machines of empty nodes that no step above has kept.
   const staying = new Set([...returning, ...nodesIn(revivals, 'revive').map(({ node }) => node.uid)]);
-  return [
-    planLedger(poolState, pool),
-    revivals,
-    planAnnotations(poolState, pool),
-    up,
-    planRestore(poolState, pool, target, up),
-    announced,
-    // These sessions have two minutes, and a long drain may take all the time of a tick.
-    { ...warningsOfEnds(poolState, pool), findings: [] },
-    planProtection(poolState, pool, target),
-    down,
-    mayShrink && [up, announced, down].every(({ planned }) => planned.length === 0)
-      ? planSwap(poolState, pool)
-      : NOTHING,
-    planDrain(poolState, [...draining, ...nodesIn(announced, 'cordon'), ...nodesIn(down, 'cordon')]),
-    planRemovals(poolState, pool, staying, target === 0 && seen.target.replicas === 0),
-  ];
+  const remove = planRemovals(poolState, pool, staying, target === 0 && seen.target.replicas === 0);
+
+  return [...repair, ...grow, ...heedAws, protect, ...choose, drain, remove];
 }
 
 function nodesIn({ planned }: PartialPlan, kind: 'cordon' | 'uncordon' | 'revive'): PoolNode[] {

@@ -17,7 +17,7 @@ import {
   waitingPodsOf,
 } from '../state/waiting-pods.ts';
 import { holdsAbove } from './hold-down.ts';
-import { isUnused, planRounds } from './pod-rounds.ts';
+import { isUnused, mayNeedZone, planRounds, unhelpedOf } from './pod-rounds.ts';
 import { mayBeCordoned, turnoverOf } from './scale-down.ts';
 
 /** Lets the target follow the pods while a schedule with `maxReplicas` is open. docs/reference-node-groups.md has the rules. */
@@ -70,7 +70,10 @@ function askingForNodes(waiting: readonly AlikePods[]): AlikePods[] {
   );
 }
 
-/** A pod that several pools could run is left to the oldest that can still grow, but only for `joinSeconds`. */
+/**
+ * A pod that several pools could run is left to the oldest that can still grow and has not given up on it, but only for
+ * `joinSeconds`. Berth cannot see the zone that a volume needs, so for such a pod all pools soon try at once.
+ */
 function withoutThoseOfOlder(waiting: AlikePods[], state: PoolState, times: CronTimes): AlikePods[] {
   const { olderWithMaxReplicas = [], spec, memory, now } = state;
   if (waiting.length === 0) return waiting;
@@ -80,8 +83,10 @@ function withoutThoseOfOlder(waiting: AlikePods[], state: PoolState, times: Cron
     known.set(older.object, pods);
     return pods;
   });
-  const isOverdue = (pod: WaitingPod): boolean =>
-    [pod.waiting.since, memory?.podsWaitSince].every((since) => hasLasted(since, spec.joinSeconds, now));
+  const isOverdue = (pod: WaitingPod): boolean => {
+    const seconds = mayNeedZone(pod) ? Math.min(SCALER.wrongZoneSeconds, spec.joinSeconds) : spec.joinSeconds;
+    return [pod.waiting.since, memory?.podsWaitSince].every((since) => hasLasted(since, seconds, now));
+  };
   return onlyPods(waiting, (pod) => !taken.some((pods) => pods.has(pod)) || isOverdue(pod));
 }
 
@@ -92,7 +97,10 @@ function takenBy(state: PoolState, times: CronTimes): WaitingPod[] {
   if (most === undefined || state.spec.paused) return [];
   const pool = classify(state);
   const isFull = nodesOf(pool, 'active').length >= Math.min(most, state.group?.max ?? most);
-  return isFull ? [] : podsIn(askingForNodes(waitingPodsOf(state, pool)));
+  if (isFull) return [];
+  const asking = askingForNodes(waitingPodsOf(state, pool));
+  const unhelped = unhelpedOf(state.memory?.podDemand?.givenUp, asking);
+  return podsIn(asking).filter((pod) => !unhelped.has(pod));
 }
 
 /**

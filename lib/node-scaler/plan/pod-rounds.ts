@@ -97,7 +97,7 @@ function verdictOn(
   return tried.size >= zones || round.failures + 1 >= 2 * zones ? 'give up' : 'try another';
 }
 
-function mayNeedZone({ hasClaim, waiting: { nodeSelector, affinity = [], message = '' } }: WaitingPod): boolean {
+export function mayNeedZone({ hasClaim, waiting: { nodeSelector, affinity = [], message = '' } }: WaitingPod): boolean {
   const namesZone = ZONE_LABEL in nodeSelector || affinity.flat().some(({ key }) => key === ZONE_LABEL);
   return hasClaim === true || namesZone || /topology spread|pod (anti-)?affinity/.test(message);
 }
@@ -115,7 +115,7 @@ function isUnchanged(cohort: Cohort, waiting: readonly AlikePods[]): boolean {
 }
 
 /** Later pods of the same workload that ask for the same would fare no better. */
-function unhelpedOf(givenUp: Cohort | undefined, waiting: readonly AlikePods[]): Set<WaitingPod> {
+export function unhelpedOf(givenUp: Cohort | undefined, waiting: readonly AlikePods[]): Set<WaitingPod> {
   if (givenUp === undefined) return new Set();
   return new Set(
     waiting.flatMap((alike) => {

@@ -1,33 +1,17 @@
-import { amountOfQuantity } from '../../model/quantity.ts';
 import { SCALER } from '../../settings/settings.ts';
 import type { PoolNode } from '../state/node-pool.ts';
 import type { ClusterSnapshot, ObservedNode, ObservedPod } from '../state/observation.ts';
-import { collides, mayRunOn } from '../state/pod-fit.ts';
+import { fits, type Mover, mayMoveTo, moverOf, occupy, type Room, roomOn } from '../state/room.ts';
 import { isRunning } from '../state/sessions.ts';
 import { takesPods } from '../state/workloads.ts';
 
 /** What the removal of a node would leave without a place, the worst last. */
 const STRANDS = { nothing: 0, pod: 1, podWithVolume: 2 } as const;
 
-/** A pod that needs another node. The scaler may not read volumes, so that of a claim is taken to be in the zone of its pod. */
-interface Mover {
-  readonly pod: ObservedPod;
-  readonly zone: string | undefined;
-}
-
 /** A node that remains, with the room that it has left, and the pods that are expected to come. */
-interface Host {
+interface Host extends Room {
   readonly node: ObservedNode;
   readonly guests: Mover[];
-  /** The `exclusive` keys of its pods. */
-  readonly taken: string[];
-  cpu: number;
-  memory: number;
-  pods: number;
-}
-
-export function zoneOf({ labels }: ObservedNode): string {
-  return labels['topology.kubernetes.io/zone'] ?? '';
 }
 
 /**
@@ -43,7 +27,7 @@ export class Relocation {
 
   /** @param going the nodes that are draining already. Their pods need room too */
   constructor({ nodes, pods }: ClusterSnapshot, going: readonly PoolNode[]) {
-    this.#hosts = nodes.filter(takesPods).map(emptyHost);
+    this.#hosts = nodes.filter(takesPods).map((node) => ({ ...roomOn(node), node, guests: [] }));
     this.#byName = new Map(this.#hosts.map((host) => [host.node.name, host]));
     for (const pod of pods) {
       const host = this.#byName.get(pod.nodeName ?? '');
@@ -90,7 +74,7 @@ export class Relocation {
   #moversOf({ node, plainPods = [] }: PoolNode): Mover[] {
     const own = plainPods
       .filter(({ deleting, ownerKind }) => !deleting || ownerKind === 'StatefulSet')
-      .map((pod): Mover => ({ pod, zone: pod.hasClaim ? zoneOf(node) : undefined }));
+      .map((pod) => moverOf(pod, node));
     return [...own, ...(this.#byName.get(node.name)?.guests ?? [])].sort(
       ({ pod: a }, { pod: b }) =>
         Number(!a.hasClaim) - Number(!b.hasClaim) ||
@@ -100,43 +84,16 @@ export class Relocation {
   }
 
   /** Each search continues where the last one ended, so that full nodes are not tried again for every pod. */
-  #place({ pod, zone }: Mover, from: PoolNode): Host | undefined {
-    const { cpu = 0, memory = 0 } = pod.requests ?? {};
+  #place(mover: Mover, from: PoolNode): Host | undefined {
     for (let tried = 0; tried < this.#hosts.length; tried++) {
       const host = this.#hosts[this.#next] as Host;
       this.#looks += 1;
-      const hasRoom = host.pods >= 1 && host.cpu >= cpu && host.memory >= memory && host.node.name !== from.node.name;
-      const isInReach = zone === undefined || zone === zoneOf(host.node);
-      if (hasRoom && isInReach && !collides(pod, host.taken) && mayRunOn(host.node, pod.constraints)) {
-        occupy(host, pod, 1);
+      if (fits(mover.pod, host) && host.node.name !== from.node.name && mayMoveTo(host.node, mover)) {
+        occupy(host, mover.pod, 1);
         return host;
       }
       this.#next = (this.#next + 1) % this.#hosts.length;
     }
     return undefined;
-  }
-}
-
-/** A resource that the node does not report is infinite. */
-function emptyHost(node: ObservedNode): Host {
-  const has = (resource: string, unit: 'thousandths' | 'ones'): number =>
-    amountOfQuantity(node.allocatable[resource] ?? '', unit) ?? Number.POSITIVE_INFINITY;
-  return {
-    node,
-    guests: [],
-    taken: [],
-    cpu: has('cpu', 'thousandths'),
-    memory: has('memory', 'ones'),
-    pods: has('pods', 'ones'),
-  };
-}
-
-function occupy(host: Host, { requests, exclusive = [] }: ObservedPod, times: 1 | -1): void {
-  host.cpu -= times * (requests?.cpu ?? 0);
-  host.memory -= times * (requests?.memory ?? 0);
-  host.pods -= times;
-  for (const key of exclusive) {
-    if (times > 0) host.taken.push(key);
-    else host.taken.splice(host.taken.indexOf(key), 1);
   }
 }

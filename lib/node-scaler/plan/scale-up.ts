@@ -4,6 +4,8 @@ import { type Finding, NOTHING, type PartialPlan, type PlannedAction } from '../
 import { planOrders, roomInGroups } from '../state/node-groups.ts';
 import { countedSurplus, type NodePool, nodesOf, type PoolNode } from '../state/node-pool.ts';
 import type { PoolState } from '../state/observation.ts';
+import { invitesPreemption, sessionPodsAmong } from '../state/preemption.ts';
+import { residentsIn } from '../state/room.ts';
 import { byUncordonOrder } from './node-order.ts';
 import { rejectedIn, rotationOf } from './scale-down.ts';
 
@@ -108,14 +110,16 @@ function obtainableMachines(poolState: PoolState): number {
 
 /**
  * True if the node may be uncordoned. A node that takes no games adds no capacity, and one that is to be replaced would
- * be cordoned again.
+ * be cordoned again. A full node stays cordoned while pods wait that would preempt its sessions.
  */
 export function mayBeUncordoned(
-  { class: nodeClass, node, trouble }: PoolNode,
-  { replaceIneligible, snapshot }: PoolState,
+  { class: nodeClass, node, trouble, servers }: PoolNode,
+  { replaceIneligible, snapshot, spec }: PoolState,
 ): boolean {
-  if (snapshot.demand?.retired.has(node.name)) return false;
-  return nodeClass === 'draining' && node.ready && trouble === undefined && !(replaceIneligible && node.ineligible);
+  if (snapshot.demand?.retired.has(node.name) || (replaceIneligible && node.ineligible)) return false;
+  if (nodeClass !== 'draining' || !node.ready || trouble !== undefined) return false;
+  const sessions = sessionPodsAmong(residentsIn(snapshot).get(node.name) ?? [], servers, spec);
+  return !invitesPreemption(node, sessions, snapshot);
 }
 
 function planIncrease(

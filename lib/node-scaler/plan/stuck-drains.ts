@@ -3,8 +3,9 @@ import { NOTHING, type PartialPlan } from '../state/actions.ts';
 import { hasLasted, NODE_ANNOTATIONS } from '../state/annotations.ts';
 import { minimumGuard } from '../state/node-groups.ts';
 import { type NodePool, nodesOf, type PoolNode } from '../state/node-pool.ts';
-import type { ObservedNode, PoolState } from '../state/observation.ts';
+import type { PoolState } from '../state/observation.ts';
 import { refusalsOf, refusedIn } from '../state/refusals.ts';
+import { uncordoned } from '../state/room.ts';
 import { sessionsOn } from '../state/sessions.ts';
 import { goingOf } from './drain.ts';
 import { unfinishedOn, victimsOf } from './node-order.ts';
@@ -26,7 +27,7 @@ export function planSwap(state: PoolState, pool: NodePool): PartialPlan {
   return stuck && node ? { planned: [{ kind: 'swap', stuck, node }], findings: [] } : NOTHING;
 }
 
-/** The nodes that are merely too many, and on which evictions have been refused for `evictionSeconds`. */
+/** The nodes that are merely too many, and whose pods stay for sessions or have been refused for `evictionSeconds`. */
 function stuckNodes(state: PoolState, pool: NodePool): PoolNode[] {
   const [refusals, isRejected] = [refusalsOf(state), rejectedIn(state)];
   const isKept = ({ node, plainPods }: PoolNode): boolean => {
@@ -58,12 +59,4 @@ function standInFor(stuck: PoolNode, state: PoolState, pool: NodePool): PoolNode
   const harmless = free.filter((one) => !relocation.isExhausted && !relocation.hasWorsened(one));
   const preferences = { refused: refusedIn(state), admits: group?.parts && minimumGuard(state, others) };
   return victimsOf(harmless, [...active, stuck], 1, preferences)[0];
-}
-
-function uncordoned(node: ObservedNode): ObservedNode {
-  return {
-    ...node,
-    unschedulable: false,
-    taints: node.taints.filter(({ key }) => key !== 'node.kubernetes.io/unschedulable'),
-  };
 }

@@ -18,7 +18,10 @@ import {
   type PoolState,
   type UnjoinedMachine,
 } from '../state/observation.ts';
-import { fullName, isEmpty, sessionsOn } from '../state/sessions.ts';
+import { mayRunOn } from '../state/pod-fit.ts';
+import { firstVictims, outranks } from '../state/preemption.ts';
+import { uncordoned } from '../state/room.ts';
+import { fullName, isEmpty, podRoles, sessionsOn } from '../state/sessions.ts';
 import { deadMachineFindings } from './dead-machines.ts';
 import { withoutNetworkPods } from './network-pods.ts';
 import { isOnlyUnusable, isOutage } from './scale-down.ts';
@@ -42,7 +45,7 @@ export function warningsOf(poolState: PoolState, pool: NodePool): Finding[] {
 
 /** Comes before every advice that could end a game. */
 const SEE_GAMES =
-  'First check whether a game is running there (`kubectl get pods -A --field-selector spec.nodeName=NODE`)';
+  'First check whether a session is running there (`kubectl get pods -A --field-selector spec.nodeName=NODE`)';
 
 function notReady(poolState: PoolState, pool: NodePool): Finding[] {
   const { spec } = poolState;
@@ -80,7 +83,7 @@ function unusable({ nodes }: NodePool): Finding[] {
 export function taintWarnings({ sharedTaints }: NodePool): string[] {
   if (sharedTaints.length === 0) return [];
   return [
-    `the nodes share taints that Berth treats as the node group's own: ${listed(sharedTaints, SCALER.namesInMessage)}. If game servers tolerate them, add them to spec.config.taints; if not, the node group cannot run games`,
+    `the nodes share taints that Berth treats as the node group's own: ${listed(sharedTaints, SCALER.namesInMessage)}. If your pods tolerate them, add them to spec.config.taints; if not, the node group cannot run them`,
   ];
 }
 
@@ -90,6 +93,24 @@ export function ownerlessWarnings({ nodes }: NodePool): string[] {
   if (pods.length === 0) return [];
   return [
     `pods without an owner are evicted when their node is removed, and nothing recreates them: ${namesOf(pods, fullName)}. Run them in a Deployment or a Job, or keep their node with \`kubectl annotate pod POD ${POD_ANNOTATIONS.safeToEvict}=false\``,
+  ];
+}
+
+/** Warns about pods that a drain would evict, and whose successors may preempt games if their room is taken meanwhile. */
+export function preemptionWarnings({ snapshot, spec }: PoolState, { nodes }: NodePool): string[] {
+  const roleOf = podRoles(spec);
+  const servers = snapshot.pods.filter((pod) => ['game', 'session', 'idle'].includes(roleOf(pod)));
+  const victims = firstVictims(snapshot.nodes, servers);
+  const shared = snapshot.nodes.flatMap((node) => {
+    const victim = victims.get(node.name);
+    return victim === undefined ? [] : [{ node: uncordoned(node), victim }];
+  });
+  const rivals = nodes
+    .flatMap(({ plainPods = [] }) => plainPods)
+    .filter((pod) => shared.some(({ node, victim }) => outranks(pod, victim) && mayRunOn(node, pod.constraints)));
+  if (rivals.length === 0) return [];
+  return [
+    `pods that a drain may evict have a higher priority than the game servers whose nodes they can share: ${namesOf(rivals, fullName)}. Berth evicts them only if they have room, but if other pods take that room first, the scheduler may end a game for them. Give the games a tainted node group, and run these pods in another (docs/games.md#keep-games-and-add-ons-apart)`,
   ];
 }
 
@@ -151,7 +172,7 @@ function sharedMachines({ nodes }: NodePool): Finding[] {
   const named = namesOf(shared, ({ node, duplicates = [] }) => `${node.name} and ${duplicates.join(', ')}`);
   const advice = nodes.every((one) => one.duplicates === undefined || isEmpty(one))
     ? `${SEE_GAMES}. If none is, delete the node that is no longer ready (\`kubectl delete node\`)`
-    : 'Games are running on it: wait for them to end';
+    : 'Sessions are running on it: wait for them to end';
   const message = `several nodes refer to the same machine: ${named}. It is not terminated as long as they do, because neither node shows everything that runs on it. ${advice}`;
   return [{ reason: 'NodesShareMachine', message }];
 }
@@ -271,7 +292,7 @@ function notJoining(late: readonly UnjoinedMachine[], { snapshot, spec }: PoolSt
   const check = isCloudProvider(spec.provider)
     ? "in the cloud provider's console"
     : `(\`aws ec2 get-console-output --latest --instance-id ${one}\`) and that the cluster allows their role (access entry or aws-auth)`;
-  const message = `machines of the group have run for ${minutes} minutes or more without joining the cluster as nodes: ${machines}. They count as pending, so no others are ordered in their place. Check their boot logs ${check}. A machine whose Node was deleted may still run games (\`crictl pods\` on it shows them), and joins again when its kubelet is restarted`;
+  const message = `machines of the group have run for ${minutes} minutes or more without joining the cluster as nodes: ${machines}. They count as pending, so no others are ordered in their place. Check their boot logs ${check}. A machine whose Node was deleted may still run pods (\`crictl pods\` on it shows them), and joins again when its kubelet is restarted`;
   return [{ reason: 'NodesNotJoining', message }];
 }
 
@@ -318,7 +339,7 @@ function systemPoolWarnings(asked: readonly Asked[]): string[] {
   const few = asked.filter(({ replicas }) => replicas < 2);
   if (few.length === 0) return [];
   return [
-    `this is a system pool, for which AKS requires at least two nodes, and the spec asks for fewer: ${askedNames(few)}. Run the games in a user pool (\`az aks nodepool add --mode User\`), or ask for two`,
+    `this is a system pool, for which AKS requires at least two nodes, and the spec asks for fewer: ${askedNames(few)}. Run your workloads in a user pool (\`az aks nodepool add --mode User\`), or ask for two`,
   ];
 }
 

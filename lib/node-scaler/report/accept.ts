@@ -11,6 +11,7 @@ import type { PoolMemory } from '../state/memory.ts';
 import type { ClusterSnapshot, GameServerNodeObject, Group, Ledger, PoolState } from '../state/observation.ts';
 import type { ObjectPorts, Provider } from '../state/ports.ts';
 import { type Answer, answerTo } from '../state/tick-context.ts';
+import type { DrainEvent } from './drain-history.ts';
 import { invalidStatus, type PoolStatus, unobservedStatus, type ValidReason } from './status.ts';
 import { conditionsIn } from './status-json.ts';
 
@@ -44,6 +45,8 @@ export interface ObjectOutcome {
   readonly machines?: readonly string[];
   /** Those of them that run tasks of Berth, or may. Left out: none. */
   readonly withTasks?: readonly string[];
+  /** The events to store about its drains. Left out: none. */
+  readonly history?: readonly DrainEvent[];
 }
 
 const IDLE: Report = { actions: [], errors: [], findings: [], outOfTime: false };

@@ -58,7 +58,7 @@ export function deletionReasons({ actions, pool, changed, servers = [] }: TickCo
     } else if (action.kind === 'pod-evicted') {
       reasons.set(action, `${drainOf(action.node)}. The pod was not a session, and no disruption budget protected it`);
     } else if (action.kind === 'machine-ended' && action.why !== undefined) {
-      reasons.set(action, `the machine cannot run games: ${action.why}`);
+      reasons.set(action, `the machine cannot run pods: ${action.why}`);
     } else if (action.kind === 'machine-ended' || action.kind === 'node-deleted') {
       reasons.set(action, `${drainOf(action.node)}. The node and its pods were read again, and showed no session`);
     }
@@ -111,10 +111,7 @@ function actionTexts(action: Action): EventText[] {
   const normal = (reason: string, message: string): EventText[] => [{ type: 'Normal', reason, message }];
   switch (action.kind) {
     case 'cordoned':
-      return normal(
-        'NodeCordoned',
-        `node ${action.node} is cordoned, to be drained of game servers without a session${inBrackets(action.why)}`,
-      );
+      return normal('NodeCordoned', `node ${action.node} is cordoned, to be drained${inBrackets(action.why)}`);
     case 'pod-evicted':
       return normal('PodEvicted', `pod ${action.namespace}/${action.name} is evicted from node ${action.node}`);
     case 'uncordoned':

@@ -44,8 +44,8 @@ export type PlannedAction =
       readonly gone: readonly string[];
       readonly unbalanced: boolean;
     }
-  /** End the machine if it still runs, and delete the node. `ignoresBudgets`: see `ignoreBudgetsAtZero`. */
-  | { readonly kind: 'remove'; readonly node: PoolNode; readonly ignoresBudgets?: true };
+  /** End the machine if it still runs, and delete the node. `isToZero`: the target is 0. */
+  | { readonly kind: 'remove'; readonly node: PoolNode; readonly isToZero?: true };
 
 export interface Order {
   readonly by: number;
@@ -101,6 +101,7 @@ export type Operation =
   | 'deleteGameServer'
   | 'evictPod'
   | 'warnGameServer'
+  | 'labelGameServer'
   | 'protect'
   | 'endMachine'
   | 'deleteNode'

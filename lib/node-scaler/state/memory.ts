@@ -84,6 +84,8 @@ export const memorySchema = z.partial(
     contest: z.object({ increases: z.array(epochMs), since: z.optional(epochMs) }),
     /** Nodes on which an eviction was last refused `at`. `wasDrained`: in a drain, and not only in a trial. */
     refusals: z.array(z.object({ uid: z.string(), at: epochMs, wasDrained: z.boolean() })),
+    /** The causes of waits that have had their event, by a short hash of the drain's cordon. */
+    toldBlocks: z.array(z.object({ drain: z.string(), causes: z.array(z.string()) })),
     /** See `Workloads.reducedBy`. `at`: when it last had several pods during a drain. */
     reduced: z.array(z.object({ workload: z.string(), at: epochMs })),
     /** Since when the group has had fewer or more active nodes than each of its targets, and each surplus machine. */

@@ -120,9 +120,11 @@ export interface ObservedPod {
   readonly ready?: boolean | undefined;
   /** `spec.priority`. Undefined: 0. */
   readonly priority?: number | undefined;
+  /** True if its `preemptionPolicy` is `Never`. */
+  readonly neverPreempts?: boolean | undefined;
   /** True if it mounts a PersistentVolumeClaim that outlives it. */
   readonly hasClaim?: boolean | undefined;
-  /** Set for a pod on a node, unless it has none or belongs to a GameServer or a DaemonSet. */
+  /** Set for a pod on a node, unless it has none. Not read for DaemonSets, nor for GameServers without a priority. */
   readonly constraints?: Constraints | undefined;
   /** Two pods that have one of these keys in common cannot share a node. Not read for GameServers and DaemonSets. */
   readonly exclusive?: readonly string[] | undefined;
@@ -149,6 +151,9 @@ export interface ObservedPod {
 /** The annotation that tells a game server why its machine is about to end. The SDK's WatchGameServer shows it. */
 export const MACHINE_ENDS = 'stable.agones.dev/machine-ends';
 
+/** The label of an Allocated server whose node is draining. An allocation can select on it. */
+export const DRAINING_LABEL = 'stable.agones.dev/draining';
+
 export interface ObservedGameServer {
   readonly namespace: string;
   readonly name: string;
@@ -163,6 +168,8 @@ export interface ObservedGameServer {
   readonly development: boolean;
   /** True if it has the annotation `MACHINE_ENDS`. */
   readonly warned?: boolean | undefined;
+  /** True if it has the label `DRAINING_LABEL`. */
+  readonly draining?: boolean | undefined;
   /** Left out: not known. */
   readonly createdAt?: EpochMs | undefined;
   /** Its deletionTimestamp. */

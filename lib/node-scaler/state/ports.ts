@@ -51,6 +51,8 @@ export interface Cluster {
   checkEviction?: Cluster['evictPod'];
   /** Writes `text` into the annotation `MACHINE_ENDS` of a server. Succeeds as well if the server is gone. */
   warnGameServer(server: ObservedGameServer, text: string): Promise<void>;
+  /** Sets or removes the label `DRAINING_LABEL` of a server. Succeeds as well if the server is gone. */
+  labelGameServer(server: ObservedGameServer, isDraining: boolean): Promise<void>;
   /** Deletes a node. Throws a conflict if the node of that name has another uid. */
   deleteNode(node: { readonly name: string; readonly uid: string }): Promise<void>;
 }

@@ -1,6 +1,7 @@
 import { ADMISSION_DENIED, CallError, type CallErrorKind } from '../../errors.ts';
 import { canonicalJson } from '../../hash.ts';
 import { SCALER } from '../../settings/settings.ts';
+import { countedNoun } from '../../text.ts';
 import type { Clock, EpochMs } from '../../time.ts';
 import type { GameServerNodeSpec } from '../gameservernode/spec.ts';
 import type { Action, Finding, Operation, Report, TickError } from './actions.ts';
@@ -18,6 +19,7 @@ import type {
   PoolState,
 } from './observation.ts';
 import type { Cluster, LedgerStore, NodePatch, Provider } from './ports.ts';
+import type { SessionHold, SessionNeeds } from './session-needs.ts';
 import type { Workloads } from './workloads.ts';
 
 /** The state that all actions for one object share: the ports, the deadline, and the results so far. */
@@ -53,9 +55,10 @@ export interface TickContext extends ObjectContext {
   readonly changed: Map<string, ObservedNode>;
   /** The reasons why drains wait that only the actions have found, by node. */
   readonly waits: Map<string, Wait>;
-  /** Names of the nodes on which evictions were refused: for too long in a drain, or in a trial. */
+  /** Names of the nodes on which evictions were refused: for too long in a drain, for the sake of sessions, or in a trial. */
   readonly refusing: Set<string>;
   readonly workloads: Workloads;
+  readonly needs: SessionNeeds;
   /** Milliseconds before the deadline that the running step leaves to later ones. */
   reservedMs?: number;
   /** The nodes whose machines are ended together, after all other actions. */
@@ -75,7 +78,14 @@ export interface Ending {
 export interface Wait {
   readonly what: string;
   readonly overdue: boolean;
+  /** Left out for a step that every drain may have, such as the grace period of a pod. */
+  readonly cause?: WaitCause | undefined;
+  /** Takes the place of the object's `drainWarningSeconds`. */
+  readonly warningSeconds?: number | undefined;
 }
+
+/** `session-need`: see `SessionNeeds`. `replica`: the last one of a workload. `minimum`: that of Ready servers. */
+export type WaitCause = 'session' | 'session-need' | 'job' | 'replica' | 'minimum' | 'budget' | 'webhook' | 'error';
 
 export type Answer<T> = { readonly ok: true; readonly value: T } | { readonly ok: false; readonly error: CallError };
 
@@ -217,8 +227,21 @@ export async function patchNode(
   const cordoning = patch.unschedulable ? 'cordon' : 'uncordon';
   const operation = patch.unschedulable === undefined ? 'annotate' : cordoning;
   const answer = await attempt(context, operation, fresh.name, () => context.cluster.patchNode(fresh, patch));
-  if (answer.ok) context.changed.set(fresh.name, answer.value);
+  if (!answer.ok) return answer;
+  context.changed.set(fresh.name, answer.value);
+  context.needs.updateNode(answer.value);
   return answer;
+}
+
+/** Notes that the drain of a node waits for `holds`. Unless they are brief, another node may go in its place. */
+export function waitForSessions(context: TickContext, node: string, holds: readonly SessionHold[], more?: Wait): void {
+  const lasting = holds.filter(({ isBrief }) => !isBrief);
+  const [first, ...others] = lasting.length > 0 ? lasting : holds;
+  const rest = others.length > 0 ? ` (and ${countedNoun(others.length, 'more pod')})` : '';
+  const what = [`${first?.why}${rest}`, more?.what ?? []].flat().join('; ');
+  const forSessions = { cause: 'session-need', warningSeconds: context.needs.warningSeconds } as const;
+  context.waits.set(node, { overdue: false, ...more, what, ...(lasting.length > 0 && forSessions) });
+  if (lasting.length > 0) context.refusing.add(node);
 }
 
 /** The node as it is now. Undefined: it is gone, or could not be read. */

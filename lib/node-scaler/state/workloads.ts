@@ -78,8 +78,13 @@ export class Workloads {
   isLastReady(pod: ObservedPod): boolean {
     const workload = workloadOf(pod);
     if (workload === undefined || !pod.ready) return false;
-    const others = this.#replicasOf(workload).filter(({ name }) => name !== pod.name);
+    const others = this.otherReplicasOf(pod);
     return (others.length > 0 || this.#reduced.has(workload)) && !others.some((one) => one.ready && this.#stays(one));
+  }
+
+  otherReplicasOf(pod: ObservedPod): ObservedPod[] {
+    const workload = workloadOf(pod);
+    return workload === undefined ? [] : this.#replicasOf(workload).filter(({ name }) => name !== pod.name);
   }
 
   /**

@@ -194,9 +194,9 @@ export class AksPool extends CloudPool<AksReading> {
     const channels = [upgradeChannel, nodeOSUpgradeChannel].filter((one) => one && !/^(none|unmanaged)$/i.test(one));
     const warnings = [
       channels.length > 0 &&
-        `auto-upgrade is on (${channels.join(', ')}), and an upgrade terminates nodes with their games, as AKS auto-repair does with a node that is not ready: set a maintenance window, or turn it off (\`az aks update --auto-upgrade-channel none --node-os-upgrade-channel None\`)`,
+        `auto-upgrade is on (${channels.join(', ')}), and an upgrade terminates nodes with their pods, as AKS auto-repair does with a node that is not ready: set a maintenance window, or turn it off (\`az aks update --auto-upgrade-channel none --node-os-upgrade-channel None\`)`,
       pool.scaleSetPriority === 'Spot' &&
-        `node pool ${this.name} has Spot machines, which Azure evicts without a drain, even during games: accept that, or use a pool with \`--priority Regular\``,
+        `node pool ${this.name} has Spot machines, which Azure evicts without a drain, whatever runs there: accept that, or use a pool with \`--priority Regular\``,
       hasFailed(pool) && (frozenBecause ?? this.#lastOperation(pool)),
     ];
     return warnings.filter((one) => typeof one === 'string');

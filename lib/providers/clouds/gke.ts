@@ -212,11 +212,11 @@ export class GkePool extends CloudPool<GkeReading> {
       : `accept that, or turn it off (\`${update} --no-enable-autorepair\`)`;
     const warnings = [
       management?.autoUpgrade &&
-        `auto-upgrade is on, and an upgrade terminates nodes with their games: ${againstUpgrade}`,
+        `auto-upgrade is on, and an upgrade terminates nodes with their pods: ${againstUpgrade}`,
       management?.autoRepair &&
-        `auto-repair is on, and recreates a node that is not ready with its games: ${againstRepair}`,
+        `auto-repair is on, and recreates a node that is not ready with its pods: ${againstRepair}`,
       (config?.spot || config?.preemptible) &&
-        `node pool ${this.name} has Spot or preemptible machines, which Google terminates at short notice, even during games: accept that, or use a pool of standard machines`,
+        `node pool ${this.name} has Spot or preemptible machines, which Google terminates at short notice, whatever runs there: accept that, or use a pool of standard machines`,
       /ERROR/.test(status) &&
         `node pool ${this.name} is ${status} (${errorLine(statusMessage ?? 'no reason is given')}). Berth scales it anyway: check that its nodes work`,
       this.#unread && `an operation cannot be read, so its failure would not be seen: ${this.#unread}`,

@@ -137,6 +137,12 @@ export class ScalerWorld {
           const server = this.servers.get(`${namespace}/${name}`);
           if (server) this.servers.set(`${namespace}/${name}`, { ...server, warned: true });
         }),
+      labelGameServer: ({ namespace, name }, draining) =>
+        call('labelGameServer', name, () => {
+          const server = this.servers.get(`${namespace}/${name}`);
+          const resourceVersion = this.nextVersion();
+          if (server) this.servers.set(`${namespace}/${name}`, { ...server, draining, resourceVersion });
+        }),
       deleteNode: (node) => call('deleteNode', node.name, () => this.#deleteNode(node)),
     };
   }

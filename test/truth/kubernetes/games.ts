@@ -10,7 +10,7 @@ export class Games {
   }
 
   /** Starts a game server with its pod on a node. */
-  async start(name: string, nodeName: string, state: string): Promise<void> {
+  async start(name: string, nodeName: string, state: string, spec: object = {}): Promise<void> {
     const { ask } = this.#client;
     const server = {
       ...gameServer(name, state, { finalizers: ['agones.dev/controller'] }),
@@ -19,7 +19,7 @@ export class Games {
     const { uid } = (await ask(post(SERVERS, server))).body.metadata;
     const owner = { apiVersion: 'agones.dev/v1', kind: 'GameServer', name, uid, controller: true };
     const labels = { contract: 'yes', 'agones.dev/role': 'gameserver' };
-    await ask(post(PODS, pod(name, { nodeName }, { labels, ownerReferences: [owner] })));
+    await ask(post(PODS, pod(name, { ...spec, nodeName }, { labels, ownerReferences: [owner] })));
     await ask(patch(`${PODS}/${name}/status`, MERGE, { status: { phase: 'Running' } }));
   }
 

@@ -87,3 +87,20 @@ export function webhookAt(url: string, caPem: string): object {
   const kind = 'ValidatingWebhookConfiguration';
   return { apiVersion: 'admissionregistration.k8s.io/v1', kind, metadata: { name: 'policy' }, webhooks: [webhook] };
 }
+
+/** CoreDNS as EKS installs it. */
+export const DNS: readonly object[] = [
+  workload('Deployment', 'kube-system/coredns', {
+    replicas: 2,
+    template: template('coredns', '100m', { priorityClassName: 'system-cluster-critical' }),
+  }),
+  {
+    apiVersion: 'policy/v1',
+    kind: 'PodDisruptionBudget',
+    metadata: { namespace: 'kube-system', name: 'coredns' },
+    spec: { maxUnavailable: 1, selector: { matchLabels: { app: 'coredns' } } },
+  },
+];
+
+/** The spec of a game's pod. Four of them fill a node. */
+export const GAME: object = { containers: [{ name: 'game', image: 'game', resources: { requests: { cpu: '1' } } }] };

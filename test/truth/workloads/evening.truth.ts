@@ -1,7 +1,7 @@
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { App, Stack } from 'aws-cdk-lib';
-import { afterAll, expect, test } from 'vitest';
+import { afterAll, expect, onTestFinished, test } from 'vitest';
 import { BerthControlPlane } from '../../../infra/constructs/index.ts';
 import { initApp } from '../../../infra/init/index.ts';
 import { PACKAGE_ROOT } from '../../../lib/installation/root.ts';
@@ -12,10 +12,11 @@ import { blockWith } from '../../support/code-blocks.ts';
 import { Kubectl } from '../../support/kubectl.ts';
 import { temporaryFolder } from '../command.ts';
 import { clientOf } from '../kubernetes/client.ts';
-import { POOLS, post } from '../kubernetes/objects.ts';
+import { Games } from '../kubernetes/games.ts';
+import { MERGE, PODS, POOLS, patch, post, SERVERS } from '../kubernetes/objects.ts';
 import { realServer } from '../kubernetes/servers.ts';
-import { APPLICATIONS, JOB, NETWORK } from './applications.ts';
-import { appOf, pathOf } from './kubelets.ts';
+import { APPLICATIONS, DNS, GAME, JOB, NETWORK } from './applications.ts';
+import { appOf, isReady, pathOf } from './kubelets.ts';
 import { type Office, openOffice } from './office.ts';
 
 const folder = temporaryFolder();
@@ -83,6 +84,56 @@ test('the command that berth init --eks prints installs its manifest in an empty
   await runIn(directory, ['sh', '-c', command], { HOME: directory, KUBECONFIG: join(folder, 'kubeconfig') });
   await expect.poll(() => client.ask({ path: `${POOLS}/workers`, as: 'scaler' })).toMatchObject({ status: 200 });
   await kubectl.say('delete', '-f', join(directory, 'berth.yaml'));
+});
+
+test('with the remaining nodes full of games, CoreDNS keeps its node, and the scheduler preempts no game', async () => {
+  for (const objects of synthesizedManifests()) await apply(...objects);
+  await kubectl.say('apply', '-f', join(PACKAGE_ROOT, 'test/truth/kubernetes/agones.yaml'));
+  for (const path of [POOLS, SERVERS])
+    await expect.poll(() => client.ask({ path, as: 'scaler' })).toMatchObject({ status: 200 });
+  const retarget = (replicas: number) =>
+    client.ask(patch(`${POOLS}/workers`, MERGE, { spec: { replicas, schedules: [] } }));
+  const { kubelets, machines, pass } = await openOffice(client);
+  const games = new Games(client);
+  onTestFinished(async () => {
+    await kubectl.say('delete', '--namespace=kube-system', 'deployment/coredns', 'pdb/coredns');
+    await kubectl.say('delete', 'gsn,nodes,pods', '--all', '--all-namespaces', '--force');
+  });
+  const state = async () => {
+    const ready = (await kubelets.pods()).filter(isReady);
+    const running = (await kubelets.list(PODS)).filter(({ metadata }) => !metadata.deletionTimestamp);
+    return {
+      machines: machines().length,
+      games: running.length,
+      dns: ready.filter((pod) => appOf(pod) === 'coredns').length,
+    };
+  };
+  await apply(NETWORK);
+  await retarget(3);
+  await pass(5);
+  const nodes = machines().map(({ node }) => node);
+  const names = Array.from({ length: 8 }, (_, at) => `game-${at}`);
+  for (const [at, name] of names.entries()) await games.start(name, nodes[at % 2] as string, 'Allocated', GAME);
+  await apply(...DNS);
+  await pass(2);
+  expect(await state(), 'by day').toEqual({ machines: 3, games: 8, dns: 2 });
+
+  await retarget(2);
+  await pass(4);
+  expect(await state(), 'in the evening').toEqual({ machines: 3, games: 8, dns: 2 });
+  expect((await client.ask({ path: `${POOLS}/workers` })).body.status.drains).toMatchObject([
+    { node: nodes[2], waitsFor: expect.stringContaining('no remaining node has room for kube-system/coredns') },
+  ]);
+
+  await retarget(0);
+  await pass(3);
+  expect(await state(), 'at a target of 0').toEqual({ machines: 3, games: 8, dns: 1 });
+  const marked = `${SERVERS}?labelSelector=stable.agones.dev/draining`;
+  expect(await kubelets.list(marked)).toHaveLength(8);
+
+  for (const name of names) await games.end(name);
+  for (let minute = 0; minute < 20 && machines().length > 0; minute++) await pass(1);
+  expect(machines(), 'after the games').toEqual([]);
 });
 
 test('the applications run through the evening, sleep at night, and come back in the morning', async () => {

@@ -1,6 +1,6 @@
 import * as z from 'zod/mini';
 import { nodeId, poolName } from '../../../ids.ts';
-import { HISTORY_KINDS, type HistoryEvent, type HistoryKind } from '../../../model/history.ts';
+import { DRAIN_KINDS, HISTORY_KINDS, type HistoryEvent, type HistoryKind } from '../../../model/history.ts';
 import { integer, listOf, objectOf, oneOf, parsed } from '../../../schema.ts';
 import { EVENTS } from '../../../settings/stored-events.ts';
 import { EVENTS_PARTITION, entryAt, eventFromItem, type StoredEvent } from '../../../store/history-items.ts';
@@ -157,7 +157,7 @@ function passes(event: HistoryEvent, { pool, service, node, group, kinds, level 
   if (!is(pool, event.pool) || (kinds && !kinds.includes(event.kind))) return false;
   if (level === 'warning' && event.level !== level) return false;
   // Those that were left out may have been about anything in their pool, or in their cluster.
-  const isOfGroups = event.pool === undefined || event.kind === 'group-scaled';
+  const isOfGroups = event.pool === undefined || ['group-scaled', ...DRAIN_KINDS].includes(event.kind);
   if (event.omitted !== undefined) return (isOfGroups ? (service ?? node) : group) === undefined;
   return is(service, event.serviceId, event.slot) && is(node, event.nodeId) && is(group, event.group);
 }

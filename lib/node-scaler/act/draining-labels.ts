@@ -1,0 +1,51 @@
+import { SCALER } from '../../settings/settings.ts';
+import { cordonerOf, isOnHold } from '../state/annotations.ts';
+import type { ClusterSnapshot, ObservedGameServer, ObservedNode } from '../state/observation.ts';
+import { nodeOf } from '../state/sessions.ts';
+import { attempt, type TickContext } from '../state/tick-context.ts';
+
+/** Agones's allocator never looks at nodes. A label lets an allocation avoid the servers on those that are draining. */
+
+interface LabelChange {
+  readonly server: ObservedGameServer;
+  readonly isDraining: boolean;
+  /** The object that reports a failure. */
+  readonly context: TickContext;
+}
+
+/** A server that cannot be patched must not hold up the others, and a webhook that hangs must not fill the tick. */
+const MOST_FAILURES = 3;
+
+/** Runs after the actions of all objects, in the time that they have left. The next tick continues. */
+export async function labelDrainingServers(snapshot: ClusterSnapshot, contexts: readonly TickContext[]): Promise<void> {
+  let failures = 0;
+  for (const { server, isDraining, context } of changesOf(snapshot, contexts).slice(0, SCALER.labelsPerTick)) {
+    if (failures === MOST_FAILURES || context.clock() >= context.deadline) return;
+    if (context.halted || context.throttled.has('labelGameServer')) continue;
+    const { ok } = await attempt(context, 'labelGameServer', server.name, () =>
+      context.cluster.labelGameServer(server, isDraining),
+    );
+    if (!ok) failures += 1;
+  }
+}
+
+/** Removals come first, because a wrong label keeps players from a server that stays. */
+function changesOf({ nodes, gameServers }: ClusterSnapshot, contexts: readonly TickContext[]): LabelChange[] {
+  const changed = new Map(contexts.flatMap((context) => [...context.changed]));
+  const drainers = new Map(nodes.map((node) => [node.name, drainerOf(changed.get(node.name) ?? node)]));
+  const unpaused = new Map(contexts.filter(({ spec }) => !spec.paused).map((context) => [context.object, context]));
+  const changes = gameServers.flatMap((server): LabelChange[] => {
+    const drainer = drainers.get(nodeOf(server) ?? '');
+    const isDraining = drainer !== undefined;
+    const isDue = isDraining ? server.state === 'Allocated' && !server.draining : server.draining;
+    // A label is removed whichever object has set it, since that one may be gone.
+    const context = isDraining ? unpaused.get(drainer) : contexts[0];
+    return isDue && !server.deleting && context !== undefined ? [{ server, isDraining, context }] : [];
+  });
+  return changes.sort((a, b) => Number(a.isDraining) - Number(b.isDraining));
+}
+
+/** The name of the object that drains a node. Undefined: none does. */
+function drainerOf(node: ObservedNode): string | undefined {
+  return node.unschedulable && !isOnHold(node) ? cordonerOf(node) : undefined;
+}

@@ -1,0 +1,134 @@
+import { groupBy } from '../../group-by.ts';
+import { sha256 } from '../../hash.ts';
+import type { HistoryEvent } from '../../model/history.ts';
+import { SCALER } from '../../settings/settings.ts';
+import { countedNoun, listed } from '../../text.ts';
+import type { Drain } from '../plan/drain.ts';
+import type { TickPlan } from '../plan/plan.ts';
+import type { Action } from '../state/actions.ts';
+import { cordonIdOf, NODE_ANNOTATIONS } from '../state/annotations.ts';
+import type { PoolMemory } from '../state/memory.ts';
+import type { PoolNode } from '../state/node-pool.ts';
+import type { PoolState } from '../state/observation.ts';
+import { fullName } from '../state/sessions.ts';
+
+/** The events that `berth events` keeps about drains. Those of Kubernetes are gone after an hour. */
+
+/** An event without its id and its cluster, which the deciding part does not know. */
+export type DrainEvent = Omit<HistoryEvent, 'id' | 'cluster'>;
+
+/** What has happened to one node. `text` continues a sentence about the node. */
+interface Happening extends Pick<HistoryEvent, 'level'> {
+  readonly kind: keyof typeof SUMMARIES;
+  readonly node: string;
+  readonly text: string;
+}
+
+const SUMMARIES = {
+  'node-cordoned': 'were cordoned',
+  'node-uncordoned': 'were returned to service',
+  'pods-evicted': 'had pods evicted',
+  'drain-blocked': 'cannot be removed yet',
+  'node-removed': 'were removed',
+} as const;
+
+interface DrainHistory {
+  readonly events: readonly DrainEvent[];
+  readonly memory: PoolMemory['toldBlocks'];
+}
+
+export function drainHistory(
+  state: PoolState,
+  plan: TickPlan,
+  actions: readonly Action[],
+  drains: readonly Drain[],
+): DrainHistory {
+  const blocks = newBlocks(state, drains);
+  const happenings = [...happeningsOf(actions, plan), ...blocks.happenings];
+  const subject = { at: state.now, group: state.object, ...poolOf(state) };
+  const events = [...groupBy(happenings, ({ kind, level }) => `${kind} ${level}`).values()].flatMap((alike) =>
+    summedUp(alike, state.object).map((event) => ({ ...subject, ...event })),
+  );
+  return { events, memory: blocks.memory };
+}
+
+/** The pool that an agent group serves, so that the events of that pool include the group's. */
+function poolOf({ snapshot: { demand } }: PoolState): Pick<HistoryEvent, 'pool'> {
+  return demand === undefined ? {} : { pool: demand.status.pool };
+}
+
+/** One event for each of a few nodes, and one for all if there are more. */
+function summedUp(alike: readonly Happening[], group: string): Omit<DrainEvent, 'at'>[] {
+  const [first] = alike;
+  if (first === undefined || alike.length <= SCALER.drainEventsPerKind) {
+    return alike.map(({ kind, level, node, text }) => {
+      return { kind, level, nodeId: node, message: `Node ${node} of node group ${group} ${text}.` };
+    });
+  }
+  const { kind, level, node, text } = first;
+  const names = listed(
+    alike.map((one) => one.node),
+    3,
+  );
+  const message = `${alike.length} nodes of node group ${group} ${SUMMARIES[kind]}: ${names}. For example, ${node} ${text}.`;
+  return [{ kind, level, message }];
+}
+
+function happeningsOf(actions: readonly Action[], { pool, effective }: TickPlan): Happening[] {
+  if (actions.length === 0) return [];
+  const nodes = new Map(pool.nodes.map((one) => [one.node.name, one]));
+  const evicted = groupBy(
+    actions.filter((action) => action.kind === 'pod-evicted'),
+    ({ node }) => node,
+  );
+  const target = `the target is ${countedNoun(effective.replicas, 'node')}`;
+  const info = (kind: Happening['kind'], node: string, text: string): Happening[] => [
+    { kind, level: 'info', node, text },
+  ];
+  const ofNodes = actions.flatMap((action): Happening[] => {
+    if (action.kind === 'cordoned') return info('node-cordoned', action.node, `was cordoned (${action.why ?? target})`);
+    if (action.kind === 'uncordoned')
+      return info('node-uncordoned', action.node, `was returned to service (${action.why ?? target})`);
+    if (action.kind !== 'machine-ended') return [];
+    const one = nodes.get(action.node);
+    const why = action.why ?? one?.node.annotations[NODE_ANNOTATIONS.cordonedFor] ?? target;
+    const machine = `its machine${action.instance === undefined ? '' : ` ${action.instance}`} was terminated`;
+    const lost = stillRunningOn(one, new Set(evicted.get(action.node)?.map(fullName)));
+    return info('node-removed', action.node, `was removed (${why}), and ${machine}${lost}`);
+  });
+  const ofPods = [...evicted].flatMap(([node, pods]) => {
+    const names = listed(pods.map(fullName), SCALER.namesInMessage);
+    return info('pods-evicted', node, `had ${countedNoun(pods.length, 'pod')} evicted for its drain: ${names}`);
+  });
+  return [...ofPods, ...ofNodes];
+}
+
+function stillRunningOn(one: PoolNode | undefined, evicted: ReadonlySet<string>): string {
+  const pods = (one?.plainPods ?? []).filter(({ deleting }) => !deleting).map(fullName);
+  const left = pods.filter((name) => !evicted.has(name));
+  return left.length === 0
+    ? ''
+    : `. These pods ended with it, without an eviction: ${listed(left, SCALER.namesInMessage)}`;
+}
+
+/** Each cause of a drain's wait is told once, and so is the moment from which the drain is reported as blocked. */
+function newBlocks(
+  { memory }: PoolState,
+  drains: readonly Drain[],
+): { readonly happenings: Happening[]; readonly memory: PoolMemory['toldBlocks'] } {
+  const before = new Map(memory?.toldBlocks?.map(({ drain, causes }) => [drain, causes]));
+  const happenings: Happening[] = [];
+  const told: NonNullable<PoolMemory['toldBlocks']> = [];
+  for (const { node, waitsFor, cause, isReported } of drains) {
+    if (told.length === SCALER.blockedDrainsRemembered) break;
+    const drain = sha256(cordonIdOf(node)).toString('base64url', 0, 6);
+    const known = before.get(drain) ?? [];
+    const fresh = [cause ?? [], isReported ? 'reported' : []].flat().filter((one) => !known.includes(one));
+    if (fresh.length > 0) {
+      const level = isReported ? 'warning' : 'info';
+      happenings.push({ kind: 'drain-blocked', level, node: node.name, text: `cannot be removed yet: ${waitsFor}` });
+    }
+    if (known.length + fresh.length > 0) told.push({ drain, causes: [...known, ...fresh] });
+  }
+  return { happenings, memory: told.length > 0 ? told : undefined };
+}

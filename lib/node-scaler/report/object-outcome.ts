@@ -1,0 +1,108 @@
+import type { CronTimes } from '../gameservernode/cron-times.ts';
+import { watchedMachines } from '../plan/announcements.ts';
+import type { BoundedPlan } from '../plan/broken-nodes.ts';
+import { lookAt } from '../plan/budget.ts';
+import { drainsBlocked, drainsOf } from '../plan/drain.ts';
+import { leftCordoned } from '../plan/left-cordoned.ts';
+import { offTarget } from '../plan/off-target.ts';
+import { changedByOthers, sizesAfter } from '../plan/other-writers.ts';
+import type { TickPlan } from '../plan/plan.ts';
+import { admissionFindings, ownerlessWarnings, preemptionWarnings } from '../plan/warnings.ts';
+import { undoneCordonsOf } from '../state/node-pool.ts';
+import type { PoolState } from '../state/observation.ts';
+import { refusalsAfter } from '../state/refusals.ts';
+import type { TickContext } from '../state/tick-context.ts';
+import type { ObjectOutcome, Prepared } from './accept.ts';
+import { drainHistory } from './drain-history.ts';
+import { deletionReasons } from './events.ts';
+import { failedWrites } from './failed-writes.ts';
+import { reportPods } from './pending-pods.ts';
+import { poolStatusOf } from './status.ts';
+
+export interface Decided {
+  readonly poolState: PoolState;
+  readonly plan: TickPlan;
+  readonly rounds: BoundedPlan['memory'];
+}
+
+/** An object whose actions have been carried out. */
+export interface ActedObject {
+  readonly one: Prepared;
+  readonly decided: Decided;
+  readonly context: TickContext;
+  readonly nodegroupWarnings: readonly string[];
+}
+
+/** The status, the report, the events and the memory of an object after its actions. It makes no call. */
+export function outcomeOf(
+  { one, decided, context, nodegroupWarnings }: ActedObject,
+  { isDry, times }: { readonly isDry?: boolean; readonly times: CronTimes },
+): ObjectOutcome {
+  const { poolState, plan } = decided;
+  const { snapshot } = poolState;
+  const { actions, errors, outOfTime } = context;
+  const writes = failedWrites(errors, poolState);
+  const left = leftCordoned(poolState, plan.pool);
+  const others = changedByOthers(poolState, plan);
+  const found = [
+    ...context.findings,
+    ...admissionFindings(errors),
+    ...writes.findings,
+    ...left.findings,
+    ...others.findings,
+    ...(plan.buffer?.findings ?? []),
+  ];
+  const drains = plan.idleReason ? [] : drainsOf(poolState, plan.pool, context.waits);
+  const blocked = drainsBlocked(drains, poolState);
+  const missed = offTarget(poolState, plan, { ...context, findings: [...found, ...blocked] });
+  const pods = reportPods(poolState, plan);
+  const findings = [...found, ...missed.findings, ...pods.findings];
+  const warnings = [
+    ...(plan.buffer?.warnings ?? []),
+    ...one.warnings,
+    ...nodegroupWarnings,
+    ...(poolState.group?.readWarnings ?? []),
+  ];
+  // Pods come and go, so a status that named them would change in every tick.
+  if (isDry) warnings.push(...ownerlessWarnings(plan.pool), ...preemptionWarnings(poolState, plan.pool));
+  const acted = isDry ? { ledger: one.ledger, waits: context.waits } : context;
+  const status = poolStatusOf(poolState, plan, { ...acted, findings, warnings, conditions: pods.conditions }, times);
+  const machines = watchedMachines(poolState.group, actions);
+  const history = drainHistory(poolState, plan, actions, drains);
+  const memory = {
+    ...one.memory,
+    ...pods.memory,
+    seen: lookAt(poolState, plan.pool),
+    buffer: plan.buffer?.memory,
+    demand: snapshot.demand?.memory,
+    failed: writes.failed,
+    offTarget: missed.memory,
+    brokenRounds: decided.rounds[mayHaveOrdered(context) ? 'afterOrder' : 'otherwise'],
+    foreignCordons: left.memory,
+    contest: others.memory,
+    refusals: refusalsAfter(poolState, plan.pool, context.refusing),
+    reduced: context.workloads.reducedBy(plan.pool, poolState, context.changed),
+    toldBlocks: history.memory,
+    sizes: sizesAfter(poolState, context),
+    undoneCordons: undoneCordonsOf(poolState, context.changed),
+  };
+  const report = { actions, reasons: deletionReasons(context), errors, findings, outOfTime };
+  const withTasks = plan.pool.nodes.flatMap(({ node, instance }) =>
+    instance !== undefined && (node.tasks || snapshot.tasksUnknown) ? [instance] : [],
+  );
+  return {
+    name: one.name,
+    status,
+    memory,
+    problems: [],
+    report,
+    machines,
+    ...(withTasks.length > 0 && { withTasks }),
+    ...(history.events.length > 0 && { history: history.events }),
+  };
+}
+
+function mayHaveOrdered({ actions, errors }: TickContext): boolean {
+  const isUnanswered = errors.some(({ operation, kind }) => operation === 'increase' && kind === 'unknown');
+  return isUnanswered || actions.some(({ kind }) => kind === 'increased');
+}

@@ -1,0 +1,70 @@
+import { groupBy } from '../../group-by.ts';
+import type { ClusterSnapshot, ObservedNode, ObservedPod } from './observation.ts';
+import { perSnapshot } from './per-snapshot.ts';
+import { mayRunOn } from './pod-fit.ts';
+import { fits, occupy, residentsIn, roomOn, uncordoned } from './room.ts';
+import { fullName, isProtected, podRoles, type SessionRules } from './sessions.ts';
+
+/**
+ * The scheduler makes room for a pod by deleting pods of a lower priority. It does so even against a disruption budget,
+ * and knows nothing of sessions.
+ */
+
+/** True if the scheduler may delete `victim` to make room for `pod`. */
+export function outranks(pod: ObservedPod, victim: ObservedPod): boolean {
+  return !pod.neverPreempts && (pod.priority ?? 0) > (victim.priority ?? 0);
+}
+
+function lowestInPriority(pods: readonly ObservedPod[]): ObservedPod | undefined {
+  return pods.length === 0 ? undefined : pods.reduce((a, b) => ((b.priority ?? 0) < (a.priority ?? 0) ? b : a));
+}
+
+/** Those of `pods` that are a session by `rules`, or that belong to one of `servers` which has one. */
+export function sessionPodsAmong(
+  pods: readonly ObservedPod[],
+  servers: ClusterSnapshot['gameServers'],
+  rules: SessionRules,
+): ObservedPod[] {
+  const roleOf = podRoles(rules);
+  const inUse = new Set(servers.filter((server) => isProtected(server, rules)).map(fullName));
+  return pods.filter((pod) => {
+    const role = roleOf(pod);
+    return role === 'game' ? inUse.has(fullName(pod)) : role === 'session' || role === 'marked';
+  });
+}
+
+/** For each node that has some of `pods`, the one that the scheduler would preempt first. */
+export function firstVictims(nodes: readonly ObservedNode[], pods: readonly ObservedPod[]): Map<string, ObservedPod> {
+  const byNode = groupBy(pods, ({ nodeName }) => nodeName);
+  const victims = new Map<string, ObservedPod>();
+  for (const { name } of nodes) {
+    const victim = lowestInPriority(byNode.get(name) ?? []);
+    if (victim !== undefined) victims.set(name, victim);
+  }
+  return victims;
+}
+
+/** The pods without a node, the highest priority first, as in the scheduler's queue. */
+const queueOf = perSnapshot(({ pods }) =>
+  pods.filter(({ waiting, deleting }) => waiting && !deleting).sort((a, b) => (b.priority ?? 0) - (a.priority ?? 0)),
+);
+
+/** True if the uncordon of a node would let pods that wait preempt one of its `sessions`. */
+export function invitesPreemption(
+  node: ObservedNode,
+  sessions: readonly ObservedPod[],
+  snapshot: ClusterSnapshot,
+): boolean {
+  const victim = lowestInPriority(sessions);
+  if (victim === undefined) return false;
+  const [open, residents] = [uncordoned(node), residentsIn(snapshot).get(node.name) ?? []];
+  const room = roomOn(node, residents);
+  for (const pod of queueOf(snapshot)) {
+    if ((pod.priority ?? 0) <= (victim.priority ?? 0)) return false;
+    if (!mayRunOn(open, pod.waiting)) continue;
+    const staying = residents.filter((resident) => !outranks(pod, resident));
+    if (fits(pod, room)) occupy(room, pod, 1);
+    else if (outranks(pod, victim) && fits(pod, roomOn(node, staying))) return true;
+  }
+  return false;
+}

@@ -1,0 +1,67 @@
+import { SCALER } from '../../settings/settings.ts';
+import type { ClusterSnapshot, ObservedNode, ObservedPod } from './observation.ts';
+import { collides } from './pod-fit.ts';
+import { fits, type Mover, mayMoveTo, occupy, type Room, residentsIn, roomOn, uncordoned } from './room.ts';
+import { isRunning } from './sessions.ts';
+import { takesPods } from './workloads.ts';
+
+/** `contested`: the pods that are on their way may take the room first. The next tick sees where they have gone. */
+export type RoomVerdict = 'free' | 'contested' | 'none';
+
+/** The room on the nodes that take pods, while one tick cordons nodes and evicts pods. */
+export class RemainingRoom {
+  readonly #snapshot: ClusterSnapshot;
+  readonly #nodes: Map<string, ObservedNode>;
+  readonly #rooms = new Map<string, Room>();
+  /** What the pods on their way need, as negative numbers. */
+  readonly #underWay: Room = { taken: [], cpu: 0, memory: 0, pods: 0 };
+  #looks = 0;
+
+  constructor(snapshot: ClusterSnapshot) {
+    this.#snapshot = snapshot;
+    this.#nodes = new Map(snapshot.nodes.map((node) => [node.name, node]));
+    // Only a StatefulSet makes a successor after its pod has gone.
+    for (const pod of snapshot.pods) {
+      if (pod.deleting && pod.ownerKind === 'StatefulSet' && isRunning(pod)) this.expect(pod, 1);
+    }
+  }
+
+  node(name: string | undefined): ObservedNode | undefined {
+    return this.#nodes.get(name ?? '');
+  }
+
+  /** Follows a cordon or an uncordon. */
+  update(node: ObservedNode): void {
+    this.#nodes.set(node.name, node.unschedulable ? node : uncordoned(node));
+  }
+
+  /** Counts the successor of a pod as being on its way, or takes that back with `times` -1. */
+  expect(pod: ObservedPod, times: 1 | -1): void {
+    occupy(this.#underWay, pod, times);
+  }
+
+  /**
+   * The scheduler chooses the nodes, so the room is only free if it lasts wherever the pods on their way go: one node
+   * holds them all, or more nodes have room than they can take. After `SCALER.fitLooks` no room is found any more.
+   */
+  roomFor(mover: Mover): RoomVerdict {
+    const { pod } = mover;
+    const { cpu, memory, pods, taken } = this.#underWay;
+    let found = 0;
+    for (const node of this.#nodes.values()) {
+      if (++this.#looks > SCALER.fitLooks) break;
+      if (!takesPods(node)) continue;
+      const room = this.#roomOn(node);
+      if (!fits(pod, room) || !mayMoveTo(node, mover)) continue;
+      const shared = { ...room, cpu: room.cpu + cpu, memory: room.memory + memory, pods: room.pods + pods };
+      if (++found > -pods || (fits(pod, shared) && !collides(pod, taken))) return 'free';
+    }
+    return found > 0 ? 'contested' : 'none';
+  }
+
+  #roomOn(node: ObservedNode): Room {
+    const room = this.#rooms.get(node.name) ?? roomOn(node, residentsIn(this.#snapshot).get(node.name));
+    this.#rooms.set(node.name, room);
+    return room;
+  }
+}

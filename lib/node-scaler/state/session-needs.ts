@@ -1,0 +1,130 @@
+import type { GameServerNodeSpec } from '../gameservernode/spec.ts';
+import { isPendingDelete } from './annotations.ts';
+import { announcementOf } from './health.ts';
+import type { ClusterSnapshot, ObservedGameServer, ObservedNode, ObservedPod } from './observation.ts';
+import { firstVictims, outranks, sessionPodsAmong } from './preemption.ts';
+import { RemainingRoom } from './remaining-room.ts';
+import { type Mover, mayMoveTo, moverOf } from './room.ts';
+import { fullName, isRunningGamePod } from './sessions.ts';
+import { isCritical, takesPods, type Workloads } from './workloads.ts';
+
+/** Why a pod stays for the sake of sessions. `isBrief`: only until the pods that were evicted before it have their nodes. */
+export interface SessionHold {
+  readonly why: string;
+  readonly isBrief: boolean;
+}
+
+/**
+ * Keeps the pods that sessions need or compete with, unless a remaining node has room for them. All objects of a cluster
+ * share this during one tick, because games and add-ons may run in different node groups.
+ */
+export class SessionNeeds {
+  /** Seconds after which a wait for sessions is reported. They may belong to any object, so the most patient decides. */
+  readonly warningSeconds: number;
+  readonly #snapshot: ClusterSnapshot;
+  readonly #specs: readonly GameServerNodeSpec[];
+  readonly #workloads: Workloads;
+  readonly #room: RemainingRoom;
+  /** Full names of the pods that this tick lets go. */
+  readonly #leaving = new Set<string>();
+  #sessions: ReadonlyMap<string, ObservedPod> | undefined;
+  #gamePods: ReadonlyMap<string, ObservedPod> | undefined;
+
+  constructor(snapshot: ClusterSnapshot, specs: readonly GameServerNodeSpec[], workloads: Workloads) {
+    this.warningSeconds = Math.max(...specs.map(({ drainWarningSeconds }) => drainWarningSeconds));
+    this.#snapshot = snapshot;
+    this.#specs = specs;
+    this.#workloads = workloads;
+    this.#room = new RemainingRoom(snapshot);
+  }
+
+  /** Follows a cordon or an uncordon. */
+  updateNode(node: ObservedNode): void {
+    this.#room.update(node);
+  }
+
+  /**
+   * Counts a pod as leaving, unless it has to stay. Call this before the request, because other objects evict at the same
+   * time. The pods of a node that is not ready, or whose end is announced, are lost anyway, and never stay.
+   */
+  release(pod: ObservedPod, from: ObservedNode): SessionHold | undefined {
+    const mover = moverOf(pod, from);
+    const risk = from.ready && announcementOf(from) === undefined ? this.#riskOf(mover) : undefined;
+    const room = risk === undefined ? 'free' : this.#room.roomFor(mover);
+    if (room === 'none') return { why: `no remaining node has room for ${fullName(pod)}, ${risk}`, isBrief: false };
+    if (room === 'contested')
+      return { why: `${fullName(pod)} waits until the pods that left before it have been scheduled`, isBrief: true };
+    if (!this.#leaving.has(fullName(pod))) this.#room.expect(pod, 1);
+    this.#leaving.add(fullName(pod));
+    return undefined;
+  }
+
+  /** The same for the pod of a server, which its fleet replaces. */
+  releaseServer(server: ObservedGameServer, from: ObservedNode): SessionHold | undefined {
+    const pod = server.fleet === undefined ? undefined : this.#gamePodsByName().get(fullName(server));
+    return pod && this.release(pod, from);
+  }
+
+  /** Takes a release back, after the eviction was refused. */
+  keep(pod: ObservedPod): void {
+    if (this.#leaving.delete(fullName(pod))) this.#room.expect(pod, -1);
+  }
+
+  /** What the eviction of a pod costs if its successor finds no room. Undefined: nothing that concerns a session. */
+  #riskOf(mover: Mover): string | undefined {
+    const { pod } = mover;
+    const sessions = this.#sessionsByNode();
+    if (isCritical(pod) && sessions.size > 0 && this.#isLast(pod))
+      return 'which is the last replica of a critical workload that running sessions may need';
+    if (isAgonesController(pod) && (sessions.size > 0 || this.#leavesGamesBehind(mover)) && this.#isLast(pod))
+      return "which is the last replica of Agones's controller, without which no game server pod is removed";
+    for (const [node, session] of sessions) {
+      if (outranks(pod, session) && this.#isInReach(node, mover))
+        return `so the scheduler could preempt the session ${fullName(session)} for it`;
+    }
+    return undefined;
+  }
+
+  /** True if game server pods run on a node that is draining, or on another that the controller cannot follow them to. */
+  #leavesGamesBehind(mover: Mover): boolean {
+    return [...this.#gamePodsByName().values()].some(
+      ({ nodeName }) => this.#room.node(nodeName)?.ready && !this.#isInReach(nodeName, mover),
+    );
+  }
+
+  #isInReach(name: string | undefined, mover: Mover): boolean {
+    const node = this.#room.node(name);
+    return node !== undefined && takesPods(node) && mayMoveTo(node, mover);
+  }
+
+  /** A pod still looks ready for a while after its machine has ended, so its node is asked too. */
+  #isLast(pod: ObservedPod): boolean {
+    return !this.#workloads.otherReplicasOf(pod).some((other) => {
+      const node = this.#room.node(other.nodeName);
+      const isLasting = node?.ready && !node.deleting && !isPendingDelete(node) && announcementOf(node) === undefined;
+      return isLasting && other.ready && !other.deleting && !this.#leaving.has(fullName(other));
+    });
+  }
+
+  /** For each node with sessions, the one that would be preempted first. It is a session if any object says so. */
+  #sessionsByNode(): ReadonlyMap<string, ObservedPod> {
+    if (this.#sessions !== undefined) return this.#sessions;
+    const { nodes, pods, gameServers } = this.#snapshot;
+    const distinct = new Map(
+      this.#specs.map((one) => [JSON.stringify([one.sessions, one.protectWhile, one.honourSafeToEvict]), one]),
+    );
+    const sessions = [...distinct.values()].flatMap((rules) => sessionPodsAmong(pods, gameServers, rules));
+    this.#sessions = firstVictims(nodes, sessions);
+    return this.#sessions;
+  }
+
+  #gamePodsByName(): ReadonlyMap<string, ObservedPod> {
+    this.#gamePods ??= new Map(this.#snapshot.pods.filter(isRunningGamePod).map((pod) => [fullName(pod), pod]));
+    return this.#gamePods;
+  }
+}
+
+/** Its Helm chart gives it this label, and a priority that is far below that of critical pods. */
+function isAgonesController({ labels }: ObservedPod): boolean {
+  return labels['agones.dev/role'] === 'controller';
+}

@@ -24,3 +24,23 @@ export function expiryAfter(at: EpochMs, seconds: number): EpochSeconds {
 export function isoTime(at: EpochMs): string {
   return new Date(at).toISOString();
 }
+
+/** `Fri 2026-12-04 16:55 +01:00 Europe/Berlin`. */
+export function localTime(at: number, timeZone: string): string {
+  const parts = new Intl.DateTimeFormat('en-GB', {
+    timeZone,
+    weekday: 'short',
+    year: 'numeric',
+    month: '2-digit',
+    day: '2-digit',
+    hour: '2-digit',
+    minute: '2-digit',
+    hourCycle: 'h23',
+    timeZoneName: 'longOffset',
+  }).formatToParts(at);
+  const part = (type: Intl.DateTimeFormatPartTypes) => parts.find((one) => one.type === type)?.value ?? '';
+  const offset = part('timeZoneName').replace('GMT', '') || '+00:00';
+  const day = [part('year'), part('month'), part('day')].join('-');
+  const time = `${part('hour')}:${part('minute')}`;
+  return `${part('weekday')} ${day} ${time} ${offset} ${timeZone}`;
+}

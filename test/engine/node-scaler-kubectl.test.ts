@@ -28,7 +28,7 @@ test('the example of deploy/kubernetes reaches its target', async () => {
   expect((await bed.berth('status')).out).toMatch(/\ngame +- .+ NotSeenYet +-\n/);
   const { status, out } = await bed.berth('check');
   expect(status).toBe(0);
-  expect(out).toMatch(/\ngame +eks, group of 2 \(0 to 10\) +3 +2 +0 +0 +0 +ScalingUp +12 at 2026-01-16T15:55:00/);
+  expect(out).toMatch(/\ngame +eks, group of 2 \(0 to 10\) +3 +2 +0 +0 +0 +ScalingUp +12 at Fri 2026-01-16 16:55 /);
   expect(out).toContain('\ngame: would order 1 node\n');
 
   await bed.pass(2);
@@ -56,7 +56,7 @@ test('the example of deploy/kubernetes reaches its target', async () => {
   // It would be a heading with nothing below it.
   expect(description).not.toContain('Drains:');
   expect((await bed.berth('status')).out).toMatch(
-    /\ngame +eks, group of 3 \(0 to 10\) +3 +3 +0 +0 +0 +AtTarget +12 at 2026-01-16T15/,
+    /\ngame +eks, group of 3 \(0 to 10\) +3 +3 +0 +0 +0 +AtTarget +12 at Fri 2026-01-16 16:55 /,
   );
   expect((await bed.berth('check')).out).toContain('\ngame: would do nothing\n');
 });

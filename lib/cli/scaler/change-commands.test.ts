@@ -54,10 +54,17 @@ it.each([
   ['pause a nobody', 'no GameServerNode nobody; the cluster has: a, b'],
   ['override a --replicas 3', '--for 4h'],
   ['override a --replicas 3 --for 10', 'such as 30s, 10m'],
+  ['override a --replicas 3 --until 22:00', 'A time with a zone'],
+  ['override a --replicas 3 --until 2020-01-01T22:00Z', 'in the past'],
 ])('%s changes nothing, and says what is expected', async (line, says) => {
   const before = specs();
   expect(await berth(line)).toMatchObject({ status: 2, err: expect.stringContaining(says) });
   expect(specs()).toEqual(before);
+});
+
+it('override ends at the time of --until', async () => {
+  expect((await berth('override a --replicas 3 --until 2090-01-01T22:00+01:00')).status).toBe(0);
+  expect(specs()[0]).toMatchObject({ overrides: [{ replicas: 3, end: '2090-01-01T21:00:00.000Z' }] });
 });
 
 it('a change needs one cluster, and fails if that rejects the user', async () => {

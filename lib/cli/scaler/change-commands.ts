@@ -3,6 +3,7 @@ import { SCALER } from '../../settings/settings.ts';
 import { type EpochMs, systemClock } from '../../time.ts';
 import type { Cli } from '../frame/context.ts';
 import { BadInputError } from '../frame/io.ts';
+import { zonedTime } from '../frame/moment.ts';
 import { DURATION_EXPECTED, secondsOfDuration } from '../frame/options.ts';
 import { type ChangeOptions, changeObjects, holdNodes, withOverride, withoutOverride, withPause } from './changes.ts';
 import { aboutClusters } from './over-clusters.ts';
@@ -29,6 +30,7 @@ interface OverrideOptions extends ChangeOptions {
   readonly name: string;
   readonly replicas?: number;
   readonly for?: number;
+  readonly until?: number;
   readonly floor?: true;
   readonly remove?: true;
 }
@@ -40,21 +42,28 @@ function overrideCommand(cli: Cli): Command {
   )
     .option('--replicas <nodes>', 'the target of each node group', replicas)
     .option('--for <duration>', 'how long from now, such as 90m, 1h30m or 2d', milliseconds)
+    .addOption(
+      new Option('--until <time>', 'when it ends, with a zone, such as 2027-01-01T22:00+01:00')
+        .argParser(time)
+        .conflicts('for'),
+    )
     .option(
       '--floor',
       "treat the target as a minimum, which schedules, the buffer or an agent group's workload can exceed",
     )
     .option('--name <name>', 'name of the override; it replaces one of the same name', 'manual')
-    .addOption(new Option('--remove', 'remove the override').conflicts(['replicas', 'for', 'floor']))
+    .addOption(new Option('--remove', 'remove the override').conflicts(['replicas', 'for', 'until', 'floor']))
     .action((names: string[], options: OverrideOptions) =>
       cli.run(options, (run) => {
-        const { name, replicas: target, for: duration, floor } = options;
+        const { name, replicas: target, for: duration, until, floor } = options;
         if (options.remove) return changeObjects(run, names, options, withoutOverride(name));
-        if (target === undefined || duration === undefined) {
+        const start = systemClock();
+        const end = duration === undefined ? until : start + duration;
+        if (target === undefined || end === undefined) {
           throw new BadInputError('expected a target and a duration, as in --replicas 12 --for 4h, or --remove');
         }
-        const start = systemClock();
-        const override = { name, replicas: target, floor, start, end: (start + duration) as EpochMs };
+        if (end <= start) throw new BadInputError('--until is in the past: specify a later time');
+        const override = { name, replicas: target, floor, start, end: end as EpochMs };
         return changeObjects(run, names, options, withOverride(override));
       }),
     );
@@ -73,6 +82,12 @@ function holdCommand(cli: Cli): Command {
 function replicas(value: string): number {
   if (/^\d+$/.test(value) && Number(value) <= SCALER.maxReplicas) return Number(value);
   throw new InvalidArgumentError(`A whole number from 0 to ${SCALER.maxReplicas} is expected.`);
+}
+
+function time(value: string): number {
+  const at = zonedTime(value);
+  if (at !== undefined) return at;
+  throw new InvalidArgumentError('A time with a zone is expected, such as 2027-01-01T22:00+01:00.');
 }
 
 const MOST_DAYS = 9_999;

@@ -1,5 +1,6 @@
 import { type PoolView, poolView, withGone } from '../../client/answers/groups/group-view.ts';
 import type { ClusterRecords } from '../../client/answers/groups/over-clusters.ts';
+import { withTargetChanges } from '../../client/answers/groups/target-changes.ts';
 import type { Connection } from '../../client/connection.ts';
 import { cronTimes } from '../../cron/croner.ts';
 import { dryCluster, dryObjectPorts, dryRegistry } from '../../node-scaler/dry-run.ts';
@@ -57,7 +58,10 @@ export async function dryTick(
     problems,
     errors: report.errors,
   }));
-  return withGone(views, ledgers, now);
+  const timed = objects.flatMap((object) =>
+    views.filter((view) => view.object === object.name).map((view) => withTargetChanges(view, object, now)),
+  );
+  return withGone(timed, ledgers, now);
 }
 
 function unwritten(ledger: Ledger = NO_LEDGER): LedgerStore {

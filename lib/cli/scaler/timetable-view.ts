@@ -1,7 +1,7 @@
 import type { PoolTimetable } from '../../client/answers/groups/timetable.ts';
 import type { Course, TargetChange, WindowEvent } from '../../node-scaler/gameservernode/course.ts';
 import type { Target } from '../../node-scaler/gameservernode/target.ts';
-import { type EpochMs, isoTime } from '../../time.ts';
+import { type EpochMs, isoTime, localTime } from '../../time.ts';
 import { countedNoun, table } from '../frame/table.ts';
 import { savingsLines } from './timetable-savings.ts';
 import { lineOf } from './view.ts';
@@ -89,26 +89,6 @@ function windowsText(windows: readonly WindowEvent[]): string {
   });
   if (windows.length > named.length) named.push(`${windows.length - named.length} more`);
   return named.join(', ');
-}
-
-/** `Fri 2026-12-04 16:55 +01:00 Europe/Berlin`. */
-function localTime(at: EpochMs, timeZone: string): string {
-  const parts = new Intl.DateTimeFormat('en-GB', {
-    timeZone,
-    weekday: 'short',
-    year: 'numeric',
-    month: '2-digit',
-    day: '2-digit',
-    hour: '2-digit',
-    minute: '2-digit',
-    hourCycle: 'h23',
-    timeZoneName: 'longOffset',
-  }).formatToParts(at);
-  const part = (type: Intl.DateTimeFormatPartTypes) => parts.find((one) => one.type === type)?.value ?? '';
-  const offset = part('timeZoneName').replace('GMT', '') || '+00:00';
-  const day = [part('year'), part('month'), part('day')].join('-');
-  const time = `${part('hour')}:${part('minute')}`;
-  return `${part('weekday')} ${day} ${time} ${offset} ${timeZone}`;
 }
 
 /** Minutes that one character of a bar may stand for. */

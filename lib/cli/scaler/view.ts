@@ -1,9 +1,9 @@
 import { type DrainNote, type GroupNote, groupNoteText } from '../../client/answers/groups/group-notes.ts';
-import type { PoolView } from '../../client/answers/groups/group-view.ts';
+import type { PoolView, TimedChange } from '../../client/answers/groups/group-view.ts';
 import type { Action } from '../../node-scaler/state/actions.ts';
 import { namesBlockedDrain } from '../../node-scaler/state/condition-texts.ts';
 import { oneLine } from '../../schema.ts';
-import { isoTime } from '../../time.ts';
+import { localTime } from '../../time.ts';
 import { type Cell, countedNoun, type NumberText, table } from '../frame/table.ts';
 
 type Status = NonNullable<PoolView['status']>;
@@ -12,7 +12,7 @@ const HEAD = ['object', 'provider', 'target', 'active', 'pending', 'draining', '
 
 /** The pools of a cluster as a table, followed by the notes of each. */
 export function poolsText(pools: readonly PoolView[]): string {
-  const rows = pools.map(({ object, status, state }): (Cell | NumberText)[] => {
+  const rows = pools.map(({ object, status, state, nextChange }): (Cell | NumberText)[] => {
     const { provider, effectiveTarget, nodes, targetSource } = status ?? {};
     const source = targetSource === undefined || targetSource === 'base' ? '' : ` (${targetSource})`;
     return [
@@ -21,7 +21,7 @@ export function poolsText(pools: readonly PoolView[]): string {
       effectiveTarget === undefined ? '-' : { number: `${effectiveTarget}${source}` },
       ...[nodes?.active, nodes?.pending, nodes?.draining, nodes?.held].map((value) => value ?? '-'),
       state,
-      nextText(status),
+      nextText(status, nextChange),
     ];
   });
   const lines = pools.flatMap((pool) =>
@@ -57,11 +57,12 @@ function limitsText({ name, min, max, desired }: NonNullable<Status['provider']>
   return min === undefined || max === undefined ? name : `${name}, group of ${desired ?? '?'} (${min} to ${max})`;
 }
 
-function nextText(status: Status | undefined): string {
+/** Without `change` the spec is invalid, and only the status knows the last valid one. */
+function nextText(status: Status | undefined, change: TimedChange | undefined): string {
+  if (change) return `${change.replicas} at ${localTime(Date.parse(change.at), change.timezone)}`;
   const next = status?.nextTransition;
-  if (next === undefined) return '-';
-  const at = typeof next.at === 'number' ? isoTime(next.at) : next.at;
-  return `${next.target.replicas} at ${at}`;
+  const at = new Date(next?.at ?? Number.NaN).getTime();
+  return next === undefined || Number.isNaN(at) ? '-' : `${next.target.replicas} at ${localTime(at, 'UTC')}`;
 }
 
 /** An action of a tick as a line of text. */

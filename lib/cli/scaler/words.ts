@@ -14,7 +14,7 @@ export interface ClusterWords {
 const OF_KUBERNETES: ClusterWords = {
   group: 'GameServerNode',
   listNodes: 'kubectl get nodes',
-  stillOpen: (node) => `it can still get new games unless you run kubectl cordon ${node}`,
+  stillOpen: (node) => `it can still get new pods unless you run kubectl cordon ${node}`,
   uncordon: (nodes) => `kubectl uncordon ${nodes}`,
   ifDenied: '. --kubeconfig FILE acts as another user of the cluster',
 };

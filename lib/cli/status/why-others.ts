@@ -1,11 +1,6 @@
 import { explanationOf, type Finding } from '../../client/answers/why/finding.ts';
-import {
-  explainTask,
-  nodeGroupFindings,
-  planFindings,
-  poolFindings,
-  volumeFindings,
-} from '../../client/answers/why/why-others.ts';
+import { nodeGroupFindings } from '../../client/answers/why/why-node-group.ts';
+import { explainTask, planFindings, poolFindings, volumeFindings } from '../../client/answers/why/why-others.ts';
 import { stackFindings } from '../../client/answers/why/why-stack.ts';
 import { NoSchedulerError } from '../../client/connection.ts';
 import type { Explanation } from '../../client/index.ts';

@@ -72,7 +72,9 @@ export class Parts {
   }
 
   failed(what: string, error: unknown): void {
-    this.add({ what, reason: oneLine(error instanceof Error ? error.message || error.name : String(error), 500) });
+    const message = error instanceof Error ? error.message || error.name : String(error);
+    // The SDK begins its time-outs with the name of its package.
+    this.add({ what, reason: oneLine(message.replace(/@smithy\/[\w-]+ - (\[\w+\] )?/, ''), 500) });
   }
 
   add(unread: Unread): void {

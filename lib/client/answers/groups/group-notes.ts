@@ -21,6 +21,8 @@ export type GroupNote =
   | { readonly kind: 'making-room'; readonly serviceId: string; readonly slots: number }
   | { readonly kind: 'not-ordered'; readonly serviceId: string; readonly slots: number; readonly reason: string }
   | { readonly kind: 'kept'; readonly node: string; readonly reason: string }
+  /** The spec was edited after the last tick, and its timetable has this target. */
+  | { readonly kind: 'unseen-spec'; readonly replicas: number; readonly source: string }
   | { readonly kind: 'paused' }
   | { readonly kind: 'provider-frozen' }
   /** One of the groups of the cloud, if the object has several. */
@@ -71,6 +73,8 @@ export function groupNoteText(note: GroupNote): string {
       return `no machines are being launched for ${countedNoun(note.slots, 'slot')} of ${note.serviceId}: ${note.reason}`;
     case 'kept':
       return `node ${note.node} stays: ${note.reason}`;
+    case 'unseen-spec':
+      return `the spec has changed since the last tick, and now asks for ${countedNoun(note.replicas, 'node')} (${note.source})`;
     case 'paused':
       return 'paused: nothing is changed until berth scaler resume';
     case 'provider-frozen':

@@ -1,4 +1,5 @@
 import * as z from 'zod/mini';
+import type { WindowEvent } from '../../../node-scaler/gameservernode/course.ts';
 import { namesLimit } from '../../../node-scaler/state/condition-texts.ts';
 import type { Ledger } from '../../../node-scaler/state/observation.ts';
 import { epochMs } from '../../../schema.ts';
@@ -10,6 +11,7 @@ const count = z.optional(z.number());
 const group = z.object({ name: z.string(), desired: count, min: count, max: count });
 /** The parts of a GameServerNode's status that the command shows. A status of another shape is shown as unreadable. */
 const statusSchema = z.object({
+  observedGeneration: count,
   effectiveTarget: count,
   targetSource: z.optional(z.string()),
   lastObservedAt: z.optional(z.string()),
@@ -62,6 +64,20 @@ export interface PoolView {
   readonly notes: readonly GroupNote[];
   /** Set if no tick has seen the object, and it is too young for that to be a fault. */
   readonly isNew?: true;
+  /** The changes of the target by schedules and overrides, before and after now. Left out: none is known. */
+  readonly lastChange?: TimedChange;
+  readonly nextChange?: TimedChange;
+}
+
+export interface TimedChange {
+  /** As in RFC 3339. */
+  readonly at: string;
+  /** The time zone to show it in. */
+  readonly timezone: string;
+  readonly replicas: number;
+  /** The most nodes that pods may ask for from then on. */
+  readonly maxReplicas: number | undefined;
+  readonly windows: readonly WindowEvent[];
 }
 
 /** `status` is as the cluster or a tick has it; undefined if no tick has seen the object yet. */

@@ -99,9 +99,12 @@ async function viewOf<P extends PoolHealth>(
 export const statusOf: ReadPools<PoolView> = async (reached, { ledgers, now }) => {
   const [listed, nodes] = await Promise.all([reached.objects.list(), readClusterNodes(reached)]);
   if (listed === undefined) return undefined;
-  const views = listed.map(({ name, status, createdAt }) =>
-    withNewness(poolView(name, status, ledgers.get(name), now), createdAt, now),
-  );
+  // Imported only here, since it brings the parser of specs and of cron expressions.
+  const { withTargetChanges } = await import('./target-changes.ts');
+  const views = listed.map((object) => {
+    const { name, status, createdAt } = object;
+    return withTargetChanges(withNewness(poolView(name, status, ledgers.get(name), now), createdAt, now), object, now);
+  });
   return { pools: withGone(views, ledgers, now), ...cordonsIn(nodes, listed, ledgers) };
 };
 

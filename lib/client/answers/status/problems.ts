@@ -3,7 +3,7 @@ import { type FormatError, isEarlier } from '../../../store/format.ts';
 import { countedNoun, listed, shellWord } from '../../../text.ts';
 import type { QueueBacklog, StatusProblem } from '../answers.ts';
 import { clusterNoteText } from '../groups/cluster-notes.ts';
-import { groupNoteText } from '../groups/group-notes.ts';
+import { type GroupNote, groupNoteText } from '../groups/group-notes.ts';
 import type { PoolView } from '../groups/group-view.ts';
 import type { ClusterView } from '../groups/over-clusters.ts';
 
@@ -82,9 +82,13 @@ export function queueProblems(backlog: readonly QueueBacklog[], urlOf: (queue: s
   });
 }
 
-/** Why a node group is not well: the message of the condition that gives it its state. */
-function causeOf({ state, notes }: PoolView): string {
-  const note = notes.find((one) => one.kind === 'condition' && one.reason === state);
+/** The condition that gives a node group its state, if it is not well. Its problem repeats the message. */
+export function problemNoteOf({ well, state, notes }: PoolView): Extract<GroupNote, { kind: 'condition' }> | undefined {
+  return well ? undefined : notes.filter((one) => one.kind === 'condition').find(({ reason }) => reason === state);
+}
+
+function causeOf(view: PoolView): string {
+  const [{ state }, note] = [view, problemNoteOf(view)];
   if (note) return withAdviceOnce(groupNoteText(note)).replace(/\.$/, '');
   return state === 'NotSeenYet' ? 'the node scaler has not processed it yet' : state;
 }

@@ -1,0 +1,43 @@
+import { cronTimes } from '../../../cron/croner.ts';
+import { courseOf, type TargetChange, windowsAt } from '../../../node-scaler/gameservernode/course.ts';
+import { type GameServerNodeSpec, readSpec } from '../../../node-scaler/gameservernode/spec.ts';
+import { maxReplicasAt, nextTransition, targetAt } from '../../../node-scaler/gameservernode/target.ts';
+import type { TickObject } from '../../../node-scaler/report/accept.ts';
+import { SCALER } from '../../../settings/settings.ts';
+import { type EpochMs, isoTime } from '../../../time.ts';
+import type { GroupNote } from './group-notes.ts';
+import type { PoolView, TimedChange } from './group-view.ts';
+
+/** A weekly schedule has changed the target within this time. */
+const LOOK_BACK_MS = 8 * 86_400_000;
+
+/**
+ * Adds the last and the next change of the target. They come from the spec and not from the status, which names no
+ * schedule and is a tick behind an edit. An invalid spec adds nothing, because the node scaler follows an earlier one.
+ */
+export function withTargetChanges<V extends PoolView>(view: V, object: TickObject, now: EpochMs): V {
+  const read = readSpec(object.spec, cronTimes, true);
+  const isValid = view.status?.conditions.some(({ type, status }) => type === 'Valid' && status === 'True');
+  if ('problems' in read || !isValid) return view;
+  const { spec } = read;
+  const from = targetAt(spec, now, cronTimes);
+  const past = courseOf(spec, { from: (now - LOOK_BACK_MS) as EpochMs, until: now }, cronTimes, SCALER.previewLooks);
+  const last = past.capped ? undefined : past.changes.at(-1);
+  const next = nextTransition(spec, now, cronTimes);
+  const observed = view.status?.observedGeneration;
+  const isUnseen = observed !== undefined && observed !== object.generation;
+  const unseen: GroupNote[] = isUnseen ? [{ kind: 'unseen-spec', ...from }] : [];
+  return {
+    ...view,
+    notes: [...unseen, ...view.notes],
+    ...(last && { lastChange: timed(last, spec) }),
+    ...(next && { nextChange: timed({ ...next, from, windows: windowsAt(spec, { ...next, from }, cronTimes) }, spec) }),
+  };
+}
+
+/** An override has no time zone, so it is shown in that of the first schedule. */
+function timed({ at, target, windows }: TargetChange, spec: GameServerNodeSpec): TimedChange {
+  const timezone = [...windows, ...spec.schedules].find((one) => one.timezone)?.timezone ?? 'UTC';
+  const maxReplicas = maxReplicasAt(spec, at, cronTimes);
+  return { at: isoTime(at), timezone, replicas: target.replicas, maxReplicas, windows };
+}

@@ -1,0 +1,93 @@
+import { groupBy } from '../../../group-by.ts';
+import { namesBlockedDrain } from '../../../node-scaler/state/condition-texts.ts';
+import { SCALER } from '../../../settings/settings.ts';
+import { ageText, countedNoun, listed } from '../../../text.ts';
+import { localTime } from '../../../time.ts';
+import type { Connection } from '../../connection.ts';
+import { passOver } from '../../passed-over.ts';
+import { systemTime } from '../../system-time.ts';
+import type { GroupSummary } from '../answers.ts';
+import { groupNoteText } from '../groups/group-notes.ts';
+import { groupSummaryOf } from '../groups/group-summary.ts';
+import type { PoolView, TimedChange } from '../groups/group-view.ts';
+import { readGroups } from '../groups/groups.ts';
+import type { ClusterView } from '../groups/over-clusters.ts';
+import { clusterProblems, problemNoteOf } from '../status/problems.ts';
+import { type Finding, findingOfProblem } from './finding.ts';
+
+/** Explains a node group, or a node that one is draining. Undefined if there is neither. */
+export async function nodeGroupFindings(connection: Connection, name: string): Promise<Finding[] | undefined> {
+  const { clusters, unread } = await readGroups(connection, 0);
+  for (const { what, reason } of unread) passOver(connection, `${what} could not be read`)(reason);
+  const findings = clusters.flatMap((cluster) => findingsIn(cluster, name, systemTime(connection)));
+  return findings.length > 0 ? findings : undefined;
+}
+
+export function findingsIn(cluster: ClusterView<PoolView>, name: string, now: number): Finding[] {
+  const problems = clusterProblems(cluster);
+  return (cluster.pools ?? []).flatMap((view) => {
+    const summary = groupSummaryOf(cluster, view, undefined);
+    const own = view.object === name ? describeGroup(summary, view) : describeDrain(summary, view, name, now);
+    const itsProblems = problems.filter(
+      ({ subject }) => subject.kind === 'group' && (subject.group ?? view.object) === view.object,
+    );
+    // The answer to the question stays ahead of the problems of its group and cluster.
+    const trouble = itsProblems.length > 0;
+    return own.length === 0 ? [] : [...own.map((says) => ({ says, trouble })), ...itsProblems.map(findingOfProblem)];
+  });
+}
+
+/** It leaves out what the problems of the group say. */
+function describeGroup({ group, cluster, state, size, targetSource, drains }: GroupSummary, view: PoolView): string[] {
+  const nodes =
+    size &&
+    ` It has ${countedNoun(size.active, 'active node')}, ${size.pending} pending and ${size.draining} draining.`;
+  const target = size && ` Its target is ${size.target} (${targetSource}).`;
+  const { lastChange, nextChange } = view;
+  const untold = drains.filter((drain) => !isToldAsProblem(drain, view));
+  const notes = view.notes.filter(
+    (note) => note.kind !== 'drain' && note.kind !== 'kept-protected' && note !== problemNoteOf(view),
+  );
+  return [
+    `Node group ${group} of cluster ${cluster} is in the state ${state}.${nodes ?? ''}${target ?? ''}`,
+    ...(lastChange ? [`Last change: ${changeText(lastChange, PAST)}.`] : []),
+    ...(nextChange ? [`Next change: ${changeText(nextChange, PRESENT)}.`] : []),
+    ...[...groupBy(untold, ({ heldBy }) => heldBy)].map(([heldBy, alike]) => drainsText(alike, heldBy)),
+    ...notes.map(groupNoteText),
+  ];
+}
+
+const PRESENT = { opens: 'opens', closes: 'closes', sets: 'sets' } as const;
+const PAST = { opens: 'opened', closes: 'closed', sets: 'set' } as const;
+
+function changeText(
+  { at, timezone, replicas, maxReplicas, windows }: TimedChange,
+  verbs: typeof PRESENT | typeof PAST,
+): string {
+  const events = windows.map(({ window, name, event }) => `${window} ${name} ${verbs[event]}`);
+  const cause = listed(events, SCALER.namesInMessage) || 'the timetable';
+  const most = maxReplicas === undefined ? '' : ` (up to ${maxReplicas} if pods wait)`;
+  const target = `${verbs.sets} the target to ${replicas}${most}`;
+  return `on ${localTime(Date.parse(at), timezone)}, ${cause}${events.length > 0 ? ', which' : ''} ${target}`;
+}
+
+function drainsText(drains: GroupSummary['drains'], heldBy: string): string {
+  const nodes = listed(
+    drains.map(({ node }) => node),
+    SCALER.namesInMessage,
+  );
+  const subject = drains.length === 1 ? `The drain of ${nodes} is` : `The drains of ${nodes} are`;
+  return heldBy === 'nothing' ? `${subject} under way.` : `${subject} waiting: ${heldBy}`;
+}
+
+function describeDrain({ group, cluster, drains }: GroupSummary, view: PoolView, name: string, now: number): string[] {
+  const drain = drains.find(({ node }) => node === name);
+  if (!drain) return [];
+  const age = drain.since === undefined ? '' : ` for ${ageText(now - drain.since)}`;
+  const held = isToldAsProblem(drain, view) ? '' : ` It is held by: ${drain.heldBy}.`;
+  return [`Node ${name} of node group ${group} in cluster ${cluster} has been draining${age}.${held}`];
+}
+
+function isToldAsProblem({ node, heldBy }: GroupSummary['drains'][number], view: PoolView): boolean {
+  return namesBlockedDrain(problemNoteOf(view)?.message ?? '', node, heldBy);
+}

@@ -29,6 +29,18 @@ export function clock(at: number): string {
   return CLOCK.format(at);
 }
 
+/** A sentence of Berth with its times in the browser's time zone, like all other times on the page. */
+export function inLocalTime(text: string): string {
+  return text.replace(/\b\d{4}-\d\d-\d\dT[\d:.]{8,12}Z/g, (time) =>
+    Date.parse(time) ? clock(Date.parse(time)) : time,
+  );
+}
+
+/** What an empty list says. It may only look empty if a part could not be read. */
+export function emptyText(unread: readonly unknown[], text: string): string {
+  return unread.length > 0 ? 'Nothing to show, because some data could not be read.' : text;
+}
+
 /** A name, or a sentence, without the domain that EC2 gives every machine of a region. */
 export function nodeName(name: string): string {
   return name.replace(/\.(ec2|[\w-]+\.compute)\.internal\b/g, '');

@@ -1,6 +1,6 @@
 import type { VNode } from 'preact';
 import type { Explanation } from '../../lib/client/index.ts';
-import { counted } from '../format.ts';
+import { counted, inLocalTime } from '../format.ts';
 import { Ago, CommandLine } from './basics.tsx';
 
 /** The answer of `berth why`. */
@@ -8,7 +8,7 @@ export function Why({ why: { well, says, next, lastFailure } }: { readonly why: 
   return (
     <div class={`notice ${well ? 'plain' : 'warn'}`}>
       {says.map((sentence) => (
-        <p key={sentence}>{sentence}</p>
+        <p key={sentence}>{inLocalTime(sentence)}</p>
       ))}
       {lastFailure && (
         <>

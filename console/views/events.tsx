@@ -2,7 +2,7 @@ import type { VNode } from 'preact';
 import type { HistoryEvent, HistoryKind } from '../../lib/client/index.ts';
 import { useAnswer } from '../answers.ts';
 import { hoursIn, timeIn } from '../event-range.ts';
-import { clock, counted, HOUR_MS, matches } from '../format.ts';
+import { clock, counted, HOUR_MS, inLocalTime, matches } from '../format.ts';
 import { Badge, Choice, Filter, Loaded, NodeLink } from '../parts/basics.tsx';
 import { Chart } from '../parts/chart.tsx';
 import { Table } from '../parts/table.tsx';
@@ -21,7 +21,7 @@ const KINDS: Readonly<Record<string, readonly HistoryKind[]>> = {
   tasks: ['task-failed', 'tasks-orphaned', 'tasks-preempted', 'tasks-moving', 'placement-rejected', 'service-blocked'],
   rollouts: ['rollout-started', 'rollout-finished', 'rollout-paused', 'rolled-back'],
   nodes: ['node-disconnected', 'node-down', 'node-reconnected', 'node-ineligible'],
-  scalings: ['group-scaled'],
+  scalings: ['group-scaled', 'node-cordoned', 'node-uncordoned', 'pods-evicted', 'drain-blocked', 'node-removed'],
   changes: ['service-changed', 'node-changed', 'pool-changed', 'group-changed'],
   quarantine: ['message-quarantined'],
 };
@@ -127,7 +127,7 @@ export function Events({ status, query }: ViewProps): VNode {
                             state={`${times} times${nodes > 1 ? ` on ${nodes} nodes` : ''} since ${clock(since)}`}
                           />
                         )}{' '}
-                        {message}
+                        {inLocalTime(message)}
                       </>
                     );
                   },

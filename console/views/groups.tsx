@@ -1,7 +1,7 @@
 import type { VNode } from 'preact';
 import type { GroupSummary, HistoryEvent } from '../../lib/client/index.ts';
 import { useAnswer } from '../answers.ts';
-import { clock, counted, DAY_MS, matches, nodeName } from '../format.ts';
+import { clock, counted, DAY_MS, emptyText, inLocalTime, matches, nodeName } from '../format.ts';
 import { Ago, Badge, Choice, Filter, Loaded } from '../parts/basics.tsx';
 import { Chart } from '../parts/chart.tsx';
 import { Table } from '../parts/table.tsx';
@@ -53,7 +53,9 @@ export function Groups({ query }: ViewProps): VNode {
               </p>
             )}
             {shown.length === 0 && (
-              <p class="empty">{groups.length === 0 ? 'No node group was found.' : 'No node group matches.'}</p>
+              <p class="empty">
+                {emptyText(unread, groups.length === 0 ? 'No node group was found.' : 'No node group matches.')}
+              </p>
             )}
             {shown.map((group) => (
               <Group
@@ -109,7 +111,7 @@ function Group({ group: summary, events, range }: GroupProps): VNode {
       )}
       {notes.map((note) => (
         <p key={note} class={`notice ${well ? 'plain' : 'warn'}`}>
-          {note}
+          {inLocalTime(note)}
         </p>
       ))}
       <Chart
@@ -138,7 +140,7 @@ function Group({ group: summary, events, range }: GroupProps): VNode {
                 </span>
               ),
               Begun: ({ since }) => since !== undefined && <Ago at={since} />,
-              'Held by': ({ heldBy }) => heldBy,
+              'Held by': ({ heldBy }) => inLocalTime(heldBy),
             }}
           />
         </>

@@ -1,7 +1,7 @@
 import type { VNode } from 'preact';
 import type { MapNode, NodeMap, TaskSummary } from '../../lib/client/index.ts';
 import { useAnswer } from '../answers.ts';
-import { byName, counted, number, resourceName } from '../format.ts';
+import { byName, counted, emptyText, number, resourceName } from '../format.ts';
 import { groupingLabels, isMatch, NODE_STATES, resourcesOf, sectionsOf, stateOf, total } from '../node-sections.ts';
 import { Choice, Filter, Loaded, Meter, toneOf } from '../parts/basics.tsx';
 import { change, href, type Query } from '../route.ts';
@@ -24,7 +24,11 @@ export function Nodes({ status, query }: ViewProps): VNode {
   const isSmall = held > 0 && held <= MOST_TASKS && (map.value?.nodes.length ?? 0) <= MOST_CARDS;
   const tasks = useAnswer('tasks', isSmall ? { pool } : undefined).value?.tasks ?? [];
   if (pool === undefined)
-    return <p class="empty">There are no pools. The node scaler's machines are listed under Node groups.</p>;
+    return (
+      <p class="empty">
+        {emptyText(status.unread, "There are no pools. The node scaler's machines are listed under Node groups.")}
+      </p>
+    );
   const pools = [...new Set([...status.pools.map((one) => one.pool), pool])];
   return (
     <Loaded answer={map}>

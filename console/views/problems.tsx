@@ -1,7 +1,7 @@
 import type { VNode } from 'preact';
 import type { BerthStatus, ProblemSubject, Unread } from '../../lib/client/index.ts';
-import { counted, nodeName, number } from '../format.ts';
-import { Ago, Badge, CommandLine, Meter } from '../parts/basics.tsx';
+import { clock, counted, emptyText, inLocalTime, nodeName, number } from '../format.ts';
+import { Badge, CommandLine, Meter } from '../parts/basics.tsx';
 import { Table } from '../parts/table.tsx';
 import { href } from '../route.ts';
 import type { ViewProps } from './view.ts';
@@ -28,18 +28,14 @@ export function Problems({ status }: ViewProps): VNode {
                 <SubjectLink subject={subject} />
                 <p>
                   <Badge state={severity} tone={severity === 'critical' ? 'bad' : 'warn'} />
-                  {since !== undefined && (
-                    <span class="soft">
-                      began <Ago at={since} />
-                    </span>
-                  )}
+                  {since !== undefined && <span class="soft">since {clock(since)}</span>}
                 </p>
               </div>
               <div>
-                <p>{nodeName(cause ?? message)}</p>
+                <p>{inLocalTime(nodeName(cause ?? message))}</p>
                 {effects.map((effect) => (
                   <p key={effect.message} class="soft">
-                    So: {effect.message}
+                    So: {inLocalTime(effect.message)}
                   </p>
                 ))}
                 <CommandLine text={next} />
@@ -59,7 +55,7 @@ function hasOnlyGroups({ pools, groups }: BerthStatus): boolean {
   return pools.length === 0 && groups.length > 0;
 }
 
-function Placement({ status: { pools, backlog } }: { readonly status: BerthStatus }): VNode {
+function Placement({ status: { pools, backlog, unread } }: { readonly status: BerthStatus }): VNode {
   return (
     <>
       <h2>Pools</h2>
@@ -67,7 +63,7 @@ function Placement({ status: { pools, backlog } }: { readonly status: BerthStatu
         label="Pools"
         rows={pools}
         keyOf={({ pool }) => pool}
-        empty="There are no pools. To create one, run: berth pool set NAME --create"
+        empty={emptyText(unread, 'There are no pools. To create one, run: berth pool set NAME --create')}
         columns={{
           Pool: ({ pool }) => <a href={href('nodes', { pool })}>{pool}</a>,
           Nodes: ({ nodes }) => `${number(nodes.schedulable)} of ${number(nodes.all)} accept tasks`,

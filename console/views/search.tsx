@@ -1,6 +1,6 @@
 import type { VNode } from 'preact';
 import { useAnswer } from '../answers.ts';
-import { counted, matches } from '../format.ts';
+import { counted, emptyText, matches } from '../format.ts';
 import { isMatch, stateOf } from '../node-sections.ts';
 import { Badge, Loaded, NodeLink } from '../parts/basics.tsx';
 import { Table } from '../parts/table.tsx';
@@ -12,7 +12,7 @@ import type { ViewProps } from './view.ts';
 const MOST_POOLS = 20;
 
 /** Services, node groups and nodes by their names, states and labels. A slot finds its service. */
-export function Search({ status: { services, groups, pools }, query: { q = '' } }: ViewProps): VNode {
+export function Search({ status: { services, groups, pools, unread }, query: { q = '' } }: ViewProps): VNode {
   const name = q.replace(/[#@]\S*/g, '');
   return (
     <>
@@ -23,7 +23,7 @@ export function Search({ status: { services, groups, pools }, query: { q = '' } 
       <h2>Services</h2>
       <ServiceTable
         services={services.filter(({ serviceId, condition, pool }) => matches(name, serviceId, condition, pool))}
-        empty="No service matches."
+        empty={emptyText(unread, 'No service matches.')}
       />
       <h2>Node groups</h2>
       <Table
@@ -32,7 +32,7 @@ export function Search({ status: { services, groups, pools }, query: { q = '' } 
           matches(q, group, cluster, state, ...drains.map(({ node }) => node)),
         )}
         keyOf={({ cluster, group }) => `${cluster} ${group}`}
-        empty="No node group matches."
+        empty={emptyText(unread, 'No node group matches.')}
         columns={{
           'Node group': ({ group }) => <a href={href('groups', { q: group })}>{group}</a>,
           Cluster: ({ cluster }) => cluster,

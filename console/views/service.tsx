@@ -1,7 +1,7 @@
 import type { VNode } from 'preact';
 import type { ServiceDetails, ServiceSummary, SlotDetails, TaskSummary } from '../../lib/client/index.ts';
 import { useAnswer } from '../answers.ts';
-import { counted, duration, matches, number } from '../format.ts';
+import { counted, duration, inLocalTime, matches, number } from '../format.ts';
 import { Ago, Badge, Filter, Loaded, NodeLink } from '../parts/basics.tsx';
 import { Table } from '../parts/table.tsx';
 import { Rejections, Why } from '../parts/why.tsx';
@@ -75,9 +75,7 @@ export function Progress({ service: { states, running, desired } }: { readonly s
 function Rollout({ service: { states, desired, updated } }: { readonly service: ServiceDetails }): VNode {
   const parts = Object.entries(states).map(([state, count]) => `${number(count)} ${state}`);
   const rollout =
-    desired === undefined || updated === undefined
-      ? []
-      : [`${number(updated)} of ${counted(desired, 'slot')} on the newest template`];
+    desired === undefined || updated === undefined ? [] : [`${number(updated)} of ${number(desired)} up to date`];
   return <p>{[...parts, ...rollout].join(' · ')}</p>;
 }
 
@@ -98,7 +96,8 @@ function Slots({ slots }: { readonly slots: readonly SlotDetails[] }): VNode {
         ),
         Node: ({ task }) => task && <NodeLink pool={task.pool} node={task.nodeId} />,
         Since: ({ task }) => task && <Ago at={task.endedAt ?? task.startedAt ?? task.createdAt} />,
-        Reason: ({ reason, task }) => reason ?? (task?.endedAt === undefined ? undefined : task.message),
+        Reason: ({ reason, task }) =>
+          (reason && inLocalTime(reason)) ?? (task?.endedAt === undefined ? undefined : task.message),
         Tasks: ({ tasks }) => tasks.length > 0 && <History tasks={tasks} />,
       }}
     />

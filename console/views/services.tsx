@@ -1,6 +1,6 @@
 import type { VNode } from 'preact';
 import type { ServiceSummary } from '../../lib/client/index.ts';
-import { matches, number } from '../format.ts';
+import { emptyText, matches, number } from '../format.ts';
 import { Badge, Choice, Filter } from '../parts/basics.tsx';
 import { Table } from '../parts/table.tsx';
 import { href } from '../route.ts';
@@ -30,11 +30,12 @@ export function Services({ status, query }: ViewProps): VNode {
       </div>
       <ServiceTable
         services={rows}
-        empty={
+        empty={emptyText(
+          status.unread,
           status.services.length === 0
             ? 'There are no services. To start some, run: berth apply -f compose.yaml'
-            : 'No service matches.'
-        }
+            : 'No service matches.',
+        )}
       />
     </>
   );

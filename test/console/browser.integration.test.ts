@@ -110,7 +110,7 @@ it('shows a new task without being loaded again, and keeps the order', async () 
 
 it('puts the totals above the problems, which have a severity, and fills a bar only for running tasks', async () => {
   const page = await open();
-  await shows(page, /\d+ nodes.*Service trainer\s+critical\s*began.*Quarantine\s+warning/s);
+  await shows(page, /\d+ nodes.*Service trainer\s+critical\s*since.*Quarantine\s+warning/s);
   await click(page, 'Services');
   await shows(page, 'trainer');
   const filled = (service: string) => page.getByRole('row').filter({ hasText: service }).locator('.bar i').count();

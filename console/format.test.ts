@@ -1,0 +1,13 @@
+import { expect, it } from 'vitest';
+import { clock, emptyText, inLocalTime } from './format.ts';
+
+it('shows the times in a sentence by the clock of the page', () => {
+  const at = '2027-01-15T18:00:00.000Z';
+  expect(inLocalTime(`they end after ${at}.`)).toBe(`they end after ${clock(Date.parse(at))}.`);
+  expect(inLocalTime('at 2027-13-45T18:00:00Z')).toBe('at 2027-13-45T18:00:00Z');
+});
+
+it('does not call a list empty after a failed read', () => {
+  expect(emptyText([], 'No node group was found.')).toBe('No node group was found.');
+  expect(emptyText([{ what: 'the node groups' }], 'No node group was found.')).toMatch(/could not be read/);
+});

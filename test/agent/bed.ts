@@ -1,6 +1,7 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { DeleteMessageCommand, ReceiveMessageCommand } from '@aws-sdk/client-sqs';
 import type { TestContext } from 'vitest';
 import { logsOf } from '../../lib/agent/logs.ts';
@@ -9,6 +10,7 @@ import { type AgentOptions, runAgent } from '../../lib/agent/run-agent.ts';
 import { readRecords } from '../../lib/agent/state.ts';
 import { berthOver } from '../../lib/client/berth.ts';
 import { openConnection } from '../../lib/client/connection.ts';
+import { readTasks, type StoredTaskKey } from '../../lib/client/stored/node-tasks.ts';
 import { hashOfTemplate, payloadText, type TemplateInput, templateSchema } from '../../lib/model/template.ts';
 import type { EpochMs } from '../../lib/time.ts';
 import { startBerthBed } from '../beds/berth.ts';
@@ -34,8 +36,11 @@ export async function startAgentBed() {
   };
   const pump = (async () => {
     while (!ended.signal.aborted) {
-      const receive = new ReceiveMessageCommand({ QueueUrl, WaitTimeSeconds: 1, MessageSystemAttributeNames: ['All'] });
-      for (const { Body = '', Attributes, ReceiptHandle } of (await bed.sqs.send(receive)).Messages ?? []) {
+      const receive = new ReceiveMessageCommand({ QueueUrl, MessageSystemAttributeNames: ['All'] });
+      const { Messages = [] } = await bed.sqs.send(receive);
+      // The queues of the bed answer at once, also a receive that asks to wait.
+      if (Messages.length === 0) await sleep(100);
+      for (const { Body = '', Attributes, ReceiptHandle } of Messages) {
         const message = reportMessage(Body, Number(Attributes?.SentTimestamp));
         if (!held.get(JSON.parse(Body).pool)?.push(message)) await deliver(message);
         await bed.sqs.send(new DeleteMessageCommand({ QueueUrl, ReceiptHandle }));
@@ -79,7 +84,11 @@ export async function startAgentBed() {
       });
       await applying;
     };
-    const task = async (id: string) => (await berth.tasksByService(pool, 'web')).tasks.find((one) => one.taskId === id);
+    // Polls call it, so it sends one request.
+    const task = async (taskId: string) => {
+      const slotKey = `${pool}#web#${placed.get(taskId)?.slot}`;
+      return (await readTasks(bed.connection, [{ slotKey, taskId } as StoredTaskKey]))[0];
+    };
     const pids = () => readFileSync(pidFile, 'utf8').split('\n').filter(Boolean).map(Number);
     onTestFinished(async () => {
       for (const stop of stops.reverse()) await stop();

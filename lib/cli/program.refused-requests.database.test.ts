@@ -67,7 +67,7 @@ beforeEach(() => {
           onRequest?.([action, ...targets].filter(Boolean).join(' '));
           return ANSWERS[action] ? { output: { ...ANSWERS[action], $metadata: {} }, response: {} } : next(args);
         },
-      { step: 'build', name: 'refusals', override: true },
+      { step: 'initialize', priority: 'low', name: 'refusals', override: true },
     );
     return send.apply(this, given);
   });

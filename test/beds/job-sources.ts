@@ -32,16 +32,19 @@ export async function openJobSources(bed: BerthBed) {
   );
   const nameOf = (queue: QueueName): string => bed.queues[queue].replace(/.*\//, '');
   return {
-    /** Reads what has been written since the last call. */
-    async readStreams(): Promise<void> {
+    /** Reads the next page of each stream. False if all were empty. */
+    async readStreams(): Promise<boolean> {
+      let hasRead = false;
       const reads = streams.map(async ({ table, arn, reader }) => {
         for (const { records, error } of await reader.read()) {
           if (error) throw error;
+          hasRead ||= records.length > 0;
           const heard = records.map((record) => streamRecord(record, arn, 'us-east-1'));
           for (const listener of listeners) if (listener.table === table) heard.forEach(listener.hear);
         }
       });
       await Promise.all(reads);
+      return hasRead;
     },
     /** Delivers the records that pass one of the filters, once `readStreams` has read them. */
     stream(table: Streamed, patterns: readonly object[], job: (records: StreamRecord[]) => Promise<unknown>): Delivery {

@@ -50,9 +50,8 @@ export async function startRunningBerth(prefix?: string) {
 
   /** False if nobody had anything to do. The streams need no reading unless somebody may have written since the last round. */
   async function round(mayHaveWritten: boolean): Promise<boolean> {
-    if (mayHaveWritten) await sources.readStreams();
+    const worked = [mayHaveWritten && (await sources.readStreams())];
     await showTasks();
-    const worked: boolean[] = [];
     for (const ofPool of agents) worked.push(await ofPool.report());
     for (const name of Object.keys(jobs)) worked.push(await deliver(name as MappingName));
     advance(ROUND_MS);

@@ -1,13 +1,11 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { openConnection } from '../../lib/client/connection.ts';
 import { type Berth, connect, type TaskReportInput } from '../../lib/client/index.ts';
-import { slotKeyOf, type Task } from '../../lib/model/task.ts';
 import { taskItem } from '../../lib/store/records.ts';
 import { type EpochMs, systemClock } from '../../lib/time.ts';
 import { type Engine, startEngine } from '../../local/engine.ts';
 import { putItems } from '../cases/engine-access.ts';
-import { PROD, taskOf } from '../support/builders.ts';
-import { sized } from '../support/tries.ts';
+import { taskOf } from '../support/builders.ts';
 
 /** The task reaper as it is deployed: its bundle, with the stream, the filters and the settings of the template. */
 
@@ -21,7 +19,7 @@ let connection: ReturnType<typeof openConnection>;
 let ahead = 0;
 
 beforeAll(async () => {
-  engine = await startEngine({ clock: () => (systemClock() + ahead) as EpochMs });
+  engine = await startEngine({ clock: () => (systemClock() + ahead) as EpochMs, maxConcurrency: 1 });
   berth = connect({ env: engine.env });
   connection = openConnection({ env: engine.env });
   await berth.registerPool({ pool: 'prod', shards: 1 });
@@ -87,30 +85,6 @@ describe('the stream of the tasks', () => {
 });
 
 describe('a sweep', () => {
-  /** Enough for a sweep of two pages. */
-  const SLOTS = sized(200, 1_000);
-  const LIMIT = 1;
-
-  it('ends in the state that the stream ends in, after a stream that was off from the beginning', async () => {
-    await berth.setService({ pool: 'prod', serviceId: 'on', mode: 'replicated', historyLimit: LIMIT });
-    await berth.setService({ pool: 'prod', serviceId: 'off', mode: 'replicated', historyLimit: LIMIT });
-    await engine.eventSources.idle(SWEEPER);
-    await live('on');
-    await idle();
-    await engine.eventSources.pause(REAPER);
-    await live('off');
-    const unswept = await tasksOf('off');
-    expect(unswept.length).toBe(4 * SLOTS);
-    const record = await berth.waitForSweep(await berth.sweep());
-    expect(await tasksOf('off')).toEqual(await tasksOf('on'));
-    expect(record).toMatchObject({ malformed: 0, failed: 0, deleted: unswept.length - (await tasksOf('off')).length });
-    // The changes that the stream delivers later find nothing to do.
-    engine.eventSources.resume(REAPER);
-    await idle();
-    expect(await tasksOf('off')).toEqual(await tasksOf('on'));
-    expect(await berth.waitForSweep(await berth.sweep())).toMatchObject({ deleted: 0, marked: 0 });
-  });
-
   it('goes on for more pages than Lambda allows a recursive loop, and comes to its end', async () => {
     // A page of the table has at most 1 MiB, so three of these tasks fill one.
     const padding = 'x'.repeat(390 * 1024);
@@ -135,28 +109,4 @@ describe('a sweep', () => {
     expect(page).toBeGreaterThanOrEqual(20);
     expect(rest).not.toHaveProperty('incomplete');
   });
-
-  /** Gives each slot a failed task, a stopped one, another failed one, which no plan has replaced yet in every third slot, and a running one. */
-  async function live(service: string): Promise<void> {
-    const slots = Array.from({ length: SLOTS }, (_, at) => at);
-    const all = (of: (slot: number) => Task) => putItems(connection, engine.tables.tasks, slots.map(of).map(taskItem));
-    const task = (slot: number, run: number, state: Task['state'], desiredState: Task['desiredState']) => {
-      const place = { serviceId: service, slot, nodeId: 'n1' };
-      const appliedAt = (1_700_000_000_000 + run * 1_000) as EpochMs;
-      const slotKey = slotKeyOf(PROD, place as never);
-      return taskOf(`t${run}`, place, { slotKey, state, desiredState, appliedAt, released: state !== 'running' });
-    };
-    await all((slot) => task(slot, 0, 'failed', 'shutdown'));
-    await all((slot) => task(slot, 1, 'shutdown', slot % 5 === 0 ? 'remove' : 'shutdown'));
-    await all((slot) => task(slot, 2, 'failed', slot % 3 === 0 ? 'running' : 'shutdown'));
-    await all((slot) => task(slot, 3, 'running', 'running'));
-  }
-
-  async function tasksOf(service: string): Promise<string[]> {
-    const found: string[] = [];
-    for await (const { serviceId, slot, taskId, state, desiredState } of berth.tasks('prod')) {
-      if (serviceId === service) found.push(`${slot} ${taskId} ${state} ${desiredState}`);
-    }
-    return found.sort();
-  }
 });

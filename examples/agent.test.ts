@@ -7,13 +7,14 @@ import { runAgents } from '../demo/agents.ts';
 import { type Berth, connect } from '../lib/client/index.ts';
 import { type Engine, startEngine } from '../local/engine.ts';
 import { pythonWithBoto3 } from '../test/support/python.ts';
+import { TYPESCRIPT_FLAGS } from '../test/support/typescript-flags.ts';
 
 /** The examples that run real processes, and those in other languages, beside the local engine. */
 
 let engine: Engine;
 let berth: Berth;
 beforeAll(async () => {
-  engine = await startEngine();
+  engine = await startEngine({ maxConcurrency: 1 });
   berth = connect({ env: engine.env });
 });
 afterAll(async () => {
@@ -23,7 +24,7 @@ afterAll(async () => {
 
 const python = pythonWithBoto3();
 const inPython = (file: string) => [python, '-B', file];
-const inNode = (file: string) => [process.execPath, '--import', 'tsx', file];
+const inNode = (file: string) => [process.execPath, ...TYPESCRIPT_FLAGS, file];
 const run = (program: string, words: readonly string[], env: object) =>
   promisify(execFile)(program, words, { env: { ...process.env, ...engine.env, ...env } });
 

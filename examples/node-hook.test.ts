@@ -15,6 +15,7 @@ import { providersOf } from '../lib/providers/providers.ts';
 import type { EpochMs } from '../lib/time.ts';
 import { RecordedAws } from '../test/doubles/scaler/recorded-aws.ts';
 import { type HookCertificates, hookCertificates, hookService } from '../test/doubles/scaler/recorded-hook.ts';
+import { TYPESCRIPT_FLAGS } from '../test/support/typescript-flags.ts';
 
 const ROOT = fileURLToPath(new URL('..', import.meta.url));
 
@@ -36,7 +37,7 @@ afterAll(() => rm(folder, { recursive: true, force: true }));
 /** Starts the hook as its first comment says. Resolves once it listens. */
 async function start(...words: string[]): Promise<{ readonly port: number; readonly child: ChildProcess }> {
   const files = ['--cert', join(folder, 'cert.pem'), '--key', join(folder, 'key.pem')];
-  const all = ['--import', 'tsx', 'examples/node-hook.ts', ...files, '--port', '0', ...words];
+  const all = [...TYPESCRIPT_FLAGS, 'examples/node-hook.ts', ...files, '--port', '0', ...words];
   const child = spawn(process.execPath, all, { cwd: ROOT });
   children.add(child);
   child.on('close', () => children.delete(child));
@@ -162,7 +163,7 @@ it.each([
   [['--cert', 'none.pem', '--key', 'none.key'], /none\.pem/],
   [[], /--cert and --key/],
 ])('does not start with %j, and prints the reason', (words, says) => {
-  const { status, stderr } = spawnSync(process.execPath, ['--import', 'tsx', 'examples/node-hook.ts', ...words], {
+  const { status, stderr } = spawnSync(process.execPath, [...TYPESCRIPT_FLAGS, 'examples/node-hook.ts', ...words], {
     cwd: ROOT,
     encoding: 'utf8',
   });

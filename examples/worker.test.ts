@@ -5,6 +5,7 @@ import { connect } from '../lib/client/index.ts';
 import { type Engine, startEngine } from '../local/engine.ts';
 import { blockWith } from '../test/support/code-blocks.ts';
 import { berthCommand } from '../test/support/command.ts';
+import { TYPESCRIPT_FLAGS } from '../test/support/typescript-flags.ts';
 
 /** The examples and the commands of docs/, as a user runs them beside `npm start`. */
 
@@ -14,7 +15,7 @@ let engine: Engine;
 const children = new Set<ChildProcess>();
 
 beforeAll(async () => {
-  engine = await startEngine();
+  engine = await startEngine({ maxConcurrency: 1 });
 });
 afterAll(async () => {
   for (const child of children) child.kill('SIGKILL');
@@ -87,7 +88,7 @@ it('keeps the history of a slot within its limit when the example runs again and
   const client = connect({ env: engine.env });
   await client.setService({ pool: 'example', serviceId: 'web', mode: 'replicated', historyLimit: 2 });
   // The runs before have left more than two tasks in the slot.
-  await node('--import', 'tsx', 'examples/worker.ts', '2');
+  await node(...TYPESCRIPT_FLAGS, 'examples/worker.ts', '2');
   await engine.eventSources.idle();
   const { tasks } = await client.taskHistory('example', 'web#1');
   expect(tasks.map(({ task }) => task.state)).toEqual(['complete', 'complete']);

@@ -9,6 +9,7 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { berthCommand } from '../test/support/command.ts';
 import { cells, Kubectl } from '../test/support/kubectl.ts';
 import { makeOwnTmp } from '../test/support/own-tmp.ts';
+import { TYPESCRIPT_FLAGS } from '../test/support/typescript-flags.ts';
 
 const ROOT = fileURLToPath(new URL('..', import.meta.url));
 const MAIN = fileURLToPath(new URL('main.ts', import.meta.url));
@@ -28,7 +29,7 @@ afterEach(() => {
 });
 
 /** Runs `npm start -- ARGS` without npm. */
-const run = (...args: string[]) => launch(process.execPath, ['--import', import.meta.resolve('tsx'), MAIN, ...args]);
+const run = (...args: string[]) => launch(process.execPath, [...TYPESCRIPT_FLAGS, MAIN, ...args]);
 
 function launch(program: string, args: readonly string[]) {
   const env: NodeJS.ProcessEnv = { ...process.env, TMPDIR: join(directory, 'tmp') };

@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { TYPESCRIPT_FLAGS } from '../support/typescript-flags.ts';
 
 const MAIN = fileURLToPath(new URL('main.ts', import.meta.url));
 
@@ -16,7 +17,7 @@ interface Ended {
 function cases(args: readonly string[], env: Readonly<Record<string, string>> = {}): Promise<Ended> {
   return new Promise((resolve) => {
     const options = { env: { ...process.env, ...env } };
-    const child = execFile(process.execPath, ['--import', 'tsx', MAIN, ...args], options, (_error, stdout, stderr) =>
+    const child = execFile(process.execPath, [...TYPESCRIPT_FLAGS, MAIN, ...args], options, (_error, stdout, stderr) =>
       resolve({ status: child.exitCode ?? -1, lines: stdout.trimEnd().split('\n'), errors: stderr }),
     );
   });

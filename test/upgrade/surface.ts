@@ -10,6 +10,7 @@ import { cliOf } from '../../lib/cli/frame/context.ts';
 import { programOf } from '../../lib/cli/program.ts';
 import manifest from '../../package.json' with { type: 'json' };
 import { berthCommand } from '../support/command.ts';
+import { TYPESCRIPT_FLAGS } from '../support/typescript-flags.ts';
 
 export const RECORD = fromProjectRoot('test/upgrade/surface.txt');
 
@@ -85,7 +86,7 @@ function toolLines(): string[] {
   return [
     ...flagLines('berth', helpOf(manifest.bin.berth)),
     ...['up', 'demo', 'init'].flatMap((name) => flagLines(`berth ${name}`, helpOf(manifest.bin.berth, name))),
-    ...flagLines('npm run diff', helpOf('--import', 'tsx', 'infra/diff/main.ts')),
+    ...flagLines('npm run diff', helpOf(...TYPESCRIPT_FLAGS, 'infra/diff/main.ts')),
   ];
 }
 

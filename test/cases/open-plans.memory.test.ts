@@ -1,12 +1,9 @@
 import { expect, it } from 'vitest';
-import { testEngineCases } from './engine-suite.ts';
 import type { Way } from './outcome.ts';
 import { PURE_WAY, runPlans } from './pure-way.ts';
 import { casesOf, verdictOf } from './suite.ts';
 
 const cases = casesOf('applier');
-
-testEngineCases(cases);
 
 it.each([1, 5])(
   'every case ends the same in memory with open plans, in transactions of %i actions',

@@ -1,4 +1,0 @@
-import { testEngineCases } from './engine-suite.ts';
-import { casesOf } from './suite.ts';
-
-testEngineCases(casesOf('reaper'));

@@ -26,7 +26,7 @@ export async function startGroupEngine(maxNodes: number) {
     suspended: ['AZRebalance', 'ReplaceUnhealthy'],
   });
   const deployment = { scheduler: true, clusters: [{ ...AGENTS_CLUSTER, pools: ['prod'] }] };
-  const engine = await startDeployedEngine(deployment, { eks: eks.endpoints });
+  const engine = await startDeployedEngine(deployment, { eks: eks.endpoints, maxConcurrency: 1 });
   const connection = openConnection({ env: engine.env });
   const berth = berthOver(connection);
   await berth.registerPool({ pool: 'prod', shards: 1, settings: { heartbeatSeconds: 90, maxLostPercent: 100 } });

@@ -28,7 +28,7 @@ export interface Troubles {
 
 export async function stageTroubles(message: string = MARKUP): Promise<Troubles> {
   const eks = await startCluster();
-  const engine = await startEngine({ scheduler: true, eks: eks.endpoints });
+  const engine = await startEngine({ scheduler: true, eks: eks.endpoints, maxConcurrency: 1 });
   const berth = connect({ env: engine.env });
   const taskOf = (serviceId: string, slot: number, nodeId: string) => ({
     ...{ taskId: `${serviceId}-${slot}`, serviceId, slot, nodeId },

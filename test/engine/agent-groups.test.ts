@@ -20,7 +20,7 @@ let berth: Berth;
 beforeAll(async () => {
   vi.stubEnv('BERTH_RUNTIME', 'none');
   machines = await startDevMachines();
-  engine = await startEngine({ machines: true, eks: machines.endpoints, functionClock: clock });
+  engine = await startEngine({ machines: true, eks: machines.endpoints, functionClock: clock, maxConcurrency: 1 });
   dev = await machines.start({ env: engine.env, dataDir: undefined, log: () => undefined });
   berth = connect({ env: engine.env });
 }, 120_000);
@@ -56,9 +56,8 @@ it('orders machines for blocked slots without waiting for the schedule', SLOW, a
 });
 
 it('replaces a crashed task without waiting for the stream', SLOW, async () => {
-  await engine.eventSources.idle('SchedulerForwarder');
-  await engine.eventSources.idle('Scheduler');
   await engine.eventSources.pause('SchedulerForwarder');
+  await engine.eventSources.idle('Scheduler');
   const before = await running();
   const { nodeId, serviceId, slot, taskId } = before[0] as (typeof before)[number];
   await berth.report('dev', nodeId, [{ kind: 'task', serviceId, slot, taskId, state: 'failed' }]);

@@ -57,6 +57,7 @@ const web = (slot: number, taskId: string, nodeId: string) => ({ serviceId: 'web
 
 beforeAll(async () => {
   engine = await startEngine({
+    maxConcurrency: 1,
     clock: now,
     functionClock: clock,
     onEvent: (event) => events.push(event),

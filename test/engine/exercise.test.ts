@@ -380,7 +380,7 @@ it('has fired no alarm, even if all these runs came again in every minute of an 
 describe('without the scheduler', () => {
   let small: Engine;
   beforeAll(async () => {
-    small = await startEngine();
+    small = await startEngine({ maxConcurrency: 1 });
   });
   afterAll(() => small?.stop());
 

@@ -22,7 +22,7 @@ beforeAll(async () => {
   let now = 0;
   const step = () => (isForcing && !throttled(APPLIER) ? 0 : 500);
   const partitionLimits = { readUnits: 20, writeUnits: 2, now: () => (now += step()) };
-  engine = await startEngine({ readLagMs: 100, partitionLimits, paused: [APPLIER] });
+  engine = await startEngine({ readLagMs: 100, partitionLimits, paused: [APPLIER], maxConcurrency: 2 });
   berth = connect({ env: engine.env });
 });
 afterAll(async () => {

@@ -21,7 +21,7 @@ afterEach(async () => {
 const SLOW = { timeout: 120_000 };
 
 async function start(options: EngineOptions) {
-  const engine = await startEngine(options);
+  const engine = await startEngine({ maxConcurrency: 1, ...options });
   const connection = openConnection({ env: engine.env });
   unguardWrites(connection.dynamo);
   const berth = berthOver(connection);

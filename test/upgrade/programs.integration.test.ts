@@ -8,7 +8,7 @@ import * as format2 from './format-2.program.ts';
 
 let engine: Engine;
 beforeAll(async () => {
-  engine = await startEngine({ onLog: () => undefined });
+  engine = await startEngine({ maxConcurrency: 1 });
 });
 afterAll(() => engine?.stop());
 

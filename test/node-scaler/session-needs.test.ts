@@ -6,7 +6,7 @@ import { RemainingRoom } from '../../lib/node-scaler/state/remaining-room.ts';
 import { SCALER } from '../../lib/settings/settings.ts';
 import type { EpochMs } from '../../lib/time.ts';
 import type { ScalerBed } from '../beds/scaler.ts';
-import { ClusterBed } from '../beds/scaler-cluster.ts';
+import { ClusterBed, MINUTE_MS } from '../beds/scaler-cluster.ts';
 import { aGamePod, aNode, aSnapshot } from '../beds/scaler-plain.ts';
 import { did, nextTick, removalOf, settledPool } from '../beds/scaler-pool.ts';
 import { pass } from '../beds/scaler-registered.ts';
@@ -80,6 +80,20 @@ describe('a pod that outranks a session', () => {
     bed.addPod('n2', 'api', API);
     expect(await waitOf(bed, 'n2')).toContain('preempt the session default/match');
   });
+
+  it.each([
+    [0, ['pod-evicted api']],
+    [-5, []],
+  ])(
+    'counts on the room of a placeholder of priority -1 only if sessions, of priority %i, rank higher',
+    async (priority, actions) => {
+      const bed = shrinking(2, 1);
+      addGame(bed, 'n1', { ...cpu(500), priority });
+      bed.addPod('n1', 'placeholder', { ...cpu(500), priority: -1 });
+      bed.addPod('n2', 'api', API);
+      expect(await did(bed)).toEqual(actions);
+    },
+  );
 
   it('does not count on the room of a pod that is still terminating', async () => {
     const bed = shrinking(2, 1);
@@ -208,6 +222,18 @@ describe.each([
     bed.addPod('n1', 'only', fields);
     expect(await did(bed)).toEqual(['pod-evicted only']);
   });
+});
+
+it('a node that stays for the game on another is not reported as being above the target', async () => {
+  const bed = new ClusterBed();
+  bed.replicas = 0;
+  addGame(bed, 'n1');
+  bed.addPod('n2', 'dns', DNS);
+  await bed.pass(3);
+  bed.later(120 * MINUTE_MS);
+  await bed.pass();
+  expect(bed.status().drains).toHaveLength(2);
+  expect(bed.condition('Degraded')).toMatchObject({ status: 'False' });
 });
 
 describe("without a session, Agones's controller", () => {

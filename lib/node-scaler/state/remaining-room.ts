@@ -11,14 +11,17 @@ export type RoomVerdict = 'free' | 'contested' | 'none';
 /** The room on the nodes that take pods, while one tick cordons nodes and evicts pods. */
 export class RemainingRoom {
   readonly #snapshot: ClusterSnapshot;
+  readonly #givesWay: (pod: ObservedPod) => boolean;
   readonly #nodes: Map<string, ObservedNode>;
   readonly #rooms = new Map<string, Room>();
   /** What the pods on their way need, as negative numbers. */
   readonly #underWay: Room = { taken: [], cpu: 0, memory: 0, pods: 0 };
   #looks = 0;
 
-  constructor(snapshot: ClusterSnapshot) {
+  /** @param givesWay true for a pod that the scheduler would preempt before any session, so that its room is free */
+  constructor(snapshot: ClusterSnapshot, givesWay: (pod: ObservedPod) => boolean = () => false) {
     this.#snapshot = snapshot;
+    this.#givesWay = givesWay;
     this.#nodes = new Map(snapshot.nodes.map((node) => [node.name, node]));
     // Only a StatefulSet makes a successor after its pod has gone.
     for (const pod of snapshot.pods) {
@@ -60,7 +63,13 @@ export class RemainingRoom {
   }
 
   #roomOn(node: ObservedNode): Room {
-    const room = this.#rooms.get(node.name) ?? roomOn(node, residentsIn(this.#snapshot).get(node.name));
+    const known = this.#rooms.get(node.name);
+    if (known !== undefined) return known;
+    const residents = residentsIn(this.#snapshot).get(node.name) ?? [];
+    const room = roomOn(
+      node,
+      residents.filter((pod) => !this.#givesWay(pod)),
+    );
     this.#rooms.set(node.name, room);
     return room;
   }

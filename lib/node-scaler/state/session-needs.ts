@@ -28,6 +28,7 @@ export class SessionNeeds {
   /** Full names of the pods that this tick lets go. */
   readonly #leaving = new Set<string>();
   #sessions: ReadonlyMap<string, ObservedPod> | undefined;
+  #lowestPriority: number | undefined;
   #gamePods: ReadonlyMap<string, ObservedPod> | undefined;
 
   constructor(snapshot: ClusterSnapshot, specs: readonly GameServerNodeSpec[], workloads: Workloads) {
@@ -35,7 +36,7 @@ export class SessionNeeds {
     this.#snapshot = snapshot;
     this.#specs = specs;
     this.#workloads = workloads;
-    this.#room = new RemainingRoom(snapshot);
+    this.#room = new RemainingRoom(snapshot, (pod) => this.#isPlaceholder(pod));
   }
 
   /** Follows a cordon or an uncordon. */
@@ -90,6 +91,13 @@ export class SessionNeeds {
     return [...this.#gamePodsByName().values()].some(
       ({ nodeName }) => this.#room.node(nodeName)?.ready && !this.#isInReach(nodeName, mover),
     );
+  }
+
+  /** Pods with a negative priority are there to be preempted, as those that keep room for new game servers are. */
+  #isPlaceholder({ priority = 0 }: ObservedPod): boolean {
+    if (priority >= 0) return false;
+    this.#lowestPriority ??= Math.min(...[...this.#sessionsByNode().values()].map((session) => session.priority ?? 0));
+    return priority < this.#lowestPriority;
   }
 
   #isInReach(name: string | undefined, mover: Mover): boolean {

@@ -1,6 +1,6 @@
 import { request } from 'node:http';
 import axe from 'axe-core';
-import type { Browser, BrowserContextOptions, Page } from 'playwright-core';
+import type { Browser, BrowserContext, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { type RunningConsole, startConsole } from '../../lib/console/server.ts';
 import { startEngine } from '../../local/engine.ts';
@@ -13,9 +13,13 @@ import { BAD_NODE, LAST_LINES, MARKUP, POOL, SECRET, stageTroubles, type Trouble
 let troubles: Troubles;
 let site: RunningConsole;
 let browser: Browser;
+let tabs: BrowserContext;
 beforeAll(async () => {
   [troubles, browser] = await Promise.all([stageTroubles(), startBrowser()]);
   site = await startConsole({ env: troubles.engine.env, explain: String });
+  // A window costs several processes, so all tests open tabs in the one that this page keeps open.
+  tabs = await browser.newContext();
+  await tabs.newPage();
 }, 240_000);
 afterAll(async () => {
   await browser?.close();
@@ -24,8 +28,8 @@ afterAll(async () => {
 }, 60_000);
 
 /** Opens a view. The test fails if the page logs an error, breaks its policy, or asks another site. */
-async function open(view = '', options: BrowserContextOptions = {}, { url } = site): Promise<Page> {
-  const page = await browser.newPage(options);
+async function open(view = '', { url } = site): Promise<Page> {
+  const page = await tabs.newPage();
   const faults: string[] = [];
   page.on('pageerror', ({ message }) => faults.push(message));
   page.on('console', (line) => /Content Security|Trusted/.test(line.text()) && faults.push(line.text()));
@@ -89,7 +93,9 @@ describe('each view', () => {
     ['light, on a desk', { colorScheme: 'light', viewport: { width: 1280, height: 800 } }],
     ['dark, on a phone', { colorScheme: 'dark', viewport: { width: 360, height: 740 } }],
   ] as const)('%s: has no finding of axe-core, and fits the width', { timeout: 240_000 }, async (_, options) => {
-    const page = await open('problems', options);
+    const page = await open('problems');
+    await page.emulateMedia({ colorScheme: options.colorScheme });
+    await page.setViewportSize(options.viewport);
     await page.evaluate(axe.source);
     for (const [view, text] of VIEWS) {
       await page.goto(`${site.url}#/${view.replace(/^nodes$/, `nodes?pool=${POOL}`)}`);
@@ -186,7 +192,7 @@ it('says which jobs are not deployed, and that its data is stale once its server
   const { env, stop } = await startEngine({ paused: 'all' });
   onTestFinished(stop);
   const lesser = await startConsole({ env, explain: String });
-  const page = await open('groups', {}, lesser);
+  const page = await open('groups', lesser);
   await shows(page, 'The node scaler is not deployed');
   await click(page, 'Services');
   await shows(page, 'The scheduler is not deployed');

@@ -30,8 +30,10 @@ it.each([
 
 it('berth node list --watch prints a change', async () => {
   const [ended, lines] = [new AbortController(), [] as string[]];
-  const out = (line: string) => void (lines.push(line) === 1 ? bed.berth.setDrain('prod', 'n1', true) : ended.abort());
-  const io = { out, err: vi.fn(), input: Readable.from([]), env: bed.env, signal: ended.signal };
+  const out = (line: string) => void (lines.push(line) === 2 && ended.abort());
+  const sleep = vi.fn(async (_ms: number) => void (await bed.berth.setDrain('prod', 'n1', true)));
+  const io = { out, err: vi.fn(), input: Readable.from([]), env: bed.env, signal: ended.signal, sleep };
   expect(await run(['node', 'ls', '--interval', '1', '-o', 'json'], io)).toBe(0);
   expect(lines.map((line) => JSON.parse(line)[0].drain)).toEqual([false, true]);
+  expect(sleep).toHaveBeenCalledWith(1_000, ended.signal);
 });

@@ -4,6 +4,8 @@ import { type BerthBed, startBerthBed } from '../../../test/beds/berth.ts';
 import { faultsInTurn } from '../../../test/doubles/faults.ts';
 import { faultyBerth } from '../../../test/doubles/faulty-berth.ts';
 import { InvalidInputError } from '../../schema.ts';
+import type { EpochMs } from '../../time.ts';
+import { connect } from '../berth.ts';
 import { PlanTimeoutError } from './waiting.ts';
 
 let bed: BerthBed;
@@ -106,6 +108,17 @@ describe('waiting for results', () => {
     await bed.applyWaiting();
     expect(await waiting).toMatchObject({ planId });
   });
+});
+
+it('a wait is measured by the clock and the pause of a test', async () => {
+  let now = 0;
+  const sleep = async (ms: number) => {
+    now += 1_000 * ms;
+  };
+  const berth = connect({ env: bed.env, clock: () => now as EpochMs, sleep });
+  onTestFinished(() => berth.close());
+  await expect(berth.waitForResult('never', { timeoutMs: 3_600_000 })).rejects.toBeInstanceOf(PlanTimeoutError);
+  expect(now).toBeGreaterThanOrEqual(3_600_000);
 });
 
 it('a wait that times out says that its reads were throttled', async () => {

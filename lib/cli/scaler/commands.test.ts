@@ -8,6 +8,8 @@ import { type SimulatedEks, startSimulatedEks } from '../../../sim/eks/simulated
 import { manifests } from '../../../sim/kubernetes/api-test-bed.ts';
 import { type BerthBed, startBerthBed } from '../../../test/beds/berth.ts';
 import { berthCommand } from '../../../test/support/command.ts';
+import { historyEvent } from '../../model/history-event.ts';
+import { eventPuts } from '../../store/history-items.ts';
 import { scalerKey } from '../../store/keys.ts';
 import { scalerStore } from '../../store/scaler-store.ts';
 import { CLUSTERS_ENV } from '../../store/tables.ts';
@@ -419,4 +421,15 @@ it('berth why says what the drain of a Kubernetes node waits for', async () => {
   expect((await berthCommand(environment(), ['why', 'ip-7'])).out).toMatch(
     /^Node ip-7 of node group held .*draining.*2 games in progress/,
   );
+});
+
+it('berth why tells the drain of a node that has been removed', async () => {
+  const removal = { at: systemClock(), level: 'info', cluster: CLUSTER, group: 'games', nodeId: 'ip-8' } as const;
+  const event = historyEvent({ ...removal, kind: 'node-removed', message: 'Node ip-8 was removed.' });
+  for (const put of eventPuts(event, 14, event.at))
+    await bed.database.client.send(new PutCommand({ TableName: bed.database.tables.history, ...put }));
+  expect(await berthCommand(environment(), ['why', 'ip-8'])).toMatchObject({
+    status: 0,
+    out: expect.stringMatching(/Node ip-8 was removed\..*berth events --group games/s),
+  });
 });

@@ -1,12 +1,16 @@
 import { groupBy } from '../../../group-by.ts';
+import { isId } from '../../../ids.ts';
+import { DRAIN_KINDS } from '../../../model/history.ts';
 import { namesBlockedDrain } from '../../../node-scaler/state/condition-texts.ts';
 import { SCALER } from '../../../settings/settings.ts';
-import { ageText, countedNoun, listed } from '../../../text.ts';
-import { localTime } from '../../../time.ts';
+import { ageText, countedNoun, listed, shellWord } from '../../../text.ts';
+import { isoTime, localTime } from '../../../time.ts';
 import type { Connection } from '../../connection.ts';
 import { passOver } from '../../passed-over.ts';
 import { systemTime } from '../../system-time.ts';
 import type { GroupSummary } from '../answers.ts';
+import { readEvents } from '../events/events.ts';
+import { unlessNoHistory } from '../events/events-table.ts';
 import { groupNoteText } from '../groups/group-notes.ts';
 import { groupSummaryOf } from '../groups/group-summary.ts';
 import type { PoolView, TimedChange } from '../groups/group-view.ts';
@@ -23,6 +27,26 @@ export async function nodeGroupFindings(connection: Connection, name: string): P
   return findings.length > 0 ? findings : undefined;
 }
 
+/** Long enough to ask on Monday about Friday evening. */
+const REMOVED_NODE_MS = 4 * 86_400_000;
+
+/** Tells the drain of a node that no longer exists. Undefined if no event of the last days says that it was removed. */
+export async function removedNodeFindings(connection: Connection, name: string): Promise<Finding[] | undefined> {
+  if (!isId(name)) return undefined;
+  const query = { since: systemTime(connection) - REMOVED_NODE_MS, node: name, kinds: DRAIN_KINDS, limit: 10 };
+  const { events = [] } = (await unlessNoHistory(connection, () => readEvents(connection, query))) ?? {};
+  const last = events.at(-1);
+  if (last?.kind !== 'node-removed') return undefined;
+  return events.map(({ at, message }) => ({
+    says: `${isoTime(at)}: ${message}`,
+    next: [eventsCommand(last.group ?? '')],
+  }));
+}
+
+function eventsCommand(group: string): string {
+  return `berth events --group ${shellWord(group)} --since 24h`;
+}
+
 export function findingsIn(cluster: ClusterView<PoolView>, name: string, now: number): Finding[] {
   const problems = clusterProblems(cluster);
   return (cluster.pools ?? []).flatMap((view) => {
@@ -33,7 +57,10 @@ export function findingsIn(cluster: ClusterView<PoolView>, name: string, now: nu
     );
     // The answer to the question stays ahead of the problems of its group and cluster.
     const trouble = itsProblems.length > 0;
-    return own.length === 0 ? [] : [...own.map((says) => ({ says, trouble })), ...itsProblems.map(findingOfProblem)];
+    const next = [...itsProblems.map((problem) => problem.next), eventsCommand(view.object)];
+    return own.length === 0
+      ? []
+      : [...own.map((says) => ({ says, trouble, next })), ...itsProblems.map(findingOfProblem)];
   });
 }
 

@@ -7,7 +7,7 @@ import {
   type Requests,
   type Waiting,
 } from '../node-scaler/state/observation.ts';
-import { meets } from '../node-scaler/state/pod-fit.ts';
+import { CORDON_TAINT, meets } from '../node-scaler/state/pod-fit.ts';
 import type { EpochMs } from '../time.ts';
 import { bool, list, name, type Shape, shape, shapeOf, text, texts, timeOf, unread } from './fields.ts';
 
@@ -38,6 +38,7 @@ const pod = shape({
       tolerations: unread,
       priority: z.nullish(z.number()),
       preemptionPolicy: unread,
+      topologySpreadConstraints: unread,
       volumes: unread,
     }),
   ),
@@ -60,6 +61,8 @@ const placement = shape({
   ),
   tolerations: list(shape({ key: orEmpty, operator: orEmpty, value: orEmpty, effect: orEmpty })),
 });
+
+const HOSTNAME = 'kubernetes.io/hostname';
 
 const podTerm = shape({
   topologyKey: text,
@@ -101,6 +104,8 @@ export const PODS: Shape<ObservedPod> = shapeOf('pods', pod, (read) => {
     deletedAt: deletion && ((deletion - (metadata.deletionGracePeriodSeconds ?? 0) * 1000) as EpochMs),
     graceSeconds: metadata.deletionGracePeriodSeconds ?? undefined,
     requests: requestsOf(read),
+    otherRequests: otherRequestsOf(read),
+    spreadBy: isOrdinary ? spreadOf(read) : undefined,
     waiting: spec?.nodeName ? undefined : waitingOf(read),
   };
 });
@@ -130,8 +135,18 @@ function requestsOf(read: Pod): Requests | undefined {
   return requests.cpu + requests.memory > 0 ? requests : undefined;
 }
 
+function otherRequestsOf(read: Pod): ObservedPod['otherRequests'] {
+  let others: Record<string, number> | undefined;
+  for (const { resources } of [...(read.spec?.containers ?? []), ...(read.spec?.initContainers ?? [])]) {
+    for (const resource in resources?.requests) {
+      if (resource !== 'cpu' && resource !== 'memory') others = { ...others, [resource]: requested(read, resource) };
+    }
+  }
+  return others;
+}
+
 /** Follows PodRequests of k8s.io/component-helpers: sidecars run with everything after them, other init containers alone. */
-function requested({ spec }: Pod, resource: keyof Requests): number {
+function requested({ spec }: Pod, resource: string): number {
   const amount = (quantities: z.output<typeof texts>) => {
     const quantity = quantities?.[resource];
     return quantity === undefined ? 0 : (amountOfQuantity(quantity, resource === 'cpu' ? 'thousandths' : 'ones') ?? 0);
@@ -149,14 +164,28 @@ function requested({ spec }: Pod, resource: keyof Requests): number {
 
 /** The host ports of a pod, and the terms of its required anti-affinity that keep its own kind off its node. */
 function exclusiveOf({ metadata, spec }: Pod): string[] | undefined {
-  const apart = spec?.affinity ? antiAffinity.safeParse(spec.affinity).data?.podAntiAffinity : undefined;
-  const keys = (apart?.requiredDuringSchedulingIgnoredDuringExecution ?? [])
-    .filter((term) => term.topologyKey === 'kubernetes.io/hostname' && selects(term, metadata))
+  const keys = termsAgainstOwnKind({ metadata, spec })
+    .filter(({ topologyKey }) => topologyKey === HOSTNAME)
     .map(({ labelSelector }) => JSON.stringify([metadata.namespace, labelSelector]));
   for (const { ports } of spec?.containers ?? []) {
     for (const port of entriesOf(ports)) if (port?.hostPort) keys.push(`${port.hostPort}/${port.protocol ?? 'TCP'}`);
   }
   return keys.length > 0 ? keys : undefined;
+}
+
+/** The keys of the spread constraints that the scheduler enforces, and of anti-affinity beyond the pod's own node. */
+function spreadOf(read: Pod): string[] | undefined {
+  const enforced = entriesOf(read.spec?.topologySpreadConstraints).filter(
+    (one) => one?.whenUnsatisfiable === 'DoNotSchedule',
+  );
+  const apart = termsAgainstOwnKind(read).filter(({ topologyKey }) => topologyKey !== HOSTNAME);
+  const keys = [...enforced, ...apart].map((one) => String(one?.topologyKey));
+  return keys.length > 0 ? keys : undefined;
+}
+
+function termsAgainstOwnKind({ metadata, spec }: Pick<Pod, 'metadata' | 'spec'>): z.output<typeof podTerm>[] {
+  const apart = spec?.affinity ? antiAffinity.safeParse(spec.affinity).data?.podAntiAffinity : undefined;
+  return (apart?.requiredDuringSchedulingIgnoredDuringExecution ?? []).filter((term) => selects(term, metadata));
 }
 
 function selects({ labelSelector, namespaces }: z.output<typeof podTerm>, metadata: Pod['metadata']): boolean {
@@ -181,7 +210,8 @@ function waitingOf(read: Pod): Waiting | undefined {
 
 /** The API server gives every pod tolerations for nodes that are not ready, which say nothing about where it may go. */
 function isConstrained({ spec }: Pod): boolean {
-  const isDefault = (key: unknown): boolean => typeof key === 'string' && key.startsWith('node.kubernetes.io/');
+  const isDefault = (key: unknown): boolean =>
+    typeof key === 'string' && key.startsWith('node.kubernetes.io/') && key !== CORDON_TAINT.key;
   return (
     Boolean(spec?.nodeSelector ?? spec?.affinity) || !entriesOf(spec?.tolerations).every((one) => isDefault(one?.key))
   );

@@ -267,3 +267,24 @@ it('a game server has its fleet, its eviction setting, and the numbers of its co
     lists: { players: 1 },
   });
 });
+
+it('reads from a pod what decides where its successor can go, and whether it preempts', () => {
+  const container = (disk: string) => ({ resources: { requests: { cpu: '1', 'ephemeral-storage': disk } } });
+  const apart = { topologyKey: 'rack', labelSelector: { matchLabels: { app: 'dns' } } };
+  const spec = {
+    nodeName: 'n1',
+    containers: [container('1Ki'), container('2Ki')],
+    preemptionPolicy: 'Never',
+    tolerations: [{ key: 'node.kubernetes.io/unschedulable', operator: 'Exists' }],
+    affinity: { podAntiAffinity: { requiredDuringSchedulingIgnoredDuringExecution: [apart] } },
+    topologySpreadConstraints: [
+      { topologyKey: 'zone', whenUnsatisfiable: 'DoNotSchedule' },
+      { topologyKey: 'host', whenUnsatisfiable: 'ScheduleAnyway' },
+    ],
+  };
+  const read = (own: object) =>
+    readObject(PODS, { metadata: { name: 'p', namespace: 'n', labels: { app: 'dns' } }, spec: own });
+  expect(read(spec)).toMatchObject({ neverPreempts: true, spreadBy: ['zone', 'rack'] });
+  expect(read(spec).otherRequests).toEqual({ 'ephemeral-storage': 3_072 });
+  expect(read({ ...spec, affinity: undefined }).constraints?.tolerations).toHaveLength(1);
+});

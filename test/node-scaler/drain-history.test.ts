@@ -49,6 +49,16 @@ describe('the stored events of a drain', () => {
     expect(await kindsOf(2)).toEqual(['info node-cordoned', 'info drain-blocked']);
   });
 
+  it('warn if the last ready replica of a workload is evicted', async () => {
+    const bed = new ClusterBed();
+    [bed.replicas, bed.extra] = [1, { evictionSeconds: 60 }];
+    bed.drain('n2');
+    for (const node of ['n1', 'n2']) bed.addPod(node, `on-${node}`, { ownerName: 'api', ready: node === 'n2' });
+    expect(linesOf(await eventsOf(bed, 2))).toContainEqual(
+      expect.stringMatching(/^warning pods-evicted: Node n2 .*last ready replicas .*default\/on-n2/),
+    );
+  });
+
   it('sum up a large drain', async () => {
     const bed = new ClusterBed();
     bed.replicas = 0;

@@ -95,6 +95,41 @@ describe('a pod that outranks a session', () => {
     },
   );
 
+  it.each([
+    ['stays if its disk space is free only beside a game', 0, []],
+    ['goes if no preemption would free its disk space', 15, ['pod-evicted api']],
+  ])('%s', async (_, besideGame, actions) => {
+    const bed = shrinking(3, 2);
+    const disk = (gibibytes: number) => ({ otherRequests: { 'ephemeral-storage': gibibytes * 2 ** 30 } });
+    for (const node of ['n1', 'n2']) bed.changeNode(node, { allocatable: { cpu: '1', 'ephemeral-storage': '18Gi' } });
+    addGame(bed, 'n1');
+    bed.addPod('n1', 'logs', { priority: API.priority, ...disk(besideGame) });
+    bed.addPod('n2', 'cache', disk(10));
+    bed.addPod('n3', 'api', { ...API, ...disk(10) });
+    expect(await did(bed)).toEqual(actions);
+  });
+
+  it.each([
+    ['b', []],
+    ['c', ['pod-evicted api']],
+  ])('and is spread over zones counts only on those with the fewest replicas: room in %s', async (zone, actions) => {
+    const bed = shrinking(4, 3);
+    for (const [at, one] of ['a', 'b', zone, 'a'].entries())
+      bed.changeNode(`n${at + 1}`, { labels: { 'eks.amazonaws.com/nodegroup': 'games', zone: one } });
+    addGame(bed, 'n1');
+    bed.addPod('n2', 'other', { ...API, spreadBy: ['zone'] });
+    bed.addPod('n4', 'api', { ...API, spreadBy: ['zone'] });
+    expect(await did(bed)).toEqual(actions);
+  });
+
+  it('and tolerates a cordon stays for the games of a draining node', async () => {
+    const bed = shrinking(2, 0);
+    const game = addGame(bed, 'n1');
+    const tolerations = [{ key: '', operator: 'Exists', value: '', effect: '' }];
+    bed.addPod('n2', 'api', { ...API, constraints: { nodeSelector: {}, tolerations } });
+    expect(await waitOf(bed, 'n2')).toContain(`preempt the session default/${game}`);
+  });
+
   it('does not count on the room of a pod that is still terminating', async () => {
     const bed = shrinking(2, 1);
     addGame(bed, 'n1', cpu(500));

@@ -49,7 +49,7 @@ export async function emptyNode(context: TickContext, emptying: Emptying): Promi
   const ending = endingOf(context, drain, drain.pods);
   if (emptied?.ready && ending.length > 0) {
     const message = `pods on node ${emptied.name} did not terminate within evictionSeconds, and will be terminated with its machine: ${namesOf(ending)}`;
-    context.findings.push({ reason: 'DrainBlocked', message });
+    context.findings.push({ reason: 'DrainBlocked', message, forcedOn: drain.node.name });
   }
   return emptied;
 }
@@ -92,7 +92,7 @@ async function evict(context: TickContext, drain: Drain, pods: readonly Observed
   const isEvicted = (pod: ObservedPod): boolean => drain.evicted.has(fullName(pod));
   if (last.some(isEvicted)) {
     const message = `the last ready replicas of their workloads (${namesOf(last.filter(isEvicted))}) were evicted from node ${drain.node.name}, because no other became ready within evictionSeconds`;
-    context.findings.push({ reason: 'DrainBlocked', message });
+    context.findings.push({ reason: 'DrainBlocked', message, forcedOn: drain.node.name });
   }
   const isTimed = await timeReplicas(context, drain, !last.every(isEvicted));
   if (isKept(context, drain, refusals) || !isTimed) return false;

@@ -5,7 +5,7 @@ import { SCALER } from '../../settings/settings.ts';
 import { countedNoun, listed } from '../../text.ts';
 import type { Drain } from '../plan/drain.ts';
 import type { TickPlan } from '../plan/plan.ts';
-import type { Action } from '../state/actions.ts';
+import type { Action, Finding, Report } from '../state/actions.ts';
 import { cordonIdOf, NODE_ANNOTATIONS } from '../state/annotations.ts';
 import type { PoolMemory } from '../state/memory.ts';
 import type { PoolNode } from '../state/node-pool.ts';
@@ -40,11 +40,11 @@ interface DrainHistory {
 export function drainHistory(
   state: PoolState,
   plan: TickPlan,
-  actions: readonly Action[],
+  { actions, findings }: Pick<Report, 'actions' | 'findings'>,
   drains: readonly Drain[],
 ): DrainHistory {
   const blocks = newBlocks(state, drains);
-  const happenings = [...happeningsOf(actions, plan), ...blocks.happenings];
+  const happenings = [...findings.flatMap(forcedStep), ...happeningsOf(actions, plan), ...blocks.happenings];
   const subject = { at: state.now, group: state.object, ...poolOf(state) };
   const events = [...groupBy(happenings, ({ kind, level }) => `${kind} ${level}`).values()].flatMap((alike) =>
     summedUp(alike, state.object).map((event) => ({ ...subject, ...event })),
@@ -72,6 +72,12 @@ function summedUp(alike: readonly Happening[], group: string): Omit<DrainEvent, 
   );
   const message = `${alike.length} nodes of node group ${group} ${SUMMARIES[kind]}: ${names}. For example, ${node} ${text}.`;
   return [{ kind, level, message }];
+}
+
+function forcedStep({ forcedOn: node, message }: Finding): Happening[] {
+  return node === undefined
+    ? []
+    : [{ kind: 'pods-evicted', level: 'warning', node, text: `could not wait any longer: ${message}` }];
 }
 
 function happeningsOf(actions: readonly Action[], { pool, effective }: TickPlan): Happening[] {

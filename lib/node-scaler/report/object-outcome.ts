@@ -68,7 +68,7 @@ export function outcomeOf(
   const acted = isDry ? { ledger: one.ledger, waits: context.waits } : context;
   const status = poolStatusOf(poolState, plan, { ...acted, findings, warnings, conditions: pods.conditions }, times);
   const machines = watchedMachines(poolState.group, actions);
-  const history = drainHistory(poolState, plan, actions, drains);
+  const history = drainHistory(poolState, plan, context, drains);
   const memory = {
     ...one.memory,
     ...pods.memory,

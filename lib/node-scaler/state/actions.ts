@@ -178,4 +178,6 @@ export interface Finding {
   readonly reason: DegradedReason;
   /** Says what is wrong, where, and what to do about it. */
   readonly message: string;
+  /** Set if a drain has stopped waiting for pods of this node. The condition shows that for only one tick. */
+  readonly forcedOn?: string;
 }

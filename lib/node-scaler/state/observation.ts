@@ -144,6 +144,10 @@ export interface ObservedPod {
   readonly graceSeconds?: number | undefined;
   /** Undefined: it requests nothing. */
   readonly requests?: Requests | undefined;
+  /** Its requests for other resources, such as `ephemeral-storage` and devices. Undefined: none. */
+  readonly otherRequests?: Readonly<Record<string, number>> | undefined;
+  /** The node labels, such as the zone, by which the replicas of its workload have to be spread. Undefined: none. */
+  readonly spreadBy?: readonly string[] | undefined;
   /** Undefined unless it is Unschedulable. */
   readonly waiting?: Waiting | undefined;
 }

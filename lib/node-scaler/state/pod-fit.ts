@@ -2,6 +2,9 @@ import type { Constraints, ObservedNode, ObservedPod, Requirement, Taint } from 
 
 type Host = Pick<ObservedNode, 'labels' | 'taints'>;
 
+/** The scheduler treats a cordon like this taint, which Kubernetes adds a little later. */
+export const CORDON_TAINT: Taint = { key: 'node.kubernetes.io/unschedulable', effect: 'NoSchedule' };
+
 const UNCONSTRAINED: Constraints = { nodeSelector: {}, tolerations: [] };
 
 /** True if a pod may run on a node that has room for it. Follows the scheduler's plugins NodeAffinity and TaintToleration. */

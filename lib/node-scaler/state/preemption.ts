@@ -15,6 +15,12 @@ export function outranks(pod: ObservedPod, victim: ObservedPod): boolean {
   return !pod.neverPreempts && (pod.priority ?? 0) > (victim.priority ?? 0);
 }
 
+/** True if a pod fits on a node once all pods that it outranks are gone. Otherwise the scheduler preempts none there. */
+export function fitsByPreemption(pod: ObservedPod, node: ObservedNode, snapshot: ClusterSnapshot): boolean {
+  const staying = (residentsIn(snapshot).get(node.name) ?? []).filter((one) => !outranks(pod, one));
+  return fits(pod, roomOn(node, staying));
+}
+
 function lowestInPriority(pods: readonly ObservedPod[]): ObservedPod | undefined {
   return pods.length === 0 ? undefined : pods.reduce((a, b) => ((b.priority ?? 0) < (a.priority ?? 0) ? b : a));
 }
@@ -57,14 +63,12 @@ export function invitesPreemption(
 ): boolean {
   const victim = lowestInPriority(sessions);
   if (victim === undefined) return false;
-  const [open, residents] = [uncordoned(node), residentsIn(snapshot).get(node.name) ?? []];
-  const room = roomOn(node, residents);
+  const [open, room] = [uncordoned(node), roomOn(node, residentsIn(snapshot).get(node.name))];
   for (const pod of queueOf(snapshot)) {
     if ((pod.priority ?? 0) <= (victim.priority ?? 0)) return false;
     if (!mayRunOn(open, pod.waiting)) continue;
-    const staying = residents.filter((resident) => !outranks(pod, resident));
     if (fits(pod, room)) occupy(room, pod, 1);
-    else if (outranks(pod, victim) && fits(pod, roomOn(node, staying))) return true;
+    else if (outranks(pod, victim) && fitsByPreemption(pod, node, snapshot)) return true;
   }
   return false;
 }

@@ -1,7 +1,7 @@
+import { groupBy } from '../../group-by.ts';
 import { SCALER } from '../../settings/settings.ts';
 import type { ClusterSnapshot, ObservedNode, ObservedPod } from './observation.ts';
-import { collides } from './pod-fit.ts';
-import { fits, type Mover, mayMoveTo, occupy, type Room, residentsIn, roomOn, uncordoned } from './room.ts';
+import { fits, type Mover, mayMoveTo, noRoom, occupy, type Room, residentsIn, roomOn, uncordoned } from './room.ts';
 import { isRunning } from './sessions.ts';
 import { takesPods } from './workloads.ts';
 
@@ -15,7 +15,7 @@ export class RemainingRoom {
   readonly #nodes: Map<string, ObservedNode>;
   readonly #rooms = new Map<string, Room>();
   /** What the pods on their way need, as negative numbers. */
-  readonly #underWay: Room = { taken: [], cpu: 0, memory: 0, pods: 0 };
+  readonly #underWay: Room = noRoom();
   #looks = 0;
 
   /** @param givesWay true for a pod that the scheduler would preempt before any session, so that its room is free */
@@ -46,20 +46,33 @@ export class RemainingRoom {
   /**
    * The scheduler chooses the nodes, so the room is only free if it lasts wherever the pods on their way go: one node
    * holds them all, or more nodes have room than they can take. After `SCALER.fitLooks` no room is found any more.
+   *
+   * @param replicas the other pods of its workload
    */
-  roomFor(mover: Mover): RoomVerdict {
+  roomFor(mover: Mover, replicas: readonly ObservedPod[] = []): RoomVerdict {
     const { pod } = mover;
-    const { cpu, memory, pods, taken } = this.#underWay;
+    const keepsSpread = this.#spreadTest(mover, replicas);
     let found = 0;
     for (const node of this.#nodes.values()) {
       if (++this.#looks > SCALER.fitLooks) break;
       if (!takesPods(node)) continue;
       const room = this.#roomOn(node);
-      if (!fits(pod, room) || !mayMoveTo(node, mover)) continue;
-      const shared = { ...room, cpu: room.cpu + cpu, memory: room.memory + memory, pods: room.pods + pods };
-      if (++found > -pods || (fits(pod, shared) && !collides(pod, taken))) return 'free';
+      if (!fits(pod, room) || !mayMoveTo(node, mover) || !keepsSpread(node)) continue;
+      if (++found > -this.#underWay.pods || fits(pod, room, this.#underWay)) return 'free';
     }
     return found > 0 ? 'contested' : 'none';
+  }
+
+  /** Whatever skew a spread allows, it allows the zones or nodes that have the fewest replicas. Only those are counted on. */
+  #spreadTest(mover: Mover, replicas: readonly ObservedPod[]): (node: ObservedNode) => boolean {
+    const tests = (mover.pod.spreadBy ?? []).map((label) => {
+      const counts = groupBy(replicas, ({ nodeName }) => this.node(nodeName)?.labels[label]);
+      const countBeside = (node: ObservedNode): number => counts.get(node.labels[label])?.length ?? 0;
+      const hosts = [...this.#nodes.values()].filter((node) => takesPods(node) && mayMoveTo(node, mover));
+      const fewest = Math.min(...hosts.map(countBeside));
+      return (node: ObservedNode): boolean => label in node.labels && countBeside(node) === fewest;
+    });
+    return (node) => tests.every((test) => test(node));
   }
 
   #roomOn(node: ObservedNode): Room {

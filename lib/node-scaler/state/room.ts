@@ -2,10 +2,10 @@ import { groupBy } from '../../group-by.ts';
 import { amountOfQuantity } from '../../model/quantity.ts';
 import type { ObservedNode, ObservedPod } from './observation.ts';
 import { perSnapshot } from './per-snapshot.ts';
-import { collides, mayRunOn } from './pod-fit.ts';
+import { CORDON_TAINT, collides, mayRunOn } from './pod-fit.ts';
 import { isRunning } from './sessions.ts';
 
-/** Estimates the room on nodes as the scheduler counts it: by CPU, memory, the number of pods and host ports. */
+/** Estimates the room on nodes as the scheduler counts it: by the requests, the number and the host ports of their pods. */
 
 export interface Room {
   /** The `exclusive` keys of its pods. */
@@ -13,7 +13,16 @@ export interface Room {
   cpu: number;
   memory: number;
   pods: number;
+  /** The other resources, such as `ephemeral-storage` and devices. */
+  readonly others: Map<string, number>;
 }
+
+/** Room from which the needs of several pods can be taken, to sum them up. */
+export function noRoom(): Room {
+  return { taken: [], cpu: 0, memory: 0, pods: 0, others: new Map() };
+}
+
+const NOTHING_MORE = noRoom();
 
 /** A pod that needs another node. The scaler may not read volumes, so that of a claim is taken to be in the zone of its pod. */
 export interface Mover {
@@ -29,33 +38,49 @@ export function moverOf(pod: ObservedPod, from: ObservedNode): Mover {
   return { pod, zone: pod.hasClaim ? zoneOf(from) : undefined };
 }
 
-/** True if a pod could go to a node that has room for it. */
+/** True if a pod could go to a node that has room for it. Some pods tolerate a cordon. */
 export function mayMoveTo(node: ObservedNode, { pod, zone }: Mover): boolean {
-  return (zone === undefined || zone === zoneOf(node)) && mayRunOn(node, pod.constraints);
+  const host = node.unschedulable ? { labels: node.labels, taints: [...node.taints, CORDON_TAINT] } : node;
+  return (zone === undefined || zone === zoneOf(node)) && mayRunOn(host, pod.constraints);
 }
 
 /** The pods that take room, by the name of their node. One that is terminating still does. */
 export const residentsIn = perSnapshot(({ pods }) => groupBy(pods.filter(isRunning), ({ nodeName }) => nodeName));
 
-/** The room that `pods` leave on a node. A resource that the node does not report is infinite. */
+/** The room that `pods` leave on a node. If it does not report its CPU, memory or pods, they are infinite. */
 export function roomOn(node: ObservedNode, pods: readonly ObservedPod[] = []): Room {
   const has = (resource: string, unit: 'thousandths' | 'ones'): number =>
     amountOfQuantity(node.allocatable[resource] ?? '', unit) ?? Number.POSITIVE_INFINITY;
-  const room = { taken: [], cpu: has('cpu', 'thousandths'), memory: has('memory', 'ones'), pods: has('pods', 'ones') };
+  const others = new Map(Object.keys(node.allocatable).map((resource) => [resource, has(resource, 'ones')]));
+  const room = {
+    taken: [],
+    cpu: has('cpu', 'thousandths'),
+    memory: has('memory', 'ones'),
+    pods: has('pods', 'ones'),
+    others,
+  };
   for (const pod of pods) occupy(room, pod, 1);
   return room;
 }
 
-export function fits(pod: ObservedPod, room: Room): boolean {
+/** @param more room that is added, or taken away if it is negative */
+export function fits(pod: ObservedPod, room: Room, more: Room = NOTHING_MORE): boolean {
   const { cpu = 0, memory = 0 } = pod.requests ?? {};
-  return room.pods >= 1 && room.cpu >= cpu && room.memory >= memory && !collides(pod, room.taken);
+  if (room.pods + more.pods < 1 || room.cpu + more.cpu < cpu || room.memory + more.memory < memory) return false;
+  const hasEnough = ([resource, amount]: [string, number]): boolean =>
+    (room.others.get(resource) ?? 0) + (more.others.get(resource) ?? 0) >= amount;
+  return (
+    Object.entries(pod.otherRequests ?? {}).every(hasEnough) && !collides(pod, room.taken) && !collides(pod, more.taken)
+  );
 }
 
 /** Takes the room of a pod, or gives it back with `times` -1. */
-export function occupy(room: Room, { requests, exclusive = [] }: ObservedPod, times: 1 | -1): void {
+export function occupy(room: Room, { requests, otherRequests, exclusive = [] }: ObservedPod, times: 1 | -1): void {
   room.cpu -= times * (requests?.cpu ?? 0);
   room.memory -= times * (requests?.memory ?? 0);
   room.pods -= times;
+  for (const [resource, amount] of Object.entries(otherRequests ?? {}))
+    room.others.set(resource, (room.others.get(resource) ?? 0) - times * amount);
   for (const key of exclusive) {
     if (times > 0) room.taken.push(key);
     else room.taken.splice(room.taken.indexOf(key), 1);
@@ -67,6 +92,6 @@ export function uncordoned(node: ObservedNode): ObservedNode {
   return {
     ...node,
     unschedulable: false,
-    taints: node.taints.filter(({ key }) => key !== 'node.kubernetes.io/unschedulable'),
+    taints: node.taints.filter(({ key }) => key !== CORDON_TAINT.key),
   };
 }

@@ -2,8 +2,8 @@ import type { GameServerNodeSpec } from '../gameservernode/spec.ts';
 import { isPendingDelete } from './annotations.ts';
 import { announcementOf } from './health.ts';
 import type { ClusterSnapshot, ObservedGameServer, ObservedNode, ObservedPod } from './observation.ts';
-import { firstVictims, outranks, sessionPodsAmong } from './preemption.ts';
-import { RemainingRoom } from './remaining-room.ts';
+import { firstVictims, fitsByPreemption, outranks, sessionPodsAmong } from './preemption.ts';
+import { RemainingRoom, type RoomVerdict } from './remaining-room.ts';
 import { type Mover, mayMoveTo, moverOf } from './room.ts';
 import { fullName, isRunningGamePod } from './sessions.ts';
 import { isCritical, takesPods, type Workloads } from './workloads.ts';
@@ -51,7 +51,7 @@ export class SessionNeeds {
   release(pod: ObservedPod, from: ObservedNode): SessionHold | undefined {
     const mover = moverOf(pod, from);
     const risk = from.ready && announcementOf(from) === undefined ? this.#riskOf(mover) : undefined;
-    const room = risk === undefined ? 'free' : this.#room.roomFor(mover);
+    const room = risk === undefined ? 'free' : this.#roomFor(mover);
     if (room === 'none') return { why: `no remaining node has room for ${fullName(pod)}, ${risk}`, isBrief: false };
     if (room === 'contested')
       return { why: `${fullName(pod)} waits until the pods that left before it have been scheduled`, isBrief: true };
@@ -71,6 +71,15 @@ export class SessionNeeds {
     if (this.#leaving.delete(fullName(pod))) this.#room.expect(pod, -1);
   }
 
+  /** Where a replica may go that has to be spread depends on where the one before it has gone. */
+  #roomFor(mover: Mover): RoomVerdict {
+    const replicas = mover.pod.spreadBy
+      ? this.#workloads.otherReplicasOf(mover.pod).filter((one) => !one.deleting)
+      : [];
+    const room = this.#room.roomFor(mover, replicas);
+    return room === 'free' && replicas.some((one) => this.#leaving.has(fullName(one))) ? 'contested' : room;
+  }
+
   /** What the eviction of a pod costs if its successor finds no room. Undefined: nothing that concerns a session. */
   #riskOf(mover: Mover): string | undefined {
     const { pod } = mover;
@@ -79,8 +88,9 @@ export class SessionNeeds {
       return 'which is the last replica of a critical workload that running sessions may need';
     if (isAgonesController(pod) && (sessions.size > 0 || this.#leavesGamesBehind(mover)) && this.#isLast(pod))
       return "which is the last replica of Agones's controller, without which no game server pod is removed";
-    for (const [node, session] of sessions) {
-      if (outranks(pod, session) && this.#isInReach(node, mover))
+    for (const [name, session] of sessions) {
+      const node = outranks(pod, session) ? this.#room.node(name) : undefined;
+      if (node?.ready && mayMoveTo(node, mover) && fitsByPreemption(pod, node, this.#snapshot))
         return `so the scheduler could preempt the session ${fullName(session)} for it`;
     }
     return undefined;
@@ -88,9 +98,10 @@ export class SessionNeeds {
 
   /** True if game server pods run on a node that is draining, or on another that the controller cannot follow them to. */
   #leavesGamesBehind(mover: Mover): boolean {
-    return [...this.#gamePodsByName().values()].some(
-      ({ nodeName }) => this.#room.node(nodeName)?.ready && !this.#isInReach(nodeName, mover),
-    );
+    return [...this.#gamePodsByName().values()].some(({ nodeName }) => {
+      const node = this.#room.node(nodeName);
+      return node?.ready && !(takesPods(node) && mayMoveTo(node, mover));
+    });
   }
 
   /** Pods with a negative priority are there to be preempted, as those that keep room for new game servers are. */
@@ -98,11 +109,6 @@ export class SessionNeeds {
     if (priority >= 0) return false;
     this.#lowestPriority ??= Math.min(...[...this.#sessionsByNode().values()].map((session) => session.priority ?? 0));
     return priority < this.#lowestPriority;
-  }
-
-  #isInReach(name: string | undefined, mover: Mover): boolean {
-    const node = this.#room.node(name);
-    return node !== undefined && takesPods(node) && mayMoveTo(node, mover);
   }
 
   /** A pod still looks ready for a while after its machine has ended, so its node is asked too. */

@@ -12,23 +12,24 @@ import { manifestsOf, synthesizeExample } from '../beds/nodegroup-app.ts';
 import { blockWith } from '../support/code-blocks.ts';
 import { pythonWithBoto3 } from '../support/python.ts';
 import { freePort } from '../truth/server.ts';
-import { installInto, pack, runIn, userEnv } from './packed.ts';
+import { copyProject, installFromGit } from './installed.ts';
+import { runIn, userEnv } from './packed.ts';
 import { commandsIn, commandsOf, INSTALL_FROM_GIT, linesOf, SET_PATH } from './typed.ts';
 
-/** Berth as people get it: packed, and installed in empty projects outside of the checkout. */
+/** Berth as people get it: installed from git, in an empty project outside of the checkout. */
 
 let folder: string;
-/** A project with nothing but Berth, and one with the CDK too. */
+/** A project with nothing but Berth, and a copy with the CDK too. */
 let plain: string;
 let withCdk: string;
 
+// npm installs all tools and builds everything, with its share of two busy cores.
 beforeAll(async () => {
   folder = mkdtempSync(join(tmpdir(), 'berth-package-'));
-  [plain, withCdk] = [join(folder, 'plain project'), join(folder, 'cdk')];
-  const source = `file:${await pack(folder)}`;
-  await installInto(plain, source);
-  await installInto(withCdk, source, { packages: ['aws-cdk-lib', 'constructs', '@types/node', 'esbuild'] });
-});
+  plain = await installFromGit(join(folder, 'plain project'), join(folder, 'repository'));
+  withCdk = join(folder, 'cdk');
+  copyProject(plain, withCdk, ['aws-cdk-lib', 'constructs', '@types/node']);
+}, 1_200_000);
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
 const BERTH = 'node_modules/.bin/berth';
@@ -132,7 +133,7 @@ describe('the README and the first steps', () => {
     'berth doctor --exercise --prefix Berth': 'needs an account',
     'npm ci && npm test': 'runs in a checkout, as CI does',
     'npm ci && npm run demo': 'runs in a checkout; `berth demo` is the same program',
-    'npm ci && npm pack': 'runs in a checkout, and makes the package that these tests install',
+    'npm ci && npm pack': 'runs in a checkout, and the part `aws` of `npm run truth` installs such a package',
     'npm ci': 'runs in a checkout',
     'alias berth="$PWD/bin/berth.mjs"': 'runs in a checkout',
   };
@@ -307,7 +308,7 @@ describe('the README and the first steps', () => {
     expect(await inShell(services)).not.toBe('');
   });
 
-  // The tests in the folder demo run the others, and two of them run from the package below.
+  // The tests in the folder demo run the others, and one of them runs from the package below.
   const demos = linesOf(typed(blockWith(FIRST_STEPS, 'sh', 'berth demo')));
   it('name only demos that the command has', async () => {
     const flagsIn = (text: string): string[] => text.match(/--[a-z-]+/g) ?? [];
@@ -316,19 +317,6 @@ describe('the README and the first steps', () => {
 });
 
 describe('berth demo', () => {
-  it('replays a trace, and every invariant holds', async () => {
-    const nodes = saved(plain, 'nodes.csv', 'sn,cpu_milli,memory_mib,gpu,model\nn1,8000,8000,0,\nn2,4000,4000,2,T4\n');
-    const head = 'name,cpu_milli,memory_mib,num_gpu,gpu_milli,gpu_spec,pod_phase,creation_time,deletion_time';
-    const rows = Array.from(
-      { length: 30 },
-      (_, at) => `t${at},2000,100,${at % 2},${(at % 2) * 500},,Running,${at},${at + 9}`,
-    );
-    const tasks = saved(plain, 'tasks.csv', [head, ...rows].join('\n'));
-    const printed = await runIn(plain, [BERTH, 'demo', '--nodes', nodes, '--tasks', tasks, '--quiet']);
-    expect(printed).toMatch(/placed +30\b/);
-    expect(printed.match(/ holds +0 broken of [1-9]/g)).toHaveLength(4);
-  });
-
   it('runs agents and a worker as processes', async () => {
     expect(await runIn(plain, [BERTH, 'demo', '--agents'])).toContain('The slot has had 3 tasks and keeps 1 old one');
   });
@@ -352,8 +340,8 @@ describe('berth/cdk', () => {
 });
 
 describe('berth init', () => {
-  it('writes an app that takes Berth from the same tarball, and synthesizes', async () => {
-    expect(await runIn(withCdk, [BERTH, 'init', 'app'])).toContain('It installs Berth from file:../../berth-');
+  it('writes an app that takes Berth from the same repository, and synthesizes', async () => {
+    expect(await runIn(withCdk, [BERTH, 'init', 'app'])).toMatch(/It installs Berth from git\+file:\S+\/repository\b/);
     const app = readFileSync(join(withCdk, 'app/app.ts'), 'utf8');
     saved(withCdk, 'app/app.ts', app.replace('// clusters:', 'clusters:'));
     // The app finds the packages of the project above it.
@@ -388,9 +376,7 @@ it('the example with a group of agents is synthesized, and its machines get an a
   expect(await runIn(folder, ['node', agent, 'agent', '--help'])).toContain('--secret-command');
 });
 
-describe.each(['typescript-native', 'typescript'])('the types, with %s,', (compiler) => {
-  // TypeScript 6 takes many times as long as TypeScript 7 to check all declarations of the CDK and the SDK.
-  const skipLibCheck = compiler === 'typescript';
+describe('the types', () => {
   // A type that is not found would be `any`, and then the expected errors would be missing.
   const PROGRAM = `
     import { Stack } from 'aws-cdk-lib';
@@ -409,10 +395,13 @@ describe.each(['typescript-native', 'typescript'])('the types, with %s,', (compi
     // @ts-expect-error
     new BerthControlPlane(new Stack(), 'Other', { prefix: 1 });`;
 
+  // Each compiler and each kind of resolution comes once, since every run reads all declarations of the CDK and the SDK.
   it.each([
-    { module: 'node16', moduleResolution: 'node16', files: ['types.mts', 'types.cts'] },
-    { module: 'esnext', moduleResolution: 'bundler', files: ['types.ts'] },
-  ])('compile under $moduleResolution', async ({ files, ...options }) => {
+    { compiler: 'typescript-native', module: 'node16', moduleResolution: 'node16', files: ['types.mts', 'types.cts'] },
+    { compiler: 'typescript', module: 'esnext', moduleResolution: 'bundler', files: ['types.ts'] },
+  ])('compile with $compiler under $moduleResolution', async ({ compiler, files, ...options }) => {
+    // TypeScript 6 takes many times as long as TypeScript 7 to check those declarations.
+    const skipLibCheck = compiler === 'typescript';
     const compilerOptions = { ...options, target: 'es2022', strict: true, noEmit: true, skipLibCheck, types: ['node'] };
     const project = { compilerOptions, files: files.map((name) => saved(withCdk, name, PROGRAM)) };
     const config = saved(withCdk, 'tsconfig.json', JSON.stringify(project));

@@ -8,7 +8,6 @@ const BLOCK = /^ *```(\w*)\n(.*?)^ *```/gms;
 const COMMAND = /^(?:[A-Z_]+=\S+ )*(?:\.|[a-z][\w./-]*) /;
 
 export const SET_PATH = 'export PATH="$PWD/node_modules/.bin:$PATH"';
-/** It takes so long that it has a test file of its own. */
 export const INSTALL_FROM_GIT = `mkdir mine && cd mine && npm init -y
 npm install git+file:///path/to/berth
 ${SET_PATH}`;

@@ -20,6 +20,8 @@ const commands = new Commands();
 // The servers and commands of the parts inherit this.
 forgetAccount();
 Object.assign(process.env, NO_ACCOUNT);
+// Many container images set this. Python would then compile its packages again at each start.
+delete process.env.PYTHONDONTWRITEBYTECODE;
 
 async function allParts(): Promise<Part[]> {
   const folders = readdirSync(join(ROOT, FOLDER), { withFileTypes: true }).filter((entry) => entry.isDirectory());

@@ -15,7 +15,9 @@ export const part: Part = {
     const jars = await installedOnce('event-ruler', pom, async (into) => {
       progress('fetching Event Ruler, once');
       const copy = ['mvn', '-B', '-f', pom, 'dependency:copy-dependencies', `-DoutputDirectory=${into}`];
-      await runCommand({ command: copy }, progress);
+      // The run is too short for the optimizing compiler to pay off.
+      const env = { MAVEN_OPTS: `${process.env.MAVEN_OPTS ?? ''} -XX:TieredStopAtLevel=1` };
+      await runCommand({ command: copy, env }, progress);
     });
     return { env: { EVENT_RULER_JARS: jars }, stop: async () => undefined };
   },

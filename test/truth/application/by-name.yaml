@@ -16,7 +16,7 @@ services:
       migrate: { condition: service_completed_successfully }
     deploy:
       replicas: 2
-      update_config: { failure_action: rollback }
+      update_config: { failure_action: rollback, monitor: 2s }
 
   nginx:
     image: 127.0.0.1:9/nginx
@@ -26,6 +26,7 @@ services:
       api: { condition: service_healthy, restart: true }
     deploy:
       mode: global
+      update_config: { parallelism: 0, monitor: 1s }
 
   caller:
     image: 127.0.0.1:9/web1

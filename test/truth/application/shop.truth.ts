@@ -1,16 +1,17 @@
 import { spawn } from 'node:child_process';
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { constants, setPriority, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
-import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
+import { afterAll, beforeAll, expect, it } from 'vitest';
 import { docker, insideOf, type LinkedDockerd, restartDockerd } from '../../../bench/dockerd.ts';
 import { runAgent } from '../../../lib/agent/run-agent.ts';
 import { readRecords } from '../../../lib/agent/state.ts';
-import { connect } from '../../../lib/client/index.ts';
+import { type Berth, connect, type Task } from '../../../lib/client/index.ts';
 import { type Engine, startEngine } from '../../../local/engine.ts';
-import { berthCommand } from '../../support/command.ts';
+import { berthCommandWith } from '../../support/command.ts';
 import { startCommand } from '../command.ts';
 import { imageOf } from './images.ts';
 
@@ -18,6 +19,8 @@ import { imageOf } from './images.ts';
 
 const VISITOR = fileURLToPath(new URL('visitor.mjs', import.meta.url));
 const dir = mkdtempSync(join(tmpdir(), 'berth-shop-'));
+const TRAEFIK_DIR = join(dir, 'traefik');
+const ENDPOINTS = join(TRAEFIK_DIR, 'shop.yaml');
 const NODES = (JSON.parse(process.env.TRUTH_NODES as string) as LinkedDockerd[]).map((daemon, at) => ({
   ...daemon,
   id: `n${at + 1}`,
@@ -26,18 +29,23 @@ const NODES = (JSON.parse(process.env.TRUTH_NODES as string) as LinkedDockerd[])
 type Node = (typeof NODES)[number];
 
 const warnings: string[] = [];
-/** One line for each request of the visitor, such as `200 web1 CONTAINER`. */
+/** One line for each request of the visitor that no test has judged yet, such as `200 web1 CONTAINER`. */
 const answers: string[] = [];
 const agents = new Map<Node, () => Promise<void>>();
 const stops: (() => unknown)[] = [];
 let engine: Engine;
+let firstOutput: string;
 const [FIRST, SECOND] = NODES as [Node, Node];
 
 beforeAll(async () => {
+  // A stopped task serves on for some seconds, within which the other agents read its name. On AWS, those reads do not wait
+  // for a core behind the application.
+  setPriority(constants.priority.PRIORITY_HIGH);
   engine = await startEngine({ scheduler: true });
   writeFileSync(join(dir, 'password'), 'open-sesame');
   await berth('pool set shop --create --shards 1 --heartbeat 90 --max-lost 50', []);
   await Promise.all(NODES.map(startAgent));
+  firstOutput = await apply('web1');
 });
 afterAll(async () => {
   await Promise.all([...stops, ...agents.values()].map((stop) => stop()));
@@ -45,21 +53,43 @@ afterAll(async () => {
   rmSync(dir, { recursive: true });
 });
 
-// After a failure, each further test would only wait for its timeout.
-let hasFailed = false;
-beforeEach(({ skip, onTestFailed }) => {
-  skip(hasFailed);
-  onTestFailed(() => {
-    hasFailed = true;
-  });
-});
+/** The engine, the agents and the command share this process, and polls at their own pace would keep it busy. */
+const LEAST_PAUSE_MS = { agent: 400, command: 1_500 };
+
+/**
+ * The client of an agent, which learns of a stop only when the task has left Traefik's file. The stop delay also has to cover
+ * the reading by `berth service endpoints`, which on busy cores can wait for this process for longer than that delay.
+ */
+function behindProxy(client: Berth, { address }: Node): Berth {
+  const isListed = ({ ports }: Task): boolean =>
+    existsSync(ENDPOINTS) &&
+    ports.some(({ value }) => readFileSync(ENDPOINTS, 'utf8').includes(`//${address}:${value}"`));
+  return {
+    ...client,
+    async tasksOf(pool, node, options) {
+      const pause = (): Promise<void> => sleep(LEAST_PAUSE_MS.agent, undefined, { signal: options?.signal });
+      await pause();
+      const tasks = await client.tasksOf(pool, node, options);
+      while (tasks.stop.some(isListed)) await pause();
+      return tasks;
+    },
+  };
+}
 
 /** Answers once its node is registered. */
 function startAgent(node: Node): Promise<unknown> {
   const { id, command: runtime, address, stateDir } = node;
   const [client, ended] = [connect({ env: engine.agentEnv(id) }), new AbortController()];
   const output = { log: () => undefined, warn: (line: string) => void warnings.push(`${id}: ${line}`) };
-  const options = { berth: client, pool: 'shop', node: id, stateDir, runtime, address, signal: ended.signal };
+  const options = {
+    berth: behindProxy(client, node),
+    pool: 'shop',
+    node: id,
+    stateDir,
+    runtime,
+    address,
+    signal: ended.signal,
+  };
   return new Promise((onRegistered, fail) => {
     const done = runAgent({ ...options, ...output, secretsDir: dir, onRegistered }).catch(fail);
     agents.set(node, async () => {
@@ -72,7 +102,10 @@ function startAgent(node: Node): Promise<unknown> {
 
 /** Runs a command that must end with the status `expected`, and answers all that it prints. */
 async function berth(line: string, more = ['--pool=shop'], variables = {}, expected = 0): Promise<string> {
-  const { status, out, err } = await berthCommand({ ...engine.env, ...variables }, [...line.split(' '), ...more]);
+  const env = { ...engine.env, ...variables };
+  const pause = (ms: number, signal?: AbortSignal): Promise<void> =>
+    sleep(Math.max(ms, LEAST_PAUSE_MS.command), undefined, { signal });
+  const { status, out, err } = await berthCommandWith({ env, sleep: pause }, [...line.split(' '), ...more]);
   expect(status, `berth ${line}\n${out}${err}\n${warnings.join('\n')}`).toBe(expected);
   return out + err;
 }
@@ -87,7 +120,7 @@ function apply(web: string, more = '', expected = 0): Promise<string> {
   );
 }
 
-const until = <T>(read: () => T) => expect.poll(read, { interval: 250 });
+const until = <T>(read: () => T) => expect.poll(read, { interval: 500 });
 
 /** The tasks of a service that have not ended, as the agents know them. */
 const tasksOf = (service: string, stack = 'shop') =>
@@ -112,17 +145,30 @@ const runInEach = (tasks: readonly Running[], line: string) => Promise.all(tasks
 /** Those of the first release. They print lines such as `200 web1 CONTAINER`, with the row if one was stored. */
 let callers: Running[] = [];
 
-/** Waits until each caller has got the release again. No call may have failed. */
+/** The lines of each caller that no test has judged yet, by its container. */
+const calls = new Map<string, string[]>();
+
+function callsOf({ node, name }: Running): string[] {
+  const known = calls.get(name);
+  if (known) return known;
+  const lines: string[] = [];
+  calls.set(name, lines);
+  const follower = spawn(node.command, ['logs', '--follow', name], { stdio: ['ignore', 'pipe', 'ignore'] });
+  stops.push(() => follower.kill());
+  createInterface(follower.stdout).on('line', (line) => lines.push(line));
+  return lines;
+}
+
+/** Waits until each caller has got the release again. No call may have failed since the last check. */
 async function expectCalled(release: string, staying = tasksOf('caller')): Promise<void> {
-  const waits = staying.map(async (caller) => {
-    const { length } = await linesOf(caller);
-    await until(async () => {
-      const lines = (await linesOf(caller)).slice(length);
-      return lines.join().includes('failed') || lines.slice(5).join().includes(release);
-    }).toBe(true);
+  const waits = staying.map(callsOf).map(async (lines) => {
+    const { length } = lines;
+    const since = (skipped: number): string => lines.slice(length + skipped).join();
+    await until(() => since(0).includes('failed') || since(5).includes(release)).toBe(true);
   });
   await Promise.all(waits);
-  expect((await Promise.all(callers.map(linesOf))).flat().filter((line) => !line.startsWith('200 '))).toEqual([]);
+  const judged = callers.flatMap((caller) => callsOf(caller).splice(0));
+  expect(judged.filter((line) => !line.startsWith('200 '))).toEqual([]);
 }
 
 async function expectProxied(release: string): Promise<void> {
@@ -142,12 +188,12 @@ async function expectNewProxies(change: () => Promise<unknown>): Promise<void> {
   await expectCalled('web2');
 }
 
-/** Waits until only the tasks that are wanted are left and each has answered. No request may have failed. */
+/** Waits until only the tasks that are wanted are left and each has answered. No request may have failed since the last check. */
 async function expectServed(release: string, replicas: number): Promise<void> {
   await until(() => tasksOf('web')).toHaveLength(replicas);
   const from = answers.length;
   await until(() => [...new Set(answers.slice(from))].filter((line) => line.includes(release))).toHaveLength(replicas);
-  expect(answers.filter((line) => !/^200 web[12] \w+$/.test(line))).toEqual([]);
+  expect(answers.splice(0).filter((line) => !/^200 web[12] \w+$/.test(line))).toEqual([]);
 }
 
 /** Runs a program in the network of the first node. It ends with that node's daemon at the latest. */
@@ -158,15 +204,14 @@ function runOnFirstNode(...command: string[]) {
 }
 
 function startProxy(): void {
-  const folder = join(dir, 'traefik');
-  mkdirSync(folder);
+  mkdirSync(TRAEFIK_DIR);
   const routers = { shop: { rule: 'PathPrefix(`/`)', service: 'shop_web-80' } };
-  writeFileSync(join(folder, 'routers.yaml'), JSON.stringify({ http: { routers } }));
-  const words = `service endpoints shop_web --pool shop --traefik ${folder}/shop.yaml --watch`.split(' ');
+  writeFileSync(join(TRAEFIK_DIR, 'routers.yaml'), JSON.stringify({ http: { routers } }));
+  const words = `service endpoints shop_web --pool shop --traefik ${ENDPOINTS} --watch`.split(' ');
   const watcher = startCommand({ command: [process.execPath, 'bin/berth.mjs', ...words], env: engine.env });
   stops.push(() => watcher.stop());
   const flags = [
-    `--providers.file.directory=${folder}`,
+    `--providers.file.directory=${TRAEFIK_DIR}`,
     '--entrypoints.web.address=127.0.0.1:8080',
     '--global.checknewversion=false',
     '--global.sendanonymoususage=false',
@@ -175,13 +220,10 @@ function startProxy(): void {
 }
 
 it('runs the stack without a warning, and its programs find each other from their start', async () => {
-  expect(await apply('web1')).not.toMatch(/warning/i);
   callers = tasksOf('caller');
   startProxy();
-  runOnFirstNode(process.execPath, VISITOR, 'http://127.0.0.1:8080/').on('line', (line) => {
-    // The requests count from the first that Traefik has served.
-    if (answers.length > 0 || line.startsWith('200')) answers.push(line);
-  });
+  runOnFirstNode(process.execPath, VISITOR, 'http://127.0.0.1:8080/').on('line', (line) => answers.push(line));
+  expect(firstOutput).not.toMatch(/warning/i);
   expect([callers.length, await runInEach(tasksOf('api'), 'id -u')]).toEqual([3, ['1000', '1000']]);
   for (const worker of tasksOf('worker')) await until(() => linesOf(worker)).toContain('INSERT 0 1');
   await Promise.all([expectServed('web1', 3), expectCalled('web1'), expectProxied('web1')]);
@@ -229,16 +271,16 @@ it('fails no request and no query while an agent is down, nor when it is back wi
   expect(all()).toEqual(before);
 });
 
-it('fails no request in a drain', async () => {
+it('fails no request in a drain', async ({ onTestFinished }) => {
   const { node } = tasksOf('api').at(-1) as Running;
   await berth(`node drain shop ${node.id} on`, []);
+  onTestFinished(async () => void (await berth(`node drain shop ${node.id} off`, [])));
   await until(() => [...tasksOf('web'), ...tasksOf('api')].map((task) => task.node === node)).toEqual(
     Array(6).fill(false),
   );
   // The drain stops the caller of that node last.
   const staying = tasksOf('caller').filter((caller) => caller.node !== node);
   await Promise.all([expectServed('web2', 4), expectCalled('web2', staying)]);
-  await berth(`node drain shop ${node.id} off`, []);
 });
 
 it("serves another stack on its network, spreads calls within a node, fills DNS if asked, and names an image's VOLUME", async () => {

@@ -1,12 +1,13 @@
 import { execFile } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
+import { TYPESCRIPT_FLAGS } from '../test/support/typescript-flags.ts';
 
 const MAIN = fileURLToPath(new URL('main.ts', import.meta.url));
 
 function bench(...args: readonly string[]): Promise<{ status: number | null; output: string; errors: string }> {
   return new Promise((resolve) => {
-    const child = execFile(process.execPath, ['--import', 'tsx', MAIN, ...args], (_error, output, errors) =>
+    const child = execFile(process.execPath, [...TYPESCRIPT_FLAGS, MAIN, ...args], (_error, output, errors) =>
       resolve({ status: child.exitCode, output, errors }),
     );
   });

@@ -47,7 +47,7 @@ export const SHARING: TestUserConfig = {
     ...(IS_NODE_24 ? [] : ['--import', 'tsx/esm']),
     // WebAssembly strips types and validates templates. Optimizing it takes longer than running it.
     '--liftoff-only',
-    ...(IS_NODE_24 && process.env.FULL_SIZE === undefined ? FOR_SHORT_TESTS : []),
+    ...(process.env.FULL_SIZE === undefined ? FOR_SHORT_TESTS : []),
   ],
 };
 

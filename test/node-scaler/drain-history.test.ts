@@ -49,6 +49,13 @@ describe('the stored events of a drain', () => {
     expect(await kindsOf(2)).toEqual(['info node-cordoned', 'info drain-blocked']);
   });
 
+  it('call no drain blocked in the tick that cancels it', async () => {
+    const bed = new ClusterBed();
+    bed.addServer('n2', 'Allocated');
+    bed.drain('n2');
+    expect((await eventsOf(bed)).map(({ kind }) => kind)).toEqual(['node-uncordoned']);
+  });
+
   it('warn if the last ready replica of a workload is evicted', async () => {
     const bed = new ClusterBed();
     [bed.replicas, bed.extra] = [1, { evictionSeconds: 60 }];

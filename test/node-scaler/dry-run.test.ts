@@ -141,3 +141,11 @@ it.each([
   expect(status.conditions[0]).toMatchObject({ type: 'Valid', status: 'True', message: expected });
   expect(status.degraded).toEqual([]);
 });
+
+it('warns of a marked pod that never ends, and not of a marked Job', async () => {
+  const bed = settledPool(1, 1);
+  const annotations = { 'cluster-autoscaler.kubernetes.io/safe-to-evict': 'false' };
+  bed.addPod('n1', 'controller', { annotations });
+  bed.addPod('n1', 'build', { annotations, ownerKind: 'Job' });
+  expect((await dryTick(bed, true))?.status.conditions[0]?.message).toMatch(/never removed: default\/controller\. /);
+});

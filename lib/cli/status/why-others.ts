@@ -1,5 +1,5 @@
 import { explanationOf, type Finding } from '../../client/answers/why/finding.ts';
-import { nodeGroupFindings, removedNodeFindings } from '../../client/answers/why/why-node-group.ts';
+import { nodeGroupFindings, pastDrainFindings } from '../../client/answers/why/why-node-group.ts';
 import { explainTask, planFindings, poolFindings, volumeFindings } from '../../client/answers/why/why-others.ts';
 import { stackFindings } from '../../client/answers/why/why-stack.ts';
 import { NoSchedulerError } from '../../client/connection.ts';
@@ -13,15 +13,15 @@ import { poolsWith, severalPoolsError } from '../frame/pool-search.ts';
 type Run = Pick<CommandRun, 'berth' | 'connection'>;
 type Explainer = (run: Run, pools: readonly string[], name: string) => Promise<readonly Finding[] | undefined>;
 
-/** Undefined if nothing has the name. Tasks and removed nodes come last, because those searches read much. */
+/** Undefined if nothing has the name. Tasks and past drains come last, because those searches read much. */
 export async function explainOther(run: Run, pools: readonly string[], name: string): Promise<Explanation | undefined> {
   for (const explain of [ofPool, ofNodeGroup, ofStack, ofVolume, ofPlan]) {
     const findings = await explain(run, pools, name);
     if (findings) return explanationOf(findings, []);
   }
   const ofATask = await ofTask(run, pools, name);
-  const removed = ofATask ? undefined : await removedNodeFindings(run.connection, name);
-  return removed ? explanationOf(removed, []) : ofATask;
+  const drained = ofATask ? undefined : await pastDrainFindings(run.connection, name);
+  return drained ? explanationOf(drained, []) : ofATask;
 }
 
 const ofPool: Explainer = async ({ connection }, pools, name) =>

@@ -11,17 +11,8 @@ import { deadMachinesOf } from '../state/dead-machines.ts';
 import { isLost, isYoung } from '../state/health.ts';
 import { instanceOf, isUnreadable } from '../state/membership.ts';
 import { isDetached, lifeOf, type NodePool } from '../state/node-pool.ts';
-import {
-  type Group,
-  type ObservedNode,
-  POD_ANNOTATIONS,
-  type PoolState,
-  type UnjoinedMachine,
-} from '../state/observation.ts';
-import { mayRunOn } from '../state/pod-fit.ts';
-import { firstVictims, outranks } from '../state/preemption.ts';
-import { uncordoned } from '../state/room.ts';
-import { fullName, isEmpty, podRoles, sessionsOn } from '../state/sessions.ts';
+import type { Group, ObservedNode, PoolState, UnjoinedMachine } from '../state/observation.ts';
+import { isEmpty, sessionsOn } from '../state/sessions.ts';
 import { deadMachineFindings } from './dead-machines.ts';
 import { withoutNetworkPods } from './network-pods.ts';
 import { isOnlyUnusable, isOutage } from './scale-down.ts';
@@ -84,33 +75,6 @@ export function taintWarnings({ sharedTaints }: NodePool): string[] {
   if (sharedTaints.length === 0) return [];
   return [
     `the nodes share taints that Berth treats as the node group's own: ${listed(sharedTaints, SCALER.namesInMessage)}. If your pods tolerate them, add them to spec.config.taints; if not, the node group cannot run them`,
-  ];
-}
-
-/** Warns about pods that a drain would evict, and that nothing would make again. */
-export function ownerlessWarnings({ nodes }: NodePool): string[] {
-  const pods = nodes.flatMap(({ plainPods = [] }) => plainPods.filter((pod) => !pod.ownerKind && !pod.deleting));
-  if (pods.length === 0) return [];
-  return [
-    `pods without an owner are evicted when their node is removed, and nothing recreates them: ${namesOf(pods, fullName)}. Run them in a Deployment or a Job, or keep their node with \`kubectl annotate pod POD ${POD_ANNOTATIONS.safeToEvict}=false\``,
-  ];
-}
-
-/** Warns about pods that a drain would evict, and whose successors may preempt games if their room is taken meanwhile. */
-export function preemptionWarnings({ snapshot, spec }: PoolState, { nodes }: NodePool): string[] {
-  const roleOf = podRoles(spec);
-  const servers = snapshot.pods.filter((pod) => ['game', 'session', 'idle'].includes(roleOf(pod)));
-  const victims = firstVictims(snapshot.nodes, servers);
-  const shared = snapshot.nodes.flatMap((node) => {
-    const victim = victims.get(node.name);
-    return victim === undefined ? [] : [{ node: uncordoned(node), victim }];
-  });
-  const rivals = nodes
-    .flatMap(({ plainPods = [] }) => plainPods)
-    .filter((pod) => shared.some(({ node, victim }) => outranks(pod, victim) && mayRunOn(node, pod.constraints)));
-  if (rivals.length === 0) return [];
-  return [
-    `pods that a drain may evict have a higher priority than the game servers whose nodes they can share: ${namesOf(rivals, fullName)}. Berth evicts them only if they have room, but if other pods take that room first, the scheduler may end a game for them. Give the games a tainted node group, and run these pods in another (docs/games.md#keep-games-and-add-ons-apart)`,
   ];
 }
 

@@ -7,7 +7,8 @@ import { leftCordoned } from '../plan/left-cordoned.ts';
 import { offTarget } from '../plan/off-target.ts';
 import { changedByOthers, sizesAfter } from '../plan/other-writers.ts';
 import type { TickPlan } from '../plan/plan.ts';
-import { admissionFindings, ownerlessWarnings, preemptionWarnings } from '../plan/warnings.ts';
+import { podWarnings } from '../plan/pod-warnings.ts';
+import { admissionFindings } from '../plan/warnings.ts';
 import { undoneCordonsOf } from '../state/node-pool.ts';
 import type { PoolState } from '../state/observation.ts';
 import { refusalsAfter } from '../state/refusals.ts';
@@ -64,11 +65,12 @@ export function outcomeOf(
     ...(poolState.group?.readWarnings ?? []),
   ];
   // Pods come and go, so a status that named them would change in every tick.
-  if (isDry) warnings.push(...ownerlessWarnings(plan.pool), ...preemptionWarnings(poolState, plan.pool));
+  if (isDry) warnings.push(...podWarnings(poolState, plan.pool));
   const acted = isDry ? { ledger: one.ledger, waits: context.waits } : context;
   const status = poolStatusOf(poolState, plan, { ...acted, findings, warnings, conditions: pods.conditions }, times);
   const machines = watchedMachines(poolState.group, actions);
-  const history = drainHistory(poolState, plan, context, drains);
+  const stillDraining = drains.filter(({ node }) => (context.changed.get(node.name) ?? node).unschedulable);
+  const history = drainHistory(poolState, plan, context, stillDraining);
   const memory = {
     ...one.memory,
     ...pods.memory,

@@ -49,6 +49,16 @@ describe('the explanation of a node group', () => {
     expect(why(viewOf({ conditions })).join()).not.toContain('change');
   });
 
+  it('says that no tick has run since a change', () => {
+    const cluster = { cluster: 'eu/live', lastTick: (FRIDAY_NIGHT - 3_630_000) as EpochMs, pools: [viewOf({})] };
+    expect(findingsIn(cluster, 'office', FRIDAY_NIGHT)[1]?.says).toMatch(/closed.*No tick has run since\.$/);
+  });
+
+  it('knows a node that is on hold', () => {
+    const view = viewOf({ holds: [{ node: 'n1', reason: 'on hold: debug' }] });
+    expect(why(view, 'n1')).toEqual([expect.stringMatching(/^Node n1 .* is held: on hold: debug/)]);
+  });
+
   it.each(['office', 'n1'])('gives each cause once if asked for %s, and speaks of no games', (name) => {
     const [budget, balancers] = ['a disruption budget prevents it', 'it is leaving its load balancers'];
     const message = blockedDrainText('n1', '20 min', budget);

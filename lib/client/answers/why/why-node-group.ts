@@ -28,18 +28,17 @@ export async function nodeGroupFindings(connection: Connection, name: string): P
 }
 
 /** Long enough to ask on Monday about Friday evening. */
-const REMOVED_NODE_MS = 4 * 86_400_000;
+const LOOK_BACK_MS = 4 * 86_400_000;
 
-/** Tells the drain of a node that no longer exists. Undefined if no event of the last days says that it was removed. */
-export async function removedNodeFindings(connection: Connection, name: string): Promise<Finding[] | undefined> {
+/** Tells the past drains of a node that was removed or has returned to service. Undefined if the last days had none. */
+export async function pastDrainFindings(connection: Connection, name: string): Promise<Finding[] | undefined> {
   if (!isId(name)) return undefined;
-  const query = { since: systemTime(connection) - REMOVED_NODE_MS, node: name, kinds: DRAIN_KINDS, limit: 10 };
+  const query = { since: systemTime(connection) - LOOK_BACK_MS, node: name, kinds: DRAIN_KINDS, limit: 10 };
   const { events = [] } = (await unlessNoHistory(connection, () => readEvents(connection, query))) ?? {};
-  const last = events.at(-1);
-  if (last?.kind !== 'node-removed') return undefined;
-  return events.map(({ at, message }) => ({
+  if (events.length === 0) return undefined;
+  return events.map(({ at, message, group = '' }) => ({
     says: `${isoTime(at)}: ${message}`,
-    next: [eventsCommand(last.group ?? '')],
+    next: [eventsCommand(group)],
   }));
 }
 
@@ -65,19 +64,23 @@ export function findingsIn(cluster: ClusterView<PoolView>, name: string, now: nu
 }
 
 /** It leaves out what the problems of the group say. */
-function describeGroup({ group, cluster, state, size, targetSource, drains }: GroupSummary, view: PoolView): string[] {
+function describeGroup(summary: GroupSummary, view: PoolView): string[] {
+  const { group, cluster, state, size, targetSource, drains, lastTick } = summary;
   const nodes =
     size &&
     ` It has ${countedNoun(size.active, 'active node')}, ${size.pending} pending and ${size.draining} draining.`;
   const target = size && ` Its target is ${size.target} (${targetSource}).`;
   const { lastChange, nextChange } = view;
+  const isUnseen = lastChange !== undefined && Date.parse(lastChange.at) > (lastTick ?? Number.POSITIVE_INFINITY);
   const untold = drains.filter((drain) => !isToldAsProblem(drain, view));
   const notes = view.notes.filter(
     (note) => note.kind !== 'drain' && note.kind !== 'kept-protected' && note !== problemNoteOf(view),
   );
   return [
     `Node group ${group} of cluster ${cluster} is in the state ${state}.${nodes ?? ''}${target ?? ''}`,
-    ...(lastChange ? [`Last change: ${changeText(lastChange, PAST)}.`] : []),
+    ...(lastChange
+      ? [`Last change: ${changeText(lastChange, PAST)}.${isUnseen ? ' No tick has run since.' : ''}`]
+      : []),
     ...(nextChange ? [`Next change: ${changeText(nextChange, PRESENT)}.`] : []),
     ...[...groupBy(untold, ({ heldBy }) => heldBy)].map(([heldBy, alike]) => drainsText(alike, heldBy)),
     ...notes.map(groupNoteText),
@@ -109,9 +112,10 @@ function drainsText(drains: GroupSummary['drains'], heldBy: string): string {
 
 function describeDrain({ group, cluster, drains }: GroupSummary, view: PoolView, name: string, now: number): string[] {
   const drain = drains.find(({ node }) => node === name);
-  if (!drain) return [];
+  const hold = view.status?.holds?.find(({ node }) => node === name);
+  if (!drain) return hold ? [`Node ${name} of node group ${group} in cluster ${cluster} is held: ${hold.reason}.`] : [];
   const age = drain.since === undefined ? '' : ` for ${ageText(now - drain.since)}`;
-  const held = isToldAsProblem(drain, view) ? '' : ` It is held by: ${drain.heldBy}.`;
+  const held = drain.heldBy === 'nothing' || isToldAsProblem(drain, view) ? '' : ` It is held by: ${drain.heldBy}.`;
   return [`Node ${name} of node group ${group} in cluster ${cluster} has been draining${age}.${held}`];
 }
 

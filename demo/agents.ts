@@ -2,7 +2,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { type Berth, connect, type Task } from '../lib/client/index.ts';
-import { pause } from '../lib/client/stored/retrying.ts';
+import { pause } from '../lib/client/pause.ts';
 import { built } from '../lib/installation/built.ts';
 import { PACKAGE_ROOT } from '../lib/installation/root.ts';
 import { type Engine, startEngine } from '../local/engine.ts';

@@ -1,6 +1,6 @@
 import { progressText } from '../lib/cli/service/service-waiting.ts';
 import type { ServiceCondition, ServiceStatus } from '../lib/client/index.ts';
-import { pause } from '../lib/client/stored/retrying.ts';
+import { pause } from '../lib/client/pause.ts';
 import { type Engine, startEngine } from '../local/engine.ts';
 import { untilStopped } from './engine-signal.ts';
 import { type Answer, askAll, underRequests } from './services/requests.ts';

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type AgentOptions, runAgent } from '../lib/agent/run-agent.ts';
 import { type Berth, connect, PoolNotFoundError } from '../lib/client/index.ts';
-import { pause } from '../lib/client/stored/retrying.ts';
+import { pause } from '../lib/client/pause.ts';
 
 /** The pool of `berth up --dev`. */
 export const DEV_POOL = 'dev';

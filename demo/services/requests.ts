@@ -1,4 +1,4 @@
-import { pause } from '../../lib/client/stored/retrying.ts';
+import { pause } from '../../lib/client/pause.ts';
 import { SERVICE, type WebPool } from './web-pool.ts';
 
 export interface Answer {

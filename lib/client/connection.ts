@@ -9,7 +9,7 @@ import { guardWrites } from '../store/format-gate.ts';
 import { QUEUE_ENV, type QueueName, requiredEnv, TABLES, type TableNames, tableNamesFromEnv } from '../store/tables.ts';
 import { type Clock, type Sleep, systemClock } from '../time.ts';
 import { type OnWarning, warningOnce } from './passed-over.ts';
-import { pause } from './stored/retrying.ts';
+import { pause } from './pause.ts';
 import { correctedClock } from './system-time.ts';
 
 /** The clients, names and caches that all calls share. */

@@ -1,5 +1,5 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
-import { pause } from '../../client/stored/retrying.ts';
+import { pause } from '../../client/pause.ts';
 import { oneLine, printable } from '../../schema.ts';
 import { isoTime, systemClock } from '../../time.ts';
 import { failureOf } from './failure.ts';

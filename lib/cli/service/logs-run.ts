@@ -3,7 +3,7 @@ import { agentGroupsIn } from '../../client/agent-groups/read.ts';
 import { cloudWatchReader } from '../../client/answers/logs/cloudwatch-reader.ts';
 import { keptLinesReader } from '../../client/answers/logs/kept-lines.ts';
 import { ServiceNotFoundError, TaskNotFoundError } from '../../client/index.ts';
-import { pause } from '../../client/stored/retrying.ts';
+import { pause } from '../../client/pause.ts';
 import { systemTime } from '../../client/system-time.ts';
 import { AGENTS_DIR_ENV, type LogLine, type LogQuery, type LogReader, type LogSubject } from '../../model/log-lines.ts';
 import { slotNameOf } from '../../model/task.ts';

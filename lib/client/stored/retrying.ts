@@ -1,6 +1,6 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import { ConflictError, RetryError } from '../../errors.ts';
 import { storeError } from '../../store/errors.ts';
+import { pause } from '../pause.ts';
 
 /** Retries before the last error is thrown. Two writers of one item rarely collide twice. */
 const TRIES = 20;
@@ -23,15 +23,5 @@ export async function retrying<T>(attempt: () => Promise<T>, signal?: AbortSigna
       if ((!(failure instanceof ConflictError) && !(failure instanceof RetryError)) || tries >= TRIES) throw failure;
       await pause(Math.random() * Math.min(CAP_MS, BASE_MS * 2 ** tries), signal);
     }
-  }
-}
-
-/** Waits for `ms` milliseconds. Throws the reason of `signal` once that is aborted. */
-export async function pause(ms: number, signal?: AbortSignal): Promise<void> {
-  try {
-    await sleep(ms, undefined, signal && { signal });
-  } catch (error) {
-    signal?.throwIfAborted();
-    throw error;
   }
 }

@@ -18,7 +18,7 @@ export const LONG_TRUTH_PARTS: readonly string[] = ['aws', 'containers', 'model'
 export const LONG_PARTS: readonly string[] = [...Object.keys(PATHS), ...LONG_TRUTH_PARTS];
 
 /** The imports that give a test a size or a seed. Any other test would only repeat what the two suites show. */
-const VARIES = /^(import|\}) .*(fast-check|\/(tries|for-histories|engine-suite)\.ts)';$/m;
+const VARIES = /^(import|\}) .*(fast-check|\/(tries|for-histories)\.ts)';$/m;
 
 export function filesOfLongPart(part: string): string[] {
   const partOf = (path: string): string | undefined => Object.keys(PATHS).find((name) => PATHS[name]?.test(path));

@@ -33,9 +33,6 @@ export const settings: TestUserConfig = {
 
 const IS_NODE_24 = Number.parseInt(process.versions.node, 10) >= 24;
 
-/** Short tests end before V8's costliest compiler pays off, and its threads would find no idle core. */
-const FOR_SHORT_TESTS = ['--no-turbofan', '--single-threaded', '--min-semi-space-size=32'];
-
 /**
  * Most files share processes, in which Node loads the modules itself. That takes a quarter less CPU time than Vite's module
  * runner, which only the files that replace modules need.
@@ -47,9 +44,12 @@ export const SHARING: TestUserConfig = {
     ...(IS_NODE_24 ? [] : ['--import', 'tsx/esm']),
     // WebAssembly strips types and validates templates. Optimizing it takes longer than running it.
     '--liftoff-only',
-    ...(process.env.FULL_SIZE === undefined ? FOR_SHORT_TESTS : []),
+    '--min-semi-space-size=32',
   ],
 };
+
+/** The quick tests end before V8's costliest compiler pays off, and its threads would find no idle core. Longer ones need it. */
+const FOR_QUICK_TESTS = process.env.FULL_SIZE === undefined ? ['--no-turbofan', '--single-threaded'] : [];
 
 /** A poll of these tests often runs a whole command, and would take the cores from the work that it waits for. */
 export const SLOW_POLLS: TestUserConfig = { expect: { poll: { ...settings.expect?.poll, interval: 300 } } };
@@ -64,7 +64,12 @@ export default defineConfig({
     maxWorkers: Math.min(4, availableParallelism() + 1),
     sequence: { sequencer: LongestFirst },
     projects: [
-      project('quick', { include: ['**/*.test.ts'], exclude: [...NOT_OURS, ...ALONE, ...INTEGRATION], ...SHARING }),
+      project('quick', {
+        include: ['**/*.test.ts'],
+        exclude: [...NOT_OURS, ...ALONE, ...INTEGRATION],
+        ...SHARING,
+        execArgv: [...(SHARING.execArgv ?? []), ...FOR_QUICK_TESTS],
+      }),
       project('integration', { include: INTEGRATION, exclude: [...NOT_OURS, ...ALONE], ...SHARING, ...SLOW_POLLS }),
       project('integration-alone', { include: ALONE }),
     ],

@@ -1,11 +1,10 @@
 import { ADMISSION_DENIED } from '../../errors.ts';
 import { oneLine } from '../../schema.ts';
 import { SCALER } from '../../settings/settings.ts';
-import { listed } from '../../text.ts';
 import { type EpochMs, isoTime } from '../../time.ts';
 import type { PoolNode } from '../state/node-pool.ts';
 import type { ObservedPod } from '../state/observation.ts';
-import { fullName } from '../state/sessions.ts';
+import { fullName, namesOf } from '../state/sessions.ts';
 import { answerTo, mayBegin, note, readNode, type TickContext } from '../state/tick-context.ts';
 import { rejectDrain } from './validation.ts';
 
@@ -113,10 +112,6 @@ export function refusalText(refusals: readonly Refusal[], end: EpochMs | undefin
     return `${sentence}. No other node can run them, so set ignoreBudgetsAtZero to let them end with the machine`;
   if (by !== 'budget') return whole;
   return `${sentence}. They stay until the budget allows it, so add a replica or relax the budget`;
-}
-
-export function namesOf(pods: readonly ObservedPod[]): string {
-  return listed(pods.map(fullName), SCALER.namesInMessage);
 }
 
 /** Returns a check to make before each delete. It reads a node again after a few deletes, or after those on another. */

@@ -4,9 +4,9 @@ import { readinessSince } from '../state/health.ts';
 import type { PoolNode } from '../state/node-pool.ts';
 import type { ObservedNode, ObservedPod } from '../state/observation.ts';
 import type { SessionHold } from '../state/session-needs.ts';
-import { fullName } from '../state/sessions.ts';
+import { fullName, namesOf } from '../state/sessions.ts';
 import type { TickContext } from '../state/tick-context.ts';
-import { namesOf, type Refusal } from './eviction-requests.ts';
+import type { Refusal } from './eviction-requests.ts';
 
 /** Decides which pods of a draining node are given time to end, and for how long. */
 

@@ -22,6 +22,7 @@ import {
   isProtected,
   type Load,
   markOf,
+  namesOf,
   nodeOf,
   type SessionRules,
   SPARE_KINDS,
@@ -220,7 +221,7 @@ function loadText(load: Load, rules: SessionRules): string {
   const sessions = [...servers.filter((server) => isProtected(server, rules)), ...sessionPods];
   const others = [...servers.filter((server) => !isProtected(server, rules)), ...idlePods];
   const part = (count: number, one: string, many: string, named: readonly Parameters<typeof fullName>[0][]) => {
-    const names = named.length === 0 ? '' : ` (${listed(named.map(fullName), SCALER.namesInMessage)})`;
+    const names = named.length === 0 ? '' : ` (${namesOf(named)})`;
     return count > 0 ? [`${count} ${count === 1 ? one : many}${names}`] : [];
   };
   return [

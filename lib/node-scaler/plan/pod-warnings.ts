@@ -1,11 +1,9 @@
-import { SCALER } from '../../settings/settings.ts';
-import { listed } from '../../text.ts';
 import type { NodePool } from '../state/node-pool.ts';
-import { type ObservedPod, POD_ANNOTATIONS, type PoolState } from '../state/observation.ts';
+import { POD_ANNOTATIONS, type PoolState } from '../state/observation.ts';
 import { mayRunOn } from '../state/pod-fit.ts';
 import { firstVictims, outranks } from '../state/preemption.ts';
 import { uncordoned } from '../state/room.ts';
-import { fullName, markOf, podRoles } from '../state/sessions.ts';
+import { markOf, namesOf, podRoles } from '../state/sessions.ts';
 
 /** What a later drain would run into with the pods that a pool has now. */
 export function podWarnings(state: PoolState, pool: NodePool): string[] {
@@ -49,8 +47,4 @@ function endlessWarnings({ nodes }: NodePool): string[] {
   return [
     `pods of a Deployment or a StatefulSet are marked against eviction, so their nodes are never removed: ${namesOf(pods)}. Unless that is meant, remove ${marks}`,
   ];
-}
-
-function namesOf(pods: readonly ObservedPod[]): string {
-  return listed(pods.map(fullName), SCALER.namesInMessage);
 }

@@ -10,7 +10,7 @@ import { cordonIdOf, NODE_ANNOTATIONS } from '../state/annotations.ts';
 import type { PoolMemory } from '../state/memory.ts';
 import type { PoolNode } from '../state/node-pool.ts';
 import type { PoolState } from '../state/observation.ts';
-import { fullName } from '../state/sessions.ts';
+import { fullName, namesOf } from '../state/sessions.ts';
 
 /** The events that `berth events` keeps about drains. Those of Kubernetes are gone after an hour. */
 
@@ -103,7 +103,7 @@ function happeningsOf(actions: readonly Action[], { pool, effective }: TickPlan)
     return info('node-removed', action.node, `was removed (${why}), and ${machine}${lost}`);
   });
   const ofPods = [...evicted].flatMap(([node, pods]) => {
-    const names = listed(pods.map(fullName), SCALER.namesInMessage);
+    const names = namesOf(pods);
     return info('pods-evicted', node, `had ${countedNoun(pods.length, 'pod')} evicted for its drain: ${names}`);
   });
   return [...ofPods, ...ofNodes];

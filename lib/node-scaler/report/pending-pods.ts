@@ -1,7 +1,7 @@
 import { groupBy } from '../../group-by.ts';
 import { oneLine } from '../../schema.ts';
 import { SCALER } from '../../settings/settings.ts';
-import { countedNoun, listed } from '../../text.ts';
+import { countedNoun } from '../../text.ts';
 import type { TickPlan } from '../plan/plan.ts';
 import type { PodDemand } from '../plan/pod-demand.ts';
 import type { Finding } from '../state/actions.ts';
@@ -10,7 +10,7 @@ import { readinessSince } from '../state/health.ts';
 import type { PoolMemory } from '../state/memory.ts';
 import { nodesOf } from '../state/node-pool.ts';
 import type { ObservedPod, PoolState } from '../state/observation.ts';
-import { fullName, podRoles } from '../state/sessions.ts';
+import { namesOf, podRoles } from '../state/sessions.ts';
 import {
   type AlikePods,
   isExpendable,
@@ -145,8 +145,4 @@ function sumText({ used, needed, maxReplicas, target }: PodDemand): string {
   const isHeld = target.source === 'demand' && target.replicas > needed;
   const held = isHeld ? `. Empty nodes are kept for ${SCALER.holdDownSeconds / 60} minutes` : '';
   return `pods use ${countedNoun(used, 'node')}, waiting pods ask for ${Math.max(0, needed - used)} beyond those, and the schedule allows ${maxReplicas}${held}`;
-}
-
-function namesOf(pods: readonly ObservedPod[]): string {
-  return listed(pods.map(fullName), SCALER.namesInMessage);
 }

@@ -1,4 +1,6 @@
 import { groupBy } from '../../group-by.ts';
+import { SCALER } from '../../settings/settings.ts';
+import { listed } from '../../text.ts';
 import { matcherOf } from '../gameservernode/selectors.ts';
 import type { GameServerNodeSpec } from '../gameservernode/spec.ts';
 import { type ObservedGameServer, type ObservedNode, type ObservedPod, POD_ANNOTATIONS } from './observation.ts';
@@ -52,6 +54,11 @@ export function nodeOf({ nodeName, development }: ObservedGameServer): string | 
 
 export function fullName({ namespace, name }: Pick<ObservedPod, 'namespace' | 'name'>): string {
   return `${namespace}/${name}`;
+}
+
+/** The full names of some pods, for a message. */
+export function namesOf(pods: readonly Pick<ObservedPod, 'namespace' | 'name'>[]): string {
+  return listed(pods.map(fullName), SCALER.namesInMessage);
 }
 
 /** A terminating pod still runs. Finished pods stay until their owner is deleted. */

@@ -258,8 +258,31 @@ spec:
                   x-kubernetes-list-map-keys: [name]
                   items:
                     type: object
-                    required: [name, timezone, cron, durationMinutes, replicas]
+                    required: [name, timezone, replicas]
                     x-kubernetes-validations:
+                      - &oneForm
+                        rule: >-
+                          !(has(self.cron) || has(self.durationMinutes)) || !(has(self.days) || has(self.from) || has(self.to))
+                        message: "expected either days, from and to, or cron and durationMinutes: remove one of the two forms"
+                      - &wholeCron
+                        rule: >-
+                          has(self.cron) == has(self.durationMinutes) || has(self.days) || has(self.from) || has(self.to)
+                        message: "expected both cron and durationMinutes: add the missing one, or write days, from and to instead"
+                      - &hasFrom
+                        rule: >-
+                          has(self.from) || has(self.cron) || has(self.durationMinutes)
+                        message: expected a time such as "08:00", it is missing
+                        fieldPath: .from
+                      - &hasTo
+                        rule: >-
+                          has(self.to) || has(self.cron) || has(self.durationMinutes)
+                        message: expected a time such as "08:00", it is missing
+                        fieldPath: .to
+                      - &twoTimes
+                        rule: >-
+                          !has(self.from) || !has(self.to) || self.from != self.to && '0' + self.from != self.to && self.from != '0' + self.to
+                        message: 'expected another time than from: for a whole day, write from "0:00" and to "24:00"'
+                        fieldPath: .to
                       - rule: >-
                           !has(self.maxReplicas) || self.maxReplicas >= self.replicas
                         message: "expected at least the replicas of the schedule: raise it, or lower replicas"
@@ -279,12 +302,37 @@ spec:
                           - rule: >-
                               self.matches(r'^[A-Za-z][\w/+-]*$') && self != 'Local'
                             message: expected an IANA time zone such as Europe/Berlin
+                      days: &days
+                        type: string
+                        maxLength: 128
+                        description: Days on which the window opens, such as Mon-Fri, Sat,Sun or Fri-Mon. Default every day.
+                        x-kubernetes-validations:
+                          - rule: >-
+                              (self.upperAscii() + ',').matches(
+                              r'^(\s*(MON(DAY)?|TUE(SDAY)?|WED(NESDAY)?|THU(RSDAY)?|FRI(DAY)?|SAT(URDAY)?|SUN(DAY)?)\s*(-\s*(MON(DAY)?|TUE(SDAY)?|WED(NESDAY)?|THU(RSDAY)?|FRI(DAY)?|SAT(URDAY)?|SUN(DAY)?)\s*)?,)+$')
+                            message: expected days from Mon to Sun, or ranges such as Mon-Fri, separated by commas
+                      from: &from
+                        type: string
+                        maxLength: 16
+                        description: Time on the wall clock at which the window opens, such as "08:00".
+                        x-kubernetes-validations:
+                          - rule: >-
+                              self.matches(r'^([01]?\d|2[0-3]):[0-5]\d$')
+                            message: expected a time from "0:00" to "23:59"
+                      to: &to
+                        type: string
+                        maxLength: 16
+                        description: Time on the wall clock at which the window closes, at most "24:00". A time before from is on the next day.
+                        x-kubernetes-validations:
+                          - rule: >-
+                              self.matches(r'^(([01]?\d|2[0-3]):[0-5]\d|24:00)$')
+                            message: expected a time from "0:00" to "24:00"
                       cron:
                         type: string
                         minLength: 1
                         maxLength: 256
                         description: >-
-                          Time at which a window opens, as five cron fields - minute, hour, day of month, month, day of week.
+                          Instead of days and from, the time at which a window opens, as five cron fields - minute, hour, day of month, month, day of week.
                         x-kubernetes-validations: &cron
                           - rule: >-
                               self.matches(r'^\s*\S+(\s+\S+){4}\s*$')
@@ -499,7 +547,8 @@ spec:
                   x-kubernetes-list-map-keys: [name]
                   items:
                     type: object
-                    required: [name, timezone, cron, durationMinutes]
+                    required: [name, timezone]
+                    x-kubernetes-validations: [*oneForm, *wholeCron, *hasFrom, *hasTo, *twoTimes]
                     properties:
                       name:
                         type: string
@@ -512,11 +561,14 @@ spec:
                         maxLength: 64
                         description: IANA time zone, such as Europe/Berlin.
                         x-kubernetes-validations: *timezone
+                      days: *days
+                      from: *from
+                      to: *to
                       cron:
                         type: string
                         minLength: 1
                         maxLength: 256
-                        description: Time at which the window opens, as five cron fields.
+                        description: Instead of days and from, the time at which the window opens, as five cron fields.
                         x-kubernetes-validations: *cron
                       durationMinutes:
                         type: integer

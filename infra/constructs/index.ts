@@ -1,8 +1,14 @@
 /** `berth/cdk`: Berth in your own CDK app. See `docs/reference-deployment.md`. */
 export { BerthAgents } from './agents/agents.ts';
-export type { BerthAgentsProps, BerthSchedule, BerthSecret, BerthServiceRoleProps } from './agents/props.ts';
+export type {
+  BerthAgentsProps,
+  BerthClockSchedule,
+  BerthSchedule,
+  BerthSecret,
+  BerthServiceRoleProps,
+} from './agents/props.ts';
 export { BerthControlPlane } from './control-plane.ts';
 export type { BerthJob } from './job-names.ts';
-export type { BerthNodegroupProps, BerthNodegroupSchedule } from './nodegroups/props.ts';
+export type { BerthNodegroupClockSchedule, BerthNodegroupProps, BerthNodegroupSchedule } from './nodegroups/props.ts';
 export type { BerthCluster, BerthControlPlaneProps, BerthGrantOptions } from './props.ts';
 export { SettingsError } from './settings.ts';

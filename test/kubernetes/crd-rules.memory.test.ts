@@ -72,7 +72,7 @@ it('the CRD rejects no cron text that Berth accepts', () => {
 });
 
 it('a mistake that is older than its rule does not keep the rest of the object from being changed', () => {
-  const old = { name: 'old', cron: '@daily' };
+  const old = { name: 'old', cron: '@daily', durationMinutes: 60 };
   const broken = (schedules: object[]) =>
     brokenRules({ spec: { replicas: 2, schedules } }, { spec: { replicas: 1, schedules: [old] } }, schema, []);
   expect(broken([old])).toEqual([]);

@@ -2,7 +2,8 @@ import { Ajv, type SchemaObject } from 'ajv';
 import addFormats from 'ajv-formats';
 import { describe, expect, it } from 'vitest';
 import { cronTimes } from '../../lib/cron/croner.ts';
-import { type GameServerNodeSpec, readSpec } from '../../lib/node-scaler/gameservernode/spec.ts';
+import { type GameServerNodeSpec, readSpec, type WrittenSchedule } from '../../lib/node-scaler/gameservernode/spec.ts';
+import type { WrittenWindow } from '../../lib/node-scaler/gameservernode/window-fields.ts';
 import type { StatusJson } from '../../lib/node-scaler/report/status-json.ts';
 import { prune } from '../../sim/kubernetes/structural-schema.ts';
 import { manifest } from './manifests.ts';
@@ -32,6 +33,9 @@ const FULL = {
     {
       name: 's',
       timezone: 'Europe/Berlin',
+      days: 'Fri',
+      from: '17:00',
+      to: '18:00',
       cron: '0 17 * * FRI',
       durationMinutes: 60,
       replicas: 4,
@@ -46,7 +50,18 @@ const FULL = {
   maxMachineHoursPerDay: 100,
   maxNodesUpPerTick: 5,
   maxNodesDownPerTick: 1,
-  shrinkWindows: [{ name: 'w', timezone: 'UTC', cron: '0 4 * * *', durationMinutes: 60, suspend: false }],
+  shrinkWindows: [
+    {
+      name: 'w',
+      timezone: 'UTC',
+      days: 'Mon',
+      from: '4:00',
+      to: '5:00',
+      cron: '0 4 * * *',
+      durationMinutes: 60,
+      suspend: false,
+    },
+  ],
   minReadyServers: 2,
   minReadyServersPerFleet: { duel: 1 },
   sessions: { podSelector: 'game', allocatedWhen: 'state=busy' },
@@ -63,7 +78,12 @@ const FULL = {
   protectFromScaleIn: false,
   updateWarningSeconds: 60,
   growDuringUpdate: false,
-} satisfies Complete<GameServerNodeSpec>;
+} satisfies Complete<
+  Omit<GameServerNodeSpec, 'schedules' | 'shrinkWindows'> & {
+    schedules: WrittenSchedule[];
+    shrinkWindows: WrittenWindow[];
+  }
+>;
 
 type Path = readonly (string | number)[];
 

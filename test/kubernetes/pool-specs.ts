@@ -144,6 +144,53 @@ const ZONES = [
   'Local',
 ];
 
+const DAYS = [
+  'Mon-Fri',
+  'sat,sun',
+  'Fri-Mon',
+  ' monday - WEDNESDAY, Sun ',
+  null,
+  '',
+  'Mo',
+  'Mon,',
+  'Mon Tue',
+  '1-5',
+  ['Mon'],
+];
+const TIMES = [
+  '6:30',
+  '06:30',
+  '0:00',
+  '23:59',
+  '24:00',
+  '24:01',
+  '8',
+  '8:0',
+  '8:60',
+  '008:00',
+  '8:00\n',
+  '7pm',
+  '',
+  390,
+];
+const FORMS = [
+  {},
+  { days: 'Mon' },
+  { from: '8:00' },
+  { to: '8:00' },
+  { from: '22:00', to: '6:00' },
+  { from: '8:00', to: '08:00' },
+  { cron: '0 8 * * *' },
+  { durationMinutes: 60 },
+  { from: '8:00', durationMinutes: 60 },
+  { cron: '0 8 * * *', to: '9:00' },
+  { days: 'Mon', cron: '0 8 * * *', durationMinutes: 60 },
+];
+const withTimes = (form: unknown): object => ({
+  replicas: 3,
+  schedules: [{ name: 'e', timezone: 'UTC', replicas: 3, ...(form as object) }],
+});
+
 const schedules: PoolSpecs = {
   ...each('schedules', [null, [], {}, [null], [SCHEDULE, SCHEDULE]], withField('schedules')),
   ...each('number of schedules', [50, 51], (count) => {
@@ -160,6 +207,14 @@ const schedules: PoolSpecs = {
   ...each('maxReplicas', [null, 0, 100, 10_001], withSchedule('maxReplicas')),
   ...each('durationMinutes', [0, 11_520, 11_521, 1.5], withSchedule('durationMinutes')),
   ...each('suspend', [true], withSchedule('suspend')),
+  ...each('days', DAYS, (days) => withTimes({ days, from: '8:00', to: '19:00' })),
+  ...each('from', TIMES, (from) => withTimes({ from, to: '19:00' })),
+  ...each('to', TIMES, (to) => withTimes({ from: '06:30', to })),
+  ...each('times', FORMS, withTimes),
+  ...each('shrink times', FORMS, (form) => ({
+    replicas: 3,
+    shrinkWindows: [{ name: 'w', timezone: 'UTC', ...(form as object) }],
+  })),
 };
 
 const STARTS = [

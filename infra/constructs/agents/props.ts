@@ -1,6 +1,7 @@
 import type * as ec2 from 'aws-cdk-lib/aws-ec2';
 import type * as iam from 'aws-cdk-lib/aws-iam';
 import type * as secretsmanager from 'aws-cdk-lib/aws-secretsmanager';
+import type { BerthClockTimes } from '../clock-times.ts';
 import type { BerthControlPlane } from '../control-plane.ts';
 
 /** The props of `BerthAgents`. Strings and numbers must be known at synthesis, except in `startUpCommands`. */
@@ -37,7 +38,7 @@ export interface BerthAgentsProps {
    *
    * @default - none
    */
-  readonly schedules?: readonly BerthSchedule[] | undefined;
+  readonly schedules?: readonly (BerthClockSchedule | BerthSchedule)[] | undefined;
   /**
    * Seconds for which a node must be empty, or its tasks must fit elsewhere, before it is removed.
    *
@@ -124,7 +125,10 @@ export interface BerthServiceRoleProps extends Pick<iam.RoleProps, 'roleName' | 
   readonly otherGroups?: readonly { readonly role: iam.IRole }[] | undefined;
 }
 
-/** A schedule, as in a GameServerNode (docs/reference-node-groups.md). */
+/** A schedule with `days`, `from` and `to`, as in a GameServerNode (docs/reference-node-groups.md). */
+export interface BerthClockSchedule extends Omit<BerthSchedule, 'cron' | 'durationMinutes'>, BerthClockTimes {}
+
+/** A schedule with `cron` and `durationMinutes`. */
 export interface BerthSchedule {
   readonly name: string;
   /** An IANA time zone, such as `Europe/Berlin`. */

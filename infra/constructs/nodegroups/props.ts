@@ -1,6 +1,8 @@
 import type * as eks from 'aws-cdk-lib/aws-eks';
 import type * as eksV2 from 'aws-cdk-lib/aws-eks-v2';
-import type { GameServerNodeSpec } from '../../../lib/node-scaler/gameservernode/spec.ts';
+import type { GameServerNodeSpec, WrittenSchedule } from '../../../lib/node-scaler/gameservernode/spec.ts';
+import type { ByCron, WrittenWindow } from '../../../lib/node-scaler/gameservernode/window-fields.ts';
+import type { BerthClockTimes } from '../clock-times.ts';
 
 export type EksNodegroup = eks.INodegroup | eksV2.INodegroup;
 
@@ -9,19 +11,35 @@ export type EksCluster = eks.ICluster | eks.Cluster | eksV2.ICluster | eksV2.Clu
 
 type Optional<T> = { readonly [Field in keyof T]?: T[Field] | undefined };
 type Spec = Required<GameServerNodeSpec>;
-type Schedule = Spec['schedules'][number];
+type Schedule = ByCron<WrittenSchedule>;
+type ShrinkWindow = ByCron<WrittenWindow>;
+type WithClockTimes<Window> = Omit<Window, 'cron' | 'durationMinutes'> & BerthClockTimes;
 
 /** The fields that the call sets itself, or that are not written as they are read. */
-type OwnFields = 'provider' | 'grpcHook' | 'config' | 'schedules' | 'overrides' | 'buffer' | 'rotate' | 'protectWhile';
+type OwnFields =
+  | 'provider'
+  | 'grpcHook'
+  | 'config'
+  | 'schedules'
+  | 'shrinkWindows'
+  | 'overrides'
+  | 'buffer'
+  | 'rotate'
+  | 'protectWhile';
 
 /** A recurring window. With `maxReplicas`, the group follows its pods between `replicas` and that number. */
 export type BerthNodegroupSchedule = Readonly<Omit<Schedule, 'leadSeconds'>> & Optional<Pick<Schedule, 'leadSeconds'>>;
+
+/** The same with `days`, `from` and `to` instead of `cron` and `durationMinutes`. */
+export type BerthNodegroupClockSchedule = WithClockTimes<BerthNodegroupSchedule>;
 
 /** Props of `scheduleNodegroup`. Most are the fields of a GameServerNode, which `docs/reference-node-groups.md` describes. */
 export interface BerthNodegroupProps extends Optional<Omit<Spec, OwnFields>> {
   /** The number of nodes outside of schedules and overrides. */
   readonly replicas: number;
-  readonly schedules?: readonly BerthNodegroupSchedule[] | undefined;
+  readonly schedules?: readonly (BerthNodegroupClockSchedule | BerthNodegroupSchedule)[] | undefined;
+  /** The hours in which the group may shrink and rotate its nodes. By default it always may. */
+  readonly shrinkWindows?: (WithClockTimes<ShrinkWindow> | ShrinkWindow)[] | undefined;
   /** One-time windows, with times such as `2027-03-01T08:00:00Z`. */
   readonly overrides?:
     | readonly Readonly<Omit<Spec['overrides'][number], 'start' | 'end'> & Record<'start' | 'end', string>>[]

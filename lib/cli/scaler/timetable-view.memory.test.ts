@@ -7,7 +7,7 @@ import { timetablesText } from './timetable-view.ts';
 
 const DAY_MS = 24 * 3600 * 1000;
 const at = (text: string) => Date.parse(text) as EpochMs;
-const schedule = (fields: Partial<Schedule> = {}): Schedule => ({
+const schedule = (fields: Partial<Extract<Schedule, { cron: string }>> = {}): Schedule => ({
   name: 'evening',
   timezone: 'Europe/Berlin',
   cron: '0 18 * * *',

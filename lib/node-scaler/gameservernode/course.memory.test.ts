@@ -11,7 +11,7 @@ import { targetAt } from './target.ts';
 const MINUTE = 60_000;
 const DAY = 1440 * MINUTE;
 const at = (text: string) => Date.parse(text) as EpochMs;
-const schedule = (fields: Partial<Schedule> = {}): Schedule => ({
+const schedule = (fields: Partial<Extract<Schedule, { cron: string }>> = {}): Schedule => ({
   name: 'evening',
   timezone: 'Europe/Berlin',
   cron: '0 18 * * *',

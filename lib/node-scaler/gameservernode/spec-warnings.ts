@@ -14,7 +14,7 @@ export function specWarnings(spec: GameServerNodeSpec): string[] {
 
 function twoReadings({ schedules }: GameServerNodeSpec): string[] {
   return schedules
-    .filter(({ cron }) => hasTwoReadings(cron))
+    .filter(({ cron }) => cron !== undefined && hasTwoReadings(cron))
     .map(({ name }) => `schedule "${name}" starts on days that match either day field, but its cron ${TWO_READINGS}`);
 }
 

@@ -3,10 +3,10 @@ import { flag, integer, lengthRule, listOf, objectOf, type Problem, problemsOf, 
 import { SCALER } from '../../settings/settings.ts';
 import { type EpochMs, isoTime } from '../../time.ts';
 import { configProblems, GROUP_KEYS, isCloudProvider, nodegroupsOf, PROVIDERS } from './config.ts';
-import { cronProblem } from './cron-expression.ts';
 import type { CronTimes } from './cron-times.ts';
 import { withLowerProvider, withNodepool } from './original-design.ts';
 import { isSelector } from './selectors.ts';
+import { type InOneForm, type WrittenWindow, windowFields, windowProblems } from './window-fields.ts';
 
 const replicas = integer(0, SCALER.maxReplicas);
 const name = text(1, 63);
@@ -15,14 +15,6 @@ const count = integer(0, SCALER.maxServers);
 export const MOST_SECONDS = 366 * 24 * 3600;
 const seconds = (min: number) => integer(min, MOST_SECONDS);
 const off = z._default(flag, false);
-
-const windowFields = {
-  name,
-  timezone: text(1, 64),
-  cron: text(1, 256),
-  durationMinutes: integer(1, SCALER.maxWindowMinutes),
-  suspend: z.optional(flag),
-};
 
 const schedule = objectOf({
   ...windowFields,
@@ -145,9 +137,14 @@ const specSchema = objectOf({
 export const SPEC_FIELDS: readonly string[] = Object.keys(specSchema.shape);
 
 /** The spec of a GameServerNode with its defaults filled in; times in epoch milliseconds. */
-export type GameServerNodeSpec = z.output<typeof specSchema> & { drainWarningSeconds: number };
-export type Schedule = GameServerNodeSpec['schedules'][number];
-export type CronWindow = GameServerNodeSpec['shrinkWindows'][number];
+export type GameServerNodeSpec = Omit<z.output<typeof specSchema>, 'schedules' | 'shrinkWindows'> & {
+  drainWarningSeconds: number;
+  schedules: Schedule[];
+  shrinkWindows: CronWindow[];
+};
+export type WrittenSchedule = z.output<typeof schedule>;
+export type Schedule = InOneForm<WrittenSchedule>;
+export type CronWindow = InOneForm<WrittenWindow>;
 export type Override = GameServerNodeSpec['overrides'][number];
 
 /** Why an object is not acted on: the reasons of its condition Valid=False. */
@@ -175,14 +172,15 @@ export function readSpec(written: unknown, times: CronTimes, isStored = false): 
     ...outcome.data,
     config: withNodepool(outcome.data.provider, outcome.data.config),
     drainWarningSeconds: outcome.data.drainWarningSeconds ?? defaultDrainWarning(outcome.data),
-  };
+    // It is returned only if `windowProblems` finds each window in one form.
+  } as GameServerNodeSpec;
   const problems = [
-    ...spec.schedules.flatMap((one, at) => scheduleProblems(one, `spec.schedules[${at}]`, times, isStored)),
+    ...spec.schedules.flatMap((one, at) => windowProblems(one, `spec.schedules[${at}]`, times, isStored)),
     ...spec.schedules.flatMap((one, at) => rangeProblems(one, `spec.schedules[${at}]`)),
     ...spec.overrides.flatMap((one, at) => overrideProblems(one, `spec.overrides[${at}]`)),
     ...nameProblems('spec.schedules', spec.schedules),
     ...nameProblems('spec.overrides', spec.overrides),
-    ...spec.shrinkWindows.flatMap((one, at) => scheduleProblems(one, `spec.shrinkWindows[${at}]`, times, false)),
+    ...spec.shrinkWindows.flatMap((one, at) => windowProblems(one, `spec.shrinkWindows[${at}]`, times, false)),
     ...nameProblems('spec.shrinkWindows', spec.shrinkWindows),
     ...hookProblems(spec),
     ...bufferProblems(spec),
@@ -203,21 +201,6 @@ function withoutNulls(value: unknown, depth: number): unknown {
   if (Array.isArray(value)) return value.map((item) => withoutNulls(item, depth - 1));
   const given = Object.entries(value).filter(([, member]) => member !== null);
   return Object.fromEntries(given.map(([field, member]) => [field, withoutNulls(member, depth - 1)]));
-}
-
-function scheduleProblems(
-  { cron, timezone }: CronWindow,
-  path: string,
-  times: CronTimes,
-  isStored: boolean,
-): Problem[] {
-  const problem = cronProblem(cron, isStored);
-  return [
-    ...(problem === undefined ? [] : [{ path: `${path}.cron`, message: problem }]),
-    ...(times.hasZone(timezone)
-      ? []
-      : [{ path: `${path}.timezone`, message: `expected an IANA time zone such as Europe/Berlin, got "${timezone}"` }]),
-  ];
 }
 
 function rangeProblems({ replicas, maxReplicas = replicas }: Schedule, path: string): Problem[] {

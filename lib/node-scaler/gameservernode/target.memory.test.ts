@@ -8,7 +8,7 @@ import type { Override, Schedule } from './spec.ts';
 import { clamp, nextTransition, targetAt } from './target.ts';
 
 const at = (text: string) => Date.parse(text) as EpochMs;
-const schedule = (fields: Partial<Schedule> = {}): Schedule => ({
+const schedule = (fields: Partial<Extract<Schedule, { cron: string }>> = {}): Schedule => ({
   name: 'evening',
   timezone: 'UTC',
   cron: '0 18 * * *',

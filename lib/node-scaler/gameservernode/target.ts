@@ -1,5 +1,6 @@
 import { SCALER } from '../../settings/settings.ts';
 import type { EpochMs } from '../../time.ts';
+import { clockClosing, edgesOf } from './clock-window.ts';
 import type { CronTimes } from './cron-times.ts';
 import type { CronWindow, GameServerNodeSpec, Override, Schedule } from './spec.ts';
 
@@ -78,9 +79,11 @@ export function closingOf(
   times: CronTimes,
 ): EpochMs | undefined {
   if (schedule.suspend) return undefined;
+  const until = (now + (schedule.leadSeconds ?? 0) * 1000) as EpochMs;
+  if (schedule.cron === undefined) return clockClosing(schedule, now, until, times);
   const duration = schedule.durationMinutes * 60_000;
   const from = (now - duration) as EpochMs;
-  const start = times.last(schedule, from, (now + (schedule.leadSeconds ?? 0) * 1000) as EpochMs);
+  const start = times.last(schedule, from, until);
   return start === undefined ? undefined : ((start + duration) as EpochMs);
 }
 
@@ -125,7 +128,8 @@ function nextBoundary({ schedules, overrides }: Timetable, at: EpochMs, times: C
   for (const schedule of schedules) {
     if (schedule.suspend) continue;
     const lead = schedule.leadSeconds * 1000;
-    const start = times.next(schedule, (at + lead) as EpochMs);
+    const opens = schedule.cron === undefined ? edgesOf(schedule).opens : schedule;
+    const start = times.next(opens, (at + lead) as EpochMs);
     if (start !== undefined) boundaries.push((start - lead) as EpochMs);
     const closing = closingOf(schedule, at, times);
     if (closing !== undefined) boundaries.push(closing);

@@ -1,5 +1,6 @@
 import type { LoopbackServer } from '../loopback-server.ts';
 import { type AwsCall, type AwsServerSettings, startAwsServer } from './aws-server.ts';
+import type { ScalingConfig } from './nodegroup-config.ts';
 import type { ScalingGroup } from './scaling-group.ts';
 import { ServiceError } from './service-error.ts';
 
@@ -13,6 +14,8 @@ export interface Nodegroup {
   issues: readonly { readonly code: string; readonly message: string; readonly resourceIds?: readonly string[] }[];
   /** True if EKS replaces unhealthy nodes. It is only reported. */
   nodeRepair?: boolean;
+  /** The desired size as EKS has last seen it, while that lags behind the Auto Scaling group. */
+  recordedSize?: number | undefined;
   /** Its updates, as DescribeUpdate shows them. `createdAt` is in seconds since 1970. */
   updates?: readonly {
     readonly id: string;
@@ -31,14 +34,17 @@ export interface ServedCluster {
   readonly nodegroups: ReadonlyMap<string, Nodegroup>;
   /** The groups of each access entry, by its role. Only reported. Default: the node scaler of the local engine has one. */
   readonly accessEntries?: ReadonlyMap<string, readonly string[]>;
+  /** Begins an update of a node group's sizes, and returns its id. */
+  updateScalingConfig?(nodegroup: Nodegroup, config: ScalingConfig): string;
 }
 
 const CLUSTER = /^\/clusters\/([^/]+)$/;
 const ACCESS_ENTRY = /^\/clusters\/([^/]+)\/access-entries\/([^/]+)$/;
 const NODEGROUP = /^\/clusters\/([^/]+)\/node-groups\/([^/]+)$/;
+const UPDATE_CONFIG = /^\/clusters\/([^/]+)\/node-groups\/([^/]+)\/update-config$/;
 const UPDATES = /^\/clusters\/([^/]+)\/updates(?:\/([^/?]+))?\?.*\bnodegroupName=([^&]+)/;
 
-/** Serves the operations of EKS that a node scaler uses. */
+/** Serves the operations of EKS that Berth uses. */
 export function startEksServer(
   clusters: ReadonlyMap<string, ServedCluster>,
   settings: AwsServerSettings,
@@ -50,14 +56,17 @@ export function startEksServer(
       deniedCode: 'AccessDeniedException',
       body: (_, __, answer) => JSON.stringify(answer),
       errorBody: ({ code, message }) => JSON.stringify({ __type: code, message }),
-      read: ({ method, path }) => {
+      read: ({ method, path, body }) => {
+        const config = UPDATE_CONFIG.exec(path);
+        if (method === 'POST' && config !== null)
+          return configCall(clusters, config.slice(1), JSON.parse(body).scalingConfig);
         const updates = UPDATES.exec(path);
         if (method === 'GET' && updates !== null) return updatesCall(clusters, updates.slice(1));
         const entry = ACCESS_ENTRY.exec(path);
         if (method === 'GET' && entry !== null) return entryCall(clusters, entry.slice(1).map(decodeURIComponent));
         const named = NODEGROUP.exec(path) ?? CLUSTER.exec(path);
         if (method !== 'GET' || named === null) {
-          const message = `${method} ${path} is not simulated; available: DescribeCluster, DescribeNodegroup, DescribeAccessEntry, and DescribeUpdate and ListUpdates of a node group`;
+          const message = `${method} ${path} is not simulated; available: DescribeCluster, DescribeNodegroup, DescribeAccessEntry, UpdateNodegroupConfig, and DescribeUpdate and ListUpdates of a node group`;
           throw new ServiceError('InvalidRequestException', message);
         }
         const [cluster = '', nodegroup] = named.slice(1).map(decodeURIComponent);
@@ -73,6 +82,23 @@ export function startEksServer(
     },
     settings,
   );
+}
+
+function configCall(
+  clusters: ReadonlyMap<string, ServedCluster>,
+  [clusterName = '', nodegroupName = '']: readonly string[],
+  config: ScalingConfig | undefined,
+): AwsCall {
+  const answer = () => {
+    const cluster = clusterOf(clusters, clusterName);
+    const nodegroup = cluster.nodegroups.get(nodegroupName);
+    if (nodegroup === undefined) throw notFound(`No node group found for name: ${nodegroupName}.`);
+    const id = config && cluster.updateScalingConfig?.(nodegroup, config);
+    if (id === undefined) throw new ServiceError('InvalidRequestException', 'only changes of sizes are simulated');
+    return { update: { id, status: 'InProgress', type: 'ConfigUpdate' } };
+  };
+  const about = { service: 'eks', cluster: clusterName, operation: 'UpdateNodegroupConfig' } as const;
+  return { ...about, subject: nodegroupName, input: { clusterName, nodegroupName }, answer };
 }
 
 function updatesCall(
@@ -135,7 +161,11 @@ function describeNodegroup(cluster: ServedCluster, name: string): object {
     clusterName: cluster.name,
     status,
     capacityType,
-    scalingConfig: group && { minSize: group.min, maxSize: group.max, desiredSize: group.desired },
+    scalingConfig: group && {
+      minSize: group.min,
+      maxSize: group.max,
+      desiredSize: nodegroup.recordedSize ?? group.desired,
+    },
     instanceTypes: group && [group.instanceType],
     resources: { autoScalingGroups: group ? [{ name: group.name }] : [] },
     labels,

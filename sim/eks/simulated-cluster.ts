@@ -9,6 +9,7 @@ import { type FleetSettings, Fleets } from './fleets.ts';
 import { runGameServers } from './game-servers.ts';
 import { InvariantChecker, type Verdicts } from './invariant-checker.ts';
 import { Machines } from './machines.ts';
+import { type ScalingConfig, updateScalingConfig } from './nodegroup-config.ts';
 import { updateNodegroup } from './nodegroup-update.ts';
 import { runPodGc } from './pod-gc.ts';
 import type { GroupSettings, ScalingGroup } from './scaling-group.ts';
@@ -129,6 +130,14 @@ export class SimulatedCluster {
     const nodegroup = this.nodegroups.get(name);
     if (nodegroup === undefined) throw new Error(`there is no node group ${name} in cluster ${this.name}`);
     updateNodegroup(nodegroup, this.#world.groups, this.#world.agenda);
+  }
+
+  /** UpdateNodegroupConfig. The rules for scalers do not apply to it. */
+  updateScalingConfig(nodegroup: Nodegroup, config: ScalingConfig): string {
+    const { groups, agenda } = this.#world;
+    return updateScalingConfig(nodegroup, config, agenda, (desired) =>
+      this.checker.excuse(() => groups.setDesiredCapacity(nodegroup.group?.name ?? '', desired)),
+    );
   }
 
   /**

@@ -6,7 +6,7 @@ import { limitedClient } from '../../lib/aws/requests.ts';
 import { dynamoClient } from '../../lib/store/dynamo.ts';
 import { requiredEnv, tableNamesFromEnv } from '../../lib/store/tables.ts';
 import { systemClock } from '../../lib/time.ts';
-import { answer } from './answer.ts';
+import { answer } from '../answer.ts';
 import { architectureOf, capacityOf } from './instance-type.ts';
 import { changeResource, type Ports } from './resources.ts';
 

@@ -36,7 +36,13 @@ import { tagTargetGroup, targetGroupResourceOf } from './jobs/tagged-target-grou
 import { explainKeyCycle } from './key-cycle.ts';
 import { stateArns } from './names.ts';
 import { addNetwork, type FunctionsNetwork } from './network.ts';
-import type { BerthNodegroupProps, EksNodegroup } from './nodegroups/props.ts';
+import type {
+  BerthAddNodegroupProps,
+  BerthNodegroup,
+  BerthNodegroupProps,
+  EksCluster,
+  EksNodegroup,
+} from './nodegroups/props.ts';
 import { ScheduledNodegroups } from './nodegroups/scheduled-nodegroups.ts';
 import type { BerthControlPlaneProps, BerthGrantOptions } from './props.ts';
 import { agentGroupProblem, checkWithoutClusters, propsError, readProps } from './read-props.ts';
@@ -48,7 +54,7 @@ import { logStatements, statusStatements, viewerStatements } from './viewer-righ
 const CLIENT_TABLES: readonly TableName[] = ['nodes', 'tasks', 'plans', 'pools'];
 
 const READ_TOO_EARLY = `operatorEnvironment was read before this group was added, so its ${CLUSTERS_ENV} lacks this group's pool: read it after the last BerthAgents`;
-const READ_BEFORE_CLUSTER = `operatorEnvironment was read before a cluster was added, so its ${CLUSTERS_ENV} lacks that cluster: read it after the last scheduleNodegroup`;
+const READ_BEFORE_CLUSTER = `operatorEnvironment was read before a cluster was added, so its ${CLUSTERS_ENV} lacks that cluster: read it after the last addNodegroup or scheduleNodegroup`;
 
 /**
  * Berth in a stack of your own: its tables, queues, event bus, functions, alarms and dashboard.
@@ -212,7 +218,21 @@ export class BerthControlPlane extends Construct {
   }
 
   /**
-   * Scales a managed node group of `aws-eks` or `aws-eks-v2`. This adds its cluster to the node scaler, with the access
+   * Adds a managed node group to a cluster of `aws-eks` or `aws-eks-v2`, and scales it. Its limits follow from the
+   * schedules, and no deployment lowers its size. See `docs/node-groups.md`.
+   *
+   * @throws SettingsError with everything that would keep the schedule from working
+   */
+  addNodegroup<Cluster extends EksCluster>(
+    cluster: Cluster,
+    id: string,
+    props: BerthAddNodegroupProps<Cluster>,
+  ): BerthNodegroup<Cluster> {
+    return this.#nodegroupsFor('addNodegroup').add(cluster, id, props) as BerthNodegroup<Cluster>;
+  }
+
+  /**
+   * Scales a managed node group that exists already. For a new one, use `addNodegroup`. This adds its cluster to the node scaler, with the access
    * entry, the custom resource definition, its permissions and the group's object. It never changes the group's sizes or
    * the cluster's authentication mode. See `docs/node-groups.md`.
    *
@@ -220,15 +240,20 @@ export class BerthControlPlane extends Construct {
    * @throws SettingsError with everything that would keep the schedule from working
    */
   scheduleNodegroup(nodegroup: EksNodegroup, props: BerthNodegroupProps): Construct {
-    this.need('node-scaler', 'scheduleNodegroup');
+    return this.#nodegroupsFor('scheduleNodegroup').schedule(nodegroup, props);
+  }
+
+  #nodegroupsFor(member: string): ScheduledNodegroups {
+    this.need('node-scaler', member);
     this.#nodegroups ??= new ScheduledNodegroups({
       scope: this,
+      prefix: this.prefix,
       roleArn: this.nodeScalerRole.roleArn,
       vpcId: this.#props.vpc?.vpcId,
       clusters: () => this.settings.clusters,
       putCluster: (cluster) => this.#putCluster(cluster),
     });
-    return this.#nodegroups.add(nodegroup, props);
+    return this.#nodegroups;
   }
 
   /**

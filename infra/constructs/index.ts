@@ -9,6 +9,12 @@ export type {
 } from './agents/props.ts';
 export { BerthControlPlane } from './control-plane.ts';
 export type { BerthJob } from './job-names.ts';
-export type { BerthNodegroupClockSchedule, BerthNodegroupProps, BerthNodegroupSchedule } from './nodegroups/props.ts';
+export type {
+  BerthAddNodegroupProps,
+  BerthNodegroup,
+  BerthNodegroupClockSchedule,
+  BerthNodegroupProps,
+  BerthNodegroupSchedule,
+} from './nodegroups/props.ts';
 export type { BerthCluster, BerthControlPlaneProps, BerthGrantOptions } from './props.ts';
 export { SettingsError } from './settings.ts';

@@ -24,7 +24,7 @@ export interface BerthControlPlaneProps {
   /**
    * The EKS clusters that the node scaler works on, each in one control plane only.
    *
-   * @default - only those of `scheduleNodegroup`; without any, no node scaler runs
+   * @default - only those of `addNodegroup` and `scheduleNodegroup`; without any, no node scaler runs
    */
   readonly clusters?: readonly BerthCluster[] | undefined;
   /**

@@ -45,12 +45,13 @@ export function readProps(scope: Construct, props: BerthControlPlaneProps): Comm
  */
 export function checkWithoutClusters(scope: Construct, { vpc, vpcFunctions, jobs }: BerthControlPlaneProps): string[] {
   if (jobs?.includes('plan-applier') === false) {
-    const message = 'nothing would run without a cluster: call scheduleNodegroup, add clusters, or add other jobs';
+    const message =
+      'nothing would run without a cluster: call addNodegroup or scheduleNodegroup, add clusters, or add other jobs';
     Annotations.of(scope).addWarningV2('berth:noCluster', message);
   }
   if (vpc === undefined || vpcFunctions === 'all') return [];
   return [
-    'vpc: nothing would run in this VPC, because there is no node scaler: call scheduleNodegroup, add clusters, set vpcFunctions to "all", or remove vpc',
+    'vpc: nothing would run in this VPC, because there is no node scaler: call addNodegroup or scheduleNodegroup, add clusters, set vpcFunctions to "all", or remove vpc',
   ];
 }
 

@@ -13,6 +13,9 @@ export const DRAIN_JOBS_SECONDS = 3600;
 /** How long a node of such an object keeps running outside its load balancers: the default deregistration delay of AWS. */
 export const LOAD_BALANCER_SECONDS = 300;
 
+/** The tag of the node groups of `addNodegroup`, whose templates hold no size. */
+export const SIZELESS_GROUP_TAG = 'berth:no-size-in-template';
+
 /** The text of files of deploy/kubernetes, by their names without `.yaml`. */
 export function manifestText(...names: readonly string[]): string {
   return names.map((name) => readFileSync(fromPackageRoot('deploy/kubernetes', `${name}.yaml`), 'utf8')).join('---\n');

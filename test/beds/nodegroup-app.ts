@@ -1,14 +1,18 @@
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { aws_eks as eks, aws_eks_v2 as eksV2, aws_lambda as lambda, type Stack } from 'aws-cdk-lib';
+import { App, aws_eks as eks, aws_eks_v2 as eksV2, aws_lambda as lambda, Stack } from 'aws-cdk-lib';
+import { Template } from 'aws-cdk-lib/assertions';
+import { BerthControlPlane, type BerthControlPlaneProps } from '../../infra/constructs/index.ts';
 import { fromPackageRoot } from '../../lib/installation/root.ts';
 import { runIn } from '../package/packed.ts';
 import { deployedValue } from './agents-stack.ts';
 import { byType, type TemplateJson } from './synthesized.ts';
 
-/** Apps as users of `scheduleNodegroup` write them. Their kubectl layer is imported, since no test runs it. */
+/** Apps as users of `addNodegroup` and `scheduleNodegroup` write them. Their kubectl layer is imported, since no test runs it. */
 
 export const MANIFEST = 'Custom::AWSCDK-EKS-KubernetesResource';
+export const SIZES_RESOURCE = 'Custom::BerthNodegroupSizes';
 const LAYER = 'arn:aws:lambda:eu-central-1:111122223333:layer:kubectl:1';
 
 export type EksModule = 'aws-eks' | 'aws-eks-v2';
@@ -27,10 +31,42 @@ export function clusterIn(stack: Stack, module: EksModule, props: object = {}): 
       });
 }
 
-/** The objects of each manifest of the control plane `Berth`. `known` has values by the beginning of their logical ids. */
+interface NodegroupAppOptions {
+  /** With 2, the control plane has a stack of its own. */
+  readonly stacks?: 1 | 2;
+  readonly cluster?: object;
+  readonly berth?: BerthControlPlaneProps;
+}
+
+/** A cluster and a node scaler. `close` removes its files. */
+export class NodegroupApp {
+  readonly outdir = mkdtempSync(join(tmpdir(), 'berth-nodegroups-'));
+  readonly stacks: readonly Stack[];
+  readonly cluster: eks.Cluster | eksV2.Cluster;
+  readonly berth: BerthControlPlane;
+
+  constructor(module: EksModule, { stacks = 1, cluster, berth }: NodegroupAppOptions = {}) {
+    const app = new App({ outdir: this.outdir, builtinCloudFormationValidation: false, analyticsReporting: false });
+    this.stacks = ['Mine', 'Plane'].slice(0, stacks).map((id) => new Stack(app, id));
+    this.cluster = clusterIn(this.stacks[0] as Stack, module, cluster);
+    this.berth = new BerthControlPlane(this.stacks.at(-1) as Stack, 'Berth', { jobs: ['node-scaler'], ...berth });
+  }
+
+  /** The templates of the cluster and of the control plane. Throws if resources depend on each other in a circle. */
+  templates(): [TemplateJson, TemplateJson] {
+    const all = this.stacks.map((stack) => Template.fromStack(stack).toJSON() as TemplateJson);
+    return [all[0], all.at(-1)] as [TemplateJson, TemplateJson];
+  }
+
+  close(): void {
+    rmSync(this.outdir, { recursive: true, force: true });
+  }
+}
+
+/** The objects of each manifest of Berth. `known` has values by the beginning of their logical ids. */
 export function manifestsOf(template: TemplateJson, known: Readonly<Record<string, string>> = {}): object[][] {
   return byType(template, MANIFEST)
-    .filter(([id]) => id.startsWith('Berth'))
+    .filter(([id]) => /^(Cluster)?Berth/.test(id))
     .map(([, { Properties }]) => JSON.parse(deployedValue(Properties.Manifest, {}, known)));
 }
 

@@ -1,4 +1,5 @@
-import { CfnResource, aws_eks as eks, aws_eks_v2 as eksV2, Token } from 'aws-cdk-lib';
+import * as cdk from 'aws-cdk-lib';
+import { CfnResource, aws_eks as eks, Token } from 'aws-cdk-lib';
 import type { EksCluster, EksNodegroup } from './props.ts';
 
 /** What synthesis can know about the constructs of `aws-eks` and `aws-eks-v2`. Undefined stands for unknown. */
@@ -12,6 +13,8 @@ export interface ClusterFacts {
   readonly endpoint: 'public' | 'limited' | 'private' | undefined;
   /** The VPC in which the endpoint's name resolves to private addresses. */
   readonly privateVpcId: string | undefined;
+  /** True if Auto Mode starts machines for ordinary pods. */
+  readonly hasAutoMode: boolean;
 }
 
 export interface GroupFacts {
@@ -25,12 +28,16 @@ export interface GroupFacts {
   readonly hasDesiredSize: boolean;
 }
 
-/** Neither module has a public property for these. If they go away, the cluster is treated like an imported one. */
+interface Access {
+  readonly privateAccess: boolean;
+  readonly publicAccess: boolean;
+  readonly publicCidrs?: readonly string[] | undefined;
+}
+
+/** `aws-eks` has no public property for these. If they go away, the cluster is treated like an imported one. */
 interface Hidden {
   readonly physicalName?: string;
-  readonly endpointAccess?: {
-    readonly _config?: { privateAccess: boolean; publicAccess: boolean; publicCidrs?: readonly string[] };
-  };
+  readonly endpointAccess?: { readonly _config?: Access };
 }
 
 /** Where `addPropertyOverride` keeps its values. A deleted property is there as undefined. */
@@ -47,24 +54,46 @@ function isOfFirstModule(cluster: EksCluster): cluster is eks.ICluster | eks.Clu
   return 'kubectlRole' in cluster;
 }
 
-/** The `KubernetesManifest` of the cluster's module. Both take the same props. */
-export function manifestClassOf(cluster: EksCluster): typeof eks.KubernetesManifest {
-  return (isOfFirstModule(cluster) ? eks : eksV2).KubernetesManifest as unknown as typeof eks.KubernetesManifest;
+/** The module of a cluster. The classes of both take the same props. */
+export function moduleOf(cluster: EksCluster): Pick<typeof eks, 'KubernetesManifest' | 'Nodegroup'> {
+  // Older releases of the CDK lack `aws-eks-v2`, so an import by name would fail.
+  return isOfFirstModule(cluster) ? eks : (cdk.aws_eks_v2 as unknown as typeof eks);
+}
+
+/** What the app has set on a cluster of its own. `aws-eks` creates it through a custom resource, which shows nothing. */
+function settingsOf(cluster: EksCluster): {
+  name?: string | undefined;
+  access?: Access | undefined;
+  pools?: string[] | undefined;
+} {
+  const { defaultChild } = cluster.node;
+  if (!(CfnResource.isCfnResource(defaultChild) && defaultChild.cfnResourceType === 'AWS::EKS::Cluster')) {
+    const { physicalName, endpointAccess } = cluster as unknown as Hidden;
+    return { name: physicalName, access: endpointAccess?._config };
+  }
+  const { name, resourcesVpcConfig, computeConfig } = defaultChild as eks.CfnCluster;
+  const vpc = resourcesVpcConfig as eks.CfnCluster.ResourcesVpcConfigProperty;
+  const access = {
+    privateAccess: vpc.endpointPrivateAccess === true,
+    publicAccess: vpc.endpointPublicAccess !== false,
+    publicCidrs: vpc.publicAccessCidrs,
+  };
+  return { name, access, pools: (computeConfig as eks.CfnCluster.ComputeConfigProperty | undefined)?.nodePools };
 }
 
 export function clusterFacts(cluster: EksCluster): ClusterFacts {
-  const { physicalName, endpointAccess } = cluster as unknown as Hidden;
+  const { name, access, pools = [] } = settingsOf(cluster);
   const { kubectlProvider, kubectlRole, authenticationMode = 'CONFIG_MAP' } = cluster as eks.ICluster;
-  const access = endpointAccess?._config;
   const cidrs = access?.publicCidrs ?? [];
   const ifPublic = cidrs.length === 0 || cidrs.includes('0.0.0.0/0') ? 'public' : 'limited';
   return {
-    name: known(physicalName) ?? cluster.clusterName,
+    name: known(name) ?? cluster.clusterName,
     hasKubectl: (kubectlProvider ?? kubectlRole) !== undefined,
     // `aws-eks` leaves the mode to the API of EKS, whose default is CONFIG_MAP. `aws-eks-v2` always sets API.
     isConfigMap: access && isOfFirstModule(cluster) && authenticationMode === 'CONFIG_MAP',
     endpoint: access && (access.publicAccess ? ifPublic : 'private'),
     privateVpcId: access?.privateAccess ? cluster.vpc.vpcId : undefined,
+    hasAutoMode: pools.includes('general-purpose'),
   };
 }
 

@@ -118,7 +118,7 @@ describe.each<EksModule>(['aws-eks', 'aws-eks-v2'])('scheduleNodegroup with %s',
     );
     expect(rules).toEqual(Array(2).fill(expect.stringMatching(/"FromPort":443,"GroupId".*Near/)));
     expect(ownOf(template, 'AWS::EKS::AccessEntry')).toHaveLength(2);
-    expect(groups.map(warningsOf)).toEqual([[], ['berth:endpoint']]);
+    expect(groups.map(warningsOf)).toEqual([['berth:twoStacks'], ['berth:twoStacks', 'berth:endpoint']]);
     expect(JSON.stringify(berth.node.findAll().map(({ node }) => node.metadata))).not.toContain('Ignoring Egress');
   });
 

@@ -1,5 +1,4 @@
 import { Token } from 'aws-cdk-lib';
-import type { Construct } from 'constructs';
 import * as z from 'zod/mini';
 import { cronTimes } from '../../../lib/cron/croner.ts';
 import { DRAIN_JOBS_SECONDS, LOAD_BALANCER_SECONDS } from '../../../lib/installation/manifests.ts';
@@ -30,21 +29,21 @@ export interface NodegroupObject {
 }
 
 /** `addNodegroupCapacity('Workers')` makes a construct with the id `NodegroupWorkers`. */
-function nameAfter({ node }: Construct): string {
-  const words = node.id.replace(/^Nodegroup(?=.)/, '').toLowerCase();
+function nameAfter(id: string): string {
+  const words = id.replace(/^Nodegroup(?=.)/, '').toLowerCase();
   return words.match(/[a-z0-9]+/g)?.join('-') ?? '';
 }
 
-/** Writes the object that `props` describe, or lists their problems. `groupName` may be a token. */
+/** Writes the object that `props` describe, or lists their problems. `id` is that of the group's construct, and `groupName` may be a token. */
 export function objectFor(
-  nodegroup: Construct,
+  id: string,
   groupName: string,
   props: BerthNodegroupProps,
 ): NodegroupObject | { readonly problems: readonly Problem[] } {
   const { cluster: _, ...values } = props ?? {};
   const tokens = tokenProblems(values);
   if (tokens.length > 0) return { problems: tokens };
-  const { name = nameAfter(nodegroup), omitDesiredSize, accessEntry, config, ...fields } = values;
+  const { name = nameAfter(id), omitDesiredSize, accessEntry, config, ...fields } = values;
   const options = { name, omitDesiredSize, accessEntry, config };
   const specOf = (group: string): object => ({
     provider: 'eks',

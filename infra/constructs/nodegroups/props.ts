@@ -1,5 +1,6 @@
 import type * as eks from 'aws-cdk-lib/aws-eks';
 import type * as eksV2 from 'aws-cdk-lib/aws-eks-v2';
+import type { Construct } from 'constructs';
 import type { GameServerNodeSpec, WrittenSchedule } from '../../../lib/node-scaler/gameservernode/spec.ts';
 import type { ByCron, WrittenWindow } from '../../../lib/node-scaler/gameservernode/window-fields.ts';
 import type { BerthClockTimes } from '../clock-times.ts';
@@ -74,8 +75,8 @@ export interface BerthNodegroupProps extends Optional<Omit<Spec, OwnFields>> {
    */
   readonly cluster?: EksCluster | undefined;
   /**
-   * Takes `DesiredSize` out of the node group's template, so that no deployment resizes the group. Set it once the
-   * group exists, at the latest when you change a size. EKS cannot create or replace a group while it is set.
+   * Takes `DesiredSize` out of the node group's template, so that no deployment resizes the group. EKS cannot create
+   * or replace a group while it is set, so use `addNodegroup` for a new group, where this prop has no effect.
    * Removing the prop or the call resizes the group to its `desiredSize`, without a drain.
    *
    * @default false
@@ -88,4 +89,28 @@ export interface BerthNodegroupProps extends Optional<Omit<Spec, OwnFields>> {
    * @default true
    */
   readonly accessEntry?: boolean | undefined;
+}
+
+/** The options of `addNodegroupCapacity` and the group that it returns, in the module of `Cluster`. */
+type ModuleOf<Cluster> = Cluster extends eks.ICluster | eks.Cluster
+  ? { options: eks.NodegroupOptions; nodegroup: eks.Nodegroup }
+  : { options: eksV2.NodegroupOptions; nodegroup: eksV2.Nodegroup };
+
+/** Props of `addNodegroup`. */
+export interface BerthAddNodegroupProps<Cluster extends EksCluster = EksCluster> extends BerthNodegroupProps {
+  /**
+   * The CDK's own options for the group. `minSize` and `maxSize` can widen the limits, and `desiredSize` is the size to
+   * which the group is raised when it is created.
+   *
+   * @default - the limits follow from `replicas` and the schedules, and the image is Amazon Linux 2023
+   */
+  readonly nodegroup?: ModuleOf<Cluster>['options'] | undefined;
+}
+
+/** What `addNodegroup` has added. */
+export interface BerthNodegroup<Cluster extends EksCluster = EksCluster> {
+  /** The CDK's group, for example for its `role`. */
+  readonly nodegroup: ModuleOf<Cluster>['nodegroup'];
+  /** The construct that applies the object. Let it depend on whatever needs nodes during the first deployment. */
+  readonly schedule: Construct;
 }

@@ -1,52 +1,43 @@
-import { Names, RemovalPolicy, Stack, Token } from 'aws-cdk-lib';
-import type * as eks from 'aws-cdk-lib/aws-eks';
+import { Names, Stack, Token } from 'aws-cdk-lib';
 import { Construct } from 'constructs';
 import { objectsIn } from '../../../lib/installation/manifest-objects.ts';
 import { manifestText, PERMISSION_MANIFESTS } from '../../../lib/installation/manifests.ts';
 import type { ClusterSettings } from '../../../lib/node-scaler/state/cluster-settings.ts';
 import type { Problem } from '../../../lib/schema.ts';
 import { accessEntryOf } from '../access-entries.ts';
-import { manifestClassOf } from './eks-facts.ts';
+import { AddedGroups } from './added-groups.ts';
+import { Installation } from './installation.ts';
 import type { NodegroupObject } from './object.ts';
 import type { EksCluster } from './props.ts';
 
 /**
- * What a control plane installs in one cluster. It is all in the control plane's stack, which depends on the cluster's:
- * in the cluster's stack, the access entry would close a cycle.
+ * What a control plane has in one cluster. The access entry is in the control plane's stack, which depends on the
+ * cluster's: there it would close a cycle. So are the manifests of `scheduleNodegroup`, because moving one deletes its objects.
  */
 export class ScheduledCluster extends Construct {
   readonly #cluster: EksCluster;
-  readonly #permissions: Construct;
+  readonly #isListed: boolean;
   /** The names of the objects, by those of their node groups. */
   readonly #objects = new Map<string, string>();
+  #ofScheduled: Installation | undefined;
+  #ofAdded: Installation | undefined;
 
   /** @param isListed true if `clusters` lists it, so that other objects may still need the permissions without the call */
   constructor(plane: Construct, cluster: EksCluster, name: string, isListed: boolean) {
     super(plane, `Cluster-${Token.isUnresolved(name) ? Names.nodeUniqueId(cluster.node) : name}`);
     this.#cluster = cluster;
-    // Deleting the definition would delete every object of its kind, also those of other authors.
-    const definition = this.#apply('Definition', objectsIn(manifestText('crd')), {
-      overwrite: true,
-      removalPolicy: RemovalPolicy.RETAIN,
-    });
-    this.#permissions = this.#apply('Permissions', objectsIn(manifestText(...PERMISSION_MANIFESTS)), {
-      overwrite: true,
-      removalPolicy: isListed ? RemovalPolicy.RETAIN : RemovalPolicy.DESTROY,
-    });
-    // This step between the definition and the objects also gives the API server time to serve the new kind.
-    this.#permissions.node.addDependency(definition);
+    this.#isListed = isListed;
   }
 
   /** Adds the access entry, unless `accessEntries` or an earlier call has. */
-  admit(settings: ClusterSettings, roleArn: string): void {
+  admit(settings: ClusterSettings, roleArn: string): Construct {
     const plane = this.node.scope as Construct;
     // The id of an entry has the logical id of its cluster, which clusters of two stacks can share.
     const isAmbiguous = Token.isUnresolved(settings.name) && Stack.of(this.#cluster) !== Stack.of(this);
     const entry = accessEntryOf(plane, settings, roleArn, isAmbiguous ? this : plane);
     const { defaultChild } = this.#cluster.node;
     if (defaultChild !== undefined) entry.node.addDependency(defaultChild);
-    // If the entry exists already, the deployment fails before its rollback could delete permissions that are in use.
-    this.#permissions.node.addDependency(entry);
+    return entry;
   }
 
   conflictsOf({ name }: NodegroupObject, groupName: string): Problem[] {
@@ -57,17 +48,30 @@ export class ScheduledCluster extends Construct {
     return [{ path: 'name', message: `another node group of the cluster has the name ${name}: set a different one` }];
   }
 
-  /** An existing object is not overwritten: it is somebody else's, or CloudFormation is about to delete it under an old id. */
-  add({ name, manifest }: NodegroupObject, groupName: string): Construct {
+  noteObject({ name }: NodegroupObject, groupName: string): void {
     this.#objects.set(groupName, name);
-    const applied = this.#apply(`Group-${name}`, [manifest], {});
-    applied.node.addDependency(this.#permissions);
-    return applied;
   }
 
-  #apply(id: string, objects: unknown[], options: Partial<eks.KubernetesManifestProps>): Construct {
-    const Manifest = manifestClassOf(this.#cluster);
-    const cluster = this.#cluster as eks.ICluster;
-    return new Manifest(this, id, { cluster, manifest: objects as object[], prune: false, ...options });
+  /** Applies an object of `scheduleNodegroup`. */
+  applyObject({ name, manifest }: NodegroupObject, entry: Construct | undefined): Construct {
+    const permissions = (): unknown[] => objectsIn(manifestText(...PERMISSION_MANIFESTS));
+    this.#ofScheduled ??= new Installation(this, this.#cluster, permissions(), this.#isListed);
+    // If the entry exists already, the deployment fails before its rollback could delete permissions that are in use.
+    if (entry !== undefined) this.#ofScheduled.permissions.node.addDependency(entry);
+    this.#orderDefinitions();
+    return this.#ofScheduled.addObject(this, `Group-${name}`, manifest);
+  }
+
+  /** What the groups of `addNodegroup` share. `cluster` may be another construct for the same cluster. */
+  addedGroupsOf(cluster: EksCluster, prefix: string): AddedGroups {
+    const added = AddedGroups.of(cluster, prefix, this.#isListed);
+    if (Stack.of(added) === Stack.of(this)) this.#ofAdded = added.installation;
+    this.#orderDefinitions();
+    return added;
+  }
+
+  /** If kubectl ran twice at once for a definition that does not exist yet, one run would fail. */
+  #orderDefinitions(): void {
+    if (this.#ofAdded !== undefined) this.#ofScheduled?.definition.node.addDependency(this.#ofAdded.definition);
   }
 }

@@ -1,19 +1,24 @@
 import { Annotations, Stack, Token } from 'aws-cdk-lib';
 import * as ec2 from 'aws-cdk-lib/aws-ec2';
+import type * as eks from 'aws-cdk-lib/aws-eks';
 import { Construct } from 'constructs';
 import { askedSizes } from '../../../lib/node-scaler/gameservernode/asked-sizes.ts';
 import { type ClusterSettings, isOnEks } from '../../../lib/node-scaler/state/cluster-settings.ts';
+import type { Problem } from '../../../lib/schema.ts';
 import { systemClock } from '../../../lib/time.ts';
 import { propsError } from '../read-props.ts';
-import { clusterFacts, groupFacts } from './eks-facts.ts';
-import { objectFor } from './object.ts';
-import type { BerthNodegroupProps, EksCluster, EksNodegroup } from './props.ts';
+import { clusterFacts, type GroupFacts, groupFacts } from './eks-facts.ts';
+import { type NodegroupObject, objectFor } from './object.ts';
+import type { BerthAddNodegroupProps, BerthNodegroup, BerthNodegroupProps, EksCluster, EksNodegroup } from './props.ts';
 import { ScheduledCluster } from './scheduled-cluster.ts';
+import { addSizelessGroup } from './sizeless-group.ts';
+import { givenSizeProblems, sizesFor } from './sizes.ts';
 import { clusterTraps, type Setup, sizeTraps, warningsOf } from './traps.ts';
 
 /** What scheduled node groups need of their control plane. */
 interface Plane {
   readonly scope: Construct & ec2.IConnectable;
+  readonly prefix: string;
   readonly roleArn: string;
   readonly vpcId: string | undefined;
   clusters(): readonly ClusterSettings[];
@@ -21,7 +26,14 @@ interface Plane {
   putCluster(cluster: ClusterSettings): void;
 }
 
-/** The work of `scheduleNodegroup`. */
+/** One call's setup, with the cluster that it is about. */
+interface Call extends Setup {
+  readonly construct: EksCluster;
+  /** The cluster's entry in the control plane's settings, if it has one already. */
+  readonly listed: ClusterSettings | undefined;
+}
+
+/** The work of `scheduleNodegroup` and `addNodegroup`. Both throw a SettingsError with every problem, before they add anything. */
 export class ScheduledNodegroups {
   readonly #plane: Plane;
   readonly #clusters = new Map<string, ScheduledCluster>();
@@ -30,48 +42,112 @@ export class ScheduledNodegroups {
     this.#plane = plane;
   }
 
-  /** @throws SettingsError with every problem, before anything is added */
-  add(nodegroup: EksNodegroup, props: BerthNodegroupProps): Construct {
-    const { scope, roleArn, vpcId } = this.#plane;
+  schedule(nodegroup: EksNodegroup, props: BerthNodegroupProps): Construct {
+    const { scope } = this.#plane;
     const cluster = clusterOf(scope, nodegroup, props?.cluster);
-    const [facts, group] = [clusterFacts(cluster), groupFacts(nodegroup)];
-    const listed = this.#listed([facts.name, cluster.clusterName]);
-    const needsEntry = props?.accessEntry !== false && listed?.roleArn === undefined;
-    const setup: Setup = {
-      cluster: facts,
-      group,
-      vpcId,
-      needsEntry,
+    const group = groupFacts(nodegroup);
+    const call: Call = {
+      ...this.#callFor(cluster, group, props),
       omitsDesiredSize: props?.omitDesiredSize === true,
+      namesGroupAcrossStacks:
+        group.resource !== undefined && Token.isUnresolved(group.name) && Stack.of(nodegroup) !== Stack.of(scope),
     };
-    const object = objectFor(nodegroup, group.name, props);
-    if ('problems' in object) throw propsError(nodegroup, [...clusterTraps(setup), ...object.problems]);
-    const earlier = this.#clusters.get(facts.name);
-    const problems = [
-      ...clusterTraps(setup),
-      ...sizeTraps(setup, askedSizes(object.spec, systemClock())),
-      ...(earlier?.conflictsOf(object, group.name) ?? []),
-    ];
+    const object = objectFor(nodegroup.node.id, group.name, props);
+    if ('problems' in object) throw propsError(nodegroup, [...clusterTraps(call), ...object.problems]);
+    const problems = this.#problemsOf(call, object);
     if (problems.length > 0) throw propsError(nodegroup, problems);
 
-    const bare = listed ?? { name: facts.name, region: Stack.of(scope).region, groups: [], pools: [] };
+    const { scheduled, entry } = this.#enrol(call, nodegroup, object);
+    const applied = scheduled.applyObject(object, entry);
+    if (group.resource !== undefined) applied.node.addDependency(group.resource);
+    // Source: EKS API Reference, NodegroupScalingConfig. Removing the property from a template changes no size.
+    if (call.omitsDesiredSize) group.resource?.addPropertyDeletionOverride('ScalingConfig.DesiredSize');
+    return applied;
+  }
+
+  add(cluster: EksCluster, id: string, given: BerthAddNodegroupProps): BerthNodegroup {
+    const { scope, prefix } = this.#plane;
+    const refusal = (problems: readonly Problem[]): Error =>
+      propsError(
+        scope,
+        problems.map(({ path, message }) => ({
+          path: [`addNodegroup ${id}`, path].filter(Boolean).join(': '),
+          message,
+        })),
+      );
+    const misplaced = argumentProblem(scope, cluster, id, given?.cluster);
+    if (misplaced !== undefined) throw refusal([misplaced]);
+    const { nodegroup: options = {}, ...rest } = given ?? {};
+    const { minSize, maxSize, desiredSize, nodegroupName } = options;
+    // A maximum that a deployment could not lower, because the group was larger, must not be the buffer's only limit.
+    const props = rest.buffer
+      ? { ...rest, buffer: { ...rest.buffer, maxReplicas: rest.buffer.maxReplicas ?? maxSize } }
+      : rest;
+    const planned = {
+      name: nodegroupName ?? 'generated',
+      resource: undefined,
+      desiredSize: undefined,
+      hasDesiredSize: false,
+    };
+    const draft = objectFor(id, planned.name, props);
+    const early = this.#callFor(cluster, { ...planned, minSize, maxSize }, props);
+    const invalid =
+      'problems' in draft ? draft.problems : [...givenSizeProblems(draft.spec, { minSize, maxSize, desiredSize })];
+    if ('problems' in draft || invalid.length > 0) throw refusal([...clusterTraps(early), ...invalid]);
+    const problems = this.#problemsOf(early, draft);
+    if (problems.length > 0) throw refusal(problems);
+
+    const sizes = sizesFor(draft.spec, options);
+    const nodegroup = addSizelessGroup(cluster, id, { ...(options as eks.NodegroupOptions), ...sizes });
+    const group = { ...planned, ...sizes, desiredSize: undefined, name: groupFacts(nodegroup).name };
+    const object = objectFor(id, group.name, props) as NodegroupObject;
+    const { scheduled } = this.#enrol(
+      { ...early, group, hasChosenName: nodegroupName !== undefined },
+      nodegroup,
+      object,
+    );
+    return { nodegroup, schedule: scheduled.addedGroupsOf(cluster, prefix).add(nodegroup, sizes, object) };
+  }
+
+  #callFor(construct: EksCluster, group: GroupFacts, props: BerthNodegroupProps): Call {
+    const cluster = clusterFacts(construct);
+    const listed = this.#listed([cluster.name, construct.clusterName]);
+    const needsEntry = props?.accessEntry !== false && listed?.roleArn === undefined;
+    return { construct, listed, cluster, group, vpcId: this.#plane.vpcId, needsEntry, omitsDesiredSize: false };
+  }
+
+  #problemsOf(call: Call, object: NodegroupObject): Problem[] {
+    return [
+      ...clusterTraps(call),
+      ...sizeTraps(call, askedSizes(object.spec, systemClock())),
+      ...(this.#clusters.get(call.cluster.name)?.conflictsOf(object, call.group.name) ?? []),
+    ];
+  }
+
+  /** Gives the node scaler the cluster and its access to it, and adds the warnings to `nodegroup`. */
+  #enrol(
+    call: Call,
+    nodegroup: Construct,
+    object: NodegroupObject,
+  ): { readonly scheduled: ScheduledCluster; readonly entry: Construct | undefined } {
+    const { scope, roleArn, vpcId } = this.#plane;
+    const { construct, listed, cluster } = call;
+    const bare = listed ?? { name: cluster.name, region: Stack.of(scope).region, groups: [], pools: [] };
     const settings = withPool(bare, object.spec.config.pool);
     if (settings !== listed) this.#plane.putCluster(settings);
-    const scheduled = earlier ?? new ScheduledCluster(scope, cluster, facts.name, listed !== undefined);
-    this.#clusters.set(facts.name, scheduled);
-    if (needsEntry) scheduled.admit(settings, roleArn);
-    if (vpcId !== undefined && vpcId === facts.privateVpcId) {
-      scope.connections.allowTo(cluster, ec2.Port.HTTPS, 'Berth: the node scaler');
+    const scheduled =
+      this.#clusters.get(cluster.name) ?? new ScheduledCluster(scope, construct, cluster.name, listed !== undefined);
+    this.#clusters.set(cluster.name, scheduled);
+    scheduled.noteObject(object, call.group.name);
+    const entry = call.needsEntry ? scheduled.admit(settings, roleArn) : undefined;
+    if (vpcId !== undefined && vpcId === cluster.privateVpcId) {
+      scope.connections.allowTo(construct, ec2.Port.HTTPS, 'Berth: the node scaler');
       // The outbound half of the rule is needed only by a security group that limits outbound traffic.
       Annotations.of(scope).acknowledgeWarning('@aws-cdk/aws-ec2:ipv4IgnoreEgressRule');
     }
-    const applied = scheduled.add(object, group.name);
-    if (group.resource !== undefined) applied.node.addDependency(group.resource);
-    // Source: EKS API Reference, NodegroupScalingConfig. Removing the property from a template changes no size.
-    if (setup.omitsDesiredSize) group.resource?.addPropertyDeletionOverride('ScalingConfig.DesiredSize');
-    const warnings = [...warningsOf(setup), ...object.warnings.map((message) => ['berth:spec', message] as const)];
+    const warnings = [...warningsOf(call), ...object.warnings.map((message) => ['berth:spec', message] as const)];
     for (const [id, message] of warnings) Annotations.of(nodegroup).addWarningV2(id, message);
-    return applied;
+    return { scheduled, entry };
   }
 
   /** The control plane's entry for the cluster with one of `names`. A second one would keep the function from starting. */
@@ -100,10 +176,31 @@ function clusterOf(plane: Construct, nodegroup: EksNodegroup, given: EksCluster 
   if (typeof cluster?.addManifest !== 'function') {
     throw rejected('an imported node group does not know its cluster: give the construct of the cluster');
   }
+  const problem = clusterProblem(plane, cluster, given);
+  if (problem !== undefined) throw propsError(nodegroup, [problem]);
+  return cluster;
+}
+
+function argumentProblem(
+  plane: Construct,
+  cluster: EksCluster,
+  id: string,
+  given: EksCluster | undefined,
+): Problem | undefined {
+  if (typeof cluster?.addManifest === 'function' && typeof id === 'string')
+    return clusterProblem(plane, cluster, given);
+  return { path: '', message: 'expected a Cluster of aws-eks or aws-eks-v2, an id for the new group, and its props' };
+}
+
+function clusterProblem(plane: Construct, cluster: EksCluster, given: EksCluster | undefined): Problem | undefined {
+  const path = 'cluster';
   if (given !== undefined && given !== cluster) {
-    throw rejected(`the node group belongs to ${cluster.node.path}: remove the prop`);
+    return { path, message: `the node group belongs to ${cluster.node.path}: remove the prop` };
   }
   const [its, own] = [Stack.of(cluster).environment, Stack.of(plane).environment];
-  if (its === own) return cluster;
-  throw rejected(`it is deployed to ${its}, but the control plane is deployed to ${own}: give both the same env`);
+  if (its === own) return undefined;
+  return {
+    path,
+    message: `it is deployed to ${its}, but the control plane is deployed to ${own}: give both the same env`,
+  };
 }

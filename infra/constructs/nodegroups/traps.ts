@@ -11,6 +11,10 @@ export interface Setup {
   readonly vpcId: string | undefined;
   readonly needsEntry: boolean;
   readonly omitsDesiredSize: boolean;
+  /** True if the object gets the group's generated name from another stack. */
+  readonly namesGroupAcrossStacks?: boolean;
+  /** True for a group of `addNodegroup` whose name the app has chosen. */
+  readonly hasChosenName?: boolean;
 }
 
 export function* clusterTraps({ cluster, vpcId, needsEntry }: Setup): Generator<Problem> {
@@ -72,7 +76,25 @@ export function* warningsOf(setup: Setup): Generator<readonly [id: string, messa
   if (group.hasDesiredSize && !setup.omitsDesiredSize) {
     yield [
       'berth:desiredSize',
-      `The template sets DesiredSize to ${group.desiredSize ?? 'a parameter'}, which is minSize unless you set desiredSize. A deployment that changes a size can reset the group to that number, and terminate machines with their pods and games. Once the group exists, set omitDesiredSize: true in scheduleNodegroup, at the latest when you change a size.`,
+      `The template sets DesiredSize to ${group.desiredSize ?? 'a parameter'}, which is minSize unless you set desiredSize. A deployment that changes a size can reset the group to that number, and terminate machines with their pods and games. If the group exists, set omitDesiredSize: true in scheduleNodegroup. For a new group, use addNodegroup instead.`,
+    ];
+  }
+  if (setup.namesGroupAcrossStacks) {
+    yield [
+      'berth:twoStacks',
+      'The group and the control plane are in different stacks. A change that replaces the group, such as a new instance type, then either fails or leaves the schedule on the deleted group. Instead of replacing the group, add a new one with addNodegroup.',
+    ];
+  }
+  if (setup.hasChosenName) {
+    yield [
+      'berth:nodegroupName',
+      'CloudFormation cannot replace a group under the same nodegroupName, so a change such as a new instance type fails unless you also change the name. Leave the name out, and select the nodes by their labels.',
+    ];
+  }
+  if (cluster.hasAutoMode) {
+    yield [
+      'berth:autoMode',
+      "The cluster runs Auto Mode, which starts its own machines for the pods that Berth evicts, so a sleeping group saves nothing. Give the pods a nodeSelector for one of the group's labels, or take general-purpose out of the cluster's compute.nodePools.",
     ];
   }
   if (isClosed(cluster) && vpcId !== cluster.privateVpcId) {

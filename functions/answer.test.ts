@@ -2,7 +2,7 @@ import { createServer } from 'node:http';
 import { text } from 'node:stream/consumers';
 import type { CloudFormationCustomResourceEvent } from 'aws-lambda';
 import { expect, onTestFinished, test } from 'vitest';
-import { serveOnLoopback } from '../../sim/loopback-server.ts';
+import { serveOnLoopback } from '../sim/loopback-server.ts';
 import { answer } from './answer.ts';
 
 async function cloudFormation(status: number, request: object) {
@@ -29,6 +29,18 @@ test('a failure keeps the id of the resource, and its reason fits into an answer
   const { answers, event } = await cloudFormation(200, { RequestType: 'Update', PhysicalResourceId: 'before' });
   await answer(event, () => Promise.reject(new Error('x'.repeat(5_000))));
   expect(answers).toMatchObject([{ Status: 'FAILED', Reason: 'x'.repeat(1_000), PhysicalResourceId: 'before' }]);
+});
+
+test.each([
+  ['Create', 'SUCCESS', 'new'],
+  ['Create', 'FAILED', 'Group'],
+  ['Update', 'SUCCESS', 'new'],
+  ['Update', 'FAILED', 'before'],
+  ['Delete', 'SUCCESS', 'before'],
+])('with an id of its own, a %s that ends in %s answers with the id %s', async (RequestType, Status, id) => {
+  const { answers, event } = await cloudFormation(200, { RequestType, PhysicalResourceId: 'before' });
+  await answer(event, async () => (Status === 'SUCCESS' ? {} : Promise.reject(new Error('no'))), 'new');
+  expect(answers).toMatchObject([{ Status, PhysicalResourceId: id }]);
 });
 
 test('an answer that is not accepted throws, so that Lambda tries again', async () => {

@@ -7,10 +7,13 @@ const PUT_MS = 10_000;
 /**
  * Runs `change`, and sends its attributes or its error to CloudFormation. Throws if the answer does not arrive, so that
  * Lambda delivers the event again.
+ *
+ * @param id the physical id once `change` has succeeded. If it is new, CloudFormation later deletes the former one
  */
 export async function answer(
   event: CloudFormationCustomResourceEvent,
   change: () => Promise<Record<string, string>>,
+  id?: string,
 ): Promise<void> {
   const outcome = await change().then(
     (Data) => ({ Status: 'SUCCESS', Data }),
@@ -20,8 +23,9 @@ export async function answer(
     }),
   );
   const { StackId, RequestId, LogicalResourceId } = event;
-  // The id never changes. With a new one, CloudFormation would delete the resource that it has just updated.
-  const PhysicalResourceId = event.RequestType === 'Create' ? LogicalResourceId : event.PhysicalResourceId;
+  const formerId = event.RequestType === 'Create' ? LogicalResourceId : event.PhysicalResourceId;
+  const mayChangeId = outcome.Status === 'SUCCESS' && event.RequestType !== 'Delete';
+  const PhysicalResourceId = mayChangeId ? (id ?? formerId) : formerId;
   // The URL is signed without a content type, and fetch would add one to a string.
   const body = Buffer.from(JSON.stringify({ ...outcome, StackId, RequestId, LogicalResourceId, PhysicalResourceId }));
   const { ok, status } = await fetch(event.ResponseURL, { method: 'PUT', body, signal: AbortSignal.timeout(PUT_MS) });

@@ -7,10 +7,6 @@ import {
   scalerRecords,
 } from '../../client/answers/groups/clusters.ts';
 import { poolView } from '../../client/answers/groups/group-view.ts';
-import { CallError } from '../../errors.ts';
-import { objectsIn } from '../../installation/manifest-objects.ts';
-import { manifestText } from '../../installation/manifests.ts';
-import type { KubernetesApi } from '../../kubernetes/api.ts';
 import { type ClusterSettings, clusterIdOf, isAwsRegion } from '../../node-scaler/state/cluster-settings.ts';
 import type { Remembered } from '../../store/scaler-store.ts';
 import { systemClock } from '../../time.ts';
@@ -20,7 +16,8 @@ import { bindingFindings, cloudPoolFindings, identityVerdict } from './clouds.ts
 import { type Finding, findingsOf, IN_AWS, IN_CLUSTER, reading, skipped, unlessMissing, warning } from './finding.ts';
 import { poolVerdicts } from './group-verdicts.ts';
 import { type GroupReach, groupFindings, runsAutoscaler } from './groups.ts';
-import { accessVerdict, endpointVerdict, installedVerdicts, type Manifest, tickVerdict } from './verdicts.ts';
+import { readInstalled } from './installed.ts';
+import { accessVerdict, endpointVerdict, installedVerdicts, tickVerdict } from './verdicts.ts';
 
 /** Checks the way from the function into a cluster, what is installed there, and each pool. It only reads. */
 export async function clusterFindings(
@@ -54,7 +51,12 @@ export async function clusterFindings(
     return [...ticks, ...way, ...inside.flat()];
   }
   const installed = async (check: string, file: string) =>
-    findingsOf({ check, subject }, await reading(() => beside(reached.value.api, file)), IN_CLUSTER, installedVerdicts);
+    findingsOf(
+      { check, subject },
+      await reading(() => readInstalled(reached.value.api, file)),
+      IN_CLUSTER,
+      installedVerdicts,
+    );
   try {
     const stored = 'value' in remembered ? remembered.value : { ledgers: new Map() };
     return [
@@ -94,22 +96,6 @@ async function wayFindings({ settings, eks }: GroupReach, roleName: string, isRe
     ...findingsOf({ check: 'endpoint', subject }, way, IN_AWS, endpointVerdict),
     ...findingsOf({ check: 'access entry', subject }, access, IN_AWS, (verdict) => verdict),
   ];
-}
-
-/** Each object of a file of deploy/kubernetes, beside the one that the cluster has. */
-async function beside(api: KubernetesApi, file: string): Promise<(readonly [Manifest, Manifest | undefined])[]> {
-  const manifests = objectsIn(manifestText(file)) as Manifest[];
-  return Promise.all(
-    manifests.map(async (wanted) => {
-      const { name, namespace } = wanted.metadata;
-      const scope = namespace === undefined ? [] : ['namespaces', namespace];
-      const path = ['apis', ...wanted.apiVersion.split('/'), ...scope, `${wanted.kind.toLowerCase()}s`, name];
-      const found = await api.request({ method: 'GET', path }).catch((error: unknown) => {
-        if (!(error instanceof CallError && error.code === '404')) throw error;
-      });
-      return [wanted, found as Manifest | undefined] as const;
-    }),
-  );
 }
 
 async function poolFindings(

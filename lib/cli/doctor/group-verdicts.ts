@@ -2,6 +2,7 @@ import type { AutoScalingGroup } from '@aws-sdk/client-auto-scaling';
 import type { Nodegroup } from '@aws-sdk/client-eks';
 import { groupNoteText } from '../../client/answers/groups/group-notes.ts';
 import type { PoolView } from '../../client/answers/groups/group-view.ts';
+import { SIZELESS_GROUP_TAG } from '../../installation/manifests.ts';
 import type { ClusterSettings } from '../../node-scaler/state/cluster-settings.ts';
 import { shellWord } from '../../text.ts';
 import { ok, problem, type Verdict, warning } from './finding.ts';
@@ -80,7 +81,7 @@ export function writerVerdicts({ group, nodegroup }: PoolGroup, runsAutoscaler: 
     );
   }
   const [, tool, mend = ''] = MAKERS.find(([tag]) => tags.some((one) => tag.test(one))) ?? [];
-  if (tool !== undefined) {
+  if (tool !== undefined && !tags.includes(SIZELESS_GROUP_TAG)) {
     verdicts.push(
       warning(`${tool} created ${name}: if it writes a lower size back, AWS terminates machines immediately`, mend),
     );

@@ -1,6 +1,7 @@
 // An EKS cluster whose nodes follow the pods on weekdays, and sleep otherwise. See ../../docs/node-groups.md.
 import { KubectlV34Layer } from '@aws-cdk/lambda-layer-kubectl-v34';
 import { App, Stack } from 'aws-cdk-lib';
+import * as ec2 from 'aws-cdk-lib/aws-ec2';
 import * as eks from 'aws-cdk-lib/aws-eks-v2';
 import { BerthControlPlane } from 'berth/cdk';
 
@@ -12,28 +13,23 @@ const cluster = new eks.Cluster(stack, 'Cluster', {
   defaultCapacity: 0,
   kubectlProviderOptions: { kubectlLayer: new KubectlV34Layer(stack, 'Kubectl') },
 });
-const nodegroup = cluster.addNodegroupCapacity('Workers', {
-  amiType: eks.NodegroupAmiType.AL2023_X86_64_STANDARD,
-  minSize: 0,
-  desiredSize: 3,
-  maxSize: 10,
-});
 
-const berth = new BerthControlPlane(stack, 'Berth', { prefix: 'Office', jobs: ['node-scaler'], maxMemoryMiB: 512 });
-berth.scheduleNodegroup(nodegroup, {
+const berth = new BerthControlPlane(stack, 'Berth', { prefix: 'Office', jobs: ['node-scaler'] });
+berth.addNodegroup(cluster, 'Workers', {
+  // Two of these fit into the quota of a new account, which is 5 vCPUs.
+  nodegroup: { instanceTypes: [new ec2.InstanceType('t3.medium')] },
   replicas: 0,
   schedules: [
     {
       name: 'weekdays',
+      days: 'Mon-Fri',
+      from: '08:00',
+      to: '19:00',
       timezone: 'Europe/Berlin',
-      cron: '0 8 * * MON-FRI',
-      durationMinutes: 660,
-      replicas: 3,
+      replicas: 2,
       maxReplicas: 10,
     },
   ],
   // No other group can take the pods, so the disruption budget of CoreDNS would keep a node all night.
   ignoreBudgetsAtZero: true,
-  // Switch this on after the first deployment, so that no later one resizes the group.
-  omitDesiredSize: false,
 });

@@ -205,9 +205,14 @@ describe('the README and the first steps', () => {
   });
 
   it('schedule the node group of the example app', async () => {
-    const call = blockWith(README, 'js', 'scheduleNodegroup');
-    expect(blockWith('docs/node-groups.md', 'js', 'scheduleNodegroup')).toBe(call);
-    const file = await synthesizeExample(withCdk, (app) => app.replace(/^const berth.*/ms, call));
+    const call = blockWith(README, 'js', 'addNodegroup');
+    expect(blockWith('docs/node-groups.md', 'js', 'addNodegroup')).toBe(call);
+    const existing = `const nodegroup = cluster.addNodegroupCapacity('Old', { minSize: 0, desiredSize: 3, maxSize: 10 });
+      ${blockWith('docs/node-groups.md', 'js', 'scheduleNodegroup')}`;
+    const file = await synthesizeExample(withCdk, (app) => app.replace(/^const berth.*/ms, call + existing));
+    expect(readFileSync(file, 'utf8').match(/"ScalingConfig": {[^}]*}/g)).toEqual([
+      expect.not.stringContaining('Desired'),
+    ]);
     const [definition, , object] = manifestsOf(JSON.parse(readFileSync(file, 'utf8')));
     expect(definition).toMatchObject([{ kind: 'CustomResourceDefinition' }]);
     expect(object).toMatchObject([{ spec: { schedules: [{ maxReplicas: 10 }] } }]);

@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process';
-import { mkdirSync, readFileSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { mkdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import * as ec2 from 'aws-cdk-lib/aws-ec2';
 import { expect, it, onTestFinished } from 'vitest';
@@ -7,7 +7,7 @@ import { built } from '../../../lib/installation/built.ts';
 import { fromPackageRoot } from '../../../lib/installation/root.ts';
 import { AgentsStack } from '../../beds/agents-stack.ts';
 import { completeTemplates, LAYOUTS } from '../../beds/complete-app.ts';
-import { synthesizeExample } from '../../beds/nodegroup-app.ts';
+import { NodegroupApp, synthesizeExample } from '../../beds/nodegroup-app.ts';
 import { temporaryFolder } from '../command.ts';
 
 /** The CDK writes a `DependsOn` also where a reference implies it. */
@@ -28,18 +28,30 @@ it('cfn-lint finds nothing in a control plane with groups of both architectures'
   expect(findingsIn(join(bed.outdir, bed.stack.templateFile))).toEqual([]);
 });
 
-it('cfn-lint finds nothing in the example with a node group, before and after it omits DesiredSize', async () => {
+it('cfn-lint finds nothing in the example with a node group', async () => {
   built('library');
   const project = temporaryFolder();
   onTestFinished(() => rmSync(project, { recursive: true }));
   mkdirSync(join(project, 'node_modules'));
   symlinkSync(fromPackageRoot(), join(project, 'node_modules/berth'));
   symlinkSync(fromPackageRoot('node_modules/aws-cdk-lib'), join(project, 'node_modules/aws-cdk-lib'));
-  const first = join(project, 'first.json');
-  renameSync(await synthesizeExample(project), first);
-  const later = await synthesizeExample(project, (app) => app.replace('DesiredSize: false', 'DesiredSize: true'));
-  expect([first, later].map((file) => readFileSync(file, 'utf8').includes('"DesiredSize"'))).toEqual([true, false]);
-  expect(findingsIn(first, later)).toEqual([]);
+  expect(findingsIn(await synthesizeExample(project))).toEqual([]);
+});
+
+it('cfn-lint finds nothing in both calls for node groups, with both modules, in one stack and in two', () => {
+  const files = (['aws-eks', 'aws-eks-v2'] as const).flatMap((module) =>
+    ([1, 2] as const).flatMap((stacks) => {
+      const app = new NodegroupApp(module, { stacks });
+      onTestFinished(() => app.close());
+      const old = app.cluster.addNodegroupCapacity('Old', { minSize: 0, desiredSize: 2, maxSize: 10 });
+      app.berth.scheduleNodegroup(old, { replicas: 0, omitDesiredSize: true });
+      app.berth.addNodegroup(app.cluster, 'New', { replicas: 2 });
+      app.templates();
+      return app.stacks.map(({ templateFile }) => join(app.outdir, templateFile));
+    }),
+  );
+  expect(files).toHaveLength(6);
+  expect(findingsIn(...files)).toEqual([]);
 });
 
 it('cfn-lint finds nothing when every prop and grant is used, in one stack and in two', () => {

@@ -5,9 +5,11 @@ import { afterAll, beforeEach, describe, expect, it } from 'vitest';
 import { clientEnvironment } from '../../../local/local-environment.ts';
 import { startBerthBed } from '../../../test/beds/berth.ts';
 import { berthCommand } from '../../../test/support/command.ts';
+import { objectsIn } from '../../installation/manifest-objects.ts';
+import { manifestText } from '../../installation/manifests.ts';
 import { deploymentFindings } from './deployment.ts';
 import { boundsVerdict, ruleVerdicts, writerVerdicts } from './group-verdicts.ts';
-import { accessVerdict, endpointVerdict, installedVerdicts, tickVerdict } from './verdicts.ts';
+import { accessVerdict, endpointVerdict, installedVerdicts, type Manifest, tickVerdict } from './verdicts.ts';
 
 const settings = { name: 'live', region: 'eu-west-1', groups: [], pools: [] };
 const way = (cluster: object, isReached = false) => ({ settings, cluster: { endpoint: 'e', ...cluster }, isReached });
@@ -126,6 +128,16 @@ it('names the fields and rights that older manifests lack', () => {
   expect(installedVerdicts(pairs)).toMatchObject([
     { outcome: 'problem', message: 'K n lacks patch nodes' },
     { outcome: 'warning', message: 'K n is older than this Berth, whose manifest adds the fields spec.b' },
+  ]);
+});
+
+it('says that a definition is too old for schedules with days, from and to', () => {
+  const [wanted] = objectsIn(manifestText('crd')) as [Manifest];
+  const old = JSON.parse(JSON.stringify(wanted), (key, value) =>
+    ['days', 'from', 'to'].includes(key) ? undefined : value,
+  );
+  expect(installedVerdicts([[wanted, old]])).toMatchObject([
+    { outcome: 'warning', message: expect.stringMatching(/rejects schedules with days, from and to$/) },
   ]);
 });
 

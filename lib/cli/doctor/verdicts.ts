@@ -128,18 +128,25 @@ function additionsOf(wanted: Manifest, found: Manifest): string[] {
   return lacking.filter((one) => !lacking.some((outer) => one.startsWith(`${outer}.`)));
 }
 
+/** Such a definition requires `cron`, so the API server's own error does not say that it is too old. */
+function olderDefinition(name: string, added: string, needsCron = false): Verdict {
+  const effect = needsCron ? '. Until you update it, the cluster rejects schedules with days, from and to' : '';
+  return warning(`${name} is older than this Berth, whose manifest adds the fields ${added}${effect}`, APPLY);
+}
+
 /** Compares the objects of this version of Berth with those of the cluster, which are undefined where it has none. */
 export function installedVerdicts(pairs: readonly (readonly [Manifest, Manifest | undefined])[]): Verdict[] {
   const problems: string[] = [];
   const verdicts: Verdict[] = [];
   for (const [wanted, found] of pairs) {
     const name = `${wanted.kind} ${wanted.metadata.name}`;
-    const added = found && listed(additionsOf(wanted, found), 10);
+    const additions = found && additionsOf(wanted, found);
+    const added = additions && listed(additions, 10);
     if (added === '') continue;
     if (added === undefined) problems.push(`${name} is not installed`);
     else if (wanted.spec?.versions === undefined) problems.push(`${name} lacks ${added}`);
     // Existing objects work with an older definition.
-    else verdicts.push(warning(`${name} is older than this Berth, whose manifest adds the fields ${added}`, APPLY));
+    else verdicts.push(olderDefinition(name, added, additions?.includes('spec.schedules.from')));
   }
   if (problems.length > 0) verdicts.unshift(problem(problems.join('; '), APPLY));
   return verdicts.length > 0 ? verdicts : [ok('installed and up to date')];

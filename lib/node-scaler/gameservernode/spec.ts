@@ -4,9 +4,10 @@ import { SCALER } from '../../settings/settings.ts';
 import { type EpochMs, isoTime } from '../../time.ts';
 import { configProblems, GROUP_KEYS, isCloudProvider, nodegroupsOf, PROVIDERS } from './config.ts';
 import type { CronTimes } from './cron-times.ts';
+import { withFieldHint } from './field-hints.ts';
 import { withLowerProvider, withNodepool } from './original-design.ts';
 import { isSelector } from './selectors.ts';
-import { type InOneForm, type WrittenWindow, windowFields, windowProblems } from './window-fields.ts';
+import { type InOneForm, type WrittenWindow, windowFields, windowOf, windowProblems } from './window-fields.ts';
 
 const replicas = integer(0, SCALER.maxReplicas);
 const name = text(1, 63);
@@ -16,7 +17,7 @@ export const MOST_SECONDS = 366 * 24 * 3600;
 const seconds = (min: number) => integer(min, MOST_SECONDS);
 const off = z._default(flag, false);
 
-const schedule = objectOf({
+const schedule = windowOf({
   ...windowFields,
   replicas,
   maxReplicas: z.optional(replicas),
@@ -112,7 +113,7 @@ const specSchema = objectOf({
   maxMachineHoursPerDay: z.optional(integer(1, 24 * SCALER.maxReplicas)),
   maxNodesUpPerTick: z.optional(replicas),
   maxNodesDownPerTick: z.optional(replicas),
-  shrinkWindows: z._default(listOf(objectOf(windowFields), SCALER.schedulesPerObject), []),
+  shrinkWindows: z._default(listOf(windowOf(windowFields), SCALER.schedulesPerObject), []),
   minReadyServers: z._default(count, 0),
   minReadyServersPerFleet: z._default(
     recordOf(text(1, 128), count, SCALER.configEntries, 'a map from fleet names to numbers'),
@@ -164,7 +165,9 @@ export function readSpec(written: unknown, times: CronTimes, isStored = false): 
   const input = withLowerProvider(withoutNulls(written, SPEC_DEPTH));
   const outcome = specSchema.safeParse(input);
   if (!outcome.success) {
-    const problems = problemsOf(outcome.error, input, ['spec']);
+    const problems = problemsOf(outcome.error, input, ['spec'])
+      .map((problem) => withFieldHint(problem, 'spec.schedules', Object.keys(schedule.shape)))
+      .map((problem) => withFieldHint(problem, 'spec.shrinkWindows', Object.keys(windowFields)));
     const provider = problems.length === 1 && problems[0]?.path === 'spec.provider';
     return { reason: provider ? 'UnknownProvider' : 'InvalidSpec', problems };
   }

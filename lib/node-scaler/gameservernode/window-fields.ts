@@ -26,6 +26,12 @@ export const windowFields = {
   suspend: z.optional(flag),
 };
 
+/** An object with these fields. Other tools write a whole window as one text, such as `Mon-Fri 07:30-20:30`. */
+export function windowOf<Shape extends z.core.$ZodLooseShape>(shape: Shape): z.ZodMiniObject<Shape, z.core.$strict> {
+  const expected = 'an object with fields such as days, from and to';
+  return z.strictObject(shape, { error: ({ code }) => (code === 'invalid_type' ? expected : undefined) });
+}
+
 /** A window before `windowProblems` has checked that it has exactly one of the two forms. */
 export type WrittenWindow = z.output<z.ZodMiniObject<typeof windowFields>>;
 

@@ -121,10 +121,22 @@ describe('a time zone', () => {
     ['JST', [expect.stringContaining('Asia/Tokyo')]],
     ['europe/berlin', undefined],
     ['CET', undefined],
-    ['EST', undefined],
+    ['UTC', undefined],
+    ['HST', undefined],
+    ['EST5EDT', undefined],
   ])('that is read rightly is valid: %s', async (zone, expected) => {
     const { state, warnings } = await checked(inZone(zone));
     expect([state, warnings]).toEqual(['Accepted', expected]);
+  });
+
+  it.each([
+    ['EST', 'America/New_York'],
+    ['mst', 'America/Denver'],
+    ['GMT', 'Europe/London'],
+  ])('that ignores daylight saving time gets a warning: %s', async (zone, meant) => {
+    const { state, warnings } = await checked(inZone(zone));
+    const warning = `timezone ${zone} ignores daylight saving time: write ${meant} to follow it`;
+    expect([state, warnings]).toEqual(['Accepted', [expect.stringContaining(warning)]]);
   });
 
   const abbreviations =
@@ -135,6 +147,23 @@ describe('a time zone', () => {
     const clocks = (timeZone = '') =>
       [0, 6].map((month) => new Date(Date.UTC(2027, month)).toLocaleString('en', { timeZone }));
     expect(clocks(named)).toEqual(clocks(zone));
+  });
+});
+
+describe('a schedule with days, from and to', () => {
+  it('needs no quotes in a file, and is drawn like the same one with cron', async () => {
+    const head = 'apiVersion: stable.agones.dev/v1alpha1\nkind: GameServerNode\nmetadata: { name: game }';
+    const drawn = async (...times: string[]) => {
+      const schedule = ['name: e', 'timezone: UTC', 'replicas: 5', ...times].join('\n      ');
+      const spec = `  replicas: 0\n  config: { nodegroup: game }\n  schedules:\n    - ${schedule}\n`;
+      return JSON.parse((await check(`${head}\nspec:\n${spec}`, '--json')).out).file.pools[0].course.changes.slice(
+        1,
+        8,
+      );
+    };
+    const changes = await drawn('days: Mon - friday', 'from: 6:30', 'to: 19:00');
+    expect(changes).toHaveLength(7);
+    expect(changes).toEqual(await drawn('cron: 30 6 * * 1-5', 'durationMinutes: 750'));
   });
 });
 

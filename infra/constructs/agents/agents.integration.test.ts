@@ -342,6 +342,21 @@ describe('bad props', () => {
   });
 });
 
+test('a schedule with days, from and to is accepted, and one that a larger one overrules gets a warning', () => {
+  const weekend = {
+    name: 'weekend',
+    timezone: 'Europe/Berlin',
+    days: 'Fri-Sun',
+    from: '0:00',
+    to: '24:00',
+    replicas: 0,
+  };
+  const { metadata } = bedOf().add('Workers', { schedules: [OFFICE, weekend] }).node;
+  expect(metadata.filter(({ type }) => type === 'aws:cdk:warning').map(({ data }) => data)).toEqual([
+    expect.stringContaining('schedule "weekend" never changes the target'),
+  ]);
+});
+
 test('a machine with less than 1 GiB gets a warning', () => {
   const app = new AgentsStack();
   const warned = ['nano', 'micro'].map((size) => {

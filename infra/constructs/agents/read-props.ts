@@ -7,6 +7,7 @@ import { cronTimes } from '../../../lib/cron/croner.ts';
 import { poolName } from '../../../lib/ids.ts';
 import { AGENT_GROUP_LABELS, AGENT_GROUP_NAME, DEFAULT_IDLE_SECONDS } from '../../../lib/model/agent-group.ts';
 import { MOST_SECONDS, readSpec } from '../../../lib/node-scaler/gameservernode/spec.ts';
+import { scheduleWarnings } from '../../../lib/node-scaler/gameservernode/spec-warnings.ts';
 import {
   flag,
   integer,
@@ -92,6 +93,7 @@ export function readAgentsProps(scope: Construct, props: BerthAgentsProps): Agen
     const message = `a ${instanceType} has less than 1 GiB of memory, and may never finish installing Docker: choose a larger instanceType`;
     Annotations.of(scope).addWarningV2('berth:small-machines', message);
   }
+  warnOfSchedules(scope, outcome.data);
   const subnets = subnetsOf(scope, props);
   // The CDK does not recognize a public subnet that was imported again by its id.
   const isPublic = vpc.publicSubnets.some(({ subnetId }) => subnets.subnetIds.includes(subnetId));
@@ -124,6 +126,13 @@ function sizeProblems({ minNodes, maxNodes, schedules }: z.output<typeof schema>
   return [{ path: 'minNodes', size: minNodes }, ...sizes]
     .filter(({ size }) => size > maxNodes)
     .map(({ path, size }) => ({ path, message: `${size} is more than maxNodes: lower it, or raise maxNodes` }));
+}
+
+function warnOfSchedules(scope: Construct, { minNodes, schedules }: z.output<typeof schema>): void {
+  const read = readSpec({ replicas: minNodes, schedules }, cronTimes);
+  for (const warning of 'spec' in read ? scheduleWarnings(read.spec) : []) {
+    Annotations.of(scope).addWarningV2('berth:schedules', warning);
+  }
 }
 
 function labelProblems(labels: Readonly<Record<string, string>>): Problem[] {

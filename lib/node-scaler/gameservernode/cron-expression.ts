@@ -103,6 +103,33 @@ function hasDay([, , days = '', months = '', weekdays = '']: readonly string[]):
   );
 }
 
+/** The times of a week at which a valid expression can start. */
+export interface WeekValues {
+  readonly minutes: readonly number[];
+  readonly hours: readonly number[];
+  readonly weekdays: readonly number[];
+  /** True if it starts at all of them in every week. */
+  readonly isWeekly: boolean;
+}
+
+export function weekValuesOf(cron: string): WeekValues {
+  const texts = cron.trim().split(/\s+/);
+  const [minutes = [], hours = [], days = [], months = [], named = []] = FIELDS.map((field, at) =>
+    valuesOf(texts[at] ?? '', field),
+  );
+  // Over the years, a day of the month falls on every day of the week.
+  const weekdays = isUnrestricted(texts[2] ?? '') ? named.map((day) => day % 7) : [...DAYS.keys()];
+  return { minutes, hours, weekdays, isWeekly: days.length === 31 && months.length === 12 };
+}
+
+function valuesOf(text: string, field: Field): number[] {
+  const values = new Set<number>();
+  for (const { first, last, step } of rangesOf(text, field)) {
+    for (let value = first; value <= last; value += step) values.add(value);
+  }
+  return [...values];
+}
+
 interface Range {
   readonly first: number;
   readonly last: number;

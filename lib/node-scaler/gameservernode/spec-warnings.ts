@@ -4,12 +4,28 @@ import { listed, nearMissOf } from '../../text.ts';
 import { GROUP_KEYS } from './config.ts';
 import { hasTwoReadings, TWO_READINGS } from './cron-expression.ts';
 import { isByNodepool } from './original-design.ts';
+import { overruledSchedules } from './overruled-schedules.ts';
 import { type GameServerNodeSpec, SPEC_FIELDS } from './spec.ts';
 
 /** What a valid spec says that its author may not mean. */
 export function specWarnings(spec: GameServerNodeSpec): string[] {
+  return [...wholeCluster(spec), ...keyWarnings(spec), ...scheduleWarnings(spec)];
+}
+
+/** The warnings about schedules and shrink windows alone. */
+export function scheduleWarnings(spec: GameServerNodeSpec): string[] {
   const zones = new Set(abbreviationsIn(spec).map(({ zone, text }) => `timezone ${zone} ${text}`));
-  return [...wholeCluster(spec), ...zones, ...keyWarnings(spec), ...earlyShutdowns(spec), ...twoReadings(spec)];
+  return [...zones, ...earlyShutdowns(spec), ...twoReadings(spec), ...overruled(spec)];
+}
+
+function overruled(spec: GameServerNodeSpec): string[] {
+  return overruledSchedules(spec).map(({ name, by }) => {
+    const larger = listed(
+      by.map((one) => `"${one}"`),
+      SCALER.namesInMessage,
+    );
+    return `schedule "${name}" never changes the target, because the largest open schedule applies: take its times out of ${larger}, or remove it`;
+  });
 }
 
 function twoReadings({ schedules }: GameServerNodeSpec): string[] {
@@ -96,13 +112,29 @@ const ABBREVIATIONS: Readonly<Record<string, readonly [readAs: string, meant?: s
   VST: ['Asia/Ho_Chi_Minh'],
 };
 
+/**
+ * The abbreviations that IANA has, and that stand for the winter time of a place with summer time: the zones to write
+ * with summer time and without it.
+ */
+const WINTER_TIMES: Readonly<Record<string, readonly [withSummerTime: string, without: string]>> = {
+  EST: ['America/New_York', 'America/Panama'],
+  GMT: ['Europe/London', 'UTC'],
+  MST: ['America/Denver', 'America/Phoenix'],
+};
+
 function abbreviationsIn(spec: GameServerNodeSpec) {
   return (['schedules', 'shrinkWindows'] as const).flatMap((list) =>
     spec[list].flatMap(({ timezone: zone }, at) => {
+      const path = `spec.${list}[${at}].timezone`;
+      const [withSummerTime, without] = WINTER_TIMES[zone.toUpperCase()] ?? [];
+      if (withSummerTime !== undefined) {
+        const text = `ignores daylight saving time: write ${withSummerTime} to follow it, or ${without} to keep the same offset all year`;
+        return [{ path, zone, text, isMisread: false }];
+      }
       const [readAs, meant] = ABBREVIATIONS[zone.toUpperCase()] ?? [];
       if (readAs === undefined) return [];
       const text = `is not an IANA time zone, and is read as ${readAs}: write the zone that you mean, such as ${meant ?? readAs}`;
-      return [{ path: `spec.${list}[${at}].timezone`, zone, text, isMisread: meant !== undefined }];
+      return [{ path, zone, text, isMisread: meant !== undefined }];
     }),
   );
 }

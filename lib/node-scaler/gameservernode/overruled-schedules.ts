@@ -1,0 +1,68 @@
+import { edgesOf } from './clock-window.ts';
+import { weekValuesOf } from './cron-expression.ts';
+import type { Schedule } from './spec.ts';
+import { followsPods, type Timetable } from './target.ts';
+
+/** A schedule that never changes the target, and the larger ones that are open at its times. */
+export interface Overruled {
+  readonly name: string;
+  readonly by: readonly string[];
+}
+
+/**
+ * Finds the schedules that larger ones make useless. It compares weeks on the wall clock, so that the answer is the same
+ * all year and costs no search for starts. Therefore it sees only larger schedules that are weekly and in the same zone.
+ */
+export function overruledSchedules({ replicas: base, schedules }: Timetable): Overruled[] {
+  const weeks = schedules.filter(({ suspend }) => !suspend).map(weekOf);
+  return weeks.flatMap(({ schedule, open }): Overruled[] => {
+    const larger = weeks.filter(
+      (other) => other.isWeekly && overrules(other.schedule, schedule) && (other.open & open) !== 0n,
+    );
+    const alone = larger.reduce((left, other) => left & ~other.open, open);
+    // Where no larger schedule is open, this one asks for what `replicas` asks for anyway.
+    const repeatsBase =
+      schedule.replicas === base && !followsPods(schedule) && weeks.every((other) => other.schedule.replicas >= base);
+    if (larger.length === 0 || (alone !== 0n && !repeatsBase)) return [];
+    return [{ name: schedule.name, by: larger.map((other) => other.schedule.name) }];
+  });
+}
+
+function overrules(one: Schedule, other: Schedule): boolean {
+  const most = ({ replicas, maxReplicas = replicas }: Schedule): number => maxReplicas;
+  const isSameZone = one.timezone.toLowerCase() === other.timezone.toLowerCase();
+  return isSameZone && one.replicas > other.replicas && most(one) >= most(other);
+}
+
+interface Week {
+  readonly schedule: Schedule;
+  /** A bit for each minute of a week in which the schedule can be open. */
+  readonly open: bigint;
+  /** True if it is open at these times in every week. */
+  readonly isWeekly: boolean;
+}
+
+const WEEK_MINUTES = 7 * 24 * 60;
+const WHOLE_WEEK = ones(WEEK_MINUTES);
+
+function ones(count: number): bigint {
+  return (1n << BigInt(count)) - 1n;
+}
+
+function weekOf(schedule: Schedule): Week {
+  const [cron, length] =
+    schedule.cron === undefined
+      ? [edgesOf(schedule).opens.cron, edgesOf(schedule).lengthMs / 60_000]
+      : [schedule.cron, schedule.durationMinutes];
+  const { minutes, hours, weekdays, isWeekly } = weekValuesOf(cron);
+  const lead = Math.ceil(schedule.leadSeconds / 60);
+  const window = repeated(ones(Math.min(lead + length, WEEK_MINUTES)), [WEEK_MINUTES - lead], 1);
+  const day = repeated(repeated(window, minutes, 1), hours, 60);
+  return { schedule, open: repeated(day, weekdays, 24 * 60), isWeekly };
+}
+
+/** Joins copies of `open` that are each later by one of `delays`. What passes the end of the week comes at its start. */
+function repeated(open: bigint, delays: readonly number[], unitMinutes: number): bigint {
+  const joined = delays.reduce((sum, delay) => sum | (open << BigInt(delay * unitMinutes)), 0n);
+  return (joined & WHOLE_WEEK) | (joined >> BigInt(WEEK_MINUTES));
+}

@@ -11,8 +11,9 @@ spec:
   schedules:
     - name: evening
       timezone: Europe/Berlin
-      cron: 0 17 * * FRI
-      durationMinutes: 420
+      days: Fri
+      from: "17:00"
+      to: "24:00"
       replicas: 12
       # Machines take some minutes to boot and to pull images.
       leadSeconds: 300

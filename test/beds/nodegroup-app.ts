@@ -19,8 +19,8 @@ export type EksModule = 'aws-eks' | 'aws-eks-v2';
 
 /** A cluster without nodes that Berth can use, unless `props` prevent it. */
 export function clusterIn(stack: Stack, module: EksModule, props: object = {}): eks.Cluster | eksV2.Cluster {
-  const layer = lambda.LayerVersion.fromLayerVersionArn(stack, 'Layer', LAYER);
-  const layers = { kubectlLayer: layer, awscliLayer: layer };
+  const layer = (name: string) => lambda.LayerVersion.fromLayerVersionArn(stack, name, LAYER.replace('kubectl', name));
+  const layers = { kubectlLayer: layer('kubectl'), awscliLayer: layer('awscli') };
   const common = { version: eks.KubernetesVersion.V1_34, defaultCapacity: 0, ...props };
   return module === 'aws-eks'
     ? new eks.Cluster(stack, 'Cluster', { ...layers, authenticationMode: eks.AuthenticationMode.API, ...common })

@@ -9,7 +9,7 @@ import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { logGroupIn } from '../../lib/cli/doctor/log-groups.ts';
 import { stepVerdict } from '../../lib/cli/doctor/step-verdicts.ts';
 import { run } from '../../lib/cli/program.ts';
-import { type Connection, openConnection } from '../../lib/client/connection.ts';
+import { openConnection } from '../../lib/client/connection.ts';
 import { exercise, type StepResult } from '../../lib/client/doctor/exercise.ts';
 import { ExerciseLease } from '../../lib/client/doctor/lease.ts';
 import { mappingsIn } from '../../lib/client/doctor/mappings.ts';
@@ -21,9 +21,11 @@ import { readCloudAssembly } from '../../local/template/cloud-assembly.ts';
 import { doctor, envWith, lambdaListing, lambdaOf, listedMappings } from '../beds/exercise.ts';
 import { type AlarmProperties, CloudWatch } from '../models/cloudwatch.ts';
 import { berthCommand } from '../support/command.ts';
-import { drawn, sized } from '../support/tries.ts';
 
-/** `berth doctor --exercise` with the permissions of an operator and the doctor, which the engine enforces. */
+/**
+ * `berth doctor --exercise` with the permissions of an operator and the doctor, which the engine enforces.
+ * `test/services/exercise.database.test.ts` has the runs that wait in vain at some step, or are killed.
+ */
 
 const POOL = 'berth-doctor';
 const STEPS = ['plan', 'rejection', 'report', 'reaper', 'sweep', 'service', 'placement', 'replacement', 'timer'];
@@ -130,41 +132,6 @@ describe.each(MAPPINGS)('the mapping from %s to %s', (source, reader, step) => {
     ]);
     const plain = await doctor(envWith(engine, 'doctor', 'scaler-operator'), '--prefix', 'Berth');
     expect([plain.status, plain.bad[0]]).toMatchObject([3, { check: 'mappings', mend }]);
-  });
-});
-
-describe.each(drawn(MAPPINGS, 3))('the idle mapping from %s to %s', (source, reader, step) => {
-  it(`fails the step ${step} if it is enabled but does nothing, and late messages do no harm`, async () => {
-    const uuid = uuidOf(source, reader);
-    const results = [];
-    const before = STEPS[STEPS.indexOf(step) - 1] ?? 'prepare';
-    // Only the wait that cannot end is short. The step reaper first waits for a plan, which may take any time.
-    const shortMs = step === 'timer' ? 8_000 : 2_000;
-    const patience = {
-      timeoutMs: 300_000,
-      onWait(awaited: string): void {
-        if (step === 'reaper' && awaited.startsWith('the task reaper')) patience.timeoutMs = shortMs;
-      },
-    };
-    const connection = openConnection({ env });
-    for await (const result of exercise(connection, mappingsIn(listed, 'Berth'), patience)) {
-      results.push(result);
-      patience.timeoutMs = result.step === before && step !== 'reaper' ? shortMs : 300_000;
-      if (result.step === 'sweep' && step === 'sweep') await setEnabled(uuid, true);
-      if (result.step !== before) continue;
-      // Otherwise a late message of an earlier step could do the work of this one.
-      await engine.eventSources.idle();
-      await setEnabled(uuid, false);
-    }
-    expect(results.filter(({ outcome }) => outcome !== 'passed' && outcome !== 'not-run')).toMatchObject([
-      {
-        step,
-        kind: 'late',
-        mappings: expect.arrayContaining([expect.objectContaining({ found: expect.objectContaining({ uuid }) })]),
-      },
-    ]);
-    await setEnabled(uuid, true);
-    await expectClean();
   });
 });
 
@@ -300,50 +267,6 @@ it('cleans up after Ctrl-C', async () => {
   expect(await run(['doctor', '--exercise'], io)).toBe(1);
   expect(text).toMatch(/stopped +report +interrupted.*ok +clean up.*not read: 0\. The exercise was interrupted/s);
   await expectClean();
-});
-
-/** A connection that dies right after its `writes`th write. Its clock is slow, so its lease has ended by then. */
-function dyingAfter(writes: number): Connection & { isDead(): boolean } {
-  const connection = openConnection({ env });
-  let left = writes;
-  const mortal = <C extends { send: unknown }>(client: C): C =>
-    Object.assign(Object.create(client), {
-      send(command: { input: { Item?: { runId?: string } } }, options: object) {
-        if (left <= 0) return Promise.reject(new Error('killed'));
-        if (/Put|Update|Write|Send/.test(command.constructor.name) && !command.input.Item?.runId) left--;
-        return (client.send as (...all: object[]) => unknown)(command, options);
-      },
-    });
-  const systemClock = () => (Date.now() - 15_000) as EpochMs;
-  return {
-    ...connection,
-    dynamo: mortal(connection.dynamo),
-    sqs: mortal(connection.sqs),
-    systemClock,
-    isDead: () => left <= 0,
-  };
-}
-
-it('cleans up after runs that were killed, whose pool is no problem meanwhile', async () => {
-  // After every thirtieth write, or after every seventh in `npm run test:long`.
-  for (let writes = 1, isKilled = true; isKilled; writes += sized(30, 7)) {
-    const connection = dyingAfter(writes);
-    for await (const _ of exercise(connection, mappingsIn(listed, 'Berth'), { timeoutMs: 300_000 }));
-    isKilled = connection.isDead();
-    expect((await berth.status()).problems).toEqual([]);
-    expect(await berthCommand(env, ['node', 'list'])).toMatchObject({ status: 0 });
-    const next = new AbortController();
-    const passed: string[] = [];
-    const patience = { timeoutMs: 300_000, signal: next.signal };
-    for await (const { step, outcome } of exercise(openConnection({ env }), mappingsIn(listed, 'Berth'), patience)) {
-      if (outcome === 'passed') passed.push(step);
-      // The preparation itself removes what the killed run has left, so only the new node is there.
-      if (step === 'prepare') expect((await berth.snapshot(POOL)).nodes).toHaveLength(1);
-      next.abort();
-    }
-    expect(passed, `killed after ${writes} writes`).toEqual(['prepare', 'clean up']);
-    await expectClean();
-  }
 });
 
 /** The resources of the engine's templates, by their logical ids. */

@@ -4,18 +4,23 @@ import { UpdateCommand } from '@aws-sdk/lib-dynamodb';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { berthOver } from '../../lib/client/berth.ts';
 import { type Connection, openConnection } from '../../lib/client/connection.ts';
-import type { PlanInput } from '../../lib/client/index.ts';
+import type { PlanInput, TaskReportInput } from '../../lib/client/index.ts';
+import { taskItem } from '../../lib/store/records.ts';
 import { type EpochMs, systemClock } from '../../lib/time.ts';
 import { type Engine, startEngine } from '../../local/engine.ts';
 import type { BusEvent } from '../../local/event-bus/server.ts';
 import { MovableClock } from '../../local/functions/movable-clock.ts';
+import { putItems } from '../cases/engine-access.ts';
+import { taskOf } from '../support/builders.ts';
 import { blockWith } from '../support/code-blocks.ts';
 import { berthCommand } from '../support/command.ts';
 import { AGENT_READS } from '../support/protocol-page.ts';
 
-/** Agents with the keys and the policy that the engine hands out, and the task reporter as it is deployed. */
+/** Agents with the keys and the policy that the engine hands out, and the task reporter and reaper as they are deployed. */
 
 const REPORTER = 'TaskReporter';
+const REAPER = 'TaskReaper';
+const SWEEPER = 'TaskSweeper';
 const clock = new MovableClock();
 const events: BusEvent[] = [];
 const lines: string[] = [];
@@ -248,4 +253,85 @@ it('a worker learns by watch that a node has died, and places its task anew', as
   expect(await historyOf('web#5')).toEqual({ lost: 'orphaned', anew: 'assigned' });
   expect(told().map(([type]) => type)).toEqual(['Node Disconnected', 'Node Down', 'Tasks Orphaned']);
   expect((await n1.tasksOf('prod', 'n1', { since })).ended).toMatchObject([lost]);
+});
+
+describe('the stream of the tasks', () => {
+  const pool = 'reaped';
+  const idle = () => engine.eventSources.idle(REAPER);
+  const place = { serviceId: 'web', slot: 1, nodeId: 'n1' };
+  const submit = (taskId: string, stops: string[] = []) =>
+    apply({
+      pool,
+      placements: [{ taskId, ...place, resources: { cpu: 10 } }],
+      stops: stops.map((stopped) => ({ taskId: stopped, ...place })),
+    });
+  const report = (taskId: string, state: TaskReportInput['state']) =>
+    operator.reportTask({ pool, taskId, ...place }, { state }).then(applied);
+
+  beforeAll(async () => {
+    await operator.registerPool({ pool, shards: 1 });
+    await operator.registerNode({ pool, nodeId: 'n1', capacity: { cpu: 1000 } });
+  });
+
+  it('does not invoke the reaper for placements and for reports of running tasks', async () => {
+    await operator.setService({ pool, serviceId: 'web', mode: 'replicated', historyLimit: 1 });
+    await idle();
+    const before = engine.eventSources.counts(REAPER);
+    await submit('t1');
+    for (const state of ['accepted', 'preparing', 'ready', 'starting', 'running'] as const) await report('t1', state);
+    await idle();
+    const after = engine.eventSources.counts(REAPER);
+    expect(after.FilteredOutEventCount - before.FilteredOutEventCount).toBe(6);
+    expect(after.InvokedEventCount).toBe(before.InvokedEventCount);
+    expect(after.invocations).toBe(before.invocations);
+  });
+
+  it('invokes the reaper once for the end of a task and once for the stop of an ended one, and never for its own deletes', async () => {
+    const invoked = () => engine.eventSources.counts(REAPER).InvokedEventCount;
+    const before = invoked();
+    await report('t1', 'failed');
+    await idle();
+    expect(invoked()).toBe(before + 1);
+    // The plan stops the ended task and places its successor.
+    await submit('t2', ['t1']);
+    await idle();
+    expect(invoked()).toBe(before + 2);
+    await submit('t3', ['t2']);
+    await report('t2', 'shutdown');
+    await idle();
+    expect(invoked()).toBe(before + 3);
+    // In the order in which their states were applied: t3 was placed before t2 had ended.
+    const { tasks } = await operator.taskHistory(pool, 'web#1');
+    expect(tasks.map(({ task }) => task.taskId)).toEqual(['t3', 't2']);
+    const counts = engine.eventSources.counts(REAPER);
+    await idle();
+    expect(engine.eventSources.counts(REAPER)).toEqual(counts);
+  });
+});
+
+describe('a sweep', () => {
+  it('goes on for more pages than Lambda allows a recursive loop, and comes to its end', async () => {
+    // A page of the table has at most 1 MiB, so three of these tasks fill one.
+    const padding = 'x'.repeat(390 * 1024);
+    for (let slot = 0; slot < 60; slot += 1) {
+      const task = taskOf(
+        't',
+        { serviceId: 'wide', slot, nodeId: 'n1' },
+        { state: 'running', desiredState: 'running' },
+      );
+      await putItems(operator.connection, engine.tables.tasks, [{ ...taskItem(task), padding }]);
+    }
+    const sweepId = await operator.sweep();
+    const record = () => operator.sweepRecord(sweepId);
+    for (let page = 1; (await record())?.finishedAt === undefined; page += 1) {
+      await expect.poll(async () => (await record())?.page ?? 0).toBeGreaterThanOrEqual(page);
+      // Each page is delayed by the number of slots of the one before.
+      await engine.eventSources.pause(SWEEPER);
+      pass(60);
+      engine.eventSources.resume(SWEEPER);
+    }
+    const { page, ...rest } = (await record()) ?? {};
+    expect(page).toBeGreaterThanOrEqual(20);
+    expect(rest).not.toHaveProperty('incomplete');
+  });
 });

@@ -9,7 +9,8 @@ import { startSimulatedEks } from '../../sim/eks/simulated-eks.ts';
 import { startDeployedEngine } from '../beds/deployed-engine.ts';
 import { followPage, groupOfPage, settingsOfPage } from '../support/five-steps.ts';
 
-test('the five steps of the page take a group from 0 to 10 and back, without Agones', async () => {
+// `test/truth/office-hours` lets the override run out, and the demo's test plays a whole day.
+test('the five steps of the page, with its settings and its timetable, take a group from 0 to 10 and back', async () => {
   const clock = new MovableClock();
   // A Thursday, at six in Berlin.
   clock.set(Date.parse('2026-01-15T05:00:00Z') as EpochMs);
@@ -68,12 +69,11 @@ test('the five steps of the page take a group from 0 to 10 and back, without Ago
   await page.step('berth doctor');
   await pass(6);
   expect([size(), placed()]).toEqual([[10, 10], 4]);
-  await pass(45);
-  expect([size(), placed()]).toEqual([[0, 0], 0]);
 
+  // The override has ended by then, and only the timetable keeps the nodes.
   jumpTo('2026-01-15T06:50:00Z');
-  await pass(9);
-  expect([size(), placed()]).toEqual([[10, 10], 4]);
+  await pass(1);
+  expect(store.get('gameservernodes', 'office-hours')).toMatchObject({ status: { effectiveTarget: 10 } });
   jumpTo('2026-01-15T18:00:00Z');
   await pass(21);
   expect([size(), eks.violations]).toEqual([[0, 0], []]);

@@ -25,8 +25,10 @@ afterEach(() => {
   for (const one of open.splice(0)) one.close();
 });
 
-async function hookOf(answers: Record<string, HookAnswer> = {}, wish: CertificateSettings = {}) {
-  const certificates = await hookCertificates(wish);
+const USUAL = await hookCertificates();
+
+async function hookOf(answers: Record<string, HookAnswer> = {}, wish?: CertificateSettings) {
+  const certificates = wish ? await hookCertificates(wish) : USUAL;
   const hook = await startRecordedHook(certificates, answers);
   open.push(hook);
   return { hook, certificates };

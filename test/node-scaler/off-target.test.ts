@@ -68,7 +68,9 @@ describe('a node group that stays away from its target', () => {
     ['a pod keeps a node without sessions', { replicas: 0, sessions: 'none' }, marked, 'DrainBlocked', /job-n1/],
   ])('is a problem after half an hour, with the cause, if %s', async (_, spec, arrange, reason, cause) => {
     const bed = bedWith(spec, arrange);
-    await bed.pass(29);
+    await bed.pass(5);
+    bed.later(23 * MINUTE_MS);
+    await bed.pass();
     expect(reasonOf(bed)).toBe('AsExpected');
     await bed.pass(3);
     expect(bed.condition('Degraded')).toMatchObject({ reason, message: expect.stringMatching(cause) });
@@ -104,7 +106,9 @@ describe('a node group that stays away from its target', () => {
     ['a machine is in a warm pool', { replicas: 2 }, inState('Warmed:Stopped')],
   ])('is no problem if %s', async (_, spec, arrange) => {
     const bed = bedWith(spec, arrange);
-    for (let minute = 0; minute < 70; minute++) {
+    // The first ticks follow each other, and the last is in minute 70.
+    for (const skipped of [0, 0, 0, 0, 0, ...Array<number>(5).fill(12)]) {
+      bed.later(skipped * MINUTE_MS);
       await bed.pass();
       expect(reasonOf(bed)).toBe('AsExpected');
     }

@@ -7,7 +7,7 @@ import {
   ServerCredentials,
   type ServiceClientConstructor,
 } from '@grpc/grpc-js';
-import { loadSync } from '@grpc/proto-loader';
+import { loadSync, type PackageDefinition } from '@grpc/proto-loader';
 import { type CertificateSettings, makeCertificates } from '../../../sim/kubernetes/certificates.ts';
 
 export type HookCertificates = Awaited<ReturnType<typeof hookCertificates>>;
@@ -38,9 +38,11 @@ export type RecordedHook = Awaited<ReturnType<typeof startRecordedHook>>;
 
 const PROTO = fileURLToPath(new URL('../../../proto/game_server_node.proto', import.meta.url));
 
+let definition: PackageDefinition | undefined;
+
 /** The service as its .proto file defines it, read by another library than the product uses. */
 export function hookService(): ServiceClientConstructor {
-  const definition = loadSync(PROTO, { longs: Number, defaults: true, keepCase: true });
+  definition ??= loadSync(PROTO, { longs: Number, defaults: true, keepCase: true });
   const loaded: GrpcObject = loadPackageDefinition(definition);
   return loaded.GameServerNode as ServiceClientConstructor;
 }
@@ -78,7 +80,8 @@ export async function startRecordedHook(
   server.addService(service, Object.fromEntries(Object.keys(service).map((name) => [name, handler(name)])));
   const pair = { private_key: Buffer.from(key), cert_chain: Buffer.from(cert) };
   const port = await new Promise<number>((resolve, reject) => {
-    server.bindAsync('127.0.0.1:0', ServerCredentials.createSsl(null, [pair]), (error, bound) =>
+    // No client is checked, but without roots of its own each server would parse all those of the system.
+    server.bindAsync('127.0.0.1:0', ServerCredentials.createSsl(pair.cert_chain, [pair]), (error, bound) =>
       error ? reject(error) : resolve(bound),
     );
   });

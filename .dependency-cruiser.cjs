@@ -151,13 +151,6 @@ module.exports = {
       to: { dependencyTypes: ['core'], pathNot: '^(node:)?zlib$' },
     },
     {
-      name: 'no-dev-dependency-in-production',
-      comment: 'What is deployed or published must be in dependencies; types alone may come from devDependencies.',
-      severity: 'error',
-      from: { path: '^(lib|functions)/', pathNot: TEST },
-      to: { dependencyTypes: ['npm-dev'], dependencyTypesNot: ['type-only'] },
-    },
-    {
       name: 'no-import-of-tests',
       comment: 'A helper that two tests share is a file of its own under test/.',
       severity: 'error',

@@ -63,7 +63,8 @@ export class BerthFunction extends Construct {
       description: props.description,
       code: lambda.Code.fromAsset(join(builtOnce('functions'), props.name)),
       handler: 'index.handler',
-      runtime: lambda.Runtime.NODEJS_24_X,
+      // Older releases of the CDK have no constant for it.
+      runtime: new lambda.Runtime('nodejs24.x', lambda.RuntimeFamily.NODEJS),
       architecture: lambda.Architecture.ARM_64,
       memorySize: props.memoryMiB,
       timeout: Duration.seconds(props.timeoutSeconds),

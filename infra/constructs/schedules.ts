@@ -59,6 +59,6 @@ export class Schedules extends Construct {
         retryPolicy: props.retryPolicy,
       },
     });
-    schedule.addResourceDependency(this.group);
+    schedule.node.addDependency(this.group);
   }
 }

@@ -252,12 +252,13 @@ class State implements BerthState {
         ? { encryption: sqs.QueueEncryption.SQS_MANAGED }
         : { encryption: sqs.QueueEncryption.KMS, encryptionMasterKey: encryptionKey }),
       enforceSSL: true,
-      // SQS's default has changed before. Plans are checked against this size before they are sent.
-      maxMessageSizeBytes: PLATFORM.messageBytes,
       // A queue that took this one as its dead-letter queue could move messages here without a permission to send them.
       redriveAllowPolicy: { redrivePermission: sqs.RedrivePermission.DENY_ALL },
       ...props,
     });
+    // SQS's default has changed before. Plans are checked against this size before they are sent.
+    // Older releases of the CDK reject it as a prop.
+    (queue.node.defaultChild as sqs.CfnQueue).maximumMessageSize = PLATFORM.messageBytes;
     this.keepQueue(queue, logicalId);
     this.queues.set(name, queue);
     return queue;

@@ -51,7 +51,7 @@ export function fixture(files: Files, dependencies: readonly string[] = []): Fix
     name: 'fixture',
     type: 'module',
     scripts: pick(manifest.scripts, CHECK_SCRIPTS),
-    dependencies: pick(manifest.dependencies, dependencies),
+    dependencies: pick({ ...manifest.dependencies, ...manifest.devDependencies }, dependencies),
     devDependencies: pick(manifest.devDependencies, CHECK_PACKAGES),
   };
   write(folder, { 'package.json': `${JSON.stringify(own, null, 2)}\n`, ...files });

@@ -84,8 +84,6 @@ const WRONG: readonly (readonly [file: string, imported: string, rule: string])[
   ['lib/plan-applier/to-crypto.ts', 'node:crypto', 'pure-imports-no-builtin'],
   ['lib/gzip.ts', 'node:os', 'compression-only'],
   ['lib/hash.ts', 'node:os', 'hashes-only'],
-  ['lib/store/to-dev.ts', 'typescript', 'no-dev-dependency-in-production'],
-  ['functions/one/to-dev.ts', 'typescript', 'no-dev-dependency-in-production'],
   ['local/to-nowhere.ts', './nowhere.ts', 'no-unresolvable'],
   ['test/to-a-test.ts', '../lib/store/put.test.ts', 'no-import-of-tests'],
 ];

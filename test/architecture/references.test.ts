@@ -14,6 +14,7 @@ const gaps = readJson<KnownGaps>('test/architecture/known-gaps.json');
 /** Names of files that are not in the repository: users write them, tools make them, or SwarmKit has them. */
 const ELSEWHERE = new Set([
   'try.mjs',
+  'app.ts',
   'berth.yaml',
   'compose.yml',
   'compose.override.yaml',

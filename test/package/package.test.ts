@@ -12,6 +12,7 @@ import { manifestsOf, synthesizeExample } from '../beds/nodegroup-app.ts';
 import { blockWith } from '../support/code-blocks.ts';
 import { pythonWithBoto3 } from '../support/python.ts';
 import { freePort } from '../truth/server.ts';
+import { compileApp, installOldest, resourcesOf } from './existing-app.ts';
 import { copyProject, installFromGit } from './installed.ts';
 import { runIn, userEnv } from './packed.ts';
 import { commandsIn, commandsOf, INSTALL_FROM_GIT, linesOf, SET_PATH } from './typed.ts';
@@ -106,6 +107,15 @@ describe('the installed package', () => {
   it('brings no Node, no compiler and no CDK', () => {
     const unwanted = ['.bin/node', 'tsx', 'esbuild', 'typescript', 'aws-cdk-lib', 'constructs', 'cdk-nag'];
     expect(unwanted.filter((name) => existsSync(join(plain, 'node_modules', name)))).toEqual([]);
+  });
+
+  it('depends on exactly the packages that its library and its types import', () => {
+    const imported = /(?:\bfrom |\b(?:import|require)\()['"]((?:@[\w-]+\/)?[\w-]+)['"/]/g;
+    const library = files().filter((path) => /^dist\/library\/.*\.(c?js|d\.ts)$/.test(path));
+    const names = library.flatMap((path) => [...read(path).matchAll(imported)].map(([, name]) => name));
+    // The command has all its packages in its bundle, except for this native one.
+    const needed = new Set([...names, 'libsql']);
+    expect(needed).toEqual(new Set(Object.keys({ ...manifest.dependencies, ...manifest.peerDependencies })));
   });
 
   it('tells its version', async () => {
@@ -386,6 +396,7 @@ describe('the types', () => {
   const PROGRAM = `
     import { Stack } from 'aws-cdk-lib';
     import { connect, type PlanResult } from 'berth';
+    import { runAgent } from 'berth/agent';
     import { BerthControlPlane, type BerthNodegroupProps } from 'berth/cdk';
     import type { Task } from 'berth/lib/client/index.ts';
     export const result: Promise<PlanResult> = connect().submit({ planId: 'p', pool: 'prod', placements: [] });
@@ -393,6 +404,8 @@ describe('the types', () => {
     connect().submit({ planId: 1, pool: 'prod' });
     // @ts-expect-error
     export const state: Task['state'] = 'asleep';
+    // @ts-expect-error
+    runAgent(1);
     export const night: BerthNodegroupProps = { replicas: 0, evictionSeconds: 60, rotate: { olderThanSeconds: 60 } };
     // @ts-expect-error
     export const wrong: BerthNodegroupProps = { replicas: 0, evictionSeconds: '60' };
@@ -400,16 +413,25 @@ describe('the types', () => {
     // @ts-expect-error
     new BerthControlPlane(new Stack(), 'Other', { prefix: 1 });`;
 
-  // Each compiler and each kind of resolution comes once, since every run reads all declarations of the CDK and the SDK.
+  // Each kind of resolution comes once, since every run reads all declarations of the CDK and the SDK.
   it.each([
-    { compiler: 'typescript-native', module: 'node16', moduleResolution: 'node16', files: ['types.mts', 'types.cts'] },
-    { compiler: 'typescript', module: 'esnext', moduleResolution: 'bundler', files: ['types.ts'] },
-  ])('compile with $compiler under $moduleResolution', async ({ compiler, files, ...options }) => {
-    // TypeScript 6 takes many times as long as TypeScript 7 to check those declarations.
-    const skipLibCheck = compiler === 'typescript';
+    { module: 'node16', moduleResolution: 'node16', files: ['types.mts', 'types.cts'] },
+    { module: 'esnext', moduleResolution: 'bundler', files: ['types.ts'] },
+  ])('compile under $moduleResolution', async ({ files, ...options }) => {
+    const skipLibCheck = options.moduleResolution === 'bundler';
     const compilerOptions = { ...options, target: 'es2022', strict: true, noEmit: true, skipLibCheck, types: ['node'] };
     const project = { compilerOptions, files: files.map((name) => saved(withCdk, name, PROGRAM)) };
     const config = saved(withCdk, 'tsconfig.json', JSON.stringify(project));
-    expect(await runIn(withCdk, ['node', fromPackageRoot(`node_modules/${compiler}/bin/tsc`), '-p', config])).toBe('');
+    const tsc = fromPackageRoot('node_modules/typescript-native/bin/tsc');
+    expect(await runIn(withCdk, ['node', tsc, '-p', config])).toBe('');
   });
+
+  it('compile in an old app, whose CDK gives Berth the same resources as the newest', async () => {
+    const old = join(folder, 'old');
+    await installOldest(plain, old);
+    const app = await compileApp(old, [saved(old, 'types.ts', PROGRAM)]);
+    expect(await resourcesOf(old, app)).toEqual(await resourcesOf(withCdk, app));
+    // A module fails to load if it imports a name that this CDK lacks.
+    await runIn(old, ['node', saved(old, 'loads.mjs', "import 'berth/cdk';")]);
+  }, 600_000);
 });

@@ -370,15 +370,15 @@ describe('berth', () => {
     expect(err).not.toMatch(/\n +at /);
   });
 
-  it('lists its commands and exit statuses in the help', async () => {
+  it('lists its commands in the help, with node groups near the top', async () => {
     const help = await berth('--help');
     expect(help.status).toBe(0);
     expect(help.out.match(/^ {2}[a-z][\w-]+/gm)?.map((name) => name.trim())).toEqual([
-      ...['apply', 'status', 'why', 'logs', 'events', 'console', 'doctor'],
-      ...['stack', 'service', 'task', 'volume', 'node', 'pool', 'scaler', 'agent', 'plan', 'snapshot', 'env'],
+      ...['apply', 'scaler', 'status', 'why', 'logs', 'events', 'console', 'doctor'],
+      ...['stack', 'service', 'task', 'volume', 'node', 'pool', 'agent', 'plan', 'snapshot', 'env'],
       ...['quarantine', 'dead-letters', 'reports', 'audit', 'sweep', 'migrate', 'completion', 'help'],
     ]);
-    expect(help.out).toMatch(/Exit status:\n {2}0 {2}success/);
+    expect(help.out).toMatch(/Kubernetes.*EKS:\n {2}scaler /);
     expect(await berth('frob')).toMatchObject({ status: 2, err: expect.stringMatching(/unknown command 'frob'/) });
   });
 });

@@ -40,22 +40,7 @@ the region. Select a pool with --pool or BERTH_POOL. You can omit it if there
 is only one pool, or if only one pool contains the object that you name.
 You can put --prefix, --pool, --json and -o json anywhere in a command.
 
-A pool is a set of nodes on which plans place tasks. A node group is a set of
-machines whose size the node scaler controls: see berth scaler.
-
-Exit status:
-  0  success
-  1  failure: the object does not exist, its state does not allow the
-     operation, or AWS could not be reached
-  2  the command line, a file or the environment is invalid; nothing was sent
-  3  the command ran, but found a problem: a plan was not applied in full, an
-     account has drifted, a message remains in its queue, a sweep skipped a
-     slot, a node group has a problem, a service is blocked, failing, unknown,
-     paused or rolled back, or berth status reported a problem
-
-Only commands that change or check something exit with 3. Commands that just
-show something exit with 0. For example, for a rejected plan, plan submit exits
-with 3 and plan show exits with 0.`;
+For exit statuses, see docs/reference-commands.md#exit-status.`;
 
 /** Runs the command line `argv`, without the names of the interpreter and the script, and answers the exit status. */
 export async function run(argv: readonly string[], given: Io, installation?: Installation): Promise<ExitStatus> {

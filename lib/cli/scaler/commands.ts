@@ -17,7 +17,7 @@ import { poolJson, poolsText } from './view.ts';
 export function scalerCommands(whole: Cli): Command {
   const cli: Cli = { ...whole, run: (options, work) => whole.run(options, work, 'scaler') };
   const scaler = new Command('scaler').description(
-    'inspect and control node groups (GameServerNodes and agent groups)',
+    'check, show and override the schedules and sizes of node groups and agent groups',
   );
   for (const command of [statusCommand(cli), checkCommand(cli), timetableCommand(cli), ...changeCommands(cli)]) {
     scaler.addCommand(command);

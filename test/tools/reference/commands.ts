@@ -4,10 +4,11 @@ import { initCommand } from '../../../bin/init.ts';
 import { demoCommand } from '../../../demo/options.ts';
 import { everyCommand } from '../../../lib/cli/frame/command-tree.ts';
 import { cliOf } from '../../../lib/cli/frame/context.ts';
+import { EXIT } from '../../../lib/cli/frame/io.ts';
 import { programOf } from '../../../lib/cli/program.ts';
 import { groupBy } from '../../../lib/group-by.ts';
 import { upCommand } from '../../../local/up.ts';
-import { code, page, plain, type Row } from './markdown.ts';
+import { code, page, plain, type Row, table } from './markdown.ts';
 
 const help = new Help();
 const ignore = (): void => undefined;
@@ -87,6 +88,26 @@ function sectionOf(command: Command, common: readonly Row[]): string[] {
   ];
 }
 
+const EXIT_STATUS: readonly string[] = [
+  '## Exit status',
+  table(
+    ['status', 'meaning'],
+    [
+      [`${EXIT.done}`, 'Success.'],
+      [
+        `${EXIT.failed}`,
+        'The object does not exist, its state does not allow the operation, or AWS could not be reached.',
+      ],
+      [`${EXIT.badInput}`, 'The command line, a file or the environment is invalid. Nothing was sent.'],
+      [
+        `${EXIT.no}`,
+        'The command ran, but found a problem: a plan was not applied in full, an account has drifted, a message remains in its queue, a sweep skipped a slot, a node group has a problem, a service is blocked, failing, unknown, paused or rolled back, or `berth status` reported a problem.',
+      ],
+    ],
+  ),
+  'Only commands that change or check something exit with 3. For a rejected plan, `plan submit` exits with 3 and `plan show` with 0.',
+];
+
 export function commandsPage(program: Command = commandTree()): string {
   const commands = [...everyCommand(program)].filter(
     (command) => command.parent && help.visibleCommands(command.parent).includes(command),
@@ -100,6 +121,7 @@ export function commandsPage(program: Command = commandTree()): string {
     listOf([...optionsOf(program), ...common]),
     `Every command takes ${USUAL.map(code).join(', ')}, except for ${exceptions.map((one) => code(pathOf(one))).join(', ')}. See also [the conventions](reference-operations.md#conventions-of-the-command).`,
     epilogueOf(program),
+    ...EXIT_STATUS,
     ...commands.flatMap((command) => sectionOf(command, common)),
   ]);
 }

@@ -16,7 +16,7 @@ export function initCommand(name: string): Command {
     .option('--notify <address>', 'email address, or ARN of an SNS topic, that is notified of alarms')
     .option('--agents', 'add the scheduler, and machines that scale with the workload')
     .option('--eks <cluster>', 'deploy only the node scaler, for this existing EKS cluster; needs --nodegroup')
-    .option('--nodegroup <name>', 'managed node group of that cluster, for which a manifest with a schedule is written')
+    .option('--nodegroup <name>', 'managed node group of that cluster, for which berth.yaml gets a schedule')
     .exitOverride(({ exitCode }) => process.exit(exitCode === 0 ? EXIT.done : EXIT.badInput));
 }
 

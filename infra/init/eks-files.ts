@@ -1,18 +1,9 @@
-import {
-  DRAIN_JOBS_SECONDS,
-  INSTALLED_MANIFESTS,
-  LOAD_BALANCER_SECONDS,
-  manifestText,
-} from '../../lib/installation/manifests.ts';
+import { manifestText } from '../../lib/installation/manifests.ts';
 import { shown } from '../../lib/schema.ts';
 import { InitError } from './init-error.ts';
 import { SHARED_PROPS, SNS_IMPORT, topicLines } from './shared-parts.ts';
 
-/** The files of an app for a node group that another tool has made. */
-
-/** kubectl looks up all kinds of a file before it applies any, so it needs a second pass for a kind that the file defines. */
-export const APPLY_MANIFEST =
-  'kubectl apply -f berth.yaml || (kubectl wait --for condition=established crd/gameservernodes.stable.agones.dev && kubectl apply -f berth.yaml)';
+/** The files and the steps of an app for a node group that another tool has made. */
 
 /** @throws InitError if a name is missing, or EKS would not accept it */
 export function eksFiles(
@@ -22,7 +13,7 @@ export function eksFiles(
 ): Record<string, string> {
   const app = appOf(nameOf('--eks', cluster, 100), notify);
   const object = objectOf(nameOf('--nodegroup', nodegroup, 63));
-  return { 'app.ts': app, 'berth.yaml': `${object}---\n${manifestText(...INSTALLED_MANIFESTS)}` };
+  return { 'app.ts': app, 'berth.yaml': object };
 }
 
 function nameOf(option: string, name: string | undefined, most: number): string {
@@ -52,6 +43,7 @@ const berth = new BerthControlPlane(stack, 'ControlPlane', {
 ${SHARED_PROPS}
 
   // If the cluster's endpoint is private, set vpc too.
+  // For a self-managed group, add the name of its Auto Scaling group to the entry: groups: ['NAME'].
   clusters: [{ name: '${cluster}', region: stack.region }],
 
   // The cluster needs the authentication mode API or API_AND_CONFIG_MAP for this.
@@ -67,35 +59,31 @@ new CfnOutput(stack, 'NodeScalerRoleArn', { value: berth.nodeScalerRole.roleArn 
 
 function objectOf(nodegroup: string): string {
   const name = nodegroup.toLowerCase().replaceAll('_', '-').replace(/-+$/, '');
-  return `# Change the time zone, the hours and the numbers. Outside of the schedule, Berth drains the group as soon as you apply this.
-apiVersion: stable.agones.dev/v1alpha1
-kind: GameServerNode
-metadata:
-  name: "${name}"
-spec:
-  # The size outside of the schedules. The group's minimum must allow it.
-  replicas: 0
-  schedules:
-    - name: weekdays
-      timezone: Europe/Berlin
-      cron: 0 8 * * MON-FRI
-      durationMinutes: 660
-      replicas: 3
-      # The group grows up to this size for Pending pods. The group's maximum must allow it.
-      maxReplicas: 10
-      # Machines take some minutes to boot and to pull images.
-      leadSeconds: 600
-  # Set this to true if no other group can take the pods. Otherwise a disruption budget, such as that of CoreDNS, keeps a node all night.
-  ignoreBudgetsAtZero: false
-  # How long a draining node waits for its running Jobs.
-  drainJobsSeconds: ${DRAIN_JOBS_SECONDS}
-  # How long a machine keeps running after it has left its load balancers. Match their deregistration delay.
-  loadBalancerSeconds: ${LOAD_BALANCER_SECONDS}
-  # Agones is not needed. If the cluster has it, its games still keep their nodes.
-  sessions: none
-  provider: eks
-  config:
-    nodegroup: "${nodegroup}"
-# The rest of this file is the output of berth scaler manifests. Replace it after an upgrade of Berth.
-`;
+  return manifestText('examples/office-hours')
+    .replace('  name: office-hours\n', `  name: "${name}"\n`)
+    .replace('  nodegroup: workers\n', `  nodegroup: "${nodegroup}"\n`);
+}
+
+/** What the user must know before the first command. */
+export const EKS_PREPARATION: readonly string[] = [
+  'Before you start:',
+  '  * Edit berth.yaml. Outside of its schedule, Berth drains the group as soon as you apply it.',
+  '  * These steps are for a managed node group. For a self-managed one, follow the comments in berth.yaml and app.ts,',
+  '    and set the minimum of its Auto Scaling group instead.',
+  '  * Give the cluster the authentication mode API or API_AND_CONFIG_MAP.',
+  '  * In the tool that made the group, set its minimum to 0, and stop setting its desired size.',
+  "  * Set AWS_REGION to the cluster's region, and point kubectl at the cluster.",
+  '',
+];
+
+/** The commands that follow the deployment, for names that `eksFiles` has accepted. */
+export function eksSteps(cluster: string | undefined, nodegroup: string | undefined): string[] {
+  return [
+    // Without --silent, npm would send its own lines to kubectl.
+    '  npm run --silent berth -- scaler manifests | kubectl apply -f -',
+    '  kubectl wait --for condition=established crd/gameservernodes.stable.agones.dev',
+    `  aws eks update-nodegroup-config --cluster-name ${cluster} --nodegroup-name ${nodegroup} --scaling-config minSize=0`,
+    '  kubectl apply -f berth.yaml',
+    '  npm run berth -- doctor --prefix Berth   # prints any missing step',
+  ];
 }

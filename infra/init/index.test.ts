@@ -15,7 +15,7 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import cdkJson from '../../cdk.json' with { type: 'json' };
 import { cronTimes } from '../../lib/cron/croner.ts';
 import { objectsIn } from '../../lib/installation/manifest-objects.ts';
-import { INSTALLED_MANIFESTS, manifestText } from '../../lib/installation/manifests.ts';
+import { DRAIN_JOBS_SECONDS, LOAD_BALANCER_SECONDS, manifestText } from '../../lib/installation/manifests.ts';
 import { readSpec } from '../../lib/node-scaler/gameservernode/spec.ts';
 import { fromProjectRoot } from '../project-root.ts';
 import { InitError, initApp } from './index.ts';
@@ -59,14 +59,27 @@ describe('for an existing node group', () => {
   test.each([
     ['Spot_Workers_', 'spot-workers'],
     ['123', '123'],
-  ])('one manifest has a valid object for %s, and all that the cluster needs', (nodegroup, name) => {
-    expect(init({ eks: 'live', nodegroup })).toMatch(/cdk -- deploy\n +kubectl apply -f berth.yaml.*\n.*doctor/);
-    const [object, ...others] = objectsIn(readFileSync(at('app/berth.yaml'), 'utf8')) as { spec: unknown }[];
-    expect(object).toMatchObject({ metadata: { name } });
-    expect(readSpec(object?.spec, cronTimes)).toMatchObject({
-      spec: { config: { nodegroup }, sessions: 'none', drainJobsSeconds: 3600, ignoreBudgetsAtZero: false },
+  ])('berth.yaml has only the example of office hours, for %s', (nodegroup, name) => {
+    init({ eks: 'live', nodegroup });
+    const [example] = objectsIn(manifestText('examples/office-hours')) as { spec: object }[];
+    const spec = { ...example?.spec, config: { nodegroup } };
+    expect(objectsIn(readFileSync(at('app/berth.yaml'), 'utf8'))).toEqual([{ ...example, metadata: { name }, spec }]);
+    expect(readSpec(spec, cronTimes)).toMatchObject({
+      spec: { sessions: 'none', drainJobsSeconds: DRAIN_JOBS_SECONDS, loadBalancerSeconds: LOAD_BALANCER_SECONDS },
     });
-    expect(others).toEqual(objectsIn(manifestText(...INSTALLED_MANIFESTS)));
+  });
+
+  test('the comment for a self-managed group gives a valid object', () => {
+    const text = manifestText('examples/office-hours');
+    const [, provider = '', group = ''] = /write (provider: \w+), and (\w+: NAME) instead/.exec(text) ?? [];
+    const [object] = objectsIn(text.replace('provider: eks', provider).replace('nodegroup: workers', group));
+    expect(readSpec((object as { spec: unknown }).spec, cronTimes)).toMatchObject({ spec: { provider: 'asg' } });
+  });
+
+  test('the steps come in their order, and install the kind and the minimum before the object', () => {
+    expect(init({ eks: 'live', nodegroup: 'spot' })).toMatch(
+      /Before you start.*self-managed.*npm install.*-- deploy.*manifests \| kubectl.*kubectl wait.*-name live .*-name spot .*minSize=0\n +kubectl apply -f berth.yaml\n.*doctor/s,
+    );
   });
 
   test.each([
@@ -114,6 +127,20 @@ describe('the source of an installed Berth', () => {
       expect(sourceIn({ packageRoot: installedFrom(url, path) })).toBe(url);
     },
   );
+
+  test.each(['', '#main'])('is the commit that npm has installed from the URL%s', (ref) => {
+    const commit = 'c0ffee'.padEnd(40, '0');
+    const packages = { 'node_modules/berth': { resolved: `git+ssh://git@github.com/studio/berth.git#${commit}` } };
+    put('project/node_modules/.package-lock.json', JSON.stringify({ packages }));
+    const text = initApp({ directory: at('app'), packageRoot: installedFrom(`github:studio/berth${ref}`) });
+    expect(jsonAt('app/package.json').dependencies.berth).toBe(`github:studio/berth#${commit}`);
+    expect(text).not.toContain('names no commit');
+  });
+
+  test('gets a warning if its commit is unknown', () => {
+    const packageRoot = installedFrom('github:studio/berth');
+    expect(initApp({ directory: at('app'), packageRoot })).toContain('names no commit');
+  });
 
   test.each(['^0.1.0', 'latest', '*', '', 'npm:berth@1', 'file:gone.tgz'])('is never "%s"', (source) => {
     expect(() => sourceIn({ packageRoot: installedFrom(source) })).toThrow(rejection('--from'));

@@ -2,24 +2,17 @@ import { existsSync, lstatSync, mkdirSync, realpathSync, rmSync, writeFileSync }
 import { basename, dirname, join, relative, resolve, sep } from 'node:path';
 import { shellWord } from '../../lib/text.ts';
 import { appFiles } from './app-files.ts';
-import { APPLY_MANIFEST, eksFiles } from './eks-files.ts';
+import { EKS_PREPARATION, eksFiles, eksSteps } from './eks-files.ts';
 import { InitError } from './init-error.ts';
 import { notifyAdvice } from './shared-parts.ts';
 import { type BerthSource, sourceNamed, sourceOfInstalled } from './source.ts';
 
 export { InitError };
 
+const UNPINNED = 'That URL names no commit, so npm can get another version. Add #COMMIT to it in package.json.';
 const PLAIN_STEP = '  npm run berth -- pool list --prefix Berth   # with only the node scaler: scaler status';
 const AGENTS_STEP =
   '  npm run berth -- apply -f compose.yaml --pool prod --prefix Berth   # with your own Compose file';
-const EKS_STEPS: readonly string[] = [
-  `  ${APPLY_MANIFEST}`,
-  '  npm run berth -- doctor --prefix Berth   # prints any missing step',
-  '',
-  "Before you start, edit the schedule at the top of berth.yaml, and set AWS_REGION to the cluster's region.",
-  'The cluster needs the authentication mode API or API_AND_CONFIG_MAP.',
-  'In a new cluster, kubectl first says that it does not know the kind GameServerNode, and then creates the object.',
-];
 
 export interface InitOptions {
   /** Folder of the new app. It is made if it does not exist, and may hold other files. */
@@ -54,14 +47,16 @@ export function initApp({ directory, packageRoot, from, agents, eks, nodegroup, 
   return [
     `Wrote a CDK app into ${directory}: ${Object.keys(files).join(', ')}.`,
     `It installs Berth from ${berth}. The settings are in app.ts.`,
+    ...('git' in source && !source.git.includes('#') ? [UNPINNED] : []),
     notifyAdvice(notify),
     '',
+    ...(isForEks ? EKS_PREPARATION : []),
     `  cd ${shellWord(directory.replace(/^-/, './-'))}`,
     '  npm install',
     '  npm run cdk -- synth --quiet   # needs no account',
     '  npm run cdk -- bootstrap       # once for each account and region',
     '  npm run cdk -- deploy',
-    ...(isForEks ? EKS_STEPS : [agents ? AGENTS_STEP : PLAIN_STEP]),
+    ...(isForEks ? eksSteps(eks, nodegroup) : [agents ? AGENTS_STEP : PLAIN_STEP]),
   ].join('\n');
 }
 

@@ -37,7 +37,8 @@ export function sourceNamed(text: string, base: string): BerthSource {
 }
 
 /**
- * The source from which the Berth in `packageRoot` was installed. A checkout is its own source.
+ * The source from which the Berth in `packageRoot` was installed. A checkout is its own source. A git URL gets
+ * the installed commit, because its branch may have moved on.
  *
  * @throws InitError if no project above it names a source that can be used
  */
@@ -46,15 +47,30 @@ export function sourceOfInstalled(packageRoot: string): BerthSource {
   if (projects.length === 0) return { path: realpathSync(packageRoot) };
   for (const project of projects) {
     const named = packagesOf(manifestIn(project))[basename(packageRoot)];
-    if (named !== undefined) return sourceNamed(named, project);
+    if (named === undefined) continue;
+    const source = sourceNamed(named, project);
+    const commit = installedCommit(packageRoot);
+    return 'git' in source && commit ? { git: source.git.replace(/(#.*)?$/, `#${commit}`) } : source;
   }
   throw new InitError(`no package.json says where the Berth in ${packageRoot} came from: ${NAME_IT}`);
 }
 
+/** npm records what it has installed in `node_modules/.package-lock.json`. Other package managers do not. */
+function installedCommit(packageRoot: string): string | undefined {
+  const { packages }: { readonly packages?: Record<string, { readonly resolved?: string }> } = jsonIn(
+    join(dirname(packageRoot), '.package-lock.json'),
+  );
+  return /#([0-9a-f]{40,})$/.exec(packages?.[`node_modules/${basename(packageRoot)}`]?.resolved ?? '')?.[1];
+}
+
 /** The package.json of a folder. It is empty if there is none that can be read. */
 export function manifestIn(folder: string): Manifest {
+  return jsonIn(join(folder, 'package.json'));
+}
+
+function jsonIn(file: string): object {
   try {
-    return JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8').replace(/^\uFEFF/, '')) ?? {};
+    return JSON.parse(readFileSync(file, 'utf8').replace(/^\uFEFF/, '')) ?? {};
   } catch {
     return {};
   }

@@ -7,6 +7,7 @@ import { MovableClock } from '../../local/functions/movable-clock.ts';
 import { admitClients, withoutAgones } from '../../local/standing-cluster.ts';
 import { startSimulatedEks } from '../../sim/eks/simulated-eks.ts';
 import { startDeployedEngine } from '../beds/deployed-engine.ts';
+import { blockWith } from '../support/code-blocks.ts';
 import { followPage, groupOfPage, settingsOfPage } from '../support/five-steps.ts';
 
 // `test/truth/office-hours` lets the override run out, and the demo's test plays a whole day.
@@ -47,10 +48,10 @@ test('the five steps of the page, with its settings and its timetable, take a gr
   expect(await page.complaints()).toEqual(
     expect.arrayContaining(['CRD', 'rights'].map((check) => expect.objectContaining({ check, mend }))),
   );
-  expect(await page.step('--price')).toMatch(/0 -> 10 .*which saves/s);
+  expect(await page.run(blockWith('docs/node-groups.md', 'sh', '--price').trim())).toMatch(/0 -> 3 .*which saves/s);
   await page.step('manifests | kubectl');
   await pass(1);
-  expect(await page.step('> office-hours.yaml')).toMatch(/0 -> 10 .*office-hours created/s);
+  expect(await page.step('> office-hours.yaml')).toMatch(/0 -> 3 .*office-hours created/s);
   await pass(1);
   expect([size(), await page.complaints()]).toEqual([[0, 0], []]);
 

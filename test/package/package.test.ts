@@ -355,8 +355,10 @@ describe('berth/cdk', () => {
 });
 
 describe('berth init', () => {
-  it('writes an app that takes Berth from the same repository, and synthesizes', async () => {
-    expect(await runIn(withCdk, [BERTH, 'init', 'app'])).toMatch(/It installs Berth from git\+file:\S+\/repository\b/);
+  it('writes an app that takes Berth from the same commit, and synthesizes', async () => {
+    expect(await runIn(withCdk, [BERTH, 'init', 'app'])).toMatch(
+      /It installs Berth from git\+file:\S+\/repository#[0-9a-f]{40}\./,
+    );
     const app = readFileSync(join(withCdk, 'app/app.ts'), 'utf8');
     saved(withCdk, 'app/app.ts', app.replace('// clusters:', 'clusters:'));
     // The app finds the packages of the project above it.

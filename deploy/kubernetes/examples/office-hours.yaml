@@ -1,24 +1,32 @@
-# Ten nodes on weekdays from 08:00 to 19:00, and none otherwise. Change the node group, the time zone and the numbers.
+# Change the time zone, the hours and the numbers. Outside of the schedule, Berth drains the group as soon as you apply this.
 apiVersion: stable.agones.dev/v1alpha1
 kind: GameServerNode
 metadata:
   name: office-hours
 spec:
-  # The size outside of the schedules. The group's minimum must allow it.
-  replicas: 0
+  # A managed node group. For a self-managed one, write provider: asg, and autoScalingGroup: NAME instead of nodegroup.
   provider: eks
   config:
     nodegroup: workers
-  # There are only ordinary pods, so Agones is not needed. Pods are evicted as by kubectl drain.
-  sessions: none
-  # At 0 nodes a pod has nowhere to go, so a disruption budget would keep its node running all night.
-  # Budgets still hold while the target is above 0.
-  ignoreBudgetsAtZero: true
+  # The size outside of the schedules. The group's minimum must allow it.
+  replicas: 0
   schedules:
     - name: weekdays
+      days: Mon-Fri
+      from: "08:00"
+      to: "19:00"
       timezone: Europe/Berlin
-      cron: 0 8 * * MON-FRI
-      durationMinutes: 660
-      replicas: 10
+      replicas: 3
+      # The group grows up to this size for Pending pods. The group's maximum must allow it.
+      maxReplicas: 10
       # Machines take some minutes to boot and to pull images.
       leadSeconds: 600
+  # Without this, a disruption budget, such as that of CoreDNS, keeps a node all night. Budgets still hold by day.
+  # Set it to false if another group can take the pods.
+  ignoreBudgetsAtZero: true
+  # How long a draining node waits for its running Jobs.
+  drainJobsSeconds: 3600
+  # How long a machine keeps running after it has left its load balancers. Match their deregistration delay.
+  loadBalancerSeconds: 300
+  # Agones is not needed. If the cluster has it, its games still keep their nodes.
+  sessions: none

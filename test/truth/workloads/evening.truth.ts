@@ -1,4 +1,4 @@
-import { rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { App, Stack } from 'aws-cdk-lib';
 import { afterAll, expect, onTestFinished, test } from 'vitest';
@@ -8,7 +8,6 @@ import { PACKAGE_ROOT } from '../../../lib/installation/root.ts';
 import { kubeconfigText } from '../../../sim/kubernetes/kubeconfig.ts';
 import { clusterIn, manifestsOf } from '../../beds/nodegroup-app.ts';
 import { runIn } from '../../package/packed.ts';
-import { blockWith } from '../../support/code-blocks.ts';
 import { Kubectl } from '../../support/kubectl.ts';
 import { temporaryFolder } from '../command.ts';
 import { clientOf } from '../kubernetes/client.ts';
@@ -76,12 +75,14 @@ async function startApplications({ machines, kubelets }: Office): Promise<void> 
   await kubectl.say('uncordon', ...nodes);
 }
 
-test('the command that berth init --eks prints installs its manifest in an empty cluster', async () => {
+test('the steps that berth init --eks prints install its object in an empty cluster', async () => {
   const directory = join(folder, 'app');
   const printed = initApp({ directory, packageRoot: PACKAGE_ROOT, eks: 'live', nodegroup: 'workers' });
-  const [command = ''] = /kubectl apply.*/.exec(printed) ?? [];
-  expect(blockWith('docs/node-groups.md', 'sh', 'init --eks')).toContain(command);
-  await runIn(directory, ['sh', '-c', command], { HOME: directory, KUBECONFIG: join(folder, 'kubeconfig') });
+  const script = printed.match(/^ +(npm .*\| )?kubectl .*/gm)?.join('\n') ?? '';
+  mkdirSync(join(directory, 'node_modules/.bin'), { recursive: true });
+  symlinkSync(join(PACKAGE_ROOT, 'bin/berth.mjs'), join(directory, 'node_modules/.bin/berth'));
+  const env = { HOME: directory, KUBECONFIG: join(folder, 'kubeconfig'), npm_config_update_notifier: 'false' };
+  await runIn(directory, ['sh', '-ec', script], env);
   await expect.poll(() => client.ask({ path: `${POOLS}/workers`, as: 'scaler' })).toMatchObject({ status: 200 });
   await kubectl.say('delete', '-f', join(directory, 'berth.yaml'));
 });

@@ -41,7 +41,8 @@ const APP = `
   new BerthAgents(stack, 'BerthAgents', { berth, vpc, pool: 'prod', instanceType: new ec2.InstanceType('t3.large'), minNodes: 0, maxNodes: 5 });
   const schedules = [{ name: 'weekdays', days: 'Mon-Fri', from: '08:00', to: '19:00', timezone: 'Europe/Berlin', replicas: 3 }];
   const nodegroup = cluster.addNodegroupCapacity('Workers', { minSize: 0, maxSize: 10 });
-  berth.scheduleNodegroup(nodegroup, { replicas: 0, schedules, omitDesiredSize: true });`;
+  berth.scheduleNodegroup(nodegroup, { replicas: 0, schedules, omitDesiredSize: true });
+  berth.addNodegroup(cluster, 'BerthAdded', { nodegroup: { diskSize: 40 }, replicas: 0, schedules });`;
 
 /** Compiles the app in `project`, with `others` beside it. Returns its JavaScript. */
 export async function compileApp(project: string, others: readonly string[]): Promise<string> {
@@ -52,7 +53,7 @@ export async function compileApp(project: string, others: readonly string[]): Pr
   return readFileSync(join(project, 'app.js'), 'utf8');
 }
 
-/** Runs the compiled app in `project`. Returns the resources whose logical ids begin with `Berth`. */
+/** Runs the compiled app in `project`. Returns the resources whose logical ids contain `Berth`. */
 export async function resourcesOf(project: string, compiled: string): Promise<TemplateJson['Resources']> {
   const folder = join(project, 'existing');
   mkdirSync(folder);
@@ -62,5 +63,5 @@ export async function resourcesOf(project: string, compiled: string): Promise<Te
   const withoutDefault = (key: string, value: unknown): unknown => (key === 'ReturnData' && value ? undefined : value);
   const template = readFileSync(join(folder, 'out/Mine.template.json'), 'utf8');
   const { Resources }: TemplateJson = JSON.parse(template, withoutDefault);
-  return Object.fromEntries(Object.entries(Resources).filter(([id]) => id.startsWith('Berth')));
+  return Object.fromEntries(Object.entries(Resources).filter(([id]) => id.includes('Berth')));
 }

@@ -495,6 +495,8 @@ export const SCALER = {
   updateWarningSeconds: 30 * MINUTE,
   /** Default of the seconds that a buffer keeps nodes which it needs no more. Cluster-autoscaler's scale-down-unneeded-time. */
   holdDownSeconds: 10 * MINUTE,
+  /** The same after an object has moved to another group. CloudFormation deletes the old one only at the end of its update. */
+  replacementHoldSeconds: 60 * MINUTE,
   schedulesPerObject: 50,
   overridesPerObject: 100,
   /**

@@ -100,6 +100,15 @@ describe('a drain that a budget blocks', () => {
   });
 });
 
+it('a higher minimum is not taken for another autoscaler', async () => {
+  const bed = new ClusterBed();
+  await bed.pass();
+  bed.replicas = 3;
+  changeGroup(bed, { min: 3, desired: 3 });
+  await bed.pass();
+  expect(bed.condition('Degraded')?.status).toBe('False');
+});
+
 it('after three increases by another autoscaler, a group only grows for two hours', async () => {
   const bed = new ClusterBed();
   await bed.pass();

@@ -36,6 +36,20 @@ test('a group grows for its pods in one order, gives back empty nodes, and sleep
   expect(reports(bed).flatMap(({ status }) => status.degraded)).toEqual([]);
 });
 
+test('a replacement keeps its size for an hour, while the pods still run on the old group', async () => {
+  const bed = await started(4, daytime(1, 10), [web(12)]);
+  await bed.run(1);
+  const next = bed.world.outside.cluster().addNodegroup({ name: 'b', max: 12, desired: 4 }).group;
+  for (let minute = 0; minute < 3; minute++) bed.passMinute();
+  bed.put({ ...daytime(1, 10), config: { nodegroup: 'b' } });
+  await bed.run(1);
+  for (let minute = 0; minute < 57; minute++) bed.passMinute();
+  await bed.run(1);
+  expect([bed.status()?.effectiveTarget, next?.desired]).toEqual([4, 4]);
+  await bed.run(3);
+  expect(bed.status()?.effectiveTarget).toBe(1);
+});
+
 test('a group without nodes tries one, grows to maxReplicas, and then names that limit', async () => {
   const bed = await started(0, daytime(0, 3), [web(12)]);
   await bed.run(6);

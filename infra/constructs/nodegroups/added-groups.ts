@@ -44,7 +44,7 @@ export class AddedGroups extends Construct {
 
   /** Sets the sizes of a group, and then applies its object. Returns the construct that applies it. */
   add(nodegroup: eks.Nodegroup, sizes: GroupSizes, { name, manifest }: NodegroupObject): Construct {
-    // Both ids follow the object's name, so a group that only gets another id counts as a replacement.
+    // Both ids follow the object's name, so a group that gets another id under the same name counts as a replacement.
     const resource = new CustomResource(this, `Sizes-${name}`, {
       resourceType: 'Custom::BerthNodegroupSizes',
       serviceToken: this.#functionArn,

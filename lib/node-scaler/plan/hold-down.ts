@@ -1,3 +1,4 @@
+import { SCALER } from '../../settings/settings.ts';
 import { hasLasted } from '../state/annotations.ts';
 import type { BufferMemory } from '../state/memory.ts';
 import { type NodePool, nodesOf } from '../state/node-pool.ts';
@@ -12,10 +13,21 @@ type Asked = BufferMemory['asked'];
 export function holdsAbove(
   { nodes, most, seconds }: Readonly<Record<'nodes' | 'most' | 'seconds', number>>,
   asked: Asked | undefined,
-  { now }: PoolState,
+  state: PoolState,
   pool: NodePool,
 ): Asked {
-  return (asked ?? [{ nodes: nodesOf(pool, 'active').length + pool.pending, at: now }])
+  const { now } = state;
+  const holds = asked ?? [{ nodes: nodesOf(pool, 'active').length + pool.pending, at: now }];
+  const kept = hasChangedGroup(state)
+    ? holds.slice(0, 1).map((one) => ({ ...one, at: now, seconds: SCALER.replacementHoldSeconds }))
+    : holds;
+  return kept
     .map((one) => ({ ...one, nodes: Math.min(one.nodes, most) }))
-    .filter((one) => one.nodes > nodes && !hasLasted(one.at, seconds, now));
+    .filter((one) => one.nodes > nodes && !hasLasted(one.at, one.seconds ?? seconds, now));
+}
+
+/** The nodes of the new group look idle for as long as the work still runs on the old one. */
+function hasChangedGroup({ memory, spec }: PoolState): boolean {
+  const before = (memory?.lastValid?.spec.config as { readonly nodegroup?: unknown } | undefined)?.nodegroup;
+  return before !== undefined && spec.config.nodegroup !== undefined && before !== spec.config.nodegroup;
 }

@@ -19,9 +19,10 @@ function groupsOf({ group, spec }: PoolState, parts = group?.parts): [string, Gr
 
 function changesOf(state: PoolState) {
   const left = new Map(state.memory?.sizes?.desired);
-  return groupsOf(state).flatMap(([name, { desired, unmet = 0, steady }]) => {
+  return groupsOf(state).flatMap(([name, { desired, unmet = 0, steady, min }]) => {
     const [from, to] = [left.get(name), desired + unmet];
-    return steady && from !== undefined && from !== to ? [{ name, from, to }] : [];
+    // A higher minimum raises the desired capacity with it.
+    return steady && from !== undefined && to !== from && to !== Math.max(from, min) ? [{ name, from, to }] : [];
   });
 }
 

@@ -9,8 +9,8 @@ import { epochMs } from '../../schema.ts';
  */
 
 const buffer = z.object({
-  /** The numbers of nodes that were asked for within the hold-down: the largest and oldest first. */
-  asked: z.array(z.object({ nodes: z.int(), at: epochMs })),
+  /** The numbers of nodes that were asked for within the hold-down: the largest and oldest first. `seconds` replaces it. */
+  asked: z.array(z.object({ nodes: z.int(), at: epochMs, seconds: z.optional(z.int()) })),
   placesPerNode: z.optional(z.int().check(z.gte(1))),
   /** Since when the buffer has had too few places. */
   shortSince: z.optional(epochMs),

@@ -109,7 +109,8 @@ test('the five steps of the page take a group from 0 to 10 and back, without Ago
   const budget = '/apis/policy/v1/namespaces/default/poddisruptionbudgets/web/status';
   await client.ask(patch(budget, MERGE, { status: { observedGeneration: 1, disruptionsAllowed: 0 } }));
   now = (now + 27 * 60_000) as EpochMs;
-  await pass(6);
+  // Five of these minutes are the loadBalancerSeconds of the example.
+  await pass(11);
   expect(await size(), JSON.stringify((await client.ask(pools)).body.items[0].status)).toEqual([1, 1]);
   await pass(12);
   expect(await size()).toEqual([0, 0]);

@@ -114,6 +114,7 @@ it.each<[string, Partial<Situation>, object]>([
     { ...stopping, sighting: { is: 'exited', status: 0 } },
     { do: 'finish', end: stopped },
   ],
+  ['reports an exit code', { sighting: { is: 'exited', status: 3 } }, { end: { state: 'failed', exitCode: 3 } }],
   [
     'does not call a task complete that a restart has ended',
     { sighting: { is: 'exited', status: 0, interruption: 'Docker was restarted' } },

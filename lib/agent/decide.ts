@@ -75,8 +75,13 @@ export function nextStep(situation: Situation): Step {
 
 function endOf({ status, interruption, isOutOfMemory }: Extract<Sighting, { is: 'exited' }>): End {
   if (interruption) return { state: 'shutdown', message: `${interruption} (exit status ${status})` };
-  if (isOutOfMemory && status !== 0) return { state: 'failed', message: `out of memory (exit status ${status})` };
-  return { state: status === 0 ? 'complete' : 'failed', message: `exit status ${status}` };
+  const message = isOutOfMemory && status !== 0 ? `out of memory (exit status ${status})` : `exit status ${status}`;
+  // A damaged status file gives no number, and the client would refuse the whole message.
+  return {
+    state: status === 0 ? 'complete' : 'failed',
+    message,
+    ...(Number.isInteger(status) && { exitCode: status }),
+  };
 }
 
 function stopOf({ record, isLeaving }: Situation): End | undefined {

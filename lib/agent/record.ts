@@ -5,6 +5,8 @@ import type { Template } from '../model/template.ts';
 export interface End {
   readonly state: 'complete' | 'shutdown' | 'failed' | 'rejected';
   readonly message: string;
+  /** Set if the task has exited by itself. */
+  readonly exitCode?: number;
   /** The masked end of the output of a task that has failed. */
   readonly lastLines?: string;
 }

@@ -16,6 +16,11 @@ export const plannedPlacementSchema = objectOf({
    * rejects with `slot-taken`. It costs a query. Default: the slot is not checked.
    */
   replaces: z.optional(z.nullable(taskId)),
+  /**
+   * True if the slot must have no task with this id, live or ended. Otherwise the node rejects with `task-conflict`.
+   * Default false: a live task with this id on this node is updated in place.
+   */
+  ifNew: z.optional(flag),
 });
 
 export const stopSchema = objectOf({

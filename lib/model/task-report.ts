@@ -12,6 +12,8 @@ export interface StateReport {
   readonly reportedAt?: EpochMs | undefined;
   /** With an end: for how long the agent knows the task to have been running. */
   readonly ranSeconds?: number | undefined;
+  /** With an end: the exit status of the task's process. */
+  readonly exitCode?: number | undefined;
   /** The place of the report in its message. */
   readonly place?: number;
 }
@@ -33,7 +35,7 @@ export type ReportDecision =
  */
 export function decideReport(
   task: Task,
-  { state, message, reportedAt, ranSeconds, place }: StateReport,
+  { state, message, reportedAt, ranSeconds, exitCode, place }: StateReport,
   now: EpochMs,
 ): ReportDecision {
   if (isTerminal(task.state) || compareStates(state, task.state) <= 0) return { kind: 'unchanged' };
@@ -48,6 +50,7 @@ export function decideReport(
     message,
     reportedAt,
     appliedPlace: place,
+    ...(isTerminal(state) && exitCode !== undefined && { exitCode }),
   };
   return { kind: 'write', image, exchange: release ? { gives: [holdingOf(task)], takes: [] } : undefined };
 }

@@ -1,7 +1,7 @@
 import * as z from 'zod/mini';
 import type { NodeId, PoolName, ServiceId, TaskId } from '../ids.ts';
 import { evalId, isId, planId, poolName, taskId } from '../ids.ts';
-import { epochMs, objectOf } from '../schema.ts';
+import { epochMs, integer, objectOf } from '../schema.ts';
 import { place, placementSchema } from './placement.ts';
 import { DESIRED_STATES, isTerminal, TASK_STATES } from './task-states.ts';
 
@@ -82,6 +82,9 @@ export function placeOfSlot(key: string): SlotPlace | undefined {
 
 const slotKey = z.string().check(z.minLength(1)) as unknown as z.ZodMiniType<SlotKey, SlotKey>;
 
+/** Windows has unsigned 32-bit statuses, and Python gives a signal as a negative number. */
+export const exitCode = integer(-(2 ** 31), 2 ** 32 - 1);
+
 /** A task as it is stored: one run of a slot on a node. */
 export const taskSchema = objectOf({
   ...placementSchema.shape,
@@ -113,6 +116,8 @@ export const taskSchema = objectOf({
   preemptedBy: z.optional(taskId),
   /** The agent's message about the current state. */
   message: z.optional(z.string()),
+  /** The exit status of its process, if the agent has reported one with the task's end. */
+  exitCode: z.optional(exitCode),
 });
 export type Task = z.output<typeof taskSchema>;
 

@@ -123,7 +123,7 @@ function ended(before: Task, order: Stop | Preemption, { stopRelease, now }: Cir
 
 function newTask(order: PlannedPlacement, { plan, pool, now }: Circumstances): Task {
   const { planId, evalId, priority } = plan;
-  const { replaces: _checked, desiredState = 'running', ...placement } = order;
+  const { replaces: _checked, ifNew: _alsoChecked, desiredState = 'running', ...placement } = order;
   // V8 builds an object several times faster if a spread comes last.
   return {
     slotKey: slotKeyOf(pool.pool, order),
@@ -148,7 +148,14 @@ function newTask(order: PlannedPlacement, { plan, pool, now }: Circumstances): T
 /** An update in place replaces everything that a placement says, also the fields that it leaves out. */
 function updated(before: Task, order: PlannedPlacement, { plan, now }: Circumstances): Task {
   const { evalId, priority } = plan;
-  const { replaces: _checked, desiredState = 'running', payload, toleratesDrain, ...placement } = order;
+  const {
+    replaces: _checked,
+    ifNew: _alsoChecked,
+    desiredState = 'running',
+    payload,
+    toleratesDrain,
+    ...placement
+  } = order;
   return { ...withDesired(before, desiredState, now), ...placement, payload, toleratesDrain, evalId, priority };
 }
 

@@ -1,8 +1,7 @@
-import type { NodeId } from '../ids.ts';
 import { type Account, type Exchange, type Holding, isSchedulable } from '../model/account.ts';
 import { type Misfit, misfitOf } from '../model/fit.ts';
 import { differenceOf, holdingOf } from '../model/holding.ts';
-import { nodesOf, type Plan } from '../model/plan.ts';
+import { nodesOf, type Plan, type PlannedPlacement } from '../model/plan.ts';
 import { isLive, type Task } from '../model/task.ts';
 import { isTerminal } from '../model/task-states.ts';
 import { endingOf } from './carry-out.ts';
@@ -40,7 +39,7 @@ export function partsOf(state: WorkingState, plan: Plan): NodePart[] {
   for (const [entry, order] of plan.placements.entries()) {
     const part = parts.get(order.nodeId);
     const task = tasks.get(order);
-    if (!task || conflictOf(task, order.nodeId)) {
+    if (!task || conflictOf(task, order)) {
       part?.takes.push({ operation: { do: 'place', entry }, order, task, holding: holdingOf(order) });
       continue;
     }
@@ -81,14 +80,15 @@ function isSomething({ resources, claims }: Holding): boolean {
   return claims.length > 0 || Object.keys(resources).length > 0;
 }
 
-function taskConflict({ nodeId, takes }: NodePart): Rejection | undefined {
-  const message = takes.map(({ task }) => task && conflictOf(task, nodeId)).find(Boolean);
+function taskConflict({ takes }: NodePart): Rejection | undefined {
+  const message = takes.map(({ task, order }) => task && conflictOf(task, order)).find(Boolean);
   return message === undefined ? undefined : { code: 'task-conflict', message };
 }
 
-/** The reason why a placement on `node` cannot update the existing `task` in place. */
-function conflictOf(task: Task, node: NodeId): string | undefined {
-  if (task.nodeId !== node)
+/** The reason why a placement cannot update the existing `task` in place. */
+function conflictOf(task: Task, { nodeId, ifNew }: PlannedPlacement): string | undefined {
+  if (ifNew) return `task ${task.taskId} already exists on node ${task.nodeId}, and the placement has ifNew`;
+  if (task.nodeId !== nodeId)
     return `task ${task.taskId} is on node ${task.nodeId}; a task never moves, so place a new one`;
   if (isLive(task)) return undefined;
   return `task ${task.taskId} is ${isTerminal(task.state) ? task.state : 'stopped'}; a task is never run again, so place a new one`;

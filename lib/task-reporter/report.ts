@@ -4,6 +4,7 @@ import { imageVolumes } from '../model/image-volumes.ts';
 import { NODE_STATUSES, nodeSpecSchema } from '../model/node.ts';
 import { place } from '../model/placement.ts';
 import { imageDigest } from '../model/release.ts';
+import { exitCode } from '../model/task.ts';
 import { epochMs, integer, listOf, objectOf, oneOf, text } from '../schema.ts';
 import { LAST_LINES, REPORTER } from '../settings/reporter.ts';
 
@@ -35,6 +36,8 @@ export const taskReportSchema = objectOf({
   reportedAt: z.optional(epochMs),
   /** With an end: for how many seconds the task is known to have been `running`. It counts if the report is late. */
   ranSeconds: z.optional(integer(0, Number.MAX_SAFE_INTEGER)),
+  /** With an end: the exit status of the task's process. It is stored on the task, and decides nothing. */
+  exitCode: z.optional(exitCode),
   /** The reason, for people to read. At most 400 characters. */
   message: z.optional(text(0, MESSAGE_LENGTH)),
   /** The registry's digest of the image that was pulled for a task of the scheduler. The first one of a release is kept. */

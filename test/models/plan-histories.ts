@@ -59,7 +59,7 @@ function randomNode(dice: Dice, pool: string, nodeId: string): NodeSpec {
   });
 }
 
-const RARE = ['gpu', 'ports', 'cores', 'devices', 'volumes', 'replaces', 'preemptions', 'fences'] as const;
+const RARE = ['gpu', 'ports', 'cores', 'devices', 'volumes', 'replaces', 'ifNew', 'preemptions', 'fences'] as const;
 
 /** Draws if a rare feature is used. Each history has two favourites, so that their uses meet each other. */
 type Uses = (feature: (typeof RARE)[number]) => boolean;
@@ -84,6 +84,7 @@ function randomPlacement(dice: Dice, uses: Uses, place: Place): Placed {
     devices: uses('devices') ? [dice.pick(['d0', 'd1'])] : [],
     volumes: uses('volumes') ? [volume()] : [],
     toleratesDrain: dice.oneIn(5),
+    ifNew: uses('ifNew') ? !dice.oneIn(4) : undefined,
   };
 }
 

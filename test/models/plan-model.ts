@@ -89,6 +89,7 @@ function rejectionOf(round: Round, id: string, placed: readonly PlannedPlacement
   if (node.isDown) return uncounted('node-down');
   const existing = placed.flatMap((placement) => model.tasks.get(keyOf(placement)) ?? []);
   if (existing.some((task) => !isLive(task) || task.placement.nodeId !== id)) return uncounted('task-conflict');
+  if (placed.some((one) => one.ifNew && model.tasks.has(keyOf(one)))) return uncounted('task-conflict');
   const added = placed.filter((placement) => !model.tasks.has(keyOf(placement)));
   if (added.some(({ toleratesDrain }) => !node.eligible || (node.drain && !toleratesDrain)))
     return uncounted('node-ineligible');

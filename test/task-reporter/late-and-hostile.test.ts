@@ -68,3 +68,17 @@ it('a payload with characters that SQS rejects reaches its agent', async () => {
   await p.apply({ placements: [{ ...ref(1), payload: '\uFFFE\uFFFF' }] });
   expect((await bed.berth.tasksOf(p.pool, 'n1')).run).toMatchObject([{ payload: '\uFFFE\uFFFF' }]);
 });
+
+it('a task keeps the exit code of its first end, and a report with an unusable one still counts', async () => {
+  const p = await newPool(bed);
+  await p.place([1, 2, 3]);
+  const report = (slot: number, state: string, exitCode: unknown) => ({ ...taskReport(slot, state), exitCode });
+  await p.send('n1', [report(1, 'complete', 0), report(2, 'failed', 'three'), report(3, 'running', 1)]);
+  await p.send('n1', [report(1, 'failed', 9)]);
+  const { tasks } = await bed.berth.tasksByService(p.pool, 'web');
+  expect(tasks.map(({ state, exitCode }) => `${state} ${exitCode}`).sort()).toEqual([
+    'complete 0',
+    'failed undefined',
+    'running undefined',
+  ]);
+});

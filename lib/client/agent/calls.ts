@@ -22,7 +22,7 @@ export type TaskRefInput = z.input<typeof taskRefSchema>;
 /** The new state of a task; optionally the reason (400 characters) and the agent's own time (milliseconds since 1970). */
 export type TaskReportInput = Pick<
   Extract<ReportInput, { kind: 'task' }>,
-  'state' | 'message' | 'reportedAt' | 'ranSeconds' | 'imageDigest' | 'imageVolumes' | 'lastLines'
+  'state' | 'message' | 'reportedAt' | 'ranSeconds' | 'exitCode' | 'imageDigest' | 'imageVolumes' | 'lastLines'
 >;
 
 export interface ReportOptions {

@@ -79,6 +79,7 @@ export const ITEMS = {
     planId: z.string(),
     preemptedBy: z.optional(z.string()),
     message: z.optional(z.string()),
+    exitCode: z.optional(z.int()),
     createdAt: z.int(),
     appliedAt: z.int(),
   }),

@@ -5,7 +5,7 @@
  *   . ./berth.env && npm run example      in another; any number at once (npm run example -- TASKS, default 12)
  */
 import { ulid } from 'ulid';
-import { type Berth, connect, type NodeView, type PoolSnapshot, RetryError } from '../lib/client/index.ts';
+import { type Berth, connect, type PoolSnapshot, RetryError, SnapshotPlanner } from '../lib/client/index.ts';
 
 const POOL = 'example';
 const SERVICE = 'web';
@@ -20,37 +20,23 @@ async function registerCluster(berth: Berth): Promise<void> {
   await berth.registerNodes(nodes);
 }
 
-/**
- * Best fit: the node with the least free cpu among those with enough. The tasks of this plan already count as placed.
- */
-function choose(nodes: readonly NodeView[], planned: ReadonlyMap<string, number>): NodeView | undefined {
-  const left = ({ nodeId, free }: NodeView, name: 'cpu' | 'memory') =>
-    (free[name] ?? 0) - (planned.get(nodeId) ?? 0) * NEED[name];
-  return nodes
-    .filter((node) => node.schedulable && left(node, 'cpu') >= NEED.cpu && left(node, 'memory') >= NEED.memory)
-    .sort((a, b) => left(a, 'cpu') - left(b, 'cpu'))[0];
-}
-
 async function placeAll(berth: Berth, tasks: number): Promise<Map<number, string>> {
   const placed = new Map<number, string>();
   let waiting = Array.from({ length: tasks }, (_, slot) => slot);
   let view: PoolSnapshot = await berth.snapshot(POOL);
   while (waiting.length > 0) {
-    const planned = new Map<string, number>();
-    const placements = waiting.slice(0, PER_PLAN).flatMap((slot) => {
-      const node = choose(view.nodes, planned);
-      if (!node) return [];
-      planned.set(node.nodeId, (planned.get(node.nodeId) ?? 0) + 1);
-      // A task id is used once. A task never runs again; its successor in the slot gets a new id.
-      return [{ taskId: ulid(), serviceId: SERVICE, slot, nodeId: node.nodeId, resources: NEED }];
-    });
-    if (placements.length === 0) throw new Error(`no node of pool ${POOL} has room for another task`);
+    const planner = new SnapshotPlanner(view);
+    // A task id is used once. A task never runs again; its successor in the slot gets a new id.
+    for (const slot of waiting.slice(0, PER_PLAN)) {
+      planner.place({ taskId: ulid(), serviceId: SERVICE, slot, resources: NEED });
+    }
+    const plan = planner.plan();
+    if (plan.placements.length === 0) throw new Error(`no node of pool ${POOL} has room for another task`);
 
-    const plan = { planId: ulid(), pool: POOL, snapshotIndex: view.index, placements };
     const result = await berth.submit(plan);
     if (result.status === 'invalid' || result.status === 'expired') throw new Error(JSON.stringify(result));
     const rejected = new Map(result.rejectedNodes.map(({ nodeId, message }) => [nodeId as string, message]));
-    for (const { taskId, slot, nodeId } of placements)
+    for (const { taskId, slot = 0, nodeId } of plan.placements)
       if (!rejected.has(nodeId)) placed.set(slot, `${nodeId} ${taskId}`);
     for (const [node, why] of rejected) console.log(`  ${node} rejected: ${why}`);
     console.log(`plan ${plan.planId} ${result.status} at index ${result.index}, ${placed.size} of ${tasks} placed`);

@@ -4,6 +4,7 @@ import { type NodeSpec, nodeSpecSchema } from '../../lib/model/node.ts';
 import { type Plan, planSchema } from '../../lib/model/plan.ts';
 import { isTerminal, type TaskState } from '../../lib/model/task-states.ts';
 import type { DemoClient } from '../worker/cluster.ts';
+import { emptyNode } from './views.ts';
 
 type Placement = Plan['placements'][number];
 
@@ -92,13 +93,10 @@ export function fakeCluster() {
       const index = indexes.get(pool) ?? 0;
       const own = [...nodes.values()].filter(({ spec }) => spec.pool === pool);
       const copies = own.map(({ spec, free, claims }) => ({
-        nodeId: spec.nodeId,
-        schedulable: true,
+        ...emptyNode(spec),
         capacity: { ...spec.capacity, 'max-tasks': spec.maxTasks ?? 1_000 },
         free: { ...free },
         claims: new Map(claims),
-        withdrawn: new Set(),
-        labels: spec.labels,
       }));
       await turn();
       return { pool, index, nodes: copies };

@@ -1,9 +1,8 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { emptyView } from '../testing/views.ts';
+import { bestFitOf, emptyView } from '../testing/views.ts';
 import { takenBy } from '../workload/berth-terms.ts';
 import type { TaskNeed, WorkloadNode } from '../workload/workload.ts';
-import { bestFit } from './best-fit.ts';
 import type { View } from './view.ts';
 
 const first = { fraction: () => 0 };
@@ -20,7 +19,7 @@ const whole = (gpus: number, more: Partial<TaskNeed> = {}) => need({ gpus, gpuMi
 const share = (gpuMilli: number, more: Partial<TaskNeed> = {}) => need({ gpus: 1, gpuMilli, ...more });
 
 function placed(view: View, tasks: readonly TaskNeed[]) {
-  return bestFit(view, tasks, first).decisions.map(({ nodeId, gpus }) => [nodeId, ...gpus]);
+  return bestFitOf(view, tasks, first).decisions.map(({ nodeId, gpus }) => [nodeId, ...gpus]);
 }
 
 describe('a task goes', () => {
@@ -40,7 +39,7 @@ describe('a task goes', () => {
 
   test('to a node that it fills exactly, which then has no room for another one', () => {
     const view = emptyView([node('one', { cpuMilli: 1_000, memoryMib: 1_000, gpus: 1 })]);
-    const { decisions, waiting } = bestFit(view, [whole(1), need({ cpuMilli: 1, memoryMib: 0 })], first);
+    const { decisions, waiting } = bestFitOf(view, [whole(1), need({ cpuMilli: 1, memoryMib: 0 })], first);
     expect(decisions).toHaveLength(1);
     expect(waiting).toEqual([need({ cpuMilli: 1, memoryMib: 0 })]);
   });
@@ -48,7 +47,7 @@ describe('a task goes', () => {
   test('only to a node with one of its models', () => {
     const view = emptyView([node('a', { gpus: 1, model: 'T4' }), node('b', { gpus: 8, model: 'G2' })]);
     expect(placed(view, [share(500, { models: ['V100', 'G2'] })])).toEqual([['b', 0]]);
-    expect(bestFit(view, [share(500, { models: ['V100'] })], first).waiting).toHaveLength(1);
+    expect(bestFitOf(view, [share(500, { models: ['V100'] })], first).waiting).toHaveLength(1);
   });
 });
 
@@ -69,18 +68,18 @@ describe('GPUs', () => {
       node('a', { gpus: 8, model: 'G2' }),
       node('b', { gpus: 1, cpuMilli: 2_000, model: 'T4' }),
     ]);
-    const { view } = bestFit(shared, [share(500, { models: ['G2'] })], first);
+    const { view } = bestFitOf(shared, [share(500, { models: ['G2'] })], first);
     expect(placed(view, [share(400)])).toEqual([['a', 0]]);
   });
 
   test('whole GPUs are taken where GPUs are whole', () => {
     const empty = emptyView([node('a', { gpus: 4, model: 'A' }), node('b', { gpus: 4, model: 'B' })]);
-    const { view } = bestFit(empty, [share(500, { models: ['A'] })], first);
+    const { view } = bestFitOf(empty, [share(500, { models: ['A'] })], first);
     expect(placed(view, [whole(2)])).toEqual([['b', 0, 1]]);
   });
 
   test('shares and whole GPUs never meet', () => {
-    const { decisions, waiting } = bestFit(
+    const { decisions, waiting } = bestFitOf(
       emptyView([node('n', { gpus: 2 })]),
       [share(100), whole(2), whole(1), share(950)],
       first,
@@ -92,7 +91,7 @@ describe('GPUs', () => {
 
 test('takes the first of equal nodes from the start of the search', () => {
   const view = emptyView([node('a'), node('b'), node('c'), node('large', { cpuMilli: 64_000 })]);
-  const chosen = (fraction: number) => bestFit(view, [need()], { fraction: () => fraction }).decisions[0]?.nodeId;
+  const chosen = (fraction: number) => bestFitOf(view, [need()], { fraction: () => fraction }).decisions[0]?.nodeId;
   expect([chosen(0), chosen(0.25), chosen(0.5), chosen(0.75)]).toEqual(['a', 'b', 'c', 'a']);
 });
 
@@ -103,14 +102,14 @@ test('compares at most `candidates` nodes that have room', () => {
     node('b', { cpuMilli: 9_000 }),
     node('c', { cpuMilli: 2_000 }),
   ]);
-  const chosen = (candidates: number) => bestFit(view, [need()], { ...first, candidates }).decisions[0]?.nodeId;
+  const chosen = (candidates: number) => bestFitOf(view, [need()], { ...first, candidates }).decisions[0]?.nodeId;
   expect([chosen(1), chosen(2), chosen(3)]).toEqual(['a', 'b', 'c']);
 });
 
 test('does not change its view', () => {
   const view = emptyView([node('n', { gpus: 2 })]);
   const before = structuredClone(view);
-  bestFit(view, [whole(1), share(5), need()], first);
+  bestFitOf(view, [whole(1), share(5), need()], first);
   expect(view).toEqual(before);
 });
 
@@ -140,7 +139,7 @@ test('never gives a node more than it has, for any nodes and tasks', () => {
       fc.double({ min: 0, max: 0.999, noNaN: true }),
       (kinds, tasks, fraction) => {
         const nodes = kinds.map((kind, at) => ({ name: `n${at}`, ...kind }));
-        const { decisions, waiting } = bestFit(emptyView(nodes), tasks, {
+        const { decisions, waiting } = bestFitOf(emptyView(nodes), tasks, {
           fraction: () => fraction,
           candidates: 1 + Math.floor(fraction * 4),
         });

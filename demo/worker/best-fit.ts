@@ -1,5 +1,13 @@
+import type { SnapshotPlanner } from '../../lib/client/index.ts';
+import { takenBy } from '../workload/berth-terms.ts';
 import { isShare, type TaskNeed, WHOLE_GPU } from '../workload/workload.ts';
-import { chooseGpus, fitsView, type NodeRoom, take, type View } from './view.ts';
+import { chooseGpus, fitsView, type NodeRoom, roomOf, type View } from './view.ts';
+
+interface NamedNeed extends TaskNeed {
+  readonly name: string;
+  readonly serviceId: string;
+  readonly slot: number;
+}
 
 /** The node that a task should go to. */
 export interface Decision<T extends TaskNeed = TaskNeed> {
@@ -37,9 +45,14 @@ const SHARED_NEIGHBOUR = 0.25;
  * Places tasks one after the other on the node with the lowest score. The score is that of the best-fit policy in Weng et
  * al., "Beware of Fragmentation" (USENIX ATC 2023), 6.1: the cpu, memory and GPUs that would be left, each as a part of the
  * largest node's. Two more terms avoid fragmentation: they keep whole GPUs from shares, and shared GPUs from tasks that take
- * whole ones. So a task without a GPU goes to a node without GPUs first.
+ * whole ones. So a task without a GPU goes to a node without GPUs first. `planner` has the nodes of `view`, and gets the tasks.
  */
-export function bestFit<T extends TaskNeed>(view: View, tasks: readonly T[], options: BestFitOptions): BestFit<T> {
+export function bestFit<T extends NamedNeed>(
+  planner: SnapshotPlanner,
+  view: View,
+  tasks: readonly T[],
+  options: BestFitOptions,
+): BestFit<T> {
   const rooms = [...view];
   const scale = scaleOf(view);
   const start = Math.floor(options.fraction() * rooms.length);
@@ -49,13 +62,15 @@ export function bestFit<T extends TaskNeed>(view: View, tasks: readonly T[], opt
   for (const task of tasks) {
     const at = bestNode(rooms, task, { scale, start, candidates });
     const room = rooms[at];
-    if (room === undefined) {
+    const gpus = room ? chooseGpus(room, task) : [];
+    const { name: taskId, serviceId, slot } = task;
+    const node = room && planner.place({ taskId, serviceId, slot, nodeId: room.nodeId, ...takenBy(task, gpus) });
+    if (node === undefined) {
       waiting.push(task);
       continue;
     }
-    const gpus = chooseGpus(room, task);
-    rooms[at] = take(room, task, gpus);
-    decisions.push({ task, nodeId: room.nodeId, gpus });
+    rooms[at] = roomOf(node);
+    decisions.push({ task, nodeId: node.nodeId, gpus });
   }
   return { decisions, waiting, view: rooms };
 }

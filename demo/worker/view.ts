@@ -1,10 +1,13 @@
+import type { NodeView } from '../../lib/client/index.ts';
 import { deviceKey, FREE } from '../../lib/model/claims.ts';
-import { amountOf, type Resources } from '../../lib/model/resources.ts';
+import { amountOf, TASKS_RESOURCE, UNLIMITED_TASKS } from '../../lib/model/resources.ts';
 import { gpuDevice, gpuResource, MODEL_LABEL } from '../workload/berth-terms.ts';
 import { isShare, type TaskNeed, WHOLE_GPU } from '../workload/workload.ts';
 
 /** The resources of a node that a worker believes to be free. Never changed in place. */
 export interface NodeRoom {
+  /** The node for the planner. */
+  readonly node: NodeView;
   readonly nodeId: string;
   readonly model: string;
   /** Thousandths of a core. */
@@ -32,33 +35,26 @@ export interface GpuTotals {
 /** A worker's view of a pool: the nodes that take placements. */
 export type View = readonly NodeRoom[];
 
-/** The fields of a node in the client's snapshot that a view needs. */
-export interface NodeFacts {
-  readonly nodeId: string;
-  readonly schedulable: boolean;
-  readonly capacity: Resources;
-  readonly free: Resources;
-  /** Holder of each claim; `FREE` for a device that no task has. */
-  readonly claims: ReadonlyMap<string, string>;
-  /** Claims that no task can get, because the device is unhealthy or gone. */
-  readonly withdrawn: ReadonlySet<string>;
-  readonly labels: Readonly<Record<string, string>>;
-}
-
 /** Snapshots share the nodes that have not changed. */
-const rooms = new WeakMap<NodeFacts, NodeRoom>();
+const rooms = new WeakMap<NodeView, NodeRoom>();
 
-export function viewOf(nodes: readonly NodeFacts[]): View {
+export function viewOf(nodes: readonly NodeView[]): View {
   return nodes
     .filter(({ schedulable }) => schedulable)
     .map((node) => {
-      const room = rooms.get(node) ?? roomOf(node);
+      const room = rooms.get(node) ?? roomOf(withoutTaskLimit(node));
       rooms.set(node, room);
       return room;
     });
 }
 
-function roomOf({ nodeId, capacity, free, claims, withdrawn, labels }: NodeFacts): NodeRoom {
+/** The demo's workers overlook this limit on purpose. Otherwise the planner would avoid the bad nodes, which show the tracker. */
+function withoutTaskLimit(node: NodeView): NodeView {
+  return { ...node, free: { ...node.free, [TASKS_RESOURCE]: UNLIMITED_TASKS } };
+}
+
+export function roomOf(node: NodeView): NodeRoom {
+  const { nodeId, capacity, free, claims, withdrawn, labels } = node;
   const gpus: number[] = [];
   for (let gpu = 0; amountOf(capacity, gpuResource(gpu)) > 0; gpu += 1) {
     const key = deviceKey(gpuDevice(gpu));
@@ -67,7 +63,7 @@ function roomOf({ nodeId, capacity, free, claims, withdrawn, labels }: NodeFacts
   }
   const model = labels[MODEL_LABEL] ?? '';
   const [cpuMilli, memoryMib] = [amountOf(free, 'cpu'), amountOf(free, 'memory')];
-  return { nodeId, model, cpuMilli, memoryMib, gpus, totals: totalsOf(gpus) };
+  return { node, nodeId, model, cpuMilli, memoryMib, gpus, totals: totalsOf(gpus) };
 }
 
 function totalsOf(gpus: readonly number[]): GpuTotals {
@@ -84,7 +80,7 @@ function totalsOf(gpus: readonly number[]): GpuTotals {
   return totals;
 }
 
-/** True if the node has room for the task. */
+/** True if the node is a candidate for the task. The planner can only check a node once its GPUs are chosen. */
 export function fitsView(room: NodeRoom, need: TaskNeed): boolean {
   return (
     need.cpuMilli <= room.cpuMilli &&
@@ -112,18 +108,4 @@ export function chooseGpus(room: NodeRoom, need: TaskNeed): readonly number[] {
     if (free >= need.gpuMilli && free < least) [best, least] = [gpu, free];
   });
   return [best];
-}
-
-/** The node after the task has taken these GPUs, and its cpu and memory. */
-export function take(room: NodeRoom, need: TaskNeed, taken: readonly number[]): NodeRoom {
-  const gpus =
-    taken.length === 0 ? room.gpus : room.gpus.map((free, gpu) => (taken.includes(gpu) ? free - need.gpuMilli : free));
-  return {
-    nodeId: room.nodeId,
-    model: room.model,
-    cpuMilli: room.cpuMilli - need.cpuMilli,
-    memoryMib: room.memoryMib - need.memoryMib,
-    gpus,
-    totals: totalsOf(gpus),
-  };
 }

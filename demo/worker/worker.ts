@@ -1,6 +1,6 @@
-import type { PlanInput, PlanResult } from '../../lib/client/index.ts';
+import { type PlanResult, SnapshotPlanner } from '../../lib/client/index.ts';
 import { BerthError } from '../../lib/errors.ts';
-import { takenBy } from '../workload/berth-terms.ts';
+import type { PoolName } from '../../lib/ids.ts';
 import { type Random, shuffled } from '../workload/random.ts';
 import { type BestFit, bestFit, type Decision } from './best-fit.ts';
 import type { DemoClient } from './cluster.ts';
@@ -74,7 +74,7 @@ export class Worker {
   }
 
   async #place(tasks: readonly PendingTask[]): Promise<void> {
-    const { queue, watch, cluster, signal, onResult } = this.#options;
+    const { name, queue, watch, cluster, signal, onResult } = this.#options;
     const index = Math.max(this.#knownIndex - MAX_LAG, ...tasks.map(({ refreshIndex }) => refreshIndex));
     await this.#look(index);
     let fit = this.#fit(tasks);
@@ -84,7 +84,9 @@ export class Worker {
     }
     queue.wait(fit.waiting);
     if (fit.decisions.length === 0) return;
-    const result = await cluster.submit(this.#planOf(fit.decisions), { signal, timeoutMs: RESULT_TIMEOUT_MS });
+    this.#plans += 1;
+    const plan = fit.planner.plan({ planId: `${name}-${this.#plans}` });
+    const result = await cluster.submit(plan, { signal, timeoutMs: RESULT_TIMEOUT_MS });
     if (result.status === 'invalid' || result.status === 'expired') throw new UnexpectedResultError(result);
     this.#knownIndex = Math.max(this.#knownIndex, result.index);
     const rejected = new Set<string>(result.rejectedNodes.map(({ nodeId }) => nodeId));
@@ -109,25 +111,11 @@ export class Worker {
     this.#view = shuffled(sight.view, random);
   }
 
-  #fit(tasks: readonly PendingTask[]): BestFit<PendingTask> {
-    const candidates = Math.max(COMPARED_LEAST, Math.ceil(this.#view.length * COMPARED_PART));
-    return bestFit(this.#view, tasks, { fraction: this.#options.random.fraction, candidates });
-  }
-
-  #planOf(decisions: readonly Decision<PendingTask>[]): PlanInput {
-    const { name, pool } = this.#options;
-    this.#plans += 1;
-    return {
-      planId: `${name}-${this.#plans}`,
-      pool,
-      snapshotIndex: this.#sight?.index ?? 0,
-      placements: decisions.map(({ task, nodeId, gpus }) => ({
-        taskId: task.name,
-        serviceId: task.serviceId,
-        slot: task.slot,
-        nodeId,
-        ...takenBy(task, gpus),
-      })),
-    };
+  #fit(tasks: readonly PendingTask[]): BestFit<PendingTask> & { readonly planner: SnapshotPlanner } {
+    const { pool, random } = this.#options;
+    const nodes = this.#view.map(({ node }) => node);
+    const planner = new SnapshotPlanner({ pool: pool as PoolName, index: this.#sight?.index ?? 0, nodes });
+    const candidates = Math.max(COMPARED_LEAST, Math.ceil(nodes.length * COMPARED_PART));
+    return { planner, ...bestFit(planner, this.#view, tasks, { fraction: random.fraction, candidates }) };
   }
 }

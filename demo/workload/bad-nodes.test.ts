@@ -1,6 +1,5 @@
 import { expect, test } from 'vitest';
-import { emptyView } from '../testing/views.ts';
-import { bestFit } from '../worker/best-fit.ts';
+import { bestFitOf, emptyView } from '../testing/views.ts';
 import { badNodesFor, nodeSpecsOf, renamed, TASKS_PER_BAD_NODE, withBadNodes } from './bad-nodes.ts';
 import { generateWorkload } from './generate.ts';
 import { WorkloadFileError } from './problems.ts';
@@ -13,11 +12,11 @@ test('workers choose the bad node for all of its tasks, wherever their search be
   const view = emptyView(withBadNodes(PLAIN, badNodes).nodes);
   for (const { node, good, tasks } of badNodes) {
     for (const fraction of [0, 0.3, 0.999]) {
-      const { decisions } = bestFit(view, tasks, { fraction: () => fraction, candidates: 8 });
+      const { decisions } = bestFitOf(view, tasks, { fraction: () => fraction, candidates: 8 });
       expect(decisions.map(({ nodeId }) => nodeId)).toEqual(Array(TASKS_PER_BAD_NODE).fill(node.name));
     }
     const without = view.filter(({ nodeId }) => nodeId !== node.name);
-    const { decisions } = bestFit(without, tasks, { fraction: () => 0, candidates: 8 });
+    const { decisions } = bestFitOf(without, tasks, { fraction: () => 0, candidates: 8 });
     expect(decisions.map(({ nodeId }) => nodeId)).toEqual(Array(TASKS_PER_BAD_NODE).fill(good.name));
   }
 });

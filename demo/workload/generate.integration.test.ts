@@ -2,8 +2,7 @@ import { expect, test } from 'vitest';
 import { nodeSpecSchema } from '../../lib/model/node.ts';
 import { placementSchema } from '../../lib/model/placement.ts';
 import { sized } from '../../test/support/tries.ts';
-import { emptyView } from '../testing/views.ts';
-import { bestFit } from '../worker/best-fit.ts';
+import { bestFitOf, emptyView } from '../testing/views.ts';
 import { nodeSpecOf, takenBy } from './berth-terms.ts';
 import { GENERATED_NODES, GENERATED_TASKS, generateWorkload } from './generate.ts';
 import { findUnplaceable } from './unplaceable.ts';
@@ -54,7 +53,7 @@ test.each(SEEDS)('seed %i fills the cluster at times, so that some tasks have to
   const unplaceable = new Set(findUnplaceable(tasks, nodes).map(({ task }) => task));
   const running = (at: number) => tasks.filter((task) => !unplaceable.has(task) && task.arrival <= at && at < task.end);
   const busiest = Array.from({ length: 24 }, (_, hour) => running((2 * 24 + 6 + hour) * 3_600));
-  const waiting = busiest.map((atOnce) => bestFit(emptyView(nodes), atOnce, { fraction: () => 0 }).waiting.length);
+  const waiting = busiest.map((atOnce) => bestFitOf(emptyView(nodes), atOnce, { fraction: () => 0 }).waiting.length);
   expect(Math.max(...waiting)).toBeGreaterThan(0);
   expect(Math.min(...waiting)).toBeLessThan(20);
 });

@@ -118,6 +118,7 @@ export { type ForgottenVolume, VolumeInUseError, VolumeNotFoundError } from './v
 export type { VolumeCopy, VolumeList, VolumeSummary } from './volumes/list.ts';
 export type { WorkerCalls } from './worker/calls.ts';
 export { type PlanCheck, PlanUnusableError } from './worker/check.ts';
+export { type PlannerRefusal, type PlannerTask, SnapshotPlanner } from './worker/planner.ts';
 export {
   type IndexOptions,
   type NodeView,

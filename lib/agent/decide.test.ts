@@ -20,7 +20,15 @@ const marker = [{ source: 'berth/web', mode: 'multi-writer' }];
 const recordOf = (rest = {}, task = {}) =>
   ({
     ...{ name: 'a', wanted: 'run', seenAt: 1000, template, ...rest },
-    task: { state: 'assigned', desiredState: 'running', ports: [], volumes: marker, ...task },
+    task: {
+      state: 'assigned',
+      desiredState: 'running',
+      resources: {},
+      ports: [],
+      devices: [],
+      volumes: marker,
+      ...task,
+    },
   }) as unknown as TaskRecord;
 const delayed = recordOf(
   {},
@@ -52,6 +60,11 @@ const signal = { do: 'signal', end: stopped };
 const worker = recordOf({ wanted: 'stop', startedAt: 500 }, { serviceId: 'worker' });
 const endedAt = (at: number, rest = {}) => [recordOf({ handle: 'h', end: stopped, endedAt: at, ...rest })];
 const paused = { record: recordOf({ handle: 'h' }), sighting: running, pausedAt: 1000 };
+const plain = { template: templateSchema.parse({ driver: 'process', command: ['x'] }) };
+const onDevice = (id: string, rest = {}) => recordOf({ ...plain, ...rest }, { devices: [id] });
+const onGpus = (gpus: number[] | undefined, rest = {}) =>
+  recordOf({ ...plain, gpus, ...rest }, { resources: { gpu: 1 } });
+const stop = { wanted: 'stop' };
 const rejected = { rejection: 'no such image' };
 
 it.each<[string, Partial<Situation>, object]>([
@@ -78,6 +91,10 @@ it.each<[string, Partial<Situation>, object]>([
     { others: [recordOf({ wanted: 'stop', handle: 'h', startedAt: 1 })] },
     { do: 'wait' },
   ],
+  ['waits for the device of a stopping task', { record: onDevice('a'), others: [onDevice('a', stop)] }, { do: 'wait' }],
+  ['does not wait for another device', { record: onDevice('a'), others: [onDevice('b', stop)] }, { do: 'start' }],
+  ['does not wait for another GPU', { record: onGpus([0]), others: [onGpus([1], stop)] }, { do: 'start' }],
+  ['waits for a GPU of unknown index', { record: onGpus([0]), others: [onGpus(undefined, stop)] }, { do: 'wait' }],
   ['holds a task until it has left its name', held({}, { withdrawal: { holdMs: 8000 } }), { until: 9000 }],
   ['bears a short pause', paused, { do: 'wait', until: 11_000 }],
   ['ends a task that stays paused', { ...paused, now: 11_000 }, { do: 'signal', end: { state: 'failed' } }],

@@ -139,8 +139,19 @@ function collide(a: TaskRecord, b: TaskRecord, all: readonly TaskRecord[]): bool
     ports(a).some((port) => ports(b).includes(port)) ||
     volumesOf(a).some((volume) => volumesOf(b).includes(volume) && !hasShared(volume, a, b, all)) ||
     a.task.volumes.some(excludes) ||
-    !!a.gpus?.some((gpu) => b.gpus?.includes(gpu))
+    a.task.devices.some((device) => b.task.devices.includes(device)) ||
+    mayShareGpu(a, b)
   );
+}
+
+export function gpuCountOf({ task, template }: TaskRecord): number {
+  return (template?.driver === 'container' ? template.reservations.gpu : task.resources.gpu) ?? 0;
+}
+
+/** A task without indexes, such as a process that an older agent has started, may use any GPU. */
+function mayShareGpu(a: TaskRecord, b: TaskRecord): boolean {
+  if (a.gpus && b.gpus) return a.gpus.some((gpu) => b.gpus?.includes(gpu));
+  return gpuCountOf(a) > 0 && gpuCountOf(b) > 0;
 }
 
 /**
@@ -148,7 +159,7 @@ function collide(a: TaskRecord, b: TaskRecord, all: readonly TaskRecord[]): bool
  * the node, if the agent was told.
  */
 export function gpusFor(record: TaskRecord, others: readonly TaskRecord[], count = 0): number[] {
-  const wanted = record.template?.reservations.gpu ?? 0;
+  const wanted = gpuCountOf(record);
   const holders = others.filter(({ name, end }) => name !== record.name && !end);
   const held = holders.flatMap(({ gpus }) => gpus ?? []);
   const kept = holders.flatMap(({ gpus, stopping, wanted }) => (stopping || wanted !== 'run' ? [] : (gpus ?? [])));

@@ -1,7 +1,7 @@
 import type { DriverName } from '../model/template.ts';
 import { atMost } from './bell.ts';
 import type { Clock } from './clock.ts';
-import { failuresAfter, gpusFor, type Progress, type Step } from './decide.ts';
+import { failuresAfter, gpuCountOf, gpusFor, type Progress, type Step } from './decide.ts';
 import { type Driver, type Drivers, driverOf, type Launch } from './drivers/driver.ts';
 import { logFilesOf } from './drivers/process.ts';
 import { givenSecrets, removeSecrets } from './drivers/task-files.ts';
@@ -98,7 +98,7 @@ export class Steps {
 
   async #prepare(entry: TaskEntry, driver: Driver, signal: AbortSignal): Promise<void> {
     const { template, gpus } = entry.record as Launch;
-    if (template.driver === 'container' && template.reservations.gpu && !gpus) {
+    if (gpuCountOf(entry.record) > 0 && !gpus) {
       this.#parts.note(entry, {
         gpus: gpusFor(entry.record, this.#parts.records(), this.#parts.options.capacity?.gpu),
       });

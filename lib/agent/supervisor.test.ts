@@ -42,7 +42,9 @@ function worldIn(stateDir: string) {
       state: 'assigned',
       desiredState: 'running',
       payload: 'x',
+      resources: {},
       ports: [],
+      devices: [],
       volumes: [],
     } as unknown as Task;
   });

@@ -14,7 +14,8 @@ import { saveRecord } from './state.ts';
 import { Supervisor } from './supervisor.ts';
 import { isWorthStoring } from './uptime.ts';
 
-const task = { slotKey: 'p#s#1', serviceId: 's', state: 'assigned', desiredState: 'running', version: 1 } as Task;
+const ref = { slotKey: 'p#s#1', serviceId: 's' };
+const task = { ...ref, state: 'assigned', desiredState: 'running', resources: {}, version: 1 } as Task;
 const name = nameOfTask(task);
 const EXITED: Sighting = { is: 'exited', status: 1 };
 

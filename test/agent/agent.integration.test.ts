@@ -47,6 +47,29 @@ describe.concurrent('an agent with processes', () => {
     expect(wasRunning).toEqual([true, true, true]);
   });
 
+  it('starts a process only when a stopped one has left its GPU, and tells it its GPUs and devices', async (test) => {
+    const node = await bed.newNode({ capacity: { gpu: 1 } }, test);
+    node.start();
+    await node.until(node.account).toBeDefined();
+    const devices = ['fpga/0', 'fpga/1'];
+    await bed.berth.registerNode({
+      pool: node.pool,
+      nodeId: 'n1',
+      capacity: { gpu: 1 },
+      devices: devices.map((id) => ({ id })),
+    });
+    const order = join(node.dir, 'order');
+    const resources = { gpu: 1 };
+    await node.place('a', `trap 'sleep 2; echo saved >> ${order}; exit' TERM; ${node.notePid}; sleep 600 & wait`, {
+      resources,
+    });
+    await node.until(node.pids).toHaveLength(1);
+    await node.stop('a');
+    await node.place('b', `echo $BERTH_GPUS $BERTH_DEVICES >> ${order}`, { resources, devices });
+    await node.until(() => node.task('b')).toMatchObject({ state: 'complete', exitCode: 0 });
+    expect(readFileSync(order, 'utf8')).toBe('saved\n0 fpga/0,fpga/1\n');
+  });
+
   it('registers its machine, without the label of a runtime that does not answer', async (test) => {
     const node = await bed.newNode({ runtime: 'false', address: '127.0.0.2', capacity: { gpu: 2 } }, test);
     node.start({ labels: { rack: 'r1' } });

@@ -152,6 +152,8 @@ export async function startAgentBed() {
 }
 
 interface Placing {
+  readonly resources?: Readonly<Record<string, number>>;
+  readonly devices?: readonly string[];
   /** Default `web`, which is the only service that the other calls know. */
   readonly serviceId?: string;
   readonly delaySeconds?: number;

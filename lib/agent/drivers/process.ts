@@ -51,13 +51,14 @@ export function processDriver(options: AgentOptions, onExit: () => void, problem
   const isAttached = ({ task }: Launch): boolean => !!options.attachPayloads && !scheduledPayload(task.payload);
 
   function surroundings(launch: Launch): { cwd: string; env: NodeJS.ProcessEnv } {
-    if (isAttached(launch)) return { cwd: process.cwd(), env: process.env };
+    if (isAttached(launch)) return { cwd: process.cwd(), env: { ...process.env, ...deviceVariablesOf(launch) } };
     const { name, template } = launch;
     const env = {
       PATH: SYSTEM_PATH,
       BERTH_ADDRESS: addressOf(options),
       ...(template.secrets.length > 0 ? { BERTH_SECRETS_DIR: secretsDirOf(stateDir, name) } : {}),
       ...(template.configs.length > 0 ? { BERTH_CONFIGS_DIR: configsDirOf(stateDir, name) } : {}),
+      ...deviceVariablesOf(launch),
       ...template.environment,
     };
     return { cwd: resolve(fileOf(name, 'work'), template.workingDir ?? '.'), env };
@@ -175,6 +176,14 @@ async function release(wrapperPid: number, line: Duplex, pidFile: string): Promi
   } finally {
     line.destroy();
   }
+}
+
+/** Nothing confines a process to its devices, so it is told which they are. */
+function deviceVariablesOf({ task: { devices }, gpus = [] }: Launch): NodeJS.ProcessEnv {
+  return {
+    ...(devices.length > 0 && { BERTH_DEVICES: devices.join() }),
+    ...(gpus.length > 0 && { BERTH_GPUS: gpus.join() }),
+  };
 }
 
 function wordsOf({ entrypoint = [], command = [] }: Template): string[] {

@@ -206,7 +206,7 @@ describe('berth plan', () => {
     expect(ran).toMatchObject({ status: 3, err: '' });
     expect(ran.out).toMatch(/s1 +applied .*\ns2 +rejected .*\ns3 +applied /);
     const again = await applied(berth('plan', 'submit', file('plans.json', [plan('s1')]), '--json'));
-    expect(again.status).toBe(0);
+    expect(again).toMatchObject({ status: 0, err: expect.stringMatching(/^s1 was already decided at 2/) });
     expect(JSON.parse(again.out)).toMatchObject([{ planId: 's1', status: 'applied' }]);
     expect(await parsed('plan', 'show', 's2')).toMatchObject({
       kind: 'ended',
@@ -219,7 +219,7 @@ describe('berth plan', () => {
     const ran = await applied(berth('plan', 'submit', file('reused.json', [plan('s1', 'n2'), plan('s3')]), '--json'));
     expect(ran).toMatchObject({
       status: 1,
-      err: expect.stringMatching(/^berth: plan id s1 was used for a plan with different/),
+      err: expect.stringMatching(/^berth: plan id s1 was used for a plan with different/m),
     });
     expect(JSON.parse(ran.out)).toMatchObject([{ planId: 's3' }]);
   });
@@ -248,6 +248,20 @@ describe('berth plan', () => {
     expect(ran.err).toMatch(/^no result within 0 s for late; these plans may still take effect/);
     expect(await berth('plan', 'submit', path, '--no-wait')).toMatchObject({ status: 0, out: 'late\n' });
     await bed.applyWaiting();
+  });
+
+  it('says which plans were sent if their results cannot be read, and none if the queue has refused them', async () => {
+    const submit = (env: object) =>
+      berthCommand({ ...bed.env, ...env }, ['plan', 'submit', '-'], JSON.stringify({ planId: 'unread', pool: 'prod' }));
+    expect(await submit({ BERTH_TABLE_PLANS: 'missing' })).toMatchObject({
+      status: 1,
+      err: expect.stringMatching(/^sent before the error: unread; these plans may take effect/),
+    });
+    expect(await bed.applyWaiting()).toBe(1);
+    expect(await submit({ BERTH_QUEUE_PLANS: `${bed.queues.plans}-missing` })).toMatchObject({
+      status: 1,
+      err: expect.not.stringContaining('sent before'),
+    });
   });
 
   it('reads plans from the standard input, and sends none if one of them is invalid', async () => {

@@ -1,6 +1,7 @@
 import { Command } from 'commander';
 import type { PlanCheck, PlanInput, PlanRecord, PlanResult } from '../../client/index.ts';
 import { PlanIdReusedError, PlanTimeoutError } from '../../client/index.ts';
+import { Submitter } from '../../client/worker/submit.ts';
 import { FILE_KINDS } from '../../input/limits.ts';
 import { checkPlan } from '../../plan-applier/check-plan.ts';
 import { InvalidInputError, type Problem } from '../../schema.ts';
@@ -9,6 +10,7 @@ import { readDocuments } from '../frame/input.ts';
 import { BadInputError, EXIT, type ExitStatus, type Io, NotThereError, showProgress } from '../frame/io.ts';
 import { type FileOptions, fileOption, filesOf, secondsOption } from '../frame/options.ts';
 import { fields, table } from '../frame/table.ts';
+import { decidedBefore } from './decided-before.ts';
 import { abandonCommand, resumeCommand } from './open-plan-commands.ts';
 import { openPlanText } from './open-plan-text.ts';
 
@@ -51,31 +53,43 @@ function submitCommand(cli: Cli): Command {
     );
 }
 
+/** A command that fails must not look as if it had done nothing. */
+function tellSent(io: Io, ids: readonly string[]): void {
+  if (ids.length === 0) return;
+  io.err(
+    `sent before the error: ${ids.join(', ')}; these plans may take effect: see berth plan show, or submit them again unchanged\n`,
+  );
+}
+
 async function pushAll({ berth, print, io }: CommandRun, plans: readonly PlanInput[]): Promise<ExitStatus> {
   const progress = await showProgress(io, 'plans sent');
+  const ids: string[] = [];
   try {
-    for (const [at, plan] of plans.entries()) {
+    for (const plan of plans) {
       await berth.push(plan);
-      progress.at(at + 1, plans.length);
+      progress.at(ids.push(plan.planId), plans.length);
     }
   } finally {
     progress.end();
+    if (ids.length < plans.length) tellSent(io, ids);
   }
-  const ids = plans.map(({ planId }) => planId);
   print(ids, () => ids.join('\n'));
   return EXIT.done;
 }
 
 async function submitAll(
-  { berth, print, io }: CommandRun,
+  { connection, print, io }: CommandRun,
   plans: readonly PlanInput[],
   seconds: number,
 ): Promise<ExitStatus> {
+  const decided = await decidedBefore(connection, plans, seconds);
+  const submitter = new Submitter(connection);
+  const sent = new Set<string>();
   const progress = await showProgress(io, 'results');
   let done = 0;
   const outcomes = await Promise.allSettled(
     plans.map(async (plan) => {
-      const result = await berth.submit(plan, { timeoutMs: seconds * 1000 });
+      const result = await submitter.submit(plan, { timeoutMs: seconds * 1000 }, () => sent.add(plan.planId));
       progress.at(++done, plans.length);
       return result;
     }),
@@ -83,8 +97,13 @@ async function submitAll(
   progress.end();
   const results = outcomes.flatMap((outcome) => (outcome.status === 'fulfilled' ? [outcome.value] : []));
   const errors: unknown[] = outcomes.flatMap((outcome) => (outcome.status === 'rejected' ? [outcome.reason] : []));
-  const other = errors.find((error) => !(error instanceof PlanTimeoutError || error instanceof PlanIdReusedError));
+  const isOther = (error: unknown): boolean =>
+    !(error instanceof PlanTimeoutError || error instanceof PlanIdReusedError);
+  const other = errors.find(isOther);
   if (!other || results.length > 0) print(results, () => resultsText(results, plans));
+  for (const { planId, appliedAt } of results.filter((result) => decided.has(result.planId))) {
+    io.err(`${planId} was already decided at ${appliedAt}, and that result is shown; to try again, give it a new id\n`);
+  }
   for (const error of errors) if (error instanceof PlanIdReusedError) io.err(`berth: ${error.message}\n`);
   const missing = errors.flatMap((error) => (error instanceof PlanTimeoutError ? [error.planId] : []));
   if (missing.length > 0) {
@@ -92,6 +111,11 @@ async function submitAll(
       `no result within ${seconds} s for ${missing.join(', ')}; these plans may still take effect, or expire: see berth plan show, or submit them again unchanged\n`,
     );
   }
+  const failed = plans.filter((_, at) => outcomes[at]?.status === 'rejected' && isOther(outcomes[at].reason));
+  tellSent(
+    io,
+    failed.map(({ planId }) => planId).filter((id) => sent.has(id)),
+  );
   if (other) throw other;
   if (errors.length > 0) return EXIT.failed;
   return results.every(({ status }) => status === 'applied') ? EXIT.done : EXIT.no;

@@ -68,7 +68,7 @@ test.each([
 
 test.each([
   ['win32-x64', /run Berth in WSL\. Otherwise start another DynamoDB/],
-  ['freebsd-x64', /none is published for freebsd-x64\. Otherwise start another DynamoDB/],
+  ['freebsd-x64', /none is published for freebsd-x64\. Otherwise start another DynamoDB .*-sharedDb/],
 ])('the error on %s names another way', async (platform, advice) => {
   await expect(findBinary(platform, missing)).rejects.toThrow(advice);
 });

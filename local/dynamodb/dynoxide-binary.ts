@@ -13,7 +13,8 @@ export const DYNOXIDE_VERSION = '1.2.1';
 /** The platforms for which dynoxide is published and on which the engine runs. Windows needs WSL. */
 const PLATFORMS = ['linux-x64', 'linux-arm64', 'darwin-x64', 'darwin-arm64'];
 
-const OTHER_DATABASE = 'start another DynamoDB (such as DynamoDB Local) and set AWS_ENDPOINT_URL_DYNAMODB to its URL';
+const OTHER_DATABASE =
+  'start another DynamoDB (such as DynamoDB Local with -sharedDb) and set AWS_ENDPOINT_URL_DYNAMODB to its URL';
 
 /** The last four override what the user's settings or an outer npm pass on in the environment. */
 const NPM_FLAGS = [

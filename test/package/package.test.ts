@@ -296,7 +296,6 @@ describe('the README and the first steps', () => {
     UP,
     blockWith(FIRST_STEPS, 'sh', 'agent.py'),
     'trap "kill $!" EXIT',
-    'until berth node show mine n1 >/dev/null 2>&1; do sleep 1; done',
     'PYTHONPATH=$examples/python python3 plan.py',
     'sh $examples/shell/plan.sh mine n1',
     'until [ "$(berth task list mine --state complete | grep -c " complete ")" = 2 ]; do sleep 1; done',

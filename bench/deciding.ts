@@ -13,7 +13,7 @@ import { CountingMap } from './counting-map.ts';
 import { clock, count, type Measure, median } from './figure.ts';
 import { costsOfBatches } from './measured-function.ts';
 
-const POOL: Pool = { ...poolSpecSchema.parse({ pool: 'deciding' }), index: 1 };
+const POOL = { ...poolSpecSchema.parse({ pool: 'deciding' }), index: 1 } as Pool;
 const NOW = Date.UTC(2026, 0, 1) as EpochMs;
 
 /** Most CPU for a plan, as a multiple of `JSON.parse` of its message. */

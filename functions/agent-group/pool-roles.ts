@@ -8,12 +8,14 @@ import { POOL_DEFAULTS } from '../../lib/settings/settings.ts';
 import type { Item } from '../../lib/store/dynamo.ts';
 import { isRemovedPool } from '../../lib/store/removed-pool.ts';
 
+const OF_NEW_POOL = { ...NEW_POOL, agents: 'verified', ineligibleForSeconds: POOL_DEFAULTS.ineligibleForSeconds };
+
 /** Adds a role to the pool's `agentRoles`, and changes no other setting. A missing pool is created with verified agents. */
 export async function addAgentRole(connection: NodeConnection, pool: PoolName, role: string): Promise<void> {
   const hasRoom = await retrying(async () => {
     const stored = await read(connection, pool);
     const isNew = stored === undefined || (await isRemovedPool(connection, stored));
-    const settings: Item = isNew ? poolSettingsSchema.parse({ ...NEW_POOL, agents: 'verified' }) : stored.settings;
+    const settings: Item = isNew ? poolSettingsSchema.parse(OF_NEW_POOL) : stored.settings;
     if (rolesOf(settings).includes(role)) return true;
     const agentRoles = [...rolesOf(settings), role];
     if (!poolSettingsSchema.safeParse({ agentRoles }).success) return false;

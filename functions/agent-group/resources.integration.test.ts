@@ -56,7 +56,12 @@ const groupsOf = async (name: string) =>
 test('a group is created and deleted with the permissions of its function, and leaves only the pool', async () => {
   const { send, log, machines, refusing } = deployment();
   await send('Create', 'Release');
-  expect(await settingsOf('prod')).toMatchObject({ agents: 'verified', agentRoles: [ROLE_ID], heartbeatSeconds: 90 });
+  expect(await settingsOf('prod')).toMatchObject({
+    agents: 'verified',
+    agentRoles: [ROLE_ID],
+    heartbeatSeconds: 90,
+    ineligibleForSeconds: 3600,
+  });
   await send('Create', 'Group');
   expect(await groupsOf('workers')).toMatchObject([
     {
@@ -109,7 +114,10 @@ test('a lower maxNodes and the reserved memory are declared, and the maximum of 
 });
 
 test('a pool that exists only gains the role, and keeps trusting its agents', async () => {
-  const { settings } = await bed.berth.registerPool({ pool: 'old', settings: { agentRoles: [OTHER_ROLE] } });
+  const { settings } = await bed.berth.registerPool({
+    pool: 'old',
+    settings: { agentRoles: [OTHER_ROLE], ineligibleForSeconds: 'never' },
+  });
   const { send } = deployment({ Name: 'old', Pool: 'old' });
   for (const request of ['Create', 'Update'] as const) await send(request, 'Release');
   expect(await settingsOf('old')).toEqual({ ...settings, agentRoles: [OTHER_ROLE, ROLE_ID] });

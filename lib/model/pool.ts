@@ -39,15 +39,17 @@ export type TrackerSettings = z.output<typeof trackerSchema>;
 const ROLE_ID = 'the id of a role, which begins with AROA (aws iam get-role --role-name NAME --query Role.RoleId)';
 const roleId = z.string({ error: ROLE_ID }).check(z.regex(/^AROA[A-Z0-9]{12,124}$/, { error: ROLE_ID }));
 
+const ineligibleSeconds = integer(1, 31_536_000);
+
 /** Settings of a pool. They take effect with the next batch of plans. */
 export const poolSettingsSchema = objectOf({
   stopRelease: z._default(oneOf(STOP_RELEASES), POOL_DEFAULTS.stopRelease),
   tracker: z._default(trackerSchema, () => trackerSchema.parse({})),
   /**
-   * Seconds after which a node that was made ineligible by rejections is eligible again. Default: only an operator can
-   * make it eligible.
+   * Seconds after which a node that was made ineligible by rejections is eligible again. Without it, only an operator can
+   * make the node eligible.
    */
-  ineligibleForSeconds: z.optional(integer(1, 31_536_000)),
+  ineligibleForSeconds: z.optional(ineligibleSeconds),
   /**
    * `verified`: a report counts only if it comes from the sender that its node is registered with. Default `trusted`:
    * everybody who may send to the reports queue can report on every node.
@@ -74,12 +76,27 @@ export interface Marks {
   readonly at: EpochMs;
 }
 
+/** Stands for a pool without `ineligibleForSeconds`. It is never stored, because earlier releases could not read it. */
+export const NEVER = 'never';
+
+/** Settings of a pool. They take effect with the next batch of plans. */
+const givenSettingsSchema = objectOf({
+  ...poolSettingsSchema.shape,
+  /**
+   * Seconds after which a node that was made ineligible by rejections is eligible again. With `never`, only an operator can
+   * make it eligible. Default: 3,600 for a new pool; an existing pool keeps what it has.
+   */
+  ineligibleForSeconds: z.optional(
+    z.union([ineligibleSeconds, z.literal(NEVER)], { error: 'a whole number of seconds, or "never"' }),
+  ),
+});
+
 /** The input that creates a pool. */
 export const poolSpecSchema = objectOf({
   pool: poolName,
   /** Partitions that the nodes of the pool are spread over. Fixed once the pool is created. Default 8. */
   shards: z._default(integer(1, BOUNDS.shardsMax), POOL_DEFAULTS.shards),
-  settings: z._default(poolSettingsSchema, () => poolSettingsSchema.parse({})),
+  settings: z._default(givenSettingsSchema, () => givenSettingsSchema.parse({})),
   /**
    * True if the tracker also counts the rejections of workers that have lost a race. Default: the stored value, or
    * false.
@@ -88,6 +105,7 @@ export const poolSpecSchema = objectOf({
 });
 export type PoolSpec = z.output<typeof poolSpecSchema>;
 export type PoolSpecInput = z.input<typeof poolSpecSchema>;
+export type GivenSettings = z.input<typeof givenSettingsSchema>;
 
 /** A pool as it is stored. */
 export interface Pool {

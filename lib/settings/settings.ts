@@ -187,6 +187,11 @@ export const POOL_DEFAULTS = {
    */
   shards: 8,
   stopRelease: 'plan',
+  /**
+   * Seconds that a node of a new pool stays ineligible after too many rejections, so that a worker's mistake does not close
+   * the pool for good. It is stored when the pool is created: a pool without the setting waits for an operator.
+   */
+  ineligibleForSeconds: 3_600,
 } as const;
 
 /**

@@ -1,7 +1,7 @@
 import { Command, InvalidArgumentError, Option } from 'commander';
 import type { Pool, PoolChange, PoolSettings } from '../../client/index.ts';
 import { InvalidInputError, PoolNotFoundError } from '../../client/index.ts';
-import type { PoolSettingsInput } from '../../model/pool.ts';
+import { type GivenSettings, NEVER } from '../../model/pool.ts';
 import { marksAt } from '../../model/rejection-window.ts';
 import { HEARTBEAT_DEFAULTS } from '../../settings/reporter.ts';
 import { type Cli, type CommonOptions, commandOf } from '../frame/context.ts';
@@ -86,7 +86,7 @@ interface SetOptions extends CommonOptions {
   readonly create?: true;
   readonly shards?: number;
   readonly stopRelease?: OrDefault<'plan' | 'terminal'>;
-  readonly ineligibleFor?: OrDefault<number>;
+  readonly ineligibleFor?: OrDefault<number | typeof NEVER>;
   readonly tracker?: boolean;
   readonly threshold?: OrDefault<number>;
   readonly window?: OrDefault<number>;
@@ -124,8 +124,8 @@ function setCommand(cli: Cli): Command {
     )
     .option(
       '--ineligible-for <duration>',
-      'how long a node stays ineligible after too many rejections (default: until an operator changes it)',
-      orDefault(secondsOption),
+      'how long a node stays ineligible after too many rejections (a new pool gets 1h); with never or default, until an operator changes it',
+      orDefault((value) => (value === NEVER ? NEVER : secondsOption(value))),
     )
     .addOption(
       new Option('--tracker <on|off>', 'make a node ineligible if it rejects too many plans')
@@ -243,7 +243,7 @@ function changeOf(options: SetOptions): PoolChange {
 }
 
 /** The settings of a new pool. Settings that are to have their default are left out. */
-function settingsOf({ tracker, countRaces: _beside, ...change }: PoolChange): PoolSettingsInput {
+function settingsOf({ tracker, countRaces: _beside, ...change }: PoolChange): GivenSettings {
   return { ...withoutNulls(change), tracker: tracker && withoutNulls(tracker) };
 }
 

@@ -3,6 +3,8 @@ import { BerthError } from '../../errors.ts';
 import type { NodeId, PoolName } from '../../ids.ts';
 import { additionsOf, restored, withAdditions } from '../../model/additions.ts';
 import {
+  type GivenSettings,
+  NEVER,
   type Pool,
   type PoolSettingsInput,
   type PoolSpec,
@@ -13,6 +15,7 @@ import {
 } from '../../model/pool.ts';
 import { parsedWithNulls } from '../../nulls.ts';
 import { flag, InvalidInputError, parsed, problemsOf } from '../../schema.ts';
+import { POOL_DEFAULTS } from '../../settings/settings.ts';
 import type { Item } from '../../store/dynamo.ts';
 import { poolFromItem } from '../../store/records.ts';
 import { parseStored } from '../../store/stored.ts';
@@ -42,18 +45,28 @@ export async function registerPool(connection: Connection, input: PoolSpecInput)
   const { dynamo, tables } = connection;
   const spec: PoolSpec = parsedWithNulls(poolSpecSchema, input, 'the pool');
   const races = racesUpdate(spec.countRaces);
-  const { Attributes } = await retrying(() =>
-    dynamo.send(
+  const { Attributes } = await retrying(async () => {
+    const { ineligibleForSeconds: given, ...others } = spec.settings;
+    const { seconds, condition, values } = given ? { seconds: given } : await impliedTime(connection, spec.pool);
+    const settings = typeof seconds === 'number' ? { ...others, ineligibleForSeconds: seconds } : others;
+    return dynamo.send(
       new UpdateCommand({
         TableName: tables.pools,
         Key: { pool: spec.pool },
         UpdateExpression: `SET #settings = :settings, #shards = if_not_exists(#shards, :shards)${races.set} ADD #index :one`,
+        ConditionExpression: condition,
         ExpressionAttributeNames: { '#index': 'index', '#settings': 'settings', '#shards': 'shards' },
-        ExpressionAttributeValues: { ':settings': spec.settings, ':shards': spec.shards, ':one': 1, ...races.values },
+        ExpressionAttributeValues: {
+          ':settings': settings,
+          ':shards': spec.shards,
+          ':one': 1,
+          ...races.values,
+          ...values,
+        },
         ReturnValues: 'ALL_NEW',
       }),
-    ),
-  );
+    );
+  });
   const pool = poolFromItem(Attributes ?? {});
   // A pool that is made again takes no setting from the one that was removed.
   if (Attributes?.removedIndex === pool.index - 1 && pool.countRaces && spec.countRaces === undefined) {
@@ -67,13 +80,28 @@ export async function registerPool(connection: Connection, input: PoolSpecInput)
   return pool;
 }
 
+/** The `ineligibleForSeconds` of a registration that names none, and the condition under which that is still right. */
+async function impliedTime(
+  connection: Connection,
+  name: PoolName,
+): Promise<{ readonly seconds: number | undefined; readonly condition: string; readonly values?: Item }> {
+  const before = (await getPool(connection, name))?.settings;
+  if (before === undefined) {
+    const condition = 'attribute_not_exists(#settings) OR removedIndex = #index';
+    return { seconds: POOL_DEFAULTS.ineligibleForSeconds, condition };
+  }
+  // A registration repairs damaged settings, so it keeps only a valid value.
+  const seconds = poolSettingsSchema.shape.ineligibleForSeconds.safeParse(before?.ineligibleForSeconds).data;
+  return { seconds, condition: '#settings = :before', values: { ':before': before } };
+}
+
 function racesUpdate(countRaces: boolean | undefined): { readonly set: string; readonly values: Item } {
   if (countRaces === undefined) return { set: '', values: {} };
   return { set: ', countRaces = :races', values: { ':races': countRaces } };
 }
 
-/** Settings to change. One that is left out stays as it is; null restores its default. */
-export interface PoolChange extends Resettable<Omit<PoolSettingsInput, 'tracker'>> {
+/** Settings to change. One that is left out stays as it is; null restores its default, which for `ineligibleForSeconds` is `never`. */
+export interface PoolChange extends Resettable<Omit<GivenSettings, 'tracker'>> {
   readonly tracker?: Resettable<TrackerSettings>;
   /** True if the tracker also counts the rejections of workers that have lost a race. Default false. */
   readonly countRaces?: boolean | null;
@@ -126,7 +154,8 @@ export async function changePool(
 function changedSettings(before: PoolSettingsInput, { tracker, ...rest }: PoolChange): Record<string, unknown> {
   const merged = (old: object, changes: object) =>
     Object.fromEntries(Object.entries({ ...old, ...withoutUndefined(changes) }).filter(([, value]) => value !== null));
-  return { ...merged(before, rest), tracker: merged(before.tracker ?? {}, tracker ?? {}) };
+  const changes = rest.ineligibleForSeconds === NEVER ? { ...rest, ineligibleForSeconds: null } : rest;
+  return { ...merged(before, changes), tracker: merged(before.tracker ?? {}, tracker ?? {}) };
 }
 
 function withoutUndefined(changes: object): object {

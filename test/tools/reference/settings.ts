@@ -12,6 +12,8 @@ interface Setting {
   readonly maximum?: number;
   readonly maxItems?: number;
   readonly items?: Setting;
+  readonly anyOf?: readonly Setting[];
+  readonly const?: string;
   readonly properties?: Readonly<Record<string, Setting>>;
   readonly required?: readonly string[];
 }
@@ -21,12 +23,16 @@ const number = (value: number): string => value.toLocaleString('en-US');
 function valuesOf({
   type = 'any',
   enum: choices,
+  anyOf,
+  const: only,
   items,
   maxItems,
   minimum,
   exclusiveMinimum,
   maximum,
 }: Setting): string {
+  if (anyOf) return anyOf.map(valuesOf).join(', or ');
+  if (only && type === 'string') return code(only);
   if (choices) return choices.map(code).join(', ');
   if (items) return `list${maxItems === undefined ? '' : ` of at most ${maxItems}`}: ${valuesOf(items)}`;
   if (maximum === undefined) return type;

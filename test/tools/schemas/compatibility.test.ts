@@ -23,6 +23,8 @@ it.each<[change: string, broken: string, before: Schema, after: Schema]>([
   ['another default', 'input and output', { default: 50 }, { default: 40 }],
   ['a new value', 'output', { enum: ['a'] }, { enum: ['a', 'b'] }],
   ['a new alternative', 'output', { oneOf: [text] }, { oneOf: [{ type: 'null' }, text] }],
+  ['a first alternative', 'output', text, { anyOf: [{ type: 'null' }, text] }],
+  ['alternatives without the old type', 'input and output', text, { anyOf: [{ type: 'null' }] }],
   ['a lower maximum', 'input', { maxItems: 9 }, { maxItems: 8 }],
   ['a higher minimum', 'input', { minimum: 0 }, { minimum: 1 }],
   ['a new pattern', 'input', text, { ...text, pattern: 'a' }],

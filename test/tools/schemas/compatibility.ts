@@ -15,6 +15,12 @@ export const NOTES: ReadonlySet<string> = new Set(['$schema', '$id', 'title', 'd
 /** The paths at which `now` breaks a program that was written for `promised`. */
 export function breaks(promised: Schema, now: Schema | undefined, io: Direction, path = ''): string[] {
   if (now === undefined) return [path];
+  if (io === 'input' && Array.isArray(now.anyOf) && !promised.anyOf) {
+    const { anyOf, ...shared } = now;
+    return anyOf.some((one: Schema) => breaks(promised, { ...shared, ...one }, io).length === 0)
+      ? []
+      : [`${path}: anyOf`];
+  }
   const keywords = [...new Set([...Object.keys(promised), ...Object.keys(now)])].filter((name) => !NOTES.has(name));
   return keywords.flatMap((keyword) => {
     const [before, after] = [promised[keyword], now[keyword]];

@@ -77,7 +77,7 @@ describe('the functions stack', () => {
     const asset = join(outdir, assetOf(name));
     expect(readdirSync(asset).toSorted()).toEqual(['index.mjs', 'index.mjs.map']);
     const bundle = readFileSync(join(asset, 'index.mjs'), 'utf8');
-    const imported = [...bundle.matchAll(/\bfrom\s*["']([^"']+)["']/g)].map(([, name]) =>
+    const imported = [...bundle.matchAll(/\bimport\b[^"'`;]*?\bfrom\s*["']([^"']+)["']/g)].map(([, name]) =>
       (name as string).replace(/^node:/, ''),
     );
     expect(imported).toContain('module');

@@ -1,6 +1,5 @@
 import type { LoopbackServer } from '../loopback-server.ts';
 import { type AwsCall, type AwsServerSettings, startAwsServer } from './aws-server.ts';
-import type { ScalingConfig } from './nodegroup-config.ts';
 import type { ScalingGroup } from './scaling-group.ts';
 import { ServiceError } from './service-error.ts';
 
@@ -25,6 +24,12 @@ export interface Nodegroup {
   }[];
   /** Undefined once the Auto Scaling group has been deleted. */
   readonly group: ScalingGroup | undefined;
+}
+
+export interface ScalingConfig {
+  readonly minSize?: number;
+  readonly maxSize?: number;
+  readonly desiredSize?: number;
 }
 
 export interface ServedCluster {

@@ -1,12 +1,6 @@
 import type { Agenda } from './agenda.ts';
-import type { Nodegroup } from './eks-server.ts';
+import type { Nodegroup, ScalingConfig } from './eks-server.ts';
 import { ServiceError } from './service-error.ts';
-
-export interface ScalingConfig {
-  readonly minSize?: number;
-  readonly maxSize?: number;
-  readonly desiredSize?: number;
-}
 
 const UPDATE_SECONDS = 30;
 

@@ -7,6 +7,8 @@ import type { EksCluster, EksNodegroup } from './props.ts';
 export interface ClusterFacts {
   /** The name itself if the app has chosen it, and otherwise a token. */
   readonly name: string;
+  /** False for a cluster of `aws-eks-v2-alpha` under a CDK that is older than `aws-eks-v2`. */
+  readonly isOfKnownModule: boolean;
   readonly hasKubectl: boolean;
   readonly isConfigMap: boolean | undefined;
   /** `limited`: it is public for listed addresses only. */
@@ -88,6 +90,7 @@ export function clusterFacts(cluster: EksCluster): ClusterFacts {
   const ifPublic = cidrs.length === 0 || cidrs.includes('0.0.0.0/0') ? 'public' : 'limited';
   return {
     name: known(name) ?? cluster.clusterName,
+    isOfKnownModule: moduleOf(cluster) !== undefined,
     hasKubectl: (kubectlProvider ?? kubectlRole) !== undefined,
     // `aws-eks` leaves the mode to the API of EKS, whose default is CONFIG_MAP. `aws-eks-v2` always sets API.
     isConfigMap: access && isOfFirstModule(cluster) && authenticationMode === 'CONFIG_MAP',

@@ -24,6 +24,12 @@ export function* clusterTraps({ cluster, vpcId, needsEntry }: Setup): Generator<
       'its authentication mode is CONFIG_MAP, which has no access entries: set authenticationMode to API_AND_CONFIG_MAP, which cannot be undone, or map nodeScalerRole to the group berth:node-scaler in aws-auth and set accessEntry: false';
     yield { path, message };
   }
+  if (!cluster.isOfKnownModule) {
+    yield {
+      path,
+      message: 'this release of the CDK has no aws-eks-v2: upgrade it, and use that module instead of the alpha',
+    };
+  }
   if (!cluster.hasKubectl) {
     const message =
       'it has no kubectl provider, so the CDK cannot apply manifests: set kubectlProviderOptions of the cluster, import it with kubectlProvider, or use berth init --eks';

@@ -15,6 +15,8 @@ export const PRICES = {
   queueRequest: 0.4e-6,
   fifoRequest: 0.5e-6,
   keyRequest: 3e-6,
+  /** A metric that is read with GetMetricData. */
+  metricRead: 10e-6,
   natHour: 0.045,
   natGb: 0.045,
   /** An interface endpoint, in each of its zones. */

@@ -1,6 +1,7 @@
 import { Metrics, MetricUnit } from '@aws-lambda-powertools/metrics';
 import { BugError, ConflictError, RetryError } from '../lib/errors.ts';
 import { storeError } from '../lib/store/errors.ts';
+import { ownCause, publishTrouble } from './alarm.ts';
 
 /**
  * Why a function returns something to its queue or stream:
@@ -44,5 +45,7 @@ export function publishReturned(service: keyof typeof METRICS, returned: readonl
   };
   for (const one of new Set(returned)) publish(returned.filter((other) => other === one).length, one);
   const failures = returned.filter((one) => one !== 'continues').length;
-  if (failures > 0) publish(failures);
+  if (failures === 0) return;
+  publish(failures);
+  publishTrouble('Failing', 1, [ownCause('function-failing', service.replace('-', ' '))]);
 }

@@ -2,6 +2,7 @@ import type { Logger } from '@aws-lambda-powertools/logger';
 import { Metrics, MetricUnit } from '@aws-lambda-powertools/metrics';
 import { type Malformed, SlotNotStartedError, type SlotOutcome } from '../lib/task-reaper/reap-slots.ts';
 import type { ReapRule } from '../lib/task-reaper/retention.ts';
+import { isMinimalMonitoring } from './alarm.ts';
 import { classOf, type ReturnClass } from './returned.ts';
 
 /** Most task ids in one log line. */
@@ -59,7 +60,10 @@ export function publishReaperMetrics(outcomes: readonly SlotOutcome[], counts: R
   // Lags come first: every hundredth value writes the line and starts a new one, and no other count may repeat.
   for (const lag of counts.lags ?? []) metrics.addMetric('reaper.lag_seconds', MetricUnit.Seconds, lag);
   const examined = outcomes.filter(({ remaining }) => remaining !== undefined).length;
-  metrics.addMetric('reaper.slots_examined', MetricUnit.Count, examined);
+  const addCount = (name: string, count: number | undefined): void => {
+    if (count !== undefined && (count > 0 || !isMinimalMonitoring())) metrics.addMetric(name, MetricUnit.Count, count);
+  };
+  addCount('reaper.slots_examined', examined);
   const values = {
     'reaper.tasks_marked': sum(({ marked }) => marked.length),
     'reaper.conflicts': sum(({ conflicts }) => conflicts),
@@ -67,9 +71,9 @@ export function publishReaperMetrics(outcomes: readonly SlotOutcome[], counts: R
     'reaper.slots_failed': sum(({ error }) => (error ? 1 : 0)),
   };
   for (const [name, value] of Object.entries(values)) if (value > 0) metrics.addMetric(name, MetricUnit.Count, value);
-  if (counts.found !== undefined) metrics.addMetric('reaper.sweep_found', MetricUnit.Count, counts.found);
-  if (counts.neverSet !== undefined) metrics.addMetric('reaper.slots_never_set', MetricUnit.Count, counts.neverSet);
-  metrics.publishStoredMetrics();
+  addCount('reaper.sweep_found', counts.found);
+  addCount('reaper.slots_never_set', counts.neverSet);
+  if (metrics.hasStoredMetrics()) metrics.publishStoredMetrics();
 }
 
 /** Why slots must be examined again: one class for each slot that failed. */

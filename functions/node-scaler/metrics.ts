@@ -5,6 +5,7 @@ import { isUnobserved } from '../../lib/node-scaler/report/status-json.ts';
 import type { DegradedReason, TickError } from '../../lib/node-scaler/state/actions.ts';
 import { SCALER } from '../../lib/settings/settings.ts';
 import { MONITORING_ENV } from '../../lib/store/tables.ts';
+import { isMinimalMonitoring, publishTrouble } from '../alarm.ts';
 import type { ClusterReport } from './telemetry.ts';
 
 /** Classes of errors. There are few, because each value of a dimension is a metric of its own. */
@@ -49,6 +50,9 @@ const METRICS_OF_REASONS: Readonly<Record<DegradedReason, string | undefined>> =
 
 const PROBLEMS = new Set([...Object.values(METRICS_OF_REASONS).flatMap((name) => name ?? []), 'invalid']);
 
+/** The problems with which a group still works. They may last for days, so they must not hide the others. */
+const NOTICES: readonly string[] = ['degraded', 'at_provider_maximum'];
+
 /** @param unwritten the statuses and events of the cluster that could not be written. No status can tell of these */
 function problemsOf(
   { name, status, providerError, memory }: ObjectOutcome,
@@ -77,7 +81,7 @@ export function publishScalerMetrics(report: ClusterReport): void {
   }));
   const isBlind = isClusterUnobserved(report) && objects.every(({ status }) => status.nodes === undefined);
   // Each metric that has values all month costs as much as three alarms.
-  const isFull = process.env[MONITORING_ENV] !== 'essential';
+  const isFull = process.env[MONITORING_ENV] !== 'essential' && !isMinimalMonitoring();
   for (const { one, problems } of pools.slice(0, isFull ? SCALER.meteredPools : 0)) publishPool(cluster, one, problems);
   for (const [errorClass, count] of errorsOf(report)) {
     const metrics = metricsOf({ cluster, class: errorClass });
@@ -86,13 +90,18 @@ export function publishScalerMetrics(report: ClusterReport): void {
   }
   const metrics = metricsOf({ cluster });
   if (isFull) metrics.addMetric('scaler.tick_seconds', MetricUnit.Seconds, seconds);
-  metrics.addMetric('scaler.cluster_unobserved', MetricUnit.Count, isClusterUnobserved(report) ? 1 : 0);
+  const unobserved = Number(isClusterUnobserved(report));
+  if (unobserved > 0 || !isMinimalMonitoring())
+    metrics.addMetric('scaler.cluster_unobserved', MetricUnit.Count, unobserved);
   for (const name of PROBLEMS) {
     const count = pools.filter(({ problems }) => problems.has(name)).length;
     // A tick that has read no pool must not end an alarm.
     if (count > 0 || (isFull && !isBlind)) metrics.addMetric(`scaler.${name}`, MetricUnit.Count, count);
   }
-  metrics.publishStoredMetrics();
+  if (metrics.hasStoredMetrics()) metrics.publishStoredMetrics();
+  const found = pools.flatMap(({ problems }) => [...problems]);
+  if (unobserved > 0 || found.some((name) => !NOTICES.includes(name))) publishTrouble('NodeGroupsFailing', 1);
+  if (found.some((name) => NOTICES.includes(name))) publishTrouble('NeedsAttention', 1);
 }
 
 /** True if the cluster, or any of its pools, could not be read completely. */

@@ -2,6 +2,8 @@ import { Metrics, MetricUnit } from '@aws-lambda-powertools/metrics';
 import type { PlanResult } from '../../lib/model/result.ts';
 import { type Applied, OutOfTimeError } from '../../lib/plan-applier/apply-plans.ts';
 import type { Outcome } from '../../lib/plan-applier/decision.ts';
+import { APPLIER } from '../../lib/settings/settings.ts';
+import { isMinimalMonitoring, ownCause, publishTrouble } from '../alarm.ts';
 import { classOf, publishReturned, type ReturnClass } from '../returned.ts';
 
 /**
@@ -131,7 +133,7 @@ export class InvocationMeasure {
 
   /** Notes for how long the oldest open plan has been open; 0 if none is. */
   openFor(seconds: number): void {
-    this.#openSeconds = seconds;
+    if (seconds > 0 || !isMinimalMonitoring()) this.#openSeconds = seconds;
   }
 
   publish(): void {
@@ -142,6 +144,8 @@ export class InvocationMeasure {
     if (this.#unsentEvents > 0) metrics.addMetric('plan.events_unsent', MetricUnit.Count, this.#unsentEvents);
     if (this.#overdueEvents > 0) metrics.addMetric('plan.events_overdue', MetricUnit.Count, this.#overdueEvents);
     metrics.publishStoredMetrics();
+    if (this.#overdueEvents > 0)
+      publishTrouble('NeedsAttention', APPLIER.upkeepMinutes, [ownCause('events-unsent', 'plan applier')]);
   }
 }
 

@@ -3,6 +3,7 @@ import type { Context, DynamoDBRecord, DynamoDBStreamEvent, SQSEvent, SQSRecord 
 import { timeLeft } from '../../lib/aws/time-left.ts';
 import type { Evaluation } from '../../lib/scheduler/ports.ts';
 import { mergedEvaluations } from '../../lib/scheduler/triggers.ts';
+import { LATE_STREAM_SECONDS } from '../../lib/settings/alarm-metrics.ts';
 import { FORWARDER } from '../../lib/settings/scheduler.ts';
 import { chunksOf } from '../../lib/store/chunks.ts';
 import { dynamoClient } from '../../lib/store/dynamo.ts';
@@ -10,6 +11,7 @@ import { evaluationIn, sendEvaluation } from '../../lib/store/evaluation-queue.t
 import { readPoolNames } from '../../lib/store/pool-names.ts';
 import { queueClient } from '../../lib/store/queue.ts';
 import { QUEUE_ENV, requiredEnv, tableNamesFromEnv } from '../../lib/store/tables.ts';
+import { publishIfLate } from '../alarm.ts';
 import { evaluationAfter } from './records.ts';
 
 const logger = new Logger({ serviceName: 'scheduler-forwarder' });
@@ -29,6 +31,7 @@ export async function handler(
   lambda: Context,
 ): Promise<void> {
   const { signal } = timeLeft(lambda, FORWARDER);
+  if ('Records' in event) publishIfLate('forwarder', event.Records as DynamoDBRecord[], LATE_STREAM_SECONDS.forwarder);
   const evaluations =
     'Records' in event ? event.Records.flatMap((record) => evaluationOf(record) ?? []) : await allPools(signal);
   for (const some of chunksOf(mergedEvaluations(evaluations), SENT_AT_ONCE)) {

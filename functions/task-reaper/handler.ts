@@ -3,6 +3,7 @@ import { Logger } from '@aws-lambda-powertools/logger';
 import type { Context, DynamoDBBatchResponse, DynamoDBStreamEvent } from 'aws-lambda';
 import { timeLeft } from '../../lib/aws/time-left.ts';
 import type { PoolName } from '../../lib/ids.ts';
+import { LATE_STREAM_SECONDS } from '../../lib/settings/alarm-metrics.ts';
 import { REAPER } from '../../lib/settings/settings.ts';
 import { dynamoClient } from '../../lib/store/dynamo.ts';
 import { formatGate } from '../../lib/store/format-gate.ts';
@@ -10,6 +11,7 @@ import { slotStore } from '../../lib/store/slot-store.ts';
 import { tableNamesFromEnv } from '../../lib/store/tables.ts';
 import { type RecentBooks, reapSlots } from '../../lib/task-reaper/reap-slots.ts';
 import { systemClock } from '../../lib/time.ts';
+import { publishIfLate } from '../alarm.ts';
 import { publishReturned } from '../returned.ts';
 import { rejectionSettler } from '../settled-rejections.ts';
 import { classesOf, logMalformed, logSlot, publishReaperMetrics } from '../slot-telemetry.ts';
@@ -26,6 +28,7 @@ const recent: RecentBooks = new Map();
 /** Deletes tasks of the slots that changed in this batch of the stream. Examines each slot once and reads no others. */
 export async function handler(event: DynamoDBStreamEvent, context: Context): Promise<DynamoDBBatchResponse> {
   const { signal, deadline } = timeLeft(context, REAPER);
+  publishIfLate('task reaper', event.Records, LATE_STREAM_SECONDS.reaper);
   await checkFormat({ dynamo, tables, signal }, async () => formatsOf(event.Records));
   const { slots, malformed } = changedSlots(event.Records);
   const outcomes = await reapSlots(slots, {

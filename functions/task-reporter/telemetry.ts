@@ -2,6 +2,7 @@ import type { Logger } from '@aws-lambda-powertools/logger';
 import { Metrics, MetricUnit } from '@aws-lambda-powertools/metrics';
 import type { ReporterEvent } from '../../lib/task-reporter/events.ts';
 import { isoTime, systemClock } from '../../lib/time.ts';
+import { ownCause, publishTrouble } from '../alarm.ts';
 import { type BusEvent, EventsError } from '../event-bus.ts';
 
 /** The metric of each event. None has the pool as a dimension, because an agent can name any pool it likes. */
@@ -50,6 +51,9 @@ export class Telemetry {
     const metrics = new Metrics({ serviceName: 'task-reporter' });
     for (const [name, count] of this.#counts) metrics.addMetric(`report.${name}`, MetricUnit.Count, count);
     metrics.publishStoredMetrics();
+    if (this.#counts.has('pool_silent')) publishTrouble('Failing', 1);
+    if (this.#counts.get('events_unsent'))
+      publishTrouble('Failing', 1, [ownCause('function-failing', 'task reporter')]);
   }
 }
 

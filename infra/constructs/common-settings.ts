@@ -3,8 +3,11 @@ import { AGENTS_CLUSTER } from '../../lib/model/agent-group.ts';
 import { TARGET_GROUP_ARN, TARGET_GROUP_EXPECTED } from '../../lib/model/targets.ts';
 import { clusterIdOf, clustersSchema, isOwnEks, readClusters } from '../../lib/node-scaler/state/cluster-settings.ts';
 import { flag, integer, listOf, objectOf, oneOf, type Problem } from '../../lib/schema.ts';
+import { EMAIL } from '../../lib/settings/email.ts';
 import { DEFAULT_PREFIX, PREFIX, PREFIX_EXPECTED } from '../../lib/store/tables.ts';
 import { BERTH_JOBS, jobsOf } from './job-names.ts';
+
+const ONE_EMAIL = 'one email address';
 
 /** Their ARNs must fit into the 4 KB of a function's environment. */
 const MOST_TARGET_GROUPS = 20;
@@ -53,10 +56,12 @@ export const commonSchema = objectOf({
    */
   targetGroups: z.optional(listOf(targetGroupArn, MOST_TARGET_GROUPS)),
   /**
-   * `essential` keeps all alarms, but has no dashboard, and the node scaler writes a metric only while it
-   * indicates a problem. Default: `full`.
+   * `minimal` has at most five alarms, and costs the least. `essential` keeps all alarms of `full`, but has no dashboard.
+   * Default: `full`.
    */
-  monitoring: z.optional(oneOf(['full', 'essential'])),
+  monitoring: z.optional(oneOf(['full', 'essential', 'minimal'])),
+  /** An address that gets an email when an alarm fires and when it clears. AWS first asks it to confirm. Default: none. */
+  alarmEmail: z.optional(z.string({ error: ONE_EMAIL }).check(z.regex(EMAIL, { error: ONE_EMAIL }))),
   /** Maximum memory of a function, in MiB. Some new accounts allow only 512. Default: no cap; the largest has 1,769. */
   maxMemoryMiB: z.optional(integer(256, 10_240)),
   /**

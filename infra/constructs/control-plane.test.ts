@@ -28,6 +28,8 @@ const roleIn = (stack: Stack, id: string) => new iam.Role(stack, id, { assumedBy
 const idsOf = (template: TemplateJson, type: string) => byType(template, type).map(([id]) => id);
 const dependenciesOf = (resource: object) => (resource as { DependsOn?: string[] }).DependsOn ?? [];
 
+const ofMinimal = /^cloudwatch:(GetMetricData|ListMetrics) /;
+
 type Statement = { Sid?: string; Action: string | string[]; Resource: string | string[]; Condition?: object };
 
 /** What the policies of a role allow, a line for each action on each resource. */
@@ -94,7 +96,17 @@ describe('a control plane in a stack without env', () => {
     ['Viewer', ['viewer']],
     ['Operator', ['operator', 'scaler-operator', 'doctor']],
   ])('grants the %s what the documented policy allows', (role, files) => {
-    expect(rightsOf(template, role)).toEqual(lines(files.map(policyFile)));
+    const documented = lines(files.map(policyFile)).filter((line) => !ofMinimal.test(line));
+    expect(rightsOf(template, role)).toEqual(documented);
+  });
+
+  test('lets viewers and operators read the causes of alarms with minimal monitoring', () => {
+    const own = new Stack(strangersApp(), 'Mine');
+    const minimal = new BerthControlPlane(own, 'Berth', { jobs: ['plan-applier'], monitoring: 'minimal' });
+    minimal.grantViewer(roleIn(own, 'Viewer'));
+    minimal.grantOperator(roleIn(own, 'Operator'));
+    const granted = ['Viewer', 'Operator'].flatMap((role) => rightsOf(templateOf(own), role));
+    expect(granted.filter((line) => ofMinimal.test(line))).toHaveLength(4);
   });
 
   test('has the variables that a worker needs', () => {

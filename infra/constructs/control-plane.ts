@@ -34,6 +34,7 @@ import { grantStatement } from './grant.ts';
 import { type BerthJob, deployedJobs, jobsOf } from './job-names.ts';
 import { tagTargetGroup, targetGroupResourceOf } from './jobs/tagged-target-groups.ts';
 import { explainKeyCycle } from './key-cycle.ts';
+import { allowAlarms } from './monitoring/alarm-email.ts';
 import { stateArns } from './names.ts';
 import { addNetwork, type FunctionsNetwork } from './network.ts';
 import type {
@@ -48,7 +49,7 @@ import type { BerthControlPlaneProps, BerthGrantOptions } from './props.ts';
 import { agentGroupProblem, checkWithoutClusters, propsError, readProps } from './read-props.ts';
 import { settingsWith } from './settings.ts';
 import { addState, type BerthState } from './state.ts';
-import { logStatements, statusStatements, viewerStatements } from './viewer-rights.ts';
+import { alarmCauseStatement, logStatements, statusStatements, viewerStatements } from './viewer-rights.ts';
 
 /** The tables without which `connect()` does not start. */
 const CLIENT_TABLES: readonly TableName[] = ['nodes', 'tasks', 'plans', 'pools'];
@@ -84,6 +85,8 @@ export class BerthControlPlane extends Construct {
   readonly #agentGroups = new Map<string, Construct>();
   readonly #operators: iam.IGrantable[] = [];
   readonly #viewers: iam.IGrantable[] = [];
+  /** What the node scaler needs to read its clusters. */
+  readonly #beforeTicks: Construct[] = [];
   #nodegroups: ScheduledNodegroups | undefined;
   #hasGivenClusters = false;
 
@@ -106,6 +109,7 @@ export class BerthControlPlane extends Construct {
     this.#setClusters = (clusters) => {
       added.setClusters(clusters);
       orderAfter(functions, state, vpc);
+      orderTicksAfter(functions, this.#beforeTicks);
     };
     orderAfter(functions, state, vpc);
     addAccessEntries(this, this.settings, () => this.nodeScalerRole.roleArn);
@@ -185,6 +189,7 @@ export class BerthControlPlane extends Construct {
       ...operatorStatements(arns, jobs),
       ...statusStatements(arns, Stack.of(this), jobs),
       ...logStatements(this.prefix, Stack.of(this), jobs),
+      ...(this.settings.monitoring === 'minimal' ? [alarmCauseStatement()] : []),
       ...(jobs.includes('node-scaler') ? scalerOperatorStatements(arns, Stack.of(this), this.settings.clusters) : []),
       ...doctorStatements(Stack.of(this), this.state.eventBus && this.prefix, this.settings.clusters),
       ...(this.settings.scheduler ? [agentFileStatement(Stack.of(this))] : []),
@@ -198,6 +203,7 @@ export class BerthControlPlane extends Construct {
     return this.grant(grantee, [
       ...viewerStatements(arns, Stack.of(this), jobs, this.settings.clusters),
       ...logStatements(this.prefix, Stack.of(this), jobs),
+      ...(this.settings.monitoring === 'minimal' ? [alarmCauseStatement()] : []),
     ]);
   }
 
@@ -252,6 +258,10 @@ export class BerthControlPlane extends Construct {
       vpcId: this.#props.vpc?.vpcId,
       clusters: () => this.settings.clusters,
       putCluster: (cluster) => this.#putCluster(cluster),
+      startTicksAfter: (needed) => {
+        this.#beforeTicks.push(...needed.filter((one) => Stack.of(one) === Stack.of(this)));
+        orderTicksAfter(this.node.findChild('Functions'), this.#beforeTicks);
+      },
     });
     return this.#nodegroups;
   }
@@ -364,15 +374,7 @@ export class BerthControlPlane extends Construct {
         conditions: { StringEqualsIfExists: { 'aws:SourceAccount': stack.account } },
       }),
     );
-    // For all alarms of the account, because a topic's first policy replaces the default one, which allows that.
-    alarmTopic?.addToResourcePolicy(
-      new iam.PolicyStatement({
-        principals: [new iam.ServicePrincipal('cloudwatch.amazonaws.com')],
-        actions: ['sns:Publish'],
-        resources: [alarmTopic.topicArn],
-        conditions: { StringEquals: { 'aws:SourceAccount': stack.account } },
-      }),
-    );
+    if (alarmTopic !== undefined) allowAlarms(alarmTopic, stack);
   }
 }
 
@@ -383,4 +385,10 @@ function orderAfter(functions: Construct, state: Construct, vpc: FunctionsNetwor
     if (users.some((type) => one instanceof type)) one.node.addDependency(state);
     if (one instanceof lambda.CfnFunction && vpc && one.vpcConfig) one.node.addDependency(vpc.routes);
   }
+}
+
+/** Ticks that cannot read their cluster yet would fire an alarm during the first deployment, and so would a watcher without ticks. */
+function orderTicksAfter(functions: Construct, needed: readonly Construct[]): void {
+  const parts = ['NodeScaler', 'Monitoring'].flatMap((id) => functions.node.tryFindChild(id)?.node.findAll() ?? []);
+  for (const one of parts) if (one instanceof scheduler.CfnSchedule) one.node.addDependency(...needed);
 }

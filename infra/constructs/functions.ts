@@ -17,6 +17,8 @@ import { allowTaggedGroups } from './jobs/tagged-target-groups.ts';
 import { TaskReaper } from './jobs/task-reaper.ts';
 import { TaskReporter } from './jobs/task-reporter.ts';
 import { TaskSweeper } from './jobs/task-sweeper.ts';
+import { addAlarmEmail } from './monitoring/alarm-email.ts';
+import { useMinimalMonitoring } from './monitoring/minimal.ts';
 import { Monitoring } from './monitoring/monitoring.ts';
 import { Schedules } from './schedules.ts';
 import { acknowledgeServerless } from './serverless-findings.ts';
@@ -48,7 +50,8 @@ export interface Functions {
  * must hold nothing of the user's. The ids below it make the logical ids, so they never change.
  */
 export function addFunctions(scope: Construct, props: FunctionsProps): Functions {
-  const { prefix, vpc, alarmTopic, encryptionKey, streamArnOf } = props;
+  const { prefix, vpc, alarmEmail, encryptionKey, streamArnOf } = props;
+  const alarmTopic = alarmEmail ? addAlarmEmail(scope, alarmEmail, props.alarmTopic) : props.alarmTopic;
   const jobs = jobsOf(props);
   const settings = withinLimits(props.settings, props);
   const schedules = new Schedules(scope, 'Schedules', { prefix });
@@ -74,7 +77,9 @@ export function addFunctions(scope: Construct, props: FunctionsProps): Functions
   let scheduler = props.scheduler ? addScheduler(props.targetGroups) : undefined;
   const registers = planApplier !== undefined;
   const isEssential = props.monitoring === 'essential';
+  const isMinimal = props.monitoring === 'minimal';
   const complete = (part: Construct): void => {
+    if (isMinimal) useMinimalMonitoring(part);
     if (encryptionKey !== undefined) encryptWith(part, encryptionKey.keyArn);
     setRunning(part, !props.upgrading);
     acknowledgeServerless(part);
@@ -91,6 +96,7 @@ export function addFunctions(scope: Construct, props: FunctionsProps): Functions
       settings,
       alarmTopic,
       isEssential,
+      isMinimal,
       planApplier,
       history,
       reporter,

@@ -49,12 +49,19 @@ export interface BerthControlPlaneProps {
    */
   readonly removalPolicy?: 'retain' | 'destroy' | RemovalPolicy.RETAIN | RemovalPolicy.DESTROY | undefined;
   /**
-   * `essential` costs less: it keeps all alarms, but has no dashboard, and the node scaler writes a metric only while
-   * it indicates a problem.
+   * `minimal` has at most five alarms, and costs the least. `essential` keeps all alarms of `full`, but has no dashboard.
+   * See `docs/alarms.md`.
    *
    * @default 'full'
    */
-  readonly monitoring?: 'full' | 'essential' | undefined;
+  readonly monitoring?: 'full' | 'essential' | 'minimal' | undefined;
+  /**
+   * An address that gets an email when an alarm fires and when it clears. During the deployment, AWS asks it to confirm
+   * the subscription. With `alarmTopic`, it is subscribed to that topic.
+   *
+   * @default - none
+   */
+  readonly alarmEmail?: string | undefined;
   /**
    * Most memory of a function, from 256 to 10,240 MiB. Some new accounts allow only 512.
    *

@@ -24,6 +24,11 @@ const COUNTED: readonly QueueName[] = [
   'schedulerFailures',
 ];
 
+/** The queues whose messages `berth status` counts. */
+export function countedQueues(hasScheduler: boolean): QueueName[] {
+  return COUNTED.filter((queue) => JOB_OF_QUEUE[queue] !== 'scheduler' || hasScheduler);
+}
+
 /** What `berth status` and the map of nodes need besides the other permissions of an operator. */
 export function statusStatements(
   { tableArn, queueArn }: StateArns,
@@ -35,7 +40,7 @@ export function statusStatements(
     const job = JOB_OF_TABLE[table];
     return job !== undefined && !jobs.includes(job);
   });
-  const queues = COUNTED.filter((queue) => JOB_OF_QUEUE[queue] !== 'scheduler' || jobs.includes('scheduler'));
+  const queues = countedQueues(jobs.includes('scheduler'));
   const ofPools = [
     allow('Backlog', queues.map(queueArn), ['sqs:GetQueueAttributes']),
     allow('FewNodes', tableArn('nodes'), ['dynamodb:Scan']),
@@ -47,6 +52,11 @@ export function statusStatements(
     // The request names no alarm, since CloudFormation makes up their names.
     allow('Alarms', `arn:${partition}:cloudwatch:${region}:${account}:alarm:*`, ['cloudwatch:DescribeAlarms']),
   ];
+}
+
+/** What `berth status` reads while an alarm of minimal monitoring is firing. These actions support no resources. */
+export function alarmCauseStatement(): iam.PolicyStatement {
+  return allow('AlarmCauses', '*', ['cloudwatch:GetMetricData', 'cloudwatch:ListMetrics']);
 }
 
 /** What `berth logs` reads: the log groups of the deployment's agent groups, which need the scheduler. */

@@ -24,6 +24,7 @@ const PROPERTIES: Readonly<Record<string, string>> = {
 /** What a setting makes besides properties. */
 const MADE: Readonly<Record<string, RegExp>> = {
   encryptionKeyArn: /DeadEvents|EventsDeadLettered|-events-dead|EventBus.*DeadLetterConfig/,
+  alarmEmail: /Alarms|AlarmEmail|AlarmActions|OKActions/,
 };
 
 /** The settings of `before` that `after` lacks. A setting with another value has changed and is not lost. */

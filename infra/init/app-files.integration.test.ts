@@ -32,14 +32,15 @@ const keptIn = ({ Resources }: TemplateJson): string[] =>
 test.each([
   [{ agents: true, notify: "o'neil@example.com" }, ["o'neil@example.com"], 'Confirm it'],
   [{ eks: 'live', nodegroup: 'workers', notify: TOPIC }, [], 'allow CloudWatch to publish'],
-  [{}, [], 'Alarms notify nobody yet'],
+  [{ notify: undefined }, [], 'Alarms notify nobody yet'],
 ])(
   'with %j, every alarm goes to the topic, there is no dashboard, and the data is kept',
   async (options, emails, says) => {
     const [template, advice] = await synthesize(options);
     const [topic = TOPIC] = byType(template, 'AWS::SNS::Topic').map(([Ref]) => ({ Ref }));
     const actions = propertiesOf(template, 'AWS::CloudWatch::Alarm').map((one) => JSON.stringify(one.AlarmActions));
-    expect([...new Set(actions)]).toEqual([JSON.stringify([topic])]);
+    expect([...new Set(actions)]).toEqual([options.notify && JSON.stringify([topic])]);
+    expect(actions.length).toBeLessThanOrEqual(5);
     expect(propertiesOf(template, 'AWS::SNS::Subscription')).toEqual(
       emails.map((Endpoint) => ({ Endpoint, Protocol: 'email', TopicArn: topic })),
     );

@@ -1,22 +1,19 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { SHARED_PROPS, SNS_IMPORT, topicLines } from './shared-parts.ts';
+import { sharedProps, snsImport } from './shared-parts.ts';
 import { manifestIn, packagesOf } from './source.ts';
 
 const plainApp = (notify: string | undefined): string => `import { App, CfnOutput, Stack } from 'aws-cdk-lib';
-${SNS_IMPORT}
-import { BerthControlPlane } from 'berth/cdk';
+${snsImport(notify)}import { BerthControlPlane } from 'berth/cdk';
 
 const app = new App();
 const stack = new Stack(app, 'Berth');
-
-${topicLines(notify)}
 
 const berth = new BerthControlPlane(stack, 'ControlPlane', {
   // The first part of every name. Never change it: a new one makes an empty Berth.
   prefix: 'Berth',
 
-${SHARED_PROPS}
+${sharedProps(notify)}
 
   // Switch this on after the first deployment has succeeded, unless this is a trial.
   deletionProtection: false,
@@ -47,20 +44,17 @@ for (const [name, value] of Object.entries(berth.operatorEnvironment)) {
 
 const appWithAgents = (notify: string | undefined): string => `import { App, CfnOutput, Stack } from 'aws-cdk-lib';
 import * as ec2 from 'aws-cdk-lib/aws-ec2';
-${SNS_IMPORT}
-import { BerthAgents, BerthControlPlane } from 'berth/cdk';
+${snsImport(notify)}import { BerthAgents, BerthControlPlane } from 'berth/cdk';
 
 const app = new App();
 const stack = new Stack(app, 'Berth');
-
-${topicLines(notify)}
 
 const berth = new BerthControlPlane(stack, 'ControlPlane', {
   // The first part of every name. Never change it: a new one makes an empty Berth.
   prefix: 'Berth',
   scheduler: true,
 
-${SHARED_PROPS}
+${sharedProps(notify)}
 
   // Switch this on after the first deployment has succeeded, unless this is a trial.
   deletionProtection: false,

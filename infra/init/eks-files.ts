@@ -1,7 +1,7 @@
 import { manifestText } from '../../lib/installation/manifests.ts';
 import { shown } from '../../lib/schema.ts';
 import { InitError } from './init-error.ts';
-import { SHARED_PROPS, SNS_IMPORT, topicLines } from './shared-parts.ts';
+import { sharedProps, snsImport } from './shared-parts.ts';
 
 /** The files and the steps of an app for a node group that another tool has made. */
 
@@ -26,21 +26,18 @@ function nameOf(option: string, name: string | undefined, most: number): string 
 
 function appOf(cluster: string, notify: string | undefined): string {
   return `import { App, CfnOutput, Stack } from 'aws-cdk-lib';
-${SNS_IMPORT}
-import { BerthControlPlane } from 'berth/cdk';
+${snsImport(notify)}import { BerthControlPlane } from 'berth/cdk';
 
 const app = new App();
 // Deploy it to the account and region of the cluster.
 const stack = new Stack(app, 'Berth');
-
-${topicLines(notify)}
 
 const berth = new BerthControlPlane(stack, 'ControlPlane', {
   // The first part of every name. Never change it: a new one makes an empty Berth.
   prefix: 'Berth',
   jobs: ['node-scaler'],
 
-${SHARED_PROPS}
+${sharedProps(notify)}
 
   // If the cluster's endpoint is private, set vpc too.
   // For a self-managed group, add the name of its Auto Scaling group to the entry: groups: ['NAME'].

@@ -14,7 +14,7 @@ import { changing, reading } from '../constructs/cluster-rights.ts';
 import { keyPolicyStatements, type Place } from '../constructs/encryption.ts';
 import { BERTH_JOBS } from '../constructs/job-names.ts';
 import { eventBusPhysicalName, nodeScalerRoleName, type StateArns } from '../constructs/names.ts';
-import { logStatements, statusStatements, viewerStatements } from '../constructs/viewer-rights.ts';
+import { alarmCauseStatement, logStatements, statusStatements, viewerStatements } from '../constructs/viewer-rights.ts';
 
 /** The words in capitals are placeholders that users fill in. */
 const PLACE: Place = { partition: 'aws', region: 'REGION', account: 'ACCOUNT' };
@@ -45,8 +45,13 @@ export function policyDocuments(): Readonly<Record<string, object>> {
   return {
     worker: ofIdentity(workerStatements(ARNS, POOLS)),
     agent: ofIdentity([...agentStatements(ARNS, POOLS), ...templateStatements(ARNS, POOLS)]),
-    operator: ofIdentity([...operatorStatements(ARNS, JOBS), ...statusStatements(ARNS, PLACE, JOBS), ...logs]),
-    viewer: ofIdentity([...viewerStatements(ARNS, PLACE, JOBS, CLUSTERS), ...logs]),
+    operator: ofIdentity([
+      ...operatorStatements(ARNS, JOBS),
+      ...statusStatements(ARNS, PLACE, JOBS),
+      ...logs,
+      alarmCauseStatement(),
+    ]),
+    viewer: ofIdentity([...viewerStatements(ARNS, PLACE, JOBS, CLUSTERS), ...logs, alarmCauseStatement()]),
     migrate: ofIdentity(migrationStatements(ARNS)),
     'scaler-operator': ofIdentity(scalerOperatorStatements(ARNS, PLACE, CLUSTERS)),
     doctor: ofIdentity([

@@ -176,7 +176,7 @@ export const EVENT_BUS_ENV = 'BERTH_EVENT_BUS';
 /** Environment variable with the clusters that the node scaler works on, as JSON (`lib/node-scaler/state/cluster-settings.ts`). */
 export const CLUSTERS_ENV = 'BERTH_CLUSTERS';
 
-/** Environment variable that is `essential` if the node scaler is to write only the metrics that its alarms need. */
+/** Environment variable that is `essential` or `minimal` if a function is to write only the metrics that those alarms need. */
 export const MONITORING_ENV = 'BERTH_MONITORING';
 
 /** The value of an environment variable. Throws an error that names the variable if it is not set. */

@@ -4,6 +4,7 @@ export interface AlarmProperties {
   readonly MetricName?: string;
   readonly Dimensions?: readonly Dimension[];
   readonly Statistic?: string;
+  readonly Period?: number;
   readonly Metrics?: readonly AlarmMetric[];
   readonly Threshold: number;
   readonly EvaluationPeriods: number;
@@ -84,6 +85,14 @@ export class CloudWatch {
     for (const { id, values } of lines.flatMap(metricsOf)) this.put(id, minute, ...values);
   }
 
+  /** The highest value of each of the `count` minutes before `now` that CloudWatch has by then, the newest first. */
+  recent(id: string, now: number, count: number): { minute: number; value: number }[] {
+    const minutes = Array.from({ length: count - this.#late }, (_, back) => now - 1 - this.#late - back);
+    return this.#read(id, 'Maximum', minutes).flatMap((value, at) =>
+      value === undefined ? [] : { minute: minutes[at] as number, value },
+    );
+  }
+
   /** The state of a new alarm at the end of each of the minutes from 0 on. */
   states(alarm: AlarmProperties, minutes: number): AlarmState[] {
     const states: AlarmState[] = [];
@@ -102,7 +111,8 @@ export class CloudWatch {
   #series(alarm: AlarmProperties, range: readonly number[]): Series {
     const { Metrics = [], Namespace = '', MetricName = '', Dimensions, Statistic = '' } = alarm;
     const expression = Metrics.find(({ Expression }) => Expression !== undefined)?.Expression;
-    if (expression === undefined) return this.#read(metricId(Namespace, MetricName, Dimensions), Statistic, range);
+    if (expression === undefined)
+      return this.#read(metricId(Namespace, MetricName, Dimensions), Statistic, range, minutesOfPeriod(alarm));
     const used = Metrics.flatMap(({ Id, MetricStat }) => {
       if (MetricStat === undefined) return [];
       const { Metric, Stat } = MetricStat;
@@ -118,13 +128,14 @@ export class CloudWatch {
       const values = Array.from({ length: minutes }, (_, back) => this.#values.get(id)?.get(last - back) ?? []).flat();
       if (values.length === 0) return undefined;
       if (statistic === 'SampleCount') return values.length;
-      return statistic === 'Maximum' ? Math.max(...values) : values.reduce((sum, value) => sum + value, 0);
+      if (statistic === 'Maximum') return Math.max(...values);
+      return values.reduce((sum, value) => sum + value, 0) / (statistic === 'Average' ? values.length : 1);
     });
   }
 }
 
-function minutesOfPeriod({ Metrics = [] }: AlarmProperties): number {
-  return (Metrics.find(({ MetricStat }) => MetricStat)?.MetricStat?.Period ?? 60) / 60;
+function minutesOfPeriod({ Metrics = [], Period = 60 }: AlarmProperties): number {
+  return (Metrics.find(({ MetricStat }) => MetricStat)?.MetricStat?.Period ?? Period) / 60;
 }
 
 /**

@@ -25,4 +25,4 @@ export function tickOf(template: TemplateJson, pools: readonly object[] = [{}]):
 
 /** The names of Berth's metrics in lines of the embedded metric format, once for each line that has them. */
 export const namesIn = (lines: readonly object[]): string[] =>
-  lines.flatMap(Object.keys).filter((key) => /^(plan|reaper|report|scaler)\./.test(key));
+  lines.flatMap(Object.keys).filter((key) => /^(alarm|plan|reaper|report|scaler)\./.test(key));

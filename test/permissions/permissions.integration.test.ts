@@ -196,7 +196,10 @@ const QUEUE_URLS = (Object.keys(QUEUE_IDS) as (keyof typeof QUEUE_IDS)[])
   .filter((queue) => JOB_OF_QUEUE[queue] !== 'scheduler')
   .flatMap((queue) => onBehalf(['sqs:GetQueueUrl'], queueArn(queuePhysicalName(DEFAULT_PREFIX, queue))));
 
-const ALARMS = onBehalf(['cloudwatch:DescribeAlarms'], 'arn:aws:cloudwatch:eu-central-1:111122223333:alarm:*');
+const ALARMS = [
+  ...onBehalf(['cloudwatch:DescribeAlarms'], 'arn:aws:cloudwatch:eu-central-1:111122223333:alarm:*'),
+  ...onBehalf(['cloudwatch:GetMetricData', 'cloudwatch:ListMetrics'], '*'),
+];
 const TASK_LOGS = onBehalf(
   ['logs:FilterLogEvents'],
   'arn:aws:logs:eu-central-1:111122223333:log-group:/berth/Berth/tasks/workers',
@@ -338,7 +341,7 @@ test('the scheduler may change the targets of no other group', async () => {
 
 test('docs/policies/viewer.json allows only reads, and receives no message', () => {
   const actions = [policyFile('viewer').Statement].flat().flatMap(({ Action }) => Action);
-  expect(actions.filter((action) => !/:(BatchGet|Get|Describe|Filter|Query$|Scan$)/.test(action))).toEqual([]);
+  expect(actions.filter((action) => !/:(BatchGet|Get|Describe|Filter|List|Query$|Scan$)/.test(action))).toEqual([]);
 });
 
 describe('the node scaler', () => {

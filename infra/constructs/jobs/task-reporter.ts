@@ -1,6 +1,6 @@
 import { Duration } from 'aws-cdk-lib';
 import type * as iam from 'aws-cdk-lib/aws-iam';
-import * as lambda from 'aws-cdk-lib/aws-lambda';
+import type * as lambda from 'aws-cdk-lib/aws-lambda';
 import { Construct } from 'constructs';
 import { BY_NODE_INDEX, EVENT_BUS_ENV } from '../../../lib/store/tables.ts';
 import { allow, allowReceiving, BerthFunction, type FunctionResources, type VpcSettings } from '../berth-function.ts';
@@ -58,7 +58,8 @@ export class TaskReporter extends Construct {
       batchSize: reporter.batchSize,
       maxConcurrency: reporter.maxConcurrency,
       reportBatchItemFailures: true,
-      metricsConfig: { metrics: [lambda.MetricType.EVENT_COUNT] },
+      // No alarm reads them. CloudFormation may keep them on if the property is only left out.
+      metricsConfig: { metrics: [] },
     });
     this.fn.configureAsyncInvoke({ retryAttempts: 0, maxEventAge: CHECK_AGE });
     // The schedule invokes the function directly: every agent could send a message that starts a check.

@@ -1,9 +1,12 @@
 import * as cloudwatch from 'aws-cdk-lib/aws-cloudwatch';
 import type * as lambda from 'aws-cdk-lib/aws-lambda';
 import type { ClusterSettings } from '../../../lib/node-scaler/state/cluster-settings.ts';
+import { LATE_STREAM_SECONDS } from '../../../lib/settings/alarm-metrics.ts';
 import type { TableName } from '../../../lib/store/tables.ts';
 import { deadEventsPhysicalName, type QueueName } from '../names.ts';
+import type { Schedules } from '../schedules.ts';
 import type { Settings } from '../settings.ts';
+import { lateSecondsOf, PLAN_BACKLOG } from './limits.ts';
 import { withLogs } from './logs.ts';
 import {
   type BerthAlarm,
@@ -42,7 +45,7 @@ export interface Monitored {
   readonly scheduler?: SchedulerFunctions | undefined;
   /** True if the user's own key encrypts the event bus. */
   readonly hasKey: boolean;
-  readonly schedules: { readonly groupName: string };
+  readonly schedules: Schedules;
   /** The node scaler and its clusters, if it is deployed. */
   readonly scaler?: { readonly fn: lambda.IFunction; readonly clusters: readonly ClusterSettings[] } | undefined;
 }
@@ -221,12 +224,6 @@ function tableAlarms({ prefix }: Monitored): BerthAlarm[] {
   ];
 }
 
-/**
- * Messages of the plan queue at which the alarm rings. SQS looks for available message groups only among the first
- * 120,000 messages: a backlog of one pool beyond that hides all other pools. A third leaves time to act.
- */
-const PLAN_BACKLOG = 40_000;
-
 /** The parts of an alarm that rings while a queue holds any message. */
 export function parkedIn(prefix: string, queue: QueueName | 'eventsDead') {
   // A listing hides messages for two minutes, so hidden ones count too. SQS reports nothing about a queue that was not
@@ -252,7 +249,7 @@ function queueAlarms({ prefix, settings }: Monitored): BerthAlarm[] {
         'A plan has been waiting for longer than two failed deliveries would take: its pool is stuck behind a message, or plans arrive faster than they are applied.',
       // A message that was received more than three times does not count here. Those that wait behind it do.
       metric: queueMetric(prefix, 'plans', 'ApproximateAgeOfOldestMessage'),
-      threshold: 2 * settings.queues.planVisibilitySeconds,
+      threshold: lateSecondsOf(settings).plans,
       evaluationPeriods: 3,
     },
     {
@@ -288,7 +285,7 @@ function deadEvents({ prefix }: Monitored): BerthAlarm {
   };
 }
 
-function reaperBacklog({ prefix }: Monitored, { reaper }: HistoryKeepers): BerthAlarm[] {
+function reaperBacklog({ prefix, settings }: Monitored, { reaper }: HistoryKeepers): BerthAlarm[] {
   return [
     {
       id: 'ReaperGaveUp',
@@ -302,7 +299,7 @@ function reaperBacklog({ prefix }: Monitored, { reaper }: HistoryKeepers): Berth
       alarmDescription:
         'The task reaper is more than half an hour behind the task stream, which keeps records for a day: check its logs.',
       metric: reaper.fn.metric('IteratorAge', { period: MINUTE, statistic: 'Maximum' }),
-      threshold: 30 * 60 * 1000,
+      threshold: LATE_STREAM_SECONDS.reaper * 1000,
       evaluationPeriods: 5,
     },
     {
@@ -310,7 +307,7 @@ function reaperBacklog({ prefix }: Monitored, { reaper }: HistoryKeepers): Berth
       alarmDescription:
         "A page of a sweep has waited for an hour, so removed services and old tasks are not being deleted. Check that the task sweeper's event source mapping is enabled.",
       metric: queueMetric(prefix, 'sweep', 'ApproximateAgeOfOldestMessage'),
-      threshold: 60 * 60,
+      threshold: lateSecondsOf(settings).sweep,
       evaluationPeriods: 3,
     },
   ];

@@ -8,17 +8,21 @@ import { dashboardName } from '../names.ts';
 import { alarmsOf, type Monitored } from './alarms.ts';
 import { rowsOf } from './dashboard.ts';
 import { withLogs } from './logs.ts';
+import { minimalAlarms } from './minimal.ts';
 import { scalerAlarms, scalerRows } from './node-scaler.ts';
 import type { BerthAlarm } from './parts.ts';
 import { schedulerAlarms } from './scheduler.ts';
 import { streamAlarms } from './streams.ts';
 import { reporterAlarms, reporterRows } from './task-reporter.ts';
+import { addWatcher } from './watcher.ts';
 
 interface MonitoringProps extends Monitored {
   /** SNS topic that is notified when an alarm fires and when it clears. Without one, only the console shows alarms. */
   readonly alarmTopic: sns.ITopic | undefined;
   /** True if there is no dashboard, and the node scaler writes no zeros for its problems. */
   readonly isEssential: boolean;
+  /** True if there are only the few shared alarms. */
+  readonly isMinimal: boolean;
 }
 
 /** Source: CloudWatch API reference, "Dashboard body structure". */
@@ -41,6 +45,11 @@ export class Monitoring extends Construct {
     const { prefix, settings, scaler, alarmTopic, isEssential } = props;
     const tick = Duration.seconds(settings.scaler.tickSeconds);
     this.alarmAction = alarmTopic && new SnsAction(alarmTopic);
+    if (props.isMinimal) {
+      const watcher = props.planApplier && addWatcher(this, props);
+      for (const alarm of minimalAlarms(props, watcher)) this.addAlarm(marked(alarm, prefix));
+      return;
+    }
     const declared = [
       ...alarmsOf(props),
       ...withLogs(streamAlarms(props), props.history?.reaper.fn, props.scheduler?.forwarder),

@@ -1,22 +1,28 @@
-import { MOST_DELAY_SECONDS, SERVICE_CHECK_MINUTES } from '../../../lib/settings/scheduler.ts';
+import { LATE_STREAM_SECONDS } from '../../../lib/settings/alarm-metrics.ts';
+import { SERVICE_CHECK_MINUTES } from '../../../lib/settings/scheduler.ts';
 import { type Monitored, parkedIn, twoTries } from './alarms.ts';
+import { lateSecondsOf } from './limits.ts';
 import { type BerthAlarm, MINUTE, ownMetric, queueMetric, sumOf } from './parts.ts';
+
+export function servicesUnhealthy(prefix: string): BerthAlarm {
+  return {
+    id: 'ServicesUnhealthy',
+    alarmDescription:
+      "A service has stayed failing, blocked, unknown or paused. Run berth status to see which, and why. The scheduler's log names it too.",
+    metric: ownMetric(prefix, 'scheduler.services_unhealthy', { service: 'scheduler' }),
+    threshold: 1,
+    datapointsToAlarm: 1,
+    // A check may start up to a minute late, and its metric arrives later still.
+    evaluationPeriods: SERVICE_CHECK_MINUTES + 3,
+  };
+}
 
 /** The alarms of the scheduler. Each has an answer in `docs/alarms.md`. */
 export function schedulerAlarms({ prefix, settings, scheduler }: Monitored): BerthAlarm[] {
   if (scheduler === undefined) return [];
   const sum = { period: MINUTE, statistic: 'Sum' };
   return [
-    {
-      id: 'ServicesUnhealthy',
-      alarmDescription:
-        "A service has stayed failing, blocked, unknown or paused. Run berth status to see which, and why. The scheduler's log names it too.",
-      metric: ownMetric(prefix, 'scheduler.services_unhealthy', { service: 'scheduler' }),
-      threshold: 1,
-      datapointsToAlarm: 1,
-      // A check may start up to a minute late, and its metric arrives later still.
-      evaluationPeriods: SERVICE_CHECK_MINUTES + 3,
-    },
+    servicesUnhealthy(prefix),
     {
       id: 'SchedulerFailing',
       alarmDescription:
@@ -34,7 +40,7 @@ export function schedulerAlarms({ prefix, settings, scheduler }: Monitored): Ber
       alarmDescription:
         'Evaluations have been waiting for more than two minutes, so services are not being reconciled. Check whether the scheduler is throttled.',
       metric: queueMetric(prefix, 'evaluations', 'ApproximateAgeOfOldestMessage'),
-      threshold: 120,
+      threshold: lateSecondsOf(settings).evaluations,
       evaluationPeriods: 3,
     },
     {
@@ -42,7 +48,7 @@ export function schedulerAlarms({ prefix, settings, scheduler }: Monitored): Ber
       alarmDescription:
         'The forwarder is more than two minutes behind a stream, so tasks are restarted late. Check its logs, and whether it is throttled.',
       metric: scheduler.forwarder.metric('IteratorAge', { period: MINUTE, statistic: 'Maximum' }),
-      threshold: 120_000,
+      threshold: LATE_STREAM_SECONDS.forwarder * 1000,
       evaluationPeriods: 5,
     },
     {
@@ -60,8 +66,7 @@ export function schedulerAlarms({ prefix, settings, scheduler }: Monitored): Ber
       alarmDescription:
         'Timers of the scheduler are overdue, so rollouts and retries are stalled. Check that the event source mapping of the timer queue is enabled.',
       metric: queueMetric(prefix, 'schedulerTimers', 'ApproximateAgeOfOldestMessage'),
-      // The age may include the delay with which a timer was sent.
-      threshold: MOST_DELAY_SECONDS + 120,
+      threshold: lateSecondsOf(settings).schedulerTimers,
       evaluationPeriods: 3,
     },
     {

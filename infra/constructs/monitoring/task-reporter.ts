@@ -1,5 +1,6 @@
 import type * as cloudwatch from 'aws-cdk-lib/aws-cloudwatch';
 import { type Monitored, parkedIn, twoTries } from './alarms.ts';
+import { lateSecondsOf } from './limits.ts';
 import { type BerthAlarm, graph, MINUTE, ownMetric, queueMetric, sumOf } from './parts.ts';
 
 const SERVICE = { service: 'task-reporter' };
@@ -27,7 +28,7 @@ export function reporterAlarms({ prefix, settings, reporter }: Monitored): Berth
       alarmDescription:
         "Reports have been waiting for more than a minute: ended tasks keep their resources, and failed nodes are not detected. Check the task reporter's logs.",
       metric: queueMetric(prefix, 'reports', 'ApproximateAgeOfOldestMessage'),
-      threshold: 60,
+      threshold: lateSecondsOf(settings).reports,
       // Longer than one visibility time-out, for which a message waits after a single crash.
       evaluationPeriods: 4,
     },

@@ -82,6 +82,13 @@ describe.each<[EksModule, 1 | 2]>([
     expect(JSON.stringify(ofCluster)).not.toMatch(/Fn::ImportValue|Fn::GetStackOutput/);
   });
 
+  test.each(['add', 'schedule'] as const)('after %s, the first tick waits for the access to the cluster', (call) => {
+    const [, ticks] = byType(templatesOf(call)[1], 'AWS::Scheduler::Schedule')[0] ?? [];
+    expect(ticks).toMatchObject({ DependsOn: including('Access', ...(stacks === 1 ? ['Permissions'] : [])) });
+    const kubernetes = (ticks as { DependsOn?: string[] }).DependsOn?.filter((id) => /Cluster.*Permissions/.test(id));
+    expect(kubernetes).toHaveLength(stacks === 1 || call === 'schedule' ? 1 : 0);
+  });
+
   test('either call can be removed, and the other keeps its resources, its permissions and the access entry', () => {
     const both = templatesOf('schedule', 'add');
     const types = [MANIFEST, SIZES_RESOURCE, 'AWS::EKS::AccessEntry', 'AWS::EKS::Nodegroup'];

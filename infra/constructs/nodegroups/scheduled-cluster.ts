@@ -48,6 +48,11 @@ export class ScheduledCluster extends Construct {
     return [{ path: 'name', message: `another node group of the cluster has the name ${name}: set a different one` }];
   }
 
+  /** The permissions that either call has installed from this stack. */
+  get permissions(): Construct[] {
+    return [this.#ofScheduled, this.#ofAdded].flatMap((one) => one?.permissions ?? []);
+  }
+
   noteObject({ name }: NodegroupObject, groupName: string): void {
     this.#objects.set(groupName, name);
   }

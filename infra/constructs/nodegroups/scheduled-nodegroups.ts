@@ -24,6 +24,7 @@ interface Plane {
   clusters(): readonly ClusterSettings[];
   /** Adds a cluster, or replaces the one with the same name and region. */
   putCluster(cluster: ClusterSettings): void;
+  startTicksAfter(needed: readonly Construct[]): void;
 }
 
 /** One call's setup, with the cluster that it is about. */
@@ -59,6 +60,7 @@ export class ScheduledNodegroups {
 
     const { scheduled, entry } = this.#enrol(call, nodegroup, object);
     const applied = scheduled.applyObject(object, entry);
+    this.#plane.startTicksAfter(scheduled.permissions);
     if (group.resource !== undefined) applied.node.addDependency(group.resource);
     // Source: EKS API Reference, NodegroupScalingConfig. Removing the property from a template changes no size.
     if (call.omitsDesiredSize) group.resource?.addPropertyDeletionOverride('ScalingConfig.DesiredSize');
@@ -106,7 +108,9 @@ export class ScheduledNodegroups {
       nodegroup,
       object,
     );
-    return { nodegroup, schedule: scheduled.addedGroupsOf(cluster, prefix).add(nodegroup, sizes, object) };
+    const schedule = scheduled.addedGroupsOf(cluster, prefix).add(nodegroup, sizes, object);
+    this.#plane.startTicksAfter(scheduled.permissions);
+    return { nodegroup, schedule };
   }
 
   #callFor(construct: EksCluster, group: GroupFacts, props: BerthNodegroupProps): Call {
@@ -140,6 +144,7 @@ export class ScheduledNodegroups {
     this.#clusters.set(cluster.name, scheduled);
     scheduled.noteObject(object, call.group.name);
     const entry = call.needsEntry ? scheduled.admit(settings, roleArn) : undefined;
+    if (entry !== undefined) this.#plane.startTicksAfter([entry]);
     if (vpcId !== undefined && vpcId === cluster.privateVpcId) {
       scope.connections.allowTo(construct, ec2.Port.HTTPS, 'Berth: the node scaler');
       // The outbound half of the rule is needed only by a security group that limits outbound traffic.

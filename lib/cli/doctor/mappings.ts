@@ -1,6 +1,6 @@
 import { isCausedBy } from '../../client/answers/deployment.ts';
 import { expectedMappings, mappedJobs } from '../../client/doctor/jobs.ts';
-import { isEnabled, isStarting, type Mapping, readMappings } from '../../client/doctor/mappings.ts';
+import { isEnabled, isStarting, isUnableToRead, type Mapping, readMappings } from '../../client/doctor/mappings.ts';
 import { passOver } from '../../client/passed-over.ts';
 import { QUEUE_ENV } from '../../store/tables.ts';
 import { countedNoun } from '../../text.ts';
@@ -41,15 +41,25 @@ export async function mappingFindings({ env, connection }: CommandRun, prefix: s
 
 /** `mappings` are all that the deployment should have. */
 export function mappingVerdicts(mappings: readonly Mapping[]): Verdict[] {
-  if (mappings.every(isEnabled)) return [ok(`${countedNoun(mappings.length, 'event source mapping')}, all enabled`)];
+  const unreading = mappings
+    .filter(isUnableToRead)
+    .map(({ label, found }) =>
+      problem(
+        `the mapping from ${label} reports: ${found?.lastResult}`,
+        "deploy again, and check your organization's policies",
+      ),
+    );
+  if (mappings.every(isEnabled) && unreading.length === 0)
+    return [ok(`${countedNoun(mappings.length, 'event source mapping')}, all enabled`)];
   const jobs = mappedJobs(mappings).add('plan applier');
-  return mappings
+  const off = mappings
     .filter((mapping) => !isEnabled(mapping))
     .map((mapping) => {
       // The queues and tables of a job that was left out stay in the account.
       const isDoubtful = isStarting(mapping) || !jobs.has(mapping.job);
       return (isDoubtful ? warning : problem)(stateText(mapping), fixText(mapping));
     });
+  return [...off, ...unreading];
 }
 
 export function stateText({ label, found }: Mapping): string {

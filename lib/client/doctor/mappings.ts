@@ -69,6 +69,11 @@ export function isOff(mapping: Mapping): boolean {
   return !isEnabled(mapping) && !isStarting(mapping);
 }
 
+/** True if Lambda reports that it cannot poll the stream. A failure of the function is not meant: that report outlasts it. */
+export function isUnableToRead(mapping: Mapping): boolean {
+  return isEnabled(mapping) && /^PROBLEM(?!: Function call failed)/.test(mapping.found?.lastResult ?? '');
+}
+
 /** Every mapping that a deployment can have, with the one of `listed` that it is. */
 export function mappingsIn(listed: readonly EventSourceMappingConfiguration[], prefix: string): Mapping[] {
   const isQueue = (arn: string | undefined, queue: QueueName): boolean =>

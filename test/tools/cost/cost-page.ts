@@ -31,7 +31,8 @@ interface Deployed {
   cost(pools?: readonly object[]): Cost;
 }
 
-function metricsOfUpkeep(): number {
+function metricsOfUpkeep({ monitoring }: DeploymentInput): number {
+  vi.stubEnv('BERTH_MONITORING', monitoring);
   vi.stubEnv('POWERTOOLS_METRICS_NAMESPACE', 'Berth');
   const output = keepOutput();
   const measure = new InvocationMeasure();
@@ -41,10 +42,10 @@ function metricsOfUpkeep(): number {
   return namesIn(output.objects()).length;
 }
 
-function deployed(clusters: number, settings: DeploymentInput = {}): Deployed {
+export function deployed(clusters: number, settings: DeploymentInput = {}): Deployed {
   const named = Array.from({ length: clusters }, (_, at) => ({ name: `game${at}`, region: 'us-east-1' }));
   const template = synthesized({ clusters: named, ...settings }).functions;
-  const ofUpkeep = settings.jobs?.includes('plan-applier') === false ? 0 : metricsOfUpkeep();
+  const ofUpkeep = settings.jobs?.includes('plan-applier') === false ? 0 : metricsOfUpkeep(settings);
   return {
     template,
     cost(pools) {
@@ -58,21 +59,32 @@ function deploymentTables(): Record<string, string> {
   const jobs: DeploymentInput['jobs'] = ['node-scaler'];
   const withAgents: DeploymentInput = { scheduler: true, clusters: [{ ...AGENTS_CLUSTER, pools: ['prod'] }] };
   const [none, one, two] = [deployed(0), deployed(1), deployed(2)];
-  const columns = [
-    none,
-    deployed(0, { scheduler: true }),
-    deployed(1, withAgents),
-    deployed(1, { ...withAgents, monitoring: 'essential' }),
-    one,
-    deployed(1, { jobs }),
-    deployed(1, { jobs, monitoring: 'essential' }),
+  const kinds: Record<string, [clusters: number, DeploymentInput]> = {
+    default: [0, {}],
+    'with the scheduler': [0, { scheduler: true }],
+    'with `BerthAgents`': [1, withAgents],
+    'with a cluster': [1, {}],
+    'node scaler alone': [1, { jobs }],
+  };
+  const columnsOf = (monitoring: DeploymentInput['monitoring']): Deployed[] =>
+    Object.values(kinds).map(([clusters, settings]) =>
+      deployed(clusters, { ...settings, ...(monitoring && { monitoring }) }),
+    );
+  const [minimal, essential, full] = [columnsOf('minimal'), columnsOf('essential'), columnsOf(undefined)];
+  const totals = (columns: Deployed[]): string[] => columns.map(({ cost }) => dollars(together(cost())));
+  const costs = minimal.map(({ cost }) => cost());
+  const parts = Object.keys(none.cost())
+    .filter((what) => costs.some((cost) => cost[what]))
+    .map((what) => [what, ...costs.map((cost) => dollars(cost[what] ?? Number.NaN))]);
+  const others = [
+    ['`essential`', ...totals(essential)],
+    ['`full`', ...totals(full)],
+    [
+      'with both, other metrics of event sources, at most',
+      ...full.map(({ template }) => dollars(sourceMetricsCost(template))),
+    ],
   ];
-  const costs = columns.map(({ cost }) => cost());
-  const rows = [
-    ...Object.keys(none.cost()).map((what) => [what, ...costs.map((cost) => dollars(cost[what] ?? Number.NaN))]),
-    ['**together**', ...costs.map((cost) => `**${dollars(together(cost))}**`)],
-    ['other metrics of event sources, at most', ...columns.map(({ template }) => dollars(sourceMetricsCost(template)))],
-  ];
+  const head = ['dollars a month', ...Object.keys(kinds)];
   const beyondOne = (cost: Cost): number => together(cost) - together(one.cost());
   const further = {
     'another cluster with one node group': beyondOne(two.cost()),
@@ -80,20 +92,8 @@ function deploymentTables(): Record<string, string> {
     'the buffer of a node group': beyondOne(one.cost([{ buffer: { wanted: 1, free: 1, sessions: 1 } }])),
   };
   return {
-    rest: table(
-      [
-        'dollars a month',
-        'default',
-        'with the scheduler',
-        'with `BerthAgents`',
-        'the same, `essential`',
-        'with a cluster',
-        'node scaler alone',
-        'alone, `essential`',
-      ],
-      rows,
-      1,
-    ),
+    rest: table(head, [...parts, ['**together**', ...totals(minimal).map((total) => `**${total}**`)]], 1),
+    others: table(head, others, 1),
     clusters: table(['', 'dollars a month'], rowsOf(further), 1),
     private: table(['', 'dollars a month'], rowsOf(privateCost(one.template)), 1),
   };
@@ -130,9 +130,11 @@ function unitsTable(): string {
 }
 
 function assumedTable(): string {
-  const { tick, tickWriteUnits, run, heartbeats, pollsAMinute, metricsOfSource, podBytes, compressedShare } = ASSUMED;
+  const { tick, tickWriteUnits, watch, run, heartbeats, pollsAMinute, metricsOfSource, podBytes, compressedShare } =
+    ASSUMED;
   const rows = Object.entries({
     'a tick of the node scaler': `${tick.seconds} s, ${tick.logBytes} bytes of log, ${tickWriteUnits} write units for each cluster`,
+    'a run of the watcher': `${watch.seconds} s, ${watch.logBytes} bytes of log, ${watch.readUnits} read units`,
     'another scheduled run': `${run.seconds} s, ${run.logBytes} bytes of log, ${run.readUnits} read units`,
     'a batch of heartbeats': `${heartbeats.seconds} s, ${heartbeats.logBytes} bytes of log; ${100 * heartbeats.tracedShare} % are traced`,
     'an idle queue': `${pollsAMinute} requests a minute by Lambda`,
@@ -155,6 +157,7 @@ function pricesTable(): string {
       PRICES.alarmMetric,
       PRICES.dashboard,
     ],
+    'CloudWatch: a million reads of a metric': [million(PRICES.metricRead)],
     'a GB of log, a million traces': [PRICES.logGb, million(PRICES.trace)],
     'NAT gateway: an hour, a GB': [PRICES.natHour, PRICES.natGb],
     'interface endpoint: an hour in a zone': [PRICES.endpointHour],

@@ -1,5 +1,6 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { expect, it, onTestFinished } from 'vitest';
+import type { DeploymentInput } from '../../../infra/deployment.ts';
 import { AGENT } from '../../../lib/agent/options.ts';
 import { berthOver } from '../../../lib/client/berth.ts';
 import { openConnection } from '../../../lib/client/connection.ts';
@@ -11,8 +12,16 @@ import { reporterOver } from '../../beds/reporter.ts';
 import { storeName } from '../../beds/service-names.ts';
 import { synthesized } from '../../beds/synthesized.ts';
 import { newPool, upTo } from '../../task-reporter/pool.ts';
-import { costAtRest, IDLE_UNITS, idleNodeCost, REFRESH_SECONDS, runsAMonth, sourceMetricsCost } from './cost.ts';
-import { costTables, withTables } from './cost-page.ts';
+import {
+  costAtRest,
+  IDLE_UNITS,
+  idleNodeCost,
+  REFRESH_SECONDS,
+  runsAMonth,
+  sourceMetricsCost,
+  together,
+} from './cost.ts';
+import { costTables, deployed, withTables } from './cost-page.ts';
 
 const PAGE = 'docs/cost.md';
 
@@ -20,6 +29,16 @@ it('the page of costs is what templates, units and prices give', { timeout: 180_
   const computed = withTables(readFileSync(PAGE, 'utf8'), costTables());
   if (process.env.WRITE_COST) writeFileSync(PAGE, computed);
   expect(readFileSync(PAGE, 'utf8'), `${PAGE} is stale: run npm run cost`).toBe(computed);
+});
+
+it.each<[number, number, DeploymentInput]>([
+  [2, 0, {}],
+  [2, 1, { jobs: ['node-scaler'] }],
+  [3, 0, { scheduler: true }],
+])('minimal monitoring costs at most %i dollars at rest, with %i clusters and %j', (most, clusters, settings) => {
+  const { template, cost } = deployed(clusters, { ...settings, monitoring: 'minimal' });
+  expect(together(cost())).toBeLessThanOrEqual(most);
+  expect([cost().metrics, sourceMetricsCost(template)]).toEqual([0, 0]);
 });
 
 it('an idle node uses the units that its cost is computed from', { timeout: 120_000 }, async () => {
@@ -82,10 +101,10 @@ it('a read a second is 2,628,000 read units a month, and no heartbeats cost noth
   expect(heartbeats).toBe(0);
 });
 
-it('each of three queues and four streams has one metric at rest, and together they have 39 at most', () => {
+it('each of two queues and four streams has one metric at rest, and together they have 34 at most', () => {
   const { functions } = synthesized({ scheduler: true });
-  expect(costAtRest(functions, { clusters: 0, metrics: 0 })['poll metrics of event sources']).toBeCloseTo(7 * 0.3);
-  expect(sourceMetricsCost(functions)).toBeCloseTo((39 - 7) * 0.3);
+  expect(costAtRest(functions, { clusters: 0, metrics: 0 })['poll metrics of event sources']).toBeCloseTo(6 * 0.3);
+  expect(sourceMetricsCost(functions)).toBeCloseTo((34 - 6) * 0.3);
 });
 
 it('a schedule of an unknown form is not taken for free', () => {

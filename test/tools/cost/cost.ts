@@ -1,5 +1,9 @@
 import { PRICES } from '../../../bench/prices.ts';
+import { metricChecksOf } from '../../../functions/watcher/aws-metrics.ts';
+import { WATCH_MINUTES } from '../../../lib/settings/alarm-metrics.ts';
 import { REPORTER } from '../../../lib/settings/reporter.ts';
+import { WATCHED_ENV } from '../../../lib/settings/watched.ts';
+import { deployedValue } from '../../beds/agents-stack.ts';
 import { byType, type TemplateJson } from '../../beds/synthesized.ts';
 
 /** Dollars a month, by what they pay for. */
@@ -14,6 +18,7 @@ export const ASSUMED = {
   tick: { seconds: 1, logBytes: 4096 },
   /** For each cluster. */
   tickWriteUnits: 4,
+  watch: { seconds: 1, logBytes: 1024, readUnits: 2 },
   /** Any other scheduled run. */
   run: { seconds: 0.2, logBytes: 1024, readUnits: 2 },
   heartbeats: { seconds: 0.05, logBytes: 512, tracedShare: 0.05 },
@@ -76,10 +81,10 @@ export function costAtRest(template: TemplateJson, { clusters, metrics }: Use): 
     const [id = '', fn] = functions.find(([one]) => target.includes(one)) ?? [];
     const use = id.includes('Scaler')
       ? { ...ASSUMED.tick, writeUnits: clusters * ASSUMED.tickWriteUnits }
-      : ASSUMED.run;
+      : ASSUMED[id.includes('Watcher') ? 'watch' : 'run'];
     // A schedule that sends to a queue is charged as if the largest function got its message.
     const memoryMiB = Number(fn?.Properties.MemorySize ?? largest);
-    const trace = fn === undefined || fn.Properties.TracingConfig ? PRICES.trace : 0;
+    const trace = JSON.stringify(fn ?? functions).includes('"Mode":"Active"') ? PRICES.trace : 0;
     const count = runsAMonth(String(ScheduleExpression));
     return {
       run: count * (runCost(memoryMiB, use.seconds) + PRICES.scheduledStart),
@@ -97,6 +102,7 @@ export function costAtRest(template: TemplateJson, { clusters, metrics }: Use): 
     'functions and schedules': sum(runs.map(({ run }) => run)),
     'tables, logs and traces': sum(runs.map(({ rest }) => rest)),
     'polling of idle queues': MINUTES * ASSUMED.pollsAMinute * sum(polls),
+    'requests of the watcher': watcherRequestsCost(template),
     alarms: read.length * PRICES.alarmMetric,
     metrics: metrics * PRICES.customMetric,
     // Lambda writes `PolledEventCount` for empty polls too.
@@ -105,9 +111,24 @@ export function costAtRest(template: TemplateJson, { clusters, metrics }: Use): 
   };
 }
 
+/** In each run, the watcher counts every queue that it may, and reads the metrics that it needs while they are empty. */
+function watcherRequestsCost(template: TemplateJson): number {
+  const [fn, role] = ['AWS::Lambda::Function', 'AWS::IAM::Role'].map(
+    (type) => byType(template, type).find(([id]) => id.includes('WatcherChecks'))?.[1].Properties,
+  );
+  if (fn === undefined) return 0;
+  const { Variables } = deployedValue<{ Variables: Record<string, string> }>(fn.Environment, {});
+  const metrics = metricChecksOf(JSON.parse(Variables[WATCHED_ENV] ?? ''), new Set());
+  const queues = JSON.stringify(deployedValue(role, {})).match(/:sqs:[^"]*/g) ?? [];
+  const requests = queues.map((arn) => (arn.endsWith('.fifo') ? PRICES.fifoRequest : PRICES.queueRequest));
+  return (MINUTES / WATCH_MINUTES) * (metrics.length * PRICES.metricRead + sum(requests));
+}
+
 /** The number of metrics of each event source that has any. */
 function metricsOfSources(template: TemplateJson): number[] {
-  const metered = all(template, 'AWS::Lambda::EventSourceMapping').filter(({ MetricsConfig }) => MetricsConfig);
+  const metered = all(template, 'AWS::Lambda::EventSourceMapping').filter(({ MetricsConfig }) =>
+    JSON.stringify(MetricsConfig ?? {}).includes('EventCount'),
+  );
   return metered.map(({ StartingPosition }) => ASSUMED.metricsOfSource[StartingPosition ? 'stream' : 'queue']);
 }
 

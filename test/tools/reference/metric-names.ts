@@ -1,4 +1,5 @@
 import ts from 'typescript';
+import { ALARM_METRICS, CAUSE_METRIC } from '../../../lib/settings/alarm-metrics.ts';
 import { schemaText } from '../schemas/schemas.ts';
 import { nodesIn, sourcesWith, stringsIn } from './sources.ts';
 
@@ -47,5 +48,6 @@ export function metricsIn(source: ts.SourceFile): string[] {
 }
 
 export function metricNames(): string[] {
-  return [...new Set(sourcesWith(/\.addMetric\(/, ['functions']).flatMap(metricsIn))].sort();
+  const shared = [...Object.values(ALARM_METRICS), CAUSE_METRIC];
+  return [...new Set([...sourcesWith(/\.addMetric\(/, ['functions']).flatMap(metricsIn), ...shared])].sort();
 }

@@ -10,6 +10,10 @@ const ofPool = (what: string): Meaning => ['`cluster` with `pool`', what];
 
 /** The names come from the code. A metric that is missing here, or only here, stops the generator. */
 const MEANINGS: Readonly<Record<string, Meaning>> = {
+  'alarm.failing': ['none', 'with minimal monitoring, minutes of trouble for the alarm `Failing`'],
+  'alarm.attention': ['none', 'the same for `NeedsAttention`'],
+  'alarm.node_groups': ['none', 'the same for `NodeGroupsFailing`'],
+  'alarm.cause': ['`code`, `subject` and `logGroup`', 'a cause of those alarms, which `berth status` reads'],
   'history.unwritten': [
     'none',
     '[events](reference-operations.md#stored-events) that a function could not store; `service` names the function',
@@ -88,6 +92,7 @@ const MEANINGS: Readonly<Record<string, Meaning>> = {
 
 /** The dimension `service` by the first word of a name. */
 const SERVICES: Readonly<Record<string, string>> = {
+  alarm: 'berth',
   plan: 'plan-applier',
   reaper: 'task-reaper',
   report: 'task-reporter',

@@ -8,6 +8,7 @@ import { fromPackageRoot } from '../../../lib/installation/root.ts';
 import { AgentsStack } from '../../beds/agents-stack.ts';
 import { completeTemplates, LAYOUTS } from '../../beds/complete-app.ts';
 import { NodegroupApp, synthesizeExample } from '../../beds/nodegroup-app.ts';
+import { synthesized } from '../../beds/synthesized.ts';
 import { temporaryFolder } from '../command.ts';
 
 /** The CDK writes a `DependsOn` also where a reference implies it. */
@@ -51,6 +52,22 @@ it('cfn-lint finds nothing in both calls for node groups, with both modules, in 
     }),
   );
   expect(files).toHaveLength(6);
+  expect(findingsIn(...files)).toEqual([]);
+});
+
+it('cfn-lint finds nothing with essential and with minimal monitoring', () => {
+  const folder = temporaryFolder();
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const settings = {
+    scheduler: true,
+    clusters: [{ name: 'game', region: 'eu-central-1' }],
+    alarmEmail: 'ops@example.com',
+  };
+  const files = (['essential', 'minimal'] as const).map((monitoring) => {
+    const file = join(folder, `${monitoring}.json`);
+    writeFileSync(file, JSON.stringify(synthesized({ ...settings, monitoring }).functions));
+    return file;
+  });
   expect(findingsIn(...files)).toEqual([]);
 });
 

@@ -1,4 +1,9 @@
-import { CloudWatchClient, DescribeAlarmsCommand } from '@aws-sdk/client-cloudwatch';
+import {
+  CloudWatchClient,
+  DescribeAlarmsCommand,
+  GetMetricDataCommand,
+  ListMetricsCommand,
+} from '@aws-sdk/client-cloudwatch';
 import { mockClient } from 'aws-sdk-client-mock';
 import { afterAll, beforeEach, expect, it } from 'vitest';
 import { alarmMark } from '../../../store/tables.ts';
@@ -50,4 +55,29 @@ it('stops after a thousand alarms, and says so', async () => {
 it('asks nobody on the local engine', async () => {
   expect(await read({ AWS_ENDPOINT_URL_DYNAMODB: 'http://127.0.0.1:8000' })).toEqual([]);
   expect(cloudWatch.calls()).toEqual([]);
+});
+
+it('names the recent causes of a shared alarm, but none that is unknown or unsafe to paste', async () => {
+  const alarm = { AlarmName: 'A', AlarmDescription: alarmMark('Prod'), MetricName: 'alarm.failing' };
+  cloudWatch.on(DescribeAlarmsCommand).resolves({ MetricAlarms: [alarm] });
+  const causes = [
+    { code: 'stream-late', subject: 'forwarder', logGroup: 'Mine-Logs' },
+    { code: 'constructor', subject: 'forwarder' },
+    { code: 'function-failing', subject: 'scheduler', logGroup: '--profile other' },
+    { code: 'queue-late', subject: 'plans' },
+  ];
+  const Metrics = causes.map((one) => ({ Dimensions: Object.entries(one).map(([Name, Value]) => ({ Name, Value })) }));
+  cloudWatch.on(ListMetricsCommand).resolves({ Metrics });
+  const results = causes.map((_, at) => ({ Id: `m${at}`, StatusCode: 'Complete' as const, Values: at < 3 ? [1] : [] }));
+  cloudWatch.on(GetMetricDataCommand).resolves({ MetricDataResults: results });
+  const connection = { env: { BERTH_TABLE_POOLS: 'Prod-Pools', AWS_REGION: 'eu-west-1' }, clock: Date.now };
+  const readAll = (parts: Parts) => readAlarms(connection as unknown as Connection, parts);
+  expect(await readAll(new Parts())).toMatchObject([{ code: 'alarm' }, { code: 'stream-late', next: LOGS }]);
+
+  const parts = new Parts();
+  cloudWatch.on(ListMetricsCommand).rejects('not authorized');
+  expect([await readAll(parts), parts.unread]).toMatchObject([
+    [{ code: 'alarm' }],
+    [{ what: 'the causes of the alarms' }],
+  ]);
 });

@@ -1,13 +1,15 @@
 import type { MetricAlarm } from '@aws-sdk/client-cloudwatch';
-import { limitedClient } from '../../../aws/requests.ts';
 import { oneLine } from '../../../schema.ts';
+import { ALARM_METRICS } from '../../../settings/alarm-metrics.ts';
 import { alarmMark } from '../../../store/tables.ts';
 import { shellWord } from '../../../text.ts';
 import type { EpochMs } from '../../../time.ts';
-import { type Connection, configOf, type Env } from '../../connection.ts';
+import type { Connection, Env } from '../../connection.ts';
+import { systemTime } from '../../system-time.ts';
 import type { StatusProblem } from '../answers.ts';
 import { byName, type Parts, prefixOf } from '../deployment.ts';
-import { countRequests } from '../requests.ts';
+import { readAlarmCauses } from './alarm-causes.ts';
+import { withCloudWatch } from './cloudwatch.ts';
 
 /** Pages of a hundred alarms that are read. They are those of the whole account that ring. */
 const MOST_PAGES = 10;
@@ -40,27 +42,32 @@ function problemOf(
   };
 }
 
-/** A problem for each alarm of the deployment that rings. Mostly one request. */
+/** True for the alarms of minimal monitoring whose causes the tables and queues may not show. */
+function hasRecordedCauses({ MetricName }: MetricAlarm): boolean {
+  return MetricName === ALARM_METRICS.Failing || MetricName === ALARM_METRICS.NeedsAttention;
+}
+
+/** A problem for each alarm of the deployment that rings, and for its recorded causes. Mostly one request. */
 export async function readAlarms(connection: Connection, parts: Parts): Promise<StatusProblem[]> {
-  const { env = {}, onRequest } = connection;
   const prefix = prefixOf(connection);
-  if (!hasCloudWatch(env)) return [];
+  if (!hasCloudWatch(connection.env ?? {})) return [];
   if (prefix === undefined) throw new Error('the prefix of the deployment cannot be derived from the table names');
-  const { CloudWatchClient, DescribeAlarmsCommand } = await import('@aws-sdk/client-cloudwatch');
-  const client = limitedClient(CloudWatchClient, configOf(env, env.AWS_ENDPOINT_URL_CLOUDWATCH));
-  if (onRequest) countRequests(client, onRequest);
-  const alarms: MetricAlarm[] = [];
-  let NextToken: string | undefined;
-  try {
+  const { DescribeAlarmsCommand } = await import('@aws-sdk/client-cloudwatch');
+  return withCloudWatch(connection, async (client) => {
+    const alarms: MetricAlarm[] = [];
+    let NextToken: string | undefined;
     for (let pages = 0; pages === 0 || (NextToken && pages < MOST_PAGES); pages++) {
       const page = await client.send(new DescribeAlarmsCommand({ StateValue: 'ALARM', MaxRecords: 100, NextToken }));
       alarms.push(...(page.MetricAlarms ?? []).filter((alarm) => isOf(prefix, alarm)));
       NextToken = page.NextToken;
     }
-  } finally {
-    client.destroy();
-  }
-  if (NextToken)
-    parts.add({ what: 'some alarms', reason: `more than ${MOST_PAGES * 100} are firing in this account`, cut: true });
-  return alarms.map((alarm) => problemOf(prefix, alarm)).sort((a, b) => byName(a.message, b.message));
+    if (NextToken)
+      parts.add({ what: 'some alarms', reason: `more than ${MOST_PAGES * 100} are firing in this account`, cut: true });
+    const readCauses = async (): Promise<StatusProblem[]> =>
+      readAlarmCauses(client, { prefix, region: await client.config.region() }, systemTime(connection));
+    const causes = alarms.some(hasRecordedCauses) ? await parts.read('the causes of the alarms', readCauses) : [];
+    return [...(causes ?? []), ...alarms.map((alarm) => problemOf(prefix, alarm))].sort((a, b) =>
+      byName(a.message, b.message),
+    );
+  });
 }

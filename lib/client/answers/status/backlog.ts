@@ -29,6 +29,19 @@ export async function countsOf(
 ): Promise<[waiting: number, inFlight: number] | 'absent'> {
   const QueueUrl = queueUrlOf(connection.env ?? {}, name);
   if (QueueUrl === undefined) throw new Error(`its URL is unknown: set ${QUEUE_ENV[name]}, or allow sqs:GetQueueUrl`);
+  return countsAt(connection, QueueUrl);
+}
+
+/** Gives the URL of a queue by its label. */
+export function queueUrlsOf({ env = {} }: Connection): (queue: string) => string {
+  const names = new Map((Object.keys(QUEUE_IDS) as QueueName[]).map((name) => [queueLabel(name), name]));
+  return (queue) => queueUrlOf(env, names.get(queue) ?? 'plans') ?? '';
+}
+
+export async function countsAt(
+  connection: Connection,
+  QueueUrl: string,
+): Promise<[waiting: number, inFlight: number] | 'absent'> {
   const AttributeNames = ['ApproximateNumberOfMessages', 'ApproximateNumberOfMessagesNotVisible'] as const;
   try {
     const command = new GetQueueAttributesCommand({ QueueUrl, AttributeNames: [...AttributeNames] });

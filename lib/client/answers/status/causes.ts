@@ -5,6 +5,8 @@ import type { StatusProblem } from '../answers.ts';
 /** Work does not run, or nothing can be placed. The others can wait for the morning. */
 const CRITICAL: ReadonlySet<string> = new Set([
   ...['upgrade-unfinished', 'plan-stuck', 'pool-unschedulable', 'scaler-stopped', 'scheduler-stalled', 'alarm'],
+  ...['function-failing', 'function-throttled', 'function-idle', 'mapping-off', 'schedule-dropped'],
+  ...['queue-late', 'queue-full', 'stream-late'],
   ...['service-failing', 'service-unknown', 'service-blocked', 'services-troubled', 'placement-rejected'],
 ]);
 

@@ -2,7 +2,7 @@ import type { StatusProblem } from '../answers.ts';
 
 /** Names what a suggested command needs beyond the permissions of `grantOperator`. */
 
-const AWS_COMMAND = /\baws (autoscaling|cloudwatch|ec2|eks|iam|lambda|logs|sqs) ([a-z-]+)/g;
+const AWS_COMMAND = /\baws (autoscaling|cloudwatch|ec2|eks|iam|lambda|logs|scheduler|sqs) ([a-z-]+)/g;
 const GRANTED: readonly string[] = ['autoscaling:DescribeAutoScalingGroups', 'cloudwatch:DescribeAlarms'];
 
 function actionOf([, service, command = '']: RegExpMatchArray): string {

@@ -1,5 +1,6 @@
 import { groupBy } from '../../../group-by.ts';
 import { isSchedulable } from '../../../model/account.ts';
+import { lastIneligibilityIn } from '../../../model/eligibility-events.ts';
 import { hasHeartbeats, type Pool } from '../../../model/pool.ts';
 import type { ServiceStatus } from '../../../model/service-status.ts';
 import type { Task } from '../../../model/task.ts';
@@ -94,6 +95,23 @@ export function openPlanProblems({ pool, open }: Pick<Pool, 'pool' | 'open'>, no
   return [{ code: 'plan-stuck', subject: { kind: 'pool', pool }, message, next, since: open.openedAt }];
 }
 
+/** A pool without nodes, or whose nodes all leave, may be meant so. A service that waits for one is a problem of its own. */
+export function unschedulableProblems({ pool: { pool }, nodes }: PoolNodes): StatusProblem[] {
+  if (nodes.every(({ drain }) => drain) || nodes.some(isSchedulable)) return [];
+  const [message, next] = [`No node of pool ${pool} accepts new tasks.`, berth('node', 'list', '--pool', pool)];
+  return [{ code: 'pool-unschedulable', subject: { kind: 'pool', pool }, message, next }];
+}
+
+/** True if a node that could take tasks is ineligible because of rejections, and not by the wish of an operator. */
+export function hasNodeClosedByTracker({ nodes }: PoolNodes): boolean {
+  return nodes.some(
+    (node) =>
+      node.eligibility === 'ineligible' &&
+      isSchedulable({ ...node, eligibility: 'eligible' }) &&
+      lastIneligibilityIn(node.events)?.rejections !== undefined,
+  );
+}
+
 export function damageProblems(pool: string, damaged: readonly StoredTaskKey[]): StatusProblem[] {
   const ids = damaged.filter(({ slotKey }) => slotKey.split(/[#@]/)[0] === pool).map(({ taskId }) => taskId);
   if (ids.length === 0) return [];
@@ -119,11 +137,7 @@ export function nodeProblems(
     message,
     next: berth(...next, '--pool', pool),
   });
-  const problems = openPlanProblems(seen.pool, now);
-  // A pool without nodes, or whose nodes all leave, may be meant so. A service that waits for one is a problem of its own.
-  if (nodes.some(({ drain }) => !drain) && !nodes.some(isSchedulable)) {
-    problems.push(ofPool('pool-unschedulable', `No node of pool ${pool} accepts new tasks.`, 'node', 'list'));
-  }
+  const problems = [...openPlanProblems(seen.pool, now), ...unschedulableProblems(seen)];
   if (damaged.length > 0) {
     const message = `Pool ${pool} has damaged accounts, which no plan can use: ${listed(damaged, ALIKE)}.`;
     problems.push(ofPool('node-damaged', message, 'audit'));

@@ -6,6 +6,7 @@ import { clusterNoteText } from '../groups/cluster-notes.ts';
 import { type GroupNote, groupNoteText } from '../groups/group-notes.ts';
 import type { PoolView } from '../groups/group-view.ts';
 import type { ClusterView } from '../groups/over-clusters.ts';
+import { ALARM_CAUSE_CODES } from './alarm-causes.ts';
 
 /** Decides what is wrong with the deployment, its queues and its clusters, and orders all problems. */
 
@@ -16,6 +17,7 @@ const WORST_FIRST = [
   'scheduler-stalled',
   'pool-unschedulable',
   'scaler-stopped',
+  ...ALARM_CAUSE_CODES,
   'alarm',
   'service-failing',
   'service-unknown',

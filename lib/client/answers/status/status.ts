@@ -6,9 +6,7 @@ import { checkFormatOf, FORMAT_KEY, FormatError } from '../../../store/format.ts
 import { allPages } from '../../../store/pages.ts';
 import { poolFromItem } from '../../../store/records.ts';
 import { isRemovedPool } from '../../../store/removed-pool.ts';
-import { QUEUE_IDS, type QueueName } from '../../../store/tables.ts';
 import type { Connection } from '../../connection.ts';
-import { queueUrlOf } from '../../queue-url.ts';
 import { readServices } from '../../retention/services.ts';
 import { PoolNotFoundError } from '../../stored/pools.ts';
 import { unheardNodes } from '../../stored/unheard.ts';
@@ -24,7 +22,7 @@ import { CUT_TASKS, readDefinitions, summariesOf, suspectsIn } from '../inventor
 import { scannedTasks } from '../inventory/task-items.ts';
 import { unplacedSlots } from '../inventory/unplaced.ts';
 import { readAlarms } from './alarms.ts';
-import { queueLabel, readBacklog } from './backlog.ts';
+import { queueUrlsOf, readBacklog } from './backlog.ts';
 import { withCauses } from './causes.ts';
 import { withMissingPermissions } from './missing-permissions.ts';
 import { damageProblems, nodeProblems, serviceProblems, stalledProblems } from './pool-problems.ts';
@@ -50,7 +48,7 @@ class Look extends Parts {
 type Pools = ReadonlyMap<string, Pool | undefined>;
 
 /** A pool whose item is damaged does not hide the others. */
-async function readEveryPool({ dynamo, tables }: Connection, TableName: string, look: Look): Promise<Pools> {
+export async function readEveryPool({ dynamo, tables }: Connection, TableName: string, look: Parts): Promise<Pools> {
   const items = await allPages((ExclusiveStartKey) =>
     dynamo.send(new ScanCommand({ TableName, ConsistentRead: true, ExclusiveStartKey })),
   );
@@ -145,9 +143,7 @@ async function lookAtPlacement(
   const { seen, services } = await lookAtPools(connection, look, all ?? new Map(), only);
   const { backlog, absent } = await readBacklog(connection, look, !look.notDeployed.has('scheduler'));
   for (const job of absent) look.notDeployed.add(job);
-  const names = new Map((Object.keys(QUEUE_IDS) as QueueName[]).map((name) => [queueLabel(name), name]));
-  const urlOf = (queue: string) => queueUrlOf(connection.env ?? {}, names.get(queue) ?? 'plans') ?? '';
-  look.problems.push(...queueProblems(backlog, urlOf));
+  look.problems.push(...queueProblems(backlog, queueUrlsOf(connection)));
   return { pools: seen.map(poolSummaryOf), backlog, services };
 }
 

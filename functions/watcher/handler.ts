@@ -1,0 +1,32 @@
+import { Logger } from '@aws-lambda-powertools/logger';
+import { causeProblem } from '../../lib/client/answers/status/alarm-causes.ts';
+import { openConnection } from '../../lib/client/connection.ts';
+import { WATCH_MINUTES } from '../../lib/settings/alarm-metrics.ts';
+import { WATCHED_ENV, type Watched } from '../../lib/settings/watched.ts';
+import { requiredEnv } from '../../lib/store/tables.ts';
+import { publishTrouble } from '../alarm.ts';
+import { watch } from './watch.ts';
+
+const logger = new Logger({ serviceName: 'watcher' });
+const watched = JSON.parse(requiredEnv(process.env, WATCHED_ENV)) as Watched;
+const place = { prefix: watched.prefix, region: requiredEnv(process.env, 'AWS_REGION') };
+const connection = openConnection();
+
+/** What waits for a person, and may do so for days. Everything else is an outage. */
+const NOTICES: readonly string[] = ['messages-parked', 'events-dead'];
+
+/**
+ * Looks for the faults that no other function can report, and writes the metrics of the alarms. It is a function of its
+ * own, so that other work cannot fake its sign of life. Throws if a check fails, so that the alarm `Silent` fires.
+ */
+export async function handler(): Promise<void> {
+  const { problems, causes, unread } = await watch(connection, watched);
+  const found = [...problems, ...causes.map((cause) => causeProblem(cause, place))];
+  for (const { code, message, next } of found) logger.warn(message, { code, next });
+  for (const alarm of ['Failing', 'NeedsAttention'] as const) {
+    const isOwn = ({ code }: { readonly code: string }): boolean => NOTICES.includes(code) === (alarm === 'NeedsAttention');
+    if (found.some(isOwn)) publishTrouble(alarm, WATCH_MINUTES, causes.filter(isOwn));
+  }
+  if (unread.length === 0) return;
+  throw new Error(`the watcher could not read ${unread.map(({ what, reason }) => `${what} (${reason})`).join(', ')}`);
+}

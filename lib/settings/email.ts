@@ -1,0 +1,2 @@
+/** One address, without a display name. */
+export const EMAIL = /^[\w.!#$%&'*+/=?^{|}~-]+@[a-z\d-]+(\.[a-z\d-]+)+$/i;

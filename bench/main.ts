@@ -11,10 +11,12 @@ import { type Figure, figureStatusOf, type Measure } from './figure.ts';
 import { full } from './full.ts';
 import { idleAgent } from './idle-agent.ts';
 import { input } from './input.ts';
+import { jobQueue } from './job-queue.ts';
 import { large } from './large.ts';
 import { latency } from './latency.ts';
 import { life } from './life.ts';
 import { migration } from './migrate.ts';
+import { planner } from './planner.ts';
 import { pools } from './pools.ts';
 import { ports } from './ports.ts';
 import { push } from './push.ts';
@@ -55,6 +57,8 @@ const BENCHES: Readonly<Record<string, (engine: () => Promise<Bed>, onProgress: 
   input: async (engine) => input(await engine()),
   reaper: async () => reaper((points) => drawn.push(...points)),
   services: async (_engine, onProgress) => services(onProgress),
+  planner: async () => planner(),
+  jobs: async (_engine, onProgress) => jobQueue(onProgress),
   status: async (_engine, onProgress) => status(onProgress),
   agent: async (engine) => idleAgent(await engine()),
   console: async (_engine, onProgress) => openConsole(onProgress),
@@ -66,7 +70,7 @@ const BENCHES: Readonly<Record<string, (engine: () => Promise<Bed>, onProgress: 
 };
 
 /** These take minutes, and `swarm` needs root and Docker. */
-const ONLY_BY_NAME = ['agent', 'console', 'swarm', 'migrate', 'scale', 'week'];
+const ONLY_BY_NAME = ['jobs', 'agent', 'console', 'swarm', 'migrate', 'scale', 'week'];
 
 /** The steps of the reaper's experiment. */
 const drawn: ReaperPoint[] = [];

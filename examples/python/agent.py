@@ -113,7 +113,8 @@ class Agent:
             self.end(task, "shutdown", "stopped")
         elif process:
             if process.poll() is not None:
-                self.end(task, "failed" if process.returncode else "complete", f"exit status {process.returncode}")
+                code = process.returncode
+                self.end(task, "failed" if code else "complete", f"exit status {code}", {"exitCode": code})
         elif entry or task["state"] != "assigned":
             self.end(task, "failed", "an earlier agent has started it")
         elif task["desiredState"] != "ready":
@@ -130,16 +131,16 @@ class Agent:
             self.remember(task, pid=process.pid, birth=birth_of(process.pid))
             self.tell(task, "running", f"pid {process.pid}")
 
-    def end(self, task, state, message):
+    def end(self, task, state, message, more=None):
         if key_of(task) in self.processes:
             kill(self.processes.pop(key_of(task)))
         self.ended.add(key_of(task))
-        self.remember(task, end=[state, message])
-        self.tell(task, state, message)
+        self.remember(task, end=[state, message, more])
+        self.tell(task, state, message, more)
 
-    def tell(self, task, state, message):
+    def tell(self, task, state, message, more=None):
         print(task["slotKey"], state, message, flush=True)
-        self.unsent.append({"kind": "task", **name_of(task), "state": state, "message": message})
+        self.unsent.append({"kind": "task", **name_of(task), "state": state, "message": message, **(more or {})})
 
     def send(self):
         while self.unsent or time.monotonic() - self.sent_at > HEARTBEAT_SECONDS:

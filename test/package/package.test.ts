@@ -15,6 +15,7 @@ import { freePort } from '../truth/server.ts';
 import { compileApp, installOldest, resourcesOf } from './existing-app.ts';
 import { copyProject, installFromGit } from './installed.ts';
 import { runIn, userEnv } from './packed.ts';
+import { expectEachJobOnce } from './racing-queues.ts';
 import { commandsIn, commandsOf, INSTALL_FROM_GIT, linesOf, SET_PATH } from './typed.ts';
 
 /** Berth as people get it: installed from git, in an empty project outside of the checkout. */
@@ -333,6 +334,17 @@ describe('the README and the first steps', () => {
 describe('berth demo', () => {
   it('runs agents and a worker as processes', async () => {
     expect(await runIn(plain, [BERTH, 'demo', '--agents'])).toContain('The slot has had 3 tasks and keeps 1 old one');
+  });
+});
+
+describe('the job queue', () => {
+  it('runs each job once with three racing copies, of which one is killed', async () => {
+    const options = '--allow-processes --runtime none --address 127.0.0.1 --capacity cpu=2000 --end-tasks'.split(' ');
+    await expectEachJobOnce({
+      cwd: plain,
+      queue: ['node', 'node_modules/berth/examples/job-queue.mjs'],
+      agent: (pool, node, state) => [BERTH, 'agent', '--pool', pool, '--node', node, '--state-dir', state, ...options],
+    });
   });
 });
 

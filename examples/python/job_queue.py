@@ -1,0 +1,111 @@
+"""A job queue to copy, with the recipe and the directory of job-queue.mjs. Any number of copies can share the directory.
+
+A job is a file waiting/NUMBER with a shell command. It moves to done/ or failed/, and results/ gets a file for each attempt.
+"""
+
+import argparse
+import contextlib
+import json
+import os
+import re
+import sys
+import tempfile
+import time
+from datetime import datetime, timedelta, timezone
+from pathlib import Path
+
+from berth import AWS_ERRORS, ENDS, Pool, name_of
+from worker import NEEDS, accepts
+
+SERVICE = "jobs"
+ATTEMPTS = 3
+PER_PLAN = 50
+PAYLOAD_LENGTH = 2048
+
+
+def result_of(store, task_id):
+    path = store / "results" / task_id
+    return {**json.loads(path.read_text()), "recordedAt": path.stat().st_ctime} if path.exists() else None
+
+
+def record(store, task_id, result):
+    """The link makes the file appear whole, and the first copy to record a result wins."""
+    with tempfile.NamedTemporaryFile("w", dir=store, prefix="draft-") as draft, contextlib.suppress(FileExistsError):
+        print(json.dumps(result), file=draft, flush=True)
+        os.fchmod(draft.fileno(), 0o644)
+        os.fsync(draft.fileno())
+        os.link(draft.name, store / "results" / task_id)
+
+
+def next_attempt(store, job):
+    """The id and the command of the job's first attempt without a result. A finished job is moved, and has none."""
+    with contextlib.suppress(FileNotFoundError):
+        for task_id in (f"job-{job.name}-try-{attempt + 1}" for attempt in range(ATTEMPTS)):
+            result = result_of(store, task_id)
+            if not result:
+                return task_id, job.read_text(errors="replace")
+            if result["state"] == "complete":
+                break
+        job.rename(store / ("done" if result["state"] == "complete" else "failed") / job.name)
+    return None, None
+
+
+def one_round(pool, store, plan_seconds):
+    """Records results, places waiting jobs and has old tasks deleted. It may be killed at any line."""
+    # This is set before the store is read, so every plan for an attempt expires within plan_seconds of its result.
+    not_after = (datetime.now(timezone.utc) + timedelta(seconds=plan_seconds)).isoformat()
+    tasks = pool.tasks_of_service(SERVICE)
+    index, nodes = pool.snapshot()
+    stops = []
+    for task in tasks:
+        result = result_of(store, task["taskId"])
+        if not result and task["state"] in ENDS:
+            record(store, task["taskId"], {key: task[key] for key in ("state", "exitCode", "message", "nodeId") if key in task})
+        elif not result and nodes.get(task["nodeId"], {}).get("status") == "down":
+            record(store, task["taskId"], {"state": "lost", "nodeId": task["nodeId"]})
+        # ifNew protects a task only while it exists, so it must outlast those plans. The factor allows for clocks that differ.
+        elif result and task["desiredState"] != "remove" and time.time() > result["recordedAt"] + 2 * plan_seconds:
+            stops.append({**name_of(task), "nodeId": task["nodeId"], "desiredState": "remove"})
+
+    placed = {task["taskId"] for task in tasks}
+    jobs = [job for job in (store / "waiting").iterdir() if re.fullmatch("0|[1-9][0-9]{0,14}", job.name)]
+    placements = []
+    for job in sorted(jobs, key=lambda job: int(job.name)):
+        task_id, command = next_attempt(store, job)
+        if not command or task_id in placed or len(placements) == PER_PLAN:
+            continue
+        # One invalid placement would make the whole plan invalid. Berth counts characters in UTF-16.
+        if len(command.encode("utf-16-le")) > 2 * PAYLOAD_LENGTH:
+            record(store, task_id, {"state": "invalid", "message": f"the command has over {PAYLOAD_LENGTH} characters"})
+        elif fitting := [node for node in nodes.values() if accepts(node, is_daemon=False)]:
+            node = min(fitting, key=lambda node: node["free"]["cpu"])
+            for name, amount in {**NEEDS, "max-tasks": 1}.items():
+                node["free"][name] -= amount
+            # With the default desiredState, Berth keeps the ended task until this queue stops it.
+            task = {"taskId": task_id, "serviceId": SERVICE, "slot": int(job.name), "nodeId": node["nodeId"]}
+            placements.append({**task, "resources": NEEDS, "payload": command, "ifNew": True})
+
+    # Whatever is rejected or expires is still to do in the next round.
+    if placements:
+        result = pool.submit(snapshotIndex=index, notAfter=not_after, placements=placements)
+        print("plan", result["planId"], result["status"], *result["problems"], flush=True)
+    if stops:
+        pool.submit(stops=stops[: 10 * PER_PLAN])
+
+
+if __name__ == "__main__":
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("pool")
+    parser.add_argument("directory", type=Path)
+    parser.add_argument("plan_seconds", type=float, nargs="?", default=30, help="the same for all copies")
+    args = parser.parse_args()
+    for folder in ("waiting", "done", "failed", "results"):
+        (args.directory / folder).mkdir(parents=True, exist_ok=True)
+    berth_pool = Pool(args.pool)
+    with contextlib.suppress(KeyboardInterrupt):
+        while True:
+            try:
+                one_round(berth_pool, args.directory, args.plan_seconds)
+            except AWS_ERRORS as error:
+                print(f"trying again: {error}", file=sys.stderr)
+            time.sleep(1)

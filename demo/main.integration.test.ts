@@ -56,11 +56,11 @@ async function trace(nodes: string, tasks: string): Promise<[string, string, str
   return ['--nodes', nodesFile, '--tasks', tasksFile];
 }
 
-test('without options, prints the lines that the README quotes and ends with the next command', async () => {
+test('without options, prints the lines that the manual quotes and ends with the next command', async () => {
   const { status, stdout, stderr } = await start().ended;
   expect(status, stdout + stderr).toBe(0);
-  const readme = await readFile(join(import.meta.dirname, '../README.md'), 'utf8');
-  const quoted = (/```text\n(.*?)\n```/s.exec(readme)?.[1] ?? '').split('\n');
+  const page = await readFile(join(import.meta.dirname, '../docs/getting-started.md'), 'utf8');
+  const quoted = (/```text\n(.*?)\n```/s.exec(page)?.[1] ?? '').split('\n');
   expect(stdout.split('\n').filter((line) => quoted.includes(line))).toEqual(quoted);
   expect(stdout).toMatch(/ npm run berth -- up --dev --write-env berth.env\n$/);
   expect(await leftBehind()).toEqual([]);

@@ -141,7 +141,6 @@ describe('the README and the first steps', () => {
 
   /** Commands that no test of the installed package can run, each with its reason. */
   const NOT_RUN = {
-    'berth doctor --exercise --prefix Berth': 'needs an account',
     'npm ci && npm test': 'runs in a checkout, as CI does',
     'npm ci && npm run demo': 'runs in a checkout; `berth demo` is the same program',
     'npm ci && npm pack': 'runs in a checkout, and the part `aws` of `npm run truth` installs such a package',
@@ -207,11 +206,11 @@ describe('the README and the first steps', () => {
 
   it('add the construct to a stack', async () => {
     const program = `
-      import { aws_iam as iam, Stack } from 'aws-cdk-lib';
+      import { aws_lambda as lambda, Stack } from 'aws-cdk-lib';
       const stack = new Stack();
-      const workerRole = new iam.Role(stack, 'Worker', { assumedBy: new iam.AccountRootPrincipal() });
-      ${blockWith(README, 'js', 'BerthControlPlane')}
-      console.log(JSON.stringify(stack.resolve(workerRole.node.findChild('DefaultPolicy').document)));`;
+      const yourProps = { runtime: lambda.Runtime.NODEJS_LATEST, handler: 'index.handler', code: lambda.Code.fromInline('0') };
+      ${blockWith('docs/deploy.md', 'ts', 'grantWorker')}
+      console.log(JSON.stringify(stack.resolve(worker.role.node.findChild('DefaultPolicy').document)));`;
     expect(await runIn(withCdk, ['node', saved(withCdk, 'readme.mjs', program)])).toContain('sqs:SendMessage');
   });
 
@@ -243,9 +242,9 @@ describe('the README and the first steps', () => {
   });
 
   const planTwice = typed(UP, 'node try.mjs', 'node try.mjs');
-  it('send a plan, which gets the same result when it is sent again', async () => {
+  it('send a job, which starts only once', async () => {
     saved(plain, 'try.mjs', blockWith(README, 'ts', 'berth.submit('));
-    expect(await inTwoTerminals(planTwice)).toBe('applied []\napplied []\n');
+    expect(await inTwoTerminals(planTwice)).toBe('applied\nrejected\n');
   });
 
   const ended = 'until berth task history prod web#1 | grep -q complete; do sleep 1; done';
@@ -259,7 +258,6 @@ describe('the README and the first steps', () => {
 
   const fetched = (url: string) => `node -e "fetch('${url}').then((r) => r.text()).then(console.log)"`;
   const service = typed(
-    blockWith(README, 'sh', 'berth up --dev'),
     blockWith(FIRST_STEPS, 'sh', 'berth up --dev'),
     fetched(`http://$(berth service endpoints hello_web | grep -om1 '127[0-9.]*:[0-9]*')`),
     blockWith(FIRST_STEPS, 'sh', 'GREETING=Hi'),

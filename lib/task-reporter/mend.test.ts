@@ -21,7 +21,9 @@ it.each([
   [{ ranSeconds: 29.6 }, { ranSeconds: 30 }],
   [{ ranSeconds: -3 }, {}],
   [{ ranSeconds: '30s' }, {}],
-  [{ reportedAt: -1, exitCode: 3 }, {}],
+  [{ reportedAt: -1, signal: 3 }, {}],
+  [{ exitCode: 3 }, { exitCode: 3 }],
+  [{ exitCode: 'three' }, {}],
 ])('an end counts in spite of a field that decides nothing (%#)', (fields, kept) => {
   expect(read({ reports: [{ ...END, ...fields }] })).toStrictEqual([{ ...END, ...kept }]);
 });

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { AwsSolutionsChecks, ServerlessChecks } from 'cdk-nag';
 import type { IConstruct } from 'constructs';
 import { afterAll, beforeEach, expect, test, vi } from 'vitest';
+import { NodegroupApp } from '../test/beds/nodegroup-app.ts';
 import { berthApp } from './berth-app.ts';
 import type { DeploymentInput } from './deployment.ts';
 import { EXAMPLES } from './examples.ts';
@@ -68,3 +69,25 @@ test('cdk-nag finds these wildcards in a deployment with clusters, and no others
     'BerthState/NodeScalerRole/Resource AwsSolutions-IAM5[Resource::*]',
   ]);
 });
+
+test.each([undefined, { account: '111122223333', region: 'eu-central-1' }])(
+  "Berth's wildcards are acknowledged in an app with a node group and the environment %o",
+  (env) => {
+    const berth = { jobs: ['plan-applier', 'task-reaper', 'task-reporter', 'node-scaler'], scheduler: true } as const;
+    const app = new NodegroupApp('aws-eks-v2', { env, berth });
+    app.berth.addNodegroup(app.cluster, 'Workers', { replicas: 1 });
+    app.templates();
+    const { root } = app.cluster.node;
+    const found = new AwsSolutionsChecks(root)
+      .validateScope(root)
+      .violations.filter(({ ruleName }) => ruleName.includes('IAM5'))
+      .flatMap(({ ruleName, violatingResources }) =>
+        violatingResources.map((one) => `${one.constructPath} ${ruleName}`),
+      )
+      .filter((finding) => /^\S*Berth/.test(finding));
+    app.close();
+    expect(found.join()).toContain('nodegroup/');
+    const accepted = acknowledged.flatMap(({ at, id }) => [`${at} ${id}`, `${at}/Resource ${id}`]);
+    expect(found.filter((finding) => !accepted.includes(finding))).toEqual([]);
+  },
+);

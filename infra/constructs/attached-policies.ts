@@ -2,7 +2,7 @@ import { Stack } from 'aws-cdk-lib';
 import * as iam from 'aws-cdk-lib/aws-iam';
 import type { Construct } from 'constructs';
 import { acknowledge } from './acknowledge.ts';
-import { dividedByPolicy, IAM_QUOTAS, templateText } from './policy-size.ts';
+import { dividedByPolicy, IAM_QUOTAS } from './policy-size.ts';
 import { SettingsError } from './settings.ts';
 
 /**
@@ -53,6 +53,14 @@ export function acknowledgeWildcards(
 
 /** The resources with a wildcard, as cdk-nag reports them. */
 function wildcards(stack: Stack, statements: readonly iam.PolicyStatement[]): Set<string> {
-  const arns = statements.flatMap(({ resources }) => templateText(stack.resolve(resources), (name) => `<${name}>`));
-  return new Set((arns as string[]).filter((arn) => arn.includes('*')));
+  const arns = statements.flatMap(({ resources }) => stack.resolve(resources) as unknown[]).map(reportedText);
+  return new Set(arns.filter((arn) => arn.includes('*')));
+}
+
+function reportedText(value: unknown): string {
+  if (typeof value !== 'object' || value === null) return String(value);
+  const [name, argument] = Object.entries(value)[0] ?? [];
+  if (name === 'Ref' || name === 'Fn::GetAtt') return `<${[argument].flat().join('.')}>`;
+  if (name === 'Fn::ImportValue') return reportedText(argument);
+  return name === 'Fn::Join' ? argument[1].map(reportedText).join(argument[0]) : JSON.stringify(value);
 }

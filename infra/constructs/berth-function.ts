@@ -9,7 +9,7 @@ import { builtOnce } from '../../lib/installation/built.ts';
 import { EVENT_DAYS_ENV } from '../../lib/settings/stored-events.ts';
 import { QUEUE_ENV, TABLES, type TableName } from '../../lib/store/tables.ts';
 import { acknowledge } from './acknowledge.ts';
-import { attachPolicies } from './attached-policies.ts';
+import { acknowledgeWildcards, attachPolicies } from './attached-policies.ts';
 import { type QueueName, type StateArns, stateArns, tablePhysicalName } from './names.ts';
 import { interfaceStatements } from './network-interfaces.ts';
 
@@ -127,6 +127,8 @@ export class BerthFunction extends Construct {
       reason:
         'X-Ray has no resources to which its two write actions could be limited, and neither do the calls for network interfaces.',
     });
+    const ofStreams = own.filter(({ actions }) => actions.includes('dynamodb:ListStreams'));
+    acknowledgeWildcards(role, ofStreams, 'The permission to list the streams of one table covers all of its streams.');
     return role.withoutPolicyUpdates();
   }
 }

@@ -35,6 +35,7 @@ interface NodegroupAppOptions {
   /** With 2, the control plane has a stack of its own. */
   readonly stacks?: 1 | 2;
   readonly cluster?: object;
+  readonly env?: { account: string; region: string } | undefined;
   readonly berth?: BerthControlPlaneProps;
 }
 
@@ -45,9 +46,9 @@ export class NodegroupApp {
   readonly cluster: eks.Cluster | eksV2.Cluster;
   readonly berth: BerthControlPlane;
 
-  constructor(module: EksModule, { stacks = 1, cluster, berth }: NodegroupAppOptions = {}) {
+  constructor(module: EksModule, { stacks = 1, cluster, berth, env }: NodegroupAppOptions = {}) {
     const app = new App({ outdir: this.outdir, builtinCloudFormationValidation: false, analyticsReporting: false });
-    this.stacks = ['Mine', 'Plane'].slice(0, stacks).map((id) => new Stack(app, id));
+    this.stacks = ['Mine', 'Plane'].slice(0, stacks).map((id) => new Stack(app, id, env && { env }));
     this.cluster = clusterIn(this.stacks[0] as Stack, module, cluster);
     this.berth = new BerthControlPlane(this.stacks.at(-1) as Stack, 'Berth', { jobs: ['node-scaler'], ...berth });
   }

@@ -5,10 +5,9 @@ import { SqsDlq } from 'aws-cdk-lib/aws-lambda-event-sources';
 import { Construct } from 'constructs';
 import { SERVICE_CHECK_MINUTES, TARGET_GROUPS_ENV } from '../../../lib/settings/scheduler.ts';
 import { EVENT_BUS_ENV } from '../../../lib/store/tables.ts';
-import { acknowledge } from '../acknowledge.ts';
 import { allow, allowReceiving, BerthFunction, type FunctionResources, type VpcSettings } from '../berth-function.ts';
 import { workerStatements } from '../client-rights.ts';
-import { eventBusArnOf, eventBusPhysicalName, tablePhysicalName } from '../names.ts';
+import { eventBusArnOf, eventBusPhysicalName } from '../names.ts';
 import type { Schedules } from '../schedules.ts';
 import type { Settings } from '../settings.ts';
 import { FORWARDER_FILTERS } from './forwarder-filters.ts';
@@ -128,11 +127,6 @@ function addForwarder(scope: Construct, props: SchedulerProps): Pick<Scheduler, 
     statements: (resources) => forwarderStatements(resources, streamArnOf),
   });
   const sources = SCHEDULER_STREAMS.map((table): StreamSource => {
-    const streams = `table/${tablePhysicalName(prefix, table)}/stream/*`;
-    acknowledge(made.node.findChild('Role'), {
-      id: `AwsSolutions-IAM5[Resource::arn:<AWS::Partition>:dynamodb:<AWS::Region>:<AWS::AccountId>:${streams}]`,
-      reason: 'The permission to list the streams of one table covers all of its streams.',
-    });
     const source = made.fn.addEventSourceMapping(table, {
       eventSourceArn: streamArnOf(table),
       startingPosition: lambda.StartingPosition.TRIM_HORIZON,

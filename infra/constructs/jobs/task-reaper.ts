@@ -2,9 +2,7 @@ import { Duration } from 'aws-cdk-lib';
 import * as lambda from 'aws-cdk-lib/aws-lambda';
 import { SqsDlq } from 'aws-cdk-lib/aws-lambda-event-sources';
 import { Construct } from 'constructs';
-import { acknowledge } from '../acknowledge.ts';
 import { BerthFunction, type VpcSettings } from '../berth-function.ts';
-import { tablePhysicalName } from '../names.ts';
 import type { Settings } from '../settings.ts';
 import { STREAM_FILTERS } from './stream-filters.ts';
 import { taskReaperStatements } from './task-reaper-policy.ts';
@@ -33,12 +31,6 @@ export class TaskReaper extends Construct {
       queues: [],
       vpc,
       statements: (resources) => taskReaperStatements(resources, streamArn),
-    });
-    const table = `table/${tablePhysicalName(prefix, 'tasks')}`;
-    const streams = `arn:<AWS::Partition>:dynamodb:<AWS::Region>:<AWS::AccountId>:${table}/stream/*`;
-    acknowledge(made.node.findChild('Role'), {
-      id: `AwsSolutions-IAM5[Resource::${streams}]`,
-      reason: 'The permission to list the streams of one table covers all of its streams.',
     });
     this.fn = made.fn;
     this.source = this.fn.addEventSourceMapping('Tasks', {

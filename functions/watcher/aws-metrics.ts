@@ -22,6 +22,9 @@ const THROTTLED_MINUTES = 5;
 /** A value is dated to the beginning of its minute, and may take three more to arrive. */
 const LAG_MINUTES = 4;
 
+/** A failure that is older has ended. At most two runs see it, which is too few for the alarm. */
+const FRESH_MINUTES = 10;
+
 const metricOf = (Namespace: string, MetricName: string, Name: string, Value: string): Metric => ({
   Namespace,
   MetricName,
@@ -29,6 +32,9 @@ const metricOf = (Namespace: string, MetricName: string, Name: string, Value: st
 });
 
 const countAboveZero = (minutes: readonly MetricMinute[]): number => minutes.filter(({ value }) => value > 0).length;
+
+const isGoingOn = (minutes: readonly MetricMinute[], now: EpochMs): boolean =>
+  minutes.some(({ at, value }) => value > 0 && now - at < FRESH_MINUTES * 60_000);
 
 /**
  * Reading a metric in every run costs nine cents a month, so those about a queue are read only while it has messages.
@@ -38,7 +44,7 @@ const countAboveZero = (minutes: readonly MetricMinute[]): number => minutes.fil
 export function metricChecksOf({ prefix, functions }: Watched, busy: ReadonlySet<QueueName>): MetricCheck[] {
   const dropped: MetricCheck = {
     metric: metricOf('AWS/Scheduler', 'InvocationDroppedCount', 'ScheduleGroup', prefix),
-    judge: (minutes) => (countAboveZero(minutes) > 0 ? [{ code: 'schedule-dropped', subject: prefix }] : []),
+    judge: (minutes, now) => (isGoingOn(minutes, now) ? [{ code: 'schedule-dropped', subject: prefix }] : []),
   };
   return [
     dropped,
@@ -59,7 +65,8 @@ function errorsOf({ label: subject, functionName, logGroup, everyMinutes }: Watc
   return {
     metric: metricOf('AWS/Lambda', 'Errors', 'FunctionName', functionName),
     judge(minutes, now) {
-      if (countAboveZero(minutes) >= FAILED_MINUTES) return [{ code: 'function-failing', subject, logGroup }];
+      if (countAboveZero(minutes) >= FAILED_MINUTES && isGoingOn(minutes, now))
+        return [{ code: 'function-failing', subject, logGroup }];
       const isIdle = everyMinutes !== undefined && now - (minutes[0]?.at ?? 0) > (everyMinutes + LAG_MINUTES) * 60_000;
       return isIdle ? [{ code: 'function-idle', subject }] : [];
     },
@@ -69,13 +76,19 @@ function errorsOf({ label: subject, functionName, logGroup, everyMinutes }: Watc
 function throttlesOf({ label: subject, functionName, logGroup }: WatchedFunction): MetricCheck {
   return {
     metric: metricOf('AWS/Lambda', 'Throttles', 'FunctionName', functionName),
-    judge: (minutes) => (countAboveZero(minutes) >= THROTTLED_MINUTES ? [{ code: 'function-throttled', subject, logGroup }] : []),
+    judge: (minutes) =>
+      countAboveZero(minutes) >= THROTTLED_MINUTES ? [{ code: 'function-throttled', subject, logGroup }] : [],
   };
 }
 
-function ageOf(prefix: string, { name, lateSeconds }: NonNullable<WatchedFunction['queue']>, logGroup: string): MetricCheck {
+function ageOf(
+  prefix: string,
+  { name, lateSeconds }: NonNullable<WatchedFunction['queue']>,
+  logGroup: string,
+): MetricCheck {
   return {
     metric: metricOf('AWS/SQS', 'ApproximateAgeOfOldestMessage', 'QueueName', queuePhysicalName(prefix, name)),
-    judge: ([latest]) => ((latest?.value ?? 0) >= lateSeconds ? [{ code: 'queue-late', subject: queueLabel(name), logGroup }] : []),
+    judge: ([latest]) =>
+      (latest?.value ?? 0) >= lateSeconds ? [{ code: 'queue-late', subject: queueLabel(name), logGroup }] : [],
   };
 }

@@ -24,7 +24,8 @@ export async function handler(): Promise<void> {
   const found = [...problems, ...causes.map((cause) => causeProblem(cause, place))];
   for (const { code, message, next } of found) logger.warn(message, { code, next });
   for (const alarm of ['Failing', 'NeedsAttention'] as const) {
-    const isOwn = ({ code }: { readonly code: string }): boolean => NOTICES.includes(code) === (alarm === 'NeedsAttention');
+    const isOwn = ({ code }: { readonly code: string }): boolean =>
+      NOTICES.includes(code) === (alarm === 'NeedsAttention');
     if (found.some(isOwn)) publishTrouble(alarm, WATCH_MINUTES, causes.filter(isOwn));
   }
   if (unread.length === 0) return;

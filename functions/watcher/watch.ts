@@ -3,14 +3,18 @@ import { Parts } from '../../lib/client/answers/deployment.ts';
 import { nodeItems, readDescribedNodes } from '../../lib/client/answers/inventory/nodes.ts';
 import { countsAt, countsOf, queueLabel, queueUrlsOf, readBacklog } from '../../lib/client/answers/status/backlog.ts';
 import { readRecentMinutes, withCloudWatch } from '../../lib/client/answers/status/cloudwatch.ts';
-import { hasNodeClosedByTracker, openPlanProblems, unschedulableProblems } from '../../lib/client/answers/status/pool-problems.ts';
+import {
+  hasNodeClosedByTracker,
+  openPlanProblems,
+  unschedulableProblems,
+} from '../../lib/client/answers/status/pool-problems.ts';
 import { queueProblems } from '../../lib/client/answers/status/problems.ts';
 import { readEveryPool } from '../../lib/client/answers/status/status.ts';
 import type { Connection } from '../../lib/client/connection.ts';
 import { isOff, isUnableToRead, MAPPINGS, readMappings } from '../../lib/client/doctor/mappings.ts';
 import { systemTime } from '../../lib/client/system-time.ts';
-import type { AlarmCause } from '../../lib/settings/alarm-metrics.ts';
 import { isExercisePool } from '../../lib/model/exercise-pool.ts';
+import type { AlarmCause } from '../../lib/settings/alarm-metrics.ts';
 import type { Watched } from '../../lib/settings/watched.ts';
 import type { QueueName } from '../../lib/store/tables.ts';
 import { metricChecksOf } from './aws-metrics.ts';
@@ -65,24 +69,38 @@ async function lookAtQueues(
   parts: Parts,
 ): Promise<Omit<Watch, 'unread'> & { readonly busy: ReadonlySet<QueueName> }> {
   const queues = functions.flatMap(({ queue }) => queue ?? []);
-  const { backlog } = await readBacklog(connection, parts, queues.some(({ name }) => name === 'evaluations'));
-  const messagesOf = (counts: Awaited<ReturnType<typeof countsOf>> | undefined): number => Array.isArray(counts) ? counts[0] + counts[1] : 0;
+  const { backlog } = await readBacklog(
+    connection,
+    parts,
+    queues.some(({ name }) => name === 'evaluations'),
+  );
+  const messagesOf = (counts: Awaited<ReturnType<typeof countsOf>> | undefined): number =>
+    Array.isArray(counts) ? counts[0] + counts[1] : 0;
   const busy = new Set<QueueName>();
   const causes: AlarmCause[] = [];
   for (const { name, mostMessages = Number.POSITIVE_INFINITY } of queues) {
     const label = queueLabel(name);
     const known = backlog.find(({ queue }) => queue === label);
-    const count = known ? known.waiting + known.inFlight : messagesOf(await parts.read(`queue ${label}`, () => countsOf(connection, name)));
+    const count = known
+      ? known.waiting + known.inFlight
+      : messagesOf(await parts.read(`queue ${label}`, () => countsOf(connection, name)));
     if (count > 0) busy.add(name);
     if (count >= mostMessages) causes.push({ code: 'queue-full', subject: label });
   }
-  if (deadEventsUrl && messagesOf(await parts.read('the queue of dead events', () => countsAt(connection, deadEventsUrl)))) {
+  if (
+    deadEventsUrl &&
+    messagesOf(await parts.read('the queue of dead events', () => countsAt(connection, deadEventsUrl)))
+  ) {
     causes.push({ code: 'events-dead', subject: deadEventsUrl.slice(deadEventsUrl.lastIndexOf('/') + 1) });
   }
   return { problems: queueProblems(backlog, queueUrlsOf(connection)), causes, busy };
 }
 
-async function metricCauses(connection: Connection, watched: Watched, busy: ReadonlySet<QueueName>): Promise<AlarmCause[]> {
+async function metricCauses(
+  connection: Connection,
+  watched: Watched,
+  busy: ReadonlySet<QueueName>,
+): Promise<AlarmCause[]> {
   const [checks, now] = [metricChecksOf(watched, busy), systemTime(connection)];
   const metrics = checks.map(({ metric }) => metric);
   const minutes = await withCloudWatch(connection, (client) => readRecentMinutes(client, metrics, now));

@@ -190,7 +190,7 @@ const ROWS: Row[] = [
 ];
 
 function expectToFireAndClear({ full, minimal }: WatchedDay, today: string, name: string): void {
-  expect(minimal.fired()).toEqual([name]);
+  expect([minimal.fired(), minimal.episodesOf(name)]).toEqual([[name], 1]);
   expect(full.firesAt(today)).toBeGreaterThanOrEqual(FAULT_BEGINS);
   expect(minimal.firesAt(name)).toBeGreaterThanOrEqual(FAULT_BEGINS);
   expect(minimal.firesAt(name)).toBeLessThanOrEqual(full.firesAt(today) + 20);
@@ -257,6 +257,9 @@ describe('minimal monitoring', () => {
       'with a failure now and then',
       { every: 40, lambda: ['TaskReaper', 'Errors'], ...returned('plan-applier', ['conflict']) },
     ],
+    ['with a failure and its retry', { every: 3, times: 2, ...returned('plan-applier', ['conflict']) }],
+    ['with two crashes in a row', { times: 2, lambda: ['TaskReporter', 'Errors'] }],
+    ['with one start that a schedule has dropped', { times: 1, metric: [dropped, 1] }],
     ['with a throttled invocation now and then', { every: 7, lambda: ['SchedulerForwarder', 'Throttles'] }],
     ['with large plans that go on', returned('plan-applier', ['continues'])],
     [
@@ -265,8 +268,10 @@ describe('minimal monitoring', () => {
     ],
     ['with a mapping that a deployment updates', { mapping: ['plans', { State: 'Updating' }] }],
   ])('an ordinary day %s fires nothing, also if metrics are three minutes late', async (_, fault) => {
-    await day.play(fault, 3);
-    expect(day.minimal.fired()).toEqual([]);
+    for (const late of [1, 3]) {
+      await day.play(fault, late);
+      expect(day.minimal.fired()).toEqual([]);
+    }
   });
 
   test('after the first minute, no metric is written while all is well', async () => {
@@ -328,4 +333,7 @@ test('a change of the setting leaves the tables and queues as they are, and keep
   const { functions } = others[1] as (typeof others)[number];
   expect(JSON.stringify(functions)).not.toMatch(/"Mode":"Active"|"EventCount"/);
   expect(byType(functions, 'AWS::CloudWatch::Dashboard')).toEqual([]);
+  for (const [, alarm] of byType(functions, 'AWS::CloudWatch::Alarm')) {
+    expect(alarm).toHaveProperty('DependsOn', expect.arrayContaining([expect.stringContaining('WatcherWatches')]));
+  }
 });

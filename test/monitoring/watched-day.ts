@@ -39,6 +39,8 @@ type Lines = Record<string, unknown>[];
 export interface Fault {
   /** Minutes between two occurrences of `lambda` and `write`. Default 1. */
   readonly every?: number;
+  /** The most occurrences. */
+  readonly times?: number;
   /** Metrics of Lambda. A function that is `stopped` is not invoked. */
   readonly lambda?: readonly [FunctionId, 'Errors' | 'Throttles' | 'IteratorAge' | 'stopped', value?: number];
   readonly queue?: readonly [suffix: string, messages: number, ageSeconds?: number];
@@ -97,6 +99,12 @@ class Deployed {
 
   firesAt(name: string): number {
     return this.cloud.states(this.alarms.get(name) as AlarmProperties, DAY_ENDS).indexOf('ALARM');
+  }
+
+  /** How often the alarm begins to fire. */
+  episodesOf(name: string): number {
+    const states = this.cloud.states(this.alarms.get(name) as AlarmProperties, DAY_ENDS);
+    return states.filter((state, minute) => state === 'ALARM' && states[minute - 1] !== 'ALARM').length;
   }
 
   firingAt(minute: number): string[] {
@@ -200,14 +208,17 @@ export class WatchedDay {
         mapping,
         metric,
         every = 1,
+        times = FAULT_ENDS,
       } = isOn ? fault : ({} as Fault);
-      const isDue = isOn && (minute - FAULT_BEGINS) % every === 0;
+      const isDue = isOn && (minute - FAULT_BEGINS) % every === 0 && minute < FAULT_BEGINS + times * every;
       const runs = (fn: FunctionId) =>
-        has(fn) !== undefined && minute % FUNCTIONS[fn] === 0 && !(fn === faulty && kind !== 'IteratorAge');
+        has(fn) !== undefined &&
+        minute % FUNCTIONS[fn] === 0 &&
+        !(fn === faulty && kind !== 'IteratorAge' && minute < FAULT_BEGINS + times * every);
       for (const fn of Object.keys(FUNCTIONS) as FunctionId[])
         if (runs(fn)) cloud.put(lambdaMetric('Errors', has(fn)), minute, 0);
       if (faulty && kind && isDue) cloud.put(lambdaMetric(kind, has(faulty)), minute, value);
-      if (metric) cloud.put(metric[0], minute, metric[1]);
+      if (metric && isDue) cloud.put(metric[0], minute, metric[1]);
       if (fault.queue) {
         const [, messages = 0, age = 0] = queue ?? [];
         const QueueName = [{ Name: 'QueueName', Value: `Berth-${fault.queue[0]}` }];

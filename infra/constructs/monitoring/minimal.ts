@@ -21,7 +21,7 @@ const WATCH = Duration.minutes(WATCH_MINUTES);
 
 /** @param watcher undefined for the node scaler alone, which reports all that it has to watch */
 export function minimalAlarms(props: Monitored, watcher: lambda.IFunction | undefined): BerthAlarm[] {
-  const { prefix, settings, scheduler, scaler } = props;
+  const { prefix, settings, planApplier, reporter, scheduler, scaler } = props;
   const runner = watcher ?? scaler?.fn;
   if (runner === undefined) return [];
   const shared = (id: SharedAlarm, period: Duration): Pick<BerthAlarm, 'id' | 'metric'> => ({
@@ -29,12 +29,14 @@ export function minimalAlarms(props: Monitored, watcher: lambda.IFunction | unde
     metric: ownMetric(prefix, ALARM_METRICS[id], ALARM_DIMENSIONS).with({ period }),
   });
   const failing: BerthAlarm = {
-    ...shared('Failing', WATCH),
+    // Longer periods would slide over two close values, split and rejoin them, and notify each time.
+    ...shared('Failing', Duration.minutes(1)),
     alarmDescription:
-      'A job keeps failing or is behind, or a pool cannot take work. Run berth status to see the cause.',
+      'A job keeps failing or is behind, or a pool cannot take work. Run berth status to see the cause. If it shows none yet, read these logs.',
     threshold: 1,
-    datapointsToAlarm: 2,
-    evaluationPeriods: 3,
+    // A failure and its retry are too few. Work that fails every six minutes is enough, and so are the watcher's runs.
+    datapointsToAlarm: 3,
+    evaluationPeriods: 19,
   };
   const needsAttention: BerthAlarm = {
     ...shared('NeedsAttention', WATCH),
@@ -54,10 +56,8 @@ export function minimalAlarms(props: Monitored, watcher: lambda.IFunction | unde
     evaluationPeriods: 7,
   };
   return [
-    ...withLogs(
-      [...(watcher ? [failing] : []), needsAttention, silent(runner, watcher ? 'watcher' : 'node scaler')],
-      runner,
-    ),
+    ...withLogs(watcher ? [failing] : [], planApplier?.fn, reporter?.fn, scheduler?.fn, watcher),
+    ...withLogs([needsAttention, silent(runner, watcher ? 'watcher' : 'node scaler')], runner),
     ...(scaler ? withLogs([nodeGroupsFailing], scaler.fn) : []),
     ...(scheduler ? withLogs([servicesUnhealthy(prefix)], scheduler.fn) : []),
   ];

@@ -47,7 +47,10 @@ export class Monitoring extends Construct {
     this.alarmAction = alarmTopic && new SnsAction(alarmTopic);
     if (props.isMinimal) {
       const watcher = props.planApplier && addWatcher(this, props);
-      for (const alarm of minimalAlarms(props, watcher)) this.addAlarm(marked(alarm, prefix));
+      // The alarms must not exist while the schedule of the function that writes their metrics is still being created.
+      const writer = this.node.tryFindChild('Watcher') ?? scope.node.tryFindChild('NodeScaler') ?? [];
+      for (const alarm of minimalAlarms(props, watcher))
+        this.addAlarm(marked(alarm, prefix)).node.addDependency(...[writer].flat());
       return;
     }
     const declared = [

@@ -73,6 +73,7 @@ function rejectedSlots({ result, raced: losers }: Outcome, plan: Plan): Rejected
   if (rejectedNodes.length === 0 || evalId?.endsWith(SCHEDULER_EVAL_SUFFIX)) return [];
   const causes = groupBy(rejectedNodes, ({ nodeId }) => nodeId);
   const [at, lost] = [timeOf(result), new Set(losers)];
+  const guarded = new Set(plan.placements.flatMap(({ ifNew, nodeId }) => (ifNew ? nodeId : [])));
   return plan.placements.flatMap((placement) => {
     const { taskId, serviceId, nodeId } = placement;
     const own = causes.get(nodeId)?.[0];
@@ -80,7 +81,8 @@ function rejectedSlots({ result, raced: losers }: Outcome, plan: Plan): Rejected
     if (!cause) return [];
     const reason = cause.message || cause.code;
     const why = own ? reason : `its plan is all-or-nothing, and on node ${cause.nodeId} ${reason}`;
-    const raced = lost.has(cause.nodeId) || cause.code === 'slot-taken';
+    const isTaken = cause.code === 'slot-taken' || (cause.code === 'task-conflict' && guarded.has(cause.nodeId));
+    const raced = lost.has(cause.nodeId) || isTaken;
     const slot = slotNameOf(placement);
     const message = `${slot} was not placed on node ${nodeId}: ${why}.${raced ? ' Another plan was faster.' : ''}`;
     return [{ slot: { pool, serviceId, slot, taskId, at, planId, nodeId, code: cause.code, message }, raced }];

@@ -14,7 +14,7 @@ interface JobQueueExample {
   round(
     berth: Berth,
     queue: { readonly pool: string; readonly store: object; readonly planSeconds: number },
-  ): Promise<{ readonly sent: PlanResult | false }>;
+  ): Promise<{ readonly sent: PlanResult | false; readonly problems: readonly string[] }>;
 }
 
 /** Loads the example with the client of this checkout, so that the library need not be built. */
@@ -22,6 +22,11 @@ export function loadJobQueue(): Promise<JobQueueExample> {
   const client = new URL('../lib/client/index.ts', import.meta.url).href;
   const source = readFileSync(fromPackageRoot('examples/job-queue.mjs'), 'utf8').replace("'berth'", `"${client}"`);
   return import(`data:text/javascript,${encodeURIComponent(source)}`);
+}
+
+/** The service that the example has chosen for the jobs of a directory. */
+export function serviceOfQueue(directory: string): string {
+  return JSON.parse(readFileSync(join(directory, 'results/queue'), 'utf8')).serviceId;
 }
 
 const POOL = 'jobs';
@@ -65,7 +70,7 @@ async function queueOn({ berth, engine, metered }: Bed, directory: string, onPro
     await idle();
   };
   const finish = async (): Promise<void> => {
-    const { tasks } = await berth.tasksByService(POOL, 'jobs');
+    const { tasks } = await berth.tasksByService(POOL, serviceOfQueue(directory));
     for (const node of nodes) {
       const own = tasks.filter(({ nodeId }) => nodeId === node);
       const ends = own.map(({ taskId, serviceId, slot }) => ({ kind: 'task' as const, taskId, serviceId, slot }));

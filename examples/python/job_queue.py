@@ -5,22 +5,28 @@ A job is a file waiting/NUMBER with a shell command. It moves to done/ or failed
 
 import argparse
 import contextlib
+import functools
 import json
 import os
 import re
 import sys
 import tempfile
 import time
+import uuid
 from datetime import datetime, timedelta, timezone
 from pathlib import Path
 
 from berth import AWS_ERRORS, ENDS, Pool, name_of
 from worker import NEEDS, accepts
 
-SERVICE = "jobs"
 ATTEMPTS = 3
 PER_PLAN = 50
 PAYLOAD_LENGTH = 2048
+
+
+@functools.lru_cache(maxsize=1000)
+def tell_once(problem):
+    print(problem, file=sys.stderr, flush=True)
 
 
 def result_of(store, task_id):
@@ -37,38 +43,54 @@ def record(store, task_id, result):
         os.link(draft.name, store / "results" / task_id)
 
 
+def attempts_of(job):
+    return [f"job-{job.name}-try-{attempt + 1}" for attempt in range(ATTEMPTS)]
+
+
 def next_attempt(store, job):
     """The id and the command of the job's first attempt without a result. A finished job is moved, and has none."""
     with contextlib.suppress(FileNotFoundError):
-        for task_id in (f"job-{job.name}-try-{attempt + 1}" for attempt in range(ATTEMPTS)):
+        for task_id in attempts_of(job):
             result = result_of(store, task_id)
             if not result:
                 return task_id, job.read_text(errors="replace")
             if result["state"] == "complete":
                 break
-        job.rename(store / ("done" if result["state"] == "complete" else "failed") / job.name)
+        if job.stat().st_ctime > result["recordedAt"]:
+            tell_once(f"job {job.name} has run before, so give it a new number")
+        else:
+            job.rename(store / ("done" if result["state"] == "complete" else "failed") / job.name)
     return None, None
 
 
 def one_round(pool, store, plan_seconds):
     """Records results, places waiting jobs and has old tasks deleted. It may be killed at any line."""
+    # Each store has a service of its own, so that it never takes the tasks of another one for its jobs.
+    if not result_of(store, "queue"):
+        record(store, "queue", {"serviceId": f"jobs-{uuid.uuid4().hex[:8]}"})
+    service = result_of(store, "queue")["serviceId"]
     # This is set before the store is read, so every plan for an attempt expires within plan_seconds of its result.
     not_after = (datetime.now(timezone.utc) + timedelta(seconds=plan_seconds)).isoformat()
-    tasks = pool.tasks_of_service(SERVICE)
+    tasks = pool.tasks_of_service(service)
     index, nodes = pool.snapshot()
-    stops = []
+    stops, busy = [], set()
     for task in tasks:
         result = result_of(store, task["taskId"])
         if not result and task["state"] in ENDS:
             record(store, task["taskId"], {key: task[key] for key in ("state", "exitCode", "message", "nodeId") if key in task})
         elif not result and nodes.get(task["nodeId"], {}).get("status") == "down":
             record(store, task["taskId"], {"state": "lost", "nodeId": task["nodeId"]})
+        result = result_of(store, task["taskId"])
+        if not result:
+            busy.add(task["nodeId"])
         # ifNew protects a task only while it exists, so it must outlast those plans. The factor allows for clocks that differ.
-        elif result and task["desiredState"] != "remove" and time.time() > result["recordedAt"] + 2 * plan_seconds:
+        elif task["desiredState"] != "remove" and time.time() > result["recordedAt"] + 2 * plan_seconds:
             stops.append({**name_of(task), "nodeId": task["nodeId"], "desiredState": "remove"})
+        elif result["state"] == "lost" and task["desiredState"] == "running":
+            stops.append({**name_of(task), "nodeId": task["nodeId"]})
 
     placed = {task["taskId"] for task in tasks}
-    jobs = [job for job in (store / "waiting").iterdir() if re.fullmatch("0|[1-9][0-9]{0,14}", job.name)]
+    jobs = [job for job in (store / "waiting").iterdir() if job.is_file() and re.fullmatch("0|[1-9][0-9]{0,14}", job.name)]
     placements = []
     for job in sorted(jobs, key=lambda job: int(job.name)):
         task_id, command = next_attempt(store, job)
@@ -78,12 +100,19 @@ def one_round(pool, store, plan_seconds):
         if len(command.encode("utf-16-le")) > 2 * PAYLOAD_LENGTH:
             record(store, task_id, {"state": "invalid", "message": f"the command has over {PAYLOAD_LENGTH} characters"})
         elif fitting := [node for node in nodes.values() if accepts(node, is_daemon=False)]:
-            node = min(fitting, key=lambda node: node["free"]["cpu"])
+            # A retry waits for a node that has not failed the job yet, so that one broken node cannot use up its attempts.
+            tried = {(result_of(store, earlier) or {}).get("nodeId") for earlier in attempts_of(job)}
+            node = min(fitting, key=lambda node: (node["nodeId"] in tried, node["free"]["cpu"]))
+            if node["nodeId"] in tried and busy - tried:
+                continue
+            busy.add(node["nodeId"])
             for name, amount in {**NEEDS, "max-tasks": 1}.items():
                 node["free"][name] -= amount
             # With the default desiredState, Berth keeps the ended task until this queue stops it.
-            task = {"taskId": task_id, "serviceId": SERVICE, "slot": int(job.name), "nodeId": node["nodeId"]}
+            task = {"taskId": task_id, "serviceId": service, "slot": int(job.name), "nodeId": node["nodeId"]}
             placements.append({**task, "resources": NEEDS, "payload": command, "ifNew": True})
+        elif not busy:
+            tell_once(f"jobs wait for room: no node that takes tasks has {NEEDS} free")
 
     # Whatever is rejected or expires is still to do in the next round.
     if placements:

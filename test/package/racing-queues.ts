@@ -4,6 +4,7 @@ import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, 
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished } from 'vitest';
+import { serviceOfQueue } from '../../bench/job-queue.ts';
 import { connect } from '../../lib/client/index.ts';
 import { startEngine } from '../../local/engine.ts';
 import { userEnv } from './packed.ts';
@@ -66,7 +67,7 @@ export async function expectEachJobOnce({ cwd, queue, agent }: QueuePrograms): P
   startQueue();
 
   await expect.poll(() => readdirSync(join(directory, 'waiting'))).toEqual([]);
-  await expect.poll(async () => (await berth.tasksByService(POOL, 'jobs')).tasks).toEqual([]);
+  await expect.poll(async () => (await berth.tasksByService(POOL, serviceOfQueue(directory))).tasks).toEqual([]);
   const expected = jobs.flatMap((job) => (failsAtFirst(job) ? [`${job} failed`, `${job} ok`] : [`${job} ok`]));
   expect(lines().sort()).toEqual(expected.sort());
   expect(readdirSync(join(directory, 'done'))).toHaveLength(JOBS);

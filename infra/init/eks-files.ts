@@ -80,6 +80,7 @@ export function eksSteps(cluster: string | undefined, nodegroup: string | undefi
     '  npm run --silent berth -- scaler manifests | kubectl apply -f -',
     '  kubectl wait --for condition=established crd/gameservernodes.stable.agones.dev',
     `  aws eks update-nodegroup-config --cluster-name ${cluster} --nodegroup-name ${nodegroup} --scaling-config minSize=0`,
+    '  npm run berth -- scaler check -f berth.yaml --prefix Berth   # says if the maximum is too low',
     '  kubectl apply -f berth.yaml',
     '  npm run berth -- doctor --prefix Berth   # prints any missing step',
   ];

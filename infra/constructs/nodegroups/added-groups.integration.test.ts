@@ -130,6 +130,7 @@ describe('addNodegroup', () => {
 
   test.each<[Partial<BerthAddNodegroupProps>, number[]]>([
     [{}, [0, 0, 1]],
+    [{ schedules: [{ ...DAY, suspend: true }] }, [0, 0, 3]],
     [{ replicas: 2, schedules: [DAY] }, [2, 2, 3]],
     [{ replicas: 2, schedules: [{ ...DAY, replicas: 0 }] }, [0, 0, 2]],
     [

@@ -19,7 +19,9 @@ const ALWAYS = 0 as EpochMs;
 
 /** The narrowest limits that allow all that `spec` asks for, unless `given` has others. */
 export function sizesFor(spec: GameServerNodeSpec, given: GivenSizes): GroupSizes {
-  const asked = askedSizes(spec, ALWAYS);
+  // So do suspended schedules, so that an override can still wake the group.
+  const schedules = spec.schedules.map((one) => ({ ...one, suspend: false }));
+  const asked = askedSizes({ ...spec, schedules }, ALWAYS);
   const lowest = Math.min(...asked.filter(({ onlyRaises }) => !onlyRaises).map(({ size }) => size));
   const highest = Math.max(...asked.map(({ size }) => size)) + replacementsOf(spec);
   // EKS takes no maximum of 0.

@@ -56,7 +56,7 @@ describe('the timetable of a pool', () => {
     expect(bar.length).toBeLessThanOrEqual(85);
     expect(bar.length).toBeGreaterThan(20);
     expect(table.length).toBeLessThanOrEqual(62);
-    expect(table.at(-1)).toMatch(/^and \d+ more changes: use fewer --days, or --json$/);
+    expect(table.at(-1)).toMatch(/^and \d+ more changes: --json lists them all$/);
   });
 
   it('shows a window that is shorter than a character, and not the target that a change replaces at once', () => {

@@ -79,7 +79,7 @@ function changesText(changes: readonly TargetChange[]): string {
       windowsText(windows),
     ]);
   const left = changes.length - rows.length;
-  const more = left === 0 ? [] : [`and ${countedNoun(left, 'more change')}: use fewer --days, or --json`];
+  const more = left === 0 ? [] : [`and ${countedNoun(left, 'more change')}: --json lists them all`];
   return [table(['utc', 'local time', 'target', 'why'], rows, ''), ...more].join('\n');
 }
 

@@ -126,7 +126,8 @@ function groupsText(groups: readonly GroupSummary[], now: number): string {
   const drains = groups.flatMap(({ group, drains: all }) => {
     const lines = all.slice(0, DRAIN_LINES).map(({ node, since, heldBy }) => {
       const age = since === undefined ? '' : ` for ${ageText(now - since)}`;
-      return oneLine(`${group}: ${node} has been draining${age}; it is waiting: ${heldBy}`, 500);
+      const waits = heldBy === 'nothing' ? '' : `; it is waiting: ${heldBy}`;
+      return oneLine(`${group}: ${node} has been draining${age}${waits}`, 500);
     });
     return all.length > DRAIN_LINES ? [...lines, `${group}: more nodes are draining: berth scaler status`] : lines;
   });

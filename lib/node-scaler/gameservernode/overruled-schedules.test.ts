@@ -58,3 +58,12 @@ it.each<[string, number, object[]]>([
 ])('does not warn of %s', (_, replicas, windows) => {
   expect(warningsOf(replicas, windows)).toEqual([]);
 });
+
+it.each([
+  ['08:00', '7:30', [expect.stringMatching(/write 19:30 for the same day, or 07:30 for the next$/)]],
+  ['08:00', '07:30', []],
+  ['22:00', '6:00', []],
+  ['6:00', '9:00', []],
+])('a window from %s to %s gets a warning only if it may be meant to close in the evening', (from, to, warnings) => {
+  expect(warningsOf(0, [{ from, to, replicas: 1 }])).toEqual(warnings);
+});

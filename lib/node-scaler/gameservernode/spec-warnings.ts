@@ -1,6 +1,7 @@
 import { clip, type Problem } from '../../schema.ts';
 import { SCALER } from '../../settings/settings.ts';
 import { listed, nearMissOf } from '../../text.ts';
+import { minutesOf } from './clock-window.ts';
 import { GROUP_KEYS } from './config.ts';
 import { hasTwoReadings, TWO_READINGS } from './cron-expression.ts';
 import { isByNodepool } from './original-design.ts';
@@ -15,7 +16,17 @@ export function specWarnings(spec: GameServerNodeSpec): string[] {
 /** The warnings about schedules and shrink windows alone. */
 export function scheduleWarnings(spec: GameServerNodeSpec): string[] {
   const zones = new Set(abbreviationsIn(spec).map(({ zone, text }) => `timezone ${zone} ${text}`));
-  return [...zones, ...earlyShutdowns(spec), ...twoReadings(spec), ...overruled(spec)];
+  return [...zones, ...earlyShutdowns(spec), ...twoReadings(spec), ...overruled(spec), ...twelveHourClock(spec)];
+}
+
+/** `to: "7:00"` may mean the evening. A leading zero shows that it does not. */
+function twelveHourClock({ schedules }: GameServerNodeSpec): string[] {
+  return schedules.flatMap(({ name, from = '', to = '' }) => {
+    const hour = /^[1-9](?=:)/.exec(to)?.[0];
+    const hours = (minutesOf(from) - minutesOf(to)) / 60;
+    if (hour === undefined || !(hours > 0 && hours < 12)) return [];
+    return `schedule "${name}" stays open from ${from} until ${to} on the next day: write ${Number(hour) + 12}${to.slice(1)} for the same day, or 0${to} for the next`;
+  });
 }
 
 function overruled(spec: GameServerNodeSpec): string[] {

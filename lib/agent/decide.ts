@@ -3,10 +3,10 @@ import { groupBy } from '../group-by.ts';
 import { stopDelaySecondsOf, undrainedStopDelaySecondsOf } from '../model/stop-delay.ts';
 import { compareStates } from '../model/task-states.ts';
 import { scheduledPayload } from '../model/template.ts';
-import { LATE_START_SECONDS } from '../settings/scheduler.ts';
+import { LATE_START_SECONDS, STAYED_UP_SECONDS } from '../settings/scheduler.ts';
 import { AGENT } from './options.ts';
 import { type End, hasServed, type Resolved, type Sighting, type TaskRecord } from './record.ts';
-import { ranSecondsOf } from './uptime.ts';
+import { ranSecondsOf, upSecondsOf } from './uptime.ts';
 
 /** The decisions of an agent, from data to data. */
 
@@ -266,10 +266,14 @@ export function reportOf(record: TaskRecord): TaskReport | undefined {
   return { ...about, state: healthy || !template?.healthcheck ? 'running' : 'starting', message: handle };
 }
 
-/** The report that Berth does not show yet. */
+/** The report that Berth does not show yet. The scheduler also needs to hear that a task has stayed up. */
 export function owedReport(record: TaskRecord): TaskReport | undefined {
+  const { state, stayedUp, payload } = record.task;
   const report = record.wanted === 'gone' ? undefined : reportOf(record);
-  return report && compareStates(report.state, record.task.state) > 0 ? report : undefined;
+  if (!report || compareStates(report.state, state) > 0) return report;
+  const ranSeconds = upSecondsOf(record);
+  const isNews = report.state === 'running' && state === 'running' && !stayedUp && ranSeconds >= STAYED_UP_SECONDS;
+  return isNews && scheduledPayload(payload) ? { ...report, ranSeconds } : undefined;
 }
 
 /**

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { Task } from '../client/index.ts';
-import { type TemplateInput, templateSchema } from '../model/template.ts';
+import { hashOfTemplate, payloadText, type TemplateInput, templateSchema } from '../model/template.ts';
 import { Bell } from './bell.ts';
 import { owedReport } from './decide.ts';
 import type { Driver } from './drivers/driver.ts';
@@ -63,6 +63,7 @@ function nodeWith(template: TemplateInput = {}, stored: Partial<TaskRecord> = {}
       await vi.advanceTimersByTimeAsync(seconds * 1000);
       agent = newAgent();
     },
+    owed: () => agent.records.map(owedReport)[0],
     async reportedAfter(sighting: Sighting) {
       runtime.sighting = sighting;
       await until(({ end }) => end);
@@ -196,4 +197,26 @@ it('a task that runs for a day has fewer than 50 sightings stored', () => {
     isWorthStoring({ startedAt: 0, sightedAt } as TaskRecord, sightedAt + 2000),
   );
   expect(stored.length).toBeLessThan(50);
+});
+
+describe('a task that Berth shows as running', () => {
+  const payload = payloadText({
+    template: hashOfTemplate(templateSchema.parse({ image: 'a' })),
+    sequence: 1,
+    failures: 0,
+    delaySeconds: 0,
+  });
+
+  it.each([
+    [590, { payload }, undefined],
+    [600, { payload }, { state: 'running', ranSeconds: 602 }],
+    [600, { payload, stayedUp: true }, undefined],
+    [600, { payload: 'of another worker' }, undefined],
+  ])('is reported once it has stayed up, if the scheduler needs that (%#)', async (seconds, fields, report) => {
+    const node = nodeWith({}, { task: { ...task, state: 'running', ...fields }, startedAt: 0, handle: 'h' });
+    node.sighting = { is: 'running', handle: 'h' };
+    await node.restartAfter(seconds);
+    await node.watch(2);
+    expect(node.owed()).toEqual(report && expect.objectContaining(report));
+  });
 });

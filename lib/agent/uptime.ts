@@ -19,6 +19,12 @@ export function ranSecondsOf(record: TaskRecord): number | undefined {
   return Math.max(0, Math.ceil(((isWatched ? endedAt : sightedAt) - since) / 1000));
 }
 
+/** The seconds up to the last sighting for which a task has been healthy. */
+export function upSecondsOf({ startedAt, healthyAt, sightedAt }: TaskRecord): number {
+  const since = healthyAt ?? startedAt;
+  return since === undefined || sightedAt === undefined ? 0 : Math.floor((sightedAt - since) / 1000);
+}
+
 /** What this agent knows of a task's last health check. */
 interface LastCheck {
   readonly checkedAt?: number | undefined;

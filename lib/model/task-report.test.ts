@@ -11,6 +11,17 @@ const at = (ms: number) => (NOW + ms) as EpochMs;
 const state = fc.constantFrom(...TASK_STATES);
 
 describe('decideReport', () => {
+  it('notes once that a running task has stayed up, and changes nothing else', () => {
+    const task = taskOf('t1', {}, { state: 'running', message: 'up' });
+    const image = { ...task, version: task.version + 1, stayedUp: true };
+    const decide = (one: Task, ranSeconds: number) => decideReport(one, { state: 'running', ranSeconds }, NOW);
+    expect(decide(task, 600)).toEqual({ kind: 'write', image });
+    expect(decide({ ...task, state: 'starting' }, 600)).toMatchObject({ image: { state: 'running', stayedUp: true } });
+    for (const late of [decide(task, 599), decide(image, 700), decide({ ...task, state: 'failed' }, 700)]) {
+      expect(late).toEqual({ kind: 'unchanged' });
+    }
+  });
+
   it('moves a task to the reported state, with its time', () => {
     const task = taskOf('t1', {}, { state: 'starting', stateTimes: { assigned: at(-5) } });
     expect(decideReport(task, { state: 'running', reportedAt: at(-1), message: 'up' }, NOW)).toEqual({

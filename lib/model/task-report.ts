@@ -1,3 +1,4 @@
+import { STAYED_UP_SECONDS } from '../settings/scheduler.ts';
 import type { EpochMs } from '../time.ts';
 import type { Exchange } from './account.ts';
 import { holdingOf } from './holding.ts';
@@ -10,7 +11,7 @@ export interface StateReport {
   readonly message?: string | undefined;
   /** The agent's own time. */
   readonly reportedAt?: EpochMs | undefined;
-  /** With an end: for how long the agent knows the task to have been running. */
+  /** With an end or `running`: for how long the agent knows the task to have been running. */
   readonly ranSeconds?: number | undefined;
   /** With an end: the exit status of the task's process. */
   readonly exitCode?: number | undefined;
@@ -38,6 +39,10 @@ export function decideReport(
   { state, message, reportedAt, ranSeconds, exitCode, place }: StateReport,
   now: EpochMs,
 ): ReportDecision {
+  const hasStayedUp = state === 'running' && (ranSeconds ?? 0) >= STAYED_UP_SECONDS;
+  if (hasStayedUp && task.state === 'running' && !task.stayedUp) {
+    return { kind: 'write', image: { ...task, version: task.version + 1, stayedUp: true }, exchange: undefined };
+  }
   if (isTerminal(task.state) || compareStates(state, task.state) <= 0) return { kind: 'unchanged' };
   const release = isTerminal(state) && !task.released;
   const image: Task = {
@@ -51,6 +56,7 @@ export function decideReport(
     reportedAt,
     appliedPlace: place,
     ...(isTerminal(state) && exitCode !== undefined && { exitCode }),
+    ...(hasStayedUp && { stayedUp: true }),
   };
   return { kind: 'write', image, exchange: release ? { gives: [holdingOf(task)], takes: [] } : undefined };
 }

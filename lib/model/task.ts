@@ -118,6 +118,8 @@ export const taskSchema = objectOf({
   message: z.optional(z.string()),
   /** The exit status of its process, if the agent has reported one with the task's end. */
   exitCode: z.optional(exitCode),
+  /** True once its agent has reported that it has been running for ten minutes. */
+  stayedUp: z.optional(z.boolean()),
 });
 export type Task = z.output<typeof taskSchema>;
 

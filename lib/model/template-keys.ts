@@ -16,8 +16,8 @@ export function newerKeysOf(template: Template): string[] {
 }
 
 const AGENT_LABEL = 'berth.agent.level';
-/** Grows whenever templates get further keys. Agents without the label know none of `secondLevelKeys`. */
-const AGENT_LEVEL = 3;
+/** Grows whenever templates get further keys, or the scheduler relies on a further report. Agents without the label know none of `secondLevelKeys`. */
+const AGENT_LEVEL = 4;
 
 /** The keys of `template` that need an agent of the third level, and a container. */
 export function thirdLevelKeysOf(template: Template): string[] {
@@ -43,6 +43,11 @@ export function unhonouredKeysOf(template: Template, nodeLabels: Labels): string
     ...later.filter((key) => template[key as keyof typeof secondLevelKeys] !== undefined),
     ...(level >= 3 ? [] : thirdLevelKeysOf(template)),
   ];
+}
+
+/** True if the agent of a node with these labels reports when a task has stayed up. */
+export function reportsUptime(nodeLabels: Labels): boolean {
+  return Number(nodeLabels?.[AGENT_LABEL]) >= 4;
 }
 
 export function needsNewerAgent(template: Template, nodeLabels: Labels): boolean {

@@ -219,6 +219,8 @@ const payloadSchema = z.object({
   interruptions: z.optional(z.number()),
   /** How long this task must run before its slot counts as healthy again. */
   probationSeconds: z.optional(z.number()),
+  /** After two crashes within an hour: how long this task must run before its slot is no longer reported as failing. */
+  failingSeconds: z.optional(z.number()),
   /** Where the last of those tasks have failed early, and when. `twice`: so often there that it was no accident. */
   failedOn: z.optional(z.array(z.object({ nodeId, at: z.number(), twice: z.boolean() }))),
   /** True if it takes the place of a task that was running, so that an early exit with 0 is a failure. */

@@ -9,8 +9,8 @@ import { type EpochMs, isoTime } from '../time.ts';
 import { brokenConstraint, closureOf } from './placement/constraints.ts';
 import { amountText, type Nodes } from './placement/room.ts';
 import type { SchedulerNode } from './ports.ts';
-import { stuckAt } from './reconcile/lasting-failure.ts';
-import { hasCrashed, hasFinished, isComplete, isOnProbation, restartAfter } from './reconcile/restart.ts';
+import { failingUntil, stuckAt } from './reconcile/lasting-failure.ts';
+import { hasCrashed, hasFinished, isComplete, restartAfter } from './reconcile/restart.ts';
 import { brokenRule } from './reconcile/situation.ts';
 import { completesRun, endOf, hasExited, isOfRun, isWanted, mayRun, type SlotTask } from './reconcile/slot-view.ts';
 import type { Lack } from './state/needs.ts';
@@ -79,7 +79,7 @@ export function standingOf(view: ServiceView, key: number, tasks: readonly SlotT
       reason: `Its task has still not started on ${head.nodeId}. Check that node's agent log.`,
     };
   if (head.state !== 'running') return beforeRunning(head, tasks, definition);
-  if (isInCrashLoop(head, tasks, view.now)) return afterCrashes(head, tasks);
+  if (view.now < failingUntil(head)) return afterCrashes(head, tasks);
   const obstacle = obstacleOf(view.targets, head.taskId, view.template);
   if (obstacle) {
     return { kind: obstacle.kind === 'pending' ? 'starting' : 'failing', reason: `Its task ${obstacle.cause}.` };
@@ -101,27 +101,13 @@ function unknownOn({ nodes }: ServiceView, { nodeId, state }: SlotTask): Standin
   return { kind: 'unknown', reason: `${silence}, so the state of its task is unknown. It was ${state}.` };
 }
 
-/** The old task of a start-first move may crash after the new one was placed, whose payload then lacks that crash. */
-function crashesBefore(task: SlotTask, tasks: readonly SlotTask[] = []): number {
-  const { failures, interruptions = 0, sequence } = task;
-  const old = tasks.find((other) => other.sequence === sequence - 1 && other.state === 'failed');
-  const isUncounted =
-    old?.failures === failures && old.appliedAt > task.createdAt && (isWanted(old) || old.appliedAt <= old.desiredAt);
-  return failures + interruptions + Number(isUncounted);
-}
-
-/** One crash may be an accident. After two in a row, running for a moment is no recovery. */
-function isInCrashLoop(task: SlotTask, tasks: readonly SlotTask[], now: number): boolean {
-  return crashesBefore(task, tasks) > 1 && isOnProbation(task, now);
-}
-
 function afterCrashes(task: SlotTask, tasks: readonly SlotTask[]): Standing {
   const crashed = tasks.findLast((other) => other !== task && isTerminal(other.state));
   const last = crashed ? ` The last one ${endOf(crashed)}.` : '';
-  const proof = `It counts as healthy once it has run for ${task.probationSeconds} seconds.`;
+  const proof = `It counts as healthy once it has run for ${task.failingSeconds} seconds.`;
   return {
     kind: 'failing',
-    reason: `It is running again after ${crashesBefore(task, tasks)} failed tasks.${last} ${proof}`,
+    reason: `It is running again after ${Math.max(2, task.failures + (task.interruptions ?? 0))} failed tasks.${last} ${proof}`,
   };
 }
 
@@ -198,6 +184,6 @@ function beforeRunning(task: SlotTask, tasks: readonly SlotTask[], definition: D
   const hasFailed = task.failures > 0 && !(ended && hasFinished(ended, definition));
   if (!hasFailed && task.probationSeconds === undefined)
     return starting(`Its task is ${task.state} on ${task.nodeId}.`);
-  const restart = `Restart ${crashesBefore(task)} is scheduled on ${task.nodeId} at ${isoTime(startDueAt(task) as EpochMs).replace(/\.\d+/, '')}.`;
+  const restart = `Restart ${task.failures + (task.interruptions ?? 0)} is scheduled on ${task.nodeId} at ${isoTime(startDueAt(task) as EpochMs).replace(/\.\d+/, '')}.`;
   return { kind: 'failing', reason: ended ? `Its task ${endOf(ended)}. ${restart}` : restart };
 }

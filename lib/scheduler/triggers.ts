@@ -17,16 +17,18 @@ export interface TaskImage {
   readonly slotKey: string;
   readonly state: TaskState;
   readonly desiredState: string;
+  readonly stayedUp?: boolean | undefined;
 }
 
 /** Berth's agent reports `preparing` only for a start that is late. So the scheduler needs no timer for each restart. */
 const NEWS: readonly TaskState[] = ['preparing', 'running'];
 
-/** A task matters when it is late, runs, ends or is stopped, and when it is deleted while its slot still counted on it. */
+/** A task matters when it is late, runs, stays up, ends or is stopped, and when it is deleted while its slot still counted on it. */
 export function afterTaskChange(before: TaskImage, after: TaskImage | undefined): Evaluation | undefined {
   const isStopped = ({ desiredState }: TaskImage): boolean => desiredState === 'shutdown' || desiredState === 'remove';
   const matters = after
     ? (after.state !== before.state && (NEWS.includes(after.state) || isTerminal(after.state))) ||
+      after.stayedUp !== before.stayedUp ||
       (isStopped(after) && !isStopped(before))
     : !isStopped(before);
   const place = placeOfSlot(before.slotKey);

@@ -56,3 +56,6 @@ export const TARGET_GROUP_TAG_ENV = 'BERTH_TARGET_GROUP_TAG';
 
 /** A task that takes longer than this to start is late. Its agent reports that, and if it is a restart, it counts as a failure. */
 export const LATE_START_SECONDS = 300;
+
+/** A task that has been healthy this long has stayed up: it ends a row of failures, and its release has lasted. */
+export const STAYED_UP_SECONDS = 600;

@@ -34,7 +34,7 @@ export const taskReportSchema = objectOf({
   state: oneOf(REPORTED_STATES),
   /** When that was by the agent's clock, in milliseconds since 1970. It is for information only. */
   reportedAt: z.optional(epochMs),
-  /** With an end: for how many seconds the task is known to have been `running`. It counts if the report is late. */
+  /** For how many seconds the task is known to have been `running`. With an end, it counts if the report is late. With `running`, 600 or more sets `stayedUp`. */
   ranSeconds: z.optional(integer(0, Number.MAX_SAFE_INTEGER)),
   /** With an end: the exit status of the task's process. It is stored on the task, and decides nothing. */
   exitCode: z.optional(exitCode),

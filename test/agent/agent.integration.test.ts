@@ -78,7 +78,7 @@ describe.concurrent('an agent with processes', () => {
     expect(JSON.stringify(profile?.addresses)).toContain('127.0.0.2');
     expect(profile?.labels).toEqual({
       rack: 'r1',
-      'berth.agent.level': '3',
+      'berth.agent.level': '4',
       'berth.driver.process': 'true',
       'node.role': 'worker',
       'node.hostname': expect.any(String),

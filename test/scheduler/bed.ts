@@ -7,6 +7,7 @@ import { serviceTargetsSchema } from '../../lib/model/targets.ts';
 import { isLive } from '../../lib/model/task.ts';
 import type { TaskState } from '../../lib/model/task-states.ts';
 import { isTerminal } from '../../lib/model/task-states.ts';
+import { reportsUptime } from '../../lib/model/template-keys.ts';
 import { unknownVolume, volumeCopiesSchema } from '../../lib/model/volume-copies.ts';
 import { evaluate, evaluationsOf } from '../../lib/scheduler/evaluate.ts';
 import type { Evaluation, SchedulerContext, SchedulerStore } from '../../lib/scheduler/ports.ts';
@@ -14,6 +15,7 @@ import type { SlotTask } from '../../lib/scheduler/reconcile/slot-view.ts';
 import { blockedSchema, noticeSchema, recordSchema } from '../../lib/scheduler/record.ts';
 import { SharedReads } from '../../lib/scheduler/shared-reads.ts';
 import type { SchedulerRecord, Trouble } from '../../lib/scheduler/state/record.ts';
+import { STAYED_UP_SECONDS } from '../../lib/settings/scheduler.ts';
 import type { EpochMs } from '../../lib/time.ts';
 import { PROD } from '../support/builders.ts';
 import { World } from './world.ts';
@@ -29,6 +31,8 @@ export class Bed extends World {
   readonly troubles = new Map<string, Trouble>();
   readonly published: NonNullable<SchedulerRecord['unsent']> = [];
   isBusDown = false;
+  /** Nodes whose agents do not report that a task has stayed up, although the nodes are ready. */
+  readonly silent = new Set<string>();
   /** Called before a call of the store takes effect. */
   beforeCall: (call: Call) => unknown = () => undefined;
   /** What becomes of a plan. Without a result, the scheduler has waited in vain. */
@@ -162,6 +166,19 @@ export class Bed extends World {
     return true;
   }
 
+  /** Lets the agents report the tasks that have stayed up. Answers when the others will have. */
+  #reportUptime(): number[] {
+    return this.unended.flatMap((task) => {
+      const { nodeId, state, stayedUp, stateTimes } = task;
+      if (state !== 'running' || stayedUp) return [];
+      const at = (stateTimes.running ?? 0) + STAYED_UP_SECONDS * 1000;
+      if (at > this.now) return at;
+      const isHeard = this.accounts.get(nodeId)?.status === 'ready' && !this.silent.has(nodeId);
+      if (isHeard && reportsUptime(this.labelsOf(nodeId))) this.report(task, 'running', undefined, STAYED_UP_SECONDS);
+      return [];
+    });
+  }
+
   /** Lets everything happen that is due within `seconds`. */
   async run(seconds = 0): Promise<this> {
     const end = this.now + seconds * 1000;
@@ -170,7 +187,9 @@ export class Bed extends World {
       const messages = this.receive();
       for (const message of messages) await this.evaluate(message);
       if (this.unended.filter((task) => this.tend(task)).length + messages.length > 0) continue;
-      const times = [...this.queue.map(({ at }) => at), ...this.unended.map(startOf)];
+      const lasting = this.#reportUptime();
+      if (this.queue.some(({ at }) => at <= this.now)) continue;
+      const times = [...this.queue.map(({ at }) => at), ...this.unended.map(startOf), ...lasting];
       if (this.now >= end) return this;
       this.now = times.reduce((next, at) => (at > this.now ? Math.min(next, at) : next), end);
     }

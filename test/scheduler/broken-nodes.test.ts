@@ -314,12 +314,3 @@ it('keeps the restart delay of a global task through a drain that is called off'
   (await bed.run(10)).changeNode('n1', { drain: false });
   expect((await bed.run()).live('web')).toMatchObject([{ delaySeconds: 50 }]);
 });
-
-it('shows a crash loop whose second crash came during a start-first move', async () => {
-  const bed = await withWeb({ update: START_FIRST });
-  bed.report((await bed.run(20)).live('web')[0], 'failed');
-  const [second] = (await bed.run(10)).live('web');
-  bed.changeNode(second?.nodeId ?? '', { drain: true });
-  (await bed.run(2)).report(second, 'failed');
-  expect((await bed.run(10)).status('web').cause).toContain('running again after 2 failed tasks');
-});

@@ -288,8 +288,8 @@ describe('a release that keeps crashing after its rollout', () => {
   });
 
   it.each<[string, (bed: Bed) => unknown]>([
-    ['it has run for ten minutes', (bed) => bed.run(580)],
-    ['an earlier version has finished it', (bed) => delete bed.records.get('web')?.rollout?.judgedUntil],
+    ['it has run for ten minutes', (bed) => bed.run(600)],
+    ['an earlier version has finished it', (bed) => delete bed.records.get('web')?.rollout?.lasted],
     ['its failure action is to pause', (bed) => bed.define('web', { update: {} })],
   ])('stays if %s', async (_name, prepare) => {
     const bed = await rolledOut();

@@ -81,26 +81,29 @@ describe('a crashing release', () => {
 });
 
 describe('a release that was crashing when it lost its node', () => {
-  describe.each<[string, (bed: Bed) => unknown]>([
-    ['on a new node', (bed) => bed.register('n2')],
-    ['on that node', back],
-  ])('and runs %s', (_name, recover) => {
-    it.each([
-      [590, 'v1'],
-      [610, 'v2'],
-    ])('for %i s leaves the target at %s', async (seconds, target) => {
-      const bed = await crashing();
-      down(bed);
-      recover(await bed.run(900));
-      expect(await nextTarget(await bed.run(seconds))).toBe(target);
-    });
+  it.each([
+    [80, 'v1'],
+    [100, 'v2'],
+  ])('and runs on a new node for %i s of its probation of 90 s leaves the target at %s', async (seconds, target) => {
+    const bed = await crashing();
+    down(bed);
+    (await bed.run(300)).register('n2');
+    expect(await nextTarget(await bed.run(seconds))).toBe(target);
+  });
+
+  it('is good if its task has run all the time that its node was away', async () => {
+    const bed = await crashing();
+    down(bed);
+    back(await bed.run(900));
+    expect(await nextTarget(await bed.run(5))).toBe('v2');
   });
 
   it.each([{}, GLOBAL])('does not pass for the time that a rebooted node was away (%o)', async (service) => {
     const bed = await crashing(service);
     down(bed);
+    bed.silent.add('n1');
     back(await bed.run(900));
-    (await bed.run(2)).report(bed.live('web')[0], 'shutdown');
+    (await bed.run(2)).report(bed.live('web')[0], 'shutdown', undefined, 5);
     expect(await nextTarget(await bed.run(20))).toBe('v1');
   });
 
@@ -176,14 +179,16 @@ describe('a young release on a node that is silent, but stays ready,', () => {
   async function silence(bed: Bed, late: number): Promise<void> {
     const { agent } = bed;
     bed.agent = () => undefined;
+    bed.silent.add('n1');
     check(await bed.run(late), true);
     (await (await bed.run(900 - late)).pass()).agent = agent;
+    bed.silent.clear();
   }
 
   it.each([200, 650])('is no target of rollbacks if it was crashing (found after %i s)', async (late) => {
     const bed = await crashing();
     await silence(bed, late);
-    bed.report(bed.live('web')[0], 'shutdown');
+    bed.report(bed.live('web')[0], 'shutdown', undefined, 5);
     check(await bed.run(5), false);
     expect(await nextTarget(await bed.run(20))).toBe('v1');
   });
@@ -192,7 +197,7 @@ describe('a young release on a node that is silent, but stays ready,', () => {
     const bed = await withBadRelease(30);
     bed.define('web', { image: 'v2' });
     await silence(await bed.run(10), 400);
-    bed.report(bed.live('web')[0], state);
+    bed.report(bed.live('web')[0], state, undefined, 10);
     expect(images(await tick(bed, 120, 5))).toEqual(['v1']);
   });
 
@@ -203,20 +208,16 @@ describe('a young release on a node that is silent, but stays ready,', () => {
     const bed = await withWeb({}, { nodes: 1 });
     (await bed.run(700)).define('web', { image: 'v2' });
     await silence(await bed.run(10), 400);
-    bed.report(bed.live('web')[0], 'shutdown');
+    bed.report(bed.live('web')[0], 'shutdown', undefined, 5);
     check(await bed.run(), false);
     expect(await nextTarget(await bed.run(seconds))).toBe('v2');
     expect(bed.templates.get(bed.records.get('web')?.fallback ?? '')?.image).toBe(behind);
   });
 
-  it.each([
-    [590, 'v1'],
-    [610, 'v2'],
-  ])('that was crashing, and runs for %i s after the silence, leaves the target at %s', async (seconds, target) => {
+  it('that was crashing is good once its agent reports that the task has run all the time', async () => {
     const bed = await crashing();
     await silence(bed, 200);
-    check(await bed.run(900), false);
-    expect(await nextTarget(await bed.run(seconds))).toBe(target);
+    expect(await nextTarget(await bed.run(5))).toBe('v2');
   });
 
   it('differs from an old one, which is not rolled back for the crashes of a new replica', async () => {
@@ -235,6 +236,7 @@ describe('a crashing release is rolled back', () => {
     bed.define('web', { image: 'v2' });
     down(await bed.run(10));
     back(await bed.run(900));
+    bed.report(bed.live('web')[0], 'failed', undefined, 30);
     expect(images(await tick(bed, 120, 5))).toEqual(['v1']);
   });
 
@@ -279,4 +281,35 @@ it('a rollback goes no further back once its young target has run for ten minute
   (await bed.run(5000)).define('web', { replicas: 3 });
   crashAfter(bed, 70, ({ slot }) => slot === 3);
   expect(images(await tick(bed, 300, 5))).toEqual(['v2', 'v2', 'v2']);
+});
+
+describe('with an older agent, a new replica that keeps crashing', () => {
+  async function withV2(seconds: number): Promise<Bed> {
+    const nodes = { n1: { labels: { 'berth.agent.level': '3' } } };
+    const bed = await withWeb({ update: { failureAction: 'rollback' } }, { nodes });
+    (await bed.run(700)).define('web', { image: 'v2' });
+    return bed.run(seconds);
+  }
+
+  async function imagesAfterCrashes(bed: Bed): Promise<(string | undefined)[]> {
+    bed.define('web', { replicas: 2 });
+    crashAfter(bed, 70, (task) => task.slot === 2 && bed.imageOf(task) === 'v2');
+    return images(await tick(bed, 200, 5));
+  }
+
+  it.each([
+    [300, 'v1'],
+    [610, 'v2'],
+  ])('after %i s leaves the service on %s', async (seconds, image) => {
+    expect(await imagesAfterCrashes(await withV2(seconds))).toEqual([image, image]);
+  });
+
+  it.each([
+    [300, 'v1'],
+    [-1, 'v2'],
+  ])('in a record of 0.2.0 that is judged for another %i s leaves the service on %s', async (seconds, image) => {
+    const bed = await withV2(30);
+    Object.assign(bed.records.get('web')?.rollout ?? {}, { lasted: undefined, judgedUntil: bed.now + seconds * 1000 });
+    expect(await imagesAfterCrashes(bed)).toEqual([image, image]);
+  });
 });

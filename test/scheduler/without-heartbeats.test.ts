@@ -12,7 +12,6 @@ const ROLLBACK = { failureAction: 'rollback' } as const;
 class Unwatched extends Bed {
   /** The seconds after which a task of an image crashes. */
   readonly lifetimes: Record<string, number> = { bad: 0, bad2: 0 };
-  #awaySince: number | undefined;
 
   constructor() {
     super({ nodes: 1, settings: { heartbeatSeconds: undefined } });
@@ -20,7 +19,7 @@ class Unwatched extends Bed {
   }
 
   override tend(...[task]: Parameters<Bed['tend']>): boolean {
-    if (this.#awaySince !== undefined && task.nodeId === 'n1') return false;
+    if (this.silent.has(task.nodeId)) return false;
     if (task.state !== 'running') return super.tend(task);
     const ran = (this.now - (task.stateTimes.running ?? 0)) / 1000;
     const lifetime = this.lifetimes[this.imageOf(task) ?? ''] ?? Infinity;
@@ -32,11 +31,11 @@ class Unwatched extends Bed {
   /** Nothing is heard of n1 for `seconds`. If its power has failed, its tasks have ended at once. */
   async silence(seconds: number, { isOff = false, meanwhile = (): unknown => undefined } = {}): Promise<this> {
     const since = this.now;
-    this.#awaySince = since;
+    this.silent.add('n1');
     await (await this.run(seconds)).pass();
     await meanwhile();
     await this.run(5);
-    this.#awaySince = undefined;
+    this.silent.clear();
     for (const task of isOff ? this.unended.filter(({ state }) => state === 'running') : []) {
       if (task.nodeId !== 'n1') continue;
       this.report(task, 'shutdown', undefined, Math.round((since - (task.stateTimes.running ?? 0)) / 1000));

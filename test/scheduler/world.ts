@@ -123,10 +123,14 @@ export class World extends PoolInMemory {
     }
   }
 
+  labelsOf(nodeId: string): Record<string, string> {
+    return this.#labels.get(nodeId) ?? {};
+  }
+
   get nodes(): SchedulerNode[] {
     return [...this.accounts].map(([id, account]) => ({
       ...account,
-      labels: this.#labels.get(id) ?? {},
+      labels: this.labelsOf(id),
       addresses: this.#addresses.get(id) ?? [],
     }));
   }

@@ -3,9 +3,9 @@ import { longestStopDelaySecondsOf } from '../../model/stop-delay.ts';
 import type { Task } from '../../model/task.ts';
 import { hasLasted } from '../../node-scaler/state/annotations.ts';
 import { policyOf } from '../../scheduler/reconcile/budget.ts';
-import { STAYED_UP_SECONDS } from '../../scheduler/reconcile/restart.ts';
 import { openMoveOf } from '../../scheduler/state/progress.ts';
 import { keyOfNode } from '../../scheduler/state/slot-keys.ts';
+import { STAYED_UP_SECONDS } from '../../settings/scheduler.ts';
 import type { EpochMs } from '../../time.ts';
 import {
   hasNoSpareReplica,

@@ -1,7 +1,6 @@
 import type { NodeId } from '../../ids.ts';
 import { mismatchOf } from '../placement/constraints.ts';
 import type { Progress } from '../state/progress.ts';
-import { hasLasted } from './good-release.ts';
 import { EARLY_MS, hasCrashed, hasFinished, hasStayedUp, isEarly, isOnProbation, MOST_BLAMED } from './restart.ts';
 import { isFinished, isUnderWay } from './rollout.ts';
 import type { Look, Slot } from './round.ts';
@@ -22,6 +21,10 @@ export function noteSuspects(round: Look, slots: readonly Slot[]): void {
   }
   for (const head of heads) if (hasWorked(round, head)) noteSuccess(round, head);
   for (const head of heads) if (!running.has(head.template)) withdrawBlame(round, head);
+}
+
+function hasLasted({ rollout, stable, fallback }: Progress, template: string): boolean {
+  return (template === rollout.target && rollout.lasted === true) || (template === stable && fallback === undefined);
 }
 
 /** A task may only have seemed to work, on a node that was gone already. Then nothing speaks for a new release. */

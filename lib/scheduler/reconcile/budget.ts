@@ -1,8 +1,8 @@
 import type { Definition, RolloutPolicy } from '../../model/definition.ts';
+import { STAYED_UP_SECONDS } from '../../settings/scheduler.ts';
 import { HELD } from '../placement/holds.ts';
 import { include, isAway, type Progress } from '../state/progress.ts';
 import type { Rollout } from '../state/record.ts';
-import { STAYED_UP_SECONDS } from './restart.ts';
 
 /**
  * The availability budget, which updates and relocations share: no further replica that may serve is stopped while

@@ -1,5 +1,5 @@
 import type { NodeId } from '../../ids.ts';
-import { type Definition, isJob } from '../../model/definition.ts';
+import type { Definition } from '../../model/definition.ts';
 import type { EpochMs } from '../../time.ts';
 import { mismatchOf } from '../placement/constraints.ts';
 import { wastesGpu } from '../placement/cost.ts';
@@ -13,12 +13,10 @@ import { block, copyOf, finishLook, forgetHealth, isAway, type Progress, requeue
 import { keyOfNode } from '../state/slot-keys.ts';
 import { clearsNodeAt, noteSuspects } from './blame.ts';
 import { RoundBudget } from './budget.ts';
-import { noteDoubt, reviewDoubt } from './doubt.ts';
 import { noteHealth } from './health.ts';
-import { noteEnds, noteLasting } from './lasting.ts';
+import { lastsAt, noteLasting } from './lasting.ts';
 import { noteLastingFailure } from './lasting-failure.ts';
 import { recallsOf } from './relocations.ts';
-import { restartJudging } from './rollout.ts';
 import { type Facts, hasOrders, type Look, type Round, type Slot, type Step } from './round.ts';
 import { isOpenToGlobal, type SlotSituation, situationOf } from './situation.ts';
 import { decideSlot } from './slot.ts';
@@ -48,24 +46,21 @@ export function decide(
 ): Decision {
   const look = lookOf(facts, before, slots, nodes);
   const { progress } = look;
+  for (const slot of slots) noteLasting(look, slot);
   // The health of all slots is known before the first is decided, so that no move begins beside a failure.
   const looks = slots.map((slot) => {
-    noteEnds(look, slot);
     const situation = situationOf(look, slot);
     return { slot, situation, lookAt: observeSlot(look, slot, situation) };
   });
   noteSuspects(look, slots);
-  noteDoubt(look, before, slots);
   const round = roundOf(look, victims);
   const homes = new Map(progress.homes.map((home) => [home.slot, home]));
   const steps = new Map<number, Step>();
   for (const { slot, situation, lookAt } of looks) {
-    const provenAt = reviewDoubt(round, before, slot);
-    const step = { lookAt: lookAt ?? clearsNodeAt(round, slot) ?? provenAt, ...decideSlot(round, slot, situation) };
-    // Only when the slot stops serving or gets orders, because the record is written then in any case.
-    const isLeaving = !isAway(before, slot) && (isAway(progress, slot) || hasOrders(step));
-    const mayProve = isLeaving && !isJob(facts.definition.mode) && !before.rollout.doubt;
-    if (mayProve) noteLasting(round, slot);
+    const step = {
+      lookAt: lookAt ?? clearsNodeAt(round, slot) ?? lastsAt(round, slot),
+      ...decideSlot(round, slot, situation),
+    };
     steps.set(slot.key, step);
     finishLook(progress, slot.key, step);
     if (step.lack) block(progress, slot.key, step.lack);
@@ -75,7 +70,6 @@ export function decide(
     if (nodeId) homes.set(slot.key, { slot: slot.key, nodeId });
   }
   progress.homes = [...homes.values()].sort((a, b) => a.slot - b.slot);
-  restartJudging(progress, before.rollout, facts.now);
   doubtLacks(progress, before, steps);
   // The pool's evaluation wakes only one slot for each node with victims. If that one can preempt, others may too.
   if ([...steps.values()].some(({ preemptions }) => preemptions?.length)) requeue(progress, progress.blocked.keys());

@@ -1,31 +1,25 @@
 import type { Definition } from '../../model/definition.ts';
 import { type Progress, progressOf } from '../state/progress.ts';
 import type { SchedulerRecord } from '../state/record.ts';
-import { STAYED_UP_SECONDS } from './restart.ts';
+import { isHealthyElsewhere } from './blame.ts';
 
 /**
- * The present release, if it is good: its rollout is complete, a task of it was healthy, and no more slots are failing
- * than the service tolerates. Once it has stayed up, later crashes have other causes.
+ * The present release, if it is good: its rollout is complete, a task of it was healthy, and it is not crashing.
+ * Once it has lasted, later crashes have other causes.
  */
-function goodRelease({ rollout, failed, failing, size = 0 }: Progress, { update }: Definition): string | undefined {
+function goodRelease(progress: Progress, { update }: Definition): string | undefined {
+  const { rollout, failed, failing, size = 0 } = progress;
+  const { state, target, proven, lasted, doubt } = rollout;
   const isSteady = new Set([...failed, ...failing]).size <= update.maxFailureRatio * size;
-  const isProven = rollout.proven && !rollout.doubt?.crashed;
-  return rollout.state === 'complete' && isProven && (rollout.lasted || isSteady) ? rollout.target : undefined;
+  const isWell = isSteady && (!doubt?.crashed || isHealthyElsewhere(progress, target));
+  return state === 'complete' && proven && (lasted || isWell) ? target : undefined;
 }
 
-/** True if the release is known to have stayed up. */
-export function hasLasted({ rollout, stable, fallback }: Progress, template: string): boolean {
-  return (template === rollout.target && rollout.lasted === true) || (template === stable && fallback === undefined);
-}
-
-/** Makes the present release the target of rollbacks, if it is good. One that is young has the one before it behind it. */
-export function promoteRelease(progress: Progress, definition: Definition, hasHeartbeats: boolean): void {
-  const { rollout, stable, fallback } = progress;
+/** Makes the present release the target of rollbacks, if it is good. Until it has lasted, the one before it is kept. */
+export function promoteRelease(progress: Progress, definition: Definition): void {
   const good = goodRelease(progress, definition);
   if (good === undefined) return;
-  const { completeAt = Number.NEGATIVE_INFINITY, judgedUntil = 0, doubt } = rollout;
-  const isYoung = doubt || definition.changedAt < Math.max(completeAt + STAYED_UP_SECONDS * 1000, judgedUntil);
-  progress.fallback = (isYoung || !hasHeartbeats) && !rollout.lasted ? (fallback ?? stable) : undefined;
+  progress.fallback = progress.rollout.lasted ? undefined : (progress.fallback ?? progress.stable);
   progress.stable = good;
 }
 

@@ -1,18 +1,9 @@
-import { enterHealth, isAway, openMoveOf, type SlotHealth } from '../state/progress.ts';
+import { enterHealth, openMoveOf, type SlotHealth } from '../state/progress.ts';
 import { withHealthySlot } from '../state/releases.ts';
 import { NOT_ALLOWED } from '../targets/admission.ts';
 import { mayBeNodesFault } from './blame.ts';
-import { reviewStable } from './lasting.ts';
-import {
-  hasCrashed,
-  hasStayedUp,
-  isComplete,
-  isOnProbation,
-  probationEndOf,
-  repeatedProbation,
-  restartAfter,
-} from './restart.ts';
-import { countFailure, extendJudging, isFinished, isUnderWay, mayTurnBack } from './rollout.ts';
+import { hasCrashed, isComplete, isOnProbation, probationEndOf, repeatedProbation, restartAfter } from './restart.ts';
+import { countFailure, isFinished, isUnderWay, mayTurnBack } from './rollout.ts';
 import { type Look, obstacleTo, type Slot } from './round.ts';
 import { endOf, hasVanished, isWanted, mayRun, type SlotTask } from './slot-view.ts';
 
@@ -45,14 +36,12 @@ export function noteHealth(round: Look, slot: Slot): number | undefined {
   const { progress, nodes } = round;
   const task = presentTask(round, slot);
   const health = healthOf(round, task);
-  const wasAway = isAway(progress, slot);
   enterHealth(progress, slot.key, health);
   noteRelease(round, slot, isHealthy(health) ? task?.template : undefined);
   if (!task) return undefined;
-  reviewStable(round, task, wasAway);
+  demoteStable(round, task);
   countForbiddenGroup(round, slot, task);
   if (task.template === progress.rollout.target && !openMoveOf(progress, slot.key)) {
-    extendJudging(progress, task);
     noteProof(round, task, health);
     noteRecovery(round, slot, health);
     countLateFailure(round, slot, task);
@@ -70,11 +59,22 @@ function noteRelease({ progress }: Look, { key }: Slot, template: string | undef
   progress.healthyWith = withHealthySlot(healthyWith, key, isUsual ? undefined : template);
 }
 
-/** A release that nobody has seen fail is steady anyway, so that it has lasted is noted only when a task of it fails. */
+/** A release is in doubt from a crash until its slots are healthy again, so that to lose them is no recovery. */
 function noteProof({ progress, now }: Look, task: SlotTask, health: SlotHealth): void {
-  const hasLasted = health.isFailing && hasStayedUp(task, now) && !progress.rollout.doubt;
-  if (hasLasted) progress.rollout = { ...progress.rollout, proven: true, lasted: true };
-  else if (isHealthy(health)) progress.rollout = { ...progress.rollout, proven: true };
+  const { rollout, failing } = progress;
+  if (isHealthy(health)) {
+    progress.rollout = { ...rollout, proven: true, doubt: failing.size > 0 ? rollout.doubt : undefined };
+  } else if (!rollout.lasted && (health.isFailing || task.probationSeconds !== undefined)) {
+    progress.rollout = { ...rollout, doubt: { since: rollout.doubt?.since ?? now, crashed: true } };
+  }
+}
+
+/** A target of rollbacks that crashes before it has lasted gives its place back to the one before it. */
+function demoteStable({ progress, definition }: Look, task: SlotTask): void {
+  if (progress.fallback === undefined || task.template !== progress.stable) return;
+  if (task.state !== 'failed' || !hasCrashed(task, definition)) return;
+  progress.stable = progress.fallback;
+  progress.fallback = undefined;
 }
 
 /** Notes whether the cause of a pause has passed. `health` is that of a task of the paused release. */

@@ -1,54 +1,40 @@
 import { isJob } from '../../model/definition.ts';
 import { isTerminal } from '../../model/task-states.ts';
-import { isHealthyElsewhere } from './blame.ts';
-import { hasCrashed, hasFinished, hasStayedUp } from './restart.ts';
+import { reportsUptime } from '../../model/template-keys.ts';
+import { STAYED_UP_SECONDS } from '../../settings/scheduler.ts';
+import { isAway } from '../state/progress.ts';
+import { hasFinished, hasStayedUp } from './restart.ts';
 import type { Look, Slot } from './round.ts';
-import { isWanted, type SlotTask } from './slot-view.ts';
+import { isWanted, mayRun, type SlotTask } from './slot-view.ts';
 
-/**
- * What shows that a release has stayed up. With heartbeats, a task that is running does. Without them its node may be
- * dead, so only the report of its end does.
- */
+/** A release has lasted once one of its tasks has been healthy for ten minutes, or has done its work. */
 
-/** Notes that the present release has stayed up, if a task of a slot that stops serving shows that. */
-export function noteLasting(round: Look, { tasks }: Slot): void {
-  const { progress, hasHeartbeats, now } = round;
-  const isProof = (task: SlotTask) =>
-    isWanted(task) && task.template === progress.rollout.target && hasStayedUp(task, now);
-  if (hasHeartbeats && tasks.some(isProof)) markLasted(round);
-}
-
-/** In a pool without heartbeats, enters what the ended tasks of a slot show about their releases. */
-export function noteEnds(round: Look, { tasks }: Slot): void {
-  const { definition, progress, hasHeartbeats, now } = round;
-  if (hasHeartbeats) return;
-  for (const task of tasks) {
-    const hasLasted = isTerminal(task.state) && task.state !== 'orphaned' && hasStayedUp(task, now);
-    // The tasks of some services do their work in less time than it takes to stay up.
-    if (task.template === progress.stable && (hasLasted || hasFinished(task, definition)))
-      progress.fallback = undefined;
+/** Enters the releases that a slot shows to have lasted. It must be called before the slot's health is entered. */
+export function noteLasting(round: Look, slot: Slot): void {
+  const { definition, progress, now } = round;
+  if (isJob(definition.mode)) return;
+  for (const task of slot.tasks) {
     // A release that is applied a second time is judged anew.
-    const isPresent = task.template === progress.rollout.target && task.appliedAt >= definition.changedAt;
-    if (hasLasted && isPresent && !progress.rollout.doubt && !isJob(definition.mode)) markLasted(round);
+    if (!isWanted(task) && task.appliedAt < definition.changedAt && isTerminal(task.state)) continue;
+    const isKnown = isTerminal(task.state) ? task.state !== 'orphaned' : isTakenToRun(round, slot, task);
+    if (!task.stayedUp && !hasFinished(task, definition) && !(isKnown && hasStayedUp(task, now))) continue;
+    if (task.template === progress.stable) progress.fallback = undefined;
+    if (task.template !== progress.rollout.target) continue;
+    progress.rollout = { ...progress.rollout, proven: true, lasted: true, doubt: undefined };
   }
 }
 
-function markLasted({ progress }: Look): void {
-  progress.rollout = { ...progress.rollout, proven: true, lasted: true, doubt: undefined };
+/** An older agent reports only the end of a task, which is taken to run for as long as its slot is not away. */
+function isTakenToRun({ progress, nodes }: Look, slot: Slot, task: SlotTask): boolean {
+  return mayRun(task, nodes) && !isAway(progress, slot) && !reportsUptime(nodes.get(task.nodeId)?.labels);
 }
 
-/** Judges a young target of rollbacks by a task of it that was still running, or has come back. */
-export function reviewStable(round: Look, task: SlotTask, wasAway: boolean): void {
-  const { progress, definition, hasHeartbeats, now } = round;
-  if (progress.fallback === undefined || task.template !== progress.stable) return;
-  if (hasStayedUp(task, now)) {
-    // Nobody knows for how long a task has run whose node was down or silent.
-    if (hasHeartbeats && !wasAway && !progress.isUnheard) progress.fallback = undefined;
-    return;
-  }
-  if (task.state !== 'failed' || !hasCrashed(task, definition)) return;
-  // Without heartbeats an old release looks young too, for as long as none of its tasks has ended.
-  if (!hasHeartbeats && isHealthyElsewhere(progress, task.template)) return;
-  progress.stable = progress.fallback;
-  progress.fallback = undefined;
+/** When the task of an older agent will have stayed up, if that ends the time for rollbacks. */
+export function lastsAt(round: Look, slot: Slot): number | undefined {
+  const { definition, progress, now } = round;
+  const task = slot.tasks.findLast(isWanted);
+  const isJudged = definition.update.failureAction === 'rollback' && progress.stable && !progress.rollout.lasted;
+  const since = isJudged && task && isTakenToRun(round, slot, task) ? task.stateTimes.running : undefined;
+  const endsAt = (since ?? 0) + STAYED_UP_SECONDS * 1000;
+  return endsAt > now ? endsAt : undefined;
 }

@@ -1,13 +1,15 @@
 import { type Definition, isJob } from '../../model/definition.ts';
+import { STAYED_UP_SECONDS } from '../../settings/scheduler.ts';
 import { hasExited, hasVanished, isWanted, ranFor, type SlotTask } from './slot-view.ts';
 
-/** A task that has run this long has stayed up: it ends a row of failures, and its release is good. */
-export const STAYED_UP_SECONDS = 600;
 const LONGEST_DELAY_SECONDS = 300;
 /** What doubles if the service asks for no delay, so that a crash loop slows down all the same. */
 const LEAST_DELAY_SECONDS = 0.5;
 /** A task that exits with 0 after this long has done real work. Docker draws the line there too. */
 const REAL_WORK_MS = 10_000;
+
+/** Two crashes of a slot within this time are reported. */
+const CRASHES_SECONDS = 3600;
 
 /** A task that fails later than this was started well enough by its node. */
 export const EARLY_MS = 60_000;
@@ -22,8 +24,11 @@ export interface Restart {
   readonly interruptions?: number | undefined;
   /** After a crash: how long the successor must run until the slot is healthy again. */
   readonly probationSeconds?: number | undefined;
+  readonly failingSeconds?: number | undefined;
   readonly failedOn?: SlotTask['failedOn'];
 }
+
+type Trial = Pick<Restart, 'probationSeconds' | 'failingSeconds'>;
 
 export const FRESH: Restart = { failures: 0, delaySeconds: 0, elsewhere: false };
 
@@ -66,23 +71,28 @@ function delayAfter(earlier: number, { delaySeconds }: Definition['restart']): n
 }
 
 /** The successor must clearly outlive the task that crashed, or it would pass just before it crashes too. */
-function probationAfter(task: SlotTask, definition: Definition): Pick<Restart, 'probationSeconds'> {
+function probationAfter(task: SlotTask, definition: Definition): Trial {
   if (!hasCrashed(task, definition)) return {};
   const ranSeconds = Math.ceil((ranFor(task, task.appliedAt) ?? 0) / 1000);
   // A quick failure on a broken node does not hide that an earlier task of the row has crashed late.
   const followsLongRun = task.probationSeconds === STAYED_UP_SECONDS && task.failures <= 1;
   const earlier = followsLongRun ? 0 : (task.probationSeconds ?? 0);
   const seconds = Math.max(2 * ranSeconds, earlier, definition.update.monitorSeconds);
-  return { probationSeconds: Math.min(seconds, STAYED_UP_SECONDS) };
+  // Only the successor of a crash has a probation.
+  const isSecond = task.probationSeconds !== undefined && ranSeconds < CRASHES_SECONDS;
+  const failingSeconds = isSecond ? Math.min(seconds, CRASHES_SECONDS) : undefined;
+  return { probationSeconds: Math.min(seconds, STAYED_UP_SECONDS), failingSeconds };
 }
 
 /**
  * A reboot or the loss of a node is no recovery, so the successor repeats the probation. Berth hears of both late, and
  * cannot tell whether a task that has not stayed up was still running when its probation ended.
  */
-export function repeatedProbation(task: SlotTask, now: number): Pick<Restart, 'probationSeconds'> {
-  const { probationSeconds } = task;
-  return probationSeconds !== undefined && isWanted(task) && !hasStayedUp(task, now) ? { probationSeconds } : {};
+export function repeatedProbation(task: SlotTask, now: number): Trial {
+  const { probationSeconds, failingSeconds } = task;
+  return probationSeconds !== undefined && isWanted(task) && !hasStayedUp(task, now)
+    ? { probationSeconds, failingSeconds }
+    : {};
 }
 
 export function isEarly(task: SlotTask, now: number): boolean {
@@ -142,9 +152,9 @@ export function restartAfter(
 /** How a task begins that takes over from one which has not ended. Leaving a node ends no row of failures. */
 export function rowOf(task: SlotTask, now: number): Restart {
   if (!isOnProbation(task, now)) return FRESH;
-  const { failures, interruptions, probationSeconds, failedOn, state } = task;
+  const { failures, interruptions, probationSeconds, failingSeconds, failedOn, state } = task;
   const delaySeconds = state === 'running' ? 0 : task.delaySeconds;
-  return { ...FRESH, failures, interruptions, probationSeconds, failedOn, delaySeconds };
+  return { ...FRESH, failures, interruptions, probationSeconds, failingSeconds, failedOn, delaySeconds };
 }
 
 /** When the probation of a task that runs is over. Undefined if it has none, or has not begun it. */

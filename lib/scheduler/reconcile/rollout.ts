@@ -7,8 +7,6 @@ import { withoutRelease } from '../state/releases.ts';
 import { keyOfNode, range } from '../state/slot-keys.ts';
 import { policyOf } from './budget.ts';
 import { isSurplus, replicasOf, resizeSlots, slotsFor } from './replicas.ts';
-import { EARLY_MS, STAYED_UP_SECONDS } from './restart.ts';
-import type { SlotTask } from './slot-view.ts';
 
 type Nodes = Iterable<{ readonly nodeId: string }>;
 
@@ -93,41 +91,12 @@ export function isFinished({ state }: Rollout): boolean {
   return state === 'complete' || state === 'rolled-back';
 }
 
-/** True if the rollout is finished, but its release has run so little that crashes still roll it back. */
+/** True if the rollout is finished, but its release has not lasted yet, so that crashes still roll it back. */
 export function mayTurnBack({ rollout, stable }: Progress, { update }: Definition, now: number): boolean {
-  const { state, proven, lasted, doubt, target, judgedUntil, completeAt = 0 } = rollout;
+  const { proven, lasted, target, judgedUntil } = rollout;
   if (update.failureAction !== 'rollback' || stable === undefined || stable === target || lasted) return false;
-  // Only a young target of rollbacks loses its place, and only by a crash.
-  if (state === 'rolled-back') return now < completeAt + STAYED_UP_SECONDS * 1000;
-  return state === 'complete' && judgedUntil !== undefined && (now < judgedUntil || !proven || doubt !== undefined);
-}
-
-/** A release that had to wait for a node or a replica is judged from its first healthy task on. */
-export function restartJudging(progress: Progress, before: Rollout, now: number): void {
-  const { proven, judgedUntil } = progress.rollout;
-  if (!before.proven && proven && judgedUntil !== undefined) judgeFrom(progress, now);
-}
-
-/** A restart that has waited for a silent node must not use up the time for which its release is judged. */
-export function extendJudging(progress: Progress, task: SlotTask): void {
-  const { judgedUntil = 0 } = progress.rollout;
-  const { failures, interruptions, createdAt, delaySeconds, stateTimes } = task;
-  const dueAt = createdAt + delaySeconds * 1000;
-  const startedAt = stateTimes.starting ?? stateTimes.running ?? stateTimes.failed ?? dueAt;
-  const hasWaited = (failures > 0 || interruptions !== undefined) && startedAt > dueAt + EARLY_MS;
-  if (hasWaited && dueAt < judgedUntil && judgedUntil < startedAt + STAYED_UP_SECONDS * 1000) {
-    judgeFrom(progress, startedAt);
-  }
-}
-
-/** Starts the time for which a new release is judged. */
-function beginJudging(progress: Progress, now: number): void {
-  const { state, judgedUntil } = progress.rollout;
-  if (state === 'updating' && judgedUntil === undefined) judgeFrom(progress, now);
-}
-
-function judgeFrom(progress: Progress, time: number): void {
-  progress.rollout = { ...progress.rollout, judgedUntil: time + STAYED_UP_SECONDS * 1000 };
+  const isJudgedByTime = judgedUntil !== undefined && (now < judgedUntil || !proven);
+  return isFinished(rollout) && (lasted === false || isJudgedByTime);
 }
 
 /** The slots that have crashed after their move, and have neither recovered nor counted as failed yet. */
@@ -138,18 +107,16 @@ export function undecidedSlots({ failing, moved, failed }: Progress): number[] {
 /** Ends the rollout if no slot is left to move or to judge. */
 export function finishRollout(progress: Progress, now: number): void {
   const { rollout, moves, todo, unsettled, waiting, blocked } = progress;
-  if (rollout.proven) beginJudging(progress, now);
   if (todo.size + unsettled.size + waiting.size > 0) return;
   if ([...moves.values()].some(({ ended }) => !ended)) return;
   if ([...blocked.values()].some(({ moving }) => moving)) return;
   endPauses(progress, Number.POSITIVE_INFINITY);
   if (!isUnderWay(rollout) || undecidedSlots(progress).length > 0) return;
-  // An update that only fills new slots is complete before any task of it has run.
-  beginJudging(progress, now);
   progress.rollout = {
     ...progress.rollout,
     state: rollout.state === 'updating' ? 'complete' : 'rolled-back',
     completeAt: now,
+    lasted: rollout.lasted ?? false,
   };
   progress.healthyWith = withoutRelease(progress.healthyWith, rollout.target);
 }

@@ -30,8 +30,6 @@ export interface Facts {
   readonly definition: Definition;
   readonly now: number;
   readonly stopRelease: StopRelease;
-  /** False if the pool does not notice a dead node, whose tasks then seem to go on running. */
-  readonly hasHeartbeats: boolean;
   /** Those of the rollout, of the last stable one, and of the slots' tasks. */
   readonly templates: ReadonlyMap<string, Template>;
   /** The named volumes of those templates, with what the slots' tasks have added to them. */

@@ -59,11 +59,6 @@ function endedAt({ state, stateTimes, appliedAt }: Task): number {
   return stateTimes[state] ?? appliedAt;
 }
 
-/** True if the task was lost with its node, or its agent has reported its end late. */
-export function hasEndedUnseen(task: Task): boolean {
-  return task.state === 'orphaned' || (isTerminal(task.state) && endedAt(task) < task.appliedAt);
-}
-
 export function isOfRun(task: SlotTask, { run, template }: Definition): boolean {
   return task.jobIteration === run && task.template === template;
 }

@@ -124,13 +124,19 @@ function aimOf(round: Round, slot: Slot, head: SlotTask | undefined): Aim | 'rec
   return isUncertain && hasTurn(slot.key, round.budget.at(slot.key), progress) ? 'recount' : relocation;
 }
 
-/** A slot restarts with its own template while a newer one is on trial, so that a bad release cannot spread. */
-function templateToRestart({ progress, templates }: Round, slot: Slot): string {
+/**
+ * A slot restarts with its own template while a newer one is on trial, so that a bad release cannot spread. A server whose
+ * update was rejected, as for a missing image, returns to the last good release.
+ */
+function templateToRestart({ definition, progress, templates }: Round, slot: Slot): string {
   const { rollout, stable, failed } = progress;
   const last = lastOf(slot);
   const isOnTrial = rollout.state === 'updating' || rollout.state === 'paused' || failed.has(slot.key);
+  const isServer = definition.restart.condition === 'any' || last?.mustRun;
+  const isRejected = last?.state === 'rejected' && last.template === rollout.target && failed.has(slot.key);
   const choices = [
     openMoveOf(progress, slot.key)?.template,
+    isServer && isRejected && !rollout.proven ? stable : undefined,
     last && (isOnTrial || isWanted(last)) ? last.template : undefined,
     rollout.state === 'paused' && !rollout.recovered ? stable : undefined,
   ];

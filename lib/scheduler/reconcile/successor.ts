@@ -59,7 +59,15 @@ export function pinsOf(round: Round, slot: Slot, hash: string): Home[] {
 /** Gives the slot a new task, and in the same plan stops its present one. Without a node it stops nothing. */
 export function placeSuccessor(round: Round, slot: Slot, succession: Succession): Step {
   const { definition, nodes, placer, victims } = round;
-  const { startFirst = false, template, failures, interruptions, probationSeconds, failedOn } = succession;
+  const {
+    startFirst = false,
+    template,
+    failures,
+    interruptions,
+    probationSeconds,
+    failingSeconds,
+    failedOn,
+  } = succession;
   const request = requestOf(round, slot, succession);
   const split = splitOf(pinsOf(round, slot, template));
   if (split) return { lack: lackOf(round, slot, request.pin, { template, exclusions: [split] }) };
@@ -90,6 +98,7 @@ export function placeSuccessor(round: Round, slot: Slot, succession: Succession)
         delaySeconds,
         interruptions,
         probationSeconds,
+        failingSeconds,
         failedOn,
         mustRun,
       }),

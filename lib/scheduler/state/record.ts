@@ -30,12 +30,12 @@ const rolloutSchema = z.object({
   state: z.enum(['updating', 'complete', 'paused', 'rolling-back', 'rolled-back']),
   /** True once a task of `target` was seen healthy. */
   proven: z.optional(z.boolean()),
-  /** When it was complete, and true once a task of it has stayed up so long that later crashes say nothing about it. */
   completeAt: z.optional(z.number()),
+  /** True once it has lasted, so that later crashes say nothing about it. False if it has finished before that. */
   lasted: z.optional(z.boolean()),
-  /** Set while only uptime that is seen after `since` counts. `crashed`: it was crashing when its slots were lost. */
+  /** `crashed`: a task of it has crashed, and its slots have not been healthy since. */
   doubt: z.optional(z.object({ since: z.number(), crashed: z.optional(z.boolean()) })),
-  /** Until then crashes can roll it back, even if it is complete. */
+  /** Only in the records of earlier releases, which lack `lasted: false`: until then crashes can roll it back. */
   judgedUntil: z.optional(z.number()),
   /** True while the slots that have paused it run it after all. */
   recovered: z.optional(z.boolean()),

@@ -27,6 +27,9 @@ const REPORTED_AS = {
 } as const;
 export const START_SECONDS = 1;
 const JOB_SECONDS = 40;
+/** The machine whose agent does not say how long its tasks have run. */
+const OLDER_AGENT = 'n2';
+const STAYED_UP_SECONDS = 600;
 /** The news about a node goes through the queue twice, and a decision about it may need one more message. */
 const HOPS = 3;
 
@@ -87,7 +90,12 @@ export class Pool extends Bed implements Facts {
   addMachine(): void {
     const name = `n${this.machines.size + 1}`;
     this.machines.set(name, { name, fault: undefined, brokeAt: undefined, known: 'ready', isDraining: false });
-    this.register(name, { capacity: { cpu: NODE_CPU } });
+    this.#register(name);
+  }
+
+  #register(name: string, labels = {}): void {
+    const level = name === OLDER_AGENT ? { 'berth.agent.level': '3' } : {};
+    this.register(name, { capacity: { cpu: NODE_CPU }, labels: { ...level, ...labels } });
   }
 
   setDrain(machine: Machine, drain: boolean): void {
@@ -148,7 +156,8 @@ export class Pool extends Bed implements Facts {
       await this.#settle();
       this.#listener.settled();
       if (this.now >= end || this.placed.size >= enough) return;
-      const times = [...this.#open.map(({ dueAt }) => dueAt), ...[...this.machines.values()].map(nextNews)];
+      const ofTasks = this.#open.flatMap(({ dueAt, startedAt }) => [dueAt, startedAt && startedAt + STAYED_UP_SECONDS]);
+      const times = [...ofTasks, ...[...this.machines.values()].map(nextNews)];
       const moments = [...this.queue.map(({ at }) => at), ...times.map((time) => NOW + (time ?? 0) * 1000)];
       this.now = moments.reduce((next, at) => (at > this.now ? Math.min(next, at) : next), end);
     }
@@ -256,6 +265,7 @@ export class Pool extends Bed implements Facts {
       if (startedAt === undefined) this.#reportEnd(container, true);
     } else if (startedAt !== undefined) {
       if (this.time >= (container.dueAt ?? Number.POSITIVE_INFINITY)) this.#end(container, fateOf(container).end);
+      else if (machine.name !== OLDER_AGENT) this.report(task, 'running', undefined, this.time - startedAt);
     } else if (machine.fault !== 'dead-runtime') {
       container.dueAt ??= this.time + task.delaySeconds + START_SECONDS;
       if (this.time >= container.dueAt) this.#start(container, task.desiredState !== 'ready');
@@ -302,7 +312,7 @@ export class Pool extends Bed implements Facts {
     container.isEndReported = true;
     container.lostAt ??= this.time;
     const { startedAt, endedAt = this.time } = container;
-    const hasOlderAgent = machine.name === 'n2';
+    const hasOlderAgent = machine.name === OLDER_AGENT;
     const ranSeconds = startedAt === undefined || hasOlderAgent ? undefined : endedAt - startedAt;
     this.report(this.placed.get(container.taskId), REPORTED_AS[end], undefined, ranSeconds);
   }
@@ -313,8 +323,7 @@ export class Pool extends Bed implements Facts {
     const { name } = machine;
     this.#listener.note(() => `Berth hears that ${name} is ${known}`);
     if (fault === 'off') this.changeNode(name, { status: NODE_STATUS[known] });
-    else
-      this.register(name, { capacity: { cpu: NODE_CPU }, labels: { 'berth.driver.container': RUNTIME_LABEL[known] } });
+    else this.#register(name, { 'berth.driver.container': RUNTIME_LABEL[known] });
     for (const container of this.#open) {
       if (container.machine === machine && container.end !== undefined) container.lostAt ??= this.time;
     }

@@ -1,0 +1,74 @@
+import { describe, expect, it } from 'vitest';
+import type { Bed } from './bed.ts';
+import { cannotStart, crashAfter, tick, withWeb } from './services.ts';
+import type { ServiceSetup } from './world.ts';
+
+describe('a release whose image is missing', () => {
+  async function withTypo(service: ServiceSetup): Promise<Bed> {
+    const bed = await withWeb(service);
+    cannotStart(bed, (task) => bed.imageOf(task) === 'typo');
+    (await bed.run(20)).define('web', { image: 'typo' });
+    return bed.run(60);
+  }
+
+  it.each<[ServiceSetup, number, string]>([
+    [{}, 1, 'paused'],
+    [{ replicas: 3 }, 3, 'paused'],
+    [{ mode: 'global' }, 2, 'paused'],
+    [{ restart: { condition: 'on-failure' } }, 1, 'paused'],
+    [{ replicas: 2, update: { failureAction: 'continue' } }, 2, 'failing'],
+  ])('leaves every replica of %j on the release before it, and says so', async (service, replicas, condition) => {
+    const bed = await withTypo(service);
+    expect(bed.running('web')).toEqual(Array(replicas).fill('v1'));
+    expect(bed.status('web').condition).toBe(condition);
+    expect(bed.troubles.has('web')).toBe(true);
+  });
+
+  it('is tried again when it is applied again', async () => {
+    const bed = await withTypo({});
+    bed.agent = (_task, usual) => usual;
+    bed.define('web');
+    expect((await bed.run(60)).running('web')).toEqual(['typo']);
+  });
+
+  it('does not run an earlier migration a second time', async () => {
+    const bed = await withWeb({ restart: { condition: 'on-failure' } });
+    cannotStart(bed, (task) => bed.imageOf(task) === 'typo');
+    (await bed.run(20)).report(bed.live('web')[0], 'complete');
+    (await bed.run()).define('web', { image: 'typo' });
+    expect((await bed.run(60)).history('web').filter((task) => bed.imageOf(task) === 'v1')).toHaveLength(1);
+  });
+});
+
+describe('crashes', () => {
+  const reportOf = (bed: Bed) => [bed.status('web').condition, bed.troubles.get('web')?.health];
+
+  async function crashingEvery(minutes: number): Promise<Bed> {
+    const bed = await withWeb();
+    crashAfter(bed, minutes * 60, (task) => bed.imageOf(task) === 'v1');
+    return tick(bed, 2.9 * minutes * 60, 30);
+  }
+
+  it.each([11, 55])('every %i minutes are reported also between the restarts', async (minutes) => {
+    const bed = await crashingEvery(minutes);
+    expect(reportOf(bed)).toEqual(['failing', 'failing']);
+    expect(bed.troubles.get('web')?.recoveredAt).toBeUndefined();
+  });
+
+  it('that are more than an hour apart are not', async () => {
+    expect(reportOf(await crashingEvery(65))).toEqual(['running', undefined]);
+  });
+
+  it.each<[string, (bed: Bed) => unknown, number]>([
+    ['a new release', (bed) => bed.define('web', { image: 'v2' }), 400],
+    [
+      'a task that clearly outlives the last',
+      (bed) => Object.assign(bed, { agent: (_: unknown, usual: unknown) => usual }),
+      1500,
+    ],
+  ])('are no longer reported after %s', async (_name, recover, seconds) => {
+    const bed = await crashingEvery(11);
+    recover(bed);
+    expect(reportOf(await bed.run(seconds))).toEqual(['running', undefined]);
+  });
+});

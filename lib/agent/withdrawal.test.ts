@@ -16,7 +16,7 @@ it.each<[string, object, TaskRecord[], object | undefined]>([
   ['other nodes may call', { ports }, [], { holdMs: 5000, isSettled: false }],
   ['has a stop delay of 0', { ports, stopDelaySeconds: 0 }, [heir, client], undefined],
   ['was never healthy', { ports, healthcheck: { command: ['x'] } }, [], undefined],
-  ['leaves its clients to another on its node', {}, [heir, client], { holdMs: 1000, isSettled: true }],
+  ['leaves its clients to another on its node', {}, [heir, client], { holdMs: 200, isSettled: true }],
   ['is the only one on its node', {}, [client], undefined],
   ['has no client', {}, [heir], undefined],
 ])('the first wait of a stopped task that %s', (_what, more, others, expected) => {

@@ -12,8 +12,8 @@ import { hasServed, type TaskRecord, type Withdrawal } from './record.ts';
  * successor would only start later.
  */
 
-/** For a client on this node that has just looked the name up. */
-const LOCAL_MS = 1_000;
+/** For a client on this node that has just looked the name up. Every step of a rollout waits this long. */
+const LOCAL_MS = 200;
 /** For the scheduler's write, and for this agent's read of it. */
 const UNCONFIRMED_MS = 5_000;
 /** For one poll of every agent, whose reads may lag. */

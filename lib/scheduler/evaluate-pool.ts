@@ -27,35 +27,29 @@ type Place = NonNullable<Evaluation['from']>;
 
 /** Finds the services that a change of nodes concerns, and has them evaluated. It writes nothing, and sends no plan. */
 export async function evaluatePool(evaluation: Evaluation, context: SchedulerContext): Promise<void> {
-  const { store } = context;
-  const { pool, all } = evaluation;
-  const definitions = await store.readDefinitions(pool);
+  const { store, clock, shared } = context;
+  const { pool, all, nodes: named = [], room = [] } = evaluation;
+  // Mere room concerns only global tasks on draining nodes, unless something is blocked, so a shared list is new enough.
+  const isUsable = async (): Promise<boolean> =>
+    !all && named.length === 0 && (await store.readBlocked(pool)).length === 0;
+  const definitions = await (shared?.definitionsIf(context, pool, isUsable) ?? store.readDefinitions(pool));
   if (definitions.length === 0) return;
-  await evaluateNodes(evaluation, context, definitions);
+  const deadline = Math.min(context.deadline, clock() + TURN_MS);
+  const blocked = await store.readBlocked(pool);
+  const hasWork =
+    blocked.length + named.length > 0 || (room.length > 0 && definitions.some(({ mode }) => isGlobal(mode)));
+  const snapshot = hasWork && (await store.snapshot(pool, { nodes: [...new Set([...named, ...room])] }));
+  if (snapshot) {
+    const nodes = nodesAt(snapshot.nodes, clock());
+    const mayPreempt = snapshot.settings.stopRelease === 'plan';
+    await new PoolEvaluation(evaluation, context, { definitions, blocked, nodes, mayPreempt, deadline }).run();
+  }
   if (all) await Promise.all(definitions.map(({ serviceId }) => store.send({ pool, serviceId, all })));
 }
 
 /** True for a message about a pool that does not say where room may have appeared. */
 export function testsAllNodes({ serviceId, nodes = [], room = [], all, allNodes }: Evaluation): boolean {
   return serviceId === undefined && Boolean(all || allNodes || nodes.length + room.length === 0);
-}
-
-async function evaluateNodes(
-  evaluation: Evaluation,
-  context: SchedulerContext,
-  definitions: readonly Definition[],
-): Promise<void> {
-  const { store, clock } = context;
-  const { pool, nodes: named = [], room = [] } = evaluation;
-  const deadline = Math.min(context.deadline, clock() + TURN_MS);
-  const blocked = await store.readBlocked(pool);
-  const hasGlobals = definitions.some(({ mode }) => isGlobal(mode));
-  if (blocked.length + named.length === 0 && (!hasGlobals || room.length === 0)) return;
-  const snapshot = await store.snapshot(pool, { nodes: [...new Set([...named, ...room])] });
-  if (!snapshot) return;
-  const nodes = nodesAt(snapshot.nodes, clock());
-  const mayPreempt = snapshot.settings.stopRelease === 'plan';
-  await new PoolEvaluation(evaluation, context, { definitions, blocked, nodes, mayPreempt, deadline }).run();
 }
 
 interface PoolView {

@@ -79,6 +79,11 @@ export async function applyInOrder(
   return options.dryRun ? planned : new OrderedRelease(client, { services, dependencies }, planned, options).carryOut();
 }
 
+/** An update of a policy alone, such as `restart`, starts no new run. */
+function keepsTasks(change: ServiceChange | undefined): boolean {
+  return change?.action === 'unchanged' || (change?.action === 'update' && !change.replacesTasks);
+}
+
 class OrderedRelease {
   readonly #client: Scheduled;
   readonly #pool: PoolName;
@@ -260,12 +265,12 @@ class OrderedRelease {
     }
   }
 
-  /** Unchanged services that must complete, and have failed. Unless they ran again, they would hold back every release. */
+  /** Services that keep their tasks, must complete, and have failed. Unless they ran again, they would hold back every release. */
   async #failedJobs(names: readonly string[]): Promise<string[]> {
     const { changes } = this.#planned;
     const failed: string[] = [];
-    for (const { serviceId, action } of changes) {
-      if (action !== 'unchanged' || !names.includes(serviceId) || !this.#mustComplete(serviceId)) continue;
+    for (const { serviceId } of changes.filter(keepsTasks)) {
+      if (!names.includes(serviceId) || !this.#mustComplete(serviceId)) continue;
       const { condition, slots } = await serviceStatus(this.#client, this.#refOf(serviceId));
       // An attempt that is running now must not be cut off.
       if (condition === 'failing' && slots.every(({ task }) => task?.state !== 'running')) failed.push(serviceId);
@@ -273,13 +278,13 @@ class OrderedRelease {
     return failed;
   }
 
-  /** True for an unchanged job whose image a service that waits for it is about to pull again, with whatever its tag names now. */
+  /** True for a job that keeps its tasks, if a service that waits for it is about to pull its image again, with whatever its tag names now. */
   #mayBeOutdated(name: string): boolean {
     const { services, dependencies } = this.#stack;
     const imageOf = (of: string) => services.find(({ serviceId }) => serviceId === of)?.template.image;
     const changeOf = (of: string) => this.#planned.changes.find(({ serviceId }) => serviceId === of);
     const image = imageOf(name);
-    if (image === undefined || image.includes('@') || changeOf(name)?.action !== 'unchanged') return false;
+    if (image === undefined || image.includes('@') || !keepsTasks(changeOf(name))) return false;
     return dependencies.some(({ serviceId, on, until }) => {
       const change = changeOf(serviceId);
       const pulls = (change?.replacesTasks && !change.restarts) || change?.action === 'create';

@@ -19,7 +19,6 @@ it.each([
 it.each([
   [on('healthy'), '', 'has no health check'],
   [on('healthy'), 'healthcheck: { disable: true }', 'has no health check'],
-  [on('completed_successfully'), '', 'never completes'],
   [on('completed_successfully'), 'restart: always', 'never completes'],
   [on('started'), '', 'is applied first'],
   ['[db]', '', 'is ignored: services start together'],
@@ -59,8 +58,23 @@ it('is silent about an optional dependency that is not there', () => {
   expect(withDb('{ cache: { condition: service_healthy, required: false } }').warnings).toEqual([]);
 });
 
-it('advises neither a port nor restarts for a migration that is not yet a job', () => {
-  const { warnings, defaultWarnings } = withDb(on('completed_successfully'));
-  const ofDb = [...warnings, ...defaultWarnings.filter((line) => /services\.db|the service db/.test(line))];
-  expect(ofDb).toEqual([expect.stringContaining('never completes'), expect.stringContaining('to run it once, write')]);
+it.each([
+  ['', 'replicated', 'none'],
+  ['restart: ""', 'replicated', 'none'],
+  ['deploy: { mode: global }', 'global', 'none'],
+  ['deploy: { restart_policy: { delay: 1s } }', 'replicated', 'none'],
+  ['restart: on-failure', 'replicated', 'on-failure'],
+  ['deploy: { restart_policy: { condition: on-failure } }', 'replicated', 'on-failure'],
+  ['deploy: { mode: replicated-job }', 'replicated-job', 'any'],
+])('waits for the end of a service with "%s", which is %s with the restart condition %s', (db, mode, condition) => {
+  const { services, dependencies, warnings, defaultWarnings } = withDb(on('completed_successfully'), db);
+  expect(services[1]).toMatchObject({ mode, restart: { condition } });
+  expect(dependencies).toMatchObject([{ until: 'complete' }]);
+  expect([...warnings, ...defaultWarnings].filter((line) => /\bdb\b/.test(line))).toEqual([]);
+});
+
+it('runs a service once if a variable gives the condition, but not if it awaits itself', () => {
+  const conditionWith = (dependsOn: string, db = '') => withDb(dependsOn, db).services[1]?.restart.condition;
+  expect(conditionWith(`{ db: { condition: "\${UNTIL:-service_completed_successfully}" } }`)).toBe('none');
+  expect(conditionWith('[db]', `depends_on: ${on('completed_successfully')}`)).toBe('any');
 });

@@ -66,6 +66,25 @@ export function dependenciesOf(services: readonly NamedService[]): Dependency[] 
   return found;
 }
 
+/** The names of the services whose end another of `services` waits for. */
+export function awaitedBy(services: readonly (readonly [name: string, field: Field])[]): Set<string> {
+  const awaited = services.flatMap(([own, service]) =>
+    entriesOf(service.at('depends_on')).filter(
+      ({ name, field }) => name !== own && conditionOf(field) === 'service_completed_successfully',
+    ),
+  );
+  return new Set(awaited.map(({ name }) => name));
+}
+
+/** A service whose end is awaited runs once, as under Compose, unless its file says otherwise. A job ends by itself. */
+export function asAwaited(service: ScheduledService, field: Field): ScheduledService {
+  const policy = field.at('deploy').at('restart_policy');
+  const chosen = policy.isThere ? policy.at('condition') : field.at('restart');
+  if (chosen.unlessEmpty().isThere || isJob(service.mode)) return service;
+  // It does not become a job, because a deployed service cannot change its mode.
+  return { ...service, restart: { ...service.restart, condition: 'none' } };
+}
+
 /** A file that awaits nothing is applied at once, so a list of names has no effect in it. */
 function warnOfUnconditional(unconditional: readonly Unconditional[], all: readonly Dependency[]): void {
   const awaitsNothing = !all.some(isAwaited);
@@ -109,7 +128,7 @@ function awaitedState(
   if (condition === 'service_completed_successfully') {
     if (isJob(mode) || restart.condition !== 'any') return 'complete';
     entry.warn(
-      `is restarted whenever it exits, and so never completes; ${NO_WAIT}: give it \`mode: replicated-job\` under \`deploy\``,
+      `is restarted whenever it exits, and so never completes; ${NO_WAIT}: remove its \`restart\` or \`restart_policy\``,
     );
   } else if (condition === 'service_healthy') {
     if (template.healthcheck ?? template.imageHealthcheck) return 'healthy';

@@ -5,7 +5,6 @@ import type { Template } from '../model/template.ts';
 export interface NginxTarget {
   readonly key: 'configs' | 'command' | 'entrypoint';
   readonly host: string;
-  readonly port: number | undefined;
   /** True if nginx asks its `resolver`. Otherwise it looks the name up once, when it starts. */
   readonly asksDns: boolean;
 }
@@ -42,18 +41,16 @@ function targetsIn(text: string): Omit<NginxTarget, 'key'>[] {
     new Map([...text.matchAll(pattern)].map(([, name = '', value = '']) => [name, value]));
   const [upstreams, variables] = [pairsOf(UPSTREAM), pairsOf(SET)];
   const servers = [...[...upstreams.values()].join(';').matchAll(SERVER)].map(([, address = '', options = '']) => ({
-    ...hostAndPortOf(`http://${address}`),
+    host: hostOf(address),
     asksDns: /\bresolve\b/.test(options),
   }));
   const direct = [...text.matchAll(PASS)].map(([, address = '']) => ({
-    ...hostAndPortOf(fillIn(address, variables)),
+    host: hostOf(fillIn(address, variables)),
     asksDns: address.includes('$'),
   }));
   return [...servers, ...direct.filter(({ host }) => !upstreams.has(host))];
 }
 
-function hostAndPortOf(address: string): Pick<NginxTarget, 'host' | 'port'> {
-  const [, scheme, host = '', port] = /^(?:(\w+):\/\/)?([\w.-]*)(?::(\d*))?/.exec(address) ?? [];
-  const usual = scheme === 'https' ? 443 : scheme === 'http' ? 80 : undefined;
-  return { host, port: port === undefined ? usual : Number(port) || undefined };
+function hostOf(address: string): string {
+  return /^(?:\w+:\/\/)?([\w.-]*)/.exec(address)?.[1] ?? '';
 }

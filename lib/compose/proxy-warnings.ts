@@ -1,10 +1,9 @@
-import type { ScheduledService } from '../client/services/spec.ts';
 import { isJob } from '../model/definition.ts';
 import type { Dependency } from '../model/dependency.ts';
 import type { NamedService } from './dependencies.ts';
 import type { Findings } from './findings.ts';
 import { nginxTargetsOf } from './nginx.ts';
-import { servicesByHost } from './siblings.ts';
+import { isAlwaysBeside, servicesByHost } from './siblings.ts';
 
 /** Warns where a proxy names another service in a way that fails after a release, or outside of `berth up --dev`. */
 export function warnOfProxies(
@@ -111,12 +110,4 @@ function dnsGapOf(proxy: NamedService, server: NamedService): string | undefined
   if (gaps.length === 0) return undefined;
   const [lacks, lines] = [0, 1].map((part) => gaps.map((gap) => gap[part]).join(' and '));
   return `Docker's DNS lacks ${lacks}. Give ${server.name} ${lines}`;
-}
-
-function isAlwaysBeside({ mode, constraints }: ScheduledService, client: ScheduledService): boolean {
-  const shared = constraints.filter((one) =>
-    client.constraints.some(({ key, is, value }) => key === one.key && is === one.is && value === one.value),
-  );
-  const isOneNode = shared.some(({ key, is }) => is === '==' && (key === 'node.id' || key === 'node.hostname'));
-  return isOneNode || (mode === 'global' && shared.length === constraints.length);
 }

@@ -190,7 +190,6 @@ volumes: [/var/run/docker.sock:/s]`;
       ':4: .*must wait for what it needs',
       ':5: .*routing mesh',
       ':6: .*NONE is not set',
-      ':6: .*service db',
       ':7: .*socket',
       ':9: .*overlay',
     ].map((pattern) => expect.stringMatching(pattern)),

@@ -5,7 +5,7 @@ import { onlyDocumentIn } from '../input/documents.ts';
 import { FILE_KINDS } from '../input/limits.ts';
 import type { Dependency } from '../model/dependency.ts';
 import { oneLine, problemsOf } from '../schema.ts';
-import { dependenciesOf, type NamedService } from './dependencies.ts';
+import { asAwaited, awaitedBy, dependenciesOf, type NamedService } from './dependencies.ts';
 import { Field, type Reading } from './field.ts';
 import { Findings } from './findings.ts';
 import { merged } from './merge.ts';
@@ -15,7 +15,6 @@ import { serviceOf } from './service.ts';
 import { warnOfSiblings } from './siblings.ts';
 import { type Stack, stackOf } from './stack.ts';
 import {
-  awaitedBy,
   warnOfAnonymousVolumes,
   warnOfCheckCycles,
   warnOfExternalVolumes,
@@ -68,7 +67,7 @@ export function readCompose(bytes: Buffer, options: ComposeOptions): ComposeFile
   const defaults = new Findings();
   const named = servicesOf(top.services, stackOf(name, top, fileReader(options.directory)), defaults);
   const dependencies = dependenciesOf(named);
-  warnOfSiblings(named, dependencies, defaults);
+  warnOfSiblings(top.services, named, dependencies, defaults);
   warnOfProxies(named, dependencies, defaults);
   warnOfExternalVolumes(top.volumes, defaults);
   const problems = reading.problems.lines();
@@ -91,11 +90,12 @@ function servicesOf(section: Field, stack: Stack, defaults: Findings): NamedServ
     section.refuse(`expected 1 to ${MAX_SERVICES} services, got ${all.length}${hint}`);
   }
   const entries = inActiveProfiles(all.slice(0, MAX_SERVICES));
-  const awaited = awaitedBy(entries.map(([, field]) => field));
+  const awaited = awaitedBy(entries);
   const services = entries.flatMap(([name, field]) => {
-    const service = section.reading.problems.hasMore ? undefined : checkedService(name, field, stack);
-    if (!service) return [];
-    warnOfRestarts(service, field, awaited.has(name), defaults);
+    const written = section.reading.problems.hasMore ? undefined : checkedService(name, field, stack);
+    if (!written) return [];
+    const service = awaited.has(name) ? asAwaited(written, field) : written;
+    warnOfRestarts(service, field, defaults);
     warnOfHostname(service, field, defaults);
     warnOfTwoWriters(service, field, defaults);
     warnOfUnreadableFiles(service, field, defaults);

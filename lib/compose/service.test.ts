@@ -111,16 +111,14 @@ it('leaves out a service whose profiles are not active', () => {
 });
 
 const AWAITING =
-  '  b: { image: b, restart: always, depends_on: { web: { condition: service_completed_successfully } } }';
+  '  b: { image: b, deploy: { mode: global }, depends_on: { web: { condition: service_completed_successfully } } }';
 
 it.each([
   ['', '', 1],
   ['restart: ""', '', 1],
   ['restart: always', '', 0],
   ['deploy: { replicas: 2 }', '', 0],
-  ['deploy: { replicas: 2 }', AWAITING, 1],
-  ['deploy: { mode: replicated-job }', AWAITING, 0],
-  ['restart: "no"', AWAITING, 0],
+  ['', AWAITING, 0],
 ])('warns of the restarts of %j beside %j %i times', (lines, other, times) => {
   const warning = expect.stringMatching(/services.web: .*replicated-job/);
   expect(read(web(lines, other)).defaultWarnings).toEqual(Array(times).fill(warning));
@@ -163,7 +161,7 @@ it.each([
 });
 
 it('warns of health checks that wait for each other, until a name resolves before its check has passed', () => {
-  const other = '  b: { image: b, restart: always, healthcheck: { test: "curl http://web:80" } }';
+  const other = '  b: { image: b, deploy: { mode: global }, healthcheck: { test: "curl http://web:80" } }';
   const stack = (line: string) => web(`deploy: { mode: global }\nhealthcheck: { test: nc b 80 }\n${line}`, other);
   expect(read(stack('')).defaultWarnings).toEqual(Array(2).fill(expect.stringContaining('resolve_before_healthy')));
   expect(read(stack(EARLY)).defaultWarnings).toEqual([]);

@@ -1,6 +1,5 @@
 import type { ScheduledService } from '../client/services/spec.ts';
 import { variableOfPort } from '../model/chosen-ports.ts';
-import { isJob } from '../model/definition.ts';
 import { unreadableFilesOf } from '../model/unreadable-files.ts';
 import type { NamedService } from './dependencies.ts';
 import type { Field } from './field.ts';
@@ -9,27 +8,13 @@ import { isExternal } from './stack.ts';
 
 /** Warnings of valid services that would behave in another way under Compose. */
 
-/** The names of the services whose end one of `services` waits for. */
-export function awaitedBy(services: readonly Field[]): Set<string> {
-  const dependencies = services.map((service) => service.at('depends_on')).filter(({ isMap }) => isMap);
-  const awaited = dependencies
-    .flatMap((field) => field.entries())
-    .filter(([, field]) => field.at('condition').value === 'service_completed_successfully');
-  return new Set(awaited.map(([name]) => name));
-}
-
 /** Compose runs a service without `restart` once. Berth restarts it, as Swarm does. */
-export function warnOfRestarts(service: ScheduledService, field: Field, isAwaited: boolean, findings: Findings): void {
-  const deploy = field.at('deploy');
-  const isChosen = deploy.at('restart_policy').isThere
-    ? deploy.at('restart_policy').at('condition').unlessEmpty().isThere
-    : field.at('restart').unlessEmpty().isThere;
-  if (isChosen || isJob(service.mode) || (deploy.isThere && !isAwaited)) return;
-  const why = isAwaited ? 'another service waits for it to finish, but it has no `restart`' : 'has no `restart`';
-  const advice = isAwaited ? 'to run it once, write' : 'write `restart: always`, or to run it once,';
+export function warnOfRestarts(service: ScheduledService, field: Field, findings: Findings): void {
+  if (service.restart.condition !== 'any' || field.at('deploy').isThere || field.at('restart').unlessEmpty().isThere)
+    return;
   field.note(
     findings,
-    `${why}, so Berth restarts it whenever it exits, whereas Compose would not: ${advice} \`mode: replicated-job\` under \`deploy\``,
+    'has no `restart`, so Berth restarts it whenever it exits, whereas Compose would not: write `restart: always`, or to run it once, `mode: replicated-job` under `deploy`',
   );
 }
 

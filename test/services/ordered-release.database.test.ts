@@ -52,7 +52,7 @@ function service(command: string, more: object = {}): object {
 }
 
 describe('a stack with a migration', () => {
-  function stack(version: string, web = 'web'): string {
+  function stack(version: string, web = 'web', ofMigration: object = {}): string {
     const services = {
       [web]: service(`${web} ${version}`, {
         ports: ['80'],
@@ -61,8 +61,8 @@ describe('a stack with a migration', () => {
       // It is no job, so it counts as running while it works.
       migrate: service(`migrate ${version}`, {
         healthcheck: undefined,
-        restart: 'no',
         depends_on: { db: { condition: 'service_healthy' } },
+        ...ofMigration,
       }),
       db: service('db'),
     };
@@ -84,6 +84,15 @@ describe('a stack with a migration', () => {
     expect(err).toContain('waiting for s_db; not applied yet: s_web, s_migrate');
     const [{ port } = { port: 0 }] = await bed.berth.serviceEndpoints(pool, 's_web');
     expect(await servers()).toEqual([{ url: `http://10.0.0.1:${port}` }]);
+  });
+
+  it('does not wait out the delay of a migration that was deployed to restart', async () => {
+    const looping = { deploy: { restart_policy: { condition: 'any', delay: '5m' } } };
+    await berth('apply -f - --detach', stack('v1', 'web', looping));
+    await bed.pass(10);
+    noted();
+    const { status } = await berth('apply -f -', stack('v1'));
+    expect([status, noted()]).toEqual([0, migrated('v1')]);
   });
 
   describe('that is running', () => {

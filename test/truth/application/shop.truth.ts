@@ -219,11 +219,11 @@ function startProxy(): void {
   runOnFirstNode('sh', '-c', '"$@" & read -r _; kill $!', 'sh', process.env.TRUTH_TRAEFIK as string, ...flags).resume();
 }
 
-it('runs the stack without a warning, and its programs find each other from their start', async () => {
+it('warns only of the services that nobody calls, and its programs find each other from their start', async () => {
   callers = tasksOf('caller');
   startProxy();
   runOnFirstNode(process.execPath, VISITOR, 'http://127.0.0.1:8080/').on('line', (line) => answers.push(line));
-  expect(firstOutput).not.toMatch(/warning/i);
+  expect(firstOutput.match(/warning.*/gi)).toEqual([expect.stringContaining('cannot reach web, worker by name')]);
   expect([callers.length, await runInEach(tasksOf('api'), 'id -u')]).toEqual([3, ['1000', '1000']]);
   for (const worker of tasksOf('worker')) await until(() => linesOf(worker)).toContain('INSERT 0 1');
   await Promise.all([expectServed('web1', 3), expectCalled('web1'), expectProxied('web1')]);

@@ -17,7 +17,15 @@ import { startAutoScalingServer } from '../sim/eks/auto-scaling-server.ts';
 import { Faults } from '../sim/eks/faults.ts';
 import type { Instance } from '../sim/eks/scaling-group.ts';
 import { AccessControl } from '../sim/iam/access-control.ts';
-import { DEV_AGENT, DEV_POOL, type DevOptions, type DevPool, loopbackAddress, makeDevPool } from './dev.ts';
+import {
+  DEV_AGENT,
+  DEV_POOL,
+  type DevOptions,
+  type DevPool,
+  loopbackAddress,
+  makeDevPool,
+  withoutEchoes,
+} from './dev.ts';
 import { type EksEndpoints, NOWHERE } from './local-environment.ts';
 
 /** The agent group of `berth up --dev --machines`: a simulated Auto Scaling group, whose machines are real agents in this process. */
@@ -99,6 +107,7 @@ interface RunningMachine {
 function runMachines({ groups, agenda, berth, log }: Surroundings): DevPool {
   const stateDir = mkdtempSync(join(tmpdir(), 'berth-agents-'));
   const running = new Map<string, RunningMachine>();
+  const warn = withoutEchoes(log);
   let isStopped = false;
   let fail: (error: Error) => void;
   const failed = new Promise<Error>((resolve) => {
@@ -122,6 +131,7 @@ function runMachines({ groups, agenda, berth, log }: Surroundings): DevPool {
       labels: { [group]: DEV_GROUP.name, [release]: RELEASE, [zoneLabel]: zone },
       signal: ending.signal,
       log: (line) => log(id, line),
+      warn: (line) => warn(id, line),
     }).catch(fail);
     running.set(id, { place, ending, ended });
   };

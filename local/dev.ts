@@ -44,6 +44,16 @@ export interface DevPool {
   stop(): Promise<void>;
 }
 
+/** The agents share one machine, so they meet the same problem, such as a Docker that does not run. Only the first tells it. */
+export function withoutEchoes(log: DevOptions['log']): DevOptions['log'] {
+  let last: { readonly node: string; readonly line: string } | undefined;
+  return (node, line) => {
+    if (line === last?.line && node !== last.node) return;
+    last = { node, line };
+    log(node, line);
+  };
+}
+
 export async function makeDevPool(berth: Berth): Promise<void> {
   await berth.pool(DEV_POOL).catch((error: unknown) => {
     if (!(error instanceof PoolNotFoundError)) throw error;
@@ -57,6 +67,7 @@ export async function startDevPool({ env, dataDir, log }: DevOptions): Promise<D
   await makeDevPool(berth);
   const stateDir = dataDir === undefined ? mkdtempSync(join(tmpdir(), 'berth-agents-')) : join(dataDir, 'agents');
   const ending = new AbortController();
+  const warn = withoutEchoes(log);
   const agents = NODES.map(({ node, address }) =>
     runAgent({
       ...DEV_AGENT,
@@ -66,6 +77,7 @@ export async function startDevPool({ env, dataDir, log }: DevOptions): Promise<D
       stateDir: join(stateDir, node),
       signal: ending.signal,
       log: (line) => log(node, line),
+      warn: (line) => warn(node, line),
     }),
   );
   const failed = new Promise<Error>((resolve) => Promise.all(agents).catch(resolve));

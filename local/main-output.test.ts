@@ -39,3 +39,9 @@ test.each([
 ])('the summary says that a shell reads the variables in $env by: $command', ({ env, command }) => {
   expect(summary(STARTED, { env }).split('\n')).toContain(`For clients, run: ${command}`);
 });
+
+test('the summary of --dev lists no queues or functions, and ends with the console and what to try', () => {
+  const text = summary(STARTED, { env: 'berth.env', agents: '/agents', console: 'http://127.0.0.1:3' });
+  expect(text).not.toMatch(/Queues|Functions/);
+  expect(text).toMatch(/State .*The console is at .*berth apply .* --pool dev\n\nPress Ctrl-C to stop\.$/s);
+});

@@ -39,11 +39,15 @@ function sourced(file: string): string {
 export function summary(engine: Started, written: WrittenFiles): string {
   const { env: envFile, kubeconfig, agones = true, agents, console: page } = written;
   const sources = engine.eventSources.all.map(({ source, functionName }) => `${source} -> ${functionName}`);
+  // Someone who runs services with `--dev` has no use for these long lists.
+  const parts = [
+    ['Queues', [...engine.queues.keys()].join(', ')],
+    ['Functions', sources.join(', ')],
+  ];
   const where = [
     ['DynamoDB', engine.endpoints.dynamodb],
     ['SQS', engine.endpoints.sqs],
-    ['Queues', [...engine.queues.keys()].join(', ')],
-    ['Functions', sources.join(', ')],
+    ...(agents === undefined ? parts : []),
     ['State', whereStateIs(engine)],
   ];
   const env =
@@ -54,6 +58,8 @@ export function summary(engine: Started, written: WrittenFiles): string {
   const command = shellWord(fromPackageRoot('bin/berth.mjs'));
   const table = where.map(([name, value]) => `${name?.padEnd(11)}${value}`);
   return [
+    ...table,
+    '',
     ...env,
     // `npm run berth` is used where the command is not on the PATH.
     ...(process.env.npm_lifecycle_event === 'berth'
@@ -61,10 +67,8 @@ export function summary(engine: Started, written: WrittenFiles): string {
       : []),
     '',
     ...pools,
-    ...(agents === undefined ? [] : [...(written.machines ? aboutMachines() : aboutDev()), '']),
     ...(page === undefined ? [] : [`The console is at ${page}`, '']),
-    ...table,
-    '',
+    ...(agents === undefined ? [] : [...(written.machines ? aboutMachines() : aboutDev()), '']),
     'Press Ctrl-C to stop.',
   ].join('\n');
 }

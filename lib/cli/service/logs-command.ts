@@ -16,7 +16,7 @@ export function logsCommand(cli: Cli): Command {
     .option('--since <when>', 'a duration before now such as 12h, or a time such as 2027-01-01T22:00Z', moment)
     .option(
       '--tail <lines>',
-      `number of recent lines to show (default: ${TAIL.byDefault}, or ${TAIL.most} with --since)`,
+      `number of recent lines to show; with berth up --dev, of each task (default: ${TAIL.byDefault}, or ${TAIL.most} with --since)`,
       tailOf,
     )
     .option(

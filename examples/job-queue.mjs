@@ -71,7 +71,8 @@ export async function round(berth, { pool, store, planSeconds, since }) {
     const attempts = Array.from({ length: ATTEMPTS }, (_, at) => `job-${job}-try-${at + 1}`);
     const taskId = attempts.find((id) => [undefined, 'complete'].includes(store.resultOf(id)?.state));
     const result = store.resultOf(taskId ?? attempts.at(-1));
-    if (result && store.addedAt(job) > result.recordedAt) problems.push(`job ${job} has run before, so give it a new number`);
+    if (result && store.addedAt(job) > result.recordedAt)
+      problems.push(`job ${job} has run before, so give it a new number`);
     else if (!taskId || result?.state === 'complete') store.finish(job, taskId ? 'done' : 'failed');
     const payload = !result && !placed.has(taskId) && room > 0 && store.commandOf(job);
     if (!payload) continue;
@@ -83,7 +84,8 @@ export async function round(berth, { pool, store, planSeconds, since }) {
       const isNew = (nodeId) => attempts.every((id) => store.resultOf(id)?.nodeId !== nodeId);
       const nodeId = fitting.find(isNew) ?? ([...busy].some(isNew) ? undefined : fitting[0]);
       if (nodeId && planner.place({ ...task, nodeId })) busy.add(nodeId);
-      if (busy.size === 0) problems.push(`job ${job} waits for room: ${planner.refusalsOf(task)[0]?.message ?? 'no nodes'}`);
+      if (busy.size === 0)
+        problems.push(`job ${job} waits for room: ${planner.refusalsOf(task)[0]?.message ?? 'no nodes'}`);
       // A job that fits nowhere holds up the later ones, so that it cannot starve.
       room = fitting.length > 0 ? room - Number(nodeId !== undefined) : 0;
     } catch (error) {

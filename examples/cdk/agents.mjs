@@ -5,10 +5,12 @@ import { BerthAgents, BerthControlPlane } from 'berth/cdk';
 
 const stack = new Stack(new App(), 'Services');
 const berth = new BerthControlPlane(stack, 'Berth', {
- prefix: 'Services',
- monitoring: 'minimal',
- // alarmEmail: 'you@example.com',
- scheduler: true, maxMemoryMiB: 512 });
+  prefix: 'Services',
+  monitoring: 'minimal',
+  // alarmEmail: 'you@example.com',
+  scheduler: true,
+  maxMemoryMiB: 512,
+});
 
 // The machines have public addresses, which costs less than a NAT. They admit only each other.
 const vpc = new ec2.Vpc(stack, 'Vpc', { subnetConfiguration: [{ name: 'Public', subnetType: ec2.SubnetType.PUBLIC }] });

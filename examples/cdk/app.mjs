@@ -7,10 +7,12 @@ const stack = new Stack(new App(), 'Example');
 
 // These limits let it deploy in a new account.
 const berth = new BerthControlPlane(stack, 'Berth', {
- prefix: 'Example',
- monitoring: 'minimal',
- // alarmEmail: 'you@example.com',
- maxMemoryMiB: 512, maxConcurrency: 10 });
+  prefix: 'Example',
+  monitoring: 'minimal',
+  // alarmEmail: 'you@example.com',
+  maxMemoryMiB: 512,
+  maxConcurrency: 10,
+});
 
 const worker = new iam.Role(stack, 'Worker', { assumedBy: new iam.AccountRootPrincipal() });
 berth.grantWorker(worker, { pools: ['prod'] });

@@ -15,10 +15,11 @@ const cluster = new eks.Cluster(stack, 'Cluster', {
 });
 
 const berth = new BerthControlPlane(stack, 'Berth', {
- prefix: 'Office',
- monitoring: 'minimal',
- // alarmEmail: 'you@example.com',
- jobs: ['node-scaler'] });
+  prefix: 'Office',
+  monitoring: 'minimal',
+  // alarmEmail: 'you@example.com',
+  jobs: ['node-scaler'],
+});
 berth.addNodegroup(cluster, 'Workers', {
   // Two of these fit into the quota of a new account, which is 5 vCPUs.
   nodegroup: { instanceTypes: [new ec2.InstanceType('t3.medium')] },

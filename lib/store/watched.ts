@@ -1,4 +1,4 @@
-import type { QueueName } from '../store/tables.ts';
+import type { QueueName } from './tables.ts';
 
 /** What a stack tells its watcher about the deployment. */
 

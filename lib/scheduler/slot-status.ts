@@ -104,10 +104,11 @@ function unknownOn({ nodes }: ServiceView, { nodeId, state }: SlotTask): Standin
 function afterCrashes(task: SlotTask, tasks: readonly SlotTask[]): Standing {
   const crashed = tasks.findLast((other) => other !== task && isTerminal(other.state));
   const last = crashed ? ` The last one ${endOf(crashed)}.` : '';
+  const inRow = task.failures + (task.interruptions ?? 0);
   const proof = `It counts as healthy once it has run for ${task.failingSeconds} seconds.`;
   return {
     kind: 'failing',
-    reason: `It is running again after ${Math.max(2, task.failures + (task.interruptions ?? 0))} failed tasks.${last} ${proof}`,
+    reason: `It is running again after ${inRow > 1 ? inRow : 'at least 2'} failed tasks.${last} ${proof}`,
   };
 }
 

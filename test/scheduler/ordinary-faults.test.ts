@@ -24,6 +24,15 @@ describe('a release whose image is missing', () => {
     expect(bed.troubles.has('web')).toBe(true);
   });
 
+  it('brings back what the replica ran, although the update to that had paused', async () => {
+    const bed = await withWeb();
+    (await bed.run(20)).define('web', { image: 'v2' });
+    (await bed.run(2)).report(bed.live('web')[0], 'failed');
+    cannotStart(bed, (task) => bed.imageOf(task) === 'typo');
+    (await bed.run(5000)).define('web', { image: 'typo' });
+    expect((await bed.run(60)).running('web')).toEqual(['v2']);
+  });
+
   it('is tried again when it is applied again', async () => {
     const bed = await withTypo({});
     bed.agent = (_task, usual) => usual;
@@ -53,6 +62,7 @@ describe('crashes', () => {
     const bed = await crashingEvery(minutes);
     expect(reportOf(bed)).toEqual(['failing', 'failing']);
     expect(bed.troubles.get('web')?.recoveredAt).toBeUndefined();
+    expect(bed.status('web').cause).toContain('after at least 2 failed tasks');
   });
 
   it('that are more than an hour apart are not', async () => {

@@ -126,7 +126,7 @@ function aimOf(round: Round, slot: Slot, head: SlotTask | undefined): Aim | 'rec
 
 /**
  * A slot restarts with its own template while a newer one is on trial, so that a bad release cannot spread. A server whose
- * update was rejected, as for a missing image, returns to the last good release.
+ * update was rejected, as for a missing image, returns to what it ran before.
  */
 function templateToRestart({ definition, progress, templates }: Round, slot: Slot): string {
   const { rollout, stable, failed } = progress;
@@ -136,7 +136,7 @@ function templateToRestart({ definition, progress, templates }: Round, slot: Slo
   const isRejected = last?.state === 'rejected' && last.template === rollout.target && failed.has(slot.key);
   const choices = [
     openMoveOf(progress, slot.key)?.template,
-    isServer && isRejected && !rollout.proven ? stable : undefined,
+    isServer && isRejected && !rollout.proven ? (slot.tasks.findLast(hasStarted)?.template ?? stable) : undefined,
     last && (isOnTrial || isWanted(last)) ? last.template : undefined,
     rollout.state === 'paused' && !rollout.recovered ? stable : undefined,
   ];

@@ -3,7 +3,7 @@ import type { Definition } from '../model/definition.ts';
 import { isLive, type Task } from '../model/task.ts';
 import type { Template } from '../model/template.ts';
 import { onlyOnce } from '../node-scaler/state/tick-context.ts';
-import { budgetOf, policyOf } from '../scheduler/reconcile/budget.ts';
+import { budgetOf } from '../scheduler/reconcile/budget.ts';
 import { isUnderWay } from '../scheduler/reconcile/rollout.ts';
 import { type SlotTask, slotTasksOf } from '../scheduler/reconcile/slot-view.ts';
 import { type Progress, progressOf } from '../scheduler/state/progress.ts';
@@ -61,11 +61,6 @@ export function healthyReplicas({ definition, progress: { down, failing, unknown
 /** True if all slots run the template of the definition. */
 export function isRolledOut({ progress: { rollout, failed } }: ServiceHealth): boolean {
   return rollout.state === 'complete' && failed.size === 0;
-}
-
-/** True if to move a replica could leave the service without one. */
-export function hasNoSpareReplica(service: ServiceHealth): boolean {
-  return policyOf(service.definition, service.progress.rollout).order !== 'start-first' && healthyReplicas(service) < 2;
 }
 
 export function onlyReplicaText(serviceId: ServiceId): string {

@@ -2,13 +2,12 @@ import type { NodeId, ServiceId } from '../../ids.ts';
 import { longestStopDelaySecondsOf } from '../../model/stop-delay.ts';
 import type { Task } from '../../model/task.ts';
 import { hasLasted } from '../../node-scaler/state/annotations.ts';
-import { policyOf } from '../../scheduler/reconcile/budget.ts';
+import { policyOf, wouldStopLast } from '../../scheduler/reconcile/budget.ts';
 import { openMoveOf } from '../../scheduler/state/progress.ts';
 import { keyOfNode } from '../../scheduler/state/slot-keys.ts';
 import { STAYED_UP_SECONDS } from '../../settings/scheduler.ts';
 import type { EpochMs } from '../../time.ts';
 import {
-  hasNoSpareReplica,
   healthyReplicas,
   isHealthy,
   onlyReplicaText,
@@ -88,7 +87,7 @@ function slotsOf(move: OpenMove, facts: MoveFacts): MovedSlot[] {
       return { ...one, stage: 'left', hasArrived: one.hasArrived || isWell };
     if (one.stage === 'left') return isDrain(move) ? { ...one, stage: 'waiting' } : one;
     // Its service may have been scaled down since it was asked.
-    const isRefused = isWell && !one.mayStopLast && service.definition.replicas === 1 && hasNoSpareReplica(service);
+    const isRefused = isWell && !one.mayStopLast && service.definition.replicas === 1 && wouldStopLast(service);
     // A task may have been starting when the move began.
     return { ...one, wasHealthy: one.wasHealthy || isWell, stage: isRefused ? 'waiting' : one.stage };
   });
@@ -157,7 +156,8 @@ function allowedSeconds({ definition, progress }: ServiceHealth, { templates }: 
 function withNextStep(move: OpenMove & { readonly slots: MovedSlot[] }, facts: MoveFacts): NodeMove {
   const waiting = move.slots.filter(({ stage }) => stage === 'waiting');
   const isDown = (one: MovedSlot): boolean => serviceOf(one, facts).progress.down.has(one.slot);
-  const harmless = waiting.filter((one) => isDown(one) || !hasNoSpareReplica(serviceOf(one, facts)));
+  const isLast = (service: ServiceHealth): boolean => wouldStopLast(service, service.progress.failing);
+  const harmless = waiting.filter((one) => isDown(one) || !isLast(serviceOf(one, facts)));
   const isFirstStep = waiting.length === move.slots.length;
   const next = isFirstStep ? harmless.filter((one) => isDown(one) || !isLastToLeave(one, waiting, facts)) : harmless;
   const single = (harmless[0] ?? waiting[0]) as MovedSlot;

@@ -1,7 +1,7 @@
-import type { Definition } from '../../model/definition.ts';
 import { markersOn } from '../../scheduler/placement/demand.ts';
+import { wouldStopLast } from '../../scheduler/reconcile/budget.ts';
 import { isOutdated, type Member, type SeenGroup, type SeenPool, suspicionsIn } from '../group.ts';
-import { hasNoSpareReplica, onlyReplicaText, whyBusy } from '../health.ts';
+import { onlyReplicaText, whyBusy } from '../health.ts';
 import { bySize, type Replicas } from '../load.ts';
 import { newMove, type OpenMove } from '../move-state.ts';
 import type { Bin, Packing } from '../packing.ts';
@@ -74,23 +74,20 @@ export function sourcesOf({ groups }: SeenPool): Source[] {
   );
 }
 
-export function isOnlyReplica({ replicas, update }: Definition): boolean {
-  return replicas === 1 && update.order !== 'start-first';
-}
-
 /** Why one of these services stays where it is, unless its machine must be replaced. */
 export async function whyNotMoved(
   { groups, health }: SeenPool,
   leaving: readonly Replicas[],
 ): Promise<string | undefined> {
-  const only = leaving.find(({ definition }) => isOnlyReplica(definition));
+  const only = leaving.find((one) => wouldStopLast(one));
   if (only) return onlyReplicaText(only.definition.serviceId);
   for (const { serviceId } of leaving.map(({ definition }) => definition)) {
     const hasFailed = ({ move }: Member): boolean => move?.is === 'called-off' && move.failed === serviceId;
     if (groups.some(({ members }) => members.some(hasFailed))) return `the last move of ${serviceId} has failed`;
     const service = (await health.services()).get(serviceId);
-    const reason = service && (whyBusy(service) ?? (hasNoSpareReplica(service) && onlyReplicaText(serviceId)));
-    if (reason) return reason;
+    const busy = service && whyBusy(service);
+    if (busy) return busy;
+    if (service && wouldStopLast(service, service.progress.failing)) return onlyReplicaText(serviceId);
   }
   return undefined;
 }

@@ -2,20 +2,13 @@ import { mayBeCordoned } from '../../node-scaler/plan/scale-down.ts';
 import type { Finding } from '../../node-scaler/state/actions.ts';
 import { hasLasted } from '../../node-scaler/state/annotations.ts';
 import { markersOn } from '../../scheduler/placement/demand.ts';
+import { wouldStopLast } from '../../scheduler/reconcile/budget.ts';
 import { keyOfNode } from '../../scheduler/state/slot-keys.ts';
 import { activeIn, isOutdated, type Member, retryText, type SeenGroup } from '../group.ts';
 import { isHealthy, isRolledOut, whyBusy } from '../health.ts';
 import type { Replicas } from '../load.ts';
 import { readRunningReplicas } from '../moves/as-running.ts';
-import {
-  isOnlyReplica,
-  keepsApart,
-  type PackedPool,
-  type Proposal,
-  packMove,
-  type Source,
-  sourcesOf,
-} from '../moves/proposal.ts';
+import { keepsApart, type PackedPool, type Proposal, packMove, type Source, sourcesOf } from '../moves/proposal.ts';
 import type { Bin } from '../packing.ts';
 
 /** Replaces the machines of an earlier release. */
@@ -28,7 +21,7 @@ const MOST_TRIED = 50;
 export async function proposeReplacement(pool: PackedPool): Promise<Proposal | undefined> {
   const { groups, packing, health, obstacles } = pool;
   const replacing = groups.filter(mayReplace);
-  const risk = ({ load }: Member): number => Number(load.services.some(({ definition }) => isOnlyReplica(definition)));
+  const risk = ({ load }: Member): number => Number(load.services.some((one) => wouldStopLast(one)));
   const waiting = sourcesOf(pool)
     .filter(({ seen, member }) => replacing.includes(seen) && isOutdated(seen, member) && mayBeCordoned(member))
     .sort(

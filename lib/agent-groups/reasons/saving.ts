@@ -1,12 +1,12 @@
 import { sha256 } from '../../hash.ts';
 import { mayBeCordoned } from '../../node-scaler/plan/scale-down.ts';
 import { wastesGpu } from '../../scheduler/placement/cost.ts';
+import { wouldStopLast } from '../../scheduler/reconcile/budget.ts';
 import { byCost, isSmaller } from '../cost.ts';
 import { activeIn, comingMachines, type Member, type SeenGroup, type SeenPool } from '../group.ts';
 import { isSized, type Replicas } from '../load.ts';
 import { sizedReplicas } from '../moves/as-running.ts';
 import {
-  isOnlyReplica,
   keepsApart,
   type PackedPool,
   type Proposal,
@@ -85,7 +85,7 @@ function candidatesOf(pool: PackedPool): Source[] {
     (seen) => !seen.fixedBecause && seen.mayShrink && staying(seen) > seen.floor && !isGrowing(seen),
   );
   const rank = (source: Source): number =>
-    wasIdle(source) ? -1 : Number(source.member.load.services.some(({ definition }) => isOnlyReplica(definition)));
+    wasIdle(source) ? -1 : Number(source.member.load.services.some((one) => wouldStopLast(one)));
   return sourcesOf(pool)
     .filter(
       ({ seen, member }) =>

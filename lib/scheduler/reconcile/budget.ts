@@ -68,20 +68,29 @@ export function budgetOf(
   unhealthy: Unhealthy = unhealthyOf(progress),
 ): Budget {
   const { moves, rollout, size = 0 } = progress;
-  const policy = policyOf(definition, rollout);
-  const { parallelism, failureAction, maxFailureRatio } = policy;
+  const { parallelism, failureAction, maxFailureRatio } = policyOf(definition, rollout);
   const forDown = Math.min(parallelism || MOST_MOVES, MOST_MOVES) - moves.size;
   if (parallelism === 0 || failureAction === 'continue') return { forDown, forServing: forDown, spentOn: NO_SLOTS };
   const { casualties, awaited } = unhealthy;
   const left = parallelism - Math.max(0, casualties.size - Math.floor(maxFailureRatio * size));
-  const spentOn = left <= 0 ? casualties : isLastReplica(progress, policy) ? awaited : NO_SLOTS;
+  // The last replica waits for those that are expected back, whatever has taken them away, unless the policy accepts an outage.
+  const isSpared = parallelism < size && maxFailureRatio === 0 && wouldStopLast({ definition, progress });
+  const spentOn = left <= 0 ? casualties : isSpared ? awaited : NO_SLOTS;
   return { forDown, forServing: spentOn.size > 0 ? 0 : Math.min(forDown, left - moves.size), spentOn };
 }
 
-/** The last replica that serves is not stopped while others are expected back, whatever has taken them away. */
-function isLastReplica({ down, unknown, size = 0 }: Progress, policy: RolloutPolicy): boolean {
-  const isAsked = policy.order === 'start-first' || policy.parallelism >= size || policy.maxFailureRatio > 0;
-  return !isAsked && size - down.size - unknown.size <= 1;
+/**
+ * True if moving a replica that serves would leave none. The `doubted` slots are not counted on, like those that are away.
+ * Without `progress`, it answers for a service whose replicas all serve.
+ */
+export function wouldStopLast(
+  { definition, progress }: { readonly definition: Definition; readonly progress?: Progress },
+  doubted: Iterable<number> = [],
+): boolean {
+  const { order } = progress ? policyOf(definition, progress.rollout) : definition.update;
+  const { down = NO_SLOTS, unknown = NO_SLOTS, size = definition.replicas } = progress ?? {};
+  const others = [...doubted].filter((slot) => !down.has(slot) && !unknown.has(slot));
+  return order !== 'start-first' && size - down.size - unknown.size - others.length <= 1;
 }
 
 /**

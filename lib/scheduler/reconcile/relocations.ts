@@ -2,7 +2,6 @@ import type { NodeId } from '../../ids.ts';
 import type { Relocation } from '../../model/relocation.ts';
 import { obstacleOn } from '../placement/room.ts';
 import type { SchedulerNode } from '../state/node.ts';
-import { policyOf } from './budget.ts';
 import type { Look, Round, Slot } from './round.ts';
 
 /** The relocations that the node scaler asks for. It watches how they end (`lib/agent-groups/moves`). */
@@ -13,13 +12,6 @@ export function requestToLeave(round: Look, slot: Slot, node: SchedulerNode | un
   return node?.relocations?.find(
     (one) => one.serviceId === serviceId && one.slot === slot.key && one.to !== node.nodeId,
   );
-}
-
-/** True if a move of the slot would leave no replica that serves, which `parallelism` alone may allow. */
-export function wouldStopLast({ definition, progress }: Look, { key }: Slot): boolean {
-  const { down, unknown, moves, rollout, size = 0 } = progress;
-  if (policyOf(definition, rollout).order === 'start-first' || down.has(key)) return false;
-  return new Set([key, ...down, ...unknown, ...moves.keys()]).size >= size;
 }
 
 /** The node of each slot whose move off that node was called off. */

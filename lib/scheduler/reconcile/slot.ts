@@ -3,10 +3,10 @@ import { brokenConstraint } from '../placement/constraints.ts';
 import { isPinning } from '../placement/demand.ts';
 import type { Lack } from '../state/needs.ts';
 import { enterTrial, leaveRollout, openMoveOf } from '../state/progress.ts';
-import { hasTurn } from './budget.ts';
+import { hasTurn, wouldStopLast } from './budget.ts';
 import { lackOfData } from './forgotten-data.ts';
 import { type Aim, beginMove, followMove } from './move.ts';
-import { requestToLeave, returnOf, wouldStopLast } from './relocations.ts';
+import { requestToLeave, returnOf } from './relocations.ts';
 import { FRESH, restartAfter } from './restart.ts';
 import { hasOrders, type Round, type Slot, type Step, stopsOf } from './round.ts';
 import { brokenRule, type SlotSituation } from './situation.ts';
@@ -115,7 +115,8 @@ function aimOf(round: Round, slot: Slot, head: SlotTask | undefined): Aim | 'rec
   const relocation: Aim = { kind: 'relocation', template: templateToRestart(round, slot) };
   if (!isPinning(definition, templates.get(template))) {
     const request = requestToLeave(round, slot, node);
-    if (request) return request.mayStopLast || !wouldStopLast(round, slot) ? relocation : 'recount';
+    if (request?.mayStopLast || (request && down.has(slot.key))) return relocation;
+    if (request) return wouldStopLast(round, moves.keys()) ? 'recount' : relocation;
     if ((node.drain && !node.relocations) || (down.has(slot.key) && returnOf(round, slot, template))) return relocation;
   }
   if (!brokenRule(definition, node, slot.tasks)) return undefined;

@@ -33,7 +33,6 @@ export interface SeenGroup extends Pick<PoolState, 'spec' | 'memory'> {
   readonly members: readonly Member[];
   /** The size that `minNodes`, the schedules and the overrides ask for. */
   readonly floor: number;
-  readonly mayShrink: boolean;
   /** Why its size does not follow the work. Undefined: it does. */
   readonly fixedBecause: string | undefined;
   readonly halt: DemandMemory['halt'];

@@ -1,6 +1,5 @@
 import type { CronTimes } from '../node-scaler/gameservernode/cron-times.ts';
-import { exactOverridesAt, mayShrinkAt, targetAt } from '../node-scaler/gameservernode/target.ts';
-import { machineHoursOf } from '../node-scaler/plan/budget.ts';
+import { exactOverridesAt, targetAt } from '../node-scaler/gameservernode/target.ts';
 import { classify } from '../node-scaler/state/node-pool.ts';
 import type { ClusterSnapshot, Group } from '../node-scaler/state/observation.ts';
 import type { PreparedPool } from '../node-scaler/state/tick-context.ts';
@@ -50,16 +49,11 @@ function seenGroup(
     [spec.paused, 'the group is paused'],
     [exactOverridesAt(spec, now).length > 0, 'an override sets the size of the group'],
     [!group.steady, 'AWS is changing the group'],
-    [
-      machineHoursOf({ memory, now }) >= (spec.maxMachineHoursPerDay ?? Infinity),
-      'maxMachineHoursPerDay has been reached',
-    ],
   ] as const;
   return {
     ...{ stored, spec, memory, group, pool, members },
     halt: haltOf({ stored, spec, memory, members }),
     floor: targetAt(spec, now, times).replicas,
-    mayShrink: mayShrinkAt(spec, now, times),
     fixedBecause: fixed.find(([applies]) => applies)?.[1],
   };
 }

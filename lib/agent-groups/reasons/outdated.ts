@@ -73,7 +73,7 @@ function mayReplace(seen: SeenGroup): boolean {
     (one) =>
       one.node.ready && isOutdated(seen, one) && hasLasted(stored.declaredAt, spec.joinSeconds, one.node.createdAt),
   );
-  return hasRoom && seen.mayShrink && !startsOutdated && !seen.halt;
+  return hasRoom && !startsOutdated && !seen.halt;
 }
 
 export function haltFindings(seen: SeenGroup): Finding[] {

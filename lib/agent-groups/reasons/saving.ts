@@ -81,9 +81,7 @@ function candidatesOf(pool: PackedPool): Source[] {
   const isGrowing = (seen: SeenGroup): boolean => comingMachines(seen) + packing.usedBins(seen, 'machine').length > 0;
   const staying = (seen: SeenGroup): number =>
     activeIn(seen).filter((one) => one.load.tasks > 0 || !mayBeCordoned(one)).length;
-  const shrinking = groups.filter(
-    (seen) => !seen.fixedBecause && seen.mayShrink && staying(seen) > seen.floor && !isGrowing(seen),
-  );
+  const shrinking = groups.filter((seen) => !seen.fixedBecause && staying(seen) > seen.floor && !isGrowing(seen));
   const rank = (source: Source): number =>
     wasIdle(source) ? -1 : Number(source.member.load.services.some((one) => wouldStopLast(one)));
   return sourcesOf(pool)

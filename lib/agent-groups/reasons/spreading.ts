@@ -67,7 +67,7 @@ function sharesMachine({ count, definition }: Replicas): boolean {
 /** One node of each service whose replicas are together. Even the data of a `movable` service is not given up for this. */
 function crowdsOf(pool: PackedPool): Crowd[] {
   const all = sourcesOf(pool)
-    .filter(({ seen, member }) => !seen.fixedBecause && seen.mayShrink && !isOnHold(member.node))
+    .filter(({ seen, member }) => !seen.fixedBecause && !isOnHold(member.node))
     .flatMap((source) => source.member.load.services.map((replicas) => ({ ...source, replicas })));
   return [...new Map(all.map((crowd) => [crowd.replicas.definition, crowd])).values()].filter(({ replicas }) => {
     const { definition, template } = replicas;

@@ -58,11 +58,6 @@ export function healthyReplicas({ definition, progress: { down, failing, unknown
   return definition.replicas - new Set([...down, ...failing, ...unknown]).size;
 }
 
-/** True if all slots run the template of the definition. */
-export function isRolledOut({ progress: { rollout, failed } }: ServiceHealth): boolean {
-  return rollout.state === 'complete' && failed.size === 0;
-}
-
 export function onlyReplicaText(serviceId: ServiceId): string {
   return `${serviceId} has no other healthy replica, and would be down during a move; \`order: start-first\` in its update_config would allow the move`;
 }

@@ -159,7 +159,7 @@ function withNextStep(move: OpenMove & { readonly slots: MovedSlot[] }, facts: M
   const isLast = (service: ServiceHealth): boolean => wouldStopLast(service, service.progress.failing);
   const harmless = waiting.filter((one) => isDown(one) || !isLast(serviceOf(one, facts)));
   const isFirstStep = waiting.length === move.slots.length;
-  const next = isFirstStep ? harmless.filter((one) => isDown(one) || !isLastToLeave(one, waiting, facts)) : harmless;
+  const next = isFirstStep ? harmless.filter((one) => !isLastToLeave(one, waiting, facts)) : harmless;
   const single = (harmless[0] ?? waiting[0]) as MovedSlot;
   const mayStopLast = harmless.length === 0;
   if (mayStopLast && move.purpose !== 'replace')

@@ -5,7 +5,7 @@ import { markersOn } from '../../scheduler/placement/demand.ts';
 import { wouldStopLast } from '../../scheduler/reconcile/budget.ts';
 import { keyOfNode } from '../../scheduler/state/slot-keys.ts';
 import { activeIn, isOutdated, type Member, retryText, type SeenGroup } from '../group.ts';
-import { isHealthy, isRolledOut, whyBusy } from '../health.ts';
+import { isHealthy, whyBusy } from '../health.ts';
 import type { Replicas } from '../load.ts';
 import { readRunningReplicas } from '../moves/as-running.ts';
 import { keepsApart, type PackedPool, type Proposal, packMove, type Source, sourcesOf } from '../moves/proposal.ts';
@@ -37,8 +37,7 @@ export async function proposeReplacement(pool: PackedPool): Promise<Proposal | u
     const [busy] = here.flatMap((one) => (one.definition.mode === 'replicated' && whyBusy(one)) || []);
     if (busy) obstacles.set(member, busy);
     if (busy || packing.isUsed(member) || tried++ >= MOST_TRIED) continue;
-    const leaving = here.every(isRolledOut) ? member.load.services : await readRunningReplicas(pool, member);
-    const proposal = packTasks(pool, { seen, member }, leaving);
+    const proposal = packTasks(pool, { seen, member }, await readRunningReplicas(pool, member));
     if (!proposal) continue;
     const globals = here
       .filter((one) => one.definition.mode === 'global' && isHealthy(one, keyOfNode(agent.nodeId)))

@@ -8,6 +8,7 @@ import type { StatusJson } from '../../lib/node-scaler/report/status-json.ts';
 import type { Action } from '../../lib/node-scaler/state/actions.ts';
 import type { Announcement } from '../../lib/node-scaler/state/observation.ts';
 import { reachAgents } from '../../lib/providers/reach-agents.ts';
+import { checkServices } from '../../lib/scheduler/check-services.ts';
 import type { SlotTask } from '../../lib/scheduler/reconcile/slot-view.ts';
 import type { EpochMs } from '../../lib/time.ts';
 import { Agenda } from '../../sim/eks/agenda.ts';
@@ -19,6 +20,7 @@ import { TIMINGS } from '../../sim/eks/timings.ts';
 import { MemoryLeaseStore } from '../doubles/memory-lease-store.ts';
 import { Bed } from '../scheduler/bed.ts';
 import type { NodeSetup, Setup } from '../scheduler/world.ts';
+import { PROD } from '../support/builders.ts';
 import { tablesOf } from './tables.ts';
 
 export interface GroupSetup {
@@ -293,6 +295,11 @@ export class GroupsBed extends Bed {
       if (isDue) this.#nextTick = this.now + 60_000;
     }
     return this;
+  }
+
+  /** The periodic check of services. True if it fires the alarm `ServicesUnhealthy`. */
+  async firesAlarm(): Promise<boolean> {
+    return (await checkServices(this.store(), PROD, this.now)).length > 0;
   }
 
   /** The ids of the machines that have not begun to end. */

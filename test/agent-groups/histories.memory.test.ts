@@ -14,17 +14,23 @@ it('random histories lose no work to Berth, come to rest, and end without machin
 
 it.each([
   ['a full disk strands the only replica', 4275],
-  ['the tasks of a node fit on a smaller machine in only one way', 1505],
   ['a replica of the earlier release needs more room than the paused one', 710_383],
   ['a paused release runs everywhere but on a full disk', 720_138],
-  ['a service is scaled to one replica while it moves', 720_303],
   ['a paused release runs only in a slot that was filled during the pause', 34_744_758],
+])('replicas without a volume serve again before their machines are mended: %s', async (_, seed) => {
+  const { breaches, stranded } = await new History(seed).play();
+  expect([...breaches, ...stranded.filter((name) => name !== 'db')]).toEqual([]);
+});
+
+it.each([
+  ['the tasks of a node fit on a smaller machine in only one way', 1505],
+  ['a service is scaled to one replica while it moves', 720_303],
   ['maxNodes holds up the second of two drains for maintenance', 561_203_519],
   ['a deployment follows a move that was called off', 903_311_520],
   ['a task leaves after its move was called off', 903_312_825],
   ['a paused update leaves a slot with a release that has never run', 903_311_029],
   ['the hourly retry of a move orders its machines after a long calm', 458_463_844],
-  ['a paused update leaves slots with a release that lost its machine after 30 seconds', 704_599_421],
+  ['the only replicas of two services would fit on another machine', 22],
 ])('a rare history: %s', async (_, seed) => {
   expect((await new History(seed).play()).breaches).toEqual([]);
 });

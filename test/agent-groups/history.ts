@@ -8,11 +8,20 @@ import { Serving } from './serving.ts';
 
 const SERVICES = ['a', 'b', 'c', 'd'];
 const STEP_SECONDS = 30;
+/** The alarm waits for at most 30 minutes, and is checked every six. A silent machine takes some more to be noticed. */
+const ALARM_MINUTES = { check: 6, latest: 40, clears: 15 };
+/** A `maxNodes` that leaves room for all work. */
+const ENOUGH_NODES = 40;
 
-/** One random history of node scaler, scheduler and plan applier. `breaches` says what a user would have held against it. */
+/**
+ * One random history of node scaler, scheduler and plan applier. `breaches` says what a user would have held against it.
+ * When all faults have ended, every replica serves. Until then, a replica that stays missing fires the alarm.
+ */
 export class History {
   readonly breaches: string[] = [];
   readonly story: string[] = [];
+  /** The services that lacked a replica for as long as machines stayed broken. */
+  stranded: string[] = [];
   readonly bed: GroupsBed;
   readonly #dice: Dice;
   readonly #seen = new Set<string>();
@@ -20,9 +29,10 @@ export class History {
   readonly #fullDisks = new Set<string>();
   /** Machines that somebody has terminated, whatever they hold. */
   readonly #terminated = new Set<string>();
-  readonly #changedAt = new Map<string, number>();
-  /** When tasks ended with a stopped machine. The tables learn of that only when it is started again. */
-  readonly #stoppedAt = new Map<string, number>();
+  /** Since when each service has lacked a replica, without a change by its user. */
+  readonly #missingSince = new Map<string, number>();
+  #checkedAt = 0;
+  #alarmUntil = 0;
   #hasFaults = true;
   #versions = 0;
 
@@ -63,7 +73,10 @@ export class History {
     let running: Promise<unknown> = Promise.resolve();
     const tick = bed.tick.bind(bed);
     // A tick can be killed in one request while another lets the scheduler run.
-    bed.tick = (isScheduled) => tick(isScheduled).finally(() => running);
+    bed.tick = async (isScheduled) => {
+      await tick(isScheduled).finally(() => running);
+      await this.#checkAlarm();
+    };
     bed.beforeRequest = async (name) => {
       if (!this.#hasFaults) return;
       if (dice.oneIn(/^(read|Describe)/.test(name) ? 60 : 8)) throw new Killed();
@@ -84,33 +97,65 @@ export class History {
       else this.#changeWork();
       await bed.elapse(this.#dice.pick([0.5, 1, 3, 8, 20]), STEP_SECONDS);
     }
-    this.#hasFaults = false;
-    this.#tell('the faults end');
-    // A deployment tries again what has failed. Full disks stay full until the group has had time to replace them.
-    await bed.elapse(5, 60);
-    for (const name of bed.groups.keys()) bed.declare(name, {});
-    if (this.#fullDisks.size > 0) await bed.elapse(30, 120);
-    await this.#settle(this.#fullDisks.size === 0);
-    this.#checkAllRuns();
-    if (this.#fullDisks.size > 0) {
-      this.#fullDisks.clear();
-      for (const name of bed.groups.keys()) bed.declare(name, {});
-      await this.#settle();
-    }
+    await this.#endFaults();
+    await this.#settle();
     await this.#awaitRetries();
-    this.#checkReplaced();
+    this.#checkAllServe();
+    this.#checkRoomIsUsed();
     const size = () => `${bed.machines.size} ordered, ${bed.alive().length} running, ${bed.placed.size} tasks`;
     const before = size();
-    // A move that has found no room is tried again after an hour.
-    const mayRetry = this.#lacksRoomToMove;
     await bed.elapse(25, 120);
-    if (size() !== before && !mayRetry) this.#breach(`steady demand has changed "${before}" to "${size()}"`);
+    if (size() !== before) this.#breach(`steady demand has changed "${before}" to "${size()}"`);
     await this.#checkEndOfWork();
     return this;
   }
 
-  get #lacksRoomToMove(): boolean {
-    return [...this.bed.groups.values()].some(({ status }) => /found no room/.test(JSON.stringify(status)));
+  /** Machines stay broken until Berth has made up for them, or the alarm is due. Then a user mends what is left. */
+  async #endFaults(): Promise<void> {
+    const { bed } = this;
+    const deploy = () => {
+      for (const name of bed.groups.keys()) bed.declare(name, {});
+    };
+    const silent = () => bed.alive().filter((id) => bed.machines.get(id)?.silentSince !== undefined);
+    const end = bed.now + (ALARM_MINUTES.latest + ALARM_MINUTES.check) * 60_000;
+    this.#hasFaults = false;
+    this.#tell('no further fault begins');
+    await bed.elapse(5, 60);
+    // A deployment tries again what has failed.
+    deploy();
+    while (bed.now < end && this.#missing().length + silent().length > 0) await bed.elapse(2, 120);
+    this.stranded = this.#missing();
+    this.#tell('all faults end');
+    this.#fullDisks.clear();
+    for (const id of silent()) bed.start(id);
+    for (const { nodeId } of bed.volumeCopies.get('data')?.uses ?? []) {
+      if (this.#terminated.has(nodeId)) bed.forgetCopy('data', nodeId);
+    }
+    if (this.stranded.length > 0) bed.declare('steady', { max: ENOUGH_NODES });
+    deploy();
+  }
+
+  /** The services that have fewer serving replicas than their user has asked for. */
+  #missing(): string[] {
+    const { bed } = this;
+    return [...SERVICES, 'db'].filter((name) => {
+      const { replicas = 0, removed } = bed.definitions.get(name) ?? {};
+      return !removed && new Set(bed.serving(name).map(({ slot }) => slot)).size < replicas;
+    });
+  }
+
+  async #checkAlarm(): Promise<void> {
+    const { bed } = this;
+    const missing = this.#missing();
+    for (const name of this.#missingSince.keys()) if (!missing.includes(name)) this.#missingSince.delete(name);
+    for (const name of missing) if (!this.#missingSince.has(name)) this.#missingSince.set(name, bed.now);
+    if (bed.now < this.#checkedAt + ALARM_MINUTES.check * 60_000) return;
+    this.#checkedAt = bed.now;
+    if (await bed.firesAlarm()) this.#alarmUntil = bed.now + ALARM_MINUTES.clears * 60_000;
+    if (bed.now < this.#alarmUntil) return;
+    for (const [name, since] of this.#missingSince) {
+      if (bed.now > since + ALARM_MINUTES.latest * 60_000) this.#breach(`${name} lacks a replica without an alarm`);
+    }
   }
 
   /** A move that was only stuck is tried again after an hour. It gets one such try. */
@@ -121,31 +166,23 @@ export class History {
     await this.#settle();
   }
 
-  /** Waits until nothing has happened for longer than any timer, and ordering has not been suspended. */
-  async #settle(countsTasks = true): Promise<void> {
+  /** Waits until nothing has happened for longer than any timer. */
+  async #settle(): Promise<void> {
     const { bed } = this;
     const state = () =>
       JSON.stringify([
         bed.alive(),
         [...bed.groups.keys()].map((name) => bed.aws.get(name)?.desired),
-        countsTasks && bed.placed.size,
+        bed.placed.size,
         bed.unended.length,
         bed.nodes.map(({ drain, relocations }) => [drain, relocations]),
       ]);
-    const isSuspended = () =>
-      [...bed.groups.values()].some(({ status }) => /stopped launching them/.test(JSON.stringify(status)));
     // A task that was placed with a volume keeps its machine for an hour, even if it never says that it has started.
-    const isClaimed = () =>
-      countsTasks && bed.volumeCopies.get('data')?.claims.some(({ at }) => bed.now < at + 65 * 60_000);
+    const isClaimed = () => bed.volumeCopies.get('data')?.claims.some(({ at }) => bed.now < at + 65 * 60_000);
     const isAvoided = () =>
-      countsTasks &&
       [...bed.notices.values()].some(({ suspects }) => suspects.some(({ at }) => bed.now < at + 45 * 60_000));
     const hasJob = () => bed.serving('job').some(({ nodeId }) => !bed.machines.get(nodeId)?.silentSince);
-    for (
-      let before = '', rounds = 0;
-      before !== state() || isSuspended() || isClaimed() || hasJob() || isAvoided();
-      rounds++
-    ) {
+    for (let before = '', rounds = 0; before !== state() || isClaimed() || hasJob() || isAvoided(); rounds++) {
       if (rounds === 20) return this.#breach('it does not come to rest');
       before = state();
       await bed.elapse(22, 120);
@@ -168,7 +205,7 @@ export class History {
     };
     const isRemoval = dice.oneIn(4);
     this.#tell(isRemoval ? `remove ${name}` : `apply ${name} ${JSON.stringify(setup)}`);
-    this.#changedAt.set(name, this.bed.now - 1);
+    this.#missingSince.delete(name);
     if (isRemoval) this.bed.remove(name);
     else this.bed.define(name, setup);
   }
@@ -200,9 +237,6 @@ export class History {
       if (task) bed.report(task, 'failed');
       return;
     }
-    for (const { taskId, nodeId } of fault === 'stop' ? bed.unended : []) {
-      if (nodeId === id && !this.#stoppedAt.has(taskId)) this.#stoppedAt.set(taskId, bed.now);
-    }
     bed[fault](id);
     (fault === 'scheduleMaintenance' ? this.#serving.warned : this.#serving.doomed).add(id);
     if (fault === 'terminate' || fault === 'interruptSpot') this.#terminated.add(id);
@@ -231,55 +265,33 @@ export class History {
     if (hasData && !isForgotten) this.#breach(`${id} was ended with its volume`);
   }
 
-  /** A slot may stay blocked only by its volume, by maxNodes, or because nearly all agents are silent. */
-  #checkAllRuns(): void {
+  /** The manual has one exception: the only replica of a `stop-first` service makes no room for a replica with a volume. */
+  #checkAllServe(): void {
     const { bed } = this;
-    const isFull = (bed.aws.get('steady')?.desired ?? 0) >= (bed.aws.get('steady')?.max ?? 0);
-    const isOutage = bed.alive().filter((id) => bed.machines.get(id)?.silentSince !== undefined).length > 1;
-    if (isFull || isOutage) return;
+    const isInTheWay = SERVICES.some((name) => {
+      const { replicas, update } = bed.definitions.get(name) ?? {};
+      const isBesideVolume = bed.serving(name).some(({ nodeId }) => this.#homes.includes(nodeId));
+      return replicas === 1 && update?.order === 'stop-first' && isBesideVolume;
+    });
+    for (const name of this.#missing()) {
+      if (name !== 'db' || !isInTheWay) this.#breach(`a replica of ${name} does not serve`);
+    }
+  }
+
+  get #homes(): string[] {
+    return this.bed.volumeCopies.get('data')?.uses.map(({ nodeId }) => nodeId) ?? [];
+  }
+
+  /** While maxNodes leaves room, only a volume keeps a slot waiting, or keeps a machine that must be replaced. */
+  #checkRoomIsUsed(): void {
+    const { bed } = this;
+    const { desired = 0, max = 0 } = bed.aws.get('steady') ?? {};
+    if (desired >= max) return;
     for (const [serviceId, { needs }] of bed.blocked) {
       if (needs.some(({ pinned }) => !pinned)) this.#breach(`${serviceId} is still blocked`);
     }
-    const hasGivenUp =
-      this.#fullDisks.size > 1 && /fail on new machines too/.test(JSON.stringify(bed.groupStatus('steady')));
-    // A failure that all machines share counts against none.
-    if (bed.alive().length > 1 && bed.alive().every((id) => this.#fullDisks.has(id))) return;
-    // Where the only agent falls silent, nobody knows whether its tasks run.
-    for (const name of bed.unheard.size === 0 ? SERVICES : []) {
-      const { replicas = 0, template } = bed.definitions.get(name) ?? {};
-      const hasStayedUp = this.#hasStayedUp(name, template, this.#changedAt.get(name));
-      const { length } = bed.serving(name);
-      // A paused update can leave slots with an earlier release that has not stayed up. No machine is ordered for that.
-      const hopeless = bed
-        .live(name)
-        .filter((task) => this.#fullDisks.size > 0 && !this.#hasStayedUp(name, task.template));
-      if (length < replicas - hopeless.length && (hasStayedUp || this.#fullDisks.size === 0) && !hasGivenUp)
-        this.#breach(`${length} of ${replicas} replicas of ${name} serve`);
-    }
-  }
-
-  /** True if a task of the release that began after `since` has really run for ten minutes. */
-  #hasStayedUp(name: string, template: string | undefined, since = 0): boolean {
-    const { bed } = this;
-    return bed.history(name).some(({ stateTimes: { running = Infinity }, state, appliedAt, ...task }) => {
-      const until = Math.min(
-        state === 'running' ? bed.now : appliedAt,
-        bed.machines.get(task.nodeId)?.silentSince ?? Infinity,
-        this.#stoppedAt.get(task.taskId) ?? Infinity,
-      );
-      return task.template === template && running > since && until - running > 600_000;
-    });
-  }
-
-  /** Only a volume or maxNodes keeps a machine that must be replaced. */
-  #checkReplaced(): void {
-    const { bed } = this;
-    const homes = bed.volumeCopies.get('data')?.uses.map(({ nodeId }): string => nodeId) ?? [];
-    const isStuck =
-      bed.alive('steady').length + 1 >= (bed.aws.get('steady')?.max ?? 0) ||
-      bed.alive().some((id) => bed.machines.get(id)?.silentSince);
-    for (const id of isStuck ? [] : bed.alive()) {
-      if (this.#serving.mustGo(id) && !homes.includes(id)) this.#breach(`${id} was not replaced`);
+    for (const id of bed.alive()) {
+      if (this.#serving.mustGo(id) && !this.#homes.includes(id)) this.#breach(`${id} was not replaced`);
     }
   }
 

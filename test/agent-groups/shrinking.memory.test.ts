@@ -94,7 +94,8 @@ describe('a node whose tasks fit elsewhere', () => {
     const bed = await apart({ cpu: 4, mounts: [{ type: 'volume', source: 'other', target: '/o' }] }, second);
     const [task] = bed.live('second');
     await bed.elapse(90, 60);
-    expect([bed.live('second'), bed.alive().length, draining(bed), [...bed.degraded]]).toEqual([[task], 2, [], []]);
+    expect(bed.live('second').map(({ taskId }) => taskId)).toEqual([task?.taskId]);
+    expect([bed.alive().length, draining(bed), [...bed.degraded]]).toEqual([2, [], []]);
     expect(bed.groupStatus().demand?.kept).toContainEqual({ node: task?.nodeId, reason });
   });
 

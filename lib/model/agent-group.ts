@@ -38,7 +38,7 @@ export const agentGroupSchema = z.object({
   /** Undefined: the maximum of the Auto Scaling group. */
   maxNodes: z.optional(z.int()),
   idleSeconds: z._default(z.int().check(z.gte(0)), DEFAULT_IDLE_SECONDS),
-  /** Fields of a GameServerNode's spec: `replicas`, `schedules`, `shrinkWindows`, `maxMachineHoursPerDay`, `joinSeconds`. */
+  /** Fields of a GameServerNode's spec: `replicas`, `schedules`, `joinSeconds`. */
   spec: z.record(z.string(), z.unknown()),
   /** The log group of CloudWatch to which the containers of its machines write. */
   logGroup: z.optional(z.string()),

@@ -55,7 +55,7 @@ function keepsFailing(round: Look, { key }: Slot, task: SlotTask): boolean {
   if (now < failingUntil(task) || now >= stuckAt(task, definition)) return true;
   if (progress.failed.has(key) && task.template !== progress.rollout.target) return true;
   const isWaiting = task.probationSeconds !== undefined && task.state !== 'running';
-  if (isWaiting && now > task.createdAt + LATE_START_SECONDS * 1000) return true;
+  if (isWaiting && Math.max(now - task.createdAt, task.delaySeconds * 1000) > LATE_START_SECONDS * 1000) return true;
   // A new target may fail its first health checks. Its move has a deadline for that.
   return (
     task.state === 'running' && !openMoveOf(progress, key) && (obstacleTo(round, task)?.kind ?? 'pending') !== 'pending'

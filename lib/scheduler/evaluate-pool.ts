@@ -27,17 +27,15 @@ type Place = NonNullable<Evaluation['from']>;
 
 /** Finds the services that a change of nodes concerns, and has them evaluated. It writes nothing, and sends no plan. */
 export async function evaluatePool(evaluation: Evaluation, context: SchedulerContext): Promise<void> {
-  const { store, clock, shared } = context;
-  const { pool, all, nodes: named = [], room = [] } = evaluation;
-  // Mere room concerns only global tasks on draining nodes, unless something is blocked, so a shared list is new enough.
-  const isUsable = async (): Promise<boolean> =>
-    !all && named.length === 0 && (await store.readBlocked(pool)).length === 0;
-  const definitions = await (shared?.definitionsIf(context, pool, isUsable) ?? store.readDefinitions(pool));
+  const { store, clock } = context;
+  const { pool, all, isDraining, nodes: named = [], room = [] } = evaluation;
+  // Mere room, as after every restart, concerns only blocked services.
+  const waiting = all || isDraining || named.length > 0 ? undefined : await store.readBlocked(pool);
+  const definitions = waiting?.length === 0 ? [] : await store.readDefinitions(pool);
   if (definitions.length === 0) return;
   const deadline = Math.min(context.deadline, clock() + TURN_MS);
-  const blocked = await store.readBlocked(pool);
-  const hasWork =
-    blocked.length + named.length > 0 || (room.length > 0 && definitions.some(({ mode }) => isGlobal(mode)));
+  const blocked = waiting ?? (await store.readBlocked(pool));
+  const hasWork = blocked.length + named.length > 0 || (isDraining && definitions.some(({ mode }) => isGlobal(mode)));
   const snapshot = hasWork && (await store.snapshot(pool, { nodes: [...new Set([...named, ...room])] }));
   if (snapshot) {
     const nodes = nodesAt(snapshot.nodes, clock());

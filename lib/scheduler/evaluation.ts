@@ -15,6 +15,8 @@ export const evaluationSchema = z.object({
   nodes: z.optional(z.array(nodeId)),
   /** Nodes that have only gained room. */
   room: z.optional(z.array(nodeId)),
+  /** True if one of the nodes with room is draining, so that its global tasks may be the last ones. */
+  isDraining: z.optional(z.boolean()),
   /** True to look at all slots, or at all services of the pool. */
   all: z.optional(z.boolean()),
   /** True to test the blocked slots of the pool against all nodes, although some are named. */

@@ -16,8 +16,6 @@ interface Read<T> {
   readonly items: Promise<readonly T[]>;
 }
 
-type Test<T> = (items: readonly T[], read: Read<T>) => boolean | Promise<boolean>;
-
 interface Context {
   readonly store: {
     readDefinitions(pool: PoolName): Promise<Definition[]>;
@@ -48,11 +46,6 @@ export class SharedReads {
     return shared(this.#definitions, pool, { at: clock(), index, isUsable }, () => store.readDefinitions(pool));
   }
 
-  /** They may lack what was applied in the last second, if `isUsable` allows that. */
-  definitionsIf({ store, clock }: Context, pool: PoolName, isUsable: Test<Definition>): Promise<readonly Definition[]> {
-    return shared(this.#definitions, pool, { at: clock(), index: 0, isUsable }, () => store.readDefinitions(pool));
-  }
-
   notices({ store, clock }: Context, pool: PoolName): Promise<readonly Notice[]> {
     const read = (): Promise<Notice[]> => store.readNotices(pool);
     return shared(this.#notices, pool, { at: clock(), index: 0 }, read);
@@ -62,14 +55,17 @@ export class SharedReads {
 async function shared<T>(
   reads: Map<PoolName, Read<T>>,
   pool: PoolName,
-  { isUsable = () => true, ...now }: Omit<Read<T>, 'items'> & { isUsable?: Test<T> },
+  {
+    isUsable = () => true,
+    ...now
+  }: Omit<Read<T>, 'items'> & { isUsable?: (items: readonly T[], read: Read<T>) => boolean },
   read: () => Promise<T[]>,
 ): Promise<readonly T[]> {
   for (const [name, { at }] of reads) if (Math.abs(now.at - at) > SHARED_MS) reads.delete(name);
   const known = reads.get(pool);
   if (known) {
     const items = await known.items;
-    if (items.length >= LEAST_SHARED && (await isUsable(items, known))) return items;
+    if (items.length >= LEAST_SHARED && isUsable(items, known)) return items;
   }
   const items = read();
   reads.set(pool, { ...now, items: items.catch(() => []) });

@@ -54,6 +54,12 @@ it.each([
   expect(afterNodeChange(PROD, node, { ...node, ...change })).toEqual(list && { pool: 'prod', [list]: ['n1'] });
 });
 
+it('room on a draining node says so, also after a merge', () => {
+  const draining = { ...node, drain: true };
+  const evaluations = [node, draining].flatMap((one) => afterNodeChange(PROD, one, { ...one, namedBytes: 0 }) ?? []);
+  expect(mergedEvaluations(evaluations)).toEqual([{ pool: 'prod', room: ['n1'], isDraining: true }]);
+});
+
 it('a node that comes or goes is named', () => {
   const named = { pool: 'prod', nodes: ['n1'] };
   expect([afterNodeChange(PROD, undefined, node), afterNodeChange(PROD, node, undefined)]).toEqual([named, named]);

@@ -71,7 +71,8 @@ export function afterNodeChange(
   if (!before || !after || NODE_STATE.some((field) => differ(before[field], after[field])))
     return { pool, nodes: [nodeId] };
   const hasMore = Object.entries(after.free).some(([name, amount]) => amount > amountOf(before.free, name));
-  return hasMore || after.namedBytes < before.namedBytes ? { pool, room: [nodeId] } : undefined;
+  if (!hasMore && after.namedBytes >= before.namedBytes) return undefined;
+  return { pool, room: [nodeId], ...(after.drain && { isDraining: true }) };
 }
 
 /** The message group of an evaluation. Those of one group run one after the other. */
@@ -94,6 +95,7 @@ export function mergedEvaluations(evaluations: readonly Evaluation[]): Evaluatio
       slots: union(({ slots }) => slots),
       nodes: union(({ nodes }) => nodes),
       room: union(({ room }) => room),
+      isDraining: group.some(({ isDraining }) => isDraining) || undefined,
       all: group.some(({ all }) => all) || undefined,
       isUnheard: group.findLast(({ isUnheard }) => isUnheard !== undefined)?.isUnheard,
       due: dues.length > 0 ? (Math.max(...dues) as EpochMs) : undefined,

@@ -204,18 +204,10 @@ describe('the definitions of a pool', () => {
     expect(await readsFor(bed)).toBe(1);
   });
 
-  it('are read once for a restart, by the service and the pool together', async () => {
-    const bed = cleared(await withServices(60).run(2));
+  it('are read once for a restart', async () => {
+    const bed = cleared(await withServices(5).run(2));
     bed.report(bed.live('s1')[0], 'failed');
     expect(countOf(await bed.run(30), 'readDefinitions')).toBe(1);
-  });
-
-  it('are read again to give room to a blocked service', async () => {
-    const bed = withServices(60, { replicas: 0 });
-    bed.define('web', { cpu: 11 });
-    await bed.evaluate(WEB);
-    await cleared(bed).evaluate({ pool: WEB.pool });
-    expect(countOf(bed, 'readDefinitions')).toBe(1);
   });
 
   it('are read again for a slot that waits for a hold', async () => {

@@ -7,7 +7,10 @@ import { only, VOLUME, withWeb } from './services.ts';
 import type { ServiceSetup } from './world.ts';
 
 /** The messages that one evaluation of the pool sends, as `service slots nodes +seconds`. */
-async function messagesOf(bed: Bed, about: { nodes?: string[]; room?: string[] } = {}): Promise<string[]> {
+async function messagesOf(
+  bed: Bed,
+  about: { nodes?: string[]; room?: string[]; isDraining?: boolean } = {},
+): Promise<string[]> {
   bed.queue = [];
   bed.calls.length = 0;
   await bed.evaluate({ pool: PROD, ...(about as { nodes?: NodeId[] }) });
@@ -18,9 +21,9 @@ async function messagesOf(bed: Bed, about: { nodes?: string[]; room?: string[] }
 
 describe('the evaluation of a pool', () => {
   it.each<[string, ServiceSetup, object, number]>([
-    ['no change', { mode: 'global' }, {}, 2],
-    ['room that no service can need', {}, { room: ['n1'] }, 2],
-    ['room that may end a drain', { mode: 'global' }, { room: ['n1'] }, 3],
+    ['no change', { mode: 'global' }, {}, 1],
+    ['room that no service can need', {}, { room: ['n1'] }, 1],
+    ['room that may end a drain', { mode: 'global' }, { room: ['n1'], isDraining: true }, 3],
     ['a changed node', {}, { nodes: ['n2'] }, 4],
   ])('reads little for %s', async (_name, service, about, calls) => {
     const bed = await withWeb({ ...only('n1'), ...service });
@@ -36,7 +39,7 @@ describe('the evaluation of a pool', () => {
     await bed.apply({ evalId: 'mine', placements: [{ taskId: 'too', serviceId: 'web', slot: 8, nodeId: 'n1' }] });
     expect(await messagesOf(bed, { nodes: ['n1'] })).toEqual(['web web#1 n1', 'logs n1']);
     bed.changeNode('n2', { drain: true });
-    expect(await messagesOf(bed, { room: ['n1', 'n2', 'n9'] })).toEqual(['logs n2']);
+    expect(await messagesOf(bed, { room: ['n1', 'n2', 'n9'], isDraining: true })).toEqual(['logs n2']);
   });
 
   it('wakes blocked slots by priority and then by age, and none of a removed service', async () => {

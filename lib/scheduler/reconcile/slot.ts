@@ -135,9 +135,12 @@ function templateToRestart({ definition, progress, templates }: Round, slot: Slo
   const isOnTrial = rollout.state === 'updating' || rollout.state === 'paused' || failed.has(slot.key);
   const isServer = definition.restart.condition === 'any' || last?.mustRun;
   const isRejected = last?.state === 'rejected' && last.template === rollout.target && failed.has(slot.key);
+  const mayRollBack = definition.update.failureAction === 'rollback' && rollout.state !== 'paused';
   const choices = [
     openMoveOf(progress, slot.key)?.template,
-    isServer && isRejected && !rollout.proven ? (slot.tasks.findLast(hasStarted)?.template ?? stable) : undefined,
+    isServer && isRejected && !rollout.proven && !mayRollBack
+      ? (slot.tasks.findLast(hasStarted)?.template ?? stable)
+      : undefined,
     last && (isOnTrial || isWanted(last)) ? last.template : undefined,
     rollout.state === 'paused' && !rollout.recovered ? stable : undefined,
   ];

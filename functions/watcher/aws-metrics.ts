@@ -2,8 +2,8 @@ import type { Metric } from '@aws-sdk/client-cloudwatch';
 import { queueLabel } from '../../lib/client/answers/status/backlog.ts';
 import type { MetricMinute } from '../../lib/client/answers/status/cloudwatch.ts';
 import type { AlarmCause } from '../../lib/settings/alarm-metrics.ts';
+import type { Watched, WatchedFunction } from '../../lib/settings/watched.ts';
 import { type QueueName, queuePhysicalName } from '../../lib/store/tables.ts';
-import type { Watched, WatchedFunction } from '../../lib/store/watched.ts';
 import type { EpochMs } from '../../lib/time.ts';
 
 /** Decides which of AWS's own metrics the watcher reads, and what they mean. Pure. */

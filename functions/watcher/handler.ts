@@ -2,8 +2,8 @@ import { Logger } from '@aws-lambda-powertools/logger';
 import { causeProblem } from '../../lib/client/answers/status/alarm-causes.ts';
 import { openConnection } from '../../lib/client/connection.ts';
 import { WATCH_MINUTES } from '../../lib/settings/alarm-metrics.ts';
+import { WATCHED_ENV, type Watched } from '../../lib/settings/watched.ts';
 import { requiredEnv } from '../../lib/store/tables.ts';
-import { WATCHED_ENV, type Watched } from '../../lib/store/watched.ts';
 import { publishTrouble } from '../alarm.ts';
 import { watch } from './watch.ts';
 

@@ -15,8 +15,8 @@ import { isOff, isUnableToRead, MAPPINGS, readMappings } from '../../lib/client/
 import { systemTime } from '../../lib/client/system-time.ts';
 import { isExercisePool } from '../../lib/model/exercise-pool.ts';
 import type { AlarmCause } from '../../lib/settings/alarm-metrics.ts';
+import type { Watched } from '../../lib/settings/watched.ts';
 import type { QueueName } from '../../lib/store/tables.ts';
-import type { Watched } from '../../lib/store/watched.ts';
 import { metricChecksOf } from './aws-metrics.ts';
 
 /** One run of the watcher: those checks of `berth status` and `berth doctor` that read no tasks, and AWS's own metrics. */

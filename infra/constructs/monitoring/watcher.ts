@@ -4,7 +4,7 @@ import type * as lambda from 'aws-cdk-lib/aws-lambda';
 import { Construct } from 'constructs';
 import { WATCH_MINUTES } from '../../../lib/settings/alarm-metrics.ts';
 import { SERVICE_CHECK_MINUTES } from '../../../lib/settings/scheduler.ts';
-import { WATCHED_ENV, type Watched, type WatchedFunction } from '../../../lib/store/watched.ts';
+import { WATCHED_ENV, type Watched, type WatchedFunction } from '../../../lib/settings/watched.ts';
 import { allow, BerthFunction, type FunctionResources } from '../berth-function.ts';
 import { deadEventsPhysicalName } from '../names.ts';
 import { countedQueues } from '../viewer-rights.ts';

@@ -2,7 +2,7 @@ import { PRICES } from '../../../bench/prices.ts';
 import { metricChecksOf } from '../../../functions/watcher/aws-metrics.ts';
 import { WATCH_MINUTES } from '../../../lib/settings/alarm-metrics.ts';
 import { REPORTER } from '../../../lib/settings/reporter.ts';
-import { WATCHED_ENV } from '../../../lib/store/watched.ts';
+import { WATCHED_ENV } from '../../../lib/settings/watched.ts';
 import { deployedValue } from '../../beds/agents-stack.ts';
 import { byType, type TemplateJson } from '../../beds/synthesized.ts';
 

@@ -1,8 +1,8 @@
-import type { QueueName } from './tables.ts';
-
 /** What a stack tells its watcher about the deployment. */
 
 export const WATCHED_ENV = 'BERTH_WATCHED';
+
+type WatchedQueue = 'plans' | 'sweep' | 'reports' | 'evaluations' | 'schedulerTimers';
 
 export interface WatchedFunction {
   /** As it is called in messages: `plan applier`. */
@@ -12,7 +12,7 @@ export interface WatchedFunction {
   /** Minutes between two runs of its schedule, if it has one that runs often. */
   readonly everyMinutes?: number;
   /** The queue that it reads, and the age of a message at which it is behind. */
-  readonly queue?: { readonly name: QueueName; readonly lateSeconds: number; readonly mostMessages?: number };
+  readonly queue?: { readonly name: WatchedQueue; readonly lateSeconds: number; readonly mostMessages?: number };
   readonly readsStream?: boolean;
 }
 

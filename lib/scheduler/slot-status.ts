@@ -69,7 +69,8 @@ export function standingOf(view: ServiceView, key: number, tasks: readonly SlotT
     const { stalledBy, stalls } = progress;
     return starting(stalls > 0 && stalledBy ? `It is waiting for a task: ${stalledBy}.` : 'It is waiting for a task.');
   }
-  if (head.template !== definition.template) return outdated(progress, key, head);
+  const keepsCrashing = view.now < failingUntil(head);
+  if (head.template !== definition.template && !keepsCrashing) return outdated(progress, key, head);
   if (hasExited(head)) return afterExit(head, definition);
   if (hasCrashed(head, definition)) return { kind: 'failing', reason: `Its task ${endOf(head)}. It will be replaced.` };
   if (!mayRun(head, nodes)) return starting(`Its task was lost with node ${head.nodeId}, and will be replaced.`);
@@ -79,7 +80,7 @@ export function standingOf(view: ServiceView, key: number, tasks: readonly SlotT
       reason: `Its task has still not started on ${head.nodeId}. Check that node's agent log.`,
     };
   if (head.state !== 'running') return beforeRunning(head, tasks, definition);
-  if (view.now < failingUntil(head)) return afterCrashes(head, tasks);
+  if (keepsCrashing) return afterCrashes(head, tasks);
   const obstacle = obstacleOf(view.targets, head.taskId, view.template);
   if (obstacle) {
     return { kind: obstacle.kind === 'pending' ? 'starting' : 'failing', reason: `Its task ${obstacle.cause}.` };

@@ -65,6 +65,14 @@ describe('crashes', () => {
     expect(bed.status('web').cause).toContain('after at least 2 failed tasks');
   });
 
+  it('are reported for a slot whose update is paused', async () => {
+    const bed = await crashingEvery(11);
+    cannotStart(bed, (task) => bed.imageOf(task) === 'typo');
+    bed.define('web', { image: 'typo' });
+    const { condition, slots } = (await tick(bed, 1500, 30)).status('web');
+    expect([condition, slots[0]?.reason]).toEqual(['paused', expect.stringContaining('failed tasks')]);
+  });
+
   it('that are more than an hour apart are not', async () => {
     expect(reportOf(await crashingEvery(65))).toEqual(['running', undefined]);
   });

@@ -78,8 +78,8 @@ function probationAfter(task: SlotTask, definition: Definition): Trial {
   const followsLongRun = task.probationSeconds === STAYED_UP_SECONDS && task.failures <= 1;
   const earlier = followsLongRun ? 0 : (task.probationSeconds ?? 0);
   const seconds = Math.max(2 * ranSeconds, earlier, definition.update.monitorSeconds);
-  // Only the successor of a crash has a probation.
-  const isSecond = task.probationSeconds !== undefined && ranSeconds < CRASHES_SECONDS;
+  // Only the successor of a crash has a probation, and only a second loss in a row counts as a crash.
+  const isSecond = (task.probationSeconds !== undefined || hasVanished(task)) && ranSeconds < CRASHES_SECONDS;
   const failingSeconds = isSecond ? Math.min(seconds, CRASHES_SECONDS) : undefined;
   return { probationSeconds: Math.min(seconds, STAYED_UP_SECONDS), failingSeconds };
 }

@@ -35,6 +35,7 @@ it('a drained node does not hide that a global service has only one replica left
 
 it.each([
   ['a reboot does not make a crashing release the target of a rollback', 260_109_057],
+  ['a release whose tasks keep vanishing is not shown as running', 1_148_253_290],
   ['a lost node does not let a crashing release blame a sound one', 260_107_005],
   ['a task that only seemed to run on a dead node leaves no sound one blamed', 1_355_454_135],
 ])('%s', async (_name, seed) => {

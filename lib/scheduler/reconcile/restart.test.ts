@@ -48,7 +48,7 @@ it.each<[string, object, object, object | string]>([
     'a second loss',
     { maxAttempts: 1 },
     { ...vanished, interruptions: 1 },
-    { ...again, failures: 0, interruptions: 2, probationSeconds: 5 },
+    { ...again, failures: 0, interruptions: 2, failingSeconds: 5, probationSeconds: 5 },
   ],
   [
     'a loss long after another',

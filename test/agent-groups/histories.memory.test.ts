@@ -30,6 +30,7 @@ it.each([
   ['a task leaves after its move was called off', 903_312_825],
   ['a paused update leaves a slot with a release that has never run', 903_311_029],
   ['the hourly retry of a move orders its machines after a long calm', 458_463_844],
+  ['a paused update leaves slots with a release that lost its machine after 30 seconds', 704_599_421],
   ['the only replicas of two services would fit on another machine', 22],
 ])('a rare history: %s', async (_, seed) => {
   expect((await new History(seed).play()).breaches).toEqual([]);

@@ -48,9 +48,10 @@ export class Monitoring extends Construct {
     if (props.isMinimal) {
       const watcher = props.planApplier && addWatcher(this, props);
       // The alarms must not exist while the schedule of the function that writes their metrics is still being created.
-      const writer = this.node.tryFindChild('Watcher') ?? scope.node.tryFindChild('NodeScaler') ?? [];
+      const writer = this.node.tryFindChild('Watcher') ?? scope.node.tryFindChild('NodeScaler');
+      if (writer === undefined) return;
       for (const alarm of minimalAlarms(props, watcher))
-        this.addAlarm(marked(alarm, prefix)).node.addDependency(...[writer].flat());
+        this.addAlarm(marked(alarm, prefix)).node.addDependency(writer);
       return;
     }
     const declared = [

@@ -192,21 +192,27 @@ it('a read that fails fires the alarm, and an item that was left behind does not
 });
 
 it('the alarm never fires in random histories without a lasting fault', async () => {
-  for (let seed = RUN_SEED; seed < RUN_SEED + GROUP_HISTORIES; seed++) {
+  // In the first, a slot would crash again after 58 minutes.
+  for (const seed of [647879771, ...Array.from({ length: GROUP_HISTORIES }, (_, at) => RUN_SEED + at)]) {
     const dice = new Dice(seed);
     const update = { order: dice.pick(['stop-first', 'start-first']), delaySeconds: dice.pick([0, 600]) } as const;
     const bed = await watched({ replicas: 3, update });
     bed.define('logs', { mode: 'global' });
+    const crashedAt = new Map<string, number>();
     const steps: ((step: number) => unknown)[] = [
       (step) => bed.define(dice.pick(['web', 'logs']), { image: `v${step}` }),
       () => bed.define('web', { replicas: dice.pick([1, 2, 5]) }),
       () => bed.changeNode('n1', { drain: dice.oneIn(2) }),
       async () => {
         await bed.watch(11);
-        bed.report(
-          bed.live('web').find(({ createdAt }) => createdAt < bed.now - 620_000) ?? bed.live('logs')[0],
-          'failed',
+        const settled = bed.live('web').filter(({ createdAt }) => createdAt < bed.now - 620_000);
+        // A second crash of a slot within an hour is a lasting fault.
+        const task = [...settled, ...bed.live('logs')].find(
+          ({ slotKey }) => (crashedAt.get(slotKey) ?? 0) < bed.now - 3_660_000,
         );
+        if (!task) return;
+        crashedAt.set(task.slotKey, bed.now);
+        bed.report(task, 'failed');
       },
       async (step) => {
         bed.define(`new${step}`, only(`m${step}`));

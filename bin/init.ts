@@ -4,6 +4,7 @@ import { EXIT, type ExitStatus } from '../lib/cli/frame/io.ts';
 import { rejectRepeats } from '../lib/cli/frame/options.ts';
 import { PACKAGE_ROOT } from '../lib/installation/root.ts';
 import { printable } from '../lib/schema.ts';
+import { ENGINE_ENV } from '../local/foreign-endpoint.ts';
 
 export function initCommand(name: string): Command {
   return new Command(name)
@@ -31,6 +32,7 @@ export function init(argv: readonly string[]): ExitStatus {
         initApp({
           directory,
           packageRoot: PACKAGE_ROOT,
+          isLocalTerminal: Boolean(process.env[ENGINE_ENV]),
           ...command.opts<Omit<InitOptions, 'directory' | 'packageRoot'>>(),
         }),
       ),

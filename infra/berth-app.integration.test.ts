@@ -257,7 +257,7 @@ describe('a context value', () => {
     'with a setting of the deployment is rejected, since the next deployment would remove what it made: %s',
     (key, value, line) => {
       expect(() => quickApp({ context: { [key]: value } })).toThrow(
-        `context value ${key} is not used, because the next deployment without it would remove what it created: write ${line} into berth.json`,
+        `context value ${key} is not used, because the next cdk deploy without it would remove what it created: write ${line} into berth.json`,
       );
     },
   );

@@ -62,7 +62,7 @@ function problemOf(key: string, value: unknown): string {
   );
   const line = usable === undefined ? `"${meant}"` : `"${meant}": ${JSON.stringify(usable)}`;
   return (
-    `context value ${key} is not used, because the next deployment without it would remove what it created: write ` +
+    `context value ${key} is not used, because the next cdk deploy without it would remove what it created: write ` +
     `${line} into ${DEPLOYMENT_FILE}`
   );
 }

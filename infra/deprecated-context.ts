@@ -61,7 +61,7 @@ export function withDeprecatedContext(
   if (problems.length > 0) throw new SettingsError(problems);
   const warnings = keys.map(
     (key) =>
-      `context value ${key} is deprecated, because the next deployment without it would remove what it created: ` +
+      `context value ${key} is deprecated, because the next cdk deploy without it would remove what it created: ` +
       `write "${SETTINGS[key]}": ${JSON.stringify(given[SETTINGS[key]])} into ${file}`,
   );
   return { deployment, warnings };

@@ -27,7 +27,7 @@ export const commonSchema = objectOf({
   ),
   /**
    * If true, nobody can delete the tables, or the stack that holds them, until this is false again. Omit it from the
-   * first deployment, so that a failed one can be rolled back, and add it afterwards.
+   * first `cdk deploy`, so that a failed one can be rolled back, and add it afterwards.
    */
   deletionProtection: z._default(flag, false),
   /**
@@ -38,7 +38,7 @@ export const commonSchema = objectOf({
   /** The clusters that the node scaler works on. Without any, there is no node scaler. */
   clusters: z._default(clustersSchema, []),
   /**
-   * If true, the deployment creates the node scaler's access entry in each cluster of its own region that has no
+   * If true, `cdk deploy` creates the node scaler's access entry in each cluster of its own region that has no
    * `roleArn`. The cluster needs the authentication mode API or API_AND_CONFIG_MAP, and no such entry yet. Default:
    * false.
    */
@@ -71,7 +71,7 @@ export const commonSchema = objectOf({
   maxConcurrency: z.optional(integer(10, 1_000_000)),
   /**
    * True while `berth migrate` runs: no queue, stream or schedule starts a function, and the tasks have no index by
-   * service, so that the next deployment can recreate it with a different key. Default: false.
+   * service, so that the next `cdk deploy` can recreate it with a different key. Default: false.
    */
   upgrading: z.optional(flag),
   /**

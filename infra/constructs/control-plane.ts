@@ -242,7 +242,7 @@ export class BerthControlPlane extends Construct {
    * entry, the custom resource definition, its permissions and the group's object. It never changes the group's sizes or
    * the cluster's authentication mode. See `docs/node-groups.md`.
    *
-   * @returns the construct that applies the object. Let it depend on whatever needs nodes during the first deployment
+   * @returns the construct that applies the object. Let it depend on whatever needs nodes during the first `cdk deploy`
    * @throws SettingsError with everything that would keep the schedule from working
    */
   scheduleNodegroup(nodegroup: EksNodegroup, props: BerthNodegroupProps): Construct {

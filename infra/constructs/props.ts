@@ -35,7 +35,7 @@ export interface BerthControlPlaneProps {
    */
   readonly accessEntries?: boolean | undefined;
   /**
-   * Protects the tables against deletion. Set it after the first deployment: the rollback of a failed one could not
+   * Protects the tables against deletion. Set it after the first `cdk deploy`: the rollback of a failed one could not
    * delete them, and the next try would find their names taken.
    *
    * @default false
@@ -56,7 +56,7 @@ export interface BerthControlPlaneProps {
    */
   readonly monitoring?: 'full' | 'essential' | 'minimal' | undefined;
   /**
-   * An address that gets an email when an alarm fires and when it clears. During the deployment, AWS asks it to confirm
+   * An address that gets an email when an alarm fires and when it clears. During `cdk deploy`, AWS asks it to confirm
    * the subscription. With `alarmTopic`, it is subscribed to that topic.
    *
    * @default - none
@@ -77,7 +77,7 @@ export interface BerthControlPlaneProps {
   readonly maxConcurrency?: number | undefined;
   /**
    * True while `berth migrate` runs: no queue, stream or schedule starts a function, and the tasks have no index by
-   * service, so that the next deployment can recreate it with a different key.
+   * service, so that the next `cdk deploy` can recreate it with a different key.
    *
    * @default false
    */

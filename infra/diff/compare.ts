@@ -165,7 +165,7 @@ function protectionHints(before: Templates, after: Templates, file: string): str
     if (removalPolicy === 'destroy') return [];
     if (stack !== stateStackName(prefix) || before.has(stack) === deletionProtection) return [];
     return deletionProtection
-      ? `Leave "deletionProtection" out of ${file} for this first deployment. If it failed, the protected tables and their ` +
+      ? `Leave "deletionProtection" out of ${file} for this first cdk deploy. If it failed, the protected tables and their ` +
           'stack would stay, and the next try would find the names taken.'
       : `The tables are deployed but not protected: one wrong command can delete them. Write this line into ${file}:\n` +
           '    "deletionProtection": true';

@@ -12,7 +12,7 @@ import { DiffError, savedTemplates, type Template, type Templates, templatesAbou
 
 const HELP = `npm run diff [-- OPTIONS]
 
-Shows what the next deployment changes, and warns of everything that it would remove or replace. Changes nothing.
+Shows what the next cdk deploy changes, and warns of everything that it would remove or replace. Changes nothing.
 
   -c settings=FILE         the settings, instead of berth.json
   --template DIR_OR_FILE   compare with saved templates (cdk.out, or the output of aws cloudformation get-template)

@@ -15,7 +15,7 @@ const berth = new BerthControlPlane(stack, 'ControlPlane', {
 
 ${sharedProps(notify)}
 
-  // Switch this on after the first deployment has succeeded, unless this is a trial.
+  // Switch this on after the first cdk deploy has succeeded, unless this is a trial.
   deletionProtection: false,
 
   // A new account may allow only this much:
@@ -56,7 +56,7 @@ const berth = new BerthControlPlane(stack, 'ControlPlane', {
 
 ${sharedProps(notify)}
 
-  // Switch this on after the first deployment has succeeded, unless this is a trial.
+  // Switch this on after the first cdk deploy has succeeded, unless this is a trial.
   deletionProtection: false,
 
   // A new account may allow only this much:

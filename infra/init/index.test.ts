@@ -53,6 +53,11 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(scratch, { recursive: true, force: true }));
 
+test.each([true, false])('asks for a new terminal only if this one points to a local engine: %s', (isLocalTerminal) => {
+  const text = initApp({ directory: at('app'), packageRoot: berthIn('checkout'), isLocalTerminal });
+  expect(text.includes('Open a new one')).toBe(isLocalTerminal);
+});
+
 describe('for an existing node group', () => {
   const init = (options: object) => initApp({ directory: at('app'), packageRoot: berthIn('checkout'), ...options });
 

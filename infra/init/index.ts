@@ -10,7 +10,9 @@ import { type BerthSource, sourceNamed, sourceOfInstalled } from './source.ts';
 export { InitError };
 
 const UNPINNED = 'That URL names no commit, so npm can get another version. Add #COMMIT to it in package.json.';
-const PLAIN_STEP = '  npm run berth -- pool list --prefix Berth   # with only the node scaler: scaler status';
+const LOCAL_TERMINAL =
+  'This terminal has the variables of berth up, which replace your AWS credentials. Open a new one for these steps.';
+const PLAIN_STEP = '  npm run berth -- status --prefix Berth';
 const AGENTS_STEP =
   '  npm run berth -- apply -f compose.yaml --pool prod --prefix Berth   # with your own Compose file';
 
@@ -28,6 +30,8 @@ export interface InitOptions {
   readonly nodegroup?: string | undefined;
   /** An email address or the ARN of an SNS topic, which the alarms notify. Default: nobody. */
   readonly notify?: string | undefined;
+  /** True if the environment points to a local engine, so that the CDK would not reach AWS. */
+  readonly isLocalTerminal?: boolean | undefined;
 }
 
 /**
@@ -36,7 +40,8 @@ export interface InitOptions {
  * @throws InitError if one of its files exists, the folder cannot be written, or the source cannot be used. No file is
  * written then
  */
-export function initApp({ directory, packageRoot, from, agents, eks, nodegroup, notify }: InitOptions): string {
+export function initApp(options: InitOptions): string {
+  const { directory, packageRoot, from, agents, eks, nodegroup, notify, isLocalTerminal } = options;
   if (directory === '') throw new InitError('the folder name is empty: specify a folder, or . for the current one');
   const isForEks = (eks ?? nodegroup) !== undefined;
   if (isForEks && agents) throw new InitError('--agents and --eks write different apps: specify only one of them');
@@ -49,6 +54,7 @@ export function initApp({ directory, packageRoot, from, agents, eks, nodegroup, 
     `It installs Berth from ${berth}. The settings are in app.ts.`,
     ...('git' in source && !source.git.includes('#') ? [UNPINNED] : []),
     notifyAdvice(notify),
+    ...(isLocalTerminal ? [LOCAL_TERMINAL] : []),
     '',
     ...(isForEks ? EKS_PREPARATION : []),
     `  cd ${shellWord(directory.replace(/^-/, './-'))}`,

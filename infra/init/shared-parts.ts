@@ -37,5 +37,5 @@ export function notifyAdvice(address: string | undefined): string {
     return 'Alarms notify nobody yet, because --notify was not given. Add your email address in app.ts.';
   return TOPIC_ARN.test(address)
     ? 'The topic for alarms must be in the region of the deployment, and allow CloudWatch to publish.'
-    : `During the deployment, AWS sends an email to ${address}. Confirm it, or no alarm will reach you.`;
+    : `During cdk deploy, AWS sends an email to ${address}. Confirm it, or no alarm will reach you.`;
 }

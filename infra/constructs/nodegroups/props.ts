@@ -111,6 +111,6 @@ export interface BerthAddNodegroupProps<Cluster extends EksCluster = EksCluster>
 export interface BerthNodegroup<Cluster extends EksCluster = EksCluster> {
   /** The CDK's group, for example for its `role`. */
   readonly nodegroup: ModuleOf<Cluster>['nodegroup'];
-  /** The construct that applies the object. Let it depend on whatever needs nodes during the first deployment. */
+  /** The construct that applies the object. Let it depend on whatever needs nodes during the first `cdk deploy`. */
   readonly schedule: Construct;
 }

@@ -62,7 +62,7 @@ async function examineClusters(
   );
   if ('unread' in clusters || clusters.value.length === 0) {
     const none = 'no tick has run for any cluster';
-    const mend = 'wait a minute after the deployment, or specify a cluster with --cluster REGION/NAME';
+    const mend = 'wait a minute after cdk deploy, or specify a cluster with --cluster REGION/NAME';
     const verdict = run.env[QUEUE_ENV.plans] ? skipped(`${none}. If you have one: ${mend}`) : problem(none, mend);
     add(findingsOf({ check: 'ticks', subject: prefix }, clusters, IN_AWS, () => verdict));
   } else {

@@ -89,6 +89,11 @@ describe('with several pools', () => {
     );
   });
 
+  it('berth service set warns if it sets a service in several pools', async () => {
+    const set = async (more: string) => (await berth(`service set solo --mode global --dry-run${more}`)).err;
+    expect([await set(''), await set(' --pool prod')]).toEqual([expect.stringContaining('pools prod, test'), '']);
+  });
+
   it('berth service remove announces no removal that it refuses', async () => {
     await bed.berth.push({ planId: 'p0', pool: 'test', placements: [{ taskId: 'w', serviceId: 'web', nodeId: 't1' }] });
     await bed.applyWaiting();

@@ -67,6 +67,14 @@ it('override ends at the time of --until', async () => {
   expect(specs()[0]).toMatchObject({ overrides: [{ replicas: 3, end: '2090-01-01T21:00:00.000Z' }] });
 });
 
+it('override says that a file with other overrides removes it again', async () => {
+  const overrides = [{ name: 'holiday', replicas: 0, start: '2090-12-24T00:00:00Z', end: '2090-12-27T00:00:00Z' }];
+  outside.content.putGameServerNode({ name: 'b', spec: { replicas: 1, config: { nodegroup: 'b' }, overrides } });
+  const { status, out } = await berth('override a b --replicas 3 --for 1h');
+  const warned = out.split('\n').filter((line) => line.includes('applying that again removes this one'));
+  expect([status, warned]).toEqual([0, [expect.stringMatching(/^b: /)]]);
+});
+
 it('a change needs one cluster, and fails if that rejects the user', async () => {
   expect(await plain('pause --all')).toMatchObject({ status: 2, err: expect.stringContaining('--cluster') });
   expect(await plain('pause --all --cluster game')).toMatchObject({ status: 1, out: expect.stringContaining('401') });

@@ -21,7 +21,7 @@ export function changeCommands(cli: Cli): Command[] {
 }
 
 function aboutObjects(usage: string, description: string): Command {
-  return aboutClusters(usage, description, 'the only one')
+  return aboutClusters(usage, description)
     .argument('[name...]', 'names of node groups')
     .option('--all', 'all node groups of the cluster');
 }
@@ -70,7 +70,7 @@ function overrideCommand(cli: Cli): Command {
 }
 
 function holdCommand(cli: Cli): Command {
-  return aboutClusters('hold', 'prevent Berth from uncordoning, draining or terminating nodes', 'the only one')
+  return aboutClusters('hold', 'prevent Berth from uncordoning, draining or terminating nodes')
     .argument('<node...>', 'names of nodes')
     .option('--reason <text>', 'shown in the status of the node group', 'held by an operator')
     .addOption(new Option('--release', 'release the hold').conflicts('reason'))

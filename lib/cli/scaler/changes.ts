@@ -30,7 +30,7 @@ interface Changed {
 type RawSpec = { readonly overrides?: readonly { readonly name?: string }[] };
 
 /** Returns the fields to merge into a spec, and what they mean for the pool. */
-type SpecChange = (spec: RawSpec, status: unknown) => Changed & { readonly patch: object };
+type SpecChange = (spec: RawSpec, status: unknown, words: ClusterWords) => Changed & { readonly patch: object };
 
 export function withPause(paused: boolean): SpecChange {
   const message = paused
@@ -57,13 +57,14 @@ interface Override {
 
 export function withOverride(override: Override): SpecChange {
   const { name, replicas, floor, start, end } = override;
-  return (spec, status) => {
+  return (spec, status, words) => {
     const others = (spec.overrides ?? []).filter((one) => one.name !== name);
     const patch = { overrides: [...others, { ...override, start: isoTime(start), end: isoTime(end) }] };
     const message = `override ${name} asks for ${floor ? 'at least ' : ''}${countedNoun(replicas, 'node')} until ${isoTime(end)}`;
     const obstacle = obstacleTo(override, { ...spec, ...patch });
-    if (obstacle === undefined) return { patch, outcome: 'done', message: `${message}${limitText(replicas, status)}` };
-    return { patch, outcome: 'no', message: `${message}, but ${obstacle}` };
+    if (obstacle !== undefined) return { patch, outcome: 'no', message: `${message}, but ${obstacle}` };
+    const warning = others.length > 0 ? words.ifOthersOverride : '';
+    return { patch, outcome: 'done', message: `${message}${limitText(replicas, status)}${warning}` };
   };
 }
 
@@ -107,7 +108,7 @@ export function changeObjects(
     return changeEach(options.all ? known : names, words, async (name) => {
       const object = (await objects.list())?.find((one) => one.name === name);
       if (object === undefined) return { outcome: 'failed', message: 'was deleted in the meantime' };
-      const { patch, ...changed } = change((object.spec ?? {}) as RawSpec, object.status);
+      const { patch, ...changed } = change((object.spec ?? {}) as RawSpec, object.status, words);
       const did = `changed node group ${name}: ${changed.message}`;
       const told = {
         kind: 'group-changed',

@@ -13,9 +13,9 @@ import { lineOf } from './view.ts';
 export type OverOptions = CommonOptions & ClusterOptions;
 
 /** A command with the options that select and reach clusters. `byDefault` says which clusters it takes without them. */
-export function aboutClusters(usage: string, description: string, byDefault = 'all clusters'): Command {
+export function aboutClusters(usage: string, description: string): Command {
   return commandOf(usage, description)
-    .option('--cluster <name>', `one cluster, as NAME or REGION/NAME (default: ${byDefault} of the deployment)`)
+    .option('--cluster <name>', 'one cluster, as NAME or REGION/NAME (default: all; a change needs exactly one)')
     .option(
       '--kubeconfig <file>',
       'connect to the cluster with this kubeconfig file (default: through its cloud, with your credentials)',

@@ -9,6 +9,8 @@ export interface ClusterWords {
   readonly uncordon: (nodes: string) => string;
   /** Follows the message of a denied request. */
   readonly ifDenied: string;
+  /** Follows the message of an override that joins others. A file or a CDK app that lists those replaces the whole list. */
+  readonly ifOthersOverride: string;
 }
 
 const OF_KUBERNETES: ClusterWords = {
@@ -17,6 +19,7 @@ const OF_KUBERNETES: ClusterWords = {
   stillOpen: (node) => `it can still get new pods unless you run kubectl cordon ${node}`,
   uncordon: (nodes) => `kubectl uncordon ${nodes}`,
   ifDenied: '. --kubeconfig FILE acts as another user of the cluster',
+  ifOthersOverride: '. If a file or CDK app lists its other overrides, applying that again removes this one',
 };
 
 const OF_AGENTS: ClusterWords = {
@@ -25,6 +28,7 @@ const OF_AGENTS: ClusterWords = {
   stillOpen: () => 'it can still get new tasks',
   uncordon: () => 'berth node drain NODE off --pool POOL for each node',
   ifDenied: '. This requires operator permissions',
+  ifOthersOverride: '',
 };
 
 /** `cluster` is `REGION/NAME`. */

@@ -51,7 +51,7 @@ class InterruptedError extends BerthError {
 export function applyCommand(cli: Cli): Command {
   const command = commandOf('apply', 'run the services of a Compose file: show the changes, roll them out, and wait')
     .addOption(fileOption('a Compose file, merged with any earlier ones (default: compose.yaml)'))
-    .option('--pool <pool>', 'the pool in which they run')
+    .option('--pool <pool>', 'the pool')
     .option(
       '--stack <name>',
       "the stack name; services are named STACK_SERVICE (default: the `name` in the file, or its directory's name)",

@@ -1,5 +1,6 @@
 import { Command, InvalidArgumentError } from 'commander';
 import { readEveryService } from '../../client/answers/status/status.ts';
+import { candidatePools } from '../../client/deprecated/pools.ts';
 import type { ServiceMode, ServiceSpecInput } from '../../client/index.ts';
 import { type Loss, lossOfHistory } from '../../client/removal/losses.ts';
 import { readOwnedSettings, withOwnedSettings } from '../../client/services/owned-settings.ts';
@@ -10,6 +11,7 @@ import { parsedWithNulls } from '../../nulls.ts';
 import { parsed } from '../../schema.ts';
 import { HISTORY } from '../../settings/settings.ts';
 import type { SlotService } from '../../task-reaper/retention.ts';
+import { listed } from '../../text.ts';
 import { type Cli, type CommandRun, type CommonOptions, commandOf } from '../frame/context.ts';
 import { BadInputError } from '../frame/io.ts';
 import { counted, DRY_RUN, type DryRunOptions, isNothing, lossText, serviceNamed } from '../frame/loss-text.ts';
@@ -130,6 +132,7 @@ function setCommand(cli: Cli): Command {
           const onWait = (): void =>
             io.err(`service ${serviceId} is being removed; waiting until its old tasks are marked to stop\n`);
           const spec = await specOf(run, serviceId, options);
+          if (pool === undefined) await warnOfSeveralPools(run, serviceId);
           const count = () => lossOfSpec(run, pool, spec);
           if (dryRun) return printDryRun(run, { pool, ...spec }, await count());
           const goes = await counted(run.connection, count);
@@ -154,6 +157,12 @@ function setCommand(cli: Cli): Command {
         ['sweep'],
       ),
     );
+}
+
+async function warnOfSeveralPools({ connection, io }: CommandRun, serviceId: string): Promise<void> {
+  const pools = await candidatePools(connection);
+  if (pools.length < 2) return;
+  io.err(`warning: without --pool, this sets ${serviceId} in each of the pools ${listed(pools, 10)}\n`);
 }
 
 /** The service as it is stored, with the changes that the options name. */

@@ -14,7 +14,7 @@ export interface PoolOptions extends CommonOptions {
 }
 
 export function pooled(name: string, description: string): Command {
-  return commandOf(name, description).requiredOption('--pool <pool>', 'the pool of the service');
+  return commandOf(name, description).requiredOption('--pool <pool>', 'the pool');
 }
 
 export function statusCommand(cli: Cli): Command {

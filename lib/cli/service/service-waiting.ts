@@ -69,6 +69,9 @@ export function logsAdvice({ pool, serviceId, condition }: ServiceStatus, prefix
   return hasFailed ? [`To see the logs of its tasks, run: ${command}`] : [];
 }
 
+const RETRY_ADVICE =
+  '  The same file does not try that release again. Apply a fixed one, or add --force, which restarts all its services.';
+
 /** Reasons that are shown for one service in a list of services. */
 const REASONS = 5;
 
@@ -101,6 +104,7 @@ export function statusesText(statuses: readonly ServiceStatus[], prefix?: string
       ...reasons.slice(0, REASONS),
       ...(reasons.length > REASONS ? [more] : []),
       ...logsAdvice(status, prefix).map((line) => `  ${line}`),
+      ...(condition === 'rolled-back' ? [RETRY_ADVICE] : []),
     ].join('\n');
   });
   return [overview, ...troubles].join('\n\n');

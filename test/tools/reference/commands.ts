@@ -78,7 +78,11 @@ function sectionOf(command: Command, common: readonly Row[]): string[] {
     .replace(/\[(?:options|command|--pool NAME)\]/g, '')
     .trim();
   const usage = [operands, ...shared.map((name) => `[${name}]`)].filter(Boolean).join(' ');
-  const aliases = command.aliases().map(code).join(', ');
+  const aliases = command
+    .aliases()
+    .filter((alias) => alias !== 'ls')
+    .map(code)
+    .join(', ');
   return [
     `${command.parent?.parent ? '###' : '##'} ${pathOf(command)}`,
     usage && code(`${pathOf(command)} ${usage}`),
@@ -105,7 +109,7 @@ const EXIT_STATUS: readonly string[] = [
       ],
     ],
   ),
-  'Only commands that change or check something exit with 3. For a rejected plan, `plan submit` exits with 3 and `plan show` with 0.',
+  'Only commands that change or check something exit with 3.',
 ];
 
 export function commandsPage(program: Command = commandTree()): string {
@@ -119,7 +123,7 @@ export function commandsPage(program: Command = commandTree()): string {
     links.join(', '),
     'These options are common to several commands. The usage line of a command names those that it takes, and its own options follow.',
     listOf([...optionsOf(program), ...common]),
-    `Every command takes ${USUAL.map(code).join(', ')}, except for ${exceptions.map((one) => code(pathOf(one))).join(', ')}. See also [the conventions](reference-operations.md#conventions-of-the-command).`,
+    `Every command takes ${USUAL.map(code).join(', ')}, except for ${exceptions.map((one) => code(pathOf(one))).join(', ')}. \`ls\` is short for \`list\`. See also [the conventions](reference-operations.md#conventions-of-the-command).`,
     epilogueOf(program),
     ...EXIT_STATUS,
     ...commands.flatMap((command) => sectionOf(command, common)),

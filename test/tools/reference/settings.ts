@@ -62,7 +62,7 @@ export function settingsPage(): string {
   return page('Settings', [
     'The fields of a GameServerNode are in [Reference: node groups](reference-node-groups.md).',
     '## A deployment',
-    'These settings are in `berth.json` ([schema](schemas/deployment.schema.json)). [deploy.md](deploy.md#deploy-from-a-checkout) says how to choose them.',
+    'These are the props of [the construct](reference-deployment.md#the-construct), or in a checkout the fields of `berth.json` ([schema](schemas/deployment.schema.json)).',
     tableOf('deployment'),
     '## A pool',
     '[`berth pool set`](reference-commands.md#berth-pool-set) changes these ([schema](schemas/pool.schema.json)).',

@@ -225,7 +225,7 @@ export class BerthControlPlane extends Construct {
 
   /**
    * Adds a managed node group to a cluster of `aws-eks` or `aws-eks-v2`, and scales it. Its limits follow from the
-   * schedules, and no deployment lowers its size. See `docs/node-groups.md`.
+   * schedules, and no `cdk deploy` lowers its size. See `docs/node-groups.md`.
    *
    * @throws SettingsError with everything that would keep the schedule from working
    */

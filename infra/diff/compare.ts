@@ -132,7 +132,7 @@ function prefixWarnings(before: Templates, after: Templates, file: string): stri
   const prefixes = new Set(left.map(([, template]) => settingsOf(template).prefix));
   return [...prefixes].map(
     (prefix) =>
-      `${stateStackName(prefix)} is deployed under the prefix ${prefix}. This deployment creates a second, empty ` +
+      `${stateStackName(prefix)} is deployed under the prefix ${prefix}. This cdk deploy creates a second, empty ` +
       `Berth, without its nodes, tasks and plans. To change the deployed one, write this line into ${file}:\n    ` +
       `"prefix": "${prefix}"`,
   );

@@ -68,8 +68,8 @@ export function upgradeWarnings(stack: string, prefix: string, old: Resources, n
   if (serviceIndexKey(old) === OLD_KEY) {
     const change =
       serviceIndexKey(next) === undefined
-        ? `This deployment deletes the index ${BY_SERVICE_INDEX}, and a second one recreates it after berth migrate.`
-        : `The index ${BY_SERVICE_INDEX} gets a different key, which CloudFormation cannot do in one deployment: ` +
+        ? `This cdk deploy deletes the index ${BY_SERVICE_INDEX}, and a second one recreates it after berth migrate.`
+        : `The index ${BY_SERVICE_INDEX} gets a different key, which CloudFormation cannot do in one update: ` +
           'write "upgrading": true into the settings for the first of two.';
     warnings.push({
       text: `${stack} holds data of format 1, which must be migrated. ${change}`,

@@ -70,7 +70,7 @@ function addSizesFunction(parent: Construct, prefix: string, clusterName: string
   const made = new BerthFunction(scope, 'Handler', {
     prefix,
     name: 'nodegroup-sizes',
-    description: 'Berth: sets the limits of node groups during deployments',
+    description: 'Berth: sets the limits of node groups during cdk deploy',
     memoryMiB: 256,
     timeoutSeconds: FUNCTION_SECONDS,
     tables: [],

@@ -167,7 +167,7 @@ describe('scheduleNodegroup', () => {
   );
 
   test.each([
-    [false, 'this deployment terminates'],
+    [false, 'this cdk deploy terminates'],
     [true, 'Removing scheduleNodegroup'],
   ])('warns of a desiredSize of 0 if omitDesiredSize is %s', (omitDesiredSize, says) => {
     const stack = newStack();

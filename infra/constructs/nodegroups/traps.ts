@@ -47,7 +47,7 @@ export function* sizeTraps({ group, omitsDesiredSize }: Setup, asked: readonly A
   const advice =
     omitsDesiredSize || !group.hasDesiredSize
       ? ''
-      : '. If the group exists, set omitDesiredSize: true in the same deployment, or the change can terminate its machines';
+      : '. If the group exists, set omitDesiredSize: true in the same cdk deploy, or the change can terminate its machines';
   for (const { path, size, onlyRaises } of asked) {
     if (size > maxSize) {
       yield {
@@ -73,7 +73,7 @@ export function* warningsOf(setup: Setup): Generator<readonly [id: string, messa
   if (group.desiredSize === 0) {
     const danger = setup.omitsDesiredSize
       ? 'Removing scheduleNodegroup or omitDesiredSize would put that into the template, and terminate every machine without a drain.'
-      : 'If the group exists and that is a change, this deployment terminates every machine without a drain, unless you set omitDesiredSize: true.';
+      : 'If the group exists and that is a change, this cdk deploy terminates every machine without a drain, unless you set omitDesiredSize: true.';
     yield [
       'berth:emptyGroup',
       `The group's desiredSize, which defaults to minSize, is 0. ${danger} Set desiredSize to the size that the group needs without Berth.`,
@@ -82,7 +82,7 @@ export function* warningsOf(setup: Setup): Generator<readonly [id: string, messa
   if (group.hasDesiredSize && !setup.omitsDesiredSize) {
     yield [
       'berth:desiredSize',
-      `The template sets DesiredSize to ${group.desiredSize ?? 'a parameter'}, which is minSize unless you set desiredSize. A deployment that changes a size can reset the group to that number, and terminate machines with their pods and games. If the group exists, set omitDesiredSize: true in scheduleNodegroup. For a new group, use addNodegroup instead.`,
+      `The template sets DesiredSize to ${group.desiredSize ?? 'a parameter'}, which is minSize unless you set desiredSize. A cdk deploy that changes a size can reset the group to that number, and terminate machines with their pods and games. If the group exists, set omitDesiredSize: true in scheduleNodegroup. For a new group, use addNodegroup instead.`,
     ];
   }
   if (setup.namesGroupAcrossStacks) {

@@ -32,6 +32,7 @@ it.each([
   ['the hourly retry of a move orders its machines after a long calm', 458_463_844],
   ['a paused update leaves slots with a release that lost its machine after 30 seconds', 704_599_421],
   ['the only replicas of two services would fit on another machine', 22],
+  ['a full disk is freed just after a replica has left it', 2_013_358_127],
 ])('a rare history: %s', async (_, seed) => {
   expect((await new History(seed).play()).breaches).toEqual([]);
 });

@@ -26,7 +26,8 @@ export class History {
   readonly #dice: Dice;
   readonly #seen = new Set<string>();
   readonly #serving: Serving;
-  readonly #fullDisks = new Set<string>();
+  /** Until when the disk of each of these machines is full. */
+  readonly #fullUntil = new Map<string, number>();
   /** Machines that somebody has terminated, whatever they hold. */
   readonly #terminated = new Set<string>();
   /** Since when each service has lacked a replica, without a change by its user. */
@@ -59,7 +60,7 @@ export class History {
       return !usual && isDone ? 'complete' : agent(task, usual);
     };
     const imageOf = (id: string) => (this.#hasFaults && bed.machines.get(id)?.release) || '';
-    cannotStart(bed, ({ nodeId }) => this.#fullDisks.has(nodeId));
+    cannotStart(bed, ({ nodeId }) => bed.now < (this.#fullUntil.get(nodeId) ?? 0));
     cannotStart(bed, ({ nodeId }) => imageOf(nodeId).startsWith('failing'), 'failed');
     crashAfter(bed, 90, ({ nodeId }) => imageOf(nodeId).startsWith('crashing'));
     this.#serving = new Serving(bed);
@@ -126,7 +127,7 @@ export class History {
     while (bed.now < end && this.#missing().length + silent().length > 0) await bed.elapse(2, 120);
     this.stranded = this.#missing();
     this.#tell('all faults end');
-    this.#fullDisks.clear();
+    for (const id of this.#fullUntil.keys()) this.#fullUntil.set(id, bed.now);
     for (const id of silent()) bed.start(id);
     for (const { nodeId } of bed.volumeCopies.get('data')?.uses ?? []) {
       if (this.#terminated.has(nodeId)) bed.forgetCopy('data', nodeId);
@@ -232,7 +233,7 @@ export class History {
     ] as const);
     this.#tell(`${fault} ${id}`);
     if (fault === 'fill') {
-      this.#fullDisks.add(id);
+      this.#fullUntil.set(id, Number.POSITIVE_INFINITY);
       const task = bed.unended.find(({ nodeId, serviceId }) => nodeId === id && SERVICES.includes(serviceId));
       if (task) bed.report(task, 'failed');
       return;
@@ -256,7 +257,9 @@ export class History {
   #checkEnd({ id, silentSince }: Machine): void {
     if (this.#terminated.has(id)) return;
     this.#tell(`${id} ends`);
-    if (!this.#fullDisks.has(id)) for (const what of this.#serving.ending(id)) this.#breach(what);
+    // A machine that could start no task when a replica left it is no fallback for that replica.
+    const isFallback = this.bed.now > (this.#fullUntil.get(id) ?? 0) + 10 * 60_000;
+    if (isFallback) for (const what of this.#serving.ending(id)) this.#breach(what);
     const tasks = [...this.bed.placed.values()].filter(({ nodeId }) => nodeId === id);
     const running = tasks.find(({ state }) => !isTerminal(state));
     if (running && silentSince === undefined) this.#breach(`${id} was ended under a task of ${running.serviceId}`);

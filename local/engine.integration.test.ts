@@ -204,7 +204,7 @@ describe('an engine', () => {
     expect(urlOf(engine)).not.toBe(urlOf(other));
     expect(engine.foreign).toEqual({});
     expect(steps[0]).toBe(
-      'AWS_ENDPOINT_URL_DYNAMODB and AWS_ENDPOINT_URL_SQS of berth.env are not used, because another engine owns the service',
+      'AWS_ENDPOINT_URL_DYNAMODB and AWS_ENDPOINT_URL_SQS of berth.env are not used, because that file belongs to another engine',
     );
   });
 });

@@ -247,7 +247,7 @@ function foreignServices(progress: (step: string) => void): ForeignEndpoints {
   const { dynamodb, sqs, notUsed } = foreignEndpoints(process.env);
   if (notUsed.length > 0) {
     const [names, are] = [notUsed.join(' and '), notUsed.length > 1 ? 'are' : 'is'];
-    progress(`${names} of berth.env ${are} not used, because another engine owns the service`);
+    progress(`${names} of berth.env ${are} not used, because that file belongs to another engine`);
   }
   return { dynamodb, sqs };
 }

@@ -94,6 +94,12 @@ describe('with several pools', () => {
     expect([await set(''), await set(' --pool prod')]).toEqual([expect.stringContaining('pools prod, test'), '']);
   });
 
+  it('berth service set asks a person first', async () => {
+    const asked = await berthCommand(bed.env, ['service', 'set', 'solo', '--mode', 'global'], 'n\n', new PassThrough());
+    expect(asked).toMatchObject({ status: 2, err: expect.stringContaining('nothing was changed') });
+    expect((await bed.berth.services()).map(({ serviceId }) => serviceId)).not.toContain('solo');
+  });
+
   it('berth service remove announces no removal that it refuses', async () => {
     await bed.berth.push({ planId: 'p0', pool: 'test', placements: [{ taskId: 'w', serviceId: 'web', nodeId: 't1' }] });
     await bed.applyWaiting();

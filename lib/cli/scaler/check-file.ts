@@ -62,7 +62,7 @@ export async function checkFileInCluster(run: CommandRun, options: CheckFileOpti
     const [objects, nodes] = await Promise.all([reached.objects.list(), readClusterNodes(reached)]);
     if (objects === undefined) return undefined;
     existing = objects;
-    if (reached.api) file = { ...file, objects: await withKeptFields(reached.api, file.objects) };
+    if (reached.api) file = { ...file, objects: await withKeptFields(reached.api, file.objects, records.now) };
     const applied = withApplied(objects, file.objects, records.now);
     return {
       pools: await dryTick(applied, reached, records, run.connection),
@@ -127,6 +127,9 @@ function fileText({ file, objects, passedOver }: CheckedFile, pools: readonly Po
     ...pools.flatMap(({ object, problems }) => problems.map((problem) => lineOf(`${object}: ${problemText(problem)}`))),
     ...objects.flatMap(({ name, kept = [] }) =>
       kept.map((field) => lineOf(`${name}: spec.${field} of the object in the cluster is kept, as with kubectl apply`)),
+    ),
+    ...objects.flatMap(({ name, removedOverrides = [] }) =>
+      removedOverrides.map((one) => lineOf(`${name}: warning: applying this file removes the override ${one}`)),
     ),
     ...passedOver.map(ignoredText),
   ];

@@ -166,7 +166,8 @@ describe('berth scaler check -f', () => {
     const overrides = [{ name: 'manual', replicas: 9, start, end }];
     live({ overrides });
     expect(await check()).toMatch(/games: spec.overrides of the object in the cluster is kept.*would order 6 nodes/s);
-    expect(await check({ overrides: [] })).toContain('would order 2 nodes');
+    expect(await check()).not.toContain('removes the override');
+    expect(await check({ overrides: [] })).toMatch(/this file removes the override manual.*would order 2 nodes/s);
     live({ overrides }, { 'kubectl.kubernetes.io/last-applied-configuration': objectText('games', { overrides }) });
     expect(await check()).toContain('would order 2 nodes');
     live({ paused: true });

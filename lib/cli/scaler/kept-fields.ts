@@ -1,3 +1,4 @@
+import * as z from 'zod/mini';
 import type { KubernetesApi } from '../../kubernetes/api.ts';
 import type { AppliedObject } from '../../node-scaler/dry-run.ts';
 
@@ -14,7 +15,11 @@ interface LiveObject {
 }
 
 /** An object of a file, whose spec has gained the fields `kept` from the object in the cluster. */
-export type WithKept<T> = T & { readonly kept?: readonly string[] };
+export type WithKept<T> = T & {
+  readonly kept?: readonly string[];
+  /** The names of the overrides in the cluster that have not ended, and that the file would remove. */
+  readonly removedOverrides?: readonly string[];
+};
 
 /**
  * Adds to the objects of a file the overrides and the pause that `kubectl apply` would leave in the cluster. It leaves
@@ -23,6 +28,7 @@ export type WithKept<T> = T & { readonly kept?: readonly string[] };
 export async function withKeptFields<T extends AppliedObject>(
   api: KubernetesApi,
   objects: readonly T[],
+  now: number,
 ): Promise<WithKept<T>[]> {
   const { items = [] } = (await api.request({ method: 'GET', path: PATH })) as { items?: readonly LiveObject[] };
   return objects.map((object) => {
@@ -32,8 +38,18 @@ export async function withKeptFields<T extends AppliedObject>(
     const applied = { ...lastAppliedTo(live), ...spec };
     const kept = BY_COMMANDS.filter((field) => hasEffect(live.spec?.[field]) && !(field in applied));
     const fields = Object.fromEntries(kept.map((field) => [field, live.spec?.[field]]));
-    return { ...object, spec: { ...spec, ...fields }, kept };
+    const after: Spec = { ...spec, ...fields };
+    const removedOverrides = overridesOf(live.spec)
+      .filter(({ name, end }) => Date.parse(end) > now && !overridesOf(after).some((one) => one.name === name))
+      .map(({ name }) => name);
+    return { ...object, spec: after, kept, removedOverrides };
   });
+}
+
+const overridesSchema = z.array(z.object({ name: z.string(), end: z.string() }));
+
+function overridesOf(spec: Spec | undefined): z.output<typeof overridesSchema> {
+  return overridesSchema.safeParse(spec?.overrides).data ?? [];
 }
 
 function hasEffect(value: unknown): boolean {

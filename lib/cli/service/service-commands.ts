@@ -13,7 +13,7 @@ import { HISTORY } from '../../settings/settings.ts';
 import type { SlotService } from '../../task-reaper/retention.ts';
 import { listed } from '../../text.ts';
 import { type Cli, type CommandRun, type CommonOptions, commandOf } from '../frame/context.ts';
-import { BadInputError } from '../frame/io.ts';
+import { BadInputError, confirmed } from '../frame/io.ts';
 import { counted, DRY_RUN, type DryRunOptions, isNothing, lossText, serviceNamed } from '../frame/loss-text.ts';
 import { secondsOption } from '../frame/options.ts';
 import { fields, table, time } from '../frame/table.ts';
@@ -132,7 +132,7 @@ function setCommand(cli: Cli): Command {
           const onWait = (): void =>
             io.err(`service ${serviceId} is being removed; waiting until its old tasks are marked to stop\n`);
           const spec = await specOf(run, serviceId, options);
-          if (pool === undefined) await warnOfSeveralPools(run, serviceId);
+          if (pool === undefined) await confirmAllPools(run, serviceId, dryRun);
           const count = () => lossOfSpec(run, pool, spec);
           if (dryRun) return printDryRun(run, { pool, ...spec }, await count());
           const goes = await counted(run.connection, count);
@@ -159,10 +159,13 @@ function setCommand(cli: Cli): Command {
     );
 }
 
-async function warnOfSeveralPools({ connection, io }: CommandRun, serviceId: string): Promise<void> {
+/** Without a pool, a service is set in all of them. Scripts rely on that, but a person is asked first. */
+async function confirmAllPools({ connection, io }: CommandRun, serviceId: string, dryRun?: true): Promise<void> {
   const pools = await candidatePools(connection);
   if (pools.length < 2) return;
   io.err(`warning: without --pool, this sets ${serviceId} in each of the pools ${listed(pools, 10)}\n`);
+  if (dryRun || !io.terminal || (await confirmed(io, 'Set it in all of them'))) return;
+  throw new BadInputError('nothing was changed; specify the pool with --pool');
 }
 
 /** The service as it is stored, with the changes that the options name. */

@@ -103,6 +103,8 @@ it('prunes its own stack only, and defines a removed service again', async () =>
   await bed.berth.apply(pool, [a, b, c]);
   const left = /^the stack also has b: .*--prune$/;
   expect((await bed.berth.apply(pool, [a])).warnings).toContainEqual(expect.stringMatching(left));
+  const byFolder = await bed.berth.apply(pool, [a], { source: { isNamedByFolder: true } });
+  expect(byFolder.warnings).toContainEqual(expect.stringMatching(/^the stack also has b: .*--stack NAME$/));
   expect((await defined(pool, 'b'))?.removed).toBeUndefined();
   const { changes, warnings } = await bed.berth.apply(pool, [a], { prune: true });
   expect(warnings).not.toContainEqual(expect.stringMatching(left));

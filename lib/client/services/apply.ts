@@ -110,7 +110,7 @@ export async function apply(
   const [steps, ...advice] = await sideBySide([
     stepsOf(client, { name, pool, defined }, services, options.source?.file),
     pool ? poolWarnings(pool) : [],
-    options.prune ? [] : leftWarnings(left),
+    options.prune ? [] : leftWarnings(left, options.source),
     reservationWarnings(connection, name, services),
     volumeWarnings(connection, name, services, prunedIds),
   ]);
@@ -178,10 +178,15 @@ function toldChange(pool: PoolName, { serviceId, action, retries, fields }: Serv
   return ofService(pool, serviceId, 'apply', `applied ${serviceId}${how.length > 0 ? `: ${how.join(', ')}` : ''}`);
 }
 
-function leftWarnings(left: readonly { readonly serviceId: ServiceId }[]): string[] {
+function leftWarnings(left: readonly { readonly serviceId: ServiceId }[], source?: StackSource): string[] {
   if (left.length === 0) return [];
   const names = clip(left.map(({ serviceId }) => serviceId).join(', '), 200);
-  return [`the stack also has ${names}: what is not in the file goes on running, unless you apply with --prune`];
+  const advice = source?.isNamedByFolder
+    ? '. If that is another application in a folder of the same name, give this one its own name with --stack NAME'
+    : '';
+  return [
+    `the stack also has ${names}: what is not in the file goes on running, unless you apply with --prune${advice}`,
+  ];
 }
 
 async function refuseForeign({ worker }: Scheduled, pool: Pool, serviceId: ServiceId): Promise<void> {

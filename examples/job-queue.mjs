@@ -22,7 +22,7 @@ export function storeIn(directory) {
       if (error.code !== code) throw error;
     }
   };
-  const jobIn = (entry) => (!entry.isDirectory() && /^(0|[1-9]\d{0,14})$/.test(entry.name) ? entry.name : []);
+  const jobIn = (entry) => (entry.isDirectory() || entry.name.startsWith('.') ? [] : entry.name);
   return {
     waiting: () => fs.readdirSync(path('waiting'), { withFileTypes: true }).flatMap(jobIn),
     commandOf: (job) => unless('ENOENT', () => fs.readFileSync(path('waiting', job), 'utf8')),
@@ -67,7 +67,9 @@ export async function round(berth, { pool, store, planSeconds, since }) {
   const placed = new Set(tasks.map(({ taskId }) => taskId));
   const planner = new SnapshotPlanner(snapshot);
   let room = PER_PLAN;
-  for (const job of store.waiting().sort((a, b) => a - b)) {
+  const [jobs, isNumber] = [store.waiting(), (job) => /^(0|[1-9]\d{0,14})$/.test(job)];
+  for (const job of jobs) if (!isNumber(job)) problems.push(`job ${job} is ignored, so rename it to a number`);
+  for (const job of jobs.filter(isNumber).sort((a, b) => a - b)) {
     const attempts = Array.from({ length: ATTEMPTS }, (_, at) => `job-${job}-try-${at + 1}`);
     const taskId = attempts.find((id) => [undefined, 'complete'].includes(store.resultOf(id)?.state));
     const result = store.resultOf(taskId ?? attempts.at(-1));

@@ -90,7 +90,10 @@ def one_round(pool, store, plan_seconds):
             stops.append({**name_of(task), "nodeId": task["nodeId"]})
 
     placed = {task["taskId"] for task in tasks}
-    jobs = [job for job in (store / "waiting").iterdir() if job.is_file() and re.fullmatch("0|[1-9][0-9]{0,14}", job.name)]
+    files = {job for job in (store / "waiting").iterdir() if job.is_file() and not job.name.startswith(".")}
+    jobs = {job for job in files if re.fullmatch("0|[1-9][0-9]{0,14}", job.name)}
+    for job in files - jobs:
+        tell_once(f"job {job.name} is ignored, so rename it to a number")
     placements = []
     for job in sorted(jobs, key=lambda job: int(job.name)):
         task_id, command = next_attempt(store, job)

@@ -38,13 +38,13 @@ export function slotsIn(stateDir: string): string[] {
 
 /**
  * The last tasks on this machine of a slot, or of each slot of a service, the oldest first, each with its last `lines`.
- * It needs neither agent nor AWS.
+ * `name` can also be the id of one task. It needs neither agent nor AWS.
  */
 export async function logsOf(stateDir: string, name: string, lines: number): Promise<TaskLog[]> {
   const dirs = new Map(
     stateDirsAt(stateDir).flatMap((dir) => readRecords(dir).map((record) => [record, dir] as const)),
   );
-  const records = [...dirs.keys()].filter(({ task }) => slotNameOf(task) === name || task.serviceId === name);
+  const records = [...dirs.keys()].filter(({ task }) => [slotNameOf(task), task.serviceId, task.taskId].includes(name));
   const slots = [...new Set(records.map(({ task }) => slotNameOf(task)))];
   const logs: TaskLog[] = [];
   for (const slot of slots.sort(new Intl.Collator('en', { numeric: true }).compare)) {

@@ -34,7 +34,7 @@ async function queueWith(pool: string, commands: readonly string[], { nodes = ['
   return {
     tasks,
     round: (planSeconds = LONG_SECONDS, berth: Berth = bed.berth) => round(berth, { pool, store, planSeconds }),
-    add: (job: number, command: string) => writeFileSync(join(directory, 'waiting', `${job}`), command),
+    add: (job: number | string, command: string) => writeFileSync(join(directory, 'waiting', `${job}`), command),
     jobsIn: (folder: string): string[] => readdirSync(join(directory, folder)),
     resultOf: (taskId: string): unknown => JSON.parse(readFileSync(join(directory, 'results', taskId), 'utf8')),
     async endAll(exitCode: number, on?: string): Promise<void> {
@@ -122,6 +122,13 @@ it('does not take an earlier result for that of a job with the same number', asy
   queue.add(0, 'echo another');
   expect((await queue.round()).problems).toEqual(['job 0 has run before, so give it a new number']);
   expect(queue.jobsIn('waiting')).toContain('0');
+});
+
+it('names a file that is no job, and runs the others', async () => {
+  const queue = await queueWith('misnamed', ['true']);
+  for (const name of ['report.sh', '.DS_Store']) queue.add(name, 'true');
+  expect((await queue.round()).problems).toEqual(['job report.sh is ignored, so rename it to a number']);
+  expect(await queue.tasks()).toMatchObject([{ taskId: 'job-0-try-1' }]);
 });
 
 it('says why a job fits nowhere', async () => {

@@ -11,7 +11,7 @@ export function agentCommands(cli: Cli): Command {
     'logs',
     "show the logs of a slot's last five tasks on this machine, or of each slot of a service",
   )
-    .argument('<slot>', 'a service such as web, or one slot: web#3, or logs@n1 of a global service')
+    .argument('<slot>', 'a service, a slot such as web#3 or logs@n1, or a task')
     .option('--state-dir <dir>', STATE_DIR)
     .option('--tail <lines>', 'number of lines to show for each task', wholeNumberOption, 100)
     .action(async (slot: string, _options: unknown, command: Command) =>

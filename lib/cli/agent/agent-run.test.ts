@@ -41,6 +41,10 @@ of t0
   expect((await logs('web#2', join(root, 'n1'))).out).toBe('== web#2 on n1, task t2: running, pid 1\nof t2\n');
 });
 
+it('shows one task by its id', async () => {
+  expect((await logs('t2')).out).toBe('== web#2 on n1, task t2: running, pid 1\nof t2\n');
+});
+
 it.each([
   ['', 'it has web#10, web#2, web2#1'],
   ['missing', "run this on the task's node"],

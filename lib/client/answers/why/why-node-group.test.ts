@@ -31,7 +31,7 @@ const why = (view: ReturnType<typeof viewOf>, name = 'office') =>
 describe('the explanation of a node group', () => {
   it('names the schedule that closed, and the next change in its time zone', () => {
     expect(why(viewOf({})).slice(1)).toEqual([
-      'Last change: on Fri 2027-01-15 19:00 +01:00 Europe/Berlin, schedule weekdays closed, which set the target to 0.',
+      'Last change in the timetable: on Fri 2027-01-15 19:00 +01:00 Europe/Berlin, schedule weekdays closed, which set the target to 0.',
       'Next change: on Mon 2027-01-18 08:00 +01:00 Europe/Berlin, schedule weekdays opens, which sets the target to 3 (up to 10 if pods wait).',
     ]);
     expect(poolsText([viewOf({})])).toContain('3 at Mon 2027-01-18 08:00 +01:00 Europe/Berlin');

@@ -79,7 +79,7 @@ function describeGroup(summary: GroupSummary, view: PoolView): string[] {
   return [
     `Node group ${group} of cluster ${cluster} is in the state ${state}.${nodes ?? ''}${target ?? ''}`,
     ...(lastChange
-      ? [`Last change: ${changeText(lastChange, PAST)}.${isUnseen ? ' No tick has run since.' : ''}`]
+      ? [`Last change in the timetable: ${changeText(lastChange, PAST)}.${isUnseen ? ' No tick has run since.' : ''}`]
       : []),
     ...(nextChange ? [`Next change: ${changeText(nextChange, PRESENT)}.`] : []),
     ...[...groupBy(untold, ({ heldBy }) => heldBy)].map(([heldBy, alike]) => drainsText(alike, heldBy)),

@@ -3,7 +3,6 @@ import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { connect } from '../lib/client/index.ts';
 import { type Engine, startEngine } from '../local/engine.ts';
-import { blockWith } from '../test/support/code-blocks.ts';
 import { berthCommand } from '../test/support/command.ts';
 import { TYPESCRIPT_FLAGS } from '../test/support/typescript-flags.ts';
 
@@ -95,8 +94,14 @@ it('keeps the history of a slot within its limit when the example runs again and
   client.close();
 });
 
-it('quarantines the broken message of docs/troubleshooting.md, and applies its dead letter once that is redriven', async () => {
-  const ended = await shell(blockWith('docs/troubleshooting.md', 'sh', 'SendMessageCommand'));
+it('quarantines a broken message, and applies a dead letter once that is redriven', async () => {
+  const ended = await shell(`node --input-type=module -e '
+    import { SendMessageCommand, SQSClient } from "@aws-sdk/client-sqs";
+    const send = (QueueUrl, MessageBody) =>
+      new SQSClient().send(new SendMessageCommand({ QueueUrl, MessageBody, MessageGroupId: "example", MessageDeduplicationId: "1" }));
+    await send(process.env.BERTH_QUEUE_PLANS, "no plan");
+    await send(process.env.BERTH_QUEUE_PLANS_DEAD, JSON.stringify({ planId: "practice-1", pool: "example" }));
+  '`);
   expect(ended).toEqual({ status: 0, out: '' });
   await expect
     .poll(async () => (await berth('quarantine', 'list')).out, { interval: 100 })

@@ -124,7 +124,6 @@ export function commandsPage(program: Command = commandTree()): string {
     'These options are common to several commands. The usage line of a command names those that it takes, and its own options follow.',
     listOf([...optionsOf(program), ...common]),
     `Every command takes ${USUAL.map(code).join(', ')}, except for ${exceptions.map((one) => code(pathOf(one))).join(', ')}. \`ls\` is short for \`list\`. See also [the conventions](reference-operations.md#conventions-of-the-command).`,
-    epilogueOf(program),
     ...EXIT_STATUS,
     ...commands.flatMap((command) => sectionOf(command, common)),
   ]);

@@ -57,15 +57,12 @@ export function settingRows({ properties = {}, required = [] }: Setting, path = 
 }
 
 export function settingsPage(): string {
-  const tableOf = (name: string): string =>
-    table(['setting', 'values', 'meaning'], settingRows(JSON.parse(schemaText(name))));
   return page('Settings', [
     'The fields of a GameServerNode are in [Reference: node groups](reference-node-groups.md).',
     '## A deployment',
     'These are the props of [the construct](reference-deployment.md#the-construct), or in a checkout the fields of `berth.json` ([schema](schemas/deployment.schema.json)).',
-    tableOf('deployment'),
+    table(['setting', 'values', 'meaning'], settingRows(JSON.parse(schemaText('deployment')))),
     '## A pool',
-    '[`berth pool set`](reference-commands.md#berth-pool-set) changes these ([schema](schemas/pool.schema.json)).',
-    tableOf('pool'),
+    'The options of [`berth pool set`](reference-commands.md#berth-pool-set) are the settings of a pool. `registerPool` takes them under the names of [the schema](schemas/pool.schema.json).',
   ]);
 }

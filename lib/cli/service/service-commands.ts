@@ -11,11 +11,11 @@ import { parsedWithNulls } from '../../nulls.ts';
 import { parsed } from '../../schema.ts';
 import { HISTORY } from '../../settings/settings.ts';
 import type { SlotService } from '../../task-reaper/retention.ts';
-import { listed } from '../../text.ts';
 import { type Cli, type CommandRun, type CommonOptions, commandOf } from '../frame/context.ts';
-import { BadInputError, confirmed } from '../frame/io.ts';
+import { BadInputError } from '../frame/io.ts';
 import { counted, DRY_RUN, type DryRunOptions, isNothing, lossText, serviceNamed } from '../frame/loss-text.ts';
 import { secondsOption } from '../frame/options.ts';
+import { confirmSeveralPools } from '../frame/pool-choice.ts';
 import { fields, table, time } from '../frame/table.ts';
 import { POOL_HELP, removeCommand } from './service-remove-command.ts';
 import { restartCommand, rollbackCommand } from './service-rollback-command.ts';
@@ -159,13 +159,10 @@ function setCommand(cli: Cli): Command {
     );
 }
 
-/** Without a pool, a service is set in all of them. Scripts rely on that, but a person is asked first. */
+/** Without a pool, a service is set in all of them. */
 async function confirmAllPools({ connection, io }: CommandRun, serviceId: string, dryRun?: true): Promise<void> {
-  const pools = await candidatePools(connection);
-  if (pools.length < 2) return;
-  io.err(`warning: without --pool, this sets ${serviceId} in each of the pools ${listed(pools, 10)}\n`);
-  if (dryRun || !io.terminal || (await confirmed(io, 'Set it in all of them'))) return;
-  throw new BadInputError('nothing was changed; specify the pool with --pool');
+  const change = { does: `sets ${serviceId} in`, question: 'Set it in all of them', undone: 'nothing was changed' };
+  await confirmSeveralPools(io, await candidatePools(connection), change, dryRun);
 }
 
 /** The service as it is stored, with the changes that the options name. */

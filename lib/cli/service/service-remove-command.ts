@@ -7,9 +7,7 @@ import { startSweep } from '../../client/retention/services.ts';
 import { readDefinitionIfAllowed } from '../../client/stored/definitions.ts';
 import { readPools } from '../../client/stored/pools.ts';
 import type { PoolName, ServiceId } from '../../ids.ts';
-import { listed } from '../../text.ts';
 import { type Cli, type CommandRun, commandOf } from '../frame/context.ts';
-import { BadInputError, confirmed } from '../frame/io.ts';
 import {
   counted,
   DRY_RUN,
@@ -19,7 +17,7 @@ import {
   lossText,
   serviceNamed,
 } from '../frame/loss-text.ts';
-import type { PoolOptions } from '../frame/pool-choice.ts';
+import { confirmSeveralPools, type PoolOptions } from '../frame/pool-choice.ts';
 
 export const POOL_HELP = 'the pool of the service; omitting it is deprecated';
 
@@ -87,17 +85,20 @@ async function removeFromEach(
   return { sweepId: sweeps[0], lines };
 }
 
-/** Without a pool, a service is removed from all that have it. Scripts rely on that, but a person is asked first. */
+/** Without a pool, a service is removed from all that have it. */
 async function confirmPools(
   { connection, io }: CommandRun,
   name: ServiceId,
   dryRun: true | undefined,
 ): Promise<readonly PoolName[]> {
   const { pools, isFound } = await poolsOfRemoval(connection, name);
-  if (!isFound || pools.length < 2) return pools;
-  io.err(`warning: without --pool, this removes ${name} from each of the pools ${listed(pools, 10)}\n`);
-  if (dryRun || !io.terminal || (await confirmed(io, 'Remove it from all of them'))) return pools;
-  throw new BadInputError('nothing was removed; specify the pool with --pool');
+  const change = {
+    does: `removes ${name} from`,
+    question: 'Remove it from all of them',
+    undone: 'nothing was removed',
+  };
+  if (isFound) await confirmSeveralPools(io, pools, change, dryRun);
+  return pools;
 }
 
 /** Scripts wait for the sweep that the answer names, so an unknown service gets one too. It finds no slot. */

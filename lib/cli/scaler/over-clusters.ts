@@ -12,7 +12,7 @@ import { lineOf } from './view.ts';
 
 export type OverOptions = CommonOptions & ClusterOptions;
 
-/** A command with the options that select and reach clusters. `byDefault` says which clusters it takes without them. */
+/** A command with the options that select and reach clusters. */
 export function aboutClusters(usage: string, description: string): Command {
   return commandOf(usage, description)
     .option('--cluster <name>', 'one cluster, as NAME or REGION/NAME (default: all; a change needs exactly one)')

@@ -78,15 +78,10 @@ function sectionOf(command: Command, common: readonly Row[]): string[] {
     .replace(/\[(?:options|command|--pool NAME)\]/g, '')
     .trim();
   const usage = [operands, ...shared.map((name) => `[${name}]`)].filter(Boolean).join(' ');
-  const aliases = command
-    .aliases()
-    .filter((alias) => alias !== 'ls')
-    .map(code)
-    .join(', ');
   return [
     `${command.parent?.parent ? '###' : '##'} ${pathOf(command)}`,
     usage && code(`${pathOf(command)} ${usage}`),
-    `${plain(command.description())}${aliases && ` (also named ${aliases})`}`,
+    plain(command.description()),
     listOf(rows),
     epilogueOf(command),
   ];

@@ -8,7 +8,6 @@ interface Setting {
   readonly default?: unknown;
   readonly enum?: readonly string[];
   readonly minimum?: number;
-  readonly exclusiveMinimum?: number;
   readonly maximum?: number;
   readonly maxItems?: number;
   readonly items?: Setting;
@@ -28,7 +27,6 @@ function valuesOf({
   items,
   maxItems,
   minimum,
-  exclusiveMinimum,
   maximum,
 }: Setting): string {
   if (anyOf) return anyOf.map(valuesOf).join(', or ');
@@ -36,7 +34,6 @@ function valuesOf({
   if (choices) return choices.map(code).join(', ');
   if (items) return `list${maxItems === undefined ? '' : ` of at most ${maxItems}`}: ${valuesOf(items)}`;
   if (maximum === undefined) return type;
-  if (exclusiveMinimum !== undefined) return `above ${number(exclusiveMinimum)}, at most ${number(maximum)}`;
   return minimum === undefined ? `at most ${number(maximum)}` : `${number(minimum)} to ${number(maximum)}`;
 }
 

@@ -1,6 +1,8 @@
+import type { EpochMs } from '../../time.ts';
+
 /** The names that Terraform generates for node groups. Such a group gets a new name each time that it is replaced. */
 
-/** The suffix of `name_prefix`. It begins with the time, so the names sort by age. */
+/** The suffix of `name_prefix`. Newer AWS providers make it random, so it says nothing about a group's age. */
 const SUFFIX = /^-[0-9a-f]{26}$/;
 
 /** True if `name` is `written` with Terraform's suffix. */
@@ -16,6 +18,8 @@ export function withoutSuffix(name: string): string {
 
 export interface ListedNodegroup {
   readonly name: string;
+  /** The `CreatedTime` of its Auto Scaling group. */
+  readonly createdAt: EpochMs;
   readonly isDeleting: boolean;
 }
 
@@ -34,8 +38,13 @@ export interface NodegroupMatch {
  */
 export function matchNodegroup(written: string, groups: readonly ListedNodegroup[]): NodegroupMatch {
   const generated = groups.filter(({ name }) => isGeneratedFrom(written, name));
-  const oldestFirst = (some: readonly ListedNodegroup[]) => [...new Set(some.map(({ name }) => name))].sort();
   const exact = groups.some(({ name }) => name === written) ? [written] : [];
   const [staying, ...others] = [...exact, ...oldestFirst(generated.filter(({ isDeleting }) => !isDeleting))];
   return { written, name: staying ?? oldestFirst(generated)[0] ?? written, others };
+}
+
+/** The name breaks a tie, so that every tick chooses the same group. */
+function oldestFirst(groups: readonly ListedNodegroup[]): string[] {
+  const sorted = groups.toSorted((a, b) => a.createdAt - b.createdAt || (a.name < b.name ? -1 : 1));
+  return [...new Set(sorted.map(({ name }) => name))];
 }

@@ -1,5 +1,5 @@
 # Two web servers that need no Docker: berth up --dev, and then berth apply -f examples/compose.yaml --pool dev
-# GREETING=Hi berth apply … rolls out a change. docs/services.md explains the rest.
+# GREETING=Hi berth apply … rolls out a change. docs/services/README.md explains the rest.
 name: hello
 
 services:

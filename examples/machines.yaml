@@ -1,4 +1,4 @@
-# A service that needs two of the machines that `berth up --dev --machines` simulates. See ../docs/agent-groups.md.
+# A service that needs two of the machines that `berth up --dev --machines` simulates. See ../docs/services/agent-groups.md.
 name: grow
 services:
   worker:

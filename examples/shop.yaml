@@ -1,6 +1,6 @@
 # A web server, a worker, a database and its migration, on any number of nodes with Docker:
 #   DB_PASSWORD=… berth apply -f examples/shop.yaml --pool prod
-# docs/applications.md explains it, and shows how to put a proxy or a load balancer in front of the web servers.
+# docs/services/applications.md explains it, and shows how to put a proxy or a load balancer in front of the web servers.
 # apply warns that other nodes cannot reach web and worker by name, which no service here needs.
 name: shop
 

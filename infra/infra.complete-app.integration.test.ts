@@ -61,7 +61,7 @@ describe.each(LAYOUTS)('every prop and grant together, with %j', (layout) => {
     ['scheduler', 'BerthFunctionsScheduler'],
     ['node scaler', 'BerthFunctionsNodeScaler'],
   ])('lets the %s call only services whose VPC endpoints the manual lists', (name, owner) => {
-    const rows = readFileSync('docs/reference-deployment.md', 'utf8').split('## VPC endpoints')[1]?.split('\n');
+    const rows = readFileSync('docs/reference/deployment.md', 'utf8').split('## VPC endpoints')[1]?.split('\n');
     const row = rows?.find((line) => line.split('|')[1]?.includes(name));
     const services = new Set(rightsOf(all, owner).map((right) => right.split(':')[0]));
     // AWS itself uses these permissions, from outside the VPC.

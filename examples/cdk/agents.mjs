@@ -1,4 +1,4 @@
-// Berth with its scheduler, and machines that start and end with the work. See ../../docs/reference-deployment.md.
+// Berth with its scheduler, and machines that start and end with the work. See ../../docs/reference/deployment.md.
 import { App, Stack } from 'aws-cdk-lib';
 import * as ec2 from 'aws-cdk-lib/aws-ec2';
 import { BerthAgents, BerthControlPlane } from 'berth/cdk';

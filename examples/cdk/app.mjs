@@ -1,4 +1,4 @@
-// Berth in an app of your own, with a role for your workers. See ../../docs/reference-deployment.md.
+// Berth in an app of your own, with a role for your workers. See ../../docs/reference/deployment.md.
 import { App, CfnOutput, Stack } from 'aws-cdk-lib';
 import * as iam from 'aws-cdk-lib/aws-iam';
 import { BerthControlPlane } from 'berth/cdk';

@@ -1,4 +1,4 @@
-"""Berth's protocol on boto3 alone: see docs/protocol.md and docs/reference-tables.md. Copy it into your project."""
+"""Berth's protocol on boto3 alone: see docs/protocol.md and docs/reference/tables.md. Copy it into your project."""
 
 import gzip
 import hashlib

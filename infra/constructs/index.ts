@@ -1,4 +1,4 @@
-/** `berth/cdk`: Berth in your own CDK app. See `docs/reference-deployment.md`. */
+/** `berth/cdk`: Berth in your own CDK app. See `docs/reference/deployment.md`. */
 export { BerthAgents } from './agents/agents.ts';
 export type {
   BerthAgentsProps,

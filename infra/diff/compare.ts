@@ -48,7 +48,7 @@ export function compare(before: Templates, after: Templates, file: string): Comp
     ...jobHints(before, after, chosen),
     ...protectionHints(before, after, file),
     isUpgrade
-      ? 'This is an upgrade from a release with data format 1. To deploy it, follow the steps in docs/upgrading.md.'
+      ? 'This is an upgrade from a release with data format 1. To deploy it, follow the steps in docs/reference/early-releases.md.'
       : verdict,
   ];
   return { text: parts.join('\n\n'), loses: warnings.length > 0 };

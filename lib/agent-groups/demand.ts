@@ -17,7 +17,7 @@ import { proposeSpreading } from './reasons/spreading.ts';
 import { type Choice, sizesOf } from './sizes.ts';
 import { unmovedFindings } from './unhealthy.ts';
 
-/** Decides what the work of one pool asks of each of its agent groups. docs/agent-groups.md describes the rules. */
+/** Decides what the work of one pool asks of each of its agent groups. docs/services/agent-groups.md describes the rules. */
 
 export interface DecidedGroup extends GroupDemand {
   /** The move that is to begin on one of its nodes. */

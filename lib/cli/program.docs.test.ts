@@ -8,7 +8,7 @@ import { checkPlan } from '../plan-applier/check-plan.ts';
 
 const DOCS = new URL('../../docs/', import.meta.url);
 const read = (name: string) => readFileSync(new URL(name, DOCS), 'utf8');
-const pages = readdirSync(DOCS).filter((name) => name.endsWith('.md'));
+const pages = readdirSync(DOCS, { recursive: true, encoding: 'utf8' }).filter((name) => name.endsWith('.md'));
 
 /** The lines of the pages that are a command of berth, without their comments. */
 const commands = pages

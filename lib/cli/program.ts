@@ -41,7 +41,7 @@ the region. Select a pool with --pool or BERTH_POOL. You can omit it if there
 is only one pool, or if only one pool contains the object that you name.
 You can put --prefix, --pool, --json and -o json anywhere in a command.
 
-For exit statuses, see docs/reference-commands.md#exit-status.`;
+For exit statuses, see docs/reference/commands.md#exit-status.`;
 
 /** Runs the command line `argv`, without the names of the interpreter and the script, and returns the exit status. */
 export async function run(argv: readonly string[], given: Io, installation?: Installation): Promise<ExitStatus> {

@@ -3,9 +3,9 @@ import { expect, it } from 'vitest';
 import { secondsOfDuration } from '../cli/frame/options.ts';
 import { FILE_KINDS, INPUT_LIMITS } from './limits.ts';
 
-const PAGE = readFileSync(new URL('../../docs/reference-files.md', import.meta.url), 'utf8');
+const PAGE = readFileSync(new URL('../../docs/reference/files.md', import.meta.url), 'utf8');
 
-it('docs/reference-files.md has every limit, with its value', () => {
+it('docs/reference/files.md has every limit, with its value', () => {
   const rows = [...PAGE.matchAll(/^\| (.+) \| ([\d,]+)( KiB| MiB)? \|$/gm)];
   const factor = (unit?: string) => (unit === undefined ? 1 : unit === ' KiB' ? 1024 : 1024 ** 2);
   const shown = rows.map(([, what, number = '', unit]) => [what, Number(number.replaceAll(',', '')) * factor(unit)]);
@@ -35,7 +35,7 @@ it('docs/reference-files.md has every limit, with its value', () => {
   });
 });
 
-it('docs/reference-files.md shows durations that are read', () => {
+it('docs/reference/files.md shows durations that are read', () => {
   const [, examples = ''] = /^\| durations \| (.*?):/m.exec(PAGE) ?? [];
   expect(examples.replaceAll('`', '').split(', ').map(secondsOfDuration)).toEqual([30, 600, 5400, 5400, 172_800]);
 });

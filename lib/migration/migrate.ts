@@ -109,7 +109,7 @@ export async function checkPaused({ dynamo, tables }: Connection): Promise<void>
   if (!index?.KeySchema?.some(({ AttributeName }) => AttributeName === OLD_INDEX_KEY)) return;
   throw new MigrationRefusedError(
     'nothing was changed, because the earlier release is still deployed: write "upgrading": true into berth.json, ' +
-      'run npx cdk deploy --all, and migrate again (docs/upgrading.md). For a local engine, stop it and use --data DIR',
+      'run npx cdk deploy --all, and migrate again (docs/reference/early-releases.md). For a local engine, stop it and use --data DIR',
   );
 }
 

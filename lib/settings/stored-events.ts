@@ -1,4 +1,4 @@
-/** The settings of the stored events (docs/reference-operations.md). */
+/** The settings of the stored events (docs/reference/operations.md). */
 
 /** Environment variable of the functions with the days for which events are kept. */
 export const EVENT_DAYS_ENV = 'BERTH_EVENT_DAYS';

@@ -111,7 +111,7 @@ export function storeError(error: unknown): StoreError {
 }
 
 const INDEX_ADVICE =
-  'the index is still being built, or is absent during an upgrade: finish the upgrade, and try again when the index is ACTIVE (docs/upgrading.md)';
+  'the index is still being built, or is absent during an upgrade: finish the upgrade, and try again when the index is ACTIVE (docs/reference/early-releases.md)';
 
 /** DynamoDB has no code of its own for this. The second text is also its answer before the backfill has begun. */
 function isIndexUnready(error: unknown): boolean {

@@ -1,6 +1,6 @@
 import { BugError } from '../errors.ts';
 
-/** The format of the items that this release reads and writes (docs/upgrading.md). */
+/** The format of the items that this release reads and writes (docs/reference/early-releases.md). */
 export const FORMAT = 2;
 
 /** Key in the Pools table of the format record. No pool's name begins with a `#`. */
@@ -15,7 +15,7 @@ export class FormatError extends BugError {
 
   constructor(format: unknown) {
     const advice = isEarlier(format)
-      ? 'run berth migrate, or run it again if it was interrupted (docs/upgrading.md)'
+      ? 'run berth migrate, or run it again if it was interrupted (docs/reference/early-releases.md)'
       : 'use the release that is deployed, or a later one';
     super(`the tables have format ${JSON.stringify(format)}, and this Berth requires format ${FORMAT}: ${advice}`);
     this.format = format;

@@ -1,5 +1,5 @@
 /**
- * `npm run screenshots [-- FOLDER]` makes the pictures of the README and of docs/reference-operations.md. It needs Chromium.
+ * `npm run screenshots [-- FOLDER]` makes the pictures of the README and of docs/reference/operations.md. It needs Chromium.
  * With `FOLDER --all` it takes every view in both themes, also of a pool with 1,000 nodes, for a person to look through.
  */
 import { join } from 'node:path';

@@ -86,7 +86,7 @@ afterAll(async () => {
 
 const berth = (...argv: string[]) => berthCommand(engine.env, argv);
 
-it('the calls of docs/protocol.md and docs/reference-tables.md work as they are written, under the policy of agents', async () => {
+it('the calls of docs/protocol.md and docs/reference/tables.md work as they are written, under the policy of agents', async () => {
   await apply({ placements: [web(3, 't1', 'n1')] });
   const message = JSON.parse(blockWith('docs/protocol.md', 'json', '"reports"'));
   const calls = [...AGENT_READS.matchAll(/```json\n(.*?)```/gs)].map(([, json = '']) => JSON.parse(json));

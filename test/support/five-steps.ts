@@ -5,7 +5,7 @@ import { blockWith } from './code-blocks.ts';
 import { berthCommand } from './command.ts';
 import { Kubectl } from './kubectl.ts';
 
-const PAGE = 'docs/reference-eks.md';
+const PAGE = 'docs/reference/eks.md';
 
 /** The settings of the page's first step, for a cluster in `region`. */
 export const settingsOfPage = (region: string) =>

@@ -127,7 +127,7 @@ export interface BerthServiceRoleProps extends Pick<iam.RoleProps, 'roleName' | 
   readonly otherGroups?: readonly { readonly role: iam.IRole }[] | undefined;
 }
 
-/** A schedule with `days`, `from` and `to`, as in a GameServerNode (docs/reference-node-groups.md). */
+/** A schedule with `days`, `from` and `to`, as in a GameServerNode (docs/reference/node-groups.md). */
 export interface BerthClockSchedule extends Omit<BerthSchedule, 'cron' | 'durationMinutes'>, BerthClockTimes {}
 
 /** A schedule with `cron` and `durationMinutes`. */

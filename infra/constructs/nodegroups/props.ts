@@ -36,7 +36,7 @@ export type BerthNodegroupSchedule = Readonly<Omit<ByCron<ScheduleInput>, 'excep
 /** The same with `days`, `from` and `to` instead of `cron` and `durationMinutes`. */
 export type BerthNodegroupClockSchedule = WithClockTimes<BerthNodegroupSchedule>;
 
-/** Props of `scheduleNodegroup`. Most are the fields of a GameServerNode, which `docs/reference-node-groups.md` describes. */
+/** Props of `scheduleNodegroup`. Most are the fields of a GameServerNode, which `docs/reference/node-groups.md` describes. */
 export interface BerthNodegroupProps extends Optional<Omit<Spec, OwnFields>> {
   /** The number of nodes outside of schedules and overrides. */
   readonly replicas: number;

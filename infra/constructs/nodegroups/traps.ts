@@ -44,7 +44,7 @@ export function* clusterTraps({ cluster, group, vpcId, needsEntry, isNodePool }:
   }
   if (vpcId === undefined && isClosed(cluster)) {
     const what = cluster.endpoint === 'private' ? 'is private' : 'admits only listed addresses';
-    const message = `its endpoint ${what}, so the node scaler cannot reach it: set vpc: cluster.vpc on the control plane. Its subnets need a NAT gateway, or the endpoints in docs/reference-deployment.md#vpc-endpoints`;
+    const message = `its endpoint ${what}, so the node scaler cannot reach it: set vpc: cluster.vpc on the control plane. Its subnets need a NAT gateway, or the endpoints in docs/reference/deployment.md#vpc-endpoints`;
     yield { path, message };
   }
 }

@@ -43,7 +43,7 @@ export function shardVerdicts(pools: readonly PoolSize[]): Verdict[] {
     const pools = nodes > wanted * NODES_PER_SHARD ? 'several pools with new names, each' : 'a pool with a new name';
     return warning(
       `pool ${pool} has ${nodes} nodes on ${countedNoun(shards, 'shard')}, so DynamoDB may throttle its agents and plans; a shard is enough for ${NODES_PER_SHARD} nodes`,
-      `the shards of a pool cannot be changed. Create ${pools} with berth pool set NAME --create --shards ${wanted}, and move nodes and services there: see "Move to a pool with more shards" in docs/reference-operations.md`,
+      `the shards of a pool cannot be changed. Create ${pools} with berth pool set NAME --create --shards ${wanted}, and move nodes and services there: see "Move to a pool with more shards" in docs/reference/operations.md`,
     );
   });
 }

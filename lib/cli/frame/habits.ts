@@ -4,7 +4,7 @@ import { addOutputOption } from './output-option.ts';
 import { addPoolDefault } from './pool-default.ts';
 import { addWatchOptions } from './watch.ts';
 
-/** What all commands have in common. docs/reference-operations.md describes it, and habits.test.ts checks it for each. */
+/** What all commands have in common. docs/reference/operations.md describes it, and habits.test.ts checks it for each. */
 
 /** The commands that only read. Those that list the messages of a queue are not among them: they receive them. */
 const WATCHED = [

@@ -26,7 +26,7 @@ export function readableIo(io: Io): Io {
   return { ...io, out: (text) => io.out(printable(text)), err: (text) => io.err(printable(text)) };
 }
 
-/** Exit statuses, as listed in docs/reference-commands.md. */
+/** Exit statuses, as listed in docs/reference/commands.md. */
 export const EXIT = {
   done: 0,
   /** It failed: what is named does not exist, its state does not allow it, or AWS could not be reached. */

@@ -2,7 +2,7 @@ import { type Command, InvalidArgumentError, Option } from 'commander';
 import { hasOption, innerCommand } from './command-tree.ts';
 import { BadInputError } from './io.ts';
 
-/** The grammar that the options of all commands share. docs/reference-files.md describes it. */
+/** The grammar that the options of all commands share. docs/reference/files.md describes it. */
 
 /** Parses a whole number. Its range is checked later, by the schema of the setting. */
 export function wholeNumberOption(value: string): number {

@@ -93,7 +93,7 @@ function textOf({ from, to, dryRun, items, notes, audits }: MigrationReport, isD
   if (from !== to && !dryRun && isDeployment) {
     lines.push(
       'to resume, remove "upgrading" from berth.json and run npx cdk deploy --all; a sweep is already queued',
-      'then wait until the index by-service is ACTIVE before you start workers (docs/upgrading.md)',
+      'then wait until the index by-service is ACTIVE before you start workers (docs/reference/early-releases.md)',
     );
   }
   return lines.join('\n');

@@ -12,7 +12,7 @@ import { placesByRequests, waitingFor } from '../state/places.ts';
 import { useOf } from '../state/sessions.ts';
 import { holdsAbove } from './hold-down.ts';
 
-/** Lets the target of a pool follow demand. docs/reference-node-groups.md explains the sum. */
+/** Lets the target of a pool follow demand. docs/reference/node-groups.md explains the sum. */
 
 type BufferSpec = NonNullable<GameServerNodeSpec['buffer']>;
 

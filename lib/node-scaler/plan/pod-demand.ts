@@ -20,7 +20,7 @@ import { holdsAbove } from './hold-down.ts';
 import { isUnused, mayNeedZone, planRounds, unhelpedOf } from './pod-rounds.ts';
 import { mayBeCordoned, turnoverOf } from './scale-down.ts';
 
-/** Lets the target follow the pods while a schedule with `maxReplicas` is open. docs/reference-node-groups.md has the rules. */
+/** Lets the target follow the pods while a schedule with `maxReplicas` is open. docs/reference/node-groups.md has the rules. */
 
 export interface PodDemand {
   readonly target: Target;

@@ -23,7 +23,7 @@ import {
 } from './cost.ts';
 import { costTables, deployed, withTables } from './cost-page.ts';
 
-const PAGE = 'docs/cost.md';
+const PAGE = 'docs/reference/cost.md';
 
 it('the page of costs is what templates, units and prices give', { timeout: 180_000 }, () => {
   const computed = withTables(readFileSync(PAGE, 'utf8'), costTables());

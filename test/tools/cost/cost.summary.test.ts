@@ -7,8 +7,8 @@ function amountsOf(page: string, rows: RegExp): string[] {
   return lines.filter((line) => rows.test(line)).flatMap((line) => line.match(/\b\d+\.\d\d\b/g) ?? []);
 }
 
-it('the README repeats only monthly costs that docs/cost.md computes', () => {
+it('the README repeats only monthly costs that docs/reference/cost.md computes', () => {
   const repeated = amountsOf('README.md', /\$\d/);
   expect(repeated).toHaveLength(4);
-  expect(amountsOf('docs/cost.md', /^\|/)).toEqual(expect.arrayContaining(repeated));
+  expect(amountsOf('docs/reference/cost.md', /^\|/)).toEqual(expect.arrayContaining(repeated));
 });

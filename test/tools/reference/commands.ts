@@ -118,7 +118,7 @@ export function commandsPage(program: Command = commandTree()): string {
     links.join(', '),
     'These options are common to several commands. The usage line of a command names those that it takes, and its own options follow.',
     listOf([...optionsOf(program), ...common]),
-    `Every command takes ${USUAL.map(code).join(', ')}, except for ${exceptions.map((one) => code(pathOf(one))).join(', ')}. \`ls\` is short for \`list\`. See also [the conventions](reference-operations.md#conventions-of-the-command).`,
+    `Every command takes ${USUAL.map(code).join(', ')}, except for ${exceptions.map((one) => code(pathOf(one))).join(', ')}. \`ls\` is short for \`list\`. See also [the conventions](operations.md#conventions-of-the-command).`,
     ...EXIT_STATUS,
     ...commands.flatMap((command) => sectionOf(command, common)),
   ]);

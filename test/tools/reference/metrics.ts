@@ -16,7 +16,7 @@ const MEANINGS: Readonly<Record<string, Meaning>> = {
   'alarm.cause': ['`code`, `subject` and `logGroup`', 'a cause of those alarms, which `berth status` reads'],
   'history.unwritten': [
     'none',
-    '[events](reference-operations.md#stored-events) that a function could not store; `service` names the function',
+    '[events](operations.md#stored-events) that a function could not store; `service` names the function',
   ],
   'plan.applied': ['`pool`', 'plans that were applied in full'],
   'plan.partial': ['`pool`', 'plans that some of their nodes rejected'],

@@ -55,11 +55,11 @@ export function settingRows({ properties = {}, required = [] }: Setting, path = 
 
 export function settingsPage(): string {
   return page('Settings', [
-    'The fields of a GameServerNode are in [Reference: node groups](reference-node-groups.md).',
+    'The fields of a GameServerNode are in [Reference: node groups](node-groups.md).',
     '## A deployment',
-    'These are the props of [the construct](reference-deployment.md#the-construct), or in a checkout the fields of `berth.json` ([schema](schemas/deployment.schema.json)).',
+    'These are the props of [the construct](deployment.md#the-construct), or in a checkout the fields of `berth.json` ([schema](../schemas/deployment.schema.json)).',
     table(['setting', 'values', 'meaning'], settingRows(JSON.parse(schemaText('deployment')))),
     '## A pool',
-    'The options of [`berth pool set`](reference-commands.md#berth-pool-set) are the settings of a pool. `registerPool` takes them under the names of [the schema](schemas/pool.schema.json). If you pass `settings`, they replace those of an existing pool. Without `settings`, the pool keeps what it has.',
+    'The options of [`berth pool set`](commands.md#berth-pool-set) are the settings of a pool. `registerPool` takes them under the names of [the schema](../schemas/pool.schema.json). If you pass `settings`, they replace those of an existing pool. Without `settings`, the pool keeps what it has.',
   ]);
 }

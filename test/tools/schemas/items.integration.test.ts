@@ -73,7 +73,7 @@ async function documentedItems(): Promise<Item[][]> {
   );
 }
 
-it('the reads of docs/reference-tables.md answer the items that it describes', async () => {
+it('the reads of docs/reference/tables.md answer the items that it describes', async () => {
   const [results, pools, accounts, again, profiles, heads, changes, keys, tasks] = await documentedItems();
   const items: Record<keyof typeof ITEMS, unknown> = {
     result: results?.[0],
@@ -107,7 +107,7 @@ it('the reads of docs/reference-tables.md answer the items that it describes', a
   });
 });
 
-it("the pool's item leads to the commits that have left it, as docs/reference-tables.md says", async () => {
+it("the pool's item leads to the commits that have left it, as docs/reference/tables.md says", async () => {
   const [, pools] = await documentedItems();
   const Key = { planId: { S: pools?.[0]?.log.page.planId } };
   const answer = await bed.connection.dynamo.send(new GetItemCommand({ TableName: bed.connection.tables.plans, Key }));
@@ -116,7 +116,7 @@ it("the pool's item leads to the commits that have left it, as docs/reference-ta
   expect(item.changes.commits[0]).toEqual({ index: 2, nodes: ['n1'] });
 });
 
-it('the policy of workers allows the reads of docs/reference-tables.md', () => {
+it('the policy of workers allows the reads of docs/reference/tables.md', () => {
   expect(lacking([policyFile('worker')], permissionsOf(documentedReads()))).toEqual([]);
 });
 

@@ -4,7 +4,7 @@ import { planResultSchema } from '../../../lib/model/result.ts';
 import { DESIRED_STATES, TASK_STATES } from '../../../lib/model/task-states.ts';
 
 /**
- * The attributes of items that docs/reference-tables.md promises, as JSON has them: a set is a list, and bytes are base64. They are
+ * The attributes of items that docs/reference/tables.md promises, as JSON has them: a set is a list, and bytes are base64. They are
  * written down apart from the schemas of the store, so that a change of the store cannot change a promise unnoticed.
  */
 

@@ -120,7 +120,7 @@ const PUBLISHED: Readonly<Record<string, Published>> = {
 };
 
 function publishedItem(name: string, schema: z.ZodMiniType): Published {
-  const description = 'The stable attributes of this DynamoDB item. docs/reference-tables.md says what each means.';
+  const description = 'The stable attributes of this DynamoDB item. docs/reference/tables.md says what each means.';
   return { title: `The ${name} item`, description, schema, io: 'output', sources: [] };
 }
 

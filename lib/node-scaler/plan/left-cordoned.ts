@@ -2,6 +2,7 @@ import { SCALER } from '../../settings/settings.ts';
 import { ageText, listed } from '../../text.ts';
 import type { Finding } from '../state/actions.ts';
 import { cordonerOf, hasLasted, isAhead, isOnHold } from '../state/annotations.ts';
+import { isAgentGroup } from '../state/demand.ts';
 import { isHeldByOthers } from '../state/health.ts';
 import type { PoolMemory } from '../state/memory.ts';
 import type { NodePool, PoolNode } from '../state/node-pool.ts';
@@ -22,7 +23,7 @@ export function leftCordoned(
     .sort((a, b) => a.since - b.since || (a.name < b.name ? -1 : 1))
     .slice(0, SCALER.undoneCordonsRemembered);
   // The drains of an agent group may wait for jobs without a limit. One that a person began has the usual one.
-  const seconds = snapshot.demand ? SCALER.drainWarningSeconds : spec.drainWarningSeconds;
+  const seconds = isAgentGroup({ snapshot }) ? SCALER.drainWarningSeconds : spec.drainWarningSeconds;
   const late = followed.filter(({ since }) => hasLasted(since, seconds, now)).map(({ name }) => name);
   const message = snapshot.demand
     ? `nodes have been manually drained for ${ageText(seconds * 1000)} or more, and their machines keep running: ${listed(late, SCALER.namesInMessage)}. To let Berth use or remove one, run \`berth node drain ${late[0]} off --pool ${snapshot.demand.status.pool}\`. To keep it, run \`berth scaler hold ${late[0]}\``

@@ -2,6 +2,7 @@ import { SCALER } from '../../settings/settings.ts';
 import { listed } from '../../text.ts';
 import type { Finding } from '../state/actions.ts';
 import { hasLasted } from '../state/annotations.ts';
+import { isAgentGroup } from '../state/demand.ts';
 import { isYoung } from '../state/health.ts';
 import type { NodePool } from '../state/node-pool.ts';
 import type { ObservedNode, ObservedPod, PoolState } from '../state/observation.ts';
@@ -20,7 +21,7 @@ export function isNetworkPod({ ownerKind, name }: ObservedPod): boolean {
  */
 export function withoutNetworkPods(state: PoolState, pool: NodePool): Finding[] {
   const unready = pool.nodes.filter(({ node, live }) => live && wasNeverReady(node) && !isYoung(node, state));
-  if (unready.length === 0 || state.snapshot.demand !== undefined) return [];
+  if (unready.length === 0 || isAgentGroup(state)) return [];
   const networkPods = state.snapshot.pods.filter(isNetworkPod);
   const served = new Set(networkPods.map(({ nodeName }) => nodeName));
   const names = unready.map(({ node }) => node.name).filter((name) => !served.has(name));

@@ -2,6 +2,7 @@ import { SCALER } from '../../settings/settings.ts';
 import type { CronTimes } from '../gameservernode/cron-times.ts';
 import { maxReplicasAt, type Target } from '../gameservernode/target.ts';
 import { hasLasted } from '../state/annotations.ts';
+import { isAgentGroup } from '../state/demand.ts';
 import type { PodDemandMemory } from '../state/memory.ts';
 import { classify, type NodePool, nodesOf } from '../state/node-pool.ts';
 import type { PoolState } from '../state/observation.ts';
@@ -40,9 +41,9 @@ export function planPodDemand(
   pool: NodePool,
   times: CronTimes,
 ): PodDemand | undefined {
-  const { spec, now, group, capabilities, snapshot, memory } = state;
+  const { spec, now, group, capabilities, memory } = state;
   const maxReplicas = maxReplicasAt(spec, now, times);
-  if (maxReplicas === undefined || !capabilities.changesSize || snapshot.demand !== undefined) return undefined;
+  if (maxReplicas === undefined || !capabilities.changesSize || isAgentGroup(state)) return undefined;
   const most = Math.min(maxReplicas, group?.max ?? maxReplicas);
   const waiting = waitingPodsOf(state, pool);
   const asking = withoutThoseOfOlder(askingForNodes(waiting), state, times);

@@ -1,6 +1,7 @@
 import { SCALER } from '../../settings/settings.ts';
 import { listed } from '../../text.ts';
 import { type Finding, NOTHING, type PartialPlan, type PlannedAction } from '../state/actions.ts';
+import { isAgentGroup } from '../state/demand.ts';
 import { planOrders, roomInGroups } from '../state/node-groups.ts';
 import { countedSurplus, type NodePool, nodesOf, type PoolNode } from '../state/node-pool.ts';
 import type { PoolState } from '../state/observation.ts';
@@ -50,7 +51,7 @@ export function planRestore(
 ): PartialPlan {
   if (group === undefined || up.planned.some(({ kind }) => kind === 'increase')) return NOTHING;
   const planned: PlannedAction[] = [];
-  let left = (snapshot.demand === undefined ? target : group.max) - group.desired;
+  let left = (isAgentGroup({ snapshot }) ? group.max : target) - group.desired;
   for (const [part, one] of group.parts ?? [[undefined, group] as const]) {
     const by = Math.min(left, countedSurplus(one, pool), one.max - one.desired);
     if (by <= 0) continue;

@@ -1,5 +1,6 @@
 import { groupBy } from '../../group-by.ts';
 import { hasLasted, isOnHold } from '../state/annotations.ts';
+import { isAgentGroup } from '../state/demand.ts';
 import { isHeldByOthers } from '../state/health.ts';
 import { lifeOf, type NodePool, type PoolNode } from '../state/node-pool.ts';
 import { type ObservedPod, type PoolState, WITHOUT_MACHINE } from '../state/observation.ts';
@@ -47,7 +48,7 @@ function isKept(one: PoolNode, pods: readonly ObservedPod[], { spec, snapshot, n
   const { node, servers, idlePods, cordonedAt } = one;
   if (isOnHold(node) || node.keptBy !== undefined) return true;
   // Nodes of an agent group are drained by hand for maintenance, and the status shows them as held.
-  if (snapshot.demand !== undefined && node.unschedulable && !one.ours) return true;
+  if (isAgentGroup({ snapshot }) && node.unschedulable && !one.ours) return true;
   if (hasLasted(cordonedAt, spec.drainWarningSeconds, now)) return false;
   const hasSpares = idlePods.length > 0 || servers.some((server) => isDeletable(server, spec));
   // A game may play on through the grace period of its pod.

@@ -8,6 +8,7 @@ import { followsPods } from '../gameservernode/target.ts';
 import type { Finding, TickError } from '../state/actions.ts';
 import { cordonerOf, hasAnnotationOf, hasLasted, isAhead, isPendingDelete } from '../state/annotations.ts';
 import { deadMachinesOf } from '../state/dead-machines.ts';
+import { isAgentGroup } from '../state/demand.ts';
 import { isLost, isYoung } from '../state/health.ts';
 import { instanceOf, isUnreadable } from '../state/membership.ts';
 import { isDetached, lifeOf, type NodePool } from '../state/node-pool.ts';
@@ -43,7 +44,7 @@ function notReady(poolState: PoolState, pool: NodePool): Finding[] {
   const { spec } = poolState;
   const lost = pool.nodes.filter((one) => one.live && one.trouble?.kind !== 'stopped' && isLost(one.node, poolState));
   if (lost.length === 0) return [];
-  if (poolState.snapshot.demand !== undefined) return [silentAgents(lost, poolState, isOutage(pool))];
+  if (isAgentGroup(poolState)) return [silentAgents(lost, poolState, isOutage(pool))];
   const named = namesOf(lost, (one) => `${one.node.name} (${sessionsOn(one)} sessions)`);
   const remedy = spec.replaceNotReady
     ? 'Each is replaced once no session can be on it'
@@ -249,7 +250,7 @@ function notJoining(late: readonly UnjoinedMachine[], { snapshot, spec }: PoolSt
   const instances = late.map(({ instance }) => instance);
   const machines = listed(instances, SCALER.namesInMessage);
   const [one = ''] = instances;
-  if (snapshot.demand !== undefined) {
+  if (isAgentGroup({ snapshot })) {
     const message = `machines of the group have had no agent for ${minutes} minutes or more: ${machines}. To see the boot log of one, run \`aws ec2 get-console-output --latest --instance-id ${one}\``;
     return [{ reason: 'NodesNotJoining', message }];
   }

@@ -1,6 +1,7 @@
 import { SCALER } from '../../settings/settings.ts';
 import { type EpochMs, isoTime } from '../../time.ts';
 import { hasLasted, isAhead } from './annotations.ts';
+import { isAgentGroup } from './demand.ts';
 import type { PoolMemory } from './memory.ts';
 import type { PoolState } from './observation.ts';
 
@@ -22,9 +23,9 @@ export function suspensionText({ memory, now }: Remembered): string | undefined 
 
 /** @param isRaised true if somebody has raised the group above its target since the last tick */
 export function contestAfter(state: PoolState, isRaised: boolean): PoolMemory['contest'] {
-  const { spec, snapshot, memory, now } = state;
+  const { spec, memory, now } = state;
   // No other autoscaler sees the work of an agent group.
-  if (spec.paused || snapshot.demand !== undefined) return undefined;
+  if (spec.paused || isAgentGroup(state)) return undefined;
   if (suspensionText(state) !== undefined) return memory?.contest;
   const increases = [
     ...(memory?.contest?.increases ?? []).filter((at) => isRecent(at, now)),

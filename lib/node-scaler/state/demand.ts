@@ -45,3 +45,12 @@ export interface BlockedService {
   /** Set if that limit is `maxNodes`. */
   readonly isAtMaximum?: true | undefined;
 }
+
+/** True if the nodes are Berth's own agents, and not those of a Kubernetes cluster. */
+export function isAgentGroup({
+  snapshot,
+}: {
+  readonly snapshot: { readonly demand?: GroupDemand | undefined };
+}): boolean {
+  return snapshot.demand !== undefined;
+}

@@ -6,7 +6,7 @@ import { TASKS_RESOURCE } from '../model/resources.ts';
 import { driverLabel } from '../model/template.ts';
 import { AGENT_LEVEL_LABELS, TEMPLATE_KEYS_LABELS } from '../model/template-keys.ts';
 import type { DemandMemory } from '../node-scaler/state/demand.ts';
-import { missingMachines, type NodePool, type PoolNode } from '../node-scaler/state/node-pool.ts';
+import { type GroupNodes, missingMachines, type PoolNode } from '../node-scaler/state/node-pool.ts';
 import type { Group, PoolState } from '../node-scaler/state/observation.ts';
 import { isGlobal } from '../scheduler/placement/demand.ts';
 import type { SchedulerNode } from '../scheduler/state/node.ts';
@@ -29,7 +29,7 @@ export interface Member extends PoolNode {
 export interface SeenGroup extends Pick<PoolState, 'spec' | 'memory'> {
   readonly stored: StoredAgentGroup;
   readonly group: Group;
-  readonly pool: NodePool;
+  readonly pool: GroupNodes;
   readonly members: readonly Member[];
   /** The size that `minNodes`, the schedules and the overrides ask for. */
   readonly floor: number;

@@ -1,7 +1,7 @@
 import { cronTimes } from '../../lib/cron/croner.ts';
 import { readSpec } from '../../lib/node-scaler/gameservernode/spec.ts';
 import { NODE_ANNOTATIONS } from '../../lib/node-scaler/state/annotations.ts';
-import type { NodePool, PoolNode } from '../../lib/node-scaler/state/node-pool.ts';
+import type { GroupNodes, PoolNode } from '../../lib/node-scaler/state/node-pool.ts';
 import type {
   ClusterSnapshot,
   Group,
@@ -97,7 +97,7 @@ export function aDrainingNode(name: string, minutes = 10, fields: Partial<PoolNo
   return aPoolNode(name, { node: aCordonedNode(name, minutes), ...cordoned, ...fields });
 }
 
-export function aPool(nodes: readonly PoolNode[], fields: Partial<NodePool> = {}): NodePool {
+export function aPool(nodes: readonly PoolNode[], fields: Partial<GroupNodes> = {}): GroupNodes {
   return { nodes, pending: 0, surplus: 0, sharedTaints: [], strays: [], orphans: [], ...fields };
 }
 

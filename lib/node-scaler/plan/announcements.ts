@@ -3,7 +3,7 @@ import { listed } from '../../text.ts';
 import { type EpochMs, isoTime } from '../../time.ts';
 import type { Action, Finding, PartialPlan } from '../state/actions.ts';
 import { instanceOf } from '../state/membership.ts';
-import { lifeOf, type NodePool, type PoolNode } from '../state/node-pool.ts';
+import { type GroupNodes, lifeOf, type PoolNode } from '../state/node-pool.ts';
 import type { Announcement, Group, ObservedNode, PoolState } from '../state/observation.ts';
 import type { Cluster, TickNotes } from '../state/ports.ts';
 import { fullName, isProtected, type SessionRules } from '../state/sessions.ts';
@@ -72,7 +72,7 @@ function isOfEarlierLife({ kind, at }: Announcement, { createdAt }: ObservedNode
 }
 
 /** Tells the sessions on the nodes that AWS ends, and the operators. */
-export function planWarnings({ spec, group }: PoolState, { nodes }: NodePool): PartialPlan {
+export function planWarnings({ spec, group }: PoolState, { nodes }: GroupNodes): PartialPlan {
   const ending = nodes.filter(({ node }) => node.announced?.kind === 'ending');
   const findings: Finding[] = [];
   if (ending.length > 0) {

@@ -6,7 +6,7 @@ import { hasLasted, isAhead, isOnHold } from '../state/annotations.ts';
 import { deadMachinesOf, isGivenUp } from '../state/dead-machines.ts';
 import { isYoung } from '../state/health.ts';
 import type { PoolMemory } from '../state/memory.ts';
-import { isAnnounced, type NodePool, nodesOf, type PoolNode } from '../state/node-pool.ts';
+import { type GroupNodes, isAnnounced, nodesOf, type PoolNode } from '../state/node-pool.ts';
 import type { PoolState } from '../state/observation.ts';
 import { sessionsOn } from '../state/sessions.ts';
 import type { TickPlan } from './plan.ts';
@@ -147,7 +147,7 @@ function works(one: PoolNode, state: PoolState): boolean {
 }
 
 /** The machines that a hook was asked for, and that the scaler has just stopped waiting for. */
-function unjoinedOrders({ ledger: { pendingIncrease: order }, spec, now }: PoolState, { nodes }: NodePool): number {
+function unjoinedOrders({ ledger: { pendingIncrease: order }, spec, now }: PoolState, { nodes }: GroupNodes): number {
   if (order === undefined || !hasLasted(order.since, spec.joinSeconds, now)) return 0;
   const before = new Set(order.baseline);
   return Math.max(0, order.count - nodes.filter(({ node }) => !before.has(node.uid)).length);

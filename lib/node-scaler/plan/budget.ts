@@ -1,5 +1,5 @@
 import type { PoolMemory } from '../state/memory.ts';
-import { liveMachines, type NodePool } from '../state/node-pool.ts';
+import { type GroupNodes, liveMachines } from '../state/node-pool.ts';
 import type { PoolState } from '../state/observation.ts';
 import type { TickPlan } from './plan.ts';
 
@@ -15,7 +15,7 @@ export function machineHoursOf({ memory, now }: Pick<PoolState, 'memory' | 'now'
   return (at < midnight ? 0 : hours) + (machines * Math.max(0, now - Math.max(at, midnight))) / HOUR_MS;
 }
 
-export function countMachineHours(state: PoolState, pool: NodePool): NonNullable<PoolMemory['seen']> {
+export function countMachineHours(state: PoolState, pool: GroupNodes): NonNullable<PoolMemory['seen']> {
   const machines = state.group === undefined ? pool.nodes.length : liveMachines(state.group).length;
   return { at: state.now, machines, hours: machineHoursOf(state) };
 }

@@ -6,7 +6,7 @@ import { exactOverridesAt, mayShrinkAt, type Target, targetAt } from '../gameser
 import type { Finding } from '../state/actions.ts';
 import { hasLasted } from '../state/annotations.ts';
 import type { BufferMemory } from '../state/memory.ts';
-import { type NodePool, nodesOf, type PoolNode } from '../state/node-pool.ts';
+import { type GroupNodes, nodesOf, type PoolNode } from '../state/node-pool.ts';
 import type { PoolState } from '../state/observation.ts';
 import { placesByRequests, waitingFor } from '../state/places.ts';
 import { useOf } from '../state/sessions.ts';
@@ -54,7 +54,7 @@ export interface BufferPlan {
   readonly warnings: readonly string[];
 }
 
-export function planBuffer(buffer: BufferSpec, state: PoolState, pool: NodePool, times: CronTimes): BufferPlan {
+export function planBuffer(buffer: BufferSpec, state: PoolState, pool: GroupNodes, times: CronTimes): BufferPlan {
   const { spec, now, capabilities, group } = state;
   const active = nodesOf(pool, 'active').length;
   const { placed, ...demand } = demandOf(buffer, state, pool);
@@ -100,7 +100,7 @@ export function planBuffer(buffer: BufferSpec, state: PoolState, pool: NodePool,
 function demandOf(
   { places = 1, percent = 0 }: BufferSpec,
   state: PoolState,
-  pool: NodePool,
+  pool: GroupNodes,
 ): Demand & { readonly placed: number } {
   const { sessions } = serversOn(pool.nodes, state);
   const { sessions: placed, ready, starting, ending } = serversOn(nodesOf(pool, 'active'), state);
@@ -135,7 +135,7 @@ function serversOn(nodes: readonly PoolNode[], { spec, now }: PoolState) {
 function placesOf(
   buffer: BufferSpec,
   state: PoolState,
-  pool: NodePool,
+  pool: GroupNodes,
 ): Pick<BufferStatus, 'placesPerNode' | 'placesFrom'> {
   if (buffer.placesPerNode !== undefined) return { placesPerNode: buffer.placesPerNode, placesFrom: 'spec' };
   const computed = placesByRequests(state, pool);

@@ -7,7 +7,7 @@ import { type Finding, NOTHING, type PartialPlan, type PlannedAction } from '../
 import { hasLasted, isOnHold, sinceCordonOf } from '../state/annotations.ts';
 import { blockedDrainText } from '../state/condition-texts.ts';
 import { hasKarpenterFinalizer } from '../state/karpenter.ts';
-import { isDetached, liveMachines, type NodePool, type PoolNode } from '../state/node-pool.ts';
+import { type GroupNodes, isDetached, liveMachines, type PoolNode } from '../state/node-pool.ts';
 import {
   type Group,
   type ObservedGameServer,
@@ -127,7 +127,7 @@ export function minimumsOf({ minReadyServers, minReadyServersPerFleet }: GameSer
  */
 export function planRemovals(
   poolState: PoolState,
-  pool: NodePool,
+  pool: GroupNodes,
   returning: ReadonlySet<string>,
   isToZero = false,
 ): PartialPlan {
@@ -178,7 +178,7 @@ function inFairOrder(removals: readonly Removal[], now: EpochMs): Removal[] {
 type Removal = Extract<PlannedAction, { kind: 'remove' }>;
 
 /** The nodes that this object has cordoned and does not uncordon: they are draining or leaving. */
-export function goingOf(pool: NodePool, returning: ReadonlySet<string> = new Set()): PoolNode[] {
+export function goingOf(pool: GroupNodes, returning: ReadonlySet<string> = new Set()): PoolNode[] {
   return pool.nodes.filter(
     (one) =>
       one.ours && one.class !== 'held' && !one.node.deleting && !isOnHold(one.node) && !returning.has(one.node.uid),
@@ -188,7 +188,7 @@ export function goingOf(pool: NodePool, returning: ReadonlySet<string> = new Set
 const NOT_KARPENTERS = "it does not have Karpenter's finalizer, so deleting it would leave its machine running";
 
 /** The reason why a node that is going cannot be removed yet. Undefined: the snapshot shows none. */
-function blockerOf(one: PoolNode, poolState: PoolState, pool: NodePool): string | undefined {
+function blockerOf(one: PoolNode, poolState: PoolState, pool: GroupNodes): string | undefined {
   const { node, live, trouble } = one;
   const { group } = poolState;
   if (!isEmpty(one)) return loadText(one, poolState.spec);
@@ -281,7 +281,7 @@ export const TERMINATE_SUSPENDED = {
  * scale-in protection keeps the machines. Ending one would lower it further, which the minimum forbids. Whoever
  * lowered it has to raise it again.
  */
-export function loweredCapacity(group: Group, pool: NodePool): Finding[] {
+export function loweredCapacity(group: Group, pool: GroupNodes): Finding[] {
   const { desired, min } = group;
   const live = pool.nodes.filter((one) => one.live).length + pool.orphans.length;
   if (live <= desired) return [];
@@ -299,7 +299,7 @@ export interface Drain extends PoolNode {
 }
 
 /** The nodes that are going, the oldest first. */
-export function drainsOf(poolState: PoolState, pool: NodePool, waits: ReadonlyMap<string, Wait>): Drain[] {
+export function drainsOf(poolState: PoolState, pool: GroupNodes, waits: ReadonlyMap<string, Wait>): Drain[] {
   const { spec, now } = poolState;
   return goingOf(pool)
     .sort(byCordon)

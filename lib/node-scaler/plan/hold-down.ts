@@ -2,7 +2,7 @@ import { SCALER } from '../../settings/settings.ts';
 import { isGeneratedFrom } from '../gameservernode/generated-names.ts';
 import { hasLasted } from '../state/annotations.ts';
 import type { BufferMemory } from '../state/memory.ts';
-import { type NodePool, nodesOf } from '../state/node-pool.ts';
+import { type GroupNodes, nodesOf } from '../state/node-pool.ts';
 import type { PoolState } from '../state/observation.ts';
 
 type Asked = BufferMemory['asked'];
@@ -15,7 +15,7 @@ export function holdsAbove(
   { nodes, most, seconds }: Readonly<Record<'nodes' | 'most' | 'seconds', number>>,
   asked: Asked | undefined,
   state: PoolState,
-  pool: NodePool,
+  pool: GroupNodes,
 ): Asked {
   const { now } = state;
   const holds = asked ?? [{ nodes: nodesOf(pool, 'active').length + pool.pending, at: now }];

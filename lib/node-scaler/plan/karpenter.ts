@@ -1,6 +1,6 @@
 import type { PartialPlan, PlannedAction } from '../state/actions.ts';
 import { isAgentGroup } from '../state/demand.ts';
-import type { NodePool } from '../state/node-pool.ts';
+import type { GroupNodes } from '../state/node-pool.ts';
 import type { PoolState } from '../state/observation.ts';
 import { mayBeUncordoned } from './scale-up.ts';
 
@@ -27,7 +27,7 @@ export function planPoolLimit({ karpenter, ledger, spec, deleting }: PoolState, 
 }
 
 /** Returns the node of Karpenter's controller to service if a pool wakes while that node is draining. */
-export function planControllerNode(state: PoolState, { nodes }: NodePool): PartialPlan {
+export function planControllerNode(state: PoolState, { nodes }: GroupNodes): PartialPlan {
   const kept = isAgentGroup(state) ? [] : nodes.filter((one) => one.node.keptBy && mayBeUncordoned(one, state));
   return {
     planned: kept.map((node) => ({ kind: 'uncordon', node, why: `it holds ${node.node.keptBy}` })),

@@ -5,7 +5,7 @@ import { cordonerOf, hasLasted, isAhead, isOnHold } from '../state/annotations.t
 import { isAgentGroup } from '../state/demand.ts';
 import { isHeldByOthers } from '../state/health.ts';
 import type { PoolMemory } from '../state/memory.ts';
-import type { NodePool, PoolNode } from '../state/node-pool.ts';
+import type { GroupNodes, PoolNode } from '../state/node-pool.ts';
 import type { PoolState } from '../state/observation.ts';
 
 /**
@@ -14,7 +14,7 @@ import type { PoolState } from '../state/observation.ts';
  */
 export function leftCordoned(
   { object, spec, memory, snapshot, now }: PoolState,
-  pool: NodePool,
+  pool: GroupNodes,
 ): { readonly findings: readonly Finding[]; readonly memory: PoolMemory['foreignCordons'] } {
   const known = new Map(memory?.foreignCordons?.map(({ uid, since }) => [uid, isAhead(since, now) ? now : since]));
   const followed = pool.nodes

@@ -4,7 +4,7 @@ import type { Finding } from '../state/actions.ts';
 import { hasLasted } from '../state/annotations.ts';
 import { isAgentGroup } from '../state/demand.ts';
 import { isYoung } from '../state/health.ts';
-import type { NodePool } from '../state/node-pool.ts';
+import type { GroupNodes } from '../state/node-pool.ts';
 import type { ObservedNode, ObservedPod, PoolState } from '../state/observation.ts';
 
 /** The pods of the DaemonSets of the usual network plugins. */
@@ -19,7 +19,7 @@ export function isNetworkPod({ ownerKind, name }: ObservedPod): boolean {
  * Names the deadlock of a cluster that has slept: the API server creates no pod while a webhook does not answer, the webhook
  * needs a ready node, and a node is not ready without its network pod (aws/amazon-vpc-cni-k8s#1278).
  */
-export function withoutNetworkPods(state: PoolState, pool: NodePool): Finding[] {
+export function withoutNetworkPods(state: PoolState, pool: GroupNodes): Finding[] {
   const unready = pool.nodes.filter(({ node, live }) => live && wasNeverReady(node) && !isYoung(node, state));
   if (unready.length === 0 || isAgentGroup(state)) return [];
   const networkPods = state.snapshot.pods.filter(isNetworkPod);

@@ -4,7 +4,7 @@ import { maxReplicasAt, type Target } from '../gameservernode/target.ts';
 import { hasLasted } from '../state/annotations.ts';
 import { isAgentGroup } from '../state/demand.ts';
 import type { PodDemandMemory } from '../state/memory.ts';
-import { classify, type NodePool, nodesOf } from '../state/node-pool.ts';
+import { classify, type GroupNodes, nodesOf } from '../state/node-pool.ts';
 import type { PoolState } from '../state/observation.ts';
 import { perSnapshot } from '../state/per-snapshot.ts';
 import { emptyNodesOf } from '../state/places.ts';
@@ -38,7 +38,7 @@ export interface PodDemand {
 export function planPodDemand(
   planned: Target,
   state: PoolState,
-  pool: NodePool,
+  pool: GroupNodes,
   times: CronTimes,
 ): PodDemand | undefined {
   const { spec, now, group, capabilities, memory } = state;
@@ -110,7 +110,7 @@ function takenBy(state: PoolState, times: CronTimes): WaitingPod[] {
  * A node that cannot be removed counts, or one with pods would go in its place. So does one that is not ready while pods
  * wait, because it has no room for them. A node and its replacement count once, or each rotation would raise the target.
  */
-function usedNodes(state: PoolState, pool: NodePool, doPodsWait: boolean, planned: Target): number {
+function usedNodes(state: PoolState, pool: GroupNodes, doPodsWait: boolean, planned: Target): number {
   const used = nodesOf(pool, 'active').filter(
     (one) => !isUnused(one) || (doPodsWait ? !one.node.ready : !mayBeCordoned(one)),
   ).length;
@@ -119,7 +119,7 @@ function usedNodes(state: PoolState, pool: NodePool, doPodsWait: boolean, planne
 }
 
 /** A pool without nodes judges pods by its last node, but not for ever: its machines may be of another type by now. */
-function modelOf(state: PoolState, pool: NodePool): PodDemandMemory['model'] {
+function modelOf(state: PoolState, pool: GroupNodes): PodDemandMemory['model'] {
   const [node] = emptyNodesOf(state, modelNodesOf(pool).slice(0, 1));
   // JSON has no infinite numbers.
   if (node !== undefined && Number.isFinite(node.cpu + node.memory + node.pods)) return { node, at: state.now };

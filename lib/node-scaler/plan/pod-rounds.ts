@@ -2,7 +2,7 @@ import { SCALER } from '../../settings/settings.ts';
 import type { EpochMs } from '../../time.ts';
 import { hasLasted } from '../state/annotations.ts';
 import type { PodDemandMemory } from '../state/memory.ts';
-import { type NodePool, nodesOf, type PoolNode } from '../state/node-pool.ts';
+import { type GroupNodes, nodesOf, type PoolNode } from '../state/node-pool.ts';
 import type { PoolState } from '../state/observation.ts';
 import { isEmpty } from '../state/sessions.ts';
 import {
@@ -34,7 +34,7 @@ export interface Rounds extends Pick<PodDemandMemory, 'round' | 'givenUp'> {
   readonly unhelped: ReadonlySet<WaitingPod>;
 }
 
-export function planRounds(all: readonly AlikePods[], sizes: Sizes, state: PoolState, pool: NodePool): Rounds {
+export function planRounds(all: readonly AlikePods[], sizes: Sizes, state: PoolState, pool: GroupNodes): Rounds {
   const { now, spec, memory } = state;
   const before = spec.paused ? undefined : memory?.podDemand;
   const givenUp = before?.givenUp?.most === sizes.most && isUnchanged(before.givenUp, all) ? before.givenUp : undefined;
@@ -73,7 +73,7 @@ function isNewIn({ at }: Round, { node }: PoolNode): boolean {
   return node.createdAt >= at;
 }
 
-function withArrival(round: Round, pool: NodePool, now: EpochMs): Round {
+function withArrival(round: Round, pool: GroupNodes, now: EpochMs): Round {
   const arrived = nodesOf(pool, 'active').filter((one) => one.node.ready || !isNewIn(round, one));
   return { ...round, readyAt: arrived.length < round.nodes ? undefined : (round.readyAt ?? now) };
 }
@@ -86,7 +86,7 @@ function verdictOn(
   round: Round & { readonly isLast: boolean },
   waiting: readonly AlikePods[],
   state: PoolState,
-  pool: NodePool,
+  pool: GroupNodes,
 ): 'go on' | 'try another' | 'give up' {
   const offered = nodesOf(pool, 'active').filter((one) => one.node.ready && (isUnused(one) || isNewIn(round, one)));
   if (offered.length === 0 || !isUnchanged(round.pods, waiting)) return 'go on';

@@ -1,4 +1,4 @@
-import type { NodePool } from '../state/node-pool.ts';
+import type { GroupNodes } from '../state/node-pool.ts';
 import { POD_ANNOTATIONS, type PoolState } from '../state/observation.ts';
 import { mayRunOn } from '../state/pod-fit.ts';
 import { firstVictims, outranks } from '../state/preemption.ts';
@@ -6,12 +6,12 @@ import { uncordoned } from '../state/room.ts';
 import { markOf, namesOf, neverEnds, podRoles } from '../state/sessions.ts';
 
 /** What a later drain would run into with the pods that a pool has now. */
-export function podWarnings(state: PoolState, pool: NodePool): string[] {
+export function podWarnings(state: PoolState, pool: GroupNodes): string[] {
   return [...ownerlessWarnings(pool), ...endlessWarnings(pool), ...preemptionWarnings(state, pool)];
 }
 
 /** Warns about pods that a drain would evict, and that nothing would make again. */
-function ownerlessWarnings({ nodes }: NodePool): string[] {
+function ownerlessWarnings({ nodes }: GroupNodes): string[] {
   const pods = nodes.flatMap(({ plainPods = [] }) => plainPods.filter((pod) => !pod.ownerKind && !pod.deleting));
   if (pods.length === 0) return [];
   return [
@@ -20,7 +20,7 @@ function ownerlessWarnings({ nodes }: NodePool): string[] {
 }
 
 /** Warns about pods that a drain would evict, and whose successors may preempt games if their room is taken meanwhile. */
-function preemptionWarnings({ snapshot, spec }: PoolState, { nodes }: NodePool): string[] {
+function preemptionWarnings({ snapshot, spec }: PoolState, { nodes }: GroupNodes): string[] {
   const roleOf = podRoles(spec);
   const servers = snapshot.pods.filter((pod) => ['game', 'session', 'idle'].includes(roleOf(pod)));
   const victims = firstVictims(snapshot.nodes, servers);
@@ -38,7 +38,7 @@ function preemptionWarnings({ snapshot, spec }: PoolState, { nodes }: NodePool):
 }
 
 /** Warns about pods that must not be evicted, and that never end by themselves. */
-function endlessWarnings({ nodes }: NodePool): string[] {
+function endlessWarnings({ nodes }: GroupNodes): string[] {
   const pods = nodes.flatMap(({ markedPods }) => markedPods).filter(neverEnds);
   if (pods.length === 0) return [];
   const marks = [...new Set(pods.map(markOf))].join(' and ');

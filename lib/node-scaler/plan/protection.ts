@@ -2,7 +2,7 @@ import { canonicalJson } from '../../hash.ts';
 import { NOTHING, type PartialPlan, type PlannedAction } from '../state/actions.ts';
 import { hasLasted } from '../state/annotations.ts';
 import { instanceOf } from '../state/membership.ts';
-import { isAnnounced, lifeOf, liveMachines, type NodePool, nodesOf } from '../state/node-pool.ts';
+import { type GroupNodes, isAnnounced, lifeOf, liveMachines, nodesOf } from '../state/node-pool.ts';
 import type { Group, Ledger, PoolState } from '../state/observation.ts';
 import { type SessionRules, sessionsOn } from '../state/sessions.ts';
 import { attempt, mayBegin, remember, type TickContext } from '../state/tick-context.ts';
@@ -18,7 +18,7 @@ import { crowdedMachines, mayRebalance, scalingGroupsOf, surplusOf, withoutMachi
 type Protect = Extract<PlannedAction, { kind: 'protect' }>;
 
 /** Sets the protection that is missing, and ends the scaler's own where it is no longer needed. */
-export function planProtection(poolState: PoolState, pool: NodePool, target: number): PartialPlan {
+export function planProtection(poolState: PoolState, pool: GroupNodes, target: number): PartialPlan {
   const { spec, group, ledger, snapshot } = poolState;
   if (group === undefined) return NOTHING;
   const groups = scalingGroupsOf(group);
@@ -81,7 +81,7 @@ function goneMachines({ ledger: { protectedMachines = [] }, snapshot }: PoolStat
 }
 
 /** True if the zones of `group` are uneven, or will be when its drains are over. */
-function isUneven(group: Group, ledger: Ledger, { nodes }: NodePool): boolean {
+function isUneven(group: Group, ledger: Ledger, { nodes }: GroupNodes): boolean {
   const draining = nodes.flatMap(({ ours, instance }) => (ours && instance) || []);
   return crowdedMachines(group, new Set([...intendedEnds(ledger), ...draining])).length > 0;
 }
@@ -94,7 +94,7 @@ function intendedEnds({ pendingDeletions }: Ledger): string[] {
  * A group that has too many machines needs as many to end. It gets those without a session that matter least, and none
  * that the pool needs for `target`.
  */
-function allButSurplus(group: Group, busy: ReadonlySet<string>, pool: NodePool, target: number): string[] {
+function allButSurplus(group: Group, busy: ReadonlySet<string>, pool: GroupNodes, target: number): string[] {
   const { nodes } = pool;
   const live = liveMachines(group);
   const surplus = surplusOf(group);

@@ -3,7 +3,7 @@ import { listed } from '../../text.ts';
 import { type Finding, NOTHING, type PartialPlan, type PlannedAction } from '../state/actions.ts';
 import { isAgentGroup } from '../state/demand.ts';
 import { planOrders, roomInGroups } from '../state/node-groups.ts';
-import { countedSurplus, type NodePool, nodesOf, type PoolNode } from '../state/node-pool.ts';
+import { countedSurplus, type GroupNodes, nodesOf, type PoolNode } from '../state/node-pool.ts';
 import type { PoolState } from '../state/observation.ts';
 import { invitesPreemption, sessionPodsAmong } from '../state/preemption.ts';
 import { residentsIn } from '../state/room.ts';
@@ -14,7 +14,7 @@ import { rejectedIn, rotationOf } from './scale-down.ts';
  * Uncordons nodes and orders machines while there are fewer active and pending nodes than `target` and `replacements`
  * together.
  */
-export function planUp(poolState: PoolState, pool: NodePool, target: number, replacements = 0): PartialPlan {
+export function planUp(poolState: PoolState, pool: GroupNodes, target: number, replacements = 0): PartialPlan {
   const lacking = target + replacements - nodesOf(pool, 'active').length;
   // The demand has counted on the pending machines already, and some of them may never come.
   const wanted = nodesOf(pool, 'draining').filter(({ node }) => poolState.snapshot.demand?.returning.has(node.name));
@@ -45,7 +45,7 @@ export function planUp(poolState: PoolState, pool: NodePool, target: number, rep
  */
 export function planRestore(
   { group, snapshot }: PoolState,
-  pool: NodePool,
+  pool: GroupNodes,
   target: number,
   up: PartialPlan,
 ): PartialPlan {
@@ -81,7 +81,7 @@ export function aboveMaximum({ group, snapshot }: PoolState, target: number): Fi
  * The nodes to uncordon. One that is due for rotation, or whose uncordon was rejected, is only taken if players need
  * it and no machine can be ordered instead.
  */
-function returningOf(poolState: PoolState, pool: NodePool, need: number, replacements: number): PoolNode[] {
+function returningOf(poolState: PoolState, pool: GroupNodes, need: number, replacements: number): PoolNode[] {
   const isRejected = rejectedIn(poolState);
   const isLastResort = (one: PoolNode) => isRejected(one) || rotationOf(one, poolState) !== undefined;
   const isWanted = ({ node }: PoolNode): number => Number(poolState.snapshot.demand?.returning.has(node.name) === true);
@@ -125,7 +125,7 @@ export function mayBeUncordoned(
 
 function planIncrease(
   { group, now }: PoolState,
-  pool: NodePool,
+  pool: GroupNodes,
   wanted: number,
   before: readonly PlannedAction[],
 ): PartialPlan {

@@ -2,7 +2,7 @@ import { SCALER } from '../../settings/settings.ts';
 import { NOTHING, type PartialPlan } from '../state/actions.ts';
 import { hasLasted, NODE_ANNOTATIONS } from '../state/annotations.ts';
 import { minimumGuard } from '../state/node-groups.ts';
-import { type NodePool, nodesOf, type PoolNode } from '../state/node-pool.ts';
+import { type GroupNodes, nodesOf, type PoolNode } from '../state/node-pool.ts';
 import type { PoolState } from '../state/observation.ts';
 import { refusalsOf, refusedIn } from '../state/refusals.ts';
 import { uncordoned } from '../state/room.ts';
@@ -17,7 +17,7 @@ import { mayBeUncordoned } from './scale-up.ts';
  * Gives up one stuck drain for that of a node which can go without harm. A node that has been stuck does not stand in
  * for another, so the choice never goes back and forth.
  */
-export function planSwap(state: PoolState, pool: NodePool): PartialPlan {
+export function planSwap(state: PoolState, pool: GroupNodes): PartialPlan {
   if (state.spec.maxNodesDownPerTick === 0 || state.group?.terminateSuspended || !state.capabilities.changesSize)
     return NOTHING;
   const all = stuckNodes(state, pool);
@@ -28,7 +28,7 @@ export function planSwap(state: PoolState, pool: NodePool): PartialPlan {
 }
 
 /** The nodes that are merely too many, and whose pods stay for sessions or have been refused for `evictionSeconds`. */
-function stuckNodes(state: PoolState, pool: NodePool): PoolNode[] {
+function stuckNodes(state: PoolState, pool: GroupNodes): PoolNode[] {
   const [refusals, isRejected] = [refusalsOf(state), rejectedIn(state)];
   const isKept = ({ node, plainPods }: PoolNode): boolean => {
     const refusal = refusals.get(node.uid);
@@ -41,7 +41,7 @@ function stuckNodes(state: PoolState, pool: NodePool): PoolNode[] {
   return goingOf(pool).filter((one) => isKept(one) && mayBeUncordoned(one, state) && !hasToGo(one) && !isRejected(one));
 }
 
-function standInFor(stuck: PoolNode, state: PoolState, pool: NodePool): PoolNode | undefined {
+function standInFor(stuck: PoolNode, state: PoolState, pool: GroupNodes): PoolNode | undefined {
   const { snapshot, group, now } = state;
   const [refusals, isRejected] = [refusalsOf(state), rejectedIn(state)];
   const mayBeAsked = ({ node }: PoolNode): boolean => {

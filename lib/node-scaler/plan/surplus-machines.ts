@@ -2,7 +2,7 @@ import { groupBy } from '../../group-by.ts';
 import { hasLasted, isOnHold } from '../state/annotations.ts';
 import { isAgentGroup } from '../state/demand.ts';
 import { isHeldByOthers } from '../state/health.ts';
-import { lifeOf, type NodePool, type PoolNode } from '../state/node-pool.ts';
+import { type GroupNodes, lifeOf, type PoolNode } from '../state/node-pool.ts';
 import { type ObservedPod, type PoolState, WITHOUT_MACHINE } from '../state/observation.ts';
 import { forbidsDisruption, isDeletable, isRunningGamePod, sessionsOn } from '../state/sessions.ts';
 
@@ -17,7 +17,7 @@ export interface SurplusMachine {
  * The machines of a node group that are neither active nor on their way to that, and that neither the user nor a session
  * keeps. The oldest nodes come first.
  */
-export function surplusMachines(state: PoolState, pool: NodePool): SurplusMachine[] {
+export function surplusMachines(state: PoolState, pool: GroupNodes): SurplusMachine[] {
   const { group, snapshot } = state;
   const pods = groupBy(snapshot.pods, ({ nodeName }) => nodeName);
   const runs = ({ node, instance = '' }: PoolNode): boolean =>
@@ -36,7 +36,7 @@ export function surplusMachines(state: PoolState, pool: NodePool): SurplusMachin
   return [...withNodes, ...withoutNodes, ...unjoinedOfKarpenter(state, pool)];
 }
 
-function unjoinedOfKarpenter({ karpenter }: PoolState, { nodes }: NodePool): SurplusMachine[] {
+function unjoinedOfKarpenter({ karpenter }: PoolState, { nodes }: GroupNodes): SurplusMachine[] {
   if (karpenter === undefined || karpenter.machines <= nodes.length) return [];
   const what =
     "Karpenter counts machines that have no node: see `kubectl get nodeclaims`, and check Karpenter's controller";

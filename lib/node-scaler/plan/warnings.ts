@@ -11,7 +11,7 @@ import { deadMachinesOf } from '../state/dead-machines.ts';
 import { isAgentGroup } from '../state/demand.ts';
 import { isLost, isYoung } from '../state/health.ts';
 import { instanceOf, isUnreadable } from '../state/membership.ts';
-import { isDetached, lifeOf, type NodePool } from '../state/node-pool.ts';
+import { type GroupNodes, isDetached, lifeOf } from '../state/node-pool.ts';
 import type { Group, ObservedNode, PoolState, UnjoinedMachine } from '../state/observation.ts';
 import { isEmpty, sessionsOn } from '../state/sessions.ts';
 import { deadMachineFindings } from './dead-machines.ts';
@@ -19,7 +19,7 @@ import { withoutNetworkPods } from './network-pods.ts';
 import { isOnlyUnusable, isOutage } from './scale-down.ts';
 
 /** Problems that only a person can solve. Each would cost a machine for good if nobody was warned. */
-export function warningsOf(poolState: PoolState, pool: NodePool): Finding[] {
+export function warningsOf(poolState: PoolState, pool: GroupNodes): Finding[] {
   return [
     ...withoutNetworkPods(poolState, pool),
     ...notReady(poolState, pool),
@@ -40,7 +40,7 @@ export function warningsOf(poolState: PoolState, pool: NodePool): Finding[] {
 const SEE_GAMES =
   'First check whether a session is running there (`kubectl get pods -A --field-selector spec.nodeName=NODE`)';
 
-function notReady(poolState: PoolState, pool: NodePool): Finding[] {
+function notReady(poolState: PoolState, pool: GroupNodes): Finding[] {
   const { spec } = poolState;
   const lost = pool.nodes.filter((one) => one.live && one.trouble?.kind !== 'stopped' && isLost(one.node, poolState));
   if (lost.length === 0) return [];
@@ -54,7 +54,7 @@ function notReady(poolState: PoolState, pool: NodePool): Finding[] {
   return [{ reason: 'NodesNotReady', message }];
 }
 
-function silentAgents(lost: NodePool['nodes'], { spec }: PoolState, isGeneral: boolean): Finding {
+function silentAgents(lost: GroupNodes['nodes'], { spec }: PoolState, isGeneral: boolean): Finding {
   const named = namesOf(lost, ({ node }) => (node.keptBy ? `${node.name} (it holds ${node.keptBy})` : node.name));
   const remedy = isGeneral
     ? 'So many are silent that those with tasks are not replaced: check their network and their role'
@@ -64,7 +64,7 @@ function silentAgents(lost: NodePool['nodes'], { spec }: PoolState, isGeneral: b
   return { reason: 'NodesNotReady', message };
 }
 
-function unusable({ nodes }: NodePool): Finding[] {
+function unusable({ nodes }: GroupNodes): Finding[] {
   const kept = nodes.filter(isOnlyUnusable);
   if (kept.length === 0) return [];
   const named = namesOf(kept, ({ node, trouble }) => `${node.name} (${trouble?.what})`);
@@ -73,7 +73,7 @@ function unusable({ nodes }: NodePool): Finding[] {
 }
 
 /** Warns about taints that the scaler only assumes to be meant. */
-export function taintWarnings({ sharedTaints }: NodePool): string[] {
+export function taintWarnings({ sharedTaints }: GroupNodes): string[] {
   if (sharedTaints.length === 0) return [];
   return [
     `the nodes share taints that Berth treats as the node group's own: ${listed(sharedTaints, SCALER.namesInMessage)}. If your pods tolerate them, add them to spec.config.taints; if not, the node group cannot run them`,
@@ -90,7 +90,7 @@ function unreadable(poolState: PoolState): Finding[] {
   return [{ reason: 'NodeNotInGroup', message }];
 }
 
-function detached({ group, capabilities, ledger, spec, now }: PoolState, { nodes }: NodePool): Finding[] {
+function detached({ group, capabilities, ledger, spec, now }: PoolState, { nodes }: GroupNodes): Finding[] {
   // The Node of a machine that its cloud has just deleted is still ready for a while.
   const isJustEnded = ({ uid }: ObservedNode) =>
     capabilities.isAsynchronous &&
@@ -105,7 +105,7 @@ function detached({ group, capabilities, ledger, spec, now }: PoolState, { nodes
 }
 
 /** A cloud answers a deletion before it carries it out, and may never do so. */
-function notDeleted({ group, capabilities, ledger, spec, now }: PoolState, { nodes }: NodePool): Finding[] {
+function notDeleted({ group, capabilities, ledger, spec, now }: PoolState, { nodes }: GroupNodes): Finding[] {
   if (!capabilities.isAsynchronous) return [];
   const overdue = ledger.pendingDeletions.filter(({ since }) => hasLasted(since, spec.joinSeconds, now));
   const kept = nodes
@@ -132,7 +132,7 @@ function heldByFinalizers({ ledger, snapshot, spec, now }: PoolState): Finding[]
   ];
 }
 
-function sharedMachines({ nodes }: NodePool): Finding[] {
+function sharedMachines({ nodes }: GroupNodes): Finding[] {
   const shared = nodes.filter(({ duplicates, live }) => duplicates !== undefined && live);
   if (shared.length === 0) return [];
   const named = namesOf(shared, ({ node, duplicates = [] }) => `${node.name} and ${duplicates.join(', ')}`);
@@ -147,7 +147,7 @@ function sharedMachines({ nodes }: NodePool): Finding[] {
  * Finds nodes that this object cordoned and that left its pool: the object selects another pool now, or somebody
  * changed their labels.
  */
-function cordonsOutsidePool({ object, snapshot }: PoolState, pool: NodePool): Finding[] {
+function cordonsOutsidePool({ object, snapshot }: PoolState, pool: GroupNodes): Finding[] {
   const own = new Set(pool.nodes.map(({ node }) => node.uid));
   const left = snapshot.nodes.filter((node) => {
     if (!node.unschedulable || !hasAnnotationOf(object, node) || own.has(node.uid)) return false;
@@ -163,7 +163,7 @@ function cordonsOutsidePool({ object, snapshot }: PoolState, pool: NodePool): Fi
  * Finds nodes cordoned by another object. It was deleted or renamed, or selects another pool now; while two objects
  * select the same pool, the younger one does nothing.
  */
-function cordonsOfOtherObjects({ object }: PoolState, { nodes }: NodePool): Finding[] {
+function cordonsOfOtherObjects({ object }: PoolState, { nodes }: GroupNodes): Finding[] {
   const held = nodes.filter((one) => {
     const by = cordonerOf(one.node);
     return one.class === 'held' && one.node.unschedulable && by !== undefined && by !== object;

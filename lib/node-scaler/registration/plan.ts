@@ -3,7 +3,7 @@ import { isId } from '../../ids.ts';
 import type { Action, Finding } from '../state/actions.ts';
 import { announcementOf, isHeldByOthers } from '../state/health.ts';
 import { instanceOf } from '../state/membership.ts';
-import type { NodePool } from '../state/node-pool.ts';
+import type { GroupNodes } from '../state/node-pool.ts';
 import type { RegisteredNode } from '../state/observation.ts';
 import type { RegistryEntry } from '../state/ports.ts';
 import type { MachineFate } from './machine-fate.ts';
@@ -18,7 +18,7 @@ import {
 } from './node-spec.ts';
 
 /** The nodes of a pool after `actions`, without the deleted ones. */
-export function presentNodes({ nodes }: Pick<NodePool, 'nodes'>, actions: readonly Action[]): PresentNode[] {
+export function presentNodes({ nodes }: Pick<GroupNodes, 'nodes'>, actions: readonly Action[]): PresentNode[] {
   const did = (kind: Action['kind'], name: string) =>
     actions.some((action) => action.kind === kind && isAbout(action, name));
   return nodes

@@ -1,4 +1,4 @@
-import type { NodePool } from '../state/node-pool.ts';
+import type { GroupNodes } from '../state/node-pool.ts';
 import type { InstanceLocation, Ledger, ObservedNode, RegisteredNode, Registration } from '../state/observation.ts';
 import type { NodeRegistry } from '../state/ports.ts';
 import { attempt, note, type ObjectContext, remember } from '../state/tick-context.ts';
@@ -47,7 +47,7 @@ export class PoolSync {
     return remember(this.#context, ({ registration: _, ...rest }) => rest);
   }
 
-  async update(pool: string, seen: Pick<NodePool, 'nodes'>, { answer, asked }: RegistryView): Promise<void> {
+  async update(pool: string, seen: Pick<GroupNodes, 'nodes'>, { answer, asked }: RegistryView): Promise<void> {
     if (!answer.ok) {
       note(this.#context, 'readRegistry', pool, answer.error);
       this.#report(unreadMessage(pool, answer.error.message));

@@ -1,4 +1,4 @@
-import type { NodePool } from '../state/node-pool.ts';
+import type { GroupNodes } from '../state/node-pool.ts';
 import type { PoolState } from '../state/observation.ts';
 import type { NodeRegistry } from '../state/ports.ts';
 import type { Registrations, TickContext } from '../state/tick-context.ts';
@@ -28,7 +28,7 @@ const NOT_NAMED = 'the object now names another pool or none, and the nodes must
 /** The state that registrations are updated from, after the actions of a tick. */
 interface Synced {
   readonly poolState: PoolState;
-  readonly pool: NodePool;
+  readonly pool: GroupNodes;
   /** The registrations as they were before the actions. Undefined: no object of the cluster names a pool that it may use. */
   readonly view: RegistryView | undefined;
   /** Undefined: the caller cannot register nodes. */

@@ -15,7 +15,7 @@ import { atTargetText } from '../state/condition-texts.ts';
 import type { DemandStatus } from '../state/demand.ts';
 import { holdOn } from '../state/health.ts';
 import { partsAfter } from '../state/node-groups.ts';
-import { classify, type NodePool, type PoolNode } from '../state/node-pool.ts';
+import { classify, type GroupNodes, type PoolNode } from '../state/node-pool.ts';
 import type { Ledger, PoolState } from '../state/observation.ts';
 import { fullName } from '../state/sessions.ts';
 import type { TickContext } from '../state/tick-context.ts';
@@ -193,7 +193,7 @@ function drainsShown(oldest: readonly Drain[]): Pick<PoolStatus, 'drains'> {
   return drains.length === 0 ? {} : { drains };
 }
 
-function holdsShown({ nodes }: NodePool): Pick<PoolStatus, 'holds'> {
+function holdsShown({ nodes }: GroupNodes): Pick<PoolStatus, 'holds'> {
   const holds = nodes
     .filter((one) => one.class === 'held' || isOnHold(one.node))
     .slice(0, SCALER.deletionsShown)

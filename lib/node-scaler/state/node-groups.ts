@@ -1,6 +1,6 @@
 import type { Action, Finding, PartialPlan, PlannedAction } from './actions.ts';
 import { hasLasted, isOnHold } from './annotations.ts';
-import { countedSurplus, missingMachines, type NodePool, type PoolNode } from './node-pool.ts';
+import { countedSurplus, type GroupNodes, missingMachines, type PoolNode } from './node-pool.ts';
 import type { Group, Ledger, PoolState } from './observation.ts';
 import { sessionsOn } from './sessions.ts';
 
@@ -74,7 +74,7 @@ export function roomInGroups(state: PoolState): number {
 }
 
 /** Spreads an order over the groups. The one that the pool rotates away from gets none of the `replacements`. */
-export function planOrders(state: PoolState, wanted: number, replacements: number, pool: NodePool): PartialPlan {
+export function planOrders(state: PoolState, wanted: number, replacements: number, pool: GroupNodes): PartialPlan {
   const planned: PlannedAction[] = [];
   let left = wanted;
   for (const part of openGroups(state)) {
@@ -103,7 +103,7 @@ export function planOrders(state: PoolState, wanted: number, replacements: numbe
  */
 export function minimumGuard(
   state: PoolState,
-  pool: Pick<NodePool, 'nodes'>,
+  pool: Pick<GroupNodes, 'nodes'>,
   isReplaced = false,
 ): (one: PoolNode) => boolean {
   const room = new Map(
@@ -128,7 +128,7 @@ export function isLate(one: PoolNode, state: PoolState): boolean {
 }
 
 /** Reports each group that has to lose a node and cannot. */
-export function groupFindings(state: PoolState, { nodes }: NodePool): Finding[] {
+export function groupFindings(state: PoolState, { nodes }: GroupNodes): Finding[] {
   return partsOf(state).flatMap(({ name, desired, min, terminateSuspended }): Finding[] => {
     const own = nodes.filter((one) => one.live && nodegroupOf(one, state) === name);
     if (!own.some(({ ours }) => ours || name === state.spec.rotate?.awayFrom)) return [];

@@ -37,7 +37,7 @@ export interface PoolNode extends Load {
 }
 
 /** A pool as one tick sees it. */
-export interface NodePool {
+export interface GroupNodes {
   readonly nodes: readonly PoolNode[];
   /** Number of nodes to come: machines without a node, joining nodes, and replacements that the group owes. */
   readonly pending: number;
@@ -69,7 +69,7 @@ export function isDetached(node: ObservedNode, { instances }: Pick<Group, 'insta
 type Observed = Omit<PoolState, 'capabilities' | 'replaceIneligible'>;
 
 /** Sorts the pool's nodes into their classes, and counts the machines that are still to join. */
-export function classify(state: Observed): NodePool {
+export function classify(state: Observed): GroupNodes {
   const { snapshot, ledger, spec, now } = state;
   const pods = groupBy(snapshot.pods, ({ nodeName }) => nodeName);
   const servers = groupBy(snapshot.gameServers, nodeOf);
@@ -120,7 +120,7 @@ export function undoneCordonsOf(state: Observed, changed: ReadonlyMap<string, Ob
     .map(cordonIdOf);
 }
 
-export function nodesOf({ nodes }: Pick<NodePool, 'nodes'>, nodeClass: NodeClass): PoolNode[] {
+export function nodesOf({ nodes }: Pick<GroupNodes, 'nodes'>, nodeClass: NodeClass): PoolNode[] {
   return nodes.filter((one) => one.class === nodeClass);
 }
 
@@ -160,7 +160,7 @@ function countsOf(
   nodes: readonly PoolNode[],
   orphans: readonly PendingDeletion[],
   state: Observed,
-): Pick<NodePool, 'pending' | 'surplus'> {
+): Pick<GroupNodes, 'pending' | 'surplus'> {
   const { group } = state;
   const joining = nodesOf({ nodes }, 'joining').length;
   if (group === undefined) return { pending: joining + openOrders(state, nodes), surplus: 0 };
@@ -186,7 +186,7 @@ export function expectedMachines(group: Group, { ledger, spec, now }: Observed):
  * The machines beyond the desired capacity that the pool counts on, as after somebody lowered it over protected
  * machines. An order has to cover them first, or it starts no machine.
  */
-export function countedSurplus(group: Group, { nodes }: Pick<NodePool, 'nodes'>): number {
+export function countedSurplus(group: Group, { nodes }: Pick<GroupNodes, 'nodes'>): number {
   const announced = nodes.filter((one) => one.live && isAnnounced(one) && group.instances.has(one.instance ?? ''));
   return Math.max(0, liveMachines(group).length - announced.length - group.desired);
 }

@@ -2,7 +2,7 @@ import { groupBy } from '../../group-by.ts';
 import { amountOfQuantity } from '../../model/quantity.ts';
 import { SCALER } from '../../settings/settings.ts';
 import { hasLasted } from './annotations.ts';
-import { classify, type NodePool, nodesOf } from './node-pool.ts';
+import { classify, type GroupNodes, nodesOf } from './node-pool.ts';
 import type { ObservedNode, ObservedPod, PoolState } from './observation.ts';
 import { perSnapshot } from './per-snapshot.ts';
 import { mayRunOn } from './pod-fit.ts';
@@ -19,7 +19,7 @@ export interface EmptyNode extends Pick<ObservedNode, 'labels' | 'taints'> {
   readonly devices: readonly string[];
 }
 
-function emptyActiveNodes(state: PoolState, pool: NodePool): EmptyNode[] {
+function emptyActiveNodes(state: PoolState, pool: GroupNodes): EmptyNode[] {
   return emptyNodesOf(
     state,
     nodesOf(pool, 'active').map(({ node }) => node),
@@ -68,7 +68,7 @@ export function placesOn(node: EmptyNode, requests: ObservedPod['requests']): nu
 }
 
 /** How many of the pool's largest server pods fit on its smallest active node. Undefined: it lacks one of the two. */
-export function placesByRequests(state: PoolState, pool: NodePool): number | undefined {
+export function placesByRequests(state: PoolState, pool: GroupNodes): number | undefined {
   const names = new Set(pool.nodes.map(({ node }) => node.name));
   const pods = serverPodsOf(
     state,
@@ -86,7 +86,7 @@ export function placesByRequests(state: PoolState, pool: NodePool): number | und
  * Counts the server pods that have found no node for a while: those that an empty node of the pool would take, and the
  * others. Pods that the buffer of an older object counts are in neither number.
  */
-export function waitingFor(state: PoolState, pool: NodePool): { readonly fit: number; readonly unfit: number } {
+export function waitingFor(state: PoolState, pool: GroupNodes): { readonly fit: number; readonly unfit: number } {
   const { snapshot, now, olderBuffers = [] } = state;
   const stuck = snapshot.pods.filter(
     ({ waiting, deleting }) => waiting && !deleting && hasLasted(waiting.since, SCALER.unschedulableSeconds, now),
@@ -102,7 +102,7 @@ export function waitingFor(state: PoolState, pool: NodePool): { readonly fit: nu
   return { fit, unfit: pods.length - fit };
 }
 
-function takenBy(state: PoolState, pool: NodePool, pods: readonly ObservedPod[]): ObservedPod[] {
+function takenBy(state: PoolState, pool: GroupNodes, pods: readonly ObservedPod[]): ObservedPod[] {
   const nodes = emptyActiveNodes(state, pool);
   // The pods of a fleet are alike, and thousands of them must not each be tried on thousands of nodes.
   const kinds = groupBy(pods, ({ waiting, requests }) => JSON.stringify([{ ...waiting, since: 0 }, requests]));

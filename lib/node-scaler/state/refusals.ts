@@ -1,7 +1,7 @@
 import { SCALER } from '../../settings/settings.ts';
 import { hasLasted, isAhead } from './annotations.ts';
 import type { PoolMemory } from './memory.ts';
-import type { NodePool, PoolNode } from './node-pool.ts';
+import type { GroupNodes, PoolNode } from './node-pool.ts';
 import type { PoolState } from './observation.ts';
 
 /** Remembers the nodes on which evictions were refused, so that others are chosen before them. */
@@ -21,7 +21,11 @@ export function refusedIn(state: PoolState): (one: PoolNode) => boolean {
 }
 
 /** @param refusing names of the nodes that have refused in this tick */
-export function refusalsAfter(state: PoolState, pool: NodePool, refusing: ReadonlySet<string>): PoolMemory['refusals'] {
+export function refusalsAfter(
+  state: PoolState,
+  pool: GroupNodes,
+  refusing: ReadonlySet<string>,
+): PoolMemory['refusals'] {
   const before = refusalsOf(state);
   const all = pool.nodes.flatMap(({ node: { name, uid }, ours }) =>
     refusing.has(name) ? { uid, at: state.now, wasDrained: ours } : (before.get(uid) ?? []),

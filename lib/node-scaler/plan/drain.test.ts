@@ -14,7 +14,15 @@ import { SCALER } from '../../settings/settings.ts';
 import type { EpochMs } from '../../time.ts';
 import type { PoolNode } from '../state/node-pool.ts';
 import type { PoolState } from '../state/observation.ts';
-import { drainsBlocked, drainsOf, goingOf, hasSettled, planDrain, planRemovals, TERMINATE_SUSPENDED } from './drain.ts';
+import {
+  drainsBlocked,
+  drainsOf,
+  goingOf,
+  hasSettled,
+  planRemovals,
+  planServerDeletions,
+  TERMINATE_SUSPENDED,
+} from './drain.ts';
 
 /** Tests which servers are deleted and which nodes are removed. */
 
@@ -32,9 +40,9 @@ describe('deleting servers', () => {
   it('is planned only for nodes with a server without a session', () => {
     const full = aDrainingNode('n1', 10, { servers: [aServer('g1', 'n1')] });
     const busy = aDrainingNode('n2', 10, { servers: [aServer('g2', 'n2', 'Allocated')] });
-    const planned = [{ kind: 'drain', nodes: [full], limit: Number.POSITIVE_INFINITY }];
-    expect(planDrain(aPoolState(), [full, busy, aDrainingNode('n3')])).toEqual({ planned, findings: [] });
-    expect(planDrain(aPoolState(), [busy])).toEqual({ planned: [], findings: [] });
+    const planned = [{ kind: 'delete-servers', nodes: [full], limit: Number.POSITIVE_INFINITY }];
+    expect(planServerDeletions(aPoolState(), [full, busy, aDrainingNode('n3')])).toEqual({ planned, findings: [] });
+    expect(planServerDeletions(aPoolState(), [busy])).toEqual({ planned: [], findings: [] });
   });
 });
 

@@ -35,14 +35,14 @@ import type { Wait, WaitCause } from '../state/tick-context.ts';
 import { awaitedJobs } from '../state/workloads.ts';
 
 /** Deletes the servers without a session on the nodes in `going`, which include the nodes that this tick cordons. */
-export function planDrain({ spec }: PoolState, going: readonly PoolNode[]): PartialPlan {
+export function planServerDeletions({ spec }: PoolState, going: readonly PoolNode[]): PartialPlan {
   const nodes = going.filter(
     ({ servers, idlePods }) =>
       servers.some((server) => isDeletable(server, spec)) || idlePods.some(({ deleting }) => !deleting),
   );
   if (nodes.length === 0) return NOTHING;
   const limit = spec.maxGameServerDeletesPerTick ?? Number.POSITIVE_INFINITY;
-  return { planned: [{ kind: 'drain', nodes, limit }], findings: [] };
+  return { planned: [{ kind: 'delete-servers', nodes, limit }], findings: [] };
 }
 
 /** A server without a session: a GameServer, or the pod of another framework. */
@@ -290,7 +290,7 @@ export function loweredCapacity(group: Group, pool: GroupNodes): Finding[] {
   return [{ reason: 'TerminateRefused', message }];
 }
 
-export interface Drain extends PoolNode {
+export interface DrainStatus extends PoolNode {
   readonly waitsFor: string | undefined;
   /** See `Wait`. */
   readonly cause: WaitCause | undefined;
@@ -299,7 +299,7 @@ export interface Drain extends PoolNode {
 }
 
 /** The nodes that are going, the oldest first. */
-export function drainsOf(poolState: PoolState, pool: GroupNodes, waits: ReadonlyMap<string, Wait>): Drain[] {
+export function drainsOf(poolState: PoolState, pool: GroupNodes, waits: ReadonlyMap<string, Wait>): DrainStatus[] {
   const { spec, now } = poolState;
   return goingOf(pool)
     .sort(byCordon)
@@ -318,7 +318,7 @@ function workOn(one: PoolNode, poolState: PoolState): WaitCause | undefined {
   return awaitedJobs(one, poolState).length > 0 ? 'job' : undefined;
 }
 
-export function drainsBlocked(drains: readonly Drain[], { now }: PoolState): Finding[] {
+export function drainsBlocked(drains: readonly DrainStatus[], { now }: PoolState): Finding[] {
   return drains.flatMap(({ node, cordonedAt = now, waitsFor, isReported }) => {
     if (waitsFor === undefined || !isReported) return [];
     const minutes = Math.floor((now - cordonedAt) / 60_000);

@@ -175,7 +175,7 @@ describe('the plan of a tick', () => {
       }),
       cronTimes,
     );
-    const drains = plan.planned.flatMap((intent) => (intent.kind === 'drain' ? intent.nodes : []));
+    const drains = plan.planned.flatMap((intent) => (intent.kind === 'delete-servers' ? intent.nodes : []));
     expect(drains.map(({ node }) => node.name)).toEqual(['n2', 'n1']);
   });
 

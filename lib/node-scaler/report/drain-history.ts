@@ -5,7 +5,7 @@ import type { HistoryEvent } from '../../model/history.ts';
 import { SCALER } from '../../settings/settings.ts';
 import { countedNoun, listed } from '../../text.ts';
 import type { EpochMs } from '../../time.ts';
-import type { Drain } from '../plan/drain.ts';
+import type { DrainStatus } from '../plan/drain.ts';
 import type { TickPlan } from '../plan/plan.ts';
 import type { Action, Finding, Report } from '../state/actions.ts';
 import { cordonIdOf, NODE_ANNOTATIONS } from '../state/annotations.ts';
@@ -43,7 +43,7 @@ export function drainHistory(
   state: PoolState,
   plan: TickPlan,
   { actions, findings }: Pick<Report, 'actions' | 'findings'>,
-  drains: readonly Drain[],
+  drains: readonly DrainStatus[],
 ): DrainHistory {
   const blocks = newBlocks(state, drains);
   const happenings = [...findings.flatMap(forcedStep), ...happeningsOf(actions, plan, state), ...blocks.happenings];
@@ -151,7 +151,7 @@ function stillRunningOn(one: PoolNode | undefined, evicted: ReadonlySet<string>)
 /** Each cause of a drain's wait is told once, and so is the moment from which the drain is reported as blocked. */
 function newBlocks(
   { memory }: PoolState,
-  drains: readonly Drain[],
+  drains: readonly DrainStatus[],
 ): { readonly happenings: Happening[]; readonly memory: PoolMemory['toldBlocks'] } {
   const before = new Map(memory?.toldBlocks?.map(({ drain, causes }) => [drain, causes]));
   const happenings: Happening[] = [];

@@ -6,7 +6,7 @@ import type { InvalidReason } from '../gameservernode/spec.ts';
 import { specWarnings } from '../gameservernode/spec-warnings.ts';
 import { nextTransition, type Target, type Transition } from '../gameservernode/target.ts';
 import type { BufferStatus } from '../plan/buffer.ts';
-import { type Drain, drainsBlocked, drainsOf, goingOf } from '../plan/drain.ts';
+import { type DrainStatus, drainsBlocked, drainsOf, goingOf } from '../plan/drain.ts';
 import type { TickPlan } from '../plan/plan.ts';
 import { limitWarnings, taintWarnings } from '../plan/warnings.ts';
 import { DEGRADED_REASONS, type DegradedReason, type Finding } from '../state/actions.ts';
@@ -180,7 +180,7 @@ function stateAfter(before: PoolState, { actions = [], changed = new Map(), ledg
 }
 
 /** Left out if there are none: `kubectl describe` would show an empty heading. */
-function drainsShown(oldest: readonly Drain[]): Pick<PoolStatus, 'drains'> {
+function drainsShown(oldest: readonly DrainStatus[]): Pick<PoolStatus, 'drains'> {
   const drains = oldest
     .slice(0, SCALER.drainsShown)
     .map(({ node, cordonedAt, protectedServers, gamePods, waitsFor }) => ({

@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import * as protection from '../../lib/node-scaler/plan/protection.ts';
+import { protectBeforeEnd } from '../../lib/node-scaler/act/protection.ts';
+import { planProtection } from '../../lib/node-scaler/plan/protection.ts';
 import { NOTHING } from '../../lib/node-scaler/state/actions.ts';
 import { firingAlarms } from '../beds/scaler-alarms.ts';
 import {
@@ -12,6 +13,7 @@ import {
 import { FIXED_SEED } from '../support/fixed-seed.ts';
 import { forHistories, UNHURRIED } from '../support/for-histories.ts';
 
+vi.mock('../../lib/node-scaler/act/protection.ts', { spy: true });
 vi.mock('../../lib/node-scaler/plan/protection.ts', { spy: true });
 
 /** Four nodes shrink to two while all games are in one zone. Both tests begin with it, which spares a long search. */
@@ -48,8 +50,8 @@ it(
 
 it('without scale-in protection, the same histories lose a session to a rebalancing', UNHURRIED, async () => {
   const stubs = [
-    vi.mocked(protection.protectBeforeEnd).mockResolvedValue(true),
-    vi.mocked(protection.planProtection).mockReturnValue(NOTHING),
+    vi.mocked(protectBeforeEnd).mockResolvedValue(true),
+    vi.mocked(planProtection).mockReturnValue(NOTHING),
   ];
   onTestFinished(() => {
     for (const stub of stubs) stub.mockReset();

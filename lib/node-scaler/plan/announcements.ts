@@ -4,10 +4,9 @@ import { type EpochMs, isoTime } from '../../time.ts';
 import type { Action, Finding, PartialPlan } from '../state/actions.ts';
 import { instanceOf } from '../state/membership.ts';
 import { type GroupNodes, lifeOf, type PoolNode } from '../state/node-pool.ts';
-import type { Announcement, Group, ObservedNode, PoolState } from '../state/observation.ts';
-import type { Cluster, TickNotes } from '../state/ports.ts';
+import type { Announcement, Group, ObservedGameServer, ObservedNode, PoolState } from '../state/observation.ts';
+import type { TickNotes } from '../state/ports.ts';
 import { fullName, isProtected, type SessionRules } from '../state/sessions.ts';
-import { attempt, mayBegin, type TickContext } from '../state/tick-context.ts';
 
 /** The ends of machines that AWS announces by events. Nothing in the cluster or in the group shows them yet. */
 
@@ -22,8 +21,11 @@ const MEANINGS = {
 
 export const ANNOUNCEMENT_KINDS = Object.keys(MEANINGS) as readonly Announcement['kind'][];
 
-/** `cluster`, with `announced` set on each node that it returns and that an announcement is about. */
-export function withAnnouncements(cluster: Cluster, announcements: readonly Announcement[], now: EpochMs): Cluster {
+/** Returns a function that sets `announced` on a node that an announcement is about. */
+export function announcementMarker(
+  announcements: readonly Announcement[],
+  now: EpochMs,
+): (node: ObservedNode) => ObservedNode {
   const urgency = ({ kind }: Announcement) => ANNOUNCEMENT_KINDS.indexOf(kind);
   const open = announcements.filter((one) => !isExpired(one, now));
   const urgentLast = open.sort((a, b) => urgency(b) - urgency(a) || a.at - b.at);
@@ -31,7 +33,7 @@ export function withAnnouncements(cluster: Cluster, announcements: readonly Anno
     open.flatMap(({ kind, instance }) => (kind === 'terminating' || kind === 'stopping' ? [instance] : [])),
   );
   const byInstance = new Map(urgentLast.map((one) => [one.instance, one]));
-  const marked = (node: ObservedNode): ObservedNode => {
+  return (node) => {
     const announcement = byInstance.get(instanceOf(node) ?? '');
     if (announcement === undefined || isOfEarlierLife(announcement, node)) return node;
     const { kind, text } = MEANINGS[announcement.kind];
@@ -47,18 +49,6 @@ export function withAnnouncements(cluster: Cluster, announcements: readonly Anno
         ...(isOver && { isOver }),
       },
     };
-  };
-  return {
-    ...cluster,
-    snapshot: async () => {
-      const snapshot = await cluster.snapshot();
-      return { ...snapshot, nodes: snapshot.nodes.map(marked) };
-    },
-    readNode: async (name) => {
-      const node = await cluster.readNode(name);
-      return node && marked(node);
-    },
-    patchNode: async (node, patch) => marked(await cluster.patchNode(node, patch)),
   };
 }
 
@@ -102,18 +92,8 @@ export function planWarnings({ spec, group }: PoolState, { nodes }: GroupNodes):
   return { planned: untold.map((node) => ({ kind: 'warn', node })), findings };
 }
 
-function unwarnedOn({ servers }: PoolNode, rules: SessionRules) {
+export function unwarnedOn({ servers }: PoolNode, rules: SessionRules): ObservedGameServer[] {
   return servers.filter((server) => isProtected(server, rules) && !server.warned);
-}
-
-export async function warnSessions(context: TickContext, node: PoolNode): Promise<void> {
-  const what = node.node.announced?.what ?? '';
-  for (const server of unwarnedOn(node, context.spec)) {
-    if (!mayBegin(context, 'warnGameServer')) return;
-    const { namespace, name } = server;
-    const { ok } = await attempt(context, 'warnGameServer', name, () => context.cluster.warnGameServer(server, what));
-    if (ok) context.actions.push({ kind: 'session-warned', namespace, name, what });
-  }
 }
 
 /** The instances whose events are worth a tick. AWS also sends events about machines that the scaler itself ends. */

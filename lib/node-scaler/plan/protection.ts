@@ -1,12 +1,10 @@
 import { canonicalJson } from '../../hash.ts';
-import { NOTHING, type PartialPlan, type PlannedAction } from '../state/actions.ts';
-import { hasLasted } from '../state/annotations.ts';
+import { NOTHING, type PartialPlan } from '../state/actions.ts';
 import { instanceOf } from '../state/membership.ts';
 import { type GroupNodes, isAnnounced, lifeOf, liveMachines, nodesOf } from '../state/node-pool.ts';
 import type { Group, Ledger, PoolState } from '../state/observation.ts';
 import { type SessionRules, sessionsOn } from '../state/sessions.ts';
-import { attempt, mayBegin, remember, type TickContext } from '../state/tick-context.ts';
-import { crowdedMachines, mayRebalance, scalingGroupsOf, surplusOf, withoutMachines } from '../state/zones.ts';
+import { crowdedMachines, mayRebalance, scalingGroupsOf, surplusOf } from '../state/zones.ts';
 
 /**
  * Scale-in protection keeps Auto Scaling from ending a machine to balance its zones. The scaler protects
@@ -14,8 +12,6 @@ import { crowdedMachines, mayRebalance, scalingGroupsOf, surplusOf, withoutMachi
  * - all machines of a group whose zones its own removals leave uneven, since a session may begin on any of them;
  * - the machines with sessions while a group may rebalance for another reason, and always with `protectFromScaleIn: true`.
  */
-
-type Protect = Extract<PlannedAction, { kind: 'protect' }>;
 
 /** Sets the protection that is missing, and ends the scaler's own where it is no longer needed. */
 export function planProtection(poolState: PoolState, pool: GroupNodes, target: number): PartialPlan {
@@ -86,7 +82,7 @@ function isUneven(group: Group, ledger: Ledger, { nodes }: GroupNodes): boolean 
   return crowdedMachines(group, new Set([...intendedEnds(ledger), ...draining])).length > 0;
 }
 
-function intendedEnds({ pendingDeletions }: Ledger): string[] {
+export function intendedEnds({ pendingDeletions }: Ledger): string[] {
   return pendingDeletions.flatMap(({ instance }) => instance ?? []);
 }
 
@@ -94,7 +90,7 @@ function intendedEnds({ pendingDeletions }: Ledger): string[] {
  * A group that has too many machines needs as many to end. It gets those without a session that matter least, and none
  * that the pool needs for `target`.
  */
-function allButSurplus(group: Group, busy: ReadonlySet<string>, pool: GroupNodes, target: number): string[] {
+export function allButSurplus(group: Group, busy: ReadonlySet<string>, pool: GroupNodes, target: number): string[] {
   const { nodes } = pool;
   const live = liveMachines(group);
   const surplus = surplusOf(group);
@@ -117,93 +113,6 @@ export function watchesForUpdate({ spec, ledger }: PoolState): boolean {
   return spec.provider === 'eks' && ledger.unbalanced === true;
 }
 
-/**
- * Protects the other machines of the group if the end of `instance` leaves its zones uneven. False if they are not all
- * protected: the machine must then stay for now.
- */
-export async function protectBeforeEnd(context: TickContext, node: string, instance = ''): Promise<boolean> {
-  const planned = scalingGroupsOf(context.group).find((one) => one.zones && liveMachines(one).includes(instance));
-  if (planned === undefined || context.spec.protectFromScaleIn === false) return true;
-  const ended = context.actions.flatMap((one) => (one.kind === 'machine-ended' && one.instance) || []);
-  const group = withoutMachines(planned, new Set([...ended, instance]));
-  const crowded = crowdedMachines(group, new Set(intendedEnds(context.ledger)));
-  if (crowded.length === 0) return true;
-  const hold = (what: string, overdue: boolean) => {
-    context.waits.set(node, {
-      what: `terminating it would make Auto Scaling rebalance the zones, and ${what}`,
-      overdue,
-    });
-    return false;
-  };
-  const isProtected = protectedNow(context, group);
-  const isInService = (one: string) => group.instances.get(one) === 'InService';
-  const starting = crowded.filter((one) => !isInService(one) && !isProtected.has(one));
-  if (starting.length > 0) {
-    const stuck = starting.find((one) => isStuck(context, one));
-    return hold(`machine ${stuck ?? starting[0]} cannot be protected until it is in service`, stuck !== undefined);
-  }
-  const busy = new Set(context.pool.nodes.flatMap((one) => (sessionsOn(one) > 0 && one.instance) || []));
-  // After an order of this tick, the group no longer has the surplus that the plan saw.
-  const hasGrown = context.actions.some(({ kind }) => kind === 'increased');
-  const staying = hasGrown ? liveMachines(group) : allButSurplus(group, busy, context.pool, 0);
-  const add = staying.filter((one) => isInService(one) && !isProtected.has(one));
-  if (add.length === 0 && context.ledger.unbalanced) return true;
-  // After one failure, the other removals of the tick do not try again.
-  const failure = () => context.errors.find(({ operation }) => operation === 'protect');
-  if (failure() === undefined && (await addProtection(context, add, true))) return true;
-  const message = failure()?.message;
-  return message !== undefined && hold(`the other machines could not be protected from scale-in: ${message}`, true);
-}
-
-/** True if a machine that is still starting has been known for `joinSeconds`, by its node or as one without a node. */
-function isStuck({ pool, ledger, spec, clock }: TickContext, machine: string): boolean {
-  const since =
-    pool.nodes.find(({ instance }) => instance === machine)?.node.createdAt ??
-    ledger.unjoined?.find(({ instance }) => instance === machine)?.since;
-  return since !== undefined && hasLasted(since, spec.joinSeconds, clock());
-}
-
-function protectedNow({ actions }: TickContext, group: Group): ReadonlySet<string> {
-  const now = new Set(group.protectedInstances);
-  for (const action of actions) {
-    if (action.kind === 'protected') for (const instance of action.instances) now.add(instance);
-    if (action.kind === 'unprotected') for (const instance of action.instances) now.delete(instance);
-  }
-  return now;
-}
-
-/** A machine is in the ledger before it is protected and until it no longer is, so a tick that dies leaves none behind. */
-export async function protect(context: TickContext, { add, remove, gone, unbalanced }: Protect): Promise<void> {
-  // An earlier action of this tick has changed the zones, so the plan is out of date. The next tick makes a new one.
-  if (context.actions.some(({ kind }) => kind === 'machine-ended' || kind === 'protected')) return;
-  if (add.length > 0 && !(await addProtection(context, add, unbalanced))) return;
-  const over = new Set([...gone, ...((await setProtection(context, 'unprotected', remove)) ? remove : [])]);
-  if ((add.length > 0 && over.size === 0) || !mayBegin(context, 'ledger')) return;
-  const kept = (context.ledger.protectedMachines ?? []).filter((instance) => !over.has(instance));
-  await remember(context, (ledger) => withProtection(ledger, kept, rulesOf(context, kept), unbalanced));
-}
-
-async function addProtection(context: TickContext, add: readonly string[], unbalanced: boolean): Promise<boolean> {
-  if (!mayBegin(context, 'protect')) return false;
-  const all = [...new Set([...(context.ledger.protectedMachines ?? []), ...add])];
-  const recorded = await remember(context, (ledger) => withProtection(ledger, all, rulesOf(context, all), unbalanced));
-  return recorded && setProtection(context, 'protected', add);
-}
-
-async function setProtection(
-  context: TickContext,
-  kind: 'protected' | 'unprotected',
-  instances: readonly string[],
-): Promise<boolean> {
-  if (instances.length === 0) return true;
-  if (!mayBegin(context, 'protect')) return false;
-  const { ok } = await attempt(context, 'protect', context.object, async () =>
-    context.provider.protect?.(instances, kind === 'protected'),
-  );
-  if (ok) context.actions.push({ kind, instances });
-  return ok;
-}
-
 /** The ledger with exactly these protected machines. */
 export function withProtection(
   { protectedMachines: _, sessionRules: __, unbalanced: ___, keptProtected = [], ...rest }: Ledger,
@@ -223,7 +132,7 @@ export function withProtection(
 }
 
 /** The machines of a group that the object has left are still judged by the rules that it had then, if they are known. */
-function rulesOf(
+export function rulesOf(
   { spec, group, ledger }: Pick<PoolState, 'spec' | 'group' | 'ledger'>,
   protectedMachines: readonly string[],
 ): SessionRules | undefined {

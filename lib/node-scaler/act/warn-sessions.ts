@@ -1,0 +1,14 @@
+import { unwarnedOn } from '../plan/announcements.ts';
+import type { PoolNode } from '../state/node-pool.ts';
+import { attempt, mayBegin, type TickContext } from '../state/tick-context.ts';
+
+/** Tells the sessions on a node that AWS is ending its machine. */
+export async function warnSessions(context: TickContext, node: PoolNode): Promise<void> {
+  const what = node.node.announced?.what ?? '';
+  for (const server of unwarnedOn(node, context.spec)) {
+    if (!mayBegin(context, 'warnGameServer')) return;
+    const { namespace, name } = server;
+    const { ok } = await attempt(context, 'warnGameServer', name, () => context.cluster.warnGameServer(server, what));
+    if (ok) context.actions.push({ kind: 'session-warned', namespace, name, what });
+  }
+}

@@ -1,11 +1,11 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { withBoundedRounds } from '../../lib/node-scaler/plan/broken-nodes.ts';
-import { offTarget } from '../../lib/node-scaler/plan/off-target.ts';
+import { offTarget } from '../../lib/node-scaler/report/off-target.ts';
 import { PROVIDERS } from '../beds/scaler-bad-days.ts';
 import { type BadDay, badDay, playBadDay } from '../models/scaler-bad-days.ts';
 import { forHistories, UNHURRIED } from '../support/for-histories.ts';
 
-vi.mock('../../lib/node-scaler/plan/off-target.ts', { spy: true });
+vi.mock('../../lib/node-scaler/report/off-target.ts', { spy: true });
 vi.mock('../../lib/node-scaler/plan/broken-nodes.ts', { spy: true });
 
 /** One failure that lasts, while a group of three machines is to get this size. */

@@ -2,15 +2,15 @@ import { SCALER } from '../../settings/settings.ts';
 import { countedNoun, listed } from '../../text.ts';
 import type { EpochMs } from '../../time.ts';
 import { extraDrainSeconds } from '../gameservernode/spec.ts';
+import { isAwakePool } from '../plan/karpenter.ts';
+import type { TickPlan } from '../plan/plan.ts';
+import { mayBeCordoned } from '../plan/scale-down.ts';
 import type { DegradedReason, Finding } from '../state/actions.ts';
 import { hasLasted, isAhead, isOnHold } from '../state/annotations.ts';
 import type { PoolMemory } from '../state/memory.ts';
 import { nodesOf, type PoolNode } from '../state/node-pool.ts';
 import type { PoolState } from '../state/observation.ts';
 import type { Wait } from '../state/tick-context.ts';
-import { isAwakePool } from './karpenter.ts';
-import type { TickPlan } from './plan.ts';
-import { mayBeCordoned } from './scale-down.ts';
 import { type SurplusMachine, surplusMachines } from './surplus-machines.ts';
 
 /**

@@ -145,7 +145,7 @@ export function checkObjects(objects: readonly TickObject[], times: CronTimes): 
       // A tick reads the ledger first, and stops existing.
       ledger: { read: unseen, write: unseen },
       provider: () => ({
-        capabilities: { readsSize: false, changesSize: false },
+        capabilities: { changesSize: false },
         validate: unseen,
         describe: unseen,
         inspect: unseen,

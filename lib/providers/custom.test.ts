@@ -86,7 +86,7 @@ it('cannot read the size or the machines of a pool with a hook', async () => {
     'game',
     specOf({ grpcHook: { address: 'hook.example:1' } }, (await hookCertificates()).ca),
   );
-  expect(provider.capabilities).toEqual({ readsSize: false, changesSize: true });
+  expect(provider.capabilities).toEqual({ changesSize: true });
   expect(await provider.describe()).toBeUndefined();
   expect(await provider.inspect()).toBeUndefined();
   expect(await provider.locate(['i-1'])).toEqual(new Map());
@@ -351,7 +351,7 @@ it('does nothing on minikube, and every call succeeds', async () => {
   if (!('spec' in read)) throw new Error('no spec');
   const provider = provide()('game', read.spec);
 
-  expect(provider.capabilities).toEqual({ readsSize: false, changesSize: false });
+  expect(provider.capabilities).toEqual({ changesSize: false });
   expect(await provider.validate()).toEqual({ problems: [], warnings: [] });
   expect([await provider.describe(), await provider.inspect()]).toEqual([undefined, undefined]);
   expect(await provider.increase({ by: 1 })).toBeUndefined();

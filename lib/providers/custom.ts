@@ -21,7 +21,7 @@ export class CustomProvider implements Provider {
    * A hook cannot be read, not even one with Size: it says how many machines there are, but not which. The ledger keeps
    * count of the ordered machines that have joined.
    */
-  readonly capabilities = { readsSize: false, changesSize: true };
+  readonly capabilities = { changesSize: true };
   readonly #context: HookContext;
   readonly #object: string;
   readonly #spec: GameServerNodeSpec;

@@ -40,7 +40,7 @@ describe('a group that the spec names itself', () => {
     expect(aws.groups.get('own')?.DesiredCapacity).toBe(3);
     expect(aws.calls[0]?.params).toMatchObject({ AutoScalingGroupNames: ['own'] });
     expect(aws.operations).not.toContain('DescribeNodegroup');
-    expect(provider.capabilities).toEqual({ readsSize: true, changesSize: true });
+    expect(provider.capabilities).toEqual({ changesSize: true });
   });
 
   it('is validated, with advice for Auto Scaling', async () => {

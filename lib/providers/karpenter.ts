@@ -14,7 +14,7 @@ export function karpenterProviders(pools: KarpenterPools): (name: string) => Pro
   const list = onlyOnce(() => pools.list().catch(withAdvice));
   return (name) => ({
     ...minikube,
-    capabilities: { readsSize: false, changesSize: true },
+    capabilities: { changesSize: true },
     async validate() {
       const message = findProblem(name, await list());
       return { problems: message === undefined ? [] : [{ path: 'spec.config.nodepool', message }], warnings: [] };

@@ -51,7 +51,7 @@ export interface PoolPlace {
 
 /** A pool whose machines belong to an Auto Scaling group. */
 export class ScalingGroupProvider implements Provider {
-  readonly capabilities = { readsSize: true, changesSize: true };
+  readonly capabilities = { changesSize: true };
   readonly #calls: AwsCalls;
   readonly #source: GroupSource;
   readonly #place: PoolPlace;

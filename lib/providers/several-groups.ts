@@ -7,7 +7,7 @@ import type { ScalingGroupProvider } from './scaling-group-provider.ts';
 
 /** A pool of several node groups. Each call goes to the group that it is about, or to all. */
 export class SeveralGroups implements Provider {
-  readonly capabilities = { readsSize: true, changesSize: true };
+  readonly capabilities = { changesSize: true };
   readonly #providers: ReadonlyMap<string, ScalingGroupProvider>;
   /** The groups as they were read last. */
   #parts: ReadonlyMap<string, Group> = new Map();

@@ -123,7 +123,7 @@ export function aPoolState(fields: Partial<PoolState> = {}): PoolState {
   return {
     object: OBJECT,
     spec: aSpec(),
-    capabilities: { readsSize: true, changesSize: true },
+    capabilities: { changesSize: true },
     snapshot: aSnapshot(),
     locations: new Map(),
     ledger: { version: 1, pendingDeletions: [] },

@@ -122,12 +122,7 @@ describe('a buffer that needs five nodes', () => {
       { active: 6, spec: { shrinkWindows: [{ ...window, cron: '0 4 * * *' }] } },
       [5, 'buffer', 'shrinkWindow'],
     ],
-    [
-      'is only shown for minikube',
-      {},
-      { state: { capabilities: { readsSize: false, changesSize: false } } },
-      [0, 'base', 'provider'],
-    ],
+    ['is only shown for minikube', {}, { state: { capabilities: { changesSize: false } } }, [0, 'base', 'provider']],
   ])('%s', (_, more, given, [replicas, source, limitedBy]) => {
     const { effective, target, buffer } = plan({ places: 20, ...more }, given);
     expect([effective.replicas, target.source, buffer?.status.limitedBy]).toEqual([replicas, source, limitedBy]);

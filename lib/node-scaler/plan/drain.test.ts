@@ -64,7 +64,7 @@ describe('removing nodes', () => {
   });
 
   it('is reported as impossible if the provider cannot end machines and a node could be removed', () => {
-    const poolState = aPoolState({ capabilities: { readsSize: false, changesSize: false } });
+    const poolState = aPoolState({ capabilities: { changesSize: false } });
     expect(removalsOf(poolState, [aDrainingNode('n1')])).toEqual({ removed: [], findings: [], beyondProvider: true });
     expect(removalsOf(poolState, [aDrainingNode('n1', 0)])).toEqual({ removed: [], findings: [] });
   });

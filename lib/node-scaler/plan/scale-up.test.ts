@@ -33,12 +33,12 @@ describe('a pool below its target', () => {
   });
 
   it('uncordons nodes first, and orders nothing if those are enough', () => {
-    const poolState = aPoolState({ capabilities: { readsSize: false, changesSize: false } });
+    const poolState = aPoolState({ capabilities: { changesSize: false } });
     expect(planUp(poolState, aPool([aPoolNode('n1'), draining]), 2)).toEqual({ planned: [uncordon], findings: [] });
   });
 
   it('reports that its provider cannot add nodes', () => {
-    const poolState = aPoolState({ capabilities: { readsSize: false, changesSize: false } });
+    const poolState = aPoolState({ capabilities: { changesSize: false } });
     const part = planUp(poolState, aPool([draining]), 2);
     expect(part).toEqual({ planned: [uncordon], findings: [], beyondProvider: true });
   });

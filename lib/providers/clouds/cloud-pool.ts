@@ -37,7 +37,7 @@ const REPORTED_MS = 15 * 60_000;
 const SMALLER_MS = 3 * 60 * 60_000;
 
 export abstract class CloudPool<Reading extends PoolReading> implements Provider {
-  readonly capabilities = { readsSize: true, changesSize: true, isAsynchronous: true };
+  readonly capabilities = { changesSize: true, isAsynchronous: true };
   protected readonly of: PoolOf;
   protected readonly name: string;
   /** Operations that may still run, and recent failures. */

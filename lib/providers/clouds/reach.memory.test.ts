@@ -187,7 +187,6 @@ describe('any other cluster', () => {
       caBundle: Buffer.from(certificate).toString('base64'),
     };
     expect(reached.provider('game', specOf({ provider: 'custom', grpcHook })).capabilities).toEqual({
-      readsSize: false,
       changesSize: true,
     });
   });

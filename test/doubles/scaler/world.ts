@@ -168,7 +168,7 @@ export class ScalerWorld {
       return seen;
     };
     return {
-      capabilities: { readsSize: this.#kind === 'eks', changesSize: this.#kind !== 'minikube' },
+      capabilities: { changesSize: this.#kind !== 'minikube' },
       validate: () => call('validate', object, () => ({ problems: [], warnings: [] })),
       describe: () => call('describe', object, look),
       inspect: () => call('inspect', object, look),

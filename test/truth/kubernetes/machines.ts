@@ -37,7 +37,7 @@ export class Machines {
 
   /** The provider as the node scaler sees it. */
   readonly provider: Provider = {
-    capabilities: { readsSize: true, changesSize: true },
+    capabilities: { changesSize: true },
     validate: async () => ({ problems: [], warnings: [] }),
     describe: async () => this.#group,
     inspect: async () => this.#group,

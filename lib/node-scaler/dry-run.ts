@@ -142,7 +142,7 @@ export function checkObjects(objects: readonly TickObject[], times: CronTimes): 
       deleteNode: unseen,
     },
     portsOf: () => ({
-      // A tick reads the ledger first, and stops existing.
+      // A tick reads the ledger first, and stops there.
       ledger: { read: unseen, write: unseen },
       provider: () => ({
         capabilities: { changesSize: false },

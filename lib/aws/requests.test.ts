@@ -32,21 +32,30 @@ const LOSSES: [string, (response: ServerResponse) => void][] = [
   ],
 ];
 
+function listTables(endpoint: string, maxAttempts: number) {
+  const config = {
+    endpoint,
+    maxAttempts,
+    region: 'us-east-1',
+    credentials: { accessKeyId: 'a', secretAccessKey: 'b' },
+  };
+  const client = limitedClient(DynamoDBClient, config, { ...requestHandler, requestTimeout: 300 });
+  return client.send(new ListTablesCommand({}));
+}
+
 describe('a request', () => {
   it.each(LOSSES)('is sent again after %s', async (_what, lose) => {
     const seen = await serverThat(lose);
-    const config = {
-      endpoint: seen.endpoint,
-      region: 'us-east-1',
-      credentials: { accessKeyId: 'a', secretAccessKey: 'b' },
-    };
-    const client = limitedClient(
-      DynamoDBClient,
-      { ...config, maxAttempts: 20 },
-      { ...requestHandler, requestTimeout: 300 },
-    );
-    await client.send(new ListTablesCommand({}));
+    await listTables(seen.endpoint, 20);
     expect(seen.requests).toBeGreaterThan(1);
+  });
+
+  it.each(LOSSES.slice(0, 2))('names the service when it fails after %s', async (_what, lose) => {
+    const { endpoint } = await serverThat(lose);
+    await expect(listTables(endpoint, 1)).rejects.toMatchObject({
+      name: 'TimeoutError',
+      message: expect.stringContaining('DynamoDB'),
+    });
   });
 
   it.each(['report', 'tasksOf'] as const)('of %s ends with its signal', async (call) => {

@@ -22,15 +22,15 @@ export const queueRequestHandler = { ...requestHandler, connectionTimeout: 3_000
 
 interface SdkClient {
   readonly middlewareStack: object;
-  readonly config: { readonly credentials: CredentialsProvider };
+  readonly config: { readonly credentials: CredentialsProvider; readonly serviceId: string };
 }
 
 type Handler = (args: object) => Promise<{ readonly response: unknown }>;
 
 /**
  * Makes a client of the SDK whose requests have the time-outs of `limits`, up to their last byte. The SDK's own end with
- * the headers of the answer, so the body gets as long again. A request that times out is sent again. The client
- * renews credentials that AWS rejects.
+ * the headers of the answer, so the body gets as long again. A request that times out is sent again, and its
+ * error names the service. The client renews credentials that AWS rejects.
  */
 export function limitedClient<Config extends object, Client extends SdkClient>(
   ClientClass: new (config: Config) => Client,
@@ -38,12 +38,15 @@ export function limitedClient<Config extends object, Client extends SdkClient>(
   limits: { readonly requestTimeout: number } = providerRequestHandler,
 ): Client {
   const client = new ClientClass({ requestHandler: limits, ...UNCACHED_FILES, ...config });
+  const { serviceId } = client.config;
   const limitBody =
     (next: Handler): Handler =>
     async (args) => {
-      const answer = await next(args);
+      const answer = await next(args).catch((error: unknown) => {
+        throw namingService(error, serviceId);
+      });
       const { body } = answer.response as { readonly body?: unknown };
-      if (body instanceof IncomingMessage && !body.complete) endAfter(body, limits.requestTimeout);
+      if (body instanceof IncomingMessage && !body.complete) endAfter(body, limits.requestTimeout, serviceId);
       return answer;
     };
   const stack = client.middlewareStack as { add(middleware: typeof limitBody, place: object): void };
@@ -57,10 +60,20 @@ export function limitedClient<Config extends object, Client extends SdkClient>(
   return client;
 }
 
-function endAfter(body: IncomingMessage, ms: number): void {
+/** The SDK's time-outs name neither the service nor its host. The error keeps its name, by which the SDK retries it. */
+function namingService(error: unknown, service: string): unknown {
+  // A DOMException is the reason of the caller's own signal, and cannot be changed.
+  if (error instanceof Error && error.name === 'TimeoutError' && !(error instanceof DOMException)) {
+    error.message = `${service} did not respond: ${error.message || 'the connection timed out'}`;
+  }
+  return error;
+}
+
+function endAfter(body: IncomingMessage, ms: number, service: string): void {
   const timer = setTimeout(() => {
     if (body.complete) return;
-    body.destroy(Object.assign(new Error(`the response did not finish within ${ms} ms`), { name: 'TimeoutError' }));
+    const error = new Error(`the response of ${service} did not finish within ${ms} ms`);
+    body.destroy(Object.assign(error, { name: 'TimeoutError' }));
   }, ms);
   timer.unref();
   body.once('close', () => clearTimeout(timer));

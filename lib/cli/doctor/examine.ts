@@ -12,9 +12,11 @@ import { agentFindings } from './agents.ts';
 import { clusterFindings } from './cluster.ts';
 import { deploymentFindings } from './deployment.ts';
 import { exerciseDeployment } from './exercise.ts';
-import { type Finding, findingsOf, IN_AWS, problem, reading, skipped, unlessMissing } from './finding.ts';
+import { type Finding, findingsOf, IN_AWS, problem, reading, skipped, unlessMissing, type Verdict } from './finding.ts';
+import { scalerLogAdvice } from './log-groups.ts';
 import { mappingFindings } from './mappings.ts';
 import { shardFindings } from './shards.ts';
+import { missingTicksAdvice } from './verdicts.ts';
 
 export interface DoctorOptions extends OverOptions {
   readonly exercise?: true;
@@ -66,9 +68,7 @@ async function examineClusters(
     named.length > 0 ? named : ((await tickedClusters(run).catch(unlessMissing)) ?? []),
   );
   if ('unread' in clusters || clusters.value.length === 0) {
-    const none = 'no tick has run for any cluster';
-    const mend = 'wait a minute after cdk deploy, or specify a cluster with --cluster REGION/NAME';
-    const verdict = run.env[QUEUE_ENV.plans] ? skipped(`${none}. If you have one: ${mend}`) : problem(none, mend);
+    const verdict = 'unread' in clusters ? [] : await noTicksVerdict(run);
     add(findingsOf({ check: 'ticks', subject: prefix }, clusters, IN_AWS, () => verdict));
   } else {
     const region = await run.connection.dynamo.config.region();
@@ -79,6 +79,13 @@ async function examineClusters(
       );
     }
   }
+}
+
+async function noTicksVerdict({ env, connection }: CommandRun): Promise<Verdict> {
+  const none = 'no tick has run for any cluster';
+  const wait = 'wait a minute after deploying, or specify a cluster with --cluster REGION/NAME';
+  if (env[QUEUE_ENV.plans]) return skipped(`${none}. If you have one: ${wait}`);
+  return problem(none, `${wait}. If no tick follows, ${missingTicksAdvice(await scalerLogAdvice(env, connection))}`);
 }
 
 /** The lines of `findings`, which follow those about the subject `before`. */

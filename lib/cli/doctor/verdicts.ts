@@ -9,17 +9,17 @@ import { ok, problem, type Verdict, warning } from './finding.ts';
 
 /** What `berth doctor` makes of the stacks and of the access to a cluster; pure. */
 
-const DEPLOY = 'npx cdk deploy --all (or terraform apply)';
 const APPLY = 'berth scaler manifests | kubectl apply -f -';
 const GROUP = 'berth:node-scaler';
 
 /** `stacks` has the status by name; undefined for a stack that should exist and does not. */
 export function stackVerdicts(stacks: ReadonlyMap<string, string | undefined>): Verdict[] {
   if (stacks.size === 0) {
-    return [problem('no stack holds the tables of this prefix', `check --prefix and AWS_REGION, or run ${DEPLOY}`)];
+    return [problem('no stack holds the tables of this prefix', 'check --prefix and AWS_REGION, or deploy Berth')];
   }
   return [...stacks].map(([name, status]) => {
-    if (status === undefined) return problem(`${name} does not exist`, DEPLOY);
+    // Only the CDK app has a second stack that can be missing.
+    if (status === undefined) return problem(`${name} does not exist`, 'npx cdk deploy --all');
     const message = `${name} is ${status}`;
     if (/^(CREATE|UPDATE|IMPORT)_COMPLETE$/.test(status)) return ok(message);
     if (status.endsWith('_IN_PROGRESS')) return warning(message, 'wait until it is done, and try again');
@@ -28,17 +28,20 @@ export function stackVerdicts(stacks: ReadonlyMap<string, string | undefined>): 
   });
 }
 
-export function tickVerdict({ lastTick, problem: failure }: Remembered, now: EpochMs): Verdict {
-  if (lastTick === undefined) {
-    return problem(
-      'no tick has run',
-      `wait a minute; if no tick runs, add the cluster to "clusters" and run ${DEPLOY}`,
-    );
-  }
+/** A function that cannot reach DynamoDB records no tick, so only its log has the cause. `readLog` says how to read it. */
+export function missingTicksAdvice(readLog: string): string {
+  return `${readLog}. If DynamoDB does not respond there, the function's subnets need a route to a NAT gateway, or VPC endpoints`;
+}
+
+export function tickVerdict(
+  { lastTick, problem: failure }: Remembered,
+  now: EpochMs,
+  readLog = "see the node scaler's log",
+): Verdict {
+  const mend = `check that this prefix is deployed for this cluster, and ${missingTicksAdvice(readLog)}`;
+  if (lastTick === undefined) return problem('no tick has run', `wait a minute after deploying. Then ${mend}`);
   const age = `the last tick was ${ageText(now - lastTick)} ago`;
-  if (haveTicksStopped(lastTick, now)) {
-    return problem(age, 'check that "clusters" lists the cluster, and see the node scaler\'s logs');
-  }
+  if (haveTicksStopped(lastTick, now)) return problem(age, mend);
   if (failure === undefined) return ok(`${age}, and read the cluster`);
   return problem(`${age}, and failed: ${failure}`, 'fix the other findings, and wait a minute for the next tick');
 }
@@ -55,7 +58,7 @@ export function endpointVerdict({ cluster, isReached }: ClusterAccess): Verdict 
   if (isReached) return ok('the node scaler can reach it');
   if (!cluster.endpoint) return problem(`the cluster is ${cluster.status}, and has none`, 'wait until it is ACTIVE');
   const admit = `aws ec2 authorize-security-group-ingress --group-id ${clusterSecurityGroupId ?? 'CLUSTER_GROUP'} --protocol tcp --port 443 --source-group FUNCTION_GROUP`;
-  const inside = `set "vpc" of the deployment to subnets with a route to the private endpoint, and allow access from the function: ${admit}`;
+  const inside = `set "vpc" of the deployment (subnet_ids in Terraform) to subnets with a route to the private endpoint, and allow access from the function: ${admit}`;
   if (endpointPublicAccess === false) return problem('it is private, and no tick has succeeded', inside);
   if (publicAccessCidrs.length === 0 || publicAccessCidrs.includes('0.0.0.0/0')) {
     return ok('it is public. A function in a VPC needs a NAT, or port 443 of the private endpoint');

@@ -1,3 +1,4 @@
+import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import {
   existsSync,
@@ -50,13 +51,32 @@ afterEach(() => {
 });
 
 describe('a new module', () => {
-  test('has less than 2 MB, a template that can be sent inline, and only the schedule is not marked as generated', () => {
+  test('has less than 2 MB, a template that can be sent inline, and marks the files that an upgrade replaces', () => {
     init();
     const names = readdirSync(at()).sort();
-    expect(names).toEqual(['berth.yaml', ...GENERATED_FILES]);
+    expect(names).toEqual(['.gitignore', 'berth.yaml', ...GENERATED_FILES]);
     expect(names.filter((name) => readFileSync(at(name)).includes(GENERATED))).toEqual(GENERATED_FILES);
     expect(Buffer.concat(names.map((name) => readFileSync(at(name)))).length).toBeLessThan(2_000_000);
     expect(readFileSync(at('template.json')).length).toBeLessThan(51_200);
+  });
+
+  test('is added whole to a repository that ignores zip and JSON files', () => {
+    const git = (...words: string[]) => execFileSync('git', words, { cwd: scratch, encoding: 'utf8' });
+    git('init', '--quiet');
+    writeFileSync(join(scratch, '.gitignore'), '*.zip\n*.json\n');
+    expect(init()).not.toContain('Add the line');
+    git('add', 'berth');
+    expect(git('-C', 'berth', 'ls-files').trim().split('\n')).toEqual(readdirSync(at()).sort());
+  });
+
+  test("keeps the user's .gitignore, and names the missing line until it is there", () => {
+    mkdirSync(at());
+    writeFileSync(at('.gitignore'), 'mine');
+    expect(init()).toMatch(/^Wrote.*Add the line !node-scaler.zip/s);
+    expect(init()).toMatch(/^Upgraded.*Add the line !node-scaler.zip/s);
+    expect(read('.gitignore')).toBe('mine');
+    writeFileSync(at('.gitignore'), 'mine\n!node-scaler.zip\n');
+    expect(init()).not.toContain('Add the line');
   });
 
   test('has the built function under the key that the template names, and the manifests', () => {
@@ -155,7 +175,7 @@ describe('an upgrade', () => {
   test('writes the files that are missing, and does not tell the user to apply the example', () => {
     init();
     const expected = digests();
-    for (const name of ['berth.yaml', 'main.tf']) rmSync(at(name));
+    for (const name of ['.gitignore', 'berth.yaml', 'main.tf']) rmSync(at(name));
     expect(init()).toContain('berth.yaml was missing');
     expect(digests()).toEqual(expected);
   });

@@ -18,6 +18,8 @@ import { InitError, unwritable } from './init-error.ts';
 import { manifestIn } from './source.ts';
 
 export const MANIFESTS_FILE = 'manifests.yaml';
+export const IGNORE_FILE = '.gitignore';
+export const CODE_FILE = 'node-scaler.zip';
 
 /** No generated file comes near this size, so a larger one is not read. */
 const MOST_BYTES = 20_000_000;
@@ -30,10 +32,13 @@ export interface WrittenModule {
   readonly isUpgrade: boolean;
   /** The version of Berth that wrote that module, if it is newer than this one. */
   readonly downgradedFrom: string | undefined;
+  /** True if the folder has a .gitignore of the user's, which makes no exception for the code. */
+  readonly mayIgnoreCode: boolean;
 }
 
 /**
- * Writes the Terraform module into `directory`. It replaces only generated files, and keeps a schedule that is there.
+ * Writes the Terraform module into `directory`. It replaces only generated files, and keeps a schedule and a
+ * .gitignore that are there.
  *
  * @throws InitError if the folder has other files of those names, is another module, or cannot be written
  */
@@ -54,10 +59,13 @@ export function writeModule(directory: string, packageRoot: string, target: EksT
           `module a folder of its own, such as ${join(directory, 'berth')}, or move those files away`,
       );
     }
-    const files = present.includes(SCHEDULE_FILE) ? generated : { ...generated, [SCHEDULE_FILE]: target.schedule };
+    const editable = { [SCHEDULE_FILE]: target.schedule, [IGNORE_FILE]: exceptionsFor(Object.keys(generated)) };
+    const missing = Object.entries(editable).filter(([name]) => !present.includes(name));
+    const files = { ...generated, ...Object.fromEntries(missing) };
+    const mayIgnoreCode = present.includes(IGNORE_FILE) && !holds(join(directory, IGNORE_FILE), `!${CODE_FILE}`);
     const downgradedFrom = newerVersionIn(directory, packageRoot);
     replaceFiles(directory, files);
-    return { names: Object.keys(files), isUpgrade, downgradedFrom };
+    return { names: Object.keys(files), isUpgrade, downgradedFrom, mayIgnoreCode };
   } catch (cause) {
     throw unwritable(directory, cause);
   }
@@ -67,6 +75,11 @@ function moduleFiles(packageRoot: string): Files {
   const folder = built('terraform', packageRoot);
   const names = readdirSync(folder).filter((name) => name !== STAMP_FILE);
   return Object.fromEntries(names.sort().map((name) => [name, readFileSync(join(folder, name))]));
+}
+
+function exceptionsFor(names: readonly string[]): string {
+  const reason = '# Every clone needs these files, even if the repository ignores such names.';
+  return `${[reason, ...names.map((name) => `!${name}`)].join('\n')}\n`;
 }
 
 /** An upgrade keeps the permissions for NodePools, or Argo CD would prune them and leave a pool closed. */

@@ -2,7 +2,7 @@ import { isAbsolute, join, normalize, sep } from 'node:path';
 import { shellWord } from '../../lib/text.ts';
 import { CONTROLLER_NODES, describeDrained, type EksTarget, SCHEDULE_FILE, WAIT_FOR_DEFINITION } from './eks-files.ts';
 import { isTopicArn, notifyAdvice } from './shared-parts.ts';
-import { MANIFESTS_FILE, type WrittenModule } from './terraform-module.ts';
+import { CODE_FILE, IGNORE_FILE, MANIFESTS_FILE, type WrittenModule } from './terraform-module.ts';
 
 /** What `berth init --terraform` prints. */
 
@@ -14,6 +14,7 @@ export function moduleSteps(directory: string, written: WrittenModule, target: E
   const schedule = fileIn(directory, SCHEDULE_FILE);
   return [
     `Wrote a Terraform module into ${directory}: ${written.names.join(', ')}. Commit all of them.`,
+    ...ignoreAdvice(directory, written),
     notifyAdvice(notify, { file: 'the module block', command: 'terraform apply' }),
     '',
     `1. Edit ${schedule}. Outside of its schedule, Berth drains ${describeDrained(target)} as soon as you apply it.`,
@@ -42,6 +43,13 @@ export function moduleSteps(directory: string, written: WrittenModule, target: E
   ];
 }
 
+function ignoreAdvice(directory: string, { mayIgnoreCode }: WrittenModule): string[] {
+  if (!mayIgnoreCode) return [];
+  return [
+    `Your ${fileIn(directory, IGNORE_FILE)} stays as it is. Add the line !${CODE_FILE} to it, so that every clone has the code even if the repository ignores zip files.`,
+  ];
+}
+
 function sizeStep({ nodegroup, nodepool }: EksTarget): string[] {
   if (nodegroup === undefined) return [];
   return [
@@ -63,7 +71,8 @@ function sizeStep({ nodegroup, nodepool }: EksTarget): string[] {
   ];
 }
 
-function upgradeSteps(directory: string, { names, downgradedFrom }: WrittenModule, { nodepool }: EksTarget): string[] {
+function upgradeSteps(directory: string, written: WrittenModule, { nodepool }: EksTarget): string[] {
+  const { names, downgradedFrom } = written;
   return [
     downgradedFrom === undefined
       ? `Upgraded the Terraform module in ${directory}: ${names.join(', ')}.`
@@ -72,6 +81,7 @@ function upgradeSteps(directory: string, { names, downgradedFrom }: WrittenModul
       ? `${SCHEDULE_FILE} was missing, and is now the example. Do not apply it if you keep your schedule elsewhere.`
       : `${SCHEDULE_FILE} and your module block stay as they are, so edit them to change the cluster, the group or the alarms.`,
     ...(nodepool === undefined || names.includes(SCHEDULE_FILE) ? [] : [ADD_POOL]),
+    ...ignoreAdvice(directory, written),
     'Read CHANGELOG.md, and then run:',
     '',
     `  kubectl apply -f ${fileIn(directory, MANIFESTS_FILE)}`,
@@ -94,7 +104,7 @@ function moduleBlock(directory: string, cluster: string, notify: string | undefi
     "  # Unless the cluster's endpoint is open to all addresses, name private subnets of its VPC:",
     '  # subnet_ids = module.vpc.private_subnets',
     '',
-    '  # A second cluster in this account and region needs another prefix:',
+    '  # A second cluster in this account and region needs another prefix, here and in the commands below:',
     '  # prefix = "Berth"',
     '}',
   ];

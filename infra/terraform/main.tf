@@ -19,6 +19,12 @@ locals {
 
   foreign_subnets = [for subnet in data.aws_subnet.this : "${subnet.id} is in ${subnet.vpc_id}" if subnet.vpc_id != local.network.vpc_id]
 
+  # Not every public subnet assigns addresses. The tags tell EKS where public and internal load balancers belong.
+  public_subnets = [
+    for subnet in data.aws_subnet.this : subnet.id
+    if subnet.map_public_ip_on_launch || (can(subnet.tags["kubernetes.io/role/elb"]) && !can(subnet.tags["kubernetes.io/role/internal-elb"]))
+  ]
+
   # Terraform appends 26 characters to the name_prefix of a group.
   name_suffix = "-??????????????????????????"
   nodegroups  = var.nodegroups == null ? ["*"] : flatten([for name in var.nodegroups : [name, "${name}${local.name_suffix}"]])
@@ -52,6 +58,7 @@ data "aws_eks_cluster" "this" {
 
 resource "aws_s3_bucket" "code" {
   bucket_prefix = "berth-code-"
+  tags          = var.tags
 }
 
 resource "aws_s3_object" "code" {
@@ -81,6 +88,7 @@ resource "aws_cloudformation_stack" "this" {
   name          = var.prefix
   template_body = local.template
   capabilities  = ["CAPABILITY_NAMED_IAM"]
+  tags          = var.tags
 
   # A parameter that is not set must be null. For an empty text, the provider would send its old value again.
   parameters = {
@@ -92,6 +100,8 @@ resource "aws_cloudformation_stack" "this" {
     SubnetIds       = local.has_subnets ? join(",", var.subnet_ids) : null
     SecurityGroupId = one(aws_security_group.this[*].id)
     Nodegroups      = join(",", local.nodegroups)
+
+    PermissionsBoundary = var.permissions_boundary
   }
 
   # Lambda can take longer than the default of 30 minutes to leave a VPC.
@@ -100,18 +110,32 @@ resource "aws_cloudformation_stack" "this" {
     delete = "60m"
   }
 
-  depends_on = [data.aws_eks_cluster.this, aws_vpc_security_group_egress_rule.https, aws_security_group_rule.cluster]
+  depends_on = [
+    data.aws_eks_cluster.this,
+    aws_vpc_security_group_egress_rule.https,
+    aws_vpc_security_group_egress_rule.dns,
+    aws_security_group_rule.cluster,
+  ]
 }
 
 resource "aws_eks_access_entry" "this" {
   cluster_name      = var.cluster_name
   principal_arn     = local.role_arn
   kubernetes_groups = ["berth:node-scaler"]
+  tags              = var.tags
 }
 
 data "aws_subnet" "this" {
   count = length(var.subnet_ids)
   id    = var.subnet_ids[count.index]
+}
+
+# This only warns, because VPC endpoints also work in a public subnet.
+check "private_subnets" {
+  assert {
+    condition     = length(local.public_subnets) == 0
+    error_message = "subnet_ids lists subnets that look public: ${join(", ", local.public_subnets)}. They assign public addresses or have the tag kubernetes.io/role/elb. A function gets no public address, so without a NAT gateway or VPC endpoints Berth cannot reach AWS, and no group sleeps or wakes. List private subnets instead."
+  }
 }
 
 # Terraform passes create_before_destroy on to everything that a resource depends on. So this must not refer to the cluster,
@@ -121,6 +145,7 @@ resource "aws_security_group" "this" {
   name_prefix = "${var.prefix}-node-scaler-"
   description = "Berth: the node scaler, in the VPC of ${var.subnet_ids[0]}. Nothing connects to it."
   vpc_id      = data.aws_subnet.this[0].vpc_id
+  tags        = var.tags
 
   lifecycle {
     # The function must leave a group before that can be deleted.
@@ -138,6 +163,19 @@ resource "aws_vpc_security_group_egress_rule" "https" {
   from_port         = 443
   to_port           = 443
   cidr_ipv4         = "0.0.0.0/0"
+  tags              = var.tags
+}
+
+# Amazon's resolver needs no rule, but the DHCP options of a VPC can name other servers, also outside of it.
+resource "aws_vpc_security_group_egress_rule" "dns" {
+  count             = local.has_subnets ? 2 : 0
+  description       = "The DNS servers of the VPC"
+  security_group_id = aws_security_group.this[0].id
+  ip_protocol       = ["udp", "tcp"][count.index]
+  from_port         = 53
+  to_port           = 53
+  cidr_ipv4         = "0.0.0.0/0"
+  tags              = var.tags
 }
 
 resource "aws_security_group_rule" "cluster" {

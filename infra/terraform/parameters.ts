@@ -50,11 +50,19 @@ export const PARAMETERS = {
     Description: 'The only node groups whose machines the role can change, with * and ? as wildcards.',
     Default: '*',
   },
+  PermissionsBoundary: {
+    Type: 'String',
+    Description: 'ARN of the IAM policy that is the permissions boundary of every role in this stack.',
+    Default: '',
+    AllowedPattern: '^(arn:aws[a-z-]*:iam::([0-9]{12}|aws):policy/([!-~]+/)?[\\w+=,.@-]+)?$',
+    ConstraintDescription: 'must be the ARN of an IAM policy, such as arn:aws:iam::111122223333:policy/boundary',
+  },
 } as const;
 
 const isSet = (value: object): object => ({ 'Fn::Not': [{ 'Fn::Equals': [value, ''] }] });
 
 export const CONDITIONS = {
+  HasBoundary: isSet({ Ref: 'PermissionsBoundary' }),
   HasEmail: isSet({ Ref: 'AlarmEmail' }),
   HasTopic: isSet({ Ref: 'AlarmTopicArn' }),
   CreatesTopic: { 'Fn::And': [{ Condition: 'HasEmail' }, { 'Fn::Not': [{ Condition: 'HasTopic' }] }] },

@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { App, Stack } from 'aws-cdk-lib';
+import { App, PermissionsBoundary, Stack } from 'aws-cdk-lib';
 import * as ec2 from 'aws-cdk-lib/aws-ec2';
 import * as sns from 'aws-cdk-lib/aws-sns';
 import { expect, onTestFinished, test } from 'vitest';
@@ -11,6 +11,7 @@ import { BerthControlPlane } from '../constructs/index.ts';
 import { scalerTemplate } from './template.ts';
 
 const TOPIC = 'arn:aws:sns:eu-central-1:111122223333:pager';
+const BOUNDARY = 'arn:aws:iam::111122223333:policy/boundary';
 const PSEUDO = { 'AWS::Partition': 'aws', 'AWS::Region': 'eu-central-1', 'AWS::AccountId': '111122223333' };
 const SUBNETS = { SubnetIds: 'subnet-0a1b2c3d,subnet-4e5f6a7b', SecurityGroupId: 'sg-0a1b2c3d' };
 const WORKERS = `workers,workers-${'?'.repeat(26)}`;
@@ -49,12 +50,14 @@ function resolved({ Parameters = {}, Conditions = {}, Resources }: Json, given: 
   return Object.fromEntries(created.map(([id, { Condition: _, ...resource }]) => [id, evaluate(resource)]));
 }
 
-function constructFor({ Prefix = 'Berth', AlarmEmail, AlarmTopicArn, SubnetIds, SecurityGroupId = '' }: Values): Json {
+function constructFor(values: Values): Json {
+  const { Prefix = 'Berth', AlarmEmail, AlarmTopicArn, SubnetIds, SecurityGroupId = '' } = values;
   const outdir = mkdtempSync(join(tmpdir(), 'berth-template-'));
   onTestFinished(() => rmSync(outdir, { recursive: true }));
   const context = { ...cdkJson.context, 'aws:cdk:disable-asset-staging': true };
   const app = new App({ outdir, context, builtinCloudFormationValidation: false });
-  const stack = new Stack(app, 'Berth');
+  const boundary = values.PermissionsBoundary;
+  const stack = new Stack(app, 'Berth', boundary ? { permissionsBoundary: PermissionsBoundary.fromArn(boundary) } : {});
   const network = SubnetIds && {
     vpc: ec2.Vpc.fromVpcAttributes(stack, 'Vpc', {
       vpcId: 'vpc-0a1b2c3d',
@@ -86,7 +89,7 @@ const policyOf = (resources: Json) => propertiesOf(resources, 'AWS::IAM::Managed
 test.each<Values>([
   {},
   SUBNETS,
-  { AlarmEmail: 'ops@example.com' },
+  { AlarmEmail: 'ops@example.com', PermissionsBoundary: BOUNDARY },
   { AlarmTopicArn: TOPIC, Prefix: 'staging-2' },
   { AlarmEmail: 'ops@example.com', AlarmTopicArn: TOPIC, Prefix: 'Live', ...SUBNETS },
 ])(
@@ -102,6 +105,18 @@ test.each<Values>([
   },
   60_000,
 );
+
+test.each([
+  ['', true],
+  [BOUNDARY, true],
+  ['arn:aws:iam::aws:policy/PowerUserAccess', true],
+  ['arn:aws-us-gov:iam::111122223333:policy/teams/platform/boundary@v1.2', true],
+  ['boundary', false],
+  ['arn:aws:iam::111122223333:role/boundary', false],
+  ['arn:aws:iam::111122223333:policy/', false],
+])('the template accepts "%s" as a boundary: %s', (value, expected) => {
+  expect(new RegExp(template.Parameters.PermissionsBoundary.AllowedPattern).test(value)).toBe(expected);
+});
 
 test.each([
   [undefined, 'live', 'system', true],

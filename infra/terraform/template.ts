@@ -44,6 +44,7 @@ export function scalerTemplate(codeKey: string): ScalerTemplate {
   useFunctionParameters(template, codeKey);
   useAlarmParameters(template);
   useNodegroupsParameter(template);
+  useBoundaryParameter(template);
   return {
     Description: `Berth: the node scaler of one EKS cluster. ${GENERATED}`,
     Parameters: PARAMETERS,
@@ -118,6 +119,12 @@ function useNodegroupsParameter(template: Synthesized): void {
   const changing = Statement.find(({ Sid }) => Sid.startsWith('ChangeNodeGroups'));
   if (changing === undefined) throw new Error('the role of the node scaler has no statement ChangeNodeGroups');
   changing.Condition.StringLike = { 'aws:ResourceTag/eks:nodegroup-name': { Ref: 'Nodegroups' } };
+}
+
+function useBoundaryParameter(template: Synthesized): void {
+  for (const [, { Properties }] of ofType(template, 'AWS::IAM::Role')) {
+    Properties.PermissionsBoundary = choice('HasBoundary', { Ref: 'PermissionsBoundary' }, NO_VALUE);
+  }
 }
 
 function choice(condition: keyof typeof CONDITIONS, ifTrue: unknown, ifFalse: unknown): object {

@@ -75,3 +75,21 @@ variable "nodegroups" {
     error_message = "nodegroups must list one name in each element, without wildcards: 1 to 63 letters, digits, - and _, beginning with a letter or digit."
   }
 }
+
+variable "permissions_boundary" {
+  description = "ARN of the IAM policy that is the permissions boundary of every role of Berth."
+  type        = string
+  default     = null
+
+  validation {
+    condition     = var.permissions_boundary == null || can(regex("^arn:aws[a-z-]*:iam::([0-9]{12}|aws):policy/([!-~]+/)?[\\w+=,.@-]+$", var.permissions_boundary))
+    error_message = "permissions_boundary must be the ARN of an IAM policy, such as arn:aws:iam::111122223333:policy/boundary. For no boundary, leave it unset."
+  }
+}
+
+variable "tags" {
+  description = "Tags for the module's resources, beside the provider's default_tags. CloudFormation passes them on to the resources of the stack."
+  type        = map(string)
+  default     = {}
+  nullable    = false
+}

@@ -11,6 +11,8 @@ export const GAPS = {
   recovery: 'ministack ignores the PointInTimeRecoverySpecification of a template',
   'cluster group': 'ministack names the security group of a cluster, but does not create it',
   'function in a VPC': 'ministack ignores the VpcConfig of a template',
+  boundary: 'ministack ignores the PermissionsBoundary of a role in a template',
+  'default egress': 'ministack keeps the rule for all outbound traffic that the provider revokes from a new group',
   'smallest size': 'moto ends machines below the minimum of their group',
 } as const;
 

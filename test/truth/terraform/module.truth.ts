@@ -20,7 +20,8 @@ import { Tofu } from './tofu.ts';
 
 const PAGE = 'docs/terraform.md';
 const MINUTES = 60_000;
-const GROUP = 'workers-20261230005109356100000001';
+const GROUP = 'workers-9b52e7d04a1fc8360d7e2ab915';
+const BOUNDARY = `arn:aws:iam::${ACCOUNT}:policy/company/boundary`;
 
 const folder = temporaryFolder();
 const project = join(folder, 'project');
@@ -53,6 +54,18 @@ async function functionOf(StackName: string): Promise<string> {
   const { StackResources } = await account.call('cloudformation', 'describe_stack_resources', { StackName });
   const isFunction = ({ ResourceType }: { ResourceType: string }) => ResourceType === 'AWS::Lambda::Function';
   return StackResources.find(isFunction).PhysicalResourceId;
+}
+
+/** The permissions boundary of each role of a stack. */
+async function boundariesOf(StackName: string): Promise<unknown[]> {
+  const { StackResources } = await account.call('cloudformation', 'describe_stack_resources', { StackName });
+  const boundaries: unknown[] = [];
+  for (const { ResourceType, PhysicalResourceId: RoleName } of StackResources) {
+    if (ResourceType !== 'AWS::IAM::Role') continue;
+    const { Role } = await account.call('iam', 'get_role', { RoleName });
+    boundaries.push(Role.PermissionsBoundary?.PermissionsBoundaryArn);
+  }
+  return boundaries;
 }
 
 /** The schedule cannot do this (gap "scheduled time"). */
@@ -109,6 +122,12 @@ beforeAll(async () => {
   await account.addCluster('live', network);
   await account.addCluster('private', network, { isPrivate: true });
   await account.addCluster('old', network, { mode: 'CONFIG_MAP' });
+  const policy = { Version: '2012-10-17', Statement: [{ Effect: 'Allow', NotAction: 'iam:*', Resource: '*' }] };
+  await account.call('iam', 'create_policy', {
+    Path: '/company/',
+    PolicyName: 'boundary',
+    PolicyDocument: JSON.stringify(policy),
+  });
 }, 20 * MINUTES);
 
 afterAll(async () => {
@@ -153,6 +172,9 @@ module "private" {
   subnet_ids   = ${JSON.stringify(network.subnets).replace(',', ', ')}
   nodegroups   = ["workers"]
   alarm_email  = var.alarm_email
+
+  permissions_boundary = "${BOUNDARY}"
+  tags                 = { team = "platform" }
 }
 
 output "environment" {
@@ -198,6 +220,46 @@ output "group" {
       }),
     );
   });
+
+  it('passes the boundary to the stack', async () => {
+    const { Stacks } = await account.call('cloudformation', 'describe_stacks', { StackName: 'Private' });
+    expect(Stacks[0].Parameters).toContainEqual(
+      expect.objectContaining({ ParameterKey: 'PermissionsBoundary', ParameterValue: BOUNDARY }),
+    );
+    const boundaries = await boundariesOf('Private');
+    expect(boundaries).toHaveLength(2);
+    await expectGap('boundary', async () => expect(boundaries).toEqual([BOUNDARY, BOUNDARY]));
+  });
+
+  it('tags every resource that takes tags, apart from the zip', async () => {
+    const { resources } = JSON.parse(readFileSync(join(project, 'terraform.tfstate'), 'utf8'));
+    const untagged: string[] = [];
+    for (const { module, type, instances } of resources) {
+      const tags = instances[0]?.attributes.tags_all;
+      if (module === 'module.private' && tags !== undefined && tags?.team !== 'platform') untagged.push(type);
+    }
+    expect(untagged).toEqual(['aws_s3_object']);
+  });
+
+  it('lets the function connect to HTTPS and DNS', async () => {
+    const GroupIds = [await tofu.run('output', '-raw', 'group')];
+    const { SecurityGroups } = await account.call('ec2', 'describe_security_groups', { GroupIds });
+    const rules: Record<string, unknown>[] = SecurityGroups[0].IpPermissionsEgress;
+    const ports = rules.map(({ IpProtocol, FromPort, ToPort }) => `${IpProtocol} ${FromPort}-${ToPort}`);
+    expect(ports).toEqual(expect.arrayContaining(['tcp 443-443', 'tcp 53-53', 'udp 53-53']));
+    await expectGap('default egress', async () => expect(ports).toHaveLength(3));
+  });
+
+  it.each(['', ` --cluster ${REGION}/private`])(
+    "lets doctor%s name the log and the subnets' route before the first tick",
+    async (options) => {
+      const { eks: AWS_ENDPOINT_URL_EKS, autoScaling: AWS_ENDPOINT_URL_AUTO_SCALING } = eks.endpoints;
+      const env = { ...account.env, AWS_ENDPOINT_URL_EKS, AWS_ENDPOINT_URL_AUTO_SCALING };
+      const printed = await berth(`doctor --prefix Private${options}`, env).catch((error) => error.cause.stdout);
+      expect(printed).toMatch(/no tick has run.*\n.*aws logs .*NodeScalerLogs.*NAT gateway, or VPC endpoints/);
+      expect(printed).not.toMatch(/ cdk\b/i);
+    },
+  );
 
   it('deploys a function that puts the group to sleep, and outputs what the commands need', async () => {
     const schedule = parse(readFileSync(inModule('berth.yaml'), 'utf8'));
@@ -283,7 +345,7 @@ describe('a plan', { timeout: 15 * MINUTES }, () => {
 
   async function expectErrors(cases: readonly (readonly [object, string])[]): Promise<void> {
     await tofu.configure(blocksOf(cases.map(([variables]) => variables)));
-    const errors = await tofu.errors();
+    const errors = await tofu.diagnostics('error');
     const missing = cases.filter(([, text]) => !errors.some((error) => error.includes(text)));
     expect([missing, errors.length], errors.join('\n')).toEqual([[], cases.length]);
   }
@@ -304,6 +366,8 @@ describe('a plan', { timeout: 15 * MINUTES }, () => {
       [{ subnet_ids: ['subnet-0a', 'subnet-0a'] }, 'each only once'],
       [{ nodegroups: [] }, 'nodegroups must list 1 to 20'],
       [{ nodegroups: ['workers-*'] }, 'without wildcards'],
+      [{ permissions_boundary: 'boundary' }, 'permissions_boundary must be the ARN of an IAM policy'],
+      [{ permissions_boundary: `arn:aws:iam::${ACCOUNT}:role/boundary` }, 'permissions_boundary must be the ARN'],
     ]);
   });
 
@@ -321,6 +385,27 @@ describe('a plan', { timeout: 15 * MINUTES }, () => {
     ]);
   });
 
+  it('warns of public subnets, and of no others', async () => {
+    const addSubnet = async (CidrBlock: string, ...roles: string[]): Promise<string> => {
+      const { SubnetId } = (await account.call('ec2', 'create_subnet', { VpcId: network.vpc, CidrBlock })).Subnet;
+      for (const role of roles) {
+        const Tags = [{ Key: `kubernetes.io/role/${role}`, Value: '1' }];
+        await account.call('ec2', 'create_tags', { Resources: [SubnetId], Tags });
+      }
+      return SubnetId;
+    };
+    const assigning = await addSubnet('10.0.2.0/24');
+    await account.call('ec2', 'modify_subnet_attribute', { SubnetId: assigning, MapPublicIpOnLaunch: { Value: true } });
+    const tagged = await addSubnet('10.0.3.0/24', 'elb');
+    const internal = await addSubnet('10.0.4.0/24', 'elb', 'internal-elb');
+    await tofu.configure(
+      blocksOf([{}, { subnet_ids: network.subnets }, { subnet_ids: [assigning, internal, tagged] }]),
+    );
+    expect(await tofu.diagnostics('warning')).toEqual([
+      expect.stringContaining(`look public: ${assigning}, ${tagged}.`),
+    ]);
+  });
+
   it('succeeds for a cluster that the same apply will create', async () => {
     await tofu.configure(`
       resource "terraform_data" "cluster" { triggers_replace = "new" }
@@ -335,26 +420,36 @@ describe('a plan', { timeout: 15 * MINUTES }, () => {
 });
 
 it(
-  "the guide's commands for the AWS CLI deploy, upgrade and remove the template",
+  "the guide's commands for the AWS CLI deploy, upgrade and remove one cluster's stack, and leave the other's alone",
   async () => {
     const before = await inventory();
-    const [names, create, deploy, admit, remove] = [
-      'bucket=',
-      's3 mb',
-      'cloudformation deploy',
-      'create-access-entry',
-      'delete-stack',
-    ].map((words) => blockWith(PAGE, 'sh', words));
-    const run = (...blocks: unknown[]) => runIn(project, ['sh', '-ec', [names, ...blocks].join('\n')], account.env);
+    const block = (words: string) => blockWith(PAGE, 'sh', words);
+    const terminalOf = (cluster: string, prefix: string) => {
+      const names = block('bucket=')
+        .replace('cluster=live', `cluster=${cluster}`)
+        .replace('prefix=Berth', `prefix=${prefix}`);
+      return (...steps: string[]) =>
+        runIn(project, ['sh', '-ec', [names, ...steps.map(block)].join('\n')], account.env);
+    };
+    const expectDeployed = async (clusterName: string, prefix: string) => {
+      expect(await tick(prefix)).toMatchObject({
+        clusters: [{ cluster: `${REGION}/${clusterName}`, outcome: 'done' }],
+      });
+      expect(await account.call('eks', 'list_access_entries', { clusterName })).toMatchObject({
+        accessEntries: [`arn:aws:iam::${ACCOUNT}:role/${prefix}-node-scaler-${REGION}`],
+      });
+    };
+    const first = terminalOf('live', 'Berth');
+    const second = terminalOf('private', 'Private');
     makeEarlier();
-    await run(create, deploy, admit);
+    await first('s3 mb', 'cloudformation deploy', 'create-access-entry');
+    await second('cloudformation deploy', 'create-access-entry');
     await init();
-    await run(deploy);
-    expect(await tick('Berth')).toMatchObject({ clusters: [{ outcome: 'done', objects: 1 }] });
-    expect(await account.call('eks', 'list_access_entries', { clusterName: 'live' })).toMatchObject({
-      accessEntries: [`arn:aws:iam::${ACCOUNT}:role/Berth-node-scaler-${REGION}`],
-    });
-    await run(remove);
+    await second('cloudformation deploy');
+    await expectDeployed('private', 'Private');
+    await second('delete-stack');
+    await expectDeployed('live', 'Berth');
+    await first('delete-stack', 's3 rb');
     expect(await inventory()).toEqual(before);
   },
   15 * MINUTES,

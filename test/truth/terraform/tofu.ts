@@ -62,11 +62,11 @@ export class Tofu {
     return planned.map(({ change }) => `${change.resource.addr}: ${change.action}`).sort();
   }
 
-  /** The texts of the errors of a plan. */
-  async errors(): Promise<string[]> {
+  /** The texts of the errors or warnings of a plan. */
+  async diagnostics(severity: 'error' | 'warning'): Promise<string[]> {
     const printed = await this.run('plan', '-json').catch((error) => error.cause.stdout);
     return messagesIn(printed).flatMap(({ diagnostic }) =>
-      diagnostic?.severity === 'error' ? [`${diagnostic.summary}: ${diagnostic.detail}`] : [],
+      diagnostic?.severity === severity ? [`${diagnostic.summary}: ${diagnostic.detail}`] : [],
     );
   }
 }

@@ -14,15 +14,16 @@ test('the deployed node scaler takes a group through an office day and keeps eve
   const { problems, changes, machineHours, budgets } = JSON.parse(readFileSync(json, 'utf8'));
   expect({ status, problems }).toEqual({ status: 0, problems: [] });
   expect(changes).toMatchObject([
-    { at: 'Mon 07:50', to: 10 },
-    { at: 'Mon 18:00', to: 3 },
-    { at: 'Mon 21:00', to: 0 },
+    { at: 'Mon 07:50', to: 3 },
+    { at: 'Mon 11:00', to: 10 },
+    { at: 'Mon 15:00', to: 3 },
+    { at: 'Mon 19:00', to: 0 },
   ]);
-  expect(machineHours).toMatchObject({ scheduled: 110.7, atPeak: 240 });
-  expect(machineHours.used).toBeGreaterThan(110.7);
-  expect(machineHours.used).toBeLessThan(120);
-  // The pods of web were evicted as far as their budget allows.
-  expect(budgets[0]).toEqual({ name: 'web', minAvailable: 10, fewest: 10 });
-  expect(String(printed.read())).toMatch(/^ {2}Mon {2}_{16}█+.*_$/m);
+  expect(machineHours).toMatchObject({ scheduled: 33.5, atPeak: 240 });
+  expect(machineHours.used).toBeGreaterThan(33.5 + 7 * 4);
+  expect(machineHours.used).toBeLessThan(70);
+  // Only the nodes that the builds had left were removed by day.
+  expect(budgets[0]).toEqual({ name: 'web', minAvailable: 10, fewest: 12 });
+  expect(String(printed.read())).toMatch(/^ {2}Mon {2}_{16}▃+█+▃+_+$/m);
   expect(readFileSync(report, 'utf8').match(/<svg/g)).toHaveLength(3);
 });

@@ -2,7 +2,7 @@ import { counted } from './numbers.ts';
 import { type OfficeSample, playWeek } from './office-hours/play.ts';
 import { officePage, officeParts, weekBars } from './office-hours/report.ts';
 import { officeSummaryOf } from './office-hours/summary.ts';
-import { DAY_MINUTES, PEAK, weekTime } from './office-hours/week.ts';
+import { DAY_MINUTES, DAY_NODES, PEAK, weekTime } from './office-hours/week.ts';
 import type { DemoOptions } from './options.ts';
 import { type DisplayOptions, displayOf } from './report/display.ts';
 import { partsText } from './report/parts.ts';
@@ -23,7 +23,7 @@ export async function officeHoursDemo(options: OfficeHoursDemo): Promise<0 | 1> 
     `${weekTime(minute)}: target ${target}, ${counted(machines, 'machine')}`,
   ]);
   display.step(
-    `running ${counted(days, 'day')} on a simulated EKS cluster: ${PEAK} nodes in office hours, none at night`,
+    `running ${counted(days, 'day')} on a simulated EKS cluster: ${DAY_NODES} to ${PEAK} nodes in office hours, none at night`,
   );
   const week = await playWeek({ days, signal, onSample: display.progress }).finally(display.end);
   const summary = officeSummaryOf(week, days);

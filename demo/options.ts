@@ -105,7 +105,7 @@ export function demoCommand(name: string): Command {
     .addOption(
       new Option(
         '--office-hours',
-        'show a week of the node scaler instead, without Agones: 10 nodes by day and none at night, and what that saves',
+        'show a week of the node scaler instead, without Agones: 3 to 10 nodes by day and none at night, and what that saves',
       ).conflicts(['nodes', 'tasks', 'workers', 'seed', 'badNodes', 'scaler', 'agents']),
     )
     .addOption(

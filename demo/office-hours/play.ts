@@ -7,7 +7,7 @@ import { untilStopped } from '../engine-signal.ts';
 import { sumOf } from '../numbers.ts';
 import { SCALER } from '../scaler/environment.ts';
 import { nodeCounts, type SampledNodeClass } from '../scaler/sample.ts';
-import { DAY_MINUTES, DEPLOYMENTS, NODEGROUP, OFFICE_SPEC, PEAK, timeAt, wantedAt } from './week.ts';
+import { buildsAt, DAY_MINUTES, DEPLOYMENTS, NODEGROUP, officeSpec, PEAK, timeAt, wantedAt } from './week.ts';
 
 /** While nothing moves, the demo leaves out the ticks of this many minutes: all 10,080 of a week would take too long. */
 const QUIET_MINUTES = 60;
@@ -51,7 +51,7 @@ export async function playWeek(settings: WeekSettings): Promise<PlayedWeek> {
     // So the API server of a cluster without Agones answers.
     const fault = { kind: 'reject', code: 'NotFound' } as const;
     eks.faults.add({ service: 'kubernetes', operation: 'list gameservers', times: Number.POSITIVE_INFINITY, fault });
-    eks.content.putGameServerNode({ name: 'office', spec: OFFICE_SPEC });
+    eks.content.putGameServerNode({ name: 'office', spec: officeSpec() });
     engine = await startEngine({ eks: eks.endpoints, functionClock: clock });
     const stage = { engine, eks, clock };
     const samples = await untilStopped(engine, settings.signal, (signal) => playOn(stage, { ...settings, signal }));
@@ -78,6 +78,7 @@ async function playOn(
     signal.throwIfAborted();
     clock.set(timeAt(minute));
     eks.settle();
+    deployments.apply(buildsAt(minute));
     deployments.advance(timeAt(minute));
     const event = { apiVersion: 'berth/v1', kind: 'ScalerTick', scheduledTime: isoTime(timeAt(minute)) };
     const tick = await engine.functions.get(SCALER)?.invoke(event);

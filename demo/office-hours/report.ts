@@ -7,7 +7,7 @@ import type { Line, ReportPart } from '../report/parts.ts';
 import { NODE_COLOURS } from '../scaler/report.ts';
 import type { OfficeSample } from './play.ts';
 import type { OfficeSummary } from './summary.ts';
-import { DAY_MINUTES, DEPLOYMENTS, PEAK, TIMEZONE, weekTime } from './week.ts';
+import { DAY_MINUTES, DAY_NODES, DEPLOYMENTS, PEAK, TIMEZONE, weekTime } from './week.ts';
 
 const POD_COLOURS: readonly Colour[] = ['green', 'orange', 'pink'];
 
@@ -35,7 +35,7 @@ export function officeParts(summary: OfficeSummary): ReportPart[] {
     ],
     ['Time until nodes and pods are stable', changeLines],
     [
-      'Fewest available pods in the evening',
+      'Fewest available pods while the group shrinks by day',
       budgets.map(({ name, fewest, minAvailable }) => [name, whole(fewest), `its budget asks for ${minAvailable}`]),
     ],
   ];
@@ -58,9 +58,9 @@ export function officePage(summary: OfficeSummary, samples: readonly OfficeSampl
   const { days, machineHours, budgets, problems } = summary;
   const kept = budgets.filter(({ fewest, minAvailable }) => fewest >= minAvailable).length;
   const week = { from: 0, until: days * DAY_MINUTES, step: DAY_MINUTES };
-  const evening = { from: 17.5 * 60, until: 22 * 60, step: 60 };
+  const monday = { from: 6 * 60, until: 21 * 60, step: 180 };
   return page({
-    title: `Office hours: ${PEAK} nodes by day, none at night`,
+    title: `Office hours: ${DAY_NODES} to ${PEAK} nodes by day, none at night`,
     lead: `${counted(days, 'day')} of a simulated EKS cluster without Agones, with three Deployments and their disruption budgets, and the node scaler as it is deployed.`,
     tiles: [
       [
@@ -83,10 +83,10 @@ export function officePage(summary: OfficeSummary, samples: readonly OfficeSampl
         machineChart(samples, week),
       ),
       section(
-        'Monday evening',
-        'At 18:00 the pods move to the remaining nodes, as fast as their budgets allow. At 21:00 no budget can be kept, and the last nodes are removed after evictionSeconds.',
-        nodeChart(samples, evening),
-        podChart(samples, evening),
+        'Monday',
+        'From 11:00 to 15:00, builds need seven more nodes. At 19:00 no budget can be kept, and the last nodes are removed after evictionSeconds.',
+        nodeChart(samples, monday),
+        podChart(samples, monday),
       ),
     ],
     parts: officeParts(summary),

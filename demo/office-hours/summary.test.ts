@@ -13,7 +13,7 @@ const morning = [sample(0, 0, 0), sample(480, 10, 0), sample(486, 10, 10)];
 it('counts each machine until the next sample', () => {
   const samples = [...morning, sample(1080, 3, 10, 10), sample(1086, 3, 3)];
   expect(officeSummaryOf({ samples, violations: [] }, 1)).toMatchObject({
-    machineHours: { used: 117.7, scheduled: 118, atPeak: 240 },
+    machineHours: { used: 117.7, scheduled: 48, atPeak: 240 },
     changes: [{ minutes: 6 }, { minutes: 6 }],
     exitStatus: 0,
   });

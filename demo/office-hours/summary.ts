@@ -1,6 +1,6 @@
 import { largest, sumOf } from '../numbers.ts';
 import { isAtRest, type OfficeSample, type PlayedWeek } from './play.ts';
-import { DAY_MINUTES, DEPLOYMENTS, PEAK, weekTime } from './week.ts';
+import { DAY_MINUTES, DAY_NODES, DEPLOYMENTS, PEAK, weekTime } from './week.ts';
 
 /** A change of the target that takes longer than this is a problem. */
 const MOST_MINUTES = 45;
@@ -43,7 +43,7 @@ export function officeSummaryOf({ samples, violations }: PlayedWeek, days: numbe
   ];
   const machineHours = {
     used: hours(({ machines }) => machines),
-    scheduled: hours(({ target }) => target),
+    scheduled: hours(({ target }) => Math.min(target, DAY_NODES)),
     atPeak: hours(() => PEAK),
   };
   return { days, ticks: samples.length, machineHours, changes, budgets, problems, exitStatus: problems.length ? 1 : 0 };

@@ -1,5 +1,8 @@
+import { readFileSync } from 'node:fs';
+import { parse } from 'yaml';
+import { fromPackageRoot } from '../../lib/installation/root.ts';
 import type { EpochMs } from '../../lib/time.ts';
-import type { Deployment } from '../../sim/eks/deployments.ts';
+import type { Deployment, Workload } from '../../sim/eks/deployments.ts';
 
 /** A week of a cluster that has no Agones, and only one node group. Minutes count from Monday, 00:00 in Berlin. */
 
@@ -7,33 +10,30 @@ export const TIMEZONE = 'Europe/Berlin';
 export const NODEGROUP = 'workers';
 export const DAY_MINUTES = 1_440;
 export const PEAK = 10;
-const EVENING_NODES = 3;
+export const DAY_NODES = 3;
 const MONDAY = Date.parse('2026-01-12T00:00:00+01:00');
 
-export const DEPLOYMENTS: readonly Deployment[] = [
-  { name: 'web', replicas: 12, minAvailable: 10, graceSeconds: 30 },
+export const DEPLOYMENTS: readonly (Deployment & Workload)[] = [
+  { name: 'web', replicas: 12, minAvailable: 10, graceSeconds: 30, requests: { cpu: '900m' } },
   { name: 'jobs', replicas: 6, minAvailable: 4, graceSeconds: 120 },
   { name: 'dns', replicas: 2, minAvailable: 1, graceSeconds: 30 },
 ];
 
-/** The spec of its GameServerNode. */
-export const OFFICE_SPEC = {
-  replicas: 0,
-  provider: 'eks',
-  config: { nodegroup: NODEGROUP },
-  sessions: 'none',
-  ignoreBudgetsAtZero: true,
-  schedules: [
-    { name: 'day', cron: '0 8 * * MON-FRI', durationMinutes: 600, replicas: PEAK, leadSeconds: 600 },
-    { name: 'evening', cron: '0 18 * * MON-FRI', durationMinutes: 180, replicas: EVENING_NODES },
-  ].map((schedule) => ({ ...schedule, timezone: TIMEZONE })),
-};
+/** The spec of its GameServerNode, which is that of `berth scaler manifests --example office-hours`. */
+export function officeSpec(): Record<string, unknown> {
+  return parse(readFileSync(fromPackageRoot('deploy/kubernetes/examples/office-hours.yaml'), 'utf8')).spec;
+}
 
-/** The nodes that the spec asks for. It is stated here and not computed by Berth's code, so that the demo can check it. */
+/** The load around noon, for which the group grows. Each pod needs a node of its own. */
+export function buildsAt(minute: number): Workload {
+  return { name: 'builds', replicas: Math.max(0, wantedAt(minute) - DAY_NODES), requests: { cpu: '3500m' } };
+}
+
+/** The nodes that the schedule and the pods ask for. It is stated here and not computed by Berth's code, so that the demo can check it. */
 export function wantedAt(minute: number): number {
   const hour = (minute % DAY_MINUTES) / 60;
-  if (minute % (7 * DAY_MINUTES) >= 5 * DAY_MINUTES || hour < 7 + 50 / 60 || hour >= 21) return 0;
-  return hour < 18 ? PEAK : EVENING_NODES;
+  if (minute % (7 * DAY_MINUTES) >= 5 * DAY_MINUTES || hour < 7 + 50 / 60 || hour >= 19) return 0;
+  return hour >= 11 && hour < 15 ? PEAK : DAY_NODES;
 }
 
 export function timeAt(minute: number): EpochMs {

@@ -14,9 +14,10 @@ const PAST_STEP_MS = 5_000;
 /** Milliseconds between updates, so that watches see changes even without other requests. */
 const SETTLE_MS = 1_000;
 
+/** They have no disruption budgets, for which somebody who tries `berth scaler sleep` would wait ten minutes. */
 const DEPLOYMENTS = [
-  { name: 'web', replicas: 3, minAvailable: 2, graceSeconds: 30 },
-  { name: 'reports', replicas: 1, minAvailable: 1, graceSeconds: 60 },
+  { name: 'web', replicas: 3, graceSeconds: 10 },
+  { name: 'reports', replicas: 1, graceSeconds: 10 },
 ];
 
 const WITH_GAMES = {

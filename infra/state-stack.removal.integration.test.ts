@@ -54,8 +54,8 @@ test('the commands of "Remove Berth" delete everything that the stacks of any de
   const kept = DEPLOYMENTS.flatMap((deployment) => Object.values(synthesized(deployment)))
     .flatMap(({ Resources }) => Object.values(Resources))
     .filter(({ DeletionPolicy }) => DeletionPolicy?.startsWith('Retain'));
-  const sections = readFileSync(fromProjectRoot('docs/deploy.md'), 'utf8').split('\n## ');
-  const section = sections.find((text) => text.startsWith('Remove Berth')) ?? '';
+  const sections = readFileSync(fromProjectRoot('docs/remove.md'), 'utf8').split(/\n#+ /);
+  const section = sections.find((text) => text.startsWith('With the CDK\n')) ?? '';
   const script = [...section.matchAll(/```sh\n(.*?)```/gs)].map(([, commands]) => commands).join('\n');
   const run = execFileSync('sh', ['-c', `${STAND_INS}\n${script}`], { encoding: 'utf8' });
   expect(new Set(run.trim().split('\n'))).toEqual(new Set(kept.flatMap(removalOf)));

@@ -1,8 +1,4 @@
-import { execFile } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { promisify } from 'node:util';
+import { readFileSync } from 'node:fs';
 import { App, Stack } from 'aws-cdk-lib';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { parse } from 'yaml';
@@ -141,15 +137,6 @@ function berth(env: Env, command: string, input = '') {
   );
 }
 
-/** Only the program as a whole has `init`. */
-async function init(command: string) {
-  const cwd = mkdtempSync(join(tmpdir(), 'berth-guide-'));
-  onTestFinished(() => rmSync(cwd, { recursive: true }));
-  const words = [fromPackageRoot('bin/berth.mjs'), ...command.split(' ').slice(1)];
-  const { stdout, stderr } = await promisify(execFile)(process.execPath, words, { cwd });
-  return { status: 0, out: stdout, err: stderr };
-}
-
 const LINES = readFileSync(fromPackageRoot(PAGE), 'utf8')
   .split('\n')
   .filter((line) => line.startsWith('berth '))
@@ -179,9 +166,7 @@ test.each([
     for (const line of LINES) {
       let input = '';
       for (const command of line.split(' | ')) {
-        const { status, out, err } = await (command.startsWith('berth init')
-          ? init(command)
-          : berth(env, command, input));
+        const { status, out, err } = await berth(env, command, input);
         expect([status, `${out}${err}`], command).toEqual([0, expect.not.stringMatching(/warning:|Exception/)]);
         input = out;
       }
@@ -272,7 +257,7 @@ test('the steps of the removal leave a group awake that was asleep', async () =>
   await berth(env, 'berth scaler sleep workers');
   for (let minute = 0; minute < 20 && nodegroups.get('workers')?.group?.desired !== 0; minute++) await tick();
   expect(nodegroups.get('workers')?.group?.desired).toBe(0);
-  expect((await berth(env, blockWith(PAGE, 'sh', 'wake --all --wait --prefix').trim())).status).toBe(0);
+  expect((await berth(env, blockWith('docs/remove.md', 'sh', 'wake --all --wait --prefix').trim())).status).toBe(0);
   for (const { metadata } of store.list('gameservernodes')) store.delete('gameservernodes', metadata.name);
   for (let minute = 0; minute < 2; minute++) await tick();
   const machines = [...(nodegroups.get('workers')?.group?.instances.values() ?? [])];

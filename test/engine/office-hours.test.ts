@@ -8,7 +8,7 @@ import { admitClients, withoutAgones } from '../../local/standing-cluster.ts';
 import { startSimulatedEks } from '../../sim/eks/simulated-eks.ts';
 import { startDeployedEngine } from '../beds/deployed-engine.ts';
 import { blockWith } from '../support/code-blocks.ts';
-import { followPage, groupOfPage, settingsOfPage } from '../support/five-steps.ts';
+import { followPage, groupOfPage, OVERRIDE, settingsOfPage } from '../support/five-steps.ts';
 
 // `test/truth/office-hours` lets the override run out, and the demo's test plays a whole day.
 test('the five steps of the page, with its settings and its timetable, take a group from 0 to 10 and back', async () => {
@@ -48,7 +48,7 @@ test('the five steps of the page, with its settings and its timetable, take a gr
   expect(await page.complaints()).toEqual(
     expect.arrayContaining(['CRD', 'rights'].map((check) => expect.objectContaining({ check, mend }))),
   );
-  expect(await page.run(blockWith('docs/node-groups.md', 'sh', '--price').trim())).toMatch(/0 -> 3 .*which saves/s);
+  expect(await page.run(blockWith('docs/reference/cost.md', 'sh', '--price').trim())).toMatch(/0 -> 3 .*which saves/s);
   await page.step('manifests | kubectl');
   await pass(1);
   expect(await page.step('> office-hours.yaml')).toMatch(/0 -> 3 .*office-hours created/s);
@@ -67,7 +67,7 @@ test('the five steps of the page, with its settings and its timetable, take a gr
     .map((one) => `"${one.service}:${one.operation}"`);
   expect(actions.filter((action) => !policies.includes(action))).toEqual([]);
 
-  await page.step('berth doctor');
+  await page.run(OVERRIDE);
   await pass(6);
   expect([size(), placed()]).toEqual([[10, 10], 4]);
 

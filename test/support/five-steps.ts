@@ -5,13 +5,16 @@ import { blockWith } from './code-blocks.ts';
 import { berthCommand } from './command.ts';
 import { Kubectl } from './kubectl.ts';
 
-const PAGE = 'docs/reference/eks.md';
+const PAGE = 'docs/node-groups.md';
+
+/** The override with which the page's last step tests the permission to order machines. */
+export const OVERRIDE = 'berth scaler override office-hours --replicas 10 --for 30m --prefix Berth';
 
 /** The settings of the page's first step, for a cluster in `region`. */
 export const settingsOfPage = (region: string) =>
   JSON.parse(blockWith(PAGE, 'json', 'accessEntries').replace('eu-central-1', region));
 
-/** The node group as the page's third step leaves it. No simulator takes that command itself. */
+/** The node group as the page's prerequisites leave it. No simulator takes that command itself. */
 export function groupOfPage() {
   const line = blockWith(PAGE, 'sh', 'update-nodegroup-config');
   const [, name = '', min, max] = /--nodegroup-name (\S+) .*minSize=(\d+),maxSize=(\d+)/.exec(line) ?? [];
@@ -69,5 +72,5 @@ export function followPage({ folder, kubeconfig, env, now, more = [] }: Reader) 
     expect(out, err).not.toBe('');
     return JSON.parse(out).findings.filter(({ mend }: { mend?: string }) => mend !== undefined);
   }
-  return { kubectl, berth, run, step, linesWith, complaints };
+  return { kubectl, berth, run, step, complaints };
 }

@@ -11,7 +11,7 @@ import { dynamoClient } from '../../../lib/store/dynamo.ts';
 import { scalerStore } from '../../../lib/store/scaler-store.ts';
 import type { EpochMs } from '../../../lib/time.ts';
 import { kubeconfigText } from '../../../sim/kubernetes/kubeconfig.ts';
-import { followPage, groupOfPage, settingsOfPage } from '../../support/five-steps.ts';
+import { followPage, groupOfPage, OVERRIDE, settingsOfPage } from '../../support/five-steps.ts';
 import { clientOf } from '../kubernetes/client.ts';
 import { MERGE, NODES, node, PODS, patch, pod, post } from '../kubernetes/objects.ts';
 import { scalerApi } from '../kubernetes/real-pool.ts';
@@ -92,7 +92,7 @@ test('the five steps of the page take a group from 0 to 10 and back, without Ago
   const complaints = (await page.complaints()).filter(({ check }) => !['stacks', 'access entry'].includes(check));
   expect([await size(), complaints]).toEqual([[0, 0], []]);
 
-  for (const line of page.linesWith('berth doctor').slice(1)) await page.run(line);
+  await page.run(OVERRIDE);
   await pass(3);
   expect(await size()).toEqual([10, 10]);
 

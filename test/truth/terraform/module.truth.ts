@@ -423,7 +423,7 @@ it(
   "the guide's commands for the AWS CLI deploy, upgrade and remove one cluster's stack, and leave the other's alone",
   async () => {
     const before = await inventory();
-    const block = (words: string) => blockWith(PAGE, 'sh', words);
+    const block = (words: string) => blockWith(/delete-|s3 rb/.test(words) ? 'docs/remove.md' : PAGE, 'sh', words);
     const terminalOf = (cluster: string, prefix: string) => {
       const names = block('bucket=')
         .replace('cluster=live', `cluster=${cluster}`)

@@ -137,5 +137,5 @@ it('wakes a group whose schedule skips every date, and puts it to sleep', async 
     status: 0,
     out: expect.stringMatching(/at least 1 node until .* It has 1 ready node/),
   });
-  expect((await berth('scaler sleep --all')).out).toContain('asks for 0 nodes until 2090-01-01T08:00:00.000Z');
+  expect((await berth('scaler sleep --all')).out).toContain('sleeps until Sun 2090-01-01 08:00 +00:00 UTC');
 });

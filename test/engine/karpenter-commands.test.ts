@@ -112,7 +112,7 @@ test('wake names a controller that is down, unless it wakes all', async () => {
   const advice = /controller has no ready pod.*berth scaler wake --all/;
   expect(await berth('scaler wake apps')).toMatchObject({ status: 0, out: expect.stringMatching(advice) });
   expect(await say('scaler wake --all')).toMatch(
-    /^apps: override manual asks for the NodePool to be awake until \S+\n$/,
+    /^apps: override manual asks for the NodePool to be awake until \w{3} \d{4}-.+\n$/,
   );
   expect(await berth('scaler wake apps --timeout 10s')).toMatchObject({
     status: 3,

@@ -58,7 +58,9 @@ async function runChanges(
   options: OverOptions,
   work: (cluster: OpenCluster) => Promise<GroupChange[]>,
 ): Promise<ExitStatus> {
-  const { cluster, changes } = await inCluster(run, options, work);
+  const { cluster, changes } = await inCluster(run, options, (open) =>
+    work({ ...open, words: { ...open.words, isForPeople: !options.json } }),
+  );
   const lines = changes.map(({ name, message }) => lineOf(`${name}: ${message}`));
   if (options.context !== undefined) lines.push(lineOf(`in cluster ${cluster}, using context ${options.context}`));
   run.print({ cluster, changes }, () => lines.join('\n') || `no ${wordsOf(cluster).group}`);

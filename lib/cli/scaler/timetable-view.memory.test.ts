@@ -68,7 +68,7 @@ describe('the timetable of a pool', () => {
 
   it('says until when it reaches if that is less than was asked for', () => {
     const [head, , bar] = linesOf([schedule({ cron: '*/2 * * * *', durationMinutes: 1, leadSeconds: 0 })], 7, 50);
-    expect(head).toMatch(/^game: .*until 2026-03-27T13:\d\d:00.000Z; truncated/);
+    expect(head).toMatch(/^game: .*until Fri 2026-03-27 13:\d\d \+00:00 UTC; truncated/);
     expect(bar).toMatch(/\?$/);
   });
 

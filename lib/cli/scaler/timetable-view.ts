@@ -46,14 +46,12 @@ function timetableText(pool: PoolTimetable): string {
     followsWork || followsPods || buffered ? ` (from the timetable only: ${raisedBy} may ask for more)` : '';
   const held = paused ? `${alone}, but paused: nothing is changed` : alone;
   if (windows === 0) return `${object}: always ${describeTarget(course.start.replicas, provider)}${held}`;
-  const span = spanText(course);
+  const span = spanText(course, pool);
   if (course.changes.length === 0) {
     return `${object}: ${targetText(course.start, provider)}, no change ${span}${held}${cappedText(course)}`;
   }
   const now = `${object}: ${targetText(course.start, provider)}, ${countedNoun(course.changes.length, 'change')} ${span}${held}`;
-  return [`${now}${cappedText(course)}`, ...barLines(course, provider), changesText(course.changes, provider)].join(
-    '\n',
-  );
+  return [`${now}${cappedText(course)}`, ...barLines(course, provider), changesText(course.changes, pool)].join('\n');
 }
 
 /** `spec.replicas: expected …`. */
@@ -66,9 +64,9 @@ function targetText({ replicas, source }: Target, provider: string | undefined):
   return source === 'base' ? target : `${target} (${source})`;
 }
 
-function spanText({ from, until, capped }: Timeline): string {
+function spanText({ from, until, capped }: Timeline, { timezone = 'UTC' }: PoolTimetable): string {
   const days = Math.round((until - from) / DAY_MS);
-  return capped ? `until ${isoTime(until)}` : `in ${countedNoun(days, 'day')}`;
+  return capped ? `until ${localTime(until, timezone)}` : `in ${countedNoun(days, 'day')}`;
 }
 
 function cappedText({ capped }: Timeline): string {
@@ -77,12 +75,12 @@ function cappedText({ capped }: Timeline): string {
     : '';
 }
 
-function changesText(changes: readonly TargetChange[], provider: string | undefined): string {
+function changesText(changes: readonly TargetChange[], { provider, timezone = 'UTC' }: PoolTimetable): string {
   const rows = changes
     .slice(0, MOST_CHANGES)
     .map(({ at, from, target, windows }) => [
       isoTime(at),
-      [...new Set(windows.map(({ timezone }) => localTime(at, timezone ?? 'UTC')))].slice(0, MOST_WINDOWS).join(', '),
+      [...new Set(windows.map((one) => localTime(at, one.timezone ?? timezone)))].slice(0, MOST_WINDOWS).join(', '),
       { number: `${describeTarget(from.replicas, provider)} -> ${describeTarget(target.replicas, provider)}` },
       windowsText(windows),
     ]);

@@ -30,7 +30,8 @@ export interface WakeOptions extends SleepOptions {
 
 /**
  * The calls that wake node groups and put them to sleep, with the caller's credentials. Both write the override
- * `manual`, so each undoes the other. `'all'` skips the groups without schedules. They throw before any change if a named
+ * `manual`, so each undoes the other, but a wake never shortens another.
+ * `'all'` skips the groups without schedules. They throw before any change if a named
  * group is unknown or has no schedules.
  */
 export interface NodeGroupCalls {

@@ -70,7 +70,7 @@ export function changeObjects(
     const object = (await reached.objects.list())?.find((one) => one.name === name);
     if (object === undefined) return { outcome: 'failed', message: 'was deleted in the meantime' };
     const { patch, ...changed } = change(object, words);
-    const did = `changed node group ${name}: ${changed.message}`;
+    const did = `changed node group ${name}: ${change(object, wordsOf(id)).message}`;
     const code = 'paused' in patch ? 'pause' : 'override';
     await telling(
       connection,

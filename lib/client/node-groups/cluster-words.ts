@@ -11,6 +11,8 @@ export interface ClusterWords {
   readonly ifDenied: string;
   /** Follows the message of an override that joins others. A file or a CDK app that lists those replaces the whole list. */
   readonly ifOthersOverride: string;
+  /** True if the messages are printed as text, with times in the schedule's zone. JSON and events have them in UTC. */
+  readonly isForPeople?: boolean;
 }
 
 const OF_KUBERNETES: ClusterWords = {

@@ -2,7 +2,7 @@ import { SCALER } from '../../settings/settings.ts';
 import type { EpochMs } from '../../time.ts';
 import type { CronTimes } from './cron-times.ts';
 import { rememberedTimes } from './remembered-times.ts';
-import type { Schedule } from './spec.ts';
+import type { Override, Schedule } from './spec.ts';
 import { boundaries, followsPods, maxReplicasAt, type Timetable, targetAt } from './target.ts';
 
 /** The sizes and times that `berth scaler wake` and `sleep` take from a timetable. */
@@ -22,6 +22,24 @@ export function awakeSize(spec: Timetable): AwakeSize {
 
 export function asleepSize(spec: Timetable): number {
   return Math.min(spec.replicas, ...sizingSchedules(spec).map((one) => one.replicas));
+}
+
+/**
+ * Joins a wake with the `earlier` override of its name, so that it takes away neither time nor nodes. Undefined: that one is
+ * smaller, or is a sleep, and the wake replaces it.
+ */
+export function joinWake(wake: Override, earlier: Override, spec: Timetable): Override | undefined {
+  const { replicas } = earlier;
+  const isSleep = !earlier.floor && replicas <= asleepSize(spec);
+  if (isSleep || replicas < wake.replicas || earlier.start > wake.end) return undefined;
+  const joined = { name: wake.name, replicas, start: wake.start, end: Math.max(wake.end, earlier.end) as EpochMs };
+  // As a floor, it would lose against an exact override that it now overrules.
+  const hasRival = spec.overrides.some(
+    (one) => one !== earlier && !one.floor && one.end > wake.start && one.start < joined.end,
+  );
+  if (!earlier.floor && hasRival) return joined;
+  const maxReplicas = Math.max(wake.maxReplicas ?? 0, earlier.maxReplicas ?? 0);
+  return { ...joined, floor: true, ...(maxReplicas > replicas && { maxReplicas }) };
 }
 
 /** A suspended schedule may be a large one for a past event. It counts only if there is no other. */

@@ -3,7 +3,7 @@ import { checkObjects } from '../../../node-scaler/dry-run.ts';
 import { withKarpenterTargets } from '../../../node-scaler/gameservernode/pool-targets.ts';
 import { readSpec } from '../../../node-scaler/gameservernode/spec.ts';
 import { misreadZones, specWarnings } from '../../../node-scaler/gameservernode/spec-warnings.ts';
-import { followsPods } from '../../../node-scaler/gameservernode/target.ts';
+import { followsPods, timezoneOf } from '../../../node-scaler/gameservernode/target.ts';
 import { type Timeline, timelineOf } from '../../../node-scaler/gameservernode/timeline.ts';
 import type { TickObject } from '../../../node-scaler/report/accept.ts';
 import type { Problem } from '../../../schema.ts';
@@ -44,6 +44,8 @@ export interface PoolTimetable {
   readonly followsWork?: true;
   /** How many schedules and overrides it has, past ones included. Without any, the target never changes. */
   readonly windows?: number;
+  /** The zone in which the times of overrides are printed. */
+  readonly timezone?: string;
 }
 
 interface TimetableRequest {
@@ -95,6 +97,7 @@ export async function timetablesOf(
       followsPods: [...spec.schedules, ...spec.overrides.filter(({ end }) => end > now)].some(followsPods) || undefined,
       ...(followsWork && { followsWork }),
       windows: spec.schedules.length + spec.overrides.length,
+      timezone: timezoneOf(spec),
       course,
       ...(skipped && { skipped }),
       ...(!spec.paused && (isNodePool ? { hours: poolHoursOf(course) } : { savings: savingsOf(course, price) })),
@@ -104,7 +107,13 @@ export async function timetablesOf(
 }
 
 /** A timetable for JSON, with times as ISO 8601 texts. */
-export function timetableJson({ windows: _, followsWork: _followsWork, course, ...rest }: PoolTimetable): object {
+export function timetableJson({
+  windows: _,
+  timezone: _timezone,
+  followsWork: _followsWork,
+  course,
+  ...rest
+}: PoolTimetable): object {
   if (course === undefined) return rest;
   const changes = course.changes.map(({ at, from, target, windows }) => ({
     at: isoTime(at),

@@ -60,6 +60,7 @@ it('the next change is found beyond a long range, and there is none after an end
 });
 
 it.each([
+  ['2027-12-24T00:00:00Z', 'expected a date in quotes, because Kustomize adds a time to one without'],
   ['2027-02-29', 'expected a date that exists, such as 2027-12-24, or a range such as 2027-12-27..2027-12-31'],
   ['2027-12-31..2027-12-27', 'expected the earlier date of the range first'],
 ])('rejects %s', (entry, expected) => {

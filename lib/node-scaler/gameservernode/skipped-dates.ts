@@ -33,6 +33,7 @@ export function exceptProblems(except: readonly string[], path: string): Problem
     const problem = (expected: string): Problem[] => [
       { path: `${path}[${at}]`, message: `expected ${expected}, got ${shown(entry)}` },
     ];
+    if (entry.endsWith('T00:00:00Z')) return problem('a date in quotes, because Kustomize adds a time to one without');
     const dates = entry.split('..');
     if (dates.length > 2 || !dates.every(isDate)) return problem(ENTRY);
     const { first, last } = parseDateRange(entry);

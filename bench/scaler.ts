@@ -11,6 +11,7 @@ import { synthesize } from '../local/synthesize.ts';
 import { type SimulatedEks, startSimulatedEks } from '../sim/eks/simulated-eks.ts';
 import { requestsOf } from './bed.ts';
 import { clock, count, type Measure } from './figure.ts';
+import { closing } from './scaler-closing.ts';
 import { type Crowd, crowd, poolsOf } from './scaler-crowd.ts';
 import { DRAINED, drain } from './scaler-drain.ts';
 
@@ -49,6 +50,8 @@ async function measured(assembly: string, onProgress: (step: string) => void): P
   figures.push(...(await withCrowd(LARGE, assembly, large)));
   onProgress('scaler: a drain of 500 of 5,000 nodes');
   figures.push(...(await withCrowd(DRAINED, assembly, drain)));
+  onProgress('scaler: a closing cluster with many Jobs');
+  figures.push(...(await closing()));
   const idle: number[] = [];
   for (const pools of IDLE_POOLS) {
     onProgress(`scaler: an idle tick over ${pools} pools`);

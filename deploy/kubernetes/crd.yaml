@@ -407,7 +407,7 @@ spec:
                             - rule: >-
                                 (self + '..').matches(
                                 r'^((\d{4}-((0[1-9]|1[0-2])-(0[1-9]|1\d|2[0-8])|(0[13-9]|1[0-2])-(29|30)|(0[13578]|1[02])-31)|(\d\d(0[48]|[2468][048]|[13579][26])|([02468][048]|[13579][26])00)-02-29)\.\.){1,2}$')
-                              message: expected a date that exists, such as 2027-12-24, or a range such as 2027-12-27..2027-12-31
+                              message: expected a date that exists, such as 2027-12-24, or a range such as 2027-12-27..2027-12-31. With Kustomize, put each date in quotes
                             - rule: >-
                                 size(self) != 22 || self.substring(0, 10) <= self.substring(12, 22)
                               message: expected the earlier date of the range first
@@ -690,7 +690,8 @@ spec:
                   minimum: 0
                   maximum: 31622400
                   description: >-
-                    Seconds after its cordon that a node waits for the pods of running Jobs, before they are evicted. Default 0.
+                    Seconds after its cordon that a node waits for Jobs and other pods that run once, before they are evicted.
+                    At a target of 0, it also keeps its pods that long for such work on other nodes. Default 0.
                 loadBalancerSeconds:
                   type: integer
                   minimum: 0

@@ -18,9 +18,9 @@ export interface Deployment {
 export interface Workload extends Pick<Deployment, 'name' | 'replicas'> {
   /**
    * Default ReplicaSet. Each pod of a StatefulSet has a volume, which stays in the zone of its first node. A Job needs
-   * `replicas` completions, and starts a pod that has failed again from the beginning.
+   * `replicas` completions, and starts a pod that has failed again from the beginning. So does a Workflow.
    */
-  readonly kind?: 'ReplicaSet' | 'StatefulSet' | 'Job';
+  readonly kind?: 'ReplicaSet' | 'StatefulSet' | 'Job' | 'Workflow';
   /** Default: it has no disruption budget. */
   readonly minAvailable?: number | undefined;
   /** Default 30. */
@@ -36,6 +36,8 @@ export interface Workload extends Pick<Deployment, 'name' | 'replicas'> {
   readonly runSeconds?: number;
   /** True if its pods serve a webhook that fails open, which gives the new pods of all others the label `injected`. */
   readonly isInjector?: boolean;
+  /** True if volumes are detached only while one of its pods runs, and one step after their own pod has gone. */
+  readonly isVolumeDriver?: boolean;
 }
 
 /** Keeps the pods of Deployments, StatefulSets and Jobs, as their controllers, the scheduler and the kubelets do. */
@@ -87,6 +89,8 @@ export class Deployments {
 
   /** Moves every pod one step: a new one gets its node in one call, and is ready in the next. */
   advance(now: number): void {
+    const driver = [...this.#workloads.values()].find((one) => one.isVolumeDriver);
+    if (driver !== undefined && this.available(driver) > 0) this.#attachVolumes();
     for (const workload of this.#workloads.values()) {
       for (const pod of this.#podsOf(workload)) this.#runOnNode(pod, workload, now);
       this.#scale(workload);
@@ -94,7 +98,7 @@ export class Deployments {
     for (const workload of [...this.#workloads.values()].sort((a, b) => (b.priority ?? 0) - (a.priority ?? 0))) {
       for (const pod of this.#podsOf(workload)) if (pod.spec.nodeName === undefined) this.#schedule(pod, workload, now);
     }
-    if (this.#volumeZones.size > 0) this.#attachVolumes();
+    if (driver === undefined && this.#volumeZones.size > 0) this.#attachVolumes();
   }
 
   /** The number of pods that serve requests. */
@@ -165,6 +169,7 @@ export class Deployments {
         containers: [{ name: 'main', image: 'example.com/main', resources: requests && { requests } }],
         nodeSelector,
         priority,
+        restartPolicy: kind === 'Job' || kind === 'Workflow' ? 'Never' : 'Always',
         volumes: kind === 'StatefulSet' ? [volume] : undefined,
         terminationGracePeriodSeconds: graceSeconds,
       },

@@ -58,7 +58,7 @@ export function nodePoolInput({ name, labels, taints, limits }: PoolSettings): O
 
 /**
  * Launches one machine at a time for the pods that wait, and ends the machines of deleted Nodes. It does not consolidate. It
- * works only while a pod of its controller is ready, if the cluster has any.
+ * works only while a pod of its controller and one of the cluster's DNS are ready, if the cluster has any.
  */
 export class Karpenter {
   /** The pool of each running machine, by the name of its node. */
@@ -79,10 +79,7 @@ export class Karpenter {
     const { store, content } = this.#cluster;
     const hasJoined = this.#starting.length > 0;
     for (const node of this.#starting.splice(0)) content.add('nodes', node);
-    const controllers = store
-      .list('pods')
-      .filter(({ metadata }) => metadata.labels?.['app.kubernetes.io/name'] === 'karpenter');
-    if (controllers.length > 0 && !controllers.some((pod) => isReady(pod) && !isBeingDeleted(pod))) return;
+    if (this.#isDown('app.kubernetes.io/name', 'karpenter') || this.#isDown('k8s-app', 'kube-dns')) return;
     for (const node of store.list('nodes'))
       if (isBeingDeleted(node) && this.machines.has(node.metadata.name)) this.#end(node);
     for (const pool of store.list('nodepools')) {
@@ -92,6 +89,11 @@ export class Karpenter {
       if (pool.status?.resources?.nodes !== nodes)
         store.updateStatus('nodepools', { ...pool, status: { resources: { nodes } } });
     }
+  }
+
+  #isDown(label: string, value: string): boolean {
+    const pods = this.#cluster.store.list('pods').filter(({ metadata }) => metadata.labels?.[label] === value);
+    return pods.length > 0 && !pods.some((pod) => isReady(pod) && !isBeingDeleted(pod));
   }
 
   #launchIfNeeded({ metadata: { name: pool }, spec: { template } }: KubeObject): void {
@@ -110,8 +112,8 @@ export class Karpenter {
     this.#starting.push(node);
   }
 
-  /** Its own drain waits for budgets, and ends every other pod without regard to Jobs or sessions. */
-  #end({ metadata: { name } }: KubeObject): void {
+  /** Its own drain waits for budgets and volumes, and ends every other pod without regard to Jobs or sessions. */
+  #end({ metadata: { name }, status }: KubeObject): void {
     const { store, content } = this.#cluster;
     const pods = store.list('pods').filter((pod) => pod.spec.nodeName === name && !hasFinished(pod));
     const budgeted = new Set(store.list('poddisruptionbudgets').map(({ spec }) => spec.selector.matchLabels.app));
@@ -119,6 +121,7 @@ export class Karpenter {
     // Not through `content`, so that the invariant checker sees a session that this ends.
     for (const { metadata } of pods)
       store.delete('pods', metadata.name, { namespace: metadata.namespace, gracePeriodSeconds: 0 });
+    if (status.volumesAttached?.length > 0) return;
     this.machines.delete(name);
     content.remove('nodes', name);
   }

@@ -78,13 +78,11 @@ export class KarpenterBed {
     return `${reason}: ${message}`;
   }
 
-  /** The results of each object in all ticks so far. */
   outcomes() {
-    return this.base.outcomes.flatMap((outcome) => (outcome.kind === 'done' ? outcome.objects : []));
+    return this.base.objectOutcomes();
   }
 
-  /** The reasons for which any tick would have fired an alarm. */
   alarms(): string[] {
-    return [...new Set(this.outcomes().flatMap(({ status }) => status.degraded ?? []))];
+    return this.base.alarms();
   }
 }

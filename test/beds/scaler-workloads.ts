@@ -69,6 +69,16 @@ export class WorkloadBed {
     return this.status()?.conditions.find((one) => one.type === type)?.message;
   }
 
+  /** The results of each object in all ticks so far. */
+  objectOutcomes() {
+    return this.outcomes.flatMap((outcome) => (outcome.kind === 'done' ? outcome.objects : []));
+  }
+
+  /** The reasons for which any tick would have fired an alarm. */
+  alarms(): string[] {
+    return [...new Set(this.objectOutcomes().flatMap(({ status }) => status.degraded ?? []))];
+  }
+
   unscheduled(): KubeObject[] {
     return this.world.outside
       .cluster()

@@ -37,15 +37,18 @@ export const poolHistory = fc.record({
   failing: fc.constantFrom(0, 0.04),
   replicas: fc.integer({ min: 1, max: 3 }),
   minAvailable: fc.constantFrom(undefined, 1, 3),
+  /** How long a workflow's step in the pool runs. */
+  runSeconds: fc.constantFrom(900, 9000),
   steps: fc.array(step, { minLength: 1, maxLength: 5 }),
 });
 export type PoolHistory = typeof poolHistory extends fc.Arbitrary<infer T> ? T : never;
 
 /** Returns the promises that were broken. */
 export async function playPoolHistory(history: PoolHistory): Promise<string[]> {
-  const { replicas, minAvailable } = history;
+  const { replicas, minAvailable, runSeconds } = history;
   const web = { name: 'web', replicas, minAvailable, requests: { cpu: '3' }, nodeSelector: IN_POOL };
-  const bed = await KarpenterBed.start([web]);
+  const work: Workload = { name: 'step', kind: 'Workflow', replicas: 1, runSeconds, nodeSelector: IN_POOL };
+  const bed = await KarpenterBed.start([web, work]);
   try {
     return await new Days(bed, web).play(history);
   } finally {

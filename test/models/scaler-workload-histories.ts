@@ -1,10 +1,10 @@
 import fc from 'fast-check';
-import { isCordoned, isReady, ZONE_LABEL } from '../../sim/eks/cluster-objects.ts';
+import { isBeingDeleted, isCordoned, isReady, ZONE_LABEL } from '../../sim/eks/cluster-objects.ts';
 import type { Workload } from '../../sim/eks/deployments.ts';
 import { daytime, WorkloadBed, ZONES } from '../beds/scaler-workloads.ts';
 
 /**
- * Random days of a node group with games, Deployments, StatefulSets and Jobs. Demand and the schedule change while requests
+ * Random days of a node group with games, Deployments, StatefulSets, Jobs and workflows. Demand and the schedule change while requests
  * fail, then both stay as they are, and then the night begins.
  */
 
@@ -26,7 +26,7 @@ const workload: fc.Arbitrary<Omit<Workload, 'name'>> = fc.oneof(
   fc.record({ replicas, requests, minAvailable, nodeSelector: fc.constantFrom({}, {}, { [ZONE_LABEL]: ZONES[0] }) }),
   fc.record({ kind: fc.constant('StatefulSet'), replicas, requests, minAvailable }),
   fc.record({ kind: fc.constant('StatefulSet'), replicas, requests, volumeZone: fc.constantFrom(...ZONES) }),
-  fc.record({ kind: fc.constant('Job'), replicas, requests, runSeconds: fc.constantFrom(120, 480) }),
+  fc.record({ kind: fc.constantFrom('Job', 'Workflow'), replicas, requests, runSeconds: fc.constantFrom(120, 480) }),
 );
 
 const step = fc.record({
@@ -50,6 +50,12 @@ export const workloadHistory = fc.record({
   workloads: fc.array(workload, { minLength: 2, maxLength: 4 }),
   /** The replicas of a webhook that adds a sidecar to every new pod. */
   injectors: fc.constantFrom(0, 1, 1, 2),
+  /** Work that starts just before the night. The longest outlasts drainJobsSeconds. */
+  lateWork: fc.record({
+    kind: fc.constantFrom('Job', 'Workflow'),
+    replicas: fc.nat(2),
+    runSeconds: fc.constantFrom(420, 9000),
+  }),
   steps: fc.array(step, { minLength: 1, maxLength: 4 }),
 });
 export type WorkloadHistory = typeof workloadHistory extends fc.Arbitrary<infer T> ? T : never;
@@ -156,12 +162,26 @@ class Day {
   async #sleep(): Promise<void> {
     const bed = this.#bed;
     const { rules, workloads } = this.#history;
+    const late = { ...this.#history.lateWork, name: 'late' };
+    bed.workloads.apply(late);
+    await bed.run(2);
     const missedByDay = bed.withoutSidecar();
     const isInjecting = bed.workloads.available({ name: 'injector', replicas: 0 }) > 0;
     // A budget that is not overruled keeps its pods for longer than the injector waits.
     const mustInject = isInjecting && (rules.ignoreBudgetsAtZero || workloads.every((one) => !one.minAvailable));
+    const isWorking = rules.drainJobsSeconds !== undefined && bed.workloads.available(late) > 0;
+    const { store } = bed.world.outside.cluster();
+    const running = store.list('pods').filter((pod) => {
+      const node = store.get('nodes', pod.spec.nodeName ?? '');
+      return pod.metadata.labels?.app && isReady(pod) && !isBeingDeleted(pod) && node && !isCordoned(node);
+    });
     bed.put(rules);
     await bed.run(5);
+    for (const { metadata } of isWorking ? running : []) {
+      const pod = store.get('pods', metadata.name, 'default');
+      if (pod?.metadata.uid !== metadata.uid || isBeingDeleted(pod))
+        this.#broken.add(`${metadata.name} left before the work had finished`);
+    }
     for (const game of this.#games) bed.world.outside.fleets.endGame(game);
     for (let minute = 0; minute < NIGHT_MINUTES && bed.group.instances.size > 0; minute++) await bed.run(1);
     const missed = bed.withoutSidecar().filter((name) => !missedByDay.includes(name));

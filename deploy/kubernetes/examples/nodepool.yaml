@@ -21,7 +21,7 @@ spec:
       leadSeconds: 600
   # Without this, a disruption budget keeps a node all night. Set it to false if another group can take the pods.
   ignoreBudgetsAtZero: true
-  # How long a draining node waits for its running Jobs.
+  # How long a draining node waits for Jobs and other pods that run once.
   drainJobsSeconds: 3600
   # How long a machine keeps running after it has left its load balancers. Match their deregistration delay.
   loadBalancerSeconds: 300

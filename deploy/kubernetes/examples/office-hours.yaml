@@ -24,7 +24,7 @@ spec:
   # Without this, a disruption budget, such as that of CoreDNS, keeps a node all night. Budgets still hold by day.
   # Set it to false if another group can take the pods.
   ignoreBudgetsAtZero: true
-  # How long a draining node waits for its running Jobs.
+  # How long a draining node waits for Jobs and other pods that run once.
   drainJobsSeconds: 3600
   # How long a machine keeps running after it has left its load balancers. Match their deregistration delay.
   loadBalancerSeconds: 300

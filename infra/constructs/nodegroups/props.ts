@@ -59,7 +59,7 @@ export interface BerthNodegroupProps extends Optional<Omit<Spec, OwnFields>> {
    */
   readonly sessions?: Spec['sessions'];
   /**
-   * Seconds that a draining node waits for its running Jobs.
+   * Seconds that a draining node waits for Jobs and other pods that run once.
    *
    * @default 3600
    */

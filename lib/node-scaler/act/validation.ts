@@ -4,7 +4,7 @@ import { announcementOf, holdOn, isLost } from '../state/health.ts';
 import { lifeOf, type PoolNode } from '../state/node-pool.ts';
 import type { Group, ObservedNode, PoolState } from '../state/observation.ts';
 import { forbidsDisruption, isEmpty, loadOf, nodeOf, type Residents } from '../state/sessions.ts';
-import { awaitedJobs } from '../state/workloads.ts';
+import { awaitedWork } from '../state/workloads.ts';
 
 /**
  * The checks right before each action, on data that has just been read. Since the plan was made, pods may have been
@@ -68,8 +68,8 @@ export function rejectRemoval(
   const here = { pods, servers: servers.filter((server) => nodeOf(server) === fresh.name) };
   const load = loadOf(here, spec, spec.replaceNotReady && isLost(fresh, state));
   if (!isEmpty(load)) return 'games are running on it';
-  const jobs = awaitedJobs({ ...load, node: fresh, cordonedAt: cordonedAtOf(fresh, now) }, state);
-  return planned.live && jobs.length > 0 ? 'Jobs are running on it' : undefined;
+  const work = awaitedWork({ ...load, node: fresh, cordonedAt: cordonedAtOf(fresh, now) }, state);
+  return planned.live && work.length > 0 ? 'work is running on it' : undefined;
 }
 
 /** Why the machine of `instance` must not be ended while `group` is as it is now. Undefined: it may. */

@@ -32,7 +32,7 @@ import {
   useOf,
 } from '../state/sessions.ts';
 import type { Wait, WaitCause } from '../state/tick-context.ts';
-import { awaitedJobs } from '../state/workloads.ts';
+import { awaitedWork } from '../state/workloads.ts';
 
 /** Deletes the servers without a session on the nodes in `going`, which include the nodes that this tick cordons. */
 export function planServerDeletions({ spec }: PoolState, going: readonly PoolNode[]): PartialPlan {
@@ -203,9 +203,9 @@ function blockerOf(one: PoolNode, poolState: PoolState, pool: GroupNodes): strin
   if (poolState.karpenter && !hasKarpenterFinalizer(node)) return NOT_KARPENTERS;
   if (node.keptBy !== undefined) return `it holds ${node.keptBy}`;
   if (forbidsDisruption(node)) return `the node has the annotation ${POD_ANNOTATIONS.doNotDisrupt}`;
-  const jobs = awaitedJobs(one, poolState).map(fullName);
-  if (jobs.length > 0)
-    return `Jobs are still running (${listed(jobs, SCALER.namesInMessage)}), and have drainJobsSeconds to finish`;
+  const work = awaitedWork(one, poolState);
+  if (work.length > 0)
+    return `Jobs or other pods that run once are still running (${namesOf(work)}), and have drainJobsSeconds to finish`;
   // To end such a machine would lower the desired capacity, and the group would lose a second one.
   const endsByItself = trouble?.kind === 'ending' || (trouble?.kind === 'at-risk' && pool.surplus > 0);
   return group !== undefined && endsByItself ? `AWS is terminating its machine (${trouble.what})` : undefined;
@@ -315,7 +315,7 @@ export function drainsOf(poolState: PoolState, pool: GroupNodes, waits: Readonly
 
 function workOn(one: PoolNode, poolState: PoolState): WaitCause | undefined {
   if (sessionsOn(one) > 0) return 'session';
-  return awaitedJobs(one, poolState).length > 0 ? 'job' : undefined;
+  return awaitedWork(one, poolState).length > 0 ? 'job' : undefined;
 }
 
 export function drainsBlocked(drains: readonly DrainStatus[], { now }: PoolState): Finding[] {

@@ -43,6 +43,6 @@ function endlessWarnings({ nodes }: GroupNodes): string[] {
   if (pods.length === 0) return [];
   const marks = [...new Set(pods.map(markOf))].join(' and ');
   return [
-    `pods of a Deployment or a StatefulSet are marked against eviction, so their nodes are never removed: ${namesOf(pods)}. Unless that is meant, remove ${marks}`,
+    `pods that never end by themselves are marked against eviction, so their nodes are never removed: ${namesOf(pods)}. Unless that is meant, remove ${marks}`,
   ];
 }

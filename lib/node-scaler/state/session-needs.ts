@@ -132,7 +132,7 @@ export class SessionNeeds {
     return this.#sessions;
   }
 
-  /** One session of each node that is worth waiting for. The marked pod of a Deployment or a StatefulSet never ends. */
+  /** One session of each node that is worth waiting for. A marked pod that never ends is none. */
   #finiteSessions(): readonly ObservedPod[] {
     this.#finite ??= [...firstVictims(this.#snapshot.nodes, this.#findSessions(false)).values()];
     return this.#finite;

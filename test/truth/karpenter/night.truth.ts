@@ -74,7 +74,14 @@ const APPLICATIONS = [
 
 function officeHours(name: string, spec: object): object {
   const schedules = [
-    { name: 'day', timezone: 'Europe/Berlin', days: 'Mon-Fri', from: '08:00', to: '19:00', replicas: 1 },
+    {
+      name: 'day',
+      timezone: 'Europe/Berlin',
+      days: 'Mon-Fri',
+      from: '08:00',
+      to: '19:00',
+      replicas: name === 'workers' ? 2 : 1,
+    },
   ];
   const rules = { sessions: { podSelector: 'app=match' }, ignoreBudgetsAtZero: true, drainJobsSeconds: 3600 };
   const kind = { apiVersion: 'stable.agones.dev/v1alpha1', kind: 'GameServerNode' };
@@ -117,6 +124,17 @@ test('the whole cluster sleeps after its Job and its session, and the applicatio
       await expect.poll(karpenterIsBusy).toBe(false);
     }
   }
+  async function passEvening(): Promise<void> {
+    for (let minute = 0; minute < 45 && office.machines().length > 0; minute++) {
+      if ((await claims()).length > 0) {
+        expect(await podsOf('karpenter'), 'the controller, while it has machines').toHaveLength(1);
+        expect(await podsOf('coredns'), 'DNS, while the controller needs it').not.toEqual([]);
+      }
+      await pass(1);
+    }
+    expect(await claims(), "the pool's machines at night").toEqual([]);
+    expect(office.machines(), "the controller's group at night").toEqual([]);
+  }
   /** The kubelets go on while the clock stands still. */
   const untilReady = (expected: object) =>
     expect.poll(() => kubelets.play(office.machines()).then(office.ready)).toMatchObject(expected);
@@ -124,8 +142,9 @@ test('the whole cluster sleeps after its Job and its session, and the applicatio
   jumpTo(18);
   await pass(5);
   // Everything but the controller starts in the pool, including the cluster's DNS.
-  const host = office.machines()[0]?.node ?? '';
-  await kubectl.say('cordon', host);
+  const hosts = office.machines().map(({ node }) => node);
+  expect(hosts, 'the system nodes').toHaveLength(2);
+  await kubectl.say('cordon', ...hosts);
   await apply(
     ...DNS,
     INJECTOR,
@@ -135,7 +154,7 @@ test('the whole cluster sleeps after its Job and its session, and the applicatio
   await apply(...office.webhooks);
   await apply(...APPLICATIONS);
   await untilReady({ api: 5, report: 1 });
-  await kubectl.say('uncordon', host);
+  await kubectl.say('uncordon', ...hosts);
   await pass(2);
   const byDay = [...launched];
   expect(byDay.length, 'machines by day').toBeGreaterThanOrEqual(3);
@@ -147,16 +166,8 @@ test('the whole cluster sleeps after its Job and its session, and the applicatio
   const working = [...(await podsOf('report')), ...(await podsOf('match'))];
   expect(working, 'the Job and the session').toHaveLength(2);
   for (const pod of working) await kubelets.setPhase(pod, 'Succeeded');
-  for (let minute = 0; minute < 45 && office.machines().length > 0; minute++) {
-    if ((await claims()).length > 0) {
-      expect(await podsOf('karpenter'), 'the controller, while it has machines').toHaveLength(1);
-      expect(await podsOf('coredns'), 'DNS, while the controller needs it').not.toEqual([]);
-    }
-    await pass(1);
-  }
+  await passEvening();
   expect(await kubelets.list('/apis/batch/v1/jobs')).toMatchObject([{ status: { succeeded: 1 } }]);
-  expect(await claims(), "the pool's machines at night").toEqual([]);
-  expect(office.machines(), "the controller's group at night").toEqual([]);
   expect([...launched], 'all launches').toEqual(byDay);
   expect([...office.unanswered], 'what the webhooks have missed').toEqual([]);
 
@@ -167,5 +178,26 @@ test('the whole cluster sleeps after its Job and its session, and the applicatio
   expect((await client.ask({ path: NODE_POOL })).body.spec.limits).toEqual({ cpu: '100' });
   const withSidecar = (await kubelets.list(PODS)).filter((pod) => isReady(pod) && pod.metadata.labels?.injected);
   expect(withSidecar).toHaveLength(5);
+
+  // On Friday DNS runs only on the system node without the controller, and on Monday only on the controller's.
+  for (const [day, isBesideController] of [
+    [1, false],
+    [4, true],
+  ] as const) {
+    jumpTo(24 * day + 18);
+    await pass(5);
+    await untilReady({ api: 5 });
+    const controllerNode = (await podsOf('karpenter'))[0]?.spec.nodeName;
+    const host = office.machines().find(({ node }) => (node === controllerNode) === isBesideController)?.node;
+    const others = `--selector=kubernetes.io/hostname!=${host}`;
+    await kubectl.say('cordon', others);
+    await kubectl.say('delete', 'pods', '--namespace=kube-system', '--selector=app=coredns', '--force');
+    const dnsNodes = async () => (await podsOf('coredns')).map(({ spec }) => spec.nodeName);
+    await expect.poll(() => kubelets.play(office.machines()).then(dnsNodes)).toEqual([host, host]);
+    await kubectl.say('uncordon', others);
+    expect(await claims(), "the pool's machines by day").not.toEqual([]);
+    jumpTo(24 * day + 19);
+    await passEvening();
+  }
   expect([...alarms]).toEqual([]);
 });

@@ -66,6 +66,19 @@ export const JOB: object = {
   spec: { backoffLimit: 0, template: template('report', '100m', { restartPolicy: 'Never' }) },
 };
 
+const AWAY_FROM_DB = [{ topologyKey: 'kubernetes.io/hostname', labelSelector: { matchLabels: { app: 'db' } } }];
+
+/** A pod that runs once and is no Job's, as a CI build is. Its database is on another node. */
+export const STEP: object = {
+  apiVersion: 'v1',
+  kind: 'Pod',
+  ...template('step', '100m', {
+    restartPolicy: 'Never',
+    affinity: { podAntiAffinity: { requiredDuringSchedulingIgnoredDuringExecution: AWAY_FROM_DB } },
+  }),
+  metadata: { name: 'step', labels: { app: 'step' } },
+};
+
 /** One replica without a priority class, as the chart of Vault's injector installs it. */
 export const INJECTOR: object = workload('Deployment', 'kube-system/injector', {
   replicas: 1,

@@ -14,7 +14,7 @@ import { clientOf } from '../kubernetes/client.ts';
 import { Games } from '../kubernetes/games.ts';
 import { MERGE, PODS, POOLS, patch, post, SERVERS } from '../kubernetes/objects.ts';
 import { realServer } from '../kubernetes/servers.ts';
-import { APPLICATIONS, DNS, GAME, INJECTOR, JOB, NETWORK } from './applications.ts';
+import { APPLICATIONS, DNS, GAME, INJECTOR, JOB, NETWORK, STEP } from './applications.ts';
 import { appOf, isReady, pathOf } from './kubelets.ts';
 import { type Office, openOffice } from './office.ts';
 
@@ -160,14 +160,18 @@ test('the applications run through the evening, sleep at night, and come back in
   expect.soft(fewest.api, 'replicas that the budget keeps').toBeGreaterThanOrEqual(4);
 
   jumpTo(21.75);
-  await apply(JOB);
+  await apply(JOB, STEP);
   const reports = async () => (await kubelets.pods()).filter((pod) => appOf(pod) === 'report');
   await expect.poll(reports).toHaveLength(1);
   await pass(2);
   jumpTo(22);
-  expect(await pass(15), 'while the Job runs').toMatchObject({ report: 1, injector: 1, policy: 2 });
+  expect(await pass(8), 'while the Job runs').toMatchObject({ ...running, report: 1 });
   for (const pod of await reports()) await kubelets.setPhase(pod, 'Succeeded');
   await expect.poll(() => kubelets.list('/apis/batch/v1/jobs')).toMatchObject([{ status: { succeeded: 1 } }]);
+  expect(await pass(7), 'while a pod that runs once goes on').toMatchObject({ db: 1, web: 2, api: 5 });
+  const steps = (await kubelets.pods()).filter((pod) => appOf(pod) === 'step' && isReady(pod));
+  expect(steps, 'the pod that runs once').toHaveLength(1);
+  for (const pod of steps) await kubelets.setPhase(pod, 'Succeeded');
   await pass(25);
   expect(await state(), 'at night').toEqual({ machines: 0, web: 0, api: 0, db: 0, policy: 0, injector: 0, report: 0 });
   expect([...office.unanswered], 'what the webhooks have missed').toEqual([]);

@@ -52,7 +52,8 @@ export class Kubelets {
   }
 
   setPhase(pod: KubeObject, phase: 'Running' | 'Succeeded' | 'Failed'): Promise<void> {
-    const status = { phase, conditions: readiness(phase === 'Running') };
+    const { startTime = new Date().toISOString() } = pod.status;
+    const status = { phase, startTime, conditions: readiness(phase === 'Running') };
     return this.#send(patch(`${pathOf(pod)}/status`, STRATEGIC, { status }));
   }
 

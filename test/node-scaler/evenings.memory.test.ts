@@ -1,0 +1,234 @@
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { NODE_ANNOTATIONS } from '../../lib/node-scaler/state/annotations.ts';
+import { POD_ANNOTATIONS } from '../../lib/node-scaler/state/observation.ts';
+import type { Workload } from '../../sim/eks/deployments.ts';
+import { CRITICAL, IN_POOL, KarpenterBed } from '../beds/scaler-karpenter.ts';
+import { WorkloadBed, ZONES } from '../beds/scaler-workloads.ts';
+
+const NIGHT = { ignoreBudgetsAtZero: true, drainJobsSeconds: 3600, sessions: 'none' };
+const inZone = (at: number) => ({ nodeSelector: { 'topology.kubernetes.io/zone': ZONES[at] as string } });
+const DB: Workload = { name: 'db', kind: 'StatefulSet', replicas: 1, ...inZone(0) };
+const DNS: Workload = {
+  name: 'dns',
+  replicas: 2,
+  priority: CRITICAL,
+  minAvailable: 1,
+  labels: { 'k8s-app': 'kube-dns' },
+};
+const INJECTOR: Workload = { name: 'injector', replicas: 1, isInjector: true, ...inZone(1) };
+
+/** Group `a` has a node with a database and one with the add-ons. Group `b` has the node for the work. Both close now. */
+async function evening() {
+  const bed = await WorkloadBed.start(2, [INJECTOR, { ...DNS, ...inZone(1) }], 2);
+  onTestFinished(() => bed.world.close());
+  const cluster = bed.world.outside.cluster();
+  cluster.addNodegroup({ name: 'b', max: 5, desired: 1, zones: [ZONES[2]] });
+  bed.workloads.apply(DB);
+  await pass(bed, 5, false);
+  bed.put(NIGHT);
+  bed.put(NIGHT, 'b');
+  const running = () => bed.world.outside.machines.list().filter(({ ending }) => ending === undefined);
+  const node = running().find(({ nodegroup }) => nodegroup === 'b')?.node ?? '';
+  cluster.content.add('namespaces', { apiVersion: 'v1', kind: 'Namespace', metadata: { name: 'ci' } });
+  /** By default, it is a Job's pod that has been ready for ten minutes. */
+  function addWork({ kind = 'Job', namespace = 'ci', annotations = {}, restartPolicy = 'Never', status = {} } = {}) {
+    const ownerReferences = kind ? [{ apiVersion: 'batch/v1', kind, name: 'work', uid: 'work', controller: true }] : [];
+    const startTime = new Date(bed.world.now - 600_000).toISOString();
+    cluster.content.add('pods', {
+      apiVersion: 'v1',
+      kind: 'Pod',
+      metadata: { name: 'work', namespace, annotations, ownerReferences },
+      spec: { restartPolicy, nodeName: node, containers: [{ name: 'main', image: 'work' }] },
+      status: { phase: 'Running', startTime, conditions: [{ type: 'Ready', status: 'True' }], ...status },
+    });
+  }
+  bed.controllers.push({
+    advance() {
+      if (cluster.store.get('pods', 'work', 'ci')?.metadata.deletionTimestamp)
+        cluster.content.remove('pods', 'work', 'ci');
+    },
+  });
+  const left = () => ['db', 'add-ons', 'work'].filter((_, at) => running().some(({ zone }) => zone === ZONES[at]));
+  return { bed, content: cluster.content, node, addWork, left };
+}
+
+/** Long waits get a tick only every other minute. */
+async function pass(bed: WorkloadBed, minutes: number, withTicks = true) {
+  for (let minute = 0; minute < minutes; minute++) {
+    bed.passMinute();
+    if (withTicks && minute % 2 === 0) await bed.tick();
+  }
+}
+
+const unready = (phase: string, init: object[], main: object[]) => ({
+  status: {
+    phase,
+    conditions: [],
+    initContainerStatuses: init.map((state) => ({ state })),
+    containerStatuses: main.map((state) => ({ state })),
+  },
+});
+const [RUNS, DONE] = [{ running: {} }, { terminated: {} }];
+const waits = (reason: string) => ({ waiting: { reason } });
+const safe = (value: string) => ({ annotations: { [POD_ANNOTATIONS.safeToEvict]: value } });
+const ALL = ['db', 'add-ons', 'work'];
+const WITH_ADD_ONS = ['add-ons', 'work'];
+
+describe('on the way to zero', () => {
+  it.each([
+    ["a workflow's step in the database's namespace", { kind: 'Workflow', namespace: 'default' }, ALL],
+    [
+      'a build without an owner whose first container has finished',
+      { kind: '', namespace: 'default', ...unready('Running', [], [DONE, RUNS]) },
+      ALL,
+    ],
+    ['a Job that works in its init container', unready('Pending', [RUNS], [waits('PodInitializing')]), ALL],
+    ['an idle runner in its own namespace', { kind: 'EphemeralRunner' }, WITH_ADD_ONS],
+    ['a Job that cannot pull its image', unready('Pending', [RUNS], [waits('ImagePullBackOff')]), WITH_ADD_ONS],
+    ['a Job of which only a sidecar is left', unready('Running', [], [DONE, RUNS]), WITH_ADD_ONS],
+    ['a Job that is safe to evict', safe('true'), WITH_ADD_ONS],
+    ['a runner that is safe to evict', { kind: 'EphemeralRunner', ...safe('true') }, []],
+    ["an operator's marked pod", { kind: 'Cluster', restartPolicy: 'Always', ...safe('false') }, ['work']],
+    ['a marked pod without an owner', { kind: '', restartPolicy: 'Always', ...safe('false') }, WITH_ADD_ONS],
+  ])('%s keeps the nodes that it may need, and no others', async (_, work, kept) => {
+    const { bed, addWork, left } = await evening();
+    addWork(work);
+    await pass(bed, 24);
+    expect(left()).toEqual(kept);
+    expect(bed.alarms()).toEqual([]);
+  });
+
+  it('a Job keeps its database, the status names it, and everything sleeps after it', async () => {
+    const { bed, content, node, addWork, left } = await evening();
+    addWork();
+    await pass(bed, 25);
+    expect(bed.workloads.available(DB)).toBe(1);
+    expect(bed.status()?.drains?.[0]?.waitsFor).toContain(`its pods stay until ci/work on node ${node} has finished`);
+    content.remove('pods', 'work', 'ci');
+    await bed.run(6);
+    expect(bed.workloads.available(DNS), 'a budget still has its evictionSeconds').toBe(1);
+    await bed.run(9);
+    expect([left(), bed.alarms()]).toEqual([[], []]);
+  });
+
+  it.each(['Job', 'EphemeralRunner'])('a hanging %s gets an hour, and no alarm fires', async (kind) => {
+    const { bed, addWork, left } = await evening();
+    addWork({ kind });
+    await pass(bed, 60);
+    expect(left()).toEqual(kind === 'Job' ? ALL : WITH_ADD_ONS);
+    await bed.run(20);
+    expect([left(), bed.alarms(), bed.withoutSidecar()]).toEqual([[], [], []]);
+  });
+
+  it('a Job that starts after the cordon keeps no application', async () => {
+    const { bed, content, addWork } = await evening();
+    addWork();
+    await bed.run(3);
+    content.remove('pods', 'work', 'ci');
+    addWork({ status: { startTime: new Date(bed.world.now).toISOString() } });
+    await bed.run(1);
+    expect(bed.workloads.available(DB)).toBe(0);
+  });
+
+  it.each(['held', 'paused', 'lost', 'open for longer'])('a Job whose node is %s keeps no application', async (how) => {
+    const { bed, content, node, addWork } = await evening();
+    addWork();
+    if (how === 'paused') bed.put({ ...NIGHT, paused: true }, 'b');
+    if (how === 'open for longer') bed.put({ ...NIGHT, replicas: 1 }, 'b');
+    if (how === 'lost') content.remove('nodes', node);
+    if (how === 'held') {
+      const annotations = { [NODE_ANNOTATIONS.hold]: 'a core dump' };
+      content.change('nodes', node, (one) => ({ ...one, metadata: { ...one.metadata, annotations } }));
+    }
+    await bed.run(3);
+    expect(bed.workloads.available(DB)).toBe(0);
+  });
+
+  it('a game keeps no application on another node', async () => {
+    const { bed, content, node, left } = await evening();
+    content.addGameServer({ name: 'match', state: 'Allocated', node });
+    content.change('pods', 'match', (pod) => ({ ...pod, spec: { ...pod.spec, restartPolicy: 'Never' } }), 'default');
+    await bed.run(6);
+    expect([left(), bed.harm()]).toEqual([WITH_ADD_ONS, []]);
+  });
+
+  it("a duration in do-not-disrupt counts from the pod's start, and the add-ons stay until then", async () => {
+    const { bed, addWork, left } = await evening();
+    addWork({
+      kind: 'ReplicaSet',
+      restartPolicy: 'Always',
+      annotations: { [POD_ANNOTATIONS.doNotDisrupt]: '0.25h15m' },
+    });
+    await pass(bed, 19);
+    expect([left(), bed.workloads.available(INJECTOR)]).toEqual([WITH_ADD_ONS, 1]);
+    await bed.run(16);
+    expect([left(), bed.alarms()]).toEqual([[], []]);
+  });
+});
+
+describe('with a NodePool', () => {
+  async function waitsUntilAsleep(bed: KarpenterBed, object: string) {
+    onTestFinished(() => bed.base.world.close());
+    bed.put(0, NIGHT);
+    const said = [];
+    for (let minute = 0; minute < 22; minute++) {
+      await bed.run(1);
+      said.push(...(bed.status(object)?.drains ?? []).map(({ waitsFor }) => waitsFor));
+    }
+    expect([bed.karpenter.machines.size, bed.alarms()]).toEqual([0, []]);
+    return said.join('\n');
+  }
+
+  it.each([0, 1])("DNS on system node %i stays until the pool's machines have ended", async (at) => {
+    const api = { name: 'api', replicas: 2, minAvailable: 1, nodeSelector: IN_POOL };
+    const bed = await KarpenterBed.start([api, { ...DNS, ...inZone(at) }], 2);
+    bed.base.put(NIGHT);
+    expect(await waitsUntilAsleep(bed, 'a')).toContain('the NodePool apps');
+    expect(bed.base.group.desired).toBe(0);
+  });
+
+  it('the driver of volumes stays until they are detached', async () => {
+    const driver = { ...DNS, name: 'ebs', labels: {}, isVolumeDriver: true, nodeSelector: IN_POOL };
+    const bed = await KarpenterBed.start([driver, { ...DB, minAvailable: 1, nodeSelector: IN_POOL }]);
+    expect(await waitsUntilAsleep(bed, 'apps')).toMatch(/default\/ebs-\d+ stays until the volumes of node apps-1/);
+  });
+});
+
+describe('at noon, beside a sleeping group without taints', () => {
+  const window = (from: string, to: string, replicas = 2) => ({
+    name: `size-${replicas}`,
+    timezone: 'UTC',
+    from,
+    to,
+    replicas,
+  });
+  const WAKE = {
+    name: 'manual',
+    replicas: 1,
+    maxReplicas: 5,
+    floor: true,
+    start: '2026-01-15T00:00:00Z',
+    end: '2026-01-16T00:00:00Z',
+  };
+
+  it.each([
+    ['grows if that runs only at night', [window('01:00', '04:00')], [], 3],
+    ['does not grow if that opens later', [window('13:00', '19:00')], [], 1],
+    ['does not grow if that has closed earlier', [window('08:00', '11:00')], [], 1],
+    [
+      'does not grow if the last window of that has closed earlier',
+      [window('05:00', '07:00'), window('07:00', '11:00', 4)],
+      [],
+      1,
+    ],
+    ['grows if somebody has woken it', [window('13:00', '19:00')], [WAKE], 3],
+  ])('a group %s', async (_, schedules, overrides, size) => {
+    const bed = await WorkloadBed.start(1, [{ name: 'web', replicas: 3, requests: { cpu: '3' } }]);
+    onTestFinished(() => bed.world.close());
+    bed.world.outside.cluster().addNodegroup({ name: 'b', max: 4, desired: 0 });
+    bed.put({ schedules: [{ ...window('08:00', '19:00', 1), maxReplicas: 5 }], overrides });
+    bed.put({ schedules }, 'b');
+    await bed.run(4);
+    expect(bed.group.desired).toBe(size);
+  });
+});

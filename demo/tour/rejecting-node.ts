@@ -9,7 +9,7 @@ const POOL = 'rejections';
 const BAD = badNode('bad-node', 'spare-node', 0, 60);
 
 export const REJECTING_NODE: Chapter = {
-  title: 'The plan applier takes a node out of use when it keeps rejecting plans',
+  title: 'The plan applier takes a node out of use when plans for it keep being rejected',
   setting: [
     `${BAD.node.name} looks empty, so the workers keep choosing it, but it has a fault and no task fits.`,
     `Here the limit is ${DEMO_TRACKER.threshold} rejections. The default is ${TRACKER_DEFAULTS.threshold}.`,

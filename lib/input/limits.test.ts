@@ -4,9 +4,11 @@ import { secondsOfDuration } from '../cli/frame/options.ts';
 import { FILE_KINDS, INPUT_LIMITS } from './limits.ts';
 
 const PAGE = readFileSync(new URL('../../docs/reference/files.md', import.meta.url), 'utf8');
+const BENCHMARKS = readFileSync(new URL('../../docs/contributing/performance.md', import.meta.url), 'utf8');
 
-it('docs/reference/files.md has every limit, with its value', () => {
-  const rows = [...PAGE.matchAll(/^\| (.+) \| ([\d,]+)( KiB| MiB)? \|$/gm)];
+it('the manual has every limit, with its value', () => {
+  const tables = [PAGE, ...(BENCHMARKS.match(/^\| tokens .*/gm) ?? [])].join('\n');
+  const rows = [...tables.matchAll(/^\| (.+) \| ([\d,]+)( KiB| MiB)? \|$/gm)];
   const factor = (unit?: string) => (unit === undefined ? 1 : unit === ' KiB' ? 1024 : 1024 ** 2);
   const shown = rows.map(([, what, number = '', unit]) => [what, Number(number.replaceAll(',', '')) * factor(unit)]);
   const { plans, nodes, settings, manifests, kubeconfig, compose, ...otherKinds } = FILE_KINDS;

@@ -1,6 +1,6 @@
 import { PLATFORM } from '../settings/settings.ts';
 
-/** The limits of every file that Berth reads. docs/reference/files.md lists them, and a test holds it to this file. */
+/** The limits of every file that Berth reads. The manual lists them, and a test holds it to this file. */
 
 const KIB = 1024;
 const MIB = 1024 * KIB;

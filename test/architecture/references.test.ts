@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { anchorsOf, brokenLinks, brokenReferences, missingPathsAmong } from './references.ts';
-import { readJson, repositoryFiles } from './repository.ts';
+import { read, readJson, repositoryFiles } from './repository.ts';
 
 /** Known exceptions to these checks. Both lists should become empty. */
 interface KnownGaps {
@@ -14,6 +14,7 @@ const gaps = readJson<KnownGaps>('test/architecture/known-gaps.json');
 /** Names of files that are not in the repository: users write them, tools make them, or SwarmKit has them. */
 const ELSEWHERE = new Set([
   'try.mjs',
+  'crash.mjs',
   'app.ts',
   'berth.yaml',
   'compose.yml',
@@ -35,6 +36,15 @@ describe('comments and pages', () => {
     const broken = brokenReferences().filter((one) => !ELSEWHERE.has(one.split(': ')[1] ?? ''));
     expect(broken.filter((one) => !gaps.references.includes(one.replace(/:\d+:/, ':')))).toEqual([]);
   });
+});
+
+it('messages, alarms and manifests name only pages and headings that exist', () => {
+  const sources = repositoryFiles().filter((path) =>
+    /^(?!test\/).*(?<!\.test)\.(?:tsx?|mjs|py|tf|yaml|service)$/.test(path),
+  );
+  const named = new Set(sources.flatMap((path) => read(path).match(/(?<!\w\/)docs\/[\w/-]+\.md(?:#[\w-]+)?/g) ?? []));
+  expect(named).toContain('docs/reference/commands.md#exit-status');
+  expect([...named].flatMap((target) => brokenLinks('message.md', `[](${target})`))).toEqual([]);
 });
 
 describe('missingPaths', () => {

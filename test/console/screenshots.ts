@@ -1,5 +1,5 @@
 /**
- * `npm run screenshots [-- FOLDER]` makes the pictures of the README and of docs/reference/operations.md. It needs Chromium.
+ * `npm run screenshots [-- FOLDER]` makes the pictures of the README and of the manual. It needs Chromium.
  * With `FOLDER --all` it takes every view in both themes, also of a pool with 1,000 nodes, for a person to look through.
  */
 import { join } from 'node:path';
@@ -11,7 +11,7 @@ import { BAD_NODE, POOL, stageTroubles } from './troubles.ts';
 const folder = process.argv[2] ?? fromPackageRoot('docs/images');
 const isAll = process.argv[3] === '--all';
 const OF_DOCS = [
-  { name: 'nodes', view: `nodes?pool=${POOL}&node=${BAD_NODE}`, shows: '.node-card .s0', colorScheme: 'light' },
+  { name: 'groups', view: 'groups', shows: 'canvas', colorScheme: 'light' },
   { name: 'problems', view: 'problems', shows: '.problems', colorScheme: 'dark' },
 ] as const;
 const VIEWS = {

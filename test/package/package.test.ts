@@ -4,6 +4,7 @@ import { cpSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, sta
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { parse } from 'yaml';
 import { fromPackageRoot, PACKAGE_ROOT } from '../../lib/installation/root.ts';
 import { readableLine } from '../../local/readable-line.ts';
 import manifest from '../../package.json' with { type: 'json' };
@@ -76,8 +77,8 @@ describe('the installed package', () => {
     expect(missing(pages(), /(?<=(?:node_modules|npm root -g\))\/berth\/)[\w./-]+/g)).toEqual([]);
   });
 
-  it('has the pages, headings and policies that its messages name', () => {
-    const programs = files().filter((path) => /^dist\/.*\.[cm]?js$/.test(path));
+  it('has the pages, headings and policies that its messages, alarms and manifests name', () => {
+    const programs = files().filter((path) => /^(?:dist|deploy)\/.*\.(?:[cm]?js|json|tf|yaml|service)$/.test(path));
     expect(missing(programs, /(?<![\w/.-])docs\/[\w/-]+\.(?:md|json)(?:#[\w-]+)?/g)).toEqual([]);
   });
 
@@ -146,6 +147,8 @@ describe('the README and the first steps', () => {
     'npm ci && npm pack': 'runs in a checkout, and the part `aws` of `npm run truth` installs such a package',
     'npm run demo -- --office-hours': 'runs in a checkout; `berth demo` is the same program',
     'pnpm add ./berth.tgz': 'needs pnpm, which the project does not install',
+    'npx cdk bootstrap': 'needs an AWS account',
+    'npx cdk deploy --all': 'needs an AWS account; the tests of infra and of the costs synthesize its stacks',
     'npm ci': 'runs in a checkout',
     'alias berth="$PWD/bin/berth.mjs"': 'runs in a checkout',
   };
@@ -227,7 +230,19 @@ describe('the README and the first steps', () => {
     ]);
     const [definition, , object] = manifestsOf(JSON.parse(readFileSync(file, 'utf8')));
     expect(definition).toMatchObject([{ kind: 'CustomResourceDefinition' }]);
-    expect(object).toMatchObject([{ spec: { schedules: [{ maxReplicas: 10 }] } }]);
+    // The README's picture is drawn from this example.
+    const { config: _, ...spec } = parse(readFileSync('deploy/kubernetes/examples/office-hours.yaml', 'utf8')).spec;
+    expect(object).toMatchObject([{ spec }]);
+  });
+
+  it('synthesize the trial of the first run, which has all jobs and retains nothing', async () => {
+    const trial = blockWith('docs/first-run.md', 'js', 'addNodegroup');
+    const template = readFileSync(
+      await synthesizeExample(withCdk, (app) => app.replace(/^const berth.*/ms, trial)),
+      'utf8',
+    );
+    for (const name of ['Berth-plans.fifo', 'Berth-sweep', 'Berth-Scaler']) expect(template).toContain(name);
+    expect(template).not.toContain('"Retain');
   });
 
   const initEks = typed(
@@ -243,10 +258,16 @@ describe('the README and the first steps', () => {
     expect(template).toMatch(/AWS::EKS::AccessEntry[^}]*"ClusterName": "live"/);
   });
 
-  const planTwice = typed(UP, 'node try.mjs', 'node try.mjs');
-  it('send a job, which starts only once', async () => {
+  // Debian's Python has the boto3 of its package.
+  const DEBIAN_FIRST = 'PATH=$(dirname "$(command -v node)"):/usr/bin:$PATH';
+  const withCli = typed(blockWith(README, 'sh', 'send-message')).replace(
+    /^berth plan show .*/m,
+    'until $& >/dev/null 2>&1; do sleep 1; done\n$&',
+  );
+  const plans = typed(UP, 'node try.mjs', 'node try.mjs', DEBIAN_FIRST, withCli);
+  it('send a job, which starts only once, and a plan with the AWS CLI', async () => {
     saved(plain, 'try.mjs', blockWith(README, 'ts', 'berth.submit('));
-    expect(await inTwoTerminals(planTwice)).toBe('applied\nrejected\n');
+    expect(await inTwoTerminals(plans)).toMatch(/^applied\nrejected\n.*MessageId.*\bapplied\b/s);
   });
 
   const ended = 'until berth task history prod web#1 | grep -q complete; do sleep 1; done';
@@ -279,12 +300,16 @@ describe('the README and the first steps', () => {
   it('make a node ineligible, bring it back, and limit the history of a crashing service', async () => {
     const blocks = [...readFileSync(GUIDE, 'utf8').matchAll(/^```sh\n(.*?)^```/gms)].map(([, code]) => code);
     const logged = (text: string): string => `until grep -q '${text}' data/engine.log; do sleep 1; done`;
-    const script = [...blocks, logged('"reaper.tasks_deleted":1'), 'berth task history lab_crash#1 --pool dev']
+    const history = 'berth task history crash#1 --pool lab';
+    saved(plain, 'crash.mjs', blockWith(GUIDE, 'js', 'reportTask'));
+    const script = [...blocks, `while ${history} | grep -q 'try-[123]'; do sleep 1; done`, history]
       .join('\n')
       .replace('grep -o', `${logged('plan.node_marked_ineligible')}\ngrep -o`)
       .replace(' --watch', ' || true');
     rmSync(join(plain, 'data'), { recursive: true, force: true });
-    expect(await inTwoTerminals(script)).toMatch(
+    const printed = await inTwoTerminals(script);
+    expect(printed).toContain(blockWith(GUIDE, 'text', 'stays'));
+    expect(printed).toMatch(
       /"plan.node_marked_ineligible":1.*n1 is ineligible.*\nd +applied.*50 rejections in 900 s.*keeps 2 old tasks/s,
     );
     const log = readFileSync(join(plain, 'data/engine.log'), 'utf8').split('\n');
@@ -303,18 +328,18 @@ describe('the README and the first steps', () => {
   );
   it('run tasks from Python and from the AWS CLI', async () => {
     saved(plain, 'plan.py', blockWith(FIRST_STEPS, 'python', 'Pool('));
-    // Debian's Python has the boto3 of its package.
-    const tools = `PATH=$(dirname "$(command -v node)"):/usr/bin:$PATH\nalias python3=${pythonWithBoto3()}`;
+    const tools = `${DEBIAN_FIRST}\nalias python3=${pythonWithBoto3()}`;
     expect(await inTwoTerminals(`${tools}\n${python}`)).toMatch(/^applied \[\]$.*applied/ms);
   });
 
-  const nodeGroup = typed(blockWith(FIRST_STEPS, 'sh', 'kubectl'));
+  const nodeGroup = typed(blockWith(FIRST_STEPS, 'sh', 'kubectl'), blockWith(FIRST_STEPS, 'sh', 'scaler wake'));
   it('scale the node group of a simulated cluster', async () => {
     // Both commands exit with 3 while the node group is not as it should be.
     const tolerant = nodeGroup.replace(/^berth scaler (check -f \S+|status)/gm, '$& || [ $? = 3 ]');
-    expect(await inTwoTerminals(tolerant)).toMatch(
-      /\noffice-hours +eks, group of .*office-hours created\noffice-hours: override manual asks for 4 nodes/s,
-    );
+    // The wait takes minutes here, so `test/engine/node-groups-guide.test.ts` runs it with a clock that it moves.
+    expect(
+      await inTwoTerminals(`${tolerant.replace(' --wait', '')}\nkubectl --kubeconfig kubeconfig.yaml get gsn -o yaml`),
+    ).toMatch(/\noffice-hours +eks, group of .*office-hours created\n.*loadBalancerSeconds: 0\n.*floor: true/s);
   });
 
   // A demo checks its own outcome, and exits with 1 if that is wrong.

@@ -128,7 +128,7 @@ function setCommand(cli: Cli): Command {
       orDefault((value) => (value === NEVER ? NEVER : secondsOption(value))),
     )
     .addOption(
-      new Option('--tracker <on|off>', 'make a node ineligible if it rejects too many plans')
+      new Option('--tracker <on|off>', 'make a node ineligible if too many plans for it are rejected')
         .choices(['on', 'off'])
         .argParser((value) => choice(value, ['on', 'off']) === 'on'),
     )

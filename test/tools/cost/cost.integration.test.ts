@@ -11,6 +11,7 @@ import { startBerthBed } from '../../beds/berth.ts';
 import { reporterOver } from '../../beds/reporter.ts';
 import { storeName } from '../../beds/service-names.ts';
 import { synthesized } from '../../beds/synthesized.ts';
+import { blockWith } from '../../support/code-blocks.ts';
 import { newPool, upTo } from '../../task-reporter/pool.ts';
 import {
   costAtRest,
@@ -23,12 +24,25 @@ import {
 } from './cost.ts';
 import { costTables, deployed, withTables } from './cost-page.ts';
 
-const PAGE = 'docs/reference/cost.md';
+it('the tables of costs are what templates, units and prices give', { timeout: 180_000 }, () => {
+  const { units = '', assumed = '', prices = '', ...results } = costTables();
+  const pages = { 'docs/reference/cost.md': results, 'docs/contributing/performance.md': { units, assumed, prices } };
+  for (const [page, tables] of Object.entries(pages)) {
+    const computed = withTables(readFileSync(page, 'utf8'), tables);
+    if (process.env.WRITE_COST) writeFileSync(page, computed);
+    expect(readFileSync(page, 'utf8'), `${page} is stale: run npm run cost`).toBe(computed);
+  }
+});
 
-it('the page of costs is what templates, units and prices give', { timeout: 180_000 }, () => {
-  const computed = withTables(readFileSync(PAGE, 'utf8'), costTables());
-  if (process.env.WRITE_COST) writeFileSync(PAGE, computed);
-  expect(readFileSync(PAGE, 'utf8'), `${PAGE} is stale: run npm run cost`).toBe(computed);
+it("the README's settings synthesize, and each price is that of the deployment beside it", () => {
+  const { $schema: _, ...ofCheckout } = JSON.parse(readFileSync('berth.json', 'utf8'));
+  const shown = [
+    deployed(0, ofCheckout),
+    deployed(1, JSON.parse(blockWith('README.md', 'json', 'clusters'))),
+    deployed(1, { jobs: ['node-scaler'], monitoring: 'minimal' }),
+  ];
+  const prices = readFileSync('README.md', 'utf8').match(/(?<=\$)\d+\.\d\d/g);
+  expect(prices).toEqual(shown.map(({ cost }) => together(cost()).toFixed(2)));
 });
 
 it.each<[number, number, DeploymentInput]>([

@@ -13,7 +13,7 @@ const HOURS = 730;
 const MINUTES = HOURS * 60;
 const SECONDS = MINUTES * 60;
 
-/** What neither the template nor the local engine can tell. docs/reference/cost.md lists these. */
+/** What neither the template nor the local engine can tell. docs/contributing/performance.md lists these. */
 export const ASSUMED = {
   tick: { seconds: 1, logBytes: 4096 },
   /** For each cluster. */

@@ -11,8 +11,8 @@ const ofPool = (what: string): Meaning => ['`cluster` with `pool`', what];
 /** The names come from the code. A metric that is missing here, or only here, stops the generator. */
 const MEANINGS: Readonly<Record<string, Meaning>> = {
   'alarm.failing': ['none', 'with minimal monitoring, minutes of trouble for the alarm `Failing`'],
-  'alarm.attention': ['none', 'the same for `NeedsAttention`'],
-  'alarm.node_groups': ['none', 'the same for `NodeGroupsFailing`'],
+  'alarm.attention': ['none', 'with minimal monitoring, minutes of trouble for the alarm `NeedsAttention`'],
+  'alarm.node_groups': ['none', 'with minimal monitoring, minutes of trouble for the alarm `NodeGroupsFailing`'],
   'alarm.cause': ['`code`, `subject` and `logGroup`', 'a cause of those alarms, which `berth status` reads'],
   'history.unwritten': [
     'none',

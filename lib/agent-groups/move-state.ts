@@ -53,6 +53,7 @@ const calledOffSchema = z.object({
   blamesRelease: z.boolean(),
   /** True if a user has asked for another try, which begins when the recall is over. */
   isRetried: z.optional(z.boolean()),
+  /** The slots whose tasks return to the node, which is kept for them for a while. */
   recalled: z.array(z.object({ serviceId, slot: z.int() })),
 });
 export type CalledOffMove = z.output<typeof calledOffSchema>;

@@ -49,7 +49,7 @@ export interface TaskRecord extends Pick<Resolved, 'imageId' | 'imageDigest' | '
   readonly template?: Template;
   /** Stored before the start, so that no crash can lead to a second one. */
   readonly startedAt?: number;
-  /** Known once it has started: the message of its reports. */
+  /** Known once it has started: how people find it on the machine, such as `pid 123`, and the message of its reports. */
   readonly handle?: string;
   /** True after the first success of its health check. */
   readonly healthy?: boolean;

@@ -47,7 +47,7 @@ export function profileKey(pool: PoolName, shards: number, nodeId: NodeId): Acco
   return { poolShard: profilePartition(pool, shardOf(nodeId, shards)), nodeId };
 }
 
-/** Key of a node's last sign of life. */
+/** Key of a node's last sign of life, which is any accepted message from its agent. */
 export function heartbeatKey(pool: PoolName, shards: number, nodeId: NodeId): AccountKey {
   return { poolShard: heartbeatPartition(pool, shardOf(nodeId, shards)), nodeId };
 }

@@ -19,6 +19,7 @@ export interface Source {
   readonly member: Member;
 }
 
+/** A possible move of tasks off a node, with the room that the packing has found for them. */
 export interface Proposal extends Source {
   readonly move: OpenMove;
   readonly bins: readonly Bin[];

@@ -95,6 +95,7 @@ export function repeatedProbation(task: SlotTask, now: number): Trial {
     : {};
 }
 
+/** True if the task has ended so soon after its start that its node may be at fault. */
 export function isEarly(task: SlotTask, now: number): boolean {
   return (ranFor(task, now) ?? 0) < EARLY_MS;
 }

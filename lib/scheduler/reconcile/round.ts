@@ -71,7 +71,7 @@ export interface Round extends HealthPass {
   readonly placer: Placer;
   /** The suspects that all slots avoid. */
   readonly suspects: ReadonlySet<NodeId>;
-  /** The nodes that the service would keep running at a needless cost. */
+  /** The nodes that the service would keep running at a needless cost: GPU machines of an agent group, if it needs no GPU. */
   readonly dear: ReadonlySet<NodeId>;
   /** The node to which each of these slots is to return. */
   readonly recalls: ReadonlyMap<number, NodeId>;

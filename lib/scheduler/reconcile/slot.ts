@@ -77,6 +77,7 @@ function decideServiceSlot(round: Round, slot: Slot): Step {
   const { progress, nodes } = round;
   const followed = followMove(round, slot);
   if (followed.is === 'double') return followed.step;
+  // The head of a slot is its newest task that nobody has stopped.
   const head = slot.tasks.find(isWanted);
   const stay = (): Step =>
     head && mayRun(head, nodes)

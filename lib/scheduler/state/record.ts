@@ -185,6 +185,6 @@ export const blockedSchema = z.object({
 });
 export type Blocked = z.output<typeof blockedSchema>;
 
-/** It repeats a part of the record too. A service that has nothing to tell has no notice. */
+/** The homes and suspects of a record, stored where other services read them. A service that has none has no notice. */
 export const noticeSchema = z.object({ serviceId, ...noticeShape });
 export type Notice = z.output<typeof noticeSchema>;

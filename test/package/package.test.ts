@@ -270,13 +270,12 @@ describe('the README and the first steps', () => {
     expect(await inTwoTerminals(plans)).toMatch(/^applied\nrejected\n.*MessageId.*\bapplied\b/s);
   });
 
-  const ended = 'until berth task history prod web#1 | grep -q complete; do sleep 1; done';
-  const plan = typed(UP_WITH_DATA, 'node try.mjs', ended);
-  const showPlan = typed(UP_WITH_DATA, blockWith(FIRST_STEPS, 'sh', 'berth plan show'));
-  it('send a plan, and show it after a restart', async () => {
-    saved(plain, 'try.mjs', blockWith(FIRST_STEPS, 'js', 'berth.submit('));
-    expect(await inTwoTerminals(plan)).toBe('applied 2\n');
-    expect(await inTwoTerminals(showPlan)).toMatch(/applied.*\nn1 .*\nt-1 +complete .*the slot keeps 3 old tasks/s);
+  const plan = typed(UP_WITH_DATA, 'node try.mjs');
+  const showTask = typed(UP_WITH_DATA, blockWith(FIRST_STEPS, 'sh', 'berth node list'));
+  it('send a plan, and show its task after a restart', async () => {
+    saved(plain, 'try.mjs', blockWith(README, 'ts', 'berth.submit('));
+    expect(await inTwoTerminals(plan)).toBe('applied\n');
+    expect(await inTwoTerminals(showTask)).toMatch(/\nweb-1 .*report#1 .*assigned/s);
   });
 
   const fetched = (url: string) => `node -e "fetch('${url}').then((r) => r.text()).then(console.log)"`;

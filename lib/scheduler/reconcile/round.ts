@@ -65,7 +65,7 @@ export interface HealthPass extends Facts {
   readonly nodes: Nodes;
 }
 
-/** A round while it decides. Each slot sees what those before it have taken. */
+/** A round while it decides the next step of some slots of a service. Each slot sees what those before it have taken. */
 export interface Round extends HealthPass {
   readonly budget: RoundBudget;
   readonly placer: Placer;

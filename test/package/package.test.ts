@@ -9,7 +9,8 @@ import { fromPackageRoot, PACKAGE_ROOT } from '../../lib/installation/root.ts';
 import { readableLine } from '../../local/readable-line.ts';
 import manifest from '../../package.json' with { type: 'json' };
 import { anchorsOf } from '../architecture/references.ts';
-import { manifestsOf, synthesizeExample } from '../beds/nodegroup-app.ts';
+import { MANIFEST, manifestsOf, synthesizeExample } from '../beds/nodegroup-app.ts';
+import type { TemplateJson } from '../beds/synthesized.ts';
 import { blockWith } from '../support/code-blocks.ts';
 import { pythonWithBoto3 } from '../support/python.ts';
 import { freePort } from '../truth/server.ts';
@@ -235,14 +236,16 @@ describe('the README and the first steps', () => {
     expect(object).toMatchObject([{ spec }]);
   });
 
-  it('synthesize the trial of the first run, which has all jobs and retains nothing', async () => {
+  it('synthesize the trial of the first run, which has all jobs and retains nothing outside of its cluster', async () => {
     const trial = blockWith('docs/first-run.md', 'js', 'addNodegroup');
     const template = readFileSync(
       await synthesizeExample(withCdk, (app) => app.replace(/^const berth.*/ms, trial)),
       'utf8',
     );
     for (const name of ['Berth-plans.fifo', 'Berth-sweep', 'Berth-Scaler']) expect(template).toContain(name);
-    expect(template).not.toContain('"Retain');
+    const { Resources }: TemplateJson = JSON.parse(template);
+    const retained = Object.values(Resources).filter(({ DeletionPolicy }) => DeletionPolicy?.startsWith('Retain'));
+    expect(new Set(retained.map(({ Type }) => Type))).toEqual(new Set([MANIFEST]));
   });
 
   const initEks = typed(

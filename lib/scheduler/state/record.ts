@@ -159,7 +159,7 @@ export const recordSchema = z.object({
   reviewAt: z.optional(z.number()),
   /** True from a change of the room that it needs until the pool's evaluation is queued. */
   untold: z.optional(z.boolean()),
-  /** Evaluations in a row whose plans came to nothing, and the last reason. */
+  /** Evaluations in a row whose plans came to nothing, which sets the back-off, and the last reason. */
   stalls: z._default(z.int(), 0),
   stalledBy: z.optional(z.string()),
   /** The time of a timer that has been sent. */

@@ -25,6 +25,8 @@ const KINDS: Readonly<Record<string, readonly HistoryKind[]>> = {
     'group-scaled',
     'nodepool-closed',
     'nodepool-opened',
+    'group-closed',
+    'group-opened',
     'node-cordoned',
     'node-uncordoned',
     'pods-evicted',

@@ -206,6 +206,7 @@ spec:
                     limit), autoScalingGroup (asg), any keys (custom). Every provider also takes nodeSelector (label=value pairs
                     separated by commas), taints (those that the nodes have on purpose, as key=value:effect separated by commas),
                     pool (the Berth pool in which the nodes are registered) and replaceIneligible ("true" or "false").
+                    With clusterAutoscaler set to "true", Cluster Autoscaler sizes an EKS node group above any target but 0.
                     A misspelling of nodeSelector makes the object invalid; other unknown keys cause a warning.
                   x-kubernetes-validations:
                     - rule: >-
@@ -973,7 +974,7 @@ spec:
                     properties:
                       type:
                         type: string
-                        description: Valid, AtTarget, TargetClamped or Degraded. PodsWaiting and FollowsPods are listed only while they are true.
+                        description: Valid, AtTarget, TargetClamped or Degraded. PodsWaiting, FollowsPods and Shared are listed only while they are true.
                       status:
                         type: string
                         enum: ["True", "False", Unknown]

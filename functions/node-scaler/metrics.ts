@@ -3,6 +3,7 @@ import { type CallErrorKind, isStoreError } from '../../lib/errors.ts';
 import type { ObjectOutcome } from '../../lib/node-scaler/report/accept.ts';
 import { isUnobserved } from '../../lib/node-scaler/report/status-json.ts';
 import type { DegradedReason, TickError } from '../../lib/node-scaler/state/actions.ts';
+import { isFailedOpening } from '../../lib/node-scaler/state/actions.ts';
 import { SCALER } from '../../lib/settings/settings.ts';
 import { MONITORING_ENV } from '../../lib/store/tables.ts';
 import { isMinimalMonitoring, publishTrouble } from '../alarm.ts';
@@ -81,7 +82,7 @@ export function publishScalerMetrics(report: ClusterReport): void {
   }));
   const deleted = 'leaving' in outcome ? (outcome.leaving ?? []) : [];
   // No status can say that the pool of a deleted object is still closed.
-  const unopened = deleted.filter(({ report }) => report.errors.some(({ operation }) => operation === 'openPool'));
+  const unopened = deleted.filter(({ report }) => report.errors.some(isFailedOpening));
   const allProblems = [...pools.map(({ problems }) => problems), ...unopened.map(() => new Set(['writes_failing']))];
   const isBlind = isClusterUnobserved(report) && objects.every(({ status }) => status.nodes === undefined);
   // Each metric that has values all month costs as much as three alarms.

@@ -30,6 +30,8 @@ export const HISTORY_KINDS = [
   'group-scaled',
   'nodepool-closed',
   'nodepool-opened',
+  'group-closed',
+  'group-opened',
   'service-blocked',
   'tasks-moving',
   'message-quarantined',

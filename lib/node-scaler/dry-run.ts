@@ -31,6 +31,7 @@ export function dryCluster(cluster: Cluster): Cluster {
     labelGameServer: async () => undefined,
     deleteNode: async () => undefined,
     karpenter: cluster.karpenter && { ...cluster.karpenter, setClosed: async () => undefined },
+    autoscaler: cluster.autoscaler && { ...cluster.autoscaler, setOpen: async () => undefined },
   };
 }
 

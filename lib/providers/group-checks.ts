@@ -1,6 +1,7 @@
 import type { AutoScalingGroup } from '@aws-sdk/client-auto-scaling';
 import { AGENT_GROUP_TAG } from '../model/agent-group.ts';
 import type { Validation } from '../node-scaler/state/ports.ts';
+import { DISCOVERY_TAG } from '../node-scaler/state/shared-group.ts';
 import type { Problem } from '../schema.ts';
 import { SCALER } from '../settings/settings.ts';
 import { listed, shellWord } from '../text.ts';
@@ -184,11 +185,9 @@ function* retentionWarnings({ name, group }: GroupDetails): Generator<string> {
   }
 }
 
-const CLUSTER_AUTOSCALER = 'k8s.io/cluster-autoscaler/enabled';
-
 /** Other autoscalers, by the tag that marks their groups. */
 const RIVALS = {
-  [CLUSTER_AUTOSCALER]: 'a Cluster Autoscaler',
+  [DISCOVERY_TAG]: 'a Cluster Autoscaler',
   'k8s.io/atlassian-escalator/enabled': 'an Escalator',
   'spot-enabled': 'an AutoSpotting',
 };
@@ -205,7 +204,7 @@ function rivalWarnings({ name, group }: GroupDetails, { managed }: Checked): str
   for (const [start, rival] of Object.entries(RIVALS)) {
     const tag = group.Tags?.find(({ Key }) => Key?.startsWith(start))?.Key;
     // EKS puts this tag on each of its groups, so it says nothing there.
-    if (tag === undefined || (managed && tag === CLUSTER_AUTOSCALER)) continue;
+    if (tag === undefined || (managed && tag === DISCOVERY_TAG)) continue;
     const remedy = `aws autoscaling delete-tags --tags ${shellWord(tagArgument(name, tag))}`;
     warnings.push(
       `group ${name} has the tag ${tag}, so ${rival} would manage it and might terminate nodes that are in use: if one runs in this cluster, run \`${remedy}\``,

@@ -23,6 +23,8 @@ export class WorkloadBed {
   readonly sizes: number[] = [];
   /** Other controllers of the cluster, which take a step each minute. */
   readonly controllers: { advance(): void }[] = [];
+  /** Kills the tick that is running. */
+  killTick = (): void => undefined;
 
   static async start(nodes: number, workloads: readonly Workload[], zones = 3): Promise<WorkloadBed> {
     return new WorkloadBed(await HttpWorld.start(0, 0), nodes, workloads, zones);
@@ -57,7 +59,9 @@ export class WorkloadBed {
   }
 
   async tick(): Promise<void> {
-    this.outcomes.push((await this.world.scaler.run().done) as ClusterOutcome);
+    const { done, kill } = this.world.scaler.run();
+    this.killTick = kill;
+    this.outcomes.push((await done) as ClusterOutcome);
     this.sizes.push(this.group.desired);
   }
 

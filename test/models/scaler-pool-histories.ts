@@ -61,7 +61,6 @@ class Days {
   readonly #web: Workload;
   readonly #games: { readonly name: string; readonly node: string }[] = [];
   readonly #broken = new Set<string>();
-  #kill: (() => void) | undefined;
 
   constructor(bed: KarpenterBed, web: Workload) {
     this.#bed = bed;
@@ -74,7 +73,7 @@ class Days {
       this.#happen(one);
       if (one.death) {
         const { after, ...rule } = one.death;
-        faults.add({ ...rule, fault: { kind: 'meanwhile', after, act: () => this.#kill?.() } });
+        faults.add({ ...rule, fault: { kind: 'meanwhile', after, act: () => this.#bed.base.killTick() } });
       }
       const failures = [
         { kind: 'reject', code: 'InternalError', status: 500 },
@@ -142,10 +141,7 @@ class Days {
   async #run(minutes: number): Promise<void> {
     const bed = this.#bed;
     for (let minute = 0; minute < minutes; minute++) {
-      bed.base.passMinute();
-      const { done, kill } = bed.base.world.scaler.run();
-      this.#kill = kill;
-      await done;
+      await bed.run(1);
       for (const { name, node } of this.#games) {
         if (!bed.karpenter.machines.has(node)) this.#broken.add(`the machine of ${name} has ended`);
       }

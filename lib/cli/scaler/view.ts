@@ -84,6 +84,10 @@ export function actionText(action: Action): string {
       return `close NodePool ${action.pool}`;
     case 'pool-opened':
       return `open NodePool ${action.pool}`;
+    case 'group-closed':
+      return `close group ${action.group} to Cluster Autoscaler, and resize it two minutes later`;
+    case 'group-opened':
+      return `open group ${action.group} to Cluster Autoscaler`;
     case 'session-warned':
       return `notify game server ${action.namespace}/${action.name} of ${action.what}`;
     case 'protected':

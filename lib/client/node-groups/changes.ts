@@ -18,6 +18,7 @@ export type Changed = Omit<GroupChange, 'name'>;
 
 /** A spec as the cluster has it. It may be invalid. */
 export type RawSpec = {
+  readonly config?: Readonly<Record<string, string>> | undefined;
   readonly overrides?: readonly {
     readonly name?: string;
     readonly floor?: boolean | undefined;

@@ -34,3 +34,8 @@ export function askedSizes({ replicas, schedules, overrides, buffer }: GameServe
     ...asked('buffer.maxReplicas', buffer?.maxReplicas, true),
   ];
 }
+
+/** True if a spec has a target of 0 at some time from `now` on. */
+export function asksForZero(spec: GameServerNodeSpec, now: EpochMs): boolean {
+  return askedSizes(spec, now).some(({ size, onlyRaises }) => size === 0 && !onlyRaises);
+}

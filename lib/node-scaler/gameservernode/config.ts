@@ -4,6 +4,7 @@ import { SCALER } from '../../settings/settings.ts';
 import { nearMissOf } from '../../text.ts';
 import { karpenterConfigProblems } from './karpenter-spec.ts';
 import { selectorOf } from './selectors.ts';
+import { sharedKeyProblems } from './shared-spec.ts';
 
 /** Reads and checks `spec.config`, in which every value is a text. */
 
@@ -68,6 +69,7 @@ export function configProblems(provider: ProviderName, config: Config): Problem[
     ...(provider === 'custom' ? [] : [...groupProblems(provider, config), ...qualifiedNames(config)]),
     ...commonProblems(config),
     ...selectorSlips(config),
+    ...sharedKeyProblems(provider, config),
   ];
   const problems = found.map(([key, message]) => ({ path: `spec.config.${key}`, message }));
   if (provider === 'karpenter') return [...karpenterConfigProblems(config), ...problems];

@@ -10,20 +10,22 @@ const POOL_NAME = /^[a-z0-9]([a-z0-9.-]{0,61}[a-z0-9])?$/;
 
 const SIZE_FIELDS = ['buffer', 'rotate', 'replaceNotReady', 'maxMachineHoursPerDay', 'maxNodesUpPerTick'] as const;
 
-type SpecFields = Partial<Record<'provider' | (typeof SIZE_FIELDS)[number], unknown>> &
+export type SpecFields = Partial<Record<'provider' | (typeof SIZE_FIELDS)[number], unknown>> &
   Record<'schedules' | 'overrides', readonly { readonly maxReplicas?: number | undefined }[]>;
 
-/** The fields that mean nothing for a NodePool. */
-export function karpenterSpecProblems(spec: SpecFields): Problem[] {
-  if (spec.provider !== 'karpenter') return [];
+/** The paths of the fields by which Berth would choose a size or replace nodes. Another autoscaler does that itself. */
+export function sizeFieldsIn(spec: SpecFields): string[] {
   const ranges = (['schedules', 'overrides'] as const).flatMap((list) =>
     spec[list].flatMap(({ maxReplicas }, at) => (maxReplicas === undefined ? [] : [`${list}[${at}].maxReplicas`])),
   );
   const fields = SIZE_FIELDS.filter((field) => spec[field] !== undefined && spec[field] !== false);
-  return [...ranges, ...fields].map((path) => ({
-    path: `spec.${path}`,
-    message: `${BY_KARPENTER}: remove it, and set limits or disruption in the NodePool instead`,
-  }));
+  return [...ranges, ...fields].map((path) => `spec.${path}`);
+}
+
+/** The fields that mean nothing for a NodePool. */
+export function karpenterSpecProblems(spec: SpecFields): Problem[] {
+  const message = `${BY_KARPENTER}: remove it, and set limits or disruption in the NodePool instead`;
+  return spec.provider === 'karpenter' ? sizeFieldsIn(spec).map((path) => ({ path, message })) : [];
 }
 
 /** @param config as it was written */

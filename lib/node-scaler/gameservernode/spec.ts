@@ -8,6 +8,7 @@ import { withFieldHint } from './field-hints.ts';
 import { karpenterSpecProblems } from './karpenter-spec.ts';
 import { withLowerProvider, withNodepool } from './original-design.ts';
 import { isSelector } from './selectors.ts';
+import { sharedSpecProblems } from './shared-spec.ts';
 import { exceptField, exceptProblems } from './skipped-dates.ts';
 import { type InOneForm, type WrittenWindow, windowFields, windowOf, windowProblems } from './window-fields.ts';
 
@@ -203,6 +204,7 @@ export function readSpec(written: unknown, times: CronTimes, isStored = false): 
     ...sessionProblems(spec),
     ...machineProblems(spec),
     ...karpenterSpecProblems(spec),
+    ...sharedSpecProblems(spec),
   ];
   if (problems.length > 0) return { reason: 'InvalidSpec', problems };
   const isByNodepool = isCloudProvider(spec.provider) || spec.provider === 'karpenter';

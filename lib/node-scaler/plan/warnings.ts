@@ -3,13 +3,14 @@ import { SCALER } from '../../settings/settings.ts';
 import { listed } from '../../text.ts';
 import type { EpochMs } from '../../time.ts';
 import { isCloudProvider } from '../gameservernode/config.ts';
+import { isShared } from '../gameservernode/shared-spec.ts';
 import type { GameServerNodeSpec, Override, Schedule } from '../gameservernode/spec.ts';
 import { followsPods } from '../gameservernode/target.ts';
 import type { Finding, TickError } from '../state/actions.ts';
 import { cordonerOf, hasAnnotationOf, hasLasted, isAhead, isPendingDelete } from '../state/annotations.ts';
 import { deadMachinesOf } from '../state/dead-machines.ts';
 import { isAgentGroup } from '../state/demand.ts';
-import { isLost, isYoung } from '../state/health.ts';
+import { isClaimedByTool, isLost, isYoung } from '../state/health.ts';
 import { instanceOf, isUnreadable } from '../state/membership.ts';
 import { type GroupNodes, isDetached, lifeOf } from '../state/node-pool.ts';
 import type { Group, ObservedNode, PoolState, UnjoinedMachine } from '../state/observation.ts';
@@ -95,9 +96,10 @@ function detached({ group, capabilities, ledger, spec, now }: PoolState, { nodes
   const isJustEnded = ({ uid }: ObservedNode) =>
     capabilities.isAsynchronous &&
     ledger.pendingDeletions.some((entry) => entry.uid === uid && !hasLasted(entry.since, spec.joinSeconds, now));
-  const running = nodes.filter(
-    ({ node }) => group !== undefined && !node.deleting && isDetached(node, group) && !isJustEnded(node),
-  );
+  // So is one that Cluster Autoscaler has drained and terminated.
+  const isEnding = (node: ObservedNode) =>
+    node.deleting || isJustEnded(node) || (isShared(spec) && isClaimedByTool(node));
+  const running = nodes.filter(({ node }) => group !== undefined && isDetached(node, group) && !isEnding(node));
   if (running.length === 0) return [];
   const named = namesOf(running, ({ node, instance }) => `${node.name} (${instance})`);
   const message = `machines have left the group but are still running: ${named}. They do not count, and their Nodes stay until they are terminated or are attached again`;

@@ -54,9 +54,18 @@ export function drainHistory(
   return { events: [...poolEvents(actions, state.object, state.now), ...events], memory: blocks.memory };
 }
 
-/** The events for the NodePools that the object `group` has closed or opened. */
+const TURNS = {
+  'group-closed': 'closed to Cluster Autoscaler, so Berth sizes it',
+  'group-opened': 'opened, so Cluster Autoscaler sizes it',
+} as const;
+
+/** The events for the NodePools and shared groups that the object `group` has closed or opened. */
 export function poolEvents(actions: readonly Action[], group: string, at: EpochMs): DrainEvent[] {
   return actions.flatMap((action): DrainEvent[] => {
+    if (action.kind === 'group-closed' || action.kind === 'group-opened') {
+      const message = `Node group ${group} was ${TURNS[action.kind]} (${action.group}).`;
+      return [{ at, group, kind: action.kind, level: 'info', message }];
+    }
     if (action.kind !== 'pool-closed' && action.kind !== 'pool-opened') return [];
     const effect =
       action.kind === 'pool-closed'

@@ -139,6 +139,10 @@ function actionTexts(action: Action): EventText[] {
       return normal('PoolClosed', `NodePool ${action.pool} is closed, so Karpenter launches no machines for it`);
     case 'pool-opened':
       return normal('PoolOpened', `NodePool ${action.pool} is open, so Karpenter launches machines for it again`);
+    case 'group-closed':
+      return normal('GroupClosed', `group ${action.group} is closed to Cluster Autoscaler, so Berth sizes it`);
+    case 'group-opened':
+      return normal('GroupOpened', `group ${action.group} is open, so Cluster Autoscaler sizes it`);
     case 'machine-ended':
       return normal('MachineEnded', `the machine of node ${action.node} is terminated${inBrackets(action.instance)}`);
     case 'node-deleted':

@@ -2,6 +2,7 @@ import { groupBy } from '../../group-by.ts';
 import { oneLine } from '../../schema.ts';
 import { SCALER } from '../../settings/settings.ts';
 import { countedNoun } from '../../text.ts';
+import { isShared } from '../gameservernode/shared-spec.ts';
 import type { TickPlan } from '../plan/plan.ts';
 import type { PodDemand } from '../plan/pod-demand.ts';
 import type { Finding } from '../state/actions.ts';
@@ -36,8 +37,10 @@ const CAUSES_SHOWN = 3;
 export function reportPods(state: PoolState, plan: TickPlan): PodsReport {
   const { spec, memory, now } = state;
   const { pool, podDemand, effective } = plan;
+  // A shared group that is closed at its minimum is asleep.
+  const size = isShared(spec) ? plan.floor : effective.replicas;
   // A pool of Karpenter has a report of its own.
-  const isAwake = (effective.replicas > 0 || podDemand !== undefined) && !state.deleting && !state.karpenter;
+  const isAwake = (size > 0 || podDemand !== undefined) && !state.deleting && !state.karpenter;
   const all = isAwake ? (podDemand?.waiting ?? waitingPodsOf(state, pool)) : [];
   const waiting = all.filter(({ sleepsWith }) => sleepsWith === undefined);
   const podsWaitSince = waiting.length === 0 ? undefined : (memory?.podsWaitSince ?? now);
@@ -74,13 +77,14 @@ function noted(type: Condition['type'], texts: readonly string[]): Condition[] {
 }
 
 /** True while nodes are on their way, or have only just come. */
-function isGrowing({ now }: PoolState, { pool, effective, podDemand }: TickPlan): boolean {
+function isGrowing({ spec, group, now }: PoolState, { pool, effective, podDemand }: TickPlan): boolean {
   const active = nodesOf(pool, 'active');
   const readyAt = podDemand?.memory.round?.readyAt;
   const mayOrderMore = readyAt !== undefined && active.length < (podDemand?.maxReplicas ?? 0);
   return (
     active.length < effective.replicas ||
     mayOrderMore ||
+    (isShared(spec) && effective.replicas < (group?.max ?? 0)) ||
     active.some(({ node }) => !hasLasted(readinessSince(node) ?? node.createdAt, SCALER.schedulingSeconds, now))
   );
 }
@@ -123,6 +127,8 @@ function limitText({ spec, group }: PoolState, { pool, effective, target, podDem
   if (spec.paused) return 'The node group is paused';
   if (ready < replicas) return `The node group has ${ready} of ${countedNoun(replicas, 'node')} ready`;
   if (replicas === group?.max) return `The group is at its maximum of ${replicas}: raise it`;
+  if (isShared(spec))
+    return 'Cluster Autoscaler has added no node: check that it runs, and read the events of the pods';
   if (podDemand !== undefined) {
     const { maxReplicas } = podDemand;
     return replicas < maxReplicas

@@ -2,7 +2,7 @@ import { groupBy } from '../../group-by.ts';
 import { SCALER } from '../../settings/settings.ts';
 import { listed } from '../../text.ts';
 import type { EpochMs } from '../../time.ts';
-import { askedSizes } from '../gameservernode/asked-sizes.ts';
+import { asksForZero } from '../gameservernode/asked-sizes.ts';
 import { isNetworkPod } from '../plan/network-pods.ts';
 import type { ClusterSnapshot, ObservedPod } from '../state/observation.ts';
 import { mayRunOn, meets } from '../state/pod-fit.ts';
@@ -47,7 +47,7 @@ export async function warnOfSleepingWebhooks(
 
 /** True if the group ever has a target of 0. */
 export function willSleep({ spec, group }: Group, now: EpochMs): boolean {
-  return (group?.min ?? 0) === 0 && askedSizes(spec, now).some(({ size, onlyRaises }) => size === 0 && !onlyRaises);
+  return (group?.min ?? 0) === 0 && asksForZero(spec, now);
 }
 
 /** The webhooks of one Service, and one of its pods. It has none if its last replacement was refused. */

@@ -25,7 +25,7 @@ import { poolAtTarget } from './karpenter.ts';
 export type ValidReason = InvalidReason | 'ProviderUnreachable' | 'ConflictingGameServerNode' | 'Accepted';
 
 export interface Condition {
-  readonly type: 'Valid' | 'AtTarget' | 'TargetClamped' | 'Degraded' | 'PodsWaiting' | 'FollowsPods';
+  readonly type: 'Valid' | 'AtTarget' | 'TargetClamped' | 'Degraded' | 'PodsWaiting' | 'FollowsPods' | 'Shared';
   /** Unknown: the pool was not read. */
   readonly status: 'True' | 'False' | 'Unknown';
   readonly reason: string;

@@ -1,5 +1,5 @@
 import { poolAccepts } from '../state/karpenter.ts';
-import type { ClusterSnapshot, KarpenterPool } from '../state/observation.ts';
+import type { ClusterSnapshot, Constraints, KarpenterPool } from '../state/observation.ts';
 import { residentsIn } from '../state/room.ts';
 import { namesOf } from '../state/sessions.ts';
 import { answerTo, type TickContext } from '../state/tick-context.ts';
@@ -25,7 +25,7 @@ export async function warnOfUnscheduledPools(
 }
 
 function warnOf(pool: KarpenterPool, group: Group, snapshot: ClusterSnapshot): string[] {
-  const pods = describeTakenPods(pool, group, snapshot);
+  const pods = describeTakenPods(group, snapshot, (constraints) => poolAccepts(pool, constraints));
   if (pods === undefined) return [];
   const remedy =
     pool.kind === 'built-in' ? 'Replace it with a NodePool of your own and schedule that' : 'Schedule it too';
@@ -34,13 +34,18 @@ function warnOf(pool: KarpenterPool, group: Group, snapshot: ClusterSnapshot): s
   ];
 }
 
-function describeTakenPods(pool: KarpenterPool, group: Group, snapshot: ClusterSnapshot): string | undefined {
+/** Names the pods of a sleeping group that another one `accepts`. Undefined: there are none. */
+export function describeTakenPods(
+  group: Pick<Group, 'pool'>,
+  snapshot: ClusterSnapshot,
+  accepts: (constraints: Constraints | undefined) => boolean,
+): string | undefined {
   const { nodes } = group.pool;
   // The pods of a group that sleeps now are not known.
-  if (nodes.length === 0) return poolAccepts(pool, undefined) ? 'any pod without a nodeSelector' : undefined;
+  if (nodes.length === 0) return accepts(undefined) ? 'any pod without a nodeSelector' : undefined;
   const taken = nodes
     .flatMap(({ node }) => residentsIn(snapshot).get(node.name) ?? [])
     .filter(({ ownerKind }) => ownerKind !== undefined && !UNJUDGED_OWNERS.includes(ownerKind))
-    .filter(({ constraints }) => poolAccepts(pool, constraints));
+    .filter(({ constraints }) => accepts(constraints));
   return taken.length === 0 ? undefined : namesOf(taken);
 }

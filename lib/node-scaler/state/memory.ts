@@ -59,6 +59,8 @@ export const memorySchema = z.partial(
     asleep: z.object({ at: epochMs, node: z.optional(emptyNode) }),
     /** Since when an awake NodePool has had no ready pod of Karpenter's controller. */
     controllerDownSince: epochMs,
+    /** Since when a shared group has been closed at a target of 0, even if its tag has returned in between. */
+    closedForNight: epochMs,
     /** See `zonesOfPool`. */
     zones: z.array(z.string()),
     demand: z.object({

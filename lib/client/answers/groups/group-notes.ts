@@ -1,6 +1,7 @@
 import { describeTarget } from '../../../model/group-target.ts';
 import { openPoolCommand } from '../../../node-scaler/state/karpenter.ts';
 import { keptProtectedText } from '../../../node-scaler/state/kept-protected.ts';
+import { openGroupCommand } from '../../../node-scaler/state/shared-group.ts';
 import { ageText, countedNoun } from '../../../text.ts';
 
 /** What is worth knowing about a node group beyond its numbers. Decide by the kind and the fields, never by the text. */
@@ -43,6 +44,8 @@ export type GroupNote =
   | { readonly kind: 'kept-protected'; readonly group: string; readonly instances: readonly string[] }
   /** The object is deleted, and its nodes are still registered. */
   | { readonly kind: 'leaving'; readonly pool: string }
+  /** The object is deleted, and its group has not been handed back to Cluster Autoscaler yet. */
+  | { readonly kind: 'shared-group'; readonly group: string }
   /** The object is deleted, and its NodePool is still closed. */
   | { readonly kind: 'closed-pool'; readonly pool: string };
 
@@ -97,6 +100,8 @@ export function groupNoteText(note: GroupNote): string {
       return keptProtectedText(note);
     case 'leaving':
       return `its nodes leave pool ${note.pool} as their tasks end`;
+    case 'shared-group':
+      return `its group has not been handed back to Cluster Autoscaler yet. If the next tick does not do that, run ${openGroupCommand(note.group)}`;
     case 'closed-pool':
       return `its NodePool ${note.pool} is still closed. If the next tick does not open it, run ${openPoolCommand(note.pool)}`;
   }

@@ -120,10 +120,11 @@ export function poolView(object: string, status: unknown, ledger: Ledger | undef
 
 /** The view of a deleted object for which something is still under way; undefined if nothing is. */
 function goneView(object: string, ledger: Ledger, now: EpochMs): PoolView | undefined {
-  const { registration, closedPool } = ledger;
+  const { registration, closedPool, sharedGroup } = ledger;
   const leaving: GroupNote[] = registration === undefined ? [] : [{ kind: 'leaving', pool: registration.pool }];
   const closed: GroupNote[] = closedPool === undefined ? [] : [{ kind: 'closed-pool', pool: closedPool }];
-  const notes = [...leaving, ...closed, ...underWay(ledger, now)];
+  const shared: GroupNote[] = sharedGroup === undefined ? [] : [{ kind: 'shared-group', group: sharedGroup.name }];
+  const notes = [...leaving, ...closed, ...shared, ...underWay(ledger, now)];
   return notes.length === 0 ? undefined : { object, status: undefined, state: 'Deleted', well: true, notes };
 }
 

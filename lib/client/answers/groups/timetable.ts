@@ -1,6 +1,7 @@
 import { cronTimes } from '../../../cron/croner.ts';
 import { checkObjects } from '../../../node-scaler/dry-run.ts';
 import { withKarpenterTargets } from '../../../node-scaler/gameservernode/pool-targets.ts';
+import { isShared } from '../../../node-scaler/gameservernode/shared-spec.ts';
 import { readSpec } from '../../../node-scaler/gameservernode/spec.ts';
 import { misreadZones, specWarnings } from '../../../node-scaler/gameservernode/spec-warnings.ts';
 import { followsPods, timezoneOf } from '../../../node-scaler/gameservernode/target.ts';
@@ -38,7 +39,7 @@ export interface PoolTimetable {
   readonly paused?: boolean;
   /** Set if it has a buffer, which may raise the target above the timeline. */
   readonly buffered?: true | undefined;
-  /** Set if a schedule or an override has `maxReplicas`, so that pods may raise the target above the timeline. */
+  /** Set if pods may raise the target above the timeline, through `maxReplicas` or Cluster Autoscaler. */
   readonly followsPods?: true | undefined;
   /** Set for an agent group, whose work may raise the target above the timeline. */
   readonly followsWork?: true;
@@ -94,7 +95,10 @@ export async function timetablesOf(
       ...(warnings.length > 0 && { warnings }),
       paused: spec.paused,
       buffered: spec.buffer && true,
-      followsPods: [...spec.schedules, ...spec.overrides.filter(({ end }) => end > now)].some(followsPods) || undefined,
+      followsPods:
+        isShared(spec) ||
+        [...spec.schedules, ...spec.overrides.filter(({ end }) => end > now)].some(followsPods) ||
+        undefined,
       ...(followsWork && { followsWork }),
       windows: spec.schedules.length + spec.overrides.length,
       timezone: timezoneOf(spec),

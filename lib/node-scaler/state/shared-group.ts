@@ -1,0 +1,10 @@
+import { shellWord } from '../../text.ts';
+
+/** Cluster Autoscaler finds its groups by this tag, whatever the value. A shared group is *closed* while it lacks the tag. */
+export const DISCOVERY_TAG = 'k8s.io/cluster-autoscaler/enabled';
+
+/** The command that opens an Auto Scaling group by hand. */
+export function openGroupCommand(name: string): string {
+  const tag = `ResourceId=${name},ResourceType=auto-scaling-group,Key=${DISCOVERY_TAG},Value=true,PropagateAtLaunch=true`;
+  return `aws autoscaling create-or-update-tags --tags ${shellWord(tag)}`;
+}

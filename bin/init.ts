@@ -25,6 +25,7 @@ export function initCommand(name: string): Command {
       '--nodepool <name>',
       "NodePool of Karpenter, which gets a schedule too; --nodegroup is then the group of Karpenter's controller",
     )
+    .option('--cluster-autoscaler', 'share that node group with Cluster Autoscaler, which then sizes it by day')
     .option('--terraform', 'with --eks, write a Terraform module and a CloudFormation template, or upgrade them')
     .exitOverride(({ exitCode }) => process.exit(exitCode === 0 ? EXIT.done : EXIT.badInput));
 }

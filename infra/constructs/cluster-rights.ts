@@ -2,6 +2,7 @@ import { Token } from 'aws-cdk-lib';
 import type * as iam from 'aws-cdk-lib/aws-iam';
 import { AGENT_GROUP_TAG } from '../../lib/model/agent-group.ts';
 import type { ClusterSettings } from '../../lib/node-scaler/state/cluster-settings.ts';
+import { DISCOVERY_TAG } from '../../lib/node-scaler/state/shared-group.ts';
 import { allow } from './berth-function.ts';
 
 /** The partition and the account of the deployment. */
@@ -46,6 +47,8 @@ const CHANGES = [
   'autoscaling:TerminateInstanceInAutoScalingGroup',
 ];
 
+const TAGGING = ['autoscaling:CreateOrUpdateTags', 'autoscaling:DeleteTags'];
+
 /** The permission to change the agent groups of the deployment with `prefix`. They are found by a tag, since another stack may hold them. */
 export function changingAgentGroups(place: AccountPlace, region: string, prefix: string): iam.PolicyStatement {
   const tagged = { StringEquals: { [`aws:ResourceTag/${AGENT_GROUP_TAG}`]: prefix } };
@@ -60,16 +63,17 @@ export function changing(place: AccountPlace, clusters: readonly ClusterSettings
   const regions = [...new Set(clusters.map(({ region }) => region))];
   return regions.flatMap((region, index) => {
     const there = clusters.filter((cluster) => cluster.region === region);
-    const change = (sid: string, groups: readonly string[], conditions?: iam.Conditions) =>
+    const change = (sid: string, groups: readonly string[], conditions?: iam.Conditions, actions = CHANGES) =>
       allow(
         `${sid}${Token.isUnresolved(region) ? `InRegion${index + 1}` : sidOf(region)}`,
         groups.map((group) => groupArn(place, region, group)),
-        CHANGES,
+        actions,
         conditions,
       );
     const tagged = { StringEquals: { 'aws:ResourceTag/eks:cluster-name': there.map(({ name }) => name) } };
     const named = [...new Set(there.flatMap(({ groups }) => groups))];
-    const statements = [change('ChangeNodeGroups', ['*'], tagged)];
+    const oneTag = { ...tagged, 'ForAllValues:StringEquals': { 'aws:TagKeys': [DISCOVERY_TAG] } };
+    const statements = [change('ChangeNodeGroups', ['*'], tagged), change('ShareNodeGroups', ['*'], oneTag, TAGGING)];
     for (let at = 0; at < named.length; at += GROUPS_PER_STATEMENT) {
       const number = at === 0 ? '' : String(at / GROUPS_PER_STATEMENT + 1);
       statements.push(change(`ChangeNamedGroups${number}`, named.slice(at, at + GROUPS_PER_STATEMENT)));

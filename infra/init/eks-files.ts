@@ -16,12 +16,15 @@ export interface EksOptions {
   readonly nodegroup?: string | undefined;
   /** A NodePool of Karpenter. With it, `nodegroup` is optional, and names the group of Karpenter's controller. */
   readonly nodepool?: string | undefined;
+  /** Shares `nodegroup` with Cluster Autoscaler. Default: false. */
+  readonly clusterAutoscaler?: boolean | undefined;
 }
 
 export interface EksTarget {
   readonly cluster: string;
   readonly nodegroup: string | undefined;
   readonly nodepool: string | undefined;
+  readonly isShared: boolean;
   /** The text of the example schedules for them. */
   readonly schedule: string;
 }
@@ -32,11 +35,15 @@ export function eksTargetOf(options: EksOptions): EksTarget {
   const nodepool = poolNameOf(options.nodepool);
   const isPoolOnly = nodepool !== undefined && options.nodegroup === undefined;
   const nodegroup = isPoolOnly ? undefined : nameOf('--nodegroup', options.nodegroup, 63);
+  const isShared = options.clusterAutoscaler === true;
+  if (isShared && isPoolOnly)
+    throw new InitError('--cluster-autoscaler applies to a node group: add --nodegroup NAME, or leave it out');
+  const ofGroup = nodegroup && (nodepool === undefined ? objectOf(nodegroup) : controllerObjectOf(nodegroup));
   const objects = [
-    ...(nodegroup === undefined ? [] : [nodepool === undefined ? objectOf(nodegroup) : controllerObjectOf(nodegroup)]),
+    ...(ofGroup === undefined ? [] : [isShared ? withSharing(ofGroup) : ofGroup]),
     ...(nodepool === undefined ? [] : [poolObjectOf(nodepool, nodegroup)]),
   ];
-  return { cluster, nodegroup, nodepool, schedule: objects.join('---\n') };
+  return { cluster, nodegroup, nodepool, isShared, schedule: objects.join('---\n') };
 }
 
 export function eksFiles({ cluster, schedule }: EksTarget, notify?: string): Record<string, string> {
@@ -106,6 +113,17 @@ function objectOf(nameInEks: string): string {
     .replace('  nodegroup: workers\n', `  nodegroup: "${nodegroup}"\n`);
 }
 
+const SHARING = `    # Cluster Autoscaler sizes the group by day, from the schedule's replicas up to the group's maximum.
+    clusterAutoscaler: "true"
+`;
+
+function withSharing(object: string): string {
+  return object
+    .replace(/ {2}# A managed node group.*\n/, '')
+    .replace(/^ {4}nodegroup: .*\n/m, (line) => line + SHARING)
+    .replace(/.*\n {6}maxReplicas: 10\n/, '');
+}
+
 /** Karpenter's Helm chart runs two replicas, on different nodes. */
 export const CONTROLLER_NODES = 2;
 
@@ -158,7 +176,7 @@ export function eksSteps({ cluster, nodegroup, nodepool }: EksTarget): string[] 
     `  npm run --silent berth -- scaler manifests${nodepool === undefined ? '' : ' --karpenter'} | kubectl apply -f -`,
     `  ${WAIT_FOR_DEFINITION}`,
     ...(nodegroup === undefined ? [] : [minimum]),
-    `  npm run berth -- scaler check -f berth.yaml --prefix Berth --cluster ${cluster}   # says if ${nodepool === undefined ? 'the maximum is too low' : 'another pool would take the pods'}`,
+    `  npm run berth -- scaler check -f berth.yaml --prefix Berth --cluster ${cluster}   # read its warnings before you go on`,
     '  kubectl apply -f berth.yaml',
     '  npm run berth -- doctor --prefix Berth   # prints any missing step',
   ];

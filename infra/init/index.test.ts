@@ -87,6 +87,14 @@ describe('for an existing node group', () => {
     );
   });
 
+  test('--cluster-autoscaler writes a valid shared group', () => {
+    init({ eks: 'live', nodegroup: 'workers', clusterAutoscaler: true });
+    const [object] = objectsIn(readFileSync(at('app/berth.yaml'), 'utf8')) as { spec: object }[];
+    expect(readSpec(object?.spec, cronTimes)).toMatchObject({
+      spec: { config: { nodegroup: 'workers', clusterAutoscaler: 'true' }, schedules: [{ replicas: 3 }] },
+    });
+  });
+
   test('a NodePool alone gets its object and its permissions, and no step for a group', () => {
     const steps = init({ eks: 'live', nodepool: 'gpu.large' });
     const [object, ...others] = objectsIn(readFileSync(at('app/berth.yaml'), 'utf8')) as { spec: object }[];
@@ -108,6 +116,8 @@ describe('for an existing node group', () => {
   test.each([
     ['--eks is missing', { nodepool: 'apps' }],
     ['--nodepool: expected the name of a NodePool', { eks: 'live', nodepool: 'My"Pool' }],
+    ['--eks is missing', { clusterAutoscaler: true }],
+    ['applies to a node group', { eks: 'live', nodepool: 'apps', clusterAutoscaler: true }],
     ['--nodegroup is missing', { eks: 'live' }],
     ['--eks is missing', { nodegroup: 'workers' }],
     ['--eks: expected only the name', { eks: "it's", nodegroup: 'workers' }],

@@ -46,7 +46,7 @@ export function initApp(options: InitOptions): string {
   if (directory === '') throw new InitError('the folder name is empty: specify a folder, or . for the current one');
   checkAddress(notify);
   if (terraform) return initModule(options);
-  const isForEks = (eks ?? nodegroup ?? nodepool) !== undefined;
+  const isForEks = (eks ?? nodegroup ?? nodepool ?? options.clusterAutoscaler) !== undefined;
   if (isForEks && agents) throw new InitError('--agents and --eks write different apps: specify only one of them');
   return initCdkApp(options, isForEks ? eksTargetOf(options) : undefined);
 }

@@ -8,6 +8,7 @@ import { CODE_FILE, IGNORE_FILE, MANIFESTS_FILE, type WrittenModule } from './te
 
 const COMPUTED_LIMITS = '  If a kubernetes_manifest holds the NodePool, add "spec.limits" to its computed_fields.';
 const ADD_POOL = `If ${SCHEDULE_FILE} has no object for the NodePool yet, add one from: berth scaler manifests --example nodepool`;
+const SHARE_GROUP = `To share the group after these steps, add clusterAutoscaler: "true" to config in ${SCHEDULE_FILE}, remove maxReplicas, and apply it.`;
 
 export function moduleSteps(directory: string, written: WrittenModule, target: EksTarget, notify?: string): string[] {
   if (written.isUpgrade) return upgradeSteps(directory, written, target);
@@ -31,11 +32,7 @@ export function moduleSteps(directory: string, written: WrittenModule, target: E
     '  terraform apply',
     `  kubectl apply -f ${fileIn(directory, MANIFESTS_FILE)}`,
     `  ${WAIT_FOR_DEFINITION}`,
-    ...(target.nodepool === undefined
-      ? []
-      : [
-          `  berth scaler check -f ${schedule} --prefix Berth --cluster ${target.cluster}   # says if another pool would take the pods`,
-        ]),
+    `  berth scaler check -f ${schedule} --prefix Berth --cluster ${target.cluster}   # read its warnings before you go on`,
     `  kubectl apply -f ${schedule}`,
     '  berth doctor --prefix Berth   # a minute later; prints any missing step',
     '',
@@ -50,7 +47,7 @@ function ignoreAdvice(directory: string, { mayIgnoreCode }: WrittenModule): stri
   ];
 }
 
-function sizeStep({ nodegroup, nodepool }: EksTarget): string[] {
+function sizeStep({ nodegroup, nodepool, isShared }: EksTarget): string[] {
   if (nodegroup === undefined) return [];
   return [
     `3. Give the group ${nodegroup} these sizes in Terraform:`,
@@ -58,7 +55,7 @@ function sizeStep({ nodegroup, nodepool }: EksTarget): string[] {
     '  min_size     = 0',
     ...(nodepool === undefined
       ? [
-          '  max_size     = 10 # the largest maxReplicas of the schedule',
+          `  max_size     = 10 # ${isShared ? 'or your own limit for Cluster Autoscaler' : 'the largest maxReplicas of the schedule'}`,
           '  desired_size = 3  # its replicas by day; a new group starts with this size',
         ]
       : [
@@ -71,7 +68,7 @@ function sizeStep({ nodegroup, nodepool }: EksTarget): string[] {
   ];
 }
 
-function upgradeSteps(directory: string, written: WrittenModule, { nodepool }: EksTarget): string[] {
+function upgradeSteps(directory: string, written: WrittenModule, { nodepool, isShared }: EksTarget): string[] {
   const { names, downgradedFrom } = written;
   return [
     downgradedFrom === undefined
@@ -81,6 +78,7 @@ function upgradeSteps(directory: string, written: WrittenModule, { nodepool }: E
       ? `${SCHEDULE_FILE} was missing, and is now the example. Do not apply it if you keep your schedule elsewhere.`
       : `${SCHEDULE_FILE} and your module block stay as they are, so edit them to change the cluster, the group or the alarms.`,
     ...(nodepool === undefined || names.includes(SCHEDULE_FILE) ? [] : [ADD_POOL]),
+    ...(isShared && !names.includes(SCHEDULE_FILE) ? [SHARE_GROUP] : []),
     ...ignoreAdvice(directory, written),
     'Read CHANGELOG.md, and then run:',
     '',

@@ -24,6 +24,15 @@ const CHANGES = [
   'autoscaling:SetInstanceProtection',
   'autoscaling:TerminateInstanceInAutoScalingGroup',
 ];
+const sharing = (region: string, clusters: string[]) => ({
+  Effect: 'Allow',
+  Action: ['autoscaling:CreateOrUpdateTags', 'autoscaling:DeleteTags'],
+  Resource: group(region, '*'),
+  Condition: {
+    StringEquals: { 'aws:ResourceTag/eks:cluster-name': clusters },
+    'ForAllValues:StringEquals': { 'aws:TagKeys': ['k8s.io/cluster-autoscaler/enabled'] },
+  },
+});
 const COMMON = ['Logs', 'Traces'];
 
 /** The keys of items of the pools that the settings name, and of what belongs to the pools. */
@@ -131,6 +140,8 @@ test('the functions stack attaches exactly these permissions to the role of the 
       Resource: group('us-east-1', '*'),
       Condition: { StringEquals: { 'aws:ResourceTag/eks:cluster-name': ['far'] } },
     },
+    ShareNodeGroupsEuCentral1: sharing('eu-central-1', ['game', 'test']),
+    ShareNodeGroupsUsEast1: sharing('us-east-1', ['far']),
     AssumeRoles: {
       Effect: 'Allow',
       Action: 'sts:AssumeRole',

@@ -258,3 +258,14 @@ test('takes subnet ids for a private endpoint, and warns that it cannot open the
   const { nodegroup } = app.berth.addNodegroup(app.cluster, 'Workers', PROPS);
   expect(warningsOf(nodegroup)).toEqual(['berth:endpoint']);
 });
+
+test('both calls share a group with Cluster Autoscaler, which needs a maximum and may have a minimum', () => {
+  const app = appOf('aws-eks');
+  const props = { replicas: 0, schedules: [DAY], clusterAutoscaler: true };
+  expect(() => app.berth.addNodegroup(app.cluster, 'Unbounded', props)).toThrow('nodegroup.maxSize');
+  app.berth.addNodegroup(app.cluster, 'Workers', { ...props, nodegroup: { maxSize: 20 } });
+  app.berth.scheduleNodegroup(app.cluster.addNodegroupCapacity('System', { minSize: 1, maxSize: 5 }), props);
+  const objects = (manifestsOf(app.templates()[0]).flat() as Named[]).filter(({ kind }) => kind === 'GameServerNode');
+  const shared = { spec: { config: { clusterAutoscaler: 'true' } } };
+  expect(objects).toMatchObject([shared, shared]);
+});

@@ -16,6 +16,7 @@ const optionsSchema = objectOf({
   name: z.string({ error: NAME }).check(z.regex(/^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/, { error: NAME })),
   omitDesiredSize: z.optional(flag),
   accessEntry: z.optional(flag),
+  clusterAutoscaler: z.optional(flag),
   config: z.optional(objectOf({ taints: ofSpec, pool: ofSpec, replaceIneligible: ofSpec })),
 });
 
@@ -44,15 +45,19 @@ export function objectFor(
   const { cluster: _, ...values } = props ?? {};
   const tokens = tokenProblems(values);
   if (tokens.length > 0) return { problems: tokens };
-  const { name = nameAfter(id), omitDesiredSize, accessEntry, config, ...fields } = values;
-  const options = { name, omitDesiredSize, accessEntry, config };
+  const { name = nameAfter(id), omitDesiredSize, accessEntry, clusterAutoscaler, config, ...fields } = values;
+  const options = { name, omitDesiredSize, accessEntry, clusterAutoscaler, config };
   const specOf = (group: string): object => ({
     provider,
     ...(fields.buffer === undefined && { sessions: 'none' }),
     drainJobsSeconds: DRAIN_JOBS_SECONDS,
     loadBalancerSeconds: LOAD_BALANCER_SECONDS,
     ...defined(fields),
-    config: { ...defined(config ?? {}), [provider === 'eks' ? 'nodegroup' : 'nodepool']: group },
+    config: {
+      ...defined(config ?? {}),
+      [provider === 'eks' ? 'nodegroup' : 'nodepool']: group,
+      ...(clusterAutoscaler === true && { clusterAutoscaler: 'true' }),
+    },
   });
   const { error } = optionsSchema.safeParse(options);
   const read = readSpec(specOf(Token.isUnresolved(groupName) ? 'token' : groupName), cronTimes);

@@ -53,6 +53,13 @@ export interface BerthNodegroupProps extends Optional<Omit<Spec, OwnFields>> {
   /** The keys of `config` that do not select nodes. The node scaler gets its permissions for `pool`. */
   readonly config?: Optional<{ taints: string; pool: string; replaceIneligible: 'true' | 'false' }> | undefined;
   /**
+   * True if Cluster Autoscaler scales the group. It then does so above any target but 0, up to the group's `maxSize`, and
+   * Berth hides the group from it at night.
+   *
+   * @default false
+   */
+  readonly clusterAutoscaler?: boolean | undefined;
+  /**
    * The pods that are sessions besides the games of Agones, which always are.
    *
    * @default - 'none', so that Agones is not needed. A `buffer` needs Agones, unless you set this
@@ -101,6 +108,7 @@ type GroupOnlyProps =
   | 'name'
   | 'cluster'
   | 'config'
+  | 'clusterAutoscaler'
   | 'omitDesiredSize'
   | 'buffer'
   | 'rotate'

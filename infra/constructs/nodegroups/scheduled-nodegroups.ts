@@ -3,6 +3,7 @@ import * as ec2 from 'aws-cdk-lib/aws-ec2';
 import type * as eks from 'aws-cdk-lib/aws-eks';
 import { Construct } from 'constructs';
 import { askedSizes } from '../../../lib/node-scaler/gameservernode/asked-sizes.ts';
+import { isShared } from '../../../lib/node-scaler/gameservernode/shared-spec.ts';
 import { type ClusterSettings, isOnEks } from '../../../lib/node-scaler/state/cluster-settings.ts';
 import type { Problem } from '../../../lib/schema.ts';
 import { systemClock } from '../../../lib/time.ts';
@@ -153,7 +154,11 @@ export class ScheduledNodegroups {
   #problemsOf(call: Call, object: NodegroupObject): Problem[] {
     return [
       ...clusterTraps(call),
-      ...sizeTraps(call, askedSizes(object.spec, systemClock())),
+      // A target of 0 closes a shared group, which may keep a minimum.
+      ...sizeTraps(
+        call,
+        askedSizes(object.spec, systemClock()).filter(({ size }) => size > 0 || !isShared(object.spec)),
+      ),
       ...(this.#clusters.get(call.cluster.name)?.conflictsOf(object, call.group.name) ?? []),
     ];
   }

@@ -1,4 +1,5 @@
 import { askedSizes } from '../../../lib/node-scaler/gameservernode/asked-sizes.ts';
+import { isShared } from '../../../lib/node-scaler/gameservernode/shared-spec.ts';
 import type { GameServerNodeSpec } from '../../../lib/node-scaler/gameservernode/spec.ts';
 import type { Problem } from '../../../lib/schema.ts';
 import type { EpochMs } from '../../../lib/time.ts';
@@ -47,6 +48,9 @@ export function* givenSizeProblems(spec: GameServerNodeSpec, given: GivenSizes):
       path: `nodegroup.${field}`,
       message: `it is above the maxSize of ${given.maxSize}: lower it, or remove it`,
     };
+  }
+  if (isShared(spec) && given.maxSize === undefined) {
+    yield { path: 'nodegroup.maxSize', message: 'Cluster Autoscaler grows the group up to this size: set it' };
   }
   if (spec.buffer !== undefined && spec.buffer.maxReplicas === undefined) {
     yield { path: 'buffer.maxReplicas', message: "the group's maximum follows from it: set it, or nodegroup.maxSize" };

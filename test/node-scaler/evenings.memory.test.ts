@@ -76,7 +76,7 @@ const WITH_ADD_ONS = ['add-ons', 'work'];
 
 describe('on the way to zero', () => {
   it.each([
-    ["a workflow's step in the database's namespace", { kind: 'Workflow', namespace: 'default' }, ALL],
+    ["a workflow's step in a namespace of its own", { kind: 'Workflow' }, ALL],
     [
       'a build without an owner whose first container has finished',
       { kind: '', namespace: 'default', ...unready('Running', [], [DONE, RUNS]) },
@@ -118,6 +118,16 @@ describe('on the way to zero', () => {
     expect(left()).toEqual(kind === 'Job' ? ALL : WITH_ADD_ONS);
     await bed.run(20);
     expect([left(), bed.alarms(), bed.withoutSidecar()]).toEqual([[], [], []]);
+  });
+
+  it('a Job whose container restarts keeps its database for five minutes', async () => {
+    const { bed, addWork } = await evening();
+    const lastTransitionTime = new Date(bed.world.now).toISOString();
+    addWork({ status: { conditions: [{ type: 'Ready', status: 'False', lastTransitionTime }] } });
+    await bed.run(4);
+    expect(bed.workloads.available(DB)).toBe(1);
+    await bed.run(1);
+    expect(bed.workloads.available(DB)).toBe(0);
   });
 
   it('a Job that starts after the cordon keeps no application', async () => {

@@ -9,7 +9,13 @@ const warningsOf = (mounts: object[], more: object = {}) =>
   );
 
 it('warns of a writable bind mount, and advises a named volume first', () => {
-  expect(warningsOf([bind])).toEqual([expect.stringMatching(/\/srv\/db.*another node\. Use a named volume/)]);
+  expect(warningsOf([bind], { replicas: 2 })).toEqual([
+    expect.stringMatching(/\/srv\/db.*another node\. Use a named volume/),
+  ]);
+});
+
+it('warns that a single replica stays where it crashes', () => {
+  expect(warningsOf([bind])).toEqual([expect.stringContaining('stays on a node where it keeps crashing')]);
 });
 
 it.each<[string, object[], object?]>([

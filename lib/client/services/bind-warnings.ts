@@ -4,12 +4,13 @@ import type { ScheduledService } from './spec.ts';
 
 /** Warns if a task can move away from what it has written to a bind mount. */
 export function bindWarnings(service: ScheduledService): string[] {
-  const { serviceId, template, mode, constraints } = service;
+  const { serviceId, template, mode, constraints, replicas } = service;
   const hasOneNode = constraints.some(({ key, is }) => is === '==' && (key === 'node.id' || key === 'node.hostname'));
   if (hasOneNode || isGlobal(mode) || isPinning(service, template)) return [];
   const paths = boundDataPaths(service, template);
   if (paths.length === 0) return [];
+  const stays = replicas > 1 ? '' : ' Its only replica also stays on a node where it keeps crashing.';
   return [
-    `service ${serviceId} can write to the bind mount of ${oneLine(paths.join(', '), 200)}, and leaves that data behind if it moves to another node. Use a named volume and copy the data into it, mount the path read-only, or add the constraint node.id == NODE. If all nodes share the path, set x-berth.movable`,
+    `service ${serviceId} can write to the bind mount of ${oneLine(paths.join(', '), 200)}, and leaves that data behind if it moves to another node.${stays} Use a named volume, which keeps a replica with its data, and copy the data into it. Or mount the path read-only, or add the constraint node.id == NODE. If all nodes share the path, set x-berth.movable`,
   ];
 }

@@ -36,8 +36,8 @@ export function isPinning({ movable }: Pick<Definition, 'movable'>, template: Te
   return !movable && (template?.mounts.some(({ type, source }) => type === 'volume' && source) ?? true);
 }
 
-/** Sockets and the kernel's file systems hold no data. */
-const NO_DATA = /\.sock$|^\/(dev|proc|sys|run|var\/run)(\/|$)/;
+/** Sockets, the kernel's file systems, the system's logs and the time zone hold no data that a task needs again. */
+const NO_DATA = /\.sock$|^\/(dev|proc|sys|run|var\/(run|log)|etc\/(localtime|timezone)|usr\/share\/zoneinfo)(\/|$)/;
 
 /** The paths on its node in which a task may leave data through bind mounts. Those do not pin it, since some are shared. */
 export function boundDataPaths({ movable }: Pick<Definition, 'movable'>, { mounts }: Template): string[] {

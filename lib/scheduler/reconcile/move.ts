@@ -7,7 +7,7 @@ import { FRESH, isComplete, type Restart, restartAfter, rowOf } from './restart.
 import { countFailure } from './rollout.ts';
 import { type Round, type Slot, type Step, stopsOf, targetProblemOf } from './round.ts';
 import { endOf, hasExited, hasVanished, isWanted, mayRun, ranFor, type SlotTask } from './slot-view.ts';
-import { hasBoundData, nextSequence, pinsOf, placeSuccessor } from './successor.ts';
+import { boundNodeOf, nextSequence, pinsOf, placeSuccessor } from './successor.ts';
 import { wasSuspect } from './suspects.ts';
 
 /** A start-first relocation that has missed its deadline keeps its turn for this long, until it is tried again. */
@@ -100,7 +100,8 @@ function deservesSecondTry(round: Round, slot: Slot, move: Move, task: SlotTask)
   const { definition, nodes } = round;
   const blamesNode = task.state === 'rejected' || (task.state === 'failed' && wasSuspect(round, task.nodeId));
   if (move.kind !== 'update' || task.sequence !== move.sequence || !blamesNode || slot.nodeId) return false;
-  if (pinsOf(round, slot, move.template).length > 0 || hasBoundData(round, slot, move.template)) return false;
+  if (pinsOf(round, slot, move.template).length > 0) return false;
+  if (boundNodeOf(round, slot, move.template) === task.nodeId) return false;
   return [...nodes.values()].some((node) => node.nodeId !== task.nodeId && !brokenConstraint(definition, node));
 }
 

@@ -57,12 +57,13 @@ export function pinsOf(round: Round, slot: Slot, hash: string): Home[] {
   return movable ? [] : homesOf(volumesOf(round, slot, hash), serviceId, slot.key);
 }
 
-/** True if the slot may have left data in a bind mount on the node where it last ran, and that node still takes tasks. */
-export function hasBoundData({ definition, templates, nodes }: Round, slot: Slot, hash: string): boolean {
+/** The node where a service's only replica last ran, if it may have left data in a bind mount and the node still takes tasks. */
+export function boundNodeOf({ definition, templates, nodes }: Round, slot: Slot, hash: string): NodeId | undefined {
+  if (definition.replicas > 1) return undefined;
   const [template, previous] = [templates.get(hash), previousNodeOf(slot)];
   const node = previous && nodes.get(previous);
-  if (!template || !node || closureOf(definition, node)) return false;
-  return boundDataPaths(definition, template).length > 0;
+  if (!template || !node || closureOf(definition, node)) return undefined;
+  return boundDataPaths(definition, template).length > 0 ? previous : undefined;
 }
 
 function previousNodeOf({ tasks }: Slot): NodeId | undefined {
@@ -152,35 +153,38 @@ function requestOf(round: Round, slot: Slot, succession: Succession): Request {
   const from = runningTasks(round, slot)[0]?.nodeId;
   const asked = from && !pin ? requestToLeave(round, slot, nodes.get(from)) : undefined;
   const prefer = asked?.to ?? home ?? present;
-  // A failure on its node is reported, whereas an empty directory on another node looks healthy.
-  const avoid = hasBoundData(round, slot, hash)
-    ? [neighboursOf(round).unheard, round.rejecting]
-    : [...avoidedBy(round, slot, succession), ...(prefer && round.dear.has(prefer) ? [] : [round.dear])];
+  // A failure on the node with its data is reported, whereas an empty directory on another node looks healthy.
+  const bound = boundNodeOf(round, slot, hash);
+  const broken = brokenFor(round, slot, succession).map((group) => without(group, bound));
+  const dear = prefer && round.dear.has(prefer) ? [] : [without(round.dear, bound)];
   return {
     template: templateOf(round, hash),
     pin,
     prefer,
     previous: previousNodeOf(slot),
     leaves: asked && from,
-    avoid,
+    avoid: [neighboursOf(round).unheard, ...broken, round.rejecting, ...dear],
     suspects: succession.isRisky ? avoidedNodes(round, round.progress.suspects) : undefined,
     ...(startFirst || round.stopRelease === 'terminal' ? { beside: wanted } : { releases: wanted }),
   };
 }
 
-/** The groups of nodes to take last, the worst first. */
-function avoidedBy(
+/** Returns the same set if it lacks the node, because the placer knows the shared sets by their identity. */
+function without(group: ReadonlySet<NodeId>, nodeId: NodeId | undefined): ReadonlySet<NodeId> {
+  return nodeId && group.has(nodeId) ? new Set([...group].filter((other) => other !== nodeId)) : group;
+}
+
+/** The groups of nodes on which the slot is likely to fail, the worst first. */
+function brokenFor(
   round: Round,
   slot: Slot,
   { elsewhere, failures, failedOn = [] }: Succession,
 ): ReadonlySet<NodeId>[] {
-  const { suspects, rejecting } = round;
-  const { unheard } = neighboursOf(round);
+  const { suspects } = round;
   const last = slot.tasks.slice(-1).map(({ nodeId }) => nodeId);
   const leaves = elsewhere || (failures > 0 && last.some((nodeId) => wasSuspect(round, nodeId)));
   const own = (leaves ? [last, failedOn.map(({ nodeId }) => nodeId)] : []).map((nodes) => new Set(nodes));
-  const broken = failures < PATIENCE ? [suspects, ...own] : [...own, suspects];
-  return [unheard, ...broken, rejecting];
+  return failures < PATIENCE ? [suspects, ...own] : [...own, suspects];
 }
 
 /** Why no node has all the data of a slot. */

@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process';
-import { readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { codeOf } from './problems.ts';
 
 /** A pid alone names no process, because it is used again. */
@@ -27,12 +27,32 @@ export function isAlive({ pid, birth }: ProcessId): boolean {
   return processId(pid)?.birth === birth;
 }
 
+/** The fields of a process's `stat` from the third on. The name before them may hold spaces and brackets. */
+function statOf(pid: number): string[] {
+  const stat = readFileSync(`/proc/${pid}/stat`, 'utf8');
+  return stat.slice(stat.lastIndexOf(')') + 2).split(' ');
+}
+
+/** The processes of the session that `leader` has opened, with their groups. Only Linux shows them. */
+export function sessionOf(leader: number): { pid: number; group: number }[] {
+  const pids = process.platform === 'linux' ? readdirSync('/proc').map(Number).filter(Number.isInteger) : [];
+  return pids.flatMap((pid) => {
+    try {
+      const [, , group, session] = statOf(pid).map(Number);
+      return group && session === leader ? { pid, group } : [];
+    } catch (error) {
+      // It has ended during the search, or is hidden from this user.
+      if (['ENOENT', 'ESRCH', 'EACCES', 'EPERM'].includes(`${codeOf(error)}`)) return [];
+      throw error;
+    }
+  });
+}
+
 function birthInProc(pid: number): string | undefined {
   const boot = bootId();
   try {
-    const stat = readFileSync(`/proc/${pid}/stat`, 'utf8');
-    // The name before them may hold spaces and brackets. These are the fields 3 and 22 of proc(5).
-    const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
+    // These are the fields 3 and 22 of proc(5).
+    const fields = statOf(pid);
     return fields[0] === 'Z' || fields[0] === 'X' ? undefined : `${boot} ${fields[19]}`;
   } catch (error) {
     if (codeOf(error) === 'ENOENT' || codeOf(error) === 'ESRCH') return undefined;

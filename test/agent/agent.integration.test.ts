@@ -1,6 +1,6 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { AGENT } from '../../lib/agent/options.ts';
@@ -229,6 +229,36 @@ describe.concurrent('an agent with processes', () => {
       'a',
       shell(`sh -c 'trap "" TERM; ${node.notePid}; exec sleep 600'; true`, { stopGraceSeconds: 1 }),
     );
+    await node.until(node.pids).toHaveLength(1);
+    await node.stop('a');
+    await node.reaches('a', 'shutdown');
+    await node.until(() => node.pids().filter(runs)).toEqual([]);
+  });
+
+  it('gives a job behind timeout its grace period, and spares a process that has left its session', async (test) => {
+    needsLinux(test, 'the processes of a session');
+    const node = await bed.newNode({}, test);
+    const idle = `${node.notePid}; while [ -e job ]; do sleep 0.2; done`;
+    writeFileSync(`${node.dir}/job`, `trap 'trap "" TERM; sleep 1; echo saved; exit' TERM; ${idle}`);
+    node.start();
+    const line = `setsid sh -c '${idle}' & timeout 600 sh job; echo outer`;
+    await node.place('a', shell(line, { workingDir: node.dir, stopGraceSeconds: 600 }));
+    await node.until(node.pids).toHaveLength(2);
+    await node.stop('a');
+    await node.reaches('a', 'shutdown');
+    expect(`${await outputOf(node.stateDir)}`.match(/saved|outer/g)).toEqual(['saved']);
+    expect(node.pids().filter(runs)).toHaveLength(1);
+    rmSync(`${node.dir}/job`);
+    await node.until(() => node.pids().filter(runs)).toEqual([]);
+  });
+
+  it.for(['SIGTERM', 'SIGINT'])('kills a job behind timeout that ignores %s', async (stopSignal, test) => {
+    needsLinux(test, 'the processes of a session');
+    const node = await bed.newNode({}, test);
+    writeFileSync(`${node.dir}/job`, `trap '' TERM INT; ${node.notePid}; while [ -e job ]; do sleep 0.2; done`);
+    node.start();
+    const line = `timeout 600 sh -c 'sh job & wait'; true`;
+    await node.place('a', shell(line, { workingDir: node.dir, stopSignal, stopGraceSeconds: 1 }));
     await node.until(node.pids).toHaveLength(1);
     await node.stop('a');
     await node.reaches('a', 'shutdown');

@@ -9,12 +9,13 @@ import { scheduledPayload, type Template } from '../../model/template.ts';
 import { newerKeysOf } from '../../model/template-keys.ts';
 import { addressOf } from '../machine.ts';
 import { AGENT, type AgentOptions } from '../options.ts';
-import { bootId, isAlive, type ProcessId, processId, sendSignal } from '../pids.ts';
+import { bootId, isAlive, processId } from '../pids.ts';
 import { type Problems, reasonOf } from '../problems.ts';
 import { type ObservedState, TaskRejection } from '../record.ts';
 import { createWhole, readJson, readText, taskDir } from '../state.ts';
 import { runCommand } from './command.ts';
 import { checkTimeoutMs, type Driver, type Launch, TIMED_OUT } from './driver.ts';
+import { signalSession, type TaskProcesses } from './session.ts';
 import { configsDirOf, secretsDirOf, writeTaskFiles } from './task-files.ts';
 
 /**
@@ -24,8 +25,8 @@ import { configsDirOf, secretsDirOf, writeTaskFiles } from './task-files.ts';
  * It notes SIGTERM and SIGHUP, which a shutdown sends to all processes, so that a later agent knows why the task has ended.
  *
  * A stop signal ends a shell or a launcher at once, while the program behind it may still be saving its work. So while the agent
- * leaves the file `$0.stopping`, the wrapper waits for the other processes of its group, which it finds in Linux's /proc. It does
- * not wait for zombies, nor for those that ignore a signal of the mask in that file.
+ * leaves the file `$0.stopping`, the wrapper waits for the other processes of its session, which it finds in Linux's /proc. It does
+ * not wait for zombies, nor for those of its own group that ignore a signal of the mask in that file.
  */
 const WRAPPER = `trap : INT QUIT ABRT USR1 USR2 PIPE ALRM
 trap 'true >"$0.signalled"' HUP TERM
@@ -34,8 +35,9 @@ echo $? >"$0"
 is_awaited() {
   [ "$1" != /proc/$$ ] && read -r mask <"$0.stopping" && read -r stat <"$1/stat" || return 1
   set -- \${stat##*) }
-  state=$1 group=$3 ignored=\${31}
-  [ "$group" = $$ ] && [ "$state" != Z ] && [ $((ignored & mask)) = 0 ]
+  state=$1 group=$3 session=$4 ignored=\${31}
+  [ "$session" = $$ ] && [ "$state" != Z ] || return 1
+  [ "$group" != $$ ] || [ $((ignored & mask)) = 0 ]
 } 2>/dev/null
 again=yes
 while [ "$again" ] && [ -e "$0.stopping" ]; do
@@ -51,9 +53,7 @@ const IGNORED_IN_BACKGROUND: readonly number[] = [constants.signals.SIGINT, cons
 
 const SYSTEM_PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
 
-interface PidFile {
-  readonly wrapper: ProcessId;
-  readonly main: ProcessId;
+interface PidFile extends TaskProcesses {
   /** Set since the wrapper notes signals. */
   readonly notesSignals?: boolean;
 }
@@ -172,19 +172,21 @@ export function processDriver(options: AgentOptions, onExit: () => void, problem
     async signal(name, signal) {
       const pids = pidsOf(name);
       if (!pids) return;
-      const [wrapperLives, mainLives] = [isAlive(pids.wrapper), isAlive(pids.main)];
       const number = signalNumber(signal);
       const stopping = fileOf(name, 'status.stopping');
+      if (number === constants.signals.SIGKILL) {
+        // The file goes last: the wrapper ends without it, and then nothing proves whose session it is.
+        signalSession(pids, number, problems);
+        fs.rmSync(stopping, { force: true });
+        return;
+      }
       try {
         const mask = IGNORED_IN_BACKGROUND.includes(number) ? 2 ** (number - 1) : 0;
-        if (number === constants.signals.SIGKILL) fs.rmSync(stopping, { force: true });
-        else fs.writeFileSync(stopping, `${mask}\n`);
+        fs.writeFileSync(stopping, `${mask}\n`);
       } catch (error) {
         problems?.passOver('give all processes of a task their grace period', error);
       }
-      // The wrapper is spared a kill, so that it collects the task's process. It then kills the rest of the group.
-      if (number === constants.signals.SIGKILL && wrapperLives && mainLives) sendSignal(pids.main.pid, number);
-      else if (wrapperLives || mainLives) sendSignal(-pids.wrapper.pid, number);
+      signalSession(pids, number, problems);
     },
     remove: async (name) => void watched.delete(name),
     close: () => undefined,

@@ -148,9 +148,12 @@ describe.concurrent('an agent with the Engine API', () => {
         dnsOptions: ['timeout:1', 'attempts:1'],
       }),
     );
+    // Otherwise the clean-up waits for their grace period. After a failure, either may not be running.
+    node.atEnd(
+      async () => void (await Promise.allSettled(['old', 'new'].map((id) => docker(runtime, 'kill', name(id))))),
+    );
     await node.place('old', api('old'));
     await Promise.all([node.reaches('client', 'running'), node.reaches('old', 'starting')]);
-    node.atEnd(async () => void (await docker(runtime, 'kill', name('old'), name('new'))));
     expect(await answers()).toBe('none');
     expect(await exec(name('old'), 'wget -qO- http://api')).toBe('old');
     await heal('old');

@@ -7,7 +7,7 @@ import { sendSignal } from '../../pids.ts';
 import { reasonOf } from '../../problems.ts';
 import { type CheckOptions, type CheckResult, checkTimeoutMs, type Launch, TIMED_OUT } from '../driver.ts';
 import type { Exec } from './api.ts';
-import { type EngineConnection, EngineError, outputOf } from './connection.ts';
+import { ANSWER_MS, type EngineConnection, EngineError, outputOf } from './connection.ts';
 
 /** Kills each process that has `$0` in its environment. It needs only a shell, whose `read` drops the null bytes. */
 const KILL_MARKED = `for file in /proc/[0-9]*/environ; do
@@ -28,8 +28,9 @@ export async function runCheck(engine: EngineConnection, launch: Launch, options
   };
   try {
     const { Id } = await engine.json<{ Id: string }>('POST', `/containers/${launch.name}/exec`, { body, signal });
+    const timeoutMs = ANSWER_MS + checkTimeoutMs(launch);
     // Output takes a connection of its own, and so a process.
-    const start = { body: { Detach: !wantsOutput }, signal, isFresh: wantsOutput, timeoutMs: Number.POSITIVE_INFINITY };
+    const start = { body: { Detach: !wantsOutput }, signal, isFresh: wantsOutput, timeoutMs };
     const stream = await engine.open('POST', `/exec/${Id}/start`, start);
     const output = outputOf(stream, AGENT.checkOutputBytes).catch(
       (error: unknown) => `its output cannot be read: ${reasonOf(error)}`,

@@ -41,6 +41,8 @@ type Method = 'GET' | 'POST' | 'DELETE';
 
 /** The newest version of the API that the agent is written for. */
 const API_VERSION = '1.44';
+/** How long the daemon may take to answer, unless a request says otherwise. */
+export const ANSWER_MS = 120_000;
 const POOL = { keepAlive: true, maxSockets: 16, maxFreeSockets: 16, timeout: 60_000 };
 
 export class EngineConnection {
@@ -89,7 +91,7 @@ export class EngineConnection {
   }
 
   #send(method: Method, path: string, options: EngineRequest): Promise<IncomingMessage> {
-    const { query = {}, body, signal, timeoutMs = 120_000, isFresh } = options;
+    const { query = {}, body, signal, timeoutMs = ANSWER_MS, isFresh } = options;
     const search = new URLSearchParams();
     for (const [name, value] of Object.entries(query)) {
       search.set(name, typeof value === 'object' ? JSON.stringify(value) : `${value}`);
@@ -108,7 +110,9 @@ export class EngineConnection {
         reject(new DOMException(`${this.#runtime} is not responding`, 'TimeoutError'));
         sent.destroy();
       };
-      const timer = Number.isFinite(timeoutMs) ? setTimeout(giveUp, timeoutMs).unref() : undefined;
+      const timer = Number.isFinite(timeoutMs)
+        ? setTimeout(giveUp, Math.min(timeoutMs, 2 ** 31 - 1)).unref()
+        : undefined;
       sent.on('close', () => clearTimeout(timer));
       sent.on('response', resolve);
       sent.on('error', (cause) => {

@@ -57,7 +57,7 @@ export function containerDriver(parts: DriverParts): ContainerDriver {
     },
     probe: async () => (await driver()).probe(),
     look: async (names) => (await driver()).look(names),
-    prepare: async (launch, signal) => (await driver()).prepare(launch, signal),
+    prepare: async (launch, signal, onImage) => (await driver()).prepare(launch, signal, onImage),
     start: async (launch) => (await driver()).start(launch),
     check: async (launch, options) => (await driver()).check(launch, options),
     signal: async (name, signal) => (await driver()).signal(name, signal),

@@ -201,6 +201,16 @@ function stackOf(app: App, name: string): Stack {
 }
 
 describe('berthApp', () => {
+  test.each<[NonNullable<BerthAppProps['deployment']>, unknown[]]>([
+    [{}, [expect.stringMatching(/node scaler is not deployed.*"clusters".*berth\.json$/)]],
+    [{ clusters: CLUSTERS }, []],
+    [{ jobs: ['plan-applier'] }, []],
+  ])('says so only if the node scaler is left out for lack of a cluster: %j', (deployment, expected) => {
+    const notes: string[] = [];
+    quickApp({ deployment, onNote: (note) => notes.push(note) });
+    expect(notes).toEqual(expected);
+  });
+
   test.each(EXAMPLES)(
     'makes the deployment of $name without an account, and finds nothing wrong in it',
     ({ deployment }) => {

@@ -1,6 +1,7 @@
 import { App, Validations } from 'aws-cdk-lib';
 import { AwsSolutionsChecks, ServerlessChecks } from 'cdk-nag';
 import cdkJson from '../cdk.json' with { type: 'json' };
+import { jobsOf } from './constructs/job-names.ts';
 import { checkSwallowedOption, settingsFileOf } from './context.ts';
 import { type Deployment, type DeploymentInput, deploymentOf } from './deployment.ts';
 import { DEPLOYMENT_FILE, readDeployment } from './deployment-file.ts';
@@ -25,6 +26,8 @@ export interface BerthAppProps {
    * seconds. Default true; the local engine deploys nothing and leaves them out.
    */
   readonly checks?: boolean;
+  /** Gets a line about what the deployment leaves out. As a warning of the CDK, it would fail `--strict`. */
+  readonly onNote?: (note: string) => void;
 }
 
 /**
@@ -52,6 +55,11 @@ export function berthApp(props: BerthAppProps = {}): App {
   const { deployment, warnings } = withDeprecatedContext(own, app.node.getAllContext(), file ?? DEPLOYMENT_FILE);
   for (const warning of warnings) process.stderr.write(`warning: ${warning}\n`);
   checkRegions(deployment, process.env);
+  if (deployment.clusters.length === 0 && jobsOf(deployment).includes('node-scaler')) {
+    props.onNote?.(
+      `no cluster is set, so the node scaler is not deployed. To scale node groups, add "clusters": [{ "name": "NAME", "region": "REGION" }] to ${file ?? DEPLOYMENT_FILE}`,
+    );
+  }
   const { prefix } = deployment;
   const state = new StateStack(app, `${prefix}State`, { deployment, settings });
   const functions = new FunctionsStack(app, `${prefix}Functions`, { deployment, settings });

@@ -3,7 +3,7 @@ import { SettingsError } from './rules.ts';
 
 /** The entry point that `cdk.json` names. */
 try {
-  berthApp().synth();
+  berthApp({ onNote: (note) => console.error(`note: ${note}`) }).synth();
 } catch (error) {
   if (!(error instanceof SettingsError)) {
     throw error;

@@ -272,13 +272,13 @@ describe('a task', () => {
 describe('the message group', () => {
   it('must be the pool of the plan', () => {
     expect(problems(plan, 'prod')).toEqual([]);
-    expect(problems(plan, 'test')).toEqual(['pool: expected test, the message group that the plan came in, got prod']);
+    expect(problems(plan, 'test')).toEqual(["pool: the message group must be the plan's pool, prod, but is test"]);
   });
 
   it('is reported as wrong together with the other problems', () => {
     expect(problems({ ...plan, more: 1 }, 'test')).toEqual([
       `more: ${UNKNOWN}`,
-      'pool: expected test, the message group that the plan came in, got prod',
+      "pool: the message group must be the plan's pool, prod, but is test",
     ]);
   });
 

@@ -107,7 +107,7 @@ function fieldOf(input: unknown, name: string): unknown {
 function misdirected(input: unknown, group: string): Problem[] {
   const pool = fieldOf(input, 'pool');
   if (!isId(pool) || pool === group) return [];
-  return [{ path: 'pool', message: `expected ${group}, the message group that the plan came in, got ${pool}` }];
+  return [{ path: 'pool', message: `the message group must be the plan's pool, ${pool}, but is ${group}` }];
 }
 
 /** A plan may name a task only once, because two orders for it have no clear meaning. One id in two slots is two tasks. */

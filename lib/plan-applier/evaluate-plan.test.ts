@@ -7,6 +7,8 @@ import type { StoredResult } from '../model/result.ts';
 import { PLATFORM } from '../settings/settings.ts';
 import { marshall } from '../store/dynamo.ts';
 import { resultFromItem, resultItem } from '../store/records.ts';
+import { poolNotFound } from './evaluate-plan.ts';
+import { readMessage } from './plan-message.ts';
 
 const ports = [{ ip: '10.0.0.1', value: 80 }];
 const onN2 = { nodeId: 'n2' };
@@ -243,4 +245,12 @@ it('a plan is invalid, and commits nothing, if no item could hold the list of it
     { status: 'invalid', problems: [{ message: expect.stringContaining('too long to store') }] },
   ]);
   expect([...pool.tasks.values()].some(({ released }) => released)).toBe(false);
+});
+
+it('a plan in a wrong message group is not told to create a pool of that name', () => {
+  const body = JSON.stringify({ planId: 'p', pool: 'lab', ...placing('a') });
+  const { deliveries } = readMessage({ body, group: 'default', sentAt: NOW });
+  expect(deliveries.flatMap((delivery) => poolNotFound(delivery, NOW).problems)).toEqual([
+    { path: 'pool', message: "the message group must be the plan's pool, lab, but is default" },
+  ]);
 });

@@ -55,8 +55,10 @@ function abandonedFor(reason: string): Rejection {
 
 export function poolNotFound(delivery: Delivery, now: EpochMs): PlanResult {
   const { pool, content } = delivery;
-  const message = `pool-not-found: there is no pool ${pool}; create it first, or correct the message group`;
-  const problems = [{ path: 'pool', message }, ...('problems' in content ? content.problems : [])];
+  const message = `pool-not-found: there is no pool ${pool}; create it first`;
+  const own = 'problems' in content ? content.problems : [];
+  // To create the pool would not help a plan that does not name it.
+  const problems = own.some(({ path }) => path === 'pool') ? [...own] : [{ path: 'pool', message }, ...own];
   return resultOf(delivery, { index: 0, now }, { status: 'invalid', problems });
 }
 

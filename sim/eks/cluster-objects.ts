@@ -170,8 +170,13 @@ export function podInput({
       containers: [{ name: 'main', image: 'example.com/main', ...(requests && { resources: { requests } }) }],
       nodeName: node,
     },
-    status: { phase },
+    status: phase === 'Running' ? runningStatus() : { phase },
   };
+}
+
+/** The status of a running pod of `podInput`. kubectl counts the ready containers for its column READY. */
+export function runningStatus(ready = true) {
+  return { phase: 'Running', containerStatuses: [{ name: 'main', ready }] };
 }
 
 /** The settings of a game server's pod. It has the same name as the server. */

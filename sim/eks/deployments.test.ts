@@ -81,3 +81,9 @@ test('a Job completes once, and loses the work of a pod that is deleted', () => 
   pass(20);
   expect(deployments.completions(job)).toBe(2);
 });
+
+test('the container of a healthy pod is ready', () => {
+  const { cluster } = running({ name: 'web', replicas: 1 });
+  const pod = cluster.store.list('pods').find(({ metadata }) => metadata.name.startsWith('web'));
+  expect(pod?.status.containerStatuses).toMatchObject([{ ready: true }]);
+});

@@ -1,7 +1,7 @@
 import type { EpochMs } from '../clock.ts';
 import type { KubeObject } from '../kubernetes/kube-object.ts';
 import { kubeTime } from '../kubernetes/object-store.ts';
-import { isBeingDeleted, isReady, podInput, ZONE_LABEL } from './cluster-objects.ts';
+import { isBeingDeleted, isReady, podInput, runningStatus, ZONE_LABEL } from './cluster-objects.ts';
 import { hasFinished, schedule } from './pod-scheduler.ts';
 import type { SimulatedCluster } from './simulated-cluster.ts';
 
@@ -134,7 +134,7 @@ export class Deployments {
       this.#completions.set(workload.name, this.completions(workload) + 1);
     } else if (pod.spec.nodeName !== undefined && isReady(pod) !== this.#runs(pod)) {
       const conditions = [{ type: 'Ready', status: this.#runs(pod) ? 'True' : 'False' }];
-      store.updateStatus('pods', { ...pod, status: { phase: 'Running', startTime, conditions } });
+      store.updateStatus('pods', { ...pod, status: { ...runningStatus(this.#runs(pod)), startTime, conditions } });
     }
   }
 

@@ -2,7 +2,15 @@ import type { KubeObject } from '../kubernetes/kube-object.ts';
 import type { ObjectChange, ObjectStore } from '../kubernetes/object-store.ts';
 import type { Agenda } from './agenda.ts';
 import type { AgonesController } from './agones-controller.ts';
-import { AGONES_FINALIZER, gamePodOf, isBeingDeleted, isGamePod, podInput, stateOf } from './cluster-objects.ts';
+import {
+  AGONES_FINALIZER,
+  gamePodOf,
+  isBeingDeleted,
+  isGamePod,
+  podInput,
+  runningStatus,
+  stateOf,
+} from './cluster-objects.ts';
 import { gamesByNode, nodeFor, type PlacementRules } from './placement.ts';
 import { TIMINGS } from './timings.ts';
 
@@ -104,7 +112,7 @@ class GameServerController {
     const pod = current && this.#podOf(current);
     if (current === undefined || pod === undefined) return;
     if (isBeingDeleted(current) || stateOf(current) !== 'Scheduled' || !isRunning(current.status.nodeName)) return;
-    store.updateStatus('pods', { ...pod, status: { ...pod.status, phase: 'Running' } });
+    store.updateStatus('pods', { ...pod, status: { ...pod.status, ...runningStatus() } });
     writeState(this.#settings.store, current, 'Ready');
   }
 

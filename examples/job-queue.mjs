@@ -81,7 +81,11 @@ function nextAttempt(store, job, problems) {
     if (result.state === 'complete') break;
   }
   if (store.addedAt(job) > result.recordedAt) problems.push(`job ${job} has run before, so give it a new number`);
-  else store.finish(job, result.state === 'complete' ? 'done' : 'failed');
+  else if (result.state === 'complete') store.finish(job, 'done');
+  else {
+    store.finish(job, 'failed');
+    problems.push(`job ${job} has failed ${ATTEMPTS} times; the last attempt: ${result.message || result.state}`);
+  }
   return undefined;
 }
 

@@ -59,8 +59,12 @@ def next_attempt(store, job):
                 break
         if job.stat().st_ctime > result["recordedAt"]:
             tell_once(f"job {job.name} has run before, so give it a new number")
+        elif result["state"] == "complete":
+            job.rename(store / "done" / job.name)
         else:
-            job.rename(store / ("done" if result["state"] == "complete" else "failed") / job.name)
+            job.rename(store / "failed" / job.name)
+            cause = result.get("message") or result["state"]
+            tell_once(f"job {job.name} has failed {ATTEMPTS} times; the last attempt: {cause}")
     return None, None
 
 

@@ -107,7 +107,8 @@ it('sends plans that expire, and that do not change the task of a quicker copy',
 
 it('gives up a job that is no valid task, and runs the others', async () => {
   const queue = await queueWith('invalid', ['x'.repeat(3000), 'true'], { room: 2 });
-  for (let round = 0; round < 4; round++) await queue.round();
+  for (let round = 0; round < 3; round++) await queue.round();
+  expect((await queue.round()).problems).toEqual([expect.stringMatching(/^job 0 has failed 3 times.*payload/s)]);
   expect(queue.jobsIn('failed')).toEqual(['0']);
   expect(queue.resultOf('job-0-try-1')).toMatchObject({ state: 'invalid', message: expect.stringMatching(/payload/) });
   expect(await queue.tasks()).toMatchObject([{ taskId: 'job-1-try-1' }]);

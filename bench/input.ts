@@ -6,6 +6,7 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { run } from '../lib/cli/program.ts';
 import type { Bed } from './bed.ts';
+import { AWKWARD_PIECES, COMPOSE_PARSERS } from './compose-parsers.ts';
 import { clock, count, type Measure } from './figure.ts';
 import { READERS, type ReaderName, SILENT } from './input-readers.ts';
 
@@ -91,6 +92,14 @@ export async function input(bed: Bed): Promise<Measure[]> {
         await growth(what, size, async (many) => {
           writeFileSync(file, textOf(many));
           return () => READERS[reader](file);
+        }),
+      );
+    }
+    for (const [what, parse] of Object.entries(COMPOSE_PARSERS)) {
+      figures.push(
+        await growth(`characters of ${what}`, 10_000, async (length) => {
+          const texts = AWKWARD_PIECES.map((piece) => piece.repeat(length / piece.length));
+          return async () => texts.map(parse);
         }),
       );
     }

@@ -132,10 +132,13 @@ describe.each(Object.entries(PARSERS))('the parser of the %s', (_, parse) => {
     fc.assert(fc.property(fc.oneof(noise, damaged), parse), RUNS);
   });
 
-  // A parser that takes quadratic time would not come back from these.
-  it.each(['1:', '[', '-', ' ', '\\', '${A:-', 'A="\\"\n', '$A'])('comes to an end on a long run of %j', (piece) => {
-    parse(piece.repeat(100_000 / piece.length));
-  });
+  // These would overflow the stack of a parser that recurses. `npm run bench -- input` measures how its time grows.
+  it.each(['1:', '[', '-', ' ', '\\', '${A:-', 'A="\\"\n', '$A'])(
+    'returns a value or an input error for a long run of %j',
+    (piece) => {
+      parse(piece.repeat(100_000 / piece.length));
+    },
+  );
 });
 
 it('returns a stack or an input error for any two files', () => {

@@ -62,7 +62,7 @@ test('without options, prints the lines that the manual quotes and ends with the
   const page = await readFile(join(import.meta.dirname, '../docs/getting-started.md'), 'utf8');
   const quoted = (/```text\n(1\. .*?)\n```/s.exec(page)?.[1] ?? '').split('\n');
   expect(stdout.split('\n').filter((line) => quoted.includes(line))).toEqual(quoted);
-  expect(stdout).toMatch(/ npm run berth -- up --dev --write-env berth.env\n$/);
+  expect(stdout).toMatch(/ npm run berth -- up --write-env berth.env --kubeconfig kubeconfig.yaml --no-agones\n$/);
   expect(await leftBehind()).toEqual([]);
 });
 

@@ -35,8 +35,10 @@ export async function tourDemo(options: TourDemo): Promise<0 | 1> {
     print(`\nThe demo failed in ${counted(failed, 'chapter')}. See the lines that begin with FAILED.`);
     return 1;
   }
-  print('\nAll three jobs did their work. Next, start Berth with three nodes and a web console:');
-  print(`\n   ${command} up --dev --write-env berth.env`);
+  print(
+    '\nAll three jobs did their work. Next, start Berth with a simulated cluster, and scale a node group yourself:',
+  );
+  print(`\n   ${command} up --write-env berth.env --kubeconfig kubeconfig.yaml --no-agones`);
   return 0;
 }
 

@@ -45,3 +45,9 @@ test('the summary of --dev lists no queues or functions, and ends with the conso
   expect(text).not.toMatch(/Queues|Functions/);
   expect(text).toMatch(/State .*The console is at .*berth apply .* --pool dev\n\nPress Ctrl-C to stop\.$/s);
 });
+
+test('the summary of a cluster without Agones suggests sleep and wake, which leave the nights as they are', () => {
+  const text = summary(STARTED, { kubeconfig: 'kubeconfig.yaml', agones: false });
+  expect(text).toContain('berth scaler sleep office-hours\n  berth scaler wake office-hours');
+  expect(text).not.toContain('--replicas');
+});

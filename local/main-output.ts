@@ -107,6 +107,9 @@ function aboutPools(kubeconfig: string, agones: boolean): string[] {
   const [file, pool] = agones ? ['pool', 'game'] : ['office-hours', 'office-hours'];
   const example = relative(process.cwd(), fromPackageRoot(`deploy/kubernetes/examples/${file}.yaml`));
   const kubectl = `kubectl --kubeconfig ${shellWord(kubeconfig)}`;
+  const changes = agones
+    ? [`  ${kubectl} scale gsn ${pool} --replicas 1`]
+    : [`  berth scaler sleep ${pool}`, `  berth scaler wake ${pool}`];
   return [
     `A cluster with 2 nodes for ${agones ? 'games' : 'ordinary pods'} is simulated. The node scaler checks it every minute, and new machines take two minutes`,
     'to join. Its state is in memory. To try it:',
@@ -115,7 +118,7 @@ function aboutPools(kubeconfig: string, agones: boolean): string[] {
     `  ${kubectl} apply -f ${shellWord(example)}`,
     `  ${kubectl} get gsn -w`,
     `  ${kubectl} describe gsn ${pool}`,
-    `  ${kubectl} scale gsn ${pool} --replicas 1`,
     '  berth scaler status                  # with the variables for clients',
+    ...changes,
   ];
 }

@@ -388,11 +388,12 @@ describe('berth', () => {
     const help = await berth('--help');
     expect(help.status).toBe(0);
     expect(help.out.match(/^ {2}[a-z][\w-]+/gm)?.map((name) => name.trim())).toEqual([
-      ...['apply', 'scaler', 'status', 'why', 'logs', 'events', 'console', 'doctor'],
-      ...['stack', 'service', 'task', 'volume', 'node', 'pool', 'agent', 'plan', 'snapshot', 'env'],
+      ...['scaler', 'plan', 'snapshot', 'env', 'status', 'why', 'logs', 'events', 'console', 'doctor'],
+      ...['apply', 'stack', 'service', 'task', 'volume', 'node', 'pool', 'agent'],
       ...['quarantine', 'dead-letters', 'reports', 'audit', 'sweep', 'migrate', 'completion', 'help'],
     ]);
     expect(help.out).toMatch(/Kubernetes.*EKS:\n {2}scaler /);
+    expect(await berth('deploy')).toMatchObject({ status: 2, err: expect.stringContaining('berth init') });
     expect(await berth('frob')).toMatchObject({ status: 2, err: expect.stringMatching(/unknown command 'frob'/) });
   });
 });

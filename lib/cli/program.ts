@@ -7,7 +7,7 @@ import { prefixOfEnvironment } from './frame/environment.ts';
 import { failureOf } from './frame/failure.ts';
 import { addHabits } from './frame/habits.ts';
 import { arrangeHelp } from './frame/help.ts';
-import { EXIT, type ExitStatus, type Io, readableIo } from './frame/io.ts';
+import { BadInputError, EXIT, type ExitStatus, type Io, readableIo } from './frame/io.ts';
 import { rejectRepeats, withGlobalsMoved } from './frame/options.ts';
 import { withPool, withSettledPool } from './frame/pool-default.ts';
 import { type Installation, listedTool } from './frame/tools.ts';
@@ -43,6 +43,10 @@ You can put --prefix, --pool, --json and -o json anywhere in a command.
 
 For exit statuses, see docs/reference/commands.md#exit-status.`;
 
+/** Commander would suggest `apply` and `demo`, for their spelling. */
+const NO_DEPLOY =
+  "unknown command 'deploy'; berth init writes an app that deploys Berth to AWS, and berth apply runs a Compose file";
+
 /** Runs the command line `argv`, without the names of the interpreter and the script, and returns the exit status. */
 export async function run(argv: readonly string[], given: Io, installation?: Installation): Promise<ExitStatus> {
   const io = readableIo(given);
@@ -70,6 +74,7 @@ export async function run(argv: readonly string[], given: Io, installation?: Ins
   try {
     words = withGlobalsMoved(program, argv);
     rejectMisplacedCommand(words);
+    if (words[0] === 'deploy') throw new BadInputError(NO_DEPLOY);
     const line = await withSettledPool(program, words, cli);
     await program.parseAsync(withPool(program, line, io), { from: 'user' });
     return status;
@@ -88,7 +93,7 @@ export async function run(argv: readonly string[], given: Io, installation?: Ins
 export function programOf(cli: Cli, installation?: Installation): Command {
   const program = new Command('berth')
     .description(
-      'Runs and operates Berth, a cluster control plane that needs no servers. To try it, run: berth up --dev',
+      'Runs and operates Berth, a cluster control plane that needs no servers. To try it on a simulated node group, run:\nberth up --write-env berth.env --kubeconfig kubeconfig.yaml --no-agones',
     )
     .addHelpText('after', HELP)
     .addCommand(statusCommand(cli))

@@ -231,7 +231,9 @@ describe('a node', () => {
     const { well, says, next } = await bed.berth.explainNode(pool, 'n1');
     expect(well).toBe(false);
     expect(says[0]).toMatch(
-      new RegExp(`rejected placements 7 times.*, \\d+ s ago.*of checkout.*80.* task ${holder.taskId} of shop#1`),
+      new RegExp(
+        `rejected placements 7 times.*, \\d+ s ago.*of checkout.*80.* task ${holder.taskId} of shop#1[^.]*\\. Fix the cause`,
+      ),
     );
     expect((await events()).filter(({ kind }) => kind === 'node-ineligible')).toHaveLength(1);
     expect((await berth(`why ${pool} n1`)).out).not.toContain('0 rejections');

@@ -145,7 +145,8 @@ describe('options', () => {
   it.each([
     ['pool set prod --window 30m1h', 'such as 30s, 10m, 1h30m or 2d'],
     ['pool set prod --window 0.5s', 'whole seconds'],
-    ['scaler override game --replicas 1 --for 4', 'A duration'],
+    ['scaler override game --replicas 1 --for 4', 'A unit is missing'],
+    ['scaler override game --replicas 1 --for 1h30', 'A unit is missing'],
     ['service scale web --pool prod --away 1,000-1,200', '000-1 has a leading zero'],
     ['service scale web --pool prod --away 1-05', '1-05 has a leading zero'],
     ['service remove web --pool staging --pool prod', "'--pool <pool>' is given twice"],

@@ -3,11 +3,11 @@ import { everyCommand, pathOf } from './command-tree.ts';
 
 /** The commands by their purpose. A newcomer needs the first group first. */
 const GROUPS: Readonly<Record<string, readonly string[]>> = {
-  'Get started:': ['up', 'apply', 'init', 'demo'],
+  'Get started:': ['demo', 'up', 'init'],
   'Scale node groups of Kubernetes, such as those of EKS:': ['scaler'],
-  'See what is happening:': ['status', 'why', 'logs', 'events', 'console', 'doctor'],
-  'Manage services and machines:': ['stack', 'service', 'task', 'volume', 'node', 'pool', 'agent'],
   'Work with your own scheduler:': ['plan', 'snapshot', 'env'],
+  'See what is happening:': ['status', 'why', 'logs', 'events', 'console', 'doctor'],
+  'Manage services and machines:': ['apply', 'stack', 'service', 'task', 'volume', 'node', 'pool', 'agent'],
   'Repair and maintain:': ['quarantine', 'dead-letters', 'reports', 'audit', 'sweep', 'migrate'],
   'Other commands:': ['completion'],
 };

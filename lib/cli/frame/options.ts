@@ -23,12 +23,17 @@ export function secondsOfDuration(text: string): number | undefined {
   return ms !== undefined && ms % 1000 === 0 ? ms / 1000 : undefined;
 }
 
-export const DURATION_EXPECTED = 'A duration in whole seconds is expected, such as 30s, 10m, 1h30m or 2d.';
+/** The error for a text that `secondsOfDuration` cannot read. */
+export function durationError(text: string): InvalidArgumentError {
+  const lacksUnit = /\d$/.test(text) && DURATION.test(`${text}s`);
+  const problem = lacksUnit ? 'A unit is missing. A duration is expected' : 'A duration in whole seconds is expected';
+  return new InvalidArgumentError(`${problem}, such as 30s, 10m, 1h30m or 2d.`);
+}
 
 /** Parses a duration into seconds. A number without a unit is seconds. */
 export function secondsOption(value: string): number {
   const seconds = /^\d{1,15}$/.test(value) ? Number(value) : secondsOfDuration(value);
-  if (seconds === undefined) throw new InvalidArgumentError(DURATION_EXPECTED);
+  if (seconds === undefined) throw durationError(value);
   return seconds;
 }
 

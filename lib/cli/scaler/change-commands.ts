@@ -19,7 +19,7 @@ import type { EpochMs } from '../../time.ts';
 import type { Cli, CommandRun } from '../frame/context.ts';
 import { BadInputError, EXIT, type ExitStatus } from '../frame/io.ts';
 import { zonedTime } from '../frame/moment.ts';
-import { DURATION_EXPECTED, secondsOfDuration, secondsOption } from '../frame/options.ts';
+import { durationError, secondsOfDuration, secondsOption } from '../frame/options.ts';
 import { aboutClusters, type OverOptions } from './over-clusters.ts';
 import { lineOf } from './view.ts';
 
@@ -214,7 +214,7 @@ function time(value: string): number {
 /** A number without a unit is rejected: `--for 4` hardly means seconds. */
 function milliseconds(value: string): number {
   const seconds = secondsOfDuration(value);
-  if (seconds === undefined) throw new InvalidArgumentError(DURATION_EXPECTED);
+  if (seconds === undefined) throw durationError(value);
   if (seconds > 0 && seconds <= MAX_OVERRIDE_DAYS * 86_400) return seconds * 1000;
   throw new InvalidArgumentError(`A duration from 1s to ${MAX_OVERRIDE_DAYS}d is expected.`);
 }

@@ -32,21 +32,7 @@ describe('berth service', () => {
     expect((await berth('service', 'list', '--history')).out).toMatch(
       /^no service has history settings.*\n\n.*a slot keeps 5 old tasks\n$/,
     );
-    expect(await berth('service', 'set', 'web', '--pool=prod')).toMatchObject({
-      status: 2,
-      out: '',
-      err: 'berth: service web is new: set its mode with --mode replicated|global|replicated-job|global-job\n',
-    });
-    const made = await berth(
-      'service',
-      'set',
-      'web',
-      '--pool=prod',
-      '--mode',
-      'replicated',
-      '--restart-max-attempts',
-      '3',
-    );
+    const made = await berth('service', 'set', 'web', '--pool=prod', '--restart-max-attempts', '3');
     expect(made).toMatchObject({ status: 0, err: '' });
     expect(made.out).toMatch(
       /^pool +prod\nservice +web\nmode +replicated\nkeeps per slot +5 old tasks \(cluster default\)\nrestart attempts +3\n/,

@@ -12,7 +12,6 @@ import { parsed } from '../../schema.ts';
 import { HISTORY } from '../../settings/settings.ts';
 import type { SlotService } from '../../task-reaper/retention.ts';
 import { type Cli, type CommandRun, type CommonOptions, commandOf } from '../frame/context.ts';
-import { BadInputError } from '../frame/io.ts';
 import { counted, DRY_RUN, type DryRunOptions, isNothing, lossText, serviceNamed } from '../frame/loss-text.ts';
 import { secondsOption } from '../frame/options.ts';
 import { confirmSeveralPools } from '../frame/pool-choice.ts';
@@ -76,7 +75,7 @@ function historyText(services: readonly Service[], limit: number): string {
       service.jobIteration,
       time(service.removedAt),
     ]),
-    'no service has history settings, so slots use the default; to change that, run: berth service set ID --pool POOL --mode MODE',
+    'no service has history settings, so slots use the default; to change that, run: berth service set ID --pool POOL --history-limit N',
   );
   return `${settings}\n\nunless its service says otherwise, a slot keeps ${limitText(limit)}`;
 }
@@ -99,7 +98,7 @@ function setCommand(cli: Cli): Command {
   return commandOf('set', 'create or change the settings of a service; settings that you omit are unchanged')
     .argument('<service>')
     .option('--pool <pool>', POOL_HELP)
-    .option('--mode <mode>', `one of ${SERVICE_MODES.join(', ')}; required for a new service`, mode)
+    .option('--mode <mode>', `one of ${SERVICE_MODES.join(', ')}; a new service is replicated by default`, mode)
     .option(
       '--history-limit <n>',
       "number of old tasks that each slot keeps: 0 for none, -1 for all, `default` for the cluster's limit",
@@ -180,16 +179,12 @@ async function specOf(
   const owned =
     isId(pool) && isId(serviceId) ? await readOwnedSettings(connection, { pool, serviceId } as ServiceRef) : undefined;
   const kept = owned ?? before;
-  const serviceMode = options.mode ?? kept?.mode;
-  if (serviceMode === undefined) {
-    throw new BadInputError(`service ${serviceId} is new: set its mode with --mode ${SERVICE_MODES.join('|')}`);
-  }
   const own = (value: number | typeof DEFAULT | undefined) => (value === DEFAULT ? undefined : value);
   const succeeded = own(options.keepSucceeded ?? before?.historyLimits?.succeeded);
   const failed = own(options.keepFailed ?? before?.historyLimits?.failed);
   const spec = {
     serviceId,
-    mode: serviceMode,
+    mode: options.mode ?? kept?.mode ?? 'replicated',
     historyLimit: own(options.historyLimit ?? before?.historyLimit),
     historyLimits: (succeeded ?? failed) === undefined ? undefined : { succeeded, failed },
     ttlSecondsAfterFinished: own(options.ttlSecondsAfterFinished ?? before?.ttlSecondsAfterFinished),

@@ -145,11 +145,11 @@ function eligibility({ account: { nodeId, eligibleAt }, events, pool: { pool }, 
       : '';
   const last = count && explained[0] ? ` ${rejectionText('The last task', explained[0])}` : '';
   const end = eligibleAt === undefined ? '' : ` It becomes eligible again in ${ageText(eligibleAt - now)}.`;
-  const says = `Node ${nodeId} is ineligible${cause}${when}.${last}${end}`;
+  const advice = count ? ' Fix the cause, or it will reject the next tasks too.' : '';
+  const says = `Node ${nodeId} is ineligible${cause}${when}.${last}${advice}${end}`;
   const restore = [`berth node eligibility ${nodeId} eligible --pool ${pool}`];
   if (!count) return { says, next: restore };
-  const advice = ' Fix that first, or it will reject the next tasks too.';
-  return { says: says + advice, next: [`berth node show ${nodeId} --pool ${pool}`, ...restore] };
+  return { says, next: [`berth node show ${nodeId} --pool ${pool}`, ...restore] };
 }
 
 function drain({ account: { nodeId, drain: isDraining }, tasks, pool: { pool } }: Seen): Finding | undefined {

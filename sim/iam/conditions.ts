@@ -39,7 +39,7 @@ const OPERATORS: ReadonlyMap<string, Operator> = new Map([
 const KEYS: readonly RegExp[] = [
   /^s3:prefix$/,
   /^aws:(ResourceTag|PrincipalTag)\/.+$/,
-  /^aws:(PrincipalArn|PrincipalAccount|RequestedRegion|SecureTransport|SourceAccount|SourceArn)$/,
+  /^aws:(PrincipalArn|PrincipalAccount|RequestedRegion|SecureTransport|SourceAccount|SourceArn|TagKeys)$/,
   /^dynamodb:(LeadingKeys|Attributes|ReturnValues)$/,
   /^lambda:SourceFunctionArn$/,
   /^sts:ExternalId$/,

@@ -74,8 +74,11 @@ export class ClusterAutoscaler {
     if (draining !== undefined) this.#finishDrain(draining);
     else if (due !== undefined) {
       this.#setTaint(due, true);
-      for (const { metadata } of this.#podsOn(due))
-        store.delete('pods', metadata.name, { namespace: metadata.namespace });
+      for (const { metadata, spec } of this.#podsOn(due))
+        store.delete('pods', metadata.name, {
+          namespace: metadata.namespace,
+          gracePeriodSeconds: spec.terminationGracePeriodSeconds,
+        });
     }
   }
 

@@ -85,12 +85,18 @@ function eksPermissions({ operation, input }: ServiceRequest, { region, account 
 function autoScalingPermissions({ operation, input }: ServiceRequest, place: Account): Permission[] {
   const action = `autoscaling:${operation}`;
   if (operation.startsWith('Describe')) return [{ action, resource: '*', keys: {} }];
-  const [name, instanceId] = [textOf(input.AutoScalingGroupName), textOf(input.InstanceId)];
+  const name = textOf(input.AutoScalingGroupName ?? input['Tags.member.1.ResourceId']);
+  const instanceId = textOf(input.InstanceId);
   const group = place.groupOf?.(name === '' ? { instanceId } : { name });
   const groupName = group?.name ?? name;
   const tags = [...(group?.tags ?? [])].map(([key, value]) => [`aws:ResourceTag/${key}`, value]);
   const resource = `arn:aws:autoscaling:${place.region}:${place.account}:autoScalingGroup:0:autoScalingGroupName/${groupName}`;
-  return [{ action, resource, keys: Object.fromEntries(tags) }];
+  const tagKeys = Object.entries(input).flatMap(([field, key]) =>
+    /^Tags\.member\.\d+\.Key$/.test(field) ? [key] : [],
+  );
+  return [
+    { action, resource, keys: { ...Object.fromEntries(tags), ...(tagKeys.length > 0 && { 'aws:TagKeys': tagKeys }) } },
+  ];
 }
 
 /** The actions that describe something support no resources. */

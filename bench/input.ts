@@ -13,6 +13,8 @@ import { READERS, type ReaderName, SILENT } from './input-readers.ts';
 const MIB = 1024 * 1024;
 /** Ten times the input may take this many times as long. */
 const MOST_RATIO = 15;
+/** The same for the parsers of texts, whose short times vary more. A quadratic one takes 100 times as long. */
+const MOST_TEXT_RATIO = 40;
 const HEAP_MIB = 256;
 const TRIES = 3;
 
@@ -96,12 +98,11 @@ export async function input(bed: Bed): Promise<Measure[]> {
       );
     }
     for (const [what, parse] of Object.entries(COMPOSE_PARSERS)) {
-      figures.push(
-        await growth(`characters of ${what}`, 10_000, async (length) => {
-          const texts = AWKWARD_PIECES.map((piece) => piece.repeat(length / piece.length));
-          return async () => texts.map(parse);
-        }),
-      );
+      const figure = await growth(`characters of ${what}`, 10_000, async (length) => {
+        const texts = AWKWARD_PIECES.map((piece) => piece.repeat(length / piece.length));
+        return async () => texts.map(parse);
+      });
+      figures.push({ ...figure, atMost: MOST_TEXT_RATIO });
     }
     figures.push(await growth('nodes of node list', 500, (many) => nodeList(bed, many)));
     for (const [what, reader, limit, textOf] of TOO_LARGE) {

@@ -408,7 +408,10 @@ spec:
                             - rule: >-
                                 (self + '..').matches(
                                 r'^((\d{4}-((0[1-9]|1[0-2])-(0[1-9]|1\d|2[0-8])|(0[13-9]|1[0-2])-(29|30)|(0[13578]|1[02])-31)|(\d\d(0[48]|[2468][048]|[13579][26])|([02468][048]|[13579][26])00)-02-29)\.\.){1,2}$')
-                              message: expected a date that exists, such as 2027-12-24, or a range such as 2027-12-27..2027-12-31. With Kustomize, put each date in quotes
+                              message: expected a date that exists, such as 2027-12-24, or a range such as 2027-12-27..2027-12-31
+                            - rule: >-
+                                !self.endsWith('T00:00:00Z')
+                              message: expected a date in quotes, because Kustomize adds a time to one without
                             - rule: >-
                                 size(self) != 22 || self.substring(0, 10) <= self.substring(12, 22)
                               message: expected the earlier date of the range first

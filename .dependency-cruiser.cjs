@@ -35,8 +35,8 @@ module.exports = {
     only(
       'infra',
       [
-        '^lib/(schema|nulls|text|time|store/(tables|chunks)|aws/requests|node-scaler/state/cluster-settings)\\.ts$',
-        '^lib/(ids|cron/croner|model/(agent-group|chosen-ports|definition|targets)|store/agent-group-items|node-scaler/gameservernode/(spec|spec-warnings|asked-sizes|window-fields|generated-names))\\.ts$',
+        '^lib/(schema|nulls|text|time|store/(tables|chunks)|aws/requests|node-scaler/state/(cluster-settings|shared-group))\\.ts$',
+        '^lib/(ids|cron/croner|model/(agent-group|chosen-ports|definition|targets)|store/agent-group-items|node-scaler/gameservernode/(spec|spec-warnings|asked-sizes|window-fields|generated-names|shared-spec))\\.ts$',
         '^lib/(settings|input|installation)/',
       ],
       'Settings, their schemas and reader, tables, time-outs, agent groups, ports, target groups and the place of the build are all that infra and lib share.',
@@ -56,8 +56,16 @@ module.exports = {
     ),
     only(
       'bench',
-      ['^lib/', '^functions/', '^infra/', '^sim/', '^local/', '^demo/', '^test/(scheduler|agent-groups)/bed\\.ts$'],
-      "A benchmark measures anything but tests. It may borrow the scheduler's tables in memory.",
+      [
+        '^lib/',
+        '^functions/',
+        '^infra/',
+        '^sim/',
+        '^local/',
+        '^demo/',
+        '^test/((scheduler|agent-groups)/bed|beds/scaler-plain)\\.ts$',
+      ],
+      "A benchmark measures anything but tests. It may borrow the scheduler's tables in memory, and the node scaler's plain values.",
     ),
     {
       name: 'constructs-stand-alone',

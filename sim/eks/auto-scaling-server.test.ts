@@ -281,7 +281,7 @@ test('AZRebalance ends an instance when zones are out of balance, unless it is s
 
 test('rejects an Auto Scaling action that is not simulated, and names it', async () => {
   const put = client.send(new PutScalingPolicyCommand({ AutoScalingGroupName: 'games', PolicyName: 'p' }));
-  await expect(put).rejects.toThrow('PutScalingPolicy is not simulated; available: DescribeAutoScalingGroups,');
+  await expect(put).rejects.toThrow('PutScalingPolicy is not simulated; available: CreateOrUpdateTags,');
 });
 
 test('injects faults: a rejection, a cut before or after the effect, and a late answer', async () => {

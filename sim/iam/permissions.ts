@@ -81,19 +81,25 @@ function eksPermissions({ operation, input }: ServiceRequest, { region, account 
   }));
 }
 
+/** The SDK's input has a list of tags, and the request on the wire has numbered fields. */
+function changedTagsOf(input: ServiceRequest['input']): readonly Readonly<Record<string, unknown>>[] {
+  const members = Object.keys(input).flatMap((field) => /^(Tags\.member\.\d+)\.Key$/.exec(field)?.[1] ?? []);
+  const sent = members.map((member) => ({ Key: input[`${member}.Key`], ResourceId: input[`${member}.ResourceId`] }));
+  return [...recordsOf(input.Tags), ...sent];
+}
+
 /** The actions that describe something support no resources. */
 function autoScalingPermissions({ operation, input }: ServiceRequest, place: Account): Permission[] {
   const action = `autoscaling:${operation}`;
   if (operation.startsWith('Describe')) return [{ action, resource: '*', keys: {} }];
-  const name = textOf(input.AutoScalingGroupName ?? input['Tags.member.1.ResourceId']);
+  const changedTags = changedTagsOf(input);
+  const name = textOf(input.AutoScalingGroupName ?? changedTags[0]?.ResourceId);
   const instanceId = textOf(input.InstanceId);
   const group = place.groupOf?.(name === '' ? { instanceId } : { name });
   const groupName = group?.name ?? name;
   const tags = [...(group?.tags ?? [])].map(([key, value]) => [`aws:ResourceTag/${key}`, value]);
   const resource = `arn:aws:autoscaling:${place.region}:${place.account}:autoScalingGroup:0:autoScalingGroupName/${groupName}`;
-  const tagKeys = Object.entries(input).flatMap(([field, key]) =>
-    /^Tags\.member\.\d+\.Key$/.test(field) ? [key] : [],
-  );
+  const tagKeys = changedTags.map(({ Key }) => Key);
   return [
     { action, resource, keys: { ...Object.fromEntries(tags), ...(tagKeys.length > 0 && { 'aws:TagKeys': tagKeys }) } },
   ];

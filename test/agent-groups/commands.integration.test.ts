@@ -97,7 +97,7 @@ it('steers the group, and a check changes nothing', async () => {
     status: 0,
     out: expect.stringContaining('but the group cannot grow beyond its maximum of 2'),
   });
-  expect((await berth('scaler override workers --replicas 2 --for 1h')).out).toMatch(/for 2 nodes until \S+\n$/);
+  expect((await berth('scaler override workers --replicas 2 --for 1h')).out).toMatch(/for 2 nodes until .* UTC\n$/);
   expect((await berth('scaler override workers --replicas 1 --for 1h')).out).toContain('for 1 node until');
   expect((await berth('scaler pause nobody')).err).toContain('there is no agent group nobody');
   expect((await berth('scaler hold i-0')).out).toContain('berth node list');

@@ -8,11 +8,13 @@ import type { NodeId, PoolName } from '../../lib/ids.ts';
 import { connectToEks } from '../../lib/kubernetes/eks.ts';
 import type { RegisteredNode } from '../../lib/node-scaler/state/observation.ts';
 import type { NodeRegistry, Provider } from '../../lib/node-scaler/state/ports.ts';
+import { autoscalerGroupsOf } from '../../lib/providers/autoscaler-groups.ts';
+import { AwsCalls } from '../../lib/providers/aws-calls.ts';
 import { storeAnnouncements } from '../../lib/store/announcement-store.ts';
 import { scalerStore } from '../../lib/store/scaler-store.ts';
 import { systemClock } from '../../lib/time.ts';
 import type { BerthBed } from '../beds/berth.ts';
-import { asg, eks, world } from '../beds/provider.ts';
+import { asg, contextOf, eks, world } from '../beds/provider.ts';
 import type { RecordedAws } from '../doubles/scaler/recorded-aws.ts';
 import type { RequestLog } from './request-log.ts';
 
@@ -27,6 +29,16 @@ export async function nodeScaler(bed: BerthBed, log: RequestLog): Promise<void> 
     await provider.protect?.([instance], true);
     await provider.endMachine({ node: 'n', instance });
   });
+  await sharedGroup(log);
+}
+
+async function sharedGroup(log: RequestLog): Promise<void> {
+  const aws = world();
+  const groups = autoscalerGroupsOf(new AwsCalls(contextOf(aws)));
+  await groups.isOpen('eks-fast');
+  await groups.setOpen('eks-fast', false);
+  await groups.setOpen('eks-fast', true);
+  addCalls(log, aws);
 }
 
 /** Sends the requests of `berth scaler`, which reads what the node scaler changes. */

@@ -84,6 +84,8 @@ export class RecordedAws {
     ListUpdates: () => ({ updateIds: ['update-1'] }),
     DescribeUpdate: () => ({ update: { id: 'update-1', status: 'InProgress' } }),
     SetInstanceProtection: () => ({}),
+    CreateOrUpdateTags: () => ({}),
+    DeleteTags: () => ({}),
     DescribeAutoScalingGroups: (params) => this.#describeGroups(params),
     DescribeAutoScalingInstances: ({ InstanceIds = [] }) => ({
       AutoScalingInstances: this.#instances().filter(({ InstanceId }) => InstanceIds.includes(InstanceId ?? '')),

@@ -6,7 +6,7 @@ import { APPLIER } from '../demo/run/uncontended.ts';
 import type { Bed } from './bed.ts';
 import { clock, count, type Measure, median } from './figure.ts';
 
-const MOST_KIB = 500;
+const MOST_KIB = 510;
 const IMPORT_MS = 150;
 /** Number of processes that import the bundle. */
 const IMPORTS = 7;

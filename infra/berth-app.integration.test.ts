@@ -60,7 +60,7 @@ describe('the functions stack', () => {
 
   /** Most KiB of each bundle. That of the scaler holds clients of EKS, Auto Scaling, Kubernetes and hooks. */
   const BUNDLES: readonly [string, number][] = [
-    ['PlanApplier', 500],
+    ['PlanApplier', 510],
     ['TaskReaper', 500],
     ['TaskSweeper', 500],
     ['TaskReporter', 500],

@@ -15,6 +15,7 @@ import { listAll } from './list-all.ts';
 import { PODS } from './pod-shape.ts';
 import { readObject } from './read-object.ts';
 import { GAME_SERVERS, NODES } from './shapes.ts';
+import { listClaimedVolumes } from './volumes.ts';
 import { readPodWebhooks } from './webhooks.ts';
 
 /** The name by which an object's managedFields show changes of the node scaler. */
@@ -110,6 +111,8 @@ export function clusterOf(api: KubernetesApi): Cluster {
       remove(api, ['api', 'v1', 'namespaces', namespace, 'pods', name], { uid, resourceVersion }),
 
     readPodWebhooks: () => readPodWebhooks(api),
+
+    listClaimedVolumes: () => listClaimedVolumes(api),
 
     karpenter: karpenterPoolsOf(api, FIELD_MANAGER),
 

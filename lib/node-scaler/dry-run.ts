@@ -18,6 +18,7 @@ export function dryCluster(cluster: Cluster): Cluster {
     podsOn: (node) => cluster.podsOn(node),
     evictPod: async () => 'evicted',
     readPodWebhooks: async () => (await cluster.readPodWebhooks?.()) ?? NO_WEBHOOKS,
+    listClaimedVolumes: async () => (await cluster.listClaimedVolumes?.()) ?? [],
     listGameServers: () => cluster.listGameServers(),
     readGameServer: (server) => cluster.readGameServer(server),
     readNode: async (name) => patched.get(name) ?? cluster.readNode(name),

@@ -92,6 +92,7 @@ export const BUILT_IN: readonly ResourceType[] = [
   builtIn('', 'Node', ['no'], { status: true, schema: NODE }),
   builtIn('', 'Pod', ['po'], { namespaced: true, status: true }),
   builtIn('', 'Service', ['svc'], { namespaced: true, status: true }),
+  builtIn('', 'PersistentVolume', ['pv'], { status: true }),
   builtIn('', 'ConfigMap', ['cm'], { namespaced: true }),
   builtIn('', 'Event', ['ev'], { namespaced: true, schema: EVENT }),
   builtIn('policy', 'PodDisruptionBudget', ['pdb'], { namespaced: true, status: true }),

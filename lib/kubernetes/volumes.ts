@@ -1,0 +1,31 @@
+import * as z from 'zod/mini';
+import type { ClaimedVolume } from '../node-scaler/state/ports.ts';
+import type { KubernetesApi } from './api.ts';
+import { shape, shapeOf, text, unread } from './fields.ts';
+import { listAll } from './list-all.ts';
+import { nodeSelector, termsOf } from './pod-shape.ts';
+
+const volume = shape({
+  spec: shape({
+    claimRef: z.nullish(shape({ namespace: z.nullish(text), name: z.nullish(text) })),
+    local: unread,
+    hostPath: unread,
+    csi: z.nullish(shape({ driver: text })),
+    nodeAffinity: z.nullish(shape({ required: z.nullish(nodeSelector) })),
+  }),
+  status: z.nullish(shape({ phase: z.nullish(text) })),
+});
+
+const VOLUMES = shapeOf('persistentvolumes', volume, ({ spec, status }): ClaimedVolume[] => {
+  const { claimRef, local, hostPath, csi, nodeAffinity } = spec;
+  if (status?.phase !== 'Bound' || !claimRef) return [];
+  const claim = `${claimRef.namespace}/${claimRef.name}`;
+  return [
+    { claim, isLocal: Boolean(local ?? hostPath), driver: csi?.driver, affinity: termsOf(nodeAffinity?.required) },
+  ];
+});
+
+/** Lists the bound PersistentVolumes. Throws a CallError. */
+export async function listClaimedVolumes(api: KubernetesApi): Promise<ClaimedVolume[]> {
+  return ((await listAll(api, VOLUMES, { path: ['api', 'v1', 'persistentvolumes'] })) ?? []).flat();
+}

@@ -1,0 +1,78 @@
+import { expect, it, onTestFinished } from 'vitest';
+import { WorkloadBed, ZONES } from '../beds/scaler-workloads.ts';
+import { scalerCheck } from '../support/scaler-check.ts';
+
+const NIGHTS = {
+  schedules: [{ name: 'day', days: 'Mon-Sun', from: '08:00', to: '19:00', timezone: 'UTC', replicas: 2 }],
+};
+const LOCAL = { local: { path: '/data' } };
+
+const on = (key: string, value: string, field = 'matchExpressions') => ({
+  nodeAffinity: { required: { nodeSelectorTerms: [{ [field]: [{ key, operator: 'In', values: [value] }] }] } },
+});
+const csi = (driver: string) => ({ csi: { driver, volumeHandle: 'v' } });
+
+async function start(spec: object = NIGHTS, nodes = 2) {
+  const bed = await WorkloadBed.start(nodes, []);
+  onTestFinished(() => bed.world.close());
+  bed.put(spec);
+  const { content, store } = bed.world.outside.cluster();
+  const node = store.list('nodes').find(({ metadata }) => metadata.labels?.['eks.amazonaws.com/nodegroup'] === 'a');
+  // The bed's commands have the node scaler's own role.
+  const allow = () =>
+    content.change('clusterroles', 'berth-node-scaler', (role) => ({
+      ...role,
+      rules: [...(role.rules as object[]), { apiGroups: [''], resources: ['persistentvolumes'], verbs: ['list'] }],
+    }));
+  function add(name: string, volume: object, phase = 'Bound'): void {
+    allow();
+    const claimed = { ...volume, claimRef: { namespace: 'shop', name } };
+    const kind = { apiVersion: 'v1', kind: 'PersistentVolume' };
+    content.add('persistentvolumes', { ...kind, metadata: { name }, spec: claimed, status: { phase } });
+  }
+  return { bed, add, content, node: node?.metadata.name ?? '' };
+}
+
+it("names the claims on the disks of the group's nodes, and those of Longhorn", async () => {
+  const { bed, add, content, node } = await start();
+  content.change('nodes', node, (one) => ({
+    ...one,
+    metadata: { ...one.metadata, labels: { ...one.metadata.labels, 'topology.topolvm.io/node': node } },
+  }));
+  add('local', { ...LOCAL, ...on('kubernetes.io/hostname', node) });
+  add('by-field', { ...csi('other'), ...on('metadata.name', node, 'matchFields') });
+  add('host-path', { hostPath: { path: '/data' } });
+  add('lvm', { ...csi('topolvm.io'), ...on('topology.topolvm.io/node', node) });
+  add('longhorn', csi('driver.longhorn.io'));
+  add('elsewhere', { ...LOCAL, ...on('kubernetes.io/hostname', 'another') });
+  add('other-group', { ...LOCAL, ...on('eks.amazonaws.com/nodegroup', 'storage') });
+  add('released', { ...LOCAL, ...on('kubernetes.io/hostname', node) }, 'Released');
+  const out = await scalerCheck(bed);
+  expect(out).toContain('removes that node: shop/by-field, shop/host-path, shop/local, shop/lvm. Move the data');
+  expect(out).toMatch(/if its replicas are here, [^:]*: shop\/longhorn\. /);
+});
+
+it('says nothing of EBS and EFS volumes', async () => {
+  const { bed, add } = await start();
+  add('ebs', { ...csi('ebs.csi.aws.com'), ...on('topology.kubernetes.io/zone', ZONES[0]) });
+  add('efs', csi('efs.csi.aws.com'));
+  expect(await scalerCheck(bed)).not.toMatch(/shop\/|volume/);
+});
+
+it.each([
+  ['keeps its size', { replicas: 2 }, 2, false],
+  ['is above its only target', { replicas: 1 }, 2, true],
+  ['shrinks at night, but not to 0', { ...NIGHTS, replicas: 1 }, 2, true],
+  ['sleeps now', NIGHTS, 0, true],
+])('judges a group that %s', async (_, spec, nodes, isWarned) => {
+  const { bed, add } = await start(spec, nodes);
+  add('data', { hostPath: { path: '/data' } });
+  expect((await scalerCheck(bed)).includes('shop/data')).toBe(isWarned);
+});
+
+it('says so if the volumes may not be listed, which the node scaler itself does not need', async () => {
+  const { bed } = await start();
+  await bed.run(2);
+  expect([bed.message('Valid'), bed.alarms()]).toEqual([expect.not.stringContaining('volumes'), []]);
+  expect(await scalerCheck(bed)).toContain('were not checked, because you may not list persistentvolumes');
+});

@@ -20,7 +20,10 @@ export function historyWriter(
     days: Number(process.env[EVENT_DAYS_ENV]) || EVENTS.days,
     clock: systemClock,
     onFailure(error, unwritten) {
-      logger.warn('history was not written; berth events may lack these entries', { unwritten, error });
+      logger.warn('history was not written; berth events or berth scaler usage may lack these entries', {
+        unwritten,
+        error,
+      });
       const metrics = new Metrics({ serviceName });
       metrics.addMetric('history.unwritten', MetricUnit.Count, unwritten);
       metrics.publishStoredMetrics();

@@ -33,6 +33,10 @@ interface WeekSettings {
   readonly days: number;
   readonly signal: AbortSignal;
   readonly onSample: (sample: OfficeSample) => void;
+  /** Default: `QUIET_MINUTES`. */
+  readonly quietMinutes?: number;
+  /** Called after the last tick, while the engine still runs. */
+  readonly onEnd?: (engine: Engine) => Promise<void>;
 }
 
 /** Starts the deployed node scaler and a simulated EKS, and plays the days from Monday on. */
@@ -55,6 +59,7 @@ export async function playWeek(settings: WeekSettings): Promise<PlayedWeek> {
     engine = await startEngine({ eks: eks.endpoints, functionClock: clock });
     const stage = { engine, eks, clock };
     const samples = await untilStopped(engine, settings.signal, (signal) => playOn(stage, { ...settings, signal }));
+    await settings.onEnd?.(engine);
     return { samples, violations: eks.violations };
   } finally {
     await engine?.stop();
@@ -70,7 +75,7 @@ interface Stage {
 
 async function playOn(
   { engine, eks, clock }: Stage,
-  { days, signal, onSample }: WeekSettings,
+  { days, signal, onSample, quietMinutes = QUIET_MINUTES }: WeekSettings,
 ): Promise<OfficeSample[]> {
   const deployments = new Deployments(eks.cluster(), DEPLOYMENTS);
   const samples: OfficeSample[] = [];
@@ -92,7 +97,7 @@ async function playOn(
     };
     samples.push(sample);
     onSample(sample);
-    minute = isAtRest(sample) ? afterQuiet(minute) : minute + 1;
+    minute = isAtRest(sample) ? afterQuiet(minute, quietMinutes) : minute + 1;
   }
   return samples;
 }
@@ -103,8 +108,8 @@ export function isAtRest({ target, nodes, machines, available }: OfficeSample): 
   return isServing && [machines, nodes.active, sumOf(Object.values(nodes), Number)].every((count) => count === target);
 }
 
-function afterQuiet(from: number): number {
+function afterQuiet(from: number, quietMinutes: number): number {
   let minute = from + 1;
-  while (minute % QUIET_MINUTES !== 0 && wantedAt(minute) === wantedAt(from)) minute++;
+  while (minute % quietMinutes !== 0 && wantedAt(minute) === wantedAt(from)) minute++;
   return minute;
 }

@@ -148,11 +148,12 @@ async function reportOf(settings: ClusterSettings, cause: Cause, left: TimeLeft)
   const outcome = await reconcileCluster({ cluster, ...cause, holder, until, deadline }, ports)
     .catch((failure: unknown): ClusterReport['outcome'] => ({ kind: 'failed', failure }))
     .finally(() => connected?.close());
-  const ofDrains = outcome.kind === 'done' ? outcome.objects.flatMap((one) => one.history ?? []) : [];
+  const { objects = [], usage = [] } = outcome.kind === 'done' ? outcome : {};
+  const ofDrains = objects.flatMap((one) => one.history ?? []);
   const deleted = 'leaving' in outcome ? (outcome.leaving ?? []) : [];
   const ofDeleted = deleted.flatMap(({ name, report }) => poolEvents(report.actions, name, systemClock()));
   events.push(...[...ofDrains, ...ofDeleted].map((event) => historyEvent({ ...event, cluster }, event.message)));
-  await history?.write({ events }, signal);
+  await history?.write({ events, usage: usage.map((totals) => ({ cluster, totals })) }, signal);
   return { cluster, outcome, seconds: (systemClock() - begun) / 1000 };
 }
 

@@ -15,7 +15,7 @@ import {
 import { type PoollessReport, reportTaskOf } from './deprecated/report-task.ts';
 import { type PoollessServiceCalls, withPoollessCalls } from './deprecated/services.ts';
 import { checkedNode, checkedPool, checkedServiceRef } from './names.ts';
-import { type NodeGroupCalls, nodeGroupCalls } from './node-groups/calls.ts';
+import { type NodeGroupCalls, nodeGroupCalls, type UsageCalls } from './node-groups/calls.ts';
 import { audit } from './operator/audit.ts';
 import { changeNode } from './operator/change-node.ts';
 import { afterOpenPlan } from './operator/closed-pool.ts';
@@ -79,6 +79,7 @@ export interface Berth
     StackCalls,
     VolumeCalls,
     NodeGroupCalls,
+    UsageCalls,
     ReadCalls {
   /** Closes the connections. */
   close(): void;

@@ -84,8 +84,9 @@ export type {
   SetAsideMessage,
 } from './deprecated/answers.ts';
 export type { ReportOutcome, TaskReportInput } from './deprecated/report-task.ts';
-export type { NodeGroupCalls, SleepOptions, WakeOptions } from './node-groups/calls.ts';
+export type { NodeGroupCalls, SleepOptions, UsageCalls, WakeOptions } from './node-groups/calls.ts';
 export type { GroupChange, GroupChanges, WakeProgress } from './node-groups/results.ts';
+export type { GroupUsage, Usage, UsageDay, UsageHours, UsageOptions } from './node-groups/usage-results.ts';
 export type { AuditOptions, NodeDrift } from './operator/audit.ts';
 export { NodeChangeError } from './operator/change-node.ts';
 export { PlanOpenError } from './operator/closed-pool.ts';

@@ -1,4 +1,5 @@
 import type { EpochMs } from '../time.ts';
+import type { GroupTotals } from './usage.ts';
 
 /** The kinds of events that tell what a person or a program has changed. */
 export const CHANGE_KINDS = ['service-changed', 'node-changed', 'pool-changed', 'group-changed'] as const;
@@ -101,4 +102,5 @@ export interface RejectedSlot {
 export interface HistoryEntries {
   readonly events: readonly HistoryEvent[];
   readonly rejected?: readonly RejectedSlot[];
+  readonly usage?: readonly GroupTotals[];
 }

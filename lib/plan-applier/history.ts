@@ -16,7 +16,10 @@ const NO_COMPLAINT: ReadonlySet<string> = new Set(['stale-evaluation', 'service-
  * The history of a batch; empty if its plans were simply applied. It is made of the stored results, so a redelivery makes
  * the same again.
  */
-export function historyOfPlans({ decided, resumed }: Pick<Applied, 'decided' | 'resumed'>): Required<HistoryEntries> {
+export function historyOfPlans({
+  decided,
+  resumed,
+}: Pick<Applied, 'decided' | 'resumed'>): Required<Omit<HistoryEntries, 'usage'>> {
   const events = [...resumed, ...decided].flatMap(({ result }) => [...ineligible(result), ...preempted(result)]);
   // The plan of a resumed result is known only when its own message is delivered.
   const rejected = decided.flatMap((outcome) => {

@@ -1,7 +1,9 @@
 import type { PutCommandInput } from '@aws-sdk/lib-dynamodb';
 import * as z from 'zod/mini';
 import type { HistoryEvent, RejectedSlot } from '../model/history.ts';
+import type { GroupTotals } from '../model/usage.ts';
 import { EVENTS } from '../settings/stored-events.ts';
+import { USAGE } from '../settings/usage.ts';
 import { type EpochMs, expiryAfter } from '../time.ts';
 import type { Item } from './dynamo.ts';
 
@@ -58,6 +60,28 @@ export function rejectedPut(rejected: RejectedSlot): HistoryPut {
       rejected,
       expiresAt: expiryAfter(at, EVENTS.unplacedSeconds),
     },
+    ...unlessLater(at),
+  };
+}
+
+/** The write that replaces a day's totals, unless later ones are stored. The first tick keeps those of a recreated object apart. */
+export function usagePut({ cluster, totals }: GroupTotals): HistoryPut {
+  const { group, date, since, until } = totals;
+  return {
+    Item: {
+      log: USAGE.partition,
+      entry: [date, cluster, group, since].join('#'),
+      at: until,
+      cluster,
+      totals,
+      expiresAt: expiryAfter(until, USAGE.keptDays * DAY_SECONDS),
+    },
+    ...unlessLater(until),
+  };
+}
+
+function unlessLater(at: EpochMs): Omit<HistoryPut, 'Item'> {
+  return {
     ConditionExpression: 'attribute_not_exists(#at) OR #at < :at',
     ExpressionAttributeNames: { '#at': 'at' },
     ExpressionAttributeValues: { ':at': at },

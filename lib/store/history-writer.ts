@@ -4,10 +4,11 @@ import { abortable } from '../aws/requests.ts';
 import { ConflictError, PermanentError } from '../errors.ts';
 import type { HistoryEntries, HistoryEvent, RejectedSlot } from '../model/history.ts';
 import { HistoryBudget } from '../model/history-budget.ts';
+import type { GroupTotals } from '../model/usage.ts';
 import { EVENTS } from '../settings/stored-events.ts';
 import type { Clock } from '../time.ts';
 import { storeError } from './errors.ts';
-import { eventPuts, type HistoryPut, rejectedPut } from './history-items.ts';
+import { eventPuts, type HistoryPut, rejectedPut, usagePut } from './history-items.ts';
 
 export interface HistoryWriterOptions {
   readonly dynamo: Pick<DynamoDBDocumentClient, 'send'>;
@@ -19,7 +20,7 @@ export interface HistoryWriterOptions {
   readonly onFailure: (error: Error, unwritten: number) => void;
 }
 
-type Entry = HistoryEvent | RejectedSlot;
+type Entry = HistoryEvent | RejectedSlot | GroupTotals;
 
 /** Stores the history of one environment of a function. What it cannot write, it keeps in memory for its next call. */
 export class HistoryWriter {
@@ -34,9 +35,9 @@ export class HistoryWriter {
   }
 
   /** Never throws, and ends within `EVENTS.writeMs` or with `signal`. Sends no request if there is nothing to write. */
-  async write({ events, rejected = [] }: HistoryEntries, signal?: AbortSignal): Promise<void> {
+  async write({ events, rejected = [], usage = [] }: HistoryEntries, signal?: AbortSignal): Promise<void> {
     const now = this.#options.clock();
-    const fresh = [...this.#budget.admitRejected(rejected, now), ...this.#budget.admit(events, now)];
+    const fresh = [...this.#budget.admitRejected(rejected, now), ...this.#budget.admit(events, now), ...usage];
     if (this.#rest && now < this.#rest.until) {
       if (fresh.length > 0) this.#keep(fresh, this.#rest.error);
       return;
@@ -58,7 +59,7 @@ export class HistoryWriter {
 
   /** Begins no further write after one has failed. */
   async #putAll(entries: readonly Entry[], signal: AbortSignal): Promise<{ left: Entry[]; error: Error | undefined }> {
-    const { days, clock, onFailure } = this.#options;
+    const { onFailure } = this.#options;
     const waiting = entries.values();
     const left: Entry[] = [];
     let error: Error | undefined;
@@ -66,9 +67,7 @@ export class HistoryWriter {
       for (const entry of waiting) {
         try {
           if (error) throw error;
-          for (const put of 'id' in entry ? eventPuts(entry, days, clock()) : [rejectedPut(entry)]) {
-            await this.#put(put, signal);
-          }
+          for (const put of this.#putsOf(entry)) await this.#put(put, signal);
         } catch (thrown) {
           const failure = storeError(thrown);
           // An item that the table will never take must not hold up the others.
@@ -82,6 +81,11 @@ export class HistoryWriter {
     };
     await Promise.all(Array.from({ length: Math.min(entries.length, EVENTS.writesAtOnce) }, lane));
     return { left, error };
+  }
+
+  #putsOf(entry: Entry): HistoryPut[] {
+    if ('id' in entry) return eventPuts(entry, this.#options.days, this.#options.clock());
+    return ['totals' in entry ? usagePut(entry) : rejectedPut(entry)];
   }
 
   async #put(put: HistoryPut, signal: AbortSignal): Promise<void> {

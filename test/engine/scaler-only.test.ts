@@ -89,3 +89,12 @@ test('berth doctor --exercise says that there is nothing to exercise, and checks
   expect(findings).toContainEqual(expect.objectContaining({ check: 'exercise', outcome: 'skipped' }));
   expect(findings).toContainEqual(expect.objectContaining({ check: 'ticks', subject: 'us-east-1/local' }));
 });
+
+test('berth scaler usage shows the machines once an hour has ended', async () => {
+  const scaler = engine.functions.get('NodeScaler');
+  clock.set((clock.now() + 3_600_000) as EpochMs);
+  await engine.eventSources.idle('NodeScaler');
+  const { status, out } = await berthCommand(engine.env, ['scaler', 'usage', 'game', '--prefix', 'Berth', '--json']);
+  expect([status, scaler?.statistics.failures]).toEqual([0, 0]);
+  expect(JSON.parse(out).groups).toMatchObject([{ cluster: 'us-east-1/local', baseline: { most: 3 } }]);
+});

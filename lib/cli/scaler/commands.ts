@@ -12,6 +12,7 @@ import { checkClosedPools } from './closed-pools.ts';
 import { manifestsCommand } from './manifests.ts';
 import { aboutClusters, clustersJson, clustersText, exitOf, type OverOptions } from './over-clusters.ts';
 import { priceOption } from './timetable-savings.ts';
+import { usageCommand } from './usage-command.ts';
 import { poolJson, poolsText } from './view.ts';
 
 /** `berth scaler`. */
@@ -20,9 +21,8 @@ export function scalerCommands(whole: Cli): Command {
   const scaler = new Command('scaler').description(
     'check and show the schedules of node groups and agent groups, wake them, or put them to sleep',
   );
-  for (const command of [statusCommand(cli), checkCommand(cli), timetableCommand(cli), ...changeCommands(cli)]) {
-    scaler.addCommand(command);
-  }
+  const reading = [statusCommand(cli), checkCommand(cli), timetableCommand(cli), usageCommand(cli)];
+  for (const command of [...reading, ...changeCommands(cli)]) scaler.addCommand(command);
   return scaler.addCommand(manifestsCommand(cli));
 }
 

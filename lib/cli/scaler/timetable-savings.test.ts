@@ -33,6 +33,14 @@ it('a pool that never changes has a cost, and saves nothing', async () => {
   expect(out).toBe('office: always 2\n48 machine hours\nin the period shown they cost 24.00\n');
 });
 
+it.each([
+  [10, false],
+  [20, true],
+])('with maxReplicas %i, says whether the group may use more than its price', async (maxReplicas, mayGrow) => {
+  const { out } = await timetable({ schedules: [{ ...OFFICE, maxReplicas }] }, '--price', '0.25');
+  expect(out.includes('uses more than that whenever it grows')).toBe(mayGrow);
+});
+
 it('a paused pool is promised nothing', async () => {
   expect((await timetable({ paused: true, schedules: [OFFICE] }, '--price', '1')).out).not.toContain('machine hours');
 });

@@ -2,10 +2,10 @@ import { InvalidArgumentError } from 'commander';
 import type { PoolHours, Savings } from '../../client/answers/groups/timetable-savings.ts';
 
 const hours = (value: number): string => value.toLocaleString('en-US', { maximumFractionDigits: 1 });
+export const amount = (value: number): string => value.toLocaleString('en-US', { minimumFractionDigits: 2 });
 
 /** `600 machine hours, beside 1,680 for a node group fixed at 10: 64 % less`, and a line about the money. */
 export function savingsLines({ machineHours, peak, machineHoursAtPeak, money }: Savings): string[] {
-  const amount = (value: number) => value.toLocaleString('en-US', { minimumFractionDigits: 2 });
   const less = Math.round(100 * (1 - machineHours / machineHoursAtPeak));
   const beside = `, compared with ${hours(machineHoursAtPeak)} for a node group fixed at ${peak}: ${less} % less`;
   const isFixed = machineHours === machineHoursAtPeak;

@@ -10,6 +10,9 @@ import { lineOf } from './view.ts';
 const MINUTE_MS = 60_000;
 const DAY_MS = 1440 * MINUTE_MS;
 
+const MAY_GROW =
+  'this node group uses more than that whenever it grows above its timetable; berth scaler usage shows what it has used';
+
 /** Most changes that are shown of a pool. A schedule that opens every other minute has ten thousand a week. */
 const MOST_CHANGES = 60;
 /** Most windows that are named for one change. */
@@ -31,7 +34,8 @@ function poolText(pool: PoolTimetable): string {
   const isTold =
     savings !== undefined && (savings.money !== undefined || savings.machineHours < savings.machineHoursAtPeak);
   const saved = [...(isTold ? savingsLines(savings) : []), ...(hours ? poolHoursLines(hours) : [])];
-  return [timetableText(pool), ...skipped, ...saved, ...warnings].join('\n');
+  const growth = savings?.money && (pool.followsPods || pool.followsWork || pool.buffered) ? [MAY_GROW] : [];
+  return [timetableText(pool), ...skipped, ...saved, ...growth, ...warnings].join('\n');
 }
 
 function timetableText(pool: PoolTimetable): string {

@@ -6,6 +6,7 @@ import { prefixOf, tableOf } from '../answers/deployment.ts';
 import type { Connection } from '../connection.ts';
 import { inCluster, type OpenCluster } from './changes.ts';
 import type { GroupChange, GroupChanges, WakeProgress } from './results.ts';
+import type { Usage, UsageOptions } from './usage-results.ts';
 
 export const WAKE_SECONDS = 2 * 3600;
 /** Longer than the default `joinSeconds`, after which the status names machines that do not join. */
@@ -41,6 +42,14 @@ export interface NodeGroupCalls {
   sleepGroups(names: readonly string[] | 'all', options?: SleepOptions): Promise<GroupChanges>;
 }
 
+export interface UsageCalls {
+  /**
+   * What node groups have used and saved on each day, up to an hour ago. It reads no cluster, and needs the rights of a
+   * viewer. Throws NoHistoryError, and BadInputError if a named group has no record in the period.
+   */
+  groupUsage(names?: readonly string[] | 'all', options?: UsageOptions): Promise<Usage>;
+}
+
 const EXPECTED_NAMES = "a list of names, or 'all'";
 const selection = z.union([z.literal('all'), z.array(text(1, 253)).check(z.minLength(1, EXPECTED_NAMES))], {
   error: EXPECTED_NAMES,
@@ -57,7 +66,7 @@ const wakeOptions = objectOf({
 /** Imported only when it is needed, since it brings the parser of specs and of cron expressions. */
 const loadChanges = (): Promise<typeof import('./wake-and-sleep.ts')> => import('./wake-and-sleep.ts');
 
-export function nodeGroupCalls(connection: Connection): NodeGroupCalls {
+export function nodeGroupCalls(connection: Connection): NodeGroupCalls & UsageCalls {
   function change(
     cluster: string | undefined,
     work: (open: OpenCluster) => Promise<GroupChange[]>,
@@ -81,6 +90,11 @@ export function nodeGroupCalls(connection: Connection): NodeGroupCalls {
       const { cluster } = parsed(sleepOptions, options, 'the options');
       const { sleepGroups } = await loadChanges();
       return change(cluster, (open) => sleepGroups(open, groups, connection.clock()));
+    },
+    async groupUsage(names = 'all', options = {}) {
+      const groups = parsed(selection, names, 'the node groups');
+      const { readUsage } = await import('./usage.ts');
+      return readUsage(connection, groups, options);
     },
   };
 }

@@ -1,5 +1,6 @@
 import type { CallError, CallErrorKind } from '../../errors.ts';
 import { canonicalJson } from '../../hash.ts';
+import type { DayTotals } from '../../model/usage.ts';
 import type { Problem } from '../../schema.ts';
 import type { CronTimes } from '../gameservernode/cron-times.ts';
 import { isByNodepool } from '../gameservernode/original-design.ts';
@@ -55,6 +56,8 @@ export interface ObjectOutcome {
   readonly withTasks?: readonly string[];
   /** The events to store about its drains. Left out: none. */
   readonly history?: readonly DrainEvent[];
+  /** The totals of a day to store. Left out: none are due. */
+  readonly usage?: DayTotals;
 }
 
 const IDLE: Report = { actions: [], errors: [], findings: [], outOfTime: false };

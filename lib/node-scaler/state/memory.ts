@@ -1,5 +1,6 @@
 import * as z from 'zod/mini';
 import { machineSchema } from '../../model/agent-group.ts';
+import { dayTotalsSchema } from '../../model/usage.ts';
 import { epochMs } from '../../schema.ts';
 
 /**
@@ -50,6 +51,7 @@ export const memorySchema = z.partial(
     lastValid: z.object({ generation: z.int(), spec: z.record(z.string(), z.unknown()) }),
     /** What the last tick saw of the pool: its machines then, and their hours in that day (UTC) until then. */
     seen: z.object({ at: epochMs, machines: z.int(), hours: z.number() }),
+    usage: dayTotalsSchema,
     buffer,
     /** Kept while a schedule with `maxReplicas` is open. */
     podDemand,

@@ -36,6 +36,6 @@ export function poolHoursOf(timeline: Timeline): PoolHours {
   return { awake, asleep: hundredths((timeline.until - timeline.from) / HOUR_MS - awake) };
 }
 
-function hundredths(value: number): number {
+export function hundredths(value: number): number {
   return Math.round(value * 100) / 100;
 }

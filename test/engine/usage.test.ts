@@ -1,0 +1,38 @@
+import { expect, it } from 'vitest';
+import { playWeek } from '../../demo/office-hours/play.ts';
+import { DAY_MINUTES, timeAt } from '../../demo/office-hours/week.ts';
+import type { Usage } from '../../lib/client/index.ts';
+import { berthCommandWith } from '../support/command.ts';
+import { sized } from '../support/tries.ts';
+
+it("the usage that the deployed function stores agrees with the machines of the demo's week", {
+  timeout: 900_000,
+}, async () => {
+  const days = sized(1, 7);
+  // The time since the last tick of a day counts for the next one.
+  const end = days * DAY_MINUTES - 15;
+  let printed = '';
+  const { samples } = await playWeek({
+    // The first tick of a day stores the day before.
+    days: days + 0.001,
+    quietMinutes: 15,
+    signal: new AbortController().signal,
+    onSample: () => undefined,
+    async onEnd({ env }) {
+      printed = (await berthCommandWith({ env, clock: () => timeAt(end + 15) }, ['scaler', 'usage', '--json'])).out;
+    },
+  });
+  const hoursOf = (count: (machines: number) => number) =>
+    samples
+      .filter(({ minute }) => minute < end)
+      .reduce(
+        (sum, { minute, machines }, at) => sum + (count(machines) * ((samples[at + 1]?.minute ?? end) - minute)) / 60,
+        0,
+      );
+  const [usage] = (JSON.parse(printed) as Usage).groups;
+  expect(usage).toMatchObject({ group: 'office', baseline: { least: 3, most: 3 }, total: { unobservedHours: 0 } });
+  expect(Math.abs((usage?.total.machineHours ?? 0) / hoursOf(Number) - 1)).toBeLessThan(0.01);
+  expect(Math.abs((usage?.total.savedHours ?? 0) / hoursOf((machines) => Math.max(0, 3 - machines)) - 1)).toBeLessThan(
+    0.01,
+  );
+});

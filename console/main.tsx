@@ -10,7 +10,7 @@ import { href, useRoute } from './route.ts';
 import { Events } from './views/events.tsx';
 import { Groups } from './views/groups.tsx';
 import { Nodes } from './views/nodes.tsx';
-import { Problems } from './views/problems.tsx';
+import { hasOnlyGroups, Problems } from './views/problems.tsx';
 import { Quarantine } from './views/quarantine.tsx';
 import { Search } from './views/search.tsx';
 import { Services } from './views/services.tsx';
@@ -28,10 +28,20 @@ const VIEWS: ReadonlyMap<string, readonly [title: string, view: (props: ViewProp
   ['search', ['Search', Search]],
 ]);
 const IN_MENU = ['problems', 'services', 'nodes', 'groups', 'events'];
+const OF_POOLS = ['services', 'nodes'];
+
+function firstViewOf(status: ViewProps['status']): string {
+  return hasOnlyGroups(status) && status.problems.length === 0 && status.unread.length === 0 ? 'groups' : 'problems';
+}
 
 function App(): VNode {
-  const { view, query } = useRoute();
+  const { view: named, query } = useRoute();
   const status = useAnswer('status', {});
+  // It is chosen once, so that the page does not change while somebody reads it.
+  const first = useRef<string | undefined>(undefined);
+  first.current ??= status.value && firstViewOf(status.value);
+  const view = named || (first.current ?? 'problems');
+  const hidden = status.value && hasOnlyGroups(status.value) ? OF_POOLS : [];
   const [title, View] = VIEWS.get(view) ?? ['No such view', NoView];
   const problems = status.value?.causes.length ?? 0;
   const main = useRef<HTMLElement>(null);
@@ -56,7 +66,7 @@ function App(): VNode {
           Berth
         </a>
         <nav aria-label="Views">
-          {IN_MENU.map((name) => (
+          {IN_MENU.filter((name) => !hidden.includes(name)).map((name) => (
             <a key={name} href={href(name)} aria-current={name === view ? 'page' : undefined}>
               {VIEWS.get(name)?.[0]} {name === 'problems' && problems > 0 && <span class="badge bad">{problems}</span>}
             </a>

@@ -4,6 +4,7 @@ export type Query = Readonly<Record<string, string | undefined>>;
 
 /** Everything that a view shows is in its address, so that every view can be linked to. */
 export interface Route {
+  /** Empty if the address names none. */
   readonly view: string;
   readonly query: Query;
 }
@@ -19,7 +20,7 @@ export function href(view: string, query: Query = {}): string {
 
 function present(): Route {
   const [, view = '', query = ''] = /^#?\/?([^?]*)\??(.*)$/s.exec(location.hash) ?? [];
-  return { view: view || 'problems', query: Object.fromEntries(new URLSearchParams(query)) };
+  return { view, query: Object.fromEntries(new URLSearchParams(query)) };
 }
 
 /** Changes some parameters of the present view. It adds nothing to the browser's history, since typing calls it. */

@@ -1,11 +1,13 @@
 import type { VNode } from 'preact';
-import type { GroupSummary, HistoryEvent } from '../../lib/client/index.ts';
+import type { GroupSummary, GroupUsage, HistoryEvent } from '../../lib/client/index.ts';
 import { useAnswer } from '../answers.ts';
 import { clock, counted, DAY_MS, describeTarget, emptyText, inLocalTime, matches, nodeName } from '../format.ts';
+import { describeNextChange } from '../next-change.ts';
 import { Ago, Badge, Choice, Filter, Loaded } from '../parts/basics.tsx';
 import { Chart } from '../parts/chart.tsx';
 import { Table } from '../parts/table.tsx';
 import { groupTimeline } from '../timelines.ts';
+import { MachineHours } from './machine-hours.tsx';
 import { UnreadParts } from './problems.tsx';
 import type { ViewProps } from './view.ts';
 
@@ -24,6 +26,7 @@ export function Groups({ query }: ViewProps): VNode {
     'events',
     answer.value?.deployed ? { last: String(back), kind: 'group-scaled' } : undefined,
   );
+  const usage = useAnswer('usage', answer.value?.deployed ? {} : undefined);
   const now = answer.readAt ?? 0;
   return (
     <Loaded answer={answer}>
@@ -45,6 +48,7 @@ export function Groups({ query }: ViewProps): VNode {
               unread={[
                 ...unread,
                 ...(history.trouble === undefined ? [] : [{ what: 'earlier sizes', reason: history.trouble }]),
+                ...(usage.trouble === undefined ? [] : [{ what: 'machine hours', reason: usage.trouble }]),
               ]}
             />
             {history.value?.more && (
@@ -62,6 +66,7 @@ export function Groups({ query }: ViewProps): VNode {
                 key={`${group.cluster} ${group.group}`}
                 group={group}
                 events={history.value?.events ?? []}
+                usage={usage.value?.groups.find((one) => one.cluster === group.cluster && one.group === group.group)}
                 range={{ from: now - back, now, until: now + forth }}
               />
             ))}
@@ -75,10 +80,11 @@ export function Groups({ query }: ViewProps): VNode {
 interface GroupProps {
   readonly group: GroupSummary;
   readonly events: readonly HistoryEvent[];
+  readonly usage: GroupUsage | undefined;
   readonly range: Readonly<Record<'from' | 'now' | 'until', number>>;
 }
 
-function Group({ group: summary, events, range }: GroupProps): VNode {
+function Group({ group: summary, events, usage, range }: GroupProps): VNode {
   const { cluster, group, provider, state, well, size, targetSource, lastTick, drains, notes, ahead } = summary;
   const { times, active, draining, target, planned } = groupTimeline(summary, events, range);
   const changes = ahead.slice(1);
@@ -108,6 +114,7 @@ function Group({ group: summary, events, range }: GroupProps): VNode {
           <b>{size.pending}</b> pending · <b>{size.draining}</b> draining
         </p>
       )}
+      <p>{describeNextChange(summary)}</p>
       {notes.map((note) => (
         <p key={note} class={`notice ${well ? 'plain' : 'warn'}`}>
           {inLocalTime(note)}
@@ -148,6 +155,7 @@ function Group({ group: summary, events, range }: GroupProps): VNode {
           />
         </>
       )}
+      {usage && <MachineHours usage={usage} />}
       <details>
         <summary>{counted(changes.length, 'scheduled change')} in the week ahead</summary>
         <Table

@@ -51,7 +51,7 @@ export function Problems({ status }: ViewProps): VNode {
 }
 
 /** True for those who use only the node scaler. They need no pool. */
-function hasOnlyGroups({ pools, groups }: BerthStatus): boolean {
+export function hasOnlyGroups({ pools, groups }: BerthStatus): boolean {
   return pools.length === 0 && groups.length > 0;
 }
 

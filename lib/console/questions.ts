@@ -12,6 +12,7 @@ import type {
   StatusProblem,
   TaskState,
   TaskSummary,
+  Usage,
 } from '../client/index.ts';
 import { type FoldedEvent, foldedEvents } from '../model/history-fold.ts';
 import { type ProblemGroup, problemGroupsOf } from '../model/problem-groups.ts';
@@ -30,6 +31,7 @@ export interface Answers {
   /** The tasks that have not ended, of a pool or of a node. */
   readonly tasks: { readonly tasks: readonly TaskSummary[]; readonly more: boolean };
   readonly groups: NodeGroups;
+  readonly usage: Usage;
   readonly events: {
     readonly events: readonly HistoryEvent[];
     readonly repeats: readonly Repeat[];
@@ -110,6 +112,7 @@ export const QUESTIONS: { readonly [name in keyof Answers]: Question<Answers[nam
       berth.listTasks(pool, { ...(node !== undefined && { node }), states: LIVE, limit: CONSOLE.rows }),
   },
   groups: { takes: [], read: (berth) => berth.nodeGroups({ days: CONSOLE.daysAhead }) },
+  usage: { takes: [], read: (berth) => berth.groupUsage() },
   events: {
     // `last` is in milliseconds before now, so that a page asks the same question while time passes.
     takes: ['last', 'since', 'until', 'pool', 'kind', 'service'],

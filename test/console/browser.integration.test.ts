@@ -6,6 +6,7 @@ import { type RunningConsole, startConsole } from '../../lib/console/server.ts';
 import { startEngine } from '../../local/engine.ts';
 import { berthCommand } from '../support/command.ts';
 import { startBrowser } from './browser.ts';
+import { stageOffice } from './office.ts';
 import { BAD_NODE, LAST_LINES, MARKUP, POOL, SECRET, stageTroubles, type Troubles } from './troubles.ts';
 
 /** The console in Chromium, and the commands beside it, on an engine with troubles. */
@@ -187,6 +188,27 @@ it("shows markup in a task's message as text, and a payload only when asked", as
   await page.getByRole('button', { name: 'Show payload' }).click();
   await shows(page, SECRET);
 });
+
+it('opens on the node groups of a team that has nothing else, with their next change and their month', async () => {
+  const office = await stageOffice(MARKUP);
+  onTestFinished(office.stop);
+  const own = await startConsole({ env: office.engine.env, explain: String });
+  onTestFinished(own.close);
+  const page = await open('', own);
+  await shows(page, /^Node groups.*Next sleeps on .*\d machine hours.*never going below 3 machines/s);
+  await shows(page, `up 8 h too long: ip-10-0-0-14: on hold: ${MARKUP}`);
+  expect(await page.locator('main img').count()).toBe(0);
+  expect(await page.getByRole('img', { name: 'Machine hours of workers' }).locator('canvas').count()).toBe(1);
+  expect((await page.locator('nav a').allInnerTexts()).map((text) => text.trim())).toEqual([
+    'Problems',
+    'Node groups',
+    'Events',
+  ]);
+  await page.setViewportSize({ width: 360, height: 740 });
+  await page.evaluate(axe.source);
+  expect(await page.evaluate(FINDINGS)).toEqual([]);
+  await expect.poll(() => page.evaluate('document.documentElement.scrollWidth')).toBe(360);
+}, 120_000);
 
 it('says which jobs are not deployed, and that its data is stale once its server is gone', async () => {
   const { env, stop } = await startEngine({ paused: 'all' });

@@ -6,12 +6,14 @@ import { join } from 'node:path';
 import { startConsole } from '../../lib/console/server.ts';
 import { fromPackageRoot } from '../../lib/installation/root.ts';
 import { startBrowser } from './browser.ts';
+import { stageOffice } from './office.ts';
 import { BAD_NODE, POOL, stageTroubles } from './troubles.ts';
 
 const folder = process.argv[2] ?? fromPackageRoot('docs/images');
 const isAll = process.argv[3] === '--all';
 const OF_DOCS = [
   { name: 'groups', view: 'groups', shows: 'canvas', colorScheme: 'light' },
+  { name: 'usage', view: '', shows: 'h3', colorScheme: 'light' },
   { name: 'problems', view: 'problems', shows: '.problems', colorScheme: 'dark' },
 ] as const;
 const VIEWS = {
@@ -39,7 +41,9 @@ const ALL = Object.entries(VIEWS).flatMap(([name, view]) =>
 
 console.log('staging a pool with some troubles');
 const troubles = await stageTroubles('exit status 1: no mail server');
-const [site, browser] = await Promise.all([
+const office = await stageOffice('core dump');
+const [ofOffice, site, browser] = await Promise.all([
+  startConsole({ env: office.engine.env, explain: String }),
   startConsole({ env: troubles.engine.env, explain: String }),
   startBrowser(),
 ]);
@@ -55,16 +59,16 @@ try {
   }
   for (const { name, view, shows, colorScheme } of isAll ? ALL : OF_DOCS) {
     const page = await browser.newPage({ viewport: { width: 1440, height: 800 }, colorScheme });
-    await page.goto(`${site.url}#/${view}`);
+    await page.goto(`${(name === 'usage' ? ofOffice : site).url}#/${view}`);
     await page.locator(shows).first().waitFor();
     await page.locator('.loading').first().waitFor({ state: 'detached' });
     const path = join(folder, `console-${name}.png`);
-    await page.screenshot({ path, fullPage: isAll });
+    await page.screenshot({ path, fullPage: isAll || name === 'usage' });
     await page.close();
     console.log(`wrote ${path}`);
   }
 } finally {
   await browser.close();
-  await site.close();
-  await troubles.stop();
+  await Promise.all([site.close(), ofOffice.close()]);
+  await Promise.all([troubles.stop(), office.stop()]);
 }

@@ -118,15 +118,18 @@ async function quarantine({ env }: Engine): Promise<void> {
   sqs.destroy();
 }
 
-async function startCluster(): Promise<SimulatedEks> {
+export async function startCluster(
+  nodegroup = 'gameserver',
+  fleets = [{ name: 'game', replicas: 6, scheduling: 'Distributed' } as const],
+): Promise<SimulatedEks> {
   let ago = 600_000;
   const eks = await startSimulatedEks({
     clock: () => (systemClock() - ago) as ReturnType<typeof systemClock>,
     clusters: [
       {
         ...{ name: 'local', region: 'us-east-1', access: { secretOf: (id) => (id === 'local' ? 'local' : undefined) } },
-        nodegroups: [{ name: 'gameserver', max: 40, desired: 3, zones: ['us-east-1a'] }],
-        fleets: [{ name: 'game', replicas: 6, scheduling: 'Distributed' }],
+        nodegroups: [{ name: nodegroup, max: 40, desired: 3, zones: ['us-east-1a'] }],
+        fleets,
       },
     ],
   });

@@ -1,0 +1,13 @@
+import type { GroupSummary } from '../lib/client/index.ts';
+import { clock } from './format.ts';
+
+/** Says when a group next sleeps or wakes, or else when its target changes. */
+export function describeNextChange({ ahead: [present, ...changes], paused, keptAwake }: GroupSummary): string {
+  if (present === undefined) return '';
+  if (paused) return 'It neither sleeps nor wakes until you resume it.';
+  const isAsleep = present.target === 0;
+  const turn = keptAwake ? undefined : changes.find(({ target }) => (target === 0) !== isAsleep);
+  if (turn) return `Next ${isAsleep ? 'wakes' : 'sleeps'} on ${clock(turn.at)}.`;
+  const next = changes.find(({ target }) => target !== present.target);
+  return next ? `Its target next changes on ${clock(next.at)}.` : 'Its schedule has no change in the week ahead.';
+}

@@ -72,7 +72,15 @@ it.each([
 
 it('says so if the volumes may not be listed, which the node scaler itself does not need', async () => {
   const { bed } = await start();
+  bed.workloads.apply({
+    name: 'db',
+    kind: 'StatefulSet',
+    replicas: 1,
+    nodeSelector: { 'eks.amazonaws.com/nodegroup': 'a' },
+  });
   await bed.run(2);
   expect([bed.message('Valid'), bed.alarms()]).toEqual([expect.not.stringContaining('volumes'), []]);
-  expect(await scalerCheck(bed)).toContain('were not checked, because you may not list persistentvolumes');
+  expect(await scalerCheck(bed)).toMatch(
+    /because you may not list persistentvolumes\. Ask .* the claims of default\/db-/,
+  );
 });

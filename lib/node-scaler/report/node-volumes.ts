@@ -6,6 +6,7 @@ import { isShared } from '../gameservernode/shared-spec.ts';
 import type { Requirement } from '../state/observation.ts';
 import { meets } from '../state/pod-fit.ts';
 import type { ClaimedVolume } from '../state/ports.ts';
+import { namesOf } from '../state/sessions.ts';
 import { answerTo, type TickContext } from '../state/tick-context.ts';
 import { NODEGROUP_LABEL } from '../state/waiting-pods.ts';
 
@@ -31,7 +32,12 @@ export async function warnOfNodeVolumes(
   const read = await answerTo(async () => (await first.cluster.listClaimedVolumes?.()) ?? []);
   if (read.ok) return new Map(shrinking.map((one) => [one.object, warnOf(read.value, one)]));
   const why = read.error.code === '403' ? 'you may not list persistentvolumes' : read.error.message;
-  return new Map([[first.object, [`volumes whose data would end with a node were not checked, because ${why}`]]]);
+  const pods = shrinking.flatMap(({ pool }) => pool.nodes.flatMap(({ plainPods = [] }) => plainPods));
+  const users = pods.filter(({ hasClaim }) => hasClaim);
+  const advice = users.length > 0 ? `. Ask an administrator to check the claims of ${namesOf(users)}` : '';
+  return new Map([
+    [first.object, [`volumes whose data would end with a node were not checked, because ${why}${advice}`]],
+  ]);
 }
 
 function losesNodes({ spec, group, pool, karpenter }: Group, now: EpochMs): boolean {

@@ -24,6 +24,12 @@ export function asleepSize(spec: Timetable): number {
   return Math.min(spec.replicas, ...sizingSchedules(spec).map((one) => one.replicas));
 }
 
+/** True if one asks for more nodes and the other for more time. Joined, they would keep machines that neither has asked for. */
+export function mustStayApart(wake: Override, earlier: Override): boolean {
+  if (earlier.replicas > wake.replicas) return earlier.end < wake.end;
+  return earlier.replicas < wake.replicas && earlier.floor === true && earlier.end > wake.end;
+}
+
 /**
  * Joins a wake with the `earlier` override of its name, so that it takes away neither time nor nodes. Undefined: that one is
  * smaller, or is a sleep, and the wake replaces it.

@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
 import { cronTimes } from '../../cron/croner.ts';
 import { readSpec } from './spec.ts';
+import { scheduleWarnings } from './spec-warnings.ts';
 
 const DAY = { name: 'day', timezone: 'UTC', from: '08:00', to: '19:00', replicas: 3 };
 const config = { nodegroup: 'a', clusterAutoscaler: 'true' };
@@ -27,3 +28,15 @@ it.each([
 ])('%j is valid', (fields) => {
   expect(read(fields)).toHaveProperty('spec');
 });
+
+it.each([
+  [0, 1],
+  [3, 0],
+])(
+  'beside replicas: %i, a window of 0 gets %i warnings that the autoscaler cannot grow the group',
+  (replicas, count) => {
+    const accepted = read({ replicas, schedules: [{ ...DAY, replicas: 0 }] });
+    const warnings = 'spec' in accepted ? scheduleWarnings(accepted.spec) : ['invalid'];
+    expect(warnings.filter((one) => /invalid|stays closed/.test(one))).toHaveLength(count);
+  },
+);

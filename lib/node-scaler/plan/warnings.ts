@@ -277,7 +277,11 @@ interface Asked {
  * not open yet. There is one sentence for each limit, however many windows break it, and none if the provider has no
  * limits. The sentences stay the same from tick to tick, except when an override ends.
  */
-export function limitWarnings(spec: Timetable, group: Group | undefined, now: EpochMs): string[] {
+export function limitWarnings(
+  spec: Timetable & Partial<Pick<GameServerNodeSpec, 'config'>>,
+  group: Group | undefined,
+  now: EpochMs,
+): string[] {
   if (group === undefined || isUnmade(group)) return [];
   const { min, max } = group;
   const asked = askedBy(spec, now);
@@ -289,7 +293,8 @@ export function limitWarnings(spec: Timetable, group: Group | undefined, now: Ep
   const ceilings = [...ceilingsOf('schedule', spec.schedules), ...ceilingsOf('override', overrides)];
   const [above, below] = [
     [...asked, ...ceilings].filter(({ replicas }) => replicas > max),
-    asked.filter(({ replicas }) => replicas < min),
+    // A target of 0 closes a shared group, which may keep a minimum.
+    asked.filter(({ replicas }) => replicas < min && !(replicas === 0 && isShared(spec))),
   ];
   return [
     ...(above.length === 0

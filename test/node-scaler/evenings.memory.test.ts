@@ -5,6 +5,7 @@ import type { Workload } from '../../sim/eks/deployments.ts';
 import { CRITICAL, IN_POOL, KarpenterBed } from '../beds/scaler-karpenter.ts';
 import { WorkloadBed, ZONES } from '../beds/scaler-workloads.ts';
 
+const NODEGROUP = 'eks.amazonaws.com/nodegroup';
 const NIGHT = { ignoreBudgetsAtZero: true, drainJobsSeconds: 3600, sessions: 'none' };
 const inZone = (at: number) => ({ nodeSelector: { 'topology.kubernetes.io/zone': ZONES[at] as string } });
 const DB: Workload = { name: 'db', kind: 'StatefulSet', replicas: 1, ...inZone(0) };
@@ -82,6 +83,14 @@ describe('on the way to zero', () => {
       { kind: '', namespace: 'default', ...unready('Running', [], [DONE, RUNS]) },
       ALL,
     ],
+    [
+      'a build of GitLab in a namespace of its own',
+      { kind: '', annotations: { [POD_ANNOTATIONS.gitlabJob]: '7' } },
+      ALL,
+    ],
+    ['a notebook without an owner in a namespace of its own', { kind: '', restartPolicy: 'OnFailure' }, WITH_ADD_ONS],
+    ["Spark's driver", { kind: 'SparkApplication' }, ALL],
+    ["the listener of GitHub's runners", { kind: 'AutoscalingListener' }, []],
     ['a Job that works in its init container', unready('Pending', [RUNS], [waits('PodInitializing')]), ALL],
     ['an idle runner in its own namespace', { kind: 'EphemeralRunner' }, WITH_ADD_ONS],
     ['a Job that cannot pull its image', unready('Pending', [RUNS], [waits('ImagePullBackOff')]), WITH_ADD_ONS],
@@ -109,6 +118,27 @@ describe('on the way to zero', () => {
     expect(bed.workloads.available(DNS), 'a budget still has its evictionSeconds').toBe(1);
     await bed.run(9);
     expect([left(), bed.alarms()]).toEqual([[], []]);
+  });
+
+  it.each([
+    ['a minimum', 1, 0],
+    ['a target', 0, 1],
+  ])('a Job keeps its database in a group with %s of one node, which shrinks afterwards', async (_, min, replicas) => {
+    const { bed, content, addWork } = await evening();
+    bed.group.min = min;
+    bed.put({ ...NIGHT, replicas });
+    addWork();
+    const pods = () =>
+      bed.world.outside
+        .cluster()
+        .store.list('pods')
+        .map(({ metadata }) => [metadata.uid, metadata.deletionTimestamp]);
+    const before = pods();
+    await pass(bed, 20);
+    expect([pods(), bed.alarms()]).toEqual([before, []]);
+    content.remove('pods', 'work', 'ci');
+    await bed.run(6);
+    expect(pods()).not.toEqual(before.slice(0, -1));
   });
 
   it.each(['Job', 'EphemeralRunner'])('a hanging %s gets an hour, and no alarm fires', async (kind) => {
@@ -195,6 +225,30 @@ describe('with a NodePool', () => {
     bed.base.put(NIGHT);
     expect(await waitsUntilAsleep(bed, 'a')).toContain('the NodePool apps');
     expect(bed.base.group.desired).toBe(0);
+  });
+
+  it("a critical pod moves to the controller's node while a Job runs, so that no new work starts there", async () => {
+    const large = { requests: { cpu: '3' }, replicas: 1 };
+    const job: Workload = { ...large, name: 'job', kind: 'Job', runSeconds: 9000, nodeSelector: IN_POOL };
+    const bed = await KarpenterBed.start([job, { ...large, name: 'db', nodeSelector: IN_POOL }]);
+    onTestFinished(() => bed.base.world.close());
+    const { store, content } = bed.cluster;
+    const nodeName = store.list('pods').find(({ metadata }) => metadata.labels?.app === 'db')?.spec.nodeName;
+    content.add('pods', {
+      ...{ apiVersion: 'v1', kind: 'Pod', metadata: { name: 'ingress', namespace: 'default' } },
+      spec: { nodeName, priority: CRITICAL, containers: [{ name: 'main', image: 'ingress' }] },
+      status: { phase: 'Running', conditions: [{ type: 'Ready', status: 'True' }] },
+    });
+    bed.put(0, NIGHT);
+    bed.base.put(NIGHT);
+    await bed.run(3);
+    if (store.get('pods', 'ingress', 'default')?.metadata.deletionTimestamp)
+      content.remove('pods', 'ingress', 'default');
+    await bed.run(2);
+    const open = store
+      .list('nodes')
+      .filter((node) => !node.spec.unschedulable && node.metadata.labels?.[NODEGROUP] === 'a');
+    expect([open, bed.base.workloads.available({ name: 'db', replicas: 1 })]).toEqual([[], 1]);
   });
 
   it('the driver of volumes stays until they are detached', async () => {

@@ -1,5 +1,5 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { NODE_ANNOTATIONS } from '../../lib/node-scaler/state/annotations.ts';
+import { NODE_ANNOTATIONS, NOT_TO_BE_SCALED_DOWN } from '../../lib/node-scaler/state/annotations.ts';
 import { POD_ANNOTATIONS } from '../../lib/node-scaler/state/observation.ts';
 import type { Workload } from '../../sim/eks/deployments.ts';
 import { CRITICAL, IN_POOL, KarpenterBed } from '../beds/scaler-karpenter.ts';
@@ -125,20 +125,17 @@ describe('on the way to zero', () => {
     ['a target', 0, 1],
   ])('a Job keeps its database in a group with %s of one node, which shrinks afterwards', async (_, min, replicas) => {
     const { bed, content, addWork } = await evening();
+    const kept = bed.world.outside.machines.list().find(({ zone }) => zone === ZONES[1])?.node ?? '';
+    const annotations = { [NOT_TO_BE_SCALED_DOWN]: 'true' };
+    content.change('nodes', kept, (one) => ({ ...one, metadata: { ...one.metadata, annotations } }));
     bed.group.min = min;
     bed.put({ ...NIGHT, replicas });
     addWork();
-    const pods = () =>
-      bed.world.outside
-        .cluster()
-        .store.list('pods')
-        .map(({ metadata }) => [metadata.uid, metadata.deletionTimestamp]);
-    const before = pods();
     await pass(bed, 20);
-    expect([pods(), bed.alarms()]).toEqual([before, []]);
+    expect([bed.workloads.available(DB), bed.alarms()]).toEqual([1, []]);
     content.remove('pods', 'work', 'ci');
     await bed.run(6);
-    expect(pods()).not.toEqual(before.slice(0, -1));
+    expect(bed.group.desired).toBe(1);
   });
 
   it.each(['Job', 'EphemeralRunner'])('a hanging %s gets an hour, and no alarm fires', async (kind) => {

@@ -15,6 +15,11 @@ it(`${HISTORIES} random histories with faults, rivals, dead letters and other wr
   }
 });
 
+it('a placement with ifNew releases no volume of the existing task for the rest of an all-at-once plan', () => {
+  const { rejectedNodes } = playHistory(3_924_191).pool.committed.get('prod-1') ?? {};
+  expect(rejectedNodes?.map(({ code }) => code)).toEqual(['task-conflict', 'volume-conflict']);
+});
+
 it('random histories of plans meet all kinds of rejections, and make nodes ineligible', () => {
   const missing = new Set([
     ...['applied', 'partial', 'rejected', 'invalid', 'marked', 'abandoned', 'stale-evaluation', 'service-removed'],

@@ -35,6 +35,16 @@ it('machines that arrive after the target has fallen to 0 are removed', async ()
   expect(await playBadDay('eks', day)).toEqual([]);
 });
 
+it('a surplus machine that comes as the last one goes is no problem yet', async () => {
+  const steps = [
+    ...lasting('foreignCordon', 2).steps,
+    ...lasting('none', 3).steps,
+    { target: 3, failure: 'failingOperations', recovers: true, games: 0, gamesEnd: true, minutes: 70 },
+    { target: 3, failure: 'foreignCordon', recovers: true, games: 0, gamesEnd: false, minutes: 10 },
+  ] as const;
+  expect(await playBadDay('gke', { machines: 3, steps: [...steps] })).toEqual([]);
+});
+
 it('without the rule for a missed target, a frozen group stays too large in silence', async () => {
   const rule = vi.mocked(offTarget).mockReturnValue({ findings: [], memory: undefined });
   onTestFinished(() => void rule.mockReset());

@@ -156,7 +156,8 @@ function isVolumeTaken(round: Round, own: Placement): boolean {
     const keeps = (holder: Placement) => {
       const update = plan.placements.find((other) => keyOf(other) === keyOf(holder) && other.nodeId === holder.nodeId);
       const task = model.tasks.get(keyOf(holder));
-      return !update || !task || !isLive(task) || rejected.has(holder.nodeId) || useOf(update) === useOf(holder);
+      if (!update || update.ifNew) return true;
+      return !task || !isLive(task) || rejected.has(holder.nodeId) || useOf(update) === useOf(holder);
     };
     const claimants = [
       ...holdersAfter(round).filter(keeps),

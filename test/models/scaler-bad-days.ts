@@ -127,6 +127,9 @@ class Play {
     this.#outcomes.push(...Array<ClusterOutcome>(TICK_MINUTES).fill(outcome));
     const waiting = this.#nodes().filter((node) => isCordoned(node) && this.#busyNodes().has(node.metadata.name));
     const add = (minutes: number, isAway: boolean) => (isAway ? minutes + TICK_MINUTES : 0);
+    // If the surplus has gone and another has come within one tick, its time starts again.
+    const stayed = this.#cloud.running().filter((name) => !name || before.includes(name));
+    if (stayed.length - waiting.length <= this.#target) this.#away.above = 0;
     this.#away = {
       below: add(this.#away.below, this.#usable() < this.#target),
       above: add(this.#away.above, this.#cloud.running().length - waiting.length > this.#target),

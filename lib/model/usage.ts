@@ -21,9 +21,10 @@ export const dayTotalsSchema = z.object({
   saved: seconds,
   asleep: seconds,
   overridden: seconds,
-  /** The time in which it had machines that its schedule no longer asked for, and what kept them. */
+  /** The time in which it had machines that its schedule no longer asked for. */
   late: seconds,
-  cause: z.optional(z.string()),
+  /** `lead` is how much longer it has applied than other kinds. */
+  cause: z.optional(z.object({ kind: z.string(), text: z.string(), lead: seconds })),
 });
 
 export type DayTotals = Readonly<z.output<typeof dayTotalsSchema>>;

@@ -29,7 +29,7 @@ export async function stageOffice(reason: string): Promise<{ readonly engine: En
 
 async function storeMonth({ env }: Engine, reason: string): Promise<void> {
   const late = { ran: 41 * HOUR, saved: 31 * HOUR, asleep: 5 * HOUR, late: 8 * HOUR };
-  const held = { ...late, cause: `ip-10-0-0-14: on hold: ${reason}` };
+  const held = { ...late, cause: { kind: 'hold', text: `ip-10-0-0-14: on hold: ${reason}`, lead: 0 } };
   const usage = Array.from({ length: 31 }, (_, ago) => {
     const date = dateAt((systemClock() - ago * DAY_MS) as ReturnType<typeof systemClock>, 'UTC');
     const today = { until: systemClock(), observed: Math.round((systemClock() % DAY_MS) / 1000), ran: 12 * HOUR };

@@ -35,7 +35,7 @@ beforeAll(async () => {
   const held = { ran: 38 * HOUR, saved: 34 * HOUR, asleep: 8 * HOUR, late: 5 * HOUR };
   await writerWith().store(
     dayTotals('2036-01-18', { baseline: 2, overridden: 2 * HOUR }),
-    dayTotals('2036-01-19', { ...held, cause: 'n1: on hold: \u001b[2Jcore\ndump' }),
+    dayTotals('2036-01-19', { ...held, cause: { kind: 'hold', text: 'n1: on hold: \u001b[2Jcore\ndump', lead: 0 } }),
     dayTotals('2036-01-21', { observed: 20 * HOUR, saved: 27 * HOUR, asleep: 9 * HOUR }),
     dayTotals('2036-01-22'),
     dayTotals('2036-01-22', { group: 'apps', baseline: undefined, saved: 0 }),

@@ -44,12 +44,13 @@ it("names the claims on the disks of the group's nodes, and those of Longhorn", 
   add('host-path', { hostPath: { path: '/data' } });
   add('lvm', { ...csi('topolvm.io'), ...on('topology.topolvm.io/node', node) });
   add('longhorn', csi('driver.longhorn.io'));
+  add('mayastor', csi('io.openebs.csi-mayastor'));
   add('elsewhere', { ...LOCAL, ...on('kubernetes.io/hostname', 'another') });
   add('other-group', { ...LOCAL, ...on('eks.amazonaws.com/nodegroup', 'storage') });
   add('released', { ...LOCAL, ...on('kubernetes.io/hostname', node) }, 'Released');
   const out = await scalerCheck(bed);
   expect(out).toContain('removes that node: shop/by-field, shop/host-path, shop/local, shop/lvm. Move the data');
-  expect(out).toMatch(/if its replicas are here, [^:]*: shop\/longhorn\. /);
+  expect(out).toMatch(/if its replicas are here, [^:]*: shop\/longhorn, shop\/mayastor\. /);
 });
 
 it('says nothing of EBS and EFS volumes', async () => {

@@ -117,6 +117,19 @@ it.each([
   expect(bed.day(THURSDAY)?.savedHours).toBeLessThanOrEqual(10);
 });
 
+it.each([
+  ['19:45', /the group allows 1 to 12/],
+  ['23:00', /^paused$/],
+])('of a pause until %s and a minimum, names the one that lasted longer', async (time, cause) => {
+  const { bed, until, day } = await office();
+  bed.group.min = 1;
+  bed.put({ ...OFFICE, paused: true });
+  await until(`${THURSDAY}T${time}`);
+  bed.put(OFFICE);
+  await until(`${FRIDAY}T00:10`);
+  expect(day(THURSDAY)?.cause).toMatch(cause);
+});
+
 it('counts a day without capacity neither as machines nor as a saving', async () => {
   const { bed, until, day, error } = await office();
   await until(`${FRIDAY}T07:00`);

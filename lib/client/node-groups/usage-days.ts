@@ -39,7 +39,7 @@ function dayOf(date: string, records: readonly DayTotals[], seconds: number): Us
   const sum = (field: 'observed' | 'ran' | 'saved' | 'asleep' | 'overridden' | 'late'): number =>
     records.reduce((all, one) => all + one[field], 0);
   const unobserved = seconds - sum('observed');
-  const cause = records.find((one) => one.cause)?.cause;
+  const cause = records.toSorted((a, b) => b.late - a.late)[0]?.cause?.text;
   return {
     date,
     recorded: records.length > 0,

@@ -14,7 +14,13 @@ import { NODEGROUP_LABEL } from '../state/waiting-pods.ts';
 
 type Group = Pick<TickContext, 'object' | 'spec' | 'group' | 'pool' | 'karpenter' | 'cluster'>;
 
-const LONGHORN = 'driver.longhorn.io';
+/** The drivers of Longhorn, OpenEBS and LINSTOR keep replicas on nodes' disks, and a volume does not say on which. */
+const REPLICATING: ReadonlySet<string | undefined> = new Set([
+  'driver.longhorn.io',
+  'io.openebs.csi-mayastor',
+  'jiva.csi.openebs.io',
+  'linstor.csi.linbit.com',
+]);
 /** The keys by which drivers name a node, such as `kubernetes.io/hostname`, `topology.topolvm.io/node` and `openebs.io/nodeid`. */
 const NODE_KEY = /^metadata\.name$|\/(hostname|node|nodename|nodeid)$/i;
 const NAMED_CLAIMS = 20;
@@ -59,12 +65,12 @@ function warnOf(volumes: readonly ClaimedVolume[], group: Group): string[] {
   };
   return [
     ...say(
-      here.filter((one) => one.driver !== LONGHORN && (one.isLocal || isTiedToNode(one))),
+      here.filter((one) => !REPLICATING.has(one.driver) && (one.isLocal || isTiedToNode(one))),
       "these claims keep their data on a node's own disk, so it is deleted when this group removes that node",
     ),
     ...say(
-      here.filter(({ driver }) => driver === LONGHORN),
-      "a Longhorn volume is deleted with this group's nodes if its replicas are here, which may apply to these claims",
+      here.filter(({ driver }) => REPLICATING.has(driver)),
+      "a replicated volume, such as Longhorn's, is deleted with this group's nodes if its replicas are here, which may apply to these claims",
     ),
   ];
 }

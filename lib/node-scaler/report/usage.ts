@@ -11,6 +11,8 @@ import type { Condition, PoolStatus } from './status.ts';
 const HOUR_MS = 3_600_000;
 const NOTHING = { observed: 0, ran: 0, saved: 0, asleep: 0, overridden: 0, late: 0 };
 
+type Cause = NonNullable<DayTotals['cause']>;
+
 interface Seen {
   /** Before the limits of the group apply. */
   readonly target: number;
@@ -53,22 +55,30 @@ export function countUsage(state: PoolState, { target, machines, status }: Seen)
     asleep: day.asleep + (machines === 0 && target === 0 ? seconds : 0),
     overridden: day.overridden + (status.targetSource === 'override' ? seconds : 0),
     late,
-    cause: day.cause ?? (late > USAGE.lateSeconds ? oneLine(causeOf(status), USAGE.causeLength) : undefined),
+    cause: isLate && late > USAGE.lateSeconds ? leadingCause(day.cause, causeOf(status), seconds) : day.cause,
   };
   const isDue = day !== before || Math.floor(last / HOUR_MS) !== Math.floor(until / HOUR_MS);
   return { totals, toStore: isDue ? before : undefined };
 }
 
-function causeOf({ conditions, drains, holds: [hold] = [] }: PoolStatus): string {
+/** A cause gains the time for which it applies, and loses that of others. So one that lasts for most of the time remains. */
+function leadingCause(earlier: Cause | undefined, present: Omit<Cause, 'lead'>, seconds: number): Cause {
+  if (earlier === undefined) return { ...present, lead: USAGE.lateSeconds };
+  if (earlier.kind === present.kind) return { ...present, lead: earlier.lead + seconds };
+  return earlier.lead >= seconds ? { ...earlier, lead: earlier.lead - seconds } : { ...present, lead: seconds };
+}
+
+function causeOf({ conditions, drains, holds: [hold] = [] }: PoolStatus): Omit<Cause, 'lead'> {
   const conditionOf = (type: Condition['type']): Condition | undefined => conditions.find((one) => one.type === type);
   const drain = drains?.find(({ waitsFor }) => waitsFor);
-  const causes = [
-    conditionOf('AtTarget')?.reason === 'Paused' && 'paused',
-    conditionOf('TargetClamped')?.message,
-    hold && `${hold.node}: ${hold.reason}`,
-    conditionOf('Degraded')?.message,
-    drain && `${drain.node}: ${drain.waitsFor}`,
-    conditionOf('AtTarget')?.message,
-  ];
-  return causes.find(Boolean) || '';
+  const causes = {
+    pause: conditionOf('AtTarget')?.reason === 'Paused' && 'paused',
+    limit: conditionOf('TargetClamped')?.message,
+    hold: hold && `${hold.node}: ${hold.reason}`,
+    problem: conditionOf('Degraded')?.message,
+    drain: drain && `${drain.node}: ${drain.waitsFor}`,
+    target: conditionOf('AtTarget')?.message,
+  };
+  const [kind = '', text] = Object.entries(causes).find(([, one]) => one) ?? [];
+  return { kind, text: oneLine(text || '', USAGE.causeLength) };
 }

@@ -177,9 +177,10 @@ describe('any input gives a value or an input error:', () => {
       fc.property(near(JSON.stringify(REPORTS)), (body) => {
         const read = readReportMessage({ messageId: 'm', body, sentAt: NOW } as ReportMessage);
         if ('reason' in read) expect(read.code).toBe('invalid');
-        else expect(read.reports.length + read.invalid.length).toBe(JSON.parse(body).reports?.length ?? 0);
+        else expect(read.reports.length + read.invalid.length).toBe(JSON.parse(body.trim()).reports?.length ?? 0);
       }),
-      RUNS,
+      // A byte order mark is accepted, and `trim` removes it.
+      { ...RUNS, examples: [[`\uFEFF${JSON.stringify(REPORTS)}`]] },
     );
   });
 

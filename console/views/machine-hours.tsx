@@ -11,7 +11,7 @@ export function MachineHours({ usage }: { readonly usage: GroupUsage }): VNode {
   const { group, baseline, days, total } = usage;
   const noted = days.filter(({ cause, unobservedHours }) => cause || unobservedHours > 0);
   // A bar reaches to the next time, so the chart ends with tomorrow.
-  const offsets = Array.from({ length: DAYS + 2 }, (_, at) => at - DAYS);
+  const offsets = Array.from({ length: DAYS + 1 }, (_, at) => at + 1 - DAYS);
   const today = new Date(`${days.at(-1)?.date}T00:00`);
   const times = offsets.map((offset) => new Date(today).setDate(today.getDate() + offset));
   const bars = (isLate: boolean): (number | null)[] =>

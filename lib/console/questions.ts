@@ -112,7 +112,7 @@ export const QUESTIONS: { readonly [name in keyof Answers]: Question<Answers[nam
       berth.listTasks(pool, { ...(node !== undefined && { node }), states: LIVE, limit: CONSOLE.rows }),
   },
   groups: { takes: [], read: (berth) => berth.nodeGroups({ days: CONSOLE.daysAhead }) },
-  usage: { takes: [], read: (berth) => berth.groupUsage() },
+  usage: { takes: [], read: (berth, _, { now }) => berth.groupUsage('all', { since: now - CONSOLE.usageMs }) },
   events: {
     // `last` is in milliseconds before now, so that a page asks the same question while time passes.
     takes: ['last', 'since', 'until', 'pool', 'kind', 'service'],

@@ -20,4 +20,6 @@ export const CONSOLE = {
   rows: 2_000,
   /** Days of a node group's schedule that are shown. */
   daysAhead: 7,
+  /** Milliseconds before now at which the machine hours begin. With today, that makes 30 days. */
+  usageMs: 29 * 86_400_000,
 } as const;

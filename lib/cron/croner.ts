@@ -3,7 +3,7 @@ import { isUnrestricted } from '../node-scaler/gameservernode/cron-expression.ts
 import type { CronTimes, ZonedCron } from '../node-scaler/gameservernode/cron-times.ts';
 import { parseDateRange } from '../node-scaler/gameservernode/skipped-dates.ts';
 import { type EpochMs, isoTime } from '../time.ts';
-import { instantOf, isTimezone, offsetAt, type WallMs } from '../time-zones.ts';
+import { dateAt, instantOf, isTimezone, offsetAt, type WallMs } from './time-zones.ts';
 
 const DAY_MS = 24 * 3600 * 1000;
 const MINUTE_MS = 60_000;
@@ -15,6 +15,7 @@ const MINUTE_MS = 60_000;
  */
 export const cronTimes: CronTimes = {
   hasZone: isTimezone,
+  dateAt,
 
   last(schedule, after, until) {
     // Asked first, because croner searches backwards for centuries if a schedule starts rarely or never.

@@ -1,8 +1,8 @@
 import { openConnection } from '../../lib/client/connection.ts';
+import { dateAt } from '../../lib/cron/time-zones.ts';
 import { HistoryWriter } from '../../lib/store/history-writer.ts';
 import { TABLES } from '../../lib/store/tables.ts';
 import { isoTime, systemClock } from '../../lib/time.ts';
-import { dateAt } from '../../lib/time-zones.ts';
 import { type Engine, startEngine } from '../../local/engine.ts';
 import { dayTotals } from '../support/day-totals.ts';
 import { startCluster } from './troubles.ts';

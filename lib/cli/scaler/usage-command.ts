@@ -1,8 +1,8 @@
 import { type Command, InvalidArgumentError } from 'commander';
 import type { GroupUsage, UsageDay, UsageHours } from '../../client/index.ts';
+import { isDate } from '../../node-scaler/gameservernode/skipped-dates.ts';
 import { USAGE } from '../../settings/usage.ts';
 import { countedNoun } from '../../text.ts';
-import { isDate } from '../../time-zones.ts';
 import { type Cli, type CommonOptions, commandOf } from '../frame/context.ts';
 import { EXIT } from '../frame/io.ts';
 import { type Moment, timeOfMoment, zonedTime } from '../frame/moment.ts';

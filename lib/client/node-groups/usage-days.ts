@@ -1,8 +1,8 @@
+import { dateAt, nextDate, startOfDate } from '../../cron/time-zones.ts';
 import { groupBy } from '../../group-by.ts';
 import type { DayTotals, GroupTotals } from '../../model/usage.ts';
 import { USAGE } from '../../settings/usage.ts';
 import type { EpochMs } from '../../time.ts';
-import { dateAt, nextDate, startOfDate } from '../../time-zones.ts';
 import { hundredths } from '../answers/groups/timetable-savings.ts';
 import type { GroupUsage, UsageDay, UsageHours } from './usage-results.ts';
 

@@ -1,4 +1,5 @@
 import * as z from 'zod/mini';
+import { dateAt, isTimezone } from '../../cron/time-zones.ts';
 import { groupBy } from '../../group-by.ts';
 import { BadInputError } from '../../input/bytes.ts';
 import { dayTotalsSchema, type GroupTotals } from '../../model/usage.ts';
@@ -8,7 +9,6 @@ import { USAGE } from '../../settings/usage.ts';
 import { pagesOf } from '../../store/pages.ts';
 import { listed } from '../../text.ts';
 import type { EpochMs } from '../../time.ts';
-import { dateAt, isTimezone } from '../../time-zones.ts';
 import { byName } from '../answers/deployment.ts';
 import { historyPage } from '../answers/events/events-table.ts';
 import type { Connection } from '../connection.ts';

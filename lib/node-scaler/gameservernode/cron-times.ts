@@ -9,6 +9,8 @@ import type { EpochMs } from '../../time.ts';
 export interface CronTimes {
   /** True if `zone` is a known time zone, such as `Europe/Berlin`. */
   hasZone(zone: string): boolean;
+  /** The date that calendars in `zone` show at `instant`, such as `2027-12-24`. */
+  dateAt(instant: EpochMs, zone: string): string;
   /** The last start after `after` and up to `until`. Undefined: there is none. */
   last(schedule: ZonedCron, after: EpochMs, until: EpochMs): EpochMs | undefined;
   /** The first start after `after`. Undefined: there is none. */

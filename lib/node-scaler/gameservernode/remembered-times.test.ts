@@ -11,6 +11,7 @@ function timesOf(starts: readonly number[]) {
   const asked: string[] = [];
   const times: CronTimes = {
     hasZone: (zone) => zone === 'UTC',
+    dateAt: () => '',
     last(_, after, until) {
       asked.push('last');
       return starts.findLast((start) => start > after && start <= until) as EpochMs | undefined;

@@ -34,6 +34,7 @@ export function rememberedTimes(times: CronTimes): RememberedTimes {
   return {
     asked: () => asked,
     hasZone: (zone) => times.hasZone(zone),
+    dateAt: (instant, zone) => times.dateAt(instant, zone),
 
     last(schedule, after, until) {
       const of = known.get(schedule);

@@ -1,6 +1,5 @@
 import * as z from 'zod/mini';
 import { lengthRule, listOf, type Problem, shown } from '../../schema.ts';
-import { isDate } from '../../time-zones.ts';
 
 /** The field `except` of a schedule. deploy/kubernetes/crd.yaml has the same rules. */
 
@@ -21,6 +20,13 @@ export interface DateRange {
 export function parseDateRange(entry: string): DateRange {
   const [first = '', last = first] = entry.split('..');
   return { first, last };
+}
+
+/** True for a date that exists, written as `2027-12-24`. */
+export function isDate(text: string): boolean {
+  const midnight = Date.parse(text);
+  // JavaScript takes 30 February for a day in March.
+  return /^\d{4}-\d\d-\d\d$/.test(text) && !Number.isNaN(midnight) && new Date(midnight).toISOString().startsWith(text);
 }
 
 export function exceptProblems(except: readonly string[], path: string): Problem[] {

@@ -147,6 +147,7 @@ function calendar(all: readonly Window[]): CronTimes {
   const startsOf = ({ cron }: { readonly cron: string }) => (all[Number(cron)]?.starts ?? []).map(timeOf);
   return {
     hasZone: () => true,
+    dateAt: () => '',
     next: (of, after) => startsOf(of).find((start) => start > after),
     last: (of, after, until) => startsOf(of).findLast((start) => start > after && start <= until),
   };

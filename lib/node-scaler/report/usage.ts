@@ -2,7 +2,7 @@ import type { DayTotals } from '../../model/usage.ts';
 import { oneLine } from '../../schema.ts';
 import { USAGE } from '../../settings/usage.ts';
 import type { EpochMs } from '../../time.ts';
-import { dateAt } from '../../time-zones.ts';
+import type { CronTimes } from '../gameservernode/cron-times.ts';
 import { timezoneOf } from '../gameservernode/target.ts';
 import { awakeSize } from '../gameservernode/wake-and-sleep.ts';
 import type { PoolState } from '../state/observation.ts';
@@ -27,14 +27,14 @@ interface Counted {
 }
 
 /** Adds the time since the last tick that has stored its memory, so a tick that dies or runs twice counts nothing twice. */
-export function countUsage(state: PoolState, { target, machines, status }: Seen): Counted {
+export function countUsage(state: PoolState, { target, machines, status }: Seen, times: CronTimes): Counted {
   const { object, spec, memory, karpenter, now } = state;
   const before = memory?.usage;
   const last = before?.until ?? now;
   // The clock of another run may have been ahead.
   const until = Math.max(last, now) as EpochMs;
   const timezone = timezoneOf(spec);
-  const date = dateAt(until, timezone);
+  const date = times.dateAt(until, timezone);
   const day = before?.date === date ? before : { ...NOTHING, since: until, cause: undefined };
   const passed = Math.floor(until / 1000) - Math.floor(last / 1000);
   const seconds = passed > USAGE.gapSeconds ? 0 : passed;

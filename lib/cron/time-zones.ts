@@ -1,4 +1,4 @@
-import { type EpochMs, isoTime } from './time.ts';
+import { type EpochMs, isoTime } from '../time.ts';
 
 /** Converts between instants and local times, with the time zones of Node.js. */
 
@@ -28,13 +28,6 @@ export function nextDate(date: string): string {
 
 export function startOfDate(date: string, zone: string): EpochMs {
   return instantOf(Date.parse(date) as WallMs, zone);
-}
-
-/** True for a date that exists, written as `2027-12-24`. */
-export function isDate(text: string): boolean {
-  const midnight = Date.parse(text);
-  // JavaScript takes 30 February for a day in March.
-  return /^\d{4}-\d\d-\d\d$/.test(text) && !Number.isNaN(midnight) && new Date(midnight).toISOString().startsWith(text);
 }
 
 /**

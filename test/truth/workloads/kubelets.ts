@@ -18,9 +18,12 @@ export const pathOf = ({ metadata }: KubeObject): string =>
 /** Stands in for the kubelets of simulated machines. No container runs. */
 export class Kubelets {
   readonly #client: Client;
+  readonly #clock: () => number;
   readonly #registered = new Set<string>();
 
-  constructor(client: Client) {
+  /** `FastClock` moves a real time to the last minute that was played in its second, so a pod's start is written on `clock`. */
+  constructor(client: Client, clock: () => number = Date.now) {
+    this.#clock = clock;
     this.#client = client;
   }
 
@@ -52,7 +55,7 @@ export class Kubelets {
   }
 
   setPhase(pod: KubeObject, phase: 'Running' | 'Succeeded' | 'Failed'): Promise<void> {
-    const { startTime = new Date().toISOString() } = pod.status;
+    const { startTime = new Date(this.#clock()).toISOString() } = pod.status;
     const status = { phase, startTime, conditions: readiness(phase === 'Running') };
     return this.#send(patch(`${pathOf(pod)}/status`, STRATEGIC, { status }));
   }

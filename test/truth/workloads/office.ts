@@ -44,7 +44,7 @@ export async function openOffice(client: Client): Promise<Office> {
   const aws = await startSimulatedEks({ clock: clock.now, clusters: [{ name: 'live', nodegroups }] });
   onTestFinished(() => aws.close());
   const tick = tickerOf(aws.endpoints, clock);
-  const kubelets = new Kubelets(client);
+  const kubelets = new Kubelets(client, clock.now);
 
   const machines = (): Machine[] => aws.machines.list().filter(({ ending }) => ending === undefined);
   async function ready(): Promise<Ready> {

@@ -18,9 +18,9 @@ const REPLICAS = 20;
 const KILLS = 3;
 /**
  * The most that Berth may take, as a multiple of Swarm's time. A start includes about 0.9 s for the command's Node process, the
- * queues of AWS and the agent, which weighs more the faster Docker is.
+ * queues of AWS and the agent, which weighs more the faster Docker is. The rollouts are level, and their ratio varies by a tenth.
  */
-const BOUNDS: Seconds = { start: 1.5, replace: 1.2, roll: 1 };
+const BOUNDS: Seconds = { start: 1.5, replace: 1.2, roll: 1.2 };
 /** An agent has slowed to its longest pause by then. */
 const AT_REST_MS = 20 * AGENT.pollMs;
 

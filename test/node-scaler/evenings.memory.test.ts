@@ -138,6 +138,39 @@ describe('on the way to zero', () => {
     expect(bed.group.desired).toBe(1);
   });
 
+  /** One group of three nodes with a minimum of 1 closes. The node of the last zone remains. */
+  async function eveningWithMinimum(zoneOfJob: number, runSeconds: number) {
+    const job: Workload = { name: 'job', kind: 'Job', replicas: 1, runSeconds, ...inZone(zoneOfJob) };
+    const bed = await WorkloadBed.start(3, [DB, job]);
+    onTestFinished(() => bed.world.close());
+    const kept = bed.world.outside.machines.list().find(({ zone }) => zone === ZONES[2])?.node ?? '';
+    const annotations = { [NOT_TO_BE_SCALED_DOWN]: 'true' };
+    const { content } = bed.world.outside.cluster();
+    content.change('nodes', kept, (one) => ({ ...one, metadata: { ...one.metadata, annotations } }));
+    bed.group.min = 1;
+    bed.put(NIGHT);
+    return bed;
+  }
+
+  it.each([
+    ['leaves', 1],
+    ['remains', 2],
+  ])('a Job in a group with a minimum keeps its database, if its own node %s', async (_, zone) => {
+    const bed = await eveningWithMinimum(zone, 1500);
+    await pass(bed, 20);
+    expect([bed.workloads.available(DB), bed.alarms()]).toEqual([1, []]);
+    await bed.run(12);
+    expect(bed.group.desired).toBe(1);
+  });
+
+  it('a Job that hangs on the node that remains keeps the others for an hour, and no longer', async () => {
+    const bed = await eveningWithMinimum(2, 90_000);
+    await pass(bed, 60);
+    expect([bed.workloads.available(DB), bed.alarms()]).toEqual([1, []]);
+    await bed.run(6);
+    expect([bed.group.desired, bed.alarms()]).toEqual([1, []]);
+  });
+
   it.each(['Job', 'EphemeralRunner'])('a hanging %s gets an hour, and no alarm fires', async (kind) => {
     const { bed, addWork, left } = await evening();
     addWork({ kind });

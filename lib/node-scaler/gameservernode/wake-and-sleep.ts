@@ -24,8 +24,26 @@ export function asleepSize(spec: Timetable): number {
   return Math.min(spec.replicas, ...sizingSchedules(spec).map((one) => one.replicas));
 }
 
+/** What a wake does with the earlier override of its name, and the override that it writes. */
+export interface WakePlan {
+  readonly effect: 'sets-aside' | 'joins' | 'replaces';
+  readonly override: Override;
+}
+
+/** @param canSetAside false if another override has been set aside already, because there is only one name for that */
+export function planWake(
+  wake: Override,
+  earlier: Override | undefined,
+  spec: Timetable,
+  canSetAside: boolean,
+): WakePlan {
+  if (earlier && canSetAside && mustStayApart(wake, earlier)) return { effect: 'sets-aside', override: wake };
+  const joined = earlier && joinWake(wake, earlier, spec);
+  return joined ? { effect: 'joins', override: joined } : { effect: 'replaces', override: wake };
+}
+
 /** True if one asks for more nodes and the other for more time. Joined, they would keep machines that neither has asked for. */
-export function mustStayApart(wake: Override, earlier: Override): boolean {
+function mustStayApart(wake: Override, earlier: Override): boolean {
   if (earlier.replicas > wake.replicas) return earlier.end < wake.end;
   return earlier.replicas < wake.replicas && earlier.floor === true && earlier.end > wake.end;
 }
@@ -34,7 +52,7 @@ export function mustStayApart(wake: Override, earlier: Override): boolean {
  * Joins a wake with the `earlier` override of its name, so that it takes away neither time nor nodes. Undefined: that one is
  * smaller, or is a sleep, and the wake replaces it.
  */
-export function joinWake(wake: Override, earlier: Override, spec: Timetable): Override | undefined {
+function joinWake(wake: Override, earlier: Override, spec: Timetable): Override | undefined {
   const { replicas } = earlier;
   const isSleep = !earlier.floor && replicas <= asleepSize(spec);
   if (isSleep || replicas < wake.replicas || earlier.start > wake.end) return undefined;

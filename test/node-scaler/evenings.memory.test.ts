@@ -19,11 +19,11 @@ const DNS: Workload = {
 const INJECTOR: Workload = { name: 'injector', replicas: 1, isInjector: true, ...inZone(1) };
 
 /** Group `a` has a node with a database and one with the add-ons. Group `b` has the node for the work. Both close now. */
-async function evening() {
+async function evening({ minimumOfB = 0 } = {}) {
   const bed = await WorkloadBed.start(2, [INJECTOR, { ...DNS, ...inZone(1) }], 2);
   onTestFinished(() => bed.world.close());
   const cluster = bed.world.outside.cluster();
-  cluster.addNodegroup({ name: 'b', max: 5, desired: 1, zones: [ZONES[2]] });
+  cluster.addNodegroup({ name: 'b', min: minimumOfB, max: 5, desired: 1, zones: [ZONES[2]] });
   bed.workloads.apply(DB);
   await pass(bed, 5, false);
   bed.put(NIGHT);
@@ -136,6 +136,16 @@ describe('on the way to zero', () => {
     content.remove('pods', 'work', 'ci');
     await bed.run(6);
     expect(bed.group.desired).toBe(1);
+  });
+
+  it('a Job in a group that is at its minimum already keeps its database in a group that goes to 0', async () => {
+    const { bed, content, addWork, left } = await evening({ minimumOfB: 1 });
+    addWork();
+    await pass(bed, 20);
+    expect([bed.workloads.available(DB), bed.alarms()]).toEqual([1, []]);
+    content.remove('pods', 'work', 'ci');
+    await bed.run(15);
+    expect(left()).toEqual(['work']);
   });
 
   /** One group of three nodes with a minimum of 1 closes. The node of the last zone remains. */

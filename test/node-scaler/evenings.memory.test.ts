@@ -53,6 +53,13 @@ async function evening({ minimumOfB = 0 } = {}) {
   return { bed, content: cluster.content, node, addWork, left };
 }
 
+function keepNodeOfZone(bed: WorkloadBed, at: number) {
+  const kept = bed.world.outside.machines.list().find(({ zone }) => zone === ZONES[at])?.node ?? '';
+  const annotations = { [NOT_TO_BE_SCALED_DOWN]: 'true' };
+  const { content } = bed.world.outside.cluster();
+  content.change('nodes', kept, (one) => ({ ...one, metadata: { ...one.metadata, annotations } }));
+}
+
 /** Long waits get a tick only every other minute. */
 async function pass(bed: WorkloadBed, minutes: number, withTicks = true) {
   for (let minute = 0; minute < minutes; minute++) {
@@ -125,9 +132,7 @@ describe('on the way to zero', () => {
     ['a target', 0, 1],
   ])('a Job keeps its database in a group with %s of one node, which shrinks afterwards', async (_, min, replicas) => {
     const { bed, content, addWork } = await evening();
-    const kept = bed.world.outside.machines.list().find(({ zone }) => zone === ZONES[1])?.node ?? '';
-    const annotations = { [NOT_TO_BE_SCALED_DOWN]: 'true' };
-    content.change('nodes', kept, (one) => ({ ...one, metadata: { ...one.metadata, annotations } }));
+    keepNodeOfZone(bed, 1);
     bed.group.min = min;
     bed.put({ ...NIGHT, replicas });
     addWork();
@@ -153,10 +158,7 @@ describe('on the way to zero', () => {
     const job: Workload = { name: 'job', kind: 'Job', replicas: 1, runSeconds, ...inZone(zoneOfJob) };
     const bed = await WorkloadBed.start(3, [DB, job]);
     onTestFinished(() => bed.world.close());
-    const kept = bed.world.outside.machines.list().find(({ zone }) => zone === ZONES[2])?.node ?? '';
-    const annotations = { [NOT_TO_BE_SCALED_DOWN]: 'true' };
-    const { content } = bed.world.outside.cluster();
-    content.change('nodes', kept, (one) => ({ ...one, metadata: { ...one.metadata, annotations } }));
+    keepNodeOfZone(bed, 2);
     bed.group.min = 1;
     bed.put(NIGHT);
     return bed;

@@ -27,19 +27,28 @@ export function isAlive({ pid, birth }: ProcessId): boolean {
   return processId(pid)?.birth === birth;
 }
 
-/** The fields of a process's `stat` from the third on. The name before them may hold spaces and brackets. */
-function statOf(pid: number): string[] {
+/** A process's name, which may hold spaces and brackets, and the fields of its `stat` from the third on. */
+function statOf(pid: number): { name: string; fields: string[] } {
   const stat = readFileSync(`/proc/${pid}/stat`, 'utf8');
-  return stat.slice(stat.lastIndexOf(')') + 2).split(' ');
+  const nameEnd = stat.lastIndexOf(')');
+  return { name: stat.slice(stat.indexOf('(') + 1, nameEnd), fields: stat.slice(nameEnd + 2).split(' ') };
 }
 
-/** The processes of the session that `leader` has opened, with their groups. Only Linux shows them. */
-export function sessionOf(leader: number): { pid: number; group: number }[] {
+export interface SessionMember {
+  readonly pid: number;
+  readonly name: string;
+  readonly parent: number;
+  readonly group: number;
+}
+
+/** The processes of the session that `leader` has opened. Only Linux shows them. */
+export function sessionOf(leader: number): SessionMember[] {
   const pids = process.platform === 'linux' ? readdirSync('/proc').map(Number).filter(Number.isInteger) : [];
   return pids.flatMap((pid) => {
     try {
-      const [, , group, session] = statOf(pid).map(Number);
-      return group && session === leader ? { pid, group } : [];
+      const { name, fields } = statOf(pid);
+      const [, parent = 0, group, session] = fields.map(Number);
+      return group && session === leader ? { pid, name, parent, group } : [];
     } catch (error) {
       // It has ended during the search, or is hidden from this user.
       if (['ENOENT', 'ESRCH', 'EACCES', 'EPERM'].includes(`${codeOf(error)}`)) return [];
@@ -52,7 +61,7 @@ function birthInProc(pid: number): string | undefined {
   const boot = bootId();
   try {
     // These are the fields 3 and 22 of proc(5).
-    const fields = statOf(pid);
+    const { fields } = statOf(pid);
     return fields[0] === 'Z' || fields[0] === 'X' ? undefined : `${boot} ${fields[19]}`;
   } catch (error) {
     if (codeOf(error) === 'ENOENT' || codeOf(error) === 'ESRCH') return undefined;

@@ -5,6 +5,7 @@ import { constants } from 'node:os';
 import { join, resolve } from 'node:path';
 import type { Duplex } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { scheduledPayload, type Template } from '../../model/template.ts';
 import { newerKeysOf } from '../../model/template-keys.ts';
 import { addressOf } from '../machine.ts';
@@ -15,7 +16,7 @@ import { type ObservedState, TaskRejection } from '../record.ts';
 import { createWhole, readJson, readText, taskDir } from '../state.ts';
 import { runCommand } from './command.ts';
 import { checkTimeoutMs, type Driver, type Launch, TIMED_OUT } from './driver.ts';
-import { signalSession, type TaskProcesses } from './session.ts';
+import { beginStop, continueStop, killSession, type Session, type TaskProcesses } from './session.ts';
 import { configsDirOf, secretsDirOf, writeTaskFiles } from './task-files.ts';
 
 /**
@@ -70,6 +71,10 @@ export function processDriver(options: AgentOptions, onExit: () => void, problem
   const pidsOf = (name: string): PidFile | undefined => readJson(fileOf(name, 'pid'));
   const isAttached = ({ task }: Launch): boolean => !!options.attachPayloads && !scheduledPayload(task.payload);
 
+  function sessionFor(name: string, pids: TaskProcesses): Session {
+    return { ...pids, stopFile: fileOf(name, 'stop.json'), problems };
+  }
+
   function surroundings(launch: Launch): { cwd: string; env: NodeJS.ProcessEnv } {
     if (isAttached(launch)) return { cwd: process.cwd(), env: { ...process.env, ...deviceVariablesOf(launch) } };
     const { name, template } = launch;
@@ -100,6 +105,11 @@ export function processDriver(options: AgentOptions, onExit: () => void, problem
     if (!pids) return { is: 'absent' };
     // The status is read last, because the wrapper writes it just before it ends.
     const runs = isAlive(pids.wrapper) || isAlive(pids.main);
+    try {
+      continueStop(sessionFor(name, pids));
+    } catch (error) {
+      problems?.passOver('signal all processes of a task', error);
+    }
     if (runs) {
       watched.add(name);
       return { is: 'running', handle: `pid ${pids.main.pid}` };
@@ -176,7 +186,7 @@ export function processDriver(options: AgentOptions, onExit: () => void, problem
       const stopping = fileOf(name, 'status.stopping');
       if (number === constants.signals.SIGKILL) {
         // The file goes last: the wrapper ends without it, and then nothing proves whose session it is.
-        signalSession(pids, number, problems);
+        killSession(sessionFor(name, pids));
         fs.rmSync(stopping, { force: true });
         return;
       }
@@ -186,7 +196,8 @@ export function processDriver(options: AgentOptions, onExit: () => void, problem
       } catch (error) {
         problems?.passOver('give all processes of a task their grace period', error);
       }
-      signalSession(pids, number, problems);
+      // The next look follows this step. By then, a parent that ends on the signal has usually done so.
+      if (beginStop(sessionFor(name, pids), number)) await sleep(AGENT.soonestPollMs);
     },
     remove: async (name) => void watched.delete(name),
     close: () => undefined,

@@ -1,0 +1,89 @@
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, it, type TestContext } from 'vitest';
+import type { Launch } from '../../lib/agent/drivers/driver.ts';
+import { processDriver } from '../../lib/agent/drivers/process.ts';
+import type { AgentOptions } from '../../lib/agent/options.ts';
+import { processId } from '../../lib/agent/pids.ts';
+import { readText, taskDir } from '../../lib/agent/state.ts';
+import { needsLinux } from '../support/needs-linux.ts';
+
+const waitFor = (file: string) => `while [ -e job -a ! -e ${file} ]; do sleep 0.05; done`;
+
+const SCRIPTS = {
+  job: `trap 'echo signal >>notes' TERM; echo $$ >pid; ${waitFor('finish')}; echo finished >>notes`,
+  // With -m, bash gives a command its own process group.
+  worker: `trap 'echo stopping >>notes' TERM; set -m; "$@" & set +m; ${waitFor('quit')}`,
+  'parent.cjs': `require('child_process').spawn(process.argv[2], process.argv.slice(3), { stdio: 'inherit' })`,
+};
+const OWN_GROUP = `python3 -c 'import os; os.setpgrp(); os.execlp("sh", "sh", "job")'`;
+
+/** Starts `line`, and stops it once the job runs. Each call has a new driver, as after a restart of the agent. */
+async function stopped(line: string, test: TestContext) {
+  needsLinux(test, 'the processes of a session');
+  const dir = mkdtempSync(join(tmpdir(), 'berth-stop-'));
+  for (const [name, text] of Object.entries(SCRIPTS)) writeFileSync(join(dir, name), text);
+  const options = { stateDir: dir, address: '127.0.0.1', allowProcesses: true, signal: test.signal } as AgentOptions;
+  const driver = () => processDriver(options, () => undefined);
+  const look = async () => (await driver().look(['a'])).get('a')?.is;
+  const kill = () => driver().signal('a', 'SIGKILL');
+  test.onTestFinished(async () => {
+    await kill();
+    rmSync(dir, { recursive: true, maxRetries: 5 });
+  });
+  const environment = { PATH: process.env.PATH };
+  const template = { command: ['sh', '-c', line], workingDir: dir, environment, secrets: [], configs: [] };
+  mkdirSync(taskDir(dir, 'a'), { recursive: true });
+  await driver().start({ name: 'a', task: { devices: [] }, template } as unknown as Launch);
+  const pid = () => Number(readText(join(dir, 'pid')));
+  await expect.poll(pid).toBeGreaterThan(0);
+  await driver().signal('a', 'SIGTERM');
+  async function notes() {
+    await look();
+    return readText(join(dir, 'notes'))?.trim().split('\n') ?? [];
+  }
+  return { pid, look, kill, notes, create: (file: string) => writeFileSync(join(dir, file), '') };
+}
+
+it.for(['exec bash worker sh job', 'bash worker sh job; true', `bash worker sh -c 'timeout 600 sh job; true'`])(
+  'a worker that handles the stop signal can let its job finish: %s',
+  async (line, test) => {
+    const task = await stopped(line, test);
+    await expect.poll(task.notes).toContain('stopping');
+    task.create('finish');
+    await expect.poll(task.notes).toContain('finished');
+    expect(await task.notes()).toEqual(['stopping', 'finished']);
+  },
+);
+
+it.for([
+  'trap : TERM; timeout 600 sh job; true',
+  `trap : TERM; timeout 600 sh -c 'trap : TERM; timeout 600 sh job; true'; true`,
+  `exec node parent.cjs ${OWN_GROUP}`,
+  `exec ${OWN_GROUP}`,
+])('a job that no worker stops gets the signal and its grace period: %s', async (line, test) => {
+  const task = await stopped(line, test);
+  await expect.poll(task.notes).toContain('signal');
+  task.create('finish');
+  await expect.poll(task.look).toBe('exited');
+  expect(await task.notes()).toContain('finished');
+});
+
+it('a job gets the stop signal once when its worker ends without it', async (test) => {
+  const task = await stopped('exec bash worker sh job', test);
+  await expect.poll(task.notes).toContain('stopping');
+  task.create('quit');
+  await expect.poll(task.notes).toContain('signal');
+  await task.look();
+  task.create('finish');
+  await expect.poll(task.look).toBe('exited');
+  expect(await task.notes()).toEqual(['stopping', 'signal', 'finished']);
+});
+
+it('the final kill reaches the job of a worker', async (test) => {
+  const task = await stopped('exec bash worker sh job', test);
+  expect(processId(task.pid())).toBeDefined();
+  await task.kill();
+  await expect.poll(() => processId(task.pid())).toBeUndefined();
+});

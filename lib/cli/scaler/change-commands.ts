@@ -11,7 +11,12 @@ import {
 } from '../../client/node-groups/changes.ts';
 import { wordsOf } from '../../client/node-groups/cluster-words.ts';
 import type { GroupChange, WakeProgress } from '../../client/node-groups/results.ts';
-import { MANUAL_OVERRIDE, withOverride, withoutOverride, withPause } from '../../client/node-groups/spec-changes.ts';
+import {
+  MANUAL_OVERRIDE,
+  withoutOverride,
+  withPause,
+  withReplacingOverride,
+} from '../../client/node-groups/spec-changes.ts';
 import { sleepGroups, wakeGroups } from '../../client/node-groups/wake-and-sleep.ts';
 import { SCALER } from '../../settings/settings.ts';
 import { countedNoun } from '../../text.ts';
@@ -183,7 +188,7 @@ function overrideCommand(cli: Cli): Command {
         const override = { name, replicas: target, floor, start, end };
         const remedy = (other: string): string =>
           `${floor ? 'leave out --floor, or ' : ''}remove it with --remove --name ${other}`;
-        return changeSpecs(run, names, options, withOverride(override, remedy));
+        return changeSpecs(run, names, options, withReplacingOverride(override, remedy));
       }),
     );
 }

@@ -24,46 +24,68 @@ export function asleepSize(spec: Timetable): number {
   return Math.min(spec.replicas, ...sizingSchedules(spec).map((one) => one.replicas));
 }
 
-/** What a wake does with the earlier override of its name, and the override that it writes. */
+/** What a wake does with the earlier override of its name, and the overrides that it writes. */
 export interface WakePlan {
   readonly effect: 'sets-aside' | 'joins' | 'replaces';
   readonly override: Override;
+  /** The earlier override, if it runs on beside the wake. It still needs another name. */
+  readonly setAside?: Override;
 }
 
-/** @param canSetAside false if another override has been set aside already, because there is only one name for that */
+/**
+ * A wake ends a sleep, and never leaves fewer nodes than there would have been without it.
+ *
+ * @param canSetAside false if another override has been set aside already, because there is only one name for that
+ */
 export function planWake(
   wake: Override,
   earlier: Override | undefined,
   spec: Timetable,
   canSetAside: boolean,
 ): WakePlan {
-  if (earlier && canSetAside && mustStayApart(wake, earlier)) return { effect: 'sets-aside', override: wake };
-  const joined = earlier && joinWake(wake, earlier, spec);
-  return joined ? { effect: 'joins', override: joined } : { effect: 'replaces', override: wake };
+  if (!earlier) return { effect: 'replaces', override: wake };
+  const isSmaller = earlier.replicas < wake.replicas;
+  if (overrulesAnother(earlier, spec, wake.start)) {
+    // As a floor it would lose against the other one, and if it were extended it would overrule larger floors too.
+    const coversWake = !isSmaller && earlier.start <= wake.start && earlier.end >= wake.end;
+    if (coversWake || !canSetAside) return { effect: 'joins', override: earlier };
+    return { effect: 'sets-aside', override: wake, setAside: earlier };
+  }
+  const isSleep = !earlier.floor && earlier.replicas <= asleepSize(spec);
+  if (isSleep) return { effect: 'replaces', override: wake };
+  if (canSetAside && mustStayApart(wake, earlier)) {
+    // An exact override would hold the group below the wake's size.
+    return { effect: 'sets-aside', override: wake, setAside: isSmaller ? { ...earlier, floor: true } : earlier };
+  }
+  return { effect: isSmaller && earlier.end <= wake.end ? 'replaces' : 'joins', override: joinWake(wake, earlier) };
 }
 
-/** True if one asks for more nodes and the other for more time. Joined, they would keep machines that neither has asked for. */
+/** True if `override` is exact, and wins against a smaller exact one, such as a shutdown, at some time from `now` on. */
+function overrulesAnother(override: Override, { overrides }: Timetable, now: EpochMs): boolean {
+  const overlaps = ({ start, end }: Override): boolean => start < override.end && end > Math.max(now, override.start);
+  return !override.floor && overrides.some((one) => !one.floor && one.replicas < override.replicas && overlaps(one));
+}
+
+/** True if the two, joined, would keep machines that neither has asked for. */
 function mustStayApart(wake: Override, earlier: Override): boolean {
+  if (earlier.start > wake.end) return true;
   if (earlier.replicas > wake.replicas) return earlier.end < wake.end;
-  return earlier.replicas < wake.replicas && earlier.floor === true && earlier.end > wake.end;
+  return earlier.replicas < wake.replicas && earlier.end > wake.end;
 }
 
-/**
- * Joins a wake with the `earlier` override of its name, so that it takes away neither time nor nodes. Undefined: that one is
- * smaller, or is a sleep, and the wake replaces it.
- */
-function joinWake(wake: Override, earlier: Override, spec: Timetable): Override | undefined {
-  const { replicas } = earlier;
-  const isSleep = !earlier.floor && replicas <= asleepSize(spec);
-  if (isSleep || replicas < wake.replicas || earlier.start > wake.end) return undefined;
-  const joined = { name: wake.name, replicas, start: wake.start, end: Math.max(wake.end, earlier.end) as EpochMs };
-  // As a floor, it would lose against an exact override that it now overrules.
-  const hasRival = spec.overrides.some(
-    (one) => one !== earlier && !one.floor && one.end > wake.start && one.start < joined.end,
-  );
-  if (!earlier.floor && hasRival) return joined;
+/** Returns a floor with the nodes and the time of both. */
+function joinWake(wake: Override, earlier: Override): Override {
+  const replicas = Math.max(wake.replicas, earlier.replicas);
   const maxReplicas = Math.max(wake.maxReplicas ?? 0, earlier.maxReplicas ?? 0);
-  return { ...joined, floor: true, ...(maxReplicas > replicas && { maxReplicas }) };
+  return {
+    name: wake.name,
+    replicas,
+    // If the caller's clock is fast, the wake's own start is still to come.
+    start: Math.min(wake.start, earlier.start) as EpochMs,
+    end: Math.max(wake.end, earlier.end) as EpochMs,
+    floor: true,
+    ...(maxReplicas > replicas && { maxReplicas }),
+  };
 }
 
 /** A suspended schedule may be a large one for a past event. It counts only if there is no other. */

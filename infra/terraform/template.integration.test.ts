@@ -98,8 +98,9 @@ test.each<Values>([
     const expected = resolved(constructFor(values));
     // These two differences are intended. Every managed node group has that tag.
     propertiesOf(expected, 'AWS::Lambda::Function').Code = { S3Bucket: 'code', S3Key: 'code.zip' };
-    const changing = policyOf(expected).Statement.find(({ Sid }: Json) => Sid.startsWith('ChangeNodeGroups'));
-    changing.Condition.StringLike = { 'aws:ResourceTag/eks:nodegroup-name': ['*'] };
+    for (const { Sid, Condition } of policyOf(expected).Statement) {
+      if (/^(Change|Share)NodeGroups/.test(Sid)) Condition.StringLike = { 'aws:ResourceTag/eks:nodegroup-name': ['*'] };
+    }
 
     expect(resolved(template, { ClusterName: 'live', CodeBucket: 'code', ...values })).toEqual(expected);
   },
@@ -126,12 +127,18 @@ test.each([
   [WORKERS, 'live', 'workers-gpu-20261230005109356100000001', false],
   [WORKERS, 'live', 'system', false],
   [WORKERS, 'other', 'workers', false],
-])('with Nodegroups %s, the role may terminate a machine of %s/%s: %s', (Nodegroups, cluster, group, expected) => {
+])('with Nodegroups %s, the role may change the group %s/%s: %s', (Nodegroups, cluster, group, expected) => {
   const policy = policyOf(resolved(template, { ClusterName: 'live', CodeBucket: 'code', Nodegroups }));
-  const permission = {
-    action: 'autoscaling:TerminateInstanceInAutoScalingGroup',
+  const actions: string[] = policy.Statement.flatMap(({ Action }: Json) => Action);
+  const changes = actions.filter((action) => /^(autoscaling|eks):(?!Describe|List)/.test(action));
+  expect(changes).toContain('autoscaling:DeleteTags');
+  const request = {
     resource: 'arn:aws:autoscaling:eu-central-1:111122223333:autoScalingGroup:id:autoScalingGroupName/eks-group',
-    keys: { 'aws:ResourceTag/eks:cluster-name': cluster, 'aws:ResourceTag/eks:nodegroup-name': group },
+    keys: {
+      'aws:ResourceTag/eks:cluster-name': cluster,
+      'aws:ResourceTag/eks:nodegroup-name': group,
+      'aws:TagKeys': ['k8s.io/cluster-autoscaler/enabled'],
+    },
   };
-  expect(isAllowed([policy], permission)).toBe(expected);
+  expect(changes.filter((action) => isAllowed([policy], { ...request, action }))).toEqual(expected ? changes : []);
 });

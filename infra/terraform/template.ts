@@ -115,10 +115,14 @@ function useAlarmParameters(template: Synthesized): void {
 
 function useNodegroupsParameter(template: Synthesized): void {
   const [, { Properties }] = onlyOne(template, 'AWS::IAM::ManagedPolicy');
-  const { Statement } = Properties.PolicyDocument as { Statement: { Sid: string; Condition: Properties }[] };
-  const changing = Statement.find(({ Sid }) => Sid.startsWith('ChangeNodeGroups'));
-  if (changing === undefined) throw new Error('the role of the node scaler has no statement ChangeNodeGroups');
-  changing.Condition.StringLike = { 'aws:ResourceTag/eks:nodegroup-name': { Ref: 'Nodegroups' } };
+  const { Statement } = Properties.PolicyDocument as { Statement: { Resource: unknown; Condition?: Properties }[] };
+  // The actions that only read Auto Scaling groups cannot name them.
+  const changing = Statement.filter(({ Resource }) => JSON.stringify(Resource).includes(':autoScalingGroup:'));
+  if (changing.length === 0) throw new Error('the role of the node scaler has no statement that changes groups');
+  for (const statement of changing) {
+    const StringLike = { 'aws:ResourceTag/eks:nodegroup-name': { Ref: 'Nodegroups' } };
+    statement.Condition = { ...statement.Condition, StringLike };
+  }
 }
 
 function useBoundaryParameter(template: Synthesized): void {

@@ -139,7 +139,7 @@ describe('berth sweep and berth task history', () => {
     expect(before.out).toMatch(
       /^TASK +STATE[^\n]*\nt1 +shutdown +shutdown +20\S+Z +n1 [\s\S]*\nt1 +goes +it is old, and its slot has more old tasks than it keeps\n/,
     );
-    expect(before.out).toMatch(/the slot keeps 1 old tasks?\n$/);
+    expect(before.out).toMatch(/the slot keeps 1 old task\n$/);
 
     const ran = await swept('sweep');
     expect(ran).toMatchObject({ status: 0, err: '' });

@@ -2,6 +2,7 @@ import { Command, Help } from 'commander';
 import type { SlotHistory } from '../../client/index.ts';
 import { systemTime } from '../../client/system-time.ts';
 import { InvalidInputError } from '../../schema.ts';
+import { countedNoun } from '../../text.ts';
 import { type Cli, type CommonOptions, commandOf } from '../frame/context.ts';
 import { BadInputError } from '../frame/io.ts';
 import { table, time } from '../frame/table.ts';
@@ -76,6 +77,8 @@ function limitText(service: SlotHistory['service'], limit: number | undefined): 
   if (service === 'removed') return 'the service is removed, so all tasks of the slot are deleted';
   if (service === 'none') return 'these tasks belong to no service';
   const keeps =
-    limit === Number.POSITIVE_INFINITY ? 'the slot keeps all old tasks' : `the slot keeps ${limit} old tasks`;
+    limit === Number.POSITIVE_INFINITY
+      ? 'the slot keeps all old tasks'
+      : `the slot keeps ${countedNoun(limit ?? 0, 'old task')}`;
   return service === 'unknown' ? `the service has no settings; ${keeps}` : keeps + exceptionsText(service);
 }

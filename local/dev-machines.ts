@@ -5,6 +5,7 @@ import { architecture } from '../lib/agent/machine.ts';
 import { runAgent } from '../lib/agent/run-agent.ts';
 import { openConnection } from '../lib/client/connection.ts';
 import { type Berth, connect } from '../lib/client/index.ts';
+import { NOWHERE } from '../lib/client/local-engine.ts';
 import { AGENT_GROUP_LABELS, AGENT_GROUP_TAG } from '../lib/model/agent-group.ts';
 import { MACHINE_LABELS } from '../lib/model/definition.ts';
 import { driverLabel } from '../lib/model/template.ts';
@@ -26,7 +27,7 @@ import {
   makeDevPool,
   withoutEchoes,
 } from './dev.ts';
-import { type EksEndpoints, NOWHERE } from './local-environment.ts';
+import type { EksEndpoints } from './local-environment.ts';
 
 /** The agent group of `berth up --dev --machines`: a simulated Auto Scaling group, whose machines are real agents in this process. */
 

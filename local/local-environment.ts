@@ -1,4 +1,5 @@
 import { devNull } from 'node:os';
+import { NOWHERE } from '../lib/client/local-engine.ts';
 import type { AccessControl, Credentials } from '../sim/iam/access-control.ts';
 import type { FunctionDefinition } from './template/functions.ts';
 
@@ -10,9 +11,6 @@ export interface Endpoints {
 
 /** Credentials of clients, which may do everything. The simulated cluster of `npm start` checks the secret. */
 export const CREDENTIALS = { accessKeyId: 'local', secretAccessKey: 'local' } as const;
-
-/** The discard port, where nothing listens. Keeps clients from asking AWS for services that are missing here. */
-export const NOWHERE = 'http://127.0.0.1:9';
 
 /** Environment variables that point AWS clients to the engine and to the simulated EKS. */
 export function clientEnvironment(

@@ -28,7 +28,8 @@ AWS_ERRORS = (BotoCoreError, ClientError, TimeoutError)
 
 def setting(name):
     return os.environ.get(name) or sys.exit(
-        f"{name} is not set; run berth up --write-env berth.env, and here: . ./berth.env"
+        f"{name} is not set; run berth up --write-env berth.env, and here: . ./berth.env\n"
+        'On AWS, set AWS_REGION, and run: eval "$(berth env --prefix PREFIX)", with --agent for an agent'
     )
 
 

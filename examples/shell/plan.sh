@@ -4,7 +4,7 @@
 set -eu
 pool=${1:?usage: plan.sh POOL NODE}
 node=${2:?usage: plan.sh POOL NODE}
-: "${BERTH_QUEUE_PLANS:?run berth up --write-env berth.env, and here: . ./berth.env}"
+: "${BERTH_QUEUE_PLANS:?run berth up --write-env berth.env, and here: . ./berth.env; on AWS, set what berth env --prefix PREFIX prints}"
 id=$(od -An -N16 -tx1 /dev/urandom | tr -d ' \n')
 
 # Old versions of the CLI do not read the variables AWS_ENDPOINT_URL_* by themselves.

@@ -184,7 +184,7 @@ export function requiredEnv(env: Readonly<Record<string, string | undefined>>, v
   const value = env[variable];
   if (value === undefined || value === '') {
     throw new Error(
-      `${variable} is not set; a stack sets it for its functions; for a client: berth up --write-env berth.env, then . ./berth.env`,
+      `${variable} is not set; on AWS, berth env --prefix PREFIX prints the variables of a worker, and docs/reference/deployment.md#stacks-and-names lists all; for the local engine: berth up --write-env berth.env, then . ./berth.env`,
     );
   }
   return value;

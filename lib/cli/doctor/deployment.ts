@@ -6,6 +6,7 @@ import {
 import { DescribeEventBusCommand, EventBridgeClient } from '@aws-sdk/client-eventbridge';
 import { limitedClient } from '../../aws/requests.ts';
 import { configOf } from '../../client/connection.ts';
+import { isLocalEngine } from '../../client/local-engine.ts';
 import { QUEUE_ENV, TABLES } from '../../store/tables.ts';
 import type { CommandRun } from '../frame/context.ts';
 import { type Finding, findingsOf, IN_AWS, ok, problem, reading, skipped, unlessMissing } from './finding.ts';
@@ -45,14 +46,6 @@ export async function deploymentFindings(env: Env, prefix: string): Promise<Find
         ),
   );
   return [...ofStacks, ...ofBus];
-}
-
-/**
- * True if the tables have a local endpoint of their own. The engine has no stacks and no bus for clients, so those
- * requests would go to AWS, or to an endpoint that knows nothing of this Berth.
- */
-export function isLocalEngine({ AWS_ENDPOINT_URL_DYNAMODB: tables = '', AWS_ENDPOINT_URL: others }: Env): boolean {
-  return /^http:\/\/(127\.0\.0\.1|localhost)\b/.test(tables) && tables !== others;
 }
 
 /** The status of each stack by its name. A stack of the user's own has any name, so it is found by one of its tables. */

@@ -1,9 +1,10 @@
 import { readFileSync } from 'node:fs';
 import { clustersOf, knownClusters } from '../../client/answers/groups/clusters.ts';
 import { tickedClusters } from '../../client/answers/groups/ticked-clusters.ts';
+import { readScalerPresence, unknownScalerText } from '../../client/answers/status/scaler-presence.ts';
 import { fromPackageRoot } from '../../installation/root.ts';
 import type { ClusterSettings } from '../../node-scaler/state/cluster-settings.ts';
-import { QUEUE_ENV, TABLES } from '../../store/tables.ts';
+import { CLUSTERS_ENV, QUEUE_ENV, TABLES } from '../../store/tables.ts';
 import type { CommandRun } from '../frame/context.ts';
 import { BadInputError, EXIT, type ExitStatus } from '../frame/io.ts';
 import type { OverOptions } from '../scaler/over-clusters.ts';
@@ -12,7 +13,17 @@ import { agentFindings } from './agents.ts';
 import { clusterFindings } from './cluster.ts';
 import { deploymentFindings } from './deployment.ts';
 import { exerciseDeployment } from './exercise.ts';
-import { type Finding, findingsOf, IN_AWS, problem, reading, skipped, unlessMissing, type Verdict } from './finding.ts';
+import {
+  type Finding,
+  findingsOf,
+  IN_AWS,
+  problem,
+  reading,
+  skipped,
+  unlessMissing,
+  type Verdict,
+  warning,
+} from './finding.ts';
 import { scalerLogAdvice } from './log-groups.ts';
 import { mappingFindings } from './mappings.ts';
 import { shardFindings } from './shards.ts';
@@ -84,7 +95,14 @@ async function examineClusters(
 async function noTicksVerdict({ env, connection }: CommandRun): Promise<Verdict> {
   const none = 'no tick has run for any cluster';
   const wait = 'wait a minute after deploying, or specify a cluster with --cluster REGION/NAME';
-  if (env[QUEUE_ENV.plans]) return skipped(`${none}. If you have one: ${wait}`);
+  // Without a plan queue, the node scaler is the only job that the deployment can have.
+  if (env[QUEUE_ENV.plans]) {
+    if (env[CLUSTERS_ENV] !== undefined) return skipped(`${none}, and ${CLUSTERS_ENV} lists none`);
+    const presence = await readScalerPresence(connection);
+    if (presence.kind === 'absent') return skipped('the node scaler is not deployed');
+    if (presence.kind === 'unknown')
+      return warning(unknownScalerText(presence.reason), `if you have a cluster, ${wait}`);
+  }
   return problem(none, `${wait}. If no tick follows, ${missingTicksAdvice(await scalerLogAdvice(env, connection))}`);
 }
 

@@ -5,9 +5,9 @@ import {
 } from '@aws-sdk/client-cloudformation';
 import { limitedClient } from '../../aws/requests.ts';
 import { configOf, type Env } from '../../client/connection.ts';
+import { isLocalEngine } from '../../client/local-engine.ts';
 import { type OnWarning, passOver } from '../../client/passed-over.ts';
 import { TABLES } from '../../store/tables.ts';
-import { isLocalEngine } from './deployment.ts';
 
 const LOCAL_LOGS = 'see the logs that berth up prints';
 

@@ -1,11 +1,11 @@
 import { isCausedBy } from '../../client/answers/deployment.ts';
 import { expectedMappings, mappedJobs } from '../../client/doctor/jobs.ts';
 import { isEnabled, isStarting, isUnableToRead, type Mapping, readMappings } from '../../client/doctor/mappings.ts';
+import { isLocalEngine } from '../../client/local-engine.ts';
 import { passOver } from '../../client/passed-over.ts';
 import { QUEUE_ENV } from '../../store/tables.ts';
 import { countedNoun } from '../../text.ts';
 import type { CommandRun } from '../frame/context.ts';
-import { isLocalEngine } from './deployment.ts';
 import { type Finding, findingsOf, IN_AWS, ok, problem, reading, skipped, type Verdict, warning } from './finding.ts';
 
 const NO_PLAN_QUEUE = 'no plan queue was found, and a deployment with only the node scaler has no mappings';

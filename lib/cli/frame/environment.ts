@@ -1,4 +1,5 @@
 import { GetQueueUrlCommand } from '@aws-sdk/client-sqs';
+import { prefixOf } from '../../client/answers/deployment.ts';
 import { COMMON_TABLES, isScalerAlone, sqsClient } from '../../client/connection.ts';
 import { queueUrlOf } from '../../client/queue-url.ts';
 import {
@@ -38,11 +39,12 @@ export function prefixOfEnvironment(env: Env): string | undefined {
  * the queues.
  */
 export async function clientEnvironment(
-  env: Env,
+  given: Env,
   prefix: string | undefined,
   needs: Needs,
   serviceWatch: Pick<ServiceWatch, 'observe'>,
 ): Promise<Env> {
+  const env = prefix === undefined ? withOperatorNames(given) : given;
   if (needs === 'whole') {
     const found = await clientEnvironment(
       env,
@@ -52,8 +54,7 @@ export async function clientEnvironment(
     );
     // With a prefix, the variables may be those of another deployment.
     const known = prefix === undefined ? found : { [QUEUE_ENV.plans]: found[QUEUE_ENV.plans] };
-    const urls = (Object.keys(QUEUE_ENV) as QueueName[]).map((queue) => [QUEUE_ENV[queue], queueUrlOf(known, queue)]);
-    return { ...found, ...Object.fromEntries(urls) };
+    return { ...found, ...queueVariables(known) };
   }
   const ofScaler = needs === 'scaler';
   const needed = [...new Set<QueueName>(['plans', ...(ofScaler ? [] : needs)])];
@@ -94,6 +95,19 @@ export async function clientEnvironment(
   } finally {
     sqs.destroy();
   }
+}
+
+/** `berth env` prints only what workers and agents need. The names of the other tables and queues follow from those. */
+function withOperatorNames(env: Env): Env {
+  const prefix = prefixOf({ env });
+  const isOfWorker = Boolean(env[QUEUE_ENV.plans]) && !env[TABLES.rejections.env];
+  if (!isOfWorker || prefix === undefined || !isPrefix(prefix)) return env;
+  return { ...withTablesOf({}, prefix), ...env, ...queueVariables(env) };
+}
+
+function queueVariables(env: Env): Env {
+  const queues = Object.keys(QUEUE_ENV) as QueueName[];
+  return Object.fromEntries(queues.map((queue) => [QUEUE_ENV[queue], queueUrlOf(env, queue)]));
 }
 
 /** `env` with the names of the tables of the deployment `prefix`. */

@@ -5,7 +5,7 @@ import type { Connection } from '../connection.ts';
 import { checkedPool, checkedServiceRef } from '../names.ts';
 import type { WorkerCalls } from '../worker/calls.ts';
 import type { BerthStatus, NodeGroups, NodeMap, ServiceDetails, ServiceSummary } from './answers.ts';
-import { readGroups } from './groups/groups.ts';
+import { readNodeGroups } from './groups/groups.ts';
 import { nodeMap } from './inventory/nodes.ts';
 import { type SummariesOptions, serviceDetails, serviceSummaries } from './inventory/services.ts';
 import {
@@ -74,8 +74,7 @@ export function readCalls(connection: Connection, worker: WorkerCalls): ReadCall
     nodeMap: async (pool) => nodeMap(connection, checkedPool(pool)),
     pulse: async (pools) => pulse(connection, pools.map(checkedPool)),
     async nodeGroups({ days = 7 } = {}) {
-      const { deployed, groups, unread } = await readGroups(connection, parsed(integer(0, 366), days, 'the days'));
-      return { deployed, groups, unread };
+      return readNodeGroups(connection, parsed(integer(0, 366), days, 'the days'));
     },
   };
 }

@@ -21,7 +21,7 @@ import { AGENTS_CLUSTER_ID } from '../../agent-groups/read.ts';
 import { type Connection, configOf, type Env } from '../../connection.ts';
 import { passOver } from '../../passed-over.ts';
 import { agentTables } from '../../registry/agent-tables.ts';
-import { tableOf } from '../deployment.ts';
+import { prefixOf, tableOf } from '../deployment.ts';
 import { countRequests } from '../requests.ts';
 import type { DeploymentPlace } from './cluster-notes.ts';
 import { dryAgentTables } from './dry-agent-tables.ts';
@@ -60,7 +60,8 @@ export async function clustersOf(run: ClusterReader, options: ClusterOptions): P
     );
   }
   const listed = knownClusters(env);
-  const isKnown = listed.length > 0 || options.prefix === undefined || cluster?.includes('/');
+  const listsNone = options.prefix === undefined && env[CLUSTERS_ENV] !== undefined;
+  const isKnown = listed.length > 0 || listsNone || cluster?.includes('/');
   const clusters = isKnown ? listed : await tickedClusters(run).catch((error: Error) => unlessDenied(run, error));
   const chosen = suiting(cluster === undefined ? clusters : selected(clusters, cluster, env), options);
   const named = kubeconfig === undefined ? chosen : await ofContext(chosen, { ...options, kubeconfig }, env);
@@ -73,10 +74,11 @@ export async function clustersOf(run: ClusterReader, options: ClusterOptions): P
     );
   }
   if (named.length > 0) return named;
+  const prefix = listsNone ? undefined : (options.prefix ?? prefixOf(run));
   const remedy =
-    options.prefix === undefined
+    prefix === undefined
       ? 'specify a deployment with --prefix Berth, or a cluster with --cluster REGION/NAME'
-      : `deployment ${options.prefix} has no cluster that its node scaler has processed: wait a minute after deploying, or specify one with --cluster REGION/NAME`;
+      : `deployment ${prefix} has no cluster that its node scaler has processed: wait a minute after deploying, or specify one with --cluster REGION/NAME`;
   throw new BadInputError(
     `${remedy}.\n${CLUSTERS_ENV}, the stack output Clusters, is not set or lists no clusters. To simulate one, run: berth up --kubeconfig FILE`,
   );

@@ -3,6 +3,7 @@ import { CLUSTERS_ENV, TABLES } from '../../../store/tables.ts';
 import type { Connection, Env } from '../../connection.ts';
 import type { NodeGroups } from '../answers.ts';
 import { ifDeployed, Parts, tableOf } from '../deployment.ts';
+import { readScalerPresence, unknownScaler } from '../status/scaler-presence.ts';
 import { groupSummaryOf } from './group-summary.ts';
 import type { PoolView } from './group-view.ts';
 import { type ClusterView, overClusters, statusOf } from './over-clusters.ts';
@@ -11,23 +12,28 @@ import type { PoolTimetable } from './timetable.ts';
 
 type Group = PoolView & Pick<PoolTimetable, 'course'>;
 
-/** The environment with the deployment's clusters. Undefined if it has none. */
-async function clustersEnv(connection: Connection): Promise<Env | undefined> {
+/** The environment with the deployment's clusters. Undefined if it has none, and `no-ticks` if only a tick could tell. */
+async function clustersEnv(connection: Connection): Promise<Env | 'no-ticks' | undefined> {
   const env = { ...connection.env, [TABLES.scaler.env]: tableOf(connection, 'scaler') };
   const named = env[CLUSTERS_ENV];
   if (named !== undefined) {
     const read = named === '' ? { clusters: [] } : readClusters(named);
     return 'clusters' in read && read.clusters.length === 0 ? undefined : env;
   }
-  const ticked = (await ifDeployed(connection, 'scaler', () => tickedClusters({ connection, env }))) ?? [];
+  const ticked = await ifDeployed(connection, 'scaler', () => tickedClusters({ connection, env }));
+  if (ticked === undefined) return undefined;
   const clusters = ticked.map(({ name, region, pools, agents }) => ({ name, region, pools, agents }));
-  return clusters.length === 0 ? undefined : { ...env, [CLUSTERS_ENV]: JSON.stringify(clusters) };
+  return clusters.length === 0 ? 'no-ticks' : { ...env, [CLUSTERS_ENV]: JSON.stringify(clusters) };
 }
 
 /** The clusters with their groups, each with its timeline over `days` unless that is 0. Empty if there is no cluster. */
-async function readClusterViews(connection: Connection, days: number): Promise<readonly ClusterView<Group>[]> {
+async function readClusterViews(
+  connection: Connection,
+  days: number,
+): Promise<readonly ClusterView<Group>[] | 'no-ticks'> {
   const env = await clustersEnv(connection);
   if (env === undefined) return [];
+  if (env === 'no-ticks') return env;
   return overClusters<Group>({ connection, env }, {}, async (reached, records) => {
     if (days === 0) return statusOf(reached, records);
     const listed = await reached.objects.list();
@@ -42,6 +48,8 @@ async function readClusterViews(connection: Connection, days: number): Promise<r
 
 export interface ReadGroups extends NodeGroups {
   readonly clusters: readonly ClusterView<PoolView>[];
+  /** True if no cluster is known because no tick has run. A node scaler may then be deployed, although `deployed` is false. */
+  readonly hasNoTicks: boolean;
 }
 
 export async function readGroups(connection: Connection, days: number): Promise<ReadGroups> {
@@ -51,6 +59,7 @@ export async function readGroups(connection: Connection, days: number): Promise<
   const read = await parts.read('the node groups', async () =>
     isNamed ? ((await ifDeployed(connection, 'scaler', views)) ?? []) : views(),
   );
+  if (read === 'no-ticks') return { deployed: false, groups: [], unread: [], clusters: [], hasNoTicks: true };
   const clusters = read ?? [];
   for (const { cluster, problem, nodesProblem, withoutRecords } of clusters) {
     if (problem !== undefined) parts.failed(`cluster ${cluster}`, problem);
@@ -58,5 +67,15 @@ export async function readGroups(connection: Connection, days: number): Promise<
     if (withoutRecords) parts.failed(`the ticks of cluster ${cluster}`, `${TABLES.scaler.env} is not set`);
   }
   const groups = clusters.flatMap((view) => (view.pools ?? []).map((one) => groupSummaryOf(view, one, one.course)));
-  return { deployed: read?.length !== 0, groups, unread: parts.unread, clusters };
+  return { deployed: read?.length !== 0, groups, unread: parts.unread, clusters, hasNoTicks: false };
+}
+
+/** The groups as a client gets them. A node scaler that has never run is not reported as missing. */
+export async function readNodeGroups(connection: Connection, days: number): Promise<NodeGroups> {
+  const { deployed, groups, unread, hasNoTicks } = await readGroups(connection, days);
+  if (!hasNoTicks) return { deployed, groups, unread };
+  const presence = await readScalerPresence(connection);
+  if (presence.kind === 'absent') return { deployed: false, groups, unread };
+  if (presence.kind === 'unknown') return { deployed: true, groups, unread: [unknownScaler(presence.reason)] };
+  return { deployed: true, groups, unread: [{ what: 'the node groups', reason: 'no tick has run; see berth doctor' }] };
 }

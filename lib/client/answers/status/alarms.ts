@@ -11,11 +11,11 @@ import { byName, type Parts, prefixOf } from '../deployment.ts';
 import { readAlarmCauses } from './alarm-causes.ts';
 import { withCloudWatch } from './cloudwatch.ts';
 
-/** Pages of a hundred alarms that are read. They are those of the whole account that are firing. */
+/** Pages of a hundred alarms that are read. They are those of the whole account. */
 const MOST_PAGES = 10;
 
 /** False if the tables are not in AWS, as on the local engine, and no endpoint stands in for CloudWatch. */
-function hasCloudWatch(env: Env): boolean {
+export function hasCloudWatch(env: Env): boolean {
   const tables = env.AWS_ENDPOINT_URL_DYNAMODB || env.AWS_ENDPOINT_URL;
   return Boolean(env.AWS_ENDPOINT_URL_CLOUDWATCH) || !tables || /\.(amazonaws\.com|api\.aws)\b/.test(tables);
 }
@@ -47,27 +47,42 @@ function hasRecordedCauses({ MetricName }: MetricAlarm): boolean {
   return MetricName === ALARM_METRICS.Failing || MetricName === ALARM_METRICS.NeedsAttention;
 }
 
-/** A problem for each alarm of the deployment that is firing, and for its recorded causes. Mostly one request. */
-export async function readAlarms(connection: Connection, parts: Parts): Promise<StatusProblem[]> {
+interface ListedAlarms {
+  readonly prefix: string;
+  readonly alarms: readonly MetricAlarm[];
+  /** True if the account has more alarms than were read. */
+  readonly isCut: boolean;
+}
+
+/** The alarms of the deployment, or only those that are firing. */
+export async function listAlarms(connection: Connection, StateValue?: 'ALARM'): Promise<ListedAlarms> {
   const prefix = prefixOf(connection);
-  if (!hasCloudWatch(connection.env ?? {})) return [];
   if (prefix === undefined) throw new Error('the prefix of the deployment cannot be derived from the table names');
   const { DescribeAlarmsCommand } = await import('@aws-sdk/client-cloudwatch');
   return withCloudWatch(connection, async (client) => {
     const alarms: MetricAlarm[] = [];
     let NextToken: string | undefined;
     for (let pages = 0; pages === 0 || (NextToken && pages < MOST_PAGES); pages++) {
-      const page = await client.send(new DescribeAlarmsCommand({ StateValue: 'ALARM', MaxRecords: 100, NextToken }));
+      const page = await client.send(new DescribeAlarmsCommand({ StateValue, MaxRecords: 100, NextToken }));
       alarms.push(...(page.MetricAlarms ?? []).filter((alarm) => isOf(prefix, alarm)));
       NextToken = page.NextToken;
     }
-    if (NextToken)
-      parts.add({ what: 'some alarms', reason: `more than ${MOST_PAGES * 100} are firing in this account`, cut: true });
-    const readCauses = async (): Promise<StatusProblem[]> =>
-      readAlarmCauses(client, { prefix, region: await client.config.region() }, systemTime(connection));
-    const causes = alarms.some(hasRecordedCauses) ? await parts.read('the causes of the alarms', readCauses) : [];
-    return [...(causes ?? []), ...alarms.map((alarm) => problemOf(prefix, alarm))].sort((a, b) =>
-      byName(a.message, b.message),
-    );
+    return { prefix, alarms, isCut: Boolean(NextToken) };
   });
+}
+
+/** A problem for each alarm of the deployment that is firing, and for its recorded causes. Mostly one request. */
+export async function readAlarms(connection: Connection, parts: Parts): Promise<StatusProblem[]> {
+  if (!hasCloudWatch(connection.env ?? {})) return [];
+  const { prefix, alarms, isCut } = await listAlarms(connection, 'ALARM');
+  if (isCut)
+    parts.add({ what: 'some alarms', reason: `more than ${MOST_PAGES * 100} are firing in this account`, cut: true });
+  const readCauses = (): Promise<StatusProblem[]> =>
+    withCloudWatch(connection, async (client) =>
+      readAlarmCauses(client, { prefix, region: await client.config.region() }, systemTime(connection)),
+    );
+  const causes = alarms.some(hasRecordedCauses) ? await parts.read('the causes of the alarms', readCauses) : [];
+  return [...(causes ?? []), ...alarms.map((alarm) => problemOf(prefix, alarm))].sort((a, b) =>
+    byName(a.message, b.message),
+  );
 }

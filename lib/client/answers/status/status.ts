@@ -27,6 +27,8 @@ import { withCauses } from './causes.ts';
 import { withMissingPermissions } from './missing-permissions.ts';
 import { damageProblems, nodeProblems, serviceProblems, stalledProblems } from './pool-problems.ts';
 import { clusterProblems, queueProblems, upgradeProblem, worstFirst } from './problems.ts';
+import { readScalerPresence, type ScalerPresence, unknownScaler } from './scaler-presence.ts';
+
 export interface StatusOptions {
   /** Leaves out the nodes, tasks and services of other pools. */
   readonly pool?: string | undefined;
@@ -147,16 +149,34 @@ async function readPlacementStatus(
   return { pools: seen.map(poolSummaryOf), backlog, services };
 }
 
+async function judgeMissingTicks(connection: Connection, reader: StatusReader): Promise<void> {
+  const isOnlyJob = reader.notDeployed.has('plan applier');
+  const presence: ScalerPresence = isOnlyJob ? { kind: 'deployed' } : await readScalerPresence(connection);
+  if (presence.kind === 'unknown') reader.add(unknownScaler(presence.reason));
+  else if (presence.kind === 'absent') reader.notDeployed.add('node scaler');
+  else {
+    reader.problems.push({
+      code: 'scaler-stopped',
+      subject: { kind: 'deployment' },
+      message: 'The node scaler is deployed, but no tick has run. It should run every minute.',
+      next: 'berth doctor',
+    });
+  }
+}
+
 export async function readStatus(connection: Connection, only: PoolName | undefined): Promise<BerthStatus> {
   const reader = new StatusReader();
-  const [placement, { deployed, groups, clusters, unread }, alarms = []] = await Promise.all([
+  const [placement, { deployed, groups, clusters, unread, hasNoTicks }, alarms = []] = await Promise.all([
     readPlacementStatus(connection, reader, only),
     readGroups(connection, 0),
     reader.read('the alarms', () => readAlarms(connection, reader)),
   ]);
   for (const one of unread) reader.add(one);
-  if (!deployed && !reader.unread.some(({ what }) => what === 'the pools')) reader.notDeployed.add('node scaler');
-  if (!deployed && reader.notDeployed.has('plan applier')) throw noDeploymentError(connection);
+  if (hasNoTicks) await judgeMissingTicks(connection, reader);
+  else if (!deployed) {
+    if (reader.notDeployed.has('plan applier')) throw noDeploymentError(connection);
+    if (!reader.unread.some(({ what }) => what === 'the pools')) reader.notDeployed.add('node scaler');
+  }
   return {
     at: systemTime(connection),
     problems: withCauses(worstFirst([...reader.problems, ...alarms, ...clusters.flatMap(clusterProblems)])).map(

@@ -48,14 +48,21 @@ describe.concurrent.each([
     for (const pid of pids) expect(() => process.kill(pid, 0)).toThrow('ESRCH');
   });
 
-  it('run a daemon on a draining node, and stop it when its service is removed', async ({ expect, onTestFinished }) => {
+  it('wait for room, run a daemon on a draining node, and stop it when its service is removed', async ({
+    expect,
+    onTestFinished,
+  }) => {
     const pool = `${programs.pool}-daemon`;
     await berth.registerPool({ pool, shards: 3 });
     await berth.registerNode({ pool, nodeId: 'n7', capacity: {}, drain: true });
+    let printed = '';
     const start = ([program = '', ...words]: readonly string[]) => {
       const child = spawn(program, words, {
         env: { ...process.env, ...engine.env },
-        stdio: ['ignore', 'ignore', 'inherit'],
+        stdio: ['ignore', 'pipe', 'inherit'],
+      });
+      child.stdout.on('data', (chunk) => {
+        printed += chunk;
       });
       const closed = once(child, 'close');
       const stop = async () => {
@@ -65,8 +72,9 @@ describe.concurrent.each([
       onTestFinished(stop);
       return stop;
     };
-    start([...programs.agent, pool, 'n7']);
     const stopWorker = start([...programs.worker, pool, 'logs', '0', 'exec sleep 900']);
+    await expect.poll(() => printed).toMatch(/n7.* waits for a node with .*cpu/);
+    start([...programs.agent, pool, 'n7']);
     const tasks = async () => (await berth.tasksByService(pool, 'logs')).tasks;
     await expect.poll(tasks, { interval: 250 }).toMatchObject([{ state: 'running', toleratesDrain: true }]);
     const pid = Number((await tasks())[0]?.message?.replace('pid ', ''));

@@ -18,6 +18,8 @@ if (payload === undefined || !/^\d+$/.test(slots)) {
 }
 const isDaemon = Number(slots) === 0;
 const berth = connect();
+/** The slots that have been reported as waiting for room. */
+const waiting = new Set<string>();
 
 function accepts({ status, eligibility, drain, free }: NodeView): boolean {
   const hasRoom = Object.entries({ ...NEEDS, 'max-tasks': 1 }).every(([name, amount]) => (free[name] ?? 0) >= amount);
@@ -32,7 +34,14 @@ function mayStay(task: Task, nodes: readonly NodeView[]): boolean {
 /** Gives a slot a new task on one of `nodes`, unless one of its `wanted` tasks may stay. Answers true if it sent a plan. */
 async function fill(slot: number | undefined, wanted: readonly Task[], nodes: readonly NodeView[]): Promise<boolean> {
   const [best] = nodes.filter(accepts).sort((a, b) => (a.free.cpu ?? 0) - (b.free.cpu ?? 0));
-  if (!best || wanted.some((task) => mayStay(task, nodes))) return false;
+  if (wanted.some((task) => mayStay(task, nodes))) return false;
+  const name = `slot ${slot ?? nodes[0]?.nodeId}`;
+  if (!best) {
+    if (!waiting.has(name)) console.log(`${name} waits for a node with ${JSON.stringify(NEEDS)} free`);
+    waiting.add(name);
+    return false;
+  }
+  waiting.delete(name);
   // Berth rejects the placement if the slot has another live task, so any number of these workers can run.
   const replaces = wanted.find(({ state }) => !ENDS.includes(state))?.taskId ?? null;
   const { status, rejectedNodes } = await berth.submit({

@@ -12,6 +12,9 @@ from berth import AWS_ERRORS, ENDS, STOPS, Pool, name_of
 
 NEEDS = {"cpu": 500, "memory": 256}
 
+# The slots that have been reported as waiting for room.
+waiting = set()
+
 
 def accepts(node, is_daemon):
     is_eligible = node["eligibility"] == "eligible" or node.get("eligibleAt", float("inf")) <= time.time() * 1000
@@ -55,9 +58,15 @@ def reconcile(pool, args):
     places = [{"slot": slot + 1} for slot in range(args.slots)] or [{"nodeId": node} for node in nodes]
     for place in places:
         wanted = [task for task in tasks if all(task.get(field) == value for field, value in place.items())]
-        plan = None if any(may_stay(task, nodes) for task in wanted) else plan_for(place, wanted, nodes, args)
-        if not plan:
+        if any(may_stay(task, nodes) for task in wanted):
             continue
+        plan = plan_for(place, wanted, nodes, args)
+        if not plan:
+            if str(place) not in waiting:
+                print(place, f"waits for a node with {NEEDS} free", flush=True)
+            waiting.add(str(place))
+            continue
+        waiting.discard(str(place))
         result = pool.submit(snapshotIndex=index, **plan)
         if result["status"] == "invalid":
             sys.exit(f"the plan is invalid: {result['problems']}")

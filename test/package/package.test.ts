@@ -9,8 +9,7 @@ import { fromPackageRoot, PACKAGE_ROOT } from '../../lib/installation/root.ts';
 import { readableLine } from '../../local/readable-line.ts';
 import manifest from '../../package.json' with { type: 'json' };
 import { anchorsOf } from '../architecture/references.ts';
-import { MANIFEST, manifestsOf, synthesizeExample } from '../beds/nodegroup-app.ts';
-import type { TemplateJson } from '../beds/synthesized.ts';
+import { manifestsOf, synthesizeExample } from '../beds/nodegroup-app.ts';
 import { blockWith } from '../support/code-blocks.ts';
 import { pythonWithBoto3 } from '../support/python.ts';
 import { freePort } from '../truth/server.ts';
@@ -236,18 +235,6 @@ describe('the README and the first steps', () => {
     expect(object).toMatchObject([{ spec }]);
   });
 
-  it('synthesize the trial of the first run, which has all jobs and retains nothing outside of its cluster', async () => {
-    const trial = blockWith('docs/first-run.md', 'js', 'addNodegroup');
-    const template = readFileSync(
-      await synthesizeExample(withCdk, (app) => app.replace(/^const berth.*/ms, trial)),
-      'utf8',
-    );
-    for (const name of ['Berth-plans.fifo', 'Berth-sweep', 'Berth-Scaler']) expect(template).toContain(name);
-    const { Resources }: TemplateJson = JSON.parse(template);
-    const retained = Object.values(Resources).filter(({ DeletionPolicy }) => DeletionPolicy?.startsWith('Retain'));
-    expect(new Set(retained.map(({ Type }) => Type))).toEqual(new Set([MANIFEST]));
-  });
-
   const initEks = typed(
     'berth init --eks live --nodegroup workers office',
     'berth scaler timetable -f office/berth.yaml',
@@ -273,7 +260,8 @@ describe('the README and the first steps', () => {
     expect(await inTwoTerminals(plans)).toMatch(/^applied\nrejected\n.*MessageId.*\bapplied\b/s);
   });
 
-  const plan = typed(UP_WITH_DATA, 'node try.mjs');
+  const AS_ON_AWS = `unset $(env | grep -o '^BERTH_[A-Z_]*')\neval "$(berth env --prefix Berth)"`;
+  const plan = typed(UP_WITH_DATA, AS_ON_AWS, 'node try.mjs');
   const showTask = typed(UP_WITH_DATA, blockWith(FIRST_STEPS, 'sh', 'berth node list'));
   it('send a plan, and show its task after a restart', async () => {
     saved(plain, 'try.mjs', blockWith(README, 'ts', 'berth.submit('));

@@ -6,8 +6,10 @@ import * as ec2 from 'aws-cdk-lib/aws-ec2';
 import * as eks from 'aws-cdk-lib/aws-eks-v2';
 import { BerthControlPlane } from 'berth/cdk';
 
-// The IAM role that you work with, such as 'arn:aws:iam::111122223333:role/Admin'.
+// The IAM role that you work with, including its path, as `aws iam get-role` prints it. An IAM user's ARN works too.
 const adminRoleArn = '';
+if (adminRoleArn.includes(':sts:'))
+  throw new Error("EKS refuses a session's ARN. Run aws iam get-role --role-name NAME --query Role.Arn");
 
 const stack = new Stack(new App(), 'Office');
 

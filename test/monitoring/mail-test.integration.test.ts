@@ -10,7 +10,8 @@ test.each([
   "the guide's test of the mail selects one alarm, which notifies when it fires and when it clears: $jobs",
   ({ jobs }) => {
     const command = blockWith('docs/first-run.md', 'sh', 'set-alarm-state');
-    const [, namespace, word = ''] = /Namespace=='(\w+)' && contains\(AlarmName, '(\w+)'\)/.exec(command) ?? [];
+    const [, namespace, word = ''] =
+      /Namespace=='\$\{BERTH_PREFIX:-(\w+)\}' && contains\(AlarmName, '(\w+)'\)/.exec(command) ?? [];
     const app = new NodegroupApp('aws-eks-v2', {
       berth: { jobs, monitoring: 'minimal', alarmEmail: 'you@example.com' },
     });

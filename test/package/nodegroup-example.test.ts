@@ -1,21 +1,15 @@
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { readFileSync, rmSync } from 'node:fs';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { built } from '../../lib/installation/built.ts';
 import { fromPackageRoot } from '../../lib/installation/root.ts';
-import { synthesizeExample } from '../beds/nodegroup-app.ts';
+import { linkedProject, synthesizeExample } from '../beds/nodegroup-app.ts';
 import { byType, type TemplateJson } from '../beds/synthesized.ts';
 
 const ADMIN = 'arn:aws:iam::111122223333:role/Mine';
-const project = mkdtempSync(join(tmpdir(), 'berth-example-'));
+let project: string;
 let template: TemplateJson;
 
 beforeAll(async () => {
-  built('library');
-  mkdirSync(join(project, 'node_modules'));
-  symlinkSync(fromPackageRoot(), join(project, 'node_modules/berth'));
-  symlinkSync(fromPackageRoot('node_modules/aws-cdk-lib'), join(project, 'node_modules/aws-cdk-lib'));
+  project = linkedProject();
   const file = await synthesizeExample(project, (app) => app.replace("adminRoleArn = ''", `adminRoleArn = '${ADMIN}'`));
   template = JSON.parse(readFileSync(file, 'utf8'));
 });
@@ -36,4 +30,10 @@ test('it has one group, of a type that an account on the free plan may start', (
 
 test('it admits the role of its owner to the cluster', () => {
   expect(propertiesOf('AWS::EKS::AccessEntry')).toContainEqual(expect.objectContaining({ PrincipalArn: ADMIN }));
+});
+
+test("it refuses a session's ARN, with the command that prints the role's", async () => {
+  const session = "adminRoleArn = 'arn:aws:sts::111122223333:assumed-role/Admin/me'";
+  const file = synthesizeExample(project, (app) => app.replace("adminRoleArn = ''", session));
+  await expect(file).rejects.toThrow("Error: EKS refuses a session's ARN. Run aws iam get-role");
 });

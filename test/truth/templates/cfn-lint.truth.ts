@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process';
-import { mkdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { cpSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import * as ec2 from 'aws-cdk-lib/aws-ec2';
 import { expect, it, onTestFinished } from 'vitest';
@@ -7,8 +7,9 @@ import { built } from '../../../lib/installation/built.ts';
 import { fromPackageRoot } from '../../../lib/installation/root.ts';
 import { AgentsStack } from '../../beds/agents-stack.ts';
 import { completeTemplates, LAYOUTS } from '../../beds/complete-app.ts';
-import { NodegroupApp, synthesizeExample } from '../../beds/nodegroup-app.ts';
+import { linkedProject, NodegroupApp, synthesizeExample } from '../../beds/nodegroup-app.ts';
 import { synthesized } from '../../beds/synthesized.ts';
+import { runIn } from '../../package/packed.ts';
 import { temporaryFolder } from '../command.ts';
 
 /** The CDK writes a `DependsOn` also where a reference implies it. */
@@ -33,14 +34,13 @@ it('cfn-lint finds nothing in the template of the Terraform module', () => {
   expect(findingsIn(join(built('terraform'), 'template.json'))).toEqual([]);
 });
 
-it('cfn-lint finds nothing in the example with a node group', async () => {
-  built('library');
-  const project = temporaryFolder();
+it('cfn-lint finds nothing in the example with a node group, or in the trial', async () => {
+  const project = linkedProject();
   onTestFinished(() => rmSync(project, { recursive: true }));
-  mkdirSync(join(project, 'node_modules'));
-  symlinkSync(fromPackageRoot(), join(project, 'node_modules/berth'));
-  symlinkSync(fromPackageRoot('node_modules/aws-cdk-lib'), join(project, 'node_modules/aws-cdk-lib'));
-  expect(findingsIn(await synthesizeExample(project))).toEqual([]);
+  cpSync(fromPackageRoot('examples/cdk/trial/app.mjs'), join(project, 'trial.mjs'));
+  const values = { ALARM_EMAIL: 'you@example.com', ADMIN_ARN: 'arn:aws:iam::111122223333:user/me' };
+  await runIn(project, ['node', 'trial.mjs'], { ...values, CDK_OUTDIR: 'trial' });
+  expect(findingsIn(await synthesizeExample(project), join(project, 'trial/BerthTrial.template.json'))).toEqual([]);
 });
 
 it('cfn-lint finds nothing in both calls for node groups, with both modules, in one stack and in two', () => {

@@ -110,6 +110,11 @@ describe('a chart', () => {
     expect([...drawing.matchAll(/<circle cx="489" cy="(\d+)"/g)].map(([, y]) => Number(y))).toEqual([37, 56]);
   });
 
+  test('ends a short peak where it ended, although no other value follows for long', () => {
+    const drawing = draw({ at: [0, 5, 5.01, 9], lines: [{ name: 'one', colour: 'blue', values: [0, 4, 0, 0] }] });
+    expect(drawing).toMatch(/H489V28H489\.\dV234/);
+  });
+
   test('keeps the largest of close values, so that no peak is lost and the file stays small', () => {
     const at = Array.from({ length: 20_000 }, (_, index) => index / 2_000);
     const values = at.map((_, index) => (index === 777 ? 4 : 1));

@@ -128,7 +128,10 @@ function sumAt(series: readonly Series[], index: number): number {
   return sumOf(series, ({ values }) => values[index] ?? 0);
 }
 
-/** The place with the largest sum of each few pixels: no peak is lost, and the file stays small. */
+/**
+ * The place with the largest sum of each few pixels: no peak is lost, and the file stays small. A place whose values hold
+ * for longer is kept too, because the peak before it would otherwise seem to last.
+ */
 function distinctPlaces(pixels: readonly number[], sumAtPlace: (index: number) => number): number[] {
   const places = new Map<number, { readonly index: number; readonly sum: number }>();
   pixels.forEach((pixel, index) => {
@@ -136,7 +139,10 @@ function distinctPlaces(pixels: readonly number[], sumAtPlace: (index: number) =
     const sum = sumAtPlace(index);
     if (sum > (places.get(column)?.sum ?? -1)) places.set(column, { index, sum });
   });
-  return [...places.values()].map(({ index }) => index);
+  const peaks = new Set([...places.values()].map(({ index }) => index));
+  return pixels.flatMap((pixel, index) =>
+    peaks.has(index) || (pixels[index + 1] ?? RIGHT) - pixel > RESOLUTION ? index : [],
+  );
 }
 
 type Interval = readonly [min: number, max: number];

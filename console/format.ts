@@ -29,6 +29,11 @@ export function clock(at: number): string {
   return CLOCK.format(at);
 }
 
+/** The same with the name of that zone, for a time that people compare with a schedule in another. */
+export function clockWithZone(at: number): string {
+  return `${clock(at)} ${CLOCK.resolvedOptions().timeZone}`;
+}
+
 /** A sentence of Berth with its times in the browser's time zone, like all other times on the page. */
 export function inLocalTime(text: string): string {
   return text.replace(/\b\d{4}-\d\d-\d\dT[\d:.]{8,12}Z/g, (time) =>

@@ -1,5 +1,5 @@
 import type { GroupSummary } from '../lib/client/index.ts';
-import { clock } from './format.ts';
+import { clockWithZone } from './format.ts';
 
 /** Says when a group next sleeps or wakes, or else when its target changes. */
 export function describeNextChange({ ahead: [present, ...changes], paused, keptAwake }: GroupSummary): string {
@@ -7,7 +7,9 @@ export function describeNextChange({ ahead: [present, ...changes], paused, keptA
   if (paused) return 'It neither sleeps nor wakes until you resume it.';
   const isAsleep = present.target === 0;
   const turn = keptAwake ? undefined : changes.find(({ target }) => (target === 0) !== isAsleep);
-  if (turn) return `Next ${isAsleep ? 'wakes' : 'sleeps'} on ${clock(turn.at)}.`;
+  if (turn) return `Next ${isAsleep ? 'wakes' : 'sleeps'} on ${clockWithZone(turn.at)}.`;
   const next = changes.find(({ target }) => target !== present.target);
-  return next ? `Its target next changes on ${clock(next.at)}.` : 'Its schedule has no change in the week ahead.';
+  return next
+    ? `Its target next changes on ${clockWithZone(next.at)}.`
+    : 'Its schedule has no change in the week ahead.';
 }

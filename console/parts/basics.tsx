@@ -1,5 +1,6 @@
 import type { ComponentChildren, VNode } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
+import type { TaskSummary } from '../../lib/client/index.ts';
 import type { Answer } from '../answers.ts';
 import { amount, clock, duration, nodeName, resourceName } from '../format.ts';
 import { change, href } from '../route.ts';
@@ -20,6 +21,12 @@ export function toneOf(state: string): Tone {
 /** A state in a word. Its colour only repeats the word. */
 export function Badge({ state, tone = toneOf(state) }: { readonly state: string; readonly tone?: Tone }): VNode {
   return <span class={`badge ${tone}`}>{state}</span>;
+}
+
+/** The state of a task. One that a plan has stopped keeps its state until its agent reports the end. */
+export function TaskBadge({ task }: { readonly task: TaskSummary }): VNode {
+  const isStopping = task.endedAt === undefined && ['shutdown', 'remove'].includes(task.desiredState);
+  return isStopping ? <Badge state={`${task.state}, told to stop`} tone="busy" /> : <Badge state={task.state} />;
 }
 
 /** How long ago something was. It counts on by itself. */

@@ -1,7 +1,16 @@
 import type { VNode } from 'preact';
 import type { GroupSummary, GroupUsage, HistoryEvent } from '../../lib/client/index.ts';
 import { useAnswer } from '../answers.ts';
-import { clock, counted, DAY_MS, describeTarget, emptyText, inLocalTime, matches, nodeName } from '../format.ts';
+import {
+  clockWithZone,
+  counted,
+  DAY_MS,
+  describeTarget,
+  emptyText,
+  inLocalTime,
+  matches,
+  nodeName,
+} from '../format.ts';
 import { describeNextChange } from '../next-change.ts';
 import { Ago, Badge, Choice, Filter, Loaded } from '../parts/basics.tsx';
 import { Chart } from '../parts/chart.tsx';
@@ -164,7 +173,7 @@ function Group({ group: summary, events, usage, range }: GroupProps): VNode {
           keyOf={({ at }) => String(at)}
           empty="The target does not change."
           columns={{
-            Time: ({ at }) => clock(at),
+            Time: ({ at }) => clockWithZone(at),
             Target: (change) => describeTarget(change.target, provider),
             'Set by': ({ source }) => source,
           }}

@@ -4,7 +4,7 @@ import type { MapNode } from '../../lib/client/index.ts';
 import { useAnswer } from '../answers.ts';
 import { amount, byName } from '../format.ts';
 import { resourcesOf, stateOf } from '../node-sections.ts';
-import { Ago, Badge, Loaded, Meter } from '../parts/basics.tsx';
+import { Ago, Badge, Loaded, Meter, TaskBadge } from '../parts/basics.tsx';
 import { Rejections, Why } from '../parts/why.tsx';
 import { href } from '../route.ts';
 
@@ -56,14 +56,18 @@ export function NodePanel({ pool, nodeId, node, close }: PanelProps): VNode {
                 <ul class="lines">
                   {rows
                     .toSorted((a, b) => byName(a.slot, b.slot) || byName(a.taskId, b.taskId))
-                    .map(({ taskId, serviceId, slot, state, resources }) => (
-                      <li key={taskId}>
+                    .map((task) => (
+                      <li key={task.taskId}>
                         <span>
-                          {serviceId ? <a href={href('services', { pool, service: serviceId })}>{slot}</a> : taskId}{' '}
-                          <Badge state={state} />{' '}
+                          {task.serviceId ? (
+                            <a href={href('services', { pool, service: task.serviceId })}>{task.slot}</a>
+                          ) : (
+                            task.taskId
+                          )}{' '}
+                          <TaskBadge task={task} />{' '}
                           <small class="soft">
                             {['cpu', 'memory']
-                              .flatMap((name) => (resources[name] ? amount(name, resources[name]) : []))
+                              .flatMap((name) => (task.resources[name] ? amount(name, task.resources[name]) : []))
                               .join(', ')}
                           </small>
                         </span>

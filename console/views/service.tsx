@@ -2,7 +2,7 @@ import type { VNode } from 'preact';
 import type { ServiceDetails, ServiceSummary, SlotDetails, TaskSummary } from '../../lib/client/index.ts';
 import { useAnswer } from '../answers.ts';
 import { counted, duration, inLocalTime, matches, number } from '../format.ts';
-import { Ago, Badge, Filter, Loaded, NodeLink } from '../parts/basics.tsx';
+import { Ago, Badge, Filter, Loaded, NodeLink, TaskBadge } from '../parts/basics.tsx';
 import { Table } from '../parts/table.tsx';
 import { Rejections, Why } from '../parts/why.tsx';
 import { presentOf } from '../present-task.ts';
@@ -90,7 +90,7 @@ function Slots({ slots }: { readonly slots: readonly SlotDetails[] }): VNode {
         Slot: ({ slot, task }) => <b class="name">{task ? <a href={taskHref(task)}>{slot}</a> : slot}</b>,
         State: ({ task, updated }) => (
           <>
-            {task ? <Badge state={task.state} /> : <Badge state="no task" tone="warn" />}{' '}
+            {task ? <TaskBadge task={task} /> : <Badge state="no task" tone="warn" />}{' '}
             {task && updated === false && <Badge state="earlier template" />}
           </>
         ),
@@ -116,7 +116,7 @@ function History({ tasks }: { readonly tasks: readonly TaskSummary[] }): VNode {
         {tasks.map((task) => (
           <li key={task.taskId}>
             <span>
-              <Badge state={task.state} /> on {task.nodeId}, placed <Ago at={task.createdAt} />
+              <TaskBadge task={task} /> on {task.nodeId}, placed <Ago at={task.createdAt} />
               {task.startedAt !== undefined &&
                 task.endedAt !== undefined &&
                 `, ran for ${duration(task.endedAt - task.startedAt)}`}

@@ -19,7 +19,7 @@ beforeAll(async () => {
   [troubles, browser] = await Promise.all([stageTroubles(), startBrowser()]);
   site = await startConsole({ env: troubles.engine.env, explain: String });
   // A window costs several processes, so all tests open tabs in the one that this page keeps open.
-  tabs = await browser.newContext();
+  tabs = await browser.newContext({ timezoneId: 'UTC' });
   await tabs.newPage();
 }, 240_000);
 afterAll(async () => {
@@ -130,6 +130,18 @@ it('shows a task on the map that reserves nothing', async () => {
   await shows(await open(`nodes?pool=${POOL}&q=node-5`), '1 without a reservation');
 });
 
+it("tells a replaced task from its successor in a node's panel", async () => {
+  const task = (taskId: string) => ({ taskId, serviceId: 'twice', slot: 1, nodeId: 'node-6' });
+  await troubles.berth.submit({ planId: 'twice-1', pool: POOL, placements: [task('twice-1')] });
+  await troubles.berth.submit({
+    planId: 'twice-2',
+    pool: POOL,
+    placements: [task('twice-2')],
+    stops: [task('twice-1')],
+  });
+  await shows(await open(`nodes?pool=${POOL}&node=node-6`), /twice#1 assigned, told to stop\s+twice#1 assigned\s/);
+});
+
 it('is used by the keyboard alone', async () => {
   const page = await open();
   const tabTo = async (text: string) => {
@@ -195,7 +207,7 @@ it('opens on the node groups of a team that has nothing else, with their next ch
   const own = await startConsole({ env: office.engine.env, explain: String });
   onTestFinished(own.close);
   const page = await open('', own);
-  await shows(page, /^Node groups.*Next sleeps on .*\d machine hours.*never going below 3 machines/s);
+  await shows(page, /^Node groups.*Next sleeps on [^.]* UTC\..*\d machine hours.*never going below 3 machines/s);
   await shows(page, `up 8 h too long: ip-10-0-0-14: on hold: ${MARKUP}`);
   expect(await page.locator('main img').count()).toBe(0);
   expect(await page.getByRole('img', { name: 'Machine hours of workers' }).locator('canvas').count()).toBe(1);
@@ -205,6 +217,11 @@ it('opens on the node groups of a team that has nothing else, with their next ch
     'Events',
   ]);
   await page.setViewportSize({ width: 360, height: 740 });
+  const cell = `document.querySelector('td[data-heading="What happened"]')`;
+  const pixels = (length: string) => page.evaluate<number>(`parseFloat(${length})`);
+  const labelWidth = await pixels(`getComputedStyle(${cell}, '::before').width`);
+  const margin = await pixels(`getComputedStyle(${cell}).paddingRight`);
+  expect(margin + labelWidth).toBeLessThan(await pixels(`getComputedStyle(${cell}).paddingLeft`));
   await page.evaluate(axe.source);
   expect(await page.evaluate(FINDINGS)).toEqual([]);
   await expect.poll(() => page.evaluate('document.documentElement.scrollWidth')).toBe(360);

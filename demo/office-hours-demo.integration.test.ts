@@ -11,7 +11,7 @@ test('the deployed node scaler takes a group through an office day and keeps eve
   const [json, report, printed] = [join(folder, 's.json'), join(folder, 's.html'), new PassThrough()];
   const run = { output: printed as unknown as NodeJS.WriteStream, clock: () => 0, quiet: true };
   const status = await officeHoursDemo({ ...run, json, report, days: 1, signal: new AbortController().signal });
-  const { problems, changes, machineHours, budgets } = JSON.parse(readFileSync(json, 'utf8'));
+  const { problems, changes, machineHours, saving, budgets } = JSON.parse(readFileSync(json, 'utf8'));
   expect({ status, problems }).toEqual({ status: 0, problems: [] });
   expect(changes).toMatchObject([
     { at: 'Mon 07:50', to: 3 },
@@ -22,6 +22,8 @@ test('the deployed node scaler takes a group through an office day and keeps eve
   expect(machineHours).toMatchObject({ scheduled: 33.5, atPeak: 240 });
   expect(machineHours.used).toBeGreaterThan(33.5 + 7 * 4);
   expect(machineHours.used).toBeLessThan(70);
+  // Three machines are gone from about 19:15 to 07:50.
+  expect(saving).toEqual({ baseline: 3, hours: expect.closeTo(37.75, 0) });
   // Only the nodes that the builds had left were removed by day.
   expect(budgets[0]).toEqual({ name: 'web', minAvailable: 10, fewest: 12 });
   expect(String(printed.read())).toMatch(/^ {2}Mon {2}_{16}▃+█+▃+_+$/m);

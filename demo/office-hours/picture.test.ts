@@ -13,14 +13,17 @@ const sample = (minute: number, machines: number) => ({
 
 it('draws a step for each change of the machines, and states their hours', () => {
   const samples = [sample(0, 0), sample(360, 10), sample(400, 10), sample(720, 0)];
-  const picture = weekPicture(officeSummaryOf({ samples, violations: [] }, 1), samples);
-  expect(picture).toContain('<title>75 % fewer machine hours: 60 instead of 240</title>');
+  const picture = weekPicture(
+    officeSummaryOf({ samples, saving: { hours: 54, baseline: 3 }, violations: [] }, 1),
+    samples,
+  );
+  expect(picture).toContain('<title>47 % fewer machine hours: 60 used, 54 saved</title>');
   expect(picture).toContain('H228.0V76.0H412.0V188.0H780');
 });
 
 it("has the same figures as the README's text for it", () => {
   const title = /<title>(.*)<\/title>/.exec(readFileSync('docs/images/office-hours.svg', 'utf8'))?.[1];
-  const text = /uses (\S+) machine hours instead of (\S+), which is (\d+ %) fewer/;
-  const [, used, atPeak, less] = text.exec(readFileSync('README.md', 'utf8')) ?? [];
-  expect(title).toBe(`${less} fewer machine hours: ${used} instead of ${atPeak}`);
+  const text = /uses (\S+) machine hours and saves (\S+), or (\d+ %)/;
+  const [, used, saved, less] = text.exec(readFileSync('README.md', 'utf8')) ?? [];
+  expect(title).toBe(`${less} fewer machine hours: ${used} used, ${saved} saved`);
 });

@@ -1,6 +1,5 @@
-import { whole } from '../numbers.ts';
 import type { OfficeSample } from './play.ts';
-import { lessText } from './report.ts';
+import { savingTexts } from './report.ts';
 import type { OfficeSummary } from './summary.ts';
 import { DAY_MINUTES, PEAK, weekTime } from './week.ts';
 
@@ -22,10 +21,11 @@ const STYLE = `
     .midnight { stroke: var(--line); stroke-dasharray: 2 4 }
   `;
 
-/** The machines of a week as an SVG image, in front of the hours that a group at its peak size would have run. */
+/** The machines of a week as an SVG image, in front of the hours that a group that never sleeps would have run. */
 export function weekPicture(summary: OfficeSummary, samples: readonly OfficeSample[]): string {
   const { left, right, top, bottom } = PLOT;
-  const { used, atPeak } = summary.machineHours;
+  const { share, hours, baseline } = savingTexts(summary);
+  const awake = summary.saving.baseline;
   const x = (minute: number) => (left + ((right - left) * minute) / (summary.days * DAY_MINUTES)).toFixed(1);
   const y = (machines: number) => (bottom - ((bottom - top) * machines) / PEAK).toFixed(1);
   const steps = samples
@@ -36,7 +36,7 @@ export function weekPicture(summary: OfficeSummary, samples: readonly OfficeSamp
   const names = days.map(
     (minute) => `<text x="${x(minute + DAY_MINUTES / 2)}" y="${bottom + 20}">${weekTime(minute)}</text>`,
   );
-  const headline = `${lessText(summary)} fewer machine hours: ${whole(used)} instead of ${whole(atPeak)}`;
+  const headline = `${share} fewer machine hours: ${hours}`;
   return `<svg xmlns="http://www.w3.org/2000/svg" width="${WIDTH}" height="${HEIGHT}" viewBox="0 0 ${WIDTH} ${HEIGHT}" role="img">
   <title>${headline}</title>
   <style>${STYLE}</style>
@@ -45,11 +45,12 @@ export function weekPicture(summary: OfficeSummary, samples: readonly OfficeSamp
   <rect class="used" x="${left}" y="48" width="14" height="14"/>
   <text x="${left + 20}" y="60">Machines that run</text>
   <rect class="saved" x="${left + 180}" y="48" width="14" height="14"/>
-  <text x="${left + 200}" y="60">Saved, compared with ${PEAK} machines all week</text>
-  <rect class="saved" x="${left}" y="${top}" width="${right - left}" height="${bottom - top}"/>
+  <text x="${left + 200}" y="60">Saved, ${baseline}</text>
+  <path class="saved" d="M${left} ${bottom}V${y(awake)}H${right}V${bottom}Z"/>
   <path class="midnight" d="${midnights.join('')}"/>
   <path class="used" d="M${left} ${bottom}${steps.join('')}H${right}V${bottom}Z"/>
   <text x="${left - 8}" y="${top + 5}" text-anchor="end">${PEAK}</text>
+  <text x="${left - 8}" y="${y(awake)}" dy="5" text-anchor="end">${awake}</text>
   <text x="${left - 8}" y="${bottom + 5}" text-anchor="end">0</text>
   <g text-anchor="middle">
     ${names.join('\n    ')}

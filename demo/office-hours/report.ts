@@ -11,11 +11,22 @@ import { DAY_MINUTES, DAY_NODES, DEPLOYMENTS, PEAK, TIMEZONE, weekTime } from '.
 
 const POD_COLOURS: readonly Colour[] = ['green', 'orange', 'pink'];
 
-export const lessText = ({ machineHours: { used, atPeak } }: OfficeSummary) => `${whole(100 * (1 - used / atPeak))} %`;
+/** The saving of `berth scaler usage`, as a share of what the group would have used without sleeping. */
+export function savingTexts({
+  machineHours: { used },
+  saving,
+}: OfficeSummary): Record<'share' | 'hours' | 'baseline', string> {
+  return {
+    share: `${whole((100 * saving.hours) / (used + saving.hours))} %`,
+    hours: `${whole(used)} used, ${whole(saving.hours)} saved`,
+    baseline: `compared with never going below ${counted(saving.baseline, 'machine')}`,
+  };
+}
 
 /** The summary in words, for the terminal and for the page. */
 export function officeParts(summary: OfficeSummary): ReportPart[] {
-  const { machineHours, changes, budgets, problems } = summary;
+  const { machineHours, saving, changes, budgets, problems } = summary;
+  const { share, baseline } = savingTexts(summary);
   const changeLines = [...groupBy(changes, ({ to }) => to)].map(([to, alike]): Line => {
     const longest = largest(alike.map(({ minutes }) => minutes ?? Number.POSITIVE_INFINITY));
     return [`to ${counted(to, 'node')}`, `${whole(longest)} min`, `at most, in ${counted(alike.length, 'change')}`];
@@ -24,11 +35,8 @@ export function officeParts(summary: OfficeSummary): ReportPart[] {
     [
       'Machine hours',
       [
-        [
-          'used',
-          whole(machineHours.used),
-          `${lessText(summary)} less than a fixed node group; booting and draining are included`,
-        ],
+        ['saved', whole(saving.hours), `${share} by berth scaler usage, ${baseline}`],
+        ['used', whole(machineHours.used), 'booting and draining are included'],
         ['by the schedule alone', whole(machineHours.scheduled), 'what berth scaler timetable says'],
         [`fixed at ${PEAK} nodes`, whole(machineHours.atPeak)],
       ],
@@ -55,7 +63,8 @@ export function weekBars(samples: readonly OfficeSample[], days: number): string
 }
 
 export function officePage(summary: OfficeSummary, samples: readonly OfficeSample[]): string {
-  const { days, machineHours, budgets, problems } = summary;
+  const { days, saving, budgets, problems } = summary;
+  const { share, hours, baseline } = savingTexts(summary);
   const kept = budgets.filter(({ fewest, minAvailable }) => fewest >= minAvailable).length;
   const week = { from: 0, until: days * DAY_MINUTES, step: DAY_MINUTES };
   const monday = { from: 6 * 60, until: 21 * 60, step: 180 };
@@ -63,11 +72,7 @@ export function officePage(summary: OfficeSummary, samples: readonly OfficeSampl
     title: `Office hours: ${DAY_NODES} to ${PEAK} nodes by day, none at night`,
     lead: `${counted(days, 'day')} of a simulated EKS cluster without Agones, with three Deployments and their disruption budgets, and the node scaler as it is deployed.`,
     tiles: [
-      [
-        lessText(summary),
-        'fewer machine hours',
-        `${whole(machineHours.used)} instead of ${whole(machineHours.atPeak)}`,
-      ],
+      [share, 'fewer machine hours', `${hours}, ${baseline}`],
       [
         `${kept} of ${budgets.length}`,
         'budgets kept',
@@ -79,8 +84,8 @@ export function officePage(summary: OfficeSummary, samples: readonly OfficeSampl
     sections: [
       section(
         'The week',
-        'A fixed node group would pay for everything below the red line.',
-        machineChart(samples, week),
+        'A group that never sleeps would also pay for everything below the red line.',
+        machineChart(samples, week, saving.baseline),
       ),
       section(
         'Monday',
@@ -107,14 +112,14 @@ function within(samples: readonly OfficeSample[], { from, until, step }: Period)
 }
 
 /** Booting and draining take minutes, which a week's chart is too coarse to show. */
-function machineChart(samples: readonly OfficeSample[], period: Period): Html {
+function machineChart(samples: readonly OfficeSample[], period: Period, baseline: number): Html {
   const { shown, ...axis } = within(samples, period);
   return chart({
     ...axis,
     title: 'Machines',
     y: { label: 'machines', text: whole },
     areas: [{ name: 'paid for', colour: 'blue', values: shown.map(({ machines }) => machines) }],
-    limit: { value: PEAK, text: '' },
+    limit: { value: baseline, text: '' },
   });
 }
 

@@ -11,6 +11,7 @@ export interface OfficeSummary {
   readonly ticks: number;
   /** As they ran, as the schedule alone would have them, and for a pool that stays at its peak. */
   readonly machineHours: { readonly used: number; readonly scheduled: number; readonly atPeak: number };
+  readonly saving: PlayedWeek['saving'];
   /** Each change of the target, and the minutes until the cluster was at rest; null if it never was. */
   readonly changes: readonly { readonly at: string; readonly to: number; readonly minutes: number | null }[];
   /** The fewest available pods of each Deployment while the pool shrank to a size above 0. */
@@ -19,7 +20,7 @@ export interface OfficeSummary {
   readonly exitStatus: 0 | 1;
 }
 
-export function officeSummaryOf({ samples, violations }: PlayedWeek, days: number): OfficeSummary {
+export function officeSummaryOf({ samples, saving, violations }: PlayedWeek, days: number): OfficeSummary {
   const spans = samples.map((sample, at) => ({ sample, until: samples[at + 1]?.minute ?? days * DAY_MINUTES }));
   const hours = (count: (sample: OfficeSample) => number) =>
     Math.round(sumOf(spans, ({ sample, until }) => count(sample) * (until - sample.minute)) / 6) / 10;
@@ -46,7 +47,16 @@ export function officeSummaryOf({ samples, violations }: PlayedWeek, days: numbe
     scheduled: hours(({ target }) => Math.min(target, DAY_NODES)),
     atPeak: hours(() => PEAK),
   };
-  return { days, ticks: samples.length, machineHours, changes, budgets, problems, exitStatus: problems.length ? 1 : 0 };
+  return {
+    days,
+    ticks: samples.length,
+    machineHours,
+    saving,
+    changes,
+    budgets,
+    problems,
+    exitStatus: problems.length ? 1 : 0,
+  };
 }
 
 /** The samples, cut where the target changes. */

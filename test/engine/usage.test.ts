@@ -10,16 +10,14 @@ it("the usage that the deployed function stores agrees with the machines of the 
 }, async () => {
   const days = sized(1, 7);
   // The time since the last tick of a day counts for the next one.
-  const end = days * DAY_MINUTES - 15;
+  const end = days * DAY_MINUTES - 1;
   let printed = '';
-  const { samples } = await playWeek({
-    // The first tick of a day stores the day before.
-    days: days + 0.001,
-    quietMinutes: 15,
+  const { samples, saving } = await playWeek({
+    days,
     signal: new AbortController().signal,
     onSample: () => undefined,
     async onEnd({ env }) {
-      printed = (await berthCommandWith({ env, clock: () => timeAt(end + 15) }, ['scaler', 'usage', '--json'])).out;
+      printed = (await berthCommandWith({ env, clock: () => timeAt(end + 1) }, ['scaler', 'usage', '--json'])).out;
     },
   });
   const hoursOf = (count: (machines: number) => number) =>
@@ -30,7 +28,8 @@ it("the usage that the deployed function stores agrees with the machines of the 
         0,
       );
   const [usage] = (JSON.parse(printed) as Usage).groups;
-  expect(usage).toMatchObject({ group: 'office', baseline: { least: 3, most: 3 }, total: { unobservedHours: 0 } });
+  expect(usage).toMatchObject({ group: 'workers', baseline: { least: 3, most: 3 }, total: { unobservedHours: 0 } });
+  expect(saving.hours).toBe(usage?.total.savedHours);
   expect(Math.abs((usage?.total.machineHours ?? 0) / hoursOf(Number) - 1)).toBeLessThan(0.01);
   expect(Math.abs((usage?.total.savedHours ?? 0) / hoursOf((machines) => Math.max(0, 3 - machines)) - 1)).toBeLessThan(
     0.01,

@@ -38,6 +38,13 @@ describe('comments and pages', () => {
   });
 });
 
+it("the manual's index links to every page for users", () => {
+  const pages = repositoryFiles().flatMap((path) => /^docs\/(?!contributing\/|README)(.*\.md)$/.exec(path)?.[1] ?? []);
+  const linked = new Set(read('docs/README.md').match(/(?<=\]\()[^)#]+/g));
+  expect(pages).toContain('reference/cost.md');
+  expect(pages.filter((page) => !linked.has(page))).toEqual([]);
+});
+
 it('messages, alarms and manifests name only pages and headings that exist', () => {
   const sources = repositoryFiles().filter((path) =>
     /^(?!test\/).*(?<!\.test)\.(?:tsx?|mjs|py|tf|yaml|service)$/.test(path),

@@ -5,7 +5,7 @@ import { QUESTIONS, type Question } from './questions.ts';
 import { CONSOLE } from './settings.ts';
 import { type Outcome, type Reading, SharedAnswers } from './shared-answers.ts';
 
-export interface ApiOptions extends Pick<ConnectOptions, 'env' | 'onRequest' | 'onWarning'> {
+export interface ApiOptions extends Pick<ConnectOptions, 'env' | 'clock' | 'onRequest' | 'onWarning'> {
   /** The text that a page shows for an error. */
   readonly explain: (error: unknown) => string;
   /** The `--prefix` of the commands that a page offers. */
@@ -22,7 +22,14 @@ export interface ConsoleApi {
 /** Pools that one request of the pulse reads. A change of a further one shows at the quiet pace. */
 const PULSED_POOLS = 50;
 
-export function openApi({ env = process.env, explain, prefix, onRequest: told, onWarning }: ApiOptions): ConsoleApi {
+export function openApi({
+  env = process.env,
+  explain,
+  prefix,
+  clock,
+  onRequest: told,
+  onWarning,
+}: ApiOptions): ConsoleApi {
   const meter = new AsyncLocalStorage<{ requests: number; warnings: string[] }>();
   const onRequest = (): void => {
     const count = meter.getStore();
@@ -34,7 +41,7 @@ export function openApi({ env = process.env, explain, prefix, onRequest: told, o
     const { warnings = [] } = meter.getStore() ?? {};
     if (!warnings.includes(message)) warnings.push(message);
   };
-  const berth: Berth = connect({ env, onRequest, onWarning, onEveryWarning });
+  const berth: Berth = connect({ env, clock, onRequest, onWarning, onEveryWarning });
   let hasPulseFailed = false;
   let pools: readonly string[] = [];
   const pulse = async () =>

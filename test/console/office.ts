@@ -1,15 +1,17 @@
+import { TIMEZONE } from '../../demo/office-hours/week.ts';
 import { openConnection } from '../../lib/client/connection.ts';
 import { dateAt } from '../../lib/cron/time-zones.ts';
+import type { DayTotals } from '../../lib/model/usage.ts';
 import { HistoryWriter } from '../../lib/store/history-writer.ts';
 import { TABLES } from '../../lib/store/tables.ts';
-import { isoTime, systemClock } from '../../lib/time.ts';
+import { type EpochMs, isoTime, systemClock } from '../../lib/time.ts';
 import { type Engine, startEngine } from '../../local/engine.ts';
 import { dayTotals } from '../support/day-totals.ts';
 import { startCluster } from './troubles.ts';
 
 const [HOUR, DAY_MS] = [3600, 86_400_000];
 
-/** An engine without pools, whose one node group is awake now, and has a month of made-up totals. One night was held by `reason`. */
+/** An engine without pools, whose one node group is awake now. Yesterday, it was held by `reason`. */
 export async function stageOffice(reason: string): Promise<{ readonly engine: Engine; stop(): Promise<void> }> {
   const eks = await startCluster('workers', []);
   const engine = await startEngine({ eks: eks.endpoints, maxConcurrency: 1 });
@@ -23,18 +25,31 @@ export async function stageOffice(reason: string): Promise<{ readonly engine: En
   });
   const tick = { apiVersion: 'berth/v1', kind: 'ScalerTick', scheduledTime: isoTime(systemClock()) };
   await engine.functions.get('NodeScaler')?.invoke(tick);
-  await storeMonth(engine, reason);
+  const yesterday = dayTotals(dateAt((systemClock() - DAY_MS) as EpochMs, 'UTC'));
+  await storeDays(engine, [withHold(yesterday, 8, reason)]);
   return { engine, stop: () => engine.stop().finally(() => eks.close()) };
 }
 
-async function storeMonth({ env }: Engine, reason: string): Promise<void> {
-  const late = { ran: 41 * HOUR, saved: 31 * HOUR, asleep: 5 * HOUR, late: 8 * HOUR };
-  const held = { ...late, cause: { kind: 'hold', text: `ip-10-0-0-14: on hold: ${reason}`, lead: 0 } };
-  const usage = Array.from({ length: 31 }, (_, ago) => {
-    const date = dateAt((systemClock() - ago * DAY_MS) as ReturnType<typeof systemClock>, 'UTC');
-    const today = { until: systemClock(), observed: Math.round((systemClock() % DAY_MS) / 1000), ran: 12 * HOUR };
-    return { cluster: 'us-east-1/local', totals: dayTotals(date, ago === 0 ? today : ago === 6 ? held : {}) };
+/** Stores made-up totals of the README's schedule for the four weeks before `monday`. On one night, a node was on hold. */
+export async function storeEarlierDays(engine: Engine, monday: EpochMs): Promise<void> {
+  const days = Array.from({ length: 28 }, (_, at) => {
+    const date = dateAt((monday - (28 - at) * DAY_MS) as EpochMs, TIMEZONE);
+    const weekday = { ran: 64 * HOUR, saved: 38 * HOUR, asleep: 12.5 * HOUR };
+    const weekend = { ran: 0, saved: 72 * HOUR, asleep: 24 * HOUR };
+    const day = dayTotals(date, { timezone: TIMEZONE, ...(at % 7 < 5 ? weekday : weekend) });
+    return at === 23 ? withHold(day, 4, 'core dump') : day;
   });
+  await storeDays(engine, days);
+}
+
+function withHold(day: DayTotals, hours: number, reason: string): DayTotals {
+  const late = hours * HOUR;
+  const cause = { kind: 'hold', text: `ip-10-0-0-14: on hold: ${reason}`, lead: 0 };
+  return { ...day, ran: day.ran + late, saved: day.saved - late, asleep: day.asleep - late, late, cause };
+}
+
+async function storeDays({ env }: Engine, days: readonly DayTotals[]): Promise<void> {
+  const usage = days.map((totals) => ({ cluster: 'us-east-1/local', totals }));
   const { dynamo, sqs } = openConnection({ env });
   const onFailure = (error: Error): void => {
     throw error;

@@ -3,17 +3,21 @@
  * With `FOLDER --all` it takes every view in both themes, also of a pool with 1,000 nodes, for a person to look through.
  */
 import { join } from 'node:path';
+import { mock } from 'node:test';
+import { playWeek } from '../../demo/office-hours/play.ts';
+import { DAY_MINUTES, TIMEZONE, timeAt } from '../../demo/office-hours/week.ts';
 import { startConsole } from '../../lib/console/server.ts';
 import { fromPackageRoot } from '../../lib/installation/root.ts';
+import type { Engine } from '../../local/engine.ts';
 import { startBrowser } from './browser.ts';
-import { stageOffice } from './office.ts';
+import { storeEarlierDays } from './office.ts';
 import { BAD_NODE, POOL, stageTroubles } from './troubles.ts';
 
 const folder = process.argv[2] ?? fromPackageRoot('docs/images');
 const isAll = process.argv[3] === '--all';
+const THURSDAY_AFTERNOON = 3 * DAY_MINUTES + 17 * 60;
 const OF_DOCS = [
   { name: 'groups', view: 'groups', shows: 'canvas', colorScheme: 'light' },
-  { name: 'usage', view: '', shows: 'h3', colorScheme: 'light' },
   { name: 'problems', view: 'problems', shows: '.problems', colorScheme: 'dark' },
 ] as const;
 const VIEWS = {
@@ -41,9 +45,7 @@ const ALL = Object.entries(VIEWS).flatMap(([name, view]) =>
 
 console.log('staging a pool with some troubles');
 const troubles = await stageTroubles('exit status 1: no mail server');
-const office = await stageOffice('core dump');
-const [ofOffice, site, browser] = await Promise.all([
-  startConsole({ env: office.engine.env, explain: String }),
+const [site, browser] = await Promise.all([
   startConsole({ env: troubles.engine.env, explain: String }),
   startBrowser(),
 ]);
@@ -59,16 +61,40 @@ try {
   }
   for (const { name, view, shows, colorScheme } of isAll ? ALL : OF_DOCS) {
     const page = await browser.newPage({ viewport: { width: 1440, height: 800 }, colorScheme });
-    await page.goto(`${(name === 'usage' ? ofOffice : site).url}#/${view}`);
+    await page.goto(`${site.url}#/${view}`);
     await page.locator(shows).first().waitFor();
     await page.locator('.loading').first().waitFor({ state: 'detached' });
     const path = join(folder, `console-${name}.png`);
-    await page.screenshot({ path, fullPage: isAll || name === 'usage' });
+    await page.screenshot({ path, fullPage: isAll });
     await page.close();
     console.log(`wrote ${path}`);
   }
+  console.log("playing the README's schedule from Monday to Thursday");
+  const { signal } = new AbortController();
+  await playWeek({ days: THURSDAY_AFTERNOON / DAY_MINUTES, signal, onSample: () => undefined, onEnd: pictureOffice });
 } finally {
   await browser.close();
-  await Promise.all([site.close(), ofOffice.close()]);
-  await Promise.all([troubles.stop(), office.stop()]);
+  await site.close();
+  await troubles.stop();
+}
+
+/** The console and the browser get the demo's date, so the picture is the same on every day. */
+async function pictureOffice(engine: Engine): Promise<void> {
+  const now = timeAt(THURSDAY_AFTERNOON + 0.1);
+  mock.timers.enable({ apis: ['Date'], now });
+  await storeEarlierDays(engine, timeAt(0));
+  const office = await startConsole({ env: engine.env, explain: String, clock: () => now });
+  try {
+    const page = await browser.newPage({ viewport: { width: 1200, height: 800 }, timezoneId: TIMEZONE });
+    await page.clock.setFixedTime(now);
+    await page.goto(office.url);
+    await page.locator('h3').waitFor();
+    await page.waitForLoadState('networkidle');
+    const path = join(folder, 'console-usage.png');
+    await page.screenshot({ path, fullPage: true });
+    console.log(`wrote ${path}`);
+  } finally {
+    mock.timers.reset();
+    await office.close();
+  }
 }

@@ -1,11 +1,18 @@
 import type { EpochMs } from '../clock.ts';
 import type { KubeObject } from '../kubernetes/kube-object.ts';
 import { kubeTime } from '../kubernetes/object-store.ts';
-import { isBeingDeleted, isReady, podInput, runningStatus, ZONE_LABEL } from './cluster-objects.ts';
+import { isBeingDeleted, isCordoned, isReady, runningStatus, taintsOf } from './cluster-objects.ts';
 import { hasFinished, schedule } from './pod-scheduler.ts';
 import type { SimulatedCluster } from './simulated-cluster.ts';
+import { Volumes } from './volumes.ts';
+import { Webhooks } from './webhooks.ts';
+import { namespaceOf, podOf, reusesNames, type Workload } from './workload.ts';
 
-const NAMESPACE = 'default';
+export type { Workload } from './workload.ts';
+
+const NOT_READY = { key: 'node.kubernetes.io/not-ready', effect: 'NoSchedule' };
+/** A controller whose pods are refused doubles its pause up to this. */
+const LONGEST_PAUSE_MS = 1_000_000;
 
 export interface Deployment {
   readonly name: string;
@@ -15,195 +22,220 @@ export interface Deployment {
   readonly graceSeconds: number;
 }
 
-export interface Workload extends Pick<Deployment, 'name' | 'replicas'> {
-  /**
-   * Default ReplicaSet. Each pod of a StatefulSet has a volume, which stays in the zone of its first node. A Job needs
-   * `replicas` completions, and starts a pod that has failed again from the beginning. So does a Workflow.
-   */
-  readonly kind?: 'ReplicaSet' | 'StatefulSet' | 'Job' | 'Workflow';
-  /** Default: it has no disruption budget. */
-  readonly minAvailable?: number | undefined;
-  /** Default 30. */
-  readonly graceSeconds?: number;
-  readonly requests?: Readonly<Record<string, string>>;
-  readonly nodeSelector?: Readonly<Record<string, string>>;
-  /** Default 0. A pod that finds no room preempts pods of a lower priority. */
-  readonly priority?: number;
-  readonly labels?: Readonly<Record<string, string>>;
-  /** The zone of volumes that exist already. */
-  readonly volumeZone?: string;
-  /** How long a pod of a Job runs. */
-  readonly runSeconds?: number;
-  /** True if its pods serve a webhook that fails open, which gives the new pods of all others the label `injected`. */
-  readonly isInjector?: boolean;
-  /** True if volumes are detached only while one of its pods runs, and one step after their own pod has gone. */
-  readonly isVolumeDriver?: boolean;
-}
-
-/** Keeps the pods of Deployments, StatefulSets and Jobs, as their controllers, the scheduler and the kubelets do. */
+/** Keeps the pods of workloads, as their controllers, the scheduler and the kubelets do. */
 export class Deployments {
+  readonly webhooks: Webhooks;
   readonly #cluster: SimulatedCluster;
+  readonly #volumes: Volumes;
   readonly #workloads = new Map<string, Workload>();
   readonly #completions = new Map<string, number>();
-  /** By the name of the pod. */
-  readonly #volumeZones = new Map<string, string | undefined>();
+  readonly #creations = new Map<string, number>();
+  readonly #pauses = new Map<string, { readonly since: number; readonly until: number }>();
+  /** The nodes whose network has started. */
+  readonly #connected = new Set<string>();
   #made = 0;
 
   constructor(cluster: SimulatedCluster, workloads: readonly Workload[]) {
     this.#cluster = cluster;
+    this.#volumes = new Volumes(cluster);
+    this.webhooks = new Webhooks(cluster.content);
     for (const workload of workloads) this.apply(workload);
   }
 
   /** Adds a workload, or changes the number of its replicas. */
   apply(workload: Workload): void {
-    const { name, minAvailable } = workload;
-    if (!this.#workloads.has(name) && minAvailable !== undefined) {
-      this.#cluster.content.add('poddisruptionbudgets', {
+    if (!this.#workloads.has(workload.name)) this.#install(workload);
+    this.#workloads.set(workload.name, workload);
+  }
+
+  #install(workload: Workload): void {
+    const { name, minAvailable, isInjector, webhooks = [] } = workload;
+    const { store, content } = this.#cluster;
+    const namespace = namespaceOf(workload);
+    if (store.get('namespaces', namespace) === undefined)
+      content.add('namespaces', { apiVersion: 'v1', kind: 'Namespace', metadata: { name: namespace } });
+    if (minAvailable !== undefined) {
+      content.add('poddisruptionbudgets', {
         apiVersion: 'policy/v1',
         kind: 'PodDisruptionBudget',
-        metadata: { name, namespace: NAMESPACE },
+        metadata: { name, namespace },
         spec: { minAvailable, selector: { matchLabels: { app: name } } },
       });
     }
-    if (!this.#workloads.has(name) && workload.isInjector) this.#registerWebhook(name);
-    this.#workloads.set(name, workload);
-  }
-
-  #registerWebhook(name: string): void {
-    const { content } = this.#cluster;
-    const service = { name, namespace: NAMESPACE };
-    content.add('services', {
-      apiVersion: 'v1',
-      kind: 'Service',
-      metadata: service,
-      spec: { selector: { app: name } },
-    });
-    const rules = [{ apiGroups: [''], apiVersions: ['v1'], operations: ['CREATE'], resources: ['pods'] }];
-    content.add('mutatingwebhookconfigurations', {
-      apiVersion: 'admissionregistration.k8s.io/v1',
-      kind: 'MutatingWebhookConfiguration',
-      metadata: { name },
-      webhooks: [{ name: `${name}.example.com`, clientConfig: { service }, rules, failurePolicy: 'Ignore' }],
-    });
+    const server = { name, namespace, isUp: () => this.available(workload) > 0 };
+    this.webhooks.register(server, isInjector ? [{ name: `${name}.example.com`, isMutating: true }] : webhooks);
   }
 
   /** Moves every pod one step: a new one gets its node in one call, and is ready in the next. */
   advance(now: number): void {
-    const driver = [...this.#workloads.values()].find((one) => one.isVolumeDriver);
-    if (driver !== undefined && this.available(driver) > 0) this.#attachVolumes();
-    for (const workload of this.#workloads.values()) {
-      for (const pod of this.#podsOf(workload)) this.#runOnNode(pod, workload, now);
-      this.#scale(workload);
+    const all = [...this.#workloads.values()];
+    const driver = all.find((one) => one.isVolumeDriver);
+    if (driver !== undefined && this.available(driver) > 0) this.#volumes.attachAndDetach();
+    for (const workload of all) {
+      for (const pod of this.podsOf(workload)) this.#runOnNode(pod, workload, now);
+      this.#scale(workload, now);
     }
-    for (const workload of [...this.#workloads.values()].sort((a, b) => (b.priority ?? 0) - (a.priority ?? 0))) {
-      for (const pod of this.#podsOf(workload)) if (pod.spec.nodeName === undefined) this.#schedule(pod, workload, now);
+    this.webhooks.noteStartedServers();
+    this.#connectNodes();
+    for (const workload of all.sort((a, b) => (b.priority ?? 0) - (a.priority ?? 0))) {
+      for (const pod of this.podsOf(workload)) if (pod.spec.nodeName === undefined) this.#schedule(pod, workload, now);
     }
-    if (driver === undefined && this.#volumeZones.size > 0) this.#attachVolumes();
+    if (driver === undefined) this.#volumes.attachAndDetach();
   }
 
   /** The number of pods that serve requests. */
   available(workload: Workload): number {
-    return this.#podsOf(workload).filter((pod) => isReady(pod) && !isBeingDeleted(pod) && this.#runs(pod)).length;
+    return this.podsOf(workload).filter((pod) => isReady(pod) && !isBeingDeleted(pod) && this.#runs(pod)).length;
   }
 
-  /** The number of pods of a Job that have run to their end. */
+  /** The number of pods that have run to their end. */
   completions({ name }: Workload): number {
     return this.#completions.get(name) ?? 0;
   }
 
-  #podsOf({ name }: Workload): KubeObject[] {
+  /** The pods that have not finished. */
+  podsOf(workload: Workload): KubeObject[] {
     return this.#cluster.store
-      .list('pods', NAMESPACE)
-      .filter((pod) => pod.metadata.labels?.app === name && !hasFinished(pod));
+      .list('pods', namespaceOf(workload))
+      .filter((pod) => pod.metadata.labels?.app === workload.name && !hasFinished(pod));
+  }
+
+  /** @throws Error if there is no such workload */
+  named(name: string): Workload {
+    const workload = this.#workloads.get(name);
+    if (workload === undefined) throw new Error(`there is no workload ${name}`);
+    return workload;
   }
 
   #runs({ spec }: KubeObject): boolean {
     return spec.nodeName !== undefined && this.#cluster.machines.isRunning(spec.nodeName);
   }
 
-  /** A pod takes its whole grace period to shut down. */
   #runOnNode(pod: KubeObject, workload: Workload, now: number): void {
     const { content, store } = this.#cluster;
-    const { name, deletionTimestamp } = pod.metadata;
+    const { name, namespace } = pod.metadata;
     const { startTime = kubeTime(now as EpochMs) } = pod.status;
-    const { runSeconds = Number.POSITIVE_INFINITY } = workload;
-    if (deletionTimestamp !== undefined) {
-      if (Date.parse(deletionTimestamp) <= now) content.remove('pods', name, NAMESPACE);
+    const { runSeconds = Number.POSITIVE_INFINITY, beside, needsPerson, replicas } = workload;
+    const ready = this.#runs(pod) && !(needsPerson && this.#created(workload) > replicas);
+    const hasChanged = isReady(pod) !== ready || (this.#runs(pod) && pod.status.phase === 'Pending');
+    if (beside !== undefined && !this.#nodesFor(workload)?.includes(pod.spec.nodeName)) {
+      content.remove('pods', name, namespace);
+    } else if (isBeingDeleted(pod)) {
+      if (this.#stopsAt(pod, workload) <= now) content.remove('pods', name, namespace);
     } else if (this.#runs(pod) && now >= Date.parse(startTime) + runSeconds * 1000) {
       store.updateStatus('pods', { ...pod, status: { phase: 'Succeeded', startTime } });
       this.#completions.set(workload.name, this.completions(workload) + 1);
-    } else if (pod.spec.nodeName !== undefined && isReady(pod) !== this.#runs(pod)) {
-      const conditions = [{ type: 'Ready', status: this.#runs(pod) ? 'True' : 'False' }];
-      store.updateStatus('pods', { ...pod, status: { ...runningStatus(this.#runs(pod)), startTime, conditions } });
+      if (workload.everySeconds !== undefined) content.remove('pods', name, namespace);
+    } else if (pod.spec.nodeName !== undefined && hasChanged) {
+      const conditions = [{ type: 'Ready', status: ready ? 'True' : 'False' }];
+      store.updateStatus('pods', { ...pod, status: { ...runningStatus(ready), startTime, conditions } });
     }
   }
 
-  /** A StatefulSet waits until a pod is gone before it makes another of that name. The others give up unbound pods first. */
-  #scale(workload: Workload): void {
+  #stopsAt({ metadata }: KubeObject, workload: Workload): number {
+    const { deletionTimestamp = '', deletionGracePeriodSeconds: grace = 0 } = metadata;
+    const { stopSeconds = grace, needsQuorum, replicas } = workload;
+    const hangs = needsQuorum && this.available(workload) < replicas - 1;
+    return Date.parse(deletionTimestamp) - (hangs ? 0 : Math.max(0, grace - stopSeconds) * 1000);
+  }
+
+  #created({ name }: Workload): number {
+    return this.#creations.get(name) ?? 0;
+  }
+
+  #scale(workload: Workload, now: number): void {
+    const { madeBy, startsOnce, everySeconds } = workload;
+    if (madeBy !== undefined && this.available(this.named(madeBy)) === 0) return;
+    if (startsOnce && this.#created(workload) > 0) return;
+    if (everySeconds !== undefined && now % (everySeconds * 1000) !== 0) return;
+    const nodes = this.#nodesFor(workload);
+    if (nodes === undefined) this.#keepReplicas(workload, now);
+    for (const node of nodes ?? []) {
+      const isThere = this.podsOf(workload).some(({ spec }) => spec.nodeName === node);
+      if (!isThere) this.#create(`${workload.name}-${++this.#made}`, workload, now, node);
+    }
+  }
+
+  /** The nodes that should each have one pod. Undefined: the workload has replicas. */
+  #nodesFor({ kind, onOpenNodes, beside, tolerates }: Workload): string[] | undefined {
+    if (beside !== undefined) return this.podsOf(this.named(beside)).flatMap(({ spec }) => spec.nodeName ?? []);
+    if (kind !== 'DaemonSet' && !onOpenNodes) return undefined;
+    return this.#nodes()
+      .filter((node) => (tolerates || !taintsOf(node).includes(NOT_READY)) && !(onOpenNodes && isCordoned(node)))
+      .map(({ metadata }) => metadata.name)
+      .filter((name) => this.#cluster.machines.isRunning(name));
+  }
+
+  /** A ReplicaSet gives up unbound pods first. */
+  #keepReplicas(workload: Workload, now: number): void {
     const { content } = this.#cluster;
-    const pods = this.#podsOf(workload);
+    const pods = this.podsOf(workload);
     const staying = pods
       .filter((pod) => !isBeingDeleted(pod))
       .sort((a, b) => Number(!a.spec.nodeName) - Number(!b.spec.nodeName));
-    const names = Array.from({ length: workload.replicas - this.completions(workload) }, (_, at) =>
-      workload.kind === 'StatefulSet'
+    const done = workload.everySeconds === undefined ? this.completions(workload) : 0;
+    const names = Array.from({ length: workload.replicas - done }, (_, at) =>
+      reusesNames(workload)
         ? `${workload.name}-${at}`
         : (staying[at]?.metadata.name ?? `${workload.name}-${++this.#made}`),
     );
-    for (const name of names) if (!pods.some(({ metadata }) => metadata.name === name)) this.#create(name, workload);
+    for (const name of names.filter((one) => !pods.some(({ metadata }) => metadata.name === one)))
+      this.#create(name, workload, now, workload.firstNodes?.[this.#created(workload)]);
     for (const { metadata, spec } of staying.filter((pod) => !names.includes(pod.metadata.name))) {
-      if (spec.nodeName === undefined) content.remove('pods', metadata.name, NAMESPACE);
-      else content.markDeleted('pods', metadata.name, undefined, NAMESPACE);
+      if (spec.nodeName === undefined) content.remove('pods', metadata.name, metadata.namespace);
+      else content.markDeleted('pods', metadata.name, undefined, metadata.namespace);
     }
   }
 
-  #create(podName: string, workload: Workload): void {
-    const { name, kind = 'ReplicaSet', graceSeconds = 30, requests, nodeSelector, priority, labels } = workload;
-    const owner = { apiVersion: kind === 'Job' ? 'batch/v1' : 'apps/v1', kind, name, uid: `uid-of-${name}` };
-    const volume = { name: 'data', persistentVolumeClaim: { claimName: `data-${podName}` } };
-    const isInjected = [...this.#workloads.values()].some((one) => one.isInjector && this.available(one) > 0);
-    const allLabels = { ...labels, app: name, ...(isInjected && { injected: 'yes' }) };
-    this.#cluster.content.add('pods', {
-      ...podInput({ name: podName, phase: 'Pending', labels: allLabels, owner }),
-      spec: {
-        containers: [{ name: 'main', image: 'example.com/main', resources: requests && { requests } }],
-        nodeSelector,
-        priority,
-        restartPolicy: kind === 'Job' || kind === 'Workflow' ? 'Never' : 'Always',
-        volumes: kind === 'StatefulSet' ? [volume] : undefined,
-        terminationGracePeriodSeconds: graceSeconds,
-      },
-    });
+  #create(name: string, workload: Workload, now: number, node: string | undefined): void {
+    const { since = now, until = now } = this.#pauses.get(workload.name) ?? {};
+    if (now < until) return;
+    const admitted = this.webhooks.admit(podOf(workload, name, node));
+    if (admitted === undefined) {
+      this.#pauses.set(workload.name, { since, until: now + Math.min(now - since, LONGEST_PAUSE_MS) });
+      return;
+    }
+    this.#pauses.delete(workload.name);
+    this.#creations.set(workload.name, this.#created(workload) + 1);
+    const pod = this.#cluster.content.add('pods', admitted);
+    if (node !== undefined) this.#volumes.provision(pod, workload);
+  }
+
+  #network(): Workload | undefined {
+    return [...this.#workloads.values()].find(({ isNetwork }) => isNetwork);
+  }
+
+  /** A node loses its first taint once its network pod is ready, unless a webhook refuses that change. */
+  #connectNodes(): void {
+    const network = this.#network();
+    if (network === undefined || this.webhooks.refuserOfNodes() !== undefined) return;
+    for (const { spec } of this.podsOf(network).filter(isReady)) this.#connected.add(spec.nodeName);
+  }
+
+  #nodes(): readonly KubeObject[] {
+    const nodes = this.#cluster.store.list('nodes');
+    if (this.#network() === undefined) return nodes;
+    return nodes.map((node) =>
+      this.#connected.has(node.metadata.name) ? node : { ...node, spec: { ...node.spec, taints: [NOT_READY] } },
+    );
   }
 
   /** The time of the condition stays that of the first failure, however its message changes. */
-  #schedule(pod: KubeObject, { volumeZone }: Workload, now: number): void {
+  #schedule(pod: KubeObject, workload: Workload, now: number): void {
     const { store, content } = this.#cluster;
-    const { name } = pod.metadata;
-    const choice = schedule(pod, store.list('nodes'), store.list('pods'), this.#volumeZones.get(name) ?? volumeZone);
+    const { name, namespace } = pod.metadata;
+    const choice = schedule(pod, this.#nodes(), store.list('pods'), this.#volumes.affinityOf(pod, workload));
     if ('node' in choice) {
-      const { name: nodeName, labels } = choice.node.metadata;
+      const nodeName = choice.node.metadata.name;
       for (const { metadata } of choice.victims) content.remove('pods', metadata.name, metadata.namespace);
-      if (pod.spec.volumes) this.#volumeZones.set(name, labels?.[ZONE_LABEL]);
-      const bound = content.change('pods', name, (one) => ({ ...one, spec: { ...one.spec, nodeName } }), NAMESPACE);
+      const bound = content.change('pods', name, (one) => ({ ...one, spec: { ...one.spec, nodeName } }), namespace);
       store.updateStatus('pods', { ...bound, status: { phase: 'Pending' } });
+      this.#volumes.provision(bound, workload);
       return;
     }
     const { lastTransitionTime = kubeTime(now as EpochMs), message } = pod.status.conditions?.[0] ?? {};
     if (message === choice.message) return;
     const condition = { type: 'PodScheduled', status: 'False', reason: 'Unschedulable', lastTransitionTime, ...choice };
     store.updateStatus('pods', { ...pod, status: { phase: 'Pending', conditions: [condition] } });
-  }
-
-  #attachVolumes(): void {
-    const { store } = this.#cluster;
-    const pods = store.list('pods').filter(({ metadata }) => this.#volumeZones.has(metadata.name));
-    for (const node of store.list('nodes')) {
-      const volumesAttached = pods
-        .filter(({ spec }) => spec.nodeName === node.metadata.name)
-        .map(({ metadata }) => ({ name: `kubernetes.io/csi/ebs.csi.aws.com^vol-${metadata.name}`, devicePath: '' }));
-      if (JSON.stringify(volumesAttached) === JSON.stringify(node.status.volumesAttached ?? [])) continue;
-      store.updateStatus('nodes', { ...node, status: { ...node.status, volumesAttached } });
-    }
   }
 }

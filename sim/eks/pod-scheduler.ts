@@ -1,7 +1,13 @@
 import type { KubeObject } from '../kubernetes/kube-object.ts';
-import { isCordoned, isReady, taintsOf, ZONE_LABEL } from './cluster-objects.ts';
+import { isBeingDeleted, isCordoned, isReady, taintsOf } from './cluster-objects.ts';
 
-/** The choice of kube-scheduler for an ordinary pod without tolerations, and its words if there is none. */
+/** The choice of kube-scheduler for a pod as `podOf` writes it, and its words if there is none. */
+
+/** The labels that a node needs to reach a volume. */
+export type VolumeAffinity = Readonly<Record<string, string>>;
+
+/** The filters that do not depend on the room of a node. */
+type Filter = (node: KubeObject) => string | undefined;
 
 const UNITS: Readonly<Record<string, number>> = {
   m: 1,
@@ -31,25 +37,57 @@ function objectionTo(
   node: KubeObject,
   pod: KubeObject,
   residents: readonly KubeObject[],
-  zone?: string,
+  filter: Filter,
 ): string | undefined {
-  const { labels = {} } = node.metadata;
   const { allocatable } = node.status;
-  if (isCordoned(node)) return 'node(s) were unschedulable';
-  if (!isReady(node) || taintsOf(node).some(({ effect }) => effect !== 'PreferNoSchedule')) {
-    return 'node(s) had untolerated taint(s)';
-  }
-  if (Object.entries(pod.spec.nodeSelector ?? {}).some(([label, value]) => labels[label] !== value)) {
-    return "node(s) didn't match Pod's node affinity/selector";
-  }
+  const tainted = objectionByTaints(node, pod);
+  if (tainted !== undefined) return tainted;
+  if (!hasLabels(node, pod.spec.nodeSelector)) return "node(s) didn't match Pod's node affinity/selector";
   if (residents.length >= Number(allocatable.pods)) return 'Too many pods';
   const lacking = Object.keys(pod.spec.containers[0].resources?.requests ?? {}).find(
     (resource) => requested([pod, ...residents], resource) > thousandthsOf(allocatable[resource]),
   );
   if (lacking !== undefined) return `Insufficient ${lacking}`;
-  return zone === undefined || labels[ZONE_LABEL] === zone
-    ? undefined
-    : "node(s) didn't match PersistentVolume's node affinity";
+  const collides = residents.some((one) => avoids(pod, one) || avoids(one, pod));
+  return filter(node) ?? (collides ? "node(s) didn't match pod anti-affinity rules" : undefined);
+}
+
+function objectionByTaints(node: KubeObject, { spec }: KubeObject): string | undefined {
+  const tolerations: readonly { readonly key?: string; readonly effect?: string }[] = spec.tolerations ?? [];
+  const tolerates = (effect = 'NoSchedule'): boolean =>
+    effect === 'PreferNoSchedule' || tolerations.some((one) => !one.key && (one.effect ?? effect) === effect);
+  if (isCordoned(node) && !tolerates()) return 'node(s) were unschedulable';
+  const isTolerated = (isReady(node) || tolerates()) && taintsOf(node).every(({ effect }) => tolerates(effect));
+  return isTolerated ? undefined : 'node(s) had untolerated taint(s)';
+}
+
+function hasLabels({ metadata }: KubeObject, labels: Readonly<Record<string, string>> = {}): boolean {
+  return Object.entries(labels).every(([label, value]) => metadata.labels?.[label] === value);
+}
+
+function avoids({ spec }: KubeObject, other: KubeObject): boolean {
+  const term = spec.affinity?.podAntiAffinity?.requiredDuringSchedulingIgnoredDuringExecution[0];
+  return term !== undefined && hasLabels(other, term.labelSelector.matchLabels);
+}
+
+/** Cordoned nodes count as places for a replica, unless the spread has `nodeTaintsPolicy: Honor`. */
+function spreadTest(
+  pod: KubeObject,
+  nodes: readonly KubeObject[],
+  pods: readonly KubeObject[],
+): (node: KubeObject) => boolean {
+  const [spread] = pod.spec.topologySpreadConstraints ?? [];
+  if (spread === undefined) return () => true;
+  const counted = nodes
+    .filter((node) => hasLabels(node, pod.spec.nodeSelector))
+    .filter((node) => spread.nodeTaintsPolicy !== 'Honor' || objectionByTaints(node, pod) === undefined);
+  const domainOf = ({ metadata }: KubeObject): string | undefined => metadata.labels?.[spread.topologyKey];
+  const domains = new Map(counted.map((node) => [node.metadata.name, domainOf(node)]));
+  const replicas = pods.filter((one) => hasLabels(one, spread.labelSelector.matchLabels) && !isBeingDeleted(one));
+  const countBeside = (node: KubeObject): number =>
+    replicas.filter(({ spec }) => domains.get(spec.nodeName) === domainOf(node)).length;
+  const fewest = Math.min(...counted.map(countBeside));
+  return (node) => countBeside(node) - fewest < spread.maxSkew;
 }
 
 function priorityOf({ spec }: KubeObject): number {
@@ -63,31 +101,36 @@ interface Choice {
 }
 
 /** Takes all pods of a lower priority off the node, and puts back as many as still fit, the highest first. */
-function preemptionOn(node: KubeObject, pod: KubeObject, residents: readonly KubeObject[], zone?: string): Choice[] {
+function preemptionOn(node: KubeObject, pod: KubeObject, residents: readonly KubeObject[], filter: Filter): Choice[] {
   const lower = residents.filter((one) => priorityOf(one) < priorityOf(pod));
   const staying = residents.filter((one) => !lower.includes(one));
-  if (lower.length === 0 || objectionTo(node, pod, staying, zone) !== undefined) return [];
+  if (lower.length === 0 || objectionTo(node, pod, staying, filter) !== undefined) return [];
   const victims: KubeObject[] = [];
   for (const one of lower.sort((a, b) => priorityOf(b) - priorityOf(a))) {
-    (objectionTo(node, pod, [...staying, one], zone) === undefined ? staying : victims).push(one);
+    (objectionTo(node, pod, [...staying, one], filter) === undefined ? staying : victims).push(one);
   }
   return [{ node, victims }];
 }
 
 /**
  * The emptiest node that can run the pod, else the one with the least important victims, else the message of its
- * condition PodScheduled. `zone` is that of its volume.
+ * condition PodScheduled.
  */
 export function schedule(
   pod: KubeObject,
   nodes: readonly KubeObject[],
   pods: readonly KubeObject[],
-  zone: string | undefined,
+  volume: VolumeAffinity | undefined,
 ): Choice | { readonly message: string } {
   if (nodes.length === 0) return { message: 'no nodes available to schedule pods' };
+  const keepsSpread = spreadTest(pod, nodes, pods);
+  const filter: Filter = (node) => {
+    if (!hasLabels(node, volume)) return "node(s) didn't match PersistentVolume's node affinity";
+    return keepsSpread(node) ? undefined : "node(s) didn't match pod topology spread constraints";
+  };
   const judged = nodes.map((node) => {
     const residents = pods.filter((one) => one.spec.nodeName === node.metadata.name && !hasFinished(one));
-    return { node, residents, objection: objectionTo(node, pod, residents, zone) };
+    return { node, residents, objection: objectionTo(node, pod, residents, filter) };
   });
   const [best] = judged
     .filter(({ objection }) => objection === undefined)
@@ -98,7 +141,7 @@ export function schedule(
   if (best !== undefined) return { node: best.node, victims: [] };
   const highest = ({ victims }: Choice): number => Math.max(...victims.map(priorityOf));
   const [preemption] = judged
-    .flatMap(({ node, residents }) => preemptionOn(node, pod, residents, zone))
+    .flatMap(({ node, residents }) => preemptionOn(node, pod, residents, filter))
     .sort((a, b) => highest(a) - highest(b) || a.victims.length - b.victims.length);
   if (preemption !== undefined) return preemption;
   const objections = judged.map(({ objection }) => objection);

@@ -108,7 +108,7 @@ export class HttpWorld {
   readonly scaler = new LocalScaler({ name: 'game', region: 'eu-central-1' }, () => this.now);
   outside!: SimulatedEks;
 
-  static async start(nodes: number, servers: number): Promise<HttpWorld> {
+  static async start(nodes: number, servers: number, groups: readonly string[] = ['games']): Promise<HttpWorld> {
     const world = new HttpWorld();
     world.outside = await startSimulatedEks({
       clock: () => world.now,
@@ -118,7 +118,7 @@ export class HttpWorld {
         {
           name: 'game',
           access: { secretOf: () => CREDENTIALS.secretAccessKey },
-          nodegroups: [{ name: 'games', max: 9, desired: nodes, newInstancesProtected: true }],
+          nodegroups: groups.map((name) => ({ name, max: 9, desired: nodes, newInstancesProtected: true })),
           fleets: [{ name: FLEET, replicas: servers }],
         },
       ],

@@ -3,6 +3,7 @@ import { manifestText } from '../../lib/installation/manifests.ts';
 import type { StatusJson } from '../../lib/node-scaler/report/status-json.ts';
 import type { Workload } from '../../sim/eks/deployments.ts';
 import { Karpenter, type PoolSettings } from '../../sim/eks/karpenter.ts';
+import type { SimulatedCluster } from '../../sim/eks/simulated-cluster.ts';
 import type { KubeObject, ObjectInput } from '../../sim/kubernetes/kube-object.ts';
 import { WorkloadBed } from './scaler-workloads.ts';
 
@@ -17,6 +18,15 @@ export const CONTROLLER: Workload = {
   labels: { 'app.kubernetes.io/name': 'karpenter' },
   nodeSelector: IN_GROUP,
 };
+
+/** Adds the NodePool `apps`, and Berth's permissions for it. */
+export function installKarpenter(cluster: SimulatedCluster, pool: Partial<PoolSettings> = {}): Karpenter {
+  const karpenter = new Karpenter(cluster, [{ name: 'apps', ...pool }]);
+  for (const object of objectsIn(manifestText('examples/rbac-karpenter')) as ObjectInput[]) {
+    cluster.content.add(`${object.kind.toLowerCase()}s`, object);
+  }
+  return karpenter;
+}
 
 /** The node group `a`, which runs Karpenter's controller, and the NodePool `apps`. Each has an object of its name. */
 export class KarpenterBed {
@@ -39,11 +49,8 @@ export class KarpenterBed {
 
   private constructor(base: WorkloadBed, pool: Partial<PoolSettings>) {
     this.base = base;
-    this.karpenter = new Karpenter(this.cluster, [{ name: 'apps', ...pool }]);
+    this.karpenter = installKarpenter(this.cluster, pool);
     base.controllers.push(this.karpenter);
-    for (const object of objectsIn(manifestText('examples/rbac-karpenter')) as ObjectInput[]) {
-      this.cluster.content.add(`${object.kind.toLowerCase()}s`, object);
-    }
   }
 
   get cluster() {

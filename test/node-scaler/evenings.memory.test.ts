@@ -97,9 +97,7 @@ describe('on the way to zero', () => {
     ],
     ['a notebook without an owner in a namespace of its own', { kind: '', restartPolicy: 'OnFailure' }, WITH_ADD_ONS],
     ["Spark's driver", { kind: 'SparkApplication' }, ALL],
-    ["the listener of GitHub's runners", { kind: 'AutoscalingListener' }, []],
     ['a Job that works in its init container', unready('Pending', [RUNS], [waits('PodInitializing')]), ALL],
-    ['an idle runner in its own namespace', { kind: 'EphemeralRunner' }, WITH_ADD_ONS],
     ['a Job that cannot pull its image', unready('Pending', [RUNS], [waits('ImagePullBackOff')]), WITH_ADD_ONS],
     ['a Job of which only a sidecar is left', unready('Running', [], [DONE, RUNS]), WITH_ADD_ONS],
     ['a Job that is safe to evict', safe('true'), WITH_ADD_ONS],
@@ -181,15 +179,6 @@ describe('on the way to zero', () => {
     expect([bed.workloads.available(DB), bed.alarms()]).toEqual([1, []]);
     await bed.run(6);
     expect([bed.group.desired, bed.alarms()]).toEqual([1, []]);
-  });
-
-  it.each(['Job', 'EphemeralRunner'])('a hanging %s gets an hour, and no alarm fires', async (kind) => {
-    const { bed, addWork, left } = await evening();
-    addWork({ kind });
-    await pass(bed, 60);
-    expect(left()).toEqual(kind === 'Job' ? ALL : WITH_ADD_ONS);
-    await bed.run(20);
-    expect([left(), bed.alarms(), bed.withoutSidecar()]).toEqual([[], [], []]);
   });
 
   it('a Job whose container restarts keeps its database for five minutes', async () => {

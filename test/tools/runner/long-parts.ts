@@ -7,6 +7,7 @@ const PATHS: Readonly<Record<string, RegExp>> = {
   'agent-groups': /^(lib|test)\/agent-groups\//,
   cases: /^test\/cases\//,
   engine: /^test\/(engine|upgrade)\//,
+  nights: /^test\/nights\//,
   'node-scaler': /scaler|\/cron\//,
   'task-reaper': /task-reaper|task-reporter|slot-histories/,
   'plan-applier': /plan-applier|^test\/faults\//,

@@ -1,0 +1,152 @@
+import { objectFor, poolObjectFor } from '../../infra/constructs/nodegroups/object.ts';
+import type { ObjectOutcome } from '../../lib/node-scaler/report/accept.ts';
+import type { EpochMs } from '../../lib/time.ts';
+import { ClusterAutoscaler } from '../../sim/eks/cluster-autoscaler.ts';
+import { Deployments } from '../../sim/eks/deployments.ts';
+import type { Karpenter } from '../../sim/eks/karpenter.ts';
+import type { SimulatedEksCluster } from '../../sim/eks/simulated-eks.ts';
+import type { Workload } from '../../sim/eks/workload.ts';
+import type { ObjectInput } from '../../sim/kubernetes/kube-object.ts';
+import { CREDENTIALS, HttpWorld } from '../beds/scaler-http.ts';
+import { installKarpenter } from '../beds/scaler-karpenter.ts';
+import { ZONES } from '../beds/scaler-workloads.ts';
+import { berthCommand } from '../support/command.ts';
+import { NO_ACCOUNT } from '../support/no-account.ts';
+import { type App, EKS_ADD_ONS, HOURS, type Night, README_GROUP } from './night.ts';
+
+/** A Monday. All minutes count from here. */
+const CLOSES = Date.parse('2026-01-19T19:00:00+01:00');
+const INSTALLED = -700;
+
+/** The cluster of a night on simulated EKS, with the defaults of the CDK's calls. */
+export class NightBed {
+  readonly world: HttpWorld;
+  readonly cluster: SimulatedEksCluster;
+  readonly workloads: Deployments;
+  readonly apps: readonly App[];
+  readonly groups: NonNullable<Night['groups']>;
+  readonly autoscaler: ClusterAutoscaler | undefined;
+  readonly #karpenter: Karpenter | undefined;
+  #allowNodeWrites: (() => void) | undefined;
+
+  /** Returns at 18:59, with everything running. */
+  static async start(night: Night): Promise<NightBed> {
+    const bed = new NightBed(await HttpWorld.start(0, 0, []), night);
+    const startOf = ({ work, injectedBy }: App): number => (work ? -work[0] - 1 : INSTALLED + (injectedBy ? 15 : 0));
+    for (const start of [...new Set(bed.apps.map(startOf))].sort((a, b) => a - b)) {
+      bed.advanceTo(start);
+      for (const app of bed.apps.filter((one) => startOf(one) === start)) bed.workloads.apply(bed.#workloadOf(app));
+      while (bed.minute < start + (start === INSTALLED ? 14 : 4)) bed.advanceTo(bed.minute + 0.5);
+    }
+    bed.advanceTo(-1);
+    return bed;
+  }
+
+  private constructor(world: HttpWorld, { apps, groups = { workers: README_GROUP }, hasNodePool }: Night) {
+    this.world = world;
+    this.groups = groups;
+    this.cluster = world.outside.cluster();
+    this.apps = [...new Map([...EKS_ADD_ONS, ...apps].map((app) => [app.name, app])).values()];
+    this.workloads = new Deployments(this.cluster, []);
+    for (const [name, { nodes, min = 0, ...props }] of Object.entries(groups)) {
+      this.cluster.addNodegroup({ name, min, max: 40, desired: nodes, zones: ZONES });
+      this.#install(objectFor(name, name, props));
+    }
+    if (Object.values(groups).some((one) => one.clusterAutoscaler))
+      this.autoscaler = new ClusterAutoscaler(world.outside);
+    if (hasNodePool) {
+      this.#karpenter = installKarpenter(this.cluster);
+      this.#install(poolObjectFor('apps', { schedules: [HOURS], ignoreBudgetsAtZero: true }));
+    }
+  }
+
+  #install(object: ReturnType<typeof objectFor>): void {
+    if ('problems' in object) throw new Error(JSON.stringify(object.problems));
+    this.cluster.content.add('gameservernodes', object.manifest as ObjectInput);
+  }
+
+  #workloadOf({ on = [], cpu, work, ...app }: App): Workload {
+    const machines = this.cluster.machines.list();
+    return {
+      replicas: on.length || 1,
+      firstNodes: on.flatMap((at) => machines[at]?.node ?? []),
+      stopSeconds: 30,
+      ...(cpu !== undefined && { requests: { cpu: `${cpu}m` } }),
+      ...(work && { restartPolicy: 'Never', startsOnce: true, runSeconds: (work[0] + work[1]) * 60 }),
+      ...app,
+    };
+  }
+
+  get minute(): number {
+    return (this.world.now - CLOSES) / 60_000;
+  }
+
+  /** The number of machines that are not being terminated. */
+  machines(): number {
+    const ofGroups = this.cluster.machines.list().filter(({ ending }) => ending === undefined);
+    return ofGroups.length + (this.#karpenter?.machines.size ?? 0);
+  }
+
+  /** Sets the clock, and moves the pods one step. The autoscalers take theirs at whole minutes. */
+  advanceTo(minute: number): void {
+    const { world, workloads } = this;
+    world.now = (CLOSES + minute * 60_000) as EpochMs;
+    world.outside.settle();
+    for (const { name, load } of this.apps) {
+      if (load?.[minute] !== undefined) workloads.apply({ ...workloads.named(name), replicas: load[minute] });
+    }
+    if (Number.isInteger(minute)) {
+      this.#karpenter?.advance();
+      // Before the first tick, nothing keeps the floor of a shared group.
+      if (minute >= 0) this.autoscaler?.advance();
+    }
+    workloads.advance(world.now);
+  }
+
+  async tick(): Promise<readonly ObjectOutcome[]> {
+    this.#followWebhookForNodes();
+    const outcome = await this.world.scaler.run().done;
+    if (outcome.kind !== 'done') throw new Error(`the tick of minute ${this.minute} was ${outcome.kind}`);
+    return outcome.objects;
+  }
+
+  #followWebhookForNodes(): void {
+    this.#allowNodeWrites?.();
+    const name = this.workloads.webhooks.refuserOfNodes();
+    const fault = { kind: 'reject', code: 'InternalError', message: `failed calling webhook "${name}"` } as const;
+    const rule = { operation: 'patch nodes', times: Number.POSITIVE_INFINITY, fault };
+    this.#allowNodeWrites = name === undefined ? undefined : this.world.outside.faults.add(rule);
+  }
+
+  /** What `berth scaler check` prints now for somebody who may read everything. */
+  async check(...flags: readonly string[]): Promise<string> {
+    const { store, content } = this.cluster;
+    const { eks, autoScaling } = this.world.outside.endpoints;
+    const roles = store.list('clusterroles');
+    const grant = (more: readonly object[]): void => {
+      for (const { metadata, rules } of roles)
+        content.change('clusterroles', metadata.name, (one) => ({ ...one, rules: [...(rules as object[]), ...more] }));
+    };
+    const env = {
+      ...NO_ACCOUNT,
+      AWS_ACCESS_KEY_ID: CREDENTIALS.accessKeyId,
+      AWS_SECRET_ACCESS_KEY: CREDENTIALS.secretAccessKey,
+      AWS_ENDPOINT_URL_EKS: eks,
+      AWS_ENDPOINT_URL_AUTO_SCALING: autoScaling,
+    };
+    // The command and the SDK read the clock and the environment of the process.
+    const system = { now: Date.now, env: process.env };
+    Date.now = () => this.world.now;
+    process.env = { ...process.env, ...env };
+    grant([{ apiGroups: ['*'], resources: ['*'], verbs: ['get', 'list'] }]);
+    try {
+      const { out, err } = await berthCommand(env, ['scaler', 'check', '--cluster', 'eu-central-1/game', ...flags]);
+      if (!out.includes('would')) throw new Error(`the check did not run: ${out}${err}`);
+      return out;
+    } finally {
+      Date.now = system.now;
+      process.env = system.env;
+      grant([]);
+    }
+  }
+}

@@ -1,0 +1,90 @@
+import type { BerthNodegroupProps } from '../../infra/constructs/nodegroups/props.ts';
+import type { Workload } from '../../sim/eks/workload.ts';
+
+/** A cluster, from the close of its schedule at 19:00 until the next morning. */
+export interface Night {
+  readonly name: string;
+  /** Where its facts come from. */
+  readonly source: string;
+  /** What no source says. */
+  readonly assumed?: string;
+  /** Default: one group with the README's schedule. */
+  readonly groups?: Readonly<Record<string, Group>>;
+  /** True if Karpenter has the NodePool `apps`, with the same hours. */
+  readonly hasNodePool?: boolean;
+  /** They run beside the add-ons of EKS, and replace one of the same name. */
+  readonly apps: readonly App[];
+}
+
+/** A managed node group in three zones. Each node has 3,920 thousandths of a core. */
+export interface Group extends BerthNodegroupProps {
+  /** Its size by day. */
+  readonly nodes: number;
+  readonly min?: number;
+}
+
+export interface App extends Omit<Workload, 'replicas'> {
+  /** Default: one for each of `on`, or one. */
+  readonly replicas?: number;
+  /** The numbers of its nodes by day. In the first group, node 0 is in zone a, 1 in b, 2 in c, and 3 in a. */
+  readonly on?: readonly number[];
+  /** Thousandths of a core. */
+  readonly cpu?: number;
+  /** Work that must not be cut short, with the minutes for which it runs before and after 19:00. */
+  readonly work?: readonly [before: number, after: number];
+  /** The application that this work needs. */
+  readonly uses?: string;
+  /** The application whose webhook has to give it a sidecar. */
+  readonly injectedBy?: string;
+  /** Its replicas from these minutes after 19:00 on. */
+  readonly load?: Readonly<Record<number, number>>;
+}
+
+export const CRITICAL = 2_000_000_000;
+export const NODE_CRITICAL = 2_000_001_000;
+export const SAFE_TO_EVICT = { 'cluster-autoscaler.kubernetes.io/safe-to-evict': 'true' };
+export const MARKED = { 'cluster-autoscaler.kubernetes.io/safe-to-evict': 'false' };
+
+export const HOURS = {
+  name: 'day',
+  days: 'Mon-Fri',
+  from: '08:00',
+  to: '19:00',
+  timezone: 'Europe/Berlin',
+  leadSeconds: 600,
+};
+
+/** A group with `day` nodes from 08:00 to 19:00, and `night` otherwise. */
+export function group(day: number, night: number, more: Partial<Group> = {}): Group {
+  const schedules = [{ ...HOURS, replicas: day }];
+  return { nodes: day, replicas: night, schedules, ignoreBudgetsAtZero: night === 0, ...more };
+}
+
+export const README_GROUP = group(3, 0, { schedules: [{ ...HOURS, replicas: 3, maxReplicas: 10 }] });
+
+export function inGroup(name: string): Pick<App, 'nodeSelector'> {
+  return { nodeSelector: { 'eks.amazonaws.com/nodegroup': name } };
+}
+
+/** The numbers of the first `count` nodes. */
+export function each(count: number): number[] {
+  return [...Array(count).keys()];
+}
+
+export const COREDNS: App = {
+  name: 'coredns',
+  namespace: 'kube-system',
+  replicas: 2,
+  minAvailable: 1,
+  cpu: 100,
+  priority: CRITICAL,
+  labels: { 'k8s-app': 'kube-dns' },
+};
+
+const DAEMON = { namespace: 'kube-system', kind: 'DaemonSet', priority: NODE_CRITICAL, tolerates: 'all' } as const;
+
+export const EKS_ADD_ONS: readonly App[] = [
+  { ...DAEMON, name: 'aws-node', labels: { 'k8s-app': 'aws-node' }, isNetwork: true },
+  { ...DAEMON, name: 'kube-proxy' },
+  COREDNS,
+];

@@ -14,6 +14,7 @@ import { clock, count, type Measure } from './figure.ts';
 import { closing } from './scaler-closing.ts';
 import { type Crowd, crowd, poolsOf } from './scaler-crowd.ts';
 import { DRAINED, drain } from './scaler-drain.ts';
+import { manyGroups } from './scaler-groups.ts';
 
 /** Name of the node scaler in the engine and in its meter. */
 const SCALER = 'NodeScaler';
@@ -52,6 +53,8 @@ async function measured(assembly: string, onProgress: (step: string) => void): P
   figures.push(...(await withCrowd(DRAINED, assembly, drain)));
   onProgress('scaler: a closing cluster with many Jobs');
   figures.push(...(await closing()));
+  onProgress('scaler: a night of many groups');
+  figures.push(...(await manyGroups()));
   const idle: number[] = [];
   for (const pools of IDLE_POOLS) {
     onProgress(`scaler: an idle tick over ${pools} pools`);

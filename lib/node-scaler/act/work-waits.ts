@@ -4,7 +4,7 @@ import { workThatMayUse } from '../state/closing-work.ts';
 import type { ObservedPod } from '../state/observation.ts';
 import { fullName } from '../state/sessions.ts';
 import type { TickContext, Wait } from '../state/tick-context.ts';
-import { isCritical } from '../state/workloads.ts';
+import { isCritical, isNewcomer } from '../state/workloads.ts';
 import type { Drain } from './drain-state.ts';
 import { evict } from './evictions.ts';
 
@@ -12,11 +12,14 @@ import { evict } from './evictions.ts';
 
 /**
  * The node of Karpenter's controller stays open until the critical pods have moved to it. If they waited for the work too, new
- * work would start there meanwhile. A refusal is reported once the wait is over.
+ * work would start there meanwhile. One that has no room stays, because it could preempt the work or its database. A refusal is
+ * reported once the wait is over.
  */
 export async function moveCriticalPods(context: TickContext, drain: Drain): Promise<undefined> {
   if (findAwaitedWork(context, drain) === undefined) return;
-  const movable = drain.pods.filter((pod) => isCritical(pod) && !pod.deleting && context.workloads.hasNodeFor(pod));
+  const { cordonedAt = drain.since } = drain.planned;
+  const critical = drain.pods.filter((pod) => isCritical(pod) && !pod.deleting && !isNewcomer(pod, cordonedAt));
+  const movable = critical.filter((pod) => context.needs.reserveRoom(pod, drain.node));
   await evict(context, drain, movable);
 }
 
@@ -27,9 +30,12 @@ export function awaitWork(context: TickContext, drain: Drain): Wait | undefined 
   return { what, cause: 'job' };
 }
 
-/** A node waits for the work that was running at its cordon, for its own `drainJobsSeconds` at most. */
+/**
+ * A node waits for the work that was running at its cordon, for its own `drainJobsSeconds` at most. That is the work which may
+ * use its pods, or all work if one of them could move only by preempting another.
+ */
 function findAwaitedWork(
-  { spec, clock, closingWork }: TickContext,
+  { spec, clock, closingWork, workloads }: TickContext,
   { planned, node, pods, isToZero }: Drain,
 ): ObservedPod | undefined {
   const now = clock();
@@ -38,7 +44,9 @@ function findAwaitedWork(
   if (!isToZero && trouble !== undefined) return undefined;
   if (!node.ready || sinceCordonOf(node, 'evictingSince', now) !== undefined) return undefined;
   if (hasLasted(cordonedAt, spec.drainJobsSeconds ?? 0, now)) return undefined;
-  return workThatMayUse(pods, closingWork).find(
+  const { byNamespace } = closingWork;
+  const mayPreempt = byNamespace.size > 0 && pods.some((pod) => workloads.needsPreemption(pod));
+  return [...workThatMayUse(pods, closingWork), ...(mayPreempt ? byNamespace.values() : [])].find(
     ({ startedAt = now }) => !hasLasted(cordonedAt, SCALER.settleSeconds, startedAt),
   );
 }

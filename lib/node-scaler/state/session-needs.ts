@@ -55,15 +55,27 @@ export class SessionNeeds {
    * time. The pods of a node that is not ready, or whose end is announced, are lost anyway, and never stay.
    */
   release(pod: ObservedPod, from: ObservedNode): SessionHold | undefined {
+    if (this.#leaving.has(fullName(pod))) return undefined;
     const mover = moverOf(pod, from);
     const risk = from.ready && announcementOf(from) === undefined ? this.#riskOf(mover) : undefined;
     const room = risk === undefined ? 'free' : this.#roomFor(mover);
     if (room === 'none') return { why: `no remaining node has room for ${fullName(pod)}, ${risk}`, isBrief: false };
     if (room === 'contested')
       return { why: `${fullName(pod)} waits until the pods that left before it have been scheduled`, isBrief: true };
-    if (!this.#leaving.has(fullName(pod))) this.#room.expect(pod, 1);
-    this.#leaving.add(fullName(pod));
+    this.#countAsLeaving(pod);
     return undefined;
+  }
+
+  /** Counts a pod as leaving only if its successor will have to preempt nothing. False: it has no such room now. */
+  reserveRoom(pod: ObservedPod, from: ObservedNode): boolean {
+    const isFree = this.#roomFor(moverOf(pod, from)) === 'free';
+    if (isFree) this.#countAsLeaving(pod);
+    return isFree;
+  }
+
+  #countAsLeaving(pod: ObservedPod): void {
+    this.#room.expect(pod, 1);
+    this.#leaving.add(fullName(pod));
   }
 
   /** The same for the pod of a server, which its fleet replaces. */

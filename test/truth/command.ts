@@ -1,6 +1,6 @@
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { copyFileSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { GuardedProcess } from '../../local/guarded-process.ts';
 import { ROOT } from '../architecture/repository.ts';
 import type { Progress } from './part.ts';
@@ -45,6 +45,22 @@ export async function installedOnce(
   await install(folder);
   writeFileSync(done, wanted);
   return folder;
+}
+
+/** Installs the npm packages of `manifest` once, as the lock file beside it pins them. Returns their folder. */
+export function installedPackages(
+  manifest: string,
+  progress: Progress,
+  flags: readonly string[] = [],
+): Promise<string> {
+  const lock = manifest.replace(/\.json$/, '-lock.json');
+  return installedOnce(basename(manifest, '.json'), lock, async (cwd) => {
+    progress(`installing the packages of ${basename(manifest)}, once`);
+    copyFileSync(manifest, join(cwd, 'package.json'));
+    copyFileSync(lock, join(cwd, 'package-lock.json'));
+    const command = ['npm', 'ci', '--ignore-scripts', '--no-audit', '--no-fund', ...flags];
+    await runCommand({ command, cwd }, progress);
+  });
 }
 
 export function temporaryFolder(): string {

@@ -4,7 +4,7 @@
  * writes the results that there are into `PAGE`.
  */
 import { existsSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
-import { Stryker } from '@stryker-mutator/core';
+import { loadStryker } from './load-stryker.ts';
 import { type MutationReport, mutantsIn, reasonOf, scoreOf, tablesOf } from './report.ts';
 
 /** Results of earlier runs. Stryker tests a mutant again only if its code or its tests have changed. */
@@ -50,6 +50,7 @@ async function run(target: string): Promise<void> {
   const mutate = [files, ...ownTargets, '!**/*.test.ts'];
   process.env.MUTANTS_ROOT = process.cwd();
   const runner = ['lib/scheduler', 'lib/agent-groups'].includes(folder) ? BUNDLED : {};
+  const Stryker = await loadStryker();
   await new Stryker({ mutate, incrementalFile: resultsOf(folder), ...runner }).runMutationTest();
 
   const mutants = readMutants(folder).filter(({ file }) => file.startsWith(target));

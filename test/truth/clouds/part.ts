@@ -1,9 +1,6 @@
-import { copyFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { installedOnce, runCommand } from '../command.ts';
+import { installedPackages } from '../command.ts';
 import type { Part } from '../part.ts';
-
-const LOCK = join(import.meta.dirname, 'clients-lock.json');
 
 /** The simulated clouds and Berth's requests beside the clients that Google, Microsoft and AWS publish. */
 export const part: Part = {
@@ -11,12 +8,7 @@ export const part: Part = {
   beside: 'the clients of Google, Microsoft and AWS',
   needs: [{ name: 'npm', proof: ['npm', '--version'] }],
   async start(progress) {
-    const folder = await installedOnce('clouds', LOCK, async (cwd) => {
-      progress('installing the clients, once');
-      copyFileSync(join(import.meta.dirname, 'clients.json'), join(cwd, 'package.json'));
-      copyFileSync(LOCK, join(cwd, 'package-lock.json'));
-      await runCommand({ command: ['npm', 'ci', '--ignore-scripts', '--no-audit', '--no-fund'], cwd }, progress);
-    });
+    const folder = await installedPackages(join(import.meta.dirname, 'clients.json'), progress);
     // With a region to discover, Microsoft's client would ask a metadata server.
     const direct = {
       NO_PROXY: '127.0.0.1',

@@ -292,3 +292,11 @@ describe('a pool of aks', () => {
     expect(problems.map(({ path }) => path)).toEqual(['spec.config.nodepool']);
   });
 });
+
+it('an order on GKE has eight random digits in its names, even with the longest base name', async () => {
+  const bed = await closing(CloudBed.gke({ [`europe-west1-b/${'g'.repeat(58)}-grp`]: [] }));
+  bed.retarget(1);
+  await bed.ticks(7);
+  const names = bed.cloud.store.list('nodes').map(({ metadata }) => metadata.name);
+  expect(names).toEqual([expect.stringMatching(/^g+-[\da-f]{8}00$/)]);
+});

@@ -90,7 +90,8 @@ export class GkePool extends CloudPool<GkeReading> {
     const failures: CallError[] = [];
     for (const [zone, count] of this.#spread(open, by)) {
       const requestId = randomUUID();
-      const prefix = `${zone.baseInstanceName.slice(0, 56)}-${requestId.slice(0, 4)}`;
+      // With its number, a name has at most the 63 characters that Compute Engine allows.
+      const prefix = `${zone.baseInstanceName.slice(0, 52)}-${requestId.slice(0, 8)}`;
       const names = Array.from({ length: count }, (_, at) => prefix + at.toString(36).padStart(2, '0'));
       const order: CloudOperation = { kind: 'order', group: zone.path, since: this.of.clock(), prefix, count };
       const before = this.known;

@@ -51,15 +51,14 @@ function put(name: string, words: string): void {
 }
 
 beforeAll(async () => {
-  // The cluster starts at the real time, by which TLS checks its certificate.
+  // The first of the guide's holidays, a Friday.
+  clock.set(Date.parse('2027-12-24T10:00:00Z') as EpochMs);
   const cluster = {
     ...CLUSTER,
     access: { secretOf: (id: string) => (id === 'local' ? 'local' : undefined) },
     nodegroups: [],
   };
   eks = await startSimulatedEks({ clock: () => clock.now(), clusters: [cluster] });
-  // The first of the guide's holidays, a Friday.
-  clock.set(Date.parse('2027-12-24T10:00:00Z') as EpochMs);
   eks.cluster().addNodegroup({ name: 'workers', max: 10, desired: 0 });
   eks.cluster().addNodegroup({ name: 'awake', min: 1, max: 10, desired: 1 });
   admitClients(eks);

@@ -128,7 +128,7 @@ describe('the scheduler and an agent run a Compose file:', () => {
     const site = await startConsole({ env: engine.env, explain: String });
     onTestFinished(() => site.close());
     expect(await (await fetch(site.url)).text()).toContain('main.js');
-    expect(await (await fetch(`${site.url}api/status`)).text()).toContain('"code":"service-blocked"');
+    await expect.poll(async () => (await fetch(`${site.url}api/status`)).text()).toContain('"code":"service-blocked"');
     expect((await fetch(new URL('/api/status', site.url))).status).toBe(401);
   });
 

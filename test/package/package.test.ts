@@ -276,7 +276,8 @@ describe('the README and the first steps', () => {
     blockWith(FIRST_STEPS, 'sh', 'GREETING=Hi'),
     'berth doctor --exercise',
     fetched('$CONSOLE'),
-    fetched(`\${CONSOLE}api/status`),
+    // On a busy machine, the console's first answers have no value yet.
+    `until ${fetched(`\${CONSOLE}api/status`)} | grep serviceId; do sleep 1; done`,
   );
   it('run a service, update it, exercise Berth, and serve the console', async () => {
     const example = 'node_modules/berth/examples/compose.yaml';

@@ -27,6 +27,7 @@ import { reports } from './reports.ts';
 import { SCALE_ROWS, scale } from './scale/scale.ts';
 import { scaler } from './scaler.ts';
 import { services } from './services.ts';
+import { shrinking } from './shrinking.ts';
 import { snapshot } from './snapshot.ts';
 import { start } from './start.ts';
 import { status } from './status.ts';
@@ -66,11 +67,12 @@ const BENCHES: Readonly<Record<string, (engine: () => Promise<Bed>, onProgress: 
   migrate: async (_engine, onProgress) => migration(onProgress),
   scale: async (_engine, onProgress) => scale(rows, onProgress),
   week: async (_engine, onProgress) => week(onProgress),
+  shrinking: async (_engine, onProgress) => shrinking(onProgress),
   scaler: async (_engine, onProgress) => scaler(onProgress),
 };
 
 /** These take minutes, and `swarm` needs root and Docker. */
-const ONLY_BY_NAME = ['jobs', 'agent', 'console', 'swarm', 'migrate', 'scale', 'week'];
+const ONLY_BY_NAME = ['jobs', 'agent', 'console', 'swarm', 'migrate', 'scale', 'week', 'shrinking'];
 
 /** The steps of the reaper's experiment. */
 const drawn: ReaperPoint[] = [];

@@ -15,6 +15,7 @@ import { closing } from './scaler-closing.ts';
 import { type Crowd, crowd, poolsOf } from './scaler-crowd.ts';
 import { DRAINED, drain } from './scaler-drain.ts';
 import { manyGroups } from './scaler-groups.ts';
+import { packed } from './scaler-packed.ts';
 
 /** Name of the node scaler in the engine and in its meter. */
 const SCALER = 'NodeScaler';
@@ -55,6 +56,8 @@ async function measured(assembly: string, onProgress: (step: string) => void): P
   figures.push(...(await closing()));
   onProgress('scaler: a night of many groups');
   figures.push(...(await manyGroups()));
+  onProgress('scaler: a large group in which no node can go');
+  figures.push(...(await packed()));
   const idle: number[] = [];
   for (const pools of IDLE_POOLS) {
     onProgress(`scaler: an idle tick over ${pools} pools`);

@@ -12,6 +12,8 @@ const IN_CI = [
   ...['prod-beside-batch-job', 'prod-databases-and-runners', 'prod-one-busy-zone', 'prod-two-spreads'],
   ...['stage-runners-in-its-zone', 'stage-two-volumes', 'stage-pending-on-purpose', 'stage-placeholders'],
   ...['stage-slow-workers', 'stage-very-slow-workers', 'karpenter-job', 'autoscaler-job', 'autoscaler-minimum'],
+  ...['range-falling-load', 'range-rising-load', 'range-long-jobs', 'range-two-volumes', 'range-anti-affinity'],
+  ...['range-tolerant-add-on', 'range-slow-workers'],
   ...['work-long-job', 'work-build-with-service', 'work-busy-notebook', 'work-flink-batch'],
   ...['eks-alone', 'calico', 'load-balancer-controller', 's3-csi', 'linkerd', 'airflow', 'cloudnative-pg'],
   ...['github-runners', 'jupyterhub-marked', 'longhorn-1.11.0', 'rabbitmq-production'],

@@ -6,7 +6,8 @@ import type { Night } from './night.ts';
 import { kindsOfWarning } from './warnings.ts';
 
 /** The minutes of 07:50, when the morning's machines are ordered, and of 08:00. */
-const [WAKES, OPENS] = [770, 780];
+export const WAKES = 770;
+const OPENS = 780;
 /** Minimal monitoring fires its alarm after so many minutes. */
 const ALARM_MINUTES = 5;
 

@@ -2,6 +2,7 @@ import type { PoolStatus } from '../../lib/node-scaler/report/status.ts';
 
 const KINDS: Readonly<Record<string, RegExp>> = {
   'lost-data': /is deleted (when|with) this group/,
+  'stranded-pods': /will be evicted and find no node/,
   'no-wake': /keep the cluster from waking/,
   'sleeping-webhook': /To avoid that, run it on a group/,
   'marked-pods': /are marked against eviction/,

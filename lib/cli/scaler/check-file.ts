@@ -9,7 +9,7 @@ import type { Cli, CommandRun } from '../frame/context.ts';
 import { failureOf } from '../frame/failure.ts';
 import { EXIT, type ExitStatus } from '../frame/io.ts';
 import { countedNoun, table } from '../frame/table.ts';
-import { checksText, dryTick, type PoolCheck, withPermissionWarning } from './check.ts';
+import { checksText, dryTick, type PoolCheck, withDefinitionWarning, withPermissionWarning } from './check.ts';
 import { checkClosedPools } from './closed-pools.ts';
 import { type IgnoredObject, type ObjectFile, readObjectFile } from './file.ts';
 import { type WithKept, withKeptFields } from './kept-fields.ts';
@@ -65,8 +65,9 @@ export async function checkFileInCluster(run: CommandRun, options: CheckFileOpti
     existing = objects;
     if (reached.api) file = { ...file, objects: await withKeptFields(reached.api, file.objects, records.now) };
     const applied = withApplied(objects, file.objects, records.now);
+    const checked = await withPermissionWarning(await dryTick(applied, reached, records, run.connection), reached);
     return {
-      pools: await withPermissionWarning(await dryTick(applied, reached, records, run.connection), reached),
+      pools: await withDefinitionWarning(checked, file.objects, reached),
       ...(await checkClosedPools(reached.cluster, applied)),
       ...cordonsIn(nodes, applied, records.ledgers),
     };

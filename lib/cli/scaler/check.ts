@@ -5,7 +5,7 @@ import { withTargetChanges } from '../../client/answers/groups/target-changes.ts
 import type { Connection } from '../../client/connection.ts';
 import { cronTimes } from '../../cron/croner.ts';
 import type { KubernetesApi } from '../../kubernetes/api.ts';
-import { dryCluster, dryObjectPorts, dryRegistry } from '../../node-scaler/dry-run.ts';
+import { type AppliedObject, dryCluster, dryObjectPorts, dryRegistry } from '../../node-scaler/dry-run.ts';
 import type { ReachedCluster } from '../../node-scaler/reconcile-cluster.ts';
 import { withAnnouncements } from '../../node-scaler/reconcile-cluster.ts';
 import { reconcilePools } from '../../node-scaler/reconcile-pools.ts';
@@ -77,6 +77,31 @@ export async function withPermissionWarning(pools: PoolCheck[], { api }: Reached
     message === undefined ? [] : ({ kind: 'warning', message } as const),
   );
   return [{ ...first, notes: [...first.notes, ...warnings] }, ...others];
+}
+
+/** An older definition of GameServerNode drops `spec.maxReplicas`, and the group would then shrink to exactly `replicas`. */
+export async function withDefinitionWarning(
+  pools: PoolCheck[],
+  applied: readonly AppliedObject[],
+  { api }: Reached,
+): Promise<PoolCheck[]> {
+  const names = applied.filter(({ spec }) => Object.hasOwn(spec ?? {}, 'maxReplicas')).map(({ name }) => name);
+  const message = api && names.length > 0 ? await checkDefinition(api) : undefined;
+  if (message === undefined) return pools;
+  return pools.map((pool) =>
+    names.includes(pool.object) ? { ...pool, notes: [{ kind: 'warning', message }, ...pool.notes] } : pool,
+  );
+}
+
+async function checkDefinition(api: KubernetesApi): Promise<string | undefined> {
+  const { additionsOf, readInstalled } = await import('./installed.ts');
+  const installed = await answerTo(() => readInstalled(api, 'crd'));
+  if (!installed.ok) return `it was not checked whether the cluster knows spec.maxReplicas: ${installed.error.message}`;
+  const isDropped = installed.value.some(
+    ([wanted, found]) => found && additionsOf(wanted, found).includes('spec.maxReplicas'),
+  );
+  if (!isDropped) return undefined;
+  return "the cluster's definition of GameServerNode would drop spec.maxReplicas, so the group would shrink to exactly replicas. Upgrade the deployment, and apply the manifests first: berth scaler manifests | kubectl apply -f -";
 }
 
 async function checkNodePoolPermissions(api: KubernetesApi): Promise<string | undefined> {

@@ -2,7 +2,7 @@ import { type Command, Option } from 'commander';
 import { INSTALLED_MANIFESTS, KARPENTER_MANIFEST, manifestText } from '../../installation/manifests.ts';
 import { type Cli, type CommonOptions, commandOf } from '../frame/context.ts';
 
-const EXAMPLES = ['office-hours', 'nodepool', 'pool', 'rbac-hook-service'];
+const EXAMPLES = ['office-hours', 'production', 'nodepool', 'pool', 'rbac-hook-service'];
 
 /** `berth scaler manifests`. */
 export function manifestsCommand(cli: Cli): Command {

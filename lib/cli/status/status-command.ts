@@ -138,6 +138,7 @@ function groupsText(groups: readonly GroupSummary[], now: number): string {
     const { minimum, replicas } = keptAwake;
     return `${group}: the group's minimum size keeps ${countedNoun(minimum, 'node')} running when its timetable asks for ${replicas}; lower the minimum to let it sleep`;
   });
+  const kept = groups.flatMap(({ group, keptByPods }) => (keptByPods ? oneLine(`${group}: ${keptByPods}`, 3_000) : []));
   const head = ['node group', 'cluster', 'target', 'active', 'pending', 'draining', 'state', 'last tick'];
-  return [table(head, rows, ''), ...minimums, ...drains].join('\n');
+  return [table(head, rows, ''), ...minimums, ...kept, ...drains].join('\n');
 }

@@ -161,6 +161,8 @@ export interface GroupSummary {
   readonly paused?: true;
   /** Set if the group's minimum keeps it from shrinking as far as its timetable asks. That is not a problem. */
   readonly keptAwake?: KeptAwake;
+  /** Set while its pods keep it larger than its timetable asks. It says why, and is also one of the `notes`. */
+  readonly keptByPods?: string;
   /** Undefined until a tick has seen it. With the provider `karpenter`, a target is 0 for asleep or 1 for awake. */
   readonly size?: GroupSize;
   /** `base`, `demand`, or the schedule, override or buffer that sets the target. */

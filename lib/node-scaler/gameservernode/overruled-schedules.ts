@@ -13,7 +13,8 @@ export interface Overruled {
  * Finds the schedules that larger ones make useless. It compares weeks on the wall clock, so that the answer is the same
  * all year and costs no search for starts. Therefore it sees only larger schedules that are weekly and in the same zone.
  */
-export function overruledSchedules({ replicas: base, schedules }: Timetable): Overruled[] {
+export function overruledSchedules(spec: Timetable): Overruled[] {
+  const { replicas: base, schedules } = spec;
   const weeks = schedules.filter(({ suspend }) => !suspend).map(weekOf);
   return weeks.flatMap(({ schedule, open }): Overruled[] => {
     const larger = weeks.filter(
@@ -22,7 +23,9 @@ export function overruledSchedules({ replicas: base, schedules }: Timetable): Ov
     const alone = larger.reduce((left, other) => left & ~other.open, open);
     // Where no larger schedule is open, this one asks for what `replicas` asks for anyway.
     const repeatsBase =
-      schedule.replicas === base && !followsPods(schedule) && weeks.every((other) => other.schedule.replicas >= base);
+      schedule.replicas === base &&
+      ![spec, schedule].some(followsPods) &&
+      weeks.every((other) => other.schedule.replicas >= base);
     if (larger.length === 0 || (alone !== 0n && !repeatsBase)) return [];
     return [{ name: schedule.name, by: larger.map((other) => other.schedule.name) }];
   });

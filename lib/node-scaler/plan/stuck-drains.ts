@@ -7,6 +7,7 @@ import type { PoolState } from '../state/observation.ts';
 import { refusalsOf, refusedIn } from '../state/refusals.ts';
 import { uncordoned } from '../state/room.ts';
 import { sessionsOn } from '../state/sessions.ts';
+import { isInStep } from '../state/steps.ts';
 import { goingOf } from './drain.ts';
 import { unfinishedOn, victimsOf } from './node-order.ts';
 import { Relocation } from './relocation.ts';
@@ -32,7 +33,7 @@ function stuckNodes(state: PoolState, pool: GroupNodes): PoolNode[] {
   const [refusals, isRejected] = [refusalsOf(state), rejectedIn(state)];
   const isKept = ({ node, plainPods }: PoolNode): boolean => {
     const refusal = refusals.get(node.uid);
-    return plainPods !== undefined && refusal !== undefined && refusal.at === state.memory?.seen?.at;
+    return plainPods !== undefined && !isInStep(node) && refusal !== undefined && refusal.at === state.memory?.seen?.at;
   };
   const hasToGo = (one: PoolNode): boolean =>
     one.node.annotations[NODE_ANNOTATIONS.cordonedFor] !== undefined ||

@@ -17,6 +17,8 @@ interface Seen {
   /** Before the limits of the group apply. */
   readonly target: number;
   readonly machines: number;
+  /** So many machines are never late. */
+  readonly intended: number;
   readonly status: PoolStatus;
 }
 
@@ -27,7 +29,7 @@ interface Counted {
 }
 
 /** Adds the time since the last tick that has stored its memory, so a tick that dies or runs twice counts nothing twice. */
-export function countUsage(state: PoolState, { target, machines, status }: Seen, times: CronTimes): Counted {
+export function countUsage(state: PoolState, { target, machines, intended, status }: Seen, times: CronTimes): Counted {
   const { object, spec, memory, karpenter, now } = state;
   const before = memory?.usage;
   const last = before?.until ?? now;
@@ -39,7 +41,7 @@ export function countUsage(state: PoolState, { target, machines, status }: Seen,
   const passed = Math.floor(until / 1000) - Math.floor(last / 1000);
   const seconds = passed > USAGE.gapSeconds ? 0 : passed;
   const baseline = karpenter ? undefined : awakeSize(spec).replicas;
-  const isLate = machines > target && target < (baseline || 1);
+  const isLate = machines > Math.max(target, intended) && target < (baseline || 1);
   const late = day.late + (isLate ? seconds : 0);
   const totals = {
     group: object,

@@ -2,7 +2,8 @@ import { SCALER } from '../../settings/settings.ts';
 import { hasLasted, isAhead } from './annotations.ts';
 import type { PoolMemory } from './memory.ts';
 import type { GroupNodes, PoolNode } from './node-pool.ts';
-import type { PoolState } from './observation.ts';
+import type { ObservedPod, PoolState } from './observation.ts';
+import { identityOf } from './steps.ts';
 
 /** Remembers the nodes on which evictions were refused, so that others are chosen before them. */
 
@@ -24,12 +25,14 @@ export function refusedIn(state: PoolState): (one: PoolNode) => boolean {
 export function refusalsAfter(
   state: PoolState,
   pool: GroupNodes,
-  refusing: ReadonlySet<string>,
+  refusing: ReadonlyMap<string, ObservedPod | undefined>,
 ): PoolMemory['refusals'] {
   const before = refusalsOf(state);
-  const all = pool.nodes.flatMap(({ node: { name, uid }, ours }) =>
-    refusing.has(name) ? { uid, at: state.now, wasDrained: ours } : (before.get(uid) ?? []),
-  );
+  const all = pool.nodes.flatMap(({ node: { name, uid }, ours }) => {
+    if (!refusing.has(name)) return before.get(uid) ?? [];
+    const pod = refusing.get(name);
+    return { uid, at: state.now, wasDrained: ours, ...(pod && { workload: identityOf(pod) }) };
+  });
   all.sort((a, b) => Number(b.wasDrained) - Number(a.wasDrained) || b.at - a.at);
   return all.length > 0 ? all.slice(0, SCALER.refusalsRemembered) : undefined;
 }

@@ -5,7 +5,7 @@ import { blockWith } from '../../support/code-blocks.ts';
 
 export const ZONE = 'topology.kubernetes.io/zone';
 export const ZONES = ['eu-central-1a', 'eu-central-1b', 'eu-central-1c'] as const;
-export const VOLUME_ZONE = ZONES[2];
+const VOLUME_ZONE = ZONES[2];
 
 export function template(app: string, cpu: string, spec: object = {}): object {
   const containers = [{ name: app, image: app, resources: { requests: { cpu } } }];
@@ -25,6 +25,45 @@ export const NETWORK: object = workload('DaemonSet', 'kube-system/network', {
 
 const STORAGE = { accessModes: ['ReadWriteOnce'], storageClassName: '' };
 
+/** The source of a volume, and the label of the nodes that can use it. */
+interface Volume {
+  readonly source: object;
+  readonly label: readonly [key: string, value: string];
+}
+
+export const EBS: Volume = {
+  source: { csi: { driver: 'ebs.csi.aws.com', volumeHandle: 'vol-1' } },
+  label: [ZONE, VOLUME_ZONE],
+};
+
+export function localVolume(node: string): Volume {
+  return { source: { local: { path: '/mnt/data' } }, label: ['kubernetes.io/hostname', node] };
+}
+
+/** A StatefulSet of one pod, and its volume. */
+export function database(fullName: string, cpu: string, { source, label: [key, value] }: Volume): object[] {
+  const [namespace, name = ''] = fullName.split('/');
+  const nodeAffinity = {
+    required: { nodeSelectorTerms: [{ matchExpressions: [{ key, operator: 'In', values: [value] }] }] },
+  };
+  const claimRef = { namespace, name: `data-${name}-0` };
+  const claim = { metadata: { name: 'data' }, spec: { ...STORAGE, resources: { requests: { storage: '1Gi' } } } };
+  return [
+    {
+      apiVersion: 'v1',
+      kind: 'PersistentVolume',
+      metadata: { name },
+      spec: { ...STORAGE, ...source, capacity: { storage: '1Gi' }, nodeAffinity, claimRef },
+    },
+    workload('StatefulSet', fullName, {
+      replicas: 1,
+      serviceName: name,
+      template: template(name, cpu),
+      volumeClaimTemplates: [claim],
+    }),
+  ];
+}
+
 export const APPLICATIONS: readonly object[] = [
   workload('Deployment', 'default/web', { replicas: 2, template: template('web', '500m') }),
   workload('Deployment', 'default/api', { replicas: 5, template: template('api', '1') }),
@@ -35,27 +74,7 @@ export const APPLICATIONS: readonly object[] = [
     spec: { minAvailable: 4, selector: { matchLabels: { app: 'api' } } },
   },
   workload('Deployment', 'kube-system/policy', { replicas: 2, template: template('policy', '100m') }),
-  {
-    apiVersion: 'v1',
-    kind: 'PersistentVolume',
-    metadata: { name: 'data' },
-    spec: {
-      ...STORAGE,
-      capacity: { storage: '1Gi' },
-      csi: { driver: 'ebs.csi.aws.com', volumeHandle: 'vol-1' },
-      nodeAffinity: {
-        required: { nodeSelectorTerms: [{ matchExpressions: [{ key: ZONE, operator: 'In', values: [VOLUME_ZONE] }] }] },
-      },
-    },
-  },
-  workload('StatefulSet', 'default/db', {
-    replicas: 1,
-    serviceName: 'db',
-    template: template('db', '1100m'),
-    volumeClaimTemplates: [
-      { metadata: { name: 'data' }, spec: { ...STORAGE, resources: { requests: { storage: '1Gi' } } } },
-    ],
-  }),
+  ...database('default/db', '1100m', EBS),
 ];
 
 /** It fails for good if its pod is evicted. */

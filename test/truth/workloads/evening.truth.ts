@@ -14,7 +14,21 @@ import { clientOf } from '../kubernetes/client.ts';
 import { Games } from '../kubernetes/games.ts';
 import { MERGE, PODS, POOLS, patch, post, SERVERS } from '../kubernetes/objects.ts';
 import { realServer } from '../kubernetes/servers.ts';
-import { APPLICATIONS, DNS, GAME, INJECTOR, JOB, NETWORK, STEP } from './applications.ts';
+import {
+  APPLICATIONS,
+  DNS,
+  database,
+  EBS,
+  GAME,
+  INJECTOR,
+  JOB,
+  localVolume,
+  NETWORK,
+  STEP,
+  template,
+  workload,
+  ZONES,
+} from './applications.ts';
 import { appOf, isReady, pathOf } from './kubelets.ts';
 import { type Office, openOffice } from './office.ts';
 
@@ -135,6 +149,50 @@ test('with the remaining nodes full of games, CoreDNS keeps its node, and the sc
   for (const name of names) await games.end(name);
   for (let minute = 0; minute < 20 && machines().length > 0; minute++) await pass(1);
   expect(machines(), 'after the games').toEqual([]);
+});
+
+test('with maxReplicas, a group shrinks as far as its volumes allow, and takes back the nodes that it has misjudged', async () => {
+  for (const objects of synthesizedManifests()) await apply(...objects);
+  await expect.poll(() => client.ask({ path: POOLS, as: 'scaler' })).toMatchObject({ status: 200 });
+  const change = (spec: object) => client.ask(patch(`${POOLS}/workers`, MERGE, { spec }));
+  const { kubelets, machines, pass } = await openOffice(client);
+  onTestFinished(async () => {
+    await kubectl.say('delete', 'gsn,deployments,statefulsets,nodes,pods', '--all', '--all-namespaces', '--force');
+    await kubectl.say('delete', 'pvc,pv', '--all', '--all-namespaces');
+  });
+  await apply(NETWORK);
+  await change({ replicas: 6, schedules: [] });
+  await pass(5);
+  // Berth cannot see that these volumes are local, and takes each to be available in its whole zone.
+  const withDisks = machines().flatMap(({ zone, node }) => (zone === ZONES[0] ? node : []));
+  await apply(
+    ...withDisks.flatMap((node, at) => database(`kube-system/ledger${at}`, '100m', localVolume(node))),
+    ...database('kube-system/db', '1', EBS),
+    workload('Deployment', 'kube-system/web', { replicas: 12, template: template('web', '400m') }),
+  );
+  await pass(2);
+  const ledgers = async () => (await kubelets.pods()).filter((pod) => appOf(pod)?.startsWith('ledger') && isReady(pod));
+  const before = await ledgers();
+  expect(before).toHaveLength(2);
+
+  await change({ replicas: 1, maxReplicas: 6, loadBalancerSeconds: 0 });
+  const fewest = await pass(24);
+  expect(fewest.db, 'the pod with a zonal volume').toBe(1);
+  expect(fewest.web, 'replicas of a service without a budget').toBeGreaterThanOrEqual(4);
+  expect(
+    machines()
+      .map(({ zone }) => zone)
+      .sort(),
+  ).toEqual([ZONES[0], ZONES[0], ZONES[2]]);
+  const after = await ledgers();
+  expect(after.map(({ spec }) => spec.nodeName)).toEqual(withDisks);
+  expect(
+    after.filter((pod, at) => pod.metadata.uid !== before[at]?.metadata.uid),
+    'evicted',
+  ).toHaveLength(2);
+  const said = JSON.stringify((await client.ask({ path: `${POOLS}/workers` })).body.status.conditions);
+  expect(said).toContain('kube-system/db-0 fits on no other node');
+  expect(said).toContain('kube-system/ledger0-0 could not be moved');
 });
 
 test('the applications run through the evening, sleep at night, and come back in the morning with their sidecars', async () => {

@@ -30,6 +30,7 @@ export function groupSummaryOf(
 ): GroupSummary {
   const { provider, effectiveTarget: target, targetSource, nodes, drains = [] } = status ?? {};
   const { active = 0, pending = 0, draining = 0 } = nodes ?? {};
+  const following = status?.conditions.find(({ type }) => type === 'FollowsPods');
   return {
     cluster,
     group: object,
@@ -38,6 +39,7 @@ export function groupSummaryOf(
     well,
     ...(notes.some(({ kind }) => kind === 'paused') && { paused: true }),
     ...(keptAwake && { keptAwake }),
+    ...(following && targetSource === 'demand' && { keptByPods: following.message }),
     ...(target === undefined || nodes === undefined ? {} : { size: { target, active, pending, draining } }),
     ...(targetSource === undefined ? {} : { targetSource }),
     ...(lastTick === undefined ? {} : { lastTick }),

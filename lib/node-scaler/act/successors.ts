@@ -1,0 +1,23 @@
+import { SCALER } from '../../settings/settings.ts';
+import { listed } from '../../text.ts';
+import { movingFrom, podsOf, unplacedFrom } from '../state/steps.ts';
+import type { TickContext, Wait } from '../state/tick-context.ts';
+import { type Drain, isPastEvictionSeconds } from './drain-state.ts';
+
+/**
+ * Keeps the machine of a step until its pods have other nodes. The wait for a pod with a volume that nothing has replaced yet
+ * does not expire: its data may be on this machine, which would go as an empty one after an uncordon.
+ */
+export function awaitSuccessors(context: TickContext, drain: Drain): Wait | undefined {
+  const { snapshot } = context;
+  const unplaced = unplacedFrom(drain.node, snapshot);
+  if (unplaced.length === 0) return undefined;
+  const missing = movingFrom(drain.node, 'movingVolumes').filter((one) => podsOf(one, snapshot).length === 0);
+  if (missing.length > 0) {
+    return {
+      what: `nothing has replaced ${listed(missing, SCALER.namesInMessage)}, whose volume may be on this node. If that is intended, run kubectl uncordon ${drain.node.name}`,
+    };
+  }
+  const what = `its machine stays until ${listed(unplaced, SCALER.namesInMessage)} can run on other nodes`;
+  return { what, isStuck: isPastEvictionSeconds(context, drain) };
+}

@@ -1,0 +1,166 @@
+import { SCALER } from '../../settings/settings.ts';
+import type { EpochMs } from '../../time.ts';
+import type { PlannedAction } from '../state/actions.ts';
+import { hasLasted } from '../state/annotations.ts';
+import type { StepMemory } from '../state/memory.ts';
+import { minimumGuard } from '../state/node-groups.ts';
+import { type GroupNodes, nodesOf, type PoolNode } from '../state/node-pool.ts';
+import type { ClusterSnapshot, ObservedPod, PoolState } from '../state/observation.ts';
+import { refusalsOf, refusedIn } from '../state/refusals.ts';
+import { residentsIn, roomOn } from '../state/room.ts';
+import { fullName, isEmpty, isRunning } from '../state/sessions.ts';
+import { identityOf, isInStep, podsOf, unplacedFrom } from '../state/steps.ts';
+import { isExpendable } from '../state/waiting-pods.ts';
+import { goingOf, TERMINATE_SUSPENDED } from './drain.ts';
+import { victimsOf } from './node-order.ts';
+import { Relocation } from './relocation.ts';
+import { mayBeCordoned, rejectedIn } from './scale-down.ts';
+import { mustBePlaced, restSecondsOf, wouldLoseWork } from './step-review.ts';
+
+/** Chooses the nodes that a group with `spec.maxReplicas` empties next. */
+
+export interface NextStep {
+  readonly planned: readonly Extract<PlannedAction, { kind: 'vacate' }>[];
+  /** What keeps the whole group from a step. */
+  readonly waitsFor?: string | undefined;
+  /** What keeps single nodes, by their names. */
+  readonly kept?: ReadonlyMap<string, string>;
+}
+
+export const EVICTION_REFUSED = 'may not be evicted: check its disruption budget and webhooks';
+
+/** @param fewest the size below which the group does not go */
+export function planNextStep(state: PoolState, pool: GroupNodes, fewest: number, memory: StepMemory): NextStep {
+  const { snapshot, spec, group, now } = state;
+  const waitsFor = findWait(state, pool, memory);
+  if (waitsFor !== undefined) return { planned: [], waitsFor };
+  const active = nodesOf(pool, 'active');
+  const obstacleOn = obstaclesIn(state, memory);
+  const kept = new Map<string, string>();
+  for (const one of active) {
+    const obstacle = obstacleOn(one);
+    if (obstacle !== undefined) kept.set(one.node.name, obstacle);
+  }
+
+  // Only the group's own room counts, because another group may be shrinking in this very tick.
+  const relocation = new Relocation(
+    { ...snapshot, nodes: active.map(({ node }) => node) },
+    goingOf(pool),
+    isExpendable,
+  );
+  const margin = new Margin(pool, snapshot);
+  const keepsMinimum = group?.parts && minimumGuard(state, pool);
+  let tooFull: string | undefined;
+  const admits = (one: PoolNode): boolean => {
+    const stranded = relocation.isExhausted ? undefined : relocation.strandedOn(one);
+    if (stranded !== undefined) kept.set(one.node.name, `${fullName(stranded)} fits on no other node`);
+    if (stranded !== undefined || relocation.isExhausted) return false;
+    const hasMargin = margin.allows(one);
+    if (!hasMargin) tooFull = `pods would request more than ${SCALER.fullPercent}% of the remaining nodes`;
+    if (!hasMargin || keepsMinimum?.(one) === false) return false;
+    relocation.remove(one);
+    margin.remove(one);
+    return true;
+  };
+  const share = Math.max(1, Math.floor((active.length * SCALER.stepPercent) / 100));
+  const count = Math.min(active.length - fewest, share, spec.maxNodesDownPerTick ?? share);
+  const free = active.filter(({ node }) => !kept.has(node.name));
+  const preferences = { admits, refused: refusedIn(state), avoided: rejectedIn(state) };
+  const planned = victimsOf(inTurn(free, now), active, count, preferences).map((node) => {
+    const moving = (node.plainPods ?? []).filter((pod) => mustBePlaced(pod, state));
+    return { kind: 'vacate', node, moving } as const;
+  });
+  return { planned, kept, waitsFor: planned.length === 0 ? tooFull : undefined };
+}
+
+/** Each candidate is tried on all other nodes, so those of a large group take turns. */
+function inTurn(nodes: readonly PoolNode[], now: EpochMs): PoolNode[] {
+  const turns = Math.ceil(nodes.length / SCALER.stepCandidates);
+  const turn = Math.floor(now / (SCALER.askAgainSeconds * 1000)) % turns;
+  return nodes.slice(turn * SCALER.stepCandidates, (turn + 1) * SCALER.stepCandidates);
+}
+
+function findWait(state: PoolState, pool: GroupNodes, memory: StepMemory): string | undefined {
+  const { snapshot, spec, group, now } = state;
+  if (group?.terminateSuspended) return TERMINATE_SUSPENDED.message;
+  if (spec.maxNodesDownPerTick === 0) return 'maxNodesDownPerTick is 0';
+  const rest = restSecondsOf(memory, now);
+  if (rest) return `pods have needed more nodes within the last ${rest / 60} minutes`;
+  const [starting] = memory.starting.flatMap((one) => podsOf(one, snapshot)).filter(({ ready }) => !ready);
+  if (starting) return `${fullName(starting)} is not ready since its workload was moved`;
+  // Another drain may wait for a game for hours, and a step for a pod that is never replaced.
+  const isUnderWay = ({ node, cordonedAt, plainPods = [] }: PoolNode): boolean => {
+    const hasPods = plainPods.some((pod) => mustBePlaced(pod, state));
+    if (hasLasted(cordonedAt, spec.evictionSeconds + 3 * SCALER.tickSeconds, now)) return hasPods && isInStep(node);
+    return hasPods || unplacedFrom(node, snapshot).length > 0;
+  };
+  return goingOf(pool).some(isUnderWay) ? 'pods are moving' : undefined;
+}
+
+/** Says what keeps a node, even if its pods fit elsewhere. */
+function obstaclesIn(state: PoolState, memory: StepMemory): (one: PoolNode) => string | undefined {
+  const recent = [...refusalsOf(state).values()].filter(({ at }) => !hasLasted(at, SCALER.askAgainSeconds, state.now));
+  const refused = new Set(recent.map(({ workload }) => workload));
+  const unmovable = new Set(memory.unmovable.map(({ workload }) => workload));
+  const ownerOf = ({ namespace, ownerKind, ownerName }: ObservedPod): string =>
+    `${namespace}/${ownerKind}/${ownerName}`;
+  const weakened = new Set(
+    state.snapshot.pods.filter((pod) => isRunning(pod) && !pod.ready && !pod.deleting).map(ownerOf),
+  );
+  const obstacleOf = (pod: ObservedPod): string | undefined => {
+    if (pod.deleting) return pod.hasClaim ? 'is terminating' : undefined;
+    if (wouldLoseWork(pod)) return pod.ownerKind === undefined ? 'has no owner' : 'runs once, and has not finished';
+    if (unmovable.has(identityOf(pod))) return 'could not be moved: check its affinity, spread, volume and budget';
+    if (refused.has(identityOf(pod))) return EVICTION_REFUSED;
+    if (!mustBePlaced(pod, state) || !weakened.has(ownerOf(pod))) return undefined;
+    return pod.ready ? 'has a replica that is not ready' : 'is not ready';
+  };
+  return (one) => {
+    const [marked] = one.markedPods;
+    const [game] = [...one.servers, ...one.sessionPods, ...one.idlePods];
+    if (marked) return `${fullName(marked)} is marked against eviction`;
+    if (!isEmpty(one)) return game ? `${fullName(game)} is a game server` : 'it runs a game server';
+    if (one.node.tasks) return 'it runs tasks of Berth';
+    if (!one.node.ready) return 'it is not ready';
+    if (!mayBeCordoned(one)) return 'it is on hold, or marked against removal';
+    const pod = one.plainPods?.find(obstacleOf);
+    return pod && `${fullName(pod)} ${obstacleOf(pod)}`;
+  };
+}
+
+const RESOURCES = ['cpu', 'memory'] as const;
+type Resource = (typeof RESOURCES)[number];
+
+/** The requests that the ready nodes of a group can still take before they are `fullPercent` full together. */
+class Margin {
+  readonly #snapshot: ClusterSnapshot;
+  readonly #left: Record<Resource, number> = { cpu: 0, memory: 0 };
+
+  constructor(pool: GroupNodes, snapshot: ClusterSnapshot) {
+    this.#snapshot = snapshot;
+    const active = nodesOf(pool, 'active');
+    for (const resource of RESOURCES) {
+      for (const one of active.filter(({ node }) => node.ready)) this.#left[resource] += this.#offeredBy(one, resource);
+      for (const one of [...active, ...goingOf(pool)]) this.#left[resource] -= requestedBy(one.plainPods, resource);
+    }
+  }
+
+  allows(one: PoolNode): boolean {
+    return !RESOURCES.some((resource) => this.#offeredBy(one, resource) > this.#left[resource]);
+  }
+
+  remove(one: PoolNode): void {
+    for (const resource of RESOURCES) this.#left[resource] -= this.#offeredBy(one, resource);
+  }
+
+  /** The pods that do not move, such as those of DaemonSets, are taken off. */
+  #offeredBy({ node, plainPods }: PoolNode, resource: Resource): number {
+    const all = requestedBy(residentsIn(this.#snapshot).get(node.name), resource);
+    return (roomOn(node)[resource] * SCALER.fullPercent) / 100 - (all - requestedBy(plainPods, resource));
+  }
+}
+
+function requestedBy(pods: readonly ObservedPod[] | undefined, resource: Resource): number {
+  const counted = (pods ?? []).filter((pod) => !pod.deleting && !isExpendable(pod));
+  return counted.reduce((sum, { requests }) => sum + (requests?.[resource] ?? 0), 0);
+}

@@ -1,0 +1,271 @@
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { groupSummaryOf } from '../../lib/client/answers/groups/group-summary.ts';
+import { poolView } from '../../lib/client/answers/groups/group-view.ts';
+import { manifestText } from '../../lib/installation/manifests.ts';
+import { NODE_ANNOTATIONS } from '../../lib/node-scaler/state/annotations.ts';
+import type { Workload } from '../../sim/eks/deployments.ts';
+import type { Machine } from '../../sim/eks/machines.ts';
+import { CLOUDS, CloudBed } from '../beds/scaler-clouds.ts';
+import { WorkloadBed } from '../beds/scaler-workloads.ts';
+import { NightBed } from '../nights/bed.ts';
+import { MARKED } from '../nights/night.ts';
+import { drawn } from '../support/tries.ts';
+
+const RANGE = { replicas: 1, maxReplicas: 6, sessions: 'none', loadBalancerSeconds: 0 };
+const WEB: Workload = { name: 'web', replicas: 1, requests: { cpu: '1' } };
+const LOCAL: Workload = { name: 'db', kind: 'StatefulSet', replicas: 1, volume: 'local', graceSeconds: 0 };
+
+/** Two nodes in one zone. A marked pod keeps the first, and the second runs `workloads`. */
+async function twoNodes(...workloads: Workload[]) {
+  const bed = await WorkloadBed.start(2, [], 1);
+  onTestFinished(() => bed.world.close());
+  const { store, content, machines } = bed.world.outside.cluster();
+  const [first, second] = machines.list() as [Machine, Machine];
+  bed.workloads.apply({ name: 'anchor', replicas: 1, annotations: MARKED, firstNodes: [first.node] });
+  for (const one of workloads) bed.workloads.apply({ firstNodes: Array(one.replicas).fill(second.node), ...one });
+  for (let minute = 0; minute < 4; minute++) bed.passMinute();
+  bed.put(RANGE);
+  const actions = (kind: string) =>
+    bed.objectOutcomes().flatMap(({ report }) => report.actions.filter((one) => one.kind === kind));
+  const state = () =>
+    second.ending ? 'ended' : store.get('nodes', second.node)?.spec.unschedulable ? 'cordoned' : 'open';
+  return { bed, store, content, second, actions, state };
+}
+
+describe('a pod with a local volume keeps its machine', () => {
+  const writes = [
+    ...[1, 2, 3, 4].map((nth) => ['patch nodes', nth] as const),
+    ...[1, 2].map((nth) => ['create pods/eviction', nth] as const),
+    ...[1, 2, 3].map((nth) => ['patch gameservernodes/status', nth] as const),
+  ];
+  const deaths = writes.flatMap((write) => [true, false].map((effect) => [...write, effect] as const));
+
+  it.each(drawn(deaths, 6))('if a tick dies at %s number %i (with effect: %s)', async (operation, nth, effect) => {
+    const { bed, state } = await twoNodes(LOCAL);
+    const onStrike = vi.fn(() => bed.killTick());
+    bed.world.outside.faults.add({ operation, nth, fault: { kind: 'cut', effect }, onStrike });
+    await bed.run(16);
+    expect([onStrike.mock.calls.length, state(), bed.workloads.available(LOCAL)]).toEqual([1, 'open', 1]);
+  });
+
+  it('if it tolerates the cordon, and so comes back at once', async () => {
+    const { bed, state, actions } = await twoNodes({ ...LOCAL, tolerates: 'all' });
+    // Its kubelet starts it before the next tick.
+    bed.controllers.push({ advance: () => bed.workloads.advance(bed.world.now) });
+    await bed.run(18);
+    expect([state(), actions('pod-evicted').length, bed.alarms()]).toEqual(['open', 1, []]);
+    expect(bed.message('FollowsPods')).toContain('default/db-0 could not be moved');
+  });
+
+  it('however long its operator takes to replace it', async () => {
+    const operator = { name: 'operator', replicas: 1 };
+    const { bed, state } = await twoNodes(operator, { ...LOCAL, kind: 'Cluster', madeBy: 'operator' });
+    bed.workloads.apply({ ...operator, replicas: 0 });
+    await bed.run(33);
+    expect([state(), bed.message()]).toEqual([
+      'cordoned',
+      expect.stringContaining('nothing has replaced default/db-0'),
+    ]);
+    bed.workloads.apply(operator);
+    await bed.run(6);
+    expect([state(), bed.workloads.available(LOCAL)]).toEqual(['open', 1]);
+  });
+});
+
+describe('a step is called off', () => {
+  it.each<[string, (nodes: Awaited<ReturnType<typeof twoNodes>>) => void]>([
+    [
+      'a Job',
+      ({ bed, second }) => bed.workloads.apply({ name: 'job', kind: 'Job', replicas: 1, firstNodes: [second.node] }),
+    ],
+    [
+      'a game',
+      ({ content, second }) => content.addGameServer({ name: 'match', state: 'Allocated', node: second.node }),
+    ],
+    ['a database', ({ bed, second }) => bed.workloads.apply({ ...LOCAL, firstNodes: [second.node] })],
+  ])('before any eviction if %s has come with the cordon', async (_, arrive) => {
+    const nodes = await twoNodes(WEB);
+    await nodes.bed.run(1);
+    expect(nodes.state()).toBe('cordoned');
+    arrive(nodes);
+    await nodes.bed.run(3);
+    expect([nodes.state(), nodes.actions('pod-evicted')]).toEqual(['open', []]);
+  });
+
+  it.each([
+    ['a budget refuses the next eviction', { minAvailable: 1, replicas: 2 }],
+    ['the last ready replica would have to go', { replicas: 2 }],
+    ['a budget keeps several replicas', { minAvailable: 2, replicas: 3 }],
+  ])('without an alarm if a successor never gets ready, and %s', async (_, fields) => {
+    const { bed, state, store } = await twoNodes({ name: 'web', ...fields });
+    const old = new Set(store.list('pods').map(({ metadata }) => metadata.uid));
+    for (let minute = 0; minute < 15; minute++) {
+      bed.passMinute();
+      for (const pod of store.list('pods').filter(({ metadata }) => !old.has(metadata.uid)))
+        store.updateStatus('pods', { ...pod, status: { ...pod.status, conditions: [] } });
+      await bed.tick();
+    }
+    expect([state(), bed.workloads.available(WEB), bed.alarms()]).toEqual(['open', fields.replicas - 1, []]);
+    expect(bed.message('FollowsPods')).toMatch(/default\/web-\d+ is not ready since its workload was moved/);
+  });
+
+  it('if an exact override begins, which then has its way', async () => {
+    const { bed, state } = await twoNodes(LOCAL);
+    await bed.run(1);
+    const override = { name: 'exact', start: '2026-01-01T00:00:00Z', end: '2026-02-01T00:00:00Z', replicas: 1 };
+    bed.put({ ...RANGE, overrides: [override] });
+    await bed.run(5);
+    expect(state()).toBe('ended');
+  });
+});
+
+it('names the pod whose eviction is refused in every tick, and asks again only after ten minutes', async () => {
+  const { bed, second, state } = await twoNodes({ ...WEB, minAvailable: 1 });
+  for (let minute = 0; minute < 12; minute++) {
+    await bed.run(1);
+    const { keptByPods, notes } = groupSummaryOf(
+      { cluster: 'c' },
+      poolView('a', bed.status(), undefined, bed.world.now),
+      undefined,
+    );
+    expect(keptByPods).toContain(`Node ${second.node} stays because default/web-2 may not be evicted`);
+    expect(notes).toContain(`FollowsPods: ${keptByPods}`);
+  }
+  const asked = bed.world.outside.requests.filter(({ operation }) => operation === 'create pods/eviction');
+  expect([asked.length, state(), bed.alarms()]).toEqual([2, 'open', []]);
+});
+
+it('a tick at rest makes the same requests as at a fixed size', async () => {
+  const { bed } = await twoNodes({ ...WEB, requests: { cpu: '3500m' } });
+  async function requestsAtRest() {
+    await bed.run(3);
+    const before = bed.world.outside.requests.length;
+    await bed.run(1);
+    return bed.world.outside.requests
+      .slice(before)
+      .map(({ operation }) => operation)
+      .sort();
+  }
+  const following = await requestsAtRest();
+  expect(bed.message('FollowsPods')).toContain('more than 85% of the remaining nodes');
+  bed.put({ replicas: 2, sessions: 'none' });
+  expect(following).toEqual(await requestsAtRest());
+});
+
+it('says that no shrink window is open', async () => {
+  const { bed, state } = await twoNodes(WEB);
+  bed.put({ ...RANGE, shrinkWindows: [{ name: 'late', timezone: 'UTC', from: '02:00', to: '04:00' }] });
+  await bed.run(1);
+  expect([state(), bed.message('FollowsPods')]).toEqual(['open', expect.stringContaining('no shrink window is open')]);
+});
+
+it('a wake brings back the node of a step, and the usage does not count a step as late', async () => {
+  const { bed, state } = await twoNodes(WEB);
+  const schedules = [{ name: 'day', timezone: 'UTC', from: '06:00', to: '11:00', replicas: 2 }];
+  bed.put({ ...RANGE, schedules, loadBalancerSeconds: 300 });
+  await bed.run(5);
+  expect([state(), bed.objectOutcomes().at(-1)?.memory?.usage]).toMatchObject(['cordoned', { late: 0, observed: 240 }]);
+  const wake = { name: 'manual', start: '2026-01-01T00:00:00Z', end: '2026-02-01T00:00:00Z', replicas: 2, floor: true };
+  bed.put({ ...RANGE, schedules, overrides: [wake] });
+  await bed.run(2);
+  expect([state(), bed.group.desired]).toEqual(['open', 2]);
+});
+
+it('rests twice as long when pods lack room again', async () => {
+  const large = { ...WEB, requests: { cpu: '3' } };
+  const { bed } = await twoNodes(large);
+  for (const minutes of [30, 60]) {
+    bed.workloads.apply({ ...large, replicas: 3 });
+    await bed.run(6);
+    bed.workloads.apply(large);
+    for (let minute = 0; minute < minutes - 6; minute++) bed.passMinute();
+    await bed.run(1);
+    expect([bed.status()?.nodes?.active, bed.message('FollowsPods')]).toEqual([
+      3,
+      expect.stringContaining(`last ${minutes} minutes`),
+    ]);
+    await bed.run(14);
+    expect(bed.group.desired).toBe(1);
+  }
+});
+
+it.each<[string, (bed: WorkloadBed, machine: Machine) => void]>([
+  [
+    'a rotation',
+    (bed, { node }) =>
+      bed.world.outside.content.change('nodes', node, (one) => ({
+        ...one,
+        metadata: { ...one.metadata, annotations: { old: 'true' } },
+      })),
+  ],
+  ['a Spot interruption', (bed, { instance }) => bed.world.outside.machines.interrupt(instance)],
+])('comes to rest at the size that its pods need after %s during a step', async (_, strike) => {
+  const web = { ...WEB, replicas: 6, minAvailable: 3 };
+  const bed = await WorkloadBed.start(4, [web], 1);
+  onTestFinished(() => bed.world.close());
+  bed.put({ ...RANGE, rotate: { annotation: 'old' } });
+  await bed.run(2);
+  const { store, machines } = bed.world.outside.cluster();
+  const struck = machines.list().find(({ node }) => !store.get('nodes', node)?.spec.unschedulable) as Machine;
+  strike(bed, struck);
+  await bed.run(25);
+  expect([struck.running, bed.group.desired, bed.workloads.available(web), bed.harm()]).toEqual([false, 2, 6, []]);
+  expect(Math.max(...bed.sizes)).toBeLessThanOrEqual(5);
+});
+
+it.each(CLOUDS)('shrinks a pool of %s in steps', async (cloud) => {
+  const bed = await CloudBed[cloud](3);
+  onTestFinished(() => bed.close());
+  bed.retarget(1, RANGE);
+  await bed.ticks(1);
+  const inStep = bed.cloud.store
+    .list('nodes')
+    .filter(({ metadata }) => NODE_ANNOTATIONS.moving in (metadata.annotations ?? {}));
+  expect([inStep.length, (await bed.ticks(14)).flat(), bed.cloud.store.list('nodes').length]).toEqual([1, [], 1]);
+});
+
+it.each([
+  [{ replicas: 3, maxReplicas: 2 }, 'expected at least spec.replicas'],
+  [{ replicas: 0 }, 'would keep the group from sleeping'],
+  [{ config: { nodegroup: 'a', clusterAutoscaler: 'true' } }, 'does not apply to a group that is shared'],
+  [{ provider: 'karpenter', config: { nodepool: 'a' } }, 'does not apply to provider karpenter'],
+])('refuses the field with %j, and changes nothing', async (fields, message) => {
+  const { bed } = await twoNodes(WEB);
+  bed.put({ ...RANGE, ...fields });
+  await bed.run(1);
+  expect(bed.message('Valid')).toContain(`spec.maxReplicas: ${message}`);
+  expect(bed.objectOutcomes().flatMap(({ report }) => report.actions)).toEqual([]);
+});
+
+it.each([
+  [{}, 'cordoned'],
+  [{ evictionSeconds: 120 }, 'ended'],
+  [{ drainJobsSeconds: 0 }, 'ended'],
+  [{ replicas: 0 }, 'ended'],
+])(
+  'at a fixed size with %j, the node of a pod with a long grace period is %s after 13 minutes',
+  async (fields, expected) => {
+    const { bed, state } = await twoNodes({ ...WEB, graceSeconds: 1800 });
+    bed.put({ replicas: 1, sessions: 'none', drainJobsSeconds: 3600, ...fields });
+    await bed.run(13);
+    expect(state()).toBe(expected);
+  },
+);
+
+it('the check of the example says to apply the manifests only if the cluster would drop the field', async () => {
+  const bed = await NightBed.start({ name: 'empty', source: '', apps: [] });
+  const folder = mkdtempSync(join(tmpdir(), 'berth-shrinking-'));
+  onTestFinished(() => bed.world.close().then(() => rmSync(folder, { recursive: true })));
+  const file = join(folder, 'production.yaml');
+  writeFileSync(file, manifestText('examples/production').replace('name: production', 'name: workers'));
+  expect(await bed.check('-f', file)).not.toContain('warning');
+  bed.cluster.content.change('customresourcedefinitions', 'gameservernodes.stable.agones.dev', (one) => {
+    const older = structuredClone(one);
+    delete older.spec.versions[0].schema.openAPIV3Schema.properties.spec.properties.maxReplicas;
+    return older;
+  });
+  expect(await bed.check('-f', file)).toMatch(/drop\s+spec.maxReplicas.*manifests\s+first/s);
+});

@@ -232,6 +232,8 @@ const schedules: PoolSpecs = {
   ...each('number of skipped dates', [100, 101], (count) =>
     withSchedule('except')(times(Number(count), () => '2027-12-24')),
   ),
+  ...each('maxReplicas beside replicas', [null, 2, 3, 12, 10_001], (maxReplicas) => ({ replicas: 3, maxReplicas })),
+  ...each('maxReplicas beside no replicas', [0, 3], (maxReplicas) => ({ replicas: 0, maxReplicas })),
   ...each('maxReplicas of a floor', [null, 2, 3, 10_001], (maxReplicas) => {
     return { replicas: 3, overrides: [{ ...OVERRIDE, floor: true, maxReplicas }] };
   }),

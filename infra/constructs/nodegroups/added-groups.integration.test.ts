@@ -140,6 +140,7 @@ describe('addNodegroup', () => {
       },
       [2, 2, 7],
     ],
+    [{ replicas: 4, maxReplicas: 12 }, [4, 4, 12]],
     [{ replicas: 1, buffer: { places: 1, maxReplicas: 6 } }, [1, 1, 6]],
     [{ replicas: 3, rotate: { olderThanSeconds: 9_000, maxAtOnce: 2 } }, [3, 3, 5]],
     [{ replicas: 3, replaceNotReady: true }, [3, 3, 4]],

@@ -166,13 +166,10 @@ export class Deployments {
       .filter((name) => this.#cluster.machines.isRunning(name));
   }
 
-  /** A ReplicaSet gives up unbound pods first. */
   #keepReplicas(workload: Workload, now: number): void {
     const { content } = this.#cluster;
     const pods = this.podsOf(workload);
-    const staying = pods
-      .filter((pod) => !isBeingDeleted(pod))
-      .sort((a, b) => Number(!a.spec.nodeName) - Number(!b.spec.nodeName));
+    const staying = inKeepingOrder(pods.filter((pod) => !isBeingDeleted(pod)));
     const done = workload.everySeconds === undefined ? this.completions(workload) : 0;
     const names = Array.from({ length: workload.replicas - done }, (_, at) =>
       reusesNames(workload)
@@ -238,4 +235,17 @@ export class Deployments {
     const condition = { type: 'PodScheduled', status: 'False', reason: 'Unschedulable', lastTransitionTime, ...choice };
     store.updateStatus('pods', { ...pod, status: { phase: 'Pending', conditions: [condition] } });
   }
+}
+
+/** A ReplicaSet gives up unbound pods first, then unready ones, then those with most replicas on their node, then the newest. */
+function inKeepingOrder(pods: readonly KubeObject[]): KubeObject[] {
+  const beside = ({ spec }: KubeObject): number => pods.filter((one) => one.spec.nodeName === spec.nodeName).length;
+  const createdAt = ({ metadata }: KubeObject): number => Date.parse(metadata.creationTimestamp);
+  return [...pods].sort(
+    (a, b) =>
+      Number(!a.spec.nodeName) - Number(!b.spec.nodeName) ||
+      Number(!isReady(a)) - Number(!isReady(b)) ||
+      beside(a) - beside(b) ||
+      createdAt(a) - createdAt(b),
+  );
 }

@@ -65,12 +65,18 @@ export function planNextStep(state: PoolState, pool: GroupNodes, fewest: number,
   const share = Math.max(1, Math.floor((active.length * SCALER.stepPercent) / 100));
   const count = Math.min(active.length - fewest, share, spec.maxNodesDownPerTick ?? share);
   const free = active.filter(({ node }) => !kept.has(node.name));
-  const preferences = { admits, refused: refusedIn(state), avoided: rejectedIn(state) };
+  const preferences = { admits, refused: refusedIn(state), avoided: rejectedIn(state), cost: (one: PoolNode) => costOfMoving(one, now) };
   const planned = victimsOf(inTurn(free, now), active, count, preferences).map((node) => {
     const moving = (node.plainPods ?? []).filter((pod) => mustBePlaced(pod, state));
     return { kind: 'vacate', node, moving } as const;
   });
   return { planned, kept, waitsFor: planned.length === 0 ? tooFull : undefined };
+}
+
+/** The scheduler sends pods to the emptiest node. If that always went next, the same pods would move again and again. */
+function costOfMoving({ plainPods = [] }: PoolNode, now: EpochMs): number {
+  const young = plainPods.filter(({ startedAt }) => !hasLasted(startedAt, SCALER.youngPodSeconds, now));
+  return plainPods.length + young.length * SCALER.youngPodWeight;
 }
 
 /** Each candidate is tried on all other nodes, so those of a large group take turns. */

@@ -122,6 +122,48 @@ describe('a step is called off', () => {
   });
 });
 
+it('fires an alarm if a moved pod does not get ready again', async () => {
+  const { bed } = await twoNodes({ ...WEB, needsPerson: true });
+  await bed.run(21);
+  expect([bed.alarms(), bed.message()]).toEqual([['DrainBlocked'], expect.stringContaining('default/web-3')]);
+});
+
+it('moves the replicas of a StatefulSet one at a time, also without a budget', async () => {
+  const members: Workload = { name: 'etcd', kind: 'StatefulSet', replicas: 3 };
+  const { bed, state } = await twoNodes(members);
+  for (let minute = 0; minute < 10; minute++) {
+    await bed.run(1);
+    expect(bed.workloads.available(members)).toBeGreaterThanOrEqual(2);
+  }
+  expect(state()).toBe('ended');
+});
+
+it.each(['api', 'web'])(
+  'gets no Job preempted if %s could take the only room of a database with a priority',
+  async (name) => {
+    const bed = await WorkloadBed.start(5, [], 1);
+    onTestFinished(() => bed.world.close());
+    const nodes = bed.world.outside.machines.list().map(({ node }) => node);
+    const jobs = ['2800m', '2800m', '2800m', '1500m'].map((cpu, at) => ({
+      name: `job${at}`,
+      kind: 'Job',
+      replicas: 1,
+      requests: { cpu },
+      firstNodes: nodes.slice(at),
+    }));
+    const important = { replicas: 1, priority: 1000, firstNodes: nodes.slice(4) };
+    const db = { ...important, name: 'db', kind: 'StatefulSet', graceSeconds: 90, requests: { cpu: '2' } };
+    for (const one of [...jobs, db, { ...important, name, requests: { cpu: '700m' } }]) bed.workloads.apply(one);
+    for (let minute = 0; minute < 2; minute++) bed.passMinute();
+    const before = jobs.flatMap((job) => bed.workloads.podsOf(job));
+    bed.put(RANGE);
+    await bed.run(9);
+    expect(jobs.flatMap((job) => bed.workloads.podsOf(job))).toEqual(before);
+    // The pods are evicted in the order of their names.
+    expect([bed.group.desired, bed.workloads.available(db), bed.alarms()]).toEqual([name === 'web' ? 4 : 5, 1, []]);
+  },
+);
+
 it('names the pod whose eviction is refused in every tick, and asks again only after ten minutes', async () => {
   const { bed, second, state } = await twoNodes({ ...WEB, minAvailable: 1 });
   for (let minute = 0; minute < 12; minute++) {

@@ -5,7 +5,8 @@ import type { ClusterSnapshot, ObservedGameServer, ObservedNode, ObservedPod } f
 import { firstVictims, fitsByPreemption, outranks, sessionPodsAmong } from './preemption.ts';
 import { RemainingRoom, type RoomVerdict } from './remaining-room.ts';
 import { type Mover, mayMoveTo, moverOf } from './room.ts';
-import { fullName, isRunningGamePod, neverEnds, podRoles } from './sessions.ts';
+import { fullName, isRunning, isRunningGamePod, isWork, neverEnds, podRoles } from './sessions.ts';
+import { isInStep, isStateful } from './steps.ts';
 import { isCritical, takesPods, type Workloads } from './workloads.ts';
 
 /** Why a pod stays for the sake of sessions. `isBrief`: only until the pods that were evicted before it have their nodes. */
@@ -16,7 +17,8 @@ export interface SessionHold {
 
 /**
  * Keeps the pods that sessions need or compete with, unless a remaining node has room for them. All objects of a cluster
- * share this during one tick, because games and add-ons may run in different node groups.
+ * share this during one tick, because games and add-ons may run in different node groups. Nothing forces a step, so
+ * it spares work as it does sessions.
  */
 export class SessionNeeds {
   /** Seconds after which a wait for sessions is reported. They may belong to any object, so the most patient decides. */
@@ -28,6 +30,8 @@ export class SessionNeeds {
   /** Full names of the pods that this tick lets go. */
   readonly #leaving = new Set<string>();
   #sessions: ReadonlyMap<string, ObservedPod> | undefined;
+  #work: ReadonlyMap<string, ObservedPod> | undefined;
+  #awaited: Set<string> | undefined;
   #finite: readonly ObservedPod[] | undefined;
   #lowestPriority: number | undefined;
   #gamePods: ReadonlyMap<string, ObservedPod> | undefined;
@@ -56,14 +60,27 @@ export class SessionNeeds {
    */
   release(pod: ObservedPod, from: ObservedNode): SessionHold | undefined {
     if (this.#leaving.has(fullName(pod))) return undefined;
+    const [awaited] = isInStep(from) ? this.#awaitedInSteps() : [];
+    if (awaited !== undefined) return { why: `${fullName(pod)} waits until ${awaited} has moved`, isBrief: true };
     const mover = moverOf(pod, from);
-    const risk = from.ready && announcementOf(from) === undefined ? this.#riskOf(mover) : undefined;
+    const risk = from.ready && announcementOf(from) === undefined ? this.#riskOf(mover, from) : undefined;
     const room = risk === undefined ? 'free' : this.#roomFor(mover);
     if (room === 'none') return { why: `no remaining node has room for ${fullName(pod)}, ${risk}`, isBrief: false };
     if (room === 'contested')
       return { why: `${fullName(pod)} waits until the pods that left before it have been scheduled`, isBrief: true };
     this.#countAsLeaving(pod);
+    if (risk !== undefined && isInStep(from) && isStateful(pod)) this.#awaitedInSteps().add(fullName(pod));
     return undefined;
+  }
+
+  /** The stateful pods that steps are moving at a risk. A pod that is evicted after one of them would take its room first. */
+  #awaitedInSteps(): Set<string> {
+    const isAwaited = (pod: ObservedPod): boolean => {
+      const from = pod.deleting && isRunning(pod) && isStateful(pod) ? this.#room.node(pod.nodeName) : undefined;
+      return from?.ready === true && isInStep(from) && this.#riskOf(moverOf(pod, from), from) !== undefined;
+    };
+    this.#awaited ??= new Set(this.#snapshot.pods.filter(isAwaited).map(fullName));
+    return this.#awaited;
   }
 
   /** Counts a pod as leaving only if its successor will have to preempt nothing. False: it has no such room now. */
@@ -86,6 +103,7 @@ export class SessionNeeds {
 
   /** Takes a release back, after the eviction was refused. */
   keep(pod: ObservedPod): void {
+    this.#awaited?.delete(fullName(pod));
     if (this.#leaving.delete(fullName(pod))) this.#room.expect(pod, -1);
   }
 
@@ -99,19 +117,34 @@ export class SessionNeeds {
   }
 
   /** What the eviction of a pod costs if its successor finds no room. Undefined: nothing that concerns a session. */
-  #riskOf(mover: Mover): string | undefined {
+  #riskOf(mover: Mover, from: ObservedNode): string | undefined {
     const { pod } = mover;
     const [running] = this.#finiteSessions();
     if (isCritical(pod) && running !== undefined && this.#isLast(pod))
       return `which is the last replica of a critical workload that running sessions may need, such as ${fullName(running)}`;
     if (isAgonesController(pod) && (running !== undefined || this.#leavesGamesBehind(mover)) && this.#isLast(pod))
       return "which is the last replica of Agones's controller, without which no game server pod is removed";
-    for (const [name, session] of this.#sessionsByNode()) {
-      const node = outranks(pod, session) ? this.#room.node(name) : undefined;
-      if (node?.ready && mayMoveTo(node, mover) && fitsByPreemption(pod, node, this.#snapshot))
-        return `so the scheduler could preempt the session ${fullName(session)} for it`;
+    const session = this.#findVictim(mover, this.#sessionsByNode());
+    if (session !== undefined) return `so the scheduler could preempt the session ${fullName(session)} for it`;
+    const work = isInStep(from) ? this.#findVictim(mover, this.#workByNode()) : undefined;
+    return work && `so the scheduler could preempt ${fullName(work)} for it`;
+  }
+
+  #findVictim(mover: Mover, byNode: ReadonlyMap<string, ObservedPod>): ObservedPod | undefined {
+    for (const [name, victim] of byNode) {
+      const node = outranks(mover.pod, victim) ? this.#room.node(name) : undefined;
+      if (node?.ready && mayMoveTo(node, mover) && fitsByPreemption(mover.pod, node, this.#snapshot)) return victim;
     }
     return undefined;
+  }
+
+  #workByNode(): ReadonlyMap<string, ObservedPod> {
+    const { nodes, pods } = this.#snapshot;
+    this.#work ??= firstVictims(
+      nodes,
+      pods.filter((pod) => isRunning(pod) && isWork(pod)),
+    );
+    return this.#work;
   }
 
   /** True if game server pods run on a node that is draining, or on another that the controller cannot follow them to. */

@@ -10,9 +10,14 @@ import { workloadOf } from './waiting-pods.ts';
  * writes the workloads that have to move onto the node, so that no tick ends the machine before they have another.
  */
 
-/** What a pod has in common with its successor. Operators of databases reuse the name of a pod, as a StatefulSet does. */
+/** True if its successor has its name, and so comes only after it has gone. Operators of databases work like a StatefulSet. */
+export function isStateful(pod: ObservedPod): boolean {
+  return pod.ownerKind === 'StatefulSet' || (pod.hasClaim === true && !isWork(pod) && pod.ownerKind !== 'ReplicaSet');
+}
+
+/** What a pod has in common with its successor. */
 export function identityOf(pod: ObservedPod): string {
-  return pod.hasClaim && !isWork(pod) && pod.ownerKind !== 'ReplicaSet' ? fullName(pod) : workloadOf(pod);
+  return isStateful(pod) ? fullName(pod) : workloadOf(pod);
 }
 
 export function stepAnnotations(moving: readonly ObservedPod[]): Annotations {

@@ -30,6 +30,15 @@ export const RANGE: readonly Night[] = [
   range('below-the-day', [12, 4], [{ name: 'web', replicas: 12, cpu: 900 }], { maxReplicas: 8 }),
   range('cron', [6, 2], [SMALL, { ...CRON, everySeconds: 300 }]),
   range('long-jobs', [4, 1], [SMALL, { ...JOB, on: [0, 1], work: [10, 90] }]),
+  range(
+    'priorities',
+    [6, 2],
+    [
+      { ...SMALL, replicas: 30, priority: 1000 },
+      { ...DB, on: [1, 4], priority: 1000 },
+      { ...JOB, on: [0], work: [10, 90] },
+    ],
+  ),
   range('idle-runners', [4, 1], [SMALL, { ...IDLE_RUNNER, on: [0, 1] }]),
   range('marked-pods', [4, 1], [SMALL, { name: 'cache', on: [0, 1], annotations: MARKED }]),
   range('strict-budget', [4, 1], [SMALL, { name: 'pay', on: [0, 1], minAvailable: 2 }]),

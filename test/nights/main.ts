@@ -40,7 +40,10 @@ let changed = 0;
 for (const [at, night] of chosen.entries()) {
   console.log(`[${at + 1}/${chosen.length}] ${night.name}`);
   const row = rowOf(night.name, await play(night, trace ? printTick : undefined));
-  if (row === rows.get(night.name)) continue;
+  if (row === rows.get(night.name)) {
+    if (command.args.length > 0) console.log(`  ${row}`);
+    continue;
+  }
   console.log(`- ${rows.get(night.name) ?? 'not recorded'}\n+ ${row}`);
   changed += 1;
   rows.set(night.name, row);

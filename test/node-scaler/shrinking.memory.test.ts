@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { groupSummaryOf } from '../../lib/client/answers/groups/group-summary.ts';
 import { poolView } from '../../lib/client/answers/groups/group-view.ts';
+import { findingsIn } from '../../lib/client/answers/why/why-node-group.ts';
 import { manifestText } from '../../lib/installation/manifests.ts';
 import { NODE_ANNOTATIONS } from '../../lib/node-scaler/state/annotations.ts';
 import type { Workload } from '../../sim/eks/deployments.ts';
@@ -176,6 +177,8 @@ it('names the pod whose eviction is refused in every tick, and asks again only a
     expect(keptByPods).toContain(`Node ${second.node} stays because default/web-2 may not be evicted`);
     expect(notes).toContain(`FollowsPods: ${keptByPods}`);
   }
+  const cluster = { cluster: 'c', pools: [poolView('a', bed.status(), undefined, bed.world.now)] };
+  expect(findingsIn(cluster, second.node, bed.world.now)[0]?.says).toMatch(/^Node \S+ stays because default\/web-2/);
   const asked = bed.world.outside.requests.filter(({ operation }) => operation === 'create pods/eviction');
   expect([asked.length, state(), bed.alarms()]).toEqual([2, 'open', []]);
 });

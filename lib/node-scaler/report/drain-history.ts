@@ -107,7 +107,7 @@ function forcedStep({ forcedOn: node, message }: Finding): Happening[] {
 
 function happeningsOf(
   actions: readonly Action[],
-  { pool, effective }: TickPlan,
+  { pool, effective, step }: TickPlan,
   { karpenter }: PoolState,
 ): Happening[] {
   if (actions.length === 0) return [];
@@ -118,11 +118,14 @@ function happeningsOf(
   );
   const size = karpenter ? describeTarget(effective.replicas, 'karpenter') : countedNoun(effective.replicas, 'node');
   const target = `the target is ${size}`;
+  const whyCordoned = (name: string): string =>
+    step?.planned.some(({ node }) => node.node.name === name) ? 'its pods fit on the other nodes' : target;
   const info = (kind: Happening['kind'], node: string, text: string): Happening[] => [
     { kind, level: 'info', node, text },
   ];
   const ofNodes = actions.flatMap((action): Happening[] => {
-    if (action.kind === 'cordoned') return info('node-cordoned', action.node, `was cordoned (${action.why ?? target})`);
+    if (action.kind === 'cordoned')
+      return info('node-cordoned', action.node, `was cordoned (${action.why ?? whyCordoned(action.node)})`);
     if (action.kind === 'uncordoned')
       return info('node-uncordoned', action.node, `was returned to service (${action.why ?? target})`);
     if (action.kind !== 'machine-ended') return [];

@@ -3,6 +3,7 @@ import { countedNoun } from '../../text.ts';
 import { EVICTION_REFUSED, type NextStep } from '../plan/next-step.ts';
 import type { Finding } from '../state/actions.ts';
 import { hasLasted } from '../state/annotations.ts';
+import { keptNodeText } from '../state/condition-texts.ts';
 import type { StepMemory } from '../state/memory.ts';
 import type { PoolState } from '../state/observation.ts';
 import { fullName, namesOf } from '../state/sessions.ts';
@@ -19,7 +20,7 @@ export function describeKeptNodes(
     const pod = refusing.get(name);
     if (pod !== undefined) reasons.set(name, `${fullName(pod)} ${EVICTION_REFUSED}`);
   }
-  const sentences = [...reasons].map(([node, reason]) => `Node ${node} stays because ${reason}`).sort();
+  const sentences = [...reasons].map(([node, reason]) => keptNodeText(node, reason)).sort();
   const more = sentences.length - SCALER.keptNodesShown;
   return [
     ...sentences.slice(0, SCALER.keptNodesShown),

@@ -2,8 +2,8 @@ import { countedNoun } from '../../text.ts';
 
 /**
  * The messages of conditions that commands read back. A condition in Kubernetes has no fields besides its reason and
- * its message, so each reader stands here beside its writer and shares its words. The readers only keep a command from
- * saying something twice: no code and no exit status depends on them.
+ * its message, so each reader stands here beside its writer and shares its words. The readers only choose what a command
+ * says: no decision of the node scaler depends on them.
  */
 
 const BEFORE_LIMIT = ': ';
@@ -27,6 +27,16 @@ export function poolStateText(isClosed: boolean, machines: number, limitedBy: st
 /** True if a message of `atTargetText` says more than the numbers. */
 export function namesLimit(message: string): boolean {
   return message.includes(BEFORE_LIMIT);
+}
+
+/** What condition FollowsPods says about a node that no step can empty. */
+export function keptNodeText(node: string, reason: string): string {
+  return `Node ${node} stays because ${reason}`;
+}
+
+/** The `keptNodeText` of a node in the message of that condition. */
+export function findKeptNodeText(message: string, node: string): string | undefined {
+  return message.split('. ').find((sentence) => sentence.startsWith(keptNodeText(node, '')));
 }
 
 const ADVICE = '. The node scaler never forces a drain, and removes the node once nothing blocks it';

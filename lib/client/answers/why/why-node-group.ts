@@ -2,7 +2,7 @@ import { groupBy } from '../../../group-by.ts';
 import { isId } from '../../../ids.ts';
 import { describeTarget } from '../../../model/group-target.ts';
 import { DRAIN_KINDS } from '../../../model/history.ts';
-import { namesBlockedDrain } from '../../../node-scaler/state/condition-texts.ts';
+import { findKeptNodeText, namesBlockedDrain } from '../../../node-scaler/state/condition-texts.ts';
 import { SCALER } from '../../../settings/settings.ts';
 import { ageText, countedNoun, listed, shellWord } from '../../../text.ts';
 import { isoTime, localTime } from '../../../time.ts';
@@ -20,7 +20,7 @@ import type { ClusterView } from '../groups/over-clusters.ts';
 import { clusterProblems, problemNoteOf } from '../status/problems.ts';
 import { type Finding, findingOfProblem } from './finding.ts';
 
-/** Explains a node group, or a node that one is draining. Undefined if there is neither. */
+/** Explains a node group, or a node that one is draining or keeping. Undefined if there is neither. */
 export async function nodeGroupFindings(connection: Connection, name: string): Promise<Finding[] | undefined> {
   const { clusters, unread } = await readGroups(connection, 0);
   for (const { what, reason } of unread) passOver(connection, `${what} could not be read`)(reason);
@@ -115,9 +115,16 @@ function drainsText(drains: GroupSummary['drains'], heldBy: string): string {
   return heldBy === 'nothing' ? `${subject} under way.` : `${subject} waiting: ${heldBy}`;
 }
 
-function describeDrain({ group, cluster, drains }: GroupSummary, view: PoolView, name: string, now: number): string[] {
+function describeDrain(
+  { group, cluster, drains, keptByPods = '' }: GroupSummary,
+  view: PoolView,
+  name: string,
+  now: number,
+): string[] {
   const drain = drains.find(({ node }) => node === name);
   const hold = view.status?.holds?.find(({ node }) => node === name);
+  const kept = findKeptNodeText(keptByPods, name);
+  if (kept && !hold) return [`${kept}. It belongs to node group ${group} in cluster ${cluster}.`];
   if (!drain) return hold ? [`Node ${name} of node group ${group} in cluster ${cluster} is held: ${hold.reason}.`] : [];
   const age = drain.since === undefined ? '' : ` for ${ageText(now - drain.since)}`;
   const held = drain.heldBy === 'nothing' || isToldAsProblem(drain, view) ? '' : ` It is held by: ${drain.heldBy}.`;

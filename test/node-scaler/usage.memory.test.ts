@@ -102,7 +102,6 @@ it.each([
     /web-/,
   ],
   ['a pause', ({ bed }: Office) => bed.put({ ...OFFICE, paused: true }), /^paused$/],
-  ['a minimum', ({ bed }: Office) => Object.assign(bed.group, { min: 1 }), /the group allows 1 to 12/],
 ])('names %s that keeps a group up, and counts its machines', async (_, trouble, cause) => {
   const bed = await office();
   await bed.until(`${THURSDAY}T18:00`);
@@ -117,17 +116,42 @@ it.each([
   expect(bed.day(THURSDAY)?.savedHours).toBeLessThanOrEqual(10);
 });
 
-it.each([
-  ['19:45', /the group allows 1 to 12/],
-  ['23:00', /^paused$/],
-])('of a pause until %s and a minimum, names the one that lasted longer', async (time, cause) => {
+it('does not call the machines of a minimum late', async () => {
   const { bed, until, day } = await office();
+  bed.group.min = 1;
+  await until(`${FRIDAY}T00:10`);
+  expect(day(THURSDAY)?.cause).toBeUndefined();
+  expect(day(THURSDAY)?.lateHours).toBeLessThan(0.5);
+  expect(bed.message('TargetClamped')).toBe("the target is 0, and the group's minimum keeps 1 node");
+});
+
+it.each([
+  ['19:45', /pinned-/],
+  ['23:00', /^paused$/],
+])('of a pause until %s and marked pods above a minimum, names the one that lasted longer', async (time, cause) => {
+  const { bed, until, day } = await office();
+  const annotations = { 'cluster-autoscaler.kubernetes.io/safe-to-evict': 'false' };
+  bed.workloads.apply({ name: 'pinned', replicas: 2, avoids: 'pinned', annotations });
   bed.group.min = 1;
   bed.put({ ...OFFICE, paused: true });
   await until(`${THURSDAY}T${time}`);
   bed.put(OFFICE);
   await until(`${FRIDAY}T00:10`);
   expect(day(THURSDAY)?.cause).toMatch(cause);
+});
+
+it.each([
+  ['0 8 27 11 *', 'beside a weekly one', 3],
+  ['0 8 1-7 * *', 'beside a weekly one', 3],
+  ['0 8 * 6-8 SAT', 'beside a weekly one', 9],
+  ['0 8 1-31/2 6 *', 'beside a weekly one', 9],
+  ['0 8 27 11 *', 'alone', 9],
+])('the schedule "%s" %s gives a baseline of %i', async (cron, where, baseline) => {
+  const { bed } = await office();
+  const peak = { name: 'peak', timezone: 'UTC', cron, durationMinutes: 60, replicas: 9 };
+  bed.put({ ...OFFICE, schedules: where === 'alone' ? [peak] : [...OFFICE.schedules, peak] });
+  await bed.run(1);
+  expect(bed.objectOutcomes().at(-1)?.memory?.usage?.baseline).toBe(baseline);
 });
 
 it('counts a day without capacity neither as machines nor as a saving', async () => {

@@ -122,6 +122,15 @@ export function weekValuesOf(cron: string): WeekValues {
   return { minutes, hours, weekdays, isWeekly: days.length === 31 && months.length === 12 };
 }
 
+/** True if a valid expression starts at least once a week in the months that it names. */
+export function startsEveryWeek(cron: string): boolean {
+  const [, , ofMonth = '', , ofWeek = ''] = cron.trim().split(/\s+/);
+  if (!isUnrestricted(ofWeek)) return true;
+  const days = valuesOf(ofMonth, FIELDS[2] as Field);
+  const withNextMonth = [...days, ...days.map((day) => day + 31)];
+  return days.every((day) => withNextMonth.some((next) => next > day && next <= day + 7));
+}
+
 function valuesOf(text: string, field: Field): number[] {
   const values = new Set<number>();
   for (const { first, last, step } of rangesOf(text, field)) {

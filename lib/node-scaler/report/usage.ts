@@ -2,8 +2,9 @@ import type { DayTotals } from '../../model/usage.ts';
 import { oneLine } from '../../schema.ts';
 import { USAGE } from '../../settings/usage.ts';
 import type { EpochMs } from '../../time.ts';
+import { startsEveryWeek } from '../gameservernode/cron-expression.ts';
 import type { CronTimes } from '../gameservernode/cron-times.ts';
-import { timezoneOf } from '../gameservernode/target.ts';
+import { type Timetable, timezoneOf } from '../gameservernode/target.ts';
 import { awakeSize } from '../gameservernode/wake-and-sleep.ts';
 import type { PoolState } from '../state/observation.ts';
 import type { Condition, PoolStatus } from './status.ts';
@@ -40,7 +41,7 @@ export function countUsage(state: PoolState, { target, machines, intended, statu
   const day = before?.date === date ? before : { ...NOTHING, since: until, cause: undefined };
   const passed = Math.floor(until / 1000) - Math.floor(last / 1000);
   const seconds = passed > USAGE.gapSeconds ? 0 : passed;
-  const baseline = karpenter ? undefined : awakeSize(spec).replicas;
+  const baseline = karpenter ? undefined : baselineOf(spec);
   const isLate = machines > Math.max(target, intended) && target < (baseline || 1);
   const late = day.late + (isLate ? seconds : 0);
   const totals = {
@@ -63,6 +64,12 @@ export function countUsage(state: PoolState, { target, machines, intended, statu
   return { totals, toStore: isDue ? before : undefined };
 }
 
+/** Nobody would run the machines of a yearly sale all year, so only the schedules of an ordinary week count. */
+function baselineOf(spec: Timetable): number {
+  const schedules = spec.schedules.filter(({ cron }) => cron === undefined || startsEveryWeek(cron));
+  return awakeSize(schedules.length > 0 ? { ...spec, schedules } : spec).replicas;
+}
+
 /** A cause gains the time for which it applies, and loses that of others. So one that lasts for most of the time remains. */
 function leadingCause(earlier: Cause | undefined, present: Omit<Cause, 'lead'>, seconds: number): Cause {
   if (earlier === undefined) return { ...present, lead: USAGE.lateSeconds };
@@ -75,7 +82,6 @@ function causeOf({ conditions, drains, holds: [hold] = [] }: PoolStatus): Omit<C
   const drain = drains?.find(({ waitsFor }) => waitsFor);
   const causes = {
     pause: conditionOf('AtTarget')?.reason === 'Paused' && 'paused',
-    limit: conditionOf('TargetClamped')?.message,
     hold: hold && `${hold.node}: ${hold.reason}`,
     problem: conditionOf('Degraded')?.message,
     drain: drain && `${drain.node}: ${drain.waitsFor}`,

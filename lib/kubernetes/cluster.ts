@@ -77,14 +77,14 @@ export function clusterOf(api: KubernetesApi): Cluster {
 
     readGameServer: (server) => found(api, GAME_SERVERS, gameServerPath(server)),
 
-    async patchNode({ name, uid, resourceVersion }, { annotations, labels, unschedulable }) {
+    async patchNode({ name, uid, resourceVersion }, { annotations, labels, unschedulable, taints }) {
       const metadata = { uid, resourceVersion, annotations, labels };
       const request: KubernetesRequest = {
         method: 'PATCH',
         path: nodePath(name),
         query: { fieldManager: FIELD_MANAGER },
         contentType: 'application/merge-patch+json',
-        body: { metadata, spec: unschedulable === undefined ? undefined : { unschedulable } },
+        body: { metadata, spec: unschedulable === undefined ? undefined : { unschedulable, taints } },
       };
       try {
         return readObject(NODES, await api.request(request));

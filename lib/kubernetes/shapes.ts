@@ -27,7 +27,7 @@ const node = shape({
     shape({
       providerID: z.nullish(text),
       unschedulable: z.nullish(bool),
-      taints: list(shape({ key: text, value: z.nullish(text), effect: text })),
+      taints: list(shape({ key: text, value: z.nullish(text), effect: text, timeAdded: z.nullish(text) })),
     }),
   ),
   status: z.nullish(
@@ -90,10 +90,11 @@ export const NODES: Shape<ObservedNode> = shapeOf('nodes', node, ({ metadata, sp
   ...machineIdOf(status?.nodeInfo ?? {}),
   labels: metadata.labels ?? {},
   annotations: metadata.annotations ?? {},
-  taints: (spec?.taints ?? []).map(({ key, value, effect }) => ({
+  taints: (spec?.taints ?? []).map(({ key, value, effect, timeAdded }) => ({
     key,
     value: value ?? undefined,
     effect,
+    ...(timeAdded && { timeAdded }),
   })),
   conditions: status?.conditions?.map((one) => ({
     type: one.type,

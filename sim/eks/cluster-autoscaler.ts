@@ -13,6 +13,7 @@ export const AUTOSCALER_LABELS = { 'app.kubernetes.io/name': 'aws-cluster-autosc
 /**
  * Stands in for Cluster Autoscaler. It goes by the tags and sizes that it read a minute ago, writes absolute sizes, and removes
  * nodes whose pods have fitted elsewhere for ten minutes, even cordoned ones. It works only while one of its pods is ready.
+ * A new pod knows nothing of the last one's drain, and releases tainted nodes only in the groups that it finds at its start.
  */
 export class ClusterAutoscaler {
   /** The groups of its option `--nodes`, which need no tag. */
@@ -22,6 +23,8 @@ export class ClusterAutoscaler {
   readonly #eks: SimulatedEks;
   #sizes = new Map<ScalingGroup, number>();
   #unneededMinutes = new Map<string, number>();
+  #leader: string | undefined;
+  #draining: string | undefined;
 
   constructor(eks: SimulatedEks) {
     this.#eks = eks;
@@ -31,8 +34,10 @@ export class ClusterAutoscaler {
   advance(): void {
     const isOwn = ({ metadata }: KubeObject): boolean =>
       metadata.labels?.['app.kubernetes.io/name'] === AUTOSCALER_LABELS['app.kubernetes.io/name'];
-    const runs = this.#pods().some((pod) => isOwn(pod) && isReady(pod) && !isBeingDeleted(pod));
-    if (runs) {
+    const own = this.#pods().filter((pod) => isOwn(pod) && isReady(pod) && !isBeingDeleted(pod));
+    const runs = own.length > 0;
+    const goesOn = own.some(({ metadata }) => metadata.uid === this.#leader);
+    if (goesOn) {
       this.#eks.cluster().checker.excuse(() => {
         this.#grow();
         this.#shrink();
@@ -40,6 +45,17 @@ export class ClusterAutoscaler {
     }
     const found = this.#eks.groups.list().filter((group) => runs && (group.tags.has(TAG) || this.listed.has(group)));
     this.#sizes = new Map(found.map((group) => [group, group.desired]));
+    if (!goesOn) this.#restart(own[0]);
+  }
+
+  #restart(leader: KubeObject | undefined): void {
+    this.#leader = leader?.metadata.uid;
+    this.#draining = undefined;
+    this.#unneededMinutes.clear();
+    for (const node of this.#nodes().filter(isTainted)) {
+      const group = this.#groupOf(node);
+      if (group !== undefined && this.#sizes.has(group)) this.#setDraining(node.metadata.name, false);
+    }
   }
 
   #grow(): void {
@@ -65,15 +81,16 @@ export class ClusterAutoscaler {
   /** It drains one node at a time. */
   #shrink(): void {
     const { store } = this.#eks.cluster();
-    const unneeded = this.#nodes().filter((node) => this.#isUnneeded(node));
+    const unneeded = this.#nodes().filter((node) => !isTainted(node) && this.#isUnneeded(node));
     this.#unneededMinutes = new Map(
       unneeded.map(({ metadata: { name } }) => [name, (this.#unneededMinutes.get(name) ?? 0) + 1]),
     );
-    const draining = this.#nodes().find((node) => taintsOf(node).some(({ key }) => key === TAINT.key));
+    const draining = this.#nodes().find(({ metadata }) => metadata.name === this.#draining);
     const [due] = [...this.#unneededMinutes].find(([, minutes]) => minutes >= UNNEEDED_MINUTES) ?? [];
     if (draining !== undefined) this.#finishDrain(draining);
     else if (due !== undefined) {
-      this.#setTaint(due, true);
+      this.#draining = due;
+      this.#setDraining(due, true);
       for (const { metadata, spec } of this.#podsOn(due))
         store.delete('pods', metadata.name, {
           namespace: metadata.namespace,
@@ -85,8 +102,9 @@ export class ClusterAutoscaler {
   #finishDrain(node: KubeObject): void {
     const { name } = node.metadata;
     if (this.#podsOn(name).length > 0) return;
+    this.#draining = undefined;
     if (this.#mayRemove(node)) this.#eks.groups.terminate(this.#eks.machines.of(node)?.instance ?? '', true);
-    else this.#setTaint(name, false);
+    else this.#setDraining(name, false);
   }
 
   /** It does not move its own pod, or a game. */
@@ -105,10 +123,13 @@ export class ClusterAutoscaler {
     return group !== undefined && this.#sizes.has(group) && group.desired > group.min;
   }
 
-  #setTaint(name: string, isTainted: boolean): void {
+  #setDraining(name: string, isDraining: boolean): void {
     this.#eks.content.change('nodes', name, (node) => {
       const others = taintsOf(node).filter(({ key }) => key !== TAINT.key);
-      return { ...node, spec: { ...node.spec, taints: isTainted ? [...others, TAINT] : others } };
+      return {
+        ...node,
+        spec: { ...node.spec, unschedulable: isDraining, taints: isDraining ? [...others, TAINT] : others },
+      };
     });
   }
 
@@ -129,6 +150,10 @@ export class ClusterAutoscaler {
   #podsOn(node: string): KubeObject[] {
     return this.#pods().filter(({ spec }) => spec.nodeName === node);
   }
+}
+
+function isTainted(node: KubeObject): boolean {
+  return taintsOf(node).some(({ key }) => key === TAINT.key);
 }
 
 function newNodeOf({ name, nodegroup = '', labels, taints, zones }: ScalingGroup, at: number): KubeObject {

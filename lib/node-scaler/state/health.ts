@@ -5,6 +5,7 @@ import { isCloudProvider, taintsOf } from '../gameservernode/config.ts';
 import { hasLasted, isOnHold, NODE_ANNOTATIONS } from './annotations.ts';
 import { instanceOf } from './membership.ts';
 import type { AnnouncedEnd, ObservedNode, PoolState, Taint } from './observation.ts';
+import { AUTOSCALER_TAINT } from './shared-group.ts';
 
 /** Decides whether a node takes games, by its taints, its conditions and the announcements of AWS. */
 
@@ -29,7 +30,7 @@ const ENDING = new Set([STOPPED, `${HANDLER}spot-itn`, `${HANDLER}asg-lifecycle-
 
 /** Taints by which other tools and people say that they deal with a node. */
 const CLAIMS = new Set([
-  'ToBeDeletedByClusterAutoscaler',
+  AUTOSCALER_TAINT,
   'karpenter.sh/disrupted',
   'karpenter.sh/disruption',
   'node.kubernetes.io/out-of-service',
@@ -63,6 +64,12 @@ export function holdOn(node: ObservedNode): string | undefined {
 
 export function isHeldByOthers({ taints }: ObservedNode): boolean {
   return taints.some(({ key }) => CLAIMS.has(key));
+}
+
+/** The other taints of a node that only Cluster Autoscaler holds. Undefined: it does not, or somebody else does too. */
+export function taintsAfterTakeOver(node: ObservedNode): Taint[] | undefined {
+  const taints = node.taints.filter(({ key }) => key !== AUTOSCALER_TAINT);
+  return taints.length < node.taints.length && holdOn({ ...node, taints }) === undefined ? taints : undefined;
 }
 
 /** Like `isHeldByOthers`, but the taint of a stopped machine does not count. */

@@ -27,7 +27,7 @@ it('reads the selectors of webhooks for new pods, and their Service once', async
   ]);
   expect(webhooks).toMatchObject([
     {
-      isMutating: true,
+      matchesPods: true,
       failsClosed: true,
       service: { ...SERVICE, selector: { app: 'injector' } },
       namespaceSelector: [
@@ -69,4 +69,12 @@ it('leaves out a webhook with a url, and one whose Service is missing or selects
 it('names a missing permission, and throws any other error', async () => {
   expect((await read([WEBHOOK], new CallError('denied', '403', 'forbidden'))).denied).toEqual(['get services']);
   await expect(read([WEBHOOK], new CallError('rejected', '500', 'etcd is down'))).rejects.toThrow('etcd is down');
+});
+
+it.each([
+  ['Fail', [{ matchesPods: false, matchesNodes: true }]],
+  ['Ignore', []],
+])('keeps a webhook for nodes alone only if it can refuse them (%s)', async (failurePolicy, expected) => {
+  const rules = [{ ...RULE, resources: ['nodes'] }];
+  expect((await read([{ ...WEBHOOK, failurePolicy, rules }])).webhooks).toMatchObject(expected);
 });

@@ -32,7 +32,7 @@ const SERVICE_SELECTOR = shapeOf(
 type Rule = z.output<typeof rule>;
 type Configured = Omit<PodWebhook, 'service'> & { readonly service: Omit<PodWebhook['service'], 'selector'> };
 
-/** Reads the two lists of configurations, and each Service that they name for new pods once. Throws CallError. */
+/** Reads the two lists of configurations, and each Service that they name for new pods or for nodes once. Throws CallError. */
 export async function readPodWebhooks(api: KubernetesApi): Promise<PodWebhooks> {
   const denied = new Set<string>();
   const orNothing = (permission: string) => (error: unknown) => {
@@ -45,7 +45,7 @@ export async function readPodWebhooks(api: KubernetesApi): Promise<PodWebhooks> 
       const resource = `${kind}webhookconfigurations`;
       const path = ['apis', 'admissionregistration.k8s.io', 'v1', resource];
       const configurations = await listAll(api, CONFIGURATIONS, { path }).catch(orNothing(`list ${resource}`));
-      return (configurations ?? []).flatMap((all) => all ?? []).flatMap((one) => forNewPods(one, kind === 'mutating'));
+      return (configurations ?? []).flatMap((all) => all ?? []).flatMap(forPodsOrNodes);
     }),
   );
   const byService = groupBy(lists.flat(), ({ service }) => `${service.namespace}/${service.name}`);
@@ -67,15 +67,18 @@ async function readSelector(api: KubernetesApi, service: Configured['service']):
 }
 
 /** A webhook with a `url` runs outside the cluster, so no drain stops it. */
-function forNewPods(read: z.output<typeof webhook>, isMutating: boolean): Configured[] {
+function forPodsOrNodes(read: z.output<typeof webhook>): Configured[] {
   const { service } = read.clientConfig;
-  if (!service || !read.rules?.some(matchesNewPods)) return [];
+  const rules = read.rules ?? [];
+  const failsClosed = read.failurePolicy !== 'Ignore';
+  const matchesPods = rules.some(matchesNewPods);
+  if (!service || !(matchesPods || (failsClosed && rules.some(matchesNodes)))) return [];
   return [
     {
       name: read.name,
-      isMutating,
-      failsClosed: read.failurePolicy !== 'Ignore',
-      matchesNodes: read.rules.some(matchesNodes),
+      failsClosed,
+      matchesPods,
+      matchesNodes: rules.some(matchesNodes),
       service,
       namespaceSelector: toRequirements(read.namespaceSelector),
       objectSelector: toRequirements(read.objectSelector),

@@ -11,11 +11,12 @@ export function autoscalerGroupsOf(calls: AwsCalls): AutoscalerGroups {
       return group === undefined || group.Status ? undefined : tagOf(group, DISCOVERY_TAG) !== undefined;
     },
     setOpen: (name, isOpen) => calls.setTag(name, DISCOVERY_TAG, isOpen ? 'true' : undefined),
-    async listGrowable() {
+    async listGrowable(shared) {
       const growable: GrowableGroup[] = [];
       for (const group of await calls.managedGroups()) {
-        if (tagOf(group, DISCOVERY_TAG) === undefined || (group.DesiredCapacity ?? 0) >= (group.MaxSize ?? 0)) continue;
         const { name } = listedNodegroupOf(group);
+        const isFound = tagOf(group, DISCOVERY_TAG) !== undefined || shared.includes(name);
+        if (!isFound || (group.DesiredCapacity ?? 0) >= (group.MaxSize ?? 0)) continue;
         const nodegroup = await calls.nodegroup(name);
         if (nodegroup !== undefined)
           growable.push({ name, labels: nodegroup.labels ?? {}, taints: taintsOf(nodegroup) });

@@ -220,9 +220,7 @@ test('the two windows sleep only over the weekend, and status names a minimum th
   const { status, out } = await berth(env, 'berth status');
   expect([status, out.match(/.*minimum.*/g)]).toEqual([
     0,
-    [
-      "awake: the group's minimum size keeps 1 node running when its timetable asks for 0; lower the minimum to let it sleep",
-    ],
+    ["awake: the group's minimum size keeps 1 node running when its timetable asks for 0"],
   ]);
 });
 

@@ -15,7 +15,7 @@ const IN_CI = [
   ...['range-falling-load', 'range-rising-load', 'range-long-jobs', 'range-two-volumes', 'range-anti-affinity'],
   ...['range-tolerant-add-on', 'range-slow-workers'],
   ...['work-long-job', 'work-build-with-service', 'work-busy-notebook', 'work-flink-batch'],
-  ...['eks-alone', 'calico', 'load-balancer-controller', 's3-csi', 'linkerd', 'airflow', 'cloudnative-pg'],
+  ...['eks-alone', 'calico', 'load-balancer-controller-and-istio', 's3-csi', 'linkerd', 'airflow', 'cloudnative-pg'],
   ...['github-runners', 'jupyterhub-marked', 'longhorn-1.11.0', 'rabbitmq-production'],
 ];
 const rows = readRows();

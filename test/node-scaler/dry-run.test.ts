@@ -109,12 +109,14 @@ it('a dry run reports registrations and removals in Berth and changes nothing th
 });
 
 it('warns of pods without an owner, and says how to keep their node', async () => {
-  const bed = new ScalerBed('eks', 1);
+  const bed = new ScalerBed('eks', 0);
   const node = bed.addNode();
   bed.addPod(node, 'web');
   bed.addPod(node, 'debug', { ownerKind: undefined });
   const [valid] = (await dryTick(bed, true))?.status.conditions ?? [];
-  expect(valid?.message).toMatch(/without an owner.*: default\/debug\. .*safe-to-evict=false/);
+  expect(valid?.message).toMatch(
+    /without an owner.*: default\/debug\. .*safe-to-evict=false.*several machines all night/,
+  );
 });
 
 it('does not say of a running pod that it is ending', async () => {
@@ -145,16 +147,19 @@ it.each([
 });
 
 it('warns of a marked pod that never ends, and not of a marked Job', async () => {
-  const bed = settledPool(1, 1);
+  const bed = settledPool(1, 0);
   const annotations = { 'cluster-autoscaler.kubernetes.io/safe-to-evict': 'false' };
   bed.addPod('n1', 'controller', { annotations });
   bed.addPod('n1', 'build', { annotations, ownerKind: 'Job' });
-  expect((await dryTick(bed, true))?.status.conditions[0]?.message).toMatch(/never removed: default\/controller\. /);
+  expect((await dryTick(bed, true))?.status.conditions[0]?.message).toMatch(/all night: default\/controller\. /);
 });
 
 describe('a check by day', () => {
-  const allDay = { schedules: [{ name: 'day', timezone: 'UTC', cron: '0 * * * *', durationMinutes: 60, replicas: 1 }] };
+  const allDay = {
+    schedules: [{ name: 'day', timezone: 'UTC', cron: '0 0 * * *', durationMinutes: 1439, replicas: 1 }],
+  };
   const NAME = 'kubernetes.io/metadata.name';
+  const ONLY_LATE = /^while these webhooks sleep[^;]*17 minutes[^;]*$/;
   const exempting = (...values: string[]) => ({ namespaceSelector: [{ key: NAME, operator: 'NotIn', values }] });
 
   function office(webhook: Partial<PodWebhook>, replicas = 0): ScalerBed {
@@ -173,26 +178,24 @@ describe('a check by day', () => {
 
   it('names a webhook that will sleep, and what it misses', async () => {
     expect(await warningsOf(office({}))).toBe(
-      "the webhook injector.example.com sleeps with its pod default/injector. New pods that it matches, such as those of DaemonSets and of the night's Jobs, are created without its changes, and run like that. To avoid that, run it on a group that stays up",
+      'while these webhooks sleep, new pods that they match, such as those of DaemonSets and Jobs, run without their changes and checks: injector.example.com (default/injector). Run them on a group that stays up',
     );
   });
 
   it.each([
-    ['matches every pod', {}, /It can keep the cluster from waking.* the network pod/],
-    ['exempts only kube-system', exempting('kube-system'), /It can keep the cluster from waking.* its own pod/],
-    ['exempts both namespaces', exempting('kube-system', 'default'), /17 minutes late. To avoid/],
-    ['selects other pods', { objectSelector: [{ key: 'app', operator: 'In', values: ['web'] }] }, /late. To avoid/],
+    ['matches every pod', {}, /can keep the cluster from waking.* the network pod/],
+    ['exempts only kube-system', exempting('kube-system'), /can keep the cluster from waking.* its own pod/],
+    ['exempts both namespaces', exempting('kube-system', 'default'), ONLY_LATE],
+    ['selects other pods', { objectSelector: [{ key: 'app', operator: 'In', values: ['web'] }] }, ONLY_LATE],
+    ['selects labelled namespaces', { namespaceSelector: [{ key: 'a', operator: 'Exists', values: [] }] }, ONLY_LATE],
+    ['matches nodes too', { ...exempting('kube-system', 'default'), matchesNodes: true }, /can keep.* refuses nodes/],
     [
-      'selects labelled namespaces',
-      { namespaceSelector: [{ key: 'a', operator: 'Exists', values: [] }] },
-      /It may keep/,
+      'exempts labelled namespaces',
+      { namespaceSelector: [{ key: 'a', operator: 'DoesNotExist', values: [] }] },
+      /may keep/,
     ],
-    [
-      'matches nodes too',
-      { ...exempting('kube-system', 'default'), matchesNodes: true },
-      /It can keep.* matches nodes/,
-    ],
-    ['has conditions', { hasConditions: true }, /It may keep/],
+    ['matches only nodes', { matchesPods: false, matchesNodes: true }, /^[^;]*refuses nodes[^;]*their rules \([^;]*$/],
+    ['has conditions', { hasConditions: true }, /may keep/],
   ])('judges a webhook that fails closed and %s', async (_, fields, expected) => {
     expect(await warningsOf(office({ failsClosed: true, ...fields }))).toMatch(expected);
   });
@@ -211,7 +214,7 @@ describe('a check by day', () => {
     const other = { name: 'other', uid: 'other', providerId: '', labels: {}, allocatable: { pods: '1' } };
     if (node) bed.world.nodes.set('other', { ...node, ...other });
     bed.addPod('n1', 'web');
-    expect(await warningsOf(bed)).toContain('sleeps with its pod default/injector');
+    expect(await warningsOf(bed)).toContain('(default/injector)');
   });
 
   it("names two webhooks that refuse each other's pods, also if one has no pod left", async () => {
@@ -220,10 +223,38 @@ describe('a check by day', () => {
     const policy = aWebhook({ name: 'policy', failsClosed: true, service, ...exempting('kube-system', 'policy') });
     bed.world.webhooks = [...bed.world.webhooks, policy];
     const warnings = await warningsOf(bed);
-    expect(warnings).toContain(
-      'can keep the cluster from waking, because it fails closed and matches the pod of policy',
-    );
-    expect(warnings).toContain('the webhook policy has no pod');
+    expect(warnings).toContain('from waking: injector.example.com (default/injector) refuses the pod of policy');
+    expect(warnings).toContain('policy (no pod)');
+  });
+
+  it('does not take pods that it cannot see to have opted in to a webhook', async () => {
+    const bed = settledPool(1, 0, allDay);
+    bed.world.webhooks = [
+      aWebhook({ failsClosed: true, objectSelector: [{ key: 'inject', operator: 'In', values: ['true'] }] }),
+    ];
+    expect(await warningsOf(bed)).toMatch(ONLY_LATE);
+  });
+
+  it.each([
+    ['keeps its size', 2, {}, []],
+    ['sleeps', 0, {}, ['ownerless-pods', 'cut-shutdown', 'marked-pods', 'lasting-work']],
+    ['shrinks to a fixed size', 1, {}, ['ownerless-pods', 'marked-pods', 'lasting-work']],
+    ['shrinks in steps', 1, { maxReplicas: 2 }, ['marked-pods', 'unmoved-pods']],
+  ])('warns of what the pods mean to a group that %s', async (_, replicas, more, kinds) => {
+    const schedules = allDay.schedules.map((one) => ({ ...one, replicas: 2 }));
+    const bed = settledPool(2, replicas, { schedules, drainJobsSeconds: 3600, ...more });
+    bed.addPod('n1', 'debug', { ownerKind: undefined });
+    bed.addPod('n1', 'runner', { runsOnce: true, startedAt: (bed.now - 7_200_000) as EpochMs });
+    bed.addPod('n1', 'queue', { askedGraceSeconds: 1800 });
+    bed.addPod('n1', 'cache', { annotations: { 'karpenter.sh/do-not-disrupt': 'true' } });
+    expect((await dryTick(bed, true))?.warnings?.map(({ kind }) => kind)).toEqual(kinds);
+  });
+
+  it('names a pod of each namespace, however many another has', async () => {
+    const bed = settledPool(1, 0, allDay);
+    for (let at = 0; at < 20; at++) bed.addPod('n1', `notebook-${at}`, { ownerKind: undefined });
+    bed.addPod('n1', 'shell', { namespace: 'tools', ownerKind: undefined });
+    expect(await warningsOf(bed)).toMatch(/tools\/shell.* and 11 more/);
   });
 
   it('says so if the user may not read the webhooks', async () => {

@@ -44,13 +44,14 @@ it("names the claims on the disks of the group's nodes, and those of Longhorn", 
   add('host-path', { hostPath: { path: '/data' } });
   add('lvm', { ...csi('topolvm.io'), ...on('topology.topolvm.io/node', node) });
   add('longhorn', csi('driver.longhorn.io'));
+  add('cstor', csi('cstor.csi.openebs.io'));
   add('mayastor', csi('io.openebs.csi-mayastor'));
   add('elsewhere', { ...LOCAL, ...on('kubernetes.io/hostname', 'another') });
   add('other-group', { ...LOCAL, ...on('eks.amazonaws.com/nodegroup', 'storage') });
   add('released', { ...LOCAL, ...on('kubernetes.io/hostname', node) }, 'Released');
   const out = await scalerCheck(bed);
   expect(out).toContain('removes that node: shop/by-field, shop/host-path, shop/local, shop/lvm. Move the data');
-  expect(out).toMatch(/if its replicas are here, [^:]*: shop\/longhorn, shop\/mayastor\. /);
+  expect(out).toMatch(/if its replicas are here, [^:]*: shop\/cstor, shop\/longhorn, shop\/mayastor\. /);
 });
 
 it('says nothing of EBS and EFS volumes', async () => {
@@ -69,6 +70,15 @@ it.each([
   const { bed, add } = await start(spec, nodes);
   add('data', { hostPath: { path: '/data' } });
   expect((await scalerCheck(bed)).includes('shop/data')).toBe(isWarned);
+});
+
+it.each([
+  [3, 'deleted with the node if no pod uses it'],
+  [2, 'deleted when this group removes that node'],
+])('says when a group of 3 nodes with a maxReplicas of %i loses data', async (maxReplicas, when) => {
+  const { bed, add } = await start({ replicas: 1, maxReplicas, sessions: 'none' }, 3);
+  add('data', { hostPath: { path: '/data' } });
+  expect(await scalerCheck(bed)).toContain(`${when}: shop/data`);
 });
 
 it('says so if the volumes may not be listed, which the node scaler itself does not need', async () => {

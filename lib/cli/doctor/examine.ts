@@ -7,8 +7,9 @@ import type { ClusterSettings } from '../../node-scaler/state/cluster-settings.t
 import { CLUSTERS_ENV, QUEUE_ENV, TABLES } from '../../store/tables.ts';
 import type { CommandRun } from '../frame/context.ts';
 import { BadInputError, EXIT, type ExitStatus } from '../frame/io.ts';
+import { wrapped } from '../frame/wrap.ts';
 import type { OverOptions } from '../scaler/over-clusters.ts';
-import { lineOf } from '../scaler/view.ts';
+import { lineOf, wholeLineOf } from '../scaler/view.ts';
 import { agentFindings } from './agents.ts';
 import { clusterFindings } from './cluster.ts';
 import { deploymentFindings } from './deployment.ts';
@@ -46,7 +47,7 @@ export async function examine(run: CommandRun, options: DoctorOptions): Promise<
   const { version } = JSON.parse(readFileSync(fromPackageRoot('package.json'), 'utf8')) as { version: string };
   let title = `Berth ${version}, Node.js ${process.versions.node}\n\n`;
   const add = (more: readonly Finding[]) => {
-    if (!options.json) run.io.out(title + partText(more, findings.at(-1)?.subject));
+    if (!options.json) run.io.out(title + partText(more, findings.at(-1)?.subject, run.io.screen?.columns));
     title = '';
     findings.push(...more);
   };
@@ -107,12 +108,18 @@ async function noTicksVerdict({ env, connection }: CommandRun): Promise<Verdict>
 }
 
 /** The lines of `findings`, which follow those about the subject `before`. */
-function partText(findings: readonly Finding[], before: string | undefined): string {
-  const lines = findings.flatMap(({ outcome, check, subject, message, mend, durationMs }, at) => [
-    ...heading(subject, findings[at - 1]?.subject ?? before),
-    `  ${outcome.padEnd(9)}${check.padEnd(15)}${lineOf(message)}${timeText(durationMs)}`,
-    ...(mend === undefined ? [] : [`${'fix: '.padStart(26)}${lineOf(mend)}`]),
-  ]);
+function partText(findings: readonly Finding[], before: string | undefined, columns: number | undefined): string {
+  const lines = findings.flatMap(({ outcome, check, subject, message, mend, durationMs }, at) => {
+    // Other findings quote errors of any length, and commands of many tools.
+    const isOfCheck = check === 'pools' && outcome === 'warning';
+    const shown = (head: string, text: string): string =>
+      isOfCheck ? wrapped(head, wholeLineOf(text), columns) : head + lineOf(text);
+    return [
+      ...heading(subject, findings[at - 1]?.subject ?? before),
+      shown(`  ${outcome.padEnd(9)}${check.padEnd(15)}`, message) + timeText(durationMs),
+      ...(mend === undefined ? [] : [shown('fix: '.padStart(26), mend)]),
+    ];
+  });
   return `${lines.join('\n')}\n`;
 }
 

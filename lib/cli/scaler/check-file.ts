@@ -99,7 +99,7 @@ function print(
   views: readonly ClusterView<PoolCheck>[],
 ): void {
   run.print({ file: fileJson(file, pools), clusters: clustersJson(views, poolJson) }, () =>
-    [fileText(file, pools), clustersText(views, checksText)].join('\n\n'),
+    [fileText(file, pools), clustersText(views, (checked) => checksText(checked, run.io.screen?.columns))].join('\n\n'),
   );
 }
 

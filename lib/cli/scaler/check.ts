@@ -11,6 +11,7 @@ import { withAnnouncements } from '../../node-scaler/reconcile-cluster.ts';
 import { reconcilePools } from '../../node-scaler/reconcile-pools.ts';
 import { registrationsIn } from '../../node-scaler/registration/sync.ts';
 import type { TickObject } from '../../node-scaler/report/accept.ts';
+import { mostHarmfulFirst, type Warning, warningText } from '../../node-scaler/report/warning.ts';
 import type { Action, TickError } from '../../node-scaler/state/actions.ts';
 import { clusterIdOf } from '../../node-scaler/state/cluster-settings.ts';
 import type { Ledger } from '../../node-scaler/state/observation.ts';
@@ -19,7 +20,8 @@ import { answerTo } from '../../node-scaler/state/tick-context.ts';
 import type { Problem } from '../../schema.ts';
 import { NO_LEDGER } from '../../store/ledger-item.ts';
 import { type EpochMs, systemClock } from '../../time.ts';
-import { actionText, lineOf, poolsText } from './view.ts';
+import { wrapped } from '../frame/wrap.ts';
+import { actionText, lineOf, poolsText, wholeLineOf } from './view.ts';
 
 /** A pool with the actions that the next tick would take. */
 export interface PoolCheck extends PoolView {
@@ -28,6 +30,8 @@ export interface PoolCheck extends PoolView {
   /** Why no action is taken for the pool; empty if the pool is valid. Left out if the object is gone. */
   readonly problems?: readonly Problem[];
   readonly errors?: readonly TickError[];
+  /** The most harmful first. `notes` has them too, as text. Left out if the object is gone. */
+  readonly warnings?: readonly Warning[];
 }
 
 /** Runs a tick over `objects`, as if the cluster had them, without changing anything. */
@@ -55,11 +59,12 @@ export async function dryTick(
     // No other run waits for this one, so it may take any time.
     deadline: Number.MAX_SAFE_INTEGER as EpochMs,
   });
-  const views = outcomes.map(({ name, status, problems, report }) => ({
+  const views = outcomes.map(({ name, status, problems, report, warnings = [] }) => ({
     ...poolView(name, status, ledgers.get(name), now),
     would: report.actions,
     problems,
     errors: report.errors,
+    warnings,
   }));
   const timed = objects.flatMap((object) =>
     views.filter((view) => view.object === object.name).map((view) => withTargetChanges(view, object, now)),
@@ -72,11 +77,21 @@ export async function withPermissionWarning(pools: PoolCheck[], { api }: Reached
   const [first, ...others] = pools;
   if (api === undefined || first === undefined) return pools;
   const hasNodePool = pools.some(({ status }) => status?.provider?.name === 'karpenter');
-  const messages = [await checkPermissions(api), hasNodePool ? await checkNodePoolPermissions(api) : undefined];
-  const warnings = messages.flatMap((message) =>
-    message === undefined ? [] : ({ kind: 'warning', message } as const),
-  );
-  return [{ ...first, notes: [...first.notes, ...warnings] }, ...others];
+  const added = [...(await checkPermissions(api)), ...(hasNodePool ? await checkNodePoolPermissions(api) : [])];
+  return [withWarnings(first, added), ...others];
+}
+
+function withWarnings(pool: PoolCheck, added: readonly Warning[]): PoolCheck {
+  const notes = added.map((one) => ({ kind: 'warning', message: warningText(one) }) as const);
+  return {
+    ...pool,
+    notes: [...pool.notes, ...notes],
+    warnings: mostHarmfulFirst([...(pool.warnings ?? []), ...added]),
+  };
+}
+
+function unchecked(what: string, { message }: { readonly message: string }): Warning[] {
+  return [{ kind: 'unchecked', message: `${what}: ${message}` }];
 }
 
 /** An older definition of GameServerNode drops `spec.maxReplicas`, and the group would then shrink to exactly `replicas`. */
@@ -86,50 +101,70 @@ export async function withDefinitionWarning(
   { api }: Reached,
 ): Promise<PoolCheck[]> {
   const names = applied.filter(({ spec }) => Object.hasOwn(spec ?? {}, 'maxReplicas')).map(({ name }) => name);
-  const message = api && names.length > 0 ? await checkDefinition(api) : undefined;
-  if (message === undefined) return pools;
-  return pools.map((pool) =>
-    names.includes(pool.object) ? { ...pool, notes: [{ kind: 'warning', message }, ...pool.notes] } : pool,
-  );
+  const added = api && names.length > 0 ? await checkDefinition(api) : [];
+  return pools.map((pool) => (names.includes(pool.object) ? withWarnings(pool, added) : pool));
 }
 
-async function checkDefinition(api: KubernetesApi): Promise<string | undefined> {
+async function checkDefinition(api: KubernetesApi): Promise<Warning[]> {
   const { additionsOf, readInstalled } = await import('./installed.ts');
   const installed = await answerTo(() => readInstalled(api, 'crd'));
-  if (!installed.ok) return `it was not checked whether the cluster knows spec.maxReplicas: ${installed.error.message}`;
+  if (!installed.ok) return unchecked('it was not checked whether the cluster knows spec.maxReplicas', installed.error);
   const isDropped = installed.value.some(
     ([wanted, found]) => found && additionsOf(wanted, found).includes('spec.maxReplicas'),
   );
-  if (!isDropped) return undefined;
-  return "the cluster's definition of GameServerNode would drop spec.maxReplicas, so the group would shrink to exactly replicas. Upgrade the deployment, and apply the manifests first: berth scaler manifests | kubectl apply -f -";
+  if (!isDropped) return [];
+  const message =
+    "the cluster's definition of GameServerNode would drop spec.maxReplicas, so the group would shrink to exactly replicas";
+  const fix = 'Upgrade the deployment, and apply the manifests first: berth scaler manifests | kubectl apply -f -';
+  return [{ kind: 'old-definition', message, fix }];
 }
 
-async function checkNodePoolPermissions(api: KubernetesApi): Promise<string | undefined> {
+async function checkNodePoolPermissions(api: KubernetesApi): Promise<Warning[]> {
   const { readInstalled } = await import('./installed.ts');
   const { KARPENTER_MANIFEST } = await import('../../installation/manifests.ts');
   const installed = await answerTo(() => readInstalled(api, KARPENTER_MANIFEST));
-  if (!installed.ok) return `the node scaler's permissions for NodePools were not checked: ${installed.error.message}`;
-  if (installed.value.every(([, found]) => found !== undefined)) return undefined;
-  return 'the node scaler has no permissions for NodePools: run berth scaler manifests --karpenter | kubectl apply -f -';
+  if (!installed.ok) return unchecked("the node scaler's permissions for NodePools were not checked", installed.error);
+  if (installed.value.every(([, found]) => found !== undefined)) return [];
+  const message =
+    'the node scaler has no permissions for NodePools: run berth scaler manifests --karpenter | kubectl apply -f -';
+  return [{ kind: 'permissions', message }];
 }
 
-async function checkPermissions(api: KubernetesApi): Promise<string | undefined> {
+async function checkPermissions(api: KubernetesApi): Promise<Warning[]> {
   // Imported only here, since it brings the YAML parser.
   const { additionsOf, describeOptionalPermissions, readInstalled } = await import('./installed.ts');
   const installed = await answerTo(() => readInstalled(api, 'rbac'));
-  if (!installed.ok) return `the node scaler's permissions were not checked: ${installed.error.message}`;
+  if (!installed.ok) return unchecked("the node scaler's permissions were not checked", installed.error);
   const missing = installed.value.flatMap(([wanted, found]) => (found ? additionsOf(wanted, found) : []));
   const effect = describeOptionalPermissions(missing);
-  return effect && `${effect}: run berth scaler manifests | kubectl apply -f -`;
+  return effect ? [{ kind: 'permissions', message: `${effect}: run berth scaler manifests | kubectl apply -f -` }] : [];
 }
 
 function unwritten(ledger: Ledger = NO_LEDGER): LedgerStore {
   return { read: async () => ledger, write: async (next) => next };
 }
 
-/** The pools as a table, followed by the actions that the next tick would take. */
-export function checksText(pools: readonly PoolCheck[]): string {
-  return [poolsText(pools), ...pools.flatMap(wouldText)].join('\n');
+/**
+ * The pools as a table, followed by their warnings and the actions that the next tick would take.
+ *
+ * @param columns of the terminal. Without one, each warning is a single line.
+ */
+export function checksText(pools: readonly PoolCheck[], columns?: number): string {
+  const all = pools.flatMap(({ object, warnings = [] }) =>
+    warnings.map((one) => ({ ...one, message: `${object}: warning: ${one.message}` })),
+  );
+  const items = mostHarmfulFirst(all).map((one) => (columns ? itemText(one, columns) : wholeLineOf(warningText(one))));
+  const list = columns && items.length > 0 ? [`\n${items.join('\n\n')}\n`] : items;
+  return [poolsText(pools.map(withoutWarningNotes)), ...list, ...pools.flatMap(wouldText)].join('\n');
+}
+
+export function withoutWarningNotes(pool: PoolView): PoolView {
+  return { ...pool, notes: pool.notes.filter(({ kind }) => kind !== 'warning') };
+}
+
+function itemText({ message, fix }: Warning, columns: number): string {
+  const item = wrapped('- ', wholeLineOf(message), columns);
+  return fix === undefined ? item : `${item}\n${wrapped('  fix: ', wholeLineOf(fix), columns)}`;
 }
 
 function wouldText({ object, would, errors = [] }: PoolCheck): string[] {

@@ -73,7 +73,9 @@ function checkCommand(cli: Cli): Command {
             ...cordonsIn(nodes, objects, records.ledgers),
           };
         });
-        run.print({ clusters: clustersJson(views, poolJson) }, () => clustersText(views, checksText));
+        run.print({ clusters: clustersJson(views, poolJson) }, () =>
+          clustersText(views, (checked) => checksText(checked, run.io.screen?.columns)),
+        );
         return exitOf(views);
       });
     });

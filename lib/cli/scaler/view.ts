@@ -54,6 +54,11 @@ export function lineOf(text: string): string {
   return oneLine(text, LINE_LENGTH);
 }
 
+/** Like `lineOf`, for a text that must not be cut off. */
+export function wholeLineOf(text: string): string {
+  return oneLine(text, text.length);
+}
+
 function limitsText({ name, min, max, desired }: NonNullable<Status['provider']>): string {
   return min === undefined || max === undefined ? name : `${name}, group of ${desired ?? '?'} (${min} to ${max})`;
 }

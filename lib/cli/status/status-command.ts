@@ -136,7 +136,7 @@ function groupsText(groups: readonly GroupSummary[], now: number): string {
   const minimums = groups.flatMap(({ group, keptAwake }) => {
     if (keptAwake === undefined) return [];
     const { minimum, replicas } = keptAwake;
-    return `${group}: the group's minimum size keeps ${countedNoun(minimum, 'node')} running when its timetable asks for ${replicas}; lower the minimum to let it sleep`;
+    return `${group}: the group's minimum size keeps ${countedNoun(minimum, 'node')} running when its timetable asks for ${replicas}`;
   });
   const kept = groups.flatMap(({ group, keptByPods }) => (keptByPods ? oneLine(`${group}: ${keptByPods}`, 3_000) : []));
   const head = ['node group', 'cluster', 'target', 'active', 'pending', 'draining', 'state', 'last tick'];

@@ -23,6 +23,7 @@ import type { DrainEvent } from './drain-history.ts';
 import { withExactNames } from './exact-names.ts';
 import { invalidStatus, type PoolStatus, unobservedStatus, type ValidReason } from './status.ts';
 import { conditionsIn } from './status-json.ts';
+import type { Warning } from './warning.ts';
 
 /** Decides which objects a tick acts on, and reads the ledger and the group of each. */
 
@@ -46,6 +47,8 @@ export interface ObjectOutcome {
   /** Why the spec of the object is not acted on. Empty if it is. */
   readonly problems: readonly Problem[];
   readonly report: Report;
+  /** The warnings that condition Valid joins, the most harmful first. Only a dry tick has them. */
+  readonly warnings?: readonly Warning[];
   /** The memory for the next tick. Left out: the pool was not read, and the memory stays as it is. */
   readonly memory?: PoolMemory;
   /** The kind of the error that kept the provider from checking the object. Left out: there was none. */

@@ -1,41 +1,70 @@
 import type { EpochMs } from '../../time.ts';
 import { asksForZero } from '../gameservernode/asked-sizes.ts';
 import { nodegroupsOf } from '../gameservernode/config.ts';
+import type { CronTimes } from '../gameservernode/cron-times.ts';
 import { isShared } from '../gameservernode/shared-spec.ts';
+import { boundaries, targetAt } from '../gameservernode/target.ts';
 import type { ClusterSnapshot, ObservedPod } from '../state/observation.ts';
 import { mayRunOn } from '../state/pod-fit.ts';
 import type { GrowableGroup } from '../state/ports.ts';
-import { isRunning } from '../state/sessions.ts';
+import { isRunning, namesOf } from '../state/sessions.ts';
 import { answerTo, type TickContext } from '../state/tick-context.ts';
 import { NODEGROUP_LABEL } from '../state/waiting-pods.ts';
-import { describeTakenPods } from './unscheduled-pools.ts';
+import { findTakenPods } from './unscheduled-pools.ts';
+import type { Warning, WarningsByObject } from './warning.ts';
 
 /** Says where Cluster Autoscaler would undo a schedule. Only a dry tick does this. */
 
 type Group = Pick<TickContext, 'object' | 'spec' | 'group' | 'pool' | 'cluster'>;
 
 const GUIDE = 'docs/cluster-autoscaler.md';
-const NOT_SHARED = `Cluster Autoscaler runs in this cluster and can find this group by its tag, so it would replace the nodes that Berth removes, and overwrite Berth's orders. Set config.clusterAutoscaler to "true" (clusterAutoscaler: true in the CDK), so that the two take turns. This is harmless if its --nodes option excludes the group (${GUIDE})`;
+const NOT_SHARED: Warning = {
+  kind: 'not-shared',
+  message:
+    "Cluster Autoscaler runs in this cluster and can find this group by its tag, so it would replace the nodes that Berth removes, and overwrite Berth's orders",
+  fix: `Set config.clusterAutoscaler to "true" (clusterAutoscaler: true in the CDK), so that the two take turns. This is harmless if its --nodes option excludes the group (${GUIDE})`,
+};
+const WEEK_MS = 7 * 24 * 3_600_000;
+/** A cron expression may open a window every minute. */
+const BOUNDARIES_AHEAD = 100;
 
 /** Returns the warnings by object. */
 export async function warnOfAutoscaler(
   groups: readonly Group[],
   snapshot: ClusterSnapshot,
   now: EpochMs,
-): Promise<ReadonlyMap<string, readonly string[]>> {
+  times: CronTimes,
+): Promise<WarningsByObject> {
   if (groups.length === 0 || !snapshot.pods.some(isAutoscaler)) return new Map();
   const sleepers = groups.filter(({ spec }) => asksForZero(spec, now));
-  const listed = await answerTo(async () => (await sleepers[0]?.cluster.autoscaler?.listGrowable()) ?? []);
-  const closing = sleepers.flatMap(({ spec }) => nodegroupsOf(spec.config));
-  const ofOthers = (sleeper: Group): string[] => {
-    if (!listed.ok) return [`the groups that Cluster Autoscaler could grow were not checked: ${listed.error.message}`];
-    return listed.value.flatMap((other) =>
-      closing.includes(other.name) ? [] : warnOfGrowth(other, sleeper, snapshot),
-    );
+  const shared = groups.flatMap(({ spec }) => (isShared(spec) ? nodegroupsOf(spec.config) : []));
+  const listed = await answerTo(async () => (await sleepers[0]?.cluster.autoscaler?.listGrowable(shared)) ?? []);
+  const moments = [...new Set(sleepers.flatMap((one) => momentsOfWeek(one, now, times)))];
+  const isAsleep = ({ spec }: Group, at: EpochMs): boolean => targetAt(spec, at, times).replicas === 0;
+  const ofOthers = (sleeper: Group): Warning[] => {
+    if (!listed.ok) {
+      const message = `the groups that Cluster Autoscaler could grow were not checked: ${listed.error.message}`;
+      return [{ kind: 'unchecked', message }];
+    }
+    const nights = moments.filter((at) => isAsleep(sleeper, at));
+    const closed = sleepers
+      .filter((one) => nights.every((at) => isAsleep(one, at)))
+      .flatMap(({ spec }) => nodegroupsOf(spec.config));
+    const open = listed.value.filter(({ name }) => !closed.includes(name));
+    return warnOfGrowth(open, sleeper, snapshot);
   };
-  return new Map(
-    groups.map((one) => [one.object, [...warnIfNotShared(one), ...(sleepers.includes(one) ? ofOthers(one) : [])]]),
-  );
+  const ofNight = (one: Group): Warning[] => (sleepers.includes(one) ? [...ofOthers(one), ...warnOfPriority(one)] : []);
+  return new Map(groups.map((one) => [one.object, [...warnIfNotShared(one), ...ofNight(one)]]));
+}
+
+/** Now, and the times within a week at which the target of a group may change. */
+function momentsOfWeek({ spec }: Group, now: EpochMs, times: CronTimes): EpochMs[] {
+  const moments = [now];
+  for (const { at } of boundaries(spec, now, times)) {
+    if (at > now + WEEK_MS || moments.length > BOUNDARIES_AHEAD) break;
+    moments.push(at);
+  }
+  return moments;
 }
 
 /** The labels are those of its Helm chart and of its example manifests. */
@@ -44,20 +73,32 @@ function isAutoscaler(pod: ObservedPod): boolean {
   return isRunning(pod) && names.some((name) => name === 'aws-cluster-autoscaler' || name === 'cluster-autoscaler');
 }
 
-function warnIfNotShared({ spec, group }: Group): string[] {
+function warnIfNotShared({ spec, group }: Group): Warning[] {
   const isFound = [group, ...(group?.parts?.values() ?? [])].some((one) => one?.discovery?.isOpen);
   return isFound && !isShared(spec) ? [NOT_SHARED] : [];
 }
 
-function warnOfGrowth({ name, labels, taints }: GrowableGroup, sleeper: Group, snapshot: ClusterSnapshot): string[] {
-  const declared = { 'kubernetes.io/os': 'linux', ...labels, [NODEGROUP_LABEL]: name };
-  const nodes = snapshot.nodes.filter((node) => node.labels[NODEGROUP_LABEL] === name);
-  const labelSets = nodes.length > 0 ? nodes.map((node) => node.labels) : [declared];
-  const pods = describeTakenPods(sleeper, snapshot, (constraints) =>
-    labelSets.some((those) => mayRunOn({ labels: those, taints }, constraints)),
+function warnOfPriority({ spec, pool }: Group): Warning[] {
+  const pods = pool.nodes
+    .flatMap(({ plainPods = [] }) => plainPods)
+    .filter((pod) => isAutoscaler(pod) && !pod.priority);
+  if (!isShared(spec) || pods.length === 0) return [];
+  const message = `other pods can fill the morning's nodes before Cluster Autoscaler has one, and then nothing grows the group: ${namesOf(pods)}`;
+  return [{ kind: 'no-growth', message, fix: 'Give it priorityClassName: system-cluster-critical' }];
+}
+
+function warnOfGrowth(open: readonly GrowableGroup[], sleeper: Group, snapshot: ClusterSnapshot): Warning[] {
+  const others = open.map(({ name, labels, taints }) => {
+    const declared = { 'kubernetes.io/os': 'linux', ...labels, [NODEGROUP_LABEL]: name };
+    const nodes = snapshot.nodes.filter((node) => node.labels[NODEGROUP_LABEL] === name);
+    return { name, taints, labelSets: nodes.length > 0 ? nodes.map((node) => node.labels) : [declared] };
+  });
+  const { takers, pods } = findTakenPods(sleeper, snapshot, others, ({ taints, labelSets }, constraints) =>
+    labelSets.some((labels) => mayRunOn({ labels, taints }, constraints)),
   );
-  if (pods === undefined) return [];
-  return [
-    `Cluster Autoscaler would grow the node group ${name} at night for ${pods}. Give the pods a nodeSelector that it does not match, or share that group too, with a target of 0 at night (${GUIDE})`,
-  ];
+  if (takers.length === 0) return [];
+  const names = takers.map(({ name }) => name).join(' or ');
+  const message = `Cluster Autoscaler would grow the node group ${names} at night for ${pods}`;
+  const fix = `Give the pods a nodeSelector that it does not match, or share that group too, with a target of 0 whenever this one sleeps (${GUIDE})`;
+  return [{ kind: 'taken-pods', message, fix }];
 }

@@ -1,6 +1,5 @@
 import { listed } from '../../text.ts';
 import type { EpochMs } from '../../time.ts';
-import { askedSizes, asksForZero } from '../gameservernode/asked-sizes.ts';
 import { nodegroupsOf } from '../gameservernode/config.ts';
 import { isShared } from '../gameservernode/shared-spec.ts';
 import type { Requirement } from '../state/observation.ts';
@@ -9,6 +8,8 @@ import type { ClaimedVolume } from '../state/ports.ts';
 import { namesOf } from '../state/sessions.ts';
 import { answerTo, type TickContext } from '../state/tick-context.ts';
 import { NODEGROUP_LABEL } from '../state/waiting-pods.ts';
+import { comingDrains } from './coming-drains.ts';
+import type { Warning, WarningsByObject } from './warning.ts';
 
 /** Names the claims whose data would end with a node. Only a dry tick does this. */
 
@@ -18,6 +19,7 @@ type Group = Pick<TickContext, 'object' | 'spec' | 'group' | 'pool' | 'karpenter
 const REPLICATING: ReadonlySet<string | undefined> = new Set([
   'driver.longhorn.io',
   'io.openebs.csi-mayastor',
+  'cstor.csi.openebs.io',
   'jiva.csi.openebs.io',
   'linstor.csi.linbit.com',
 ]);
@@ -28,45 +30,39 @@ const REMEDY =
   'Move the data to EBS or EFS, or to a group that never shrinks (docs/node-groups.md#before-you-scale-to-zero)';
 
 /** Returns the warnings by object. It reads nothing if no group shrinks. */
-export async function warnOfNodeVolumes(
-  groups: readonly Group[],
-  now: EpochMs,
-): Promise<ReadonlyMap<string, readonly string[]>> {
-  const shrinking = groups.filter((one) => losesNodes(one, now));
+export async function warnOfNodeVolumes(groups: readonly Group[], now: EpochMs): Promise<WarningsByObject> {
+  const shrinking = groups.filter((one) => isShared(one.spec) || comingDrains(one, now) !== 'none');
   const [first] = shrinking;
   if (first === undefined) return new Map();
   const read = await answerTo(async () => (await first.cluster.listClaimedVolumes?.()) ?? []);
-  if (read.ok) return new Map(shrinking.map((one) => [one.object, warnOf(read.value, one)]));
+  if (read.ok) return new Map(shrinking.map((one) => [one.object, warnOf(read.value, one, now)]));
   const why = read.error.code === '403' ? 'you may not list persistentvolumes' : read.error.message;
   const pods = shrinking.flatMap(({ pool }) => pool.nodes.flatMap(({ plainPods = [] }) => plainPods));
   const users = pods.filter(({ hasClaim }) => hasClaim);
   const advice = users.length > 0 ? `. Ask an administrator to check the claims of ${namesOf(users)}` : '';
-  return new Map([
-    [first.object, [`volumes whose data would end with a node were not checked, because ${why}${advice}`]],
-  ]);
+  const message = `volumes whose data would end with a node were not checked, because ${why}${advice}`;
+  return new Map([[first.object, [{ kind: 'unchecked', message }]]]);
 }
 
-function losesNodes({ spec, group, pool, karpenter }: Group, now: EpochMs): boolean {
-  if (karpenter) return asksForZero(spec, now);
-  if (spec.rotate || isShared(spec)) return true;
-  const asked = askedSizes(spec, now);
-  const least = Math.min(...asked.flatMap(({ size, onlyRaises }) => (onlyRaises ? [] : [size])));
-  return Math.max(least, group?.min ?? 0) < Math.max(pool.nodes.length, ...asked.map(({ size }) => size));
-}
-
-function warnOf(volumes: readonly ClaimedVolume[], group: Group): string[] {
+function warnOf(volumes: readonly ClaimedVolume[], group: Group, now: EpochMs): Warning[] {
   const hosts = labelsOfNodes(group);
   const isMet = (term: readonly Requirement[]): boolean =>
     hosts.some((labels) => term.every((one) => meets({ labels }, one)));
   const here = volumes.filter(({ affinity }) => affinity?.some(isMet) ?? true);
-  const say = (those: readonly ClaimedVolume[], what: string): string[] => {
+  const say = (those: readonly ClaimedVolume[], what: string): Warning[] => {
     const claims = those.map(({ claim }) => claim).sort();
-    return claims.length === 0 ? [] : [`${what}: ${listed(claims, NAMED_CLAIMS)}. ${REMEDY}`];
+    return claims.length === 0
+      ? []
+      : [{ kind: 'lost-data', message: `${what}: ${listed(claims, NAMED_CLAIMS)}`, fix: REMEDY }];
   };
+  const loss =
+    comingDrains(group, now) === 'steps'
+      ? 'their pods can be restarted every night, and the data is deleted with the node if no pod uses it'
+      : 'it is deleted when this group removes that node';
   return [
     ...say(
       here.filter((one) => !REPLICATING.has(one.driver) && (one.isLocal || isTiedToNode(one))),
-      "these claims keep their data on a node's own disk, so it is deleted when this group removes that node",
+      `these claims keep their data on a node's own disk, so ${loss}`,
     ),
     ...say(
       here.filter(({ driver }) => REPLICATING.has(driver)),

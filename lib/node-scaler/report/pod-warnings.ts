@@ -1,26 +1,125 @@
+import { groupBy } from '../../group-by.ts';
+import { ageText, listed } from '../../text.ts';
+import { asksForZero } from '../gameservernode/asked-sizes.ts';
+import { wouldLoseWork } from '../plan/step-review.ts';
+import { hasLasted } from '../state/annotations.ts';
+import { findClosingWork, workThatMayUse } from '../state/closing-work.ts';
 import type { GroupNodes } from '../state/node-pool.ts';
-import { POD_ANNOTATIONS, type PoolState } from '../state/observation.ts';
+import { type ObservedPod, POD_ANNOTATIONS, type PoolState } from '../state/observation.ts';
 import { mayRunOn } from '../state/pod-fit.ts';
 import { firstVictims, outranks } from '../state/preemption.ts';
 import { uncordoned } from '../state/room.ts';
-import { markOf, namesOf, neverEnds, podRoles } from '../state/sessions.ts';
+import { fullName, markOf, neverEnds, podRoles } from '../state/sessions.ts';
+import type { TickContext } from '../state/tick-context.ts';
+import { awaitedWork, secondsToStop } from '../state/workloads.ts';
+import { comingDrains, willSleep } from './coming-drains.ts';
+import type { Warning } from './warning.ts';
+
+type Group = Pick<TickContext, 'object' | 'spec' | 'group' | 'pool' | 'karpenter'>;
+
+/** Work of this age may never end. Only its user knows, so it is named, and a drain still waits for it. */
+const LASTING_SECONDS = 3600;
+const NAMED_WORKLOADS = 10;
+const IF_ENDLESS = `give their template the annotation ${POD_ANNOTATIONS.safeToEvict}: "true", which lets a drain interrupt them, or delete their Job`;
 
 /** What a later drain would run into with the pods that a pool has now. */
-export function podWarnings(state: PoolState, pool: GroupNodes): string[] {
-  return [...ownerlessWarnings(pool), ...endlessWarnings(pool), ...preemptionWarnings(state, pool)];
-}
-
-/** Warns about pods that a drain would evict, and that nothing would make again. */
-function ownerlessWarnings({ nodes }: GroupNodes): string[] {
-  const pods = nodes.flatMap(({ plainPods = [] }) => plainPods.filter((pod) => !pod.ownerKind && !pod.deleting));
-  if (pods.length === 0) return [];
+export function podWarnings(state: PoolState, pool: GroupNodes, groups: readonly Group[]): Warning[] {
+  const drains = comingDrains({ ...state, pool }, state.now);
+  // The end of a Spot machine drains a node of any group.
+  const always = preemptionWarnings(state, pool);
+  if (drains === 'none') return always;
+  const plain = pool.nodes.flatMap(({ plainPods = [] }) => plainPods).filter(({ deleting }) => !deleting);
+  const evicted = drains === 'steps' ? plain.filter((pod) => !wouldLoseWork(pod)) : plain;
   return [
-    `pods without an owner are evicted when their node is removed, and nothing recreates them: ${namesOf(pods)}. Run them in a Deployment or a Job, or keep their node with \`kubectl annotate pod POD ${POD_ANNOTATIONS.safeToEvict}=false\``,
+    ...always,
+    ...ownerlessWarnings(evicted),
+    ...graceWarnings(state, evicted),
+    ...markWarnings(state, pool),
+    ...(drains === 'steps' ? unmovedWarnings(state, plain) : workWarnings(state, pool, groups)),
   ];
 }
 
+function warnOf(kind: Warning['kind'], pods: readonly ObservedPod[], effect: string, fix: string): Warning[] {
+  return pods.length === 0 ? [] : [{ kind, message: `${effect}: ${namesOfEach(pods)}`, fix }];
+}
+
+/** Names a pod for each kind of owner in each namespace, and then for further workloads. So no add-on hides another. */
+function namesOfEach(pods: readonly ObservedPod[]): string {
+  const firstBy = (keyOf: (pod: ObservedPod) => string): ObservedPod[] =>
+    [...groupBy(pods, keyOf).values()].flatMap((alike) => alike.slice(0, 1));
+  const ofKinds = firstBy((pod) => `${pod.namespace}/${pod.ownerKind}`);
+  const ofWorkloads = firstBy((pod) => `${pod.namespace}/${pod.ownerKind}/${pod.ownerName ?? pod.name}`);
+  const most = Math.max(ofKinds.length, Math.min(ofWorkloads.length, NAMED_WORKLOADS));
+  return listed([...new Set([...ofKinds, ...ofWorkloads, ...pods])].map(fullName), most);
+}
+
+function mayLast({ ownerKind, runsOnce, startedAt }: ObservedPod, { now }: PoolState): boolean {
+  return (ownerKind === undefined && !runsOnce) || hasLasted(startedAt, LASTING_SECONDS, now);
+}
+
+function ownerlessWarnings(evicted: readonly ObservedPod[]): Warning[] {
+  return warnOf(
+    'ownerless-pods',
+    evicted.filter(({ ownerKind }) => !ownerKind),
+    'pods without an owner are evicted when their node is removed, and nothing recreates them',
+    `Run them in a Deployment or a Job, or mark them with \`kubectl annotate pod POD ${POD_ANNOTATIONS.safeToEvict}=false\`. A marked pod can keep several machines all night`,
+  );
+}
+
+function graceWarnings(state: PoolState, evicted: readonly ObservedPod[]): Warning[] {
+  const isToZero = willSleep(state, state.now);
+  const secondsOf = (pod: ObservedPod): number =>
+    secondsToStop({ ...pod, graceSeconds: pod.askedGraceSeconds }, state.spec, isToZero);
+  const pods = evicted.filter((pod) => (pod.askedGraceSeconds ?? 0) > secondsOf(pod));
+  if (pods[0] === undefined) return [];
+  return warnOf(
+    'cut-shutdown',
+    pods,
+    `these pods end with their machine if they take over ${ageText(secondsOf(pods[0]) * 1000)} to stop, although their grace period is longer`,
+    'Raise evictionSeconds if they need that time, or else lower their terminationGracePeriodSeconds',
+  );
+}
+
+function markWarnings(state: PoolState, { nodes }: GroupNodes): Warning[] {
+  const pods = nodes.flatMap(({ markedPods }) => markedPods).filter((pod) => neverEnds(pod) || mayLast(pod, state));
+  return warnOf(
+    'marked-pods',
+    pods,
+    'long-running pods are marked against eviction, and each can keep several machines all night',
+    `Unless that is meant, remove ${[...new Set(pods.map(markOf))].join(' and ')}`,
+  );
+}
+
+function unmovedWarnings(state: PoolState, plain: readonly ObservedPod[]): Warning[] {
+  return warnOf(
+    'unmoved-pods',
+    plain.filter((pod) => wouldLoseWork(pod) && mayLast(pod, state)),
+    'pods that run once or have no owner are not moved, so these keep their nodes until they end, even all night',
+    `If they never end, run those without an owner in a Deployment. For the others, ${IF_ENDLESS}`,
+  );
+}
+
+function workWarnings(state: PoolState, { nodes }: GroupNodes, groups: readonly Group[]): Warning[] {
+  const { spec, snapshot, now } = state;
+  if (!spec.drainJobsSeconds) return [];
+  // A group that closes at its full size gets no warning of its own, but the drains of others wait for its work.
+  const kept = groups.filter((one) => asksForZero(one.spec, now) && comingDrains(one, now) === 'none');
+  const elsewhere = findClosingWork(
+    kept.map((one) => ({ ...one, name: one.object })),
+    snapshot,
+    now,
+  );
+  const work = nodes.flatMap((one) => [...awaitedWork(one, state), ...workThatMayUse(one.plainPods ?? [], elsewhere)]);
+  return warnOf(
+    'lasting-work',
+    work.filter((pod) => mayLast(pod, state)),
+    `each drain waits up to ${ageText(spec.drainJobsSeconds * 1000)} (drainJobsSeconds) for pods that run once, and these have run for over an hour`,
+    `If they never end, ${IF_ENDLESS}`,
+  );
+}
+
 /** Warns about pods that a drain would evict, and whose successors may preempt games if their room is taken meanwhile. */
-function preemptionWarnings({ snapshot, spec }: PoolState, { nodes }: GroupNodes): string[] {
+function preemptionWarnings({ snapshot, spec }: PoolState, { nodes }: GroupNodes): Warning[] {
   const roleOf = podRoles(spec);
   const servers = snapshot.pods.filter((pod) => ['game', 'session', 'idle'].includes(roleOf(pod)));
   const victims = firstVictims(snapshot.nodes, servers);
@@ -31,18 +130,10 @@ function preemptionWarnings({ snapshot, spec }: PoolState, { nodes }: GroupNodes
   const rivals = nodes
     .flatMap(({ plainPods = [] }) => plainPods)
     .filter((pod) => shared.some(({ node, victim }) => outranks(pod, victim) && mayRunOn(node, pod.constraints)));
-  if (rivals.length === 0) return [];
-  return [
-    `pods that a drain may evict have a higher priority than the game servers whose nodes they can share: ${namesOf(rivals)}. Berth evicts them only if they have room, but if other pods take that room first, the scheduler may end a game for them. Give the games a tainted node group, and run these pods in another (docs/games.md#keep-games-and-add-ons-apart)`,
-  ];
-}
-
-/** Warns about pods that must not be evicted, and that never end by themselves. */
-function endlessWarnings({ nodes }: GroupNodes): string[] {
-  const pods = nodes.flatMap(({ markedPods }) => markedPods).filter(neverEnds);
-  if (pods.length === 0) return [];
-  const marks = [...new Set(pods.map(markOf))].join(' and ');
-  return [
-    `pods that never end by themselves are marked against eviction, so their nodes are never removed: ${namesOf(pods)}. Unless that is meant, remove ${marks}`,
-  ];
+  return warnOf(
+    'preempted-games',
+    rivals,
+    'the scheduler may end a game for an evicted pod whose room others take first, because these pods have a higher priority than the game servers whose nodes they can share',
+    'Give the games a tainted node group, and run these pods in another (docs/games.md#keep-games-and-add-ons-apart)',
+  );
 }

@@ -1,10 +1,6 @@
 import { groupBy } from '../../group-by.ts';
-import { SCALER } from '../../settings/settings.ts';
-import { listed } from '../../text.ts';
-import type { EpochMs } from '../../time.ts';
-import { asksForZero } from '../gameservernode/asked-sizes.ts';
 import { isNetworkPod } from '../plan/network-pods.ts';
-import type { ClusterSnapshot, ObservedPod } from '../state/observation.ts';
+import type { ClusterSnapshot, ObservedPod, Requirement } from '../state/observation.ts';
 import { mayRunOn, meets } from '../state/pod-fit.ts';
 import { outranks } from '../state/preemption.ts';
 import { residentsIn } from '../state/room.ts';
@@ -12,10 +8,11 @@ import { fullName, isRunning } from '../state/sessions.ts';
 import type { TickContext } from '../state/tick-context.ts';
 import { type PodWebhook, servesWebhook } from '../state/webhooks.ts';
 import { hasRoomOn } from '../state/workloads.ts';
+import type { Warning, WarningsByObject } from './warning.ts';
 
-/** Names the webhooks for new pods that will sleep, and what follows from that. Only a dry tick does this. */
+/** Names the webhooks for new pods and for nodes that will sleep, and what follows from that. Only a dry tick does this. */
 
-type Group = Pick<TickContext, 'object' | 'spec' | 'group' | 'pool'>;
+type Group = Pick<TickContext, 'object' | 'pool'>;
 
 const NAMESPACE_NAME = 'kubernetes.io/metadata.name';
 const GUIDE = 'docs/node-groups.md#before-you-scale-to-zero';
@@ -25,29 +22,26 @@ export async function warnOfSleepingWebhooks(
   sleepers: readonly Group[],
   snapshot: ClusterSnapshot,
   { readNeededPods }: Pick<TickContext, 'readNeededPods'>,
-): Promise<ReadonlyMap<string, readonly string[]>> {
+): Promise<WarningsByObject> {
   const [first] = sleepers;
   if (first === undefined) return new Map();
   const { read } = await readNeededPods();
-  const warnings = new Map(sleepers.map(({ object }): [string, string[]] => [object, []]));
+  const warnings = new Map(sleepers.map(({ object }): [string, Warning[]] => [object, []]));
   if (!read.ok || read.value.denied.length > 0) {
     const why = read.ok
       ? `you may not ${read.value.denied.join(', ')}: run this as an administrator of the cluster`
       : read.error.message;
-    warnings.get(first.object)?.push(`webhooks that will sleep may be missing here, because ${why}`);
+    warnings
+      .get(first.object)
+      ?.push({ kind: 'unchecked', message: `webhooks that will sleep may be missing here, because ${why}` });
   }
   const owners = new Map(sleepers.flatMap(({ object, pool }) => pool.nodes.map(({ node }) => [node.name, object])));
   const asleep = findSleepingServices(read.ok ? read.value.webhooks : [], snapshot, new Set(owners.keys()));
-  for (const one of asleep) {
-    const object = owners.get(one.pod?.nodeName ?? '') ?? first.object;
-    warnings.get(object)?.push(describeSleep(one, asleep, networkPodIn(snapshot)));
+  for (const [object, own] of groupBy(asleep, ({ pod }) => owners.get(pod?.nodeName ?? '') ?? first.object)) {
+    const deadlocks = own.flatMap((one) => findDeadlock(one, asleep, networkPodIn(snapshot)) ?? []);
+    warnings.get(object)?.push(...warnOfDeadlocks(deadlocks), ...warnOfNewPods(own));
   }
   return warnings;
-}
-
-/** True if the group ever has a target of 0. */
-export function willSleep({ spec, group }: Group, now: EpochMs): boolean {
-  return (group?.min ?? 0) === 0 && asksForZero(spec, now);
 }
 
 /** The webhooks of one Service, and one of its pods. It has none if its last replacement was refused. */
@@ -86,48 +80,81 @@ function staysAwake(pod: ObservedPod, snapshot: ClusterSnapshot, sleepingNodes: 
   });
 }
 
-function describeSleep(service: SleepingService, all: readonly SleepingService[], network: Judged): string {
-  const { webhooks, pod } = service;
-  const names = listed([...new Set(webhooks.map(({ name }) => name))], SCALER.namesInMessage);
-  const skipped = webhooks.some(({ isMutating }) => isMutating) ? 'changes' : 'checks';
-  const effect = webhooks.some(({ failsClosed }) => failsClosed)
-    ? 'are refused until it is back, and can then come up to 17 minutes late'
-    : `are created without its ${skipped}, and run like that`;
-  return [
-    `the webhook ${names} ${pod ? `sleeps with its pod ${fullName(pod)}` : 'has no pod'}`,
-    `New pods that it matches, such as those of DaemonSets and of the night's Jobs, ${effect}`,
-    describeDeadlock(service, all, network) ?? 'To avoid that, run it on a group that stays up',
-  ].join('. ');
+const STAY_UP = 'Run them on a group that stays up';
+const EFFECTS = [
+  { kind: 'skipped-webhook', failsClosed: false, effect: 'run without their changes and checks' },
+  {
+    kind: 'refused-pods',
+    failsClosed: true,
+    effect: 'are refused, and can start up to 17 minutes after they are back',
+  },
+] as const;
+
+function warnOfNewPods(services: readonly SleepingService[]): Warning[] {
+  return EFFECTS.flatMap(({ kind, failsClosed, effect }) => {
+    const names = services.flatMap((service) => {
+      const webhook = service.webhooks.find((one) => one.matchesPods && one.failsClosed === failsClosed);
+      return webhook ? nameOf(webhook, service) : [];
+    });
+    const message = `while these webhooks sleep, new pods that they match, such as those of DaemonSets and Jobs, ${effect}: ${names.join(', ')}`;
+    return names.length === 0 ? [] : [{ kind, message, fix: STAY_UP }];
+  });
+}
+
+function nameOf({ name }: PodWebhook, { pod }: SleepingService): string {
+  return `${name} (${pod ? fullName(pod) : 'no pod'})`;
+}
+
+interface Deadlock {
+  readonly match: Match;
+  readonly text: string;
+  /** The pods that it would have to let through. Empty if it refuses only nodes. */
+  readonly pods: readonly Judged[];
+  readonly refusesNodes: boolean;
+}
+
+function warnOfDeadlocks(deadlocks: readonly Deadlock[]): Warning[] {
+  if (deadlocks.length === 0) return [];
+  const can = deadlocks.some(({ match }) => match === 'yes') ? 'can' : 'may';
+  const causes = deadlocks.map(({ text }) => text).join(', ');
+  const namespaces = [...new Set(deadlocks.flatMap(({ pods }) => pods.map(({ namespace }) => namespace)))];
+  const remedies = [
+    ...(deadlocks.some(({ refusesNodes }) => refusesNodes) ? ['take nodes out of their rules'] : []),
+    ...(namespaces.length > 0 ? [`exempt ${namespaces.join(' and ')} by name in their namespaceSelector`] : []),
+  ];
+  const message = `webhooks that fail closed will sleep, and ${can} keep the cluster from waking: ${causes}`;
+  return [{ kind: 'no-wake', message, fix: `${STAY_UP}, or ${remedies.join(' and ')} (${GUIDE})` }];
 }
 
 /** The cluster does not wake if a webhook refuses something that has to come before the webhook's own pod. */
-function describeDeadlock(
+function findDeadlock(
   service: SleepingService,
   all: readonly SleepingService[],
   network: Judged,
-): string | undefined {
-  const closed = service.webhooks.filter(({ failsClosed }) => failsClosed);
-  const exempt = (...pods: Judged[]): string =>
-    `exempt ${[...new Set(pods.map(({ namespace }) => namespace))].join(' and ')} by name in its namespaceSelector`;
-  const ofOwn = exempt(network, service.own);
-  const causes = [
-    {
-      match: strongest(closed.filter(({ matchesNodes }) => matchesNodes).map(matchNode)),
-      what: 'nodes, which then can neither be drained nor join',
-      remedy: 'take nodes out of its rules',
-    },
-    { match: refuses(service, network), what: 'the network pod, without which no node gets ready', remedy: ofOwn },
-    { match: refuses(service, service.own), what: 'its own pod', remedy: ofOwn },
-    ...all.map((other) => ({
-      match: weakest([refuses(service, other.own), refuses(other, service.own)]),
-      what: `the pod of ${other.webhooks[0]?.name}, which refuses this one's in turn`,
-      remedy: exempt(network, service.own, other.own),
-    })),
-  ];
-  const cause = causes.find(({ match }) => match === 'yes') ?? causes.find(({ match }) => match === 'maybe');
+): Deadlock | undefined {
+  const pods = [network, service.own];
+  const causes = service.webhooks
+    .filter(({ failsClosed }) => failsClosed)
+    .flatMap((webhook) => [
+      { webhook, match: matchNode(webhook), what: 'nodes', pods: [] },
+      { webhook, match: matchPod(webhook, network), what: 'the network pod that each node needs', pods },
+      { webhook, match: matchPod(webhook, service.own), what: 'its own pod', pods },
+      ...all.map((other) => ({
+        webhook,
+        match: weakest([matchPod(webhook, other.own), refuses(other, service.own)]),
+        what: `the pod of ${other.webhooks[0]?.name} and is refused by it in turn`,
+        pods: [...pods, other.own],
+      })),
+    ])
+    .filter(({ match }) => match !== 'no');
+  const cause = causes.find(({ match }) => match === 'yes') ?? causes[0];
   if (cause === undefined) return undefined;
-  const [keep, match] = cause.match === 'yes' ? ['can keep', 'matches'] : ['may keep', 'may match'];
-  return `It ${keep} the cluster from waking, because it fails closed and ${match} ${cause.what}. Run it on a group that stays up, or ${cause.remedy} (${GUIDE})`;
+  return {
+    match: cause.match,
+    text: `${nameOf(cause.webhook, service)} ${cause.match === 'yes' ? 'refuses' : 'may refuse'} ${cause.what}`,
+    pods: causes.flatMap((one) => one.pods),
+    refusesNodes: causes.some(({ webhook }) => webhook.matchesNodes),
+  };
 }
 
 function refuses({ webhooks }: SleepingService, pod: Judged): Match {
@@ -142,7 +169,8 @@ function weakest(matches: readonly Match[]): Match {
   return (['no', 'maybe'] as const).find((one) => matches.includes(one)) ?? 'yes';
 }
 
-function matchNode({ objectSelector, hasConditions }: PodWebhook): Match {
+function matchNode({ matchesNodes, objectSelector, hasConditions }: PodWebhook): Match {
+  if (!matchesNodes) return 'no';
   return objectSelector.length > 0 || hasConditions ? 'maybe' : 'yes';
 }
 
@@ -154,16 +182,21 @@ function networkPodIn({ pods }: ClusterSnapshot): Judged {
   return pods.find(isNetworkPod) ?? { namespace: 'kube-system' };
 }
 
-/** Berth does not read namespaces, so it knows no label of one but its name. */
+/**
+ * Berth does not read namespaces, so it knows no label of one but its name. An unknown label may exempt the network pod or a
+ * webhook's pod, but is not taken to opt it in.
+ */
 function matchPod(
-  { namespaceSelector, objectSelector, hasConditions }: PodWebhook,
+  { matchesPods, namespaceSelector, objectSelector, hasConditions }: PodWebhook,
   { namespace, labels }: Judged,
 ): Match {
+  const ifUnknown = (one: Requirement): false | undefined => (meets({ labels: {} }, one) ? undefined : false);
   const results = [
+    matchesPods,
     ...namespaceSelector.map((one) =>
-      one.key === NAMESPACE_NAME ? meets({ labels: { [NAMESPACE_NAME]: namespace } }, one) : undefined,
+      one.key === NAMESPACE_NAME ? meets({ labels: { [NAMESPACE_NAME]: namespace } }, one) : ifUnknown(one),
     ),
-    ...objectSelector.map((one) => labels && meets({ labels }, one)),
+    ...objectSelector.map((one) => (labels ? meets({ labels }, one) : ifUnknown(one))),
   ];
   if (results.includes(false)) return 'no';
   return results.includes(undefined) || hasConditions ? 'maybe' : 'yes';

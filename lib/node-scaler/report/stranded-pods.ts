@@ -11,6 +11,7 @@ import type { ObservedPod, PoolState } from '../state/observation.ts';
 import { isWork, namesOf } from '../state/sessions.ts';
 import { findOwner, isAtZero, type KnownGroup } from '../state/sleeping-groups.ts';
 import { identityOf } from '../state/steps.ts';
+import type { Warning } from './warning.ts';
 
 /** Names the pods that a coming shrink to a fixed size above zero would leave without a node. Only a dry tick does this. */
 
@@ -22,7 +23,7 @@ export function warnOfStrandedPods(
   pool: GroupNodes,
   objects: readonly KnownGroup[],
   times: CronTimes,
-): string[] {
+): Warning[] {
   const { spec, group, karpenter } = state;
   if (karpenter || isShared(spec) || spec.buffer) return [];
   let at: EpochMs | undefined = state.now;
@@ -41,9 +42,9 @@ export function warnOfStrandedPods(
       : [];
     if (pods.length > 0) {
       const advice = most === undefined ? adviceForFixedSize(target) : 'raise maxReplicas';
-      return [
-        `when the group shrinks to ${countedNoun(size, 'node')}, ${countedNoun(pods.length, 'pod')} of today will be evicted and find no node: ${namesOf(oneOfEachFirst(pods))}. Unless the load falls by then, ${advice} (docs/node-groups.md#a-group-that-only-shrinks)`,
-      ];
+      const message = `when the group shrinks to ${countedNoun(size, 'node')}, ${countedNoun(pods.length, 'pod')} of today will be evicted and find no node: ${namesOf(oneOfEachFirst(pods))}`;
+      const fix = `Unless the load falls by then, ${advice} (docs/node-groups.md#a-group-that-only-shrinks)`;
+      return [{ kind: 'stranded-pods', message, fix }];
     }
     at = nextTransition(spec, moment, times)?.at;
   }

@@ -3,6 +3,7 @@ import type { ClusterSnapshot, Constraints, KarpenterPool } from '../state/obser
 import { residentsIn } from '../state/room.ts';
 import { namesOf } from '../state/sessions.ts';
 import { answerTo, type TickContext } from '../state/tick-context.ts';
+import type { Warning, WarningsByObject } from './warning.ts';
 
 /** Names the NodePools that would launch machines for the pods of a group that sleeps. Only a dry tick does this. */
 
@@ -15,37 +16,42 @@ const UNJUDGED_OWNERS: readonly string[] = ['DaemonSet', 'Node', 'GameServer'];
 export async function warnOfUnscheduledPools(
   sleepers: readonly Group[],
   snapshot: ClusterSnapshot,
-): Promise<ReadonlyMap<string, readonly string[]>> {
+): Promise<WarningsByObject> {
   const listed = await answerTo(async () => sleepers[0]?.cluster.karpenter?.list());
   const unscheduled = (listed.ok ? (listed.value ?? []) : []).filter(
     ({ name, kind, isClosed }) =>
       kind !== 'static' && !isClosed && !sleepers.some((one) => one.karpenter?.name === name),
   );
-  return new Map(sleepers.map((one) => [one.object, unscheduled.flatMap((pool) => warnOf(pool, one, snapshot))]));
+  return new Map(sleepers.map((one) => [one.object, warnOf(unscheduled, one, snapshot)]));
 }
 
-function warnOf(pool: KarpenterPool, group: Group, snapshot: ClusterSnapshot): string[] {
-  const pods = describeTakenPods(group, snapshot, (constraints) => poolAccepts(pool, constraints));
-  if (pods === undefined) return [];
-  const remedy =
-    pool.kind === 'built-in' ? 'Replace it with a NodePool of your own and schedule that' : 'Schedule it too';
-  return [
-    `the NodePool ${pool.name} has no valid schedule, and would launch machines at night for ${pods}. ${remedy}, or give the pods a nodeSelector that it does not match (docs/karpenter.md)`,
-  ];
+function warnOf(pools: readonly KarpenterPool[], group: Group, snapshot: ClusterSnapshot): Warning[] {
+  const { takers, pods } = findTakenPods(group, snapshot, pools, poolAccepts);
+  if (takers.length === 0) return [];
+  const names = takers.map(({ name }) => name).join(' or ');
+  const remedy = takers.some(({ kind }) => kind === 'built-in')
+    ? 'Replace a built-in NodePool with one of your own and schedule that'
+    : 'Schedule it too';
+  const message = `the NodePool ${names} has no valid schedule, and would launch machines at night for ${pods}`;
+  const fix = `${remedy}, or give the pods a nodeSelector that it does not match (docs/karpenter.md)`;
+  return [{ kind: 'taken-pods', message, fix }];
 }
 
-/** Names the pods of a sleeping group that another one `accepts`. Undefined: there are none. */
-export function describeTakenPods(
+/** Finds those of `others` that accept pods of a sleeping group, and names these pods. */
+export function findTakenPods<T>(
   group: Pick<Group, 'pool'>,
   snapshot: ClusterSnapshot,
-  accepts: (constraints: Constraints | undefined) => boolean,
-): string | undefined {
+  others: readonly T[],
+  accepts: (other: T, constraints: Constraints | undefined) => boolean,
+): { readonly takers: readonly T[]; readonly pods: string } {
   const { nodes } = group.pool;
   // The pods of a group that sleeps now are not known.
-  if (nodes.length === 0) return accepts(undefined) ? 'any pod without a nodeSelector' : undefined;
+  if (nodes.length === 0)
+    return { takers: others.filter((one) => accepts(one, undefined)), pods: 'any pod without a nodeSelector' };
   const taken = nodes
     .flatMap(({ node }) => residentsIn(snapshot).get(node.name) ?? [])
     .filter(({ ownerKind }) => ownerKind !== undefined && !UNJUDGED_OWNERS.includes(ownerKind))
-    .filter(({ constraints }) => accepts(constraints));
-  return taken.length === 0 ? undefined : namesOf(taken);
+    .filter(({ constraints }) => others.some((one) => accepts(one, constraints)));
+  const takers = others.filter((one) => taken.some(({ constraints }) => accepts(one, constraints)));
+  return { takers, pods: namesOf(taken) };
 }

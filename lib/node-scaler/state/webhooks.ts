@@ -1,13 +1,13 @@
 import type { ObservedPod, Requirement } from './observation.ts';
 import { isRunning } from './sessions.ts';
 
-/** An admission webhook that is called for new pods, and that pods of the cluster serve. */
+/** An admission webhook that is called for new pods or can refuse nodes, and that pods of the cluster serve. */
 export interface PodWebhook {
   readonly name: string;
-  readonly isMutating: boolean;
-  /** True if pods are refused while it does not answer. */
+  /** True if requests are refused while it does not answer. */
   readonly failsClosed: boolean;
-  /** True if it is also called when a node registers or is changed. No `namespaceSelector` exempts those. */
+  readonly matchesPods: boolean;
+  /** True if it is called when a node registers or is changed. No `namespaceSelector` exempts those. */
   readonly matchesNodes: boolean;
   /** Its Service, with the labels of the pods behind it. */
   readonly service: {

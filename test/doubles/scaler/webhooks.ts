@@ -4,7 +4,7 @@ import type { PodWebhook } from '../../../lib/node-scaler/state/webhooks.ts';
 export function aWebhook(fields: Partial<PodWebhook> = {}): PodWebhook {
   return {
     name: 'injector.example.com',
-    isMutating: true,
+    matchesPods: true,
     failsClosed: false,
     matchesNodes: false,
     service: { namespace: 'default', name: 'injector', selector: { app: 'injector' } },

@@ -28,6 +28,28 @@ function together(name: string, nights: readonly Night[]): Night {
 const isQuick = ({ apps }: Night): boolean =>
   apps.every(({ work, restartPolicy, annotations }) => !work && !restartPolicy && annotations !== MARKED);
 
+const INJECTOR = { isMutating: true, failsClosed: true };
+const ISTIOD: App = {
+  name: 'istiod',
+  namespace: 'istio-system',
+  minAvailable: 1,
+  labels: { 'sidecar.istio.io/inject': 'false' },
+  webhooks: [
+    {
+      ...INJECTOR,
+      name: 'namespace.sidecar-injector.istio.io',
+      namespaces: [['istio-injection', 'In', 'enabled']],
+      objects: [['sidecar.istio.io/inject', 'NotIn', 'false']],
+    },
+    {
+      ...INJECTOR,
+      name: 'object.sidecar-injector.istio.io',
+      namespaces: [['istio-injection', 'DoesNotExist']],
+      objects: [['sidecar.istio.io/inject', 'In', 'true']],
+    },
+  ],
+};
+
 export const ADD_ONS: readonly Night[] = [
   {
     name: 'eks-alone',
@@ -56,6 +78,12 @@ export const ADD_ONS: readonly Night[] = [
     avoids: 'rabbit-server',
     needsQuorum: true,
   }),
+  {
+    name: 'load-balancer-controller-and-istio',
+    source: 'that of load-balancer-controller',
+    assumed: 'the settings of istiod, and that its two webhooks for revisions behave like these',
+    apps: [...(DEFAULTS.find(({ name }) => name === 'load-balancer-controller') as Night).apps, ISTIOD],
+  },
   together('all-add-ons', DEFAULTS),
   together('all-quick-add-ons', DEFAULTS.filter(isQuick)),
 ];

@@ -1,0 +1,46 @@
+import { expect, it } from 'vitest';
+import { poolView } from '../../client/answers/groups/group-view.ts';
+import { type Warning, warningText } from '../../node-scaler/report/warning.ts';
+import type { EpochMs } from '../../time.ts';
+import { poolVerdicts } from '../doctor/group-verdicts.ts';
+import { checksText } from './check.ts';
+
+const SLOW: Warning = { kind: 'lasting-work', message: 'it waits; for long', fix: 'Run `kubectl get pods -A` now' };
+const LOST: Warning = { kind: 'lost-data', message: `${'claim, '.repeat(900)}last`, fix: 'Move it' };
+
+function checked(object: string, ...warnings: Warning[]) {
+  const valid = { type: 'Valid', status: 'True', reason: 'Accepted', message: warnings.map(warningText).join('; ') };
+  return { ...poolView(object, { conditions: [valid] }, undefined, 0 as EpochMs), warnings };
+}
+
+it('prints each warning whole on one line, the most harmful of all groups first', () => {
+  expect(
+    checksText([checked('a', SLOW), checked('b', LOST)])
+      .split('\n')
+      .slice(3),
+  ).toEqual([`b: warning: ${LOST.message}. Move it`, `a: warning: it waits; for long. ${SLOW.fix}`]);
+});
+
+it('wraps a warning in a terminal, but not a command', () => {
+  expect(
+    checksText([checked('a', SLOW)], 24)
+      .trim()
+      .split('\n')
+      .slice(3),
+  ).toEqual(['- a: warning: it waits;', '  for long', '  fix: Run', '       `kubectl get pods -A`', '       now']);
+});
+
+it.each([undefined, 100])('prints no control character of a name (columns: %s)', (columns) => {
+  const text = checksText([checked('a', { ...SLOW, message: 'x\u001b[2J\ny', fix: 'z\u202e' })], columns);
+  expect(text).toMatch(/x\uFFFD\[2J y.*z\uFFFD/s);
+});
+
+it('gives the doctor each warning with its fix, also beside a problem', () => {
+  const dry = checked('a', LOST, SLOW);
+  const warnings = [LOST, SLOW].map(({ message, fix }) => ({ outcome: 'warning', message, mend: fix }));
+  expect(poolVerdicts(checked('a'), dry)).toEqual(warnings);
+  expect(poolVerdicts(checked('a'), { ...dry, well: false, state: 'PodsPending' })).toMatchObject([
+    { outcome: 'problem', message: 'PodsPending' },
+    ...warnings,
+  ]);
+});

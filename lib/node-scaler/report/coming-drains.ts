@@ -1,0 +1,30 @@
+import type { EpochMs } from '../../time.ts';
+import { askedSizes, asksForZero } from '../gameservernode/asked-sizes.ts';
+import { isShared } from '../gameservernode/shared-spec.ts';
+import { followsPods } from '../gameservernode/target.ts';
+import type { TickContext } from '../state/tick-context.ts';
+
+type Group = Pick<TickContext, 'spec' | 'group' | 'pool' | 'karpenter'>;
+
+/** True if the group ever has a target of 0. */
+export function willSleep({ spec, group }: Pick<Group, 'spec' | 'group'>, now: EpochMs): boolean {
+  return (group?.min ?? 0) === 0 && asksForZero(spec, now);
+}
+
+/** The nodes that Berth will drain: none, only those whose pods a step can move, or any. */
+export function comingDrains({ spec, group, pool, karpenter }: Group, now: EpochMs): 'none' | 'steps' | 'any' {
+  if (karpenter || isShared(spec)) return asksForZero(spec, now) ? 'any' : 'none';
+  if (spec.rotate || spec.buffer) return 'any';
+  const asked = askedSizes(spec, now);
+  const fallsBelow = (lows: readonly number[], highs: readonly number[]): boolean =>
+    Math.max(Math.min(...lows), group?.min ?? 0) < Math.max(pool.nodes.length, ...highs);
+  const sizes = asked.map(({ size }) => size);
+  const floors = asked.flatMap(({ size, onlyRaises }) => (onlyRaises ? [] : [size]));
+  if (!fallsBelow(floors, sizes)) return 'none';
+  const ceilings = [
+    spec,
+    ...spec.schedules.filter(({ suspend }) => !suspend),
+    ...spec.overrides.filter(({ floor, end }) => !floor && end > now),
+  ].map(({ replicas, maxReplicas = replicas }) => maxReplicas);
+  return followsPods(spec) && !fallsBelow(ceilings, floors) ? 'steps' : 'any';
+}

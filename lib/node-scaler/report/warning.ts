@@ -1,0 +1,47 @@
+/** The kinds of warning that a check gives, the most harmful first. */
+const KINDS = [
+  'lost-data',
+  // Outages.
+  'no-wake',
+  'no-growth',
+  'old-definition',
+  'stranded-pods',
+  'preempted-games',
+  'ownerless-pods',
+  'permissions',
+  'skipped-webhook',
+  'refused-pods',
+  'cut-shutdown',
+  // Machines that stay all night.
+  'not-shared',
+  'marked-pods',
+  'unmoved-pods',
+  'taken-pods',
+  'limits',
+  'settings',
+  // A longer evening.
+  'lasting-work',
+  'unchecked',
+] as const;
+
+export interface Warning {
+  readonly kind: (typeof KINDS)[number];
+  /** What will happen, and what causes it. */
+  readonly message: string;
+  /** Left out if the message has the advice, or there is none. */
+  readonly fix?: string;
+}
+
+export type WarningsByObject = ReadonlyMap<string, readonly Warning[]>;
+
+export function warningText({ message, fix }: Warning): string {
+  return fix === undefined ? message : `${message}. ${fix}`;
+}
+
+export function warningsOfKind(kind: Warning['kind'], messages: readonly string[]): Warning[] {
+  return messages.map((message) => ({ kind, message }));
+}
+
+export function mostHarmfulFirst<W extends Warning>(warnings: readonly W[]): W[] {
+  return [...warnings].sort((a, b) => KINDS.indexOf(a.kind) - KINDS.indexOf(b.kind));
+}

@@ -1,0 +1,210 @@
+import { expect, it } from 'vitest';
+import type { Warning } from '../../lib/node-scaler/report/warning.ts';
+import { AUTOSCALER_LABELS } from '../../sim/eks/cluster-autoscaler.ts';
+import type { Webhook } from '../../sim/eks/webhooks.ts';
+import { DB, IDLE_RUNNER, MADE_UP } from './cases/apps.ts';
+import {
+  type App,
+  COREDNS,
+  CRITICAL,
+  type Group,
+  group,
+  HOURS,
+  inGroup,
+  MARKED,
+  type Night,
+  SAFE_TO_EVICT,
+} from './night.ts';
+import { type Played, play, WAKES } from './play.ts';
+
+/** `morning` is what the cluster had in the last tick before it woke. */
+type Seen = Played & {
+  readonly morning: { readonly machines: number; readonly launches: number; readonly pods: readonly string[] };
+};
+
+interface Advice {
+  readonly kind: Warning['kind'];
+  readonly advice: string;
+  night(isFollowed: boolean): Pick<Night, 'apps' | 'groups'>;
+  happens(seen: Seen): boolean;
+}
+
+const quick = (day: number, night: number, more: Partial<Group> = {}) =>
+  group(day, night, { loadBalancerSeconds: 0, ...more });
+const harms =
+  (text: string) =>
+  ({ harm }: Seen) =>
+    harm.some((one) => one.includes(text));
+const keepsMachines = ({ morning, machines }: Seen) => morning.machines > machines.floor;
+
+const AUTOSCALER: App = { name: 'autoscaler', priority: CRITICAL, labels: AUTOSCALER_LABELS };
+const SCALED_AT_NIGHT: App = { name: 'web', load: { 10: 2 }, ...inGroup('system') };
+const SHARED = { clusterAutoscaler: true };
+const SYSTEM: Group = { nodes: 1, replicas: 1 };
+const WITH_SYSTEM = { workers: quick(1, 0), system: SYSTEM };
+const EXEMPT: Pick<Webhook, 'namespaces'> = {
+  namespaces: [['kubernetes.io/metadata.name', 'NotIn', 'kube-system', 'policy']],
+};
+
+function policy(webhook: Partial<Webhook>, home = 'workers'): App {
+  const webhooks = [{ name: 'policy.example.com', failsClosed: true, ...webhook }];
+  return { name: 'policy', namespace: 'policy', webhooks, ...inGroup(home) };
+}
+
+const ADVICE: readonly Advice[] = [
+  {
+    kind: 'lost-data',
+    advice: 'the data is on EBS',
+    night: (isFollowed) => ({ apps: [{ ...DB, volume: isFollowed ? 'ebs' : 'local' }] }),
+    happens: harms('db lost its data'),
+  },
+  {
+    kind: 'no-wake',
+    advice: 'the namespaces are exempt',
+    night: (isFollowed) => ({ apps: [policy(isFollowed ? EXEMPT : {})] }),
+    happens: harms('coredns not ready'),
+  },
+  {
+    kind: 'no-wake',
+    advice: 'nodes are out of the rules',
+    night: (isFollowed) => ({
+      apps: [{ ...policy({ ...EXEMPT, resource: isFollowed ? 'pods' : 'nodes' }), kind: 'DaemonSet' }],
+    }),
+    happens: harms('coredns not ready'),
+  },
+  {
+    kind: 'no-growth',
+    advice: 'the autoscaler has a priority',
+    night: (isFollowed) => ({
+      groups: { workers: quick(1, 0, { ...SHARED, nodes: 2 }) },
+      apps: [
+        { name: 'api', replicas: 4, cpu: 900 },
+        { ...AUTOSCALER, cpu: 900, priority: isFollowed ? CRITICAL : 0 },
+      ],
+    }),
+    happens: harms('not ready'),
+  },
+  {
+    kind: 'stranded-pods',
+    advice: 'the group has maxReplicas',
+    night: (isFollowed) => ({
+      groups: { workers: quick(2, 1, isFollowed ? { maxReplicas: 2 } : {}) },
+      apps: [{ ...DB, on: [0, 1] }],
+    }),
+    happens: ({ alarms }) => alarms.includes('PodsPending'),
+  },
+  {
+    kind: 'ownerless-pods',
+    advice: 'the pod is marked',
+    night: (isFollowed) => ({
+      apps: [
+        { name: 'shell', kind: 'none', restartPolicy: 'Always', work: [10, 5], annotations: isFollowed ? MARKED : {} },
+      ],
+    }),
+    happens: harms('shell was cut short'),
+  },
+  {
+    kind: 'skipped-webhook',
+    advice: 'the webhook stays up',
+    night: (isFollowed) => ({
+      groups: WITH_SYSTEM,
+      apps: [
+        policy({ failsClosed: false, isMutating: true }, isFollowed ? 'system' : 'workers'),
+        { ...SCALED_AT_NIGHT, injectedBy: 'policy' },
+      ],
+    }),
+    happens: harms('web has no sidecar'),
+  },
+  {
+    kind: 'refused-pods',
+    advice: 'the webhook stays up',
+    night: (isFollowed) => ({
+      groups: WITH_SYSTEM,
+      apps: [policy(EXEMPT, isFollowed ? 'system' : 'workers'), SCALED_AT_NIGHT],
+    }),
+    happens: ({ morning }) => morning.pods.filter((app) => app === 'web').length < 2,
+  },
+  {
+    kind: 'cut-shutdown',
+    advice: 'evictionSeconds is higher',
+    night: (isFollowed) => ({
+      groups: { workers: quick(1, 0, { evictionSeconds: isFollowed ? 360 : 120 }) },
+      apps: [{ name: 'queue', graceSeconds: 360, stopSeconds: 330 }],
+    }),
+    happens: harms('queue ended with its machine'),
+  },
+  {
+    kind: 'not-shared',
+    advice: 'the group is shared',
+    night: (isFollowed) => ({
+      groups: { workers: quick(1, 0, { clusterAutoscaler: isFollowed }), system: { ...SYSTEM, ...SHARED } },
+      apps: [
+        { ...AUTOSCALER, ...inGroup('system') },
+        { name: 'web', load: { 8: 0 }, ...inGroup('workers') },
+      ],
+    }),
+    happens: ({ morning }) => morning.launches > 0,
+  },
+  {
+    kind: 'marked-pods',
+    advice: 'the mark is removed',
+    night: (isFollowed) => ({ apps: [{ name: 'cache', annotations: isFollowed ? {} : MARKED }] }),
+    happens: keepsMachines,
+  },
+  {
+    kind: 'unmoved-pods',
+    advice: 'the pods are safe to evict',
+    night: (isFollowed) => ({
+      groups: { workers: quick(2, 1, { maxReplicas: 2 }) },
+      apps: [{ ...IDLE_RUNNER, on: [0, 1], annotations: isFollowed ? SAFE_TO_EVICT : {} }],
+    }),
+    happens: keepsMachines,
+  },
+  {
+    kind: 'taken-pods',
+    advice: 'both groups have the same hours',
+    night: (isFollowed) => ({
+      groups: {
+        workers: quick(1, 0, SHARED),
+        late: quick(1, 0, { ...SHARED, schedules: [{ ...HOURS, to: isFollowed ? '19:00' : '19:15', replicas: 1 }] }),
+      },
+      apps: [
+        { ...AUTOSCALER, ...inGroup('late') },
+        { name: 'web', on: [0, 1], cpu: 3000 },
+      ],
+    }),
+    happens: ({ morning }) => morning.launches > 0,
+  },
+  {
+    kind: 'limits',
+    advice: 'the minimum is 0',
+    night: (isFollowed) => ({ groups: { workers: quick(1, 0, { min: isFollowed ? 0 : 1 }) }, apps: [] }),
+    happens: ({ morning }) => morning.machines > 0,
+  },
+  {
+    kind: 'lasting-work',
+    advice: 'the pod is safe to evict',
+    night: (isFollowed) => ({
+      groups: { workers: quick(1, 0, { drainJobsSeconds: 600 }) },
+      apps: [{ ...IDLE_RUNNER, annotations: isFollowed ? SAFE_TO_EVICT : {} }],
+    }),
+    happens: ({ minutes }) => minutes > 10,
+  },
+];
+
+it.each(ADVICE)('what the warning $kind says happens, unless $advice', async ({ kind, night, happens }) => {
+  for (const isFollowed of [false, true]) {
+    const { groups = { workers: quick(1, 0) }, apps } = night(isFollowed);
+    // Its budget would add ten minutes to each evening.
+    const dns = { ...COREDNS, minAvailable: undefined };
+    const morning = { machines: 0, launches: 0, pods: [] as string[] };
+    const played = await play({ name: kind, source: MADE_UP, groups, apps: [dns, ...apps] }, (bed) => {
+      if (bed.minute >= WAKES) return;
+      morning.machines = bed.machines();
+      morning.launches = bed.autoscaler?.launches ?? 0;
+      morning.pods = bed.cluster.store.list('pods').map(({ metadata }) => metadata.labels?.app ?? '');
+    });
+    const seen = { isWarned: played.warnings.includes(kind), happens: happens({ ...played, morning }) };
+    expect(seen, JSON.stringify(played)).toEqual({ isWarned: !isFollowed, happens: !isFollowed });
+  }
+});

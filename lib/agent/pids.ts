@@ -1,5 +1,6 @@
 import { spawnSync } from 'node:child_process';
-import { readdirSync, readFileSync } from 'node:fs';
+import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
+import { basename } from 'node:path';
 import { codeOf } from './problems.ts';
 
 /** A pid alone names no process, because it is used again. */
@@ -37,6 +38,8 @@ function statOf(pid: number): { name: string; fields: string[] } {
 export interface SessionMember {
   readonly pid: number;
   readonly name: string;
+  /** The file that it executes. For a script, `name` is the script's and this is its interpreter's. */
+  readonly program: string;
   readonly parent: number;
   readonly group: number;
 }
@@ -48,13 +51,26 @@ export function sessionOf(leader: number): SessionMember[] {
     try {
       const { name, fields } = statOf(pid);
       const [, parent = 0, group, session] = fields.map(Number);
-      return group && session === leader ? { pid, name, parent, group } : [];
+      return group && session === leader ? { pid, name, program: programOf(pid) ?? name, parent, group } : [];
     } catch (error) {
-      // It has ended during the search, or is hidden from this user.
-      if (['ENOENT', 'ESRCH', 'EACCES', 'EPERM'].includes(`${codeOf(error)}`)) return [];
+      if (isGoneOrHidden(error)) return [];
       throw error;
     }
   });
+}
+
+function programOf(pid: number): string | undefined {
+  try {
+    return basename(readlinkSync(`/proc/${pid}/exe`));
+  } catch (error) {
+    if (isGoneOrHidden(error)) return undefined;
+    throw error;
+  }
+}
+
+/** True if a process has ended during the search, or is hidden from this user. */
+function isGoneOrHidden(error: unknown): boolean {
+  return ['ENOENT', 'ESRCH', 'EACCES', 'EPERM'].includes(`${codeOf(error)}`);
 }
 
 function birthInProc(pid: number): string | undefined {

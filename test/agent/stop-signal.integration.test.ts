@@ -12,18 +12,21 @@ import { needsLinux } from '../support/needs-linux.ts';
 const waitFor = (file: string) => `while [ -e job -a ! -e ${file} ]; do sleep 0.05; done`;
 
 const SCRIPTS = {
-  job: `trap 'echo signal >>notes' TERM; echo $$ >pid; ${waitFor('finish')}; echo finished >>notes`,
+  job: `trap 'echo signal >>notes' TERM INT; echo $$ >pid; ${waitFor('finish')}; echo finished >>notes`,
   // With -m, bash gives a command its own process group.
   worker: `trap 'echo stopping >>notes' TERM; set -m; "$@" & set +m; ${waitFor('quit')}`,
   'parent.cjs': `require('child_process').spawn(process.argv[2], process.argv.slice(3), { stdio: 'inherit' })`,
+  // Like Celery, it keeps its job in its own process group.
+  'pool.cjs': `process.on('SIGTERM', () => require('fs').appendFileSync('notes', 'stopping\\n')); require('./parent.cjs')`,
+  entrypoint: '#!/bin/sh\ntrap : TERM; sh job; true',
 };
 const OWN_GROUP = `python3 -c 'import os; os.setpgrp(); os.execlp("sh", "sh", "job")'`;
 
 /** Starts `line`, and stops it once the job runs. Each call has a new driver, as after a restart of the agent. */
-async function stopped(line: string, test: TestContext) {
+async function stopped(line: string, test: TestContext, signal = 'SIGTERM') {
   needsLinux(test, 'the processes of a session');
   const dir = mkdtempSync(join(tmpdir(), 'berth-stop-'));
-  for (const [name, text] of Object.entries(SCRIPTS)) writeFileSync(join(dir, name), text);
+  for (const [name, text] of Object.entries(SCRIPTS)) writeFileSync(join(dir, name), text, { mode: 0o700 });
   const options = { stateDir: dir, address: '127.0.0.1', allowProcesses: true, signal: test.signal } as AgentOptions;
   const driver = () => processDriver(options, () => undefined);
   const look = async () => (await driver().look(['a'])).get('a')?.is;
@@ -38,7 +41,7 @@ async function stopped(line: string, test: TestContext) {
   await driver().start({ name: 'a', task: { devices: [] }, template } as unknown as Launch);
   const pid = () => Number(readText(join(dir, 'pid')));
   await expect.poll(pid).toBeGreaterThan(0);
-  await driver().signal('a', 'SIGTERM');
+  await driver().signal('a', signal);
   async function notes() {
     await look();
     return readText(join(dir, 'notes'))?.trim().split('\n') ?? [];
@@ -46,21 +49,26 @@ async function stopped(line: string, test: TestContext) {
   return { pid, look, kill, notes, create: (file: string) => writeFileSync(join(dir, file), '') };
 }
 
-it.for(['exec bash worker sh job', 'bash worker sh job; true', `bash worker sh -c 'timeout 600 sh job; true'`])(
-  'a worker that handles the stop signal can let its job finish: %s',
-  async (line, test) => {
-    const task = await stopped(line, test);
-    await expect.poll(task.notes).toContain('stopping');
-    task.create('finish');
-    await expect.poll(task.notes).toContain('finished');
-    expect(await task.notes()).toEqual(['stopping', 'finished']);
-  },
-);
+it.for([
+  'exec node pool.cjs sh job',
+  'node pool.cjs sh job; true',
+  'exec bash worker sh job',
+  'bash worker sh job; true',
+  `bash worker sh -c 'timeout 600 sh job; true'`,
+])('a worker that handles the stop signal can let its job finish: %s', async (line, test) => {
+  const task = await stopped(line, test);
+  await expect.poll(task.notes).toContain('stopping');
+  task.create('finish');
+  await expect.poll(task.notes).toContain('finished');
+  expect(await task.notes()).toEqual(['stopping', 'finished']);
+});
 
 it.for([
   'trap : TERM; timeout 600 sh job; true',
   `trap : TERM; timeout 600 sh -c 'trap : TERM; timeout 600 sh job; true'; true`,
   `exec node parent.cjs ${OWN_GROUP}`,
+  'exec node parent.cjs sh job',
+  'exec ./entrypoint',
   `exec ${OWN_GROUP}`,
 ])('a job that no worker stops gets the signal and its grace period: %s', async (line, test) => {
   const task = await stopped(line, test);
@@ -79,6 +87,11 @@ it('a job gets the stop signal once when its worker ends without it', async (tes
   task.create('finish');
   await expect.poll(task.look).toBe('exited');
   expect(await task.notes()).toEqual(['stopping', 'signal', 'finished']);
+});
+
+it('a program gets SIGINT although its launcher only waits for it', async (test) => {
+  const task = await stopped(`exec python3 -c 'import os; os.system("exec sh job")'`, test, 'SIGINT');
+  await expect.poll(task.notes).toContain('signal');
 });
 
 it('the final kill reaches the job of a worker', async (test) => {

@@ -2,7 +2,7 @@ import { rmSync } from 'node:fs';
 import { isAlive, type ProcessId, processId, type SessionMember, sendSignal, sessionOf } from '../pids.ts';
 import type { Problems } from '../problems.ts';
 import { readJson, writeJson } from '../state.ts';
-import { findGroupsToSignal } from './stop-groups.ts';
+import { findProcessesToSignal } from './stop-order.ts';
 
 /** Signals the processes of a task. They share its wrapper's session, in which programs such as `timeout` open further groups. */
 
@@ -30,7 +30,9 @@ const MOST_SEARCHES = 10;
 export function beginStop(session: Session, signal: number): boolean {
   const members = membersOf(session);
   if (!isOwn(session, members)) return false;
-  return signalGroups(session, signal, members, [session.wrapper.pid, ...members.map(({ group }) => group)]);
+  // Only Linux shows the members.
+  if (members.length === 0) send(session, -session.wrapper.pid, signal);
+  return signalDue(session, signal, members, members);
 }
 
 /** Sends the stop signal to the spared processes whose parent has ended. */
@@ -39,29 +41,30 @@ export function continueStop(session: Session): void {
   if (!stop) return;
   const members = membersOf(session);
   const spared = new Set(stop.spared.filter(isAlive).map(({ pid }) => pid));
-  const waiting = members.filter(({ pid }) => spared.has(pid)).map(({ group }) => group);
-  signalGroups(session, stop.signal, members, waiting);
+  const waiting = members.filter(({ pid }) => spared.has(pid));
+  signalDue(session, stop.signal, members, waiting);
 }
 
-function signalGroups(
+function signalDue(
   session: Session,
   signal: number,
   members: readonly SessionMember[],
-  waiting: readonly number[],
+  waiting: readonly SessionMember[],
 ): boolean {
-  const due = new Set(findGroupsToSignal(members, waiting));
-  const spared = members
-    .filter(({ group }) => waiting.includes(group) && !due.has(group))
-    .flatMap(({ pid }) => processId(pid) ?? []);
+  const due = new Set(findProcessesToSignal(members, waiting, signal));
+  const spared = waiting.filter((one) => !due.has(one)).flatMap(({ pid }) => processId(pid) ?? []);
   try {
     if (spared.length === 0) rmSync(session.stopFile, { force: true });
     else if (due.size > 0) writeJson(session.stopFile, { signal, spared } satisfies PendingStop, false);
   } catch (error) {
     session.problems?.passOver('leave the jobs of a stopped task to their worker', error);
     // Without the file, they might never get the signal.
-    for (const group of waiting) due.add(group);
+    for (const one of waiting) due.add(one);
   }
-  for (const group of due) send(session, -group, signal);
+  // A signal to a whole group also reaches a child that has started since the search.
+  const split = new Set(members.filter((one) => !due.has(one)).map(({ group }) => group));
+  const targets = new Set([...due].map(({ pid, group }) => (split.has(group) ? pid : -group)));
+  for (const target of targets) send(session, target, signal);
   return spared.length > 0;
 }
 

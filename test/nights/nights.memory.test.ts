@@ -13,7 +13,7 @@ const IN_CI = [
   ...['stage-runners-in-its-zone', 'stage-two-volumes', 'stage-pending-on-purpose', 'stage-placeholders'],
   ...['stage-slow-workers', 'stage-very-slow-workers', 'karpenter-job', 'autoscaler-job', 'autoscaler-minimum'],
   ...['range-falling-load', 'range-rising-load', 'range-long-jobs', 'range-two-volumes', 'range-anti-affinity'],
-  ...['range-tolerant-add-on', 'range-slow-workers'],
+  ...['range-tolerant-add-on', 'range-slow-workers', 'stage-priorities-and-a-large-job'],
   ...['work-long-job', 'work-build-with-service', 'work-busy-notebook', 'work-flink-batch'],
   ...['eks-alone', 'calico', 'load-balancer-controller-and-istio', 's3-csi', 'linkerd', 'airflow', 'cloudnative-pg'],
   ...['github-runners', 'jupyterhub-marked', 'longhorn-1.11.0', 'rabbitmq-production'],

@@ -113,6 +113,20 @@ describe('a step is called off', () => {
     expect(bed.message('FollowsPods')).toMatch(/default\/web-\d+ is not ready since its workload was moved/);
   });
 
+  it.each([1, 2])(
+    'if its workload is scaled to zero in minute %i, and the empty node goes after the rest',
+    async (minute) => {
+      const { bed, state } = await twoNodes(WEB);
+      await bed.run(minute);
+      bed.workloads.apply({ ...WEB, replicas: 0 });
+      await bed.run(13);
+      expect(state()).toBe('open');
+      for (let rested = 0; rested < 30; rested++) bed.passMinute();
+      await bed.run(2);
+      expect([state(), bed.alarms()]).toEqual(['ended', []]);
+    },
+  );
+
   it('if an exact override begins, which then has its way', async () => {
     const { bed, state } = await twoNodes(LOCAL);
     await bed.run(1);

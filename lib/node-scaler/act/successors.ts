@@ -1,8 +1,9 @@
 import { SCALER } from '../../settings/settings.ts';
 import { listed } from '../../text.ts';
+import { hasLasted, sinceCordonOf } from '../state/annotations.ts';
 import { movingFrom, podsOf, unplacedFrom } from '../state/steps.ts';
 import type { TickContext, Wait } from '../state/tick-context.ts';
-import { type Drain, isPastEvictionSeconds } from './drain-state.ts';
+import type { Drain } from './drain-state.ts';
 
 /**
  * Keeps the machine of a step until its pods have other nodes. The wait for a pod with a volume that nothing has replaced yet
@@ -19,5 +20,7 @@ export function awaitSuccessors(context: TickContext, drain: Drain): Wait | unde
     };
   }
   const what = `its machine stays until ${listed(unplaced, SCALER.namesInMessage)} can run on other nodes`;
-  return { what, isStuck: isPastEvictionSeconds(context, drain) };
+  const now = context.clock();
+  const since = sinceCordonOf(drain.node, 'evictingSince', now) ?? drain.planned.cordonedAt;
+  return { what, isStuck: hasLasted(since, context.spec.evictionSeconds, now) };
 }

@@ -17,8 +17,7 @@ export interface SessionHold {
 
 /**
  * Keeps the pods that sessions need or compete with, unless a remaining node has room for them. All objects of a cluster
- * share this during one tick, because games and add-ons may run in different node groups. Nothing forces a step, so
- * it spares work as it does sessions.
+ * share this during one tick, because games and add-ons may run in different node groups.
  */
 export class SessionNeeds {
   /** Seconds after which a wait for sessions is reported. They may belong to any object, so the most patient decides. */
@@ -57,13 +56,15 @@ export class SessionNeeds {
   /**
    * Counts a pod as leaving, unless it has to stay. Call this before the request, because other objects evict at the same
    * time. The pods of a node that is not ready, or whose end is announced, are lost anyway, and never stay.
+   *
+   * @param sparesWork true if its successor must not preempt work on the remaining nodes either
    */
-  release(pod: ObservedPod, from: ObservedNode): SessionHold | undefined {
+  release(pod: ObservedPod, from: ObservedNode, sparesWork = false): SessionHold | undefined {
     if (this.#leaving.has(fullName(pod))) return undefined;
     const [awaited] = isInStep(from) ? this.#awaitedInSteps() : [];
     if (awaited !== undefined) return { why: `${fullName(pod)} waits until ${awaited} has moved`, isBrief: true };
     const mover = moverOf(pod, from);
-    const risk = from.ready && announcementOf(from) === undefined ? this.#riskOf(mover, from) : undefined;
+    const risk = from.ready && announcementOf(from) === undefined ? this.#riskOf(mover, sparesWork) : undefined;
     const room = risk === undefined ? 'free' : this.#roomFor(mover);
     if (room === 'none') return { why: `no remaining node has room for ${fullName(pod)}, ${risk}`, isBrief: false };
     if (room === 'contested')
@@ -77,7 +78,7 @@ export class SessionNeeds {
   #awaitedInSteps(): Set<string> {
     const isAwaited = (pod: ObservedPod): boolean => {
       const from = pod.deleting && isRunning(pod) && isStateful(pod) ? this.#room.node(pod.nodeName) : undefined;
-      return from?.ready === true && isInStep(from) && this.#riskOf(moverOf(pod, from), from) !== undefined;
+      return from?.ready === true && isInStep(from) && this.#riskOf(moverOf(pod, from), true) !== undefined;
     };
     this.#awaited ??= new Set(this.#snapshot.pods.filter(isAwaited).map(fullName));
     return this.#awaited;
@@ -117,7 +118,7 @@ export class SessionNeeds {
   }
 
   /** What the eviction of a pod costs if its successor finds no room. Undefined: nothing that concerns a session. */
-  #riskOf(mover: Mover, from: ObservedNode): string | undefined {
+  #riskOf(mover: Mover, sparesWork: boolean): string | undefined {
     const { pod } = mover;
     const [running] = this.#finiteSessions();
     if (isCritical(pod) && running !== undefined && this.#isLast(pod))
@@ -126,7 +127,7 @@ export class SessionNeeds {
       return "which is the last replica of Agones's controller, without which no game server pod is removed";
     const session = this.#findVictim(mover, this.#sessionsByNode());
     if (session !== undefined) return `so the scheduler could preempt the session ${fullName(session)} for it`;
-    const work = isInStep(from) ? this.#findVictim(mover, this.#workByNode()) : undefined;
+    const work = sparesWork ? this.#findVictim(mover, this.#workByNode()) : undefined;
     return work && `so the scheduler could preempt ${fullName(work)} for it`;
   }
 
@@ -141,7 +142,7 @@ export class SessionNeeds {
   #workByNode(): ReadonlyMap<string, ObservedPod> {
     const { nodes, pods } = this.#snapshot;
     this.#work ??= firstVictims(
-      nodes,
+      nodes.filter(takesPods),
       pods.filter((pod) => isRunning(pod) && isWork(pod)),
     );
     return this.#work;

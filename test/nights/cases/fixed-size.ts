@@ -9,6 +9,7 @@ const OVER_ZONES: App = { name: 'web', on: each(3), spreadBy: ZONE_LABEL, minAva
 const OVER_HOSTS: App = { name: 'web', on: [0, 1, 2, 3, 8, 9, 10, 11], spreadBy: HOST_LABEL };
 const RUNNERS: App = { ...IDLE_RUNNER, on: [2, 3, 4, 5, 6, 7] };
 const FIRST_DB: App = { ...DB, on: [0] };
+const IMPORTANT: App = { name: 'api', on: [1, 2], cpu: 500, priority: 1000 };
 const BUILD: App = { name: 'build', namespace: 'ci', kind: 'none', work: [10, 30] };
 const TOO_MUCH: readonly App[] = [
   { name: 'web', on: each(12), cpu: 1700 },
@@ -63,6 +64,12 @@ export const FIXED_SIZE: readonly Night[] = [
   stage('stage-runners-in-its-zone', 6, [FIRST_DB, { ...IDLE_RUNNER, on: [1, 3] }]),
   stage('stage-job', 6, [FIRST_DB, { ...JOB, on: [1], uses: 'db' }]),
   stage('stage-job-one-node-left', 3, [FIRST_DB, { ...JOB, on: [1], uses: 'db' }]),
+  stage('stage-priorities-and-a-large-job', 3, [IMPORTANT, { ...JOB, on: [0], cpu: 3000 }]),
+  stage('stage-priorities-and-a-large-runner', 3, [IMPORTANT, { ...IDLE_RUNNER, on: [0], cpu: 3000 }]),
+  prod('prod-priorities-and-a-job', [
+    { ...API, replicas: 48, cpu: 100, priority: 1000 },
+    { ...JOB, on: [0] },
+  ]),
   stage('stage-two-jobs', 6, [FIRST_DB, { ...JOB, on: [1, 3], uses: 'db' }]),
   stage('stage-zone-spread', 3, [OVER_ZONES]),
   stage('stage-zone-spread-and-runners', 3, [OVER_ZONES, { ...IDLE_RUNNER, on: [0, 1] }]),

@@ -35,7 +35,7 @@ export function clusterNoteText(note: ClusterNote): string {
     case 'tick-problem':
       return `the last tick had a problem, so statuses may be out of date: ${note.problem}`;
     case 'ticks-stopped':
-      return "ticks have stopped, so statuses are out of date: see the alarm NodeScalerErrors and the node scaler's logs";
+      return "ticks have stopped, so statuses are out of date: run berth doctor, and read the node scaler's logs";
     case 'not-forwarded': {
       const silence = note.silentMs === undefined ? '' : ` for ${ageText(note.silentMs)}`;
       return `no forwarding rule has reached Berth from ${note.region} of account ${note.account ?? 'of the cluster'}${silence}, so Spot interruptions and maintenance are not detected: deploy deploy/events/forward.yaml there`;

@@ -5,7 +5,6 @@ import type { Connection } from '../connection.ts';
 import { checkedPool, checkedServiceRef } from '../names.ts';
 import type { WorkerCalls } from '../worker/calls.ts';
 import type { BerthStatus, NodeGroups, NodeMap, ServiceDetails, ServiceSummary } from './answers.ts';
-import { readNodeGroups } from './groups/groups.ts';
 import { nodeMap } from './inventory/nodes.ts';
 import { type SummariesOptions, serviceDetails, serviceSummaries } from './inventory/services.ts';
 import {
@@ -19,6 +18,7 @@ import {
   type TaskList,
 } from './inventory/tasks.ts';
 import { pulse } from './status/pulse.ts';
+import { readNodeGroups } from './status/scaler-presence.ts';
 import { readStatus, type StatusOptions } from './status/status.ts';
 
 /** The calls that say what runs. They need the rights of a viewer, and `stopTask` those of an operator. */

@@ -3,7 +3,6 @@ import { CLUSTERS_ENV, TABLES } from '../../../store/tables.ts';
 import type { Connection, Env } from '../../connection.ts';
 import type { NodeGroups } from '../answers.ts';
 import { ifDeployed, Parts, tableOf } from '../deployment.ts';
-import { readScalerPresence, unknownScaler } from '../status/scaler-presence.ts';
 import { groupSummaryOf } from './group-summary.ts';
 import type { PoolView } from './group-view.ts';
 import { type ClusterView, overClusters, statusOf } from './over-clusters.ts';
@@ -68,14 +67,4 @@ export async function readGroups(connection: Connection, days: number): Promise<
   }
   const groups = clusters.flatMap((view) => (view.pools ?? []).map((one) => groupSummaryOf(view, one, one.course)));
   return { deployed: read?.length !== 0, groups, unread: parts.unread, clusters, hasNoTicks: false };
-}
-
-/** The groups as a client gets them. A node scaler that has never run is not reported as missing. */
-export async function readNodeGroups(connection: Connection, days: number): Promise<NodeGroups> {
-  const { deployed, groups, unread, hasNoTicks } = await readGroups(connection, days);
-  if (!hasNoTicks) return { deployed, groups, unread };
-  const presence = await readScalerPresence(connection);
-  if (presence.kind === 'absent') return { deployed: false, groups, unread };
-  if (presence.kind === 'unknown') return { deployed: true, groups, unread: [unknownScaler(presence.reason)] };
-  return { deployed: true, groups, unread: [{ what: 'the node groups', reason: 'no tick has run; see berth doctor' }] };
 }

@@ -1,7 +1,8 @@
 import type { MetricAlarm } from '@aws-sdk/client-cloudwatch';
 import type { Connection } from '../../connection.ts';
 import { isLocalEngine, NOWHERE } from '../../local-engine.ts';
-import type { Unread } from '../answers.ts';
+import type { NodeGroups, Unread } from '../answers.ts';
+import { readGroups } from '../groups/groups.ts';
 import { hasCloudWatch, listAlarms } from './alarms.ts';
 
 export type ScalerPresence =
@@ -42,4 +43,14 @@ export function unknownScalerText(reason: string): string {
 /** The deployment may be healthy, so this fails no command. */
 export function unknownScaler(reason: string): Unread {
   return { what: 'the node groups', reason: unknownScalerText(reason), cut: true };
+}
+
+/** The groups as a client gets them. A node scaler that has never run is not reported as missing. */
+export async function readNodeGroups(connection: Connection, days: number): Promise<NodeGroups> {
+  const { deployed, groups, unread, hasNoTicks } = await readGroups(connection, days);
+  if (!hasNoTicks) return { deployed, groups, unread };
+  const presence = await readScalerPresence(connection);
+  if (presence.kind === 'absent') return { deployed: false, groups, unread };
+  if (presence.kind === 'unknown') return { deployed: true, groups, unread: [unknownScaler(presence.reason)] };
+  return { deployed: true, groups, unread: [{ what: 'the node groups', reason: 'no tick has run; see berth doctor' }] };
 }

@@ -146,6 +146,24 @@ const ADVICE: readonly Advice[] = [
     happens: ({ morning }) => morning.launches > 0,
   },
   {
+    kind: 'preempted-games',
+    advice: 'the pods with a priority run in another group',
+    night: (isFollowed) => {
+      const place = inGroup(isFollowed ? 'system' : 'workers');
+      return {
+        groups: { workers: quick(2, 1, { sessions: { podSelector: 'app=match' } }), system: quick(1, 1) },
+        apps: [
+          { ...COREDNS, ...inGroup('system') },
+          { name: 'match', on: [0], cpu: 2500, work: [10, 5] },
+          { name: 'api', on: [isFollowed ? 2 : 1], cpu: 1000, priority: 1000, ...place },
+          // It takes the room just after the eviction.
+          { name: 'burst', replicas: 0, load: { 1.5: 1 }, cpu: 1000, priority: 2000, ...place },
+        ],
+      };
+    },
+    happens: ({ harm }) => harm.includes('match was cut short'),
+  },
+  {
     kind: 'marked-pods',
     advice: 'the mark is removed',
     night: (isFollowed) => ({ apps: [{ name: 'cache', annotations: isFollowed ? {} : MARKED }] }),

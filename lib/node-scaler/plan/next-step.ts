@@ -65,7 +65,12 @@ export function planNextStep(state: PoolState, pool: GroupNodes, fewest: number,
   const share = Math.max(1, Math.floor((active.length * SCALER.stepPercent) / 100));
   const count = Math.min(active.length - fewest, share, spec.maxNodesDownPerTick ?? share);
   const free = active.filter(({ node }) => !kept.has(node.name));
-  const preferences = { admits, refused: refusedIn(state), avoided: rejectedIn(state), cost: (one: PoolNode) => costOfMoving(one, now) };
+  const preferences = {
+    admits,
+    refused: refusedIn(state),
+    avoided: rejectedIn(state),
+    cost: (one: PoolNode) => costOfMoving(one, now),
+  };
   const planned = victimsOf(inTurn(free, now), active, count, preferences).map((node) => {
     const moving = (node.plainPods ?? []).filter((pod) => mustBePlaced(pod, state));
     return { kind: 'vacate', node, moving } as const;

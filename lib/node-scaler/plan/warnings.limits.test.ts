@@ -38,7 +38,7 @@ describe('warnings about the limits of a group', () => {
     const both = spec(0, [schedule('evening', 11)]);
     expect(limitWarnings(both, GROUP, NOW)).toEqual([
       expect.stringContaining('maximum of 10: schedule "evening" (11).'),
-      "the spec asks for fewer nodes than the group's minimum of 2: replicas (0). The node group keeps 2 nodes: lower the minimum, or ask for more",
+      "the spec asks for fewer nodes than the group's minimum of 2: replicas (0). The node group keeps 2 nodes. If all should sleep, set the minimum to 0",
     ]);
   });
 

@@ -151,7 +151,10 @@ const ADVICE: readonly Advice[] = [
     night: (isFollowed) => {
       const place = inGroup(isFollowed ? 'system' : 'workers');
       return {
-        groups: { workers: quick(2, 1, { sessions: { podSelector: 'app=match' } }), system: quick(1, 1) },
+        groups: {
+          workers: quick(2, 1, { sessions: { podSelector: 'app=match' } }),
+          system: quick(1, 1, { schedules: [] }),
+        },
         apps: [
           { ...COREDNS, ...inGroup('system') },
           { name: 'match', on: [0], cpu: 2500, work: [10, 5] },

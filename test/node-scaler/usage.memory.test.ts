@@ -154,6 +154,13 @@ it.each([
   expect(bed.objectOutcomes().at(-1)?.memory?.usage?.baseline).toBe(baseline);
 });
 
+it("keeps the baseline within the group's maximum", async () => {
+  const { bed } = await office();
+  bed.put({ ...OFFICE, schedules: [{ ...WINDOW, replicas: 40 }] });
+  await bed.run(1);
+  expect(bed.objectOutcomes().at(-1)?.memory?.usage?.baseline).toBe(12);
+});
+
 it('counts a day without capacity neither as machines nor as a saving', async () => {
   const { bed, until, day, error } = await office();
   await until(`${FRIDAY}T07:00`);

@@ -9,7 +9,7 @@ import { type ObservedPod, POD_ANNOTATIONS, type PoolState } from '../state/obse
 import { mayRunOn } from '../state/pod-fit.ts';
 import { firstVictims, outranks } from '../state/preemption.ts';
 import { uncordoned } from '../state/room.ts';
-import { fullName, markOf, neverEnds, podRoles } from '../state/sessions.ts';
+import { fullName, isSafeToEvict, markOf, neverEnds, podRoles } from '../state/sessions.ts';
 import type { TickContext } from '../state/tick-context.ts';
 import { awaitedWork, secondsToStop } from '../state/workloads.ts';
 import { comingDrains, willSleep } from './coming-drains.ts';
@@ -20,7 +20,7 @@ type Group = Pick<TickContext, 'object' | 'spec' | 'group' | 'pool' | 'karpenter
 /** Work of this age may never end. Only its user knows, so it is named, and a drain still waits for it. */
 const LASTING_SECONDS = 3600;
 const NAMED_WORKLOADS = 10;
-const IF_ENDLESS = `give their template the annotation ${POD_ANNOTATIONS.safeToEvict}: "true", which lets a drain interrupt them, or delete their Job`;
+const IF_ENDLESS = `give their template the annotation ${POD_ANNOTATIONS.safeToEvict}: "true", which lets a drain interrupt them. Delete a Job that hangs`;
 
 /** What a later drain would run into with the pods that a pool has now. */
 export function podWarnings(state: PoolState, pool: GroupNodes, groups: readonly Group[]): Warning[] {
@@ -60,9 +60,9 @@ function mayLast({ ownerKind, runsOnce, startedAt }: ObservedPod, { now }: PoolS
 function ownerlessWarnings(evicted: readonly ObservedPod[]): Warning[] {
   return warnOf(
     'ownerless-pods',
-    evicted.filter(({ ownerKind }) => !ownerKind),
+    evicted.filter((pod) => !pod.ownerKind && !isSafeToEvict(pod)),
     'pods without an owner are evicted when their node is removed, and nothing recreates them',
-    `Run them in a Deployment or a Job, or mark them with \`kubectl annotate pod POD ${POD_ANNOTATIONS.safeToEvict}=false\`. A marked pod can keep several machines all night`,
+    `Run them in a Deployment or a Job, or mark them with \`kubectl annotate pod POD ${POD_ANNOTATIONS.safeToEvict}=false\`. A marked pod can keep several machines all night. Set it to true instead if they may be lost`,
   );
 }
 

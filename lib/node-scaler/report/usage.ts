@@ -31,7 +31,7 @@ interface Counted {
 
 /** Adds the time since the last tick that has stored its memory, so a tick that dies or runs twice counts nothing twice. */
 export function countUsage(state: PoolState, { target, machines, intended, status }: Seen, times: CronTimes): Counted {
-  const { object, spec, memory, karpenter, now } = state;
+  const { object, spec, memory, karpenter, group, now } = state;
   const before = memory?.usage;
   const last = before?.until ?? now;
   // The clock of another run may have been ahead.
@@ -41,7 +41,8 @@ export function countUsage(state: PoolState, { target, machines, intended, statu
   const day = before?.date === date ? before : { ...NOTHING, since: until, cause: undefined };
   const passed = Math.floor(until / 1000) - Math.floor(last / 1000);
   const seconds = passed > USAGE.gapSeconds ? 0 : passed;
-  const baseline = karpenter ? undefined : baselineOf(spec);
+  // Machines that the group could never have had are no saving.
+  const baseline = karpenter ? undefined : Math.min(baselineOf(spec), group?.max ?? Number.POSITIVE_INFINITY);
   const isLate = machines > Math.max(target, intended) && target < (baseline || 1);
   const late = day.late + (isLate ? seconds : 0);
   const totals = {

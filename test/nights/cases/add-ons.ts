@@ -1,4 +1,4 @@
-import { type App, MARKED, type Night } from '../night.ts';
+import { type App, MARKED, type Night, SAFE_TO_EVICT } from '../night.ts';
 import { APPLICATIONS } from './add-ons-applications.ts';
 import { EKS } from './add-ons-eks.ts';
 import { PLATFORM } from './add-ons-platform.ts';
@@ -65,6 +65,7 @@ export const ADD_ONS: readonly Night[] = [
     madeBy: 'gha-rs-controller',
   }),
   variant('jupyterhub', 'marked', { name: 'jupyter-user', annotations: MARKED }),
+  variant('jupyterhub', 'safe-to-evict', { name: 'jupyter-user', annotations: SAFE_TO_EVICT }),
   // Only this release has a webhook for nodes: github.com/longhorn/longhorn/issues/12578.
   variant('longhorn', '1.11.0', {
     name: 'longhorn-manager',

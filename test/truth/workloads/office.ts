@@ -55,7 +55,14 @@ export async function openOffice(client: Client): Promise<Office> {
     return Object.fromEntries(apps.map((app) => [app, pods.filter((pod) => appOf(pod) === app).length]));
   }
   async function settle(): Promise<void> {
-    await expect.poll(() => unsettled(kubelets)).toEqual([]);
+    await expect
+      .poll(async () => {
+        const left = await unsettled(kubelets);
+        // A matcher would shorten the scheduler's reasons.
+        if (left.length > 0) throw new Error(`Kubernetes has yet to ${left.join('; ')}`);
+        return left;
+      })
+      .toEqual([]);
   }
   async function pass(minutes: number): Promise<Ready> {
     const fewest: Ready = {};

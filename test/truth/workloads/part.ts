@@ -29,7 +29,9 @@ export const part: Part = {
       return running;
     };
     const servers = [
-      start(scheduler),
+      // The scheduler can miss that a claim was bound (kubernetes/kubernetes#93552). By default it tries such a pod again after
+      // five minutes, which is longer than a test waits.
+      start(scheduler, '--pod-max-in-unschedulable-pods-duration=1s'),
       // The test's kubelets send no heartbeats. The default folder for plugins belongs to the system.
       start(controllers, '--node-monitor-grace-period=1h', '--flex-volume-plugin-dir=plugins'),
     ];

@@ -34,7 +34,12 @@ export async function unsettled(kubelets: Kubelets): Promise<string[]> {
       ({ metadata, status }) => status.currentHealthy !== of(metadata.name).filter(isReady).length,
     ),
   };
-  return Object.entries(work).flatMap(([what, objects]) => objects.map(({ metadata }) => `${what} ${metadata.name}`));
+  return Object.entries(work).flatMap(([what, objects]) => objects.map((one) => `${what} ${withReason(one)}`));
+}
+
+function withReason({ metadata, status }: KubeObject): string {
+  const refusal = status?.conditions?.find(({ type }: { type: string }) => type === 'PodScheduled')?.message;
+  return refusal ? `${metadata.name} (${refusal})` : metadata.name;
 }
 
 function isOpen(node: KubeObject): boolean {

@@ -9,6 +9,7 @@ import {
 import type { Cluster } from '../node-scaler/state/ports.ts';
 import { KUBERNETES } from '../settings/settings.ts';
 import type { KubernetesApi, KubernetesRequest } from './api.ts';
+import { listDisruptionBudgets } from './disruption-budgets.ts';
 import type { Shape } from './fields.ts';
 import { karpenterPoolsOf } from './karpenter-pools.ts';
 import { listAll } from './list-all.ts';
@@ -113,6 +114,8 @@ export function clusterOf(api: KubernetesApi): Cluster {
     readPodWebhooks: () => readPodWebhooks(api),
 
     listClaimedVolumes: () => listClaimedVolumes(api),
+
+    listDisruptionBudgets: () => listDisruptionBudgets(api),
 
     karpenter: karpenterPoolsOf(api, FIELD_MANAGER),
 

@@ -1,16 +1,13 @@
 import * as z from 'zod/mini';
 import { CallError } from '../errors.ts';
 import { groupBy } from '../group-by.ts';
-import type { Requirement } from '../node-scaler/state/observation.ts';
 import type { PodWebhook, PodWebhooks } from '../node-scaler/state/webhooks.ts';
 import type { KubernetesApi } from './api.ts';
 import { list, name, shape, shapeOf, text, texts } from './fields.ts';
+import { labelSelector, toRequirements } from './label-selector.ts';
 import { listAll } from './list-all.ts';
 import { readObject } from './read-object.ts';
 
-const labelSelector = z.nullish(
-  shape({ matchLabels: texts, matchExpressions: list(shape({ key: text, operator: text, values: list(text) })) }),
-);
 const rule = shape({ apiGroups: list(text), operations: list(text), resources: list(text), scope: z.nullish(text) });
 const webhook = shape({
   name: text,
@@ -102,11 +99,4 @@ function matches({ apiGroups, operations, resources }: Rule, operation: string, 
     (operations ?? []).some((one) => one === operation || one === '*') &&
     (resources ?? []).some((one) => [resource, `${resource}/*`, '*', '*/*'].includes(one))
   );
-}
-
-function toRequirements(selector: z.output<typeof labelSelector>): Requirement[] {
-  return [
-    ...Object.entries(selector?.matchLabels ?? {}).map(([key, value]) => ({ key, operator: 'In', values: [value] })),
-    ...(selector?.matchExpressions ?? []).map((one) => ({ ...one, values: one.values ?? [] })),
-  ];
 }

@@ -19,6 +19,7 @@ export function dryCluster(cluster: Cluster): Cluster {
     evictPod: async () => 'evicted',
     readPodWebhooks: async () => (await cluster.readPodWebhooks?.()) ?? NO_WEBHOOKS,
     listClaimedVolumes: async () => (await cluster.listClaimedVolumes?.()) ?? [],
+    listDisruptionBudgets: async () => (await cluster.listDisruptionBudgets?.()) ?? [],
     listGameServers: () => cluster.listGameServers(),
     readGameServer: (server) => cluster.readGameServer(server),
     readNode: async (name) => patched.get(name) ?? cluster.readNode(name),

@@ -85,6 +85,60 @@ const ADVICE: readonly Advice[] = [
     happens: harms('not ready'),
   },
   {
+    kind: 'no-growth',
+    advice: 'the autoscaler runs',
+    night: (isFollowed) => ({
+      groups: { workers: quick(1, 0, { ...SHARED, nodes: 2 }) },
+      apps: [{ name: 'api', replicas: 2, cpu: 3000 }, ...(isFollowed ? [AUTOSCALER] : [])],
+    }),
+    happens: harms('api not ready'),
+  },
+  {
+    kind: 'missing-zone',
+    advice: 'the schedule has maxReplicas',
+    night: (isFollowed) => ({
+      groups: { workers: quick(3, 0, { schedules: [{ ...HOURS, replicas: 2, maxReplicas: isFollowed ? 3 : 2 }] }) },
+      apps: [{ ...DB, on: [2] }],
+    }),
+    happens: harms('db not ready'),
+  },
+  {
+    kind: 'blocking-budgets',
+    advice: 'budgets are ignored at zero',
+    night: (isFollowed) => ({
+      groups: { workers: quick(2, 0, { ignoreBudgetsAtZero: isFollowed, evictionSeconds: 120 }) },
+      apps: [COREDNS],
+    }),
+    happens: keepsMachines,
+  },
+  {
+    kind: 'blocking-budgets',
+    advice: 'the service has one more replica',
+    night: (isFollowed) => ({
+      groups: { workers: quick(2, 1) },
+      apps: [{ name: 'web', on: isFollowed ? [0, 1, 0] : [0, 1], minAvailable: 2 }],
+    }),
+    happens: keepsMachines,
+  },
+  {
+    kind: 'blocking-budgets',
+    advice: 'the minimum is 0',
+    night: (isFollowed) => ({
+      groups: { workers: quick(3, 0, { min: isFollowed ? 0 : 1, evictionSeconds: 120 }) },
+      apps: [{ name: 'web', on: [0, 1, 2], cpu: 3000, minAvailable: 2 }],
+    }),
+    happens: keepsMachines,
+  },
+  {
+    kind: 'settings',
+    advice: 'the evening is written as 19:00',
+    night: (isFollowed) => ({
+      groups: { workers: quick(1, 0, { schedules: [{ ...HOURS, to: isFollowed ? '19:00' : '7:00', replicas: 1 }] }) },
+      apps: [],
+    }),
+    happens: ({ minutes }) => minutes > 600,
+  },
+  {
     kind: 'stranded-pods',
     advice: 'the group has maxReplicas',
     night: (isFollowed) => ({

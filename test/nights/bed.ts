@@ -26,6 +26,8 @@ export class NightBed {
   readonly apps: readonly App[];
   readonly groups: NonNullable<Night['groups']>;
   readonly autoscaler: ClusterAutoscaler | undefined;
+  /** False if the user of `check` has only the node scaler's permissions. */
+  mayReadEverything = true;
   readonly #karpenter: Karpenter | undefined;
   #allowNodeWrites: (() => void) | undefined;
 
@@ -118,7 +120,7 @@ export class NightBed {
     this.#allowNodeWrites = name === undefined ? undefined : this.world.outside.faults.add(rule);
   }
 
-  /** What `berth scaler check` prints now for somebody who may read everything. */
+  /** What `berth scaler check` prints now. */
   async check(...flags: readonly string[]): Promise<string> {
     const { store, content } = this.cluster;
     const { eks, autoScaling } = this.world.outside.endpoints;
@@ -138,7 +140,7 @@ export class NightBed {
     const system = { now: Date.now, env: process.env };
     Date.now = () => this.world.now;
     process.env = { ...process.env, ...env };
-    grant([{ apiGroups: ['*'], resources: ['*'], verbs: ['get', 'list'] }]);
+    if (this.mayReadEverything) grant([{ apiGroups: ['*'], resources: ['*'], verbs: ['get', 'list'] }]);
     try {
       const { out, err } = await berthCommand(env, ['scaler', 'check', '--cluster', 'eu-central-1/game', ...flags]);
       if (!out.includes('would')) throw new Error(`the check did not run: ${out}${err}`);

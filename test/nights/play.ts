@@ -35,7 +35,7 @@ export async function play(night: Night, watch?: Watcher): Promise<Played> {
   }
 }
 
-async function playOn(bed: NightBed, watch: Watcher | undefined): Promise<Played> {
+export async function playOn(bed: NightBed, watch?: Watcher): Promise<Played> {
   const harm = new Harm(bed);
   if (harm.unready().length > 0) throw new Error(`these do not run by day: ${harm.unready().join(', ')}`);
   await bed.tick();

@@ -3,13 +3,14 @@ import { asksForZero } from '../gameservernode/asked-sizes.ts';
 import { nodegroupsOf } from '../gameservernode/config.ts';
 import type { CronTimes } from '../gameservernode/cron-times.ts';
 import { isShared } from '../gameservernode/shared-spec.ts';
-import { boundaries, targetAt } from '../gameservernode/target.ts';
+import { targetAt } from '../gameservernode/target.ts';
 import type { ClusterSnapshot, ObservedPod } from '../state/observation.ts';
 import { mayRunOn } from '../state/pod-fit.ts';
 import type { GrowableGroup } from '../state/ports.ts';
 import { isRunning, namesOf } from '../state/sessions.ts';
 import { answerTo, type TickContext } from '../state/tick-context.ts';
 import { NODEGROUP_LABEL } from '../state/waiting-pods.ts';
+import { momentsOfWeek } from './coming-drains.ts';
 import { findTakenPods } from './unscheduled-pools.ts';
 import type { Warning, WarningsByObject } from './warning.ts';
 
@@ -24,9 +25,12 @@ const NOT_SHARED: Warning = {
     "Cluster Autoscaler runs in this cluster and can find this group by its tag, so it would replace the nodes that Berth removes, and overwrite Berth's orders",
   fix: `Set config.clusterAutoscaler to "true" (clusterAutoscaler: true in the CDK), so that the two take turns. This is harmless if its --nodes option excludes the group (${GUIDE})`,
 };
-const WEEK_MS = 7 * 24 * 3_600_000;
-/** A cron expression may open a window every minute. */
-const BOUNDARIES_AHEAD = 100;
+const NO_AUTOSCALER: Warning = {
+  kind: 'no-growth',
+  message:
+    'the group is shared, but no pod of Cluster Autoscaler is ready, so nothing adds nodes for waiting pods or removes those above a target of 1 or more',
+  fix: `Start the autoscaler, or replace the option clusterAutoscaler with maxReplicas. If it runs under another name, give its pod the label app: cluster-autoscaler (${GUIDE})`,
+};
 
 /** Returns the warnings by object. */
 export async function warnOfAutoscaler(
@@ -35,7 +39,10 @@ export async function warnOfAutoscaler(
   now: EpochMs,
   times: CronTimes,
 ): Promise<WarningsByObject> {
-  if (groups.length === 0 || !snapshot.pods.some(isAutoscaler)) return new Map();
+  if (groups.length === 0) return new Map();
+  const autoscalers = snapshot.pods.filter(isAutoscaler);
+  const ifDown = (one: Group): Warning[] => warnIfDown(one, autoscalers, targetAt(one.spec, now, times).replicas);
+  if (autoscalers.length === 0) return new Map(groups.map((one) => [one.object, ifDown(one)]));
   const sleepers = groups.filter(({ spec }) => asksForZero(spec, now));
   const shared = groups.flatMap(({ spec }) => (isShared(spec) ? nodegroupsOf(spec.config) : []));
   const listed = await answerTo(async () => (await sleepers[0]?.cluster.autoscaler?.listGrowable(shared)) ?? []);
@@ -54,23 +61,19 @@ export async function warnOfAutoscaler(
     return warnOfGrowth(open, sleeper, snapshot);
   };
   const ofNight = (one: Group): Warning[] => (sleepers.includes(one) ? [...ofOthers(one), ...warnOfPriority(one)] : []);
-  return new Map(groups.map((one) => [one.object, [...warnIfNotShared(one), ...ofNight(one)]]));
-}
-
-/** Now, and the times within a week at which the target of a group may change. */
-function momentsOfWeek({ spec }: Group, now: EpochMs, times: CronTimes): EpochMs[] {
-  const moments = [now];
-  for (const { at } of boundaries(spec, now, times)) {
-    if (at > now + WEEK_MS || moments.length > BOUNDARIES_AHEAD) break;
-    moments.push(at);
-  }
-  return moments;
+  return new Map(groups.map((one) => [one.object, [...ifDown(one), ...warnIfNotShared(one), ...ofNight(one)]]));
 }
 
 /** The labels are those of its Helm chart and of its example manifests. */
 function isAutoscaler(pod: ObservedPod): boolean {
   const names = [pod.labels['app.kubernetes.io/name'], pod.labels.app];
   return isRunning(pod) && names.some((name) => name === 'aws-cluster-autoscaler' || name === 'cluster-autoscaler');
+}
+
+/** An autoscaler may sleep with the group, until that has a node again. */
+function warnIfDown({ spec, pool }: Group, autoscalers: readonly ObservedPod[], target: number): Warning[] {
+  const isAwake = target > 0 && pool.nodes.some(({ node }) => node.ready);
+  return isShared(spec) && isAwake && !autoscalers.some(({ ready }) => ready) ? [NO_AUTOSCALER] : [];
 }
 
 function warnIfNotShared({ spec, group }: Group): Warning[] {

@@ -1,10 +1,29 @@
 import type { EpochMs } from '../../time.ts';
 import { askedSizes, asksForZero } from '../gameservernode/asked-sizes.ts';
+import type { CronTimes } from '../gameservernode/cron-times.ts';
 import { isShared } from '../gameservernode/shared-spec.ts';
-import { followsPods } from '../gameservernode/target.ts';
+import { boundaries, followsPods } from '../gameservernode/target.ts';
+import type { PoolState } from '../state/observation.ts';
 import type { TickContext } from '../state/tick-context.ts';
 
 type Group = Pick<TickContext, 'spec' | 'group' | 'pool' | 'karpenter'>;
+
+/** A group as a dry tick has found it. */
+export type CheckedGroup = PoolState & Pick<Group, 'pool'>;
+
+const WEEK_MS = 7 * 24 * 3_600_000;
+/** A cron expression may open a window every minute. */
+const BOUNDARIES_AHEAD = 100;
+
+/** Now, and the times within a week at which the target of a group may change. */
+export function momentsOfWeek({ spec }: Group, now: EpochMs, times: CronTimes): EpochMs[] {
+  const moments = [now];
+  for (const { at } of boundaries(spec, now, times)) {
+    if (at > now + WEEK_MS || moments.length > BOUNDARIES_AHEAD) break;
+    moments.push(at);
+  }
+  return moments;
+}
 
 /** True if the group ever has a target of 0. */
 export function willSleep({ spec, group }: Pick<Group, 'spec' | 'group'>, now: EpochMs): boolean {

@@ -1,19 +1,18 @@
 import { listed } from '../../text.ts';
-import type { EpochMs } from '../../time.ts';
 import { nodegroupsOf } from '../gameservernode/config.ts';
+import type { CronTimes } from '../gameservernode/cron-times.ts';
 import { isShared } from '../gameservernode/shared-spec.ts';
-import type { Requirement } from '../state/observation.ts';
+import type { ObservedPod, Requirement } from '../state/observation.ts';
 import { meets } from '../state/pod-fit.ts';
-import type { ClaimedVolume } from '../state/ports.ts';
+import type { ClaimedVolume, Cluster } from '../state/ports.ts';
 import { namesOf } from '../state/sessions.ts';
-import { answerTo, type TickContext } from '../state/tick-context.ts';
+import { answerTo } from '../state/tick-context.ts';
 import { NODEGROUP_LABEL } from '../state/waiting-pods.ts';
-import { comingDrains } from './coming-drains.ts';
+import { type CheckedGroup, comingDrains } from './coming-drains.ts';
+import { warnOfMissingZones } from './missing-zones.ts';
 import type { Warning, WarningsByObject } from './warning.ts';
 
-/** Names the claims whose data would end with a node. Only a dry tick does this. */
-
-type Group = Pick<TickContext, 'object' | 'spec' | 'group' | 'pool' | 'karpenter' | 'cluster'>;
+/** Names the claims whose data would end with a node, or whose zone may get none. Only a dry tick does this. */
 
 /** The drivers of Longhorn, OpenEBS and LINSTOR keep replicas on nodes' disks, and a volume does not say on which. */
 const REPLICATING: ReadonlySet<string | undefined> = new Set([
@@ -30,12 +29,23 @@ const REMEDY =
   'Move the data to EBS or EFS, or to a group that never shrinks (docs/node-groups.md#before-you-scale-to-zero)';
 
 /** Returns the warnings by object. It reads nothing if no group shrinks. */
-export async function warnOfNodeVolumes(groups: readonly Group[], now: EpochMs): Promise<WarningsByObject> {
-  const shrinking = groups.filter((one) => isShared(one.spec) || comingDrains(one, now) !== 'none');
+export async function warnOfVolumes(
+  groups: readonly CheckedGroup[],
+  sleeping: ReadonlySet<ObservedPod>,
+  cluster: Cluster,
+  times: CronTimes,
+): Promise<WarningsByObject> {
+  const shrinking = groups.filter((one) => isShared(one.spec) || comingDrains(one, one.now) !== 'none');
   const [first] = shrinking;
   if (first === undefined) return new Map();
-  const read = await answerTo(async () => (await first.cluster.listClaimedVolumes?.()) ?? []);
-  if (read.ok) return new Map(shrinking.map((one) => [one.object, warnOf(read.value, one, now)]));
+  const read = await answerTo(async () => (await cluster.listClaimedVolumes?.()) ?? []);
+  if (read.ok) {
+    const warningsOf = (one: CheckedGroup): Warning[] => [
+      ...warnOfLoss(read.value, one),
+      ...warnOfMissingZones(one, read.value, sleeping, times),
+    ];
+    return new Map(shrinking.map((one) => [one.object, warningsOf(one)]));
+  }
   const why = read.error.code === '403' ? 'you may not list persistentvolumes' : read.error.message;
   const pods = shrinking.flatMap(({ pool }) => pool.nodes.flatMap(({ plainPods = [] }) => plainPods));
   const users = pods.filter(({ hasClaim }) => hasClaim);
@@ -44,7 +54,7 @@ export async function warnOfNodeVolumes(groups: readonly Group[], now: EpochMs):
   return new Map([[first.object, [{ kind: 'unchecked', message }]]]);
 }
 
-function warnOf(volumes: readonly ClaimedVolume[], group: Group, now: EpochMs): Warning[] {
+function warnOfLoss(volumes: readonly ClaimedVolume[], group: CheckedGroup): Warning[] {
   const hosts = labelsOfNodes(group);
   const isMet = (term: readonly Requirement[]): boolean =>
     hosts.some((labels) => term.every((one) => meets({ labels }, one)));
@@ -56,7 +66,7 @@ function warnOf(volumes: readonly ClaimedVolume[], group: Group, now: EpochMs): 
       : [{ kind: 'lost-data', message: `${what}: ${listed(claims, NAMED_CLAIMS)}`, fix: REMEDY }];
   };
   const loss =
-    comingDrains(group, now) === 'steps'
+    comingDrains(group, group.now) === 'steps'
       ? 'their pods can be restarted every night, and the data is deleted with the node if no pod uses it'
       : 'it is deleted when this group removes that node';
   return [
@@ -76,7 +86,7 @@ function isTiedToNode({ affinity }: ClaimedVolume): boolean {
 }
 
 /** Only the name is known of a group that has no nodes now. */
-function labelsOfNodes({ spec, pool }: Group): Readonly<Record<string, string>>[] {
+function labelsOfNodes({ spec, pool }: CheckedGroup): Readonly<Record<string, string>>[] {
   const ofNodes = pool.nodes.map(({ node }) => ({ ...node.labels, 'metadata.name': node.name }));
   return ofNodes.length > 0 ? ofNodes : nodegroupsOf(spec.config).map((name) => ({ [NODEGROUP_LABEL]: name }));
 }

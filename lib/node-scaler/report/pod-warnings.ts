@@ -53,7 +53,7 @@ function namesOfEach(pods: readonly ObservedPod[]): string {
   return listed([...new Set([...ofKinds, ...ofWorkloads, ...pods])].map(fullName), most);
 }
 
-function mayLast({ ownerKind, runsOnce, startedAt }: ObservedPod, { now }: PoolState): boolean {
+export function mayLast({ ownerKind, runsOnce, startedAt }: ObservedPod, { now }: PoolState): boolean {
   return (ownerKind === undefined && !runsOnce) || hasLasted(startedAt, LASTING_SECONDS, now);
 }
 

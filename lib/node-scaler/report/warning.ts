@@ -6,6 +6,7 @@ const KINDS = [
   'no-growth',
   'old-definition',
   'stranded-pods',
+  'missing-zone',
   'preempted-games',
   'ownerless-pods',
   'permissions',
@@ -14,6 +15,7 @@ const KINDS = [
   'cut-shutdown',
   // Machines that stay all night.
   'not-shared',
+  'blocking-budgets',
   'marked-pods',
   'unmoved-pods',
   'taken-pods',

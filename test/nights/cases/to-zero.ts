@@ -20,6 +20,7 @@ function withMinimum(name: string, apps: readonly App[]): Night {
 
 export const TO_ZERO: readonly Night[] = [
   dev('dev', []),
+  dev('dev-respects-budgets', [], { workers: group(6, 0, { ignoreBudgetsAtZero: false }) }),
   dev('dev-cron', [{ ...CRON, runSeconds: 30 }]),
   dev('dev-cron-on-minimum', [{ ...WEB, cpu: 100 }, CRON], { workers: group(6, 0, { min: 1 }) }),
   dev('dev-idle-runners', [{ ...IDLE_RUNNER, on: [3, 4] }]),

@@ -1,0 +1,107 @@
+import { groupBy } from '../../group-by.ts';
+import { countedNoun, listed } from '../../text.ts';
+import { askedSizes } from '../gameservernode/asked-sizes.ts';
+import { isShared } from '../gameservernode/shared-spec.ts';
+import { nodesOf } from '../state/node-pool.ts';
+import type { ObservedPod } from '../state/observation.ts';
+import { meets } from '../state/pod-fit.ts';
+import type { Cluster, DisruptionBudget } from '../state/ports.ts';
+import { fullName, isWork } from '../state/sessions.ts';
+import { answerTo } from '../state/tick-context.ts';
+import { type CheckedGroup, willSleep } from './coming-drains.ts';
+import { mayLast } from './pod-warnings.ts';
+import type { Warning, WarningsByObject } from './warning.ts';
+
+/** Names the disruption budgets that will keep nodes. Only a dry tick does this. */
+
+type BudgetsOf = (pod: ObservedPod) => readonly DisruptionBudget[];
+
+const NAMED_BUDGETS = 20;
+
+/**
+ * Returns the warnings by object. It reads nothing if no budget could keep a node.
+ *
+ * @param sleeping the pods that will have no node at night
+ */
+export async function warnOfBudgets(
+  groups: readonly CheckedGroup[],
+  sleeping: ReadonlySet<ObservedPod>,
+  cluster: Cluster,
+): Promise<WarningsByObject> {
+  const shrinking = groups.filter((one) => countNodesOf(lastingPodsOf(one)) > smallestSizeWithBudgets(one));
+  const [first] = shrinking;
+  if (first === undefined) return new Map();
+  const read = await answerTo(async () => (await cluster.listDisruptionBudgets?.()) ?? []);
+  if (!read.ok) {
+    const why = read.error.code === '403' ? 'you may not list poddisruptionbudgets' : read.error.message;
+    const message = `disruption budgets that would keep nodes were not checked, because ${why}`;
+    return new Map([[first.object, [{ kind: 'unchecked', message }]]]);
+  }
+  const byNamespace = groupBy(read.value, ({ namespace }) => namespace);
+  const budgetsOf: BudgetsOf = (pod) =>
+    (byNamespace.get(pod.namespace) ?? []).filter(({ selector }) => selector.every((one) => meets(pod, one)));
+  const uses = groupBy([...sleeping].filter(({ ready }) => ready).flatMap(budgetsOf), (budget) => budget);
+  const runsOut = (budget: DisruptionBudget): boolean => (uses.get(budget)?.length ?? 0) > budget.disruptionsAllowed;
+  const usedUpBy: BudgetsOf = (pod) => (sleeping.has(pod) ? budgetsOf(pod).filter(runsOut) : []);
+  return new Map(shrinking.map((one) => [one.object, warnOf(one, budgetsOf, usedUpBy)]));
+}
+
+function warnOf(group: CheckedGroup, budgetsOf: BudgetsOf, usedUpBy: BudgetsOf): Warning[] {
+  const size = smallestSizeWithBudgets(group);
+  const pods = lastingPodsOf(group);
+  const refused = pods.filter((pod) => isRefusedBy(budgetsOf(pod), pod));
+  // A group prefers to keep the nodes that refuse, so they cost nothing as long as it may keep that many.
+  const strict = countNodesOf(refused) > size ? refused.flatMap(budgetsOf) : [];
+  const usedUp = overrulesBudgets(group) ? [] : pods.flatMap(usedUpBy);
+  const names = [...new Set([...strict, ...usedUp].map(fullName))].sort();
+  if (names.length === 0) return [];
+  const say = (effect: string, fix: string): Warning[] => [
+    { kind: 'blocking-budgets', message: `${effect}: ${listed(names, NAMED_BUDGETS)}`, fix },
+  ];
+  if (size === 0) {
+    return say(
+      'these disruption budgets will keep machines all night',
+      'Set ignoreBudgetsAtZero: true in each group that sleeps, or run their pods in a group that stays up',
+    );
+  }
+  const effect = `these disruption budgets can keep the group above ${countedNoun(size, 'node')}`;
+  if (usedUp.length > 0) {
+    return say(
+      `${effect}, which is too small for their pods`,
+      "Relax the budgets, or lower the group's minimum to 0 and set ignoreBudgetsAtZero: true",
+    );
+  }
+  return say(
+    `${effect}, because they now allow no eviction of pods on ${countedNoun(countNodesOf(refused), 'node')}`,
+    'Unless that is meant, add a ready replica or relax the budget. No pod may have two budgets',
+  );
+}
+
+/** True if the API server would refuse to evict the pod now. */
+function isRefusedBy(budgets: readonly DisruptionBudget[], { ready }: ObservedPod): boolean {
+  return budgets.length > 1 || budgets.some((one) => one.disruptionsAllowed <= 0 && (ready || one.guardsUnready));
+}
+
+function overrulesBudgets(group: CheckedGroup): boolean {
+  return group.spec.ignoreBudgetsAtZero && willSleep(group, group.now);
+}
+
+/** The smallest size to which Berth drains the group while it respects budgets. Infinite if it never does. */
+function smallestSizeWithBudgets({ spec, group, karpenter, now }: CheckedGroup): number {
+  const drainsOnlyToZero = karpenter !== undefined || isShared(spec);
+  const sizes = askedSizes(spec, now)
+    .filter(({ size, onlyRaises }) => !onlyRaises && (size === 0 || !drainsOnlyToZero))
+    .map(({ size }) => Math.max(size, group?.min ?? 0));
+  return Math.min(...sizes.filter((size) => size > 0 || !spec.ignoreBudgetsAtZero));
+}
+
+/** The status already says what the draining nodes wait for. */
+function lastingPodsOf(group: CheckedGroup): ObservedPod[] {
+  return nodesOf(group.pool, 'active')
+    .flatMap(({ plainPods = [] }) => plainPods)
+    .filter((pod) => pod.phase === 'Running' && !pod.deleting && (!isWork(pod) || mayLast(pod, group)));
+}
+
+function countNodesOf(pods: readonly ObservedPod[]): number {
+  return new Set(pods.map(({ nodeName }) => nodeName)).size;
+}

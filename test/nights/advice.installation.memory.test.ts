@@ -1,0 +1,59 @@
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { NightBed } from './bed.ts';
+import { DB, MADE_UP } from './cases/apps.ts';
+import { type App, type Group, group } from './night.ts';
+import { playOn } from './play.ts';
+import { kindsOfWarning } from './warnings.ts';
+
+async function start(workers: Group, apps: readonly App[]) {
+  const groups = { workers: { ...workers, loadBalancerSeconds: 0, evictionSeconds: 120 } };
+  const bed = await NightBed.start({ name: 'installation', source: MADE_UP, groups, apps });
+  onTestFinished(() => bed.world.close());
+  return bed;
+}
+
+describe.each([true, false])('if the installation lacks something (%s)', (isLacking) => {
+  it('old-definition foretells that the group shrinks too far', async () => {
+    const bed = await start(group(2, 1), [{ ...DB, on: [0, 1] }]);
+    const { content, store } = bed.cluster;
+    content.change('customresourcedefinitions', 'gameservernodes.stable.agones.dev', (one) => {
+      const changed = structuredClone(one);
+      if (isLacking) delete changed.spec.versions[0].schema.openAPIV3Schema.properties.spec.properties.maxReplicas;
+      return changed;
+    });
+    const folder = mkdtempSync(join(tmpdir(), 'berth-advice-'));
+    onTestFinished(() => rmSync(folder, { recursive: true }));
+    const file = join(folder, 'berth.json');
+    const installed = store.get('gameservernodes', 'workers');
+    const spec = { ...installed?.spec, maxReplicas: 2 };
+    writeFileSync(file, JSON.stringify({ ...installed, spec }));
+    expect(kindsOfWarning(await bed.check('--json', '-f', file))).toEqual(isLacking ? ['old-definition'] : []);
+
+    content.change('gameservernodes', 'workers', (one) => ({ ...one, spec }));
+    expect((await playOn(bed)).alarms).toEqual(isLacking ? ['PodsPending'] : []);
+  });
+
+  it('permissions foretells that a drain does without them', async () => {
+    const bed = await start(group(1, 0), []);
+    const withoutDelete = (rule: { resources: string[]; verbs: string[] }) =>
+      rule.resources.includes('pods') ? { ...rule, verbs: rule.verbs.filter((verb) => verb !== 'delete') } : rule;
+    bed.cluster.content.change('clusterroles', 'berth-node-scaler', (role) =>
+      isLacking ? { ...role, rules: (role.rules as never[]).map(withoutDelete) } : role,
+    );
+    expect(await playOn(bed)).toMatchObject(
+      isLacking ? { warnings: ['permissions'], harm: ['coredns ended with its machine'] } : { warnings: [], harm: [] },
+    );
+  });
+
+  it('unchecked stands for the warnings that the user may not see', async () => {
+    const bed = await start(group(1, 0, { ignoreBudgetsAtZero: false }), [{ ...DB, volume: 'local' }]);
+    bed.mayReadEverything = !isLacking;
+    const json = await bed.check('--json');
+    expect(kindsOfWarning(json)).toEqual(isLacking ? ['unchecked'] : ['blocking-budgets', 'lost-data']);
+    for (const resource of ['persistentvolumes', 'poddisruptionbudgets'])
+      expect(json.includes(`you may not list ${resource}`)).toBe(isLacking);
+  });
+});

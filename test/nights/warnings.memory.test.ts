@@ -1,0 +1,70 @@
+import { expect, it, onTestFinished } from 'vitest';
+import { NightBed } from './bed.ts';
+import { DB, JOB, MADE_UP } from './cases/apps.ts';
+import { type App, type Group, group, HOURS, inGroup } from './night.ts';
+import { kindsOfWarning } from './warnings.ts';
+
+const RESPECTFUL = group(3, 0, { ignoreBudgetsAtZero: false });
+const SYSTEM: Group = { nodes: 1, replicas: 1 };
+const WEB: App = { name: 'web', on: [0, 1], minAvailable: 1 };
+const STRICT: App = { ...WEB, minAvailable: 2 };
+const EVENING = { ...HOURS, name: 'evening', from: '19:00', to: '22:00', replicas: 1, leadSeconds: 0 };
+const SATURDAY = { ...HOURS, name: 'saturday', days: 'Sat', replicas: 1 };
+const BUDGETS = ['blocking-budgets'];
+
+const withAlso = (schedule: typeof EVENING) => group(3, 0, { schedules: [{ ...HOURS, replicas: 3 }, schedule] });
+
+async function start(groups: Record<string, Group>, apps: readonly App[]) {
+  const bed = await NightBed.start({ name: 'check', source: MADE_UP, groups, apps });
+  onTestFinished(() => bed.world.close());
+  return bed;
+}
+
+it.each<[string, Record<string, Group>, App[], string[]]>([
+  ['a group that stays up takes the pods', { workers: RESPECTFUL, system: SYSTEM }, [WEB], []],
+  ['the pods may not go there', { workers: RESPECTFUL, system: SYSTEM }, [{ ...WEB, ...inGroup('workers') }], BUDGETS],
+  ['the other group sleeps too', { workers: RESPECTFUL, system: group(1, 0) }, [WEB], BUDGETS],
+  ['a strict budget is overruled', { workers: group(3, 0) }, [STRICT], []],
+  ['a strict budget meets a smaller evening', { workers: withAlso(EVENING) }, [STRICT], BUDGETS],
+  ['the nodes of a strict budget may stay', { workers: group(3, 2) }, [STRICT], []],
+  ['a strict budget guards Jobs', { workers: group(3, 1) }, [{ ...STRICT, ...JOB }], []],
+  ['only the evening has fewer nodes than zones', { workers: withAlso(EVENING) }, [DB], []],
+  ['Saturday has fewer nodes than zones', { workers: withAlso(SATURDAY) }, [DB], ['missing-zone']],
+  ['the volume has no zone', { workers: group(2, 0) }, [{ ...DB, volume: 'longhorn' }], ['lost-data']],
+  ['the volume is in another group', { workers: group(2, 0), system: SYSTEM }, [{ ...DB, ...inGroup('system') }], []],
+])('the check is right if %s', async (_, groups, apps, kinds) => {
+  expect(kindsOfWarning(await (await start(groups, apps)).check('--json'))).toEqual(kinds);
+});
+
+it.each([
+  ['an empty selector', {}, BUDGETS],
+  ['an expression', { matchExpressions: [{ key: 'app', operator: 'In', values: ['web'] }] }, BUDGETS],
+  ['the labels of another namespace', { matchLabels: { app: 'coredns' } }, []],
+  ['no selector', undefined, []],
+])('a second budget with %s blocks only the pods that it selects', async (_, selector, kinds) => {
+  const bed = await start({ workers: group(3, 1) }, [WEB]);
+  bed.cluster.content.add('poddisruptionbudgets', {
+    apiVersion: 'policy/v1',
+    kind: 'PodDisruptionBudget',
+    metadata: { namespace: 'default', name: 'second' },
+    spec: { minAvailable: 1, selector },
+  });
+  expect(kindsOfWarning(await bed.check('--json'))).toEqual(kinds);
+});
+
+it.each([
+  ['IfHealthyBudget', BUDGETS],
+  ['AlwaysAllow', []],
+])('pods that are not ready follow the policy %s', async (unhealthyPodEvictionPolicy, kinds) => {
+  const bed = await start({ workers: group(3, 1) }, [{ ...WEB, minAvailable: undefined }]);
+  const { store, content } = bed.cluster;
+  for (const pod of store.list('pods', 'default'))
+    store.updateStatus('pods', { ...pod, status: { ...pod.status, conditions: [] } });
+  content.add('poddisruptionbudgets', {
+    apiVersion: 'policy/v1',
+    kind: 'PodDisruptionBudget',
+    metadata: { namespace: 'default', name: 'web' },
+    spec: { minAvailable: 1, selector: {}, unhealthyPodEvictionPolicy },
+  });
+  expect(kindsOfWarning(await bed.check('--json'))).toEqual(kinds);
+});

@@ -2,6 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
+import { prune } from '../../sim/kubernetes/structural-schema.ts';
 import { NightBed } from './bed.ts';
 import { DB, MADE_UP } from './cases/apps.ts';
 import { type App, type Group, group } from './night.ts';
@@ -19,7 +20,7 @@ describe.each([true, false])('if the installation lacks something (%s)', (isLack
   it('old-definition foretells that the group shrinks too far', async () => {
     const bed = await start(group(2, 1), [{ ...DB, on: [0, 1] }]);
     const { content, store } = bed.cluster;
-    content.change('customresourcedefinitions', 'gameservernodes.stable.agones.dev', (one) => {
+    const definition = content.change('customresourcedefinitions', 'gameservernodes.stable.agones.dev', (one) => {
       const changed = structuredClone(one);
       if (isLacking) delete changed.spec.versions[0].schema.openAPIV3Schema.properties.spec.properties.maxReplicas;
       return changed;
@@ -32,7 +33,8 @@ describe.each([true, false])('if the installation lacks something (%s)', (isLack
     writeFileSync(file, JSON.stringify({ ...installed, spec }));
     expect(kindsOfWarning(await bed.check('--json', '-f', file))).toEqual(isLacking ? ['old-definition'] : []);
 
-    content.change('gameservernodes', 'workers', (one) => ({ ...one, spec }));
+    const stored = prune(spec, definition.spec.versions[0].schema.openAPIV3Schema.properties.spec, 'spec');
+    content.putGameServerNode({ name: 'workers', spec: stored.object });
     expect((await playOn(bed)).alarms).toEqual(isLacking ? ['PodsPending'] : []);
   });
 

@@ -78,7 +78,8 @@ export class BalancedBed extends Bed {
       return false;
     }
     const stored = targetStatusesOf(this.targets.get(task.serviceId)?.groups ?? []);
-    if (stored.some(({ taskId, isLast }) => taskId === task.taskId && isLast)) return false;
+    // A service's last target is never drained, also once a successor has taken over its port.
+    if (stored.some(({ nodeId, port, isLast }) => isLast && isAt(task, { id: nodeId, port }))) return false;
     if (this.now > since) this.drained++;
     // What a dead task of another service has left at this port is not this task's target.
     if ([...this.targets.keys()].some(isListed)) return false;

@@ -17,3 +17,7 @@ it('no stopped task is still a target, and at rest the targets are the serving t
   // The deadline excuses a task, so it must be the exception.
   expect(overdue).toBeLessThan(drained / 2);
 });
+
+it('a task may be stopped behind the last target of its predecessor', async () => {
+  expect((await new TargetHistory(697306858).play(80)).violations).toEqual([]);
+});

@@ -1,15 +1,16 @@
 import * as z from 'zod/mini';
 import type { DisruptionBudget } from '../node-scaler/state/ports.ts';
 import type { KubernetesApi } from './api.ts';
-import { name, shape, shapeOf, text } from './fields.ts';
+import { list, name, shape, shapeOf, text } from './fields.ts';
 import { labelSelector, toRequirements } from './label-selector.ts';
 import { listAll } from './list-all.ts';
 
 const count = z.optional(z.number());
+const conditions = list(shape({ reason: z.nullish(text) }));
 const budget = shape({
   metadata: shape({ namespace: name, name }),
   spec: z.nullish(shape({ selector: labelSelector, unhealthyPodEvictionPolicy: z.nullish(text) })),
-  status: z.nullish(shape({ disruptionsAllowed: count, currentHealthy: count, desiredHealthy: count })),
+  status: z.nullish(shape({ disruptionsAllowed: count, currentHealthy: count, desiredHealthy: count, conditions })),
 });
 
 const BUDGETS = shapeOf('poddisruptionbudgets', budget, ({ metadata, spec, status }): DisruptionBudget[] => {
@@ -18,7 +19,8 @@ const BUDGETS = shapeOf('poddisruptionbudgets', budget, ({ metadata, spec, statu
   const { disruptionsAllowed = 0, currentHealthy = 0, desiredHealthy = 0 } = status ?? {};
   const isHealthy = desiredHealthy > 0 && currentHealthy >= desiredHealthy;
   const guardsUnready = !isHealthy && spec.unhealthyPodEvictionPolicy !== 'AlwaysAllow';
-  return [{ ...metadata, selector: toRequirements(spec.selector), disruptionsAllowed, guardsUnready }];
+  const hasFailed = (status?.conditions ?? []).some(({ reason }) => reason === 'SyncFailed');
+  return [{ ...metadata, selector: toRequirements(spec.selector), disruptionsAllowed, guardsUnready, hasFailed }];
 });
 
 /** Throws a CallError. */

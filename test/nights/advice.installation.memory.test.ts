@@ -34,7 +34,7 @@ describe.each([true, false])('if the installation lacks something (%s)', (isLack
     expect(kindsOfWarning(await bed.check('--json', '-f', file))).toEqual(isLacking ? ['old-definition'] : []);
 
     const stored = prune(spec, definition.spec.versions[0].schema.openAPIV3Schema.properties.spec, 'spec');
-    content.putGameServerNode({ name: 'workers', spec: stored.object });
+    content.putGameServerNode({ name: 'workers', spec: stored.object as object });
     expect((await playOn(bed)).alarms).toEqual(isLacking ? ['PodsPending'] : []);
   });
 

@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
 import type { Warning } from '../../lib/node-scaler/report/warning.ts';
 import { AUTOSCALER_LABELS } from '../../sim/eks/cluster-autoscaler.ts';
+import { ZONE_LABEL } from '../../sim/eks/cluster-objects.ts';
 import type { Webhook } from '../../sim/eks/webhooks.ts';
 import { DB, IDLE_RUNNER, MADE_UP } from './cases/apps.ts';
 import {
@@ -128,6 +129,58 @@ const ADVICE: readonly Advice[] = [
       apps: [{ name: 'web', on: [0, 1, 2], cpu: 3000, minAvailable: 2 }],
     }),
     happens: keepsMachines,
+  },
+  {
+    kind: 'blocking-budgets',
+    advice: 'the budget beside a database is relaxed',
+    night: (isFollowed) => ({
+      groups: { workers: quick(3, 1) },
+      apps: [
+        { name: 'web', on: [0], minAvailable: isFollowed ? 0 : 1 },
+        { ...DB, on: [2] },
+      ],
+    }),
+    happens: keepsMachines,
+  },
+  {
+    kind: 'blocking-spreads',
+    advice: 'the spread honours taints',
+    night: (isFollowed) => ({
+      groups: { workers: quick(6, 2) },
+      apps: [
+        {
+          name: 'web',
+          replicas: 6,
+          cpu: 500,
+          minAvailable: 5,
+          spreadBy: ZONE_LABEL,
+          ...(isFollowed && { nodeTaintsPolicy: 'Honor' }),
+        },
+      ],
+    }),
+    happens: keepsMachines,
+  },
+  {
+    kind: 'stranded-pods',
+    advice: 'the minimum is higher',
+    night: (isFollowed) => ({
+      groups: { workers: quick(3, 0, { min: isFollowed ? 2 : 1 }) },
+      apps: [{ name: 'web', replicas: 3, cpu: 1500 }],
+    }),
+    happens: ({ alarms }) => alarms.includes('PodsPending'),
+  },
+  {
+    kind: 'taken-pods',
+    advice: 'only CoreDNS may move to the system group',
+    night: (isFollowed) => ({
+      groups: { workers: quick(2, 0, SHARED), system: { ...SYSTEM, ...SHARED } },
+      apps: [
+        { ...COREDNS, on: [0, 1] },
+        { ...AUTOSCALER, ...inGroup('system') },
+        { name: 'web', on: [0, 1], cpu: 3000, ...(isFollowed && inGroup('workers')) },
+      ],
+    }),
+    happens: ({ morning }) => morning.launches > 0,
   },
   {
     kind: 'settings',

@@ -66,5 +66,26 @@ it.each([
     metadata: { namespace: 'default', name: 'web' },
     spec: { minAvailable: 1, selector: {}, unhealthyPodEvictionPolicy },
   });
+  expect((await bed.check()).includes('set unhealthyPodEvictionPolicy')).toBe(kinds.length > 0);
   expect(kindsOfWarning(await bed.check('--json'))).toEqual(kinds);
+});
+
+it('a budget that Kubernetes cannot count gets its own advice', async () => {
+  const bed = await start({ workers: group(3, 1) }, [{ ...WEB, minAvailable: undefined }, JOB]);
+  bed.cluster.content.add('poddisruptionbudgets', {
+    apiVersion: 'policy/v1',
+    kind: 'PodDisruptionBudget',
+    metadata: { namespace: 'default', name: 'all' },
+    spec: { maxUnavailable: 1, selector: {} },
+  });
+  expect(await bed.check()).toContain('default/all. If a budget reports SyncFailed');
+});
+
+it('the check still names a budget while that blocks the drain', async () => {
+  const bed = await start({ workers: RESPECTFUL }, []);
+  for (let minute = 0; minute < 4; minute++) {
+    bed.advanceTo(minute);
+    await bed.tick();
+  }
+  expect(await bed.check()).toContain('all night: kube-system/coredns. Set ignoreBudgetsAtZero');
 });

@@ -4,13 +4,14 @@ import { nodegroupsOf } from '../gameservernode/config.ts';
 import type { CronTimes } from '../gameservernode/cron-times.ts';
 import { isShared } from '../gameservernode/shared-spec.ts';
 import { targetAt } from '../gameservernode/target.ts';
-import type { ClusterSnapshot, ObservedPod } from '../state/observation.ts';
+import type { ObservedPod } from '../state/observation.ts';
 import { mayRunOn } from '../state/pod-fit.ts';
 import type { GrowableGroup } from '../state/ports.ts';
 import { isRunning, namesOf } from '../state/sessions.ts';
 import { answerTo, type TickContext } from '../state/tick-context.ts';
 import { NODEGROUP_LABEL } from '../state/waiting-pods.ts';
 import { momentsOfWeek } from './coming-drains.ts';
+import type { NightForecast } from './coming-removals.ts';
 import { findTakenPods } from './unscheduled-pools.ts';
 import type { Warning, WarningsByObject } from './warning.ts';
 
@@ -23,7 +24,7 @@ const NOT_SHARED: Warning = {
   kind: 'not-shared',
   message:
     "Cluster Autoscaler runs in this cluster and can find this group by its tag, so it would replace the nodes that Berth removes, and overwrite Berth's orders",
-  fix: `Set config.clusterAutoscaler to "true" (clusterAutoscaler: true in the CDK), so that the two take turns. This is harmless if its --nodes option excludes the group (${GUIDE})`,
+  fix: `Set config.clusterAutoscaler to "true" (clusterAutoscaler: true in the CDK) and remove any maxReplicas, so that the two take turns. This is harmless if its --nodes option excludes the group (${GUIDE})`,
 };
 const NO_AUTOSCALER: Warning = {
   kind: 'no-growth',
@@ -35,12 +36,12 @@ const NO_AUTOSCALER: Warning = {
 /** Returns the warnings by object. */
 export async function warnOfAutoscaler(
   groups: readonly Group[],
-  snapshot: ClusterSnapshot,
+  night: NightForecast,
   now: EpochMs,
   times: CronTimes,
 ): Promise<WarningsByObject> {
   if (groups.length === 0) return new Map();
-  const autoscalers = snapshot.pods.filter(isAutoscaler);
+  const autoscalers = night.snapshot.pods.filter(isAutoscaler);
   const ifDown = (one: Group): Warning[] => warnIfDown(one, autoscalers, targetAt(one.spec, now, times).replicas);
   if (autoscalers.length === 0) return new Map(groups.map((one) => [one.object, ifDown(one)]));
   const sleepers = groups.filter(({ spec }) => asksForZero(spec, now));
@@ -58,7 +59,7 @@ export async function warnOfAutoscaler(
       .filter((one) => nights.every((at) => isAsleep(one, at)))
       .flatMap(({ spec }) => nodegroupsOf(spec.config));
     const open = listed.value.filter(({ name }) => !closed.includes(name));
-    return warnOfGrowth(open, sleeper, snapshot);
+    return warnOfGrowth(open, sleeper, night);
   };
   const ofNight = (one: Group): Warning[] => (sleepers.includes(one) ? [...ofOthers(one), ...warnOfPriority(one)] : []);
   return new Map(groups.map((one) => [one.object, [...ifDown(one), ...warnIfNotShared(one), ...ofNight(one)]]));
@@ -90,18 +91,18 @@ function warnOfPriority({ spec, pool }: Group): Warning[] {
   return [{ kind: 'no-growth', message, fix: 'Give it priorityClassName: system-cluster-critical' }];
 }
 
-function warnOfGrowth(open: readonly GrowableGroup[], sleeper: Group, snapshot: ClusterSnapshot): Warning[] {
+function warnOfGrowth(open: readonly GrowableGroup[], sleeper: Group, night: NightForecast): Warning[] {
   const others = open.map(({ name, labels, taints }) => {
     const declared = { 'kubernetes.io/os': 'linux', ...labels, [NODEGROUP_LABEL]: name };
-    const nodes = snapshot.nodes.filter((node) => node.labels[NODEGROUP_LABEL] === name);
+    const nodes = night.snapshot.nodes.filter((node) => node.labels[NODEGROUP_LABEL] === name);
     return { name, taints, labelSets: nodes.length > 0 ? nodes.map((node) => node.labels) : [declared] };
   });
-  const { takers, pods } = findTakenPods(sleeper, snapshot, others, ({ taints, labelSets }, constraints) =>
+  const { takers, pods } = findTakenPods(sleeper, night, others, ({ taints, labelSets }, constraints) =>
     labelSets.some((labels) => mayRunOn({ labels, taints }, constraints)),
   );
   if (takers.length === 0) return [];
   const names = takers.map(({ name }) => name).join(' or ');
   const message = `Cluster Autoscaler would grow the node group ${names} at night for ${pods}`;
-  const fix = `Give the pods a nodeSelector that it does not match, or share that group too, with a target of 0 whenever this one sleeps (${GUIDE})`;
+  const fix = `Give the pods a nodeSelector that it does not match, or share that group too, with a target of 0 whenever this one sleeps and a minimum for the nodes that must stay (${GUIDE})`;
   return [{ kind: 'taken-pods', message, fix }];
 }

@@ -1,14 +1,12 @@
 import { groupBy } from '../../group-by.ts';
 import { countedNoun, listed } from '../../text.ts';
-import { askedSizes } from '../gameservernode/asked-sizes.ts';
-import { isShared } from '../gameservernode/shared-spec.ts';
-import { nodesOf } from '../state/node-pool.ts';
 import type { ObservedPod } from '../state/observation.ts';
 import { meets } from '../state/pod-fit.ts';
 import type { Cluster, DisruptionBudget } from '../state/ports.ts';
 import { fullName, isWork } from '../state/sessions.ts';
 import { answerTo } from '../state/tick-context.ts';
-import { type CheckedGroup, willSleep } from './coming-drains.ts';
+import { type CheckedGroup, comingDrains, drainedSizes, willSleep } from './coming-drains.ts';
+import { lacksStandIns } from './coming-removals.ts';
 import { mayLast } from './pod-warnings.ts';
 import type { Warning, WarningsByObject } from './warning.ts';
 
@@ -50,8 +48,7 @@ function warnOf(group: CheckedGroup, budgetsOf: BudgetsOf, usedUpBy: BudgetsOf):
   const size = smallestSizeWithBudgets(group);
   const pods = lastingPodsOf(group);
   const refused = pods.filter((pod) => isRefusedBy(budgetsOf(pod), pod));
-  // A group prefers to keep the nodes that refuse, so they cost nothing as long as it may keep that many.
-  const strict = countNodesOf(refused) > size ? refused.flatMap(budgetsOf) : [];
+  const strict = keepsTooMany(group, size, refused) ? refused.flatMap(budgetsOf) : [];
   const usedUp = overrulesBudgets(group) ? [] : pods.flatMap(usedUpBy);
   const names = [...new Set([...strict, ...usedUp].map(fullName))].sort();
   if (names.length === 0) return [];
@@ -67,14 +64,29 @@ function warnOf(group: CheckedGroup, budgetsOf: BudgetsOf, usedUpBy: BudgetsOf):
   const effect = `these disruption budgets can keep the group above ${countedNoun(size, 'node')}`;
   if (usedUp.length > 0) {
     return say(
-      `${effect}, which is too small for their pods`,
+      `${effect}, because some of their pods will find no other node`,
       "Relax the budgets, or lower the group's minimum to 0 and set ignoreBudgetsAtZero: true",
     );
   }
   return say(
     `${effect}, because they now allow no eviction of pods on ${countedNoun(countNodesOf(refused), 'node')}`,
-    'Unless that is meant, add a ready replica or relax the budget. No pod may have two budgets',
+    [...new Set(refused.map((pod) => adviceFor(budgetsOf(pod), pod)))].sort().join('. '),
   );
+}
+
+/** A group removes other nodes in place of those that refuse, if it can. */
+function keepsTooMany(group: CheckedGroup, size: number, refused: readonly ObservedPod[]): boolean {
+  const stuck = new Set(refused.map(({ nodeName }) => nodeName));
+  if (stuck.size > size) return true;
+  return stuck.size > 0 && comingDrains(group, group.now) === 'any' && lacksStandIns(group, size, stuck);
+}
+
+function adviceFor(budgets: readonly DisruptionBudget[], { ready }: ObservedPod): string {
+  if (budgets.length > 1) return 'Leave each pod only one budget';
+  if (budgets[0]?.hasFailed)
+    return 'If a budget reports SyncFailed, make it select no pod of a Job, or give it a whole number as minAvailable';
+  if (!ready) return 'For the pods that are not ready, set unhealthyPodEvictionPolicy: AlwaysAllow';
+  return 'Unless the pods are meant to stay, add a ready replica or relax the budget';
 }
 
 /** True if the API server would refuse to evict the pod now. */
@@ -87,17 +99,12 @@ function overrulesBudgets(group: CheckedGroup): boolean {
 }
 
 /** The smallest size to which Berth drains the group while it respects budgets. Infinite if it never does. */
-function smallestSizeWithBudgets({ spec, group, karpenter, now }: CheckedGroup): number {
-  const drainsOnlyToZero = karpenter !== undefined || isShared(spec);
-  const sizes = askedSizes(spec, now)
-    .filter(({ size, onlyRaises }) => !onlyRaises && (size === 0 || !drainsOnlyToZero))
-    .map(({ size }) => Math.max(size, group?.min ?? 0));
-  return Math.min(...sizes.filter((size) => size > 0 || !spec.ignoreBudgetsAtZero));
+function smallestSizeWithBudgets(group: CheckedGroup): number {
+  return Math.min(...drainedSizes(group).filter((size) => size > 0 || !group.spec.ignoreBudgetsAtZero));
 }
 
-/** The status already says what the draining nodes wait for. */
 function lastingPodsOf(group: CheckedGroup): ObservedPod[] {
-  return nodesOf(group.pool, 'active')
+  return group.pool.nodes
     .flatMap(({ plainPods = [] }) => plainPods)
     .filter((pod) => pod.phase === 'Running' && !pod.deleting && (!isWork(pod) || mayLast(pod, group)));
 }

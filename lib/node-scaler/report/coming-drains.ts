@@ -30,6 +30,14 @@ export function willSleep({ spec, group }: Pick<Group, 'spec' | 'group'>, now: E
   return (group?.min ?? 0) === 0 && asksForZero(spec, now);
 }
 
+/** The sizes down to which Berth may drain the group. */
+export function drainedSizes({ spec, group, karpenter, now }: CheckedGroup): number[] {
+  const drainsOnlyToZero = karpenter !== undefined || isShared(spec);
+  return askedSizes(spec, now)
+    .filter(({ size, onlyRaises }) => !onlyRaises && (size === 0 || !drainsOnlyToZero))
+    .map(({ size }) => Math.max(size, group?.min ?? 0));
+}
+
 /** The nodes that Berth will drain: none, only those whose pods a step can move, or any. */
 export function comingDrains({ spec, group, pool, karpenter }: Group, now: EpochMs): 'none' | 'steps' | 'any' {
   if (karpenter || isShared(spec)) return asksForZero(spec, now) ? 'any' : 'none';

@@ -34,7 +34,7 @@ export function warnOfMissingZones(
   const size = smallestMorning(group, times);
   if (size >= zones) return [];
   const message = `the group has ${zones} zones but wakes with at most ${countedNoun(size, 'node')}, so these pods may find no node in the zone of their volume: ${namesOf(pods)}`;
-  const fix = `Give the schedule a maxReplicas of at least ${zones}, which the group's maximum must allow (docs/node-groups.md#volumes-and-zones)`;
+  const fix = `Give the schedule a maxReplicas of at least ${zones}, which the group's maximum must allow. Give these pods a priority class too, so that others cannot fill their zone first (docs/node-groups.md#volumes-and-zones)`;
   return [{ kind: 'missing-zone', message, fix }];
 }
 

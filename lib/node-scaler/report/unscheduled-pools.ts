@@ -1,8 +1,10 @@
 import { poolAccepts } from '../state/karpenter.ts';
-import type { ClusterSnapshot, Constraints, KarpenterPool } from '../state/observation.ts';
+import type { Constraints, KarpenterPool } from '../state/observation.ts';
 import { residentsIn } from '../state/room.ts';
-import { namesOf } from '../state/sessions.ts';
+import { isWork, namesOf } from '../state/sessions.ts';
 import { answerTo, type TickContext } from '../state/tick-context.ts';
+import { isCritical } from '../state/workloads.ts';
+import type { NightForecast } from './coming-removals.ts';
 import type { Warning, WarningsByObject } from './warning.ts';
 
 /** Names the NodePools that would launch machines for the pods of a group that sleeps. Only a dry tick does this. */
@@ -15,18 +17,18 @@ const UNJUDGED_OWNERS: readonly string[] = ['DaemonSet', 'Node', 'GameServer'];
 /** Returns the warnings by object. The commands report NodePools that cannot be listed, once for the whole cluster. */
 export async function warnOfUnscheduledPools(
   sleepers: readonly Group[],
-  snapshot: ClusterSnapshot,
+  night: NightForecast,
 ): Promise<WarningsByObject> {
   const listed = await answerTo(async () => sleepers[0]?.cluster.karpenter?.list());
   const unscheduled = (listed.ok ? (listed.value ?? []) : []).filter(
     ({ name, kind, isClosed }) =>
       kind !== 'static' && !isClosed && !sleepers.some((one) => one.karpenter?.name === name),
   );
-  return new Map(sleepers.map((one) => [one.object, warnOf(unscheduled, one, snapshot)]));
+  return new Map(sleepers.map((one) => [one.object, warnOf(unscheduled, one, night)]));
 }
 
-function warnOf(pools: readonly KarpenterPool[], group: Group, snapshot: ClusterSnapshot): Warning[] {
-  const { takers, pods } = findTakenPods(group, snapshot, pools, poolAccepts);
+function warnOf(pools: readonly KarpenterPool[], group: Group, night: NightForecast): Warning[] {
+  const { takers, pods } = findTakenPods(group, night, pools, poolAccepts);
   if (takers.length === 0) return [];
   const names = takers.map(({ name }) => name).join(' or ');
   const remedy = takers.some(({ kind }) => kind === 'built-in')
@@ -37,10 +39,10 @@ function warnOf(pools: readonly KarpenterPool[], group: Group, snapshot: Cluster
   return [{ kind: 'taken-pods', message, fix }];
 }
 
-/** Finds those of `others` that accept pods of a sleeping group, and names these pods. */
+/** Finds those of `others` that would grow for pods of a sleeping group, and names the pods that compete for their room. */
 export function findTakenPods<T>(
   group: Pick<Group, 'pool'>,
-  snapshot: ClusterSnapshot,
+  { snapshot, sleeping }: NightForecast,
   others: readonly T[],
   accepts: (other: T, constraints: Constraints | undefined) => boolean,
 ): { readonly takers: readonly T[]; readonly pods: string } {
@@ -51,7 +53,10 @@ export function findTakenPods<T>(
   const taken = nodes
     .flatMap(({ node }) => residentsIn(snapshot).get(node.name) ?? [])
     .filter(({ ownerKind }) => ownerKind !== undefined && !UNJUDGED_OWNERS.includes(ownerKind))
+    // The pods that stay up need add-ons such as CoreDNS, so nobody is told to put those to sleep if they can move.
+    .filter((pod) => !isCritical(pod) || sleeping.has(pod))
     .filter(({ constraints }) => others.some((one) => accepts(one, constraints)));
-  const takers = others.filter((one) => taken.some(({ constraints }) => accepts(one, constraints)));
+  const waiting = taken.filter((pod) => sleeping.has(pod) || isWork(pod));
+  const takers = others.filter((one) => waiting.some(({ constraints }) => accepts(one, constraints)));
   return { takers, pods: namesOf(taken) };
 }

@@ -16,6 +16,7 @@ const KINDS = [
   // Machines that stay all night.
   'not-shared',
   'blocking-budgets',
+  'blocking-spreads',
   'marked-pods',
   'unmoved-pods',
   'taken-pods',

@@ -15,11 +15,12 @@ export const INTEGRATION = [
   'test/{engine,faults,package,task-reporter}/**/*.test.ts',
 ];
 
-const CHANGES_MODULES = /\b(vi\.(mock|doMock|resetModules)|start(Applier|Reaper)Bed)\(|spyOn\(Socket\./;
+const CHANGES_MODULES = /\b(vi\.(mock|doMock|resetModules)|start(Applier|Reaper)Bed|new ProcessClock)\(|spyOn\(Socket\./;
 
 /**
  * The test files that get a process of their own, because they or their beds replace or reload modules, or watch every
- * socket. All other files share processes, which saves loading the same modules hundreds of times.
+ * socket. A `ProcessClock` would wait for ever for a message port that an earlier file has left open. All other files share
+ * processes, which saves loading the same modules hundreds of times.
  */
 export const ALONE: string[] = repositoryFiles().filter(
   (path) => path.endsWith('.test.ts') && CHANGES_MODULES.test(read(path)),

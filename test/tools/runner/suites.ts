@@ -15,7 +15,8 @@ export const INTEGRATION = [
   'test/{engine,faults,package,task-reporter}/**/*.test.ts',
 ];
 
-const CHANGES_MODULES = /\b(vi\.(mock|doMock|resetModules)|start(Applier|Reaper)Bed|new ProcessClock)\(|spyOn\(Socket\./;
+const CHANGES_MODULES =
+  /\b(vi\.(mock|doMock|resetModules)|start(Applier|Reaper)Bed|new ProcessClock)\(|spyOn\(Socket\./;
 
 /**
  * The test files that get a process of their own, because they or their beds replace or reload modules, or watch every

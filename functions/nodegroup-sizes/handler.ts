@@ -30,6 +30,7 @@ const propertiesSchema = z.object({
 
 /** Sets the sizes of a node group of `addNodegroup`, or prepares its deletion, and tells CloudFormation the outcome. */
 export function handler(event: CloudFormationCustomResourceEvent, context: Context): Promise<void> {
+  logger.addContext(context);
   // The event itself is not logged: whoever has its URL can answer for this function.
   const about = { request: event.RequestType, resource: event.LogicalResourceId };
   const signal = AbortSignal.timeout(Math.max(0, context.getRemainingTimeInMillis() - RESERVE_MS));

@@ -47,6 +47,7 @@ interface UpkeepEvent {
 }
 
 export async function handler(event: SQSEvent | UpkeepEvent, context: Context): Promise<SQSBatchResponse> {
+  logger.addContext(context);
   const { signal, deadline } = timeLeft(context, APPLIER);
   const db: PlanDatabase = { dynamo, tables, signal };
   const invocation = new InvocationMeasure();

@@ -30,6 +30,7 @@ export async function handler(
   event: DynamoDBStreamEvent | SQSEvent | { readonly kind: 'SchedulerPass' },
   lambda: Context,
 ): Promise<void> {
+  logger.addContext(lambda);
   const { signal } = timeLeft(lambda, FORWARDER);
   if ('Records' in event) publishIfLate('forwarder', event.Records as DynamoDBRecord[], LATE_STREAM_SECONDS.forwarder);
   const evaluations =

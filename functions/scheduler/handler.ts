@@ -48,6 +48,7 @@ export async function handler(
   event: SQSEvent | { readonly kind: 'ServiceCheck' },
   lambda: Context,
 ): Promise<SQSBatchResponse> {
+  logger.addContext(lambda);
   const { signal, deadline } = timeLeft(lambda, SCHEDULER);
   if (!('Records' in event)) {
     const readPools = () => readPoolNames(connection.dynamo, connection.tables.pools, signal);

@@ -27,6 +27,7 @@ const recent: RecentSettings = new Map();
 
 /** Deletes tasks of the slots that changed in this batch of the stream. Examines each slot once and reads no others. */
 export async function handler(event: DynamoDBStreamEvent, context: Context): Promise<DynamoDBBatchResponse> {
+  logger.addContext(context);
   const { signal, deadline } = timeLeft(context, REAPER);
   publishIfLate('task reaper', event.Records, LATE_STREAM_SECONDS.reaper);
   await checkFormat({ dynamo, tables, signal }, async () => formatsOf(event.Records));

@@ -47,6 +47,7 @@ export async function handler(
   event: SQSEvent | { readonly kind: 'HeartbeatCheck' },
   lambda: Context,
 ): Promise<SQSBatchResponse | undefined> {
+  logger.addContext(lambda);
   const { signal, deadline } = timeLeft(lambda, REPORTER);
   const telemetry = new Telemetry(logger);
   const events: HistoryEvent[] = [];

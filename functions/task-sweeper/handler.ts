@@ -31,6 +31,7 @@ const shards = new Map<PoolName, number>();
 
 /** Runs the received pages of sweeps, each on its own. */
 export async function handler(event: SQSEvent, context: Context): Promise<SQSBatchResponse> {
+  logger.addContext(context);
   const { signal, deadline } = timeLeft(context, SWEEPER);
   const batchItemFailures: { itemIdentifier: string }[] = [];
   const returned: ReturnClass[] = [];

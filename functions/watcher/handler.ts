@@ -1,4 +1,5 @@
 import { Logger } from '@aws-lambda-powertools/logger';
+import type { Context } from 'aws-lambda';
 import { causeProblem } from '../../lib/client/answers/status/alarm-causes.ts';
 import { openConnection } from '../../lib/client/connection.ts';
 import { WATCH_MINUTES } from '../../lib/settings/alarm-metrics.ts';
@@ -19,7 +20,8 @@ const NOTICES: readonly string[] = ['messages-parked', 'events-dead'];
  * Looks for the faults that no other function can report, and writes the metrics of the alarms. It is a function of its
  * own, so that other work cannot fake its sign of life. Throws if a check fails, so that the alarm `Silent` fires.
  */
-export async function handler(): Promise<void> {
+export async function handler(_event?: unknown, context?: Context): Promise<void> {
+  if (context) logger.addContext(context);
   const { problems, causes, unread } = await watch(connection, watched);
   const found = [...problems, ...causes.map((cause) => causeProblem(cause, place))];
   for (const { code, message, next } of found) logger.warn(message, { code, next });

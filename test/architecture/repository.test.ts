@@ -222,3 +222,9 @@ describe('package-lock.json', () => {
     }
   });
 });
+
+it("every function gives Lambda's context to its logger, so that its lines have the request id", () => {
+  const handlers = repositoryFiles().filter((path) => /^functions\/[\w-]+\/handler\.ts$/.test(path));
+  expect(handlers).toContain('functions/watcher/handler.ts');
+  expect(handlers.filter((path) => !read(path).includes('logger.addContext('))).toEqual([]);
+});

@@ -31,8 +31,8 @@ export async function startApplierBed() {
     events,
     /** True for events that the bus rejects. Default: none. */
     rejects: (_event: BusEvent): boolean => false,
-    invoke: (records: readonly SQSRecord[], remainingMs = 600_000) =>
-      handler({ Records: [...records] }, { getRemainingTimeInMillis: () => remainingMs } as Context),
+    invoke: (records: readonly SQSRecord[], remainingMs = 600_000, awsRequestId = 'request') =>
+      handler({ Records: [...records] }, { awsRequestId, getRemainingTimeInMillis: () => remainingMs } as Context),
     /** Invokes the function as its schedule does. */
     upkeep: () => handler({ kind: 'PlanUpkeep' }, { getRemainingTimeInMillis: () => 600_000 } as Context),
     /** Starts a new environment of the function, with `env` in addition, for all further invocations. */

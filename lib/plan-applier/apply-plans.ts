@@ -9,28 +9,31 @@ import type { Delivery } from './plan-message.ts';
 import type { Answer, Request, Run } from './run.ts';
 import { afterAnswer, newRun, nextStep, resumedBy } from './steps.ts';
 
-/** The pools as the last batches of an environment left them, and when. */
+/** The pool items that a warm Lambda environment keeps between invocations, each with the time when it was cached. */
 export type PoolCache = Map<PoolName, { readonly pool: Pool; readonly at: EpochMs }>;
 
 export interface ApplyContext {
   readonly store: PlanStore;
   readonly clock: Clock;
-  /** No request is sent after this. */
+  /** No database request is sent after this time. */
   readonly deadline: EpochMs;
   readonly sleep: (ms: number) => Promise<void>;
   /** A random number from 0 to below 1, for the jitter of pauses. */
   readonly random: () => number;
-  /** Kept up to date. An outdated entry costs one cancelled transaction. */
+  /** The applier updates this cache after each batch. A stale entry costs one cancelled transaction. */
   readonly pools: PoolCache;
-  /** Most actions of one transaction, at least 4. Default: the limit of the platform. */
+  /** The maximum number of actions in one transaction, at least 4. Default: DynamoDB's limit. */
   readonly allowance?: number;
 }
 
-/** The outcome for the deliveries of one pool. Each is decided, parked or left (invariant "Nothing lost"). */
+/**
+ * What happened to one pool's plans. Each has a result (`decided`), must be quarantined (`parked`), or must be
+ * redelivered (`left`). See the invariant "Nothing lost".
+ */
 export interface Applied extends Pick<Run, 'decided' | 'parked'> {
-  /** Not decided: to be delivered again, in this order. */
+  /** The plans that have no result yet. SQS must redeliver them in this order. */
   readonly left: readonly Delivery[];
-  /** Open plans that were ended, and are not among `decided`. */
+  /** The multi-transaction plans that this call finished although their messages were not in the batch. */
   readonly resumed: readonly Outcome[];
   /** The pool as it was seen last; undefined if it could not be read or does not exist. */
   readonly pool: Pool | undefined;
@@ -38,14 +41,14 @@ export interface Applied extends Pick<Run, 'decided' | 'parked'> {
   readonly error?: Error | undefined;
 }
 
-/** The reason why plans are left when the invocation has no time for them. */
+/** The invocation reached its deadline before all plans were applied. */
 export class OutOfTimeError extends BerthError {
   static override readonly brand = 'OutOfTimeError';
   override readonly name = 'OutOfTimeError';
   /** True if the invocation has committed something. Then it is worthwhile to deliver the rest again at once. */
   readonly progressed: boolean;
 
-  /** `cause` is the error that was met again and again until the time was up, if there was one. */
+  /** `cause` is the last error that was being retried when the deadline passed, if there was one. */
   constructor(progressed: boolean, cause?: Error) {
     super('no time is left in this invocation', { cause });
     this.progressed = progressed;
@@ -53,8 +56,8 @@ export class OutOfTimeError extends BerthError {
 }
 
 /**
- * Applies plans of one pool in order (invariant "In order"), after carrying the pool's open plan to its end. Never throws:
- * an error is in the answer, with the plans that are left.
+ * Applies one pool's plans in order (invariant "In order"). It first finishes the pool's open plan, which is a plan
+ * that needs several transactions. Never throws: an error is returned together with the unapplied plans.
  */
 export async function applyPlans(deliveries: readonly Delivery[], context: ApplyContext): Promise<Applied> {
   const name = deliveries[0]?.pool;
@@ -64,7 +67,7 @@ export async function applyPlans(deliveries: readonly Delivery[], context: Apply
   return drive({ ...startOf(name, deliveries, context), pool: isCurrent ? cached.pool : undefined }, context);
 }
 
-/** Carries the open plan of a pool to its end, if there is one. */
+/** Finishes the pool's open (multi-transaction) plan, if it has one. */
 export function resumePool(name: PoolName, context: ApplyContext): Promise<Applied> {
   return drive(startOf(name, [], context), context);
 }
@@ -80,7 +83,7 @@ function startOf(name: PoolName, deliveries: readonly Delivery[], { allowance }:
 
 async function drive(start: Run, context: ApplyContext): Promise<Applied> {
   let run = start;
-  /** The errors since the last write. */
+  /** The errors since the last successful write. Their number sets the back-off. */
   let failures: Error[] = [];
   try {
     for (;;) {
@@ -94,7 +97,8 @@ async function drive(start: Run, context: ApplyContext): Promise<Applied> {
       if (answersIn(answer).some(({ type }) => type === 'written')) failures = [];
       if (worst.type === 'cancelled')
         failures.push(new ConflictError('another writer changed the items of a transaction'));
-      // The end of a task takes no longer than the part that it has cancelled, and a pause would hold up all lanes.
+      // Retry the first conflict of parallel transactions at once. The competing write, which ends a task, is over by
+      // now, and a pause would delay all lanes.
       const isPassing = answer.type === 'each' && failures.length === 0;
       if (worst.type === 'unanswered' && isPassing && worst.error instanceof ConflictError) failures.push(worst.error);
       else if (worst.type === 'unanswered') await pause(context, failures.push(worst.error) - 1, worst.error);
@@ -108,7 +112,9 @@ function answersIn(answer: Answer): readonly Answer[] {
   return answer.type === 'each' ? answer.answers : [answer];
 }
 
-/** Of the answers to several parts, the one that decides about the pause before the next ones. */
+/**
+ * Picks the response that determines the back-off: throttling or an outage, then a conflict, then a failed condition.
+ */
 function worstOf(answer: Answer): Answer {
   const answers = answersIn(answer);
   const unanswered = answers.filter((one) => one.type === 'unanswered');
@@ -129,7 +135,7 @@ async function send(request: Request, name: PoolName, context: ApplyContext): Pr
         return { type: 'written' };
       case 'parts': {
         const sent = request.commits.map((commit) => send({ type: 'commit', commit, outcomes: [] }, name, context));
-        // No request is left under way when one of them fails.
+        // Wait for all transactions, so that none is still in flight if one throws.
         await Promise.allSettled(sent);
         return { type: 'each', answers: await Promise.all(sent) };
       }
@@ -152,7 +158,10 @@ function finish(run: Run, { pools, clock }: ApplyContext, error?: Error): Applie
   return { decided: run.decided, parked: run.parked, left: run.pending, resumed: resumedBy(run), pool, error };
 }
 
-/** Conflicts after which pauses do not grow yet. Each is mostly with another report, and waiting avoids none of those. */
+/**
+ * The number of transaction conflicts before the back-off starts to grow. Each is usually with a different task report,
+ * so a longer wait would not avoid it.
+ */
 const PASSING_CONFLICTS = 5;
 
 /** Exponential back-off with full jitter (AWS Architecture Blog, "Exponential Backoff And Jitter"), never past the deadline. */

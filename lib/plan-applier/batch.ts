@@ -3,16 +3,16 @@ import { type TaskKey, taskKeyOf } from '../model/task.ts';
 import { APPLIER } from '../settings/settings.ts';
 import type { Delivery } from './plan-message.ts';
 
-/** A delivery with its valid plan. */
+/** A pending plan that has passed validation, with the details of its SQS delivery. */
 export interface Waiting {
   readonly delivery: Delivery;
   readonly plan: Plan;
 }
 
 /**
- * The first of `pending` that can be decided together as one open plan. The commit point holds the id and the fence of each,
- * and the end writes all results, so each of the two must fit a transaction of `allowance` actions. No two of the plans name
- * the same task, so that each is written as it was read.
+ * Returns the leading plans of `pending` that can share one multi-transaction commit. Their ids and fencing tokens must
+ * fit into one transaction, and so must their results. No two of the plans may name the same task, so that each task is
+ * still as it was read when it is written.
  */
 export function batchOf(pending: readonly Delivery[], allowance: number): Waiting[] {
   const batch: Waiting[] = [];
@@ -32,10 +32,13 @@ export function batchOf(pending: readonly Delivery[], allowance: number): Waitin
   return batch;
 }
 
-/** The first plans of `pending`, if they are written sooner as one open plan than in one transaction after the other. */
+/**
+ * Returns the leading plans of `pending` if there is enough work for parallel transactions to be faster than sequential
+ * ones. Otherwise the list is empty.
+ */
 export function backlogOf(pending: readonly Delivery[], allowance: number): Waiting[] {
   const least = APPLIER.backlogTransactions * allowance;
-  // Most invocations end here, without reading any task.
+  // This cheap upper bound lets most invocations return without looking at individual tasks.
   const most = pending.reduce(
     (sum, { content }) => sum + 1 + ('plan' in content ? 2 * taskCountOf(content.plan) : 0),
     0,

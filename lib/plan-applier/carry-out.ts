@@ -14,8 +14,8 @@ import type { Count, Decision, Group, TaskOperation } from './decision.ts';
 import type { WorkingState } from './working-state.ts';
 
 /**
- * Turns a decision into writes. Nothing here rejects. An open plan is carried out after its decision, so tasks may have
- * ended and nodes may have changed meanwhile: all of that counts as having come after the plan.
+ * Turns a decision into writes, and never rejects a plan. A multi-transaction plan is written some time after its
+ * decision. If tasks have ended or nodes have changed since, that is treated as having happened after the plan.
  */
 
 /** Writes a whole decision to `state`, except for its result. */
@@ -24,7 +24,7 @@ export function carryOut(state: WorkingState, plan: Plan, decision: Decision): v
   for (const group of decision.groups) carryOutGroup(state, plan, decision, group);
 }
 
-/** The writes that belong to the commit point itself. */
+/** Writes the plan's fencing token, and the state of the pool's rate limit for making nodes ineligible. */
 export function takeFenceAndMarks(state: WorkingState, { evalId }: Plan, { fence, marks }: Decision): void {
   state.marks = marks;
   if (evalId === undefined || fence === undefined) return;
@@ -46,7 +46,7 @@ export function carryOutGroup(state: WorkingState, plan: Plan, { stopRelease }: 
 }
 
 function taskChangesOf(state: WorkingState, entries: readonly Entry[], circumstances: Circumstances): TaskChange[] {
-  // The second half of an update in place begins with the task that the first half leaves.
+  // An in-place update is two operations, `shrink` and `update`. The second must see the result of the first.
   const changed = new Map<TaskKey, Task>();
   const changes: TaskChange[] = [];
   for (const entry of entries) {
@@ -80,7 +80,7 @@ interface Circumstances {
   readonly isGone: boolean;
 }
 
-/** An operation with the entry of the plan that it names. */
+/** An operation, together with the placement, stop or preemption that it refers to. */
 type Entry =
   | { readonly do: 'end'; readonly order: Stop | Preemption }
   | { readonly do: 'place' | 'shrink' | 'update'; readonly order: PlannedPlacement };
@@ -96,7 +96,7 @@ function entryOf({ stops, preemptions, placements }: Plan, operation: TaskOperat
   return { do: operation.do, order: orderIn(placements) };
 }
 
-/** The task as `entry` leaves it; undefined if it is not written. */
+/** Returns the task after the operation is applied, or undefined if there is nothing to write. */
 function taskAfter(before: Task | undefined, entry: Entry, circumstances: Circumstances): Task | undefined {
   const { now, isGone } = circumstances;
   if (entry.do === 'end') return before && ended(before, entry.order, circumstances);
@@ -130,7 +130,7 @@ function newTask(order: PlannedPlacement, { plan, pool, now }: Circumstances): T
     pool: pool.pool,
     version: 0,
     state: 'assigned',
-    // The removal of a service may have passed this slot since the plan was decided.
+    // The service may have been removed since the plan was decided, and its cleanup may already be past this slot.
     desiredState: pool.removedServices?.includes(order.serviceId) ? 'remove' : desiredState,
     released: false,
     appliedAt: now,
@@ -145,7 +145,7 @@ function newTask(order: PlannedPlacement, { plan, pool, now }: Circumstances): T
   };
 }
 
-/** An update in place replaces everything that a placement says, also the fields that it leaves out. */
+/** Updates a task in place. Optional fields that the placement omits, such as `payload`, are cleared. */
 function updated(before: Task, order: PlannedPlacement, { plan, now }: Circumstances): Task {
   const { evalId, priority } = plan;
   const {

@@ -17,7 +17,8 @@ const envelopeSchema = z.compile(
   z.extend(planSchema, { placements: anyEntries, stops: anyEntries, preemptions: anyEntries }),
 );
 
-// A compiled schema checks a valid entry in a quarter of the time. An invalid one goes to the original, for its messages.
+// A compiled schema validates in a quarter of the time. Invalid input falls back to the original schema, which produces
+// the error messages.
 const compiledPlacement = z.compile(plannedPlacementSchema);
 const compiledStop = z.compile(stopSchema);
 
@@ -31,7 +32,7 @@ const compiledStop = z.compile(stopSchema);
 export function checkPlan(input: unknown, group?: string): CheckedPlan {
   const asWritten = checkAsWritten(input, group);
   if ('plan' in asWritten) return asWritten;
-  // Only a plan that fails pays for the second pass.
+  // Normalize nulls and the time format only after validation has failed, so that valid plans are parsed once.
   const mended = withPlainTime(withoutOptionalNulls(planSchema, input));
   if (mended === input) return asWritten;
   const checked = checkAsWritten(mended, group);
@@ -41,7 +42,7 @@ export function checkPlan(input: unknown, group?: string): CheckedPlan {
 export type CheckedPlan =
   | {
       readonly plan: Plan;
-      /** The input as the schema has it, if it had nulls or another spelling of its time. */
+      /** The normalized input. Set only if nulls were dropped or `notAfter` was rewritten as RFC 3339. */
       readonly mended?: object;
     }
   | { readonly problems: readonly Problem[] };
@@ -55,7 +56,7 @@ function withPlainTime(input: unknown): unknown {
   if (match === null) return input;
   const [, day, time, seconds = ':00', hours, minutes = '00'] = match;
   const notAfter = `${day}T${time}${seconds}${hours === undefined ? 'Z' : `${hours}:${minutes}`}`;
-  // A time that is wrong in any spelling is reported as it was written.
+  // If the time is still invalid, keep the original text for the error message.
   return notAfter !== written && planSchema.shape.notAfter.safeParse(notAfter).success
     ? { ...(input as object), notAfter }
     : input;
@@ -110,7 +111,7 @@ function misdirected(input: unknown, group: string): Problem[] {
   return [{ path: 'pool', message: `the message group must be the plan's pool, ${pool}, but is ${group}` }];
 }
 
-/** A plan may name a task only once, because two orders for it have no clear meaning. One id in two slots is two tasks. */
+/** Reports tasks that a plan lists twice, which would be ambiguous. The same id in two slots is two tasks. */
 function repeatedTasks(input: unknown): Problem[] {
   const first = new Map<string, string>();
   const problems: Problem[] = [];
@@ -131,7 +132,7 @@ function repeatedTasks(input: unknown): Problem[] {
   return problems;
 }
 
-/** Fields that are valid by themselves, and do not go together. */
+/** Reports fields that are valid alone but contradict each other. */
 function contradictions(plan: Plan): Problem[] {
   const problems: Problem[] = [];
   if (plan.fence !== undefined && plan.evalId === undefined) {
@@ -149,7 +150,7 @@ function contradictions(plan: Plan): Problem[] {
   return [...problems, ...unknownSuccessors(plan)];
 }
 
-/** A stop or preemption that names a placement must name exactly one. */
+/** Reports each `replacedBy` or `preemptedBy` that does not match exactly one placement of the plan. */
 function unknownSuccessors({ placements, stops, preemptions }: Plan): Problem[] {
   if (stops.length + preemptions.length === 0) return [];
   const placed = new Map<string, number>();
@@ -165,12 +166,12 @@ function unknownSuccessors({ placements, stops, preemptions }: Plan): Problem[] 
   ];
 }
 
-/** Bytes that the ids in a result may take of the 400 KB of its item, compressed as they are stored. */
+/** The maximum compressed size of the node and task ids in a result, whose DynamoDB item is limited to 400 KB. */
 const MOST_NAMED_BYTES = 256 * 1024;
 
 /**
- * A result names every node that rejects and every task that is gone. Its item would have no room for 5,000 random ids
- * of 128 characters.
+ * Reports a plan whose result might not fit a DynamoDB item. A result lists every rejecting node and every missing
+ * task, and 5,000 random ids of 128 characters would be too many.
  */
 function tooManyNames(plan: Plan): Problem[] {
   const names = [...nodesOf(plan), ...[...plan.stops, ...plan.preemptions].map(({ taskId }) => taskId)].join();

@@ -4,20 +4,20 @@ import type { Marks, OpenPlan, StopRelease } from '../model/pool.ts';
 import type { CountedRejection } from '../model/rejection-window.ts';
 import type { PlanResult } from '../model/result.ts';
 
-/** A node that has reached the threshold, and the rejections in its window. */
+/** A node that has rejected enough plans to become ineligible. `score` is the number of its recent rejections. */
 export interface Scored {
   readonly nodeId: NodeId;
   readonly score: number;
 }
 
-/** The result of a plan, and what logs and metrics say besides. */
+/** A plan's result, with extra details for logs and metrics. */
 export interface Outcome {
   readonly result: PlanResult;
   /** Nodes that the plan has made ineligible. */
   readonly marked: readonly Scored[];
-  /** Nodes that it would have made ineligible without the rate limit. */
+  /** Nodes that the plan would have made ineligible if the rate limit had allowed it. */
   readonly withheld: readonly Scored[];
-  /** Nodes whose rejections are excused, because the plan lost a race. Left out if there are none. */
+  /** Nodes whose rejections are not counted against them, because another plan took the capacity first. */
   readonly raced?: readonly NodeId[];
 }
 
@@ -25,13 +25,13 @@ export interface Outcome {
 export interface Decision extends Outcome {
   /** The operations that carry the plan out, in their order. */
   readonly groups: readonly Group[];
-  /** The pool's rate limit after the plan. */
+  /** The state of the pool's rate limit for making nodes ineligible, after this plan. */
   readonly marks: Marks | undefined;
-  /** The setting that the plan was decided on. An operator may change it before the plan is carried out. */
+  /** The pool's `stopRelease` setting at the time of the decision. An operator may change it before the writes. */
   readonly stopRelease: StopRelease;
-  /** The new fence of the plan's evaluation. */
+  /** The fencing token to store for the plan's `evalId`. */
   readonly fence?: number | undefined;
-  /** True if a node had no room for its part. */
+  /** True if a node rejected its placements because they did not fit. */
   readonly crowded: boolean;
 }
 
@@ -42,24 +42,24 @@ export interface Member {
   readonly decision: Decision;
 }
 
-/** The decision about an open plan, as it is stored. Without stages, it is carried out in one line. */
+/** The stored decision for an open (multi-transaction) plan. Without `stages`, it is written sequentially. */
 export interface StoredDecision extends Decision {
-  /** The plans behind the open one that are committed with it, in their order. */
+  /** Later plans from the queue that are committed together with this one, in order. */
   readonly followers?: readonly Member[];
-  /** The changes of tasks of all these plans. A stage begins when the one before it is written. */
+  /** The task writes of this plan and its followers. A stage starts when the previous one is fully written. */
   readonly stages?: readonly Stage[];
 }
 
-/** Lanes that are written side by side. They share no item. */
+/** A set of lanes that are written in parallel. Each lane is a sequence of writes, and no two share an item. */
 export type Stage = readonly Lane[];
 export type Lane = readonly Step[];
 
-/** A group of the plan that has the position `member` among those that are decided together. */
+/** One plan's operations on one node. `member` is the index of that plan in its batch. */
 export interface Step extends Group {
   readonly member: number;
 }
 
-/** The open plan and its followers. */
+/** Lists the plans of a stored decision: the open plan, then the later plans that are committed with it. */
 export function membersOf({ fingerprint }: OpenPlan, plan: Plan, decision: StoredDecision): Member[] {
   return [{ plan, fingerprint, decision }, ...(decision.followers ?? [])];
 }
@@ -75,28 +75,31 @@ export function operationsIn(groups: readonly Group[]): number {
 /** Operations on one node. They are written in one transaction if they fit one. */
 export interface Group {
   readonly nodeId: NodeId;
-  /** The incarnation of the account that they were decided on; undefined if none was read. */
+  /** Identifies the node's registration when the plan was decided. Undefined if its account was not read. */
   readonly incarnation: string | undefined;
   readonly operations: readonly Operation[];
-  /** Set if the next group belongs into the same transaction. */
+  /** Set if these operations and the next ones in the list should be written in the same transaction. */
   readonly tie?: Tie;
 }
 
-/** What two groups share. If their items are too large for one transaction, a `plan` is cut before a `move`. */
+/**
+ * Why operations should share a transaction: they belong to one small `plan`, or to one `move` (a stop and its
+ * replacement). If they do not fit, a plan is split before a move is.
+ */
 export type Tie = 'plan' | 'move';
 
 export type Operation = TaskOperation | Count;
 
 /**
- * A change of one task. `entry` is its position in the stops, preemptions or placements of the plan. An update in place
- * first releases what it no longer needs (`shrink`), so that every release on a node can be written before any take.
+ * A change to one task. `entry` is its index in the plan's stops, preemptions or placements. An in-place update first
+ * releases what it no longer needs (`shrink`), so that a node's releases can all precede its allocations.
  */
 export interface TaskOperation {
   readonly do: 'stop' | 'preempt' | 'shrink' | 'update' | 'place';
   readonly entry: number;
 }
 
-/** Adds a rejection to the window of the node. */
+/** Adds a rejection to the node's sliding window of recent rejections. */
 export interface Count {
   readonly do: 'count';
   readonly rejection: CountedRejection;

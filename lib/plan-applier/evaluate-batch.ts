@@ -12,18 +12,21 @@ import type { Delivery } from './plan-message.ts';
 import type { CommitRequest, Request, Run } from './run.ts';
 import { idOf, type WorkingState } from './working-state.ts';
 
-/** The first pending plan is to be opened: it does not fit one transaction, or it heads a backlog. */
+/**
+ * Says that the first pending plan needs the multi-transaction protocol, because it is too large for one transaction or
+ * is the start of a backlog.
+ */
 interface ToOpen extends Waiting {
   readonly type: 'open';
 }
 
 /**
- * Decides about the pending plans in order, each on the state that the ones before it leave, until one transaction is
- * full. Returns that transaction, or the read that must come first. Throws PermanentError if the first plan is to be
- * parked.
+ * Evaluates pending plans in order, each seeing the effects of the earlier ones, until a transaction is full. Returns
+ * that transaction, or a read that is needed first. Throws PermanentError if the first plan must be quarantined.
  */
 export function evaluateBatch(run: Run, start: WorkingState): Request | ToOpen {
-  // After a plan that had its result already, the next ones may have theirs too. One transaction finds that out for many.
+  // If the previous plan was a duplicate, the next ones may be too, so do not treat them as a backlog. One ordinary
+  // transaction detects many duplicates at once.
   const [first] = run.careful || run.decided.at(-1)?.stored ? [] : backlogOf(run.pending, run.allowance);
   if (first && !hasResult(start, first.delivery) && start.misses === 0) return { type: 'open', ...first };
   let state = start;
@@ -39,7 +42,7 @@ export function evaluateBatch(run: Run, start: WorkingState): Request | ToOpen {
       }
       decisions.push(decision);
     } catch (error) {
-      // The plans before it are committed first. Then it is the first, and meets the same error.
+      // Commit the earlier plans first. The failing plan then leads the next batch, and throws again.
       if (decisions.length > 0 && error instanceof PermanentError) break;
       throw error;
     }
@@ -49,7 +52,7 @@ export function evaluateBatch(run: Run, start: WorkingState): Request | ToOpen {
   return readOf(state) ?? commitOf(state, decisions);
 }
 
-/** Throws PermanentError if an open plan of another pool holds the id. */
+/** True if the plan is known to have a result. Throws PermanentError if another pool's open plan has the same id. */
 export function hasResult(state: WorkingState, { planId, redelivered }: Delivery): boolean {
   const stored = redelivered ? state.get('result', planId) : state.presume('result', planId);
   if (stored && 'openIn' in stored && stored.openIn !== state.pool.pool) throw idTaken(planId, stored.openIn);
@@ -60,7 +63,7 @@ function idTaken(planId: string, pool: string): PermanentError {
   return new PermanentError(`another plan with the id ${planId} is open in pool ${pool}; give every plan its own id`);
 }
 
-/** Decides about a plan, and writes it and its result to `state`. */
+/** Evaluates a plan, and adds its writes and its result to the transaction in `state`. */
 function enter(state: WorkingState, delivery: Delivery, allowance: number): Decision | ToOpen {
   const plan = 'plan' in delivery.content && !delivery.abandoned ? delivery.content.plan : undefined;
   if (plan && taskCountOf(plan) >= allowance) return { type: 'open', delivery, plan };
@@ -70,7 +73,7 @@ function enter(state: WorkingState, delivery: Delivery, allowance: number): Deci
   return plan && !state.fits(allowance) ? { type: 'open', delivery, plan } : decision;
 }
 
-/** The read of the items that `state` has missed; undefined if there are none. */
+/** Returns a request for the items that were looked up in `state` but not read yet, if there are any. */
 export function readOf(state: WorkingState): Request | undefined {
   return state.misses > 0 ? readMissed(state) : undefined;
 }
@@ -88,7 +91,10 @@ export function commitOf(state: WorkingState, decisions: readonly Decision[]): C
   return { type: 'commit', commit: state.commit(change), outcomes: decisions };
 }
 
-/** Adds the commit to the change log. One that writes no result is left out, and readers then read the pool in full. */
+/**
+ * Adds the commit to the pool's change log. A commit without a result is not logged, which makes readers reload the
+ * whole pool.
+ */
 function logChanges(state: WorkingState, outcomes: readonly Outcome[]): Pick<Pool, 'recent' | 'log'> {
   const { writes } = state;
   const stored = writes.find((write) => write.kind === 'result')?.value;
@@ -104,7 +110,10 @@ export function changesOf(index: number, nodes: readonly NodeId[], outcomes: rea
   return preempting.length > 0 ? { index, nodes, preempting } : { index, nodes };
 }
 
-/** Stores the result of a plan whose pool does not exist. Throws PermanentError if something else is under its id. */
+/**
+ * Builds the commit of an `invalid` result for a plan whose pool does not exist. Throws PermanentError if the plan's id
+ * belongs to a damaged item or to an open plan.
+ */
 export function rejectWithoutPool({ name, known }: Run, delivery: Delivery, now: EpochMs): CommitRequest {
   const { planId, fingerprint } = delivery;
   const { damage, value } = known.get(idOf('result', planId)) ?? {};

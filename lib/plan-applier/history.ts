@@ -9,19 +9,21 @@ import type { EpochMs } from '../time.ts';
 import type { Applied } from './apply-plans.ts';
 import type { Outcome } from './decision.ts';
 
-/** Codes that say that somebody else looks after the slot, or that nobody wants it any more. */
+/**
+ * Rejection codes that the status does not show as problems: a newer plan has taken over, or the service is removed.
+ */
 const NO_COMPLAINT: ReadonlySet<string> = new Set(['stale-evaluation', 'service-removed']);
 
 /**
- * The history of a batch; empty if its plans were simply applied. It is made of the stored results, so a redelivery makes
- * the same again.
+ * Builds the event history of a batch: rejections, preemptions and ineligible nodes. It is derived from the stored
+ * results, so a redelivery produces the same entries.
  */
 export function historyOfPlans({
   decided,
   resumed,
 }: Pick<Applied, 'decided' | 'resumed'>): Required<Omit<HistoryEntries, 'usage'>> {
   const events = [...resumed, ...decided].flatMap(({ result }) => [...ineligible(result), ...preempted(result)]);
-  // The plan of a resumed result is known only when its own message is delivered.
+  // Skip `resumed` results here: their placements are known only when their own message is delivered.
   const rejected = decided.flatMap((outcome) => {
     const { content } = outcome.delivery;
     return 'plan' in content && !outcome.differs ? rejectedSlots(outcome, content.plan) : [];
@@ -70,7 +72,7 @@ interface Rejected {
   readonly raced: boolean;
 }
 
-/** Berth's scheduler plans again by itself, and tells when that does not help. */
+/** Lists a plan's rejected placements. Plans of Berth's scheduler are skipped, as it retries and reports by itself. */
 function rejectedSlots({ result, raced: losers }: Outcome, plan: Plan): Rejected[] {
   const { pool, planId, evalId, rejectedNodes } = result;
   if (rejectedNodes.length === 0 || evalId?.endsWith(SCHEDULER_EVAL_SUFFIX)) return [];

@@ -11,7 +11,7 @@ import type { Task, TaskKey } from '../model/task.ts';
 import type { EpochMs, EpochSeconds } from '../time.ts';
 import type { StoredDecision } from './decision.ts';
 
-/** The highest fence that a plan of an evaluation has had. It counts until `expiresAt`. */
+/** The highest fencing token seen for an evaluation. Plans with a lower one are rejected until `expiresAt`. */
 export interface Fence {
   readonly fence: number;
   readonly expiresAt: EpochSeconds;
@@ -22,7 +22,7 @@ export interface Placeholder {
   readonly openIn: PoolName;
 }
 
-/** The number of operations that a lane has written. It only grows, and is kept as long as its decision. */
+/** How many operations of a lane (one of a plan's parallel write sequences) are written. The number only grows. */
 interface Cursor {
   readonly done: number;
   readonly expiresAt: EpochSeconds;
@@ -34,22 +34,22 @@ interface Items {
   events: { key: NodeId; value: readonly NodeEvent[] };
   window: { key: NodeId; value: RejectionWindow };
   task: { key: TaskKey; value: Task };
-  /** By source. */
+  /** Keyed by the volume's `source`. */
   volume: { key: string; value: PoolVolume };
   fence: { key: EvalId; value: Fence };
   result: { key: PlanId; value: StoredResult | Placeholder };
-  /** By the key of the decision, the stage and the lane. */
+  /** The progress of one parallel write sequence, keyed by `decision/stage/lane`. */
   lane: { key: string; value: Cursor };
   /** The live tasks of a slot, by the slot's name. It is a query, and never written. */
   slot: { key: string; value: readonly TaskKey[] };
-  /** The two documents of an open plan, by their hash. They never change. */
+  /** A multi-transaction plan and its decision are stored as immutable documents, keyed by their hashes. */
   plan: { key: string; value: Plan };
   decision: { key: string; value: StoredDecision };
 }
 
 /**
- * Stands before the hash in the key of a decision that has lanes. An earlier release would carry that decision out in one
- * line, without reading the cursors. With the prefix it finds that the hash differs, and writes nothing.
+ * The key prefix of a decision that is written in parallel lanes. An older Berth would ignore the lanes' progress and
+ * write it sequentially. The prefix makes its hash check fail, so that it writes nothing.
  */
 export const LANES_PREFIX = 'lanes.';
 
@@ -59,10 +59,10 @@ export type WrittenKind = Exclude<Kind, DocumentKind | 'slot'>;
 export type KeyOf<K extends Kind> = Items[K]['key'];
 export type ValueOf<K extends Kind> = Items[K]['value'];
 
-/** Names an item. */
+/** The kind and key of a stored item. */
 export type Ref<K extends Kind = Kind> = { [P in K]: { readonly kind: P; readonly key: KeyOf<P> } }[K];
 
-/** An item as the store has shown it. It has no `value` if it does not exist, or if it is damaged. */
+/** An item as the store returned it. It has no `value` if it does not exist or is damaged. */
 export type Found<K extends Kind = Kind> = {
   [P in K]: {
     readonly kind: P;
@@ -86,34 +86,36 @@ export type Put<K extends WrittenKind = WrittenKind> = {
   };
 }[K];
 
-/** Changes an account in whatever version it has, on the condition that the change fits. */
+/** Updates a node's account regardless of its version, on the condition that the change fits the node. */
 interface Update {
   readonly kind: 'account';
   readonly key: NodeId;
   readonly change: ConditionalChange;
-  /** The account afterwards, if it was read. If others have written it since, this lacks their changes and their versions. */
+  /** The expected account after the update, if it was read. It lacks any changes that others have made since. */
   readonly expected?: Account | undefined;
 }
 
 export type Write = Put | Update;
 
-/** One transaction. */
+/** The contents of one DynamoDB transaction. */
 export interface Commit {
   readonly name: PoolName;
   /**
-   * The pool's item must still have the index of `before`, and the same open plan in the same phase with as much done, or
-   * none. Undefined for the part of a lane, and if the pool does not exist; then only results are written.
+   * The write to the pool's item, on the condition that its index and its open plan's progress still match `before`.
+   * Undefined if the pool does not exist, and for parallel transactions that leave its item alone.
    */
   readonly pool: { readonly before: Pool; readonly after: Pool } | undefined;
-  /** The pool of a part that does not write the pool's item. */
+  /** The pool that the writes belong to, if the transaction does not write the pool's own item. */
   readonly home?: Pool | undefined;
   readonly writes: readonly Write[];
-  /** The changes of an open plan. They are written before its end, and left out if that write fails. */
+  /**
+   * The change log entry of an open plan. It is written before the final transaction, and skipped if that write fails.
+   */
   readonly record?: Changes | undefined;
   readonly at: EpochMs;
 }
 
-/** A transaction whose conditions have failed wrote nothing. It shows the items of those conditions. */
+/** A cancelled transaction, with the current contents of the items whose conditions failed. Nothing was written. */
 export interface Cancelled {
   /** The pool, if its condition has failed. */
   readonly pool?: Pool | 'missing' | undefined;

@@ -9,15 +9,17 @@ import type { WorkingState } from './working-state.ts';
 interface Strand {
   readonly stage: number;
   readonly steps: Step[];
-  /** What it has been the last to touch. */
+  /** The nodes, slots and volumes whose latest write is in this chain. */
   readonly keys: Set<string>;
 }
 
 /**
- * Divides the changes of tasks into lanes that can be written side by side. Steps that share something keep their order:
- * they are in one lane, or in successive stages. Tied steps stay together, and so join the strands of their nodes. If those
- * are too long for one transaction, the steps begin a strand in the next stage instead. Otherwise many moves would join all
- * nodes into one lane. `state` is the one before the plans.
+ * Divides the task writes into lanes, which are written in parallel. Steps that share a node, slot or volume keep their
+ * order: they go into one lane, or into successive stages.
+ *
+ * Steps that must share a transaction merge the chains of their nodes. If the merged chain would exceed one
+ * transaction, they start a chain in the next stage instead, or else many moves would put all nodes into one lane.
+ * `state` is the state before the plans.
  */
 export function stagesOf(state: WorkingState, members: readonly Member[], allowance: number): Stage[] {
   const keysOf = sharedKeys(state, members);
@@ -52,7 +54,7 @@ export function stagesOf(state: WorkingState, members: readonly Member[], allowa
   );
 }
 
-/** Names what a step may share with others: its node, the volumes of the pool, and slots in which a task is stopped. */
+/** Returns a function that lists what a step can conflict on: its node, pool volumes, and slots with a stopped task. */
 function sharedKeys(state: WorkingState, members: readonly Member[]): (step: Step) => string[] {
   const vacated = new Set(members.flatMap(({ plan }) => [...plan.stops, ...plan.preemptions].map(slotNameOf)));
   return ({ member, nodeId, operations }) => {
@@ -83,7 +85,7 @@ function claimsPoolVolume(state: WorkingState, plan: Plan, operation: Operation)
 /** Packs `units`, which must each stay in one lane, into transactions, and gives each of those to the shortest lane. */
 function lanesOf(units: readonly Lane[], allowance: number): Lane[] {
   const total = units.reduce((sum, unit) => sum + actionsOf(unit), 0);
-  // A small transaction is faster, and meets fewer ends of tasks. One lane is spare, because units leave gaps.
+  // Smaller transactions are faster, and conflict less with tasks that end. One lane is spare, as packing leaves gaps.
   const evenShare = Math.ceil(total / (APPLIER.lanes - 1));
   const smallest = Math.min(allowance / 2, APPLIER.leastPartActions);
   const size = Math.min(allowance - PART_OVERHEAD, Math.max(smallest, evenShare));
@@ -103,7 +105,7 @@ function lanesOf(units: readonly Lane[], allowance: number): Lane[] {
   return lanes.map(({ steps }) => steps).filter((steps) => steps.length > 0);
 }
 
-/** One action for each task and each account. */
+/** Counts the transaction actions that the steps need: one for each task operation and one for each node. */
 function actionsOf(steps: Lane): number {
   const tasks = steps.reduce((sum, { operations }) => sum + operations.length, 0);
   return tasks + new Set(steps.map(({ nodeId }) => nodeId)).size;

@@ -14,7 +14,10 @@ export interface Move {
   readonly takes: readonly Take[];
 }
 
-/** A successor is a placement in the same slot, or the one that `replacedBy` or `preemptedBy` names. */
+/**
+ * Groups stops and preemptions with their replacements: the placement in the same slot, or the one that `replacedBy` or
+ * `preemptedBy` names.
+ */
 export function movesIn({ releases, takes }: Move): Move[] {
   const slotOfTask = new Map(takes.map(({ order }) => [order.taskId, slotNameOf(order)]));
   const filled = new Set(takes.map(({ order }) => slotNameOf(order)));
@@ -28,7 +31,7 @@ export function movesIn({ releases, takes }: Move): Move[] {
     const successor = successorOf(order);
     return rootOf((successor && slotOfTask.get(successor)) ?? slotNameOf(order));
   };
-  // A task can have two successors: one takes its room, and another its slot.
+  // A task can have two replacements, one for its resources and one for its slot. Both belong to the same move.
   for (const release of releases) {
     const [own, served] = [rootOf(slotNameOf(release.order)), servedBy(release)];
     if (own !== served && filled.has(own)) joined.set(own, served);
@@ -40,8 +43,9 @@ export function movesIn({ releases, takes }: Move): Move[] {
 }
 
 /**
- * Orders moves so that each finds its room free, after the releases of `freed`. Moves that need each other's room, as in a
- * swap, become one. If that fits no transaction, the ring is opened: one move releases first, and takes after the others.
+ * Orders moves so that the capacity that each needs is already free, starting after the releases in `freed`. Moves that
+ * wait for each other, as in a swap, are merged. If the merged move exceeds a transaction, the cycle is broken: one
+ * move releases its resources first, and allocates after the others.
  */
 export function orderMoves(
   state: WorkingState,
@@ -88,7 +92,7 @@ function joinMoves(moves: readonly Move[]): Move {
   return { releases: moves.flatMap(({ releases }) => releases), takes: moves.flatMap(({ takes }) => takes) };
 }
 
-/** What a move releases and takes: on `node`, or on all nodes. */
+/** Returns what a move releases and allocates on `node`, or on all nodes if none is given. */
 export function exchangeIn({ releases, takes }: Move, node?: NodeId): Exchange {
   const isThere = ({ order }: Release | Take): boolean => node === undefined || order.nodeId === node;
   return { gives: holdingsOf(releases.filter(isThere)), takes: holdingsOf(takes.filter(isThere)) };
@@ -98,7 +102,7 @@ export function nodesIn(entries: readonly (Release | Take)[]): Set<NodeId> {
   return new Set(entries.map(({ order }) => order.nodeId));
 }
 
-/** The accounts and the volumes of the pool, as the moves so far leave them. */
+/** Simulates node accounts and pool volumes while moves are applied one after another. */
 class Room {
   readonly #state: WorkingState;
   readonly #accounts = new Map<NodeId, Account | undefined>();
@@ -125,7 +129,9 @@ class Room {
     }
   }
 
-  /** The releases of other moves that would free what `move` is first short of. There are none if it fits. */
+  /**
+   * Returns the pending releases of other moves that would free the first resource that `move` lacks. Empty if it fits.
+   */
   awaitedBy(move: Move): Set<Release> {
     const others = (): Release[] => [...this.#coming].filter((release) => !move.releases.includes(release));
     for (const node of nodesIn(move.takes)) {
@@ -146,7 +152,7 @@ class Room {
     return new Set(busy.length > 0 ? others().filter(holdsOne) : []);
   }
 
-  /** The size of a move's transaction, which counts each item before and after. A quarter is added for what it changes. */
+  /** Estimates the size of a move's transaction: each item before and after the write, plus 25% for growth. */
   bytesOf(move: Move): number {
     const entries = [...move.releases, ...move.takes];
     const accounts = [...nodesIn(entries)].map((node) => this.#accounts.get(node) ?? this.#state.node(node).account);

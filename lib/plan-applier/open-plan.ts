@@ -18,12 +18,13 @@ import { withTies } from './ties.ts';
 import type { WorkingState } from './working-state.ts';
 
 /**
- * A plan that does not fit one transaction, or that heads a backlog, is a redo log (docs/contributing/models/protocol.md). It
- * is stored and opened, decided whole together with the plans behind it, committed by one write to the pool's item, and then
- * only carried out. Nobody else takes room in the pool meanwhile, so nothing is reserved and nothing is undone.
+ * An "open" plan is one that is written in several transactions, because it is large or starts a backlog. It works like
+ * a redo log (docs/contributing/models/protocol.md): the plan is stored, evaluated with the plans queued behind it,
+ * committed by one write to the pool's item, and then written out. No other plan of the pool is applied meanwhile, so
+ * nothing needs to be reserved or rolled back.
  */
 
-/** Stores the first pending plan, and then opens it. */
+/** Returns the next request to start a multi-transaction plan: first store it, then record it in the pool's item. */
 export function openPlan(state: WorkingState, { delivery, plan }: Waiting): Request {
   const content = hashOf(plan);
   if (!state.knows('plan', content))
@@ -62,8 +63,8 @@ function decide(run: Run, start: WorkingState, open: UndecidedPlan): Request {
   const stored = run.stored === undefined ? undefined : state.get('decision', run.stored);
   if (stored) return commitPoint(state, { ...open, decision: run.stored as string }, membersOf(open, plan, stored));
 
-  // All accounts are read before any task. A task that is still unreleased later was so when its account was read, so
-  // its room counts once. The other way round, the room of a task that ends in between would count twice.
+  // Read all node accounts before any task. In the other order, the resources of a task that ends between the reads
+  // would be freed twice: once in the account, and once by the plan.
   for (const node of nodesOf(plan)) state.get('account', node);
   const followers = followersOf(run, state, open);
   if (state.misses > 0) return readMissed(state);
@@ -87,8 +88,8 @@ function decide(run: Run, start: WorkingState, open: UndecidedPlan): Request {
 }
 
 /**
- * The plans behind the open one that are decided with it, and whose accounts are looked up. A plan that has been tried
- * several times goes alone, so that it is not abandoned for the fault of another.
+ * Selects the queued plans to evaluate together with the open plan, and looks up their nodes. After several attempts
+ * the open plan is evaluated alone, so that another plan's failure cannot get it abandoned.
  */
 function followersOf({ pending, allowance, careful }: Run, state: WorkingState, open: UndecidedPlan): Waiting[] {
   if (careful || open.tries > APPLIER.batchTries) return [];
@@ -104,13 +105,13 @@ function followersOf({ pending, allowance, careful }: Run, state: WorkingState, 
       followers.push({ delivery, plan });
     }
   } catch (error) {
-    // That plan meets the same error when it is the first.
+    // End the batch before the failing plan. It throws again when it reaches the front of the queue.
     if (!(error instanceof PermanentError)) throw error;
   }
   return followers;
 }
 
-/** Finds out what the plans need to have read, which is much cheaper than deciding about them. */
+/** Looks up the items that the plans need, so that they can be read before the much more expensive evaluation. */
 function lookUpAll(state: WorkingState, batch: readonly Waiting[]): void {
   try {
     for (const { plan } of batch) {
@@ -119,14 +120,14 @@ function lookUpAll(state: WorkingState, batch: readonly Waiting[]): void {
       for (const order of plan.placements) if (order.replaces !== undefined) state.get('slot', slotNameOf(order));
     }
   } catch (error) {
-    // The decision meets the same error if it needs that item.
+    // Ignore a damaged item here. The evaluation throws the same error if it needs that item.
     if (!(error instanceof PermanentError)) throw error;
   }
 }
 
 /**
- * Decides about the plans in order, each on the state that the ones before it leave, as far as one transaction can hold
- * their results. Throws PermanentError if the first one needs a damaged item.
+ * Evaluates the plans in order, each seeing the effects of the earlier ones, while their results fit one transaction.
+ * Throws PermanentError if the first plan needs a damaged item.
  */
 function decideEach(
   start: WorkingState,
@@ -153,8 +154,8 @@ function decideEach(
 }
 
 /**
- * Carries a decision out in memory. That reads everything that the parts will need, and meets damaged items while the plan
- * can be abandoned. New tasks need nothing that their evaluation has not read, so they matter only to a later plan.
+ * Applies a decision in memory, to find unread and damaged items while the plan can still be abandoned. The last plan's
+ * new tasks are skipped: they need no further reads, and no later plan depends on them.
  */
 function tryOut(state: WorkingState, member: Member, isLast: boolean): void {
   const { plan, decision } = member;
@@ -166,7 +167,9 @@ function tryOut(state: WorkingState, member: Member, isLast: boolean): void {
   putResult(state, member);
 }
 
-/** Before this write the plans have changed nothing. After it, nothing can reject them. */
+/**
+ * Builds the write that commits the plans. Before it they have changed nothing, and after it they cannot be rejected.
+ */
 function commitPoint(
   state: WorkingState,
   open: UndecidedPlan & Pick<DecidedPlan, 'decision'>,
@@ -181,12 +184,12 @@ function commitPoint(
 }
 
 function abandon(state: WorkingState, open: UndecidedPlan, reason: string): Request {
-  // A plan whose content is lost ends too, with a result that names no nodes.
+  // A plan whose stored document is damaged can still be abandoned. Its result then lists no nodes.
   const isDamaged = state.found('plan', open.content)?.damage !== undefined;
   const plan = isDamaged ? undefined : state.get('plan', open.content);
   const decision = abandoned(state, deliveryOf(state, open, plan), reason);
   putResult(state, { ...open, decision });
-  // The items that a failed decision has missed are not needed any more.
+  // Only the plan's document must have been read. Other items that the failed evaluation looked up are not needed.
   return state.knows('plan', open.content) ? commitOf(state, [decision]) : readMissed(state);
 }
 

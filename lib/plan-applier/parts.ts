@@ -14,15 +14,16 @@ import { cutOutside } from './ties.ts';
 import type { WorkingState } from './working-state.ts';
 
 /**
- * Carries out an open plan that has passed its commit point: first its lanes, stage by stage, then in one line whatever is
- * in no lane, and then its end. The parts of lanes do not write the pool's item, which would make them conflict.
+ * Writes out a committed multi-transaction plan. Each transaction is called a part. First come the lanes (sequences of
+ * parts that run in parallel), stage by stage, then the remaining operations sequentially, and then the results. At
+ * most one of the parallel parts writes the pool's item, so that they do not conflict.
  */
 
 interface Work {
   readonly state: WorkingState;
   readonly open: DecidedPlan;
   readonly members: readonly Member[];
-  /** Most actions of one transaction. */
+  /** The maximum number of actions in one transaction. */
   readonly allowance: number;
 }
 
@@ -38,10 +39,13 @@ export function continueDecided(state: WorkingState, open: DecidedPlan, allowanc
   return request ?? nextInLine(work, stages) ?? end(work);
 }
 
-/** One part for each lane of the first stage that is not done; undefined if all are. */
+/**
+ * Builds the next parallel transactions, one for each unfinished lane of the current stage. Undefined after the last
+ * stage.
+ */
 function nextRound(work: Work, stages: readonly Stage[]): Request | undefined {
   const { state, open } = work;
-  // A cursor is never read. It is presumed to be at the start, until a failed condition shows it.
+  // A lane's stored progress is never read. It is assumed to be 0 until a failed condition returns the real value.
   const cursors = stages.map((lanes, stage) =>
     lanes.map((steps, lane) => {
       const key = `${open.decision}/${stage}/${lane}`;
@@ -56,11 +60,11 @@ function nextRound(work: Work, stages: readonly Stage[]): Request | undefined {
   const expiresAt = expiryAfter(state.now, RESULTS.documentSeconds);
   const commits = due.map(({ steps, key, done }, at): Commit => {
     const start = state.fork();
-    // The cursor is counted among the actions before its value is known.
+    // Reserve a transaction action for the lane's cursor. Its real value is set below.
     start.put('lane', key, { done, expiresAt });
     const part = partOf({ ...work, state: start }, steps, done);
     part.state.put('lane', key, { done: done + part.operations, expiresAt });
-    // One part of the round tells operators how far the plan is.
+    // The first of the parallel transactions also stores the plan's progress in the pool's item, for operators.
     if (at === 0 && progress > open.done) return part.state.commit({ open: { ...open, done: progress } });
     return { name: state.pool.pool, pool: undefined, home: state.pool, writes: part.state.writes, at: state.now };
   });
@@ -68,8 +72,9 @@ function nextRound(work: Work, stages: readonly Stage[]): Request | undefined {
 }
 
 /**
- * A lane does not notice that a service is being removed, and may write a task after the removal has passed its slot. So
- * such tasks are marked before the end, which is conditional on the list of removed services. Undefined if there are none.
+ * Sets the desired state `remove` on tasks that the plan placed for a service that has since been removed. Parallel
+ * writes do not check for removals, so the service's cleanup may have missed them. The plan's final transaction is
+ * conditional on the list of removed services. Returns undefined if there are no such tasks.
  */
 function markRemoved(work: Work): Request | undefined {
   const { state, open, members } = work;
@@ -94,7 +99,7 @@ function markRemoved(work: Work): Request | undefined {
     }
   }
   if (steps.length === 0) return readOf(state);
-  // Like the removal itself, this releases nothing: a task keeps its room until it has ended.
+  // As in any removal of a service, the tasks keep their resources until they have ended.
   const stopping = members.map(
     (one): Member => ({ ...one, plan: { ...one.plan, stops }, decision: { ...one.decision, stopRelease: 'terminal' } }),
   );
@@ -103,8 +108,8 @@ function markRemoved(work: Work): Request | undefined {
 }
 
 /**
- * The next part of the operations that are in no lane; undefined if there is none. Its cursor is in the pool's item. Counts
- * of rejections are always written here, because only the pool's index shows that their node was not removed.
+ * Builds the next transaction of the operations that are written sequentially, if any are left. Rejection counts are
+ * always among them, because only the condition on the pool's index proves that their node was not removed.
  */
 function nextInLine(work: Work, stages: readonly Stage[] | undefined): Request | undefined {
   const { state, open, members } = work;
@@ -131,14 +136,16 @@ function end({ state, open, members }: Work): Request {
   return { type: 'commit', commit: state.commit({ open: undefined, delayed }, record), outcomes };
 }
 
-/** An item that has taken the placeholder's place stays, so that the plan ends all the same. */
+/**
+ * Writes a plan's result. If its id already has a result or a damaged item, that is kept, so that the plan can finish.
+ */
 export function putResult(state: WorkingState, { fingerprint, decision: { result } }: Omit<Member, 'plan'>): void {
   const { value, damage } = state.found('result', result.planId) ?? {};
   if (damage === undefined && (!value || 'openIn' in value))
     state.put('result', result.planId, { result, fingerprint });
 }
 
-/** The writes of one transaction, which begins after the first `done` operations of `lane`, and the operations in it. */
+/** Fills one transaction from `lane`, skipping the first `done` operations. Returns its state and operation count. */
 function partOf({ state, members, allowance }: Work, lane: Lane, done: number) {
   const mostMisses = state.misses + PLATFORM.batchGetKeys;
   const fill = (units: readonly Lane[], least: number) => {
@@ -155,7 +162,7 @@ function partOf({ state, members, allowance }: Work, lane: Lane, done: number) {
     }
     return part;
   };
-  // A small plan, a move or a group is cut only if it is too large for a transaction of its own.
+  // Split a small plan, a move, or one node's operations only if they do not fit a transaction of their own.
   let steps = stepsFrom(lane, done, allowance);
   for (const ties of [['plan', 'move'], ['move'], []] as const) {
     const units = cutOutside(ties, steps);
@@ -166,9 +173,9 @@ function partOf({ state, members, allowance }: Work, lane: Lane, done: number) {
   return fill(steps.flatMap(oneByOne), 1);
 }
 
-/** The steps without the first `done` operations, as far as a transaction of `allowance` actions could get. */
+/** Returns the steps after the first `done` operations, cut off beyond what one transaction could hold. */
 function stepsFrom(lane: Lane, done: number, allowance: number): Step[] {
-  // An update in place is two operations and one action.
+  // An in-place update is two operations, but only one transaction action.
   const most = 2 * allowance;
   const left: Step[] = [];
   let skipped = done;

@@ -32,7 +32,7 @@ export function resultOf(
   };
 }
 
-/** Rejected nodes that keep their messages in a list that is too long for an item. */
+/** How many rejected nodes keep their messages when the full list is too large for a DynamoDB item. */
 const EXPLAINED_NODES = 50;
 
 function shortened(nodes: readonly RejectedNode[]): RejectedNode[] {

@@ -6,12 +6,12 @@ import type { Cancelled, Commit, Document, Found, Ref } from './items.ts';
 import type { Delivery } from './plan-message.ts';
 import type { Known } from './working-state.ts';
 
-/** A delivery that has its result. */
+/** A delivered plan with its stored result. */
 export interface Decided extends Outcome {
   readonly delivery: Delivery;
   /** True if the result was already stored: by an earlier delivery, or by another applier. */
   readonly stored: boolean;
-  /** True if the stored result belongs to another content with the same plan id. */
+  /** True if the stored result belongs to a different plan with the same id. */
   readonly differs: boolean;
 }
 
@@ -21,10 +21,10 @@ export interface Parked {
   readonly reason: string;
 }
 
-/** Everything that one invocation knows about one pool. It is a value: each step returns a new one. */
+/** The state of one invocation's work on one pool. It is immutable: each step returns a new one. */
 export interface Run {
   readonly name: PoolName;
-  /** Most actions of one transaction. */
+  /** The maximum number of actions in one transaction. */
   readonly allowance: number;
   /** Set if the run does nothing but abandon this open plan. */
   readonly abandon?: PlanId | undefined;
@@ -32,29 +32,32 @@ export interface Run {
   readonly pending: readonly Delivery[];
   readonly decided: readonly Decided[];
   readonly parked: readonly Parked[];
-  /** Undefined until it is read. */
+  /** The pool's item. Undefined until it is read. */
   readonly pool?: Pool | 'missing' | undefined;
   readonly known: Known;
-  /** The answers that have shown items since the run last forgot them. */
+  /** The number of responses that have returned items since `known` was last cleared. It orders the reads. */
   readonly rounds: number;
-  /** Outcomes that the run has tried to commit. It recognises its own by them if an answer was lost. */
+  /**
+   * The outcomes that this run has tried to commit. After a lost response, they show whether a stored result is its
+   * own.
+   */
   readonly sent: readonly Outcome[];
-  /** The open plan for which the run's try is counted. */
+  /** The open plan whose `tries` counter already includes this run. */
   readonly tried?: PlanId | undefined;
-  /** The hash of the document that the run has stored on the items that it knows now. */
+  /** The key of the plan or decision that this run stored last. It is cleared together with the cached items. */
   readonly stored?: string | undefined;
-  /** True after the database has rejected a transaction for good. Plans are then read in full, and go one by one. */
+  /** True after a non-retryable database error. Plans are then applied one at a time, with all items read first. */
   readonly careful?: boolean;
-  /** Transactions that have moved a plan on. */
+  /** The number of committed transactions, apart from those that only counted an attempt. */
   readonly commits: number;
 }
 
 export interface CommitRequest {
   readonly type: 'commit';
   readonly commit: Commit;
-  /** The plans that get their results. */
+  /** The outcomes of the plans whose results this transaction stores. */
   readonly outcomes: readonly Outcome[];
-  /** A pending plan that is parked once this is committed. */
+  /** A pending plan to quarantine once this transaction has committed. */
   readonly parks?: Parked | undefined;
 }
 
@@ -62,7 +65,7 @@ export type Request =
   | { readonly type: 'read-pool' }
   | { readonly type: 'read'; readonly pool: Pool; readonly refs: readonly Ref[] }
   | { readonly type: 'put-document'; readonly document: Document }
-  /** Parts of different lanes. They are sent side by side, and each takes effect or not by itself. */
+  /** Transactions that are sent in parallel. Each succeeds or fails independently. */
   | { readonly type: 'parts'; readonly commits: readonly Commit[] }
   | CommitRequest;
 
@@ -70,10 +73,10 @@ export type Answer =
   | { readonly type: 'pool'; readonly pool: Pool | 'missing' }
   | { readonly type: 'found'; readonly found: readonly Found[] }
   | { readonly type: 'written' }
-  /** The answer to each of the parts. */
+  /** One response for each of the parallel transactions. */
   | { readonly type: 'each'; readonly answers: readonly Answer[] }
   | ({ readonly type: 'cancelled' } & Cancelled)
-  /** The database was busy or away. A write may have taken effect all the same. */
+  /** A retryable error, such as throttling, a conflict or a timeout. A write may still have taken effect. */
   | { readonly type: 'unanswered'; readonly error: Error }
   /** The database will never accept the request. */
   | { readonly type: 'impossible'; readonly error: PermanentError };

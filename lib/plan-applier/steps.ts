@@ -11,11 +11,11 @@ import type { Answer, CommitRequest, Parked, Request, Run } from './run.ts';
 import { idOf, type Known, type Reads, WorkingState } from './working-state.ts';
 
 /**
- * The applier as two pure functions: `nextStep` says which request a run sends next, and `afterAnswer` what it knows
- * then. `applyPlans` sends the requests; the tests try every order in which those of several runs can arrive.
+ * The applier as a pure state machine: `nextStep` chooses the next database request, and `afterAnswer` applies its
+ * response. `applyPlans` sends the requests, and the tests try every interleaving of several runs.
  */
 
-/** A run that knows nothing yet. Without deliveries it only carries an open plan to its end. */
+/** Creates the initial state for one pool. Without deliveries, the run only finishes the pool's open plan. */
 export function newRun(name: PoolName, deliveries: readonly Delivery[], allowance: number): Run {
   return {
     name,
@@ -59,16 +59,22 @@ function readsFor({ careful }: Run, { open, index, crowdedUntil = 0 }: Pool): Re
   return index < crowdedUntil ? 'accounts' : 'needed';
 }
 
-/** An operator abandons undecided plans, and leaves every other open plan to the applier. */
+/**
+ * True if this run abandons a plan for an operator, but must stop: it may touch only that plan, and only before its
+ * commit point.
+ */
 function isOutOfReach({ abandon, pending: [first] }: Run, open: OpenPlan | undefined): boolean {
   const undecided = open?.phase === 'undecided' ? open : undefined;
   if (abandon !== undefined) return undecided?.planId !== abandon;
   return open !== undefined && first?.abandoned === true && undecided?.fingerprint !== first.fingerprint;
 }
 
-/** The run after the answer to `request`. Throws PermanentError if the database rejects a step of an open plan for good. */
+/**
+ * Returns the run's state after the response to `request`. Throws a non-retryable database error if the pool is unread
+ * or has an open plan.
+ */
 export function afterAnswer(run: Run, request: Request, answer: Answer): Run {
-  // A commit may have taken effect whatever its answer says: the SDK repeats requests whose answer was lost.
+  // A commit may have taken effect whatever the response says, because the SDK retries after a lost response.
   const sent = request.type === 'commit' ? [...run.sent, ...request.outcomes] : run.sent;
   switch (answer.type) {
     case 'pool':
@@ -87,7 +93,8 @@ export function afterAnswer(run: Run, request: Request, answer: Answer): Run {
       return { ...run, sent };
     case 'impossible':
       if (run.pool === undefined || (run.pool !== 'missing' && run.pool.open)) throw answer.error;
-      // The transaction may be too large, or an item that was not read damaged. Reading everything finds out.
+      // The transaction may be too large, or an unread item may be damaged. Retry one plan at a time with all items
+      // read, and quarantine the plan if that fails too.
       return run.careful ? parkFirst(run, answer.error.message) : { ...run, careful: true };
   }
 }
@@ -103,7 +110,7 @@ function committed(run: Run, { commit, parks }: CommitRequest): Run {
     commits: run.commits + (isTry ? 0 : 1),
   };
   if (parks) next = withParked(next, parks);
-  // Parts are built on the items that the decision has read. Every decision is made on fresh reads.
+  // Keep the cached items while a committed plan is being written out. Every new evaluation needs fresh reads.
   return after?.open?.phase === 'decided' ? next : forgotten(next);
 }
 
@@ -114,7 +121,10 @@ function writtenBy({ writes }: Commit): Found[] {
   });
 }
 
-/** A part without an answer is sent again. If it has taken effect, its cursor then shows that. */
+/**
+ * Applies the responses to parallel transactions. One that got no response is sent again later; if it had taken effect,
+ * the condition on its lane's cursor then fails.
+ */
 function afterParts(run: Run, commits: readonly Commit[], answers: readonly Answer[]): Run {
   for (const answer of answers) if (answer.type === 'impossible') throw answer.error;
   const written = commits.filter((_, at) => answers[at]?.type === 'written');
@@ -133,10 +143,9 @@ function cancelled(run: Run, { pool, found }: Cancelled): Run {
   const shown = found.map((item) => (item.kind === 'account' ? { ...item, hasCancelled: true } : item));
   const next = withSeen({ ...run, pool: pool ?? run.pool }, shown);
   const isUndecided = next.pool !== 'missing' && next.pool?.open?.phase === 'undecided';
-  // Somebody else has committed. No condition proves a rejection, or that a task is gone: both hold at the index that a
-  // commit demands only if their items were seen after that index was. So everything that was seen before is forgotten,
-  // and the items of this cancellation as well, since they were not seen at one time.
-  // The same holds for the cursor of a lane.
+  // If the pool's item or a lane's cursor has changed, another writer has committed. No condition verifies a rejection
+  // or a missing task, so those are valid only if their items were read after the pool's index. Therefore drop the
+  // cached items, including those of this cancellation, which are not a consistent snapshot.
   const isOvertaken = found.some(({ kind }) => kind === 'lane');
   return pool !== undefined || isUndecided || isOvertaken ? forgotten(next) : next;
 }
@@ -147,7 +156,7 @@ function lasts({ kind, value }: Found): boolean {
   return value !== undefined && (kind === 'plan' || kind === 'decision' || (kind === 'result' && 'result' in value));
 }
 
-/** Forgets every item that can change. */
+/** Drops the cached items that another writer may have changed. */
 function forgotten(run: Run): Run {
   return { ...run, known: new Map([...run.known].filter(([, found]) => lasts(found))), rounds: 0, stored: undefined };
 }
@@ -196,7 +205,7 @@ function withResults(run: Run): Run {
   return { ...run, decided, sent, pending: run.pending.slice(decided.length - run.decided.length) };
 }
 
-/** The plans that a run has ended without answering a delivery: open plans whose message is elsewhere. */
+/** Returns the outcomes of the open plans that this run finished although their messages were not in its batch. */
 export function resumedBy(run: Run): Run['sent'] {
   const ended = run.sent.filter(({ result }) => isSameResult(result, storedResult(run, result)?.result));
   return [...new Map(ended.map((outcome) => [outcome.result.planId, outcome])).values()];

@@ -8,13 +8,13 @@ import type { Release, Take } from './links.ts';
 import { exchangeIn, type Move, movesIn, nodesIn, orderMoves } from './moves.ts';
 import type { WorkingState } from './working-state.ts';
 
-/** Actions of a part that are left for the cursor of its lane and for the pool's item. */
+/** The transaction actions that are reserved for the lane's cursor and the pool's item. */
 export const PART_OVERHEAD = 2;
 
 /**
- * An open plan can be interrupted between any two transactions, and for minutes. So its groups are tied together where half
- * of them would do harm: each move, and the whole of a small plan that is all at once, or that both stops and places tasks.
- * `state` is the one before the plan.
+ * Marks the operations that should share a transaction, because a multi-transaction plan can be interrupted for
+ * minutes. These are each stop with its replacement, and the whole of a small plan that is all-at-once or both stops
+ * and places tasks. `state` is the state before the plan.
  */
 export function withTies(state: WorkingState, plan: Plan, decision: Decision, allowance: number): Decision {
   const writing = decision.groups.filter(changesTasks);
@@ -33,7 +33,10 @@ export function withTies(state: WorkingState, plan: Plan, decision: Decision, al
   return { ...decision, groups: [...(isSmall(whole) ? tied(groups, 'plan') : groups), ...counts] };
 }
 
-/** First the plain releases that a move may need, then the moves, and then what is left of `groups`. */
+/**
+ * Reorders operations: first the other releases that a move may need, then the moves (stops with their replacements),
+ * then the rest.
+ */
 function regroupByMoves(
   state: WorkingState,
   groups: readonly Group[],
@@ -56,7 +59,9 @@ function regroupByMoves(
   ];
 }
 
-/** All releases come before all takes, so that a move that is too large for a transaction can be cut anywhere. */
+/**
+ * Lists a move's operations with all releases before all allocations, so that an oversized move can be split anywhere.
+ */
 function groupsOfMove(state: WorkingState, { releases, takes }: Move): Group[] {
   const isOnFirstTarget = ({ order }: Release): boolean => order.nodeId === takes[0]?.order.nodeId;
   const elsewhere = releases.filter((release) => !isOnFirstTarget(release));
@@ -71,7 +76,7 @@ function tied(groups: readonly Group[], tie: Tie): Group[] {
   return groups.map((group, at) => (at < groups.length - 1 ? { tie, ...group } : group));
 }
 
-/** Divides `groups` between every two that none of `ties` holds together. */
+/** Splits `groups` into runs. Neighbours stay in one run if they are joined by one of `ties`. */
 export function cutOutside<G extends Group>(ties: readonly Tie[], groups: readonly G[]): G[][] {
   const pieces: G[][] = [];
   for (const [at, group] of groups.entries()) {
@@ -82,7 +87,7 @@ export function cutOutside<G extends Group>(ties: readonly Tie[], groups: readon
   return pieces;
 }
 
-/** One action for each task, each account and each volume of the pool. */
+/** Counts the transaction actions that a move needs: one for each task, node account and pool volume. */
 function actionsOf(move: Move): number {
   const entries = [...move.releases, ...move.takes];
   return (

@@ -3,9 +3,9 @@ import { isAssigned, isPast, isTerminal } from '../model/task-states.ts';
 import { isRemovable, type SlotTask } from './retention.ts';
 
 /**
- * How far a task is on its way out. It is stored with the task, because the filters of the event source can compare
- * texts but not states. `old`: the task has ended or will never run. `removable`: it may be deleted at once. Undefined:
- * the reaper has nothing to do for it. The phase only says when to read a slot; `decideSlot` says what is deleted.
+ * How close a task is to deletion. It is stored with the task, so that Lambda's stream filters can match on it. `old`:
+ * the task has ended or will never run. `removable`: it may be deleted at once. Undefined: the reaper ignores it. The
+ * phase only triggers a read of the slot, and `decideSlot` decides what is deleted.
  */
 export type Phase = 'old' | 'removable';
 

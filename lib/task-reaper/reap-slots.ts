@@ -16,7 +16,7 @@ import { REAPER } from '../settings/settings.ts';
 import type { Clock, EpochMs } from '../time.ts';
 import { decideSlot, isCounted, isRemovable, type ReapRule, type SlotService, type SlotTask } from './retention.ts';
 
-/** A task of a slot as the reaper reads it: the fields of the rule, and those on which a write is conditional. */
+/** A task as the reaper reads it: the fields for the retention rule and for the conditions of its writes. */
 export interface StoredSlotTask extends SlotTask {
   readonly slotKey: SlotKey;
   readonly version: number;
@@ -41,12 +41,12 @@ export interface SlotContent {
 
 /** The settings that say how much history slots keep. */
 export interface RetentionSettings {
-  /** The requested services that were ever set. */
+  /** The settings of the requested services. A service without a stored record has no entry. */
   readonly services: ReadonlyMap<ServiceKey, Exclude<SlotService, 'none' | 'unknown'>>;
   readonly clusterLimit: number | undefined;
-  /** When the removal of each removed service was done, if it is. */
+  /** For each removed service whose cleanup has finished, the time when it did. */
   readonly cleared?: ReadonlyMap<ServiceKey, EpochMs>;
-  /** Records that cannot be read. Such a service, and such a limit of the cluster, keep everything. */
+  /** Settings records that cannot be parsed. The slots that depend on them keep all their history. */
   readonly malformed?: readonly Malformed[];
 }
 
@@ -54,7 +54,7 @@ export interface RetentionSettings {
 export interface SlotWrite {
   readonly task: StoredSlotTask;
   /**
-   * The rule that deletes it, or `mark`: it gets the desired state `remove`, and goes after its agent reports its end.
+   * The reason to delete the task, or `mark` to set its desired state to `remove`, so that it is deleted once it ends.
    */
   readonly what: ReapRule | 'mark';
 }
@@ -66,7 +66,7 @@ export interface SlotWrite {
  */
 export type WriteOutcome = 'done' | 'changed' | Error;
 
-/** The part of the state that the reaper needs. */
+/** The database operations that the reaper needs. */
 export interface SlotStore {
   /** Reads all tasks of the slot as they are now. */
   readSlot(slotKey: SlotKey): Promise<SlotContent>;
@@ -81,11 +81,11 @@ export interface SlotRequest {
   /** True if one of its tasks may have to be deleted even if the service keeps all its history. */
   readonly removable: boolean;
   /**
-   * Tasks that go besides those of the rule. `all`: every task, because the slot is scaled away. `removed`: every task,
-   * if the service is removed, and otherwise those that have expired; sweeps ask for this. Default: none.
+   * Which tasks to remove beyond the history limit. `all`: every task, because a scale-down removed the slot.
+   * `removed`, used by sweeps: every task if the service is removed, and otherwise the expired ones. Default: none.
    */
   readonly cascade?: 'all' | 'removed' | undefined;
-  /** Tasks that were placed after this time stay in a slot that is scaled away. Default: none stay. */
+  /** When a scale-down removes the slot, tasks placed after this time are kept. Default: none are kept. */
   readonly placedBefore?: EpochMs | undefined;
 }
 
@@ -100,13 +100,13 @@ export interface SlotOutcome {
   /** Writes that were not carried out because the task had changed. */
   readonly conflicts: number;
   readonly malformed: readonly Malformed[];
-  /** True if the slot belongs to a service that was never set. */
+  /** True if the slot's service has no stored settings. */
   readonly unknown: boolean;
   /** Why the slot must be examined again; undefined if it is done. */
   readonly error: Error | undefined;
 }
 
-/** The settings that were read for single slots lately, by service, the oldest first. */
+/** A short-lived cache of retention settings by service, oldest first. Only batches of one slot use it. */
 export type RecentSettings = Map<ServiceKey, { readonly settings: RetentionSettings; readonly at: EpochMs }>;
 
 export interface ReapContext {
@@ -116,9 +116,9 @@ export interface ReapContext {
   readonly deadline: EpochMs;
   readonly sleep: (ms: number) => Promise<void>;
   readonly random: () => number;
-  /** Kept from one invocation to the next. Default: the services are read for every batch. */
+  /** A settings cache that is kept between invocations. Without it, the settings are read for every batch. */
   readonly recent?: RecentSettings | undefined;
-  /** Takes rejected placements of a pool out of the status for good. It never throws. */
+  /** Marks a pool's rejected placements as resolved, so that the status no longer shows them. Never throws. */
   readonly settleRejections?:
     | ((pool: PoolName, isSettled: (rejected: RejectedSlot) => boolean) => Promise<void>)
     | undefined;
@@ -128,9 +128,9 @@ export interface ReapContext {
 const PAUSE_MS = 200;
 
 /**
- * Applies the rule to each of the slots and reads nothing else: one query for each slot, and as few requests as
- * possible for the deletes of all of them. Safe to repeat, and safe beside other writers: a task that changes meanwhile
- * is left alone, and its slot is decided again. A slot that fails does not stop the others.
+ * Applies the retention rule to each slot, with one query for each and batched deletes. It is idempotent, and safe
+ * beside other writers: if a task changes meanwhile, its slot is decided again. A failing slot does not stop the
+ * others.
  */
 export async function reapSlots(
   requests: readonly SlotRequest[],
@@ -161,7 +161,7 @@ async function onceOver(works: readonly SlotWork[], context: ReapContext): Promi
     for (const work of works) work.fail(error);
     return;
   }
-  // Reported with one slot only, though all of them may depend on these records.
+  // Report malformed settings only with the first slot, although all slots may depend on them.
   if (works[0]) works[0].misread = settings.malformed ?? [];
   const decided: DecidedWrite[] = [];
   await inParallel(works, REAPER.slotsAtOnce, async (work) => {
@@ -184,7 +184,10 @@ async function onceOver(works: readonly SlotWork[], context: ReapContext): Promi
   });
 }
 
-/** Only the newest task of a slot shows that the slot was placed after a rejection, so that is noted before the task goes. */
+/**
+ * Marks a slot's earlier rejection as resolved before its newest task is deleted, because that task is the only
+ * evidence of a later successful placement.
+ */
 async function settleBeforeDeletes(writes: readonly DecidedWrite[], { settleRejections }: ReapContext): Promise<void> {
   if (!settleRejections) return;
   const deleted = new Set(writes.flatMap(({ write }) => (write.what === 'mark' ? [] : write.task)));
@@ -207,8 +210,8 @@ interface DecidedWrite {
 }
 
 /**
- * The removal of a service may have ended between the read of `settings` and that of a slot, which may have new tasks then.
- * So the service is read again before a task is stopped for it. If it has changed, its slots are decided again.
+ * Checks that a service is still removed before its tasks are stopped, because its name may have been reused since
+ * `settings` was read. If it has changed, the writes of its slots are dropped, and the slots are decided again.
  */
 async function confirmed(
   writes: DecidedWrite[],
@@ -225,8 +228,8 @@ async function confirmed(
 }
 
 /**
- * Reads the settings of the slots' services. A batch of one slot saves that request in the everyday case: by settings
- * that were read a moment ago, one end pushes exactly one old task out (docs/contributing/design.md).
+ * Reads the settings of the slots' services. A batch of one slot uses cached settings instead if they delete exactly
+ * one task, which is the usual case (docs/contributing/design.md).
  */
 async function readRetentionSettings(
   works: readonly SlotWork[],
@@ -254,7 +257,7 @@ async function readRetentionSettings(
   return settings;
 }
 
-/** The writes that a slot needs. */
+/** Reads a slot, and returns the writes that delete its tasks or mark them for removal. */
 async function writesOf(
   work: SlotWork,
   settings: RetentionSettings,
@@ -296,8 +299,8 @@ export function removalOf(task: StoredSlotTask): SlotWrite[] {
 }
 
 /**
- * The service of a slot with these `tasks`. Plans may use the name of a removed service again once its removal is done:
- * a slot that has such a task, or may have one because its tasks are not known, belongs to a service that was never set.
+ * Returns the settings of a slot's service. A removed service's name can be reused once its cleanup has finished. The
+ * service is then `unknown` if the slot has a newer task, or if `tasks` is not given.
  */
 export function serviceIn(
   settings: RetentionSettings,
@@ -329,7 +332,7 @@ class SlotWork {
   /** The tasks that were placed last. */
   newest: readonly StoredSlotTask[] = [];
   unknown = false;
-  /** The tasks, if they were read before the settings and are not decided yet. */
+  /** The slot's tasks, if they were already read to check the cached settings. It saves a second query. */
   content: SlotContent | undefined;
   readonly #deleted: { taskId: TaskId; rule: ReapRule }[] = [];
   readonly #marked: TaskId[] = [];
@@ -348,7 +351,7 @@ class SlotWork {
 
   settle({ task: { taskId }, what }: SlotWrite, outcome: WriteOutcome): void {
     if (outcome instanceof PermanentError) {
-      // If it were tried again and again, it would block a shard of the stream, and the rest of a sweep.
+      // Report the task as malformed. Retrying would block the stream's shard, or the rest of a sweep.
       const key = `${this.request.slotKey} ${taskId}`;
       this.malformed = [...this.malformed, { key, problem: clip(outcome.message, 400) }];
     } else if (outcome instanceof Error) {

@@ -3,7 +3,7 @@ import { isJob, type Limits, limitsOf, NEVER_SET, type Service } from '../model/
 import { type DesiredState, isAssigned, isPast, isTerminal, type TaskState } from '../model/task-states.ts';
 import type { EpochMs } from '../time.ts';
 
-/** The fields of a task that the rule uses. Every stored task has them. */
+/** The fields of a task that the retention rule uses. */
 export interface SlotTask {
   readonly taskId: TaskId;
   /** No task ever reaches the state `remove`, but SwarmKit orders it among the final states. */
@@ -16,9 +16,9 @@ export interface SlotTask {
 }
 
 /**
- * The service that a slot belongs to. `none`: the task belongs to no service and is attached to a node. `unknown`: the
- * service was never set, and keeps the default. `malformed`: its record cannot be read, so it keeps everything.
- * `removed`: the service was removed.
+ * The service that a slot belongs to. `none`: the task has no service and is attached to a node. `unknown`: the service
+ * has no stored settings, so the default limit applies. `malformed`: its record cannot be parsed, so all history is
+ * kept. `removed`: the service was removed.
  */
 export type SlotService = Service | 'none' | 'unknown' | 'malformed' | 'removed';
 
@@ -31,21 +31,21 @@ export type ReapRule = 'removable' | 'history' | 'orphaned' | 'expired';
 
 /** The reason why a task stays. */
 export type KeepReason =
-  /** It is assigned and has not ended: whatever its desired state, an agent may have it and use its resources. */
+  /** The task is assigned and has not ended, so an agent may be running it, whatever its desired state. */
   | 'agent'
-  /** It is new or pending, and is still to run. */
+  /** The task is new or pending, and is still meant to run. */
   | 'wanted'
-  /** It ended although it was to run, and nobody has dealt with that yet. */
+  /** The task ended although it was meant to run, and no worker has stopped it yet. */
   | 'end-not-dealt-with'
-  /** It is the newest that ran in a slot without live tasks: the only trace that the slot ran. */
+  /** The task is the newest ended one in a slot without live tasks, and so the only evidence that the slot ran. */
   | 'last-trace'
-  /** It is complete in the current iteration of its job, and so part of the job's progress. */
+  /** The task completed in its job's current iteration, so it records the job's progress. */
   | 'job-progress'
   | 'within-limit'
   | 'service-malformed'
-  /** Its service is removed, but its own desired state is not `remove` yet. */
+  /** The task's service is removed, but the task's desired state is not `remove` yet. */
   | 'service-removed'
-  /** It is attached to a node and not orphaned: whoever attached it detaches it. */
+  /** The task has no service and is not orphaned. Whoever attached it to its node must remove it. */
   | 'attached';
 
 export type Verdict<T extends SlotTask = SlotTask> =
@@ -54,7 +54,7 @@ export type Verdict<T extends SlotTask = SlotTask> =
 
 /** The decision about a whole slot. */
 export interface SlotDecision<T extends SlotTask = SlotTask> {
-  /** Old tasks that the slot keeps; `Infinity` for all. Undefined if no limit applies. */
+  /** How many old tasks the slot keeps, or `Infinity` for all. Undefined if no limit applies. */
   readonly limit: number | undefined;
   /** The verdict on each task, the oldest first. */
   readonly verdicts: readonly Verdict<T>[];
@@ -156,7 +156,10 @@ function withoutService<T extends SlotTask>(task: T, service: 'none' | 'malforme
   return { task, keep: service === 'removed' ? 'service-removed' : 'service-malformed' };
 }
 
-/** Orders by the time when the state was applied, else by that of the state, else first; then by place and id. */
+/**
+ * Sorts tasks oldest first, by the time of their last state change, then by their report's position in its message,
+ * then by id.
+ */
 function byAge(a: SlotTask, b: SlotTask): number {
   const byPlace = (a.appliedPlace ?? 0) - (b.appliedPlace ?? 0);
   return ageOf(a) - ageOf(b) || byPlace || (a.taskId < b.taskId ? -1 : a.taskId > b.taskId ? 1 : 0);

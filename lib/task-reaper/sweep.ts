@@ -16,8 +16,8 @@ import {
 import { decideSlot, isCounted, type SlotService } from './retention.ts';
 
 /**
- * Why slots are examined that have not changed. `schedule`, `request`: to find changes that the stream has lost.
- * `limit`: less history is to be kept. `service-removed`, `scaled-away`: all their tasks must go.
+ * Why a sweep runs. `schedule`, `request`: to catch changes that the stream has lost. `limit`: a history limit was
+ * lowered. `service-removed`, `scaled-away`: all tasks of a service, or of some of its slots, must be removed.
  */
 export const SWEEP_REASONS = ['schedule', 'request', 'limit', 'service-removed', 'scaled-away'] as const;
 export type SweepReason = (typeof SWEEP_REASONS)[number];
@@ -25,7 +25,7 @@ export type SweepReason = (typeof SWEEP_REASONS)[number];
 /** Reasons that need a service: without one, the whole table would be swept. */
 const OF_A_SERVICE: readonly SweepReason[] = ['service-removed', 'scaled-away'];
 
-/** Sweeps of the schedule have its time as their id, others a ULID. */
+/** A sweep's id: the scheduled time for a scheduled sweep, and otherwise usually a ULID. */
 export const sweepIdSchema = text(1, 128);
 
 const number = integer(0, Number.MAX_SAFE_INTEGER);
@@ -36,7 +36,7 @@ const slotRange = z
   .check(z.refine(([from, to]) => from <= to, { error: 'two slot numbers, the smaller first' }));
 export type SlotRange = z.output<typeof slotRange>;
 
-/** Most ranges of one sweep, and most slots in all of them together. */
+/** The maximum number of slot ranges in one sweep, and of slots in all ranges together. */
 const RANGES = 1_000;
 const SLOTS = 1_000_000;
 
@@ -57,21 +57,23 @@ const pageSchema = objectOf({
   reason: oneOf(SWEEP_REASONS),
   /** The service whose slots are examined. Default: all services. */
   serviceId: z.optional(serviceId),
-  /** The pool of that service. */
+  /** The pool of `serviceId`. */
   pool: z.optional(poolName),
-  /** The slots of that service that are scaled away. */
+  /** The slots that a scale-down has removed from the service. */
   slots: z.optional(slotRanges),
   /**
-   * Tasks of these slots that were placed later stay: the service may be scaled up again before the sweep, which may
-   * take an hour, gets there. Default: the time when the first page was sent. A removal has that time too.
+   * Tasks placed after this time are kept, because the service may be scaled up again before the sweep reaches their
+   * slot. Default: when the first page was sent. A service's removal uses it to wait for the index.
    */
   placedBefore: z.optional(epochMs),
-  /** True if a removal has been through all slots, and only waits to take the service off its pool's list. */
+  /**
+   * True if all slots of a removed service are swept, and it only remains to take it off the pool's `removedServices`.
+   */
   ending: z.optional(z.boolean()),
   page: z._default(number, 0),
   /**
-   * The start of the page, in the format of its reader. Default: the beginning. A key of DynamoDB has up to 3 KiB, a
-   * position in an index twice that, and six times as much as JSON: malformed items may have the longest keys.
+   * Where the page starts. Default: the beginning. The length allows for the worst case: a DynamoDB key has up to 3
+   * KiB, an index position twice that, and JSON escapes can make it six times as long.
    */
   cursor: z.optional(text(1, 40_000)),
 });
@@ -125,16 +127,16 @@ export interface SweepRecord extends SweepCounts {
   /** Number of the next page. */
   readonly page: number;
   readonly finishedAt?: EpochMs | undefined;
-  /** True if the sweep was stopped after the largest number of pages, before its end. */
+  /** True if the sweep was stopped early, because it reached the maximum number of pages. */
   readonly incomplete?: boolean | undefined;
-  /** Slots of services that were never set. Like `slots`, it counts a slot on each page that shows it. */
+  /** The number of slots whose service has no stored settings. A slot that spans pages counts once on each. */
   readonly unknownSlots: number;
-  /** Some of the services that tasks belong to and that were never set, as `pool#service`. */
+  /** A sample of the services that have tasks but no stored settings, as `pool#service`. */
   readonly unknownServices: readonly string[];
   readonly expiresAt: EpochSeconds;
 }
 
-/** Most services that a record names. */
+/** The maximum length of `unknownServices` in a sweep's record. */
 const UNKNOWN_NAMED = 20;
 
 export function newSweep({ sweepId, reason, pool, serviceId: service }: SweepPage, now: EpochMs): SweepRecord {
@@ -157,7 +159,9 @@ export function newSweep({ sweepId, reason, pool, serviceId: service }: SweepPag
   };
 }
 
-/** The next page follows (`more`), or the sweep ends. `stopped`: it ends early, because it has had all its pages. */
+/**
+ * What follows a page: another page (`more`), the sweep's normal `end`, or an early end at the page limit (`stopped`).
+ */
 export type Sequel = 'more' | 'end' | 'stopped';
 
 export function sequelOf({ page }: SweepPage, next: string | undefined): Sequel {
@@ -165,7 +169,7 @@ export function sequelOf({ page }: SweepPage, next: string | undefined): Sequel 
   return page + 1 < SWEEPER.maxPages ? 'more' : 'stopped';
 }
 
-/** `record` after one more page, which was done at `now`. */
+/** Adds the counts of a page that finished at `now` to the sweep's progress. */
 export function afterPage(
   record: SweepRecord,
   page: SweepCounts & { readonly unknownServices: readonly string[] },
@@ -185,7 +189,7 @@ export function afterPage(
   };
 }
 
-/** The counts of a page and of its slots together. A malformed task that both have seen counts once. */
+/** Adds up a page's counts. A malformed task that both the scan and a slot's query returned counts once. */
 export function countsOf(
   outcomes: readonly SlotOutcome[],
   seen: { readonly slots: number; readonly tasks: number; readonly malformed: readonly Malformed[] },
@@ -225,21 +229,20 @@ export function scaledAway({ pool, serviceId: service, slots = [], cursor }: Swe
   return { slotKeys, next: undefined };
 }
 
-/** The work for a page of the table, as far as the page itself shows it. */
+/** The work that one page of a table scan has found. */
 export interface PageView {
-  /** Slots that must be read on their own. */
+  /** The slots that must be queried and reaped. */
   readonly requests: readonly SlotRequest[];
   /** How many slots the page shows. */
   readonly slots: number;
-  /** The service of each slot whose service was never set. */
+  /** The services without stored settings, with one entry for each of their slots. */
   readonly unknownServices: readonly string[];
 }
 
 /**
- * Selects the slots of a table page that must be read on their own: those that have something to do, and those of which
- * the page may show only a part. The table keeps the tasks of a slot together. `from` and `to` are true if there are
- * pages before and after this one. A scheduled sweep leaves out slots that have just changed, since the stream leads to
- * them, unless a task has expired, which only sweeps delete.
+ * Selects the slots of a scan page to query: those with tasks to remove, and those that may continue on another page.
+ * `from` and `to` are true if there are pages before and after this one. A scheduled sweep leaves recently changed
+ * slots to the stream, unless a task has expired, which only sweeps handle.
  */
 export function viewOfPage(
   tasks: readonly StoredSlotTask[],
@@ -255,7 +258,7 @@ export function viewOfPage(
     if (!place) return [];
     const service = serviceIn(settings, place, found);
     if (service === 'unknown') unknown.push(serviceKeyOf(place));
-    // Without a limit, each task shows by itself what to do, so a slot of many pages is not read for each of them.
+    // A slot that spans pages must be queried only if it has a history limit. Otherwise each task can be judged alone.
     const partly = isCounted(service, settings.clusterLimit) && ((from && at === 0) || (to && at === slots.length - 1));
     const due = dueIn(found, service, settings, now);
     const young = reason === 'schedule' && !due.includes('expired') && found.some((task) => hasJustChanged(task, now));

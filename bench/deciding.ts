@@ -3,10 +3,10 @@ import type { NodeId } from '../lib/ids.ts';
 import { accountOf } from '../lib/model/account.ts';
 import { nodeSpecSchema } from '../lib/model/node.ts';
 import { type Pool, poolSpecSchema } from '../lib/model/pool.ts';
-import type { Found } from '../lib/plan-applier/items.ts';
+import type { FoundItem } from '../lib/plan-applier/items.ts';
 import { readMessage } from '../lib/plan-applier/plan-message.ts';
 import { newRun, nextStep } from '../lib/plan-applier/steps.ts';
-import { idOf } from '../lib/plan-applier/working-state.ts';
+import { cacheKeyOf } from '../lib/plan-applier/working-state.ts';
 import type { EpochMs } from '../lib/time.ts';
 import type { Bed } from './bed.ts';
 import { CountingMap } from './counting-map.ts';
@@ -45,10 +45,10 @@ export async function deciding(bed: Bed): Promise<Measure[]> {
 /** Decides batches of ten plans until each node has ten tasks, with every item in memory. Answers the cost of the last ones. */
 function decidingAmong(nodes: number): { readonly ms: number; readonly looks: number } {
   const names = nodeNames(nodes) as NodeId[];
-  const known = new CountingMap<string, Found>();
+  const known = new CountingMap<string, FoundItem>();
   for (const key of names) {
     const value = accountOf(nodeSpecSchema.parse(nodeFor(POOL.pool, key, 10)));
-    known.set(idOf('account', key), { kind: 'account', key, value });
+    known.set(cacheKeyOf('account', key), { kind: 'account', key, value });
   }
   const times: number[] = [];
   for (let first = 0; first < 2 * nodes; first += 10) {
@@ -60,7 +60,7 @@ function decidingAmong(nodes: number): { readonly ms: number; readonly looks: nu
     const { user, system } = cpuUsage(begin);
     times.push((user + system) / 1000);
     if (batch?.type !== 'commit' || batch.outcomes.length < 10) throw new Error('the batch was not decided');
-    for (const write of batch.commit.writes) if (write.kind === 'task') known.set(idOf('task', write.key), write);
+    for (const write of batch.commit.writes) if (write.kind === 'task') known.set(cacheKeyOf('task', write.key), write);
   }
   return { ms: times.slice(-100).reduce((sum, ms) => sum + ms) / 100, looks: known.looks / times.length };
 }

@@ -14,14 +14,14 @@ export function isMinimalMonitoring(): boolean {
 }
 
 /** Counts minutes of trouble for an alarm of minimal monitoring. With other settings, it writes nothing. */
-export function publishTrouble(alarm: SharedAlarm, minutes: number, causes: readonly AlarmCause[] = []): void {
+export function publishAlarmMetric(alarm: SharedAlarm, minutes: number, causes: readonly AlarmCause[] = []): void {
   if (!isMinimalMonitoring()) return;
   publish(ALARM_METRICS[alarm], minutes, {});
   for (const { logGroup, ...cause } of causes) publish(CAUSE_METRIC, 1, { ...cause, ...(logGroup && { logGroup }) });
 }
 
 /** A trouble of the function that is running. */
-export function ownCause(code: AlarmCause['code'], label: string): AlarmCause {
+export function causeInThisFunction(code: AlarmCause['code'], label: string): AlarmCause {
   return { code, subject: label, logGroup: process.env.AWS_LAMBDA_LOG_GROUP_NAME };
 }
 
@@ -33,7 +33,7 @@ export function publishIfLate(
 ): void {
   const limit = Date.now() / 1000 - lateSeconds;
   if (!records.some(({ dynamodb }) => (dynamodb?.ApproximateCreationDateTime ?? limit) < limit)) return;
-  publishTrouble('Failing', 1, [ownCause('stream-late', label)]);
+  publishAlarmMetric('Failing', 1, [causeInThisFunction('stream-late', label)]);
 }
 
 function publish(name: string, value: number, dimensions: Readonly<Record<string, string>>): void {

@@ -3,7 +3,7 @@ import { text } from 'node:stream/consumers';
 import type { CloudFormationCustomResourceEvent } from 'aws-lambda';
 import { expect, onTestFinished, test } from 'vitest';
 import { serveOnLoopback } from '../sim/loopback-server.ts';
-import { answer } from './answer.ts';
+import { runAndRespond } from './answer.ts';
 
 async function cloudFormation(status: number, request: object) {
   const answers: object[] = [];
@@ -20,14 +20,14 @@ async function cloudFormation(status: number, request: object) {
 
 test('a success has the attributes, and no content type that would break the signature', async () => {
   const { answers, event } = await cloudFormation(200, { RequestType: 'Create' });
-  await answer(event, async () => ({ Release: 'r1' }));
+  await runAndRespond(event, async () => ({ Release: 'r1' }));
   const ids = { StackId: 's', RequestId: 'r', LogicalResourceId: 'Group', PhysicalResourceId: 'Group' };
   expect(answers).toEqual([{ method: 'PUT', type: undefined, Status: 'SUCCESS', Data: { Release: 'r1' }, ...ids }]);
 });
 
 test('a failure keeps the id of the resource, and its reason fits into an answer', async () => {
   const { answers, event } = await cloudFormation(200, { RequestType: 'Update', PhysicalResourceId: 'before' });
-  await answer(event, () => Promise.reject(new Error('x'.repeat(5_000))));
+  await runAndRespond(event, () => Promise.reject(new Error('x'.repeat(5_000))));
   expect(answers).toMatchObject([{ Status: 'FAILED', Reason: 'x'.repeat(1_000), PhysicalResourceId: 'before' }]);
 });
 
@@ -39,11 +39,11 @@ test.each([
   ['Delete', 'SUCCESS', 'before'],
 ])('with an id of its own, a %s that ends in %s answers with the id %s', async (RequestType, Status, id) => {
   const { answers, event } = await cloudFormation(200, { RequestType, PhysicalResourceId: 'before' });
-  await answer(event, async () => (Status === 'SUCCESS' ? {} : Promise.reject(new Error('no'))), 'new');
+  await runAndRespond(event, async () => (Status === 'SUCCESS' ? {} : Promise.reject(new Error('no'))), 'new');
   expect(answers).toMatchObject([{ Status, PhysicalResourceId: id }]);
 });
 
 test('an answer that is not accepted throws, so that Lambda tries again', async () => {
   const { event } = await cloudFormation(503, { RequestType: 'Create' });
-  await expect(answer(event, async () => ({}))).rejects.toThrow('status 503');
+  await expect(runAndRespond(event, async () => ({}))).rejects.toThrow('status 503');
 });

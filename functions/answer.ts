@@ -1,8 +1,8 @@
 import type { CloudFormationCustomResourceEvent } from 'aws-lambda';
 
 /** CloudFormation accepts an answer of 4,096 bytes. */
-const REASON_LENGTH = 1_000;
-const PUT_MS = 10_000;
+const MAX_REASON_LENGTH = 1_000;
+const RESPONSE_TIMEOUT_MS = 10_000;
 
 /**
  * Runs `change`, and sends its attributes or its error to CloudFormation. Throws if the answer does not arrive, so that
@@ -10,7 +10,7 @@ const PUT_MS = 10_000;
  *
  * @param id the physical id once `change` has succeeded. If it is new, CloudFormation later deletes the former one
  */
-export async function answer(
+export async function runAndRespond(
   event: CloudFormationCustomResourceEvent,
   change: () => Promise<Record<string, string>>,
   id?: string,
@@ -19,7 +19,7 @@ export async function answer(
     (Data) => ({ Status: 'SUCCESS', Data }),
     (error: unknown) => ({
       Status: 'FAILED',
-      Reason: (error instanceof Error ? error.message : String(error)).slice(0, REASON_LENGTH),
+      Reason: (error instanceof Error ? error.message : String(error)).slice(0, MAX_REASON_LENGTH),
     }),
   );
   const { StackId, RequestId, LogicalResourceId } = event;
@@ -28,6 +28,10 @@ export async function answer(
   const PhysicalResourceId = mayChangeId ? (id ?? formerId) : formerId;
   // The URL is signed without a content type, and fetch would add one to a string.
   const body = Buffer.from(JSON.stringify({ ...outcome, StackId, RequestId, LogicalResourceId, PhysicalResourceId }));
-  const { ok, status } = await fetch(event.ResponseURL, { method: 'PUT', body, signal: AbortSignal.timeout(PUT_MS) });
+  const { ok, status } = await fetch(event.ResponseURL, {
+    method: 'PUT',
+    body,
+    signal: AbortSignal.timeout(RESPONSE_TIMEOUT_MS),
+  });
   if (!ok) throw new Error(`CloudFormation did not accept the response: status ${status}`);
 }

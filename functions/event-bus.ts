@@ -11,7 +11,7 @@ export interface BusEvent {
 /** The source of every event. Rules match it with `{"source": ["berth"]}`. */
 const SOURCE = 'berth';
 /** Most entries of one PutEvents. */
-export const MOST_ENTRIES = 10;
+export const MAX_EVENTS_PER_REQUEST = 10;
 
 /** Thrown if events could not be sent, or the bus rejected some of them. */
 export class EventsError extends BerthError {
@@ -36,15 +36,15 @@ export async function putEvents(
   events: readonly BusEvent[],
   signal?: AbortSignal,
 ): Promise<void> {
-  for (let at = 0; at < events.length; at += MOST_ENTRIES) {
-    const Entries = events.slice(at, at + MOST_ENTRIES).map(({ type, detail }) => ({
+  for (let at = 0; at < events.length; at += MAX_EVENTS_PER_REQUEST) {
+    const Entries = events.slice(at, at + MAX_EVENTS_PER_REQUEST).map(({ type, detail }) => ({
       EventBusName: bus,
       Source: SOURCE,
       DetailType: type,
       Time: new Date(detail.appliedAt),
       Detail: JSON.stringify(detail),
     }));
-    const answer = await client.send(new PutEventsCommand({ Entries }), abortable(signal)).catch((error: Error) => {
+    const response = await client.send(new PutEventsCommand({ Entries }), abortable(signal)).catch((error: Error) => {
       const unsent = events.length - at;
       throw new EventsError(
         `${unsent} events could not be sent to the event bus ${bus}: ${error.name}: ${error.message}`,
@@ -54,8 +54,8 @@ export async function putEvents(
         },
       );
     });
-    const failed = answer.Entries?.filter(({ ErrorCode }) => ErrorCode !== undefined) ?? [];
-    const rejected = Math.max(failed.length, answer.FailedEntryCount ?? 0);
+    const failed = response.Entries?.filter(({ ErrorCode }) => ErrorCode !== undefined) ?? [];
+    const rejected = Math.max(failed.length, response.FailedEntryCount ?? 0);
     if (rejected > 0) {
       const [first] = failed;
       throw new EventsError(

@@ -1,7 +1,7 @@
 import { beforeEach, expect, it, vi } from 'vitest';
 import { BugError, ConflictError, RetryError } from '../lib/errors.ts';
 import { keepOutput } from '../test/support/output.ts';
-import { classOf, publishReturned, type ReturnClass } from './returned.ts';
+import { publishRedeliveryMetrics, type RedeliveryReason, redeliveryReasonOf } from './returned.ts';
 
 beforeEach(() => {
   vi.stubEnv('POWERTOOLS_METRICS_NAMESPACE', 'berth');
@@ -9,7 +9,7 @@ beforeEach(() => {
 
 const named = (name: string) => Object.assign(new Error('no'), { name });
 
-it.each<[error: Error, is: ReturnClass]>([
+it.each<[error: Error, is: RedeliveryReason]>([
   [named('ProvisionedThroughputExceededException'), 'throttled'],
   [named('RequestThrottled'), 'throttled'],
   [new RetryError('busy', { throttled: true }), 'throttled'],
@@ -22,12 +22,12 @@ it.each<[error: Error, is: ReturnClass]>([
   [new BugError('damaged'), 'bug'],
   [new TypeError('x is undefined'), 'bug'],
 ])('the class of %s is %s', (error, is) => {
-  expect(classOf(error)).toBe(is);
+  expect(redeliveryReasonOf(error)).toBe(is);
 });
 
 it('what is returned is counted by class, and failures are counted once more without a class', () => {
   const output = keepOutput();
-  publishReturned('plan-applier', ['denied', 'continues', 'denied', 'time']);
+  publishRedeliveryMetrics('plan-applier', ['denied', 'continues', 'denied', 'time']);
   expect(output.objects().map((line) => [line.service, line.class, line['plan.returned']])).toEqual([
     ['plan-applier', 'denied', 2],
     ['plan-applier', 'continues', 1],
@@ -38,6 +38,6 @@ it('what is returned is counted by class, and failures are counted once more wit
 
 it('nothing is written if nothing is returned', () => {
   const output = keepOutput();
-  publishReturned('task-reaper', []);
+  publishRedeliveryMetrics('task-reaper', []);
   expect([...output.objects(), ...output.texts()]).toEqual([]);
 });

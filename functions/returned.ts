@@ -1,7 +1,7 @@
 import { Metrics, MetricUnit } from '@aws-lambda-powertools/metrics';
 import { BugError, ConflictError, RetryError } from '../lib/errors.ts';
 import { storeError } from '../lib/store/errors.ts';
-import { ownCause, publishTrouble } from './alarm.ts';
+import { causeInThisFunction, publishAlarmMetric } from './alarm.ts';
 
 /**
  * Why a function returns something to its queue or stream:
@@ -15,10 +15,10 @@ import { ownCause, publishTrouble } from './alarm.ts';
  *
  * There are few classes, because each value of a dimension is a metric of its own.
  */
-export type ReturnClass = 'continues' | 'throttled' | 'conflict' | 'denied' | 'store' | 'time' | 'bug';
+export type RedeliveryReason = 'continues' | 'throttled' | 'conflict' | 'denied' | 'store' | 'time' | 'bug';
 
 /** The class of an error of the database or of a queue. */
-export function classOf(error: unknown): ReturnClass {
+export function redeliveryReasonOf(error: unknown): RedeliveryReason {
   const known = storeError(error);
   if (known instanceof RetryError) return known.throttled ? 'throttled' : 'store';
   if (known instanceof ConflictError) return 'conflict';
@@ -36,10 +36,10 @@ const METRICS = {
  * Writes what an invocation returns, in embedded metric format: one count for each class, and the sum of all failures
  * without a class, on which an alarm can be set. `returned` has the class of each plan, slot or page.
  */
-export function publishReturned(service: keyof typeof METRICS, returned: readonly ReturnClass[]): void {
-  const publish = (count: number, returnClass?: ReturnClass) => {
+export function publishRedeliveryMetrics(service: keyof typeof METRICS, returned: readonly RedeliveryReason[]): void {
+  const publish = (count: number, reason?: RedeliveryReason) => {
     const metrics = new Metrics({ serviceName: service });
-    if (returnClass !== undefined) metrics.addDimension('class', returnClass);
+    if (reason !== undefined) metrics.addDimension('class', reason);
     metrics.addMetric(METRICS[service], MetricUnit.Count, count);
     metrics.publishStoredMetrics();
   };
@@ -47,5 +47,5 @@ export function publishReturned(service: keyof typeof METRICS, returned: readonl
   const failures = returned.filter((one) => one !== 'continues').length;
   if (failures === 0) return;
   publish(failures);
-  publishTrouble('Failing', 1, [ownCause('function-failing', service.replace('-', ' '))]);
+  publishAlarmMetric('Failing', 1, [causeInThisFunction('function-failing', service.replace('-', ' '))]);
 }

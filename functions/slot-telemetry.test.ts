@@ -4,7 +4,7 @@ import type { TaskId } from '../lib/ids.ts';
 import type { SlotKey } from '../lib/model/task.ts';
 import { SlotNotStartedError, type SlotOutcome } from '../lib/task-reaper/reap-slots.ts';
 import { keepOutput, type Output } from '../test/support/output.ts';
-import { classesOf, logSlot, publishReaperMetrics } from './slot-telemetry.ts';
+import { logSlot, publishReaperMetrics, redeliveryReasonsOf } from './slot-telemetry.ts';
 
 let output: Output;
 beforeEach(() => {
@@ -132,7 +132,7 @@ describe('classesOf', () => {
   const late = outcome({ error: new SlotNotStartedError('no time') });
 
   it('takes a slot that was not started for progress only if another slot is done', () => {
-    expect(classesOf([late, late])).toEqual(['time', 'time']);
-    expect(classesOf([outcome(), late])).toEqual(['continues']);
+    expect(redeliveryReasonsOf([late, late])).toEqual(['time', 'time']);
+    expect(redeliveryReasonsOf([outcome(), late])).toEqual(['continues']);
   });
 });

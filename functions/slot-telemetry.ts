@@ -3,15 +3,15 @@ import { Metrics, MetricUnit } from '@aws-lambda-powertools/metrics';
 import { type Malformed, SlotNotStartedError, type SlotOutcome } from '../lib/task-reaper/reap-slots.ts';
 import type { ReapRule } from '../lib/task-reaper/retention.ts';
 import { isMinimalMonitoring } from './alarm.ts';
-import { classOf, type ReturnClass } from './returned.ts';
+import { type RedeliveryReason, redeliveryReasonOf } from './returned.ts';
 
 /** Most task ids in one log line. */
-const NAMED = 25;
+const MAX_LOGGED_TASK_IDS = 25;
 
 /** Logs one line for a slot that lost tasks, and one for each problem that somebody must look into. */
 export function logSlot(logger: Logger, { slotKey, deleted, marked, remaining, malformed, error }: SlotOutcome): void {
   if (deleted.length > 0 || marked.length > 0) {
-    const tasks = deleted.slice(0, NAMED).map(({ taskId }) => taskId);
+    const tasks = deleted.slice(0, MAX_LOGGED_TASK_IDS).map(({ taskId }) => taskId);
     logger.info('tasks deleted', {
       slot: slotKey,
       deleted: deleted.length,
@@ -77,11 +77,11 @@ export function publishReaperMetrics(outcomes: readonly SlotOutcome[], counts: R
 }
 
 /** Why slots must be examined again: one class for each slot that failed. */
-export function classesOf(outcomes: readonly SlotOutcome[]): ReturnClass[] {
+export function redeliveryReasonsOf(outcomes: readonly SlotOutcome[]): RedeliveryReason[] {
   const progressed = outcomes.some(({ error }) => error === undefined);
   return outcomes.flatMap(({ error }) => {
     if (error === undefined) return [];
     if (error instanceof SlotNotStartedError) return [progressed ? 'continues' : 'time'];
-    return [classOf(error)];
+    return [redeliveryReasonOf(error)];
   });
 }

@@ -8,18 +8,18 @@ import { POOL_DEFAULTS } from '../../lib/settings/settings.ts';
 import type { Item } from '../../lib/store/dynamo.ts';
 import { isRemovedPool } from '../../lib/store/removed-pool.ts';
 
-const OF_NEW_POOL = { ...NEW_POOL, agents: 'verified', ineligibleForSeconds: POOL_DEFAULTS.ineligibleForSeconds };
+const NEW_POOL_SETTINGS = { ...NEW_POOL, agents: 'verified', ineligibleForSeconds: POOL_DEFAULTS.ineligibleForSeconds };
 
 /** Adds a role to the pool's `agentRoles`, and changes no other setting. A missing pool is created with verified agents. */
 export async function addAgentRole(connection: NodeConnection, pool: PoolName, role: string): Promise<void> {
   const hasRoom = await retrying(async () => {
-    const stored = await read(connection, pool);
+    const stored = await readPoolItem(connection, pool);
     const isNew = stored === undefined || (await isRemovedPool(connection, stored));
-    const settings: Item = isNew ? poolSettingsSchema.parse(OF_NEW_POOL) : stored.settings;
+    const settings: Item = isNew ? poolSettingsSchema.parse(NEW_POOL_SETTINGS) : stored.settings;
     if (rolesOf(settings).includes(role)) return true;
     const agentRoles = [...rolesOf(settings), role];
     if (!poolSettingsSchema.safeParse({ agentRoles }).success) return false;
-    await write(connection, pool, stored, { ...settings, agentRoles });
+    await writePoolSettings(connection, pool, stored, { ...settings, agentRoles });
     return true;
   });
   if (hasRoom) return;
@@ -31,10 +31,10 @@ export async function addAgentRole(connection: NodeConnection, pool: PoolName, r
 /** Takes a role out of the pool's `agentRoles`. A pool that was removed stays removed. */
 export function removeAgentRole(connection: NodeConnection, pool: PoolName, role: string): Promise<void> {
   return retrying(async () => {
-    const stored = await read(connection, pool);
+    const stored = await readPoolItem(connection, pool);
     if (!stored || !rolesOf(stored.settings).includes(role) || (await isRemovedPool(connection, stored))) return;
     const agentRoles = rolesOf(stored.settings).filter((one) => one !== role);
-    await write(connection, pool, stored, { ...stored.settings, agentRoles });
+    await writePoolSettings(connection, pool, stored, { ...stored.settings, agentRoles });
   });
 }
 
@@ -42,7 +42,7 @@ function rolesOf(settings: Item): string[] {
   return settings.agentRoles ?? [];
 }
 
-async function read({ dynamo, tables }: NodeConnection, pool: PoolName): Promise<Item | undefined> {
+async function readPoolItem({ dynamo, tables }: NodeConnection, pool: PoolName): Promise<Item | undefined> {
   return (await dynamo.send(new GetCommand({ TableName: tables.pools, Key: { pool }, ConsistentRead: true }))).Item;
 }
 
@@ -50,7 +50,7 @@ async function read({ dynamo, tables }: NodeConnection, pool: PoolName): Promise
  * Fails if the settings have changed since they were read, because CloudFormation creates the groups of a pool at the same
  * time. The index moves, so that the plan applier sees the change.
  */
-async function write(
+async function writePoolSettings(
   { dynamo, tables }: NodeConnection,
   pool: PoolName,
   stored: Item | undefined,

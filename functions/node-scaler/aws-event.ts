@@ -46,7 +46,7 @@ export function readAwsEvent(input: unknown): AwsEvent | undefined {
   };
 }
 
-const KINDS_OF_STATES: ReadonlyMap<unknown, Announcement['kind']> = new Map([
+const KIND_BY_INSTANCE_STATE: ReadonlyMap<unknown, Announcement['kind']> = new Map([
   ['stopping', 'stopping'],
   ['stopped', 'stopping'],
   ['shutting-down', 'terminating'],
@@ -62,7 +62,7 @@ function kindOf({ 'detail-type': type, detail }: Event): Announcement['kind'] | 
     case 'EC2 Instance-terminate Lifecycle Action':
       return 'terminating';
     case 'EC2 Instance State-change Notification':
-      return KINDS_OF_STATES.get(detail.state);
+      return KIND_BY_INSTANCE_STATE.get(detail.state);
     case 'AWS Health Event':
       return detail.eventTypeCategory === 'scheduledChange' && detail.statusCode !== 'closed'
         ? 'scheduled-change'

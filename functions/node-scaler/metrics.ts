@@ -6,14 +6,14 @@ import type { DegradedReason, TickError } from '../../lib/node-scaler/state/acti
 import { isFailedOpening } from '../../lib/node-scaler/state/actions.ts';
 import { SCALER } from '../../lib/settings/settings.ts';
 import { MONITORING_ENV } from '../../lib/store/tables.ts';
-import { isMinimalMonitoring, publishTrouble } from '../alarm.ts';
+import { isMinimalMonitoring, publishAlarmMetric } from '../alarm.ts';
 import type { ClusterReport } from './telemetry.ts';
 
 /** Classes of errors. There are few, because each value of a dimension is a metric of its own. */
 type ErrorClass = CallErrorKind | 'unobserved' | 'store' | 'bug';
 
 /** The metric that counts the pools with each reason. Every metric has an alarm, so a new reason has to be listed. */
-const METRICS_OF_REASONS: Readonly<Record<DegradedReason, string | undefined>> = {
+const METRIC_BY_REASON: Readonly<Record<DegradedReason, string | undefined>> = {
   AtProviderMaximum: 'at_provider_maximum',
   DrainBlocked: 'drain_blocked',
   AboveTarget: 'drain_blocked',
@@ -49,17 +49,17 @@ const METRICS_OF_REASONS: Readonly<Record<DegradedReason, string | undefined>> =
   MachinesEnding: undefined,
 };
 
-const PROBLEMS = new Set([...Object.values(METRICS_OF_REASONS).flatMap((name) => name ?? []), 'invalid']);
+const PROBLEM_METRICS = new Set([...Object.values(METRIC_BY_REASON).flatMap((name) => name ?? []), 'invalid']);
 
 /** The problems with which a group still works. They may last for days, so they must not hide the others. */
-const NOTICES: readonly string[] = ['degraded', 'at_provider_maximum'];
+const NON_URGENT_PROBLEMS: readonly string[] = ['degraded', 'at_provider_maximum'];
 
 /** @param unwritten the statuses and events of the cluster that could not be written. No status can tell of these */
 function problemsOf(
   { name, status, providerError, memory }: ObjectOutcome,
   unwritten: readonly TickError[],
 ): Set<string> {
-  const problems = new Set(status.degraded?.flatMap((reason) => METRICS_OF_REASONS[reason] ?? []));
+  const problems = new Set(status.degraded?.flatMap((reason) => METRIC_BY_REASON[reason] ?? []));
   const valid = status.conditions.find(({ type }) => type === 'Valid');
   if (valid?.status === 'False' && providerError === undefined) problems.add('invalid');
   const hasFailedBefore = memory?.unpublished !== undefined;
@@ -84,29 +84,32 @@ export function publishScalerMetrics(report: ClusterReport): void {
   // No status can say that the pool of a deleted object is still closed.
   const unopened = deleted.filter(({ report }) => report.errors.some(isFailedOpening));
   const allProblems = [...pools.map(({ problems }) => problems), ...unopened.map(() => new Set(['writes_failing']))];
-  const isBlind = isClusterUnobserved(report) && objects.every(({ status }) => status.nodes === undefined);
+  const hasReadNoGroup = isClusterUnobserved(report) && objects.every(({ status }) => status.nodes === undefined);
   // Each metric that has values all month costs as much as three alarms.
-  const isFull = process.env[MONITORING_ENV] !== 'essential' && !isMinimalMonitoring();
-  for (const { one, problems } of pools.slice(0, isFull ? SCALER.meteredPools : 0)) publishPool(cluster, one, problems);
+  const isFullMonitoring = process.env[MONITORING_ENV] !== 'essential' && !isMinimalMonitoring();
+  for (const { one, problems } of pools.slice(0, isFullMonitoring ? SCALER.meteredPools : 0))
+    publishPool(cluster, one, problems);
   for (const [errorClass, count] of errorsOf(report)) {
     const metrics = metricsOf({ cluster, class: errorClass });
     metrics.addMetric('scaler.errors', MetricUnit.Count, count);
     metrics.publishStoredMetrics();
   }
   const metrics = metricsOf({ cluster });
-  if (isFull) metrics.addMetric('scaler.tick_seconds', MetricUnit.Seconds, seconds);
+  if (isFullMonitoring) metrics.addMetric('scaler.tick_seconds', MetricUnit.Seconds, seconds);
   const unobserved = Number(isClusterUnobserved(report));
   if (unobserved > 0 || !isMinimalMonitoring())
     metrics.addMetric('scaler.cluster_unobserved', MetricUnit.Count, unobserved);
-  for (const name of PROBLEMS) {
+  for (const name of PROBLEM_METRICS) {
     const count = allProblems.filter((problems) => problems.has(name)).length;
     // A tick that has read no pool must not end an alarm.
-    if (count > 0 || (isFull && !isBlind)) metrics.addMetric(`scaler.${name}`, MetricUnit.Count, count);
+    if (count > 0 || (isFullMonitoring && !hasReadNoGroup))
+      metrics.addMetric(`scaler.${name}`, MetricUnit.Count, count);
   }
   if (metrics.hasStoredMetrics()) metrics.publishStoredMetrics();
   const found = allProblems.flatMap((problems) => [...problems]);
-  if (unobserved > 0 || found.some((name) => !NOTICES.includes(name))) publishTrouble('NodeGroupsFailing', 1);
-  if (found.some((name) => NOTICES.includes(name))) publishTrouble('NeedsAttention', 1);
+  if (unobserved > 0 || found.some((name) => !NON_URGENT_PROBLEMS.includes(name)))
+    publishAlarmMetric('NodeGroupsFailing', 1);
+  if (found.some((name) => NON_URGENT_PROBLEMS.includes(name))) publishAlarmMetric('NeedsAttention', 1);
 }
 
 /** True if the cluster, or any of its pools, could not be read completely. */
@@ -125,8 +128,8 @@ function publishPool(cluster: string, { name, status }: ObjectOutcome, problems:
   const { active, pending, draining, held } = nodes ?? {};
   const metrics = metricsOf({ cluster, pool: name });
   const values = { target: effectiveTarget, active, pending, draining, held, allocated: protectedServers };
-  const ofBuffer = { buffer_wanted: buffer?.wanted, buffer_free: buffer?.free, sessions: buffer?.sessions };
-  for (const [what, value] of Object.entries({ ...values, ...ofBuffer })) {
+  const bufferValues = { buffer_wanted: buffer?.wanted, buffer_free: buffer?.free, sessions: buffer?.sessions };
+  for (const [what, value] of Object.entries({ ...values, ...bufferValues })) {
     if (value !== undefined) metrics.addMetric(`scaler.${what}`, MetricUnit.Count, value);
   }
   for (const problem of problems) metrics.addMetric(`scaler.${problem}`, MetricUnit.Count, 1);

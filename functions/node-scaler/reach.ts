@@ -25,12 +25,12 @@ const clients = new Map<string, Clients>();
 
 function clientsOf(cluster: ClusterSettings): Clients {
   const id = clusterIdOf(cluster);
-  const known = clients.get(id);
-  if (known) return known;
+  const cached = clients.get(id);
+  if (cached) return cached;
   const { region, roleArn, externalId } = cluster;
   const config = { region, requestHandler: providerRequestHandler, maxAttempts: 3 };
-  const taken = roleArn === undefined ? {} : { credentials: roleCredentials({ roleArn, externalId }, config) };
-  const eks = limitedClient(EKSClient, { ...config, ...taken });
+  const assumedRole = roleArn === undefined ? {} : { credentials: roleCredentials({ roleArn, externalId }, config) };
+  const eks = limitedClient(EKSClient, { ...config, ...assumedRole });
   // Taken from the EKS client, which caches them until they expire. Both clients then share one session of another
   // account's role.
   const made = {
@@ -60,7 +60,7 @@ export function reachAgentGroups(connection: AgentsConnection, signal: AbortSign
 }
 
 /** The tokens of clusters outside EKS, kept while the function is warm. */
-const memories = new Map<string, CloudMemory>();
+const cloudCaches = new Map<string, CloudMemory>();
 
 /** Connects to a cluster for one tick. Throws a CallError if its cloud does not return its endpoint. */
 export async function reachCluster(
@@ -71,8 +71,8 @@ export async function reachCluster(
   if (isOnEks(settings)) return reachThroughEks({ settings, ...clientsOf(settings), clock, signal });
   const { reachOutsideEks } = await import('../../lib/providers/clouds/reach.ts');
   const id = clusterIdOf(settings);
-  const memory = memories.get(id) ?? { tokens: new Map(), pauses: new Map() };
-  memories.set(id, memory);
+  const memory = cloudCaches.get(id) ?? { tokens: new Map(), pauses: new Map() };
+  cloudCaches.set(id, memory);
   const identity = { credentials: fromEnv(), region: process.env.AWS_REGION ?? '' };
   return reachOutsideEks({ settings, identity, env: process.env, memory, clock, signal });
 }

@@ -17,10 +17,10 @@ export interface ClusterReport {
 }
 
 /** Most errors in one log line. */
-const NAMED = 10;
+const MAX_LISTED = 10;
 
 /** Longest text in a log line, in characters. CloudWatch splits a line at 256 KB, and neither half is valid JSON. */
-const TEXT_LENGTH = 2_000;
+const MAX_TEXT_LENGTH = 2_000;
 
 type BoundedLogger = Readonly<
   Record<'error' | 'warn' | 'info', (message: string, fields: Readonly<Record<string, unknown>>) => void>
@@ -30,37 +30,37 @@ type BoundedLogger = Readonly<
  * Shortens every text that `logger` writes. Names and messages come from outside, and a pool of thousands of nodes
  * can make megabytes of them.
  */
-function bounded(logger: Logger): BoundedLogger {
+function truncatingLogger(logger: Logger): BoundedLogger {
   return {
-    error: (message, fields) => logger.error(message, cut(fields)),
-    warn: (message, fields) => logger.warn(message, cut(fields)),
-    info: (message, fields) => logger.info(message, cut(fields)),
+    error: (message, fields) => logger.error(message, truncateStrings(fields)),
+    warn: (message, fields) => logger.warn(message, truncateStrings(fields)),
+    info: (message, fields) => logger.info(message, truncateStrings(fields)),
   };
 }
 
-function cut<T>(value: T): T {
-  if (typeof value === 'string') return clip(value, TEXT_LENGTH) as T;
-  if (Array.isArray(value)) return value.map(cut) as T;
+function truncateStrings<T>(value: T): T {
+  if (typeof value === 'string') return clip(value, MAX_TEXT_LENGTH) as T;
+  if (Array.isArray(value)) return value.map(truncateStrings) as T;
   if (typeof value !== 'object' || value === null) return value;
-  return Object.fromEntries(Object.entries(value).map(([name, inner]) => [name, cut(inner)])) as T;
+  return Object.fromEntries(Object.entries(value).map(([name, inner]) => [name, truncateStrings(inner)])) as T;
 }
 
 /** Logs a line for each pool that has changed or has a problem, each deletion, and anything else that needs attention. */
 export function logCluster(to: Logger, { cluster, outcome }: ClusterReport): void {
-  const logger = bounded(to);
+  const logger = truncatingLogger(to);
   switch (outcome.kind) {
     case 'failed':
-      logger.error('tick of the cluster failed', { cluster, error: shownError(outcome.failure) });
+      logger.error('tick of the cluster failed', { cluster, error: loggableError(outcome.failure) });
       return;
     case 'unobserved':
-      logger.error('cluster could not be read; nothing was changed', { cluster, error: shownError(outcome.error) });
+      logger.error('cluster could not be read; nothing was changed', { cluster, error: loggableError(outcome.error) });
       break;
     case 'done':
       for (const one of outcome.objects) logPool(logger, cluster, one);
       if (outcome.errors.length > 0) {
         logger.warn('some statuses or events could not be written', {
           cluster,
-          errors: outcome.errors.slice(0, NAMED),
+          errors: outcome.errors.slice(0, MAX_LISTED),
         });
       }
       for (const one of outcome.leaving) logDeletedObject(logger, cluster, one);
@@ -79,7 +79,7 @@ export function logCluster(to: Logger, { cluster, outcome }: ClusterReport): voi
       if (outcome.stranded !== undefined) {
         logger.warn('the GameServerNode CRD is missing, but nodes are still registered with Berth; apply it again', {
           cluster,
-          objects: outcome.stranded.slice(0, NAMED),
+          objects: outcome.stranded.slice(0, MAX_LISTED),
         });
       }
       break;
@@ -90,7 +90,7 @@ export function logCluster(to: Logger, { cluster, outcome }: ClusterReport): voi
       break;
   }
   if ('unreleased' in outcome) {
-    const error = shownError(outcome.unreleased);
+    const error = loggableError(outcome.unreleased);
     logger.warn('the lease could not be released; it will expire', { cluster, error });
   }
 }
@@ -103,8 +103,8 @@ function logPool(
   const { actions, errors, outOfTime } = report;
   const degraded = status.conditions.find(({ type }) => type === 'Degraded');
   const isDegraded = degraded?.status === 'True';
-  const isWrong = problems.length > 0 || errors.length > 0 || outOfTime || isDegraded;
-  if (!isWrong && actions.length === 0) return;
+  const hasProblems = problems.length > 0 || errors.length > 0 || outOfTime || isDegraded;
+  if (!hasProblems && actions.length === 0) return;
   const { effectiveTarget: target, targetSource: source, nodes } = status;
   const fields = {
     cluster,
@@ -112,15 +112,15 @@ function logPool(
     target,
     source,
     ...nodes,
-    actions: countOf(actions),
-    problems: problems.length > 0 ? problems.slice(0, NAMED) : undefined,
+    actions: countByKind(actions),
+    problems: problems.length > 0 ? problems.slice(0, MAX_LISTED) : undefined,
     providerError,
     degraded: isDegraded ? status.degraded : undefined,
     detail: isDegraded ? degraded.message : undefined,
     ...errorFields(errors),
     outOfTime: outOfTime || undefined,
   };
-  if (isWrong) logger.warn('node group has problems', fields);
+  if (hasProblems) logger.warn('node group has problems', fields);
   else logger.info('node group changed', fields);
   for (const action of report.reasons?.keys() ?? []) {
     for (const { reason, message } of textsOf(action, report))
@@ -131,14 +131,14 @@ function logPool(
 /** A deleted object has no status, so the log is the only place for this. */
 function logDeletedObject(logger: BoundedLogger, cluster: string, { name, report }: OrphanOutcome): void {
   const { actions, errors, findings, outOfTime } = report;
-  const isWrong = errors.length > 0 || findings.length > 0 || outOfTime;
-  if (!isWrong && actions.length === 0) return;
+  const hasProblems = errors.length > 0 || findings.length > 0 || outOfTime;
+  if (!hasProblems && actions.length === 0) return;
   const kept = actions.flatMap((action) => (action.kind === 'kept-protected' ? keptProtectedText(action) : []));
-  const detail = [...kept, ...findings.map(({ message }) => message)].slice(0, NAMED);
+  const detail = [...kept, ...findings.map(({ message }) => message)].slice(0, MAX_LISTED);
   const fields = {
     cluster,
     object: name,
-    actions: countOf(actions),
+    actions: countByKind(actions),
     detail: detail.length > 0 ? detail : undefined,
     ...errorFields(errors),
     outOfTime: outOfTime || undefined,
@@ -149,16 +149,17 @@ function logDeletedObject(logger: BoundedLogger, cluster: string, { name, report
     logger.warn('machines that an object has left stay protected from scale-in', fields);
   } else if (actions.some(({ kind }) => kind === 'unprotected')) {
     logger.info('machines that an object has left were released from scale-in protection', fields);
-  } else if (isWrong) logger.warn('object was deleted, and some of its nodes are still registered with Berth', fields);
+  } else if (hasProblems)
+    logger.warn('object was deleted, and some of its nodes are still registered with Berth', fields);
   else logger.info('object was deleted, and its nodes are being removed from Berth', fields);
 }
 
 function errorFields(errors: readonly TickError[]) {
   if (errors.length === 0) return {};
-  return { failed: errors.length, errors: errors.slice(0, NAMED) };
+  return { failed: errors.length, errors: errors.slice(0, MAX_LISTED) };
 }
 
-function countOf(actions: readonly Action[]): Partial<Record<Action['kind'], number>> {
+function countByKind(actions: readonly Action[]): Partial<Record<Action['kind'], number>> {
   const counts: Partial<Record<Action['kind'], number>> = {};
   for (const action of actions)
     counts[action.kind] = (counts[action.kind] ?? 0) + (action.kind === 'increased' ? action.by : 1);
@@ -166,7 +167,7 @@ function countOf(actions: readonly Action[]): Partial<Record<Action['kind'], num
 }
 
 /** The part of an error that may be logged. An error may also carry its request, with a token in it. */
-function shownError(error: unknown): Record<string, unknown> {
+function loggableError(error: unknown): Record<string, unknown> {
   if (!(error instanceof Error)) return { message: String(error) };
   const { name, message, stack } = error;
   if (error instanceof CallError) return { name, kind: error.kind, code: error.code, message };

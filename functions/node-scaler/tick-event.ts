@@ -3,13 +3,13 @@ import { parsed } from '../../lib/schema.ts';
 import { SCALER } from '../../lib/settings/settings.ts';
 import { type EpochMs, isoTime } from '../../lib/time.ts';
 
-const TIME = 'an RFC 3339 time, such as 2027-03-01T08:00:00Z';
+const EXPECTED_TIME_FORMAT = 'an RFC 3339 time, such as 2027-03-01T08:00:00Z';
 
 const tickEvent = z.object(
   {
     apiVersion: z.literal('berth/v1', { error: '"berth/v1"' }),
     kind: z.literal('ScalerTick', { error: '"ScalerTick"' }),
-    scheduledTime: z.iso.datetime({ offset: true, error: TIME }),
+    scheduledTime: z.iso.datetime({ offset: true, error: EXPECTED_TIME_FORMAT }),
   },
   { error: 'the event of the schedule, {"apiVersion":"berth/v1","kind":"ScalerTick","scheduledTime":"…"}' },
 );

@@ -22,7 +22,7 @@ export interface GroupClients {
 }
 
 /** The calls to AWS about the node groups of one cluster. They all end when the signal is aborted. */
-export class Groups {
+export class NodegroupApi {
   readonly #clients: GroupClients;
   readonly #cluster: string;
   readonly #options: { readonly abortSignal: AbortSignal };
@@ -36,7 +36,7 @@ export class Groups {
   /** Undefined if the group or its cluster does not exist. */
   async nodegroup(nodegroupName: string): Promise<Nodegroup | undefined> {
     const command = new DescribeNodegroupCommand({ clusterName: this.#cluster, nodegroupName });
-    const found = await this.#clients.eks.send(command, this.#options).catch(unless(ResourceNotFoundException));
+    const found = await this.#clients.eks.send(command, this.#options).catch(ignoreError(ResourceNotFoundException));
     return found?.nodegroup;
   }
 
@@ -70,7 +70,7 @@ export class Groups {
     }
   }
 
-  async update(nodegroupName: string, updateId: string): Promise<Update | undefined> {
+  async describeUpdate(nodegroupName: string, updateId: string): Promise<Update | undefined> {
     const command = new DescribeUpdateCommand({ name: this.#cluster, nodegroupName, updateId });
     return (await this.#clients.eks.send(command, this.#options)).update;
   }
@@ -81,7 +81,7 @@ export class Groups {
   }
 }
 
-function unless(expected: abstract new (...parts: never[]) => Error): (error: unknown) => undefined {
+function ignoreError(expected: abstract new (...parts: never[]) => Error): (error: unknown) => undefined {
   return (error) => {
     if (error instanceof expected) return undefined;
     throw error;

@@ -6,9 +6,9 @@ import type { CloudFormationCustomResourceEvent, Context } from 'aws-lambda';
 import * as z from 'zod/mini';
 import { limitedClient } from '../../lib/aws/requests.ts';
 import { parsed } from '../../lib/schema.ts';
-import { answer } from '../answer.ts';
-import { Groups } from './groups.ts';
-import { createSizes, releaseMachines, type SizesPorts, updateSizes } from './resource.ts';
+import { runAndRespond } from '../answer.ts';
+import { NodegroupApi } from './groups.ts';
+import { createSizes, removeScaleInProtection, type SizesPorts, updateSizes } from './resource.ts';
 
 /** The work ends this long before the function does: a pause of the SDK can take 20 seconds, and the answer 10. */
 const RESERVE_MS = 45_000;
@@ -32,11 +32,11 @@ const propertiesSchema = z.object({
 export function handler(event: CloudFormationCustomResourceEvent, context: Context): Promise<void> {
   logger.addContext(context);
   // The event itself is not logged: whoever has its URL can answer for this function.
-  const about = { request: event.RequestType, resource: event.LogicalResourceId };
+  const logFields = { request: event.RequestType, resource: event.LogicalResourceId };
   const signal = AbortSignal.timeout(Math.max(0, context.getRemainingTimeInMillis() - RESERVE_MS));
   let awaited = 'a response from AWS';
   const pause: SizesPorts['pause'] = async (what, seconds) => {
-    if (what !== awaited) logger.info(`waiting for ${what}`, about);
+    if (what !== awaited) logger.info(`waiting for ${what}`, logFields);
     awaited = what;
     await sleep(seconds * 1000, undefined, { signal });
   };
@@ -44,19 +44,19 @@ export function handler(event: CloudFormationCustomResourceEvent, context: Conte
     try {
       const given = parsed(propertiesSchema, event.ResourceProperties, 'the sizes');
       const group = { name: given.NodegroupName, min: given.MinSize, max: given.MaxSize, start: given.DesiredSize };
-      const groups = new Groups(clients, given.ClusterName, signal);
-      const ports: SizesPorts = { groups, pause, warn: (message) => logger.warn(message, about) };
+      const groups = new NodegroupApi(clients, given.ClusterName, signal);
+      const ports: SizesPorts = { groups, pause, warn: (message) => logger.warn(message, logFields) };
       if (event.RequestType === 'Create') await createSizes(ports, group);
       else if (event.RequestType === 'Update') await updateSizes(ports, group, event.PhysicalResourceId);
-      else await releaseMachines(ports, event.PhysicalResourceId);
-      logger.info('the resource was changed', about);
+      else await removeScaleInProtection(ports, event.PhysicalResourceId);
+      logger.info('the resource was changed', logFields);
       return {};
     } catch (cause) {
       const error = signal.aborted ? new Error(`the time ran out while waiting for ${awaited}`, { cause }) : cause;
-      logger.error('the resource could not be changed', { ...about, error });
+      logger.error('the resource could not be changed', { ...logFields, error });
       throw error;
     }
   };
   // With the group's name as the id, a replaced group gets its own request to delete, before EKS deletes the group.
-  return answer(event, change, event.ResourceProperties.NodegroupName);
+  return runAndRespond(event, change, event.ResourceProperties.NodegroupName);
 }

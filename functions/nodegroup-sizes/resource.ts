@@ -1,11 +1,11 @@
 import { type AutoScalingGroup, AutoScalingServiceException } from '@aws-sdk/client-auto-scaling';
-import type { Groups } from './groups.ts';
+import type { NodegroupApi } from './groups.ts';
 import { scalingConfigFor, type WantedSizes } from './scaling-config.ts';
 
 /** The custom resource that gives a node group of `addNodegroup` its sizes. Every step can be repeated. */
 
 export interface SizesPorts {
-  readonly groups: Groups;
+  readonly groups: NodegroupApi;
   /** Pauses, and throws if the time is up. `awaited` completes the sentence "It was waiting for …". */
   pause(awaited: string, seconds: number): Promise<void>;
   warn(message: string): void;
@@ -39,7 +39,7 @@ export async function updateSizes(ports: SizesPorts, group: SizedGroup, former: 
 }
 
 /** EKS deletes a group by setting its size to zero, and would wait in vain for machines that are protected from scale-in. */
-export async function releaseMachines(ports: SizesPorts, name: string): Promise<void> {
+export async function removeScaleInProtection(ports: SizesPorts, name: string): Promise<void> {
   for (;;) {
     const group = await ports.groups.scalingGroup(name);
     // Auto Scaling refuses to change the protection of a machine that is starting or ending.
@@ -89,7 +89,7 @@ async function setSizes(ports: SizesPorts, wanted: SizedGroup): Promise<boolean>
 async function awaitUpdate(ports: SizesPorts, name: string, updateId: string): Promise<void> {
   for (;;) {
     await ports.pause(`EKS to finish the update ${updateId} of node group ${name}`, POLL_SECONDS);
-    const { status = 'InProgress', errors = [] } = (await ports.groups.update(name, updateId)) ?? {};
+    const { status = 'InProgress', errors = [] } = (await ports.groups.describeUpdate(name, updateId)) ?? {};
     if (status === 'Successful') return;
     if (status === 'InProgress') continue;
     const causes = errors.map(({ errorCode, errorMessage }) => `${errorCode}: ${errorMessage}`).join('; ');

@@ -4,7 +4,7 @@ import type { PlanResult } from '../../lib/model/result.ts';
 import { APPLIER } from '../../lib/settings/settings.ts';
 import { fail, PoolInMemory, placement, taskRef } from '../../test/beds/pool-in-memory.ts';
 import { SENT_AT } from '../../test/support/plans.ts';
-import { applyRecords, type Edges } from './apply-records.ts';
+import { applyRecords, type SideEffects } from './apply-records.ts';
 import type { QueueRecord } from './records.ts';
 
 const RESUME = { kind: 'Resume' };
@@ -22,7 +22,7 @@ function queueOf(...bodies: readonly unknown[]) {
   const quarantined: string[] = [];
   const delays: number[] = [];
   const stalls: string[] = [];
-  const edges: Edges = {
+  const edges: SideEffects = {
     quarantine: async ({ messageId }, reason) => void quarantined.push(`${messageId}: ${reason}`),
     report: async ({ resumed, decided }) =>
       void results.push(...[...resumed, ...decided.filter(({ stored }) => !stored)].map(({ result }) => result)),
@@ -30,7 +30,7 @@ function queueOf(...bodies: readonly unknown[]) {
       stalls.push(`${messageId} ${index}`);
       return stalls.filter((key) => key === stalls.at(-1)).length;
     },
-    giveBack: async (_records, _error, seconds) => void delays.push(seconds),
+    returnToQueue: async (_records, _error, seconds) => void delays.push(seconds),
   };
   const origin = { group: 'prod', sentAt: SENT_AT, receives: 0, source: 'queue', receiptHandle: 'handle' };
   let records: readonly QueueRecord[] = bodies.map((body, at) => ({

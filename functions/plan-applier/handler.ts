@@ -18,9 +18,9 @@ import { makeVisible, quarantine, queueClient, sendResume } from '../../lib/stor
 import { EVENT_BUS_ENV, QUEUE_ENV, requiredEnv, tableNamesFromEnv } from '../../lib/store/tables.ts';
 import { type EpochMs, systemClock } from '../../lib/time.ts';
 import { historyWriter } from '../history.ts';
-import { applyRecords, type Edges } from './apply-records.ts';
+import { applyRecords, type SideEffects } from './apply-records.ts';
 import { logApplied, logFailure } from './log.ts';
-import { InvocationMeasure, PoolMeasure } from './measure.ts';
+import { InvocationMetrics, PoolMetrics } from './measure.ts';
 import { Outbox } from './outbox.ts';
 import { batchResponse, byGroup, nodesNamedIn, planRecord } from './records.ts';
 
@@ -50,42 +50,46 @@ export async function handler(event: SQSEvent | UpkeepEvent, context: Context): 
   logger.addContext(context);
   const { signal, deadline } = timeLeft(context, APPLIER);
   const db: PlanDatabase = { dynamo, tables, signal };
-  const invocation = new InvocationMeasure();
+  const invocationMetrics = new InvocationMetrics();
   try {
-    if (!('Records' in event)) return await upkeep(db, deadline, invocation);
+    if (!('Records' in event)) return await upkeep(db, deadline, invocationMetrics);
     const store = planStore(dynamo, tables, signal);
-    const apply: ApplyContext = { store, clock: systemClock, deadline, random: Math.random, pools, sleep };
+    const applyContext: ApplyContext = { store, clock: systemClock, deadline, random: Math.random, pools, sleep };
     const failed = await Promise.all(
       byGroup(event.Records.map(planRecord)).map(async (records) => {
-        const measure = new PoolMeasure(records[0]?.group ?? '');
-        const left = await applyRecords(records, apply, edgesOf(db, measure, invocation));
-        measure.publish();
+        const poolMetrics = new PoolMetrics(records[0]?.group ?? '');
+        const left = await applyRecords(records, applyContext, sideEffectsFor(db, poolMetrics, invocationMetrics));
+        poolMetrics.publish();
         return left;
       }),
     );
     return batchResponse(failed.flat());
   } finally {
-    invocation.publish();
+    invocationMetrics.publish();
   }
 }
 
 /** Resumes open plans, whose own messages may be dead letters, and sends the events that were stored. */
-async function upkeep(db: PlanDatabase, deadline: EpochMs, invocation: InvocationMeasure): Promise<SQSBatchResponse> {
+async function upkeep(
+  db: PlanDatabase,
+  deadline: EpochMs,
+  invocationMetrics: InvocationMetrics,
+): Promise<SQSBatchResponse> {
   await checkFormat(db, async () => []);
   const open = await openPools(db);
   const now = systemClock();
-  invocation.openFor(Math.max(0, ...open.map(({ openedAt }) => (now - openedAt) / 1000)));
+  invocationMetrics.recordOpenPlanAge(Math.max(0, ...open.map(({ openedAt }) => (now - openedAt) / 1000)));
   for (const { pool, openedAt } of open) {
     logger.info('open plan resumed', { pool, seconds: Math.round((now - openedAt) / 1000) });
     await sendResume(sqs, planQueueUrl, pool, db.signal);
   }
   await history?.write({ events: [] }, db.signal);
-  invocation.overdue(await outbox.sendStored(db, deadline));
+  invocationMetrics.countOverdueEvents(await outbox.sendStored(db, deadline));
   return batchResponse([]);
 }
 
 /** The side effects for the records of one pool, besides applying plans. */
-function edgesOf(db: PlanDatabase, measure: PoolMeasure, invocation: InvocationMeasure): Edges {
+function sideEffectsFor(db: PlanDatabase, poolMetrics: PoolMetrics, invocationMetrics: InvocationMetrics): SideEffects {
   return {
     checkFormat: (records) =>
       checkFormat(
@@ -95,7 +99,7 @@ function edgesOf(db: PlanDatabase, measure: PoolMeasure, invocation: InvocationM
     async quarantine(record, reason) {
       await quarantine(sqs, quarantineUrl, { ...record, reason }, db.signal);
       logger.error('plan message quarantined', { reason, messageId: record.messageId, pool: record.group });
-      measure.quarantined();
+      poolMetrics.quarantined();
       await history?.write(
         { events: [quarantineEvent('plans', record.messageId, systemClock(), record.group)] },
         db.signal,
@@ -103,18 +107,18 @@ function edgesOf(db: PlanDatabase, measure: PoolMeasure, invocation: InvocationM
     },
     async report(applied) {
       logApplied(logger, applied);
-      measure.applied(applied);
+      poolMetrics.applied(applied);
       // Results that were already stored have their events too: the invocation that stored them may have died.
       const results = [...applied.resumed, ...applied.decided].map(({ result }) => result);
-      const gauge = applied.pool && !applied.error && measureScore(db, applied.pool, measure);
+      const gauge = applied.pool && !applied.error && measureHighestNodeScore(db, applied.pool, poolMetrics);
       const written = history?.write(historyOfPlans(applied), db.signal);
-      invocation.unsent(await outbox.send(db, results));
+      invocationMetrics.countUnsentEvents(await outbox.send(db, results));
       await Promise.all([gauge, written]);
     },
     countStall: ({ messageId }, index) => countStall(db, messageId, index, systemClock()),
-    async giveBack(records, error, seconds) {
+    async returnToQueue(records, error, seconds) {
       logFailure(logger, error, records);
-      invocation.returned(error, records.length);
+      invocationMetrics.countReturned(error, records.length);
       const receiptHandles = records.map(({ receiptHandle }) => receiptHandle);
       // The invocation's own signal may have ended the request that failed.
       const signal = AbortSignal.timeout(APPLIER.giveBackMs);
@@ -128,12 +132,12 @@ function edgesOf(db: PlanDatabase, measure: PoolMeasure, invocation: InvocationM
   };
 }
 
-async function measureScore(db: PlanDatabase, pool: Pool, measure: PoolMeasure): Promise<void> {
+async function measureHighestNodeScore(db: PlanDatabase, pool: Pool, poolMetrics: PoolMetrics): Promise<void> {
   const now = systemClock();
   if (!pool.settings.tracker.enabled || now < (scoredAt.get(pool.pool) ?? 0) + APPLIER.scoreEveryMs) return;
   scoredAt.set(pool.pool, now);
   try {
-    measure.score(await highestScore(db, pool, now));
+    poolMetrics.score(await highestScore(db, pool, now));
   } catch (error) {
     logger.warn('plan.node_score could not be measured', { pool: pool.pool, error: error as Error });
   }

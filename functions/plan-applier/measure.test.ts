@@ -1,11 +1,11 @@
 import { beforeEach, describe, expect, it, vi } from 'vitest';
 import type { NodeId } from '../../lib/ids.ts';
 import type { PlanResult } from '../../lib/model/result.ts';
-import type { Applied } from '../../lib/plan-applier/apply-plans.ts';
-import type { Decided } from '../../lib/plan-applier/run.ts';
+import type { ApplyResult } from '../../lib/plan-applier/apply-plans.ts';
+import type { DecidedDelivery } from '../../lib/plan-applier/run.ts';
 import { keepOutput, type Output } from '../../test/support/output.ts';
 import { deliveryOf, poolOf } from '../../test/support/plans.ts';
-import { PoolMeasure } from './measure.ts';
+import { PoolMetrics } from './measure.ts';
 
 let output: Output;
 beforeEach(() => {
@@ -14,7 +14,7 @@ beforeEach(() => {
 });
 
 let plans = 0;
-function decided(status: PlanResult['status'], more: Partial<PlanResult> = {}, stored = false): Decided {
+function decided(status: PlanResult['status'], more: Partial<PlanResult> = {}, stored = false): DecidedDelivery {
   const planId = `p${plans++}` as PlanResult['planId'];
   const result: PlanResult = {
     planId,
@@ -37,7 +37,13 @@ function decided(status: PlanResult['status'], more: Partial<PlanResult> = {}, s
 const rejected = (...nodes: string[]) =>
   nodes.map((nodeId) => ({ nodeId: nodeId as NodeId, code: 'cpu', message: 'short of cpu' }));
 const scored = (...nodes: string[]) => nodes.map((nodeId) => ({ nodeId: nodeId as NodeId, score: 3 }));
-const batch = (...all: Decided[]): Applied => ({ decided: all, parked: [], left: [], resumed: [], pool: undefined });
+const batch = (...all: DecidedDelivery[]): ApplyResult => ({
+  decided: all,
+  parked: [],
+  left: [],
+  resumed: [],
+  pool: undefined,
+});
 
 /** The one line as CloudWatch reads it: its metrics with their units, their values by name, and its dimensions. */
 function published() {
@@ -65,7 +71,7 @@ function published() {
 
 describe('the metrics of a pool', () => {
   it('are one line of embedded metric format, with a count for each metric', () => {
-    const measure = new PoolMeasure('prod');
+    const measure = new PoolMetrics('prod');
     measure.applied({
       ...batch(decided('applied'), decided('applied'), decided('expired'), decided('invalid'), {
         ...decided('partial', { rejectedNodes: rejected('n1', 'n2') }),
@@ -94,14 +100,14 @@ describe('the metrics of a pool', () => {
   });
 
   it('have no dimension but the pool, and the service, which is always the same', () => {
-    const measure = new PoolMeasure('prod');
+    const measure = new PoolMetrics('prod');
     measure.applied(batch(decided('rejected', { rejectedNodes: rejected('n1', 'n2') })));
     measure.publish();
     expect(published().dimensions).toEqual([['service=plan-applier', 'pool=prod']]);
   });
 
   it('list at most a hundred rejections as properties, and count all of them', () => {
-    const measure = new PoolMeasure('prod');
+    const measure = new PoolMetrics('prod');
     const names = Array.from({ length: 130 }, (_, at) => `n${at}`);
     measure.applied(batch(decided('partial', { rejectedNodes: rejected(...names.slice(0, 70)) })));
     measure.applied(batch(decided('partial', { rejectedNodes: rejected(...names.slice(70)) })));
@@ -114,7 +120,7 @@ describe('the metrics of a pool', () => {
   });
 
   it('count a plan once, however often it is delivered', () => {
-    const measure = new PoolMeasure('prod');
+    const measure = new PoolMetrics('prod');
     measure.applied(batch(decided('applied')));
     measure.applied(batch(decided('rejected', { rejectedNodes: rejected('n1') }, true)));
     measure.publish();
@@ -122,7 +128,7 @@ describe('the metrics of a pool', () => {
   });
 
   it('leave out counts of zero', () => {
-    const measure = new PoolMeasure('prod');
+    const measure = new PoolMetrics('prod');
     measure.applied(batch(decided('applied')));
     measure.publish();
     expect(published().metrics).toEqual({ 'plan.applied': [1, 'Count'] });
@@ -133,7 +139,7 @@ describe('a message group that is no pool', () => {
   const none = [['service=plan-applier', 'pool=none']];
 
   it('is counted under the pool none, with its name as a property', () => {
-    const measure = new PoolMeasure('invented');
+    const measure = new PoolMetrics('invented');
     measure.applied(batch(decided('invalid', { index: 0 })));
     measure.publish();
     expect(published()).toMatchObject({
@@ -144,14 +150,14 @@ describe('a message group that is no pool', () => {
   });
 
   it('is counted under the pool none for a message that is no plan', () => {
-    const measure = new PoolMeasure('invented');
+    const measure = new PoolMetrics('invented');
     measure.quarantined();
     measure.publish();
     expect(published()).toMatchObject({ dimensions: none, metrics: { 'plan.quarantined': [1, 'Count'] } });
   });
 
   it('is distinguished from a pool with an invalid plan, whose result has an index', () => {
-    const measure = new PoolMeasure('prod');
+    const measure = new PoolMetrics('prod');
     measure.applied(batch(decided('invalid', { index: 7 })));
     measure.publish();
     const { dimensions, properties } = published();
@@ -160,7 +166,7 @@ describe('a message group that is no pool', () => {
   });
 
   it('is distinguished from a pool whose only plan is parked', () => {
-    const measure = new PoolMeasure('prod');
+    const measure = new PoolMetrics('prod');
     measure.applied({ ...batch(), pool: poolOf('prod') });
     measure.quarantined();
     measure.publish();
@@ -168,7 +174,7 @@ describe('a message group that is no pool', () => {
   });
 
   it('is distinguished from a pool that gets plans and a message that is no plan', () => {
-    const measure = new PoolMeasure('prod');
+    const measure = new PoolMetrics('prod');
     measure.quarantined();
     measure.applied(batch(decided('applied')));
     measure.publish();
@@ -179,7 +185,7 @@ describe('a message group that is no pool', () => {
 });
 
 it('writes no metrics if nothing happened', () => {
-  const measure = new PoolMeasure('prod');
+  const measure = new PoolMetrics('prod');
   measure.applied(batch(decided('applied', {}, true)));
   measure.publish();
   expect([...output.objects(), ...output.texts()]).toEqual([]);

@@ -1,16 +1,16 @@
 import { Metrics, MetricUnit } from '@aws-lambda-powertools/metrics';
 import type { PlanResult } from '../../lib/model/result.ts';
-import { type Applied, OutOfTimeError } from '../../lib/plan-applier/apply-plans.ts';
-import type { Outcome } from '../../lib/plan-applier/decision.ts';
+import { type ApplyResult, OutOfTimeError } from '../../lib/plan-applier/apply-plans.ts';
+import type { PlanOutcome } from '../../lib/plan-applier/decision.ts';
 import { APPLIER } from '../../lib/settings/settings.ts';
-import { isMinimalMonitoring, ownCause, publishTrouble } from '../alarm.ts';
-import { classOf, publishReturned, type ReturnClass } from '../returned.ts';
+import { causeInThisFunction, isMinimalMonitoring, publishAlarmMetric } from '../alarm.ts';
+import { publishRedeliveryMetrics, type RedeliveryReason, redeliveryReasonOf } from '../returned.ts';
 
 /**
  * Most rejections that one line of metrics lists with node and code. They are properties, which can be searched, and no
  * dimensions.
  */
-const MOST_NAMED = 100;
+const MAX_LISTED_REJECTIONS = 100;
 
 let shared: Metrics | undefined;
 
@@ -21,7 +21,7 @@ function sharedMetrics(): Metrics {
 }
 
 /** The plans that got their results in this invocation. */
-export function newOutcomes({ resumed, decided }: Applied): Outcome[] {
+export function newOutcomes({ resumed, decided }: ApplyResult): PlanOutcome[] {
   return [...resumed, ...decided.filter(({ stored }) => !stored)];
 }
 
@@ -29,7 +29,7 @@ export function newOutcomes({ resumed, decided }: Applied): Outcome[] {
  * Nodes that an earlier delivery of the same message has made ineligible. The message came again, so that invocation may
  * have died before it could say so. It is better to report such a node twice than never.
  */
-export function unreportedMarks({ decided }: Applied) {
+export function redeliveredIneligibleNodes({ decided }: ApplyResult) {
   return decided
     .filter(({ stored, differs, delivery }) => stored && !differs && delivery.redelivered)
     .flatMap(({ result: { pool, planId, ineligibleNodes } }) =>
@@ -38,39 +38,39 @@ export function unreportedMarks({ decided }: Applied) {
 }
 
 /** The metrics of one pool in one invocation. */
-export class PoolMeasure {
+export class PoolMetrics {
   readonly #pool: string;
   readonly #plans = new Map<PlanResult['status'], number>();
   readonly #rejections: { node: string; code: string }[] = [];
   #rejected = 0;
-  #marked = 0;
-  #withheld = 0;
+  #madeIneligible = 0;
+  #sparedByRateLimit = 0;
   #quarantined = 0;
   #score: number | undefined;
   /** True if the pool certainly exists, because it was read, or one of its plans was decided at an index. */
   #exists = false;
   /** True if something came that would also come in a message group that is no pool. */
-  #doubtful = false;
+  #mayNotExist = false;
 
   constructor(pool: string) {
     this.#pool = pool;
   }
 
-  applied(applied: Applied): void {
+  applied(applied: ApplyResult): void {
     if (applied.pool) this.#exists = true;
     for (const outcome of newOutcomes(applied)) this.#count(outcome);
-    this.#marked += unreportedMarks(applied).length;
+    this.#madeIneligible += redeliveredIneligibleNodes(applied).length;
   }
 
-  #count({ result, marked, withheld }: Outcome): void {
-    this.#marked += marked.length;
-    this.#withheld += withheld.length;
+  #count({ result, marked, withheld }: PlanOutcome): void {
+    this.#madeIneligible += marked.length;
+    this.#sparedByRateLimit += withheld.length;
     for (const { score } of [...marked, ...withheld]) this.score(score);
     if (result.index > 0) this.#exists = true;
-    else this.#doubtful = true;
+    else this.#mayNotExist = true;
     this.#plans.set(result.status, (this.#plans.get(result.status) ?? 0) + 1);
     this.#rejected += result.rejectedNodes.length;
-    for (const { nodeId, code } of result.rejectedNodes.slice(0, MOST_NAMED - this.#rejections.length)) {
+    for (const { nodeId, code } of result.rejectedNodes.slice(0, MAX_LISTED_REJECTIONS - this.#rejections.length)) {
       this.#rejections.push({ node: nodeId, code });
     }
   }
@@ -82,19 +82,19 @@ export class PoolMeasure {
 
   quarantined(): void {
     this.#quarantined++;
-    this.#doubtful = true;
+    this.#mayNotExist = true;
   }
 
   /** Writes one line in embedded metric format. The pool is the only dimension: never a node, a plan or a code. */
   publish(): void {
     const metrics = sharedMetrics();
     // Anybody can send messages in an invented group. Its name must not become a metric of its own.
-    const pool = this.#exists || !this.#doubtful ? this.#pool : 'none';
+    const pool = this.#exists || !this.#mayNotExist ? this.#pool : 'none';
     for (const [status, count] of this.#plans) metrics.addMetric(`plan.${status}`, MetricUnit.Count, count);
     const counts = {
       'plan.node_rejected': this.#rejected,
-      'plan.node_marked_ineligible': this.#marked,
-      'plan.node_mark_withheld': this.#withheld,
+      'plan.node_marked_ineligible': this.#madeIneligible,
+      'plan.node_mark_withheld': this.#sparedByRateLimit,
       'plan.quarantined': this.#quarantined,
     };
     for (const [name, value] of Object.entries(counts)) if (value > 0) metrics.addMetric(name, MetricUnit.Count, value);
@@ -108,36 +108,36 @@ export class PoolMeasure {
 }
 
 /** The metrics of one invocation for all pools. They have no pool as a dimension, so that an alarm can be set on them. */
-export class InvocationMeasure {
-  readonly #returned: ReturnClass[] = [];
+export class InvocationMetrics {
+  readonly #returned: RedeliveryReason[] = [];
   #unsentEvents = 0;
   #overdueEvents = 0;
   #openSeconds: number | undefined;
 
   /** Counts `messages` that go back to the queue because of `error`. */
-  returned(error: Error, messages: number): void {
-    const returnClass = classOfReturn(error);
-    for (let count = 0; count < messages; count++) this.#returned.push(returnClass);
+  countReturned(error: Error, messages: number): void {
+    const reason = planRedeliveryReason(error);
+    for (let count = 0; count < messages; count++) this.#returned.push(reason);
   }
 
   /** Counts events that the bus did not accept. */
-  unsent(events: number): void {
+  countUnsentEvents(events: number): void {
     this.#unsentEvents += events;
   }
 
   /** Counts stored events that the bus did not accept on a retry either, when it had all the time it needs. */
-  overdue(events: number): void {
+  countOverdueEvents(events: number): void {
     this.#overdueEvents += events;
-    this.unsent(events);
+    this.countUnsentEvents(events);
   }
 
   /** Notes for how long the oldest open plan has been open; 0 if none is. */
-  openFor(seconds: number): void {
+  recordOpenPlanAge(seconds: number): void {
     if (seconds > 0 || !isMinimalMonitoring()) this.#openSeconds = seconds;
   }
 
   publish(): void {
-    publishReturned('plan-applier', this.#returned);
+    publishRedeliveryMetrics('plan-applier', this.#returned);
     if (this.#unsentEvents === 0 && this.#openSeconds === undefined) return;
     const metrics = sharedMetrics();
     if (this.#openSeconds !== undefined) metrics.addMetric('plan.open_seconds', MetricUnit.Seconds, this.#openSeconds);
@@ -145,12 +145,14 @@ export class InvocationMeasure {
     if (this.#overdueEvents > 0) metrics.addMetric('plan.events_overdue', MetricUnit.Count, this.#overdueEvents);
     metrics.publishStoredMetrics();
     if (this.#overdueEvents > 0)
-      publishTrouble('NeedsAttention', APPLIER.upkeepMinutes, [ownCause('events-unsent', 'plan applier')]);
+      publishAlarmMetric('NeedsAttention', APPLIER.upkeepMinutes, [
+        causeInThisFunction('events-unsent', 'plan applier'),
+      ]);
   }
 }
 
-function classOfReturn(error: Error): ReturnClass {
-  if (!(error instanceof OutOfTimeError)) return classOf(error);
+function planRedeliveryReason(error: Error): RedeliveryReason {
+  if (!(error instanceof OutOfTimeError)) return redeliveryReasonOf(error);
   if (error.progressed) return 'continues';
-  return error.cause === undefined ? 'time' : classOf(error.cause);
+  return error.cause === undefined ? 'time' : redeliveryReasonOf(error.cause);
 }

@@ -8,12 +8,12 @@ import { deleteUnsent, readUnsent, storeUnsent } from '../../lib/store/applier-u
 import type { PlanDatabase } from '../../lib/store/plan-items.ts';
 import { readResults } from '../../lib/store/plan-store.ts';
 import { type EpochMs, systemClock } from '../../lib/time.ts';
-import { EventsError, MOST_ENTRIES, putEvents } from '../event-bus.ts';
+import { EventsError, MAX_EVENTS_PER_REQUEST, putEvents } from '../event-bus.ts';
 
 /** Stored entries that are sent at the same time. */
-const AT_ONCE = 10;
+const ENTRIES_PER_READ = 10;
 /** Plans of one stored entry. That is more than a batch has, and fits an item with the longest ids. */
-const MOST_PLANS = 2_000;
+const MAX_PLANS_PER_ENTRY = 2_000;
 
 /** Sends the events of results, at least once. If the bus fails or is slow, they are stored and sent later. */
 export class Outbox {
@@ -21,7 +21,7 @@ export class Outbox {
   readonly #bus: string;
   readonly #logger: Logger;
   /** The bus is not asked before this time, because it has just failed or was slow. */
-  #restsUntil = 0;
+  #pausedUntil = 0;
   /** The bus has been late by `ms` in all between these two times of `performance.now`. */
   #delay = { ms: 0, from: 0, to: 0 };
   /** Plans whose events could not be stored either. The next batch of this environment stores them. */
@@ -38,7 +38,7 @@ export class Outbox {
     const events = results.flatMap(eventsOf);
     const isSent = events.length === 0 || (await this.#sendNow(events));
     if (!isSent) this.#unstored.push(...new Set(events.map(({ detail }) => detail.planId)));
-    const plans = this.#unstored.splice(0, MOST_PLANS);
+    const plans = this.#unstored.splice(0, MAX_PLANS_PER_ENTRY);
     if (plans.length > 0) {
       await storeUnsent(db, plans, systemClock()).catch((error: Error) => {
         this.#unstored.push(...plans);
@@ -52,14 +52,14 @@ export class Outbox {
   }
 
   async #sendNow(events: readonly PlanEvent[]): Promise<boolean> {
-    if (systemClock() < this.#restsUntil) return false;
-    const due = performance.now() + Math.ceil(events.length / MOST_ENTRIES) * APPLIER.eventsRequestMs;
+    if (systemClock() < this.#pausedUntil) return false;
+    const due = performance.now() + Math.ceil(events.length / MAX_EVENTS_PER_REQUEST) * APPLIER.eventsRequestMs;
     try {
       await putEvents(this.#client, this.#bus, events, AbortSignal.timeout(APPLIER.eventsMs));
       this.#countDelay(due);
       return true;
     } catch (error) {
-      this.#restsUntil = systemClock() + APPLIER.eventsRestMs;
+      this.#pausedUntil = systemClock() + APPLIER.eventsRestMs;
       this.#logger.warn('events are stored, and sent later', { events: events.length, error: error as Error });
       return false;
     }
@@ -74,14 +74,14 @@ export class Outbox {
     // The pools of a batch wait side by side, and that time counts once.
     this.#delay = { ms: ms + now - Math.max(due, to), from, to: now };
     if (this.#delay.ms < APPLIER.eventsMs) return;
-    this.#restsUntil = systemClock() + APPLIER.eventsRestMs;
+    this.#pausedUntil = systemClock() + APPLIER.eventsRestMs;
     this.#logger.warn('the event bus is slow; the next events are stored, and sent later');
   }
 
   /** Sends stored events, the oldest first, until `deadline`. Returns how many the bus did not take. Throws a StoreError. */
   async sendStored(db: PlanDatabase, deadline: EpochMs): Promise<number> {
     while (systemClock() < deadline) {
-      const entries = await readUnsent(db, AT_ONCE);
+      const entries = await readUnsent(db, ENTRIES_PER_READ);
       if (entries.length === 0) break;
       const results = await readResults(
         db,
@@ -94,7 +94,7 @@ export class Outbox {
         this.#logger.warn('stored events are kept for the next attempt', { error });
         return error.unsent;
       }
-      this.#restsUntil = 0;
+      this.#pausedUntil = 0;
       await Promise.all(entries.map((entry) => deleteUnsent(db, entry)));
     }
     return 0;

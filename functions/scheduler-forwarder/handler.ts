@@ -20,7 +20,7 @@ const url = requiredEnv(process.env, QUEUE_ENV.evaluations);
 const dynamo = dynamoClient();
 const sqs = queueClient();
 
-const SENT_AT_ONCE = 20;
+const MAX_CONCURRENT_SENDS = 20;
 
 /**
  * Turns changes, timers and the hourly pass into evaluations. A failure fails the whole batch, since an evaluation that
@@ -34,9 +34,11 @@ export async function handler(
   const { signal } = timeLeft(lambda, FORWARDER);
   if ('Records' in event) publishIfLate('forwarder', event.Records as DynamoDBRecord[], LATE_STREAM_SECONDS.forwarder);
   const evaluations =
-    'Records' in event ? event.Records.flatMap((record) => evaluationOf(record) ?? []) : await allPools(signal);
-  for (const some of chunksOf(mergedEvaluations(evaluations), SENT_AT_ONCE)) {
-    await Promise.all(some.map((evaluation) => sendEvaluation({ sqs, url, signal }, evaluation)));
+    'Records' in event
+      ? event.Records.flatMap((record) => evaluationOf(record) ?? [])
+      : await evaluationsForAllPools(signal);
+  for (const chunk of chunksOf(mergedEvaluations(evaluations), MAX_CONCURRENT_SENDS)) {
+    await Promise.all(chunk.map((evaluation) => sendEvaluation({ sqs, url, signal }, evaluation)));
   }
 }
 
@@ -47,6 +49,6 @@ function evaluationOf(record: DynamoDBRecord | SQSRecord): Evaluation | undefine
   return evaluation;
 }
 
-async function allPools(signal: AbortSignal): Promise<Evaluation[]> {
+async function evaluationsForAllPools(signal: AbortSignal): Promise<Evaluation[]> {
   return (await readPoolNames(dynamo, tables.pools, signal)).map((pool) => ({ pool, all: true }));
 }

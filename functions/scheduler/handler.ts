@@ -21,7 +21,7 @@ import { EVENT_BUS_ENV } from '../../lib/store/tables.ts';
 import { systemClock } from '../../lib/time.ts';
 import { type BusEvent, putEvents } from '../event-bus.ts';
 import { historyWriter } from '../history.ts';
-import { classOf, publishReturned, type ReturnClass } from '../returned.ts';
+import { publishRedeliveryMetrics, type RedeliveryReason, redeliveryReasonOf } from '../returned.ts';
 import { publishServiceHealth } from './service-check.ts';
 import { schedulerStores } from './store.ts';
 import { targetGroupsOf } from './target-groups.ts';
@@ -38,7 +38,7 @@ const bus = limitedClient(EventBridgeClient, {}, requestHandler);
 const busName = process.env[EVENT_BUS_ENV];
 
 /** A bus that does not answer holds up the next evaluation of the service for this long. */
-const PUBLISH_MS = 2_000;
+const PUBLISH_TIMEOUT_MS = 2_000;
 
 /**
  * Runs a batch of the evaluations queue: the groups side by side, and the messages of a group merged. If the schedule has
@@ -65,12 +65,12 @@ export async function handler(
     random: Math.random,
     // By itself, `ulid` calls the system for each of its characters.
     newId: () => ulid(undefined, () => randomInt(32) / 32),
-    tell: (told) => events.push(...told),
+    tell: (newEvents) => events.push(...newEvents),
     ...(busName && { publish: (unsent) => publish(busName, unsent) }),
     log: (message, fields) => logger.info(message, { ...fields }),
   };
   const failed: SQSRecord[] = [];
-  const returned: ReturnClass[] = [];
+  const returned: RedeliveryReason[] = [];
   const groups = groupBy(event.Records, ({ attributes }) => attributes.MessageGroupId ?? '');
   await Promise.all(
     [...groups.values()].map(async (records) => {
@@ -82,19 +82,19 @@ export async function handler(
           error,
         });
         failed.push(...records);
-        returned.push(classOf(error));
+        returned.push(redeliveryReasonOf(error));
         await tryAgainSoon(records);
       }
       await history?.write({ events: events.splice(0) }, signal);
     }),
   );
-  publishReturned('scheduler', returned);
+  publishRedeliveryMetrics('scheduler', returned);
   return { batchItemFailures: failed.map(({ messageId }) => ({ itemIdentifier: messageId })) };
 }
 
 async function publish(name: string, events: readonly BusEvent[]): Promise<boolean> {
   try {
-    await putEvents(bus, name, events, AbortSignal.timeout(PUBLISH_MS));
+    await putEvents(bus, name, events, AbortSignal.timeout(PUBLISH_TIMEOUT_MS));
     return true;
   } catch (error) {
     logger.error('events were not sent to the bus; they will be sent again', { error });

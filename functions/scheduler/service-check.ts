@@ -19,18 +19,18 @@ export async function publishServiceHealth(
   logger: Logger,
 ): Promise<void> {
   let isUnhealthy = false;
-  const unread = (error: Error, pool?: PoolName): never[] => {
+  const onReadError = (error: Error, pool?: PoolName): never[] => {
     logger.error('the health of services could not be read', { pool, error });
     isUnhealthy = true;
     return [];
   };
   const checkPool = async (pool: PoolName): Promise<void> => {
-    const troubles = await checkServices(store, pool, now).catch((error: Error) => unread(error, pool));
-    for (const { serviceId, health } of troubles) logger.warn('service is unhealthy', { pool, serviceId, health });
-    isUnhealthy ||= troubles.length > 0;
+    const unhealthy = await checkServices(store, pool, now).catch((error: Error) => onReadError(error, pool));
+    for (const { serviceId, health } of unhealthy) logger.warn('service is unhealthy', { pool, serviceId, health });
+    isUnhealthy ||= unhealthy.length > 0;
   };
-  const pools = (await readPools().catch(unread)).filter((pool) => pool !== EXERCISE_POOL);
-  for (const some of chunksOf(pools, POOLS_AT_ONCE)) await Promise.all(some.map(checkPool));
+  const pools = (await readPools().catch(onReadError)).filter((pool) => pool !== EXERCISE_POOL);
+  for (const chunk of chunksOf(pools, POOLS_AT_ONCE)) await Promise.all(chunk.map(checkPool));
   if (!isUnhealthy) return;
   const metrics = new Metrics({ serviceName: 'scheduler' });
   metrics.addMetric('scheduler.services_unhealthy', MetricUnit.Count, 1);

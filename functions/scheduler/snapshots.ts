@@ -1,24 +1,24 @@
 import type { PoolName } from '../../lib/ids.ts';
 import type { SchedulerStore } from '../../lib/scheduler/ports.ts';
 
-type Snapshot = SchedulerStore['snapshot'];
-type Answer = ReturnType<Snapshot>;
+type ReadSnapshot = SchedulerStore['snapshot'];
+type SnapshotPromise = ReturnType<ReadSnapshot>;
 
 /** What the callers that share the next read ask for. */
 interface SnapshotRequest {
   atLeast: number;
   readonly nodes: Set<string>;
-  readonly answer: Answer;
+  readonly answer: SnapshotPromise;
 }
 
 /**
  * `read` with one read of a pool at a time, for the evaluations of one invocation. A call that asks for nothing in
  * particular joins the read that is under way, which has begun after its message was sent. The others share the next one.
  */
-export function sharedSnapshots(read: Snapshot): Snapshot {
-  const running = new Map<PoolName, Answer>();
+export function sharedSnapshots(read: ReadSnapshot): ReadSnapshot {
+  const running = new Map<PoolName, SnapshotPromise>();
   const waiting = new Map<PoolName, SnapshotRequest>();
-  const readNext = async (pool: PoolName): Answer => {
+  const readNext = async (pool: PoolName): SnapshotPromise => {
     await running.get(pool)?.catch(() => undefined);
     const { atLeast, nodes } = waiting.get(pool) as SnapshotRequest;
     waiting.delete(pool);

@@ -7,9 +7,9 @@ import { clip } from '../../lib/schema.ts';
 import { TARGET_GROUP_TAG_ENV, TARGET_GROUPS_ENV } from '../../lib/settings/scheduler.ts';
 
 /** The service's next evaluation waits behind these calls, so they end soon, and a timer repeats them. */
-const LIMITS = { ...requestHandler, requestTimeout: 2_000 } as const;
+const REQUEST_TIMEOUTS = { ...requestHandler, requestTimeout: 2_000 } as const;
 /** How long the tags of a group are remembered. */
-const TAGS_MS = 30_000;
+const TAG_CACHE_MS = 30_000;
 const REASON_LENGTH = 160;
 /** AWS gives this reason both for a group without a load balancer, and for a zone that the load balancer does not serve. */
 const NOT_IN_USE = 'Target.NotInUse';
@@ -17,10 +17,10 @@ const NOT_IN_USE = 'Target.NotInUse';
 async function connect(env: Env) {
   const sdk = await import('./load-balancing-sdk.ts');
   const config = { ...configOf(env, env.AWS_ENDPOINT_URL_ELASTIC_LOAD_BALANCING_V2), maxAttempts: 1 };
-  return { sdk, client: limitedClient(sdk.ElasticLoadBalancingV2Client, config, LIMITS) };
+  return { sdk, client: limitedClient(sdk.ElasticLoadBalancingV2Client, config, REQUEST_TIMEOUTS) };
 }
 
-type Connected = Awaited<ReturnType<typeof connect>>;
+type SdkAndClient = Awaited<ReturnType<typeof connect>>;
 
 type Warn = (message: string, fields: object) => void;
 
@@ -34,17 +34,17 @@ function tagChecker(hasTag: (arn: string) => Promise<boolean>, warn: Warn): (arn
       warn('the tags of a target group cannot be read', { arn, error });
       return !/^(TargetGroupNotFound|ValidationError)/.test(error.code);
     });
-    known.set(arn, { until: Date.now() + TAGS_MS, answer });
+    known.set(arn, { until: Date.now() + TAG_CACHE_MS, answer });
     return answer;
   };
 }
 
 /** The target groups that `env` allows. The SDK's client is loaded by the first call. */
 export function targetGroupsOf(env: Env, warn: Warn = () => undefined): TargetGroups {
-  let connected: Promise<Connected> | undefined;
+  let connected: Promise<SdkAndClient> | undefined;
   /** The type of a group never changes. */
   const types = new Map<string, string>();
-  const call = async <T>(request: (connected: Connected) => Promise<T>): Promise<T> => {
+  const call = async <T>(request: (connected: SdkAndClient) => Promise<T>): Promise<T> => {
     connected ??= connect(env);
     return connected.then(request).catch((error: unknown) => Promise.reject(awsError(error)));
   };
@@ -54,7 +54,7 @@ export function targetGroupsOf(env: Env, warn: Warn = () => undefined): TargetGr
       const Targets = targets.map(({ id, port }) => ({ Id: id, Port: port }));
       await call(({ sdk, client }) => client.send(new sdk[command]({ TargetGroupArn, Targets }) as never));
     };
-  const describe = async ({ sdk, client }: Connected, arn: string): Promise<SeenGroup> => {
+  const describe = async ({ sdk, client }: SdkAndClient, arn: string): Promise<SeenGroup> => {
     const answer = await client.send(new sdk.DescribeTargetHealthCommand({ TargetGroupArn: arn }));
     const described = answer.TargetHealthDescriptions ?? [];
     let isDetached = false;

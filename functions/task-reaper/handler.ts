@@ -9,12 +9,12 @@ import { dynamoClient } from '../../lib/store/dynamo.ts';
 import { formatGate } from '../../lib/store/format-gate.ts';
 import { slotStore } from '../../lib/store/slot-store.ts';
 import { tableNamesFromEnv } from '../../lib/store/tables.ts';
-import { type RecentSettings, reapSlots } from '../../lib/task-reaper/reap-slots.ts';
+import { reapSlots, type SettingsCache } from '../../lib/task-reaper/reap-slots.ts';
 import { systemClock } from '../../lib/time.ts';
 import { publishIfLate } from '../alarm.ts';
-import { publishReturned } from '../returned.ts';
+import { publishRedeliveryMetrics } from '../returned.ts';
 import { rejectionSettler } from '../settled-rejections.ts';
-import { classesOf, logMalformed, logSlot, publishReaperMetrics } from '../slot-telemetry.ts';
+import { logMalformed, logSlot, publishReaperMetrics, redeliveryReasonsOf } from '../slot-telemetry.ts';
 import { changedSlots, failuresOf, formatsOf } from './records.ts';
 
 const logger = new Logger({ serviceName: 'task-reaper' });
@@ -23,7 +23,7 @@ const dynamo = dynamoClient();
 const settleRejections = rejectionSettler(dynamo, logger);
 const checkFormat = formatGate();
 const shards = new Map<PoolName, number>();
-const recent: RecentSettings = new Map();
+const recent: SettingsCache = new Map();
 
 /** Deletes tasks of the slots that changed in this batch of the stream. Examines each slot once and reads no others. */
 export async function handler(event: DynamoDBStreamEvent, context: Context): Promise<DynamoDBBatchResponse> {
@@ -45,11 +45,11 @@ export async function handler(event: DynamoDBStreamEvent, context: Context): Pro
   for (const outcome of outcomes) logSlot(logger, outcome);
   logMalformed(logger, malformed);
   const now = systemClock() / 1000;
-  const lost = new Set(outcomes.filter(({ deleted }) => deleted.length > 0).map(({ slotKey }) => slotKey));
+  const slotsWithDeletes = new Set(outcomes.filter(({ deleted }) => deleted.length > 0).map(({ slotKey }) => slotKey));
   const lags = slots.flatMap(({ slotKey, changedAt }) =>
-    changedAt !== undefined && lost.has(slotKey) ? [Math.max(0, now - changedAt)] : [],
+    changedAt !== undefined && slotsWithDeletes.has(slotKey) ? [Math.max(0, now - changedAt)] : [],
   );
   publishReaperMetrics(outcomes, { lags, malformed: malformed.length });
-  publishReturned('task-reaper', classesOf(outcomes));
+  publishRedeliveryMetrics('task-reaper', redeliveryReasonsOf(outcomes));
   return { batchItemFailures: failuresOf(slots, outcomes).map((itemIdentifier) => ({ itemIdentifier })) };
 }

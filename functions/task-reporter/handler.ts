@@ -24,7 +24,7 @@ import type { ReportMessage } from '../../lib/task-reporter/report-message.ts';
 import { type EpochMs, systemClock } from '../../lib/time.ts';
 import { putEvents } from '../event-bus.ts';
 import { historyWriter } from '../history.ts';
-import { classOf, publishReturned } from '../returned.ts';
+import { publishRedeliveryMetrics, redeliveryReasonOf } from '../returned.ts';
 import { Telemetry } from './telemetry.ts';
 
 const logger = new Logger({ serviceName: 'task-reporter' });
@@ -62,7 +62,7 @@ export async function handler(
     ),
     deadline,
     tell(told) {
-      telemetry.tell(told);
+      telemetry.recordEvent(told);
       events.push(...historyOfTold(told, systemClock()));
     },
     stated: (change) => events.push(...historyOfStated(change)),
@@ -79,7 +79,7 @@ export async function handler(
     return undefined;
   } finally {
     await Promise.all([
-      tellScheduler(ended, signal),
+      notifyScheduler(ended, signal),
       putEvents(bus, eventBus, telemetry.events, signal).catch((error) => telemetry.unsent(error)),
       history?.write({ events }, signal),
     ]);
@@ -88,7 +88,7 @@ export async function handler(
 }
 
 /** This only saves the time that the stream takes, so a failure returns no report. */
-async function tellScheduler(ended: readonly Task[], signal: AbortSignal): Promise<void> {
+async function notifyScheduler(ended: readonly Task[], signal: AbortSignal): Promise<void> {
   if (evaluationsUrl === undefined) return;
   const queue = { sqs, url: evaluationsUrl, signal };
   await Promise.all(afterUnexpectedEnds(ended).map((evaluation) => sendEvaluation(queue, evaluation))).catch(
@@ -117,7 +117,7 @@ async function applyRecords(
     if (failed.has(messageId)) await tryAgainSoon(record, failed.get(messageId), signal);
   }
   const errors = [...failed.values()].filter((error) => !(error instanceof NotRegisteredYetError));
-  publishReturned('task-reporter', errors.map(classOf));
+  publishRedeliveryMetrics('task-reporter', errors.map(redeliveryReasonOf));
   return { batchItemFailures: [...failed.keys()].map((itemIdentifier) => ({ itemIdentifier })) };
 }
 

@@ -2,7 +2,7 @@ import type { Logger } from '@aws-lambda-powertools/logger';
 import { Metrics, MetricUnit } from '@aws-lambda-powertools/metrics';
 import type { ReporterEvent } from '../../lib/task-reporter/events.ts';
 import { isoTime, systemClock } from '../../lib/time.ts';
-import { ownCause, publishTrouble } from '../alarm.ts';
+import { causeInThisFunction, publishAlarmMetric } from '../alarm.ts';
 import { type BusEvent, EventsError } from '../event-bus.ts';
 
 /** The metric of each event. None has the pool as a dimension, because an agent can name any pool it likes. */
@@ -28,7 +28,7 @@ export class Telemetry {
     this.#logger = logger;
   }
 
-  tell(event: ReporterEvent): void {
+  recordEvent(event: ReporterEvent): void {
     const { type, detail } = event;
     this.#logger[type === 'Node Reconnected' ? 'info' : 'warn'](type.toLowerCase(), { ...detail });
     this.count(METRICS[type], amountOf(event));
@@ -51,9 +51,9 @@ export class Telemetry {
     const metrics = new Metrics({ serviceName: 'task-reporter' });
     for (const [name, count] of this.#counts) metrics.addMetric(`report.${name}`, MetricUnit.Count, count);
     metrics.publishStoredMetrics();
-    if (this.#counts.has('pool_silent')) publishTrouble('Failing', 1);
+    if (this.#counts.has('pool_silent')) publishAlarmMetric('Failing', 1);
     if (this.#counts.get('events_unsent'))
-      publishTrouble('Failing', 1, [ownCause('function-failing', 'task reporter')]);
+      publishAlarmMetric('Failing', 1, [causeInThisFunction('function-failing', 'task reporter')]);
   }
 }
 

@@ -14,10 +14,10 @@ import { QUEUE_ENV, requiredEnv, tableNamesFromEnv } from '../../lib/store/table
 import type { SweepPage } from '../../lib/task-reaper/sweep.ts';
 import { PageError, type PageOutcome, runPage } from '../../lib/task-reaper/sweep-page.ts';
 import { type EpochMs, systemClock } from '../../lib/time.ts';
-import { classOf, publishReturned, type ReturnClass } from '../returned.ts';
+import { publishRedeliveryMetrics, type RedeliveryReason, redeliveryReasonOf } from '../returned.ts';
 import { rejectionSettler } from '../settled-rejections.ts';
-import { classesOf, logMalformed, logSlot, publishReaperMetrics } from '../slot-telemetry.ts';
-import { pageTasksOf, readPage } from './page-message.ts';
+import { logMalformed, logSlot, publishReaperMetrics, redeliveryReasonsOf } from '../slot-telemetry.ts';
+import { pageSizeFor, readPage } from './page-message.ts';
 
 const logger = new Logger({ serviceName: 'task-sweeper' });
 const tables = tableNamesFromEnv(process.env, ['tasks', 'services', 'nodes', 'pools']);
@@ -34,20 +34,22 @@ export async function handler(event: SQSEvent, context: Context): Promise<SQSBat
   logger.addContext(context);
   const { signal, deadline } = timeLeft(context, SWEEPER);
   const batchItemFailures: { itemIdentifier: string }[] = [];
-  const returned: ReturnClass[] = [];
-  const failedFirst: string[] = [];
+  const returned: RedeliveryReason[] = [];
+  const firstTimeFailures: string[] = [];
   for (const record of event.Records) {
     try {
       await handlePage(record, deadline, signal);
     } catch (error) {
       logger.error('page of a sweep failed; it will be delivered again', { messageId: record.messageId, error });
       batchItemFailures.push({ itemIdentifier: record.messageId });
-      returned.push(...(error instanceof PageError ? classesOf(error.outcomes) : [classOf(error)]));
-      if (receivesOf(record) === 1) failedFirst.push(record.receiptHandle);
+      returned.push(
+        ...(error instanceof PageError ? redeliveryReasonsOf(error.outcomes) : [redeliveryReasonOf(error)]),
+      );
+      if (receivesOf(record) === 1) firstTimeFailures.push(record.receiptHandle);
     }
   }
-  publishReturned('task-reaper', returned);
-  await tryAgainSoon(failedFirst);
+  publishRedeliveryMetrics('task-reaper', returned);
+  await tryAgainSoon(firstTimeFailures);
   return { batchItemFailures };
 }
 
@@ -106,7 +108,7 @@ async function handlePage(record: SQSRecord, deadline: EpochMs, signal: AbortSig
       sleep: (ms) => sleep(ms),
       random: Math.random,
       settleRejections,
-      pageTasks: pageTasksOf(receives),
+      pageTasks: pageSizeFor(receives),
       tolerant: receives >= SWEEPER.tolerantFrom,
     });
     logPage(page, outcome);
@@ -118,9 +120,9 @@ async function handlePage(record: SQSRecord, deadline: EpochMs, signal: AbortSig
 
 function logPage(page: SweepPage, outcome: PageOutcome): void {
   const { sweepId, reason, pool, serviceId } = page;
-  const about = { sweepId, reason, page: page.page, pool, serviceId };
+  const logFields = { sweepId, reason, page: page.page, pool, serviceId };
   if (outcome.kind === 'repeated') {
-    logger.debug('page of a sweep was already done', about);
+    logger.debug('page of a sweep was already done', logFields);
     return;
   }
   const { record, outcomes } = outcome;
@@ -129,18 +131,18 @@ function logPage(page: SweepPage, outcome: PageOutcome): void {
   const malformed = outcome.malformed.filter(({ key }) => !reported.has(key));
   for (const slot of outcomes) logSlot(logger, slot);
   logMalformed(logger, malformed);
-  const findsLost = reason === 'schedule' || reason === 'request';
+  const looksForMissedTasks = reason === 'schedule' || reason === 'request';
   // Only sweeps delete expired tasks, so the stream has not lost those.
-  const lost = outcomes.flatMap(({ deleted }) => deleted).filter(({ rule }) => rule !== 'expired');
-  const found = lost.length + outcomes.flatMap(({ marked }) => marked).length;
+  const missedByStream = outcomes.flatMap(({ deleted }) => deleted).filter(({ rule }) => rule !== 'expired');
+  const found = missedByStream.length + outcomes.flatMap(({ marked }) => marked).length;
   publishReaperMetrics(outcomes, {
     malformed: malformed.length,
-    found: findsLost ? found : undefined,
-    neverSet: findsLost && record.finishedAt !== undefined ? record.unknownSlots : undefined,
+    found: looksForMissedTasks ? found : undefined,
+    neverSet: looksForMissedTasks && record.finishedAt !== undefined ? record.unknownSlots : undefined,
   });
   if (record.finishedAt === undefined) return;
   const { startedAt, finishedAt, expiresAt: _expiresAt, ...counts } = record;
-  const facts = { ...about, ...counts, seconds: (finishedAt - startedAt) / 1000 };
+  const facts = { ...logFields, ...counts, seconds: (finishedAt - startedAt) / 1000 };
   if (record.incomplete) logger.error('sweep stopped early: it has too many pages', facts);
   else logger.info('sweep done', facts);
 }

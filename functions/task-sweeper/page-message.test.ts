@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { PLATFORM } from '../../lib/settings/settings.ts';
 import { PROD } from '../../test/support/builders.ts';
-import { pageTasksOf, readPage } from './page-message.ts';
+import { pageSizeFor, readPage } from './page-message.ts';
 
 const PAGE = { apiVersion: 'berth/v1', kind: 'SweepPage', sweepId: 's1', reason: 'schedule' };
 
@@ -63,6 +63,6 @@ describe('readPage', () => {
 
 describe('pageTasksOf', () => {
   it('halves the tasks of a page with each receive, down to ten', () => {
-    expect([1, 2, 3, 4, 5, 6, 7, 8, 50].map(pageTasksOf)).toEqual([1000, 500, 250, 125, 62, 31, 15, 10, 10]);
+    expect([1, 2, 3, 4, 5, 6, 7, 8, 50].map(pageSizeFor)).toEqual([1000, 500, 250, 125, 62, 31, 15, 10, 10]);
   });
 });

@@ -18,6 +18,6 @@ export function readPage(body: string): { readonly page: SweepPage } | { readonl
 }
 
 /** The tasks of a page at its n-th receive: half as many each time, in case the time was too short. */
-export function pageTasksOf(receives: number): number {
+export function pageSizeFor(receives: number): number {
   return Math.max(10, Math.floor(SWEEPER.pageTasks / 2 ** Math.max(0, receives - 1)));
 }

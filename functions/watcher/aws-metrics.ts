@@ -10,7 +10,7 @@ import type { EpochMs } from '../../lib/time.ts';
 
 export interface MetricCheck {
   readonly metric: Metric;
-  judge(minutes: readonly MetricMinute[], now: EpochMs): AlarmCause[];
+  causesIn(minutes: readonly MetricMinute[], now: EpochMs): AlarmCause[];
 }
 
 /** One failure may have been a conflict or a bad machine of Lambda. */
@@ -23,7 +23,7 @@ const THROTTLED_MINUTES = 5;
 const LAG_MINUTES = 4;
 
 /** A failure that is older has ended. At most two runs see it, which is too few for the alarm. */
-const FRESH_MINUTES = 10;
+const RECENT_MINUTES = 10;
 
 const metricOf = (Namespace: string, MetricName: string, Name: string, Value: string): Metric => ({
   Namespace,
@@ -33,8 +33,8 @@ const metricOf = (Namespace: string, MetricName: string, Name: string, Value: st
 
 const countAboveZero = (minutes: readonly MetricMinute[]): number => minutes.filter(({ value }) => value > 0).length;
 
-const isGoingOn = (minutes: readonly MetricMinute[], now: EpochMs): boolean =>
-  minutes.some(({ at, value }) => value > 0 && now - at < FRESH_MINUTES * 60_000);
+const hasRecentFailure = (minutes: readonly MetricMinute[], now: EpochMs): boolean =>
+  minutes.some(({ at, value }) => value > 0 && now - at < RECENT_MINUTES * 60_000);
 
 /**
  * Reading a metric in every run costs nine cents a month, so those about a queue are read only while it has messages.
@@ -44,7 +44,7 @@ const isGoingOn = (minutes: readonly MetricMinute[], now: EpochMs): boolean =>
 export function metricChecksOf({ prefix, functions }: Watched, busy: ReadonlySet<QueueName>): MetricCheck[] {
   const dropped: MetricCheck = {
     metric: metricOf('AWS/Scheduler', 'InvocationDroppedCount', 'ScheduleGroup', prefix),
-    judge: (minutes, now) => (isGoingOn(minutes, now) ? [{ code: 'schedule-dropped', subject: prefix }] : []),
+    causesIn: (minutes, now) => (hasRecentFailure(minutes, now) ? [{ code: 'schedule-dropped', subject: prefix }] : []),
   };
   return [
     dropped,
@@ -52,20 +52,20 @@ export function metricChecksOf({ prefix, functions }: Watched, busy: ReadonlySet
       const hasMessages = fn.queue !== undefined && busy.has(fn.queue.name);
       const hasWork = hasMessages || fn.readsStream === true;
       return [
-        ...(hasWork || fn.everyMinutes !== undefined ? [errorsOf(fn)] : []),
-        ...(hasWork ? [throttlesOf(fn)] : []),
-        ...(fn.queue && hasMessages ? [ageOf(prefix, fn.queue, fn.logGroup)] : []),
+        ...(hasWork || fn.everyMinutes !== undefined ? [errorsCheck(fn)] : []),
+        ...(hasWork ? [throttlesCheck(fn)] : []),
+        ...(fn.queue && hasMessages ? [queueAgeCheck(prefix, fn.queue, fn.logGroup)] : []),
       ];
     }),
   ];
 }
 
 /** Lambda writes `Errors` for every invocation, as 0 if it succeeds. */
-function errorsOf({ label: subject, functionName, logGroup, everyMinutes }: WatchedFunction): MetricCheck {
+function errorsCheck({ label: subject, functionName, logGroup, everyMinutes }: WatchedFunction): MetricCheck {
   return {
     metric: metricOf('AWS/Lambda', 'Errors', 'FunctionName', functionName),
-    judge(minutes, now) {
-      if (countAboveZero(minutes) >= FAILED_MINUTES && isGoingOn(minutes, now))
+    causesIn(minutes, now) {
+      if (countAboveZero(minutes) >= FAILED_MINUTES && hasRecentFailure(minutes, now))
         return [{ code: 'function-failing', subject, logGroup }];
       const isIdle = everyMinutes !== undefined && now - (minutes[0]?.at ?? 0) > (everyMinutes + LAG_MINUTES) * 60_000;
       return isIdle ? [{ code: 'function-idle', subject }] : [];
@@ -73,22 +73,22 @@ function errorsOf({ label: subject, functionName, logGroup, everyMinutes }: Watc
   };
 }
 
-function throttlesOf({ label: subject, functionName, logGroup }: WatchedFunction): MetricCheck {
+function throttlesCheck({ label: subject, functionName, logGroup }: WatchedFunction): MetricCheck {
   return {
     metric: metricOf('AWS/Lambda', 'Throttles', 'FunctionName', functionName),
-    judge: (minutes) =>
+    causesIn: (minutes) =>
       countAboveZero(minutes) >= THROTTLED_MINUTES ? [{ code: 'function-throttled', subject, logGroup }] : [],
   };
 }
 
-function ageOf(
+function queueAgeCheck(
   prefix: string,
   { name, lateSeconds }: NonNullable<WatchedFunction['queue']>,
   logGroup: string,
 ): MetricCheck {
   return {
     metric: metricOf('AWS/SQS', 'ApproximateAgeOfOldestMessage', 'QueueName', queuePhysicalName(prefix, name)),
-    judge: ([latest]) =>
+    causesIn: ([latest]) =>
       (latest?.value ?? 0) >= lateSeconds ? [{ code: 'queue-late', subject: queueLabel(name), logGroup }] : [],
   };
 }

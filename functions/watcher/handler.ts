@@ -5,7 +5,7 @@ import { openConnection } from '../../lib/client/connection.ts';
 import { WATCH_MINUTES } from '../../lib/settings/alarm-metrics.ts';
 import { WATCHED_ENV, type Watched } from '../../lib/settings/watched.ts';
 import { requiredEnv } from '../../lib/store/tables.ts';
-import { publishTrouble } from '../alarm.ts';
+import { publishAlarmMetric } from '../alarm.ts';
 import { watch } from './watch.ts';
 
 const logger = new Logger({ serviceName: 'watcher' });
@@ -14,7 +14,7 @@ const place = { prefix: watched.prefix, region: requiredEnv(process.env, 'AWS_RE
 const connection = openConnection();
 
 /** What waits for a person, and may do so for days. Everything else is an outage. */
-const NOTICES: readonly string[] = ['messages-parked', 'events-dead'];
+const NON_URGENT_CODES: readonly string[] = ['messages-parked', 'events-dead'];
 
 /**
  * Looks for the faults that no other function can report, and writes the metrics of the alarms. It is a function of its
@@ -26,9 +26,9 @@ export async function handler(_event?: unknown, context?: Context): Promise<void
   const found = [...problems, ...causes.map((cause) => causeProblem(cause, place))];
   for (const { code, message, next } of found) logger.warn(message, { code, next });
   for (const alarm of ['Failing', 'NeedsAttention'] as const) {
-    const isOwn = ({ code }: { readonly code: string }): boolean =>
-      NOTICES.includes(code) === (alarm === 'NeedsAttention');
-    if (found.some(isOwn)) publishTrouble(alarm, WATCH_MINUTES, causes.filter(isOwn));
+    const belongsToAlarm = ({ code }: { readonly code: string }): boolean =>
+      NON_URGENT_CODES.includes(code) === (alarm === 'NeedsAttention');
+    if (found.some(belongsToAlarm)) publishAlarmMetric(alarm, WATCH_MINUTES, causes.filter(belongsToAlarm));
   }
   if (unread.length === 0) return;
   throw new Error(`the watcher could not read ${unread.map(({ what, reason }) => `${what} (${reason})`).join(', ')}`);

@@ -21,14 +21,14 @@ import { metricChecksOf } from './aws-metrics.ts';
 
 /** One run of the watcher: those checks of `berth status` and `berth doctor` that read no tasks, and AWS's own metrics. */
 
-export interface Watch {
+export interface WatchResult {
   /** What `berth status` finds by the same checks. */
   readonly problems: readonly StatusProblem[];
   readonly causes: readonly AlarmCause[];
   readonly unread: readonly Unread[];
 }
 
-export async function watch(connection: Connection, watched: Watched): Promise<Watch> {
+export async function watch(connection: Connection, watched: Watched): Promise<WatchResult> {
   const parts = new Parts();
   const [ofPools = [], ofMappings = [], ofQueues] = await Promise.all([
     parts.read('the pools', () => poolProblems(connection, parts)),
@@ -48,10 +48,10 @@ async function poolProblems(connection: Connection, parts: Parts): Promise<Statu
   // The exercise of the doctor causes trouble in its pool on purpose.
   const pools = [...all.values()].flatMap((pool) => (pool && !isExercisePool(pool) ? pool : []));
   const problems = pools.flatMap((pool) => openPlanProblems(pool, systemTime(connection)));
-  const marked = pools.filter(({ marks }) => marks !== undefined);
-  if (marked.length === 0) return problems;
+  const poolsWithPastIneligibility = pools.filter(({ marks }) => marks !== undefined);
+  if (poolsWithPastIneligibility.length === 0) return problems;
   const items = await nodeItems(connection);
-  const seen = await Promise.all(marked.map((pool) => readDescribedNodes(connection, items, pool)));
+  const seen = await Promise.all(poolsWithPastIneligibility.map((pool) => readDescribedNodes(connection, items, pool)));
   return [...problems, ...seen.filter(hasNodeClosedByTracker).flatMap(unschedulableProblems)];
 }
 
@@ -67,7 +67,7 @@ async function checkQueues(
   connection: Connection,
   { functions, deadEventsUrl }: Watched,
   parts: Parts,
-): Promise<Omit<Watch, 'unread'> & { readonly busy: ReadonlySet<QueueName> }> {
+): Promise<Omit<WatchResult, 'unread'> & { readonly busy: ReadonlySet<QueueName> }> {
   const queues = functions.flatMap(({ queue }) => queue ?? []);
   const { backlog } = await readBacklog(
     connection,
@@ -104,5 +104,5 @@ async function metricCauses(
   const [checks, now] = [metricChecksOf(watched, busy), systemTime(connection)];
   const metrics = checks.map(({ metric }) => metric);
   const minutes = await withCloudWatch(connection, (client) => readRecentMinutes(client, metrics, now));
-  return checks.flatMap((check, at) => check.judge(minutes[at] ?? [], now));
+  return checks.flatMap((check, at) => check.causesIn(minutes[at] ?? [], now));
 }

@@ -7,12 +7,12 @@ import { BugError, ConflictError, PermanentError, RetryError } from '../errors.t
 import type { PoolName } from '../ids.ts';
 import { APPLIER } from '../settings/settings.ts';
 import { marshall } from '../store/dynamo.ts';
-import { type Applied, applyPlans } from './apply-plans.ts';
+import { type ApplyResult, applyPlans } from './apply-plans.ts';
 
 const names = (count: number) => Array.from({ length: count }, (_, at) => `n${at}`);
 const nodesOf = (count: number) => Object.fromEntries(names(count).map((name) => [name, {}]));
 const three = [placing('a'), placing('b', 1, { nodeId: 'n2' }), placing('c')];
-const fatesOf = ({ decided, parked, left }: Applied) => ({
+const fatesOf = ({ decided, parked, left }: ApplyResult) => ({
   decided: decided.map(({ delivery }) => delivery.planId),
   parked: parked.map(({ delivery, reason }) => `${delivery.planId}: ${reason}`),
   left: left.map(({ planId }) => planId),

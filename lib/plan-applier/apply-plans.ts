@@ -3,11 +3,11 @@ import type { PlanId, PoolName } from '../ids.ts';
 import type { Pool } from '../model/pool.ts';
 import { APPLIER, PLATFORM } from '../settings/settings.ts';
 import type { Clock, EpochMs } from '../time.ts';
-import type { Outcome } from './decision.ts';
+import type { PlanOutcome } from './decision.ts';
 import type { PlanStore } from './items.ts';
 import type { Delivery } from './plan-message.ts';
-import type { Answer, Request, Run } from './run.ts';
-import { afterAnswer, newRun, nextStep, resumedBy } from './steps.ts';
+import type { Run, StoreRequest, StoreResponse } from './run.ts';
+import { afterAnswer, newRun, nextStep, resumedOutcomes } from './steps.ts';
 
 /** The pool items that a warm Lambda environment keeps between invocations, each with the time when it was cached. */
 export type PoolCache = Map<PoolName, { readonly pool: Pool; readonly at: EpochMs }>;
@@ -30,11 +30,11 @@ export interface ApplyContext {
  * What happened to one pool's plans. Each has a result (`decided`), must be quarantined (`parked`), or must be
  * redelivered (`left`). See the invariant "Nothing lost".
  */
-export interface Applied extends Pick<Run, 'decided' | 'parked'> {
+export interface ApplyResult extends Pick<Run, 'decided' | 'parked'> {
   /** The plans that have no result yet. SQS must redeliver them in this order. */
   readonly left: readonly Delivery[];
   /** The multi-transaction plans that this call finished although their messages were not in the batch. */
-  readonly resumed: readonly Outcome[];
+  readonly resumed: readonly PlanOutcome[];
   /** The pool as it was seen last; undefined if it could not be read or does not exist. */
   readonly pool: Pool | undefined;
   /** The reason why the work is not finished. */
@@ -59,29 +59,32 @@ export class OutOfTimeError extends BerthError {
  * Applies one pool's plans in order (invariant "In order"). It first finishes the pool's open plan, which is a plan
  * that needs several transactions. Never throws: an error is returned together with the unapplied plans.
  */
-export async function applyPlans(deliveries: readonly Delivery[], context: ApplyContext): Promise<Applied> {
+export async function applyPlans(deliveries: readonly Delivery[], context: ApplyContext): Promise<ApplyResult> {
   const name = deliveries[0]?.pool;
   if (name === undefined) return { decided: [], parked: [], left: [], resumed: [], pool: undefined };
   const cached = context.pools.get(name);
   const isCurrent = cached !== undefined && context.clock() - cached.at <= APPLIER.poolCurrentMs;
-  return drive({ ...startOf(name, deliveries, context), pool: isCurrent ? cached.pool : undefined }, context);
+  return runToCompletion(
+    { ...initialRun(name, deliveries, context), pool: isCurrent ? cached.pool : undefined },
+    context,
+  );
 }
 
 /** Finishes the pool's open (multi-transaction) plan, if it has one. */
-export function resumePool(name: PoolName, context: ApplyContext): Promise<Applied> {
-  return drive(startOf(name, [], context), context);
+export function resumePool(name: PoolName, context: ApplyContext): Promise<ApplyResult> {
+  return runToCompletion(initialRun(name, [], context), context);
 }
 
 /** Ends an open plan as `rejected`, unless it has passed its commit point or has ended. */
-export function abandonPlan(name: PoolName, planId: PlanId, context: ApplyContext): Promise<Applied> {
-  return drive({ ...startOf(name, [], context), abandon: planId }, context);
+export function abandonPlan(name: PoolName, planId: PlanId, context: ApplyContext): Promise<ApplyResult> {
+  return runToCompletion({ ...initialRun(name, [], context), abandon: planId }, context);
 }
 
-function startOf(name: PoolName, deliveries: readonly Delivery[], { allowance }: ApplyContext): Run {
+function initialRun(name: PoolName, deliveries: readonly Delivery[], { allowance }: ApplyContext): Run {
   return newRun(name, deliveries, allowance ?? PLATFORM.transactionActions);
 }
 
-async function drive(start: Run, context: ApplyContext): Promise<Applied> {
+async function runToCompletion(start: Run, context: ApplyContext): Promise<ApplyResult> {
   let run = start;
   /** The errors since the last successful write. Their number sets the back-off. */
   let failures: Error[] = [];
@@ -91,38 +94,39 @@ async function drive(start: Run, context: ApplyContext): Promise<Applied> {
       run = step.run;
       if (!step.request) return finish(run, context);
       if (context.clock() >= context.deadline) throw new OutOfTimeError(run.commits > 0, failures.at(-1));
-      const answer = await send(step.request, run.name, context);
-      run = afterAnswer(run, step.request, answer);
-      const worst = worstOf(answer);
-      if (answersIn(answer).some(({ type }) => type === 'written')) failures = [];
+      const response = await send(step.request, run.name, context);
+      run = afterAnswer(run, step.request, response);
+      const worst = worstResponse(response);
+      if (responsesIn(response).some(({ type }) => type === 'written')) failures = [];
       if (worst.type === 'cancelled')
         failures.push(new ConflictError('another writer changed the items of a transaction'));
       // Retry the first conflict of parallel transactions at once. The competing write, which ends a task, is over by
       // now, and a pause would delay all lanes.
-      const isPassing = answer.type === 'each' && failures.length === 0;
-      if (worst.type === 'unanswered' && isPassing && worst.error instanceof ConflictError) failures.push(worst.error);
-      else if (worst.type === 'unanswered') await pause(context, failures.push(worst.error) - 1, worst.error);
+      const isFirstParallelFailure = response.type === 'each' && failures.length === 0;
+      if (worst.type === 'unanswered' && isFirstParallelFailure && worst.error instanceof ConflictError)
+        failures.push(worst.error);
+      else if (worst.type === 'unanswered') await backOff(context, failures.push(worst.error) - 1, worst.error);
     }
   } catch (error) {
     return finish(run, context, error instanceof Error ? error : new Error(String(error)));
   }
 }
 
-function answersIn(answer: Answer): readonly Answer[] {
-  return answer.type === 'each' ? answer.answers : [answer];
+function responsesIn(response: StoreResponse): readonly StoreResponse[] {
+  return response.type === 'each' ? response.answers : [response];
 }
 
 /**
  * Picks the response that determines the back-off: throttling or an outage, then a conflict, then a failed condition.
  */
-function worstOf(answer: Answer): Answer {
-  const answers = answersIn(answer);
-  const unanswered = answers.filter((one) => one.type === 'unanswered');
+function worstResponse(response: StoreResponse): StoreResponse {
+  const responses = responsesIn(response);
+  const unanswered = responses.filter((each) => each.type === 'unanswered');
   const throttled = unanswered.find(({ error }) => error instanceof RetryError);
-  return throttled ?? unanswered[0] ?? answers.find(({ type }) => type === 'cancelled') ?? answer;
+  return throttled ?? unanswered[0] ?? responses.find(({ type }) => type === 'cancelled') ?? response;
 }
 
-async function send(request: Request, name: PoolName, context: ApplyContext): Promise<Answer> {
+async function send(request: StoreRequest, name: PoolName, context: ApplyContext): Promise<StoreResponse> {
   const { store, clock } = context;
   try {
     switch (request.type) {
@@ -151,22 +155,22 @@ async function send(request: Request, name: PoolName, context: ApplyContext): Pr
   }
 }
 
-function finish(run: Run, { pools, clock }: ApplyContext, error?: Error): Applied {
+function finish(run: Run, { pools, clock }: ApplyContext, error?: Error): ApplyResult {
   const pool = run.pool === 'missing' ? undefined : run.pool;
   if (pool && !pool.open && !error) pools.set(run.name, { pool, at: clock() });
   else pools.delete(run.name);
-  return { decided: run.decided, parked: run.parked, left: run.pending, resumed: resumedBy(run), pool, error };
+  return { decided: run.decided, parked: run.parked, left: run.pending, resumed: resumedOutcomes(run), pool, error };
 }
 
 /**
  * The number of transaction conflicts before the back-off starts to grow. Each is usually with a different task report,
  * so a longer wait would not avoid it.
  */
-const PASSING_CONFLICTS = 5;
+const CONFLICTS_BEFORE_BACKOFF = 5;
 
 /** Exponential back-off with full jitter (AWS Architecture Blog, "Exponential Backoff And Jitter"), never past the deadline. */
-async function pause({ sleep, random, clock, deadline }: ApplyContext, tries: number, error: Error): Promise<void> {
-  const doublings = error instanceof ConflictError ? Math.max(0, tries - PASSING_CONFLICTS) : tries;
+async function backOff({ sleep, random, clock, deadline }: ApplyContext, tries: number, error: Error): Promise<void> {
+  const doublings = error instanceof ConflictError ? Math.max(0, tries - CONFLICTS_BEFORE_BACKOFF) : tries;
   const cap = Math.min(APPLIER.backoffCapMs, APPLIER.backoffBaseMs * 2 ** Math.min(doublings, 16));
   const ms = Math.max(error instanceof RetryError ? error.afterMs : 0, random() * cap);
   await sleep(Math.max(0, Math.min(ms, deadline - clock())));

@@ -10,7 +10,7 @@ import { orphanedTask } from '../model/task-report.ts';
 import { type DesiredState, isTerminal, laterDesired } from '../model/task-states.ts';
 import { BOUNDS, RESULTS } from '../settings/settings.ts';
 import { type EpochMs, expiryAfter } from '../time.ts';
-import type { Count, Decision, Group, TaskOperation } from './decision.ts';
+import type { CountRejection, Decision, NodeOperations, TaskOperation } from './decision.ts';
 import type { WorkingState } from './working-state.ts';
 
 /**
@@ -19,49 +19,60 @@ import type { WorkingState } from './working-state.ts';
  */
 
 /** Writes a whole decision to `state`, except for its result. */
-export function carryOut(state: WorkingState, plan: Plan, decision: Decision): void {
-  takeFenceAndMarks(state, plan, decision);
-  for (const group of decision.groups) carryOutGroup(state, plan, decision, group);
+export function writeDecision(state: WorkingState, plan: Plan, decision: Decision): void {
+  writeFenceAndRateLimit(state, plan, decision);
+  for (const group of decision.groups) writeNodeOperations(state, plan, decision, group);
 }
 
 /** Writes the plan's fencing token, and the state of the pool's rate limit for making nodes ineligible. */
-export function takeFenceAndMarks(state: WorkingState, { evalId }: Plan, { fence, marks }: Decision): void {
+export function writeFenceAndRateLimit(state: WorkingState, { evalId }: Plan, { fence, marks }: Decision): void {
   state.marks = marks;
   if (evalId === undefined || fence === undefined) return;
   state.put('fence', evalId, { fence, expiresAt: expiryAfter(state.now, RESULTS.retentionSeconds) });
 }
 
 /** Writes the operations on one node: its tasks, its account, and the volumes of the pool that they claim. */
-export function carryOutGroup(state: WorkingState, plan: Plan, { stopRelease }: Decision, group: Group): void {
+export function writeNodeOperations(
+  state: WorkingState,
+  plan: Plan,
+  { stopRelease }: Decision,
+  group: NodeOperations,
+): void {
   const { nodeId, incarnation, operations } = group;
   const entries = operations
     .filter((operation) => operation.do !== 'count')
-    .map((operation) => entryOf(plan, operation));
+    .map((operation) => resolveOperation(plan, operation));
   const node = state.node(nodeId);
   const isGone = node.account ? node.account.incarnation !== incarnation : node.isGone;
-  const circumstances = { plan, pool: state.pool, now: state.now, stopRelease, isGone };
-  const changes = taskChangesOf(state, entries, circumstances);
-  if (changes.length > 0) state.putTasks(changes, isGone ? undefined : { nodeId, demand: demandOf(group) });
-  for (const operation of operations) if (operation.do === 'count' && !isGone) count(state, node.account, operation);
+  const context = { plan, pool: state.pool, now: state.now, stopRelease, isGone };
+  const changes = taskChangesOf(state, entries, context);
+  if (changes.length > 0) state.putTasks(changes, isGone ? undefined : { nodeId, demand: requiredNodeState(group) });
+  for (const operation of operations)
+    if (operation.do === 'count' && !isGone) recordRejection(state, node.account, operation);
 }
 
-function taskChangesOf(state: WorkingState, entries: readonly Entry[], circumstances: Circumstances): TaskChange[] {
+function taskChangesOf(
+  state: WorkingState,
+  entries: readonly ResolvedOperation[],
+  context: WriteContext,
+): TaskChange[] {
   // An in-place update is two operations, `shrink` and `update`. The second must see the result of the first.
   const changed = new Map<TaskKey, Task>();
   const changes: TaskChange[] = [];
   for (const entry of entries) {
     const key = taskKeyOf(entry.order);
-    const before = changed.get(key) ?? (entry.do === 'place' ? state.presume('task', key) : state.get('task', key));
-    const task = taskAfter(before, entry, circumstances);
+    const before =
+      changed.get(key) ?? (entry.do === 'place' ? state.getOptimistically('task', key) : state.get('task', key));
+    const task = taskAfter(before, entry, context);
     if (!task) continue;
     changed.set(key, task);
-    changes.push({ before, after: { ...task, lastPlanId: circumstances.plan.planId } });
+    changes.push({ before, after: { ...task, lastPlanId: context.plan.planId } });
   }
   return changes;
 }
 
 /** The change that a stop or preemption makes to `task`; undefined if it makes none. */
-export function endingOf(
+export function effectOfStop(
   task: Task,
   order: Stop | Preemption,
   stopRelease: StopRelease,
@@ -71,7 +82,7 @@ export function endingOf(
   return releases || desiredState !== task.desiredState ? { desiredState, releases } : undefined;
 }
 
-interface Circumstances {
+interface WriteContext {
   readonly plan: Plan;
   readonly pool: Pool;
   readonly now: EpochMs;
@@ -81,47 +92,47 @@ interface Circumstances {
 }
 
 /** An operation, together with the placement, stop or preemption that it refers to. */
-type Entry =
+type ResolvedOperation =
   | { readonly do: 'end'; readonly order: Stop | Preemption }
   | { readonly do: 'place' | 'shrink' | 'update'; readonly order: PlannedPlacement };
 
-function entryOf({ stops, preemptions, placements }: Plan, operation: TaskOperation): Entry {
-  const orderIn = <T>(orders: readonly T[]): T => {
+function resolveOperation({ stops, preemptions, placements }: Plan, operation: TaskOperation): ResolvedOperation {
+  const entryIn = <T>(orders: readonly T[]): T => {
     const order = orders[operation.entry];
     if (order === undefined) throw new BugError(`the plan has no entry ${operation.entry} to ${operation.do}`);
     return order;
   };
-  if (operation.do === 'stop') return { do: 'end', order: orderIn(stops) };
-  if (operation.do === 'preempt') return { do: 'end', order: orderIn(preemptions) };
-  return { do: operation.do, order: orderIn(placements) };
+  if (operation.do === 'stop') return { do: 'end', order: entryIn(stops) };
+  if (operation.do === 'preempt') return { do: 'end', order: entryIn(preemptions) };
+  return { do: operation.do, order: entryIn(placements) };
 }
 
 /** Returns the task after the operation is applied, or undefined if there is nothing to write. */
-function taskAfter(before: Task | undefined, entry: Entry, circumstances: Circumstances): Task | undefined {
-  const { now, isGone } = circumstances;
-  if (entry.do === 'end') return before && ended(before, entry.order, circumstances);
+function taskAfter(before: Task | undefined, entry: ResolvedOperation, context: WriteContext): Task | undefined {
+  const { now, isGone } = context;
+  if (entry.do === 'end') return before && stoppedTask(before, entry.order, context);
   if (entry.do === 'place') {
     if (before) return undefined;
-    const task = newTask(entry.order, circumstances);
+    const task = newTask(entry.order, context);
     return isGone ? orphanedTask(task, now, `node ${task.nodeId} was removed`) : task;
   }
   if (!before || before.released || isGone) return undefined;
   return entry.do === 'update'
-    ? updated(before, entry.order, circumstances)
+    ? updatedTask(before, entry.order, context)
     : { ...before, ...leftOf(before, entry.order) };
 }
 
-function ended(before: Task, order: Stop | Preemption, { stopRelease, now }: Circumstances): Task | undefined {
-  const ending = endingOf(before, order, stopRelease);
+function stoppedTask(before: Task, order: Stop | Preemption, { stopRelease, now }: WriteContext): Task | undefined {
+  const ending = effectOfStop(before, order, stopRelease);
   if (!ending) return undefined;
   return {
-    ...withDesired(before, ending.desiredState, now),
+    ...withDesiredState(before, ending.desiredState, now),
     released: before.released || ending.releases,
     ...('preemptedBy' in order ? { preemptedBy: order.preemptedBy } : {}),
   };
 }
 
-function newTask(order: PlannedPlacement, { plan, pool, now }: Circumstances): Task {
+function newTask(order: PlannedPlacement, { plan, pool, now }: WriteContext): Task {
   const { planId, evalId, priority } = plan;
   const { replaces: _checked, ifNew: _alsoChecked, desiredState = 'running', ...placement } = order;
   // V8 builds an object several times faster if a spread comes last.
@@ -146,7 +157,7 @@ function newTask(order: PlannedPlacement, { plan, pool, now }: Circumstances): T
 }
 
 /** Updates a task in place. Optional fields that the placement omits, such as `payload`, are cleared. */
-function updated(before: Task, order: PlannedPlacement, { plan, now }: Circumstances): Task {
+function updatedTask(before: Task, order: PlannedPlacement, { plan, now }: WriteContext): Task {
   const { evalId, priority } = plan;
   const {
     replaces: _checked,
@@ -156,20 +167,24 @@ function updated(before: Task, order: PlannedPlacement, { plan, now }: Circumsta
     toleratesDrain,
     ...placement
   } = order;
-  return { ...withDesired(before, desiredState, now), ...placement, payload, toleratesDrain, evalId, priority };
+  return { ...withDesiredState(before, desiredState, now), ...placement, payload, toleratesDrain, evalId, priority };
 }
 
-function withDesired(task: Task, wanted: DesiredState, now: EpochMs): Task {
+function withDesiredState(task: Task, wanted: DesiredState, now: EpochMs): Task {
   const desiredState = laterDesired(task.desiredState, wanted);
   return desiredState === task.desiredState ? task : { ...task, desiredState, desiredAt: now };
 }
 
-function demandOf({ operations }: Group): Demand {
+function requiredNodeState({ operations }: NodeOperations): Demand {
   if (operations.some((operation) => operation.do === 'place')) return 'schedulable';
   return operations.some((operation) => operation.do === 'update') ? 'ready' : 'there';
 }
 
-function count(state: WorkingState, account: Account | undefined, { rejection, ineligible }: Count): void {
+function recordRejection(
+  state: WorkingState,
+  account: Account | undefined,
+  { rejection, ineligible }: CountRejection,
+): void {
   if (!account) return;
   const { nodeId } = account;
   const { settings } = state.pool;

@@ -7,8 +7,8 @@ import { withoutOptionalNulls } from '../nulls.ts';
 import { boundedProblems, listOf, type Problem, problemsOf } from '../schema.ts';
 import { BOUNDS, RESULTS } from '../settings/settings.ts';
 
-const LISTS = ['placements', 'stops', 'preemptions'] as const;
-type List = (typeof LISTS)[number];
+const ENTRY_LISTS = ['placements', 'stops', 'preemptions'] as const;
+type EntryList = (typeof ENTRY_LISTS)[number];
 
 const anyEntries = z._default(listOf(z.unknown(), BOUNDS.entriesPerList), []);
 
@@ -33,10 +33,10 @@ export function checkPlan(input: unknown, group?: string): CheckedPlan {
   const asWritten = checkAsWritten(input, group);
   if ('plan' in asWritten) return asWritten;
   // Normalize nulls and the time format only after validation has failed, so that valid plans are parsed once.
-  const mended = withPlainTime(withoutOptionalNulls(planSchema, input));
-  if (mended === input) return asWritten;
-  const checked = checkAsWritten(mended, group);
-  return 'plan' in checked ? { ...checked, mended: mended as object } : checked;
+  const normalized = withNormalizedTime(withoutOptionalNulls(planSchema, input));
+  if (normalized === input) return asWritten;
+  const checked = checkAsWritten(normalized, group);
+  return 'plan' in checked ? { ...checked, mended: normalized as object } : checked;
 }
 
 export type CheckedPlan =
@@ -50,7 +50,7 @@ export type CheckedPlan =
 /** A time as Python's `str`, `strftime('%z')`, PostgreSQL and `date` write it, or with `t` and `z` in lower case. */
 const LOOSE_TIME = /^(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d)(:\d\d(?:\.\d+)?)? ?(?:Z|UTC|([+-]\d\d)(?::?(\d\d))?)$/i;
 
-function withPlainTime(input: unknown): unknown {
+function withNormalizedTime(input: unknown): unknown {
   const written = fieldOf(input, 'notAfter');
   const match = typeof written === 'string' ? LOOSE_TIME.exec(written) : null;
   if (match === null) return input;
@@ -65,14 +65,14 @@ function withPlainTime(input: unknown): unknown {
 function checkAsWritten(input: unknown, group: string | undefined): CheckedPlan {
   const envelope = envelopeSchema.safeParse(input);
   const problems: Problem[] = envelope.success ? [] : problemsOf(envelope.error, input);
-  if (group !== undefined) problems.push(...misdirected(input, group));
+  if (group !== undefined) problems.push(...messageGroupProblems(input, group));
   const placements = checkedEntries(input, 'placements', compiledPlacement, problems);
   const stops = checkedEntries(input, 'stops', compiledStop, problems);
   const preemptions = checkedEntries(input, 'preemptions', preemptionSchema, problems);
   problems.push(...repeatedTasks(input));
   if (envelope.success && problems.length === 0) {
     const plan: Plan = { ...envelope.data, placements, stops, preemptions };
-    problems.push(...contradictions(plan), ...tooManyNames(plan));
+    problems.push(...contradictions(plan), ...resultSizeProblems(plan));
     if (problems.length === 0) return { plan };
   }
   return { problems: boundedProblems(problems) };
@@ -80,7 +80,7 @@ function checkAsWritten(input: unknown, group: string | undefined): CheckedPlan 
 
 function checkedEntries<S extends z.ZodMiniType>(
   input: unknown,
-  list: List,
+  list: EntryList,
   schema: S,
   problems: Problem[],
 ): z.output<S>[] {
@@ -95,7 +95,7 @@ function checkedEntries<S extends z.ZodMiniType>(
 }
 
 /** The entries of one list of `input`. Empty if it is no list, or has more entries than a plan may have. */
-function entriesOf(input: unknown, list: List): readonly unknown[] {
+function entriesOf(input: unknown, list: EntryList): readonly unknown[] {
   const entries = fieldOf(input, list);
   return Array.isArray(entries) && entries.length <= BOUNDS.entriesPerList ? entries : [];
 }
@@ -105,7 +105,7 @@ function fieldOf(input: unknown, name: string): unknown {
   return (input as Readonly<Record<string, unknown>>)[name];
 }
 
-function misdirected(input: unknown, group: string): Problem[] {
+function messageGroupProblems(input: unknown, group: string): Problem[] {
   const pool = fieldOf(input, 'pool');
   if (!isId(pool) || pool === group) return [];
   return [{ path: 'pool', message: `the message group must be the plan's pool, ${pool}, but is ${group}` }];
@@ -113,9 +113,9 @@ function misdirected(input: unknown, group: string): Problem[] {
 
 /** Reports tasks that a plan lists twice, which would be ambiguous. The same id in two slots is two tasks. */
 function repeatedTasks(input: unknown): Problem[] {
-  const first = new Map<string, string>();
+  const firstPathByTask = new Map<string, string>();
   const problems: Problem[] = [];
-  for (const list of LISTS) {
+  for (const list of ENTRY_LISTS) {
     for (const [at, entry] of entriesOf(input, list).entries()) {
       const taskId = fieldOf(entry, 'taskId');
       if (!isId(taskId)) continue;
@@ -123,8 +123,8 @@ function repeatedTasks(input: unknown): Problem[] {
       const slot = fieldOf(entry, 'slot');
       const idIn = (name: string) => [fieldOf(entry, name)].find(isId);
       const key = `${idIn('serviceId')}${typeof slot === 'number' ? `#${slot}` : `@${idIn('nodeId')}`} ${taskId}`;
-      const earlier = first.get(key);
-      if (earlier === undefined) first.set(key, path);
+      const earlier = firstPathByTask.get(key);
+      if (earlier === undefined) firstPathByTask.set(key, path);
       else problems.push({ path, message: `task ${taskId} is already in the plan, at ${earlier}` });
       if (problems.length > RESULTS.maxProblems) return problems;
     }
@@ -138,7 +138,7 @@ function contradictions(plan: Plan): Problem[] {
   if (plan.fence !== undefined && plan.evalId === undefined) {
     problems.push({ path: 'fence', message: 'a fence belongs to an evaluation: set evalId, or omit the fence' });
   }
-  for (const list of LISTS) {
+  for (const list of ENTRY_LISTS) {
     for (const [at, { serviceId, slot }] of plan[list].entries()) {
       if (serviceId !== NO_SERVICE || slot === undefined) continue;
       problems.push({
@@ -167,17 +167,17 @@ function unknownSuccessors({ placements, stops, preemptions }: Plan): Problem[] 
 }
 
 /** The maximum compressed size of the node and task ids in a result, whose DynamoDB item is limited to 400 KB. */
-const MOST_NAMED_BYTES = 256 * 1024;
+const MAX_RESULT_ID_BYTES = 256 * 1024;
 
 /**
  * Reports a plan whose result might not fit a DynamoDB item. A result lists every rejecting node and every missing
  * task, and 5,000 random ids of 128 characters would be too many.
  */
-function tooManyNames(plan: Plan): Problem[] {
+function resultSizeProblems(plan: Plan): Problem[] {
   const names = [...nodesOf(plan), ...[...plan.stops, ...plan.preemptions].map(({ taskId }) => taskId)].join();
-  if (names.length <= MOST_NAMED_BYTES) return [];
+  if (names.length <= MAX_RESULT_ID_BYTES) return [];
   const bytes = gzip(names).length;
-  if (bytes <= MOST_NAMED_BYTES) return [];
-  const message = `the ids of its nodes and of the tasks that it ends take ${bytes} bytes, but a result has room for ${MOST_NAMED_BYTES}: split the plan by node`;
+  if (bytes <= MAX_RESULT_ID_BYTES) return [];
+  const message = `the ids of its nodes and of the tasks that it ends take ${bytes} bytes, but a result has room for ${MAX_RESULT_ID_BYTES}: split the plan by node`;
   return [{ path: '', message }];
 }

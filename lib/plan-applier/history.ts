@@ -6,13 +6,13 @@ import type { PlanResult } from '../model/result.ts';
 import { SCHEDULER_EVAL_SUFFIX } from '../model/service-kinds.ts';
 import { slotNameOf } from '../model/task.ts';
 import type { EpochMs } from '../time.ts';
-import type { Applied } from './apply-plans.ts';
-import type { Outcome } from './decision.ts';
+import type { ApplyResult } from './apply-plans.ts';
+import type { PlanOutcome } from './decision.ts';
 
 /**
  * Rejection codes that the status does not show as problems: a newer plan has taken over, or the service is removed.
  */
-const NO_COMPLAINT: ReadonlySet<string> = new Set(['stale-evaluation', 'service-removed']);
+const CODES_HIDDEN_FROM_STATUS: ReadonlySet<string> = new Set(['stale-evaluation', 'service-removed']);
 
 /**
  * Builds the event history of a batch: rejections, preemptions and ineligible nodes. It is derived from the stored
@@ -21,8 +21,11 @@ const NO_COMPLAINT: ReadonlySet<string> = new Set(['stale-evaluation', 'service-
 export function historyOfPlans({
   decided,
   resumed,
-}: Pick<Applied, 'decided' | 'resumed'>): Required<Omit<HistoryEntries, 'usage'>> {
-  const events = [...resumed, ...decided].flatMap(({ result }) => [...ineligible(result), ...preempted(result)]);
+}: Pick<ApplyResult, 'decided' | 'resumed'>): Required<Omit<HistoryEntries, 'usage'>> {
+  const events = [...resumed, ...decided].flatMap(({ result }) => [
+    ...ineligibleNodeEvents(result),
+    ...preemptionEvents(result),
+  ]);
   // Skip `resumed` results here: their placements are known only when their own message is delivered.
   const rejected = decided.flatMap((outcome) => {
     const { content } = outcome.delivery;
@@ -30,7 +33,9 @@ export function historyOfPlans({
   });
   return {
     events: [...events, ...rejected.map(rejectionEvent)],
-    rejected: rejected.filter(({ slot, raced }) => !raced && !NO_COMPLAINT.has(slot.code)).map(({ slot }) => slot),
+    rejected: rejected
+      .filter(({ slot, raced }) => !raced && !CODES_HIDDEN_FROM_STATUS.has(slot.code))
+      .map(({ slot }) => slot),
   };
 }
 
@@ -38,7 +43,7 @@ function timeOf({ appliedAt }: PlanResult): EpochMs {
   return Date.parse(appliedAt) as EpochMs;
 }
 
-function ineligible(result: PlanResult): HistoryEvent[] {
+function ineligibleNodeEvents(result: PlanResult): HistoryEvent[] {
   const { pool, planId } = result;
   return result.ineligibleNodes.map((nodeId) => {
     const cause = result.rejectedNodes.find((node) => node.nodeId === nodeId);
@@ -56,7 +61,7 @@ function ineligible(result: PlanResult): HistoryEvent[] {
   });
 }
 
-function preempted(result: PlanResult): HistoryEvent[] {
+function preemptionEvents(result: PlanResult): HistoryEvent[] {
   const { pool, planId } = result;
   return (result.preempted ?? []).map(({ taskId, serviceId, nodeId, slot: number, preemptedBy }) => {
     const slot = number === undefined ? `${serviceId}@${nodeId}` : `${serviceId}#${number}`;
@@ -66,27 +71,27 @@ function preempted(result: PlanResult): HistoryEvent[] {
   });
 }
 
-interface Rejected {
+interface RejectedPlacement {
   readonly slot: RejectedSlot;
   /** True if another plan had taken the room or the slot a moment before. Its worker then plans again. */
   readonly raced: boolean;
 }
 
 /** Lists a plan's rejected placements. Plans of Berth's scheduler are skipped, as it retries and reports by itself. */
-function rejectedSlots({ result, raced: losers }: Outcome, plan: Plan): Rejected[] {
+function rejectedSlots({ result, raced: racedNodes }: PlanOutcome, plan: Plan): RejectedPlacement[] {
   const { pool, planId, evalId, rejectedNodes } = result;
   if (rejectedNodes.length === 0 || evalId?.endsWith(SCHEDULER_EVAL_SUFFIX)) return [];
   const causes = groupBy(rejectedNodes, ({ nodeId }) => nodeId);
-  const [at, lost] = [timeOf(result), new Set(losers)];
-  const guarded = new Set(plan.placements.flatMap(({ ifNew, nodeId }) => (ifNew ? nodeId : [])));
+  const [at, lost] = [timeOf(result), new Set(racedNodes)];
+  const nodesWithIfNew = new Set(plan.placements.flatMap(({ ifNew, nodeId }) => (ifNew ? nodeId : [])));
   return plan.placements.flatMap((placement) => {
     const { taskId, serviceId, nodeId } = placement;
-    const own = causes.get(nodeId)?.[0];
-    const cause = own ?? (result.status === 'rejected' ? rejectedNodes[0] : undefined);
+    const nodeRejection = causes.get(nodeId)?.[0];
+    const cause = nodeRejection ?? (result.status === 'rejected' ? rejectedNodes[0] : undefined);
     if (!cause) return [];
     const reason = cause.message || cause.code;
-    const why = own ? reason : `its plan is all-or-nothing, and on node ${cause.nodeId} ${reason}`;
-    const isTaken = cause.code === 'slot-taken' || (cause.code === 'task-conflict' && guarded.has(cause.nodeId));
+    const why = nodeRejection ? reason : `its plan is all-or-nothing, and on node ${cause.nodeId} ${reason}`;
+    const isTaken = cause.code === 'slot-taken' || (cause.code === 'task-conflict' && nodesWithIfNew.has(cause.nodeId));
     const raced = lost.has(cause.nodeId) || isTaken;
     const slot = slotNameOf(placement);
     const message = `${slot} was not placed on node ${nodeId}: ${why}.${raced ? ' Another plan was faster.' : ''}`;
@@ -94,6 +99,6 @@ function rejectedSlots({ result, raced: losers }: Outcome, plan: Plan): Rejected
   });
 }
 
-function rejectionEvent({ slot, raced }: Rejected): HistoryEvent {
+function rejectionEvent({ slot, raced }: RejectedPlacement): HistoryEvent {
   return historyEvent({ ...slot, kind: 'placement-rejected', level: raced ? 'info' : 'warning' });
 }

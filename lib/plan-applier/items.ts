@@ -18,12 +18,12 @@ export interface Fence {
 }
 
 /** Holds the id of an open plan until its result is stored, so that no plan of another pool can take the id. */
-export interface Placeholder {
+export interface ResultPlaceholder {
   readonly openIn: PoolName;
 }
 
 /** How many operations of a lane (one of a plan's parallel write sequences) are written. The number only grows. */
-interface Cursor {
+interface LaneCursor {
   readonly done: number;
   readonly expiresAt: EpochSeconds;
 }
@@ -37,9 +37,9 @@ interface Items {
   /** Keyed by the volume's `source`. */
   volume: { key: string; value: PoolVolume };
   fence: { key: EvalId; value: Fence };
-  result: { key: PlanId; value: StoredResult | Placeholder };
+  result: { key: PlanId; value: StoredResult | ResultPlaceholder };
   /** The progress of one parallel write sequence, keyed by `decision/stage/lane`. */
-  lane: { key: string; value: Cursor };
+  lane: { key: string; value: LaneCursor };
   /** The live tasks of a slot, by the slot's name. It is a query, and never written. */
   slot: { key: string; value: readonly TaskKey[] };
   /** A multi-transaction plan and its decision are stored as immutable documents, keyed by their hashes. */
@@ -53,17 +53,17 @@ interface Items {
  */
 export const LANES_PREFIX = 'lanes.';
 
-export type Kind = keyof Items;
+export type ItemKind = keyof Items;
 export type DocumentKind = 'plan' | 'decision';
-export type WrittenKind = Exclude<Kind, DocumentKind | 'slot'>;
-export type KeyOf<K extends Kind> = Items[K]['key'];
-export type ValueOf<K extends Kind> = Items[K]['value'];
+export type WrittenKind = Exclude<ItemKind, DocumentKind | 'slot'>;
+export type KeyOf<K extends ItemKind> = Items[K]['key'];
+export type ValueOf<K extends ItemKind> = Items[K]['value'];
 
 /** The kind and key of a stored item. */
-export type Ref<K extends Kind = Kind> = { [P in K]: { readonly kind: P; readonly key: KeyOf<P> } }[K];
+export type ItemRef<K extends ItemKind = ItemKind> = { [P in K]: { readonly kind: P; readonly key: KeyOf<P> } }[K];
 
 /** An item as the store returned it. It has no `value` if it does not exist or is damaged. */
-export type Found<K extends Kind = Kind> = {
+export type FoundItem<K extends ItemKind = ItemKind> = {
   [P in K]: {
     readonly kind: P;
     readonly key: KeyOf<P>;
@@ -87,7 +87,7 @@ export type Put<K extends WrittenKind = WrittenKind> = {
 }[K];
 
 /** Updates a node's account regardless of its version, on the condition that the change fits the node. */
-interface Update {
+interface AccountUpdate {
   readonly kind: 'account';
   readonly key: NodeId;
   readonly change: ConditionalChange;
@@ -95,7 +95,7 @@ interface Update {
   readonly expected?: Account | undefined;
 }
 
-export type Write = Put | Update;
+export type Write = Put | AccountUpdate;
 
 /** The contents of one DynamoDB transaction. */
 export interface Commit {
@@ -116,19 +116,19 @@ export interface Commit {
 }
 
 /** A cancelled transaction, with the current contents of the items whose conditions failed. Nothing was written. */
-export interface Cancelled {
+export interface CancelledCommit {
   /** The pool, if its condition has failed. */
   readonly pool?: Pool | 'missing' | undefined;
-  readonly found: readonly Found[];
+  readonly found: readonly FoundItem[];
 }
 
-export type Document = { [K in DocumentKind]: Ref<K> & { readonly value: ValueOf<K> } }[DocumentKind];
+export type Document = { [K in DocumentKind]: ItemRef<K> & { readonly value: ValueOf<K> } }[DocumentKind];
 
 /** Reads and writes the state that plans are applied to. All reads are consistent. Every method throws a StoreError. */
 export interface PlanStore {
   readPool(name: PoolName): Promise<Pool | 'missing'>;
   /** Returns `refs`, or some of them if the database is busy. The items are not read at one instant. */
-  read(pool: Pick<Pool, 'pool' | 'shards'>, refs: readonly Ref[]): Promise<readonly Found[]>;
+  read(pool: Pick<Pool, 'pool' | 'shards'>, refs: readonly ItemRef[]): Promise<readonly FoundItem[]>;
   putDocument(document: Document, at: EpochMs): Promise<void>;
-  commit(commit: Commit): Promise<Cancelled | 'committed'>;
+  commit(commit: Commit): Promise<CancelledCommit | 'committed'>;
 }

@@ -5,13 +5,13 @@ import { misfitOf } from '../model/fit.ts';
 import { exchangedVolume, freeVolume, type PoolVolume, poolVolumesOf, volumeMisfitOf } from '../model/pool-volume.ts';
 import { slotNameOf } from '../model/task.ts';
 import { APPLIER } from '../settings/settings.ts';
-import { holdingsOf, type Release, successorOf, type Take } from './links.ts';
+import { type Allocation, holdingsOf, type ResourceRelease, successorOf } from './links.ts';
 import { bytesIn, type WorkingState } from './working-state.ts';
 
 /** Tasks that are stopped or preempted, with their successors. The two halves of an update in place are a move too. */
 export interface Move {
-  readonly releases: readonly Release[];
-  readonly takes: readonly Take[];
+  readonly releases: readonly ResourceRelease[];
+  readonly takes: readonly Allocation[];
 }
 
 /**
@@ -27,16 +27,16 @@ export function movesIn({ releases, takes }: Move): Move[] {
     while (joined.has(root)) root = joined.get(root) as string;
     return root;
   };
-  const servedBy = ({ order }: Release): string => {
+  const successorSlotOf = ({ order }: ResourceRelease): string => {
     const successor = successorOf(order);
     return rootOf((successor && slotOfTask.get(successor)) ?? slotNameOf(order));
   };
   // A task can have two replacements, one for its resources and one for its slot. Both belong to the same move.
   for (const release of releases) {
-    const [own, served] = [rootOf(slotNameOf(release.order)), servedBy(release)];
+    const [own, served] = [rootOf(slotNameOf(release.order)), successorSlotOf(release)];
     if (own !== served && filled.has(own)) joined.set(own, served);
   }
-  const bySlot = groupBy(releases, servedBy);
+  const bySlot = groupBy(releases, successorSlotOf);
   return [...groupBy(takes, ({ order }) => rootOf(slotNameOf(order)))]
     .map(([slot, own]) => ({ releases: bySlot.get(slot) ?? [], takes: own }))
     .filter((move) => move.releases.length > 0);
@@ -50,16 +50,16 @@ export function movesIn({ releases, takes }: Move): Move[] {
 export function orderMoves(
   state: WorkingState,
   moves: readonly Move[],
-  freed: readonly Release[],
-  isSmall: (move: Move) => boolean,
+  freed: readonly ResourceRelease[],
+  fitsTransaction: (move: Move) => boolean,
 ): Move[] {
-  const room = new Room(state, moves);
-  room.enter({ releases: freed, takes: [] });
+  const capacity = new CapacitySimulation(state, moves);
+  capacity.apply({ releases: freed, takes: [] });
   const ownerOf = new Map(moves.flatMap((move) => move.releases.map((release) => [release, move] as const)));
   const unvisited = new Set(moves);
   const ordered: Move[] = [];
   const write = (move: Move): void => {
-    room.enter(move);
+    capacity.apply(move);
     ordered.push(move);
   };
   for (const first of unvisited) {
@@ -67,19 +67,20 @@ export function orderMoves(
     const path = [first];
     for (let move = path.pop(); move; move = path.pop()) {
       unvisited.delete(move);
-      const awaited = room.awaitedBy(move);
-      const ring =
+      const awaited = capacity.releasesNeededBy(move);
+      const cycleStart =
         awaited.size === 0 ? -1 : path.findLastIndex(({ releases }) => releases.some((one) => awaited.has(one)));
       const [next] = awaited;
       if (!next) write(move);
-      else if (ring < 0) path.push(move, ownerOf.get(next) as Move);
+      else if (cycleStart < 0) path.push(move, ownerOf.get(next) as Move);
       else {
-        const merged = joinMoves([...path.slice(ring), move]);
-        const head = path[ring] as Move;
-        if (isSmall(merged) && room.bytesOf(merged) <= APPLIER.commitBytes) path.splice(ring, path.length, merged);
+        const merged = joinMoves([...path.slice(cycleStart), move]);
+        const head = path[cycleStart] as Move;
+        if (fitsTransaction(merged) && capacity.bytesOf(merged) <= APPLIER.commitBytes)
+          path.splice(cycleStart, path.length, merged);
         else {
           write({ ...head, takes: [] });
-          path[ring] = { ...head, releases: [] };
+          path[cycleStart] = { ...head, releases: [] };
           path.push(move);
         }
       }
@@ -93,37 +94,37 @@ function joinMoves(moves: readonly Move[]): Move {
 }
 
 /** Returns what a move releases and allocates on `node`, or on all nodes if none is given. */
-export function exchangeIn({ releases, takes }: Move, node?: NodeId): Exchange {
-  const isThere = ({ order }: Release | Take): boolean => node === undefined || order.nodeId === node;
-  return { gives: holdingsOf(releases.filter(isThere)), takes: holdingsOf(takes.filter(isThere)) };
+export function resourceChangeOfMove({ releases, takes }: Move, node?: NodeId): Exchange {
+  const isOnNode = ({ order }: ResourceRelease | Allocation): boolean => node === undefined || order.nodeId === node;
+  return { gives: holdingsOf(releases.filter(isOnNode)), takes: holdingsOf(takes.filter(isOnNode)) };
 }
 
-export function nodesIn(entries: readonly (Release | Take)[]): Set<NodeId> {
+export function nodesIn(entries: readonly (ResourceRelease | Allocation)[]): Set<NodeId> {
   return new Set(entries.map(({ order }) => order.nodeId));
 }
 
 /** Simulates node accounts and pool volumes while moves are applied one after another. */
-class Room {
+class CapacitySimulation {
   readonly #state: WorkingState;
   readonly #accounts = new Map<NodeId, Account | undefined>();
   readonly #volumes = new Map<string, PoolVolume>();
   /** The releases that are still to come. */
-  readonly #coming: Set<Release>;
+  readonly #pendingReleases: Set<ResourceRelease>;
 
   constructor(state: WorkingState, moves: readonly Move[]) {
     const { releases, takes } = joinMoves(moves);
     this.#state = state;
-    this.#coming = new Set(releases.filter(({ holding }) => holding));
+    this.#pendingReleases = new Set(releases.filter(({ holding }) => holding));
     for (const node of nodesIn(takes)) this.#accounts.set(node, state.node(node).account);
   }
 
-  enter(move: Move): void {
-    for (const release of move.releases) this.#coming.delete(release);
+  apply(move: Move): void {
+    for (const release of move.releases) this.#pendingReleases.delete(release);
     for (const node of nodesIn([...move.releases, ...move.takes])) {
       const account = this.#accounts.get(node);
-      if (account) this.#accounts.set(node, exchanged(account, exchangeIn(move, node)));
+      if (account) this.#accounts.set(node, exchanged(account, resourceChangeOfMove(move, node)));
     }
-    const exchange = exchangeIn(move);
+    const exchange = resourceChangeOfMove(move);
     for (const source of poolVolumesOf(exchange)) {
       this.#volumes.set(source, exchangedVolume(this.#volumeOf(source), exchange));
     }
@@ -132,31 +133,33 @@ class Room {
   /**
    * Returns the pending releases of other moves that would free the first resource that `move` lacks. Empty if it fits.
    */
-  awaitedBy(move: Move): Set<Release> {
-    const others = (): Release[] => [...this.#coming].filter((release) => !move.releases.includes(release));
+  releasesNeededBy(move: Move): Set<ResourceRelease> {
+    const others = (): ResourceRelease[] =>
+      [...this.#pendingReleases].filter((release) => !move.releases.includes(release));
     for (const node of nodesIn(move.takes)) {
       const account = this.#accounts.get(node);
-      const misfit = account && misfitOf(account, exchangeIn(move, node));
+      const misfit = account && misfitOf(account, resourceChangeOfMove(move, node));
       if (!misfit) continue;
-      const there = others().filter(({ order }) => order.nodeId === node);
-      const helpful = there.filter(({ holding }) =>
+      const releasesOnNode = others().filter(({ order }) => order.nodeId === node);
+      const helpful = releasesOnNode.filter(({ holding }) =>
         misfit.holder
           ? holding?.claims.some(({ holder }) => holder === misfit.holder)
           : holding?.resources[misfit.code],
       );
-      if (there.length > 0) return new Set(helpful.length > 0 ? helpful : there);
+      if (releasesOnNode.length > 0) return new Set(helpful.length > 0 ? helpful : releasesOnNode);
     }
-    const exchange = exchangeIn(move);
+    const exchange = resourceChangeOfMove(move);
     const busy = poolVolumesOf(exchange).filter((source) => volumeMisfitOf(this.#volumeOf(source), exchange));
-    const holdsOne = ({ holding }: Release) => holding?.claims.some(({ poolVolume = '' }) => busy.includes(poolVolume));
-    return new Set(busy.length > 0 ? others().filter(holdsOne) : []);
+    const holdsBusyVolume = ({ holding }: ResourceRelease) =>
+      holding?.claims.some(({ poolVolume = '' }) => busy.includes(poolVolume));
+    return new Set(busy.length > 0 ? others().filter(holdsBusyVolume) : []);
   }
 
   /** Estimates the size of a move's transaction: each item before and after the write, plus 25% for growth. */
   bytesOf(move: Move): number {
     const entries = [...move.releases, ...move.takes];
     const accounts = [...nodesIn(entries)].map((node) => this.#accounts.get(node) ?? this.#state.node(node).account);
-    const volumes = poolVolumesOf(exchangeIn(move)).map((source) => this.#volumeOf(source));
+    const volumes = poolVolumesOf(resourceChangeOfMove(move)).map((source) => this.#volumeOf(source));
     return 2.5 * bytesIn([accounts, volumes, entries.map(({ task, order }) => task ?? order)]);
   }
 

@@ -4,17 +4,17 @@ import { nodesOf, type Plan } from '../model/plan.ts';
 import type { DecidedPlan, OpenPlan, UndecidedPlan } from '../model/pool.ts';
 import { slotNameOf } from '../model/task.ts';
 import { APPLIER } from '../settings/settings.ts';
-import { batchOf, type Waiting } from './batch.ts';
-import { carryOutGroup, takeFenceAndMarks } from './carry-out.ts';
-import { changesTasks, type Member, membersOf, operationsIn, type StoredDecision } from './decision.ts';
-import { commitOf, hasResult, readMissed } from './evaluate-batch.ts';
-import { abandoned, BY_OPERATOR, evaluatePlan } from './evaluate-plan.ts';
+import { nextBatch, type PendingPlan } from './batch.ts';
+import { writeFenceAndRateLimit, writeNodeOperations } from './carry-out.ts';
+import { type BatchMember, batchMembersOf, changesTasks, countOperations, type StoredDecision } from './decision.ts';
+import { commitRequestFor, hasResult, readRequestForMisses } from './evaluate-batch.ts';
+import { ABANDONED_BY_OPERATOR, abandonedDecision, evaluatePlan } from './evaluate-plan.ts';
 import { LANES_PREFIX } from './items.ts';
 import { stagesOf } from './lanes.ts';
-import { continueDecided, putResult } from './parts.ts';
+import { continueDecidedPlan, putResult } from './parts.ts';
 import type { Delivery } from './plan-message.ts';
-import type { CommitRequest, Request, Run } from './run.ts';
-import { withTies } from './ties.ts';
+import type { CommitRequest, Run, StoreRequest } from './run.ts';
+import { withTransactionTies } from './ties.ts';
 import type { WorkingState } from './working-state.ts';
 
 /**
@@ -25,26 +25,26 @@ import type { WorkingState } from './working-state.ts';
  */
 
 /** Returns the next request to start a multi-transaction plan: first store it, then record it in the pool's item. */
-export function openPlan(state: WorkingState, { delivery, plan }: Waiting): Request {
+export function openPlan(state: WorkingState, { delivery, plan }: PendingPlan): StoreRequest {
   const content = hashOf(plan);
-  if (!state.knows('plan', content))
+  if (!state.isCached('plan', content))
     return { type: 'put-document', document: { kind: 'plan', key: content, value: plan } };
   const { planId, fingerprint, receivedAt } = delivery;
   const { pool, now } = state;
   state.put('result', planId, { openIn: pool.pool });
-  return moveTo(state, { planId, fingerprint, content, receivedAt, openedAt: now, tries: 1, phase: 'undecided' });
+  return saveOpenPlan(state, { planId, fingerprint, content, receivedAt, openedAt: now, tries: 1, phase: 'undecided' });
 }
 
 /** The next request for the open plan of a pool. Throws PermanentError if a decided plan needs a damaged item. */
-export function continueOpenPlan(run: Run, state: WorkingState, open: OpenPlan): Request {
-  if (open.phase === 'decided') return continueDecided(state, open, run.allowance);
+export function continueOpenPlan(run: Run, state: WorkingState, open: OpenPlan): StoreRequest {
+  if (open.phase === 'decided') return continueDecidedPlan(state, open, run.maxActions);
   const delivery = run.pending.find(
     ({ planId, fingerprint }) => planId === open.planId && fingerprint === open.fingerprint,
   );
-  if (run.abandon !== undefined || delivery?.abandoned) return abandon(state, open, BY_OPERATOR);
-  if (run.tried !== open.planId) {
+  if (run.abandon !== undefined || delivery?.abandoned) return abandon(state, open, ABANDONED_BY_OPERATOR);
+  if (run.attemptCountedFor !== open.planId) {
     if (open.tries >= APPLIER.decideTries) return abandon(state, open, `it was not decided in ${open.tries} attempts`);
-    return moveTo(state, { ...open, tries: open.tries + 1 });
+    return saveOpenPlan(state, { ...open, tries: open.tries + 1 });
   }
   try {
     return decide(run, state, open);
@@ -52,35 +52,40 @@ export function continueOpenPlan(run: Run, state: WorkingState, open: OpenPlan):
     if (!(error instanceof PermanentError)) throw error;
     const reason = error.message;
     const request = abandon(state, open, reason);
-    return request.type === 'commit' && delivery ? { ...request, parks: { delivery, reason } } : request;
+    return request.type === 'commit' && delivery ? { ...request, toQuarantine: { delivery, reason } } : request;
   }
 }
 
-function decide(run: Run, start: WorkingState, open: UndecidedPlan): Request {
+function decide(run: Run, start: WorkingState, open: UndecidedPlan): StoreRequest {
   const state = start.fork();
   const plan = state.document('plan', open.content);
-  if (!plan) return readMissed(state);
-  const stored = run.stored === undefined ? undefined : state.get('decision', run.stored);
-  if (stored) return commitPoint(state, { ...open, decision: run.stored as string }, membersOf(open, plan, stored));
+  if (!plan) return readRequestForMisses(state);
+  const stored = run.storedDocumentKey === undefined ? undefined : state.get('decision', run.storedDocumentKey);
+  if (stored)
+    return commitPoint(
+      state,
+      { ...open, decision: run.storedDocumentKey as string },
+      batchMembersOf(open, plan, stored),
+    );
 
   // Read all node accounts before any task. In the other order, the resources of a task that ends between the reads
   // would be freed twice: once in the account, and once by the plan.
   for (const node of nodesOf(plan)) state.get('account', node);
-  const followers = followersOf(run, state, open);
-  if (state.misses > 0) return readMissed(state);
+  const followers = plansToBatchWith(run, state, open);
+  if (state.misses > 0) return readRequestForMisses(state);
 
   const batch = [{ delivery: deliveryOf(state, open, plan), plan }, ...followers];
   lookUpAll(state, batch);
-  if (state.misses > 0) return readMissed(state);
+  if (state.misses > 0) return readRequestForMisses(state);
 
-  const { members, after } = decideEach(state, batch, run.allowance);
-  if (state.misses > 0) return readMissed(state);
+  const { members, after } = decideEach(state, batch, run.maxActions);
+  if (state.misses > 0) return readRequestForMisses(state);
   const decisions = members.map(({ decision }) => decision);
-  if (!decisions.some(({ groups }) => groups.some(changesTasks)) && after.fits(run.allowance)) {
-    return commitOf(after, decisions);
+  if (!decisions.some(({ groups }) => groups.some(changesTasks)) && after.fits(run.maxActions)) {
+    return commitRequestFor(after, decisions);
   }
-  const [first, ...others] = members as [Member, ...Member[]];
-  const stages = stagesOf(state, members, run.allowance);
+  const [first, ...others] = members as [BatchMember, ...BatchMember[]];
+  const stages = stagesOf(state, members, run.maxActions);
   const hasLanes = others.length > 0 || stages.some((lanes) => lanes.length >= APPLIER.leastLanes);
   const value: StoredDecision = hasLanes ? { ...first.decision, followers: others, stages } : first.decision;
   const key = `${hasLanes ? LANES_PREFIX : ''}${hashOf(value)}`;
@@ -91,12 +96,16 @@ function decide(run: Run, start: WorkingState, open: UndecidedPlan): Request {
  * Selects the queued plans to evaluate together with the open plan, and looks up their nodes. After several attempts
  * the open plan is evaluated alone, so that another plan's failure cannot get it abandoned.
  */
-function followersOf({ pending, allowance, careful }: Run, state: WorkingState, open: UndecidedPlan): Waiting[] {
-  if (careful || open.tries > APPLIER.batchTries) return [];
-  const [first, ...others] = batchOf(pending, allowance);
+function plansToBatchWith(
+  { pending, maxActions, isolatesPlans }: Run,
+  state: WorkingState,
+  open: UndecidedPlan,
+): PendingPlan[] {
+  if (isolatesPlans || open.tries > APPLIER.batchTries) return [];
+  const [first, ...others] = nextBatch(pending, maxActions);
   if (first?.delivery.planId !== open.planId || first.delivery.fingerprint !== open.fingerprint) return [];
   const ids = new Set([open.planId]);
-  const followers: Waiting[] = [];
+  const followers: PendingPlan[] = [];
   try {
     for (const { delivery, plan } of others) {
       if (ids.has(delivery.planId) || hasResult(state, delivery)) continue;
@@ -112,7 +121,7 @@ function followersOf({ pending, allowance, careful }: Run, state: WorkingState, 
 }
 
 /** Looks up the items that the plans need, so that they can be read before the much more expensive evaluation. */
-function lookUpAll(state: WorkingState, batch: readonly Waiting[]): void {
+function lookUpAll(state: WorkingState, batch: readonly PendingPlan[]): void {
   try {
     for (const { plan } of batch) {
       if (plan.evalId !== undefined && plan.fence !== undefined) state.get('fence', plan.evalId);
@@ -131,24 +140,24 @@ function lookUpAll(state: WorkingState, batch: readonly Waiting[]): void {
  */
 function decideEach(
   start: WorkingState,
-  batch: readonly Waiting[],
-  allowance: number,
-): { members: Member[]; after: WorkingState } {
+  batch: readonly PendingPlan[],
+  maxActions: number,
+): { members: BatchMember[]; after: WorkingState } {
   const state = start.fork();
-  const members: Member[] = [];
+  const members: BatchMember[] = [];
   let resultBytes = 0;
   try {
     for (const { delivery, plan } of batch) {
-      const decision = withTies(state, plan, evaluatePlan(state, delivery), allowance);
+      const decision = withTransactionTies(state, plan, evaluatePlan(state, delivery), maxActions);
       const member = { plan, fingerprint: delivery.fingerprint, decision };
-      tryOut(state, member, members.length === batch.length - 1);
+      dryRun(state, member, members.length === batch.length - 1);
       members.push(member);
       resultBytes += JSON.stringify(decision.result).length;
       if (resultBytes > APPLIER.commitBytes / 2) break;
     }
   } catch (error) {
     if (members.length === 0 || !(error instanceof PermanentError)) throw error;
-    return decideEach(start, batch.slice(0, members.length), allowance);
+    return decideEach(start, batch.slice(0, members.length), maxActions);
   }
   return { members, after: state };
 }
@@ -157,12 +166,12 @@ function decideEach(
  * Applies a decision in memory, to find unread and damaged items while the plan can still be abandoned. The last plan's
  * new tasks are skipped: they need no further reads, and no later plan depends on them.
  */
-function tryOut(state: WorkingState, member: Member, isLast: boolean): void {
+function dryRun(state: WorkingState, member: BatchMember, isLast: boolean): void {
   const { plan, decision } = member;
-  takeFenceAndMarks(state, plan, decision);
+  writeFenceAndRateLimit(state, plan, decision);
   for (const group of decision.groups) {
     if (isLast && group.operations.every((operation) => operation.do === 'place')) continue;
-    carryOutGroup(state, plan, decision, group);
+    writeNodeOperations(state, plan, decision, group);
   }
   putResult(state, member);
 }
@@ -173,27 +182,27 @@ function tryOut(state: WorkingState, member: Member, isLast: boolean): void {
 function commitPoint(
   state: WorkingState,
   open: UndecidedPlan & Pick<DecidedPlan, 'decision'>,
-  members: readonly Member[],
+  members: readonly BatchMember[],
 ): CommitRequest {
   const { index, pool } = state;
-  for (const { plan, decision } of members) takeFenceAndMarks(state, plan, decision);
+  for (const { plan, decision } of members) writeFenceAndRateLimit(state, plan, decision);
   for (const { plan } of members.slice(1)) state.put('result', plan.planId, { openIn: pool.pool });
-  const total = operationsIn(members.flatMap(({ decision }) => decision.groups));
+  const total = countOperations(members.flatMap(({ decision }) => decision.groups));
   const decided: DecidedPlan = { ...open, phase: 'decided', index, done: 0, total };
   return { type: 'commit', commit: state.commit({ index, open: decided }), outcomes: [] };
 }
 
-function abandon(state: WorkingState, open: UndecidedPlan, reason: string): Request {
+function abandon(state: WorkingState, open: UndecidedPlan, reason: string): StoreRequest {
   // A plan whose stored document is damaged can still be abandoned. Its result then lists no nodes.
   const isDamaged = state.found('plan', open.content)?.damage !== undefined;
   const plan = isDamaged ? undefined : state.get('plan', open.content);
-  const decision = abandoned(state, deliveryOf(state, open, plan), reason);
+  const decision = abandonedDecision(state, deliveryOf(state, open, plan), reason);
   putResult(state, { ...open, decision });
   // Only the plan's document must have been read. Other items that the failed evaluation looked up are not needed.
-  return state.knows('plan', open.content) ? commitOf(state, [decision]) : readMissed(state);
+  return state.isCached('plan', open.content) ? commitRequestFor(state, [decision]) : readRequestForMisses(state);
 }
 
-function moveTo(state: WorkingState, open: OpenPlan): CommitRequest {
+function saveOpenPlan(state: WorkingState, open: OpenPlan): CommitRequest {
   return { type: 'commit', commit: state.commit({ open }), outcomes: [] };
 }
 

@@ -22,7 +22,7 @@ export function resultOf(
     index,
     refreshIndex: status === 'partial' || status === 'rejected' ? index : 0,
     committed: { placements: 0, stops: 0, preemptions: 0 },
-    rejectedNodes: shortened(rejectedNodes),
+    rejectedNodes: withShortenedMessages(rejectedNodes),
     ineligibleNodes: [],
     alreadyGone: [],
     problems: [],
@@ -33,17 +33,17 @@ export function resultOf(
 }
 
 /** How many rejected nodes keep their messages when the full list is too large for a DynamoDB item. */
-const EXPLAINED_NODES = 50;
+const MAX_NODES_WITH_MESSAGE = 50;
 
-function shortened(nodes: readonly RejectedNode[]): RejectedNode[] {
+function withShortenedMessages(nodes: readonly RejectedNode[]): RejectedNode[] {
   const clipped = nodes.map((node) => ({ ...node, message: clip(node.message, RESULTS.maxMessageLength) }));
   if (Buffer.byteLength(JSON.stringify(clipped)) <= RESULTS.maxBytes) return clipped;
-  return clipped.map((node, at) => (at < EXPLAINED_NODES ? node : { ...node, message: '' }));
+  return clipped.map((node, at) => (at < MAX_NODES_WITH_MESSAGE ? node : { ...node, message: '' }));
 }
 
 /** True if an item can hold the result, compressed if need be. After the commit point it would be too late to find out. */
 export function fitsItem(result: PlanResult): boolean {
   const { rejectedNodes, alreadyGone, preempted = [] } = result;
-  const isShort = rejectedNodes.length + alreadyGone.length + preempted.length <= EXPLAINED_NODES;
+  const isShort = rejectedNodes.length + alreadyGone.length + preempted.length <= MAX_NODES_WITH_MESSAGE;
   return isShort || gzip(JSON.stringify(result)).length <= RESULTS.maxBytes;
 }

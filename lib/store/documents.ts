@@ -2,7 +2,7 @@ import { GetCommand, PutCommand } from '@aws-sdk/lib-dynamodb';
 import { abortable } from '../aws/requests.ts';
 import { gunzip, gzip } from '../gzip.ts';
 import { sha256 } from '../hash.ts';
-import { type Document, type DocumentKind, type Found, LANES_PREFIX, type Ref } from '../plan-applier/items.ts';
+import { type Document, type DocumentKind, type FoundItem, type ItemRef, LANES_PREFIX } from '../plan-applier/items.ts';
 import { RESULTS } from '../settings/settings.ts';
 import { type EpochMs, expiryAfter } from '../time.ts';
 import { orStoreError } from './errors.ts';
@@ -39,7 +39,10 @@ export async function putDocument(
   await Promise.all(Array.from({ length: pieces }, (_, number) => put(number)));
 }
 
-export async function readDocument({ dynamo, tables, signal }: PlanDatabase, ref: Ref<DocumentKind>): Promise<Found> {
+export async function readDocument(
+  { dynamo, tables, signal }: PlanDatabase,
+  ref: ItemRef<DocumentKind>,
+): Promise<FoundItem> {
   const packed: Uint8Array[] = [];
   for (let pieces = 1; packed.length < pieces; ) {
     const Key = { planId: pieceKey(ref.key, packed.length) };

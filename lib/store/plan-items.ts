@@ -4,7 +4,7 @@ import { type PoolName, poolName } from '../ids.ts';
 import { additionsOf, restored, withAdditions } from '../model/additions.ts';
 import type { Changes, Pool } from '../model/pool.ts';
 import { taskOfKey } from '../model/task.ts';
-import type { Put, Ref, ValueOf, Write, WrittenKind } from '../plan-applier/items.ts';
+import type { ItemRef, Put, ValueOf, Write, WrittenKind } from '../plan-applier/items.ts';
 import { RESULTS } from '../settings/settings.ts';
 import { type EpochMs, expiryAfter } from '../time.ts';
 import { accountFromItem, accountKey, profileKey } from './account-item.ts';
@@ -32,7 +32,7 @@ export type Home = Pick<Pool, 'pool' | 'shards'>;
 
 export function locationOf(
   { pool, shards }: Home,
-  { kind, key }: Ref<WrittenKind>,
+  { kind, key }: ItemRef<WrittenKind>,
 ): { readonly table: keyof PlanTables; readonly key: Item } {
   switch (kind) {
     case 'account':

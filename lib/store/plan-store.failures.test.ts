@@ -10,7 +10,7 @@ import { deliveryOf, invocationAt, poolOf } from '../../test/support/plans.ts';
 import { gzip } from '../gzip.ts';
 import type { PlanId, PoolName } from '../ids.ts';
 import { applyPlans } from '../plan-applier/apply-plans.ts';
-import type { Ref, WrittenKind } from '../plan-applier/items.ts';
+import type { ItemRef, WrittenKind } from '../plan-applier/items.ts';
 import { dynamoClient } from './dynamo.ts';
 import { pieceKey, wakeUpKey } from './keys.ts';
 import { locationOf } from './plan-items.ts';
@@ -137,7 +137,7 @@ describe('a damaged item', () => {
     'of kind %s is reported beside the sound ones',
     async (kind) => {
       const { pool, store } = await start();
-      const ref = refOf(kind, kind === 'task' ? 'web#1 x' : 'x') as Ref<WrittenKind>;
+      const ref = refOf(kind, kind === 'task' ? 'web#1 x' : 'x') as ItemRef<WrittenKind>;
       const { table, key } = locationOf(pool, ref);
       await put(database.tables[table], key);
       const sound = refOf('account', 'n1');

@@ -5,7 +5,7 @@ import { isId, type PlanId, type PoolName } from '../ids.ts';
 import type { Pool } from '../model/pool.ts';
 import type { PlanResult } from '../model/result.ts';
 import { isLive, slotKeyOfName, taskKeyOf } from '../model/task.ts';
-import type { Cancelled, Commit, Found, PlanStore, Ref, WrittenKind } from '../plan-applier/items.ts';
+import type { CancelledCommit, Commit, FoundItem, ItemRef, PlanStore, WrittenKind } from '../plan-applier/items.ts';
 import { APPLIER, PLATFORM } from '../settings/settings.ts';
 import { batchRead, type TableKey } from './batch-read.ts';
 import { chunksOf } from './chunks.ts';
@@ -48,7 +48,7 @@ export function planStore(dynamo: DynamoDBDocumentClient, tables: PlanTables, si
       return poolIn(db, Item);
     },
     async read(pool, refs) {
-      const found: Found[] = [];
+      const found: FoundItem[] = [];
       await readInto(found, db, pool, refs).catch((error) => {
         // A read of thousands of items may be throttled every time. If it began anew, it would never end.
         if (found.length === 0 || !(error instanceof RetryError)) throw error;
@@ -65,9 +65,9 @@ export function planStore(dynamo: DynamoDBDocumentClient, tables: PlanTables, si
 }
 
 /** Adds the items to `found`. If a request fails, `found` has those of the others so far. */
-async function readInto(found: Found[], db: PlanDatabase, home: Home, refs: readonly Ref[]): Promise<void> {
-  const items: Ref<WrittenKind>[] = [];
-  const reads: (() => Promise<Found | Found[]>)[] = [];
+async function readInto(found: FoundItem[], db: PlanDatabase, home: Home, refs: readonly ItemRef[]): Promise<void> {
+  const items: ItemRef<WrittenKind>[] = [];
+  const reads: (() => Promise<FoundItem | FoundItem[]>)[] = [];
   for (const ref of refs) {
     if (ref.kind === 'slot') reads.push(() => readSlot(db, home, ref));
     else if (ref.kind === 'plan' || ref.kind === 'decision') reads.push(() => readDocument(db, ref));
@@ -84,8 +84,8 @@ async function readInto(found: Found[], db: PlanDatabase, home: Home, refs: read
 async function readItems(
   { dynamo, tables, signal }: PlanDatabase,
   home: Home,
-  refs: readonly Ref<WrittenKind>[],
-): Promise<Found[]> {
+  refs: readonly ItemRef<WrittenKind>[],
+): Promise<FoundItem[]> {
   const wanted = refs.map((ref) => ({ ref, ...locationOf(home, ref) }));
   const keys = wanted.map(({ table, key }): TableKey => [tables[table], key]);
   const found = await batchRead({ dynamo, signal }, keys);
@@ -101,26 +101,26 @@ function keyText(table: keyof PlanTables, item: Item): string {
   return JSON.stringify([table, item[partitionKey], item[sortKey]]);
 }
 
-async function readSlot(db: PlanDatabase, { pool }: Home, ref: Ref<'slot'>): Promise<Found> {
+async function readSlot(db: PlanDatabase, { pool }: Home, ref: ItemRef<'slot'>): Promise<FoundItem> {
   const items = await queried(db, db.tables.tasks, ['slotKey', slotKeyOfName(pool, ref.key)]);
   return parsed(ref, () => items.map(taskFromItem).filter(isLive).map(taskKeyOf));
 }
 
-function foundIn(ref: Ref<WrittenKind>, item: Item | undefined): Found {
+function foundIn(ref: ItemRef<WrittenKind>, item: Item | undefined): FoundItem {
   return parsed(ref, () => item && valueIn(ref.kind, item));
 }
 
 /** A damaged item is reported and not thrown, so that it stops only the plans that need it. */
-function parsed({ kind, key }: Ref, parse: () => Found['value']): Found {
+function parsed({ kind, key }: ItemRef, parse: () => FoundItem['value']): FoundItem {
   try {
-    return { kind, key, value: parse() } as Found;
+    return { kind, key, value: parse() } as FoundItem;
   } catch (error) {
     if (!(error instanceof PermanentError)) throw error;
-    return { kind, key, damage: error.message } as Found;
+    return { kind, key, damage: error.message } as FoundItem;
   }
 }
 
-async function transact(db: PlanDatabase, commit: Commit): Promise<Cancelled | 'committed'> {
+async function transact(db: PlanDatabase, commit: Commit): Promise<CancelledCommit | 'committed'> {
   const { dynamo, tables, signal } = db;
   const { pool, name, writes } = commit;
   // Without a pool only results are written, whose keys need no shards.
@@ -147,7 +147,7 @@ async function cancelledBy(
   db: PlanDatabase,
   reasons: readonly CancellationReason[],
   { pool, writes }: Commit,
-): Promise<Cancelled> {
+): Promise<CancelledCommit> {
   const found = writes.flatMap((write, at) => {
     const reason = reasons[pool ? at + 1 : at];
     return reason && hasFailed(reason) ? [foundIn(write, failedItem(reason))] : [];
@@ -179,7 +179,7 @@ async function putRecord({ dynamo, tables, signal }: PlanDatabase, { name, recor
 /** The results of `plans`. Those that are missing or damaged are left out. */
 export async function readResults(db: PlanDatabase, plans: readonly PlanId[]): Promise<PlanResult[]> {
   const refs = [...new Set(plans)].map((key) => ({ kind: 'result', key }) as const);
-  const found: Found[] = [];
+  const found: FoundItem[] = [];
   // The key of a result names no pool.
   await readInto(found, db, { pool: '' as PoolName, shards: 1 }, refs);
   return found.flatMap(({ kind, value }) => (kind === 'result' && value && 'result' in value ? [value.result] : []));

@@ -6,8 +6,8 @@ import type { ServiceKey, SlotKey } from '../model/task.ts';
 import { REAPER } from '../settings/settings.ts';
 import type { EpochMs } from '../time.ts';
 import {
-  type RecentSettings,
   reapSlots,
+  type SettingsCache,
   type SlotRequest,
   type SlotStore,
   type SlotWrite,
@@ -45,7 +45,7 @@ interface Setup {
   /** The outcome of each write. Default: it is carried out. */
   readonly answer?: (write: SlotWrite, nth: number) => WriteOutcome;
   readonly readSlot?: (slotKey: SlotKey) => void;
-  readonly recent?: RecentSettings;
+  readonly recent?: SettingsCache;
   readonly clock?: () => EpochMs;
 }
 
@@ -280,7 +280,7 @@ describe('a lone end after another one of its service', () => {
   const key = 'prod#web#1';
   const tasks = [task(key, 'a'), task(key, 'b'), running(key)];
   const requestsOf = async (earlier: number, later: number, secondsAgo = REAPER.recentSeconds - 1) => {
-    const recent: RecentSettings = new Map();
+    const recent: SettingsCache = new Map();
     await reap([slot(key)], {
       tasks,
       recent,

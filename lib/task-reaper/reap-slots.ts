@@ -14,7 +14,14 @@ import {
 import { clip } from '../schema.ts';
 import { REAPER } from '../settings/settings.ts';
 import type { Clock, EpochMs } from '../time.ts';
-import { decideSlot, isCounted, isRemovable, type ReapRule, type SlotService, type SlotTask } from './retention.ts';
+import {
+  decideSlot,
+  hasHistoryLimit,
+  isRemovable,
+  type ReapRule,
+  type SlotService,
+  type SlotTask,
+} from './retention.ts';
 
 /** A task as the reaper reads it: the fields for the retention rule and for the conditions of its writes. */
 export interface StoredSlotTask extends SlotTask {
@@ -107,7 +114,7 @@ export interface SlotOutcome {
 }
 
 /** A short-lived cache of retention settings by service, oldest first. Only batches of one slot use it. */
-export type RecentSettings = Map<ServiceKey, { readonly settings: RetentionSettings; readonly at: EpochMs }>;
+export type SettingsCache = Map<ServiceKey, { readonly settings: RetentionSettings; readonly at: EpochMs }>;
 
 export interface ReapContext {
   readonly store: SlotStore;
@@ -117,7 +124,7 @@ export interface ReapContext {
   readonly sleep: (ms: number) => Promise<void>;
   readonly random: () => number;
   /** A settings cache that is kept between invocations. Without it, the settings are read for every batch. */
-  readonly recent?: RecentSettings | undefined;
+  readonly recent?: SettingsCache | undefined;
   /** Marks a pool's rejected placements as resolved, so that the status no longer shows them. Never throws. */
   readonly settleRejections?:
     | ((pool: PoolName, isSettled: (rejected: RejectedSlot) => boolean) => Promise<void>)
@@ -125,7 +132,7 @@ export interface ReapContext {
 }
 
 /** Longest pause in milliseconds before slots with conflicts are examined again. */
-const PAUSE_MS = 200;
+const MAX_RETRY_PAUSE_MS = 200;
 
 /**
  * Applies the retention rule to each slot, with one query for each and batched deletes. It is idempotent, and safe
@@ -138,21 +145,21 @@ export async function reapSlots(
 ): Promise<readonly SlotOutcome[]> {
   const works = requests.map((request) => new SlotWork(request));
   for (let round = 0; ; round++) {
-    const open = works.filter((work) => work.open);
-    if (open.length === 0) return works.map((work) => work.outcome);
+    const pending = works.filter((work) => work.isPending);
+    if (pending.length === 0) return works.map((work) => work.outcome);
     if (round === REAPER.tries) {
-      for (const work of open) {
+      for (const work of pending) {
         work.fail(new ConflictError(`its tasks changed during each of ${round} attempts`));
       }
       continue;
     }
-    if (round > 0) await context.sleep(context.random() * PAUSE_MS);
-    await onceOver(open, context);
+    if (round > 0) await context.sleep(context.random() * MAX_RETRY_PAUSE_MS);
+    await reapOnce(pending, context);
   }
 }
 
 /** Reads, decides and writes the slots once. */
-async function onceOver(works: readonly SlotWork[], context: ReapContext): Promise<void> {
+async function reapOnce(works: readonly SlotWork[], context: ReapContext): Promise<void> {
   const { store, clock } = context;
   let settings: RetentionSettings;
   try {
@@ -162,25 +169,25 @@ async function onceOver(works: readonly SlotWork[], context: ReapContext): Promi
     return;
   }
   // Report malformed settings only with the first slot, although all slots may depend on them.
-  if (works[0]) works[0].misread = settings.malformed ?? [];
+  if (works[0]) works[0].malformedSettings = settings.malformed ?? [];
   const decided: DecidedWrite[] = [];
   await inParallel(works, REAPER.slotsAtOnce, async (work) => {
     try {
       for (const write of await writesOf(work, settings, context)) decided.push({ work, write });
-      work.open = false;
+      work.isPending = false;
     } catch (error) {
       work.fail(error);
     }
   });
-  const writes = await confirmed(decided, settings, store);
+  const writes = await recheckRemovedServices(decided, settings, store);
   if (writes.length === 0) return;
-  await settleBeforeDeletes(writes, context);
+  await resolveRejectionsBeforeDeletes(writes, context);
   const outcomes = await store.write(
     writes.map(({ write }) => write),
     clock(),
   );
   writes.forEach(({ work, write }, at) => {
-    work.settle(write, outcomes[at] ?? new Error('the store returned no outcome for a write'));
+    work.recordOutcome(write, outcomes[at] ?? new Error('the store returned no outcome for a write'));
   });
 }
 
@@ -188,14 +195,17 @@ async function onceOver(works: readonly SlotWork[], context: ReapContext): Promi
  * Marks a slot's earlier rejection as resolved before its newest task is deleted, because that task is the only
  * evidence of a later successful placement.
  */
-async function settleBeforeDeletes(writes: readonly DecidedWrite[], { settleRejections }: ReapContext): Promise<void> {
+async function resolveRejectionsBeforeDeletes(
+  writes: readonly DecidedWrite[],
+  { settleRejections }: ReapContext,
+): Promise<void> {
   if (!settleRejections) return;
   const deleted = new Set(writes.flatMap(({ write }) => (write.what === 'mark' ? [] : write.task)));
   const last = writes.filter(
     ({ work: { newest }, write }) => write.task === newest[0] && newest.every((task) => deleted.has(task)),
   );
   const tasks = new Map(last.map(({ write: { task } }) => [task.slotKey, task]));
-  const pools = new Set(last.flatMap(({ work }) => work.place?.pool ?? []));
+  const pools = new Set(last.flatMap(({ work }) => work.location?.pool ?? []));
   await inParallel([...pools], REAPER.slotsAtOnce, (pool) =>
     settleRejections(pool, ({ slot, at, taskId }) => {
       const task = tasks.get(slotKeyOfName(pool, slot));
@@ -213,18 +223,18 @@ interface DecidedWrite {
  * Checks that a service is still removed before its tasks are stopped, because its name may have been reused since
  * `settings` was read. If it has changed, the writes of its slots are dropped, and the slots are decided again.
  */
-async function confirmed(
+async function recheckRemovedServices(
   writes: DecidedWrite[],
   settings: RetentionSettings,
   store: SlotStore,
 ): Promise<DecidedWrite[]> {
   const marks = writes.filter(({ work, write }) => write.what === 'mark' && work.request.cascade === 'removed');
   if (marks.length === 0) return writes;
-  const present = await store.readServices(servicesOf(marks.map(({ work }) => work.request))).catch(() => undefined);
+  const current = await store.readServices(servicesOf(marks.map(({ work }) => work.request))).catch(() => undefined);
   const isStillRemoved = (key: ServiceKey) =>
-    present?.services.get(key) === 'removed' && present.cleared?.get(key) === settings.cleared?.get(key);
-  for (const { work } of marks) work.open = ![...servicesOf([work.request])].every(isStillRemoved);
-  return writes.filter(({ work }) => !work.open);
+    current?.services.get(key) === 'removed' && current.cleared?.get(key) === settings.cleared?.get(key);
+  for (const { work } of marks) work.isPending = ![...servicesOf([work.request])].every(isStillRemoved);
+  return writes.filter(({ work }) => !work.isPending);
 }
 
 /**
@@ -237,19 +247,19 @@ async function readRetentionSettings(
 ): Promise<RetentionSettings> {
   const services = servicesOf(works.map(({ request }) => request));
   const [work] = works;
-  if (!recent || works.length > 1 || !work?.place) return store.readServices(services);
+  if (!recent || works.length > 1 || !work?.location) return store.readServices(services);
   const now = clock();
   for (const [key, { at }] of recent) {
     if (now - at < REAPER.recentSeconds * 1000) break;
     recent.delete(key);
   }
-  const key = serviceKeyOf(work.place);
-  const known = recent.get(key)?.settings;
-  if (known && now <= deadline && isCounted(serviceIn(known, work.place), known.clusterLimit)) {
+  const key = serviceKeyOf(work.location);
+  const cached = recent.get(key)?.settings;
+  if (cached && now <= deadline && hasHistoryLimit(serviceOfSlot(cached, work.location), cached.clusterLimit)) {
     work.content = await store.readSlot(work.request.slotKey);
     const { tasks } = work.content;
-    const { verdicts } = decideSlot(tasks, serviceIn(known, work.place, tasks), known.clusterLimit);
-    if (verdicts.filter((verdict) => 'reap' in verdict).length === 1) return known;
+    const { verdicts } = decideSlot(tasks, serviceOfSlot(cached, work.location, tasks), cached.clusterLimit);
+    if (verdicts.filter((verdict) => 'reap' in verdict).length === 1) return cached;
   }
   const settings = await store.readServices(services);
   recent.delete(key);
@@ -264,28 +274,28 @@ async function writesOf(
   { store, clock, deadline }: Pick<ReapContext, 'store' | 'clock' | 'deadline'>,
 ): Promise<readonly SlotWrite[]> {
   const { slotKey, removable, cascade, placedBefore = Number.POSITIVE_INFINITY } = work.request;
-  if (!work.place) {
+  if (!work.location) {
     work.malformed = [
       { key: slotKey, problem: 'not the key of a slot: pool#service#number or pool#service@node is expected' },
     ];
     return [];
   }
-  const owner = serviceIn(settings, work.place);
-  work.unknown = owner === 'unknown';
-  const keepsAll = owner !== 'none' && !isCounted(owner, settings.clusterLimit);
+  const owner = serviceOfSlot(settings, work.location);
+  work.isServiceUnknown = owner === 'unknown';
+  const keepsAll = owner !== 'none' && !hasHistoryLimit(owner, settings.clusterLimit);
   if (cascade === undefined && !removable && keepsAll) return [];
   const now = clock();
   if (now > deadline) throw new SlotNotStartedError(`no time was left for slot ${slotKey}`);
   const { tasks, malformed } = work.content ?? (await store.readSlot(slotKey));
-  const service = serviceIn(settings, work.place, tasks);
-  work.unknown = service === 'unknown';
+  const service = serviceOfSlot(settings, work.location, tasks);
+  work.isServiceUnknown = service === 'unknown';
   work.content = undefined;
   work.malformed = malformed;
   work.remaining = tasks.length;
   const placedAt = tasks.reduce((newest, { createdAt = 0 }) => Math.max(newest, createdAt), 0);
   work.newest = tasks.filter(({ createdAt }) => createdAt === placedAt);
   if (cascade === 'all' || (cascade === 'removed' && service === 'removed')) {
-    return tasks.filter(({ createdAt = 0 }) => createdAt <= placedBefore).flatMap(removalOf);
+    return tasks.filter(({ createdAt = 0 }) => createdAt <= placedBefore).flatMap(removalWrites);
   }
   return decideSlot(tasks, service, settings.clusterLimit, cascade && now).verdicts.flatMap((verdict) =>
     'reap' in verdict ? [{ task: verdict.task, what: verdict.reap }] : [],
@@ -293,7 +303,7 @@ async function writesOf(
 }
 
 /** Deletes a task that must go at once, or gives it the desired state `remove` until its agent reports its end. */
-export function removalOf(task: StoredSlotTask): SlotWrite[] {
+export function removalWrites(task: StoredSlotTask): SlotWrite[] {
   if (isRemovable({ ...task, desiredState: 'remove' })) return [{ task, what: 'removable' }];
   return task.desiredState === 'remove' ? [] : [{ task, what: 'mark' }];
 }
@@ -302,7 +312,7 @@ export function removalOf(task: StoredSlotTask): SlotWrite[] {
  * Returns the settings of a slot's service. A removed service's name can be reused once its cleanup has finished. The
  * service is then `unknown` if the slot has a newer task, or if `tasks` is not given.
  */
-export function serviceIn(
+export function serviceOfSlot(
   settings: RetentionSettings,
   ref: ServiceRef,
   tasks?: readonly StoredSlotTask[],
@@ -322,16 +332,16 @@ export function servicesOf(slots: readonly { readonly slotKey: SlotKey }[]): Set
 /** The progress of one slot. */
 class SlotWork {
   readonly request: SlotRequest;
-  readonly place: SlotPlace | undefined;
+  readonly location: SlotPlace | undefined;
   /** True while there is something left to do for the slot. */
-  open = true;
+  isPending = true;
   malformed: readonly Malformed[] = [];
   /** Malformed records of services that this slot and others depend on. */
-  misread: readonly Malformed[] = [];
+  malformedSettings: readonly Malformed[] = [];
   remaining: number | undefined;
   /** The tasks that were placed last. */
   newest: readonly StoredSlotTask[] = [];
-  unknown = false;
+  isServiceUnknown = false;
   /** The slot's tasks, if they were already read to check the cached settings. It saves a second query. */
   content: SlotContent | undefined;
   readonly #deleted: { taskId: TaskId; rule: ReapRule }[] = [];
@@ -341,15 +351,15 @@ class SlotWork {
 
   constructor(request: SlotRequest) {
     this.request = request;
-    this.place = placeOfSlot(request.slotKey);
+    this.location = placeOfSlot(request.slotKey);
   }
 
   fail(error: unknown): void {
     this.#error = error instanceof Error ? error : new Error(String(error));
-    this.open = false;
+    this.isPending = false;
   }
 
-  settle({ task: { taskId }, what }: SlotWrite, outcome: WriteOutcome): void {
+  recordOutcome({ task: { taskId }, what }: SlotWrite, outcome: WriteOutcome): void {
     if (outcome instanceof PermanentError) {
       // Report the task as malformed. Retrying would block the stream's shard, or the rest of a sweep.
       const key = `${this.request.slotKey} ${taskId}`;
@@ -358,7 +368,7 @@ class SlotWork {
       this.fail(outcome);
     } else if (outcome === 'changed') {
       this.#conflicts++;
-      this.open = this.#error === undefined;
+      this.isPending = this.#error === undefined;
     } else if (what === 'mark') {
       this.#marked.push(taskId);
     } else {
@@ -374,8 +384,8 @@ class SlotWork {
       marked: this.#marked,
       remaining: this.remaining,
       conflicts: this.#conflicts,
-      malformed: [...this.misread, ...this.malformed],
-      unknown: this.unknown,
+      malformed: [...this.malformedSettings, ...this.malformed],
+      unknown: this.isServiceUnknown,
       error: this.#error,
     };
   }
@@ -387,11 +397,11 @@ export class SlotNotStartedError extends BerthError {
   override readonly name = 'SlotNotStartedError';
 }
 
-/** Runs `run` for each of `items`, at most `atOnce` at the same time. */
-async function inParallel<T>(items: readonly T[], atOnce: number, run: (item: T) => Promise<void>): Promise<void> {
+/** Runs `run` for each of `items`, at most `concurrency` at the same time. */
+async function inParallel<T>(items: readonly T[], concurrency: number, run: (item: T) => Promise<void>): Promise<void> {
   const queue = items.values();
-  const lane = async () => {
+  const worker = async () => {
     for (const item of queue) await run(item);
   };
-  await Promise.all(Array.from({ length: Math.min(atOnce, items.length) }, lane));
+  await Promise.all(Array.from({ length: Math.min(concurrency, items.length) }, worker));
 }

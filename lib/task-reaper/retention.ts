@@ -64,18 +64,18 @@ export interface SlotDecision<T extends SlotTask = SlotTask> {
 const hasEnded = ({ state }: SlotTask) => state === 'remove' || isTerminal(state);
 
 /** True if no agent has the task yet. */
-const isUnowned = ({ state }: SlotTask) => state !== 'remove' && !isAssigned(state);
+const isUnassigned = ({ state }: SlotTask) => state !== 'remove' && !isAssigned(state);
 
 /**
  * True if the task will never run: it is neither assigned nor wanted. Tasks of jobs are still wanted for `complete`.
  */
 function willNeverRun(task: SlotTask, job: boolean): boolean {
-  return isUnowned(task) && isPast(task.desiredState, job ? 'complete' : 'running');
+  return isUnassigned(task) && isPast(task.desiredState, job ? 'complete' : 'running');
 }
 
 /** True if the task may be deleted at once: its desired state is `remove`, and no agent has it. */
 export function isRemovable(task: SlotTask): boolean {
-  return task.desiredState === 'remove' && (isUnowned(task) || hasEnded(task));
+  return task.desiredState === 'remove' && (isUnassigned(task) || hasEnded(task));
 }
 
 /** True if the desired state still asks the task to run. If it has ended, its owner has not dealt with the end yet. */
@@ -98,7 +98,7 @@ export function decideSlot<T extends SlotTask>(
   const service = owner === 'unknown' ? NEVER_SET : owner;
   const ordered = tasks.toSorted(byAge);
   if (typeof service === 'string') {
-    return { limit: undefined, verdicts: ordered.map((task) => withoutService(task, service)) };
+    return { limit: undefined, verdicts: ordered.map((task) => verdictWithoutService(task, service)) };
   }
   const limits = limitsOf(service, clusterLimit);
   const job = isJob(service.mode);
@@ -106,31 +106,31 @@ export function decideSlot<T extends SlotTask>(
   const isOld = (task: SlotTask) => hasEnded(task) || willNeverRun(task, job);
   const alive = left.some((task) => !isOld(task));
   const lastTrace = alive ? undefined : left.findLast(hasEnded);
-  const room = { succeeded: limits.succeeded ?? 0, failed: limits.failed ?? 0, others: limits.others };
-  for (const task of left.filter(isOld)) room[kindOf(task, limits)]--;
+  const headroom = { succeeded: limits.succeeded ?? 0, failed: limits.failed ?? 0, others: limits.others };
+  for (const task of left.filter(isOld)) headroom[limitKindOf(task, limits)]--;
   const expiredUpTo =
     (sweptAt ?? Number.NEGATIVE_INFINITY) - (service.ttlSecondsAfterFinished ?? Number.POSITIVE_INFINITY) * 1000;
   const isExpired = (task: T) => hasEnded(task) && task.appliedAt !== undefined && task.appliedAt <= expiredUpTo;
 
-  const keepOf = (task: T): KeepReason | undefined => {
-    if (!isOld(task)) return isUnowned(task) ? 'wanted' : 'agent';
+  const reasonToKeep = (task: T): KeepReason | undefined => {
+    if (!isOld(task)) return isUnassigned(task) ? 'wanted' : 'agent';
     if (hasEnded(task) && isStillWanted(task)) return 'end-not-dealt-with';
     if (job && task.state === 'complete' && (task.jobIteration ?? 0) >= service.jobIteration) return 'job-progress';
     if (isExpired(task)) return undefined;
-    if (room[kindOf(task, limits)] >= 0) return 'within-limit';
+    if (headroom[limitKindOf(task, limits)] >= 0) return 'within-limit';
     return task === lastTrace ? 'last-trace' : undefined;
   };
   const verdicts = ordered.map((task): Verdict<T> => {
     if (isRemovable(task)) return { task, reap: 'removable' };
-    const keep = keepOf(task);
+    const keep = reasonToKeep(task);
     if (keep !== undefined) return { task, keep };
-    room[kindOf(task, limits)]++;
+    headroom[limitKindOf(task, limits)]++;
     return { task, reap: isExpired(task) ? 'expired' : 'history' };
   });
   return { limit: limits.others, verdicts };
 }
 
-const KINDS: Partial<Record<SlotTask['state'], keyof Limits>> = {
+const LIMIT_BY_STATE: Partial<Record<SlotTask['state'], keyof Limits>> = {
   complete: 'succeeded',
   failed: 'failed',
   rejected: 'failed',
@@ -138,21 +138,21 @@ const KINDS: Partial<Record<SlotTask['state'], keyof Limits>> = {
 };
 
 /** The limit against which an old task counts. */
-function kindOf({ state }: SlotTask, limits: Limits): keyof Limits {
-  const kind = KINDS[state] ?? 'others';
+function limitKindOf({ state }: SlotTask, limits: Limits): keyof Limits {
+  const kind = LIMIT_BY_STATE[state] ?? 'others';
   return limits[kind] === undefined ? 'others' : kind;
 }
 
 /** True if a limit applies to the old tasks of a slot, so that the verdict on one may depend on the others. */
-export function isCounted(owner: SlotService, clusterLimit: number | undefined): boolean {
+export function hasHistoryLimit(owner: SlotService, clusterLimit: number | undefined): boolean {
   const service = owner === 'unknown' ? NEVER_SET : owner;
   return typeof service !== 'string' && Object.values(limitsOf(service, clusterLimit)).some(Number.isFinite);
 }
 
-function withoutService<T extends SlotTask>(task: T, service: 'none' | 'malformed' | 'removed'): Verdict<T> {
+function verdictWithoutService<T extends SlotTask>(task: T, service: 'none' | 'malformed' | 'removed'): Verdict<T> {
   if (isRemovable(task)) return { task, reap: 'removable' };
   if (service === 'none') return task.state === 'orphaned' ? { task, reap: 'orphaned' } : { task, keep: 'attached' };
-  if (!hasEnded(task) && !isUnowned(task)) return { task, keep: 'agent' };
+  if (!hasEnded(task) && !isUnassigned(task)) return { task, keep: 'agent' };
   return { task, keep: service === 'removed' ? 'service-removed' : 'service-malformed' };
 }
 
@@ -161,11 +161,15 @@ function withoutService<T extends SlotTask>(task: T, service: 'none' | 'malforme
  * then by id.
  */
 function byAge(a: SlotTask, b: SlotTask): number {
-  const byPlace = (a.appliedPlace ?? 0) - (b.appliedPlace ?? 0);
-  return ageOf(a) - ageOf(b) || byPlace || (a.taskId < b.taskId ? -1 : a.taskId > b.taskId ? 1 : 0);
+  const byReportPosition = (a.appliedPlace ?? 0) - (b.appliedPlace ?? 0);
+  return (
+    stateChangedAt(a) - stateChangedAt(b) ||
+    byReportPosition ||
+    (a.taskId < b.taskId ? -1 : a.taskId > b.taskId ? 1 : 0)
+  );
 }
 
-function ageOf({ appliedAt, stateTimes, state }: SlotTask): number {
+function stateChangedAt({ appliedAt, stateTimes, state }: SlotTask): number {
   const statusAt = stateTimes !== undefined && Object.hasOwn(stateTimes, state) ? stateTimes[state] : undefined;
   return appliedAt ?? statusAt ?? 0;
 }

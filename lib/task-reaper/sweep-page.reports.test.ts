@@ -4,7 +4,7 @@ import { PROD } from '../../test/support/builders.ts';
 import type { ServiceId, TaskId } from '../ids.ts';
 import type { ServiceKey, SlotKey } from '../model/task.ts';
 import type { EpochMs } from '../time.ts';
-import { newSweep, type SweepPage, sweepPageSchema, viewOfPage } from './sweep.ts';
+import { newSweep, type SweepPage, selectSlotsToReap, sweepPageSchema } from './sweep.ts';
 import { type PageContext, runPage, type SweepStore } from './sweep-page.ts';
 
 const NOW = 1_000 as EpochMs;
@@ -128,7 +128,7 @@ it('a page shows that a slot of a removed service needs work if one of its tasks
   );
   const settings = { services: new Map([['prod#web' as ServiceKey, 'removed' as const]]), clusterLimit: undefined };
   const where = { reason: 'request', from: false, to: false, now: NOW } as const;
-  expect(viewOfPage(world.slot('prod#web#1' as SlotKey), settings, where).requests).toHaveLength(1);
+  expect(selectSlotsToReap(world.slot('prod#web#1' as SlotKey), settings, where).requests).toHaveLength(1);
 });
 
 it('the record of a sweep of the whole table has no service', () => {

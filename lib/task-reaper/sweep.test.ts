@@ -11,12 +11,12 @@ import {
   countsOf,
   delayAfter,
   newSweep,
+  pageOfScaledDownSlots,
   type SweepPage,
   type SweepPageInput,
   type SweepReason,
-  scaledAway,
+  selectSlotsToReap,
   sweepPageSchema,
-  viewOfPage,
 } from './sweep.ts';
 
 const NOW = Date.UTC(2026, 0, 1) as EpochMs;
@@ -78,7 +78,8 @@ describe('sweepPageSchema', () => {
 });
 
 describe('scaledAway', () => {
-  const slots = (page: SweepPage) => scaledAway(page).slotKeys.map((slotKey) => Number(slotKey.split('#')[2]));
+  const slots = (page: SweepPage) =>
+    pageOfScaledDownSlots(page).slotKeys.map((slotKey) => Number(slotKey.split('#')[2]));
   const away = (ranges: [number, number][], cursor?: string) =>
     pageOf({ reason: 'scaled-away', pool: PROD, serviceId: 'web', slots: ranges, cursor });
 
@@ -90,7 +91,7 @@ describe('scaledAway', () => {
       [2, 2],
     ]);
     expect(slots(page)).toEqual([1, 2, 3, 4, 7, 8]);
-    expect(scaledAway(page).next).toBeUndefined();
+    expect(pageOfScaledDownSlots(page).next).toBeUndefined();
   });
 
   it('goes on where the page before ended, until no slot is left', () => {
@@ -105,7 +106,7 @@ describe('scaledAway', () => {
       const some = slots(page);
       expect(some.length).toBeLessThanOrEqual(SWEEPER.pageSlots);
       seen.push(...some);
-      cursor = scaledAway(page).next;
+      cursor = pageOfScaledDownSlots(page).next;
     } while (cursor !== undefined);
     expect(seen).toHaveLength(2 * (SWEEPER.pageSlots + 1));
     expect(new Set(seen).size).toBe(seen.length);
@@ -115,7 +116,7 @@ describe('scaledAway', () => {
 describe('viewOfPage', () => {
   const whole = { from: false, to: false, now: NOW };
   const view = (tasks: StoredSlotTask[], reason: SweepReason = 'request', edges: Partial<typeof whole> = {}) =>
-    viewOfPage(tasks, SETTINGS, { ...whole, reason, ...edges });
+    selectSlotsToReap(tasks, SETTINGS, { ...whole, reason, ...edges });
   const selected = (...args: Parameters<typeof view>) => view(...args).requests.map(({ slotKey }) => slotKey);
 
   it('selects slots with something to do, and no others', () => {
@@ -168,9 +169,9 @@ describe('viewOfPage', () => {
     ]);
     const settings = { services: new Map(known), clusterLimit: undefined };
     const inside = { ...whole, reason: 'request', from: true, to: true } as const;
-    expect(viewOfPage([task(slotKey, 'a'), task(slotKey, 'b')], settings, inside).requests).toEqual([]);
+    expect(selectSlotsToReap([task(slotKey, 'a'), task(slotKey, 'b')], settings, inside).requests).toEqual([]);
     const removable = task(slotKey, 'c', { desiredState: 'remove' });
-    expect(viewOfPage([task(slotKey, 'a'), removable], settings, inside).requests).toHaveLength(1);
+    expect(selectSlotsToReap([task(slotKey, 'a'), removable], settings, inside).requests).toHaveLength(1);
   });
 
   it.each<[string, Partial<StoredSlotTask>, boolean]>([
@@ -253,5 +254,5 @@ it('a scheduled sweep selects a slot that has just changed if one of its tasks h
   const service = serviceSpecSchema.parse({ pool: PROD, serviceId: 'web', mode: 'global', ttlSecondsAfterFinished: 0 });
   const settings = { services: new Map([['prod#web' as ServiceKey, service]]), clusterLimit: undefined };
   const page = { reason: 'schedule', from: false, to: false, now: NOW } as const;
-  expect(viewOfPage([task('prod#web#1', 'a', { appliedAt: NOW })], settings, page).requests).toHaveLength(1);
+  expect(selectSlotsToReap([task('prod#web#1', 'a', { appliedAt: NOW })], settings, page).requests).toHaveLength(1);
 });

@@ -7,13 +7,13 @@ import { type EpochMs, type EpochSeconds, expiryAfter } from '../time.ts';
 import {
   type Malformed,
   type RetentionSettings,
-  removalOf,
+  removalWrites,
   type SlotOutcome,
   type SlotRequest,
   type StoredSlotTask,
-  serviceIn,
+  serviceOfSlot,
 } from './reap-slots.ts';
-import { decideSlot, isCounted, type SlotService } from './retention.ts';
+import { decideSlot, hasHistoryLimit, type SlotService } from './retention.ts';
 
 /**
  * Why a sweep runs. `schedule`, `request`: to catch changes that the stream has lost. `limit`: a history limit was
@@ -23,7 +23,7 @@ export const SWEEP_REASONS = ['schedule', 'request', 'limit', 'service-removed',
 export type SweepReason = (typeof SWEEP_REASONS)[number];
 
 /** Reasons that need a service: without one, the whole table would be swept. */
-const OF_A_SERVICE: readonly SweepReason[] = ['service-removed', 'scaled-away'];
+const REASONS_NEEDING_SERVICE: readonly SweepReason[] = ['service-removed', 'scaled-away'];
 
 /** A sweep's id: the scheduled time for a scheduled sweep, and otherwise usually a ULID. */
 export const sweepIdSchema = text(1, 128);
@@ -37,12 +37,12 @@ const slotRange = z
 export type SlotRange = z.output<typeof slotRange>;
 
 /** The maximum number of slot ranges in one sweep, and of slots in all ranges together. */
-const RANGES = 1_000;
-const SLOTS = 1_000_000;
+const MAX_RANGES = 1_000;
+const MAX_SLOTS = 1_000_000;
 
-export const slotRanges = listOf(slotRange, RANGES).check(
-  z.refine((ranges) => ranges.reduce((sum, [from, to]) => sum + to - from + 1, 0) <= SLOTS, {
-    error: `ranges of at most ${SLOTS} slots in all`,
+export const slotRanges = listOf(slotRange, MAX_RANGES).check(
+  z.refine((ranges) => ranges.reduce((sum, [from, to]) => sum + to - from + 1, 0) <= MAX_SLOTS, {
+    error: `ranges of at most ${MAX_SLOTS} slots in all`,
   }),
 );
 
@@ -78,7 +78,7 @@ const pageSchema = objectOf({
   cursor: z.optional(text(1, 40_000)),
 });
 export const sweepPageSchema = pageSchema.check(
-  z.refine(({ reason, serviceId: service }) => service !== undefined || !OF_A_SERVICE.includes(reason), {
+  z.refine(({ reason, serviceId: service }) => service !== undefined || !REASONS_NEEDING_SERVICE.includes(reason), {
     path: ['serviceId'],
     error: 'expected the service that is removed or scaled, it is missing',
   }),
@@ -107,7 +107,7 @@ export interface SweepCounts {
   readonly failed: number;
 }
 
-const COUNTS: readonly (keyof SweepCounts)[] = [
+const COUNT_FIELDS: readonly (keyof SweepCounts)[] = [
   'slots',
   'tasks',
   'deleted',
@@ -137,7 +137,7 @@ export interface SweepRecord extends SweepCounts {
 }
 
 /** The maximum length of `unknownServices` in a sweep's record. */
-const UNKNOWN_NAMED = 20;
+const MAX_UNKNOWN_SERVICES = 20;
 
 export function newSweep({ sweepId, reason, pool, serviceId: service }: SweepPage, now: EpochMs): SweepRecord {
   return {
@@ -162,9 +162,9 @@ export function newSweep({ sweepId, reason, pool, serviceId: service }: SweepPag
 /**
  * What follows a page: another page (`more`), the sweep's normal `end`, or an early end at the page limit (`stopped`).
  */
-export type Sequel = 'more' | 'end' | 'stopped';
+export type Continuation = 'more' | 'end' | 'stopped';
 
-export function sequelOf({ page }: SweepPage, next: string | undefined): Sequel {
+export function continuationOf({ page }: SweepPage, next: string | undefined): Continuation {
   if (next === undefined) return 'end';
   return page + 1 < SWEEPER.maxPages ? 'more' : 'stopped';
 }
@@ -173,19 +173,21 @@ export function sequelOf({ page }: SweepPage, next: string | undefined): Sequel 
 export function afterPage(
   record: SweepRecord,
   page: SweepCounts & { readonly unknownServices: readonly string[] },
-  sequel: Sequel,
+  continuation: Continuation,
   now: EpochMs,
 ): SweepRecord {
-  const counts = Object.fromEntries(COUNTS.map((name) => [name, record[name] + page[name]])) as unknown as SweepCounts;
+  const counts = Object.fromEntries(
+    COUNT_FIELDS.map((name) => [name, record[name] + page[name]]),
+  ) as unknown as SweepCounts;
   const unknown = new Set([...record.unknownServices, ...page.unknownServices]);
   return {
     ...record,
     ...counts,
     page: record.page + 1,
     unknownSlots: record.unknownSlots + page.unknownServices.length,
-    unknownServices: [...unknown].slice(0, UNKNOWN_NAMED),
-    ...(sequel === 'more' ? {} : { finishedAt: now }),
-    ...(sequel === 'stopped' ? { incomplete: true } : {}),
+    unknownServices: [...unknown].slice(0, MAX_UNKNOWN_SERVICES),
+    ...(continuation === 'more' ? {} : { finishedAt: now }),
+    ...(continuation === 'stopped' ? { incomplete: true } : {}),
   };
 }
 
@@ -213,7 +215,7 @@ export function delayAfter(slots: number): number {
 }
 
 /** The slots of one page of a service that is scaled down, in order, and the start of the next page. */
-export function scaledAway({ pool, serviceId: service, slots = [], cursor }: SweepPage): {
+export function pageOfScaledDownSlots({ pool, serviceId: service, slots = [], cursor }: SweepPage): {
   readonly slotKeys: readonly SlotKey[];
   readonly next: string | undefined;
 } {
@@ -230,7 +232,7 @@ export function scaledAway({ pool, serviceId: service, slots = [], cursor }: Swe
 }
 
 /** The work that one page of a table scan has found. */
-export interface PageView {
+export interface SelectedSlots {
   /** The slots that must be queried and reaped. */
   readonly requests: readonly SlotRequest[];
   /** How many slots the page shows. */
@@ -244,11 +246,11 @@ export interface PageView {
  * `from` and `to` are true if there are pages before and after this one. A scheduled sweep leaves recently changed
  * slots to the stream, unless a task has expired, which only sweeps handle.
  */
-export function viewOfPage(
+export function selectSlotsToReap(
   tasks: readonly StoredSlotTask[],
   settings: RetentionSettings,
   { reason, from, to, now }: { reason: SweepReason; from: boolean; to: boolean; now: EpochMs },
-): PageView {
+): SelectedSlots {
   const bySlot = new Map<SlotKey, StoredSlotTask[]>();
   for (const task of tasks) bySlot.set(task.slotKey, [...(bySlot.get(task.slotKey) ?? []), task]);
   const slots = [...bySlot];
@@ -256,21 +258,28 @@ export function viewOfPage(
   const requests = slots.flatMap(([slotKey, found], at): SlotRequest[] => {
     const place = placeOfSlot(slotKey);
     if (!place) return [];
-    const service = serviceIn(settings, place, found);
+    const service = serviceOfSlot(settings, place, found);
     if (service === 'unknown') unknown.push(serviceKeyOf(place));
     // A slot that spans pages must be queried only if it has a history limit. Otherwise each task can be judged alone.
-    const partly = isCounted(service, settings.clusterLimit) && ((from && at === 0) || (to && at === slots.length - 1));
-    const due = dueIn(found, service, settings, now);
-    const young = reason === 'schedule' && !due.includes('expired') && found.some((task) => hasJustChanged(task, now));
-    const idle = !partly && due.length === 0;
-    return young || idle ? [] : [{ slotKey, removable: true, cascade: 'removed' }];
+    const maySpanPages =
+      hasHistoryLimit(service, settings.clusterLimit) && ((from && at === 0) || (to && at === slots.length - 1));
+    const due = neededWrites(found, service, settings, now);
+    const isLeftToStream =
+      reason === 'schedule' && !due.includes('expired') && found.some((task) => hasJustChanged(task, now));
+    const idle = !maySpanPages && due.length === 0;
+    return isLeftToStream || idle ? [] : [{ slotKey, removable: true, cascade: 'removed' }];
   });
   return { requests, slots: slots.length, unknownServices: unknown };
 }
 
 /** The writes that a sweep makes in a slot with exactly these tasks. */
-function dueIn(tasks: readonly StoredSlotTask[], service: SlotService, settings: RetentionSettings, now: EpochMs) {
-  if (service === 'removed') return tasks.flatMap(removalOf).map(({ what }) => what);
+function neededWrites(
+  tasks: readonly StoredSlotTask[],
+  service: SlotService,
+  settings: RetentionSettings,
+  now: EpochMs,
+) {
+  if (service === 'removed') return tasks.flatMap(removalWrites).map(({ what }) => what);
   const { verdicts } = decideSlot(tasks, service, settings.clusterLimit, now);
   return verdicts.flatMap((verdict) => ('reap' in verdict ? [verdict.reap] : []));
 }

@@ -1,5 +1,5 @@
 import { ulid } from 'ulid';
-import { applyRecords, type Edges } from '../../functions/plan-applier/apply-records.ts';
+import { applyRecords, type SideEffects } from '../../functions/plan-applier/apply-records.ts';
 import { byGroup } from '../../functions/plan-applier/records.ts';
 import { schedulerStores } from '../../functions/scheduler/store.ts';
 import { evaluationAfter } from '../../functions/scheduler-forwarder/records.ts';
@@ -45,14 +45,14 @@ export function jobsOf(bed: BerthBed, sources: JobSources, sleep: Connection['sl
   const storeOfScheduler = schedulerStores({ ...bed.connection, sleep });
 
   async function applyPlans(batch: Received[]): Promise<[]> {
-    const edges: Edges = {
+    const edges: SideEffects = {
       async quarantine(record, reason) {
         await quarantine(sqs, bed.queues.quarantine, { ...record, reason });
         await history.write({ events: [quarantineEvent('plans', record.messageId, clock(), record.group)] });
       },
       report: (applied) => history.write(historyOfPlans(applied)),
       countStall: async () => fail(new Error('a plan was delivered again and again')),
-      giveBack: async (_records, error) => fail(error),
+      returnToQueue: async (_records, error) => fail(error),
     };
     const records = batch.map(({ message, receiptHandle }) => {
       const { groupId: group = '', receiveCount: receives } = message;

@@ -3,7 +3,7 @@ import type { Plan } from '../../lib/model/plan.ts';
 import type { Pool, StopRelease } from '../../lib/model/pool.ts';
 import type { PlanResult } from '../../lib/model/result.ts';
 import type { Decision, StoredDecision } from '../../lib/plan-applier/decision.ts';
-import type { Answer, CommitRequest } from '../../lib/plan-applier/run.ts';
+import type { CommitRequest, StoreResponse } from '../../lib/plan-applier/run.ts';
 import { MemoryState } from '../doubles/memory-store.ts';
 import { writeAsOther } from '../doubles/other-writers.ts';
 import { checkMoves } from '../models/atomic-moves.ts';
@@ -87,7 +87,7 @@ function copyOf(state: JudgedPool['state']): JudgedPool['state'] {
 }
 
 /** The pool after a transaction of an applier, and the answer to it. */
-export function afterCommit(pool: JudgedPool, request: CommitRequest): { pool: JudgedPool; answer: Answer } {
+export function afterCommit(pool: JudgedPool, request: CommitRequest): { pool: JudgedPool; answer: StoreResponse } {
   const state = copyOf(pool.state);
   const outcome = state.commit(request.commit);
   if (outcome !== 'committed') return { pool, answer: { type: 'cancelled', ...outcome } };

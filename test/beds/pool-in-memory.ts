@@ -4,7 +4,7 @@ import type { Pool, PoolSettingsInput } from '../../lib/model/pool.ts';
 import type { PlanResult } from '../../lib/model/result.ts';
 import { type Task, taskKeyOf } from '../../lib/model/task.ts';
 import { type ApplyContext, applyPlans, type PoolCache } from '../../lib/plan-applier/apply-plans.ts';
-import type { Commit, Found, PlanStore } from '../../lib/plan-applier/items.ts';
+import type { Commit, FoundItem, PlanStore } from '../../lib/plan-applier/items.ts';
 import type { EpochMs } from '../../lib/time.ts';
 import { MemoryState, memoryStore } from '../doubles/memory-store.ts';
 import { accountWith, NOW, type PlacementInput } from '../support/builders.ts';
@@ -117,12 +117,12 @@ export class PoolInMemory extends MemoryState {
       await this.after(request);
       return answer;
     };
-    const shown = ({ kind, key, value }: Found) =>
+    const shown = ({ kind, key, value }: FoundItem) =>
       ({
         kind,
         key,
         ...(this.damaged.has(`${kind} ${key}`) ? { damage: `${kind} ${key} is damaged` } : { value }),
-      }) as Found;
+      }) as FoundItem;
     return {
       readPool: (name) => send('pool', () => real.readPool(name)),
       read: (pool, refs) => {

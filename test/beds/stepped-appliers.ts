@@ -1,8 +1,8 @@
 import type { PlanInput } from '../../lib/model/plan.ts';
 import type { Pool } from '../../lib/model/pool.ts';
-import type { Commit, Found } from '../../lib/plan-applier/items.ts';
+import type { Commit, FoundItem } from '../../lib/plan-applier/items.ts';
 import type { Delivery } from '../../lib/plan-applier/plan-message.ts';
-import type { Answer, Request, Run } from '../../lib/plan-applier/run.ts';
+import type { Run, StoreRequest, StoreResponse } from '../../lib/plan-applier/run.ts';
 import { afterAnswer, newRun, nextStep } from '../../lib/plan-applier/steps.ts';
 import { APPLIER } from '../../lib/settings/settings.ts';
 import type { EpochMs } from '../../lib/time.ts';
@@ -30,11 +30,11 @@ export interface Scenario extends PoolSetup {
 /** An invocation whose next request has not arrived yet. */
 export interface Applier {
   readonly run: Run;
-  readonly request: Request;
+  readonly request: StoreRequest;
   /** The items of a read that were read before the others. */
-  readonly early: readonly Found[];
+  readonly early: readonly FoundItem[];
   /** The answers to those of its parts that have arrived, by their position. */
-  readonly arrived?: Readonly<Record<number, Answer>>;
+  readonly arrived?: Readonly<Record<number, StoreResponse>>;
 }
 
 export interface World {
@@ -103,7 +103,7 @@ function continued(world: World, from: Run): World {
   return { ...world, queue: world.queue.filter(isLeft), deadLetters: world.deadLetters.filter(isLeft) };
 }
 
-const UNANSWERED: Answer = { type: 'unanswered', error: new Error('no answer') };
+const UNANSWERED: StoreResponse = { type: 'unanswered', error: new Error('no answer') };
 
 /** The positions of the parts that `applier` has sent side by side, and that have not arrived yet. */
 export function partsUnderWay({ request, arrived = {} }: Applier): number[] {
@@ -135,7 +135,7 @@ export function stepped(world: World, applier: Applier, lost?: 'request' | 'answ
   return continued({ ...killed(world, applier), pool }, run);
 }
 
-function performed({ pool, machine }: World, { request, early }: Applier): { pool: JudgedPool; answer: Answer } {
+function performed({ pool, machine }: World, { request, early }: Applier): { pool: JudgedPool; answer: StoreResponse } {
   switch (request.type) {
     case 'read-pool':
       return { pool, answer: { type: 'pool', pool: pool.state.pool } };
@@ -169,7 +169,7 @@ function checkCommits({ order, pool: before }: World, { committed }: JudgedPool,
 }
 
 /** `applier` has read `items` of its read, and gets the others later. */
-export function partlyRead(world: World, applier: Applier, items: readonly Found[]): World {
+export function partlyRead(world: World, applier: Applier, items: readonly FoundItem[]): World {
   const torn = { ...applier, early: [...applier.early, ...items] };
   return { ...world, appliers: world.appliers.map((other) => (other === applier ? torn : other)) };
 }

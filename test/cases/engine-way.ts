@@ -15,7 +15,7 @@ import type { RejectionWindow } from '../../lib/model/rejection-window.ts';
 import { scoreOf } from '../../lib/model/rejection-window.ts';
 import type { PlanResult } from '../../lib/model/result.ts';
 import type { Task } from '../../lib/model/task.ts';
-import type { Found, PlanStore, Ref, ValueOf } from '../../lib/plan-applier/items.ts';
+import type { FoundItem, ItemRef, PlanStore, ValueOf } from '../../lib/plan-applier/items.ts';
 import { PLATFORM } from '../../lib/settings/settings.ts';
 import { planStore } from '../../lib/store/plan-store.ts';
 import { taskItem } from '../../lib/store/records.ts';
@@ -206,8 +206,8 @@ async function existing<K extends 'account' | 'window'>(
 ) {
   const found = (await store.read(
     pool,
-    nodes.map((key) => ({ kind, key }) as Ref),
-  )) as readonly Found<K>[];
+    nodes.map((key) => ({ kind, key }) as ItemRef),
+  )) as readonly FoundItem<K>[];
   return new Map<NodeId, ValueOf<K>>(found.flatMap(({ key, value }) => (value ? [[key, value]] : [])));
 }
 

@@ -6,7 +6,7 @@ import { holderName } from '../../lib/model/claims.ts';
 import type { OpenPlan, Pool } from '../../lib/model/pool.ts';
 import { withRejection } from '../../lib/model/rejection-window.ts';
 import { type Task, taskKeyOf } from '../../lib/model/task.ts';
-import type { Document, PlanStore, Put, Ref, Write } from '../../lib/plan-applier/items.ts';
+import type { Document, ItemRef, PlanStore, Put, Write } from '../../lib/plan-applier/items.ts';
 import { accountWith, NOW, taskOf } from '../support/builders.ts';
 import { commitOf, refOf, resultWrite } from '../support/commits.ts';
 import { poolOf } from '../support/plans.ts';
@@ -49,7 +49,7 @@ export function planStoreContract(open: (pool: Pool | 'missing', account: Accoun
     const pool = newPool();
     const store = await open(pool, account);
     const write = (...writes: readonly object[]) => store.commit(commitOf(pool, writes as Write[]));
-    const read = async (kind: Ref['kind'], key: string) => (await store.read(pool, [refOf(kind, key)]))[0]?.value;
+    const read = async (kind: ItemRef['kind'], key: string) => (await store.read(pool, [refOf(kind, key)]))[0]?.value;
     return { pool, store, account, write, read };
   };
 

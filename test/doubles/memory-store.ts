@@ -2,13 +2,13 @@ import { isDeepStrictEqual } from 'node:util';
 import type { Pool } from '../../lib/model/pool.ts';
 import { isLive, slotNameOf, taskKeyOf } from '../../lib/model/task.ts';
 import type {
-  Cancelled,
+  CancelledCommit,
   Commit,
   Document,
-  Found,
-  Kind,
+  FoundItem,
+  ItemKind,
+  ItemRef,
   PlanStore,
-  Ref,
   ValueOf,
   Write,
 } from '../../lib/plan-applier/items.ts';
@@ -36,8 +36,8 @@ export class MemoryState {
     this.pool = pool;
   }
 
-  read({ kind, key }: Ref): Found {
-    if (kind !== 'slot') return { kind, key, value: this.#mapOf(kind).get(key) } as Found;
+  read({ kind, key }: ItemRef): FoundItem {
+    if (kind !== 'slot') return { kind, key, value: this.#mapOf(kind).get(key) } as FoundItem;
     return {
       kind,
       key,
@@ -45,7 +45,7 @@ export class MemoryState {
     };
   }
 
-  commit({ name, pool, writes }: Commit): Cancelled | 'committed' {
+  commit({ name, pool, writes }: Commit): CancelledCommit | 'committed' {
     const isFenced = pool !== undefined && !isDeepStrictEqual(positionOf(this.pool), positionOf(pool.before));
     const values = writes.map((write) => this.#after(write, name, pool?.after.index));
     const found = writes.filter((_, at) => values[at] === undefined).map((write) => this.read(write));
@@ -73,7 +73,7 @@ export class MemoryState {
     return holds ? write.value : undefined;
   }
 
-  #mapOf(kind: Exclude<Kind, 'slot'>): Map<string, unknown> {
+  #mapOf(kind: Exclude<ItemKind, 'slot'>): Map<string, unknown> {
     return this[MAPS[kind]];
   }
 }

@@ -3,7 +3,7 @@ import type { Pool } from '../../lib/model/pool.ts';
 import type { PlanResult } from '../../lib/model/result.ts';
 import { taskKeyOf } from '../../lib/model/task.ts';
 import { applyPlans } from '../../lib/plan-applier/apply-plans.ts';
-import type { Ref } from '../../lib/plan-applier/items.ts';
+import type { ItemRef } from '../../lib/plan-applier/items.ts';
 import { planStore } from '../../lib/store/plan-store.ts';
 import { type BerthBed, startBerthBed } from '../beds/berth.ts';
 import { type Scenario, settled, worldOf } from '../beds/stepped-appliers.ts';
@@ -61,7 +61,7 @@ async function inDatabase<T>(scenario: Scenario, play: (deliver: Deliver) => Pro
     ...[...state.volumes.keys()].map((key) => ({ kind: 'volume', key })),
     ...[...state.fences.keys()].map((key) => ({ kind: 'fence', key })),
   ];
-  for (const { kind, key, value } of await planStore(client, tables).read(state.pool, refs as Ref[])) {
+  for (const { kind, key, value } of await planStore(client, tables).read(state.pool, refs as ItemRef[])) {
     if (kind === 'volume' && value) items.volumes.set(key, value);
     if (kind === 'fence' && value) items.fences.set(key, value);
   }

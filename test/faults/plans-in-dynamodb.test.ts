@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { PlanInput } from '../../lib/model/plan.ts';
-import { type Applied, applyPlans } from '../../lib/plan-applier/apply-plans.ts';
+import { type ApplyResult, applyPlans } from '../../lib/plan-applier/apply-plans.ts';
 import type { PlanStore } from '../../lib/plan-applier/items.ts';
 import { planStore } from '../../lib/store/plan-store.ts';
 import type { EpochMs } from '../../lib/time.ts';
@@ -43,7 +43,7 @@ async function newPool(): Promise<string> {
 }
 
 /** One invocation with all plans. Only its pauses move the clock. */
-function invoke(pool: string, script: FaultScript = noFaults): Promise<Applied | 'killed'> {
+function invoke(pool: string, script: FaultScript = noFaults): Promise<ApplyResult | 'killed'> {
   const { client, killed } = faultyClient(bed.database.client, script);
   const deliveries = PLANS.map((plan, at) => deliveryOf({ ...plan, pool, planId: `${pool}-${at}`, evalId: pool }));
   const sleep = async (ms: number) => {
@@ -56,7 +56,7 @@ function invoke(pool: string, script: FaultScript = noFaults): Promise<Applied |
   ]);
 }
 
-async function expectEnded(pool: string, applied: Applied | 'killed'): Promise<void> {
+async function expectEnded(pool: string, applied: ApplyResult | 'killed'): Promise<void> {
   const decided = ['applied', 'partial', 'applied'].map((status) => ({ result: { status } }));
   // The last plan is committed with the open one, unless that was left undecided.
   expect(applied).toMatchObject({

@@ -1,5 +1,5 @@
-import type { Found } from '../../lib/plan-applier/items.ts';
-import type { Request } from '../../lib/plan-applier/run.ts';
+import type { FoundItem } from '../../lib/plan-applier/items.ts';
+import type { StoreRequest } from '../../lib/plan-applier/run.ts';
 import {
   abandoning,
   deadLettered,
@@ -175,7 +175,7 @@ function movesOf({ world, budget, writes }: State): Move[] {
   return moves;
 }
 
-function isAboutDocuments(request: Request): boolean {
+function isAboutDocuments(request: StoreRequest): boolean {
   if (request.type !== 'read') return request.type === 'put-document';
   return request.refs.every(({ kind }) => kind === 'plan' || kind === 'decision');
 }
@@ -204,7 +204,7 @@ function withTornReads(before: State, after: State, numbers: ValueNumbers): Stat
   const trail = { name: 'torn read', before: after.trail };
   for (const applier of after.world.appliers) {
     if (applier.request.type !== 'read' || !before.world.appliers.includes(applier)) continue;
-    const subsets: Found[][] = [[]];
+    const subsets: FoundItem[][] = [[]];
     for (const ref of applier.request.refs) {
       const was = before.world.pool.state.read(ref);
       if (numbers.of(was.value) === numbers.of(after.world.pool.state.read(ref).value)) continue;

@@ -3,7 +3,7 @@ import type { Context, SQSRecord } from 'aws-lambda';
 import { beforeAll, describe, expect, it, vi } from 'vitest';
 import { publishScalerMetrics } from '../../functions/node-scaler/metrics.ts';
 import type { ClusterReport } from '../../functions/node-scaler/telemetry.ts';
-import { publishReturned } from '../../functions/returned.ts';
+import { publishRedeliveryMetrics } from '../../functions/returned.ts';
 import { CallError } from '../../lib/errors.ts';
 import { sqsRecordOf } from '../beds/berth.ts';
 import { changeOf, messageOf } from '../beds/reaper.ts';
@@ -114,7 +114,7 @@ describe('a function that can do nothing', () => {
 
   it('does not ring while a large plan goes on from one invocation to the next', () => {
     const output = keepOutput();
-    publishReturned('plan-applier', ['continues']);
+    publishRedeliveryMetrics('plan-applier', ['continues']);
     const lines = output.objects();
     expect(lines).toHaveLength(1);
     expect(statesOf('PlanApplierFailing', triesAt(every(25, 0), lines))).not.toContain('ALARM');

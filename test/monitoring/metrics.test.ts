@@ -2,15 +2,15 @@ import { Logger } from '@aws-lambda-powertools/logger';
 import { beforeAll, beforeEach, expect, it, vi } from 'vitest';
 import { publishScalerMetrics } from '../../functions/node-scaler/metrics.ts';
 import type { ClusterReport } from '../../functions/node-scaler/telemetry.ts';
-import { InvocationMeasure, PoolMeasure } from '../../functions/plan-applier/measure.ts';
-import { publishReturned } from '../../functions/returned.ts';
+import { InvocationMetrics, PoolMetrics } from '../../functions/plan-applier/measure.ts';
+import { publishRedeliveryMetrics } from '../../functions/returned.ts';
 import { publishReaperMetrics } from '../../functions/slot-telemetry.ts';
 import { Telemetry } from '../../functions/task-reporter/telemetry.ts';
 import { CallError } from '../../lib/errors.ts';
 import type { TaskId } from '../../lib/ids.ts';
 import { PLAN_STATUSES } from '../../lib/model/result.ts';
 import type { SlotKey } from '../../lib/model/task.ts';
-import type { Applied } from '../../lib/plan-applier/apply-plans.ts';
+import type { ApplyResult } from '../../lib/plan-applier/apply-plans.ts';
 import type { SlotOutcome } from '../../lib/task-reaper/reap-slots.ts';
 import type { ReporterEvent } from '../../lib/task-reporter/events.ts';
 import { synthesized, type TemplateJson } from '../beds/synthesized.ts';
@@ -61,10 +61,10 @@ function written(write: () => void): Set<string> {
 }
 
 const applier = () => {
-  const measure = new InvocationMeasure();
-  measure.returned(new Error('not now'), 1);
-  measure.overdue(1);
-  measure.openFor(0);
+  const measure = new InvocationMetrics();
+  measure.countReturned(new Error('not now'), 1);
+  measure.countOverdueEvents(1);
+  measure.recordOpenPlanAge(0);
   measure.publish();
   const node = { nodeId: 'n1', code: 'cpu', score: 1 };
   const resumed = PLAN_STATUSES.map((status) => ({
@@ -72,8 +72,8 @@ const applier = () => {
     marked: [node],
     withheld: [node],
   }));
-  const ofPool = new PoolMeasure('prod');
-  ofPool.applied({ resumed, decided: [], parked: [], left: [], pool: {} } as unknown as Applied);
+  const ofPool = new PoolMetrics('prod');
+  ofPool.applied({ resumed, decided: [], parked: [], left: [], pool: {} } as unknown as ApplyResult);
   ofPool.publish();
 };
 
@@ -89,7 +89,7 @@ const slot = (rule: SlotOutcome['deleted'][number]['rule']): SlotOutcome => ({
 });
 const reaper = () => {
   publishReaperMetrics([slot('history'), slot('removable'), slot('orphaned')], { found: 0 });
-  publishReturned('task-reaper', ['bug']);
+  publishRedeliveryMetrics('task-reaper', ['bug']);
 };
 
 const reporter = () => {
@@ -102,13 +102,13 @@ const reporter = () => {
     'Node Reconnected',
     'Pool Silent',
   ]) {
-    telemetry.tell({ type, detail: { rejectedCount: 1 } } as ReporterEvent);
+    telemetry.recordEvent({ type, detail: { rejectedCount: 1 } } as ReporterEvent);
   }
   telemetry.count('applied', 1);
   telemetry.count('conflicts', 1);
   telemetry.unsent(new Error('not now'));
   telemetry.publish();
-  publishReturned('task-reporter', ['bug']);
+  publishRedeliveryMetrics('task-reporter', ['bug']);
 };
 
 const nodes = { active: 1, pending: 0, draining: 0, held: 0, notReady: 0 };

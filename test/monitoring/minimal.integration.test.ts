@@ -1,8 +1,8 @@
 import { Logger } from '@aws-lambda-powertools/logger';
 import { DynamoDBDocumentClient } from '@aws-sdk/lib-dynamodb';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
-import { InvocationMeasure } from '../../functions/plan-applier/measure.ts';
-import { publishReturned } from '../../functions/returned.ts';
+import { InvocationMetrics } from '../../functions/plan-applier/measure.ts';
+import { publishRedeliveryMetrics } from '../../functions/returned.ts';
 import { publishServiceHealth } from '../../functions/scheduler/service-check.ts';
 import { Telemetry } from '../../functions/task-reporter/telemetry.ts';
 import type { DeploymentInput } from '../../infra/deployment.ts';
@@ -79,8 +79,8 @@ async function openPlan(isOn: boolean): Promise<void> {
 }
 
 function overdueEvents(): void {
-  const measure = new InvocationMeasure();
-  measure.overdue(3);
+  const measure = new InvocationMetrics();
+  measure.countOverdueEvents(3);
   measure.publish();
 }
 
@@ -89,7 +89,9 @@ const reported = (act: (telemetry: Telemetry) => void) => () => {
   act(telemetry);
   telemetry.publish();
 };
-const returned = (...parts: Parameters<typeof publishReturned>) => ({ write: () => publishReturned(...parts) });
+const returned = (...parts: Parameters<typeof publishRedeliveryMetrics>) => ({
+  write: () => publishRedeliveryMetrics(...parts),
+});
 const ofTasks = (name: string) => metricId('AWS/DynamoDB', name, [{ Name: 'TableName', Value: 'Berth-Tasks' }]);
 const dropped = metricId('AWS/Scheduler', 'InvocationDroppedCount', [{ Name: 'ScheduleGroup', Value: 'Berth' }]);
 const parked = (queue: string): Row[2] => ({ queue: [queue, 1] });
@@ -141,7 +143,11 @@ const ROWS: Row[] = [
   ['ReporterFailing', 'Failing', { write: reported((one) => one.count('events_unsent', 1)) }, 'function-failing'],
   ['ReportsWaiting', 'Failing', { queue: ['reports', 5, 90] }, 'queue-late'],
   ['ReportsDeadLettered', 'NeedsAttention', parked('reports-dead'), 'messages-parked'],
-  ['PoolSilent', 'Failing', { write: reported((one) => one.tell({ type: 'Pool Silent', detail: {} } as never)) }],
+  [
+    'PoolSilent',
+    'Failing',
+    { write: reported((one) => one.recordEvent({ type: 'Pool Silent', detail: {} } as never)) },
+  ],
   ['ReaperFailing', 'Failing', { lambda: ['TaskReaper', 'Errors'] }, 'function-failing'],
   [
     'ReaperFailing',

@@ -9,7 +9,7 @@ import { LambdaClient, ListEventSourceMappingsCommand } from '@aws-sdk/client-la
 import { GetQueueAttributesCommand, SQSClient } from '@aws-sdk/client-sqs';
 import { mockClient } from 'aws-sdk-client-mock';
 import { vi } from 'vitest';
-import { InvocationMeasure } from '../../functions/plan-applier/measure.ts';
+import { InvocationMetrics } from '../../functions/plan-applier/measure.ts';
 import { publishReaperMetrics } from '../../functions/slot-telemetry.ts';
 import type { DeploymentInput } from '../../infra/deployment.ts';
 import { readStatus } from '../../lib/client/answers/status/status.ts';
@@ -191,9 +191,9 @@ export class WatchedDay {
     const has = (fn: string) => deployed.idOf('AWS::Lambda::Function', fn);
     const upkeepOf = (seconds: number) =>
       deployed.linesOf(() => {
-        const measure = new InvocationMeasure();
-        measure.openFor(seconds);
-        measure.overdue(0);
+        const measure = new InvocationMetrics();
+        measure.recordOpenPlanAge(seconds);
+        measure.countOverdueEvents(0);
         measure.publish();
         publishReaperMetrics([], { found: 0, neverSet: 0 });
       });

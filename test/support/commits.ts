@@ -1,11 +1,11 @@
 import type { PlanId } from '../../lib/ids.ts';
 import type { Pool } from '../../lib/model/pool.ts';
-import type { Commit, Put, Ref, Write } from '../../lib/plan-applier/items.ts';
+import type { Commit, ItemRef, Put, Write } from '../../lib/plan-applier/items.ts';
 import { resultOf } from '../../lib/plan-applier/result.ts';
 import { NOW } from './builders.ts';
 import { deliveryOf } from './plans.ts';
 
-export const refOf = (kind: Ref['kind'], key: string) => ({ kind, key }) as Ref;
+export const refOf = (kind: ItemRef['kind'], key: string) => ({ kind, key }) as ItemRef;
 
 /** A commit of `writes` that makes `change` to the pool's item. */
 export function commitOf(pool: Pool, writes: readonly Write[] = [], change: Partial<Pool> = {}): Commit {

@@ -5,7 +5,7 @@ import { CLUSTER_KEY } from '../../store/keys.ts';
 import { retentionSettingsOf } from '../../store/services.ts';
 import type { SlotItem } from '../../store/slot-item.ts';
 import { readSlot } from '../../store/slot-store.ts';
-import { type Malformed, type StoredSlotTask, serviceIn } from '../../task-reaper/reap-slots.ts';
+import { type Malformed, type StoredSlotTask, serviceOfSlot } from '../../task-reaper/reap-slots.ts';
 import { decideSlot, type KeepReason, REASONS, type ReapRule, type SlotService } from '../../task-reaper/retention.ts';
 import type { EpochMs } from '../../time.ts';
 import type { Connection } from '../connection.ts';
@@ -56,7 +56,7 @@ export async function taskHistory(connection: Connection, pool: PoolName, slot: 
   ];
   const settings = retentionSettingsOf(await batchGet(connection, servicesTable(), keys));
   const { tasks, malformed } = await retrying(() => readSlot(dynamo, tables.tasks, slotKey));
-  const service = serviceIn(settings, place, tasks);
+  const service = serviceOfSlot(settings, place, tasks);
   const decision = decideSlot(tasks, service, settings.clusterLimit, systemTime(connection));
   return {
     slotKey,

@@ -2,9 +2,9 @@ import { BerthError, PermanentError } from '../../errors.ts';
 import type { PlanInput } from '../../model/plan.ts';
 import type { PlanResult } from '../../model/result.ts';
 import { evaluatePlan, poolNotFound } from '../../plan-applier/evaluate-plan.ts';
-import type { Found } from '../../plan-applier/items.ts';
+import type { FoundItem } from '../../plan-applier/items.ts';
 import { type Delivery, readMessage } from '../../plan-applier/plan-message.ts';
-import { idOf, WorkingState } from '../../plan-applier/working-state.ts';
+import { cacheKeyOf, WorkingState } from '../../plan-applier/working-state.ts';
 import { planStore } from '../../store/plan-store.ts';
 import type { Connection } from '../connection.ts';
 import { retrying } from '../stored/retrying.ts';
@@ -44,13 +44,13 @@ export async function checkAgainstState(connection: Connection, input: PlanInput
   const store = planStore(connection.dynamo, { ...connection.tables, rejections: connection.rejectionsTable() });
   const pool = await retrying(() => store.readPool(plan.pool));
   if (pool === 'missing') return { result: poolNotFound(delivery, now), stored: false, differs: false };
-  const known = new Map<string, Found>();
+  const known = new Map<string, FoundItem>();
   for (;;) {
     const state = new WorkingState({ pool, known, now, reads: 'everything' });
     const check = checkOn(state, delivery);
     if (state.missed.length === 0) return check;
     for (const found of await retrying(() => store.read(pool, state.missed)))
-      known.set(idOf(found.kind, found.key), found);
+      known.set(cacheKeyOf(found.kind, found.key), found);
   }
 }
 

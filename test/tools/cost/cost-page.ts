@@ -1,6 +1,6 @@
 import { vi } from 'vitest';
 import { PRICES, PRICES_OF } from '../../../bench/prices.ts';
-import { InvocationMeasure } from '../../../functions/plan-applier/measure.ts';
+import { InvocationMetrics } from '../../../functions/plan-applier/measure.ts';
 import type { DeploymentInput } from '../../../infra/deployment.ts';
 import { AGENT } from '../../../lib/agent/options.ts';
 import { AGENTS_CLUSTER } from '../../../lib/model/agent-group.ts';
@@ -35,9 +35,9 @@ function metricsOfUpkeep({ monitoring }: DeploymentInput): number {
   vi.stubEnv('BERTH_MONITORING', monitoring);
   vi.stubEnv('POWERTOOLS_METRICS_NAMESPACE', 'Berth');
   const output = keepOutput();
-  const measure = new InvocationMeasure();
-  measure.openFor(0);
-  measure.overdue(0);
+  const measure = new InvocationMetrics();
+  measure.recordOpenPlanAge(0);
+  measure.countOverdueEvents(0);
   measure.publish();
   return namesIn(output.objects()).length;
 }

@@ -8,24 +8,27 @@ import {
 } from '../lib/settings/alarm-metrics.ts';
 import { MONITORING_ENV } from '../lib/store/tables.ts';
 
-/** True if no metric may be written while all is well: each costs as much as three alarms if it has values all month. */
+/**
+ * True if monitoring is `minimal`, which avoids writing metrics while all is healthy. A metric that has values all
+ * month costs as much as three alarms.
+ */
 export function isMinimalMonitoring(): boolean {
   return process.env[MONITORING_ENV] === 'minimal';
 }
 
-/** Counts minutes of trouble for an alarm of minimal monitoring. With other settings, it writes nothing. */
+/** Publishes `minutes` to the metric of one of minimal monitoring's shared alarms. Does nothing at other levels. */
 export function publishAlarmMetric(alarm: SharedAlarm, minutes: number, causes: readonly AlarmCause[] = []): void {
   if (!isMinimalMonitoring()) return;
   publish(ALARM_METRICS[alarm], minutes, {});
   for (const { logGroup, ...cause } of causes) publish(CAUSE_METRIC, 1, { ...cause, ...(logGroup && { logGroup }) });
 }
 
-/** A trouble of the function that is running. */
+/** Builds an alarm cause that points to this Lambda function's log group. */
 export function causeInThisFunction(code: AlarmCause['code'], label: string): AlarmCause {
   return { code, subject: label, logGroup: process.env.AWS_LAMBDA_LOG_GROUP_NAME };
 }
 
-/** Reports a stream's reader that has been given a record older than `lateSeconds`. */
+/** Publishes a failure for minimal monitoring if a DynamoDB stream record is older than `lateSeconds`. */
 export function publishIfLate(
   label: string,
   records: readonly { readonly dynamodb?: { readonly ApproximateCreationDateTime?: number | undefined } | undefined }[],

@@ -1,13 +1,12 @@
 import type { CloudFormationCustomResourceEvent } from 'aws-lambda';
 
-/** CloudFormation accepts an answer of 4,096 bytes. */
+/** The longest failure reason. CloudFormation limits the whole response to 4,096 bytes. */
 const MAX_REASON_LENGTH = 1_000;
 const RESPONSE_TIMEOUT_MS = 10_000;
 
 /**
- * Runs `change`, and sends its attributes or its error to CloudFormation. Throws if the answer does not arrive, so that
- * Lambda delivers the event again.
- *
+ * Runs `change`, and sends its attributes or its error to CloudFormation. Throws if the response is not accepted, so
+ * that Lambda retries the event.
  * @param id the physical id once `change` has succeeded. If it is new, CloudFormation later deletes the former one
  */
 export async function runAndRespond(

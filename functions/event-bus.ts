@@ -10,7 +10,7 @@ export interface BusEvent {
 
 /** The source of every event. Rules match it with `{"source": ["berth"]}`. */
 const SOURCE = 'berth';
-/** Most entries of one PutEvents. */
+/** The maximum number of entries in one PutEvents request. */
 export const MAX_EVENTS_PER_REQUEST = 10;
 
 /** Thrown if events could not be sent, or the bus rejected some of them. */

@@ -6,7 +6,7 @@ import { HistoryWriter } from '../lib/store/history-writer.ts';
 import { TABLES } from '../lib/store/tables.ts';
 import { systemClock } from '../lib/time.ts';
 
-/** The writer of a function's events. Undefined if its environment names no table for them. */
+/** Creates the writer for the History table, or returns undefined if the deployment has none. */
 export function historyWriter(
   serviceName: 'plan-applier' | 'task-reporter' | 'scheduler' | 'node-scaler',
   dynamo: DynamoDBDocumentClient,

@@ -33,8 +33,8 @@ const METRICS = {
 } as const;
 
 /**
- * Writes what an invocation returns, in embedded metric format: one count for each class, and the sum of all failures
- * without a class, on which an alarm can be set. `returned` has the class of each plan, slot or page.
+ * Publishes how many items an invocation returns for redelivery: a count for each class of reason, and the total of
+ * failures, for alarms. `returned` has the class of each plan, slot or page.
  */
 export function publishRedeliveryMetrics(service: keyof typeof METRICS, returned: readonly RedeliveryReason[]): void {
   const publish = (count: number, reason?: RedeliveryReason) => {

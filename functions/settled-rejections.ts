@@ -5,7 +5,10 @@ import { settleRejections } from '../lib/store/settled-rejections.ts';
 import { TABLES } from '../lib/store/tables.ts';
 import type { ReapContext } from '../lib/task-reaper/reap-slots.ts';
 
-/** Undefined if the environment names no History table. Trouble with that table must not hold up the deletion of tasks. */
+/**
+ * Returns a function that marks rejected placements as resolved, or undefined without a History table. It only logs
+ * errors, so that they do not block the deletion of tasks.
+ */
 export function rejectionSettler(dynamo: DynamoDBDocumentClient, logger: Logger): ReapContext['settleRejections'] {
   const table = process.env[TABLES.history.env];
   if (!table) return undefined;

@@ -5,10 +5,10 @@ import type { ReapRule } from '../lib/task-reaper/retention.ts';
 import { isMinimalMonitoring } from './alarm.ts';
 import { type RedeliveryReason, redeliveryReasonOf } from './returned.ts';
 
-/** Most task ids in one log line. */
+/** The maximum number of task ids in one log line. */
 const MAX_LOGGED_TASK_IDS = 25;
 
-/** Logs one line for a slot that lost tasks, and one for each problem that somebody must look into. */
+/** Logs a slot's deleted tasks in one line, and each of its problems in another. */
 export function logSlot(logger: Logger, { slotKey, deleted, marked, remaining, malformed, error }: SlotOutcome): void {
   if (deleted.length > 0 || marked.length > 0) {
     const tasks = deleted.slice(0, MAX_LOGGED_TASK_IDS).map(({ taskId }) => taskId);
@@ -37,11 +37,11 @@ function byRule(deleted: SlotOutcome['deleted']): Partial<Record<ReapRule, numbe
 
 /** Counts of an invocation besides those of its slots. */
 export interface ReaperCounts {
-  /** Seconds from the change to the delete, for each slot that lost tasks. */
+  /** For each slot with deleted tasks, the seconds from its stream record to the deletion. */
   readonly lags?: readonly number[] | undefined;
   /** Tasks that a sweep found and that the stream had missed. */
   readonly found?: number | undefined;
-  /** Slots of services that were never set, at the end of a sweep of the whole table. */
+  /** The number of slots whose service has no stored settings. Set at the end of a sweep of the whole table. */
   readonly neverSet?: number | undefined;
   /** Malformed items besides those of the slots. */
   readonly malformed?: number | undefined;
@@ -57,7 +57,7 @@ export function publishReaperMetrics(outcomes: readonly SlotOutcome[], counts: R
   }
   const sum = (of: (outcome: SlotOutcome) => number) => outcomes.reduce((total, outcome) => total + of(outcome), 0);
   const metrics = new Metrics({ serviceName: 'task-reaper' });
-  // Lags come first: every hundredth value writes the line and starts a new one, and no other count may repeat.
+  // Add the lags first, because Powertools flushes the line whenever a metric reaches 100 values.
   for (const lag of counts.lags ?? []) metrics.addMetric('reaper.lag_seconds', MetricUnit.Seconds, lag);
   const examined = outcomes.filter(({ remaining }) => remaining !== undefined).length;
   const addCount = (name: string, count: number | undefined): void => {

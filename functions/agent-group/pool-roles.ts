@@ -47,8 +47,8 @@ async function readPoolItem({ dynamo, tables }: NodeConnection, pool: PoolName):
 }
 
 /**
- * Fails if the settings have changed since they were read, because CloudFormation creates the groups of a pool at the same
- * time. The index moves, so that the plan applier sees the change.
+ * Writes a pool's settings unless they have changed since they were read, as CloudFormation creates a pool's groups
+ * concurrently. It also increments the pool's index, so that the plan applier sees the change.
  */
 async function writePoolSettings(
   { dynamo, tables }: NodeConnection,

@@ -29,7 +29,7 @@ export interface AwsEvent {
   readonly region: string;
   /** True for the event that a forwarding rule sends now and then to show that it works. */
   readonly isHeartbeat: boolean;
-  /** Empty if the event announces no end. */
+  /** The instances that are about to be interrupted, stopped or terminated. Empty for other events. */
   readonly announcements: readonly Announcement[];
 }
 
@@ -72,7 +72,7 @@ function kindOf({ 'detail-type': type, detail }: Event): Announcement['kind'] | 
   }
 }
 
-/** AWS Health names an instance by its id or by its ARN, and also names hosts and volumes. */
+/** Extracts an event's instance ids. AWS Health gives ids or ARNs, and also lists hosts and volumes. */
 function instancesOf({ detail }: Event): string[] {
   const affected = (detail.affectedEntities ?? []).filter(({ status }) => status !== 'RESOLVED');
   const names = [detail['instance-id'], detail.EC2InstanceId, ...affected.map(({ entityValue }) => entityValue)];

@@ -12,7 +12,7 @@ import type { ClusterReport } from './telemetry.ts';
 /** Classes of errors. There are few, because each value of a dimension is a metric of its own. */
 type ErrorClass = CallErrorKind | 'unobserved' | 'store' | 'bug';
 
-/** The metric that counts the pools with each reason. Every metric has an alarm, so a new reason has to be listed. */
+/** Maps each Degraded reason to the metric that counts such node groups. Every metric has an alarm. */
 const METRIC_BY_REASON: Readonly<Record<DegradedReason, string | undefined>> = {
   AtProviderMaximum: 'at_provider_maximum',
   DrainBlocked: 'drain_blocked',
@@ -25,7 +25,7 @@ const METRIC_BY_REASON: Readonly<Record<DegradedReason, string | undefined>> = {
   BufferShort: 'capacity_shortage',
   TerminateRefused: 'terminate_refused',
   TerminateSuspended: 'terminate_refused',
-  // An order whose answer is lost twice is also WritesFailing.
+  // A scale-up request whose response is lost twice also raises WritesFailing.
   Unknown: 'terminate_refused',
   ProviderFrozen: 'provider_frozen',
   NodesNotReady: 'nodes_not_ready',
@@ -45,16 +45,19 @@ const METRIC_BY_REASON: Readonly<Record<DegradedReason, string | undefined>> = {
   RegistrationFailed: 'degraded',
   // Counted in `cluster_unobserved`.
   ObservationFailed: undefined,
-  // Nothing stands still, and nobody can do anything.
+  // No metric: machines that AWS is terminating block nothing, and need no action.
   MachinesEnding: undefined,
 };
 
 const PROBLEM_METRICS = new Set([...Object.values(METRIC_BY_REASON).flatMap((name) => name ?? []), 'invalid']);
 
-/** The problems with which a group still works. They may last for days, so they must not hide the others. */
+/** The problems with which a node group still works. They have a separate alarm, as they may last for days. */
 const NON_URGENT_PROBLEMS: readonly string[] = ['degraded', 'at_provider_maximum'];
 
-/** @param unwritten the statuses and events of the cluster that could not be written. No status can tell of these */
+/**
+ * Returns the names of a node group's problem metrics.
+ * @param unwritten failed writes of Kubernetes statuses and events, which the status itself cannot report
+ */
 function problemsOf(
   { name, status, providerError, memory }: ObjectOutcome,
   unwritten: readonly TickError[],
@@ -81,7 +84,7 @@ export function publishScalerMetrics(report: ClusterReport): void {
     problems: problemsOf(one, outcome.kind === 'done' ? outcome.errors : []),
   }));
   const deleted = 'leaving' in outcome ? (outcome.leaving ?? []) : [];
-  // No status can say that the pool of a deleted object is still closed.
+  // Count deleted GameServerNodes whose node group could not be handed back to its autoscaler. They have no status.
   const unopened = deleted.filter(({ report }) => report.errors.some(isFailedOpening));
   const allProblems = [...pools.map(({ problems }) => problems), ...unopened.map(() => new Set(['writes_failing']))];
   const hasReadNoGroup = isClusterUnobserved(report) && objects.every(({ status }) => status.nodes === undefined);
@@ -101,7 +104,7 @@ export function publishScalerMetrics(report: ClusterReport): void {
     metrics.addMetric('scaler.cluster_unobserved', MetricUnit.Count, unobserved);
   for (const name of PROBLEM_METRICS) {
     const count = allProblems.filter((problems) => problems.has(name)).length;
-    // A tick that has read no pool must not end an alarm.
+    // Write no zero if no node group could be read, because that would clear the alarm.
     if (count > 0 || (isFullMonitoring && !hasReadNoGroup))
       metrics.addMetric(`scaler.${name}`, MetricUnit.Count, count);
   }
@@ -121,7 +124,10 @@ function isClusterUnobserved({ outcome }: ClusterReport): boolean {
   );
 }
 
-/** A problem of a pool is written only while it exists, since CloudWatch charges for the hours in which a metric has values. */
+/**
+ * Publishes a node group's metrics. Problems are written only while they last, as CloudWatch bills the hours with
+ * values.
+ */
 function publishPool(cluster: string, { name, status }: ObjectOutcome, problems: ReadonlySet<string>): void {
   const { nodes, effectiveTarget, protectedServers, buffer } = status;
   if (nodes === undefined && problems.size === 0) return;

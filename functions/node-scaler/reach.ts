@@ -31,8 +31,7 @@ function clientsOf(cluster: ClusterSettings): Clients {
   const config = { region, requestHandler: providerRequestHandler, maxAttempts: 3 };
   const assumedRole = roleArn === undefined ? {} : { credentials: roleCredentials({ roleArn, externalId }, config) };
   const eks = limitedClient(EKSClient, { ...config, ...assumedRole });
-  // Taken from the EKS client, which caches them until they expire. Both clients then share one session of another
-  // account's role.
+  // Reuse the EKS client's cached credentials, so that both clients share one session of an assumed role.
   const made = {
     eks,
     autoScaling: limitedClient(AutoScalingClient, { ...config, credentials: eks.config.credentials }),

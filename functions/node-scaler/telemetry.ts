@@ -16,7 +16,7 @@ export interface ClusterReport {
   readonly outcome: ClusterOutcome | { readonly kind: 'failed'; readonly failure: unknown };
 }
 
-/** Most errors in one log line. */
+/** The maximum number of errors or other list entries in one log line. */
 const MAX_LISTED = 10;
 
 /** Longest text in a log line, in characters. CloudWatch splits a line at 256 KB, and neither half is valid JSON. */
@@ -128,7 +128,7 @@ function logPool(
   }
 }
 
-/** A deleted object has no status, so the log is the only place for this. */
+/** Logs the cleanup after a deleted GameServerNode, which has no status to report it in. */
 function logDeletedObject(logger: BoundedLogger, cluster: string, { name, report }: OrphanOutcome): void {
   const { actions, errors, findings, outOfTime } = report;
   const hasProblems = errors.length > 0 || findings.length > 0 || outOfTime;

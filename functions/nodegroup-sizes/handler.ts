@@ -10,7 +10,7 @@ import { runAndRespond } from '../answer.ts';
 import { NodegroupApi } from './groups.ts';
 import { createSizes, removeScaleInProtection, type SizesPorts, updateSizes } from './resource.ts';
 
-/** The work ends this long before the function does: a pause of the SDK can take 20 seconds, and the answer 10. */
+/** The time reserved before the Lambda timeout: 20 seconds for an SDK back-off, 10 for the response, and a margin. */
 const RESERVE_MS = 45_000;
 
 const logger = new Logger({ serviceName: 'nodegroup-sizes' });
@@ -31,7 +31,7 @@ const propertiesSchema = z.object({
 /** Sets the sizes of a node group of `addNodegroup`, or prepares its deletion, and tells CloudFormation the outcome. */
 export function handler(event: CloudFormationCustomResourceEvent, context: Context): Promise<void> {
   logger.addContext(context);
-  // The event itself is not logged: whoever has its URL can answer for this function.
+  // Do not log the event: anyone with its presigned ResponseURL can respond to CloudFormation.
   const logFields = { request: event.RequestType, resource: event.LogicalResourceId };
   const signal = AbortSignal.timeout(Math.max(0, context.getRemainingTimeInMillis() - RESERVE_MS));
   let awaited = 'a response from AWS';
@@ -57,6 +57,6 @@ export function handler(event: CloudFormationCustomResourceEvent, context: Conte
       throw error;
     }
   };
-  // With the group's name as the id, a replaced group gets its own request to delete, before EKS deletes the group.
+  // The physical id is the node group's name, so that a replaced group gets a Delete request before EKS deletes it.
   return runAndRespond(event, change, event.ResourceProperties.NodegroupName);
 }

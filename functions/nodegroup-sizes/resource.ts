@@ -17,17 +17,20 @@ export interface SizedGroup extends WantedSizes {
 
 const POLL_SECONDS = 10;
 
-/** A machine is in service before its node is ready, which only Kubernetes knows. */
+/** How long to wait for InService instances to become Ready nodes. This function cannot ask Kubernetes. */
 const JOIN_SECONDS = 120;
 
-/** The most instances that one request for protection may name. */
+/** The maximum number of instances in one SetInstanceProtection request. */
 const INSTANCES_PER_REQUEST = 50;
 
 export async function createSizes(ports: SizesPorts, group: SizedGroup): Promise<void> {
   if (!(await setSizes(ports, group))) throw new Error(`node group ${group.name} has been deleted: deploy again`);
 }
 
-/** @param former the group that the resource has stood for so far. CloudFormation deletes it later, if it is another one */
+/**
+ * Updates a node group's limits. If it replaces another group, it takes over that size and waits for its instances.
+ * @param former the node group's name before this update. If it differs, CloudFormation deletes that group later
+ */
 export async function updateSizes(ports: SizesPorts, group: SizedGroup, former: string): Promise<void> {
   const replaced = former === group.name ? undefined : await ports.groups.scalingGroup(former);
   if (!(await setSizes(ports, { ...group, start: replaced?.DesiredCapacity ?? 0 }))) {
@@ -38,11 +41,14 @@ export async function updateSizes(ports: SizesPorts, group: SizedGroup, former: 
   }
 }
 
-/** EKS deletes a group by setting its size to zero, and would wait in vain for machines that are protected from scale-in. */
+/**
+ * Removes scale-in protection from a node group's instances. EKS deletes a group by scaling it to zero, and would wait
+ * in vain for protected ones.
+ */
 export async function removeScaleInProtection(ports: SizesPorts, name: string): Promise<void> {
   for (;;) {
     const group = await ports.groups.scalingGroup(name);
-    // Auto Scaling refuses to change the protection of a machine that is starting or ending.
+    // Auto Scaling refuses to change the protection of an instance that is launching or terminating.
     const ids = machinesOf(group, /^InService$|Standby$/).flatMap(
       (one) => (one.ProtectedFromScaleIn && one.InstanceId) || [],
     );
@@ -52,7 +58,7 @@ export async function removeScaleInProtection(ports: SizesPorts, name: string): 
       await ports.groups.removeProtection(group, ids.slice(0, INSTANCES_PER_REQUEST));
       await ports.pause(awaited, 1);
     } catch (error) {
-      // One machine that has just begun to end fails the whole request.
+      // One instance that has just begun to terminate fails the whole request, so list them again and retry.
       if (!(error instanceof AutoScalingServiceException && error.name === 'ValidationError')) throw error;
       await ports.pause(`${awaited} (${error.message})`, POLL_SECONDS);
     }
@@ -97,7 +103,7 @@ async function awaitUpdate(ports: SizesPorts, name: string, updateId: string): P
   }
 }
 
-/** Waits until the new group can take over. Machines that the former group lacks itself are not waited for. */
+/** Waits until the new node group has as many InService instances as the former one, up to its desired capacity. */
 async function awaitMachines(ports: SizesPorts, name: string, former: string): Promise<void> {
   for (;;) {
     const [group, replaced] = await Promise.all([ports.groups.scalingGroup(name), ports.groups.scalingGroup(former)]);

@@ -10,13 +10,13 @@ export interface WantedSizes {
 }
 
 export interface PresentSizes {
-  /** As EKS reports them. Its `desiredSize` lags behind the changes that the node scaler makes in Auto Scaling. */
+  /** The sizes that EKS reports. `desiredSize` lags behind the node scaler's changes to the Auto Scaling group. */
   readonly recorded: NodegroupScalingConfig;
   /** The desired capacity of the Auto Scaling group. */
   readonly size: number;
 }
 
-/** Undefined if the group already has what is wanted. */
+/** Returns the scaling config to send to EKS, or undefined if nothing needs to change. */
 export function scalingConfigFor(
   { min, max, start }: WantedSizes,
   { recorded, size }: PresentSizes,
@@ -26,6 +26,6 @@ export function scalingConfigFor(
   const limits = { minSize: min, maxSize: Math.max(max, desiredSize) };
   const raises = desiredSize > size;
   if (!raises && limits.minSize === recorded.minSize && limits.maxSize === recorded.maxSize) return undefined;
-  // EKS checks the limits against its own record of the size, and might apply that record, so an old one is corrected.
+  // Also correct a stale `desiredSize`, because EKS validates the limits against it and might apply it.
   return raises || recorded.desiredSize !== size ? { ...limits, desiredSize } : limits;
 }

@@ -12,19 +12,22 @@ import type { QueueRecord } from './records.ts';
 
 /** The handler's side effects besides applying plans. */
 export interface SideEffects {
-  /** Throws if the tables have a format that the applier does not work on. */
+  /** Throws if the tables have a storage format that this version does not support. */
   checkFormat?(records: readonly QueueRecord[]): Promise<void>;
   /** Puts a message into the quarantine queue. Throws if that fails. */
   quarantine(record: QueueRecord, reason: string): Promise<void>;
-  /** Reports the plans that have a result. Never throws: nothing that is told can give a batch back. */
+  /**
+   * Writes logs, metrics and events for the plans that have a result. Never throws, because a failed log line or event
+   * must not make SQS redeliver committed plans.
+   */
   report(applied: ApplyResult): Promise<void>;
-  /** Counts a delivery that finds its pool at `index`. Returns how many of this message have. */
+  /** Records that this message was delivered while its pool was at `index`. Returns the number of such deliveries. */
   countStall(record: QueueRecord, index: number): Promise<number>;
-  /** Has `records` delivered again after `seconds`, and not only when their visibility time-out ends. Never throws. */
+  /** Shortens the visibility timeout of `records`, so that SQS redelivers them after `seconds`. Never throws. */
   returnToQueue(records: readonly QueueRecord[], error: Error, seconds: number): Promise<void>;
 }
 
-/** How far the records of a pool have come: the number that can be deleted, and why the others cannot. */
+/** How many of a pool's SQS records are done and can be deleted, and the error that stopped the rest. */
 interface Progress {
   readonly finished: number;
   readonly error?: Error | undefined;
@@ -52,8 +55,9 @@ export async function applyRecords(
 }
 
 /**
- * Parks a message that is delivered again and again without moving its pool. SQS cannot tell that: it also counts the
- * deliveries in which a message only waited behind others. The count comes first, because a crash writes nothing.
+ * Applies the records, or quarantines the first if it keeps being redelivered while its pool makes no progress. The SQS
+ * receive count cannot show that, as it also rises while a message waits behind others. The delivery is counted before
+ * the attempt, so that a crash counts too.
  */
 async function applyOrQuarantine(
   records: readonly QueueRecord[],
@@ -64,12 +68,12 @@ async function applyOrQuarantine(
   const [first] = records;
   if (!first || first.receives <= APPLIER.uncountedReceives) return applyMessages(records, context, effects);
   const pool = await context.store.readPool(first.group as PoolName);
-  // An open plan counts its own tries, and the messages behind it are not at fault.
+  // Count no stall while a multi-transaction plan is open. It counts its own attempts, and later messages only wait.
   const isOpen = pool !== 'missing' && pool.open !== undefined;
   const stalls = isOpen ? 0 : await effects.countStall(first, pool === 'missing' ? 0 : pool.index);
   let cause = 'the function crashed or timed out';
   if (stalls <= APPLIER.stalledDeliveries) {
-    // A suspect goes alone, so that it is not blamed for a later message.
+    // Apply a message that has stalled before on its own, so that a crash on a later one is not counted against it.
     const progress = await applyMessages(stalls > 1 ? [first] : records, context, effects);
     if (stalls < APPLIER.stalledDeliveries || !progress.error || hasProgressed(progress.error)) return progress;
     cause = errorOf(
@@ -87,7 +91,7 @@ async function applyMessages(
 ): Promise<Progress> {
   const messages = records.map((record) => ({ record, ...readMessage(record) }));
   const deliveries = messages.flatMap((message) => message.deliveries);
-  // Every plan resumes its pool too, so a resume message matters only if no plan follows it.
+  // Applying any plan first finishes the pool's open plan, so a `Resume` message matters only if no plan follows it.
   const last = messages.findLast((message) => message.deliveries.length > 0 || message.unusable === undefined);
   const resume = last?.deliveries.length === 0 ? last : undefined;
   const applied =
@@ -101,7 +105,8 @@ async function applyMessages(
     if (message.deliveries.some((delivery) => left.has(delivery)) || (message === resume && applied.error)) {
       return { finished, error: applied.error };
     }
-    // An array goes to the quarantine queue whole. If it is redriven, its other plans find their results.
+    // A message with several plans is quarantined whole. After a redrive, those that have results are not applied
+    // again.
     const reason = message.unusable ?? message.deliveries.map((delivery) => parked.get(delivery)).find(Boolean);
     try {
       if (reason !== undefined) await effects.quarantine(message.record, reason);

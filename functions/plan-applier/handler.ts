@@ -69,7 +69,10 @@ export async function handler(event: SQSEvent | UpkeepEvent, context: Context): 
   }
 }
 
-/** Resumes open plans, whose own messages may be dead letters, and sends the events that were stored. */
+/**
+ * The scheduled run: queues a `Resume` message for each unfinished multi-transaction plan, whose own message may be in
+ * the dead-letter queue, and retries unsent events.
+ */
 async function upkeep(
   db: PlanDatabase,
   deadline: EpochMs,
@@ -108,7 +111,7 @@ function sideEffectsFor(db: PlanDatabase, poolMetrics: PoolMetrics, invocationMe
     async report(applied) {
       logApplied(logger, applied);
       poolMetrics.applied(applied);
-      // Results that were already stored have their events too: the invocation that stored them may have died.
+      // Also send the events of results that were already stored, as the invocation that stored them may have crashed.
       const results = [...applied.resumed, ...applied.decided].map(({ result }) => result);
       const gauge = applied.pool && !applied.error && measureHighestNodeScore(db, applied.pool, poolMetrics);
       const written = history?.write(historyOfPlans(applied), db.signal);
@@ -120,7 +123,7 @@ function sideEffectsFor(db: PlanDatabase, poolMetrics: PoolMetrics, invocationMe
       logFailure(logger, error, records);
       invocationMetrics.countReturned(error, records.length);
       const receiptHandles = records.map(({ receiptHandle }) => receiptHandle);
-      // The invocation's own signal may have ended the request that failed.
+      // Use a new abort signal, because the invocation's own may already have fired.
       const signal = AbortSignal.timeout(APPLIER.giveBackMs);
       await makeVisible(sqs, planQueueUrl, { receiptHandles, seconds }, signal).catch((cause: Error) => {
         logger.warn('plans are delivered again only after their visibility time-out', {

@@ -6,15 +6,14 @@ import { APPLIER } from '../../lib/settings/settings.ts';
 import { causeInThisFunction, isMinimalMonitoring, publishAlarmMetric } from '../alarm.ts';
 import { publishRedeliveryMetrics, type RedeliveryReason, redeliveryReasonOf } from '../returned.ts';
 
-/**
- * Most rejections that one line of metrics lists with node and code. They are properties, which can be searched, and no
- * dimensions.
- */
+/** The maximum number of rejections that one metrics line lists. They are searchable properties, not dimensions. */
 const MAX_LISTED_REJECTIONS = 100;
 
 let shared: Metrics | undefined;
 
-/** All lines share one instance, because making one takes 2 % of a batch's CPU time. Each line is filled and published in one go. */
+/**
+ * Returns the one Metrics instance, as creating one takes 2% of a batch's CPU time. Fill and publish it synchronously.
+ */
 function sharedMetrics(): Metrics {
   shared ??= new Metrics({ serviceName: 'plan-applier' });
   return shared;
@@ -47,9 +46,9 @@ export class PoolMetrics {
   #sparedByRateLimit = 0;
   #quarantined = 0;
   #score: number | undefined;
-  /** True if the pool certainly exists, because it was read, or one of its plans was decided at an index. */
+  /** True if the pool is known to exist, because its item was read or a plan was committed to it. */
   #exists = false;
-  /** True if something came that would also come in a message group that is no pool. */
+  /** True after a quarantined message or a result without a pool, so the message group may not be a real pool. */
   #mayNotExist = false;
 
   constructor(pool: string) {
@@ -75,7 +74,7 @@ export class PoolMetrics {
     }
   }
 
-  /** Notes the number of rejections in a window of the pool. The highest is published. */
+  /** Records a node's number of recent rejections. The pool's highest is published as `plan.node_score`. */
   score(score: number): void {
     this.#score = Math.max(this.#score ?? 0, score);
   }
@@ -88,7 +87,8 @@ export class PoolMetrics {
   /** Writes one line in embedded metric format. The pool is the only dimension: never a node, a plan or a code. */
   publish(): void {
     const metrics = sharedMetrics();
-    // Anybody can send messages in an invented group. Its name must not become a metric of its own.
+    // A sender can choose any message group id. Unknown ones share the dimension `none`, to bound the number of
+    // metrics.
     const pool = this.#exists || !this.#mayNotExist ? this.#pool : 'none';
     for (const [status, count] of this.#plans) metrics.addMetric(`plan.${status}`, MetricUnit.Count, count);
     const counts = {
@@ -125,7 +125,7 @@ export class InvocationMetrics {
     this.#unsentEvents += events;
   }
 
-  /** Counts stored events that the bus did not accept on a retry either, when it had all the time it needs. */
+  /** Counts events that EventBridge did not accept even in the scheduled retry. */
   countOverdueEvents(events: number): void {
     this.#overdueEvents += events;
     this.countUnsentEvents(events);

@@ -10,9 +10,9 @@ import { readResults } from '../../lib/store/plan-store.ts';
 import { type EpochMs, systemClock } from '../../lib/time.ts';
 import { EventsError, MAX_EVENTS_PER_REQUEST, putEvents } from '../event-bus.ts';
 
-/** Stored entries that are sent at the same time. */
+/** How many stored entries of unsent events are read and sent together. */
 const ENTRIES_PER_READ = 10;
-/** Plans of one stored entry. That is more than a batch has, and fits an item with the longest ids. */
+/** The maximum number of plan ids in one entry of unsent events. It exceeds a batch, and still fits a DynamoDB item. */
 const MAX_PLANS_PER_ENTRY = 2_000;
 
 /** Sends the events of results, at least once. If the bus fails or is slow, they are stored and sent later. */
@@ -20,11 +20,11 @@ export class Outbox {
   readonly #client: EventBridgeClient;
   readonly #bus: string;
   readonly #logger: Logger;
-  /** The bus is not asked before this time, because it has just failed or was slow. */
+  /** Until this time, events are stored instead of sent, because EventBridge has just failed or was slow. */
   #pausedUntil = 0;
-  /** The bus has been late by `ms` in all between these two times of `performance.now`. */
+  /** The total time (`ms`) by which PutEvents calls were late between `from` and `to`, both from `performance.now`. */
   #delay = { ms: 0, from: 0, to: 0 };
-  /** Plans whose events could not be stored either. The next batch of this environment stores them. */
+  /** Plans whose events could be neither sent nor stored. The next batch in this Lambda environment stores them. */
   readonly #unstored: PlanId[] = [];
 
   constructor(client: EventBridgeClient, bus: string, logger: Logger) {
@@ -65,13 +65,16 @@ export class Outbox {
     }
   }
 
-  /** A bus that always answers just in time never fails, and would hold up every batch. So its delays add up. */
+  /**
+   * Adds up how late PutEvents calls are, and pauses sending at a limit. A bus that is slow but never times out would
+   * otherwise delay every batch.
+   */
   #countDelay(due: number): void {
     const now = performance.now();
     if (now <= due) return;
     const isRecent = now - this.#delay.from < APPLIER.eventsRestMs;
     const { ms, from, to } = isRecent ? this.#delay : { ms: 0, from: due, to: due };
-    // The pools of a batch wait side by side, and that time counts once.
+    // The pools of a batch send concurrently, so overlapping delays count once.
     this.#delay = { ms: ms + now - Math.max(due, to), from, to: now };
     if (this.#delay.ms < APPLIER.eventsMs) return;
     this.#pausedUntil = systemClock() + APPLIER.eventsRestMs;

@@ -23,8 +23,8 @@ const sqs = queueClient();
 const MAX_CONCURRENT_SENDS = 20;
 
 /**
- * Turns changes, timers and the hourly pass into evaluations. A failure fails the whole batch, since an evaluation that
- * comes twice does no harm.
+ * Turns stream records, timers and the hourly schedule into messages for the scheduler's evaluations queue. Any error
+ * fails the whole batch, since duplicates are harmless.
  */
 export async function handler(
   event: DynamoDBStreamEvent | SQSEvent | { readonly kind: 'SchedulerPass' },

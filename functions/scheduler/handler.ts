@@ -28,7 +28,7 @@ import { targetGroupsOf } from './target-groups.ts';
 
 const logger = new Logger({ serviceName: 'scheduler' });
 const connection = openConnection();
-// It writes only its own table, after a snapshot, which checks the format.
+// Skip the storage format check on writes. The scheduler writes only its own table, after a snapshot has checked it.
 unguardWrites(connection.dynamo);
 const storeFor = schedulerStores(connection);
 const targetGroups = targetGroupsOf(process.env, (message, fields) => logger.warn(message, { ...fields }));
@@ -37,12 +37,12 @@ const history = historyWriter('scheduler', connection.dynamo, logger);
 const bus = limitedClient(EventBridgeClient, {}, requestHandler);
 const busName = process.env[EVENT_BUS_ENV];
 
-/** A bus that does not answer holds up the next evaluation of the service for this long. */
+/** The timeout for PutEvents. The service's next evaluation waits for that call. */
 const PUBLISH_TIMEOUT_MS = 2_000;
 
 /**
- * Runs a batch of the evaluations queue: the groups side by side, and the messages of a group merged. If the schedule has
- * invoked it, it checks the health of services.
+ * Handles a batch of the evaluations queue: message groups run in parallel, and each group's messages are merged. A
+ * scheduled invocation checks the health of services instead.
  */
 export async function handler(
   event: SQSEvent | { readonly kind: 'ServiceCheck' },
@@ -63,7 +63,7 @@ export async function handler(
     targetGroups,
     deadline,
     random: Math.random,
-    // By itself, `ulid` calls the system for each of its characters.
+    // Pass a faster random source: by default, `ulid` makes a system call for each character.
     newId: () => ulid(undefined, () => randomInt(32) / 32),
     tell: (newEvents) => events.push(...newEvents),
     ...(busName && { publish: (unsent) => publish(busName, unsent) }),

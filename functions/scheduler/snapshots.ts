@@ -12,8 +12,8 @@ interface SnapshotRequest {
 }
 
 /**
- * `read` with one read of a pool at a time, for the evaluations of one invocation. A call that asks for nothing in
- * particular joins the read that is under way, which has begun after its message was sent. The others share the next one.
+ * Wraps `read` so that an invocation reads each pool only once at a time. A call without options joins the read in
+ * flight, which began after its message was sent. Other calls are merged into the next read.
  */
 export function sharedSnapshots(read: ReadSnapshot): ReadSnapshot {
   const running = new Map<PoolName, SnapshotPromise>();

@@ -6,7 +6,9 @@ import type { SeenGroup, TargetGroups, TargetId } from '../../lib/scheduler/targ
 import { clip } from '../../lib/schema.ts';
 import { TARGET_GROUP_TAG_ENV, TARGET_GROUPS_ENV } from '../../lib/settings/scheduler.ts';
 
-/** The service's next evaluation waits behind these calls, so they end soon, and a timer repeats them. */
+/**
+ * A short timeout for Elastic Load Balancing calls, which block the service's next evaluation. A timer retries them.
+ */
 const REQUEST_TIMEOUTS = { ...requestHandler, requestTimeout: 2_000 } as const;
 /** How long the tags of a group are remembered. */
 const TAG_CACHE_MS = 30_000;
@@ -24,7 +26,10 @@ type SdkAndClient = Awaited<ReturnType<typeof connect>>;
 
 type Warn = (message: string, fields: object) => void;
 
-/** A group whose tags cannot be read counts as tagged, so that no rollout fails for that. IAM checks the tag in any case. */
+/**
+ * Caches `hasTag`. If an existing target group's tags cannot be read, it counts as tagged, so that no rollout fails for
+ * that. IAM still enforces the tag.
+ */
 function tagChecker(hasTag: (arn: string) => Promise<boolean>, warn: Warn): (arn: string) => Promise<boolean> {
   const known = new Map<string, { readonly until: number; readonly answer: Promise<boolean> }>();
   return (arn) => {

@@ -35,7 +35,7 @@ export function changedSlots(records: readonly DynamoDBRecord[]): {
   return { slots: [...slots.values()], malformed };
 }
 
-/** The formats of the tasks that the records show. */
+/** Returns the storage format version of each task in the stream records. */
 export function formatsOf(records: readonly DynamoDBRecord[]): number[] {
   return records.map(({ dynamodb: { NewImage: task = {} } = {} }) =>
     formatOfTask({ pool: task.pool?.S, serviceId: task.serviceId?.S, slotKey: task.slotKey?.S }),

@@ -87,7 +87,7 @@ export async function handler(
   }
 }
 
-/** This only saves the time that the stream takes, so a failure returns no report. */
+/** Notifies the scheduler of tasks that ended unexpectedly. Errors are only logged, as the stream also notifies it. */
 async function notifyScheduler(ended: readonly Task[], signal: AbortSignal): Promise<void> {
   if (evaluationsUrl === undefined) return;
   const queue = { sqs, url: evaluationsUrl, signal };

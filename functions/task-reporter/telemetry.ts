@@ -39,7 +39,7 @@ export class Telemetry {
     this.#counts.set(metric, (this.#counts.get(metric) ?? 0) + count);
   }
 
-  /** A bus that fails holds up no report: the log has every event. */
+  /** Logs and counts events that EventBridge did not accept. They are not retried, as the log has every event. */
   unsent(error: unknown): void {
     this.#logger.error('events were not sent', { error });
     this.count('events_unsent', error instanceof EventsError ? error.unsent : this.events.length);

@@ -53,7 +53,7 @@ export async function handler(event: SQSEvent, context: Context): Promise<SQSBat
   return { batchItemFailures };
 }
 
-/** Has pages delivered again before their visibility time-out ends. If that fails, they are delivered when it does. */
+/** Shortens the visibility timeout of failed pages. If that fails, SQS redelivers them after the full timeout. */
 async function tryAgainSoon(receiptHandles: readonly string[]): Promise<void> {
   if (receiptHandles.length === 0) return;
   try {
@@ -70,7 +70,7 @@ function receivesOf({ attributes }: SQSRecord): number {
 async function handlePage(record: SQSRecord, deadline: EpochMs, signal: AbortSignal): Promise<void> {
   const db = { dynamo, tables, signal };
   await checkFormat(db, someTasks);
-  // The queue's clock is AWS's, like that of the applier. The clock of the client that scales may be wrong by hours.
+  // Use the SQS timestamp, which is comparable with the applier's times. The sender's clock may be wrong by hours.
   const sentAt = Number(record.attributes.SentTimestamp) as EpochMs;
   const read = readPage(record.body);
   if ('reason' in read) {
@@ -92,7 +92,7 @@ async function handlePage(record: SQSRecord, deadline: EpochMs, signal: AbortSig
   }
   const cascades = read.page.reason === 'scaled-away' || read.page.reason === 'service-removed';
   const page = cascades ? { placedBefore: sentAt, ...read.page } : read.page;
-  // The record of a removal settles earlier rejections only until the service is set again.
+  // Mark the removed service's rejected placements as resolved, or they would reappear if it is created again.
   if (page.reason === 'service-removed' && page.page === 0 && page.pool !== undefined) {
     await settleRejections?.(page.pool, ({ serviceId, at }) => serviceId === page.serviceId && at <= sentAt);
   }
@@ -126,7 +126,7 @@ function logPage(page: SweepPage, outcome: PageOutcome): void {
     return;
   }
   const { record, outcomes } = outcome;
-  // A slot that was also read on its own has reported its malformed tasks itself.
+  // Do not report a malformed task twice if both the scan and its slot's query returned it.
   const reported = new Set(outcomes.flatMap(({ malformed }) => malformed.map(({ key }) => key)));
   const malformed = outcome.malformed.filter(({ key }) => !reported.has(key));
   for (const slot of outcomes) logSlot(logger, slot);

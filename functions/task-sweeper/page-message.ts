@@ -17,7 +17,7 @@ export function readPage(body: string): { readonly page: SweepPage } | { readonl
   return { reason: `not a page of a sweep: ${problems.join('; ')}` };
 }
 
-/** The tasks of a page at its n-th receive: half as many each time, in case the time was too short. */
+/** Returns the page size for a receive count. It halves with each redelivery, in case the last attempt timed out. */
 export function pageSizeFor(receives: number): number {
   return Math.max(10, Math.floor(SWEEPER.pageTasks / 2 ** Math.max(0, receives - 1)));
 }

@@ -13,16 +13,20 @@ export interface MetricCheck {
   causesIn(minutes: readonly MetricMinute[], now: EpochMs): AlarmCause[];
 }
 
-/** One failure may have been a conflict or a bad machine of Lambda. */
+/** How many minutes must have errors before a function counts as failing. A single error may be transient. */
 const FAILED_MINUTES = 2;
 
-/** A small account throttles now and then. */
+/**
+ * How many minutes must have throttles before they are reported. An account with a low quota throttles now and then.
+ */
 const THROTTLED_MINUTES = 5;
 
-/** A value is dated to the beginning of its minute, and may take three more to arrive. */
+/**
+ * How late a CloudWatch data point can be: it is dated to the start of its minute, and may take three more to arrive.
+ */
 const LAG_MINUTES = 4;
 
-/** A failure that is older has ended. At most two runs see it, which is too few for the alarm. */
+/** Failures older than this count as over. At most two watcher runs see each, which is too few to fire the alarm. */
 const RECENT_MINUTES = 10;
 
 const metricOf = (Namespace: string, MetricName: string, Name: string, Value: string): Metric => ({
@@ -60,7 +64,9 @@ export function metricChecksOf({ prefix, functions }: Watched, busy: ReadonlySet
   ];
 }
 
-/** Lambda writes `Errors` for every invocation, as 0 if it succeeds. */
+/**
+ * Checks whether a function is failing or has stopped running. Lambda writes `Errors` for every invocation, even as 0.
+ */
 function errorsCheck({ label: subject, functionName, logGroup, everyMinutes }: WatchedFunction): MetricCheck {
   return {
     metric: metricOf('AWS/Lambda', 'Errors', 'FunctionName', functionName),

@@ -13,12 +13,12 @@ const watched = JSON.parse(requiredEnv(process.env, WATCHED_ENV)) as Watched;
 const place = { prefix: watched.prefix, region: requiredEnv(process.env, 'AWS_REGION') };
 const connection = openConnection();
 
-/** What waits for a person, and may do so for days. Everything else is an outage. */
+/** The problems that may wait days for an operator, and so raise `NeedsAttention`. All others raise `Failing`. */
 const NON_URGENT_CODES: readonly string[] = ['messages-parked', 'events-dead'];
 
 /**
- * Looks for the faults that no other function can report, and writes the metrics of the alarms. It is a function of its
- * own, so that other work cannot fake its sign of life. Throws if a check fails, so that the alarm `Silent` fires.
+ * Looks for faults that no other function can report, and writes the alarms' metrics. It is a separate function, so
+ * that its invocations prove that the checks run. Throws if a check fails, which fires the alarm `Silent`.
  */
 export async function handler(_event?: unknown, context?: Context): Promise<void> {
   if (context) logger.addContext(context);

@@ -45,7 +45,7 @@ export async function watch(connection: Connection, watched: Watched): Promise<W
 
 async function poolProblems(connection: Connection, parts: Parts): Promise<StatusProblem[]> {
   const all = await readEveryPool(connection, connection.tables.pools, parts);
-  // The exercise of the doctor causes trouble in its pool on purpose.
+  // Skip the test pool of `berth doctor`, which causes failures there on purpose.
   const pools = [...all.values()].flatMap((pool) => (pool && !isExercisePool(pool) ? pool : []));
   const problems = pools.flatMap((pool) => openPlanProblems(pool, systemTime(connection)));
   const poolsWithPastIneligibility = pools.filter(({ marks }) => marks !== undefined);

@@ -18,14 +18,14 @@ async function cloudFormation(status: number, request: object) {
   return { answers, event: event as CloudFormationCustomResourceEvent };
 }
 
-test('a success has the attributes, and no content type that would break the signature', async () => {
+test('a SUCCESS response has the attributes, and no Content-Type, which would break the presigned URL', async () => {
   const { answers, event } = await cloudFormation(200, { RequestType: 'Create' });
   await runAndRespond(event, async () => ({ Release: 'r1' }));
   const ids = { StackId: 's', RequestId: 'r', LogicalResourceId: 'Group', PhysicalResourceId: 'Group' };
   expect(answers).toEqual([{ method: 'PUT', type: undefined, Status: 'SUCCESS', Data: { Release: 'r1' }, ...ids }]);
 });
 
-test('a failure keeps the id of the resource, and its reason fits into an answer', async () => {
+test('a FAILED response keeps the physical id, and truncates a long reason', async () => {
   const { answers, event } = await cloudFormation(200, { RequestType: 'Update', PhysicalResourceId: 'before' });
   await runAndRespond(event, () => Promise.reject(new Error('x'.repeat(5_000))));
   expect(answers).toMatchObject([{ Status: 'FAILED', Reason: 'x'.repeat(1_000), PhysicalResourceId: 'before' }]);
@@ -37,13 +37,13 @@ test.each([
   ['Update', 'SUCCESS', 'new'],
   ['Update', 'FAILED', 'before'],
   ['Delete', 'SUCCESS', 'before'],
-])('with an id of its own, a %s that ends in %s answers with the id %s', async (RequestType, Status, id) => {
+])('given a new physical id, a %s request that ends in %s responds with the id %s', async (RequestType, Status, id) => {
   const { answers, event } = await cloudFormation(200, { RequestType, PhysicalResourceId: 'before' });
   await runAndRespond(event, async () => (Status === 'SUCCESS' ? {} : Promise.reject(new Error('no'))), 'new');
   expect(answers).toMatchObject([{ Status, PhysicalResourceId: id }]);
 });
 
-test('an answer that is not accepted throws, so that Lambda tries again', async () => {
+test('throws if CloudFormation does not accept the response, so that Lambda retries', async () => {
   const { event } = await cloudFormation(503, { RequestType: 'Create' });
   await expect(runAndRespond(event, async () => ({}))).rejects.toThrow('status 503');
 });

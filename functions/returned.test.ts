@@ -21,11 +21,11 @@ it.each<[error: Error, is: RedeliveryReason]>([
   [named('ResourceNotFoundException'), 'bug'],
   [new BugError('damaged'), 'bug'],
   [new TypeError('x is undefined'), 'bug'],
-])('the class of %s is %s', (error, is) => {
+])('the error %s has the redelivery reason %s', (error, is) => {
   expect(redeliveryReasonOf(error)).toBe(is);
 });
 
-it('what is returned is counted by class, and failures are counted once more without a class', () => {
+it('messages returned for redelivery are counted by reason, and failures also in a total', () => {
   const output = keepOutput();
   publishRedeliveryMetrics('plan-applier', ['denied', 'continues', 'denied', 'time']);
   expect(output.objects().map((line) => [line.service, line.class, line['plan.returned']])).toEqual([
@@ -36,7 +36,7 @@ it('what is returned is counted by class, and failures are counted once more wit
   ]);
 });
 
-it('nothing is written if nothing is returned', () => {
+it('no metric is written if no message is returned for redelivery', () => {
   const output = keepOutput();
   publishRedeliveryMetrics('task-reaper', []);
   expect([...output.objects(), ...output.texts()]).toEqual([]);

@@ -122,16 +122,16 @@ describe('logSlot', () => {
     });
   });
 
-  it('writes no line for a slot that lost nothing', () => {
+  it('writes no line for a slot without deleted tasks', () => {
     logSlot(new Logger(), outcome());
     expect(output.objects()).toEqual([]);
   });
 });
 
-describe('classesOf', () => {
+describe('redeliveryReasonsOf', () => {
   const late = outcome({ error: new SlotNotStartedError('no time') });
 
-  it('takes a slot that was not started for progress only if another slot is done', () => {
+  it('counts an unstarted slot as "continues" if another slot finished, and otherwise as "time"', () => {
     expect(redeliveryReasonsOf([late, late])).toEqual(['time', 'time']);
     expect(redeliveryReasonsOf([outcome(), late])).toEqual(['continues']);
   });

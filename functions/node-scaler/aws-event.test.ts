@@ -4,7 +4,7 @@ import { readAwsEvent } from './aws-event.ts';
 
 const announced = (event: object) => readAwsEvent(event)?.announcements.map((one) => `${one.instance} ${one.kind}`);
 
-test('readAwsEvent finds the instance and the kind of its end in each event', () => {
+test('readAwsEvent extracts the instance id and the kind of interruption from each event', () => {
   expect([...ANNOUNCING_EVENTS, ...OTHER_EVENTS].flatMap(announced)).toEqual([
     'i-1 spot-interruption',
     'i-1 rebalance-recommendation',
@@ -15,7 +15,7 @@ test('readAwsEvent finds the instance and the kind of its end in each event', ()
   ]);
 });
 
-test('readAwsEvent takes the instances of a maintenance that is still to come', () => {
+test('readAwsEvent returns only the unresolved instances of an open AWS Health event', () => {
   const affectedEntities = [
     { entityValue: 'arn:aws:ec2:eu-central-1:000000000000:instance/i-2' },
     { entityValue: 'i-3', status: 'RESOLVED' },

@@ -165,7 +165,7 @@ describe("the node scaler's handler", () => {
     expect(JSON.stringify(output.objects())).not.toContain(TOKEN);
   });
 
-  test('finishes the other clusters while one never answers', async () => {
+  test('finishes the other clusters while one hangs', async () => {
     let release: (() => void) | undefined;
     const others = new Promise<void>((resolve) => {
       release = resolve;
@@ -208,7 +208,7 @@ describe('the event of a tick', () => {
       'got "<aws',
     ],
     ['that is null', null, 'the event of the schedule'],
-  ])('is rejected: one %s', async (_, event, says) => {
+  ])('is rejected if it is an event %s', async (_, event, says) => {
     await expect(handler(event, context())).rejects.toThrow(says);
     expect(reachCluster).not.toHaveBeenCalled();
   });
@@ -218,7 +218,7 @@ describe('the event of a tick', () => {
   });
 });
 
-describe('an event of AWS', () => {
+describe('an EventBridge event', () => {
   const stored = (cluster = 'eu-central-1/game') =>
     scalerStore(dynamoClient(), tableNamesFromEnv(process.env, ['scaler'])).read(cluster);
   const announced = async (id: string) =>
@@ -269,7 +269,7 @@ describe('an event of AWS', () => {
     expect(bed.world.log.cordoned).toEqual(['n1']);
   });
 
-  test('is forgotten when its time is over, or when a machine at risk has left the pool', async () => {
+  test('is deleted once it expires, or once its instance with scheduled maintenance has left the node group', async () => {
     const bed = await poolWith('i-d');
     const longAgo = (Date.now() - 3_600_000) as EpochMs;
     await handler(interruption('i-d', longAgo), context());
@@ -280,7 +280,7 @@ describe('an event of AWS', () => {
     expect(await announced('i-d')).toEqual([]);
   });
 
-  test('of a forwarding rule is noted for the clusters of its account and region', async () => {
+  test("that is a forwarding rule's heartbeat is recorded for the clusters of its account and region", async () => {
     const heartbeat = { ...interruption(''), 'detail-type': 'Scheduled Event', detail: {} };
     await handler({ ...heartbeat, account: '111122223333', region: 'eu-west-1' }, context());
     expect([(await stored('eu-west-1/other')).forwardedAt, (await stored()).forwardedAt]).toEqual([

@@ -52,7 +52,7 @@ async function inFunction(name: (typeof CLOUDS)[number]): Promise<CloudBed> {
 }
 
 test.each(CLOUDS)(
-  'a cluster of %s is reached by the role of the function, and a warm one keeps its tokens',
+  "connects to a %s cluster with the function's IAM role, and reuses the tokens while warm",
   async (name) => {
     const bed = await inFunction(name);
     for (const isCold of [true, false]) {
@@ -64,7 +64,7 @@ test.each(CLOUDS)(
   },
 );
 
-test('the tick of a cluster of EKS asks EKS, Auto Scaling and the cluster, and nobody else', async () => {
+test('a tick of an EKS cluster calls only EKS, Auto Scaling and the Kubernetes API', async () => {
   const bed = await inFunction('gke');
   const clock = () => bed.now;
   const cluster = {

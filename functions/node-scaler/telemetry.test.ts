@@ -120,7 +120,7 @@ describe('the metrics of a tick', () => {
     ['could not be listed', done([object('p', unobservedStatus('x'))]), 1],
     ['does not know the kind', other({ kind: 'no-kind' }), 0],
     ['has an invalid object', done([object('p', invalidStatus('InvalidSpec', 'x'))]), 0],
-  ])('report if a cluster could be read: one that %s', (_, report, value) => {
+  ])('set cluster_unobserved correctly for a cluster that %s', (_, report, value) => {
     publishScalerMetrics(report);
     expect(unobserved()).toEqual([`scaler.cluster_unobserved ${CLUSTER} ${SERVICE}: ${value}`]);
   });
@@ -131,7 +131,7 @@ describe('the metrics of a tick', () => {
     expect(output.objects()).toEqual([]);
   });
 
-  it('count a provider that rejects the check of an object, and do not say that its other problems are over', () => {
+  it('count a denied provider call, and write no zeros that would clear other alarms', () => {
     publishScalerMetrics(
       done([{ ...object('p', invalidStatus('ProviderUnreachable', 'x')), providerError: 'denied' }]),
     );
@@ -237,7 +237,7 @@ describe('the log of a tick', () => {
     expect(published()).toContain(`scaler.errors class=rejected ${CLUSTER} ${SERVICE}: 1`);
   });
 
-  it('names the objects whose nodes stay registered when the kind is gone', () => {
+  it('names the GameServerNodes whose nodes are still registered when the CRD is missing', () => {
     expect(logged(other({ kind: 'no-kind', stranded: ['pool'] }))).toMatchObject([
       { level: 'WARN', objects: ['pool'] },
     ]);

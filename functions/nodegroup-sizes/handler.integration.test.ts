@@ -141,7 +141,7 @@ const failed = (says: RegExp, id: string) => ({
 });
 const updatesOf = ({ updates = [] }: Group) => updates.length;
 
-describe('a new group', () => {
+describe('a new node group', () => {
   test.each([
     [{}, [0, 2, 10]],
     [{ DesiredSize: 5 }, [0, 5, 10]],
@@ -159,13 +159,13 @@ describe('a new group', () => {
   });
 });
 
-describe('a change of the limits ends no machine', () => {
+describe("changing a node group's limits terminates no instance", () => {
   test.each([
     ['a higher maximum', 8, { MaxSize: 20 }, [0, 8, 20], [0, 8, 10]],
     ['a maximum below the size', 8, { MaxSize: 5 }, [0, 8, 8], [0, 8, 10]],
     ['a higher minimum at night', 0, { MinSize: 2 }, [2, 2, 10], [0, 2, 10]],
     ['another desiredSize', 1, { DesiredSize: 5 }, [0, 1, 10], [0, 1, 10]],
-  ])('%s, and its rollback', async (_, desired, changes, after, rolledBack) => {
+  ])('for %s, or for its rollback', async (_, desired, changes, after, rolledBack) => {
     const workers = groupOf({ desired });
     expect(await send('Update', workers, changes)).toMatchObject(succeeded(workers));
     expect(sizesOf(workers)).toEqual(after);
@@ -174,13 +174,13 @@ describe('a change of the limits ends no machine', () => {
     expect([sizesOf(workers), ended]).toEqual([rolledBack, []]);
   });
 
-  test('the rollback of a higher maximum that the group has used', async () => {
+  test('when a higher maximum that the group has grown into is rolled back', async () => {
     const workers = groupOf({ max: 20, desired: 15 });
     expect(await send('Update', workers)).toMatchObject(succeeded(workers));
     expect([sizesOf(workers), ended]).toEqual([[0, 15, 15], []]);
   });
 
-  test.each([0, 10])('while EKS still has a size of %i on record', async (recordedSize) => {
+  test.each([0, 10])('while EKS still reports a stale desired size of %i', async (recordedSize) => {
     const workers = Object.assign(groupOf({ desired: 4 }), { recordedSize });
     expect(await send('Update', workers, { MinSize: 1, MaxSize: 6 })).toMatchObject(succeeded(workers));
     expect([sizesOf(workers), ended]).toEqual([[1, 4, 6], []]);
@@ -194,20 +194,20 @@ describe('a change of the limits ends no machine', () => {
     expect([sizesOf(workers), ended]).toEqual([[0, 9, 20], []]);
   });
 
-  test('if the answer of EKS is lost', async () => {
+  test('if the response from EKS is lost', async () => {
     const workers = groupOf({ desired: 4 });
     eks.faults.add({ operation: 'UpdateNodegroupConfig', fault: { kind: 'cut', effect: true } });
     expect(await send('Update', workers, { MaxSize: 20 })).toMatchObject(succeeded(workers));
     expect([sizesOf(workers), updatesOf(workers), ended]).toEqual([[0, 4, 20], 1, []]);
   });
 
-  test('of a group that is gone, and fails no rollback', async () => {
+  test('and succeeds if the group no longer exists, so that a rollback does not fail', async () => {
     expect(await send('Update', { name: 'gone' }, { MaxSize: 20 })).toMatchObject(succeeded({ name: 'gone' }));
   });
 });
 
 describe('a group that EKS is updating', () => {
-  test('gets its limits afterwards', async () => {
+  test('gets its new limits once that update has finished', async () => {
     const workers = groupOf({ desired: 2 });
     eks.cluster().updateNodegroup(workers.name);
     expect(await send('Update', workers, { MaxSize: 20 })).toMatchObject(succeeded(workers));
@@ -215,7 +215,7 @@ describe('a group that EKS is updating', () => {
     expect(sizesOf(workers)).toEqual([0, 2, 20]);
   });
 
-  test('for too long fails the deployment in time', async () => {
+  test('fails the deployment before the Lambda timeout if that update takes too long', async () => {
     const workers = Object.assign(groupOf({ desired: 2 }), { status: 'UPDATING' });
     expect(await send('Update', workers, { MaxSize: 20 })).toMatchObject(
       failed(/time ran out.*UPDATING/, workers.name),
@@ -224,7 +224,7 @@ describe('a group that EKS is updating', () => {
   });
 });
 
-describe('a replacement', () => {
+describe("a node group's replacement", () => {
   const readyNodesOf = ({ group }: Group) =>
     liveOf(group).filter(({ id }) => {
       const node = eks.cluster().store.get('nodes', eks.machines.get(id)?.node ?? '');
@@ -243,13 +243,13 @@ describe('a replacement', () => {
   test.each([
     ['at night', 0, {}, [0, 2, 10]],
     ['by fewer and larger machines', 9, { MaxSize: 3 }, [0, 3, 3]],
-  ])('%s orders no more than it needs', async (_, desired, changes, sizes) => {
+  ])('%s launches no more instances than it needs', async (_, desired, changes, sizes) => {
     const [old, next] = [groupOf({ desired }), groupOf()];
     expect(await send('Update', next, changes, old.name)).toMatchObject(succeeded(next));
     expect(sizesOf(next)).toEqual(sizes);
   });
 
-  test('whose machines do not start fails, and its rollback does not wait for those that the old group lacks', async () => {
+  test("fails if its instances do not launch, and its rollback does not wait for the old group's missing instances", async () => {
     const [old, next] = [groupOf({ desired: 5 }), groupOf()];
     for (const { group } of [old, next]) group.shortage = 'no capacity';
     eks.groups.setDesiredCapacity(old.group.name, 7);
@@ -260,7 +260,7 @@ describe('a replacement', () => {
   });
 });
 
-describe('a deletion', () => {
+describe('the deletion', () => {
   const protectedOf = ({ group }: Group) => liveOf(group).filter((one) => one.protectedFromScaleIn).length;
   const protectedGroup = (desired: number, cluster?: string, name?: string) =>
     groupOf(
@@ -268,7 +268,7 @@ describe('a deletion', () => {
       cluster,
     );
 
-  test('releases all machines of the group and no others, also if one ends meanwhile', async () => {
+  test("removes scale-in protection from only that group's instances, even if one terminates meanwhile", async () => {
     const workers = protectedGroup(60);
     const others = [protectedGroup(2), protectedGroup(2, 'other', workers.name)];
     const act = () => eks.groups.terminate(liveOf(workers.group)[0]?.id ?? '', true);
@@ -283,7 +283,7 @@ describe('a deletion', () => {
   });
 });
 
-describe('CloudFormation hears of', () => {
+describe('CloudFormation gets a FAILED response for', () => {
   test('an update that EKS could not finish', async () => {
     const workers = groupOf({ desired: 2 });
     const errors = [{ errorCode: 'Unknown', errorMessage: 'it broke' }];
@@ -292,7 +292,7 @@ describe('CloudFormation hears of', () => {
     expect(await send('Update', workers, { MaxSize: 20 })).toMatchObject(failed(/Unknown: it broke/, workers.name));
   });
 
-  test('the reason for which EKS keeps refusing a change', async () => {
+  test("a change that EKS keeps refusing, with EKS's reason", async () => {
     const workers = groupOf({ desired: 2, status: 'CREATE_FAILED' });
     const answer = await send('Update', workers, { MaxSize: 20 });
     expect(answer).toMatchObject(failed(/time ran out.*Nodegroup cannot be updated/, workers.name));
@@ -304,7 +304,7 @@ describe('CloudFormation hears of', () => {
     expect(answer).toMatchObject(failed(/not authorized/, theirs.name));
   });
 
-  test('properties that make no sense', async () => {
+  test('invalid resource properties', async () => {
     expect(await send('Create', { name: 'any' }, { MaxSize: 'ten' })).toMatchObject(failed(/MaxSize/, 'Sizes'));
   });
 
@@ -322,7 +322,7 @@ describe('CloudFormation hears of', () => {
   });
 });
 
-test('one life of a group needs every permission that the function has', async () => {
+test('creating and deleting a node group uses every IAM permission that the function has', async () => {
   const [workers, before] = [groupOf({ min: 1, desired: 2, newInstancesProtected: true }), eks.requests.length];
   for (const type of ['Create', 'Delete']) expect(await send(type, workers)).toMatchObject(succeeded(workers));
   expect(new Set(eks.requests.slice(before).map(({ operation }) => operation))).toEqual(new Set(allowed));

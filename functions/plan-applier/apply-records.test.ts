@@ -62,7 +62,7 @@ function queueOf(...bodies: readonly unknown[]) {
 }
 
 describe('the messages of a pool', () => {
-  it('are applied in order, and those with something that is no plan are quarantined', async () => {
+  it('are applied in order, and those that contain anything but plans are quarantined', async () => {
     const queue = queueOf(planOf('a'), 7, RESUME, [planOf('b'), {}, planOf('c')], planOf('d'));
     expect(await queue.deliver()).toEqual([]);
     expect([queue.applied(), queue.delays, queue.stalls]).toEqual(['abcd', [], []]);
@@ -72,20 +72,20 @@ describe('the messages of a pool', () => {
     ]);
   });
 
-  it('go on behind a plan that can never be committed, which is quarantined', async () => {
+  it('are still applied after a plan that fails permanently, which is quarantined', async () => {
     const queue = queueOf([planOf('a'), planOf('b')], planOf('c'));
     queue.poison('b', new PermanentError('never'));
     expect(await queue.deliver()).toEqual([]);
     expect([queue.applied(), queue.quarantined]).toEqual(['ac', ['m0: never']]);
   });
 
-  it('are returned from the first one on that could not be quarantined', async () => {
+  it('return to the queue, starting with the first that could not be quarantined', async () => {
     const queue = queueOf(planOf('a'), 7, planOf('b'));
     queue.edges.quarantine = async () => fail();
     expect(await queue.deliver()).toEqual(['m1', 'm2']);
   });
 
-  it('are returned from the first one on that failed, with back-off, and an array goes on where it was left', async () => {
+  it('return to the queue with back-off from the first failure on, and a partly applied array is finished later', async () => {
     const queue = queueOf(planOf('a'), [planOf('b'), planOf('c')], 7, planOf('d'));
     queue.poison('c');
     expect(await queue.deliver(7)).toEqual(['m1', 'm2', 'm3']);
@@ -95,7 +95,7 @@ describe('the messages of a pool', () => {
     expect(queue.applied()).toBe('abcd');
   });
 
-  it('all get their results if each of ten plans takes two invocations, and come again at once', async () => {
+  it('are redelivered without delay, and all get results, if each of ten plans takes two invocations', async () => {
     // Plans that name the same task are not decided together.
     const queue = queueOf(...[...'abcdefghij'].map((id) => ({ ...planOf(id, 6), stops: [taskRef('gone')] })));
     queue.pool.after = (request) => {
@@ -107,7 +107,7 @@ describe('the messages of a pool', () => {
   });
 
   it.each([[[RESUME]], [[RESUME, 7]], [[RESUME, RESUME]]])(
-    '%j come again until the open plan has ended',
+    'with the bodies %j are redelivered until the open plan is finished',
     async (bodies) => {
       const queue = queueOf(...bodies);
       queue.pool.before = (request) => request === 'part' && fail();
@@ -123,7 +123,7 @@ describe('the messages of a pool', () => {
 describe('a message whose deliveries make no progress', () => {
   const MOST = APPLIER.uncountedReceives + APPLIER.stalledDeliveries;
 
-  it('is parked with the reason, and those that only waited behind it are applied', async () => {
+  it('is quarantined with the reason, and the messages behind it are applied', async () => {
     const queue = queueOf(planOf('a'), planOf('b'));
     queue.poison('a');
     expect(await queue.deliver(MOST - 1)).toEqual(['m0', 'm1']);
@@ -131,14 +131,14 @@ describe('a message whose deliveries make no progress', () => {
     expect([queue.applied(), queue.quarantined]).toEqual(['b', ['m0: 20 deliveries made no progress: a bug']]);
   });
 
-  it('is not blamed for a later message of its transaction', async () => {
+  it('is not quarantined if a later message in the same transaction causes the failure', async () => {
     const queue = queueOf(planOf('a', 0), planOf('b', 0));
     queue.poison('b');
     expect(await queue.deliver(2 * MOST)).toEqual([]);
     expect([queue.applied(), queue.quarantined]).toEqual(['a', [expect.stringMatching(/^m1/)]]);
   });
 
-  it('is parked without another try if the function has crashed on it each time', async () => {
+  it('is quarantined without another attempt if the function has crashed on it each time', async () => {
     const queue = queueOf(planOf('a'));
     queue.poison('a');
     await queue.deliver(APPLIER.uncountedReceives);

@@ -49,7 +49,7 @@ describe('the plan applier', () => {
     expect(await Promise.all(list.map(statusOf))).toEqual(['applied', undefined, 'applied', undefined]);
   });
 
-  it('quarantines a message that is no plan unchanged, with the reason and its origin, and continues', async () => {
+  it('quarantines a message that is not a plan with its body, reason and origin, and continues', async () => {
     const pool = await applier.newPool();
     const list = [plan(pool, 1), plan(pool, 1)];
     const nonsense = record(pool, 'no plan at all');
@@ -151,7 +151,7 @@ describe('the plan applier', () => {
     expect(await applier.quarantined()).toEqual(expect.arrayContaining(parked));
   });
 
-  it('counts the deliveries that make no progress, and parks their plan', async () => {
+  it('counts the deliveries that make no progress, and quarantines the plan at the limit', async () => {
     const pool = await applier.newPool();
     const stalled = record(pool, plan(pool, 1), APPLIER.uncountedReceives + 1);
     for (let left = APPLIER.stalledDeliveries - 1; left >= 0; left--) {
@@ -162,7 +162,7 @@ describe('the plan applier', () => {
     );
   });
 
-  it('decides a plan with 16,600 missing nodes by one commit, and goes on with the next', async () => {
+  it('rejects a plan with 16,600 unknown nodes in one commit, and applies the next plan', async () => {
     const pool = await applier.newPool();
     const placements = Array.from({ length: 16_600 }, (_, at) => ({
       taskId: 't',

@@ -135,7 +135,7 @@ describe('the metrics of a pool', () => {
   });
 });
 
-describe('a message group that is no pool', () => {
+describe('a message group id that is not a pool', () => {
   const none = [['service=plan-applier', 'pool=none']];
 
   it('is counted under the pool none, with its name as a property', () => {
@@ -149,7 +149,7 @@ describe('a message group that is no pool', () => {
     });
   });
 
-  it('is counted under the pool none for a message that is no plan', () => {
+  it('is counted under the pool none if its message is quarantined', () => {
     const measure = new PoolMetrics('invented');
     measure.quarantined();
     measure.publish();
@@ -165,7 +165,7 @@ describe('a message group that is no pool', () => {
     expect(properties).not.toHaveProperty('group');
   });
 
-  it('is distinguished from a pool whose only plan is parked', () => {
+  it('is distinguished from a real pool whose only plan is quarantined', () => {
     const measure = new PoolMetrics('prod');
     measure.applied({ ...batch(), pool: poolOf('prod') });
     measure.quarantined();
@@ -173,7 +173,7 @@ describe('a message group that is no pool', () => {
     expect(published().dimensions).toEqual([['service=plan-applier', 'pool=prod']]);
   });
 
-  it('is distinguished from a pool that gets plans and a message that is no plan', () => {
+  it('is distinguished from a real pool that gets both a plan and an unusable message', () => {
     const measure = new PoolMetrics('prod');
     measure.quarantined();
     measure.applied(batch(decided('applied')));

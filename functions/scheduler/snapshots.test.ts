@@ -4,7 +4,7 @@ import type { SchedulerSnapshot } from '../../lib/scheduler/ports.ts';
 import { PROD } from '../../test/support/builders.ts';
 import { sharedSnapshots } from './snapshots.ts';
 
-it('gives the calls that come during a read that read, or one later read with all that they ask for', async () => {
+it('calls during a snapshot read either share it, or are merged into one later read', async () => {
   const reads: { options: unknown; resolve: (snapshot: SchedulerSnapshot) => void; reject: (error: Error) => void }[] =
     [];
   const snapshot = sharedSnapshots(

@@ -7,7 +7,7 @@ import { targetGroupsOf } from './target-groups.ts';
 const xml = (path: string, content: string): string =>
   path.split('/').reduceRight((inner, tag) => `<${tag}>${inner}</${tag}>`, content);
 
-it('calls a target unchecked only while its group has no load balancer or no health check', async () => {
+it('marks a target as unchecked only while its target group has no load balancer or no health check', async () => {
   let result = '';
   const server = await serveOnLoopback(
     createServer(async (request, response) => {
@@ -36,7 +36,7 @@ it('calls a target unchecked only while its group has no load balancer or no hea
   }
 });
 
-it('allows a group by its tag, reads it again after a while, and takes a failed read for no refusal', async () => {
+it('allows a target group by its tag, caches that briefly, and also allows it if the tags cannot be read', async () => {
   const tagged = (key: string): string =>
     xml(
       'DescribeTagsResponse/DescribeTagsResult/TagDescriptions/member/Tags/member',

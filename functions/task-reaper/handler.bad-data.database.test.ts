@@ -57,7 +57,7 @@ it('a malformed service keeps its whole history, is reported once, and does not 
   ]);
 });
 
-it('a malformed limit of the cluster keeps the history of services without a limit of their own', async () => {
+it('if the default history limit is malformed, services without their own limit keep all history', async () => {
   const own = await slotOfThree();
   const byCluster = await slotOfThree();
   const [, serviceId = ''] = byCluster.split('#');
@@ -80,7 +80,7 @@ it('a malformed task that still holds resources is kept and reported, and the ot
   expect(warnings()).toMatchObject([{ key: `${slotKey} holder`, problem: expect.stringContaining('createdAt') }]);
 });
 
-it('a task that can never be written does not keep others of its request from getting the desired state remove', async () => {
+it('a task whose write always fails does not keep the others in its batch from being marked for removal', async () => {
   const serviceId = await reaper.newService(1);
   const live = { state: 'running', desiredState: 'running' } as const;
   const slots = Array.from({ length: 9 }, (_, slot) => slot);

@@ -103,7 +103,7 @@ describe('the task reaper', () => {
     expect((await Promise.all(slotKeys.map(reaper.tasksOf))).map(({ length }) => length)).toEqual([3, 3]);
   });
 
-  it('has a slot delivered again if nobody knows whether its deletes were carried out', async () => {
+  it("has a slot's records redelivered if its delete request fails", async () => {
     const { slotKeys } = await slotsWith(3, 1);
     noteRequests(({ name }) => (name === 'BatchExecuteStatement' ? throttled() : undefined));
     const records = slotKeys.map((slotKey) => changeOf(slotKey));
@@ -135,7 +135,7 @@ describe('the task reaper', () => {
 });
 
 describe('the log and the metrics of the task reaper', () => {
-  it('have one line for each slot that lost tasks: how many, by which rule, which, and how many remain', async () => {
+  it('have one line for each slot with deleted tasks: how many, by which rule, which, and how many remain', async () => {
     const { serviceId, slotKeys } = await slotsWith(4, 2);
     const quiet = await reaper.newService(9);
     await reaper.put(...oldTasks(quiet, 1, 2), ...oldTasks(serviceId, 7, 1, { desiredState: 'remove' }));
@@ -184,7 +184,7 @@ describe('the log and the metrics of the task reaper', () => {
     expect(output.objects()).toContainEqual(expect.objectContaining({ 'reaper.returned': 1, class: 'throttled' }));
   });
 
-  it('have the lag from the first change of a slot to its deletes, for slots that lost tasks', async () => {
+  it("report the lag from a slot's first stream record to its deletes, only for slots with deletes", async () => {
     const { slotKeys } = await slotsWith(3, 2);
     const quiet = await reaper.newService(9);
     const now = Date.now() / 1000;
@@ -203,7 +203,7 @@ describe('the log and the metrics of the task reaper', () => {
     expect((lags[0] ?? 0) - (lags[1] ?? 0)).toBeCloseTo(40, 3);
   });
 
-  it('have no lag for a change whose time the stream does not say', async () => {
+  it('report no lag for a stream record without a timestamp', async () => {
     const { slotKeys } = await slotsWith(3, 1);
     const record = changeOf(slotKeys[0] ?? '');
     delete record.dynamodb?.ApproximateCreationDateTime;
@@ -214,7 +214,7 @@ describe('the log and the metrics of the task reaper', () => {
 });
 
 describe('the task reaper when its time runs out', () => {
-  it('starts no slot within its reserve, and has the batch delivered again', async () => {
+  it('starts no slot shortly before the Lambda timeout, and has the batch redelivered', async () => {
     const { slotKeys } = await slotsWith(3, 2);
     const requests = noteRequests();
     const records = slotKeys.map((slotKey) => changeOf(slotKey));

@@ -77,11 +77,14 @@ describe('changedSlots', () => {
     { what: 'nothing at all', record: {}, key: 'record without an id' },
   ];
 
-  it.each(MALFORMED)('reports a record with $what, and takes the others', ({ record: bad, key }) => {
-    const { slots, malformed } = changedSlots([record('a#1', '1'), bad, record('b#1', '2')]);
-    expect(slots.map(({ slotKey }) => slotKey)).toEqual(['a#1', 'b#1']);
-    expect(malformed).toEqual([{ key, problem: expect.stringMatching(/no slot key, or no sequence number/) }]);
-  });
+  it.each(MALFORMED)(
+    'reports a record with $what as malformed, and still returns the other slots',
+    ({ record: bad, key }) => {
+      const { slots, malformed } = changedSlots([record('a#1', '1'), bad, record('b#1', '2')]);
+      expect(slots.map(({ slotKey }) => slotKey)).toEqual(['a#1', 'b#1']);
+      expect(malformed).toEqual([{ key, problem: expect.stringMatching(/no slot key, or no sequence number/) }]);
+    },
+  );
 });
 
 describe('failuresOf', () => {

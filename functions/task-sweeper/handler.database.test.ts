@@ -90,7 +90,7 @@ describe('a page of a sweep', () => {
     expect(output.texts()).toEqual([]);
   });
 
-  it('sends the next page if there is more, delayed by the number of its slots, and logs no end', async () => {
+  it('queues the next page with a delay that depends on its slot count, and does not log the sweep as done', async () => {
     const slotKeys = await slotsWith(3, 5);
     const page = pageOf();
     const sent = noteMessages();
@@ -128,7 +128,7 @@ describe('a page of a sweep', () => {
     expect([await recordOf(page), await leftOf(slotKeys)]).toEqual([before, left]);
   });
 
-  it('keeps tasks that were placed after their slot was scaled away, on each page of the sweep', async () => {
+  it('keeps tasks that were placed after a scale-down removed their slot, on each page of the sweep', async () => {
     const serviceId = await sweeper.newService(1);
     const slots: [number, number][] = [[0, SWEEPER.pageSlots]];
     const first = messageOf(pageOf({ reason: 'scaled-away', pool: 'prod', serviceId, slots }));
@@ -166,7 +166,7 @@ describe('a page of a sweep', () => {
     expect(lines().at(-1)).toMatchObject({ message: 'sweep done', reason: 'service-removed', serviceId });
   });
 
-  it('counts and reports a malformed task once, even if its slot is read on its own too', async () => {
+  it("counts and reports a malformed task once, even if both the scan and its slot's query return it", async () => {
     const [slotKey = ''] = await slotsWith(3, 1);
     await sweeper.putItem({ slotKey, taskId: 'odd', version: 1, state: 'exploded', desiredState: 'shutdown' });
     const page = pageOf();
@@ -178,7 +178,7 @@ describe('a page of a sweep', () => {
     expect(warned).toEqual([expect.objectContaining({ message: 'task malformed; it is kept', key: `${slotKey} odd` })]);
   });
 
-  it('reports a malformed task of a slot that is not read on its own', async () => {
+  it('reports a malformed task that only the table scan returns', async () => {
     const [slotKey = ''] = await slotsWith(1, 1);
     await sweeper.putItem({ slotKey, taskId: 'odd', version: 1, state: 'exploded', desiredState: 'shutdown' });
     await sweeper.sweep([messageOf(pageOf())]);
@@ -188,16 +188,19 @@ describe('a page of a sweep', () => {
 });
 
 describe('the metric reaper.sweep_found', () => {
-  it.each(['schedule', 'request'] as const)('counts what a sweep by %s has found', async (reason) => {
-    const [slotKey = ''] = await slotsWith(3, 1);
-    await sweeper.sweep([messageOf(pageOf({ reason }))]);
-    await sweeper.sweep([messageOf(pageOf({ reason }))]);
-    expect(metric('reaper.sweep_found')).toEqual([2, 0]);
-    expect(await sweeper.tasksOf(slotKey)).toHaveLength(1);
-  });
+  it.each(['schedule', 'request'] as const)(
+    'counts the tasks that a sweep with the reason %s deletes',
+    async (reason) => {
+      const [slotKey = ''] = await slotsWith(3, 1);
+      await sweeper.sweep([messageOf(pageOf({ reason }))]);
+      await sweeper.sweep([messageOf(pageOf({ reason }))]);
+      expect(metric('reaper.sweep_found')).toEqual([2, 0]);
+      expect(await sweeper.tasksOf(slotKey)).toHaveLength(1);
+    },
+  );
 
   it.each(['limit', 'service-removed', 'scaled-away'] as const)(
-    'is not written for a sweep by %s, whose tasks the stream does not lead to',
+    'is not written for a sweep with the reason %s, whose deletes the stream would not have triggered',
     async (reason) => {
       const [slotKey = ''] = await slotsWith(3, 1);
       const [, serviceId = ''] = slotKey.split('#');
@@ -250,7 +253,7 @@ describe('a page of a sweep with a slot that fails', () => {
     expect(soon).toEqual([{ QueueUrl: sweeper.bed.queues.sweep, Entries }]);
   });
 
-  it('has fewer tasks at each receive, and the sweep goes on from where it ends', async () => {
+  it('scans fewer tasks with each redelivery, and stores the progress of the smaller page', async () => {
     await slotsWith(3, 5);
     const page = pageOf();
     const requests = noteRequests(({ input: { Limit } }) => (Number(Limit) > 10 ? throttled() : undefined));
@@ -288,7 +291,7 @@ it('a sweep that has too many pages is stopped, and the log and the record say s
   });
 });
 
-describe('a message that is no page of a sweep', () => {
+describe('a message that is not a valid sweep page', () => {
   it('is moved to the failure queue unchanged, with the reason and its origin, and is not received again', async () => {
     const message = messageOf('no page at all');
     const [slotKey = ''] = await slotsWith(3, 1);
@@ -314,7 +317,7 @@ describe('a message that is no page of a sweep', () => {
 });
 
 describe('the task sweeper when its time runs out', () => {
-  it('starts no slot within its reserve, and has the page delivered again', async () => {
+  it('starts no slot shortly before the Lambda timeout, and has the page redelivered', async () => {
     const slotKeys = await slotsWith(3, 2);
     const message = messageOf(pageOf());
     expect(await failedOf(sweeper.sweep([message], SWEEPER.reserveMs - 1_000))).toEqual([message.messageId]);
@@ -349,7 +352,7 @@ async function remove(serviceId: string): Promise<void> {
   await client.send(new PutItemCommand({ TableName: tables.services, Item: marshall(item) }));
 }
 
-it('a sweep counts the slots of services that were never set, and takes no expired task for one that the stream has lost', async () => {
+it('a sweep counts the slots of services without stored settings, and leaves expired tasks out of sweep_found', async () => {
   const { client, tables } = sweeper.bed.database;
   const Item = marshall({ serviceId: 'prod#brief', mode: 'replicated', ttlSecondsAfterFinished: 1 });
   await client.send(new PutItemCommand({ TableName: tables.services, Item }));

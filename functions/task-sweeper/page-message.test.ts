@@ -10,7 +10,7 @@ describe('readPage', () => {
     expect(readPage(JSON.stringify(PAGE))).toEqual({ page: { ...PAGE, page: 0 } });
   });
 
-  it('reads the service, the slots and the start of a page', () => {
+  it('reads the service, the slots and the cursor of a page', () => {
     const page = {
       ...PAGE,
       reason: 'scaled-away',
@@ -28,7 +28,7 @@ describe('readPage', () => {
     expect(readPage(sent)).toMatchObject({ page: { sweepId: '2026-03-01T03:17:00Z', page: 0 } });
   });
 
-  it('accepts a start at the longest possible key, which a malformed item may have', () => {
+  it('accepts a cursor with the longest possible DynamoDB key', () => {
     const slotKey = '\u0001'.repeat(2048);
     const cursor = JSON.stringify({ slotKey, taskId: '\u0001'.repeat(1024), serviceId: slotKey });
     expect(readPage(JSON.stringify({ ...PAGE, page: 4, cursor }))).toMatchObject({ page: { cursor } });
@@ -61,7 +61,7 @@ describe('readPage', () => {
   });
 });
 
-describe('pageTasksOf', () => {
+describe('pageSizeFor', () => {
   it('halves the tasks of a page with each receive, down to ten', () => {
     expect([1, 2, 3, 4, 5, 6, 7, 8, 50].map(pageSizeFor)).toEqual([1000, 500, 250, 125, 62, 31, 15, 10, 10]);
   });

@@ -18,14 +18,14 @@ const fatesOf = ({ decided, parked, left }: ApplyResult) => ({
   left: left.map(({ planId }) => planId),
 });
 
-describe('a batch', () => {
+describe('a batch of plans', () => {
   it('sends no request without plans', async () => {
     const pool = new PoolInMemory();
     await pool.deliver();
     expect(pool.requests).toEqual([]);
   });
 
-  it('reads nothing that it places, and writes each account once', async () => {
+  it("places tasks without reading nodes or tasks, and writes each node's account once", async () => {
     const pool = new PoolInMemory();
     await pool.results(...three, { ...placing('d'), allAtOnce: true });
     expect(pool.requests).toEqual(['pool', 'commit']);
@@ -33,7 +33,7 @@ describe('a batch', () => {
     expect(pool.freeCpu()).toBe(7);
   });
 
-  it('reads the tasks that it stops in one request, and moves their versions by one', async () => {
+  it('reads the tasks that it stops in one request, and increments their versions once', async () => {
     const pool = new PoolInMemory({ tasks: [taskOf('a'), taskOf('b')] });
     await pool.results(
       { stops: [taskRef('a')] },
@@ -53,20 +53,23 @@ describe('a batch', () => {
   it.each([
     [97, false],
     [98, true],
-  ])('opens a plan of %i placements on one node: %s', async (count, isOpened) => {
+  ])('with %i placements on one node needs several transactions: %s', async (count, isOpened) => {
     const pool = new PoolInMemory();
     await pool.results({ placements: names(count).map((id) => placement(id, 0)) });
     expect(pool.requests.includes('open')).toBe(isOpened);
   });
 
-  it.each([4, 6, 100])('decides each plan on what the ones before it leave, with %i actions', async (allowance) => {
-    const pool = new PoolInMemory({ allowance });
-    const plans = [placing('a', 6), placing('b', 6), { stops: [taskRef('a')] }, placing('c', 10), placing('d')];
-    expect(await pool.verdicts(...plans)).toEqual(['applied', 'rejected cpu', 'applied', 'applied', 'rejected cpu']);
-    expect(Math.max(...pool.commits.map(({ writes }) => writes.length))).toBeLessThan(allowance);
-  });
+  it.each([4, 6, 100])(
+    'evaluates each plan after the effects of the earlier ones, with %i actions per transaction',
+    async (allowance) => {
+      const pool = new PoolInMemory({ allowance });
+      const plans = [placing('a', 6), placing('b', 6), { stops: [taskRef('a')] }, placing('c', 10), placing('d')];
+      expect(await pool.verdicts(...plans)).toEqual(['applied', 'rejected cpu', 'applied', 'applied', 'rejected cpu']);
+      expect(Math.max(...pool.commits.map(({ writes }) => writes.length))).toBeLessThan(allowance);
+    },
+  );
 
-  it('reads accounts first for a while after a node had no room', async () => {
+  it('reads node accounts before writing, for some commits after a node was full', async () => {
     const pool = new PoolInMemory();
     await pool.results(placing('a', 11));
     pool.requests.length = 0;
@@ -86,7 +89,7 @@ describe('a batch', () => {
 });
 
 describe("the pool's item", () => {
-  it('is read again once another environment may have moved it', async () => {
+  it('is read again once its cached copy has expired', async () => {
     const pool = new PoolInMemory();
     for (const ms of [0, APPLIER.poolCurrentMs, APPLIER.poolCurrentMs + 1]) {
       pool.now += ms;
@@ -95,7 +98,7 @@ describe("the pool's item", () => {
     expect(pool.requests).toEqual(['pool', 'commit', 'commit', 'pool', 'commit']);
   });
 
-  it('outdates accounts and tasks that were read before its index moved', async () => {
+  it('invalidates the cached accounts and tasks when another writer changes its index', async () => {
     const pool = new PoolInMemory({ nodes: { n1: { capacity: {} } } });
     await pool.results(placing('a'));
     pool.beforeNext('commit', () => {
@@ -113,28 +116,31 @@ describe("the pool's item", () => {
     [1, 20],
     [5, 8],
     [45, 1],
-  ])('stays within one write unit with %i nodes a commit, and loses none of them', async (count, atLeast) => {
-    const pool = new PoolInMemory({ nodes: nodesOf(count) });
-    const nodes = names(count).sort();
-    for (const taskId of names(60)) {
-      await pool.results({ placements: nodes.map((nodeId) => ({ taskId, serviceId: 'logs', nodeId })) });
-      expect(itemBytes(marshall(pool.item))).toBeLessThanOrEqual(1024);
-    }
-    const { recent = [], log } = pool.item;
-    const writes = pool.commits.flatMap((commit) => commit.writes).filter((write) => write.kind === 'result');
-    const pages = writes.flatMap(({ value }) => ('result' in value && value.changes) || []);
-    const uncopied = recent.filter(({ index }) => index > (log?.page?.index ?? 0));
-    expect([...pages.flatMap(({ commits }) => commits), ...uncopied]).toEqual(
-      names(60).map((_, at) => ({ index: at + 2, nodes })),
-    );
-    expect(recent.length).toBeGreaterThanOrEqual(atLeast);
-    expect(log).toMatchObject({ commits: 60, reads: 60 * count + pages.length });
-    expect(pool.commits.filter(({ record }) => record)).toEqual([]);
-  });
+  ])(
+    'stays within one write unit when each commit changes %i nodes, and the change log stays complete',
+    async (count, atLeast) => {
+      const pool = new PoolInMemory({ nodes: nodesOf(count) });
+      const nodes = names(count).sort();
+      for (const taskId of names(60)) {
+        await pool.results({ placements: nodes.map((nodeId) => ({ taskId, serviceId: 'logs', nodeId })) });
+        expect(itemBytes(marshall(pool.item))).toBeLessThanOrEqual(1024);
+      }
+      const { recent = [], log } = pool.item;
+      const writes = pool.commits.flatMap((commit) => commit.writes).filter((write) => write.kind === 'result');
+      const pages = writes.flatMap(({ value }) => ('result' in value && value.changes) || []);
+      const uncopied = recent.filter(({ index }) => index > (log?.page?.index ?? 0));
+      expect([...pages.flatMap(({ commits }) => commits), ...uncopied]).toEqual(
+        names(60).map((_, at) => ({ index: at + 2, nodes })),
+      );
+      expect(recent.length).toBeGreaterThanOrEqual(atLeast);
+      expect(log).toMatchObject({ commits: 60, reads: 60 * count + pages.length });
+      expect(pool.commits.filter(({ record }) => record)).toEqual([]);
+    },
+  );
 });
 
 describe('a database that is busy', () => {
-  it('is asked again after growing pauses, until the deadline and never after it', async () => {
+  it('is retried with exponential back-off until the deadline, and never after it', async () => {
     const pool = new PoolInMemory();
     const cause = new ConflictError('busy');
     pool.before = () => fail(pool.now < NOW + 25_000 ? cause : new Error('too late'));
@@ -144,7 +150,7 @@ describe('a database that is busy', () => {
     expect([left.length, pool.now]).toEqual([3, NOW + 25_000]);
   });
 
-  it('gets the pause that it asks for, and the shortest one again after a commit', async () => {
+  it('is retried after the delay that it asks for, and a commit resets the back-off', async () => {
     const pool = new PoolInMemory({ allowance: 4 });
     const errors = [
       undefined,
@@ -162,7 +168,7 @@ describe('a database that is busy', () => {
   });
 
   it.each([4, 100])(
-    'may lose the answer to every commit of %i actions: a mark is reported all the same, once',
+    'may lose the response to every commit of %i actions, and an ineligible node is still reported once',
     async (allowance) => {
       const pool = new PoolInMemory({ allowance, settings: { tracker: { threshold: 1 } } });
       let seen = 0;
@@ -179,8 +185,8 @@ describe('a database that is busy', () => {
   );
 });
 
-describe('a failure', () => {
-  it('of time leaves the remaining plans, and says that there was progress', async () => {
+describe('when applying fails,', () => {
+  it('a timeout leaves the remaining plans for redelivery, and reports that there was progress', async () => {
     const pool = new PoolInMemory({ allowance: 4 });
     pool.beforeNext('commit', () => (pool.now += 25_000));
     const applied = await pool.deliver(...three);
@@ -189,7 +195,7 @@ describe('a failure', () => {
   });
 
   it.each([new BugError('denied'), new TypeError('a bug')])(
-    'such as %s is not retried, and parks nothing',
+    'an error such as %s is not retried, and no plan is quarantined',
     async (error) => {
       const pool = new PoolInMemory({ allowance: 4 });
       pool.before = () => pool.commits.length > 0 && fail(error);
@@ -199,20 +205,23 @@ describe('a failure', () => {
     },
   );
 
-  it.each(['account n2', 'task web#1 b', 'result p2'])('by the damaged %s parks its own plan only', async (item) => {
-    for (const allowance of [1, 100]) {
-      const pool = new PoolInMemory({ allowance });
-      pool.damaged.add(item);
-      expect(fatesOf(await pool.deliver(...three))).toEqual({
-        decided: ['p1', 'p3'],
-        parked: [`p2: ${item} is damaged`],
-        left: [],
-      });
-      expect([pool.freeCpu('n2'), pool.item.open]).toEqual([10, undefined]);
-    }
-  });
+  it.each(['account n2', 'task web#1 b', 'result p2'])(
+    'the damaged item %s quarantines only the plan that needs it',
+    async (item) => {
+      for (const allowance of [1, 100]) {
+        const pool = new PoolInMemory({ allowance });
+        pool.damaged.add(item);
+        expect(fatesOf(await pool.deliver(...three))).toEqual({
+          decided: ['p1', 'p3'],
+          parked: [`p2: ${item} is damaged`],
+          left: [],
+        });
+        expect([pool.freeCpu('n2'), pool.item.open]).toEqual([10, undefined]);
+      }
+    },
+  );
 
-  it('by a damaged account does not park a plan whose stop changes nothing there', async () => {
+  it('a damaged account does not quarantine a plan whose stop on that node changes nothing', async () => {
     const pool = new PoolInMemory();
     const stops = [taskRef('a')];
     await pool.deliver(placing('a', 1), { stops });
@@ -221,13 +230,13 @@ describe('a failure', () => {
     expect(fatesOf(applied)).toEqual({ decided: ['p4'], parked: ['p3: account n1 is damaged'], left: [] });
   });
 
-  it('that is permanent parks the one plan that causes it', async () => {
+  it('a permanent error quarantines only the plan that causes it', async () => {
     const pool = new PoolInMemory();
     pool.before = (_, commit) => commit?.writes.some(({ key }) => key === 'n2') && fail(new PermanentError('never'));
     expect(fatesOf(await pool.deliver(...three))).toEqual({ decided: ['p1', 'p3'], parked: ['p2: never'], left: [] });
   });
 
-  it('by too many bytes leads to smaller transactions', async () => {
+  it('an oversized transaction is retried as smaller ones', async () => {
     const devices = names(256).map((id) => ({ id: id.padEnd(128, 'x') }));
     const pool = new PoolInMemory({ nodes: Object.fromEntries(names(40).map((name) => [name, { devices }])) });
     pool.before = (_, commit) => (commit?.writes.length ?? 0) > 70 && fail(new PermanentError('more than 4 MB'));
@@ -236,7 +245,7 @@ describe('a failure', () => {
     ]);
   });
 
-  it('by an id that is open in another pool parks the plan', async () => {
+  it('a plan is quarantined if an open plan of another pool has its id', async () => {
     const pool = new PoolInMemory();
     pool.plans.set('p2', { openIn: 'other' as PoolName });
     expect(fatesOf(await pool.deliver(...three))).toEqual({

@@ -24,7 +24,7 @@ const indexesOf = async (pool: PoolInMemory, plans: readonly Partial<PlanInput>[
   (await pool.results(...plans)).map(({ index }) => index);
 
 describe('a backlog of small plans', () => {
-  it('is decided once, committed by one write, and written in lanes that leave the pool item alone', async () => {
+  it('is evaluated once, committed by one write, and written by parallel transactions that share no item', async () => {
     const pool = newPool();
     expect(await indexesOf(pool, plansOf(8))).toEqual(Array(8).fill(2));
     expect(pool.requests).toEqual([
@@ -40,19 +40,19 @@ describe('a backlog of small plans', () => {
     expect(pool.tasks.get('web#15 t15')).toMatchObject({ planId: 'p7', nodeId: 'n15' });
   });
 
-  it('is not opened if it is short', async () => {
+  it('is written in ordinary transactions if it is short', async () => {
     const pool = newPool();
     await pool.results(...plansOf(7));
     expect(new Set(pool.requests)).toEqual(new Set(['pool', 'commit']));
   });
 
-  it('gives room to the earlier plan', async () => {
+  it('gives contested capacity to the earlier plan', async () => {
     const plans = [...plansOf(8), { placements: [placement('late', 6, { slot: 99, nodeId: 'n3' })] }];
     const results = await newPool().results(...plans);
     expect(results.at(-1)).toMatchObject({ index: 2, status: 'rejected', rejectedNodes: [{ code: 'cpu' }] });
   });
 
-  it('ends a batch where its results or its fences would not fit a transaction', async () => {
+  it('is split where its results or fencing tokens would exceed one transaction', async () => {
     expect(await indexesOf(newPool(), plansOf(10))).toEqual([...Array(9).fill(2), 3]);
     const pool = newPool();
     const large = { placements: Array.from({ length: 10 }, (_, at) => placement(`l${at}`, 0, { slot: 50 + at })) };
@@ -61,27 +61,30 @@ describe('a backlog of small plans', () => {
     expect(pool.fences.size).toBe(5);
   });
 
-  it('ends a batch before a plan that names a task of an earlier one', async () => {
+  it('is split before a plan that names the same task as an earlier one', async () => {
     const stop = { stops: [{ ...taskRef('t0', 'n0'), slot: 0 }] };
     expect(await indexesOf(newPool(), [...plansOf(8), stop])).toEqual([...Array(8).fill(2), 3]);
   });
 
-  it('leaves out a plan that has its result', async () => {
+  it('skips a plan that already has a result', async () => {
     const pool = newPool();
     const plans = plansOf(9);
     await pool.results(...plans.slice(4, 5));
     expect(await indexesOf(pool, plans)).toEqual([3, 3, 3, 3, 2, 3, 3, 3, 3]);
   });
 
-  it.each(['account n9', 'task web#9 t9'])('is committed up to the plan that needs the damaged %s', async (item) => {
-    const pool = newPool();
-    pool.damaged.add(item);
-    const { decided, parked } = await pool.deliver(...plansOf(9));
-    expect(parked.map(({ delivery }) => delivery.planId)).toEqual(['p4']);
-    expect(decided.map(({ result }) => result.status)).toEqual(Array(8).fill('applied'));
-  });
+  it.each(['account n9', 'task web#9 t9'])(
+    'is applied except for the plan that needs the damaged item %s, which is quarantined',
+    async (item) => {
+      const pool = newPool();
+      pool.damaged.add(item);
+      const { decided, parked } = await pool.deliver(...plansOf(9));
+      expect(parked.map(({ delivery }) => delivery.planId)).toEqual(['p4']);
+      expect(decided.map(({ result }) => result.status)).toEqual(Array(8).fill('applied'));
+    },
+  );
 
-  it('is committed up to the plan whose id another pool takes before the commit point', async () => {
+  it('is applied except for a plan whose id another pool takes before the commit point', async () => {
     const pool = newPool();
     pool.beforeNext('decide', () => pool.plans.set('p4', { openIn: 'other' as typeof pool.item.pool }));
     const { decided, parked } = await pool.deliver(...plansOf(8));
@@ -89,7 +92,7 @@ describe('a backlog of small plans', () => {
     expect([decided.length, pool.tasks.has('web#8 t8')]).toEqual([7, false]);
   });
 
-  it('decides its first plan alone after several tries', async () => {
+  it('has its first plan evaluated alone after several failed attempts', async () => {
     const pool = newPool();
     pool.before = (request) => request === 'decide' && fail();
     for (let tries = 0; tries < APPLIER.batchTries; tries++) await pool.deliver(...plansOf(8));
@@ -110,7 +113,7 @@ describe('a backlog of small plans', () => {
     expect([resumed.length, pool.tasks.size, pool.item.open]).toEqual([8, 16, undefined]);
   });
 
-  it('marks the tasks of a service that is removed while a rival writes them', async () => {
+  it('marks new tasks for removal if their service is removed while another applier writes them', async () => {
     const pool = newPool();
     const long = { placements: Array.from({ length: 20 }, (_, slot) => placement(`l${slot}`, 0, { slot: 50 + slot })) };
     pool.beforeNext('part', async () => {
@@ -126,27 +129,30 @@ describe('a backlog of small plans', () => {
   it.each([
     ['an amount', {}],
     ['a port', { ports: [{ ip: '10.0.0.1', value: 80 }] }],
-  ])('repeats no part for %s because a task has ended since its node was read', async (_what, wants) => {
-    const pool = newPool();
-    pool.beforeNext('part', () => {
-      for (const [node, account] of pool.accounts) {
-        pool.accounts.set(node, { ...account, free: { ...account.free, cpu: 11 }, version: account.version + 1 });
-      }
-    });
-    await pool.results(
-      ...plansOf(8).map(({ placements = [] }) => ({ placements: placements.map((one) => ({ ...one, ...wants })) })),
-    );
-    expect([pool.requests.filter((request) => request === 'part').length, pool.freeCpu()]).toEqual([8, 5]);
-  });
+  ])(
+    'retries no transaction that takes %s merely because a task has ended since the node was read',
+    async (_what, wants) => {
+      const pool = newPool();
+      pool.beforeNext('part', () => {
+        for (const [node, account] of pool.accounts) {
+          pool.accounts.set(node, { ...account, free: { ...account.free, cpu: 11 }, version: account.version + 1 });
+        }
+      });
+      await pool.results(
+        ...plansOf(8).map(({ placements = [] }) => ({ placements: placements.map((one) => ({ ...one, ...wants })) })),
+      );
+      expect([pool.requests.filter((request) => request === 'part').length, pool.freeCpu()]).toEqual([8, 5]);
+    },
+  );
 
-  it('repeats a part at once that has met the end of a task', async () => {
+  it('retries a conflicting transaction without a pause', async () => {
     const pool = newPool();
     pool.beforeNext('part', () => fail(new ConflictError('busy')));
     await pool.results(...plansOf(8));
     expect([pool.pauses, pool.tasks.size]).toEqual([[], 16]);
   });
 
-  it('pauses after a throttled part, sends only that again, and shows its progress', async () => {
+  it('backs off after a throttled transaction, retries only that one, and stores its progress', async () => {
     const pool = newPool();
     pool.beforeNext('part', () => fail(new RetryError('slow down', { throttled: true })));
     await pool.results(...plansOf(8));

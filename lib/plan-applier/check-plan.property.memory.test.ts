@@ -84,7 +84,7 @@ const CONTRADICTION = /^(task \S+ is already in the plan, at |a task without a s
 const KNOWN_SEED = 1_339_234_254;
 
 describe.each([KNOWN_SEED, RUN_SEED])('checkPlan (seed %i)', (seed) => {
-  it('accepts exactly the plans that the published schema accepts without their nulls, except those that contradict themselves', () => {
+  it('accepts the same plans as the published schema, ignoring optional nulls, unless they contradict themselves', () => {
     const seen = { taken: 0, contradictory: 0, rejected: 0 };
     fc.assert(
       fc.property(

@@ -117,7 +117,7 @@ describe('a plan', () => {
 });
 
 describe('a problem with a plan', () => {
-  it.each([undefined, null, 7, 'p1', []])('is reported if the plan is no object but %j', (input) => {
+  it.each([undefined, null, 7, 'p1', []])('is reported if the plan is %j instead of an object', (input) => {
     expect(problems(input)).toEqual([expect.stringMatching(/^: expected an object, /)]);
   });
 
@@ -262,7 +262,7 @@ describe('a task', () => {
     ).toEqual([]);
   });
 
-  it('may have an id that every object inherits as a name', () => {
+  it('may have an id such as __proto__ or constructor', () => {
     const named = (taskId: string) => ({ ...placement, taskId });
     expect(problems({ ...plan, placements: ['__proto__', 'constructor', 'toString'].map(named) })).toEqual([]);
     expect(problems({ ...plan, placements: ['__proto__', '__proto__'].map(named) })).toHaveLength(1);
@@ -296,7 +296,7 @@ describe('the ids in a plan', () => {
     });
   const tooMany = [expect.stringMatching(/^: the ids .* split the plan by node$/)];
 
-  it('must fit a result, which names each node that rejects and each task that is gone', () => {
+  it('are refused if they would not fit a result, which lists rejecting nodes and missing tasks', () => {
     const nodes = ids(3_000);
     expect(
       problems({ ...plan, placements: nodes.map((nodeId, slot) => ({ ...at, taskId: `t${slot}`, slot, nodeId })) }),
@@ -304,14 +304,14 @@ describe('the ids in a plan', () => {
     expect(problems({ ...plan, stops: nodes.map((taskId) => ({ ...at, taskId })) })).toEqual(tooMany);
   });
 
-  it('may be as long as a message holds if they compress well', () => {
+  it("may exceed the result's size limit if they compress well", () => {
     const named = Array.from({ length: 5_000 }, (_, nth) => ({ ...at, taskId: `task-${nth}`.padEnd(100, '-') }));
     expect(problems({ ...plan, stops: named })).toEqual([]);
   });
 });
 
-describe('the problems', () => {
-  it('are all listed up to the limit; one more adds that there are more', () => {
+describe("a plan's validation problems", () => {
+  it('are listed up to the limit, followed by "and more"', () => {
     const wrong = (count: number) =>
       problems({ ...plan, stops: Array.from({ length: count }, (_, nth) => ({ ...at, taskId: `t${nth}`, slot: -1 })) });
     expect(wrong(RESULTS.maxProblems).at(-1)).toMatch(/^stops\[49]\.slot: /);
@@ -327,13 +327,10 @@ describe('the problems', () => {
     expect(problems({ ...plan, placements: repeated })).toHaveLength(RESULTS.maxProblems + 1);
   });
 
-  it.each(['placements', 'stops', 'preemptions'])(
-    'for a list of %s that is too long are only that it is too long',
-    (list) => {
-      const entries = Array.from({ length: BOUNDS.entriesPerList + 1 }, () => ({}));
-      expect(problems({ ...plan, [list]: entries })).toEqual([
-        `${list}: expected at most ${BOUNDS.entriesPerList} entries, got a list of ${BOUNDS.entriesPerList + 1}`,
-      ]);
-    },
-  );
+  it.each(['placements', 'stops', 'preemptions'])('report only the length if the list of %s is too long', (list) => {
+    const entries = Array.from({ length: BOUNDS.entriesPerList + 1 }, () => ({}));
+    expect(problems({ ...plan, [list]: entries })).toEqual([
+      `${list}: expected at most ${BOUNDS.entriesPerList} entries, got a list of ${BOUNDS.entriesPerList + 1}`,
+    ]);
+  });
 });

@@ -26,12 +26,12 @@ describe.each(SIZES)('a batch, $size,', ({ allowance }) => {
       'partial slot-taken',
       [STOP, planOf(replacing(null, 'a'), taskRef('b', 'n2'))],
     ],
-  ])('answers a condition on a slot that %s with "%s"', async (_how, verdict, plans) => {
+  ])('checks `replaces` on a slot that %s, with the result "%s"', async (_how, verdict, plans) => {
     const pool = new PoolInMemory({ allowance, tasks: [old] });
     expect((await pool.verdicts(...plans)).at(-1)).toBe(verdict);
   });
 
-  it('rejects only a fence that is lower than an earlier one', async () => {
+  it('rejects a plan only if its fencing token is lower than an earlier one', async () => {
     const plans = [2, 2, 3, 2, undefined].map((fence, at) => ({ ...placing(`t${at}`), evalId: 'e', fence }));
     expect((await new PoolInMemory({ allowance }).verdicts(...plans)).join()).toBe(
       'applied,applied,applied,rejected stale-evaluation,applied',
@@ -42,7 +42,7 @@ describe.each(SIZES)('a batch, $size,', ({ allowance }) => {
     ['rejected node-down', { status: 'down' }, [placement('old', 0)]],
     ['rejected node-ineligible', { eligibility: 'ineligible' }, [placement('old', 2), placement('new')]],
   ] as const)(
-    'answers an update with "%s" if the node changes just before the commit',
+    'gives an in-place update the result "%s" if the node changes just before the commit',
     async (verdict, change, placements) => {
       const pool = new PoolInMemory({ allowance, tasks: [old] });
       const account = pool.accounts.get('n1');

@@ -20,24 +20,27 @@ describe.each(SIZES)('a node, $size,', ({ allowance }) => {
     [{ status: 'disconnected' }, Array(4).fill('node-disconnected')],
     [{ status: 'initializing' }, Array(4).fill('node-not-ready')],
     [undefined, Array(4).fill('node-not-found')],
-  ] as const)('%j returns the first rule that fails, and accepts every stop', async (n1, codes) => {
-    const ended = taskOf('ended', {}, { state: 'failed', released: true });
-    const pool = poolWith({ nodes: n1 ? { n1 } : {}, tasks: [old, ended] });
-    const results = [];
-    for (const plan of [
-      placing('a'),
-      placing('b', 1, { toleratesDrain: true }),
-      placing('old', 6),
-      placing('ended', 99),
-    ]) {
-      results.push(...(await pool.results(plan)));
-    }
-    expect(results.map(({ rejectedNodes }) => rejectedNodes[0]?.code)).toEqual(codes);
-    expect(await pool.verdicts({ stops: [taskRef('old')] })).toEqual(['applied']);
-    expect(pool.task('old')).toMatchObject({ desiredState: 'shutdown', released: true });
-  });
+  ] as const)(
+    'in the state %j rejects placements with the first rule that fails, and accepts a stop',
+    async (n1, codes) => {
+      const ended = taskOf('ended', {}, { state: 'failed', released: true });
+      const pool = poolWith({ nodes: n1 ? { n1 } : {}, tasks: [old, ended] });
+      const results = [];
+      for (const plan of [
+        placing('a'),
+        placing('b', 1, { toleratesDrain: true }),
+        placing('old', 6),
+        placing('ended', 99),
+      ]) {
+        results.push(...(await pool.results(plan)));
+      }
+      expect(results.map(({ rejectedNodes }) => rejectedNodes[0]?.code)).toEqual(codes);
+      expect(await pool.verdicts({ stops: [taskRef('old')] })).toEqual(['applied']);
+      expect(pool.task('old')).toMatchObject({ desiredState: 'shutdown', released: true });
+    },
+  );
 
-  it('gets an assigned task with everything that its plan says', async () => {
+  it('gets a task in the state assigned, with all fields from its plan', async () => {
     const pool = poolWith();
     await pool.results({ ...placing('a', 4, { payload: 'run' }), evalId: 'e', priority: 7 });
     const times = { appliedAt: NOW, desiredAt: NOW, createdAt: NOW, stateTimes: { assigned: NOW } };
@@ -65,7 +68,7 @@ describe.each(SIZES)('a node, $size,', ({ allowance }) => {
     },
   );
 
-  it('never takes a task from another node, or one that was stopped', async () => {
+  it('rejects a placement whose task already exists on another node, or was stopped', async () => {
     const plans = [placing('old', 1, { nodeId: 'n2' }), { stops: [taskRef('old')] }, placing('old')];
     expect(await poolWith().verdicts(...plans)).toEqual([
       'rejected task-conflict',
@@ -84,7 +87,7 @@ describe.each(SIZES)('a node, $size,', ({ allowance }) => {
   });
 
   describe('with an update in place,', () => {
-    it('takes over resources, payload, priority and evaluation, and keeps the state', async () => {
+    it("replaces the task's resources, payload, priority and evalId, and keeps its state", async () => {
       const pool = poolWith({ tasks: [{ ...old, payload: 'first', toleratesDrain: true }] });
       await pool.results({ ...placing('old', 10), evalId: 'e', priority: 7 });
       expect(pool.task('old')).toEqual({
@@ -108,7 +111,7 @@ describe.each(SIZES)('a node, $size,', ({ allowance }) => {
       expect(desired).toEqual(['ready', 'running', 'running']);
     });
 
-    it('gives the room that the task leaves to a new task, if the node is eligible', async () => {
+    it('gives the resources that the task frees to a new task, if the node is eligible', async () => {
       const plan = { placements: [placement('a', 9), placement('old', 1)] };
       const pool = poolWith();
       pool.after = () => expect(pool.freeCpu()).toBeGreaterThanOrEqual(0);
@@ -124,7 +127,7 @@ describe.each(SIZES)('a node, $size,', ({ allowance }) => {
       [volume('single-writer'), volume('reader-only')],
       [volume('reader-only'), volume('single-writer')],
       [{ resources: { cpu: 3 } }, { resources: { memory: 3 } }],
-    ])('from %j to %j has the account of a task that was placed so', async (before, after) => {
+    ])('from %j to %j ends with the same account as if the task had been placed that way', async (before, after) => {
       const n1 = { capacity: { cpu: 10, memory: 10 }, cores: [0, 1] };
       const pool = poolWith({ nodes: { n1 }, tasks: [taskOf('a', before)] });
       await pool.results({ placements: [{ ...taskRef('a'), ...after }] });
@@ -156,7 +159,7 @@ describe.each(SIZES)('a node, $size,', ({ allowance }) => {
       [{ desiredState: 'remove' }, 'shutdown', 'plan', ['remove', 10, 1]],
       [{ state: 'failed', released: true }, 'remove', 'plan', ['remove', 10, 0]],
     ] as const)(
-      'releases once and never lowers the desired state: %j, %s, %s',
+      'releases resources once and never lowers the desired state (task %j, stop to %s, stopRelease %s)',
       async (task, desiredState, stopRelease, expected) => {
         const pool = poolWith({ tasks: [{ ...old, ...task }], settings: { stopRelease } });
         const [result] = await pool.results({ stops: [{ ...taskRef('old'), desiredState }, taskRef('gone')] });
@@ -165,14 +168,14 @@ describe.each(SIZES)('a node, $size,', ({ allowance }) => {
       },
     );
 
-    it('moves its version for the agent even if nothing is released, and writes nothing the second time', async () => {
+    it('has its account written for the agent even if nothing is released, and a repeated stop writes nothing', async () => {
       const pool = poolWith({ settings: { stopRelease: 'terminal' } });
       for (const _time of [1, 2]) await pool.results({ stops: [taskRef('old')] });
       expect(pool.accounts.get('n1')?.index).toBe(2);
       expect(pool.task('old')).toMatchObject({ version: 4, desiredAt: NOW, lastPlanId: 'p1' });
     });
 
-    it('keeps the record of a preemption', async () => {
+    it('records a preemption in the task, the result and the change log', async () => {
       const pool = poolWith();
       const preemptions = [{ ...taskRef('old'), preemptedBy: 'a' }];
       const [result] = await pool.results(

@@ -3,7 +3,7 @@ import { PoolInMemory, placement, SIZES, taskRef } from '../../test/beds/pool-in
 import { checkPlan } from './check-plan.ts';
 
 describe.each(SIZES)('a stop with replacedBy, $size,', ({ allowance }) => {
-  it('falls with its placement, and leaves the rest of the plan standing', async () => {
+  it('is dropped if its replacement is rejected, while the rest of the plan is applied', async () => {
     const pool = new PoolInMemory({ nodes: { n1: {}, n2: {}, n3: {} }, allowance });
     await pool.results({ placements: [placement('old1'), placement('old2', 1, { slot: 2 })] });
     const placements = [

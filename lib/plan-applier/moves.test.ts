@@ -53,17 +53,17 @@ describe('no slot is without a task after any write', () => {
   });
 });
 
-it('a ring of full nodes that fits no transaction leaves only one slot without a task', async () => {
+it('a cycle of moves between full nodes that exceeds one transaction leaves at most one slot empty at a time', async () => {
   expect((await move(90, (at) => (at + 1) % 90)).mostDown).toBe(1);
 });
 
-it('so does a ring whose nodes are too large for one transaction', async () => {
+it('a cycle of moves whose node items are too large for one transaction leaves at most one slot empty at a time', async () => {
   const spec = { devices: times(256, (at) => ({ id: `${at}`.padStart(128, 'd') })) };
   const inRing = (at: number) => (at < 30 ? (at + 1) % 30 : 40 + at);
   expect((await move(40, inRing, { spec })).mostDown).toBe(1);
 });
 
-it('random batches of moves and gangs on crowded nodes keep all properties after every write', () => {
+it('random batches of moves and all-at-once plans on full nodes keep all invariants after every write', () => {
   let stops = 0;
   for (let seed = RUN_SEED; seed < RUN_SEED + sized(30, 3_000); seed++) {
     const dice = new Dice(seed);

@@ -46,8 +46,8 @@ function endOld(pool: PoolInMemory): void {
   pool.accounts.set('n1', { ...accountWith({ capacity: { cpu: 10 } }), version: 9 });
 }
 
-describe('an open plan', () => {
-  it('is stored, opened, decided on accounts and then tasks, and written by whole nodes', async () => {
+describe('an open (multi-transaction) plan', () => {
+  it("is stored, reads accounts before tasks, and writes each node's changes in one transaction", async () => {
     const pool = poolWith();
     expect((await pool.deliver(LARGE)).decided).toMatchObject(APPLIED);
     expect(pool.requests.join(', ')).toMatch(
@@ -69,7 +69,7 @@ describe('an open plan', () => {
   });
 
   it.each(['decide', 'part', 'end'])(
-    'that was left before "%s" is ended by the next plan, which comes after it',
+    'that was interrupted before the step "%s" is finished before the next plan is applied',
     async (step) => {
       const pool = await leftBefore(step);
       expect(completeIndex(pool.item)).toBe(1);
@@ -81,7 +81,7 @@ describe('an open plan', () => {
 });
 
 describe('an open plan before its commit point', () => {
-  it('is abandoned on request, by its own id only, and has changed nothing', async () => {
+  it('is abandoned only by a request with its id, and has then changed nothing', async () => {
     const pool = await leftBefore('decide');
     expect((await abandonPlan(PROD, 'other' as PlanId, pool.context())).resumed).toEqual([]);
     expect((await abandonPlan(PROD, LARGE.planId, pool.context())).resumed).toMatchObject(abandonedFor('an operator'));
@@ -89,7 +89,7 @@ describe('an open plan before its commit point', () => {
     expect([pool.tasks, pool.accounts]).toEqual([poolWith().tasks, poolWith().accounts]);
   });
 
-  it('is abandoned after 20 tries, and its pool goes on', async () => {
+  it('is abandoned after 20 attempts, and the next plan is applied', async () => {
     const pool = poolWith();
     pool.before = (request) => request === 'put decision' && fail();
     for (let tries = 0; tries < 20; tries++) expect((await pool.deliver(LARGE)).left).toHaveLength(1);
@@ -99,19 +99,19 @@ describe('an open plan before its commit point', () => {
     ]);
   });
 
-  it('makes no progress by a try alone', async () => {
+  it('reports no progress if an invocation only counted an attempt', async () => {
     const pool = await leftBefore('decide');
     pool.beforeNext('try', () => (pool.now += 25_000));
     expect((await resume(pool)).error).toMatchObject({ progressed: false });
   });
 
-  it('is abandoned for a damaged item, and the plan that resumes it is not parked', async () => {
+  it('is abandoned for a damaged item, and the next plan is not quarantined', async () => {
     const pool = await leftBefore('decide');
     pool.damaged.add('account n2');
     expect(await pool.deliver({})).toMatchObject({ resumed: abandonedFor('n2 is damaged'), parked: [], left: [] });
   });
 
-  it('is parked for a damaged item, also if its message comes behind another', async () => {
+  it('is quarantined for a damaged item, even if its message is redelivered behind another', async () => {
     const pool = await leftBefore('decide');
     pool.damaged.add('account n2');
     expect(await pool.deliver({}, LARGE)).toMatchObject({
@@ -127,13 +127,13 @@ describe('an open plan before its commit point', () => {
     expect(pool.requests.slice(-2)).toEqual([expect.stringContaining('window'), 'end']);
   });
 
-  it('is abandoned if its content is lost', async () => {
+  it('is abandoned if its stored document is missing', async () => {
     const pool = await leftBefore('decide');
     pool.documents.clear();
     expect(await resume(pool)).toMatchObject({ resumed: [{ result: { status: 'rejected' } }], error: undefined });
   });
 
-  it('is abandoned if its content is damaged, and another plan with its id is not parked for that', async () => {
+  it('is abandoned if its stored document is damaged, and another plan with its id is not quarantined', async () => {
     const pool = await leftBefore('decide');
     pool.damaged.add(`plan ${pool.item.open?.content}`);
     expect(await pool.deliver({ planId: 'large' })).toMatchObject({
@@ -187,7 +187,7 @@ describe('an open plan after its commit point', () => {
     expect([pool.task('b')?.state, pool.task('b')?.released, pool.freeCpu('n2')]).toEqual(expected);
   });
 
-  it('parks no other plan if the database rejects a part for good', async () => {
+  it('quarantines no other plan if one of its transactions fails permanently', async () => {
     const pool = await leftBefore('part');
     pool.before = (request) => request === 'part' && fail(new PermanentError('too large'));
     expect(await pool.deliver({})).toMatchObject({
@@ -210,7 +210,7 @@ describe('an open plan after its commit point', () => {
     expect([pool.task('old')?.state, pool.freeCpu()]).toEqual(['failed', 0]);
   });
 
-  it('takes nothing for the update of a task that has ended meanwhile', async () => {
+  it('allocates nothing for the in-place update of a task that has ended meanwhile', async () => {
     const pool = poolWith({ allowance: 1 });
     pool.beforeNext('part', () => endOld(pool));
     await pool.results(placing('old', 4, { ports: [{ ip: '10.0.0.1', value: 80 }] }));
@@ -225,7 +225,7 @@ describe('an open plan after its commit point', () => {
     expect(await pool.verdicts(...plans)).toEqual(['applied', 'applied', 'rejected cores']);
   });
 
-  it('keeps the settings that it was decided on, and follows the removal of a service', async () => {
+  it('keeps the stopRelease setting of its decision, but marks new tasks of a removed service for removal', async () => {
     const pool = await leftBefore('part');
     const settings = { ...pool.item.settings, stopRelease: 'terminal' } as const;
     pool.pool = { ...pool.item, index: 3, settings, removedServices: ['web' as ServiceId] };
@@ -233,7 +233,7 @@ describe('an open plan after its commit point', () => {
     expect([pool.freeCpu(), pool.task('a')?.desiredState, pool.item.index]).toEqual([0, 'remove', 3]);
   });
 
-  it('leaves a node eligible that an operator has set so since the decision', async () => {
+  it('does not make a node ineligible if an operator has set it eligible since the decision', async () => {
     const pool = await leftBefore('part', {
       nodes: { n1: {}, n2: { capacity: {} } },
       settings: { tracker: { threshold: 1 } },

@@ -53,7 +53,7 @@ describe('a message of 1 MiB', () => {
     ['a number with a million digits', placing(`"resources":{"cpu":${'9'.repeat(1_000_000)}}`)],
   ];
 
-  it.each(bodies)('with %s is answered with problems that fit an item', (_what, body) => {
+  it.each(bodies)('with %s gets a list of problems of bounded size', (_what, body) => {
     expect(Buffer.byteLength(body)).toBeLessThanOrEqual(PLATFORM.messageBytes);
     const found = problems(body);
     expect(found.length).toBeGreaterThan(0);
@@ -86,8 +86,8 @@ describe('a message of 1 MiB', () => {
   });
 });
 
-describe('names that objects inherit', () => {
-  it('cannot change what all objects share', () => {
+describe('names from Object.prototype', () => {
+  it('cannot pollute the prototype', () => {
     read(placing('"resources":{"__proto__":{"polluted":1}},"__proto__":{"polluted":1}'));
     read(`${HEAD}"__proto__":{"polluted":1},"constructor":{"prototype":{"polluted":1}}}`);
     expect(({} as Record<string, unknown>).polluted).toBeUndefined();

@@ -13,12 +13,12 @@ it('a message may begin with a byte order mark', () => {
   expect(read(`\uFEFF${bodyOf()}`)).toEqual(read(bodyOf()));
 });
 
-it('a message that is no JSON is told its line', () => {
+it('the error for a message that is not JSON gives the line and column', () => {
   expect(read('{\n"planId": "p1",\n}').unusable).toContain('line 2, column 15: JSON does not allow a comma before }');
 });
 
 describe('null', () => {
-  it('in an optional field is the field left out, also for the fingerprint', () => {
+  it('in an optional field equals omitting the field, also for the fingerprint', () => {
     const port = { ip: '::', value: 80 };
     const withNulls = bodyOf(
       { stops: null, evalId: null, priority: null, notAfter: null },
@@ -27,7 +27,7 @@ describe('null', () => {
     expect(read(withNulls)).toEqual(read(bodyOf({}, { resources: { cpu: 1 }, ports: [port] })));
   });
 
-  it('in replaces keeps its meaning, and its place in the fingerprint', () => {
+  it('in `replaces` is kept, and is part of the fingerprint', () => {
     const { deliveries } = read(bodyOf({ stops: null }, { replaces: null }));
     const sorted =
       '{"placements":[{"nodeId":"n1","replaces":null,"serviceId":"web","taskId":"t1"}],"planId":"p1","pool":"prod"}';

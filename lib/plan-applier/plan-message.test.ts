@@ -109,7 +109,7 @@ describe('a message', () => {
     });
   });
 
-  it('that has a field twice means the last one, as in JSON.parse', () => {
+  it('with a duplicate field uses the last value, as JSON.parse does', () => {
     expect(read('{"planId":"p1","pool":"test","pool":"prod","planId":"p2"}')).toMatchObject({
       planId: 'p2',
       content: { plan: { pool: 'prod' } },
@@ -133,11 +133,11 @@ describe('the fingerprint', () => {
     expect(fingerprint(JSON.stringify(other))).not.toBe(fingerprint(JSON.stringify(plan)));
   });
 
-  it('is the same in an array, and with another time to wait', () => {
+  it('is the same for a plan inside an array, and with a different validForSeconds', () => {
     expect(fingerprint(JSON.stringify([{ ...plan, validForSeconds: 5 }, {}]))).toBe(fingerprint(JSON.stringify(plan)));
   });
 
-  it('of an invalid plan is that of its text', () => {
+  it('of an invalid plan depends on the exact text of its message', () => {
     expect(fingerprint('{"planId":"p1"}')).toBe(fingerprint('{"planId":"p1"}'));
     expect(fingerprint('{"planId":"p1"}')).not.toBe(fingerprint('{"planId":"p1" }'));
   });

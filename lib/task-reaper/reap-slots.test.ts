@@ -145,13 +145,13 @@ describe('reapSlots', () => {
     expect(again.outcomes).toMatchObject([{ remaining: 1, deleted: [{ taskId: 'b', rule: 'removable' }] }]);
   });
 
-  it('reads no service for an attached task', async () => {
+  it('reads no service settings for a task without a service', async () => {
     const { asked, outcomes } = await reap([slot('prod@n1')], { tasks: [task('prod@n1', 'a', { state: 'orphaned' })] });
     expect(asked).toEqual(['services ', 'slot prod@n1', 'write prod@n1/a:orphaned']);
     expect(outcomes).toMatchObject([{ deleted: [{ rule: 'orphaned' }] }]);
   });
 
-  it('reports a key that is not that of a slot', async () => {
+  it('reports an invalid slot key as malformed', async () => {
     const { outcomes, asked } = await reap([slot('nonsense'), slot('prod#web#1')], { tasks: [] });
     expect(asked).toEqual(['services prod#web', 'slot prod#web#1']);
     expect(outcomes).toMatchObject([{ malformed: [{ key: 'nonsense' }], error: undefined }, { malformed: [] }]);
@@ -228,7 +228,7 @@ describe('reapSlots with a task that changes meanwhile', () => {
   });
 });
 
-describe('reapSlots with a slot that is scaled away or whose service is removed', () => {
+describe('reapSlots after a scale-down or the removal of a service', () => {
   const tasks = [
     task('prod#web#1', 'ended'),
     task('prod#web#1', 'undealt', { desiredState: 'running' }),
@@ -243,7 +243,7 @@ describe('reapSlots with a slot that is scaled away or whose service is removed'
     expect(outcomes).toMatchObject([{ deleted: gone, marked: ['run'], remaining: 2, error: undefined }]);
   });
 
-  it('keeps tasks that were placed after the slot was scaled away, also those of a plan under way', async () => {
+  it('keeps tasks that were placed after the scale-down', async () => {
     const at = (createdAt: number) =>
       ({ createdAt: createdAt as EpochMs, state: 'running', desiredState: 'running' }) as const;
     const placed = [
@@ -256,7 +256,7 @@ describe('reapSlots with a slot that is scaled away or whose service is removed'
     expect(outcomes).toMatchObject([{ marked: ['before', 'then'], deleted: [], error: undefined }]);
   });
 
-  it('deletes all tasks for a removal only if the service is removed', async () => {
+  it('deletes all tasks with the cascade "removed" only if the service is still removed', async () => {
     const request = slot('prod#web#1', { cascade: 'removed' });
     const removed = await reap([request], { tasks, services: { web: 'removed' } });
     expect(removed.outcomes).toMatchObject([{ deleted: gone, marked: ['run'] }]);
@@ -276,7 +276,7 @@ it('reapSlots fails every slot if the services cannot be read', async () => {
   expect(outcomes.map(({ error }) => error?.message)).toEqual(['away', 'away']);
 });
 
-describe('a lone end after another one of its service', () => {
+describe("a batch of one slot whose service's settings are cached", () => {
   const key = 'prod#web#1';
   const tasks = [task(key, 'a'), task(key, 'b'), running(key)];
   const requestsOf = async (earlier: number, later: number, secondsAgo = REAPER.recentSeconds - 1) => {
@@ -291,17 +291,17 @@ describe('a lone end after another one of its service', () => {
     return asked.map((request) => request.split(' ')[0]);
   };
 
-  it('costs two requests, with a delete or without', async () => {
+  it('takes two requests, whether or not it deletes a task', async () => {
     expect(await requestsOf(1, 1)).toEqual(['slot', 'write']);
     expect(await requestsOf(5, 5)).toEqual(['slot', 'services']);
   });
 
-  it('follows a lower limit at once', async () => {
+  it('applies a lowered history limit at once', async () => {
     expect(await requestsOf(5, 1)).toEqual(['slot', 'services', 'write']);
     expect(await requestsOf(-1, 1)).toEqual(['services', 'slot', 'write']);
   });
 
-  it('follows a higher limit before it deletes two tasks, and when the earlier settings are too old', async () => {
+  it('reads the settings again before it deletes two tasks, or if the cache has expired', async () => {
     expect(await requestsOf(0, 5)).toEqual(['slot', 'services']);
     expect(await requestsOf(1, 5, REAPER.recentSeconds)).toEqual(['services', 'slot']);
   });

@@ -47,28 +47,25 @@ const ENDS = TASK_STATES.filter(isTerminal);
 const PAIRS = TASK_STATES.flatMap((state) => DESIRED_STATES.map((desired) => [state, desired] as const));
 
 describe('decideSlot for any service', () => {
-  it.each(PAIRS)(
-    'keeps a task that may still run, and treats others as their states say: %s, desired state %s',
-    (state, desired) => {
-      const wantedStates: readonly DesiredState[] = ['ready', 'running'];
-      const expected = (job: boolean) => {
-        if (LIVE.includes(state)) return 'agent';
-        if (desired === 'remove') return 'removable';
-        if (ENDS.includes(state)) return wantedStates.includes(desired) ? 'end-not-dealt-with' : 'history';
-        return wantedStates.includes(desired) || (job && desired === 'complete') ? 'wanted' : 'history';
-      };
-      // The running task beside it makes it no last trace; the earlier iteration makes it no progress of a job.
-      const one = task('it', state, desired, { ...at(1), jobIteration: 1 });
-      const beside = { ...running, jobIteration: 2 };
-      for (const mode of SERVICE_MODES) {
-        const of = service({ mode, historyLimit: 0, jobIteration: 2 });
-        expect(verdictsOf([one, beside], of)).toEqual({ it: expected(mode.endsWith('job')), run: 'agent' });
-      }
-    },
-  );
+  it.each(PAIRS)('gives the expected verdict for a task in state %s with the desired state %s', (state, desired) => {
+    const wantedStates: readonly DesiredState[] = ['ready', 'running'];
+    const expected = (job: boolean) => {
+      if (LIVE.includes(state)) return 'agent';
+      if (desired === 'remove') return 'removable';
+      if (ENDS.includes(state)) return wantedStates.includes(desired) ? 'end-not-dealt-with' : 'history';
+      return wantedStates.includes(desired) || (job && desired === 'complete') ? 'wanted' : 'history';
+    };
+    // The running task beside it makes it no last trace; the earlier iteration makes it no progress of a job.
+    const one = task('it', state, desired, { ...at(1), jobIteration: 1 });
+    const beside = { ...running, jobIteration: 2 };
+    for (const mode of SERVICE_MODES) {
+      const of = service({ mode, historyLimit: 0, jobIteration: 2 });
+      expect(verdictsOf([one, beside], of)).toEqual({ it: expected(mode.endsWith('job')), run: 'agent' });
+    }
+  });
 
   it.each(['ready', 'running', 'shutdown', 'remove'] as const)(
-    'counts the state remove as an end, with the desired state %s',
+    'treats the state remove as ended, with the desired state %s',
     (desired) => {
       const expected = { shutdown: 'history', remove: 'removable' } as Record<string, string>;
       const one = task('it', 'remove', desired, at(1));
@@ -91,11 +88,11 @@ describe('the history limit of decideSlot', () => {
     ['raised by attempts', { historyLimit: 0, restartMaxAttempts: 3 }, undefined, ['h1', 'h2']],
     ['not lowered by attempts', { historyLimit: 5, restartMaxAttempts: 1 }, undefined, ['h1']],
     ['all, attempts or not', { historyLimit: -1, restartMaxAttempts: 1 }, undefined, []],
-  ])('is applied: %s', (_what, set, clusterLimit, expected) => {
+  ])('deletes the oldest tasks beyond it when the limit is %s', (_what, set, clusterLimit, expected) => {
     expect(gone([...six, running], service(set), clusterLimit)).toEqual(expected);
   });
 
-  it('is part of the decision', () => {
+  it('is returned with the verdicts', () => {
     expect(decideSlot([], service({ historyLimit: -1 }), 3).limit).toBe(Number.POSITIVE_INFINITY);
     expect(decideSlot([], service(), 3).limit).toBe(3);
     for (const none of ['none', 'malformed', 'removed'] as const) expect(decideSlot([], none, 3).limit).toBeUndefined();
@@ -128,7 +125,7 @@ describe('the order in which decideSlot deletes old tasks', () => {
   const stateTimes = (ms: number) => ({ stateTimes: { failed: ms as EpochMs, running: 1 as EpochMs } });
   const orderOf = (tasks: readonly SlotTask[]) => Object.keys(verdictsOf(tasks, service(), 0));
 
-  it('is by the time when the state was applied, else by that of the state; tasks without either come first', () => {
+  it("is by appliedAt, or else by the time of the task's state; tasks without either come first", () => {
     const applied = task('d', 'failed', 'shutdown', { ...at(30), ...stateTimes(99) });
     const byState = task('c', 'failed', 'shutdown', stateTimes(20));
     const later = task('e', 'failed', 'shutdown', stateTimes(40));
@@ -152,7 +149,7 @@ describe('the order in which decideSlot deletes old tasks', () => {
   });
 });
 
-describe('the last trace of a slot', () => {
+describe('the task that is kept as the last trace of a slot', () => {
   it('is the newest task that ran, if no task is alive', () => {
     const never = task('p', 'pending', 'shutdown', at(9));
     expect(verdictsOf([old('a', 1), old('b', 2), never], service(), 0)).toEqual({
@@ -178,7 +175,7 @@ describe('the last trace of a slot', () => {
     });
   });
 
-  it('is not named as the reason within the limit', () => {
+  it('has the reason within-limit if the history limit keeps it anyway', () => {
     expect(verdictsOf([old('a', 1)], service(), 1)).toEqual({ a: 'within-limit' });
   });
 });
@@ -200,7 +197,7 @@ describe('decideSlot for a job', () => {
     expect(gone([failed, running], job)).toEqual(['f']);
   });
 
-  it('knows no progress of a service that is no job', () => {
+  it('does not keep complete tasks as progress if the service is not a job', () => {
     expect(gone([complete('c', 2), running], service({ historyLimit: 0 }))).toEqual(['c']);
   });
 });
@@ -211,14 +208,14 @@ describe('decideSlot without a known service', () => {
     removed: 'service-removed',
   };
 
-  it.each(['malformed', 'removed'] as const)('(%s) deletes only removable tasks', (of) => {
+  it.each(['malformed', 'removed'] as const)('deletes only removable tasks if the service is %s', (of) => {
     for (const [state, desired] of PAIRS) {
       const expected = LIVE.includes(state) ? 'agent' : desired === 'remove' ? 'removable' : reasons[of];
       expect(verdictsOf([task('it', state, desired)], of, 0).it).toBe(expected);
     }
   });
 
-  it('deletes an attached task if it is orphaned or removable', () => {
+  it('deletes a task without a service only if it is orphaned or removable', () => {
     for (const [state, desired] of PAIRS) {
       const removable = desired === 'remove' && !LIVE.includes(state);
       const expected = removable ? 'removable' : state === 'orphaned' ? 'orphaned' : 'attached';
@@ -273,7 +270,7 @@ it('decideSlot decides like a second, simpler version of its rules, for random s
   );
 });
 
-it('a task expires exactly its time to live after its end, unless it runs or is the progress of a job', () => {
+it("a task expires exactly ttlSecondsAfterFinished after it ends, unless it records a job's progress", () => {
   const job = service({ mode: 'replicated-job', ttlSecondsAfterFinished: 2 });
   const tasks = [
     old('timeless'),

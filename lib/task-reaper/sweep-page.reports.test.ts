@@ -77,7 +77,7 @@ describe('a page of a sweep', () => {
     expect(await runPage(pageOf(), one)).toMatchObject({ malformed: [bad('task')] });
   });
 
-  it('passes over tasks whose slot key is malformed, and reads no service for them or for attached tasks', async () => {
+  it('skips tasks with a malformed slot key, and reads no settings for them or for tasks without a service', async () => {
     const asked: string[][] = [];
     const world = worldWith({ slotKey: 'nonsense' as SlotKey }, { slotKey: 'prod@n1' as SlotKey });
     const readServices = async (services: ReadonlySet<ServiceKey>) => {
@@ -91,7 +91,7 @@ describe('a page of a sweep', () => {
 });
 
 describe('a sweep of one service', () => {
-  it('names the service if it was never set', async () => {
+  it('lists the service as unknown if it has no stored settings', async () => {
     const world = worldWith({ slotKey: 'prod#other#1' as SlotKey });
     const outcome = await runPage(pageOf({ reason: 'limit', pool: PROD, serviceId: 'other' }), contextOf(world));
     expect(outcome).toMatchObject({ record: { unknownServices: ['prod#other'] } });
@@ -121,7 +121,7 @@ describe('sweepPageSchema', () => {
   });
 });
 
-it('a page shows that a slot of a removed service needs work if one of its tasks does', () => {
+it("a sweep selects a removed service's slot if any of its tasks is not yet marked for removal", () => {
   const world = worldWith(
     { slotKey: 'prod#web#1' as SlotKey, state: 'running', desiredState: 'remove' },
     { slotKey: 'prod#web#1' as SlotKey, state: 'running', desiredState: 'running' },

@@ -77,7 +77,7 @@ describe('sweepPageSchema', () => {
   });
 });
 
-describe('scaledAway', () => {
+describe('pageOfScaledDownSlots', () => {
   const slots = (page: SweepPage) =>
     pageOfScaledDownSlots(page).slotKeys.map((slotKey) => Number(slotKey.split('#')[2]));
   const away = (ranges: [number, number][], cursor?: string) =>
@@ -113,13 +113,13 @@ describe('scaledAway', () => {
   });
 });
 
-describe('viewOfPage', () => {
+describe('selectSlotsToReap', () => {
   const whole = { from: false, to: false, now: NOW };
   const view = (tasks: StoredSlotTask[], reason: SweepReason = 'request', edges: Partial<typeof whole> = {}) =>
     selectSlotsToReap(tasks, SETTINGS, { ...whole, reason, ...edges });
   const selected = (...args: Parameters<typeof view>) => view(...args).requests.map(({ slotKey }) => slotKey);
 
-  it('selects slots with something to do, and no others', () => {
+  it('selects only the slots with tasks to delete or mark for removal', () => {
     const tasks = [
       task('prod#gone#1', 'a'),
       task('prod#gone#2', 'a', { state: 'running' }),
@@ -145,7 +145,7 @@ describe('viewOfPage', () => {
     expect(view(tasks).requests[0]).toEqual({ slotKey: 'prod#gone#1', removable: true, cascade: 'removed' });
   });
 
-  it('selects slots of which the page may show only a part', () => {
+  it('selects the slots that may continue on the previous or next page', () => {
     const tasks = [task('prod#web#1', 'a'), task('prod#web#2', 'a'), task('prod#web#3', 'a')];
     expect(selected(tasks, 'request', { from: true })).toEqual(['prod#web#1']);
     expect(selected(tasks, 'request', { to: true })).toEqual(['prod#web#3']);
@@ -155,7 +155,7 @@ describe('viewOfPage', () => {
   it.each([
     ['a service that keeps all history', { web: { historyLimit: -1 } }, 'prod#web#1'],
     ['no service', {}, 'prod@n1'],
-  ])('does not select a part of a slot of %s, since each page shows what to delete', (_of, services, slotKey) => {
+  ])('does not select a slot of %s merely because it spans pages', (_of, services, slotKey) => {
     const spec = {
       pool: PROD,
       serviceId: 'web' as ServiceId,
@@ -181,7 +181,7 @@ describe('viewOfPage', () => {
     ['at an unknown time', {}, true],
     ['in a year, by a wrong clock', { appliedAt: (NOW + 31_536_000_000) as EpochMs }, true],
     ['in a moment, by a slightly wrong clock', { appliedAt: (NOW + 1_000) as EpochMs }, false],
-  ])('decides for a scheduled sweep about a slot that changed %s', (_when, times, isSelected) => {
+  ])('skips recently changed slots only in a scheduled sweep: a slot that changed %s', (_when, times, isSelected) => {
     const tasks = [task('prod#web#1', 'a'), task('prod#web#1', 'b', times)];
     expect(selected(tasks, 'schedule')).toEqual(isSelected ? ['prod#web#1'] : []);
     expect(selected(tasks, 'request')).toEqual(['prod#web#1']);
@@ -234,7 +234,7 @@ describe('the record of a sweep', () => {
     expect(twice).toMatchObject({ slots: 10, failed: 2, page: 2, finishedAt: NOW + 7, unknownServices: ['a', 'b'] });
   });
 
-  it('names some of the services that were never set', () => {
+  it('lists at most 20 of the services without stored settings', () => {
     const many = Array.from({ length: 50 }, (_, at) => `s${at}`);
     const none = countsOf([], { slots: 0, tasks: 0, malformed: [] });
     const record = afterPage(newSweep(pageOf(), NOW), { ...none, unknownServices: many }, 'more', NOW);

@@ -41,7 +41,7 @@ const unsent = async () =>
 const freeCpu = async () => (await bed.berth.node(pool, 'n1')).account.free.cpu;
 
 describe('discarding a dead letter', () => {
-  it('keeps a plan that was not begun from taking effect later, and leaves its event to be sent', async () => {
+  it('abandons an unstarted plan so that it cannot apply later, and stores its event for sending', async () => {
     const plan = planOn(pool, 1);
     await die(plan);
     await die({ kind: 'Resume' });
@@ -56,17 +56,20 @@ describe('discarding a dead letter', () => {
     ['undecided', 'an array', 'abandoned', 9],
     ['undecided', 'a batch', 'abandoned', 9],
     ['decided', 'an array', 'applied before', 7],
-  ] as const)('ends a plan that is %s in the middle of %s as %s', async (phase, kind, end, free) => {
-    const plans = [planOn(pool, 1), planOn(pool, 2), planOn(pool, 4)] as const;
-    await bed.berth.push(plans[0]);
-    await bed.applyWaiting();
-    await leaveOpen(bed, plans[1], phase);
-    for (const body of kind === 'an array' ? [plans] : plans) await die(body);
-    expect(await discardAll()).toEqual(['applied before', end, 'abandoned']);
-    expect(await freeCpu()).toBe(free);
-  });
+  ] as const)(
+    'with an open plan that is %s in the middle of %s reports that plan as %s',
+    async (phase, kind, end, free) => {
+      const plans = [planOn(pool, 1), planOn(pool, 2), planOn(pool, 4)] as const;
+      await bed.berth.push(plans[0]);
+      await bed.applyWaiting();
+      await leaveOpen(bed, plans[1], phase);
+      for (const body of kind === 'an array' ? [plans] : plans) await die(body);
+      expect(await discardAll()).toEqual(['applied before', end, 'abandoned']);
+      expect(await freeCpu()).toBe(free);
+    },
+  );
 
-  it.each([false, true])('has an open plan with other content applied; with the same id: %s', async (isSameId) => {
+  it.each([false, true])('lets a different open plan be applied (same plan id: %s)', async (isSameId) => {
     const open = planOn(pool, 2);
     await leaveOpen(bed, open, 'undecided');
     await die({ ...planOn(pool, 1), ...(isSameId ? { planId: open.planId } : {}) });
@@ -74,7 +77,7 @@ describe('discarding a dead letter', () => {
     expect(await freeCpu()).toBe(8);
   });
 
-  it('stores no result for a redriven plan, which may have had one, unless it is open', async () => {
+  it('stores no result for a redriven plan, whose earlier result may have expired, unless the plan is open', async () => {
     const [open, unknown] = [planOn(pool, 1), planOn(pool, 1)];
     await leaveOpen(bed, open, 'undecided');
     await die([unknown, open], '2026-03-01T12:00:00.000Z');
@@ -82,7 +85,7 @@ describe('discarding a dead letter', () => {
     expect(await bed.berth.result(unknown.planId)).toBeUndefined();
   });
 
-  it('ends the same, with its event, if the command fails at any request and is run again', async () => {
+  it('gives the same result and event if the command fails at any request and is run again', async () => {
     for (let number = 1, hasFailed = true; hasFailed; number++) {
       const plan = planOn(pool, 1);
       await leaveOpen(bed, plan, 'undecided');
@@ -95,7 +98,7 @@ describe('discarding a dead letter', () => {
     }
   });
 
-  it('does not take the id of one plan for the name of a whole array, which is redriven as it is', async () => {
+  it('is refused by plan id if the message holds other plans too, and the message can still be redriven', async () => {
     const plans = [planOn(pool, 1), planOn(pool, 2)];
     const planIds = plans.map(({ planId }) => planId);
     await die(plans);

@@ -6,7 +6,7 @@ import { drawn } from '../support/tries.ts';
 /** A large search can take minutes and 3 GB. */
 const ENLARGED = drawn<SizedSearch>(Object.values(SEARCHES), 0, 2);
 
-describe.for<SizedSearch>(Object.values(SEARCHES))('every order of requests keeps all properties', (search) => {
+describe.for<SizedSearch>(Object.values(SEARCHES))('every interleaving of requests keeps all invariants', (search) => {
   it.each(ENLARGED.includes(search) ? search.large : [{}])(
     `for ${search.about} (size %$)`,
     { timeout: 3_600_000 },

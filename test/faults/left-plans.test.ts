@@ -50,7 +50,7 @@ const A = plan('A', [place('U', 'n1', 10, CLAIMS), place('A1', 'n2', 3), place('
 });
 const ON_N3 = ['B1', 'B2', 'B3'].map((id) => place(id, 'n3', 1));
 
-describe('a large plan that stops T and places U is left half way', () => {
+describe('a large plan that stops task T and places task U, and is interrupted half way,', () => {
   it('overcommits nothing if a second plan stops T too, and its other node goes down', () => {
     const left = leftAtEachRequest(poolWith([A, plan('B', ON_N3, { ...STOP_T, allAtOnce: true })])).filter(isOpen);
     const ends = left
@@ -64,7 +64,7 @@ describe('a large plan that stops T and places U is left half way', () => {
   });
 
   it.each(['plan', 'terminal'] as const)(
-    'leaves U assigned if a plan that stops U is left too, and abandoned (stopRelease: %s)',
+    'leaves U assigned if a plan that stops U is also interrupted, and then abandoned (stopRelease: %s)',
     (stopRelease) => {
       const plans = [A, plan('B', ON_N3, { stops: [task('U', 'n1')], allAtOnce: true })];
       const ends = leftAtEachRequest(poolWith(plans, { stopRelease, given: [] }))
@@ -123,9 +123,9 @@ const BETWEEN: readonly (readonly OtherWrite[])[] = [
   [{ do: 'register', spec: node('n1', 5) }],
 ];
 
-describe.each(Object.entries(FIRST))('%s that is left after any request', (_kind, first) => {
+describe.each(Object.entries(FIRST))('%s that is interrupted after any request', (_kind, first) => {
   it.each(Object.entries(AFTERWARDS))(
-    'and %s keeps all properties beside other plans and writers',
+    'and then %s keeps all invariants beside other plans and writers',
     (name, afterwards) => {
       for (const [status, second] of SECOND) {
         for (const left of leftAtEachRequest(poolWith([first, second]))) {

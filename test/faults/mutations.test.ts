@@ -196,7 +196,10 @@ const MUTATIONS: readonly (readonly [Property, string, keyof typeof SEARCHES, Ed
   ],
 ];
 
-it.each(MUTATIONS)('the search finds "%s" broken if %s', async (property, _mistake, search, edit) => {
-  const machine = await mutated(edit);
-  expect(() => explore(SEARCHES[search], machine)).toThrow(new RegExp(`^${property}: `));
-});
+it.each(MUTATIONS)(
+  'the search of interleavings finds a violation of "%s" if the code is changed so that %s',
+  async (property, _mistake, search, edit) => {
+    const machine = await mutated(edit);
+    expect(() => explore(SEARCHES[search], machine)).toThrow(new RegExp(`^${property}: `));
+  },
+);

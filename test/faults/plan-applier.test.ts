@@ -113,7 +113,7 @@ const FAULTS: readonly DatabaseFault[] = [
   'kill-after',
 ];
 
-describe('plans in DynamoDB end as the model says', () => {
+describe('plans in DynamoDB have the same outcome as in the reference model', () => {
   it('if the applier is killed after any request', async () => {
     for (const number of await someRequests())
       await inDatabase(example(), (deliver) => deliver(faultAt(number, 'kill-after')));

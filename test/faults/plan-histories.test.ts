@@ -20,7 +20,7 @@ it('a placement with ifNew releases no volume of the existing task for the rest 
   expect(rejectedNodes?.map(({ code }) => code)).toEqual(['task-conflict', 'volume-conflict']);
 });
 
-it('random histories of plans meet all kinds of rejections, and make nodes ineligible', () => {
+it('random sequences of plans cover all kinds of rejections, and make nodes ineligible', () => {
   const missing = new Set([
     ...['applied', 'partial', 'rejected', 'invalid', 'marked', 'abandoned', 'stale-evaluation', 'service-removed'],
     ...['node-not-found', 'node-down', 'node-ineligible', 'task-conflict', 'slot-taken', 'cpu', 'gpu', 'cores'],

@@ -114,7 +114,7 @@ describe('plans in DynamoDB take effect once and in order', () => {
   );
 });
 
-it('shows the plans of a batch as open, and no snapshot claims them, while their lanes are written', async () => {
+it("and a batch that is still being written is shown as open, and is not covered by a snapshot's index", async () => {
   const pool = await newPool();
   const real = planStore(bed.database.client, bed.database.tables);
   const store: PlanStore = { ...real, commit: (commit) => (stepOf(commit) === 'end' ? fail() : real.commit(commit)) };

@@ -48,17 +48,20 @@ describe.each(SIZES)('a rejection, $size,', ({ allowance }) => {
     ['a port', port(80)],
     ['a core', { cores: [0] }],
     ['a volume', { volumes: [{ source: 'data', mode: 'single-writer' }] }],
-  ])('is excused if %s was taken after the snapshot, and counts if it was taken before', async (_what, wants) => {
-    const pool = newPool();
-    const before = pool.item.index;
-    await place(pool, wants);
-    const after = pool.item.index;
-    expect([await place(pool, wants, before), counted(pool)]).toEqual(['rejected', 0]);
-    await place(pool, cpu(1));
-    expect([await place(pool, wants, after), counted(pool)]).toEqual(['rejected', 1]);
-  });
+  ])(
+    "does not count against the node if %s was taken after the worker's snapshot, but counts if before",
+    async (_what, wants) => {
+      const pool = newPool();
+      const before = pool.item.index;
+      await place(pool, wants);
+      const after = pool.item.index;
+      expect([await place(pool, wants, before), counted(pool)]).toEqual(['rejected', 0]);
+      await place(pool, cpu(1));
+      expect([await place(pool, wants, after), counted(pool)]).toEqual(['rejected', 1]);
+    },
+  );
 
-  it('counts without a snapshot index, and in a pool that counts races', async () => {
+  it('counts against the node if the plan has no snapshot index, or the pool sets countRaces', async () => {
     const pool = newPool();
     await place(pool, cpu(6));
     await place(pool, cpu(6), 0);
@@ -68,7 +71,7 @@ describe.each(SIZES)('a rejection, $size,', ({ allowance }) => {
     expect(counted(pool)).toBe(2);
   });
 
-  it('counts if the worker has missed the commit for too long, but not if its plan has waited in the queue', async () => {
+  it("counts if the worker's snapshot was stale for too long, but not if its plan only waited in the queue", async () => {
     const pool = newPool();
     await place(pool, cpu(6));
     const inTime = pool.now + RACES.excusedSeconds * 1000;
@@ -82,23 +85,28 @@ describe.each(SIZES)('a rejection, $size,', ({ allowance }) => {
   it.each([
     ['an amount', cpu(10)],
     ['a port', port(80)],
-  ])('is excused if another worker has got %s by stopping the same task, but not afterwards', async (_what, wants) => {
-    const pool = newPool();
-    const victim = task('n1', wants);
-    await send(pool, [{ placements: [victim] }]);
-    const replace = async (snapshotIndex: number) => {
+  ])(
+    'does not count if another worker got %s by stopping the same task, unless the snapshot showed that',
+    async (_what, wants) => {
+      const pool = newPool();
+      const victim = task('n1', wants);
+      await send(pool, [{ placements: [victim] }]);
+      const replace = async (snapshotIndex: number) => {
+        pool.now += 100;
+        const [status] = await send(pool, [
+          { snapshotIndex, stops: [stopOf(victim)], placements: [task('n1', wants)] },
+        ]);
+        return [status, counted(pool)];
+      };
+      const before = pool.item.index;
+      expect(await replace(before)).toEqual(['applied', 0]);
+      expect(await replace(before)).toEqual(['rejected', 0]);
+      const after = pool.item.index;
       pool.now += 100;
-      const [status] = await send(pool, [{ snapshotIndex, stops: [stopOf(victim)], placements: [task('n1', wants)] }]);
-      return [status, counted(pool)];
-    };
-    const before = pool.item.index;
-    expect(await replace(before)).toEqual(['applied', 0]);
-    expect(await replace(before)).toEqual(['rejected', 0]);
-    const after = pool.item.index;
-    pool.now += 100;
-    await place(pool, cpu(0));
-    expect(await replace(after)).toEqual(['rejected', 1]);
-  });
+      await place(pool, cpu(0));
+      expect(await replace(after)).toEqual(['rejected', 1]);
+    },
+  );
 
   it('counts if the node is too small, although tasks have come and gone since the snapshot', async () => {
     const pool = newPool();
@@ -109,7 +117,7 @@ describe.each(SIZES)('a rejection, $size,', ({ allowance }) => {
     expect([await place(pool, cpu(11), index), counted(pool)]).toEqual(['rejected', 1]);
   });
 
-  it('counts if the race explains only a part of what is lacking', async () => {
+  it('counts against the node if a competing plan explains only part of the shortage', async () => {
     const pool = newPool();
     await place(pool, { ...cpu(5), ...port(80) });
     const { index } = pool.item;
@@ -120,7 +128,7 @@ describe.each(SIZES)('a rejection, $size,', ({ allowance }) => {
   });
 });
 
-describe('workers that lose a race', () => {
+describe('the rejections of workers that lose a race', () => {
   const numbers = (length: number) => Array.from({ length }, (_, at) => at);
   const KINDS = {
     ports: (at: number) => port(7000 + at),
@@ -140,7 +148,7 @@ describe('workers that lose a race', () => {
       [120, 120],
       [40, 8],
       [40, 1],
-    ])('count for nothing if the winner has placed %i tasks, %i in each commit', async (tasks, each) => {
+    ])('do not count against the node if the winner has placed %i tasks, %i in each commit', async (tasks, each) => {
       for (const crowdedUntil of [0, 1_000]) {
         const pool = newPool(tasks);
         pool.pool = { ...pool.item, crowdedUntil };
@@ -156,7 +164,7 @@ describe('workers that lose a race', () => {
     });
   });
 
-  it('count for nothing if the port has passed on to a third task, and the node has registered again', async () => {
+  it('do not count against the node if the port has passed to a third task, and the node has registered again', async () => {
     const pool = new PoolInMemory();
     pool.pool = { ...pool.item, crowdedUntil: 1_000 };
     const winner = task('n1', port(80));
@@ -167,7 +175,7 @@ describe('workers that lose a race', () => {
     expect([await place(pool, port(80), 2), counted(pool)]).toEqual(['rejected', 1]);
   });
 
-  it.each([1, 2])('count for nothing if %i plans that stayed open have held their snapshots back', async (plans) => {
+  it.each([1, 2])('do not count against the node if %i slow open plans kept their snapshots stale', async (plans) => {
     const pool = new PoolInMemory({ allowance: 1 });
     for (const name of ['n1', 'n2'].slice(0, plans)) {
       pool.beforeNext('end', () => fail());
@@ -183,8 +191,8 @@ describe('workers that lose a race', () => {
   });
 });
 
-describe('the tracker', () => {
-  it('ends the loop of a worker whose snapshot is frozen, although the room keeps changing hands', async () => {
+describe('the rejection tracker', () => {
+  it('makes a node ineligible if a worker never refreshes its snapshot, even while other tasks come and go', async () => {
     const pool = new PoolInMemory();
     for (let round = 0; round < 150 && ineligible(pool).length === 0; round++) {
       const winner = task('n1', cpu(10));
@@ -197,7 +205,7 @@ describe('the tracker', () => {
     expect(pool.accounts.get('n1')?.taken?.length).toBeLessThanOrEqual(RACES.commits);
   });
 
-  it('takes out three bad nodes and no healthy one while 16 workers race for hundreds of rounds', async () => {
+  it('makes three bad nodes and no healthy one ineligible while 16 workers race for hundreds of rounds', async () => {
     const rounds = sized(300, 1_000);
     const random = fc.sample(fc.nat(), 4_001);
     let drawn = 0;

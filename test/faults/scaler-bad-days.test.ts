@@ -15,7 +15,7 @@ const lasting = (failure: string, target: number, minutes: 70 | 25 = 70): BadDay
 });
 
 it.each(PROVIDERS)(
-  'on %s no session ends, no stopped upgrade restarts, ordering is bounded, and a missed target has an alarm',
+  'on %s no game session ends, no cancelled upgrade restarts, launches are bounded, and a missed target has an alarm',
   UNHURRIED,
   async (provider) => {
     const examples: [BadDay][] = [[lasting('longUpgrade', 0)], [lasting('cancelledUpgrade', 5, 25)]];
@@ -35,7 +35,7 @@ it('machines that arrive after the target has fallen to 0 are removed', async ()
   expect(await playBadDay('eks', day)).toEqual([]);
 });
 
-it('a surplus machine that comes as the last one goes is no problem yet', async () => {
+it('a new surplus machine that appears just as the previous one is removed is not reported as a problem yet', async () => {
   const steps = [
     ...lasting('foreignCordon', 2).steps,
     ...lasting('none', 3).steps,
@@ -45,13 +45,13 @@ it('a surplus machine that comes as the last one goes is no problem yet', async 
   expect(await playBadDay('gke', { machines: 3, steps: [...steps] })).toEqual([]);
 });
 
-it('without the rule for a missed target, a frozen group stays too large in silence', async () => {
+it('with the off-target check disabled, a group that is stuck in an upgrade stays too large without an alarm', async () => {
   const rule = vi.mocked(offTarget).mockReturnValue({ findings: [], memory: undefined });
   onTestFinished(() => void rule.mockReset());
   expect((await playBadDay('gke', lasting('longUpgrade', 0))).join()).toContain('no problem after');
 });
 
-it('without the bound on rounds, a broken image is bought again and again', async () => {
+it('with the limit on launch rounds disabled, machines with a broken image are launched again and again', async () => {
   const memory = { otherwise: undefined, afterOrder: undefined };
   const bound = vi.mocked(withBoundedRounds).mockImplementation((plan) => ({ plan, memory }));
   onTestFinished(() => void bound.mockReset());

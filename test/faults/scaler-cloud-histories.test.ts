@@ -68,7 +68,7 @@ describe.each(CLOUDS)('over random histories on %s', (name) => {
     );
   });
 
-  it('exactly the missing machines are started, whatever happens to the orders', UNHURRIED, async () => {
+  it('exactly the missing machines are launched, however the scale-up requests fail', UNHURRIED, async () => {
     await forHistories(
       history,
       async ({ nodes, operationSeconds, minutes }) => {

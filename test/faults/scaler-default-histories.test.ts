@@ -31,7 +31,7 @@ const LOPSIDED: DefaultHistory = {
 const ringing = ({ outcomes }: Played) => firingAlarms(outcomes).at(-1) ?? [];
 
 it(
-  'with a default spec no session ends, no grace is cut short, and a lasting miss has an alarm',
+  'with a default spec no game session ends, no grace period is cut short, and a long-missed target has an alarm',
   UNHURRIED,
   async () => {
     await forHistories(
@@ -48,7 +48,7 @@ it(
   },
 );
 
-it('without scale-in protection, the same histories lose a session to a rebalancing', UNHURRIED, async () => {
+it('without scale-in protection, the same random scenarios lose a game session to AZRebalance', UNHURRIED, async () => {
   const stubs = [
     vi.mocked(protectBeforeEnd).mockResolvedValue(true),
     vi.mocked(planProtection).mockReturnValue(NOTHING),

@@ -11,7 +11,7 @@ it('no game ends or loses its add-ons to a drain, and every group reaches its ta
   forHistories(gameHistory, keepsItsPromises, { numRuns: 3 * HTTP_HISTORIES, endOnFailure: true }),
 );
 
-it('games and add-ons in two groups that both go to zero sleep after the last game', UNHURRIED, () => {
+it('two node groups with games and add-ons both scale to zero after the last game ends', UNHURRIED, () => {
   const addOn = { replicas: 2, minAvailable: 1 } as const;
   return keepsItsPromises({
     ...{ seed: 0, failing: 0, nodes: 3, layout: 'add-ons apart', after: 'Ready' },

@@ -84,7 +84,7 @@ it.each([
   ['with', true],
   ['without', false],
 ])(
-  '%s a lease exactly the missing machines are ordered, whatever happens to the orders',
+  '%s a lease exactly the missing machines are requested, however the scale-up requests fail',
   UNHURRIED,
   async (_, isLeased) => {
     // After each of these faults it is certain whether the order was placed.
@@ -138,7 +138,7 @@ describe('a request that arrives after the lease of its sender has expired', () 
    */
   const NEEDS_LEASE: readonly Invariant[] = ['draining', 'games', 'target', 'lease'];
 
-  it('breaks no invariant that a single service can enforce', UNHURRIED, async () => {
+  it('breaks no invariant, apart from those that depend on the lease', UNHURRIED, async () => {
     await forHistories(
       historyOf([...FAULTS, 'in-flight', 'in-flight', 'in-flight']),
       async (one) => {

@@ -35,7 +35,7 @@ const history = fc.record({
 });
 
 it(
-  'no machine ends without a drain, and a shared group is closed at night and open by day, whenever ticks die',
+  'no machine is terminated undrained, and Cluster Autoscaler may grow a shared group only by day, even if ticks crash',
   UNHURRIED,
   async () => {
     await forHistories(

@@ -33,22 +33,26 @@ async function checkHistories(count: number, stream: 'on' | 'off'): Promise<Read
   return met;
 }
 
-it('deletes what the rules say and nothing else, whatever happens to the reapers', options, async () => {
-  const met = await checkHistories(SLOT_HISTORIES, 'on');
-  const rare = (whats: readonly string[], every: number) =>
-    whats.filter((what) => (met.get(what) ?? 0) < SLOT_HISTORIES / 2 / every);
-  expect(rare(['history', 'removable', 'mark', 'killed', 'error', 'page failed', 'page killed'], 20)).toEqual([]);
-  expect(rare(['orphaned', 'conflict'], 100)).toEqual([]);
-});
+it(
+  'the reaper deletes exactly what the retention rules say, despite crashes, errors and conflicts',
+  options,
+  async () => {
+    const met = await checkHistories(SLOT_HISTORIES, 'on');
+    const rare = (whats: readonly string[], every: number) =>
+      whats.filter((what) => (met.get(what) ?? 0) < SLOT_HISTORIES / 2 / every);
+    expect(rare(['history', 'removable', 'mark', 'killed', 'error', 'page failed', 'page killed'], 20)).toEqual([]);
+    expect(rare(['orphaned', 'conflict'], 100)).toEqual([]);
+  },
+);
 
-it('makes good in one sweep everything that a stream has missed while it was off', options, async () => {
+it('one sweep deletes everything that was missed while the stream was disabled', options, async () => {
   const met = await checkHistories(SLOT_HISTORIES / 2, 'off');
   const whats = ['history', 'removable', 'mark', 'page failed', 'page killed'];
   expect(whats.filter((what) => (met.get(what) ?? 0) < SLOT_HISTORIES / 4 / 20)).toEqual([]);
 });
 
 it(
-  'leaves the newest tasks of each slot, by the sweep as by the stream, if no service is removed',
+  'a sweep and the stream both leave the same newest tasks in each slot, if no service is removed',
   options,
   async () => {
     await fc.assert(

@@ -104,7 +104,7 @@ const REJECTED = task('rejected', 'complete', { appliedAt: 0 as EpochMs, jobIter
 const STOPPED: WorldTask = { ...REJECTED, desiredState: 'shutdown' };
 
 describe('the filters of the stream', () => {
-  it('are at most five, as many as Lambda takes', () => {
+  it("number at most five, which is Lambda's default limit", () => {
     expect(STREAM_FILTERS.length).toBeLessThanOrEqual(5);
   });
 

@@ -13,7 +13,7 @@ afterAll(() => bed.stop());
 const register = async (pool: string, settings?: PoolSpecInput['settings']): Promise<number | undefined> =>
   (await bed.berth.registerPool({ pool, settings })).settings.ineligibleForSeconds;
 
-it('a pool that a worker has closed takes work again after an hour, except where an operator has closed it', async () => {
+it('nodes made ineligible by rejections accept work again after an hour, unlike one that an operator made ineligible', async () => {
   const pool = 'ci';
   const nodes = ['n1', 'n2'];
   await register(pool, { tracker: { threshold: 1 } });
@@ -37,7 +37,7 @@ it.each([
   [60, 60],
   ['never', undefined],
 ] as const)(
-  'a pool that is registered with %s stores %s, and keeps that until it is removed',
+  'a pool registered with ineligibleForSeconds %s stores %s, and keeps that until it is removed',
   async (given, stored) => {
     const pool = `with-${given}`;
     expect(await register(pool, { ineligibleForSeconds: given })).toBe(stored);
@@ -47,14 +47,14 @@ it.each([
   },
 );
 
-it('a registration without the setting does not undo a simultaneous one with it', async () => {
+it('registering a pool without ineligibleForSeconds does not undo a concurrent registration that sets it', async () => {
   await Promise.all([register('raced'), register('raced', { ineligibleForSeconds: 'never' })]);
   expect((await bed.berth.pool('raced')).settings).not.toHaveProperty('ineligibleForSeconds');
   await Promise.all([register('raced'), register('raced', { ineligibleForSeconds: 60 })]);
   expect((await bed.berth.pool('raced')).settings.ineligibleForSeconds).toBe(60);
 });
 
-it('the command gives a new pool an hour, and takes never for a new or an existing pool', async () => {
+it('berth pool set defaults the ineligible time to an hour, and accepts "never" for a new or an existing pool', async () => {
   const set = async (line: string): Promise<string> => (await berthCommand(bed.env, `pool set ${line}`.split(' '))).out;
   expect(await set('one --create')).toMatch(/ineligible for +3600 s/);
   for (const line of ['one', 'two --create']) {

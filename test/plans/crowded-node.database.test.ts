@@ -53,7 +53,7 @@ const KINDS = [
 ] as const;
 
 test.each(KINDS)(
-  'a node rejects tasks with %s ports each before its account is full',
+  'a node rejects tasks with %s ports each before its DynamoDB item grows too large',
   async (_few, count, ignoring) => {
     const nodeId = `n${count}-${ignoring}`;
     await bed.berth.registerNode({ nodeId, pool, capacity: { cpu: 100 } });

@@ -88,7 +88,7 @@ it('runs the job of a lost node on another one', async () => {
   );
 });
 
-it('sends plans that expire, and that do not change the task of a quicker copy', async () => {
+it('sends plans that expire, and that do not change a task that another queue process placed first', async () => {
   const queue = await queueWith('late', ['true'], { room: 2 });
   const held: PlanInput[] = [];
   const submit = async (plan: PlanInput): Promise<unknown> => held.push(plan);
@@ -105,7 +105,7 @@ it('sends plans that expire, and that do not change the task of a quicker copy',
   expect(Date.parse(late.notAfter ?? '')).toBeLessThanOrEqual(Date.now() + LONG_SECONDS * 1000);
 });
 
-it('gives up a job that is no valid task, and runs the others', async () => {
+it('fails a job that would make an invalid task, and runs the others', async () => {
   const queue = await queueWith('invalid', ['x'.repeat(3000), 'true'], { room: 2 });
   for (let round = 0; round < 3; round++) await queue.round();
   expect((await queue.round()).problems).toEqual([expect.stringMatching(/^job 0 has failed 3 times.*payload/s)]);
@@ -114,7 +114,7 @@ it('gives up a job that is no valid task, and runs the others', async () => {
   expect(await queue.tasks()).toMatchObject([{ taskId: 'job-1-try-1' }]);
 });
 
-it('does not take an earlier result for that of a job with the same number', async () => {
+it("reports a reused job number instead of using the earlier job's result", async () => {
   const queue = await queueWith('reused', ['true']);
   await queue.round();
   await queue.endAll(0);
@@ -125,7 +125,7 @@ it('does not take an earlier result for that of a job with the same number', asy
   expect(queue.jobsIn('waiting')).toContain('0');
 });
 
-it('names a file that is no job, and runs the others', async () => {
+it('reports a job file whose name is not a number, and runs the others', async () => {
   const queue = await queueWith('misnamed', ['true']);
   for (const name of ['report.sh', '.DS_Store']) queue.add(name, 'true');
   expect((await queue.round()).problems).toEqual(['job report.sh is ignored, so rename it to a number']);
@@ -146,7 +146,7 @@ it('runs its own jobs in a pool that still has the tasks of another directory', 
   expect(queue.jobsIn('done')).toEqual([]);
 });
 
-it('loses no job to a node that fails every one', async () => {
+it('completes all jobs although one node fails every task', async () => {
   const queue = await queueWith('broken', ['true', 'true', 'true'], { nodes: ['bad', 'good'] });
   for (let turn = 0; turn < 3; turn++) {
     for (const [exitCode, node] of [

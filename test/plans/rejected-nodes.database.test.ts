@@ -84,7 +84,7 @@ test('the rate limit lets ten nodes be made ineligible at once, and an eleventh 
   expect(await reject(3, 10)).toEqual(['bad-10']);
 });
 
-test('a node that an operator makes eligible again is made ineligible only after a whole threshold', async () => {
+test('a node that an operator makes eligible again starts with a rejection count of zero', async () => {
   await makePool('again', 1, { threshold: 3 });
   await evaluate('again', 10);
   await berth.setEligibility('again', 'bad-0', 'eligible');

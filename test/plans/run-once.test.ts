@@ -10,19 +10,22 @@ describe.each(SIZES)('a placement with ifNew, $size,', ({ allowance }) => {
     ['runs', { state: 'running' }],
     ['has ended', { state: 'complete', released: true }],
     ['is marked for deletion', { state: 'complete', desiredState: 'remove', released: true }],
-  ] as const)('changes nothing if its task %s, and does not count even if it is too large', async (_what, fields) => {
-    const task = taskOf('job', {}, fields);
-    const pool = new PoolInMemory({ allowance, settings, tasks: [task] });
-    for (const plan of [
-      placing('job', 1, once),
-      placing('job', 99, once),
-      placing('job', 1, { ...once, nodeId: 'n2' }),
-    ]) {
-      expect(await pool.verdicts(plan)).toEqual(['rejected task-conflict']);
-    }
-    expect(pool.task('job')).toEqual(task);
-    expect(await pool.verdicts(placing('next', 1, once))).toEqual(['applied']);
-  });
+  ] as const)(
+    'is rejected if its task %s, and does not count against the node even if it is too large',
+    async (_what, fields) => {
+      const task = taskOf('job', {}, fields);
+      const pool = new PoolInMemory({ allowance, settings, tasks: [task] });
+      for (const plan of [
+        placing('job', 1, once),
+        placing('job', 99, once),
+        placing('job', 1, { ...once, nodeId: 'n2' }),
+      ]) {
+        expect(await pool.verdicts(plan)).toEqual(['rejected task-conflict']);
+      }
+      expect(pool.task('job')).toEqual(task);
+      expect(await pool.verdicts(placing('next', 1, once))).toEqual(['applied']);
+    },
+  );
 
   it('is committed once if several plans of a batch have it, and keeps its device', async () => {
     const devices = [{ id: 'gpu/0' }, { id: 'gpu/1' }];
@@ -35,7 +38,7 @@ describe.each(SIZES)('a placement with ifNew, $size,', ({ allowance }) => {
     ]);
   });
 
-  it('leaves the other nodes of its plan alone', async () => {
+  it("does not block its plan's other nodes when it is rejected", async () => {
     const pool = new PoolInMemory({ allowance, tasks: [taskOf('a')] });
     const placements = [placement('a', 1, once), placement('b', 1, { ...once, nodeId: 'n2' })];
     expect(await pool.verdicts({ placements })).toEqual(['partial task-conflict']);

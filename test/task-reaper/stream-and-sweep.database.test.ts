@@ -23,7 +23,7 @@ afterAll(() => bed.stop());
 const SLOTS = sized(200, 1_000);
 const LIMIT = 1;
 
-it('a sweep ends in the state that the stream ends in, after a stream that was off from the beginning', async () => {
+it('with the stream disabled, a sweep leaves the same tasks as the stream would have', async () => {
   await berth.setService({ pool: 'prod', serviceId: 'on', mode: 'replicated', historyLimit: LIMIT });
   await berth.setService({ pool: 'prod', serviceId: 'off', mode: 'replicated', historyLimit: LIMIT });
   await bed.settle();

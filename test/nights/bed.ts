@@ -41,6 +41,7 @@ export class NightBed {
       while (bed.minute < start + (start === INSTALLED ? 14 : 4)) bed.advanceTo(bed.minute + 0.5);
     }
     bed.advanceTo(-1);
+    if (night.startsNodesInTurn) bed.workloads.nodesReadyAtOnce = 1;
     return bed;
   }
 
@@ -67,13 +68,13 @@ export class NightBed {
     this.cluster.content.add('gameservernodes', object.manifest as ObjectInput);
   }
 
-  #workloadOf({ on = [], cpu, work, ...app }: App): Workload {
+  #workloadOf({ on = [], cpu = 0, memory = Math.max(64, 2 * cpu), work, ...app }: App): Workload {
     const machines = this.cluster.machines.list();
     return {
       replicas: on.length || 1,
       firstNodes: on.flatMap((at) => machines[at]?.node ?? []),
       stopSeconds: 30,
-      ...(cpu !== undefined && { requests: { cpu: `${cpu}m` } }),
+      requests: { ...(cpu > 0 && { cpu: `${cpu}m` }), memory: `${memory}Mi` },
       ...(work && { restartPolicy: 'Never', startsOnce: true, runSeconds: (work[0] + work[1]) * 60 }),
       ...app,
     };

@@ -12,11 +12,13 @@ export interface Night {
   readonly groups?: Readonly<Record<string, Group>>;
   /** True if Karpenter has the NodePool `apps`, with the same hours. */
   readonly hasNodePool?: boolean;
+  /** True if the morning's nodes get ready one after another, beginning in zone a. */
+  readonly startsNodesInTurn?: boolean;
   /** They run beside the add-ons of EKS, and replace one of the same name. */
   readonly apps: readonly App[];
 }
 
-/** A managed node group in three zones. Each node has 3,920 thousandths of a core. */
+/** A managed node group in three zones. Each node has 3,920 thousandths of a core and 15 GiB. */
 export interface Group extends BerthNodegroupProps {
   /** Its size by day. */
   readonly nodes: number;
@@ -30,6 +32,8 @@ export interface App extends Omit<Workload, 'replicas'> {
   readonly on?: readonly number[];
   /** Thousandths of a core. */
   readonly cpu?: number;
+  /** MiB. Default: two for each thousandth of a core, and at least 64. */
+  readonly memory?: number;
   /** Work that must not be cut short, with the minutes for which it runs before and after 19:00. */
   readonly work?: readonly [before: number, after: number];
   /** The application that this work needs. */

@@ -12,6 +12,13 @@ export const MADE_UP = 'made up';
 
 export const DB: App = { name: 'db', kind: 'StatefulSet', cpu: 100 };
 export const JOB: App = { name: 'job', kind: 'Job', work: [10, 30] };
+export const TRAINING: App = {
+  name: 'training',
+  namespace: 'ml',
+  kind: 'PyTorchJob',
+  restartPolicy: 'OnFailure',
+  work: [40, 120],
+};
 export const CRON: App = { name: 'cron', kind: 'Job', everySeconds: 60, runSeconds: 90 };
 export const IDLE_RUNNER: App = { name: 'runner', namespace: 'ci', kind: 'EphemeralRunner', restartPolicy: 'Never' };
 

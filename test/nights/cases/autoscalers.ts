@@ -28,4 +28,14 @@ export const WITH_AUTOSCALERS: readonly Night[] = [
   shared('autoscaler', group(3, 0)),
   shared('autoscaler-job', group(3, 0), [{ ...JOB, uses: 'db' }]),
   shared('autoscaler-minimum', group(3, 0, { min: 1 })),
+  {
+    name: 'autoscaler-keeps-taken-pods',
+    source: MADE_UP,
+    groups: { dev: group(2, 0, { clusterAutoscaler: true }), prod: group(4, 1, { clusterAutoscaler: true }) },
+    apps: [
+      { name: 'autoscaler', priority: CRITICAL, labels: AUTOSCALER_LABELS, on: [2], ...inGroup('prod') },
+      { name: 'shop', on: [2], cpu: 2000, ...inGroup('prod') },
+      { name: 'preview', on: [0, 1], cpu: 3000 },
+    ],
+  },
 ];

@@ -1,7 +1,7 @@
 import { ZONE_LABEL } from '../../../sim/eks/cluster-objects.ts';
 import { HOST_LABEL } from '../../../sim/eks/workload.ts';
 import { type App, each, type Group, group, HOURS, inGroup, type Night } from '../night.ts';
-import { CRON, DB, IDLE_RUNNER, JOB, MADE_UP } from './apps.ts';
+import { CRON, DB, IDLE_RUNNER, JOB, MADE_UP, TRAINING } from './apps.ts';
 
 const WEB: App = { name: 'web', on: each(12), cpu: 400, minAvailable: 9, ...inGroup('workers') };
 const API: App = { name: 'api', on: each(12), cpu: 200, ...inGroup('workers') };
@@ -30,6 +30,11 @@ function prod(name: string, apps: readonly App[], groups: Record<string, Group> 
 function stage(name: string, nodes: 3 | 6, apps: readonly App[]): Night {
   const web = { name: 'web', on: each(nodes), cpu: 100 };
   return { name, source: MADE_UP, groups: { workers: group(nodes, nodes / 3) }, apps: [web, ...apps] };
+}
+
+/** Six nodes with one service shrink to three. */
+function half(name: string, apps: readonly App[]): Night {
+  return { ...stage(name, 6, apps), groups: { workers: group(6, 3) } };
 }
 
 export const FIXED_SIZE: readonly Night[] = [
@@ -92,5 +97,31 @@ export const FIXED_SIZE: readonly Night[] = [
       { name: 'manager', namespace: 'ci', on: [0], graceSeconds: 3600, stopSeconds: 1800 },
       { ...BUILD, on: [1, 2], annotations: { 'job.runner.gitlab.com/id': '1' } },
     ],
+  },
+  stage('stage-no-memory', 3, [{ name: 'cache', on: each(3), memory: 6000 }]),
+  stage('stage-service-waits-for-runner', 3, [
+    { name: 'shop', on: [1], cpu: 1000 },
+    { name: 'api', on: [2], cpu: 1000, priority: 1000 },
+    { ...IDLE_RUNNER, on: [0], cpu: 3000 },
+  ]),
+  half('half-training', [
+    { ...DB, on: [0, 1, 2], minAvailable: 2 },
+    { ...TRAINING, on: [3] },
+  ]),
+  half('half-idle-workers', [
+    FIRST_DB,
+    { ...DB, name: 'metrics', on: [1] },
+    { name: 'worker', namespace: 'ml', kind: 'RayCluster', restartPolicy: 'Never', on: [3, 4, 5] },
+  ]),
+  half('half-slow-quorum', [
+    { ...DB, name: 'rabbit', on: [0, 1, 2], graceSeconds: 604_800, needsQuorum: true },
+    { ...DB, on: [3, 4, 5] },
+    { ...DB, name: 'search', on: [3, 4, 5] },
+  ]),
+  {
+    name: 'two-groups-no-room',
+    source: MADE_UP,
+    groups: { one: group(3, 1), two: group(3, 1) },
+    apps: ['shop', 'pay', 'search', 'mail', 'login', 'reports'].map((name, node) => ({ name, on: [node], cpu: 1500 })),
   },
 ];

@@ -28,6 +28,18 @@ export const RANGE: readonly Night[] = [
   range('falling-load', [12, 4], [{ name: 'web', replicas: 24, cpu: 900, load: { 35: 10 } }]),
   range('rising-load', [6, 2], [{ name: 'web', replicas: 6, cpu: 900, load: { 30: 18, 60: 6 } }]),
   range('below-the-day', [12, 4], [{ name: 'web', replicas: 12, cpu: 900 }], { maxReplicas: 8 }),
+  range('memory', [4, 1], [{ name: 'cache', replicas: 8, memory: 3500 }]),
+  range(
+    'quorum',
+    [2, 1],
+    [
+      { name: 'etcd', kind: 'StatefulSet', volume: 'none', on: [0, 0, 0] },
+      { name: 'cache', on: [1], annotations: MARKED },
+    ],
+  ),
+  range('night-window', [6, 6], [{ name: 'web', replicas: 7, cpu: 1000 }], {
+    schedules: [{ name: 'night', timezone: 'Europe/Berlin', from: '19:00', to: '07:50', replicas: 2, maxReplicas: 6 }],
+  }),
   range('cron', [6, 2], [SMALL, { ...CRON, everySeconds: 300 }]),
   range('long-jobs', [4, 1], [SMALL, { ...JOB, on: [0, 1], work: [10, 90] }]),
   range(

@@ -1,4 +1,15 @@
-import { type App, COREDNS, CRITICAL, each, type Group, group, HOURS, inGroup, type Night } from '../night.ts';
+import {
+  type App,
+  COREDNS,
+  CRITICAL,
+  each,
+  type Group,
+  group,
+  HOURS,
+  inGroup,
+  type Night,
+  README_GROUP,
+} from '../night.ts';
 import { CRON, DB, IDLE_RUNNER, JOB, MADE_UP } from './apps.ts';
 
 const WEB: App = { name: 'web', on: each(6), cpu: 1000 };
@@ -16,6 +27,15 @@ function dev(name: string, apps: readonly App[], groups: Record<string, Group> =
 /** Two nodes, of which the group's minimum keeps one. */
 function withMinimum(name: string, apps: readonly App[]): Night {
   return { name, source: MADE_UP, groups: { workers: group(2, 0, { min: 1 }) }, apps };
+}
+
+/** The morning's first node is in the zone of a database, and the pods of a service can fill it. */
+function morning(name: string, workers: Group, db: Partial<App> = {}): Night {
+  const apps = [
+    { name: 'web', replicas: 20, cpu: 200 },
+    { ...DB, on: [0], cpu: 500, ...db },
+  ];
+  return { name, source: MADE_UP, groups: { workers }, startsNodesInTurn: true, apps };
 }
 
 export const TO_ZERO: readonly Night[] = [
@@ -54,6 +74,17 @@ export const TO_ZERO: readonly Night[] = [
   dev('dev-late-group-grows', [{ ...WEB, cpu: 3000 }], {
     late: group(0, 0, { schedules: [{ ...LATE, maxReplicas: 10 }] }),
   }),
+  dev(
+    'dev-job-uses-kube-system',
+    [
+      { name: 'proxy', namespace: 'kube-system', on: [0] },
+      { ...JOB, on: [3], uses: 'proxy' },
+    ],
+    { system: group(1, 0, { min: 1 }) },
+  ),
+  morning('morning-full-zone', group(3, 0)),
+  morning('morning-full-zone-grows', README_GROUP),
+  morning('morning-full-zone-priority', group(3, 0), { priority: 1000 }),
   withMinimum('minimum-is-full', [
     { ...COREDNS, on: [1, 1] },
     { ...DB, on: [0], cpu: 2000 },

@@ -7,7 +7,7 @@ import type { ObservedPod, PoolState } from '../state/observation.ts';
 import { mayRunOn } from '../state/pod-fit.ts';
 import { refusalsOf } from '../state/refusals.ts';
 import { fits, residentsIn, roomOn, uncordoned } from '../state/room.ts';
-import { isEmpty, isWork } from '../state/sessions.ts';
+import { isEmpty, wouldLoseWork } from '../state/sessions.ts';
 import { identityOf, isInStep, movingFrom, podsOf, unplacedFrom } from '../state/steps.ts';
 import { findSleepingHost, isExpendable, podsIn, unschedulableIn, type WaitingPod } from '../state/waiting-pods.ts';
 import { hasRoomOn } from '../state/workloads.ts';
@@ -32,10 +32,6 @@ export function mustBePlaced(pod: ObservedPod, state: PoolState): boolean {
   if (pod.hasClaim) return true;
   const isBroken = !pod.ready && hasLasted(pod.startedAt, state.spec.evictionSeconds, state.now);
   return !pod.deleting && !isExpendable(pod) && !isBroken;
-}
-
-export function wouldLoseWork(pod: ObservedPod): boolean {
-  return !pod.deleting && (isWork(pod) || pod.ownerKind === undefined);
 }
 
 /** Once the group has an exact size, that decides which nodes go. */

@@ -169,7 +169,7 @@ test("check and doctor name a pool without a schedule that would take a sleeping
   expect(await say('scaler check')).not.toContain('has no valid schedule');
   workloads.apply({ name: 'free', replicas: 1 });
   await pass(2);
-  const warning = /NodePool apps has no valid schedule, and would launch machines at night for \S*free/;
+  const warning = /NodePool apps has no valid schedule, and may launch or keep machines at night for \S*free/;
   expect(await berth('scaler check')).toMatchObject({ status: 0, out: expect.stringMatching(warning) });
   expect(await findings('pools')).toContainEqual(expect.objectContaining({ message: expect.stringMatching(warning) }));
   put(0);

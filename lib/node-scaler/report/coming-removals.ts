@@ -4,11 +4,13 @@ import { Relocation } from '../plan/relocation.ts';
 import { planDown } from '../plan/scale-down.ts';
 import { nodesOf, type PoolNode } from '../state/node-pool.ts';
 import type { ClusterSnapshot, ObservedPod } from '../state/observation.ts';
+import { perSnapshot } from '../state/per-snapshot.ts';
 import { mayRunOn } from '../state/pod-fit.ts';
-import { isWork } from '../state/sessions.ts';
+import { isWork, wouldLoseWork } from '../state/sessions.ts';
 import { findOwner, type KnownGroup } from '../state/sleeping-groups.ts';
 import { isCritical } from '../state/workloads.ts';
 import type { CheckedGroup } from './coming-drains.ts';
+import { mayLast } from './pod-warnings.ts';
 
 /** Foresees which nodes a shrink will remove, and which pods then have no place. Only a dry tick does this. */
 
@@ -23,34 +25,62 @@ export function findSleepingPods(groups: readonly CheckedGroup[]): Set<ObservedP
   const leaving = groups
     .filter(({ spec, now }) => asksForZero(spec, now) && !spec.buffer)
     .flatMap((one) => (one.group?.min ? nodesToRemove(one, one.group.min) : one.pool.nodes));
-  const snapshot = groups[0]?.snapshot;
-  if (snapshot === undefined) return new Set();
-  const remaining = without(snapshot, leaving);
+  const [first] = groups;
+  if (first === undefined) return new Set();
+  const remaining = without(first.snapshot, leaving);
   const mayPreempt = (pod: ObservedPod): boolean =>
     isCritical(pod) && remaining.nodes.some((node) => mayRunOn(node, pod.constraints));
-  return new Set(strandedBy(leaving, remaining).filter((pod) => !mayPreempt(pod)));
+  const relocation = relocationTo(remaining, first);
+  return new Set(leaving.flatMap((one) => relocation.remove(one)).filter((pod) => !mayPreempt(pod)));
 }
 
-export function findStranded(state: CheckedGroup, size: number, asleep: readonly KnownGroup[]): ObservedPod[] {
+/**
+ * The pods that will find no node when a group shrinks to `size`.
+ *
+ * @param leavingElsewhere the nodes that other groups give up at that time. Their pods compete for the remaining room
+ */
+export function findStranded(
+  state: CheckedGroup,
+  size: number,
+  asleep: readonly KnownGroup[],
+  leavingElsewhere: readonly PoolNode[],
+): ObservedPod[] {
   const awake = state.snapshot.nodes.filter((node) => findOwner(asleep, node) === undefined);
   const leaving = nodesToRemove(state, size);
-  return strandedBy(leaving, without({ ...state.snapshot, nodes: awake }, leaving));
+  const relocation = relocationTo(
+    without({ ...state.snapshot, nodes: awake }, [...leavingElsewhere, ...leaving]),
+    state,
+  );
+  for (const one of leavingElsewhere) relocation.remove(one);
+  return leaving.flatMap((one) => relocation.remove(one));
 }
 
-/** True if a shrink would choose one of the `stuck` nodes, and too few others can go instead without stranding a pod. */
+/** True if a shrink would choose one of the `stuck` nodes, and too few others can go instead without harm to a pod. */
 export function lacksStandIns(group: CheckedGroup, size: number, stuck: ReadonlySet<string | undefined>): boolean {
   if (!nodesToRemove(group, size).some(({ node }) => stuck.has(node.name))) return false;
-  const relocation = new Relocation(group.snapshot, [], givesWay);
+  const relocation = relocationTo(group.snapshot, group);
   let kept = 0;
   for (const one of nodesOf(group.pool, 'active')) {
     if (relocation.isExhausted) return false;
-    if (stuck.has(one.node.name) || relocation.strandedOn(one) !== undefined) kept += 1;
+    const hasWork = one.plainPods?.some((pod) => wouldLoseWork(pod) && mayLast(pod, group));
+    if (stuck.has(one.node.name) || hasWork || relocation.strandedOn(one) !== undefined) kept += 1;
     else relocation.remove(one);
   }
   return kept > size;
 }
 
-function nodesToRemove({ pool, ...state }: CheckedGroup, size: number): PoolNode[] {
+/** The forecast of each group asks for the nodes of all others, so they are chosen only once for each size. */
+const chosenNodes = perSnapshot(() => new Map<string, readonly PoolNode[]>());
+
+export function nodesToRemove(group: CheckedGroup, size: number): readonly PoolNode[] {
+  const known = chosenNodes(group.snapshot);
+  const key = `${group.object}/${size}`;
+  const nodes = known.get(key) ?? chooseNodes(group, size);
+  known.set(key, nodes);
+  return nodes;
+}
+
+function chooseNodes({ pool, ...state }: CheckedGroup, size: number): PoolNode[] {
   const spec = { ...state.spec, maxNodesDownPerTick: undefined };
   const { planned } = planDown({ ...state, spec }, pool, size);
   return [...goingOf(pool), ...planned.flatMap((one) => (one.kind === 'cordon' ? one.node : []))];
@@ -61,12 +91,12 @@ function without(snapshot: ClusterSnapshot, leaving: readonly PoolNode[]): Clust
   return { ...snapshot, nodes: snapshot.nodes.filter(({ name }) => !names.has(name)) };
 }
 
-/** Work ends by itself, and a pod with a negative priority gives its room to others. */
-function givesWay(pod: ObservedPod): boolean {
-  return isWork(pod) || (pod.priority ?? 0) < 0;
-}
-
-function strandedBy(leaving: readonly PoolNode[], remaining: ClusterSnapshot): ObservedPod[] {
-  const relocation = new Relocation(remaining, [], givesWay);
-  return leaving.flatMap((one) => relocation.remove(one));
+/**
+ * Work ends by itself, and a pod with a negative priority gives its room to others, so neither counts. The exception is
+ * long-running work on a remaining node, such as an idle CI runner.
+ */
+function relocationTo(remaining: ClusterSnapshot, group: CheckedGroup): Relocation {
+  const names = new Set<string | undefined>(remaining.nodes.map(({ name }) => name));
+  const keepsItsRoom = (pod: ObservedPod): boolean => names.has(pod.nodeName) && mayLast(pod, group);
+  return new Relocation(remaining, [], (pod) => (isWork(pod) && !keepsItsRoom(pod)) || (pod.priority ?? 0) < 0);
 }

@@ -9,7 +9,7 @@ import { namesOf } from '../state/sessions.ts';
 import { isAtZero, type KnownGroup } from '../state/sleeping-groups.ts';
 import { identityOf } from '../state/steps.ts';
 import type { CheckedGroup } from './coming-drains.ts';
-import { findStranded } from './coming-removals.ts';
+import { findStranded, nodesToRemove } from './coming-removals.ts';
 import type { Warning } from './warning.ts';
 
 /** Names the pods that a coming shrink to a fixed size above zero would leave without a node. Only a dry tick does this. */
@@ -17,31 +17,46 @@ import type { Warning } from './warning.ts';
 /** Enough for a night that comes in stages. */
 const CHANGES_AHEAD = 4;
 
-export function warnOfStrandedPods(state: CheckedGroup, objects: readonly KnownGroup[], times: CronTimes): Warning[] {
-  const { spec, group, pool, karpenter } = state;
-  if (karpenter || isShared(spec) || spec.buffer) return [];
+export function warnOfStrandedPods(
+  state: CheckedGroup,
+  groups: readonly CheckedGroup[],
+  objects: readonly KnownGroup[],
+  times: CronTimes,
+): Warning[] {
+  const { spec } = state;
+  const strandedAt = (at: EpochMs, size: number): ObservedPod[] => {
+    const asleep = objects.filter((one) => isAtZero(one, at, times));
+    const leavingElsewhere = groups.flatMap((other) => {
+      const otherSize = other === state ? undefined : forcedSizeAt(other, at, times);
+      return otherSize === undefined ? [] : nodesToRemove(other, otherSize);
+    });
+    return findStranded(state, size, asleep, leavingElsewhere);
+  };
   let at: EpochMs | undefined = state.now;
   for (let changes = 0; at !== undefined && changes <= CHANGES_AHEAD; changes++) {
-    const moment: EpochMs = at;
-    const [target, most] = [targetAt(spec, moment, times), maxReplicasAt(spec, moment, times)];
-    const size = clamp(Math.max(target.replicas, most ?? 0), group).replicas;
-    const shrinks = size > 0 && size < nodesOf(pool, 'active').length;
-    const pods = shrinks
-      ? findStranded(
-          state,
-          size,
-          objects.filter((one) => isAtZero(one, moment, times)),
-        )
-      : [];
-    if (pods.length > 0) {
-      const advice = most === undefined ? adviceForFixedSize(target) : 'raise maxReplicas';
-      const message = `when the group shrinks to ${countedNoun(size, 'node')}, ${countedNoun(pods.length, 'pod')} will find no other node, and stay Pending unless a budget prevents the eviction: ${namesOf(oneOfEachFirst(pods))}`;
+    const size = forcedSizeAt(state, at, times);
+    const pods = size === undefined ? [] : strandedAt(at, size);
+    if (size !== undefined && pods.length > 0) {
+      const isExact = maxReplicasAt(spec, at, times) === undefined;
+      const advice = isExact ? adviceForFixedSize(targetAt(spec, at, times)) : 'raise maxReplicas';
+      const message = `when the group shrinks to ${countedNoun(size, 'node')}, about ${countedNoun(pods.length, 'pod')} will find no other node, and stay Pending unless a budget prevents the eviction, such as ${namesOf(oneOfEachFirst(pods))}`;
       const fix = `Unless the load falls by then, ${advice} (docs/node-groups.md#a-group-that-only-shrinks)`;
       return [{ kind: 'stranded-pods', message, fix }];
     }
-    at = nextTransition(spec, moment, times)?.at;
+    at = nextTransition(spec, at, times)?.at;
   }
   return [];
+}
+
+/** The size above zero to which a group must have shrunk at that time, whether or not its pods fit. Undefined if there is none. */
+function forcedSizeAt(
+  { spec, group, pool, karpenter }: CheckedGroup,
+  at: EpochMs,
+  times: CronTimes,
+): number | undefined {
+  if (karpenter || isShared(spec) || spec.buffer) return undefined;
+  const size = clamp(Math.max(targetAt(spec, at, times).replicas, maxReplicasAt(spec, at, times) ?? 0), group).replicas;
+  return size > 0 && size < nodesOf(pool, 'active').length ? size : undefined;
 }
 
 function adviceForFixedSize({ source, replicas }: Target): string {

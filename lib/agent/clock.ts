@@ -5,6 +5,11 @@ import { readJson, writeJson } from './state.ts';
 /** Milliseconds that only grow, whatever happens to the time of day. */
 export type Clock = () => number;
 
+/** Reads the system's monotonic clock, which all processes share until the next boot. */
+export function monotonicMs(): number {
+  return Number(process.hrtime.bigint() / 1_000_000n);
+}
+
 interface StoredClock {
   readonly boot: string;
   /** What the clock is ahead of the system's monotonic clock. */
@@ -18,7 +23,7 @@ interface StoredClock {
 export function openClock(stateDir: string, onUnsaved?: (error: unknown) => void): Clock {
   const file = join(stateDir, 'clock.json');
   const stored = readJson<StoredClock>(file);
-  const system = Number(process.hrtime.bigint() / 1_000_000n);
+  const system = monotonicMs();
   const offset = stored?.boot === bootId() ? stored.offset : Date.now() - system;
   const origin = offset + system - performance.now();
   try {

@@ -29,3 +29,8 @@ export function awaitsOtherNodes({ ports, networks, stopDelaySeconds }: Template
 export function longestStopDelaySecondsOf(template: Template): number {
   return Math.max(undrainedStopDelaySecondsOf(template), awaitsOtherNodes(template) ? LONGEST_WITHDRAWAL_SECONDS : 0);
 }
+
+/** The longest time from a task's stop signal until it is killed. The children of a process may get a second grace period. */
+export function longestGraceSecondsOf({ driver, stopGraceSeconds }: Template): number {
+  return driver === 'process' ? 2 * stopGraceSeconds : stopGraceSeconds;
+}

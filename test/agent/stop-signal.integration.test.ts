@@ -18,6 +18,15 @@ const SCRIPTS = {
   'parent.cjs': `require('child_process').spawn(process.argv[2], process.argv.slice(3), { stdio: 'inherit' })`,
   // Like Celery, it keeps its job in its own process group.
   'pool.cjs': `process.on('SIGTERM', () => require('fs').appendFileSync('notes', 'stopping\\n')); require('./parent.cjs')`,
+  // Like Celery, it acknowledges a job whose process it sees end.
+  'consumer.py': `import signal, subprocess
+signal.signal(signal.SIGTERM, lambda *_: print('stopping', file=open('notes', 'a')))
+subprocess.call(['sh', 'job'])
+print('acknowledged', file=open('notes', 'a'))`,
+  // A launcher that passes the signal on, as make does.
+  make: `process.title = 'make'
+const child = require('child_process').spawn(process.argv[2], process.argv.slice(3))
+process.on('SIGTERM', () => child.kill())`,
   entrypoint: '#!/bin/sh\ntrap : TERM; sh job; true',
 };
 const OWN_GROUP = `python3 -c 'import os; os.setpgrp(); os.execlp("sh", "sh", "job")'`;
@@ -27,7 +36,15 @@ async function stopped(line: string, test: TestContext, signal = 'SIGTERM') {
   needsLinux(test, 'the processes of a session');
   const dir = mkdtempSync(join(tmpdir(), 'berth-stop-'));
   for (const [name, text] of Object.entries(SCRIPTS)) writeFileSync(join(dir, name), text, { mode: 0o700 });
-  const options = { stateDir: dir, address: '127.0.0.1', allowProcesses: true, signal: test.signal } as AgentOptions;
+  const lines: string[] = [];
+  const log = (line: string) => void lines.push(line);
+  const options = {
+    stateDir: dir,
+    address: '127.0.0.1',
+    allowProcesses: true,
+    signal: test.signal,
+    log,
+  } as AgentOptions;
   const driver = () => processDriver(options, () => undefined);
   const look = async () => (await driver().look(['a'])).get('a')?.is;
   const kill = () => driver().signal('a', 'SIGKILL');
@@ -46,7 +63,10 @@ async function stopped(line: string, test: TestContext, signal = 'SIGTERM') {
     await look();
     return readText(join(dir, 'notes'))?.trim().split('\n') ?? [];
   }
-  return { pid, look, kill, notes, create: (file: string) => writeFileSync(join(dir, file), '') };
+  /** Acts as if the task's grace period had ended. Returns the milliseconds that its children have left. */
+  const extend = (stopGraceSeconds = 600) =>
+    driver().extendStop?.({ name: 'a', task: {}, template: { stopGraceSeconds } } as Launch);
+  return { pid, extend, lines, look, kill, notes, create: (file: string) => writeFileSync(join(dir, file), '') };
 }
 
 it.for([
@@ -99,4 +119,50 @@ it('the final kill reaches the job of a worker', async (test) => {
   expect(processId(task.pid())).toBeDefined();
   await task.kill();
   await expect.poll(() => processId(task.pid())).toBeUndefined();
+});
+
+it.for(['exec node pool.cjs sh job', 'exec node make ./entrypoint'])(
+  'a child that outlasts the grace period gets the signal once, and the stop ends with that child: %s',
+  async (line, test) => {
+    const task = await stopped(line, test);
+    expect(task.extend()).toBeGreaterThan(0);
+    await expect.poll(task.notes).toContain('signal');
+    expect(task.extend()).toBeGreaterThan(0);
+    task.create('finish');
+    await expect.poll(() => task.extend()).toBe(0);
+    expect((await task.notes()).filter((note) => note !== 'stopping')).toEqual(['signal', 'finished']);
+    expect(task.lines).toEqual([expect.stringContaining('timeout 0 COMMAND')]);
+  },
+);
+
+it.for(['exec', 'exec node make', 'exec node parent.cjs'])(
+  'a worker cannot acknowledge a job that ends after the grace period: %s',
+  async (launcher, test) => {
+    const task = await stopped(`${launcher} python3 consumer.py`, test);
+    await expect.poll(task.notes).toContain('stopping');
+    expect(task.extend(0)).toBe(0);
+    await expect.poll(task.notes).toContain('signal');
+    task.create('finish');
+    await expect.poll(() => processId(task.pid())).toBeUndefined();
+    // The job stays a zombie for as long as its parent has not seen it end.
+    expect(readText(`/proc/${task.pid()}/stat`)).toContain(') Z ');
+    await task.kill();
+    await expect.poll(task.look).not.toBe('running');
+    expect(await task.notes()).toEqual(['stopping', 'signal', 'finished']);
+  },
+);
+
+it('a job whose worker ends late keeps its own grace period, and gets no second signal', async (test) => {
+  const task = await stopped('exec bash worker sh job', test);
+  task.create('quit');
+  await expect.poll(task.notes).toContain('signal');
+  expect(task.extend()).toBeGreaterThan(0);
+  task.create('finish');
+  await expect.poll(() => task.extend()).toBe(0);
+  expect(await task.notes()).toEqual(['stopping', 'signal', 'finished']);
+});
+
+it('a task whose processes all got the signal at once has no second grace period', async (test) => {
+  const task = await stopped('exec ./entrypoint', test);
+  expect(task.extend()).toBe(0);
 });

@@ -36,3 +36,8 @@ function hasChangedGroup({ memory, spec }: PoolState): boolean {
     typeof before === 'string' && nodegroup !== undefined && before !== nodegroup && !isGeneratedFrom(before, nodegroup)
   );
 }
+
+/** True while a group keeps the size of the group that it has replaced. Only that hold stores a duration of its own. */
+export function isHeldAfterReplacement(asked: Asked): boolean {
+  return asked.some(({ seconds }) => seconds !== undefined);
+}

@@ -32,8 +32,8 @@ import { amountOf, type Resources, TASKS_RESOURCE, UNLIMITED_TASKS } from './res
 export interface Account {
   readonly nodeId: NodeId;
   /**
-   * Tells this account from every earlier and later one of the same node id. A registration keeps it; a node that is
-   * removed and registered again gets another. Versions can be compared only within one incarnation.
+   * A random id that is kept when the node registers again, but changes if the node is removed first. Versions are
+   * comparable only within one incarnation.
    */
   readonly incarnation: string;
   /** The identity of the node's machine (`machineOf`), if a registration has named it. */
@@ -47,13 +47,17 @@ export interface Account {
   readonly eligibleAt?: EpochMs | undefined;
   /** Undefined until the node has a sender, a node report, or a silent agent. */
   readonly agent?: AgentRecord | undefined;
-  /** The version in which an operator last changed the eligibility. An open plan does not overrule a later change. */
+  /**
+   * The account's `version` when an operator last set the eligibility. A plan decided before that does not override it.
+   */
   readonly eligibilitySet?: number | undefined;
   /** The amounts that tasks may use, including the number of tasks. */
   readonly capacity: Resources;
-  /** Capacity minus what unreleased tasks use. Negative if the capacity was lowered below that. */
+  /** Capacity minus what the node's tasks hold. Negative if the capacity was lowered below their usage. */
   readonly free: Resources;
-  /** Holder of each exclusive claim; `FREE` for a listed core or device that nobody holds. */
+  /**
+   * The task that holds each core, device, port or volume exclusively. An unused core or device has the value `FREE`.
+   */
   readonly claims: ReadonlyMap<ClaimKey, string>;
   /** Tasks that share a volume, and tasks that use a port with `ignoreCollision`, whether or not it has a holder. */
   readonly sharers: ReadonlyMap<ClaimKey, Sharers>;
@@ -73,19 +77,21 @@ export interface Account {
   readonly version: number;
   /** The pool's index at the last commit that changed the account. */
   readonly index: number;
-  /** What the last commits have taken, the oldest first. */
+  /**
+   * What the latest commits allocated on this node, oldest first. It shows whether a rejected plan only lost a race.
+   */
   readonly taken?: readonly Taken[] | undefined;
-  /** The index of the last commit that `taken` may lack. */
+  /** The index of the latest commit that may be missing from `taken`. */
   readonly forgotten?: number | undefined;
 }
 
-/** What one commit has taken of a node. */
+/** What one commit allocated on a node. */
 export interface Taken {
   readonly index: number;
   readonly at: EpochMs;
-  /** The amounts that it has taken beyond what it has released. */
+  /** The resources that the commit allocated, minus those that it released. */
   readonly amounts: Resources;
-  /** The tasks that got claims, by `holderHash`. */
+  /** The tasks that got a core, device, port or volume in the commit, as `holderHash` values. */
   readonly holders?: readonly string[] | undefined;
 }
 
@@ -137,8 +143,8 @@ function reservations(spec: NodeSpec): Map<string, PortRanges> {
 }
 
 /**
- * The account of a node that is registered with `spec`. If it is registered already, `before` is its present account:
- * what tasks hold is kept. Otherwise it gets `incarnation`, which must be a new one if the account is to be stored.
+ * Builds a node's account from its registration. If the node exists, `before` is its current account, and its tasks
+ * keep what they hold. A new node gets `incarnation`, which must be unique if the account is to be stored.
  */
 export function accountOf(spec: NodeSpec, before?: Account, incarnation = 'unstored'): Account {
   const capacity: Resources = { ...spec.capacity, [TASKS_RESOURCE]: spec.maxTasks ?? UNLIMITED_TASKS };
@@ -192,7 +198,7 @@ export function accountOf(spec: NodeSpec, before?: Account, incarnation = 'unsto
   };
 }
 
-/** The free amounts of a node that gets `capacity`. Tasks keep what they use, even if that leaves less than nothing. */
+/** Recomputes a node's free resources for a new `capacity`. They are negative if its tasks use more than that. */
 function freeWith(capacity: Resources, before: Account | undefined): Resources {
   const free: Record<string, number> = {};
   const names = new Set([...Object.keys(capacity), ...Object.keys(before?.free ?? {})]);
@@ -204,13 +210,13 @@ function freeWith(capacity: Resources, before: Account | undefined): Resources {
   return free;
 }
 
-/** `account` with other amounts. Its limit of tasks stays. */
+/** Returns `account` with a new resource capacity, keeping its limit on the number of tasks. */
 export function withCapacity(account: Account, amounts: Resources): Account {
   const capacity = { ...amounts, [TASKS_RESOURCE]: amountOf(account.capacity, TASKS_RESOURCE) };
   return { ...account, capacity, free: freeWith(capacity, account) };
 }
 
-/** The releases and takes of a plan on one node. */
+/** What a change releases (`gives`) and allocates (`takes`) on a node. */
 export interface Exchange {
   readonly gives: readonly Holding[];
   readonly takes: readonly Holding[];
@@ -223,7 +229,7 @@ export interface Holding {
   readonly claims: readonly Claim[];
 }
 
-/** The part of a holding by which it is released. */
+/** The fields of a `Holding` that are needed to release it. */
 export interface Released extends Pick<Holding, 'resources'> {
   readonly claims: readonly Pick<Claim, 'key' | 'mode' | 'holder'>[];
 }

@@ -1,6 +1,6 @@
 /**
- * Attributes of a stored item that this release does not know, because a later one has added them. They decide nothing, and
- * are written back with the object that they were found in. A symbol holds them: a spread copies it, and JSON leaves it out.
+ * The key for stored attributes that a newer Berth has added and this version does not know. They are written back
+ * unchanged. It is a symbol, so that a spread copies them and JSON omits them.
  */
 const ADDITIONS = Symbol('additions');
 
@@ -11,8 +11,9 @@ function hasFields(value: unknown): value is Fields {
 }
 
 /**
- * `parsed` with everything that `item` has beyond it, at any depth. `isDerived` names attributes of the item that its writer
- * computes anew. Every object on the way to an addition is marked, so that a write need not search the others.
+ * Attaches the unknown attributes of `item`, at any depth, to `parsed`, so that a write preserves them. `isDerived`
+ * excludes attributes that the writer recomputes. Each enclosing object is marked too, so that a write can skip the
+ * rest.
  */
 export function withAdditions<T extends object>(
   parsed: T,
@@ -38,13 +39,13 @@ function copyOf(value: object): Fields {
   return (Array.isArray(value) ? [...value] : { ...value }) as Fields;
 }
 
-/** Spread this into an object that is built anew to replace `before`. */
+/** Returns the unknown stored attributes of `before`. Spread them into the object that replaces it. */
 export function additionsOf(before: object | undefined): object {
   const additions = (before as Fields | undefined)?.[ADDITIONS];
   return additions ? { [ADDITIONS]: additions } : {};
 }
 
-/** `value` with its additions as ordinary attributes again, for a write. */
+/** Turns the preserved unknown attributes of `value` back into ordinary ones, for writing it to DynamoDB. */
 export function restored<T extends object>(value: T): T {
   const additions = (value as Fields)[ADDITIONS];
   if (!additions) return value;

@@ -9,7 +9,7 @@ const quad = (small: string) => {
   return `(?:${byte}\\.){3}${byte}`;
 };
 const HEX = '[\\da-fA-F]{1,4}';
-/** At most `groups` groups, and then the gap. */
+/** A pattern for up to `groups` hexadecimal groups of an IPv6 address, followed by `::`. */
 const gapAfter = (groups: number) => (groups === 0 ? '::' : `(?:${HEX}(?::${HEX}){0,${groups - 1}})?::`);
 const HEADS = [
   `(?:${HEX}:){6}`,
@@ -24,8 +24,8 @@ const IPV6 = `(?:${HEADS.join('|')})(?:${HEX}:${HEX}|${quad('1\\d\\d|[1-9]?\\d')
 const ADDRESS = new RegExp(`^(?:${quad('[01]?\\d?\\d')}|(?:${IPV6})(?:%[\\w.-]+)?)$`);
 
 /**
- * The one spelling of an IP address: dotted decimals for IPv4, also if it is mapped into IPv6; RFC 5952 for IPv6, without
- * its zone; `ANY_ADDRESS` for the unspecified address of either family. Undefined if `written` is no address.
+ * Returns the canonical form of an IP address: dotted decimal for IPv4, even if mapped into IPv6; RFC 5952 without the
+ * zone for IPv6; `ANY_ADDRESS` for `0.0.0.0` and `::`. Undefined if `written` is not an address.
  */
 export function readAddress(written: string): string | undefined {
   if (!ADDRESS.test(written)) return undefined;

@@ -3,15 +3,15 @@ import { epochMs } from '../schema.ts';
 import { NODE_STATUSES } from './node.ts';
 
 /**
- * The part of an account that is about the node's agent. It changes with node reports and when the agent falls silent,
- * never with a heartbeat. It stands in the account, so that the account's version guards it.
+ * The state of a node's agent. It changes with node reports and missed heartbeats, but not with each heartbeat. It is
+ * stored in the node's account, so that the account's version protects it.
  */
 export const agentRecordSchema = z.object({
   /** The sender of the node's registration: `roleId:session`, or `*:session` for any of the pool's `agentRoles`. */
   sender: z.optional(z.string()),
-  /** The sender before that one. If it registers the node again, two machines take themselves for this node. */
+  /** The previous `sender`. If it registers the node again, two machines are using the same node id. */
   formerSender: z.optional(z.string()),
-  /** The newest node report that was applied: its sent timestamp, its place, and the end of its message's id. */
+  /** The latest applied node report: its SQS timestamp, its position in its message, and the end of the message id. */
   last: z.optional(z.object({ at: epochMs, place: z.int(), message: z.string() })),
   /** When each field was last set (`field-times.ts`). Older clients drop it when they write the account. */
   times: z.optional(z.record(z.string(), z.string())),
@@ -29,7 +29,10 @@ export const agentRecordSchema = z.object({
 });
 export type AgentRecord = z.output<typeof agentRecordSchema>;
 
-/** `holder` after somebody has set its node's status on purpose. A sign of life then no longer restores the old one. */
+/**
+ * Clears the record of missed heartbeats after a node's status was set explicitly, so that the next heartbeat does not
+ * restore the old status.
+ */
 export function withoutSilence<T extends { readonly agent?: AgentRecord | undefined }>(holder: T): T {
   if (!holder.agent?.silence) return holder;
   const { silence: _ended, ...agent } = holder.agent;

@@ -8,7 +8,9 @@ import type { ChangeLog, Changes, Pool } from './pool.ts';
  * item of a result (docs/contributing/design.md#the-change-log).
  */
 
-/** Some commits, the oldest first. A page takes at most 15 KB: one commit, and the ones that fitted the pool's item. */
+/**
+ * A page of the change log, oldest commit first. It takes at most 15 KB: one commit, plus those from the pool's item.
+ */
 export interface ChangePage {
   readonly pool: PoolName;
   readonly commits: readonly Changes[];
@@ -20,7 +22,9 @@ export const EMPTY_LOG: ChangeLog = { commits: 0, reads: 0 };
 /** Bytes that the pool's item keeps free for the attributes that a commit adds, besides the id of a plan. */
 const GROWTH_BYTES = 64;
 
-/** The log of `pool` after one more commit, and the page to store in the item of `result`, if one is due. */
+/**
+ * Appends a commit to the pool's change log. If the pool's item overflows, also returns a page to store with `result`.
+ */
 export function logged(
   pool: Pool,
   changes: Changes,
@@ -45,7 +49,7 @@ export function logged(
   };
 }
 
-/** Most bytes of the key, the fingerprint and the expiry in the item of a result. */
+/** An upper bound on the bytes of the key, fingerprint and expiry in a result's item. */
 const ITEM_BYTES = 256;
 
 /** The number of the newest commits that fit into `room` bytes. */
@@ -58,7 +62,7 @@ function countFitting(commits: readonly Changes[], room: number): number {
   return commits.length - 1 - lastTooMany;
 }
 
-/** DynamoDB needs fewer bytes than JSON. */
+/** Uses the size of a value's JSON as an upper bound on its size in DynamoDB. */
 function bytesOf(value: object): number {
   return Buffer.byteLength(JSON.stringify(value));
 }

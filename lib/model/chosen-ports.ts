@@ -9,7 +9,7 @@ export const CHOSEN_PORTS = { from: 61_000, to: 65_535 } as const;
 
 export type PublishedPort = Template['ports'][number];
 
-/** The label of the claim that holds the node's port for the entry `at` of `chosenPorts`. */
+/** Returns the label of the host port that the scheduler chose for entry `at` of a template's `chosenPorts`. */
 export function labelOfChosenPort(at: number): string {
   return `chosen-${at}`;
 }

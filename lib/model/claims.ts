@@ -18,9 +18,9 @@ export const coreKey = (core: number) => `core/${core}` as ClaimKey;
 export const deviceKey = (device: string) => `device/${device}` as ClaimKey;
 export const volumeKey = (source: string) => `volume/${source}` as ClaimKey;
 
-/** A port as the key of its claim names it. */
+/** The parts of a port claim's key. */
 export interface Port {
-  /** As `readAddress` spells it. */
+  /** The IP address in canonical form, or `*` for every address. */
   readonly address: string;
   readonly number: number;
   /** Undefined: every protocol. */
@@ -38,7 +38,7 @@ export function portOf(key: ClaimKey): Port {
   return { address, number: Number(number), protocol };
 }
 
-/** True if a node cannot give both ports to two tasks. */
+/** True if two ports conflict: they have the same number, and overlapping addresses and protocols. */
 export function portsOverlap(a: Port, b: Port): boolean {
   return (
     a.number === b.number &&
@@ -47,7 +47,7 @@ export function portsOverlap(a: Port, b: Port): boolean {
   );
 }
 
-/** Characters of a task's id that its holder shows: the last ones, because ids that are made in a row begin alike. */
+/** How many trailing characters of a task id a holder token keeps. Consecutive ids often share their beginning. */
 const SHOWN = 12;
 
 /**
@@ -59,7 +59,7 @@ export function holderOf(ref: TaskRef): string {
   return `${ref.taskId.slice(-SHOWN)}#${hash}`;
 }
 
-/** The part of a holder that tells it from all others. */
+/** Returns the hash part of a holder token, which identifies the task. */
 export function holderHash(holder: string): string {
   return holder.slice(holder.indexOf('#') + 1);
 }
@@ -70,7 +70,7 @@ export function holderName(holder: string): string {
   return end.length < SHOWN ? end : `…${end}`;
 }
 
-/** True if the key names something that the node lists: a core or a device. */
+/** True for the claim key of a core or device. Nodes list those when they register, unlike ports and volumes. */
 export function isListed(key: string): boolean {
   return key.startsWith('core/') || key.startsWith('device/');
 }
@@ -89,11 +89,11 @@ export interface Claim {
   readonly key: ClaimKey;
   readonly kind: 'core' | 'device' | 'port' | 'volume';
   readonly mode: 'exclusive' | 'ignoring' | 'shared';
-  /** The thing as messages name it: `port 80 on 10.0.0.5`. */
+  /** How messages refer to the claim, such as `port 80 on 10.0.0.5`. */
   readonly name: string;
   /** The task that makes the claim (`holderOf`). */
   readonly holder: string;
-  /** The source of a volume that is claimed in the whole pool too. */
+  /** The volume's source, if it is claimed with `scope: "pool"`. */
   readonly poolVolume?: string | undefined;
 }
 

@@ -3,51 +3,51 @@ import { type ClaimKey, isPort, portOf, portsOverlap } from './claims.ts';
 import { sumResources } from './fit.ts';
 
 /**
- * The change that a batch makes to a node whose account it has not read. Its conditions cover everything that must hold
- * for the change to fit. If one fails, the database rejects the change and returns the account, and the batch is
- * decided again on that. Tasks are named by their holders (`holderOf`).
+ * A change to a node's account that can be written without reading it, because DynamoDB conditions check that it fits.
+ * If one fails, DynamoDB returns the account, and the plans are evaluated again. Tasks are identified by `holderOf`.
  *
- * A condition cannot compare addresses. So a port is taken only if no other task has its number on any address, for any
- * protocol; otherwise the returned account decides.
+ * A condition cannot compare IP addresses. So it accepts a port only if its number is unused on every address and
+ * protocol, and otherwise the returned account decides.
  */
 export interface ConditionalChange {
   /** Required state of the node: registered, ready (for updates in place), or schedulable (for new tasks). */
   readonly demand: Demand;
   /** Total amount taken of each resource; negative if more is released. */
   readonly net: ReadonlyMap<string, number>;
-  /**
-   * Amount of each resource that must be free at the start, so that each part fits in its turn: the highest point on
-   * the way to `net`.
-   */
+  /** How much of each resource must be free beforehand: the peak of the running total that ends at `net`. */
   readonly need: ReadonlyMap<string, number>;
-  /** The same for the bytes that port and volume claims take in the account. `need` is undefined if none are taken. */
+  /**
+   * Like `net` and `need`, for the bytes that port and volume claims occupy in the item. No `need` if none are added.
+   */
   readonly named: { readonly net: number; readonly need?: number };
   readonly claims: ReadonlyMap<ClaimKey, ConditionalClaim>;
-  /** Tasks that start to share a volume, which nobody may hold alone, or a port, whoever holds it. */
+  /** The tasks that start to share a volume or a port. Such a volume must have no exclusive holder. */
   readonly joins: ReadonlyMap<ClaimKey, ReadonlySet<string>>;
-  /** Tasks that stop sharing. A port must have been shared by each of them. */
+  /** The tasks that stop sharing a volume or a port. For a port, a condition checks that they did share it. */
   readonly leaves: ReadonlyMap<ClaimKey, ReadonlySet<string>>;
-  /** Replaces what the account remembers of its last commits. */
+  /** The new value of the account's `taken`, which lists its recent allocations. */
   readonly taken?: readonly Taken[] | undefined;
   /** The last commit that `taken` lacks. If it is undefined, `taken` lacks all earlier commits. */
   readonly forgotten?: number | undefined;
-  /** For the part of an open plan: the index of its commit, and the incarnation that the account must have. */
+  /**
+   * Set when a committed multi-transaction plan is written: its commit index, and the account's required incarnation.
+   */
   readonly decided?: { readonly index: number; readonly incarnation: string };
 }
 
 export type Demand = 'there' | 'ready' | 'schedulable';
 
 export type ConditionalClaim =
-  /** Nobody may hold or share it; `task` holds it afterwards. */
+  /** The claim must be free and unshared, and `task` holds it afterwards. */
   | { readonly op: 'take'; readonly task: string }
-  /** `task` must hold it; nobody does afterwards. */
+  /** `task` must hold the claim, which is free afterwards. */
   | { readonly op: 'release'; readonly task: string }
-  /** `from` must hold it, and nobody share it; `task` holds it afterwards. */
+  /** The claim passes from the task `from` to `task`. It must not be shared. */
   | { readonly op: 'pass'; readonly from: string; readonly task: string };
 
 /**
- * Most claims and resources in one conditional update. An expression of DynamoDB has at most 4 KB of text, and a claim
- * takes up to 150 characters of condition.
+ * The maximum numbers of claims and resources in one conditional update. A DynamoDB expression is limited to 4 KB, and
+ * a claim's condition takes up to 150 characters.
  */
 const MAX_CLAIMS = 20;
 const MAX_RESOURCES = 24;
@@ -94,8 +94,8 @@ export function addExchange(
 }
 
 /**
- * `change` for the part of an open plan, which nothing may reject: it asks for no room, and for no state of the node.
- * Undefined if it has ports that no condition can check. `account` is the one that it leaves.
+ * Drops the conditions on capacity and node state from `change`, for a committed plan that can no longer be rejected.
+ * Undefined if no condition can check its ports. `account` is the account after the change.
  */
 export function asDecided(change: ConditionalChange, account: Account): ConditionalChange | undefined {
   if (account.reservedRanges.size > 0 && [...change.claims.keys()].some(isPort)) return undefined;
@@ -175,7 +175,7 @@ function conditionalShares(before: ConditionalChange, { gives, takes }: Exchange
   return { joins, leaves };
 }
 
-/** Conditions that shared things need: one for each thing, but one for each task that leaves a port. */
+/** Counts the conditions for shared claims: one for each volume or port, but one for each task that leaves a port. */
 function countShares({ joins, leaves }: Shares): number {
   return [...leaves].reduce((sum, [key, tasks]) => sum + (isPort(key) ? tasks.size : 1), joins.size);
 }

@@ -1,9 +1,9 @@
 /** What `berth apply` waits for before it changes a service. It is not stored. */
 export interface Dependency {
   readonly serviceId: string;
-  /** The service that comes first. */
+  /** The service that `serviceId` depends on. */
   readonly on: string;
-  /** `applied`: it has been written, whatever its tasks do. */
+  /** The state of `on` to wait for. `applied` means that its definition is stored, whatever its tasks do. */
   readonly until: 'applied' | 'healthy' | 'complete';
   /** If false, the service is applied even if `on` fails. */
   readonly isRequired: boolean;
@@ -11,7 +11,7 @@ export interface Dependency {
   readonly restarts?: boolean | undefined;
 }
 
-/** True if a release follows the rollout of `on` before it goes on. */
+/** True if `berth apply` must wait for the dependency's rollout before it continues. */
 export function isAwaited({ until, restarts }: Dependency): boolean {
   return until !== 'applied' || !!restarts;
 }

@@ -35,7 +35,7 @@ export function driftOfVolume(volume: PoolVolume, holdings: readonly Holding[]):
   return withTaskIds([...driftOfClaims(stored, own), ...driftOfSharers(stored, own)], own);
 }
 
-/** Shows the ids of tasks in place of their holders, unless only the holders show the difference. */
+/** Replaces holder tokens with task ids in the messages, unless `stored` and `expected` would then look equal. */
 function withTaskIds(drifts: readonly Drift[], holdings: readonly Holding[]): Drift[] {
   const ids = new Map(holdings.map(({ taskId, claims }) => [claims[0]?.holder, taskId]));
   const shown = (text: string) => text.replace(/\S+#[\w-]+/g, (holder) => ids.get(holder) ?? holderName(holder));
@@ -45,7 +45,7 @@ function withTaskIds(drifts: readonly Drift[], holdings: readonly Holding[]): Dr
   });
 }
 
-/** Exclusive claims with different keys on one socket, such as on one address and on every address. */
+/** Finds port claims that conflict despite different keys, such as port 80 on one address and on every address. */
 function overlappingPorts(holdings: readonly Holding[]): Drift[] {
   const ports = [...claimantsOf(holdings)]
     .filter(([key]) => isPort(key))
@@ -59,7 +59,7 @@ function overlappingPorts(holdings: readonly Holding[]): Drift[] {
 }
 
 /**
- * Repairs `account`: exactly what `holdings` hold is taken. If two tasks claim one thing, its present holder keeps it.
+ * Rebuilds an account's usage from what its tasks hold. If two tasks have the same claim, the current holder keeps it.
  */
 export function mended(account: Account, holdings: readonly Holding[]): Account {
   const claims = new Map<ClaimKey, string>();

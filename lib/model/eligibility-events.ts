@@ -3,9 +3,9 @@ import type { Eligibility } from './node.ts';
 import type { NodeEvent } from './profile.ts';
 
 /**
- * The events of a node about its eligibility, and their one reader. A stored event cannot get a kind: a write of the
- * list requires it to equal what was read, and earlier releases drop fields that they do not know, so their writes
- * would fail for good. After a rewording the reader must still know the old words; the test has them.
+ * Writes and parses the messages of a node's eligibility events. A stored event cannot get a `kind` field: older
+ * versions drop unknown fields, so their conditional writes of the list would always fail. If you reword a message,
+ * keep parsing the old text, which the test has.
  */
 
 /** The number of rejections within a window that made a node ineligible. */
@@ -29,7 +29,7 @@ const SET = /^(down and )?ineligible\b/;
 
 export interface Ineligibility {
   readonly at: EpochMs;
-  /** Undefined if somebody set it. */
+  /** Undefined if the node was made ineligible explicitly, and not by rejections. */
   readonly rejections?: Rejections;
 }
 

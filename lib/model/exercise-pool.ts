@@ -5,20 +5,23 @@ import type { ServiceRef } from './task.ts';
 /** The pool that `berth doctor --exercise` makes and removes. */
 export const EXERCISE_POOL = 'berth-doctor' as PoolName;
 
-/** The service whose task the exercise places itself, and the one that it gives to the scheduler. */
+/** The test services of `berth doctor --exercise`: one whose task it places itself, and one for the scheduler. */
 export const PLACED = 'doctor-placed' as ServiceId;
 export const SCHEDULED = 'doctor-scheduled' as ServiceId;
 
 /**
- * Tells that pool from a user's pool of the same name. It is a setting, so it is written with the pool and goes when the
- * pool is made anew. No role has this id: real ones have 21 characters.
+ * A fake IAM role id in `agentRoles` that distinguishes the doctor's test pool from a user's pool of the same name.
+ * Real role ids have 21 characters. As a setting, it disappears when the pool is recreated.
  */
 const MARK = 'AROABERTHDOCTOREXERCISE';
 
 /** Rejections after which the node of the exercise is ineligible. */
 export const EXERCISE_REJECTIONS = 3;
 
-/** A removed pool remembers its rate limit for marking nodes, so the rate must allow one run after another. */
+/**
+ * The test pool's settings. The rate limit on ineligible nodes survives a pool's removal, so it must allow repeated
+ * runs.
+ */
 export const EXERCISE_SETTINGS: PoolSettingsInput = {
   agentRoles: [MARK],
   tracker: { threshold: EXERCISE_REJECTIONS, windowSeconds: 86_400, markRatePerSecond: 1_000 },

@@ -4,22 +4,24 @@ import type { AgentRecord } from './agent.ts';
 import type { NodeStatus } from './node.ts';
 
 /**
- * Each independent field of a node has the time at which it was last set, so that reports can be applied in any order.
- * `description` is all that only a registration says: cores, devices, addresses, labels, reserved ports, `maxTasks`.
+ * The fields of a node that each have a last-write time, so that reports can be applied in any order. `description`
+ * covers what only a registration sets: cores, devices, addresses, labels, reserved ports and `maxTasks`.
  */
 export const NODE_FIELDS = ['status', 'capacity', 'description'] as const;
 export type NodeField = (typeof NODE_FIELDS)[number];
 
-/** A report's sent timestamp, its place in its message, and the end of that message's id. */
+/** Orders reports: the SQS timestamp, the report's position in its message, and the end of the message id. */
 export type ReportTime = NonNullable<AgentRecord['last']>;
 
-/** A text that sorts as the times do. It is short, because each placement pays for the size of the account. */
+/** Encodes a time as a sortable string. It is short, because every placement pays for the size of the account. */
 function stampOf(time: ReportTime | EpochMs): string {
   if (typeof time === 'number') return String(time).padStart(13, '0');
   return `${stampOf(time.at)}.${String(time.place).padStart(2, '0')}.${time.message}`;
 }
 
-/** A record without times was written by an older version. Its last report then stands for every field. */
+/**
+ * Returns when each field was last set. Older versions stored no times, so their last report counts for every field.
+ */
 function timesOf(agent: AgentRecord | undefined): Readonly<Record<string, string>> {
   const last = agent?.last;
   return agent?.times ?? (last ? Object.fromEntries(NODE_FIELDS.map((field) => [field, stampOf(last)])) : {});
@@ -35,12 +37,12 @@ export function lastSetAt({ agent }: Pick<Account, 'agent'>, field: NodeField): 
   return (Number.parseInt(timesOf(agent)[field] ?? '', 10) || undefined) as EpochMs | undefined;
 }
 
-/** True if a report of the node's agent was the last to set `field`. Only the time of a report has a place. */
+/** True if an agent's report last set `field`. Only a report's timestamp contains a dot. */
 export function isSetByReport({ agent }: Pick<Account, 'agent'>, field: NodeField): boolean {
   return timesOf(agent)[field]?.includes('.') === true;
 }
 
-/** Notes that `fields` were set at `time`. No time moves back. */
+/** Records that `fields` were set at `time`, unless they have a later time already. */
 export function stamped(account: Account, fields: readonly NodeField[], time: ReportTime | EpochMs): Account {
   const stamp = stampOf(time);
   const times = { ...timesOf(account.agent) };
@@ -51,8 +53,8 @@ export function stamped(account: Account, fields: readonly NodeField[], time: Re
 }
 
 /**
- * `account` with a status that its agent or the node scaler has stated. A silent node stays out of service, and gets that
- * status with its next sign of life.
+ * Applies a status that the agent or the node scaler has reported. A node with missed heartbeats stays out of service,
+ * and gets that status with its next heartbeat.
  */
 export function withStatedStatus(account: Account, status: NodeStatus): Account {
   const silence = account.agent?.silence;

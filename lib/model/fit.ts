@@ -13,7 +13,7 @@ export interface Misfit {
   readonly holder?: string | undefined;
   /** The name of what `holder` holds, such as a port. */
   readonly claim?: string | undefined;
-  /** True if the exchange claims one thing twice, or misspells a resource. It is not counted against the node. */
+  /** True if the plan itself is wrong: it claims one thing twice, or misspells a resource. The node is not blamed. */
   readonly ownFault?: boolean | undefined;
 }
 
@@ -78,8 +78,8 @@ function otherSpelling({ capacity }: Account, name: string): string | undefined 
 }
 
 /**
- * The account of a node has room for a limited number of ports and volumes (`BOUNDS.namedClaimBytesPerNode`). A node
- * without that room is reported like one that has reached its number of tasks.
+ * Checks that the port and volume claims fit the node's DynamoDB item (`BOUNDS.namedClaimBytesPerNode`). If they do
+ * not, the rejection code is `max-tasks`.
  */
 function tooMuchNamed(account: Account, takes: Exchange['takes']): Misfit | undefined {
   const asked = takes.reduce((sum, holding) => sum + namedBytesOf(holding), 0);
@@ -105,7 +105,7 @@ function claimedTwice(account: Account, asked: readonly Claim[]): Collision | un
   return undefined;
 }
 
-/** A claim, and the holder that is in its way. */
+/** A requested claim, and the task that already holds it. */
 interface Collision {
   readonly claim: Claim;
   readonly holder: string;

@@ -1,6 +1,6 @@
 /**
- * The words for a claim that another task holds. The result of a plan and the stored events keep only a code and this
- * text, so its readers stand here beside its writer. They only make an explanation more exact.
+ * Writes and parses the message "X is held by task Y". Results and events store only a code and this text. The parsers
+ * are used only to add detail to explanations.
  */
 
 const HELD_BY = ' is held by ';
@@ -17,7 +17,7 @@ export function heldClaimIn(message: string): string | undefined {
   return at === -1 ? undefined : message.slice(0, at);
 }
 
-/** The task of the `heldText` with which a sentence ends, and all that stands before `heldText`'s own words. */
+/** Splits a sentence that ends with " is held by task ID" into the text before that phrase and the task id. */
 export function holderAtEndOf(sentence: string): { readonly before: string; readonly task: string } | undefined {
   const at = sentence.lastIndexOf(`${HELD_BY}${TASK}`);
   const task = at === -1 ? undefined : /^(\S+?)\.?$/.exec(sentence.slice(at + HELD_BY.length + TASK.length))?.[1];

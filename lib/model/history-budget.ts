@@ -4,7 +4,7 @@ import type { EpochMs } from '../time.ts';
 import type { HistoryEvent, RejectedSlot } from './history.ts';
 import { historyEvent } from './history-event.ts';
 
-/** Most buckets and ids that are remembered. Forgetting the oldest only allows a write more. */
+/** The maximum number of cached token buckets, and of event ids. Evicting one only allows extra writes. */
 const REMEMBERED = 10_000;
 
 interface Omitted {
@@ -15,11 +15,11 @@ interface Omitted {
 }
 
 /**
- * Decides what one environment of a function writes to the history, so that a storm or a crash loop costs a bounded
- * number of writes. Events that are left out are counted, and told in a summary.
+ * Rate-limits a Lambda environment's writes to the event history, so that a burst or a crash loop has a bounded cost.
+ * Dropped events are counted and reported in a summary event.
  */
 export class HistoryBudget {
-  /** For each bucket, the time at which it is full again. */
+  /** For each token bucket, the time at which it is full again. */
   readonly #fullAt = new Map<string, number>();
   readonly #seen = new Map<string, true>();
   readonly #omitted = new Map<string, Omitted>();
@@ -30,7 +30,7 @@ export class HistoryBudget {
     return [...admitted, ...this.#summaries(now)];
   }
 
-  /** The notes to write: the last of each slot, if it is new and within the rates. */
+  /** Selects the rejected placements to store: the latest of each slot, if it is new and within the rate limits. */
   admitRejected(slots: readonly RejectedSlot[], now: EpochMs): RejectedSlot[] {
     const inOrder = slots.toSorted((a, b) => a.at - b.at);
     const last = new Map(inOrder.map((one) => [`${one.pool} ${one.slot}`, one]));
@@ -60,7 +60,7 @@ export class HistoryBudget {
     return false;
   }
 
-  /** Takes a token of each bucket, or of none. */
+  /** Takes a token from every bucket. If one is empty, takes none and returns false. */
   #take(buckets: readonly (readonly [string, Rate])[], now: EpochMs): boolean {
     const after = buckets.map(([key, { burst, everyMs }]) => {
       const fullAt = Math.max(this.#fullAt.get(key) ?? now, now) + everyMs;

@@ -6,8 +6,8 @@ import type { EpochMs } from '../time.ts';
 import type { HistoryEvent } from './history.ts';
 
 /**
- * The event of `fields`. Its id follows from its time, kind and subject, and from `cause`, which tells two such events
- * apart. So whoever tells the same thing again makes the same event.
+ * Builds an event whose id is a hash of its time, kind, subject and `cause`, so that a retry produces the same event.
+ * `cause` distinguishes events that would otherwise share an id.
  */
 export function historyEvent(fields: Omit<HistoryEvent, 'id'>, cause: string | number = ''): HistoryEvent {
   const { at, kind, pool, slot, serviceId, nodeId, taskId, cluster, group, planId } = fields;
@@ -16,7 +16,9 @@ export function historyEvent(fields: Omit<HistoryEvent, 'id'>, cause: string | n
   return { id, ...fields, message: clip(fields.message, EVENTS.messageLength) };
 }
 
-/** The reason is left out, since it may quote the message. `group` is the message group, which should be a pool. */
+/**
+ * Builds the event for a quarantined message, without the reason, which may quote its body. `group` is the SQS group.
+ */
 export function quarantineEvent(
   queue: 'plans' | 'reports',
   messageId: string,

@@ -1,19 +1,19 @@
 import type { EpochMs } from '../time.ts';
 import { CHANGE_KINDS, type HistoryEvent } from './history.ts';
 
-/** The last of several events that say the same. */
+/** A series of repeated events, represented by the latest. */
 export interface FoldedEvent {
   readonly event: HistoryEvent;
   readonly times: number;
-  /** The time of the first one. */
+  /** The time of the first occurrence. */
   readonly since: EpochMs;
-  /** On how many nodes they happened. */
+  /** The number of nodes on which the event occurred. */
   readonly nodes: number;
 }
 
 /**
- * Folds repeats, such as those of a crash loop, into their last one. `events` and the answer are the oldest first. Nothing is
- * folded across a change in its pool, so that the list still shows what came before the change and what after it.
+ * Collapses repeated events, such as those of a crash loop, into the latest. Input and output are oldest first. Nothing
+ * is collapsed across a change that somebody made to the pool, so that before and after stay apart.
  */
 export function foldedEvents(events: readonly HistoryEvent[]): FoldedEvent[] {
   const changes = new Map<string | undefined, number>();
@@ -38,7 +38,7 @@ export function foldedEvents(events: readonly HistoryEvent[]): FoldedEvent[] {
   return [...folded.values()];
 }
 
-/** The others tell of a state that comes and goes, and their order matters. */
+/** The kinds of events whose repeats are collapsed. Other kinds report state changes, whose order matters. */
 const FOLDED: ReadonlySet<HistoryEvent['kind']> = new Set([
   'task-failed',
   'placement-rejected',

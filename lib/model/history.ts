@@ -77,9 +77,9 @@ export interface HistoryEvent {
   readonly planId?: string;
   /** The rule that a placement has failed, or what a change was, such as `apply` or `drain`. */
   readonly code?: string;
-  /** Of a change: the name that its caller has given itself. */
+  /** For a change event: who made the change, as the caller named itself. */
   readonly caller?: string;
-  /** Set if this event stands for so many of its kind and pool that came too fast to be kept. */
+  /** Set on a summary event: how many events of this kind and pool the rate limit has dropped. */
   readonly omitted?: number;
 }
 
@@ -98,7 +98,7 @@ export interface RejectedSlot {
   readonly message: string;
 }
 
-/** What a job hands over to be stored. */
+/** The entries that a function passes to the history writer. */
 export interface HistoryEntries {
   readonly events: readonly HistoryEvent[];
   readonly rejected?: readonly RejectedSlot[];

@@ -4,7 +4,7 @@ import type { Placement } from './placement.ts';
 import { amountOf, TASKS_RESOURCE } from './resources.ts';
 import type { Task } from './task.ts';
 
-/** The share of its node that a task holds or asks for: its resources, one of the places for tasks, and its claims. */
+/** Returns what a task occupies on its node: its resources, one unit of `max-tasks`, and its claims. */
 export function holdingOf(task: Placement): Holding {
   return { taskId: task.taskId, resources: { ...task.resources, [TASKS_RESOURCE]: 1 }, claims: claimsOf(task) };
 }
@@ -15,7 +15,9 @@ export interface TaskChange {
   readonly after: Task;
 }
 
-/** The releases and takes that keep an account in step with `changes`. A task holds its share until it is `released`. */
+/**
+ * Returns the releases and allocations that task changes cause on their node. A task holds resources until `released`.
+ */
 export function exchangeOf(changes: readonly TaskChange[]): Exchange {
   const gives: Holding[] = [];
   const takes: Holding[] = [];
@@ -61,7 +63,7 @@ export function differenceOf(before: Wants, after: Wants): { gives: Holding; tak
 }
 
 /**
- * The rest that `before` holds once it has released what `after` does not ask for, and before it takes anything new.
+ * Returns the resources and claims that a task keeps throughout an in-place update: those in both `before` and `after`.
  */
 export function leftOf(before: Wants, after: Wants): Omit<Wants, 'taskId' | 'serviceId' | 'slot' | 'nodeId'> {
   const wanted = claimsOf(after);

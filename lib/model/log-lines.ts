@@ -6,7 +6,7 @@ import type { EpochMs } from '../time.ts';
 export const AGENTS_DIR_ENV = 'BERTH_AGENTS_DIR';
 
 export interface LogLine {
-  /** Missing where only the text is kept. */
+  /** When the line was logged. Missing if the log source stores no timestamps. */
   readonly at?: EpochMs;
   /** `web#3`, or `logs@n1`. */
   readonly slot: string;
@@ -26,7 +26,7 @@ export interface LogSubject {
 export interface LogQuery extends LogSubject {
   /** Milliseconds since 1970. */
   readonly since: number;
-  /** Most lines of the first answer. */
+  /** The maximum number of lines that the first read returns. */
   readonly tail: number;
 }
 
@@ -39,7 +39,7 @@ export function lastOf<T>(all: readonly T[], count: number): T[] {
 
 const STREAM_NAME_LENGTH = 512;
 
-/** CloudWatch allows no colon in a name, and no id has a percent sign. */
+/** Escapes `/` and `:` in an id for a CloudWatch log stream name. That is reversible, as no id contains `%`. */
 const escaped = (id: string): string => id.replace(/[/:]/g, encodeURIComponent);
 
 /** The beginning that the names of the subject's log streams share. */

@@ -1,6 +1,6 @@
 import type { NodeSpec } from './node.ts';
 
-/** Those who give a node labels and reserved ports. Of two labels with one name, that of the later owner counts. */
+/** Who can set a node's labels and reserved ports. If two set the same label, the later one in this list wins. */
 const OWNERS = ['agent', 'scaler', 'operator'] as const;
 export type Owner = (typeof OWNERS)[number];
 
@@ -8,11 +8,11 @@ export type Owner = (typeof OWNERS)[number];
 export type Share = Pick<NodeSpec, 'labels' | 'reservedPorts' | 'addresses'>;
 export type Shares = { readonly [owner in Owner]?: Share | undefined };
 
-/** Says whose the labels and reserved ports of a profile are. */
+/** Records who set each of a node's labels and reserved ports. */
 export interface Owners {
-  /** The revision that this is about. Older clients write a new revision and leave this attribute as it is. */
+  /** The profile revision that this record describes. Older clients write a new revision without updating it. */
   readonly revision: number;
-  /** One owner of everything, which saves a copy; or the share of each. */
+  /** The sole owner of all labels and ports, or the labels and ports of each owner. */
   readonly of: Owner | Shares;
 }
 
@@ -23,7 +23,9 @@ export function isScalerLabel(name: string): boolean {
   return /^berth\/(registered-by|node-uid|instance|machine|drained-by-cordon)$/.test(name);
 }
 
-/** All of `share` as that of `owner`; but labels that name a node scaler are that scaler's. */
+/**
+ * Attributes all labels and ports to `owner`, except that the node scaler owns the labels of a node that it registered.
+ */
 export function soleShare({ labels, reservedPorts, addresses }: Share, owner: Owner): Shares {
   if (owner === 'scaler' || !Object.hasOwn(labels, 'berth/registered-by')) {
     return { [owner]: { labels, reservedPorts, addresses } };
@@ -31,7 +33,9 @@ export function soleShare({ labels, reservedPorts, addresses }: Share, owner: Ow
   return { scaler: { ...NO_SHARE, labels }, [owner]: { labels: {}, reservedPorts, addresses } };
 }
 
-/** The shares of a stored profile. What has no owner is the agent's, or the node scaler's on a node of the scaler. */
+/**
+ * Returns a node's labels and ports by owner. Without a record, the agent owns them, or the scaler its nodes' labels.
+ */
 export function sharesOf(
   profile: (Share & { readonly revision: number; readonly owners?: Owners }) | undefined,
 ): Shares {
@@ -43,7 +47,7 @@ export function sharesOf(
   );
 }
 
-/** A damaged part counts as empty, so that the next registration repairs the profile. */
+/** Replaces malformed fields with empty ones, so that the next registration repairs the profile. */
 function sound({ labels, reservedPorts, addresses }: Share): Share {
   return {
     labels: isMap(labels) ? labels : {},
@@ -56,7 +60,7 @@ function isMap<T>(value: T): value is T & object {
   return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
-/** `shares` as they are stored in the profile of `revision`. */
+/** Converts labels and ports by owner to their stored form, for the profile `revision`. */
 export function ownersOf(shares: Shares, revision: number): Owners {
   const [only, second] = OWNERS.filter((owner) => hasAnything(shares[owner]));
   return { revision, of: second ? shares : (only ?? 'agent') };

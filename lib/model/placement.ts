@@ -6,7 +6,7 @@ import { addressText } from './address.ts';
 import { MAX_PORT, PROTOCOLS } from './ports.ts';
 import { resourcesSchema } from './resources.ts';
 
-/** Each write of a task writes its payload again, and is charged by the kilobyte. */
+/** The maximum length of a payload. It is small, because every write of the task is billed by size. */
 const PAYLOAD_LENGTH = 2048;
 
 /** A port that a task claims on an address of its node. */
@@ -46,7 +46,7 @@ const volumesSchema = listOf(volumeSchema, BOUNDS.volumesPerTask).check(
   ),
 );
 
-/** The place of a task: `service#slot` of a replicated service, `service@node` of a global one (slot left out). */
+/** The fields that identify a task and its slot: `service#slot`, or `service@node` for a global service. */
 export const place = {
   taskId,
   /** Empty for a task that belongs to no service, but is attached to its node. */

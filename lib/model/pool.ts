@@ -69,14 +69,14 @@ export const poolSettingsSchema = objectOf({
 export type PoolSettings = z.output<typeof poolSettingsSchema>;
 export type PoolSettingsInput = z.input<typeof poolSettingsSchema>;
 
-/** The rate limit for making nodes ineligible, as a token bucket: each node that is made ineligible takes one mark. */
+/** The token bucket that limits how fast rejections make nodes ineligible. Each such node takes one token (a mark). */
 export interface Marks {
   readonly left: number;
   /** The time for which `left` was computed. */
   readonly at: EpochMs;
 }
 
-/** Stands for a pool without `ineligibleForSeconds`. It is never stored, because earlier releases could not read it. */
+/** The input value for "no `ineligibleForSeconds`". It is never stored, because older versions could not parse it. */
 export const NEVER = 'never';
 
 /** Settings of a pool. They take effect with the next batch of plans. */
@@ -117,21 +117,26 @@ export interface Pool {
   readonly index: number;
   readonly shards: number;
   readonly settings: PoolSettings;
-  /** True if lost races count as rejections too. It stands beside `settings`, where earlier releases reject new keys. */
+  /**
+   * True if rejections caused by a competing plan also count against a node. It is outside `settings`, where older
+   * versions reject unknown keys.
+   */
   readonly countRaces?: boolean | undefined;
-  /** Undefined if no node was ever made ineligible by rejections. */
+  /** The rate limit for making nodes ineligible. Undefined until rejections first make a node ineligible. */
   readonly marks?: Marks | undefined;
   /** The plan that is being applied in several transactions. While it is open, no other plan is committed. */
   readonly open?: OpenPlan | undefined;
   /** The newest commits of plans, the oldest first. The commit of an open plan has a record of its own instead. */
   readonly recent?: readonly Changes[] | undefined;
-  /** Leads to the commits that have left `recent`. Undefined before the first commit. */
+  /** Points to the older commits that no longer fit in `recent`. Undefined before the first commit. */
   readonly log?: ChangeLog | undefined;
   /** Services whose removal is under way. Placements for them are rejected. */
   readonly removedServices?: readonly ServiceId[] | undefined;
   /** The applier reads accounts before it writes them while the index is below this, because nodes were full lately. */
   readonly crowdedUntil?: number | undefined;
-  /** The indexes of the last open plans that were slow to end. A snapshot may have lacked them until `endedAt`. */
+  /**
+   * The index range of recent multi-transaction plans that were slow. Snapshots may have lacked them until `endedAt`.
+   */
   readonly delayed?: { readonly from: number; readonly to: number; readonly endedAt: EpochMs } | undefined;
 }
 
@@ -148,13 +153,13 @@ export interface Changes {
   readonly preempting?: readonly PlanId[] | undefined;
 }
 
-/** The head of a pool's change log. By the growth of its totals a reader knows the price of catching up before it pays it. */
+/** The head of a pool's change log. Its running totals let a reader estimate the cost of an incremental refresh. */
 export interface ChangeLog {
   /** The plan whose item holds the newest page, and the last commit in that page. */
   readonly page?: { readonly planId: PlanId; readonly index: number } | undefined;
-  /** The commits that have ever entered `recent`. */
+  /** The total number of commits ever logged. */
   readonly commits: number;
-  /** One for each node of each of those commits, and one for each read unit of each page. */
+  /** The total cost of reading the log: one for each changed node of each commit, plus the read units of each page. */
   readonly reads: number;
 }
 
@@ -169,26 +174,26 @@ interface OpenPlanBase {
   readonly tries: number;
 }
 
-/** An open plan before its commit point. It has changed nothing, and can be abandoned. */
+/** A multi-transaction plan before its commit point. It has changed nothing, and can be abandoned. */
 export interface UndecidedPlan extends OpenPlanBase {
   readonly phase: 'undecided';
 }
 
-/** An open plan after its commit point. It can only be carried out. */
+/** A multi-transaction plan after its commit point. It can no longer be rejected, and must be written out. */
 export interface DecidedPlan extends OpenPlanBase {
   readonly phase: 'decided';
   /** The hash under which the decision is stored. */
   readonly decision: string;
   /** The pool's index at the commit point. */
   readonly index: number;
-  /** Operations of the decision that are written, out of `total`. The next part begins here. */
+  /** How many of the plan's `total` operations are written. */
   readonly done: number;
   readonly total: number;
 }
 
 export type OpenPlan = UndecidedPlan | DecidedPlan;
 
-/** The highest index up to which every commit is written in full. A snapshot may claim this one. */
+/** Returns the highest index up to which every commit is fully written. A snapshot may report this index. */
 export function completeIndex({ index, open }: Pool): number {
   return open?.phase === 'decided' ? open.index - 1 : index;
 }

@@ -5,7 +5,7 @@ export const MAX_PORT = 65_535;
 
 export const PROTOCOLS = ['tcp', 'udp', 'sctp'] as const;
 
-/** `text` without port 0, which no task can hold: `0-1023` is `1-1023`. Readers of the first release with format 2 would reject it. */
+/** Removes port 0 from a list of port ranges, so that `0-1023` becomes `1-1023`. Older versions of Berth reject it. */
 export function withoutPortZero(text: string): string {
   const parts = text.split(',').filter((part) => !/^\s*0+\s*(-\s*0+\s*)?$/.test(part));
   return parts.map((part) => part.replace(/^(\s*)0+(?=\s*-)/, '$11')).join(',');

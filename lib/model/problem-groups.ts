@@ -1,10 +1,10 @@
-/** A problem of the status, with those that only follow from it. */
+/** A problem that `berth status` shows, with the problems that it causes. */
 export interface ProblemGroup<P> {
   readonly problem: P;
   readonly effects: readonly P[];
 }
 
-/** Each cause once, the critical ones first. */
+/** Groups problems under their root causes, with the critical ones first. */
 export function problemGroupsOf<P extends { readonly severity?: string; readonly causedBy?: number }>(
   problems: readonly P[],
 ): ProblemGroup<P>[] {

@@ -19,7 +19,7 @@ export interface Profile extends Pick<NodeSpec, 'addresses' | 'devices' | 'label
   readonly revision: number;
   /** null: no limit. */
   readonly maxTasks: number | null;
-  /** Whose the labels and reserved ports are. Read it with `sharesOf`. */
+  /** Who set each label and reserved port. Read it with `sharesOf`. */
   readonly owners?: Owners;
   readonly registeredAt: EpochMs;
   readonly events: readonly NodeEvent[];

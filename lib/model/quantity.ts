@@ -7,7 +7,7 @@ const BINARY = ['Ki', 'Mi', 'Gi', 'Ti', 'Pi', 'Ei'];
 /** An `E` followed by digits is an exponent; without digits it means 10^18. */
 const QUANTITY = /^([+-]?)(\d*)(?:\.(\d*))?(?:([KMGTPE]i)|[eE]([+-]?\d{1,2})|([numkMGTPE]?))$/;
 
-/** The size of each unit, as a fraction: `perOne` units make one, or one unit is `ones`. */
+/** Conversion factors: a quantity is multiplied by `perOne` and divided by `ones` to get the unit. */
 const UNITS = {
   thousandths: { perOne: 1000n, ones: 1n },
   ones: { perOne: 1n, ones: 1n },

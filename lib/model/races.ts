@@ -9,14 +9,14 @@ import { amountOf } from './resources.ts';
 import type { Task } from './task.ts';
 
 /**
- * Workers that plan at the same time ask for the same room, and all but one are rejected. That says nothing against the
- * node, so its account remembers what the last commits have taken, and the tracker excuses a rejection that these explain.
- * That memory is bounded. Where it has a gap, the node gets the benefit of the doubt until the worker has a newer snapshot.
+ * Workers that plan concurrently may ask for the same capacity, and all but one are rejected. That is not the node's
+ * fault, so its account records recent allocations, and a rejection that they explain is not counted. The record is
+ * bounded. If it has a gap, a race is assumed until the worker has a newer snapshot.
  */
 
 type Memory = Pick<Account, 'taken' | 'forgotten'>;
 
-/** The memory of an account, with what `exchange` takes in the commit `index`. */
+/** Adds the allocations of `exchange`, in the commit `index`, to an account's recent allocations. */
 export function withTaken(
   { taken: earlier = [], forgotten = 0 }: Memory,
   { gives, takes }: Exchange,
@@ -54,19 +54,22 @@ function withHolders(commits: readonly Taken[], { gives, takes }: Exchange): rea
   });
 }
 
-/** True if a commit may have taken more than its entry has room for. */
+/** True if a commit's entry has reached its size limit, and so may omit some allocations. */
 function isFull({ amounts, holders = [] }: Taken): boolean {
   return holders.length >= RACES.holders || Object.keys(amounts).length >= RACES.names;
 }
 
-/** The oldest two entries outlast the others, because an old entry is what shows that a snapshot is frozen. */
+/** Trims the recent allocations. The oldest two entries are kept longest, as they reveal a worker's stale snapshot. */
 function bounded(list: readonly Taken[], now: EpochMs): readonly Taken[] {
   const lastOld = list.findLastIndex(({ at }) => at < now - RACES.keptSeconds * 1000);
   const kept = list.slice(Math.max(0, lastOld));
   return kept.length > RACES.commits ? [...kept.slice(0, 2), ...kept.slice(2 - RACES.commits)] : kept;
 }
 
-/** `delayed` after the end of `open`. An earlier delay stays while plans that it has misled may still be in the queue. */
+/**
+ * Returns the pool's `delayed` range after a multi-transaction plan finishes. An earlier range is extended while plans
+ * based on the stale snapshots of that time may still be queued.
+ */
 export function delayedAfter({ delayed }: Pool, open: DecidedPlan, now: EpochMs): Pool['delayed'] {
   const excusedMs = RACES.excusedSeconds * 1000;
   if (now - open.openedAt <= excusedMs / 2) return delayed;
@@ -78,7 +81,7 @@ export function delayedAfter({ delayed }: Pool, open: DecidedPlan, now: EpochMs)
 interface Loser {
   readonly snapshotIndex: number;
   readonly sentAt: EpochMs;
-  /** The tasks that it stops or preempts on the node. */
+  /** The tasks that the plan stops or preempts on the node. */
   readonly stops: readonly Task[];
 }
 
@@ -100,7 +103,7 @@ export function isLostRace(
     delayed && delayed.from <= index && index <= delayed.to ? delayed.endedAt : at;
   if (missed.some((commit) => visibleAt(commit) < oldest)) return false;
   const won = forgotten > snapshotIndex || missed.some(isFull) ? heldByAll(account) : heldBy(account, missed);
-  // A commit that stopped the same task has handed that task's room on, and so has not noted it as taken.
+  // If a competing commit stopped the same task and reused its resources, they are not recorded in `taken`.
   const seenAt = Math.max(oldest, taken.findLast(({ index }) => index <= snapshotIndex)?.at ?? 0);
   const handedOn = stops
     .filter(
@@ -110,7 +113,7 @@ export function isLostRace(
   const passed = handedOn.flatMap(({ claims }) => claims);
   const takes = exchange.takes.map((take) => ({ ...take, claims: claimsWithout(take.claims, passed) }));
   const { free, ...before } = exchanged(account, { gives: [won, ...handedOn], takes: [] });
-  // What was taken may have been released since, and is then counted twice.
+  // Cap the free amounts at the capacity, because an allocation that was released since is added back twice.
   const capped = Object.entries(free).map(([name, left]) => [name, Math.min(left, amountOf(account.capacity, name))]);
   return misfitOf({ ...before, free: Object.fromEntries(capped) }, { ...exchange, takes }) === undefined;
 }
@@ -126,7 +129,7 @@ function heldByAll({ capacity, claims, sharers }: Account): Released {
   };
 }
 
-/** The part of that which `commits` have taken. */
+/** Returns the resources and claims that `commits` allocated on the node. */
 function heldBy(account: Account, commits: readonly Taken[]): Released {
   const winners = new Set(commits.flatMap(({ holders = [] }) => holders));
   return {

@@ -29,7 +29,7 @@ export function descriptionOf(profile: Profile | undefined): Description | undef
   return { addresses, devices, labels, cores, reservedPorts, maxTasks, shares: sharesOf(profile) };
 }
 
-/** An operator's registration says everything about a node: nothing of other owners stays, and a silence ends. */
+/** Applies an operator's registration. It replaces the labels and ports of all owners, and clears missed heartbeats. */
 export function registeredByOperator(
   node: Omit<Registering, 'description'>,
   spec: NodeSpec,
@@ -39,7 +39,7 @@ export function registeredByOperator(
   return { account: stamped(account, NODE_FIELDS, now), description };
 }
 
-/** The node scaler states status, capacity and its own labels. It knows nothing of cores and devices, so they stay. */
+/** Applies the node scaler's registration: status, capacity and its own labels. Existing cores and devices are kept. */
 export function registeredByScaler(node: Registering, spec: NodeSpec, now: EpochMs): Registration {
   const { cores, devices, maxTasks, shares } = node.description ?? { ...spec, shares: {} };
   const whole = { ...spec, cores, devices, maxTasks: maxTasks ?? undefined };
@@ -53,7 +53,7 @@ export function registeredByAgent(node: Registering, spec: NodeSpec, time: Repor
   const before = node.account;
   if (!isNews(before, 'description', time)) return undefined;
   const capacity = before && !isNews(before, 'capacity', time) ? before.capacity : spec.capacity;
-  // With these an agent could hand its node to a node scaler, or have another machine ended.
+  // Drop the node scaler's labels, with which an agent could get another machine terminated or its node adopted.
   const labels = Object.fromEntries(Object.entries(spec.labels).filter(([name]) => !isScalerLabel(name)));
   const shares = { ...node.description?.shares, agent: { ...shareOf(spec), labels } };
   const { account, description } = registered(node, { ...spec, capacity }, shares, time.at);
@@ -67,7 +67,7 @@ function registered(node: Omit<Registering, 'description'>, spec: NodeSpec, shar
   const account = accountOf({ ...spec, ...together }, node.account, node.incarnation);
   const { cores, devices, maxTasks = null } = spec;
   return {
-    // Revisions begin with the time, so that a node that was removed and registered again is not taken for the old one.
+    // Revisions start at the current time, so that a recreated node's profile is not mistaken for the old one.
     account: node.account ? account : { ...account, profile: at },
     description: { ...together, cores, devices, maxTasks, shares },
   };
@@ -77,7 +77,7 @@ function shareOf({ labels, reservedPorts, addresses }: Share): Share {
   return { labels, reservedPorts, addresses };
 }
 
-/** `account` with the status and the silence of `before`. */
+/** Returns `account` with the status and the missed-heartbeat record of `before`. */
 function withStatusOf(before: Account | undefined, account: Account): Account {
   if (!before) return account;
   const silence = before.agent?.silence;

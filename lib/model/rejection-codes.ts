@@ -19,7 +19,9 @@ export const NODE_REJECTION_CODES = [
 /** The reasons why a whole plan is rejected. */
 export const PLAN_REJECTION_CODES = ['stale-evaluation', 'abandoned'] as const;
 
-/** The name of a resource that is short. The brand keeps other strings out, so that a code that is not listed does not compile. */
+/**
+ * A rejection code that names an exhausted resource. The type is branded, so that a misspelled code does not compile.
+ */
 export type ResourceCode = string & { readonly __brand: 'ResourceCode' };
 
 export type RejectionCode =

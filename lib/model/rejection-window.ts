@@ -6,12 +6,12 @@ import type { Marks, PoolSettings, TrackerSettings } from './pool.ts';
 import type { NodeEvent } from './profile.ts';
 
 /**
- * The node rejection tracker: it counts how often each node rejects plans, and makes a node ineligible that does so
- * again and again (hashicorp/nomad#13017). A rate limit keeps a mistake from emptying a whole pool: each node that is
- * made ineligible takes a mark, and a pool gets its marks back slowly.
+ * The node rejection tracker counts how often each node rejects plans, and makes a node ineligible at a threshold
+ * (hashicorp/nomad#13017). A token bucket, whose tokens are called marks, limits how fast that happens, so that one
+ * mistake cannot disable a whole pool.
  */
 
-/** A rejection as a window remembers it, for `berth why`. */
+/** The stored details of a rejection, for `berth why`. */
 export interface CountedRejection {
   readonly at: EpochMs;
   readonly code: string;
@@ -28,25 +28,27 @@ export interface RejectionWindow {
   readonly nodeId: NodeId;
   /** When the newest `threshold` rejections were counted. Not sorted, because a clock may step back. */
   readonly times: readonly EpochMs[];
-  /** Rejections that were dropped from `times`, and the time of the oldest. They decide nothing, but show in the score. */
+  /** How many rejections no longer fit in `times`, and the time of the oldest. They only raise the reported count. */
   readonly surplus?: { readonly count: number; readonly since: EpochMs } | undefined;
   /** Rejections by code since the window was last empty, for the codes that were seen last. */
   readonly codes: readonly { readonly code: string; readonly count: number }[];
   /** The last ten rejections, the oldest first. */
   readonly latest: readonly CountedRejection[];
-  /** Increased by every write. It begins with the time, so that a window that expired and was made again repeats none. */
+  /** Incremented by every write. It starts at the current time, so that a recreated item never reuses a version. */
   readonly version: number;
   /** DynamoDB may delete the item after this, when all rejections are too old to count. Readers go by `times`. */
   readonly expiresAt: EpochSeconds;
 }
 
-/** Entries of `latest`, and of `codes`: the name of any resource is a code. */
+/** The maximum length of `latest` and of `codes`. Codes are unbounded, because any resource name can be one. */
 const REMEMBERED = 10;
 
-/** Room for the rounding of a rate like 1/360, so that a mark is available at the very second in which it is due. */
+/** A tolerance for floating-point rates such as 1/360, so that a token is available exactly when it is due. */
 const ROUNDING = 1e-9;
 
-/** Both edges are inside. A time in the future counts: the clock has stepped back. */
+/**
+ * True if `time` is within the sliding window, inclusive. A future time counts too, as the clock may have stepped back.
+ */
 function isInside(time: EpochMs, now: EpochMs, { windowSeconds }: TrackerSettings): boolean {
   return time >= now - windowSeconds * 1000;
 }
@@ -65,7 +67,7 @@ export function scoreOf(window: RejectionWindow | undefined, now: EpochMs, setti
   return timesInside(window, now, settings).length + (surplusInside(window, now, settings)?.count ?? 0);
 }
 
-/** The marks of a pool at `now`: refilled at the rate, up to the burst. A pool that has never used one has all of them. */
+/** Returns the tokens in the pool's bucket at `now`, refilled up to the burst. An unused bucket is full. */
 export function marksAt(
   marks: Marks | undefined,
   now: EpochMs,
@@ -76,7 +78,7 @@ export function marksAt(
   return Math.min(markBurst, marks.left + refilled);
 }
 
-/** The window of a node after one more rejection. */
+/** Adds a rejection to a node's sliding window. */
 export function withRejection(
   nodeId: NodeId,
   window: RejectionWindow | undefined,
@@ -105,7 +107,7 @@ export function withRejection(
 /** Seconds for which `berth why` can still tell why a node was made ineligible. */
 const EXPLAINED_SECONDS = 7 * 24 * 3600;
 
-/** The window of a node that is made ineligible. Once it is eligible again, it starts afresh. */
+/** Resets the rejection count of a node that is made ineligible, and keeps the details longer for `berth why`. */
 export function emptied(window: RejectionWindow): RejectionWindow {
   return {
     ...window,
@@ -115,7 +117,7 @@ export function emptied(window: RejectionWindow): RejectionWindow {
   };
 }
 
-/** The window of a node, and the marks of its pool. */
+/** A node's recent rejections, and its pool's rate limit for making nodes ineligible. */
 interface Tracked {
   readonly nodeId: NodeId;
   readonly window: RejectionWindow | undefined;
@@ -125,8 +127,7 @@ interface Tracked {
 export interface Counted extends Tracked {
   readonly window: RejectionWindow;
   /**
-   * `marked`: make the node ineligible; its window is empty. `withheld`: the node has reached the threshold, but the
-   * pool has no mark left.
+   * `marked`: the node must be made ineligible. `withheld`: it has reached the threshold, but the rate limit spares it.
    */
   readonly verdict: 'counted' | 'marked' | 'withheld';
   /** Rejections inside the window, including this one, before the window was emptied. */
@@ -134,9 +135,9 @@ export interface Counted extends Tracked {
 }
 
 /**
- * Counts one rejection by a node in service. A node that reaches the threshold is marked if the pool has a mark left.
- * Otherwise it keeps its window, and its next rejection tries again. Nomad does the same (`plan_apply_node_tracker.go`),
- * but does not empty the window, and takes a mark for each further rejection.
+ * Counts a rejection by a schedulable node. At the threshold, the node is made ineligible if the rate limit has a token
+ * left, and otherwise its next rejection tries again. Nomad does the same (`plan_apply_node_tracker.go`), but does not
+ * reset the count, and takes a token for each further rejection.
  */
 export function countRejection(tracked: Tracked, rejection: CountedRejection, settings: TrackerSettings): Counted {
   const { nodeId, marks } = tracked;
@@ -149,7 +150,7 @@ export function countRejection(tracked: Tracked, rejection: CountedRejection, se
   return { nodeId, window: emptied(window), marks: { left: Math.max(0, left - 1), at }, verdict: 'marked', score };
 }
 
-/** For how long a node is ineligible that was marked with `score` at `at`, and the event that says so. */
+/** Returns until when a node with `score` rejections at `at` is ineligible, and the node event that reports it. */
 export function ineligibilityOf(
   score: number,
   at: EpochMs,

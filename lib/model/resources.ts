@@ -32,7 +32,10 @@ export function isResourceName(name: string): boolean {
 
 const UNITS = 'cpu in thousandths of a core, memory and disk in MiB';
 
-/** For `500m`, `2Gi` and 0.5 the message names the unit. Without it, `2Gi` would invite a 2. */
+/**
+ * A resource amount. For input such as `500m`, `2Gi` or 0.5, the error names the unit, so that nobody writes 2 for
+ * `2Gi`.
+ */
 const amount = quantityOr(({ input, path }) => {
   const isFraction = typeof input === 'number' && input > 0 && !Number.isInteger(input);
   if (typeof input !== 'string' && !isFraction) return undefined;

@@ -1,4 +1,6 @@
-/** What tells services apart. Functions that read no definition import it from here, which keeps their bundles small. */
+/**
+ * Service modes. They are apart from `definition.ts`, so that functions that need no definitions have smaller bundles.
+ */
 
 /** SwarmKit's four modes: a number of slots, or one task on each node; tasks of jobs run to their end once. */
 export const SERVICE_MODES = ['replicated', 'global', 'replicated-job', 'global-job'] as const;

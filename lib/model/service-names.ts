@@ -4,25 +4,31 @@ import { addressText, readAddress } from './address.ts';
 import type { Template } from './template.ts';
 
 /**
- * A service's name leads to other nodes if the service publishes a port under the number that it has in the container.
- * A client then reaches the same port by a node's address as it would by a container's.
+ * A service's DNS name resolves to other nodes only if it publishes a port whose host and container numbers are equal.
+ * A client can then use the same port with a node's address as with a container's.
  */
 
-/** The most addresses of one name. It keeps the item small, and the slots few that are read for it. */
+/** The maximum number of addresses for one service name. It bounds the item's size and the slots read to build it. */
 export const MOST_NAME_ADDRESSES = 16;
 
-/** What agents read of one service. */
+/** The service discovery record that agents read for one service. */
 export const serviceNameSchema = z.object({
   serviceId,
   stack: z.string(),
   networks: z.array(z.object({ name: z.string(), aliases: z.array(z.string()) })),
-  /** Those of the nodes on which the service has a serving task, in ascending order. */
+  /** The addresses of the nodes on which the service has a serving task, sorted. */
   addresses: z.array(addressText),
-  /** Only if `addresses` is empty: those of stopped tasks that may serve until their successors have their images. */
+  /**
+   * Only if `addresses` is empty: the addresses of stopped tasks that serve while their replacements' images are
+   * pulled.
+   */
   leaving: z.optional(z.array(addressText)),
   /** The ports, such as `80/tcp`, that lead to the service at each of these addresses. */
   ports: z.optional(z.array(z.string())),
-  /** True if it publishes no such port. Its names are listed so that no other stack's service answers to them. */
+  /**
+   * True if other nodes cannot reach the service by name. It is listed so that its names never resolve to another
+   * stack.
+   */
   isLocal: z.optional(z.boolean()),
 });
 export type ServiceName = z.output<typeof serviceNameSchema>;
@@ -36,10 +42,12 @@ export function stackOfService(id: string, { networks }: Pick<Template, 'network
   return name !== undefined && id.endsWith(`_${name}`) ? id.slice(0, -name.length - 1) || undefined : undefined;
 }
 
-/** A name that begins so stands for all tasks of a service, and not only for the nearest. */
+/** The prefix of a DNS name that resolves to all tasks of a service, and not only to the nearest. */
 export const ALL_TASKS = 'tasks.';
 
-/** `networks` with the further names that Swarm gives a service. They are in no stored template, whose hash they would change. */
+/**
+ * Adds Swarm's extra DNS aliases, such as `tasks.NAME`. They are not stored, as that would change the template's hash.
+ */
 export function withSwarmNames(id: string, networks: Template['networks']): Template['networks'] {
   if (stackOfService(id, { networks }) === undefined) return networks;
   const further = [id, `${ALL_TASKS}${networks[0]?.aliases[0]}`, `${ALL_TASKS}${id}`];

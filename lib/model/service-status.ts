@@ -10,7 +10,7 @@ export interface ServiceStatus {
   /** The version of the definition, and the hash of its template. */
   readonly version: number;
   readonly template: string;
-  /** The build of the release that its slots run or move to. Undefined until an agent has reported one. */
+  /** The image digest that the service runs or is rolling out. Undefined until an agent has reported one. */
   readonly digest?: string;
   readonly condition: ServiceCondition;
   /**
@@ -28,13 +28,15 @@ export interface ServiceStatus {
   readonly cause?: string;
   /** The slot whose `reason` the cause gives, if it gives one. */
   readonly causeSlot?: string;
-  /** Slots that there are to be; those that run, or of a job have completed; and those of them that have `template`. */
+  /**
+   * The number of desired replicas, of those running (or complete, for a job), and of those among them with `template`.
+   */
   readonly desired: number;
   readonly running: number;
   readonly updated: number;
-  /** Slots whose task is on a silent node, or has a silent runtime. They do not count as running. Undefined if none is. */
+  /** The number of replicas whose node or container runtime is not responding. They do not count as running. */
   readonly unknown?: number;
-  /** Only for a blocked service in a pool with an agent group. */
+  /** Whether machines are being launched for the service. Set only if it is blocked, in a pool with an agent group. */
   readonly machines?: MachineOutlook;
   /** The targets that the service has in load balancers. Undefined if it has none. */
   readonly targets?: readonly TargetStatus[];
@@ -46,12 +48,12 @@ export interface ServiceStatus {
 /** What is wrong with the slots of a service, apart from the end of its last update. */
 export interface ServiceOutage {
   readonly condition: 'blocked' | 'failing' | 'unknown';
-  /** The first such slot, with its reason. */
+  /** The first affected slot, with its reason. */
   readonly cause: string;
   readonly since?: EpochMs;
 }
 
-/** True if the service holds back no release. */
+/** True if the service is running or complete, ignoring old crashes, so that a deployment need not wait for it. */
 export function isWell({ condition, releaseCondition = condition }: ServiceStatus): boolean {
   return releaseCondition === 'running' || releaseCondition === 'complete';
 }
@@ -76,7 +78,7 @@ export interface TargetStatus {
   readonly isLast?: boolean;
 }
 
-/** What the agent groups of a pool do for a blocked service. */
+/** Whether the pool's agent groups will launch machines for a service whose tasks fit on no node. */
 export interface MachineOutlook {
   /**
    * `coming`: machines are on their way. `undecided`: the node scaler has not answered yet. `none`: it orders no machine.
@@ -87,7 +89,7 @@ export interface MachineOutlook {
   readonly message: string;
   /** How long a machine may take to join. */
   readonly joinSeconds: number;
-  /** Set if the service has been blocked for longer than that. */
+  /** Set if the service has been blocked for longer than `joinSeconds`. */
   readonly overdue?: true;
 }
 
@@ -114,7 +116,7 @@ export type ServiceCondition =
 export interface SlotStatus {
   /** `web#3`, or `logs@n1`. */
   readonly slot: string;
-  /** Its newest live task, or else its newest one. Undefined if it has none. */
+  /** The slot's newest live task, or else its newest task. Undefined if it has none. */
   readonly task?: {
     readonly taskId: string;
     readonly nodeId: string;
@@ -122,7 +124,7 @@ export interface SlotStatus {
     readonly template: string;
     readonly since: EpochMs;
   };
-  /** Why it does not run the service's template, as a sentence. Undefined if it does. */
+  /** Why the slot is not running the service's template, as a sentence. Undefined if it is. */
   readonly reason?: string;
   /** True if the state of `task` is only the last one that was reported, because its node or runtime is silent. */
   readonly unknown?: boolean;

@@ -26,7 +26,9 @@ export const serviceSpecSchema = objectOf({
   pool: poolName,
   serviceId,
   mode: oneOf(SERVICE_MODES),
-  /** Most restarts of a slot; 0, the default, is no limit. The slot keeps at least one old task more than this. */
+  /**
+   * The maximum number of restarts of a slot; 0, the default, is no limit. The slot keeps at least one old task more.
+   */
   restartMaxAttempts: z._default(attempts, 0),
   /** Old tasks that each slot keeps; below 0 for all. Default: the limit of the cluster. */
   historyLimit: z.optional(historyLimit),
@@ -52,16 +54,18 @@ export interface Service extends ServiceSpec {
   readonly removedAt?: EpochMs | undefined;
   /** The sweep that carries out the latest removal. */
   readonly removalId?: string | undefined;
-  /** When that sweep ended. Tasks that are placed later belong to a new service of this name, which was never set. */
+  /**
+   * When the removal's sweep finished. Tasks placed later belong to a new service of this name, without stored
+   * settings.
+   */
   readonly clearedAt?: EpochMs | undefined;
   /** When the record of a removed service may be deleted; its tasks are gone long before. */
   readonly expiresAt?: EpochSeconds | undefined;
 }
 
 /**
- * Most old tasks that a slot of `service` keeps; `Infinity` for all. The service's own limit takes precedence over the
- * cluster's. Restart attempts only ever raise it: SwarmKit tells a restart from a first start by the tasks before it
- * (`taskinit/init.go`), and there is one more task than there are restarts.
+ * Returns how many old tasks a slot keeps, or `Infinity` for all. The service's limit overrides the deployment's. It is
+ * at least `restartMaxAttempts` + 1, because SwarmKit counts restarts from the earlier tasks (`taskinit/init.go`).
  */
 export function effectiveLimit(
   { historyLimit: own, restartMaxAttempts }: Pick<ServiceSpec, 'historyLimit' | 'restartMaxAttempts'>,
@@ -76,19 +80,19 @@ export function effectiveLimit(
 export type Retention = Omit<ServiceSpec, 'pool' | 'serviceId'>;
 
 /**
- * A service that was never set keeps the cluster's limit. It may be a job whose run nobody knows, so complete tasks of
- * every iteration above 0 count as progress.
+ * The retention of a service without stored settings: the deployment's default limit. The service may be a job, so
+ * complete tasks of every iteration above 0 are kept as its progress.
  */
 export const NEVER_SET: Retention = { mode: 'replicated-job', restartMaxAttempts: 0, jobIteration: 1 };
 
-/** Most old tasks of each kind that a slot keeps. A kind without a limit of its own counts among the `others`. */
+/** How many old tasks of each kind a slot keeps. A kind without its own limit counts among the `others`. */
 export interface Limits {
   readonly succeeded: number | undefined;
   readonly failed: number | undefined;
   readonly others: number;
 }
 
-/** The limits of a service. Restart attempts raise each of them. */
+/** Returns a service's history limits, each raised if `restartMaxAttempts` needs more. */
 export function limitsOf(service: Retention, clusterLimit: number | undefined): Limits {
   const raised = (own: number | undefined) =>
     own === undefined ? undefined : effectiveLimit({ ...service, historyLimit: own }, clusterLimit);

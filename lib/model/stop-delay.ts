@@ -18,10 +18,12 @@ export function undrainedStopDelaySecondsOf(template: Template): number {
   return Math.max(stopDelaySecondsOf(template), targetGroups?.length ? drainDeadlineSeconds : 0);
 }
 
-/** The longest time for which a task waits until other nodes have dropped its address. */
+/** The longest time for which a stopped task waits for other nodes to drop its address from the service's name. */
 export const LONGEST_WITHDRAWAL_SECONDS = 20;
 
-/** True if other nodes may call the task by name. A stop delay of 0 turns that wait off too. */
+/**
+ * True if a stopped task must wait until other nodes no longer resolve its name to it. A stop delay of 0 disables that.
+ */
 export function awaitsOtherNodes({ ports, networks, stopDelaySeconds }: Template): boolean {
   return stopDelaySeconds !== 0 && networks.length > 0 && ports.some(keepsItsNumber);
 }

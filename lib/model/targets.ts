@@ -21,26 +21,26 @@ const targetSchema = z.object({
   nodeId,
   address: z.string(),
   port: z.int(),
-  /** When the task began to run. Of two tasks with one address and port, the later one has them now. */
+  /** When the task started running. If two tasks have the same address and port, the later one owns the target. */
   runningAt: z.number(),
   /** True once the task does not serve any more. The entry stays until the target has drained. */
   isLeaving: z.optional(z.boolean()),
   /** True if its task is being replaced and the service had no other target. It is not drained, but stays until the task ends. */
   isLast: z.optional(z.boolean()),
-  /** When the group last answered a call to register it, or to deregister it if it is leaving. */
+  /** When the target was last registered, or deregistered if it is leaving. A refused call counts too. */
   calledAt: z.optional(z.number()),
   /** The state that the group reports, or `unregistered` until it is registered, or `refused` if that has failed. */
   state: z.string(),
   /** The group's own explanation of the state. */
   reason: z.optional(z.string()),
-  /** True if it is `unused` or `unavailable`, although the group has a load balancer and a health check. */
+  /** True if the target is `unused` or `unavailable`, although its group has a load balancer and a health check. */
   isLeftOut: z.optional(z.boolean()),
 });
 export type Target = z.output<typeof targetSchema>;
 
 const groupSchema = z.object({
   arn: z.string(),
-  /** Only a call that has `failed` is expected to succeed without anybody's help. */
+  /** Why the target group cannot be used. Only the kind `failed` is expected to clear without an operator. */
   problem: z.optional(
     z.object({ kind: z.enum(['not-allowed', 'missing', 'unsupported', 'failed']), message: z.string() }),
   ),
@@ -52,7 +52,7 @@ export type OwnedGroup = z.output<typeof groupSchema>;
 export const serviceTargetsSchema = z.object({
   serviceId,
   version: z.int(),
-  /** When the groups are compared next. If that lies ahead, a timer has been sent for it. */
+  /** When the target groups are next checked. If it is in the future, a timer message has been sent for it. */
   checkAt: z.number(),
   groups: z.array(groupSchema),
 });

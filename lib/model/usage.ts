@@ -6,24 +6,24 @@ const seconds = z.int().check(z.gte(0));
 /** What the ticks of one day have counted for one GameServerNode. Durations are in seconds. */
 export const dayTotalsSchema = z.object({
   group: z.string(),
-  /** In `timezone`. */
+  /** The calendar day, in `timezone`. */
   date: z.iso.date(),
   timezone: z.string(),
-  /** The first and the last tick. */
+  /** The times of the day's first and last node scaler tick. */
   since: epochMs,
   until: epochMs,
-  /** The size of the group while it is awake. A NodePool has none. */
+  /** The node group's size when no schedule has scaled it down. A Karpenter NodePool has none. */
   baseline: z.optional(z.int()),
   /** The time that was counted, which leaves out the gaps between ticks. */
   observed: seconds,
-  /** Machines times seconds, as is `saved`. */
+  /** `ran` and `saved` are in machine-seconds. */
   ran: seconds,
   saved: seconds,
   asleep: seconds,
   overridden: seconds,
-  /** The time in which it had machines that its schedule no longer asked for. */
+  /** The seconds in which the group had machines that its schedule no longer asked for. */
   late: seconds,
-  /** `lead` is how much longer it has applied than other kinds. */
+  /** The main reason for `late`. `lead` is how many seconds longer it applied than the other reasons. */
   cause: z.optional(z.object({ kind: z.string(), text: z.string(), lead: seconds })),
 });
 

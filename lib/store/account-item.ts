@@ -60,7 +60,7 @@ export function accountItem(key: AccountKey, account: Account): Record<string, u
     if (isPort(claim)) for (const holder of holders) addTo(sets, ...portEntry(claim, '~', holder));
     else sets.set(claim, new Set(holders));
   }
-  // A claim on every address asks by the number alone if any address reserves it.
+  // Reserved ports are also stored by number alone, for the condition of a claim on all addresses.
   const reservedNumbers = new Set([...withdrawn].filter(isPort).map((port) => portOf(port).number));
   return {
     ...restored(plain),
@@ -75,7 +75,7 @@ export function accountItem(key: AccountKey, account: Account): Record<string, u
   };
 }
 
-/** An incarnation for a new account: 72 random bits, so that it repeats under no clock. */
+/** Returns a random 72-bit id for a new node's account. It does not depend on any clock. */
 export function newIncarnation(): string {
   return randomBytes(9).toString('base64url');
 }
@@ -112,7 +112,7 @@ const accountSchema = z.object({
   profile: z.int(),
   version: z.int(),
   index: z.int(),
-  // It decides only whether a rejection counts, so a record that cannot be read is as good as none.
+  // Ignore a malformed `taken`, because it only decides whether a rejection counts against the node.
   taken: z.catch(z.optional(z.array(takenSchema)), undefined),
   forgotten: z.catch(z.optional(z.int()), undefined),
 });

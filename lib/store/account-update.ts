@@ -14,7 +14,9 @@ export interface UpdateExpression {
 
 const KEYWORDS = ['SET', 'REMOVE', 'ADD', 'DELETE'] as const;
 
-/** Returns `prefix` with a number. Each text is made once, because a new text is slow as the name of a property. */
+/**
+ * Returns a function that appends a number to `prefix`. It caches the strings, as new ones are slow as property names.
+ */
 function numbered(prefix: string): (number: number) => string {
   const texts: string[] = [];
   return (number) => (texts[number] ??= `${prefix}${number}`);
@@ -155,7 +157,9 @@ function addSharedVolumes(update: Update, { joins, leaves }: ConditionalChange):
   }
 }
 
-/** The members that leave the set of one port number, and those that come with an exclusive claim or without. */
+/**
+ * The changes to one port number's set: members that are removed, added exclusively, or added with `ignoreCollision`.
+ */
 type PortChange = Record<'gone' | 'taken' | 'joined', string[]>;
 
 function portChangesOf({ claims, joins, leaves }: ConditionalChange): Map<string, PortChange> {
@@ -207,7 +211,6 @@ function addReservations(update: Update, { claims }: ConditionalChange): void {
       for (const where of [address, ANY_ADDRESS]) conditions.push(notWithdrawn(update, portKey(where, number)));
     }
   }
-  // Wide reservations are stored as ranges, which a condition cannot check. If the account has any, the condition fails
-  // and shows the account.
+  // A condition cannot check reserved port ranges. If the node has any, fail, so that DynamoDB returns the account.
   if (ports.length > 0) conditions.push(`attribute_not_exists(${update.path('reservedRanges')})`);
 }

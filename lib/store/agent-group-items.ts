@@ -20,13 +20,13 @@ import { unchanged } from './writes.ts';
  * kind has one writer: the deployment declares a group, operators change it, and the node scaler writes its status.
  */
 
-/** No pool's name begins with a `#`. */
+/** The partition key of all agent groups. It cannot collide with a pool, whose name never begins with `#`. */
 export const AGENT_GROUPS_PARTITION = '#agent-groups';
 
 type Table = Omit<SchedulerTable, 'templates'>;
 type Kind = 'group' | 'changes' | 'status' | 'node';
 
-/** Values are stored as JSON texts, since the names of labels are the user's. */
+/** Parses a value that is stored as a JSON string, because users choose the names of its labels. */
 const json = z.pipe(
   z.string(),
   z.transform((text): unknown => {
@@ -61,7 +61,7 @@ async function readItems(db: Table): Promise<Map<string, Item>> {
   return new Map(items.map((item) => [String(item.name), item]));
 }
 
-/** One request. Throws PermanentError if an item is damaged: the scaler must not act on a part of the groups. */
+/** Reads all agent groups in one query. Throws PermanentError for a damaged item, so that no group is overlooked. */
 export async function readAgentGroups(db: Table): Promise<StoredAgentGroups> {
   const items = await readItems(db);
   const ofKind = (kind: Kind): [string, Item][] => [...items].filter(([name]) => name.startsWith(`${kind}#`));
@@ -88,12 +88,12 @@ export async function declareAgentGroup(db: Table, input: AgentGroupInput, now: 
   await put(db, { ...key, declared: JSON.stringify(declared), uid, version: version + 1, createdAt, declaredAt: now });
 }
 
-/** Deletes a group with its changes and its status. */
+/** Deletes an agent group with its pause, overrides and status. */
 export async function deleteAgentGroup(db: Table, name: string): Promise<void> {
   for (const kind of ['group', 'changes', 'status'] as const) await remove(db, keyOf(kind, name));
 }
 
-/** Returns false if somebody else has written the changes since their version was `before`. */
+/** Stores a group's pause and overrides. Returns false if their stored version is no longer `before`. */
 export function writeGroupChanges(db: Table, name: string, changes: object, before: number): Promise<boolean> {
   const Item = { ...keyOf('changes', name), changes: JSON.stringify(changes), version: before + 1 };
   const command = new PutCommand({ TableName: db.table, Item, ...unchanged('name', before) });
@@ -104,7 +104,7 @@ export function writeGroupStatus(db: Table, name: string, status: object): Promi
   return put(db, { ...keyOf('status', name), status: JSON.stringify(status) });
 }
 
-/** Stores the next version of `mark`, on the condition that the stored one has its version. */
+/** Builds the write of a node's annotations, on the condition that their stored version is still `mark.version`. */
 export function markWrite(table: string, mark: NodeMark): TransactWriteItem {
   const Item = { ...markKey(mark), ...mark, version: mark.version + 1 };
   return { Put: { TableName: table, Item, ...unchanged('name', mark.version) } };

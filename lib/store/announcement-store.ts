@@ -14,8 +14,9 @@ import { orStoreError } from './errors.ts';
 import { scalerKey, scalerMachinesKey } from './keys.ts';
 
 /**
- * Announced ends are a set in the item of their cluster, so the writes that take and release the lease also read them.
- * The instances of the pools have an item of their own, which only events read. Every function throws a StoreError.
+ * AWS's notices of interruptions and terminations are a set in the cluster's item, so taking or releasing the lease
+ * also returns them. The node groups' instance ids are a separate item, read only for such events. Every function
+ * throws a StoreError.
  */
 
 export interface ScalerTable {
@@ -24,7 +25,7 @@ export interface ScalerTable {
   readonly signal: AbortSignal | undefined;
 }
 
-/** Announcements as they are stored. An event that comes twice gives the same member. */
+/** Encodes termination notices as a string set, in which a duplicate event adds nothing. */
 export function announcementSet(announcements: readonly Announcement[]): Set<string> {
   return new Set(announcements.map(({ instance, kind, at }) => `${instance} ${kind} ${at}`));
 }
@@ -40,8 +41,8 @@ export function announcementsIn({ announced }: Item): Announcement[] {
 }
 
 /**
- * Stores the announcements about machines that a pool of one of `clusters` has, and returns these clusters. All others
- * cost one read together.
+ * Stores the termination notices for instances that belong to one of `clusters`, and returns the affected clusters.
+ * Notices for other instances cost only one read.
  */
 export async function storeAnnouncements(
   { dynamo, table, signal }: ScalerTable,
@@ -76,7 +77,7 @@ async function add(
     TableName: table,
     Key: { pool: scalerKey(cluster) },
     UpdateExpression: 'ADD announced :own',
-    // A full item would take no ledger any more.
+    // Limit the set, so that the item keeps enough space for the node scaler's ledgers.
     ConditionExpression: 'attribute_not_exists(announced) OR size(announced) <= :room',
     ExpressionAttributeValues: { ':own': announcementSet(own), ':room': SCALER.announcements - own.length },
   });
@@ -93,7 +94,7 @@ async function add(
   }
 }
 
-/** Notes that the forwarding rule in the account and region of a cluster has reached Berth. */
+/** Records that the EventBridge forwarding rule in the cluster's account and region has delivered a heartbeat. */
 export async function storeForwarding(
   { dynamo, table, signal }: ScalerTable,
   cluster: string,
@@ -108,10 +109,12 @@ export async function storeForwarding(
   await orStoreError(dynamo.send(command, abortable(signal)));
 }
 
-/** Digests of the stored lists of instances, by object. */
+/** Hashes of the stored instance lists, by GameServerNode. */
 export type MachineDigests = Readonly<Record<string, string>>;
 
-/** Most lists that one request writes. DynamoDB limits the length of an expression. The next tick writes the others. */
+/**
+ * The maximum number of instance lists in one update, as DynamoDB limits expressions. The next tick writes the rest.
+ */
 const MOST_LISTS = 100;
 
 /** Writes the lists of instances that differ from `before`. Returns the new digests, or undefined if none differs. */
@@ -156,7 +159,7 @@ function digestOf(list: string): string | undefined {
   return list === '' ? undefined : sha256(list).toString('base64url', 0, 9);
 }
 
-/** Joins the actions of each verb. A verb without actions is left out. */
+/** Builds an UpdateExpression from the actions for each keyword, such as SET. Keywords without actions are omitted. */
 export function updateExpression(clauses: Readonly<Record<string, readonly string[]>>): string {
   const used = Object.entries(clauses).filter(([, actions]) => actions.length > 0);
   return used.map(([verb, actions]) => `${verb} ${actions.join(', ')}`).join(' ');

@@ -11,9 +11,9 @@ import { allPages, queried } from './pages.ts';
 import type { PlanDatabase } from './plan-items.ts';
 import { windowFromItem } from './records.ts';
 
-/** The requests of the plan applier that belong to no commit. Each throws a StoreError. */
+/** The plan applier's database requests outside of commits. Each throws a StoreError. */
 
-/** The pools with an open plan, and since when. */
+/** Lists the pools with an unfinished multi-transaction plan, and when each plan was started. */
 export async function openPools({
   dynamo,
   tables,
@@ -39,7 +39,7 @@ export async function highestScore(db: PlanDatabase, { pool, settings }: Pool, n
   return items.reduce((most, item) => Math.max(most, scoreOf(windowFromItem(item), now, settings.tracker)), 0);
 }
 
-/** Counts a delivery of a message that finds its pool at `index`. Returns how many have found it there. */
+/** Records that a message was delivered while its pool was at `index`. Returns the number of such deliveries. */
 export async function countStall(
   { dynamo, tables, signal }: PlanDatabase,
   messageId: string,
@@ -74,7 +74,7 @@ export async function storeUnsent(
   await orStoreError(dynamo.send(new PutCommand({ TableName: tables.rejections, Item }), abortable(signal)));
 }
 
-/** The oldest entries, at most `limit`. */
+/** Reads the oldest entries of unsent events, at most `limit`. */
 export async function readUnsent({ dynamo, tables, signal }: PlanDatabase, limit: number): Promise<Unsent[]> {
   const query = new QueryCommand({
     TableName: tables.rejections,

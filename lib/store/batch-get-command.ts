@@ -4,7 +4,7 @@ import { BatchGetCommand, type BatchGetCommandInput } from '@aws-sdk/lib-dynamod
 import type { DeserializeMiddleware } from '@smithy/types';
 import type { Item } from './dynamo.ts';
 
-/** An attribute value as JSON has it. */
+/** A DynamoDB attribute value in its JSON wire format. */
 interface WireValue {
   readonly S?: string;
   readonly N?: string;

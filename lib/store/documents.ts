@@ -10,9 +10,9 @@ import { pieceKey } from './keys.ts';
 import type { PlanDatabase } from './plan-items.ts';
 
 /**
- * The content and the decision of an open plan, in pieces of the Plans table. The key is the hash of the JSON, so a write
- * needs no condition, and a reader needs no schema. Each piece is compressed by itself: two writers with different
- * versions of zlib then still write pieces that go together.
+ * Stores a multi-transaction plan and its decision in the Plans table, split into pieces. The key is the hash of the
+ * JSON, so a write needs no condition, and a reader no schema. Each piece is compressed separately, so that pieces from
+ * writers with different zlib versions can be mixed.
  */
 
 /** Bytes of JSON in one piece. It fits an item even if it cannot be compressed at all. */

@@ -24,16 +24,16 @@ export interface TaskTables {
   readonly signal?: AbortSignal | undefined;
 }
 
-/** The account that gets resources back. Undefined until it was read, or until a rejected write has shown it. */
+/** The node's account. Undefined until it has been read, or returned by a failed condition. */
 type Known = Account | 'missing' | undefined;
 
 /** Tasks of one node that end or are deleted together. */
 export interface TaskEnds {
   /** The key of the node's account. */
   readonly key: AccountKey;
-  /** `image` replaces `before`; without an image the task is deleted. */
+  /** Each task's stored version (`before`) and new content (`image`). Without an image, the task is deleted. */
   readonly ends: readonly { readonly before: Task; readonly image: Task | undefined }[];
-  /** The next version of the account, before the releases. Default: the releases go to whatever is stored. */
+  /** The account's next version, before the tasks' resources are released. Default: the stored account is updated. */
   readonly account?: Account | undefined;
   /** Further actions of the transaction. */
   readonly beside?: readonly TransactWriteItem[];
@@ -73,7 +73,7 @@ export async function writeTaskEnds(db: TaskTables, { key, ends, account, beside
   }
 }
 
-/** How `exchange` is written to the account. Undefined for a node that is gone, which gets nothing back. */
+/** Chooses the write that releases resources to a node's account. Undefined if the node no longer exists. */
 function releaseOf(known: Known, change: ConditionalChange | undefined, exchange: Exchange): NodeWrite | undefined {
   if (known === 'missing') return undefined;
   if (known) return { kind: 'known', image: { ...exchanged(known, exchange), version: known.version + 1 } };

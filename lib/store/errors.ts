@@ -1,15 +1,14 @@
 import { BugError, ConflictError, isStoreError, PermanentError, RetryError, type StoreError } from '../errors.ts';
 
 /**
- * Translates the errors of DynamoDB and SQS into the four store errors. These say what the caller must do: try again
- * later, read again, park the message, or stop because the code is wrong. An error that is not in these tables is a bug
- * and never becomes an answer.
+ * Translates DynamoDB and SQS errors into the four store errors, which tell the caller what to do: retry later, read
+ * again, quarantine the message, or stop because of a bug. An error that is not listed here counts as a bug.
  */
 
-/** `throttled` is a retry, and `denied` a bug, of which callers want to know the reason. */
+/** The class of an error. `throttled` is a special case of `retry`, and `denied` one of `bug`. */
 type Kind = 'retry' | 'throttled' | 'conflict' | 'permanent' | 'denied' | 'bug';
 
-/** A map, since an object would also have an entry for `constructor`. */
+/** Builds a lookup Map. A plain object would also have inherited entries, such as `constructor`. */
 function table<K>(kinds: Readonly<Record<string, K>>): ReadonlyMap<string, K> {
   return new Map(Object.entries(kinds));
 }
@@ -57,7 +56,7 @@ const EXCEPTIONS: ReadonlyMap<string, Kind> = table({
   IdempotentParameterMismatchException: 'bug',
   ResourceNotFoundException: 'bug',
   AccessDeniedException: 'denied',
-  // The name that SQS gives it.
+  // SQS's name for AccessDeniedException.
   AccessDenied: 'denied',
   UnrecognizedClientException: 'denied',
   InvalidClientTokenId: 'denied',
@@ -113,7 +112,7 @@ export function storeError(error: unknown): StoreError {
 const INDEX_ADVICE =
   'the index is still being built, or is absent during an upgrade: finish the upgrade, and try again when the index is ACTIVE (docs/reference/early-releases.md)';
 
-/** DynamoDB has no code of its own for this. The second text is also its answer before the backfill has begun. */
+/** True if a global secondary index is backfilling or absent. DynamoDB has no error code for that, only a message. */
 function isIndexUnready(error: unknown): boolean {
   if (!(error instanceof Error) || error.name !== 'ValidationException') return false;
   return /backfilling global secondary index|does not have the specified index/i.test(error.message);

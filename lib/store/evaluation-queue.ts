@@ -13,7 +13,7 @@ interface Queue {
   readonly signal?: AbortSignal | undefined;
 }
 
-/** Its deduplication id is random, because one made from a name would swallow the next change. */
+/** Sends an evaluation to the FIFO queue. The deduplication id is random, so that SQS never drops a later change. */
 export async function sendEvaluation({ sqs, url, signal }: Queue, evaluation: Evaluation): Promise<void> {
   const message = new SendMessageCommand({
     QueueUrl: url,
@@ -24,7 +24,7 @@ export async function sendEvaluation({ sqs, url, signal }: Queue, evaluation: Ev
   await orStoreError(sqs.send(message, abortable(signal)));
 }
 
-/** A FIFO queue cannot delay one message, so it waits in a standard queue, from which the forwarder takes it. */
+/** Sends a delayed evaluation through a standard queue and the forwarder, as a FIFO queue has no per-message delay. */
 export async function sendTimer({ sqs, url, signal }: Queue, evaluation: Evaluation, seconds: number): Promise<void> {
   const message = new SendMessageCommand({
     QueueUrl: url,
@@ -34,7 +34,7 @@ export async function sendTimer({ sqs, url, signal }: Queue, evaluation: Evaluat
   await orStoreError(sqs.send(message, abortable(signal)));
 }
 
-/** Undefined if the message is no evaluation. */
+/** Parses a message body. Undefined if it is not a valid evaluation. */
 export function evaluationIn(body: string): Evaluation | undefined {
   try {
     return evaluationSchema.safeParse(JSON.parse(body)).data;

@@ -11,7 +11,7 @@ import { readItems } from './node-reads.ts';
 import { allPages } from './pages.ts';
 import type { TableNames } from './tables.ts';
 
-/** Functions and clients check the format once, before their first write. */
+/** Functions and clients check the tables' storage format version once, before their first write. */
 
 interface Database {
   readonly dynamo: Pick<DynamoDBDocumentClient, 'send'>;
@@ -19,10 +19,10 @@ interface Database {
   readonly signal?: AbortSignal | undefined;
 }
 
-/** The formats of some stored items. Each role may read other items, so each has a sample of its own. */
+/** Reads a few items and returns their storage format versions. Each function samples what its IAM role may read. */
 export type Sample = (db: Database) => Promise<readonly number[]>;
 
-/** Items of one sample. */
+/** The maximum number of items in one sample. */
 const SAMPLED = 25;
 
 export function readFormatRecord(db: Database): Promise<Item | undefined> {
@@ -35,8 +35,8 @@ async function readOfPools({ dynamo, tables, signal }: Database, pool: string): 
 }
 
 /**
- * The check of one environment of a function. It throws FormatError, and sends no request once it has passed on a record or
- * on stored items.
+ * Returns a check that throws FormatError for an unsupported storage format. Once it has passed on a format record or
+ * on sampled items, it sends no more requests.
  */
 export function formatGate(): (db: Database, sample: Sample) => Promise<void> {
   let hasPassed = false;
@@ -49,7 +49,7 @@ export function formatGate(): (db: Database, sample: Sample) => Promise<void> {
   };
 }
 
-/** The first accounts of each pool. */
+/** Samples the storage format from the first node accounts of each pool. */
 export const someAccounts: Sample = async ({ dynamo, tables, signal }) => {
   const pools = await allPages((ExclusiveStartKey) =>
     dynamo.send(
@@ -74,13 +74,13 @@ export const someAccounts: Sample = async ({ dynamo, tables, signal }) => {
   return formats;
 };
 
-/** The first tasks of the table. */
+/** Samples the storage format from the first tasks of the table. */
 export const someTasks: Sample = async ({ dynamo, tables, signal }) => {
   const scan = new ScanCommand({ TableName: tables.tasks, Limit: SAMPLED });
   return ((await orStoreError(dynamo.send(scan, abortable(signal)))).Items ?? []).map(formatOfTask);
 };
 
-/** The accounts of some of these nodes, by pool. */
+/** Samples the storage format from the accounts of the given nodes. */
 export function accountsOf(nodes: () => ReadonlyMap<PoolName, readonly NodeId[]>): Sample {
   return async (db) => {
     const keys: (readonly [string, Item])[] = [];
@@ -144,7 +144,7 @@ async function checkAndRecord(db: Database): Promise<void> {
   } catch (error) {
     const failure = storeError(error);
     if (failure instanceof ConflictError) return checkFormatOf((await readFormatRecord(db)) ?? {});
-    // A role that is limited to some pools learns the format from their items.
+    // Ignore AccessDenied: a role that is limited to some pools checks the format on those pools' items instead.
     if (!(failure instanceof BugError && failure.denied)) throw failure;
   }
 }

@@ -35,12 +35,14 @@ export function checkFormatOf({ format = FORMAT }: Readonly<Record<string, unkno
   if (format !== FORMAT) throw new FormatError(format);
 }
 
-/** The format of an account, in tables without a record. */
+/** Infers an account's storage format from its attributes, for tables without a format record. */
 export function formatOfAccount(item: Readonly<Record<string, unknown>>): number {
   return item.incarnation === undefined && item.capacity !== undefined ? 1 : FORMAT;
 }
 
-/** The format of a task, in tables without a record: the key of a slot begins with its pool. */
+/**
+ * Infers a task's storage format, for tables without a format record. Since format 2, a slot key begins with its pool.
+ */
 export function formatOfTask({ pool, serviceId, slotKey }: Readonly<Record<string, unknown>>): number {
   if (typeof pool !== 'string' || typeof slotKey !== 'string') return FORMAT;
   const name = serviceId ?? '';

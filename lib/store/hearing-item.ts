@@ -9,7 +9,7 @@ import type { EpochMs } from '../time.ts';
 import { batchReadTable } from './batch-read.ts';
 import type { TableNames } from './tables.ts';
 
-/** The items of the Nodes table that say who was heard, and when Berth could hear at all. */
+/** The items of the Nodes table that record each node's last heartbeat, and when Berth could receive reports at all. */
 
 interface Database {
   readonly dynamo: DynamoDBDocumentClient;
@@ -22,14 +22,14 @@ interface Key {
   readonly nodeId: string;
 }
 
-/** No pool's name begins with a `#`. */
+/** The key of the item that records the last probe of the reports queue. No pool's name begins with a `#`. */
 const PROBE_KEY: Key = { poolShard: '#reports', nodeId: 'probe' };
 
 function hearingKey(pool: PoolName): Key {
   return { poolShard: `${pool}#hearing`, nodeId: 'checks' };
 }
 
-/** Stores a sign of life, unless a later one is stored. */
+/** Stores a heartbeat time, unless a later one is stored. An `assumed` time is stored only if there is none. */
 export async function writeHeard(db: Database, key: Key, heardAt: EpochMs, assumed?: true): Promise<void> {
   const command = new PutCommand({
     TableName: db.tables.nodes,
@@ -61,27 +61,29 @@ const hearingSchema = z.object({
   unheard: z.optional(z.array(nodeId)),
 });
 
-/** A damaged item counts as none: the next check then begins anew. */
+/** Reads the state of a pool's heartbeat check. A damaged item counts as missing, so the next check starts afresh. */
 export async function readHearing(db: Database, pool: PoolName): Promise<Hearing | undefined> {
   return hearingSchema.safeParse(await read(db, hearingKey(pool))).data;
 }
 
-/** Checks stop when a pool's heartbeats are turned off. What the last one found counts for this long. */
+/** How long the result of a heartbeat check stays valid. Checks stop when a pool's heartbeats are turned off. */
 const UNHEARD_MS = 300_000;
 
-/** The nodes whose agents are overdue, but which the last check has not marked, because Berth could not hear. */
+/** Returns the nodes with overdue heartbeats that the last check left unchanged, because reports were not arriving. */
 export async function readUnheard(db: Database, pool: PoolName, now: EpochMs): Promise<readonly NodeId[]> {
   return (await readFreshHearing(db, pool, now))?.unheard ?? [];
 }
 
-/** Undefined unless a check has run lately. */
+/** Reads the state of a pool's heartbeat check. Undefined unless a check has run in the last five minutes. */
 export async function readFreshHearing(db: Database, pool: PoolName, now: EpochMs): Promise<Hearing | undefined> {
   const [item] = await batchReadTable(db, db.tables.nodes, [hearingKey(pool)]);
   const hearing = hearingSchema.safeParse(item).data;
   return hearing && now < hearing.checkedAt + UNHEARD_MS ? hearing : undefined;
 }
 
-/** The first write has no condition, so that it replaces a damaged item. */
+/**
+ * Stores the heartbeat check's state if it still matches `before`. Without `before`, it also replaces a damaged item.
+ */
 export async function writeHearing(
   db: Database,
   pool: PoolName,

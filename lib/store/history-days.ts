@@ -3,7 +3,7 @@ import { abortable } from '../aws/requests.ts';
 import { EVENTS } from '../settings/stored-events.ts';
 import { EVENTS_PARTITION, eventFromItem } from './history-items.ts';
 
-/** For how many days the deployment keeps events. Only its functions have that setting, so the newest event tells it. */
+/** Reads the event retention in days from the newest event, because only the functions have that setting. */
 export async function readKeptDays(
   dynamo: Pick<DynamoDBDocumentClient, 'send'>,
   TableName: string,

@@ -19,7 +19,7 @@ export function rejectedPartition(pool: string): string {
   return `rejected#${pool}`;
 }
 
-/** A text that sorts before all entries of `at` and after all earlier ones. */
+/** Returns a sort key that comes before all entries at the time `at`, and after all earlier ones. */
 export function entryAt(at: number): string {
   return String(Math.max(0, Math.floor(at))).padStart(16, '0');
 }
@@ -29,8 +29,8 @@ export type HistoryPut = Omit<PutCommandInput, 'TableName'>;
 const DAY_SECONDS = 86_400;
 
 /**
- * The writes that store `event` at `now`; none changes an item that exists. A late event also gets a copy at the time of
- * the write, where those who follow the events look.
+ * Builds the puts for an event, which never overwrite an item. A late event also gets a copy under the current time, so
+ * that readers who follow new events see it.
  */
 export function eventPuts(event: HistoryEvent, days: number, now: EpochMs): HistoryPut[] {
   const put = (at: EpochMs, seconds: number, more: Item): HistoryPut => ({
@@ -64,7 +64,9 @@ export function rejectedPut(rejected: RejectedSlot): HistoryPut {
   };
 }
 
-/** The write that replaces a day's totals, unless later ones are stored. The first tick keeps those of a recreated object apart. */
+/**
+ * Builds the put of a day's usage, unless newer totals are stored. `since` in the key separates a recreated node group.
+ */
 export function usagePut({ cluster, totals }: GroupTotals): HistoryPut {
   const { group, date, since, until } = totals;
   return {
@@ -94,7 +96,7 @@ const size = z.optional(
   z.object({ target: z.number(), active: z.number(), pending: z.number(), draining: z.number() }),
 );
 
-/** Kinds and fields of later releases pass. */
+/** The schema of a stored event. It accepts the kinds and fields that newer versions may add. */
 const eventItem = z.object({
   days: z._default(z.number(), EVENTS.days),
   copy: z._default(z.boolean(), false),
@@ -125,9 +127,9 @@ const eventItem = z.object({
 
 export interface StoredEvent {
   readonly event: HistoryEvent;
-  /** For how long it is kept. */
+  /** The event's retention, in days. */
   readonly days: number;
-  /** True for the copy of a late event. */
+  /** True for the extra copy of a late event, which is stored under the time of its write. */
   readonly copy: boolean;
 }
 
@@ -148,7 +150,7 @@ const rejectedSchema = z.object({
   message: text,
 });
 
-/** Undefined if the item is damaged, or its rejection is settled. */
+/** Parses a rejected placement. Undefined if the item is damaged, or the rejection has been resolved. */
 export function rejectedFromItem(item: Item): RejectedSlot | undefined {
   return rejectedSchema.safeParse(item.rejected).data as RejectedSlot | undefined;
 }

@@ -22,12 +22,15 @@ export interface HistoryWriterOptions {
 
 type Entry = HistoryEvent | RejectedSlot | GroupTotals;
 
-/** Stores the history of one environment of a function. What it cannot write, it keeps in memory for its next call. */
+/**
+ * Writes a Lambda environment's entries to the History table. Failed ones stay in memory, and the next call retries
+ * them.
+ */
 export class HistoryWriter {
   readonly #options: HistoryWriterOptions;
   readonly #budget = new HistoryBudget();
   #unwritten: Entry[] = [];
-  /** The table is not asked before `until`, so that its trouble does not slow every batch. */
+  /** Set after a failed write. Nothing is written before `until`, so that an outage does not slow every batch. */
   #rest: { readonly until: number; readonly error: Error } | undefined;
 
   constructor(options: HistoryWriterOptions) {
@@ -57,7 +60,9 @@ export class HistoryWriter {
     this.#options.onFailure(error, entries.length);
   }
 
-  /** Begins no further write after one has failed. */
+  /**
+   * Writes entries concurrently, and returns the unwritten ones. After a retryable failure, it starts no more writes.
+   */
   async #putAll(entries: readonly Entry[], signal: AbortSignal): Promise<{ left: Entry[]; error: Error | undefined }> {
     const { onFailure } = this.#options;
     const waiting = entries.values();
@@ -93,7 +98,7 @@ export class HistoryWriter {
     try {
       await dynamo.send(new PutCommand({ TableName: table, ...put }), abortable(signal));
     } catch (error) {
-      // It is stored already.
+      // A failed condition means that this entry, or a newer one, is already stored.
       if (!(storeError(error) instanceof ConflictError)) throw error;
     }
   }

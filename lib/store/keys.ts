@@ -16,7 +16,7 @@ export function profilePartition(pool: PoolName, shard: number): string {
   return `${pool}#${shard}#profile`;
 }
 
-/** Partition of the signs of life of a shard. They are apart from the accounts, so that they never conflict with a plan. */
+/** Partition of a shard's heartbeats. They are apart from the accounts, so that they never conflict with a plan. */
 export function heartbeatPartition(pool: PoolName, shard: number): string {
   return `${pool}#${shard}#heartbeat`;
 }
@@ -55,7 +55,7 @@ export function changesKey(pool: PoolName, index: number): string {
   return `${pool}#${index}`;
 }
 
-/** Key in the Pools table of the wake-up item of a pool. */
+/** Key in the Pools table of the item that notifies a pool's workers of changed nodes. */
 export function wakeUpKey(pool: PoolName): string {
   return `${pool}#wake`;
 }
@@ -81,12 +81,12 @@ export function poolVolumeKey(pool: PoolName, source: string): string {
   return `${pool}#volume/${source}`;
 }
 
-/** Key in the Scaler table of the instances that the pools of a cluster have. */
+/** Key in the Scaler table of the instance ids of a cluster's node groups. */
 export function scalerMachinesKey(cluster: string): string {
   return `#machines/${cluster}`;
 }
 
-/** Key in the Plans table of the fence of an evaluation. */
+/** Key in the Plans table of an evaluation's highest fencing token. */
 export function fenceKey(evalId: string): string {
   return `#fence/${evalId}`;
 }
@@ -96,7 +96,7 @@ export function pieceKey(hash: string, number: number): string {
   return `#piece/${hash}/${number}`;
 }
 
-/** Key in the Plans table of the cursor of a lane. */
+/** Key in the Plans table of the progress of one lane, which is one of a plan's parallel write sequences. */
 export function laneKey(lane: string): string {
   return `#lane/${lane}`;
 }
@@ -104,7 +104,7 @@ export function laneKey(lane: string): string {
 /** Partition of the Rejections table that lists the plans whose events are still to be sent. */
 export const UNSENT_PARTITION = '#unsent';
 
-/** Key in the Rejections table of the number of deliveries of a message that found its pool at `index`. */
+/** Key in the Rejections table that counts a message's deliveries while its pool stayed at `index`. */
 export function stallKey(messageId: string, index: number) {
   return { pool: `#stalled/${messageId}`, nodeId: String(index) };
 }

@@ -5,7 +5,9 @@ import { failedItem, type Item } from './dynamo.ts';
 import { cancellationReasons } from './errors.ts';
 import { machinePartition } from './keys.ts';
 
-/** A machine is of one pool. Its item has that `pool`, and the set of its `nodes` there; without nodes it is free. */
+/**
+ * The key of the item that binds a machine to one pool. It holds the `pool` and the machine's `nodes`, if it has any.
+ */
 
 export function machineKey(machine: string): Item {
   return { poolShard: machinePartition(machine), nodeId: '#' };
@@ -19,8 +21,8 @@ interface Registration {
 }
 
 /**
- * The actions that go with the registration `after` of a node whose account was `before`: none if its machine stays the
- * same. They fail if the new machine is in another pool, which `machinesElsewhere` then tells.
+ * Builds the writes that bind a registered node to its machine; none if that is unchanged. They fail if the machine is
+ * in another pool, which `machinesElsewhere` then explains.
  */
 export function machineWrites(
   table: string,
@@ -56,7 +58,9 @@ export function machineRelease(table: string, machine: string, node: NodeId, sto
     : { Update: { ...common, UpdateExpression: 'DELETE #nodes :node' } };
 }
 
-/** The machines because of which a transaction was cancelled with `error`, each with a sentence that says where it is. */
+/**
+ * Extracts from a cancelled transaction the machines that are already registered, each with a message that says where.
+ */
 export function machinesElsewhere(error: unknown): Map<string, string> {
   const prefix = machinePartition('');
   const found = new Map<string, string>();

@@ -9,8 +9,8 @@ interface Packed {
 }
 
 /**
- * The memories of a cluster as one attribute of its item. They must never keep the lease from being released. If they
- * are too large, the unsent events are left out, then specs, then whole memories, each from the largest on.
+ * Compresses the node scaler's state between ticks into one attribute, which is written as the lease is released. To
+ * make it fit, it drops unsent events, then last valid specs, then whole entries, each largest first.
  */
 export function packMemories(memories: Memories): Packed {
   const kept = new Map(memories);
@@ -37,7 +37,7 @@ export function packMemories(memories: Memories): Packed {
 
 const NO_ROOM = `the specs of the cluster take more than ${SCALER.memoryBytes} bytes, so the largest have no last valid spec: shorten their caBundle`;
 
-/** The memories in an attribute. Unreadable ones are left out: a tick can do without them. */
+/** Decodes the node scaler's state between ticks. Unreadable entries count as empty, as a tick can do without them. */
 export function unpackMemories(stored: unknown): Memories {
   if (!(stored instanceof Uint8Array)) return new Map();
   try {

@@ -17,7 +17,7 @@ interface Database {
   readonly signal?: AbortSignal | undefined;
 }
 
-/** The keys of the tasks that a node has to do with, from the by-node index, which may lag. */
+/** Reads the keys of a node's unfinished or unreleased tasks from the eventually consistent by-node index. */
 export async function taskKeysOn(db: Database, pool: PoolName, node: NodeId): Promise<TaskAddress[]> {
   const index = { TableName: db.tables.tasks, IndexName: BY_NODE_INDEX };
   const items = await readPartition(db, index, 'poolNode', poolNodeKey(pool, node));

@@ -74,7 +74,7 @@ export function valueIn<K extends WrittenKind>(kind: K, item: Item): ValueOf<K> 
   return PARSERS[kind](item);
 }
 
-/** The action of a write, with its condition. `index` is that of the commit. */
+/** Converts a write to a conditional transaction action. `index` is the commit's pool index. */
 export function actionOf(
   tables: PlanTables,
   { pool, shards, index }: Home & Pick<Pool, 'index'>,
@@ -121,7 +121,7 @@ function fenceAction(table: string, { key, before, value }: Put<'fence'>): Trans
   };
 }
 
-/** Moves a lane on, if nobody else has. This is the fence between two appliers in one lane. */
+/** Advances a lane's progress if it is unchanged, so that two appliers cannot write the same operations. */
 function cursorAction(table: string, { key, before, value }: Put<'lane'>): TransactWriteItem {
   return {
     Put: {
@@ -134,7 +134,7 @@ function cursorAction(table: string, { key, before, value }: Put<'lane'>): Trans
   };
 }
 
-/** A result is never replaced (invariant "At most once"). A placeholder does not expire; the result that replaces it does. */
+/** Stores a result or its placeholder, and never replaces a result (invariant "At most once"). Only results expire. */
 function resultAction(table: string, pool: PoolName, { key, value }: Put<'result'>): TransactWriteItem {
   return {
     Put: {
@@ -150,7 +150,7 @@ function resultAction(table: string, pool: PoolName, { key, value }: Put<'result
 /** The attributes of the pool's item that the applier writes. */
 const POOL_FIELDS = ['index', 'open', 'marks', 'recent', 'log', 'crowdedUntil', 'delayed'] as const;
 
-/** Changes the pool's item if nobody else has moved it on. This is the fence between two appliers of one pool. */
+/** Updates the pool's item if its index and open plan are unchanged, so that two appliers cannot both commit. */
 export function poolAction(table: string, before: Pool, after: Pool): TransactWriteItem {
   const names: Record<string, string> = { '#open': 'open' };
   const values: Item = { ':before': before.index };
@@ -189,7 +189,7 @@ export function poolAction(table: string, before: Pool, after: Pool): TransactWr
   };
 }
 
-/** The record of the changes of an open plan. */
+/** Builds the change log item of a multi-transaction plan. */
 export function changesItem(pool: PoolName, changes: Changes, at: EpochMs): Item {
   return { planId: changesKey(pool, changes.index), ...changes, expiresAt: expiryAfter(at, RESULTS.changesSeconds) };
 }

@@ -50,21 +50,22 @@ export function planStore(dynamo: DynamoDBDocumentClient, tables: PlanTables, si
     async read(pool, refs) {
       const found: FoundItem[] = [];
       await readInto(found, db, pool, refs).catch((error) => {
-        // A read of thousands of items may be throttled every time. If it began anew, it would never end.
+        // Return a partial result. A read of thousands of items may always be throttled, and would never end if it
+        // restarted.
         if (found.length === 0 || !(error instanceof RetryError)) throw error;
       });
       return found;
     },
     putDocument: (document, at) => putDocument(db, document, at),
     async commit(commit) {
-      // The record goes first: once the plan has ended, nobody would write it again after a crash.
+      // Write the change log entry first. After the plan has finished, nobody would retry it following a crash.
       await putRecord(db, commit);
       return transact(db, commit);
     },
   };
 }
 
-/** Adds the items to `found`. If a request fails, `found` has those of the others so far. */
+/** Reads `refs` into `found`. If a request fails, `found` keeps what the other requests have returned. */
 async function readInto(found: FoundItem[], db: PlanDatabase, home: Home, refs: readonly ItemRef[]): Promise<void> {
   const items: ItemRef<WrittenKind>[] = [];
   const reads: (() => Promise<FoundItem | FoundItem[]>)[] = [];
@@ -125,7 +126,7 @@ async function transact(db: PlanDatabase, commit: Commit): Promise<CancelledComm
   const { pool, name, writes } = commit;
   // Without a pool only results are written, whose keys need no shards.
   const home = pool?.after ?? commit.home ?? { pool: name, shards: 1, index: 0 };
-  // The pool comes first, so that the fence between two appliers is checked first.
+  // The pool's update comes first, so that the condition that excludes a second applier is checked first.
   const TransactItems = [
     ...(pool ? [poolAction(tables.pools, pool.before, pool.after)] : []),
     ...writes.map((write) => actionOf(tables, home, write)),
@@ -157,7 +158,7 @@ async function cancelledBy(
   return { found, pool: await poolIn(db, failedItem(first)) };
 }
 
-/** A removed pool counts as missing, because a commit would move its index and so bring it back. */
+/** Parses a pool's item. A removed pool counts as missing, because a commit would change its index and so revive it. */
 async function poolIn(db: PlanDatabase, item: Item | undefined): Promise<Pool | 'missing'> {
   if (!item) return 'missing';
   const pool = poolFromItem(item);
@@ -168,7 +169,7 @@ function hasFailed({ Code }: CancellationReason): boolean {
   return Code === 'ConditionalCheckFailed';
 }
 
-/** A record that cannot be written is left out: a reader that misses one reads the pool in full. */
+/** Writes a commit's change log entry, and ignores errors: a reader that misses an entry reads the whole pool. */
 async function putRecord({ dynamo, tables, signal }: PlanDatabase, { name, record, at }: Commit): Promise<void> {
   if (!record) return;
   const Item = changesItem(name, record, at);
@@ -180,7 +181,7 @@ async function putRecord({ dynamo, tables, signal }: PlanDatabase, { name, recor
 export async function readResults(db: PlanDatabase, plans: readonly PlanId[]): Promise<PlanResult[]> {
   const refs = [...new Set(plans)].map((key) => ({ kind: 'result', key }) as const);
   const found: FoundItem[] = [];
-  // The key of a result names no pool.
+  // Any pool will do, because a result's key does not contain it.
   await readInto(found, db, { pool: '' as PoolName, shards: 1 }, refs);
   return found.flatMap(({ kind, value }) => (kind === 'result' && value && 'result' in value ? [value.result] : []));
 }

@@ -85,7 +85,7 @@ export async function makeVisible(
   );
 }
 
-/** Asks the plan applier to carry the open plan of `pool` to its end. Nothing happens if no plan is open. */
+/** Asks the plan applier to finish the pool's open (multi-transaction) plan, if there is one. */
 export async function sendResume(
   client: SQSClient,
   queueUrl: string,

@@ -18,9 +18,8 @@ import { nodeHistoryKey, poolNodeKey, servicePartition, servicePartitionOf } fro
 import { fromItem, storedMs, storedSeconds } from './stored.ts';
 
 /**
- * Tasks, pools and results as items, and back. Items are checked when they are read. A malformed task or result can
- * never be decided on, so the message that needs it is parked and its pool goes on. A malformed pool stops its plans
- * until an operator repairs it.
+ * Converts tasks, pools and results to and from DynamoDB items, and validates them on reading. A malformed task or
+ * result quarantines the message that needs it. A malformed pool blocks its plans until an operator repairs it.
  */
 
 type Item = Readonly<Record<string, unknown>>;
@@ -68,7 +67,7 @@ const openPlanSchema = z.union([
   }),
 ]);
 
-/** The changes of a commit, as the pool's item, a page and the record of an open plan hold them. */
+/** One commit's entry in the change log, wherever it is stored. */
 export const changesSchema = z.object({
   index: z.int(),
   nodes: z.array(nodeId),

@@ -49,7 +49,10 @@ export function profileWrite(
   };
 }
 
-/** Notes the removal of a node for as long as a queue can hold an earlier registration, which would bring it back. */
+/**
+ * Builds a tombstone for a removed node. It lasts as long as SQS can hold an old registration that would revive the
+ * node.
+ */
 export function removalNote(table: string, pool: PoolName, node: NodeId, removedAt: EpochMs): TransactWriteItem {
   const expiresAt = expiryAfter(removedAt, REPORTER.retentionSeconds);
   return { Put: { TableName: table, Item: { ...nodeRemovalKey(pool, node), removedAt, expiresAt } } };

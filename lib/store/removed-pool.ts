@@ -7,11 +7,11 @@ import { accountPartition } from './keys.ts';
 import type { TableNames } from './tables.ts';
 
 /**
- * The item of a removed pool stays, with `removedIndex`. A pool that is made again under the name goes on with its index,
- * shards, wake-ups and change log, so nothing that a running function or client has cached becomes wrong.
+ * A removed pool's item stays as a tombstone, with `removedIndex`. A new pool of that name continues its index, shards,
+ * wake-ups and change log, so that caches in running functions and clients stay valid.
  *
- * The mark holds only while the index has not moved and the pool has no node. A registration does not touch the pool's
- * item, so no condition can keep one out that is under way: it keeps the pool in place instead of leaving a hidden node.
+ * The pool counts as removed only while its index is unchanged and it has no node. No condition can stop a concurrent
+ * node registration, so that revives the pool instead of leaving a hidden node.
  */
 
 interface Database {
@@ -20,12 +20,12 @@ interface Database {
   readonly signal?: AbortSignal | undefined;
 }
 
-/** Sends no request for a pool without the mark. */
+/** True if the pool is marked as removed and has no nodes. Sends no request for an unmarked pool. */
 export async function isRemovedPool(db: Database, item: Item): Promise<boolean> {
   return isMarkedRemoved(item) && (await someNodes(db, item)).length === 0;
 }
 
-/** The same for the agent of `node`, which may not list nodes: only its own node keeps the pool in place. */
+/** Like `isRemovedPool`, for an agent, which may not list nodes. It checks only whether its own node exists. */
 export async function isRemovedPoolFor({ dynamo, tables }: Database, item: Item, node: NodeId): Promise<boolean> {
   if (!isMarkedRemoved(item)) return false;
   const Key = accountKey(item.pool, item.shards, node);

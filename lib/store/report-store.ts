@@ -50,7 +50,10 @@ interface Database {
   readonly signal?: AbortSignal | undefined;
 }
 
-/** The task reporter over DynamoDB. It has no deadline, an empty queue and tells nobody, until the caller replaces those parts. */
+/**
+ * Builds the task reporter's context on DynamoDB. Its deadline, queue and callbacks are no-ops for the caller to
+ * replace.
+ */
 export function reporterContext(db: Database, clock: Clock): ReporterContext {
   return {
     store: reportStore(db),
@@ -122,7 +125,7 @@ async function read(db: Database, pool: Pool, wanted: Wanted): Promise<Stored> {
   };
 }
 
-/** The attributes of an item tell its kind. */
+/** Returns a lookup key for an item, whose kind is inferred from its attributes. */
 function nameOf({ slotKey, taskId, poolShard, nodeId, removedAt }: Item): string {
   if (slotKey) return `${slotKey} ${taskId}`;
   if (removedAt) return `removal ${nodeId}`;
@@ -159,8 +162,8 @@ async function commit(db: Database, pool: Pool, change: NodeCommit, now: EpochMs
 }
 
 /**
- * Takes a mark. The index moves, because appliers remember the marks for as long as it does not. It is no condition, since
- * a busy pool would have moved it every time.
+ * Stores the rate limit after a node is made ineligible, and increments the pool's index to invalidate the appliers'
+ * caches. The index is not a condition, which would always fail in a busy pool.
  */
 function marksWrite(table: string, { pool, marks: before }: Pool, marks: Marks): TransactWriteItem {
   return {
@@ -175,7 +178,9 @@ function marksWrite(table: string, { pool, marks: before }: Pool, marks: Marks):
   };
 }
 
-/** A transaction may write an item only once, so a registration takes the new events along. */
+/**
+ * Builds the writes to a node's profile. A registration includes new events, as a transaction writes an item only once.
+ */
 async function profileWrites(db: Database, pool: Pool, change: NodeCommit, now: EpochMs): Promise<TransactWriteItem[]> {
   const { nodeId, account, registration } = change;
   const key = profileKey(pool.pool, pool.shards, nodeId);

@@ -23,10 +23,7 @@ import { ledgerBytes, ledgerFromItem, ledgerItem, mustFit, NO_LEDGER } from './l
 import { packMemories, unpackMemories } from './memory-item.ts';
 import type { TableNames } from './tables.ts';
 
-/**
- * The item that holds everything about a cluster. There is only one, so that a single write takes the lease and shows
- * all ledgers.
- */
+/** The one item that holds a cluster's node scaler state, so that a single write takes the lease and returns it all. */
 interface ClusterItem extends ScalerTable {
   readonly cluster: string;
 }
@@ -40,17 +37,17 @@ export interface ScalerStore extends LeaseStore {
 }
 
 export interface Remembered {
-  /** Ledgers by object. */
+  /** The scale-ups and removals in progress, by GameServerNode. */
   readonly ledgers: ReadonlyMap<string, Ledger>;
-  /** Undefined if no tick has stored any. */
+  /** Each GameServerNode's other state between ticks. Undefined if no tick has stored any. */
   readonly memories?: Memories | undefined;
   /** The time for which the latest tick was scheduled; undefined if there was none. */
   readonly lastTick?: EpochMs | undefined;
   /** A failure of the latest tick that no status shows; undefined if there was none. */
   readonly problem?: string | undefined;
-  /** The ends that AWS has announced; undefined if there are none. */
+  /** AWS's notices of instance interruptions and terminations; undefined if there are none. */
   readonly announcements?: readonly Announcement[] | undefined;
-  /** When the forwarding rule beside the cluster last reached Berth; undefined if it never did. */
+  /** When the cluster's EventBridge forwarding rule last delivered a heartbeat; undefined if it never did. */
   readonly forwardedAt?: EpochMs | undefined;
 }
 
@@ -98,9 +95,9 @@ type Change = Pick<
 
 /**
  * Takes the lease if it is free or expired, and if the tick is later than the last one. It also succeeds if this run
- * has the lease already: when an answer is lost, the SDK sends the request again, and the first one has taken the
- * lease. A time that is malformed, or further ahead than any clock is wrong, counts as no lease and no tick. Otherwise
- * it would keep the cluster from being scaled forever. The tick of an event needs only a free lease.
+ * already has the lease, as when the SDK retries after a lost response. A tick for an event needs only a free lease.
+ *
+ * A stored time that is malformed or far in the future is ignored, because it would block scaling for ever.
  */
 function takeLease({ scheduledAt, holder, now, until }: LeaseRequest): Change {
   const take = 'SET #holder = :holder, #until = :until, #ledgers = if_not_exists(#ledgers, :none)';
@@ -150,7 +147,7 @@ async function update(
   }
 }
 
-/** The stored ledgers of an item, by object; undefined if the attribute is malformed as a whole. */
+/** Returns the stored ledgers by GameServerNode, or undefined if the whole attribute is malformed. */
 function ledgersIn({ ledgers = {} }: Item): ReadonlyMap<string, Item> | undefined {
   const isMap = typeof ledgers === 'object' && ledgers !== null && Object.getPrototypeOf(ledgers) === Object.prototype;
   return isMap ? new Map(Object.entries(ledgers as Record<string, Item>)) : undefined;
@@ -237,9 +234,8 @@ class StoredLease implements Lease {
   }
 
   /**
-   * Called when the condition of a write did not hold. Only the run with the lease writes, and it sends one write after
-   * the other. If the version to be written is stored under our lease, it comes from this very write: its answer was
-   * lost, and the SDK has sent it again.
+   * Handles a failed write condition. If the new version is stored under our lease, the SDK has retried a successful
+   * write after a lost response, and all is well. Otherwise this throws.
    */
   #mustBeDone(object: string, written: Ledger, there: Item): void {
     const { cluster } = this.#clusterItem;
@@ -268,7 +264,7 @@ class StoredLease implements Lease {
     // now, nothing is left to release.
     const item = { ...this.#clusterItem, signal: undefined };
     const storing = notes.machines && storeMachines(item, item.cluster, notes.machines, this.#digests);
-    // A failure must not keep the lease. The digests stay as they are, so the next tick writes the lists again.
+    // Release the lease even if this fails. The hashes then stay unchanged, so the next tick writes the lists again.
     const stored = await storing?.then(
       (digests) => ({ digests }),
       (error: Error) => ({ problem: `the instances of the node groups could not be stored: ${error.message}` }),

@@ -66,7 +66,7 @@ export function definitionFromItem({ poolKind: _partition, name, ...item }: Item
   return withAdditions(fromItem(definitionSchema, item, `definition of service ${String(name)}`), item);
 }
 
-/** As one text, since the names of variables and labels are the user's. */
+/** Builds a template's item. It is stored as a JSON string, since users choose the names of variables and labels. */
 export function templateItem(pool: PoolName, hash: string, template: Template): Item {
   return { ...schedulerKey(pool, 'templates', hash), json: JSON.stringify(template) };
 }
@@ -116,7 +116,9 @@ export function nameFromItem(item: Item): ServiceName {
   return fromItem(serviceNameSchema, item, `name of service ${String(item.name)}`);
 }
 
-/** The item that changes after any name of the pool has. No service can have this id. */
+/**
+ * The key of the item that agents poll to learn that a service name of the pool has changed. It is no valid service id.
+ */
 export function namesStampKey(pool: PoolName): SchedulerKey {
   return schedulerKey(pool, 'names', '#stamp');
 }

@@ -42,7 +42,7 @@ export interface SchedulerTable {
   readonly templates: Map<string, Template>;
 }
 
-/** Templates that a process keeps. Each may have 256 KiB. */
+/** The maximum number of cached templates. Each may take 256 KiB. */
 const KEPT_TEMPLATES = 200;
 
 export type SchedulerItems = Pick<
@@ -132,7 +132,7 @@ function transact({ dynamo, signal }: SchedulerTable, TransactItems: TransactWri
   return isWritten(dynamo.send(new TransactWriteCommand({ TransactItems }), abortable(signal)));
 }
 
-/** False if a condition has failed. A write that has merely met another one is to be tried again. */
+/** Awaits a conditional write, and returns false if its condition failed. A transaction conflict throws RetryError. */
 export async function isWritten(request: Promise<unknown>): Promise<boolean> {
   try {
     await request;

@@ -13,13 +13,13 @@ interface Table {
   readonly signal?: AbortSignal | undefined;
 }
 
-/** Undefined if no service of the pool has ever had a name. */
+/** Reads the token that changes with the pool's service names. Undefined if no service has ever had a name. */
 export async function readNamesStamp(db: Table, pool: PoolName, isConsistent: boolean): Promise<string | undefined> {
   const [item] = await batchReadTable({ ...db, isConsistent }, db.table, [namesStampKey(pool)]);
   return item && String(item.stamp);
 }
 
-/** Damaged items are left out. */
+/** Reads the service discovery records of one stack, skipping damaged items. */
 export async function readNamesOfStack(db: Table, pool: PoolName, stack: string): Promise<ServiceName[]> {
   const items = await allPages((start) => {
     const query = new QueryCommand({
@@ -33,18 +33,18 @@ export async function readNamesOfStack(db: Table, pool: PoolName, stack: string)
     });
     return db.dynamo.send(query, abortable(db.signal));
   });
-  // The services of a stack `shop_eu` begin like those of `shop`.
+  // Filter by stack, because the prefix `shop_` also matches the services of a stack `shop_eu`.
   return items.flatMap((item) => unlessDamaged(nameFromItem, item) ?? []).filter((name) => name.stack === stack);
 }
 
-/** The names of all stacks. Damaged items are left out. */
+/** Reads the service discovery records of a whole pool, skipping damaged items. */
 export async function readNamesOfPool(db: Table, pool: PoolName): Promise<ServiceName[]> {
   const items = await queried(db, db.table, ['poolKind', schedulerPartition(pool, 'names')]);
   const named = items.filter(({ name }) => name !== namesStampKey(pool).name);
   return named.flatMap((item) => unlessDamaged(nameFromItem, item) ?? []);
 }
 
-/** Deletes the stamp, and any name that has outlived its service. */
+/** Deletes all service discovery records of a pool, and their change token. */
 export async function deleteAllNames(db: Table, pool: PoolName): Promise<void> {
   for (const { poolKind, name } of await queried(db, db.table, ['poolKind', schedulerPartition(pool, 'names')])) {
     await db.dynamo.send(new DeleteCommand({ TableName: db.table, Key: { poolKind, name } }), abortable(db.signal));

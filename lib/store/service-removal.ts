@@ -19,8 +19,8 @@ import { poolFromItem } from './records.ts';
 import type { TableNames } from './tables.ts';
 
 /**
- * Replaces the services that `before` lists as being removed by `names`, if that list has not changed. The index moves, so
- * that no plan is committed that was decided on the old list. With `closed`, no plan may be open.
+ * Replaces a pool's `removedServices` if the list is unchanged. It increments the index, so that no plan commits on the
+ * old list. With `closed`, it also requires that no multi-transaction plan is open.
  */
 export function removedServicesWrite(
   table: string,
@@ -48,7 +48,10 @@ interface RemovalTables {
   readonly signal?: AbortSignal | undefined;
 }
 
-/** The id of a further sweep for the removal in `record`. It begins with that of the first, so that it may end the removal. */
+/**
+ * Returns an id for a sweep that resumes a service's removal. The first sweep's id as a prefix lets it finish the
+ * removal.
+ */
 export function resumedSweepId(record: Item | undefined, unique: string): string {
   return `${record?.removalId ?? 'removal'}-${unique}`;
 }
@@ -102,7 +105,7 @@ export async function endRemoval(
     if (pool.open) return false;
     const others = pool.removedServices.filter((name) => name !== ref.serviceId);
     const writes = [removedServicesWrite(tables.pools, pool, others, { closed: true })];
-    // A service that was set again meanwhile has no removal to note.
+    // If the service has been created again meanwhile, its record needs no `clearedAt`.
     if (record.removalId !== undefined) {
       writes.push({
         Put: {

@@ -9,7 +9,7 @@ import type { Item } from './dynamo.ts';
 import { CLUSTER_KEY } from './keys.ts';
 import { parseStored, storedMs, storedSeconds } from './stored.ts';
 
-/** Services, and the cluster's settings for all of them, as items and back. */
+/** Converts services, and the deployment-wide history limit, to and from DynamoDB items. */
 
 const serviceSchema = z.object({
   ...serviceSpecSchema.shape,
@@ -20,10 +20,7 @@ const serviceSchema = z.object({
 });
 const clusterSchema = z.object({ historyLimit: z.optional(historyLimit) });
 
-/**
- * Takes the place of a cluster's limit that cannot be read. History that is kept for too long does no harm; lost
- * history does.
- */
+/** The history limit to use if the stored default is malformed. Keeping too much is safer than losing history. */
 const KEEP_ALL = -1;
 
 /** The key attribute `serviceId` holds `pool#service`. */

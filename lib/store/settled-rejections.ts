@@ -13,8 +13,8 @@ interface HistoryTable {
 }
 
 /**
- * Empties the items of those rejected placements of a pool that are settled. An item keeps its time, so that a repeated
- * delivery of the rejected plan does not fill it again. It takes one request if there are none.
+ * Clears a pool's rejected placements for which `isSettled` is true. Each item keeps its time, so that a redelivery of
+ * the rejected plan does not restore it. It takes one request if there is nothing to clear.
  */
 export async function settleRejections(
   { dynamo, table: TableName, signal }: HistoryTable,

@@ -98,7 +98,7 @@ export function slotStore(
     },
   };
 
-  /** Marks tasks, and moves the versions of their nodes' accounts, by which agents learn of it. */
+  /** Sets the tasks' desired state to `remove`, and increments their nodes' versions, so that the agents notice. */
   async function mark(writes: readonly SlotWrite[], now: EpochMs): Promise<void> {
     const marks = writes.map(({ task }) => removalWrite(tables.tasks, task, now));
     const keys = new Map<string, AccountKey>();
@@ -111,7 +111,7 @@ export function slotStore(
     try {
       await dynamo.send(new TransactWriteCommand({ TransactItems: [...marks, ...moves] }), options);
     } catch (error) {
-      // A node that is gone has no account and no agent.
+      // Retry without the version updates of nodes that no longer exist.
       const reasons = cancellationReasons(error)?.slice(marks.length) ?? [];
       const there = moves.filter((_, at) => reasons[at]?.Code !== 'ConditionalCheckFailed');
       if (there.length === moves.length) throw error;
@@ -163,8 +163,8 @@ export async function readSlot(
 }
 
 /**
- * Deletes up to 25 tasks by one request, each only if it is still as it was seen, and each whatever becomes of the others.
- * No other request does that: BatchWriteItem takes no conditions, and a transaction that one of them fails fails for all.
+ * Deletes up to 25 tasks in one PartiQL batch, each on the condition that it is unchanged. BatchWriteItem has no
+ * conditions, and in a transaction one failed condition would cancel all deletes.
  */
 async function deleteAll({ dynamo, table, signal }: TasksTable, writes: readonly SlotWrite[]): Promise<WriteOutcome[]> {
   const Statements = writes.map(({ task: { slotKey, taskId, version, state, desiredState } }) => ({

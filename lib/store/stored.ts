@@ -22,8 +22,8 @@ function without(value: unknown, [next, ...rest]: readonly PropertyKey[], keys: 
 }
 
 /**
- * Parses `item` by `schema`, ignoring unknown attributes. If it does not match, throws a `Failure` that names `what`. By default that is a
- * PermanentError, so that a message that needs the item is parked.
+ * Parses `item` by `schema`, ignoring unknown attributes. If it does not match, throws a `Failure` that names `what`.
+ * By default that is a PermanentError, so that a message that needs the item is quarantined.
  */
 export function fromItem<S extends z.ZodMiniType>(
   schema: S,

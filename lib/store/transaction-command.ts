@@ -24,7 +24,7 @@ export function transactionCommand(actions: TransactWriteItem[]): TransactWriteC
       request.body = Buffer.from(JSON.stringify({ ...rest, TransactItems: actions.map(wireAction) }));
       return next(args);
     },
-    // The length of the body is taken later in the same step.
+    // Run with high priority, because the SDK computes Content-Length later in the same step.
     { step: 'build', priority: 'high', name: 'withActions', override: true },
   );
   return command;
@@ -43,7 +43,7 @@ function wireMap(values: object): object {
   return wire;
 }
 
-/** An attribute value as JSON has it. Rare kinds, and their errors, are left to the SDK. */
+/** Marshalls a value to DynamoDB's JSON wire format. Rare types, and their errors, are left to the SDK. */
 function wireValue(value: unknown): unknown {
   if (typeof value === 'string') return { S: value };
   if (Number.isSafeInteger(value)) return { N: String(value) };

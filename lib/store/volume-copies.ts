@@ -27,7 +27,7 @@ function volumeFromItem({ poolKind: _partition, name: _hash, volume: name, ...re
   return withAdditions(fromItem(volumeCopiesSchema, item, `record of volume ${String(name)}`), item);
 }
 
-/** One for each name, in their order. A volume that is not stored has no copies. */
+/** Reads one record for each volume name, in order. A volume that is not stored has no copies. */
 export async function readVolumes(db: Table, pool: PoolName, names: readonly string[]): Promise<VolumeCopies[]> {
   const keys = [...new Set(names)].map((name) => keyOf(pool, name));
   const stored = (await batchReadTable(db, db.table, keys)).map(volumeFromItem);
@@ -39,7 +39,7 @@ function readVolumeItems(db: Table, pool: PoolName): Promise<Item[]> {
   return queried(db, db.table, ['poolKind', schedulerPartition(pool, 'volumes')]);
 }
 
-/** Also those whose copies were all given up. With `onDamaged`, a damaged one is left out. */
+/** Reads all volumes of a pool, even those without copies. With `onDamaged`, a damaged one is reported and skipped. */
 export async function readAllVolumes(
   db: Table,
   pool: PoolName,

@@ -9,8 +9,8 @@ import { wakeUpKey } from './keys.ts';
 import type { TableNames } from './tables.ts';
 
 /**
- * The wake-up item of a pool tells workers of changes that move no index: ends of tasks, registrations, drains and the
- * like. It stands beside the pool's item, and no transaction touches it, so it never conflicts with a commit.
+ * A pool's wake-up item notifies workers of changes outside plans, such as ended tasks, registrations and drains. It is
+ * separate from the pool's item and from all transactions, so it never conflicts with a commit.
  */
 export const wakeUpsSchema = z.object({
   /** The number of wake-ups so far. */
@@ -21,9 +21,9 @@ export const wakeUpsSchema = z.object({
 export type WakeUps = z.output<typeof wakeUpsSchema>;
 type Entry = WakeUps['recent'][number];
 
-/** Bytes of `recent`. With the longest name of a pool the item stays under 1 KB, which is one write unit. */
+/** The maximum size of `recent`. With the longest pool name, the item stays under 1 KB, which is one write unit. */
 const RECENT_BYTES = 840;
-/** The request that has no condition. A writer that loses so often drops all older entries, and their readers read in full. */
+/** The last attempt, which is unconditional and drops all older entries. Their readers then reload the whole pool. */
 const LAST_ROUND = 4;
 
 interface Database {
@@ -32,9 +32,9 @@ interface Database {
 }
 
 /**
- * Tells the workers of `pool` that the accounts of `nodes` have changed. Call it after the change, and again when a
- * repeated request finds the change made: a wake-up too many costs a read, a lost one delays workers. It takes one
- * request, two to four when the item is full, and none without nodes. Throws store errors.
+ * Notifies the pool's workers that `nodes` have changed. Call it after the change, and also when a retry finds the
+ * change already made: an extra call costs a read, but a missing one delays workers. It takes one request, or two to
+ * four when the item is full. Throws store errors.
  */
 export async function wakeUp(
   db: Database,
@@ -107,12 +107,14 @@ function bytesOf(entries: readonly Entry[]): number {
   return entries.reduce((sum, nodes) => sum + 5 + (nodes ?? []).join(' ').length, 0);
 }
 
-/** A pool without the item has had no wake-up. A damaged item names no nodes, so its readers read the whole pool. */
+/**
+ * Parses a pool's wake-up item. A missing or damaged one lists no nodes, so a reader that is behind reloads the pool.
+ */
 export function wakeUpsFromItem(item: Item | undefined): WakeUps {
   return wakeUpsSchema.safeParse(item).data ?? { count: Number(item?.count) || 0, recent: [] };
 }
 
-/** The nodes of the wake-ups after the first `seen` ones. Undefined if the item does not name them all. */
+/** Returns the nodes that changed after wake-up number `seen`, or undefined if the item no longer lists them all. */
 export function wokenSince({ count, recent }: WakeUps, seen: number): NodeId[] | undefined {
   const missed = recent.slice(0, count - seen);
   if (missed.length !== count - seen || missed.includes(null)) return undefined;

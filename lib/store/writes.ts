@@ -23,14 +23,14 @@ export type NodeWrite =
   | { readonly kind: 'conditional'; readonly change: ConditionalChange };
 
 export interface TaskWrite {
-  /** The version that must be stored; 0: the task must not exist. */
+  /** The task's expected stored version, or 0 if it must not exist. */
   readonly before: number;
   /** The task after the commit; undefined: it is deleted. */
   readonly image: Task | undefined;
 }
 
 interface EventsWrite {
-  /** The events that must be stored. */
+  /** The expected stored events, which the write's condition checks. */
   readonly before: readonly NodeEvent[];
   readonly events: readonly NodeEvent[];
 }
@@ -95,7 +95,7 @@ export function accountWrite(
   };
 }
 
-/** Moves the version of an account that exists, and nothing else. */
+/** Increments the version of an existing account, and changes nothing else. */
 export function versionWrite(table: TableNames['nodes'], key: AccountKey): TransactWriteItem {
   return {
     Update: {

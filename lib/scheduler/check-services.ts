@@ -9,20 +9,20 @@ import { isAlarming } from './trouble.ts';
  * reads nothing of a healthy one.
  */
 
-/** Services of one pool that a check confirms and names. */
+/** The maximum number of unhealthy services that one check verifies and reports for a pool. */
 const MOST_NAMED = 3;
 
-/** Returns some of the pool's services whose trouble has lasted. */
+/** Returns up to three of the pool's services that have been unhealthy long enough to fire the alarm. */
 export async function checkServices(store: SchedulerStore, pool: PoolName, now: number): Promise<Trouble[]> {
   const [troubles, unheard] = await Promise.all([store.readTroubles(pool), readUnheardServices(store, pool)]);
-  // A silent pool changes no node and no task, so nothing else tells its services.
+  // When a whole pool stops reporting, no node or task changes, so only this check triggers evaluations.
   const known = new Set(troubles.flatMap(({ serviceId, isUnheard }) => (isUnheard ? [serviceId] : [])));
   const changed = [...known, ...unheard].filter((serviceId) => known.has(serviceId) !== unheard.has(serviceId));
   await Promise.all(changed.map((serviceId) => store.send({ pool, serviceId, isUnheard: unheard.has(serviceId) })));
   const lasting: Trouble[] = [];
   for (const { serviceId } of troubles.filter((trouble) => isAlarming(trouble, now))) {
     if (lasting.length === MOST_NAMED) break;
-    // A release that does not know these items leaves them behind.
+    // Verify against the service's record, because an older Berth leaves stale trouble items behind.
     const { definition, record } = await store.readService({ pool, serviceId });
     if (definition && record?.trouble) lasting.push(record.trouble);
   }

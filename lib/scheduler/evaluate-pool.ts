@@ -15,21 +15,23 @@ import { isNumbered } from './state/slot-keys.ts';
 import { LONGEST_TIMER_SECONDS } from './turns.ts';
 import { Waker } from './waker.ts';
 
-/** Names in one message. */
+/** The maximum number of slots, and of nodes, in one message. */
 const MOST_NAMED = 500;
 /** Nodes whose tasks, or services whose templates, are read at the same time. */
 const AT_ONCE = 50;
-/** The news of a lost node waits behind the evaluation of its pool, so after this long the rest goes into a new message. */
+/**
+ * How long a pool's evaluation runs before it requeues the rest, so that a message about a lost node waits no longer.
+ */
 const TURN_MS = 3_000;
 
-/** The place of a blocked service in the order in which they get room. */
+/** A position in the queue of blocked services, which is sorted by priority and then by age. */
 type Place = NonNullable<Evaluation['from']>;
 
 /** Finds the services that a change of nodes concerns, and has them evaluated. It writes nothing, and sends no plan. */
 export async function evaluatePool(evaluation: Evaluation, context: SchedulerContext): Promise<void> {
   const { store, clock } = context;
   const { pool, all, isDraining, nodes: named = [], room = [] } = evaluation;
-  // Mere room, as after every restart, concerns only blocked services.
+  // If nodes have only gained free capacity, as after every restart, only blocked services are affected.
   const waiting = all || isDraining || named.length > 0 ? undefined : await store.readBlocked(pool);
   const definitions = waiting?.length === 0 ? [] : await store.readDefinitions(pool);
   if (definitions.length === 0) return;
@@ -45,7 +47,7 @@ export async function evaluatePool(evaluation: Evaluation, context: SchedulerCon
   if (all) await Promise.all(definitions.map(({ serviceId }) => store.send({ pool, serviceId, all })));
 }
 
-/** True for a message about a pool that does not say where room may have appeared. */
+/** True if a pool's evaluation must test its blocked services against all nodes, and not only the listed ones. */
 export function testsAllNodes({ serviceId, nodes = [], room = [], all, allNodes }: Evaluation): boolean {
   return serviceId === undefined && Boolean(all || allNodes || nodes.length + room.length === 0);
 }
@@ -63,7 +65,7 @@ class PoolEvaluation {
   readonly #context: SchedulerContext;
   readonly #view: PoolView;
   readonly #definitions: ReadonlyMap<ServiceId, Definition>;
-  /** What each service is to look at, until it is sent. */
+  /** The evaluations that are not sent yet: for each service, the slots and nodes to check. */
   readonly #calls = new Map<ServiceId, { readonly slots: Set<string>; readonly nodes: Set<NodeId> }>();
   #hasBegun = false;
 
@@ -74,7 +76,9 @@ class PoolEvaluation {
     this.#definitions = new Map(view.definitions.map((definition) => [definition.serviceId, definition]));
   }
 
-  /** The services of lost nodes are told first, then those of other changed nodes, and then the blocked ones. */
+  /**
+   * Queues evaluations for the services on lost nodes, then for those on other changed nodes, then for blocked ones.
+   */
   async run(): Promise<void> {
     const { nodes: named = [], room = [], from } = this.#evaluation;
     const { nodes } = this.#view;
@@ -93,14 +97,14 @@ class PoolEvaluation {
     await this.#sendRest([...left], changed, next);
   }
 
-  /** True if the next piece of work may begin. The first always may, so that a chain of messages comes to an end. */
+  /** True if there is time for more work. The first call is always true, so that every message makes progress. */
   #takeTurn(): boolean {
     const hasTime = !this.#hasBegun || this.#context.clock() < this.#view.deadline;
     this.#hasBegun = true;
     return hasTime;
   }
 
-  /** Returns the nodes for which there was no time. */
+  /** Queues evaluations for the services on these nodes. Returns the nodes for which there was no time. */
   async #callServicesOn(nodeIds: readonly NodeId[]): Promise<NodeId[]> {
     const { store } = this.#context;
     for (const [at, some] of chunksOf(nodeIds, AT_ONCE).entries()) {
@@ -126,7 +130,7 @@ class PoolEvaluation {
     }
   }
 
-  /** Returns the first service for which there was no time. */
+  /** Queues evaluations for the blocked slots that may fit now. If time runs out, returns where to continue. */
   async #wakeBlockedSlots(changedIds: readonly NodeId[]): Promise<Place | undefined> {
     const { store, random } = this.#context;
     const { pool } = this.#evaluation;
@@ -147,7 +151,7 @@ class PoolEvaluation {
         const needsRivals = mayPreempt && changed.length > 0 && !rivalsByPriority.has(priority);
         if (needsRivals) rivalsByPriority.set(priority, await readRivals(store, definition, definitions));
         const woken = waker.wake({ definition, needs, templates, rivals: rivalsByPriority.get(priority) ?? [] });
-        // The slot of a global service is named by its node.
+        // A global service's slot is identified by its node, so it needs no slot name.
         for (const [slot, nodeId] of woken) {
           this.#call(serviceId, nodeId, isNumbered(slot) ? `${serviceId}#${slot}` : undefined);
         }
@@ -196,7 +200,7 @@ class PoolEvaluation {
     for (const message of rest) await this.#context.store.send(message);
   }
 
-  /** A node's `eligibleAt` passes without a write, so a timer names the node then, or again and again until then. */
+  /** Sets timers for nodes whose ineligibility will expire, because that causes no write and so no stream record. */
   async #awaitEligibility(named: ReadonlySet<NodeId>): Promise<void> {
     const { store, clock } = this.#context;
     const { pool, nodes = [], from } = this.#evaluation;

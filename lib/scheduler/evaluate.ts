@@ -9,7 +9,7 @@ export function evaluate(evaluation: Evaluation, context: SchedulerContext): Pro
   return serviceId === undefined ? evaluatePool(evaluation, context) : evaluateService(evaluation, serviceId, context);
 }
 
-/** The evaluations that carry out `messages`: one for each group, and after them those that continue another. */
+/** Merges `messages` into one evaluation for each message group. Continuations (with `from`) follow unmerged. */
 export function evaluationsOf(messages: readonly Evaluation[]): Evaluation[] {
   const fresh = messages.filter(({ from }) => !from);
   const everywhere = new Set(fresh.filter(testsAllNodes).map(groupOfEvaluation));

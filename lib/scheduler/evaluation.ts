@@ -3,8 +3,8 @@ import { nodeId, poolName, serviceId } from '../ids.ts';
 import { epochMs } from '../schema.ts';
 
 /**
- * An evaluation says where to look, never what to do. With `serviceId` it is about that service, and otherwise about the
- * pool. One that names nothing more makes the scheduler compare the definition with its record.
+ * A message that asks the scheduler to reconcile a service, or a pool if it has no `serviceId`. It says what to check,
+ * never what to do. Without further fields, the service's definition is compared with its stored state.
  */
 export const evaluationSchema = z.object({
   pool: poolName,
@@ -13,18 +13,18 @@ export const evaluationSchema = z.object({
   slots: z.optional(z.array(z.string())),
   /** Nodes that have come or gone, or changed their status, drain, eligibility or profile. */
   nodes: z.optional(z.array(nodeId)),
-  /** Nodes that have only gained room. */
+  /** Nodes whose only change is more free capacity. */
   room: z.optional(z.array(nodeId)),
-  /** True if one of the nodes with room is draining, so that its global tasks may be the last ones. */
+  /** True if a node in `room` is draining, so that only its global tasks may be left to stop. */
   isDraining: z.optional(z.boolean()),
   /** True to look at all slots, or at all services of the pool. */
   all: z.optional(z.boolean()),
   /** True to test the blocked slots of the pool against all nodes, although some are named. */
   allNodes: z.optional(z.boolean()),
-  /** Whether the periodic check has found tasks of the service on unheard nodes. The next check corrects a late message. */
+  /** Whether the periodic check found the service's tasks on `ready` nodes with overdue heartbeats. */
   isUnheard: z.optional(z.boolean()),
-  /** The `wakeAt` that this message proves due. */
+  /** For a timer message: the time for which it was set. */
   due: z.optional(epochMs),
-  /** The blocked service at which an evaluation of the pool goes on that has run out of time. */
+  /** For the continuation of a pool's evaluation that ran out of time: the blocked service to start with. */
   from: z.optional(z.object({ priority: z.int(), since: z.number(), serviceId })),
 });

@@ -27,12 +27,12 @@ export type SchedulerEvent =
       readonly detail: AboutService & { readonly template: string };
     };
 
-/** An update that has no task to replace is complete at once, but has not finished before a task of it has run. */
+/** Returns when the rollout finished. It counts as finished only once one of its tasks has been healthy. */
 function finishOf({ rollout }: SchedulerRecord): number | undefined {
   return rollout?.state === 'complete' && rollout.proven ? rollout.completeAt : undefined;
 }
 
-/** The events of one write of a service's record, whose stored events are `history`. */
+/** Returns the EventBridge events for a change of a service's record. `history` has that change's history events. */
 export function busEventsOf(
   { pool, serviceId, removed }: Definition,
   { before, after }: { readonly before: SchedulerRecord; readonly after: SchedulerRecord },

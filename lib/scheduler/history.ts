@@ -8,7 +8,7 @@ import type { Rollout, SchedulerRecord } from './state/record.ts';
 
 type Step = readonly [HistoryEvent['kind'], HistoryEvent['level'], string];
 
-/** The events of one write of a service's record. One write may take several steps; each is a millisecond later. */
+/** Returns the history events for a change of a service's record. They are a millisecond apart, to keep their order. */
 export function historyOfRecord(
   { pool, serviceId, mode, removed }: Definition,
   before: SchedulerRecord,
@@ -31,7 +31,7 @@ export function historyOfRecord(
     );
     steps.push(['tasks-moving', 'info', `Berth is moving ${slots} to another node.`]);
   }
-  // A single rejection is a lost race, which the same evaluation mends.
+  // Report only a stalled evaluation. A single rejection is a lost race, which the same evaluation retries.
   if (before.stalls === 0 && after.stalls > 0) {
     steps.push([
       'placement-rejected',
@@ -47,7 +47,7 @@ export function historyOfRecord(
 function stepsOf(service: string, before: SchedulerRecord, after: SchedulerRecord, rollout: Rollout): Step[] {
   const { template, target, state, cause = 'too many tasks failed' } = rollout;
   const old = before.rollout;
-  // A service's first template replaces nothing.
+  // A service's first deployment is not a rollout, because it replaces nothing.
   if (!old) return [];
   const isNew = old.template !== template || before.seen?.run !== after.seen?.run;
   const was = isNew ? 'updating' : old.state;

@@ -14,7 +14,10 @@ import type { RecordKeeper } from './record-keeper.ts';
 import type { ServingTask } from './serving.ts';
 import type { Progress } from './state/progress.ts';
 
-/** Brings the item up to date by which agents find the service on other nodes. Only a service with a published port costs reads of tasks. */
+/**
+ * Updates the record by which agents resolve the service's name to other nodes. Tasks are read only if the service
+ * publishes a port.
+ */
 export async function keepName(
   context: SchedulerContext,
   definition: Definition,
@@ -38,7 +41,7 @@ async function readName(
   let ports = template.ports.filter(keepsItsNumber).map(portName);
   if (ports.length === 0) return { ...name, addresses: [], isLocal: true };
   const addresses = new Set<string>();
-  // The members of a cluster must find each other before any of them is healthy.
+  // The members of a clustered application may have to resolve each other before any of them is healthy.
   const options = { early: template.resolveBeforeHealthy };
   for await (const serving of reader.servingTasks(progress, MOST_NAME_ADDRESSES, options)) {
     for (const task of serving) {
@@ -57,7 +60,7 @@ async function readName(
   return { ...name, addresses: [...addresses].sort(), ...(leaving.length > 0 && { leaving }), ports };
 }
 
-/** Undefined if the task's release publishes no such port, or its node has no IP address that others can reach. */
+/** Returns a task's address for service discovery. It needs a reachable IP, and equal host and container ports. */
 function addressOf({ ports }: ServingTask): string | undefined {
   const address = readAddress(ports.find(keepsItsNumber)?.address ?? '');
   return address === undefined || address === ANY_ADDRESS || isLoopback(address) ? undefined : address;

@@ -1,19 +1,21 @@
 /**
- * How many slots a round takes. The first is small, and shows how long the plan applier takes. Each further round is as
- * large as fits `ROUND_MS` at the speed of the one before it, so all evaluations slow down when the applier is behind.
+ * Sizes an evaluation's rounds, each of which decides some slots and sends their plans. The first is small. Each later
+ * one is sized to take `ROUND_MS` at the previous speed, so evaluations slow down when the plan applier is behind.
  */
 
-/** The slots of one full plan. Larger rounds would leave less to decide while the applier works. */
+/** The maximum number of slots in a round, which fills one plan. Larger rounds would overlap less with the applier. */
 export const FULL_ROUND = 2_000;
 const SLOTS = { least: 50, first: 100, most: FULL_ROUND } as const;
 /** How long a round waits for the results of its plans. */
 export const RESULT_WAIT_MS = 10_000;
-/** Well below `RESULT_WAIT_MS`, since other services may grow their rounds too. */
+/**
+ * The target duration of a round. It is well below `RESULT_WAIT_MS`, since other services may grow their rounds too.
+ */
 const ROUND_MS = 4_000;
-/** A round without plans says nothing about the applier. */
+/** The maximum growth factor after a round that sent no plan, and so did not measure the applier's speed. */
 const QUIET_GROWTH = 4;
 
-/** `stalls` are the evaluations in a row whose plans came to nothing. */
+/** Returns the first round's size. `stalls` counts the consecutive evaluations whose plans had no effect. */
 export function firstRoundSize(stalls: number): number {
   return stalls > 0 ? SLOTS.least : SLOTS.first;
 }

@@ -4,17 +4,19 @@ import type { PlanInput, Stop } from '../model/plan.ts';
 import type { PlanResult } from '../model/result.ts';
 import { hasOrders, type Step } from './reconcile/round.ts';
 
-/** A message holds 1 MiB, and a result must have room for the ids of all nodes and tasks of its plan. */
+/**
+ * The size limits of a plan. An SQS message holds 1 MiB, and the result must hold the ids of all its nodes and tasks.
+ */
 const MOST = { orders: 2_000, bytes: 900_000 } as const;
 
-/** The orders of one plan. */
+/** The placements, stops and preemptions of one plan. */
 export interface Batch {
-  /** The slots that they are for, each with the node of its placement. */
+  /** The slots that the plan changes, each with the node of its placement. */
   readonly slots: ReadonlyMap<number, NodeId | undefined>;
   readonly orders: Pick<PlanInput, 'placements' | 'stops' | 'preemptions' | 'allAtOnce'>;
 }
 
-/** Steps that go into one plan. */
+/** The slot actions that are being collected for one plan. */
 interface Part {
   readonly steps: [number, Step][];
   /** The nodes that get placements, and the other nodes on which their steps stop tasks. */
@@ -25,8 +27,8 @@ interface Part {
 }
 
 /**
- * As few plans as possible. Plain stops come first, in plans of their own. The nodes of a plan are decided one by one, so
- * a lost race rejects only the slots that were to go to its node, and counts at most once there.
+ * Packs slot actions into as few plans as possible, with plain stops first in their own plans. Each node of a plan is
+ * decided separately, so a lost race rejects only the slots bound for that node, and counts at most once there.
  */
 export function batchesOf(steps: ReadonlyMap<number, Step>): Batch[] {
   const ordered = [...steps].filter(([, step]) => hasOrders(step));
@@ -42,14 +44,14 @@ export function batchesOf(steps: ReadonlyMap<number, Step>): Batch[] {
   return [...stopping, ...placing].map(batchOf);
 }
 
-/** The slots whose orders have taken no effect. */
+/** Returns the slots whose part of the plan was not applied. */
 export function rejectedSlots({ slots }: Batch, { status, rejectedNodes }: PlanResult): number[] {
   if (status === 'applied') return [];
   const rejecting = new Set<NodeId | undefined>(rejectedNodes.map(({ nodeId }) => nodeId));
   return [...slots.keys()].filter((slot) => status !== 'partial' || rejecting.has(slots.get(slot)));
 }
 
-/** The steps of one node. They are one part, unless that is too large for a plan. */
+/** Collects the actions for one target node, and splits them only if they exceed a plan. */
 function partsOf(target: NodeId | undefined, steps: readonly [number, Step][]): Part[] {
   const parts: Part[] = [];
   for (const entry of steps) {
@@ -72,7 +74,10 @@ function hasRoom(plan: Part, part: Part): boolean {
   return plan.orders + part.orders <= MOST.orders && plan.bytes + part.bytes <= MOST.bytes;
 }
 
-/** A node that rejects a plan rejects its stops too, so no slot may depend on a stop on another slot's target. */
+/**
+ * True if `part` can be added to `plan`. A rejecting node also rejects its stops, so no node may get both a placement
+ * and a stop that a placement elsewhere depends on.
+ */
 function mayJoin(plan: Part, part: Part): boolean {
   if (!hasRoom(plan, part) || [...part.sources].some((nodeId) => plan.targets.has(nodeId))) return false;
   return ![...part.targets].some((nodeId) => nodeId && plan.sources.has(nodeId));
@@ -86,7 +91,7 @@ function join(plan: Part, part: Part): void {
   plan.bytes += part.bytes;
 }
 
-/** Nothing is stopped without its successor. */
+/** Adds `replacedBy` to a slot's stops, so that they commit only if the replacement does. */
 function linkedStops({ placement, stops = [] }: Step): Stop[] {
   return stops.map((stop) => (placement ? { ...stop, replacedBy: placement.taskId } : stop));
 }

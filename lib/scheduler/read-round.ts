@@ -21,7 +21,7 @@ import type { SlotReading } from './targets/ownership.ts';
 import { readAfterTakeover, readByName, slotVolumeNames, type Volumes } from './volumes.ts';
 
 export interface RoundReading {
-  /** Without damaged slots, and those of nodes that are gone. */
+  /** The slots that were read, except damaged ones and those of removed nodes. */
   readonly slots: readonly Slot[];
   readonly snapshot: SchedulerSnapshot;
   readonly templates: ReadonlyMap<string, Template>;
@@ -29,16 +29,16 @@ export interface RoundReading {
   readonly drained: ReadonlySet<NodeId>;
 }
 
-/** The index by service is read by eight queries, so it saves requests only for more new slots than that. */
+/** The minimum number of new slots for which the by-service index, with its eight queries, saves requests. */
 const LEAST_NEW_SLOTS = 9;
-/** It lists every task of the service, so it is not worth reading for one new slot beside more old ones than this. */
+/** The by-service index lists every task, so it is read only with at most this many existing slots for each new one. */
 const OLD_PER_NEW_SLOT = 50;
 
-/** Reads what the rounds of one evaluation decide on. Each answer is undefined if there is no such pool. */
+/** Reads the slots, nodes and templates for an evaluation's rounds. A read returns undefined if the pool is gone. */
 export class RoundReader {
   readonly #context: SchedulerContext;
   readonly #definition: Definition;
-  /** Nodes that the next snapshot is to read again, and the index that it must have. */
+  /** The nodes that the next snapshot must read again. */
   readonly #doubted: Set<NodeId>;
   /** The nodes that have rejected a plan, each with the free amounts on which that plan was decided. */
   readonly #rejectedWith = new Map<NodeId, Resources>();
@@ -55,8 +55,8 @@ export class RoundReader {
   }
 
   /**
-   * Finds the slots that need not be read. No plan was sent for a slot above the stored `extent`. Such a slot can only
-   * have the task of another worker, or of a removed service of this name, and the index shows those.
+   * Finds new slots that are known to be empty, and so need no read. A slot above the stored `extent` can only have a
+   * task of another worker or of a removed service of this name, and the by-service index shows those.
    */
   async findUnusedSlots({ from, to }: { readonly from: number; readonly to: number }): Promise<void> {
     const added = range(from + 1, to);
@@ -65,12 +65,12 @@ export class RoundReader {
     this.#unused = new Set(added.filter((slot) => !used.has(slot)));
   }
 
-  /** The slots are read from now on, because a message has named them or a plan is sent for them. */
+  /** Stops assuming that these slots are empty, because a message lists them or a plan is sent for them. */
   noteUse(slots: Iterable<number>): void {
     for (const slot of slots) this.#unused.delete(slot);
   }
 
-  /** The slots of `keys`, if none of them needs a read. */
+  /** Returns the slots of `keys` without a read if all are known to be empty, and otherwise undefined. */
   unusedSlots(keys: readonly number[]): Slot[] | undefined {
     if (keys.length === 0 || !keys.every((key) => this.#unused.has(key))) return undefined;
     return keys.map((key) => ({ ...this.#numberedPlace(key), tasks: [], isUnused: true }));
@@ -91,8 +91,8 @@ export class RoundReader {
   }
 
   /**
-   * The nodes that have rejected a plan for a reason that `snapshot` does not show. A node that has less room than before
-   * was only a lost race. To avoid it would leave its zone empty, although most of its share may still fit.
+   * Returns the nodes that rejected a plan for a reason that the snapshot does not show. A node that now has less free
+   * capacity only lost a race, and avoiding it could leave its zone empty.
    */
   rejectingNodes({ nodes }: SchedulerSnapshot): Set<NodeId> {
     const rejecting = new Set<NodeId>();
@@ -123,7 +123,7 @@ export class RoundReader {
     const found = await this.#readSlots(keys);
     const tasks = found.flatMap((slot) => slot.tasks);
     const hashes = [rollout.target, stable, ...[...tasks, ...moves.values()].map(({ template }) => template)];
-    // A crash of a young target of rollbacks can begin a rollback to the one before it.
+    // If the rollback target has crashed, the rollback may go to the release before it, so read that template too.
     if (tasks.some(({ template, state }) => template === stable && state === 'failed')) hashes.push(fallback);
     const [snapshot, templates] = await Promise.all([this.#snapshotFor(found), readTemplates(store, pool, hashes)]);
     if (!snapshot) return undefined;
@@ -132,7 +132,7 @@ export class RoundReader {
     }
     const nodes = new Map(keys.every(isNumbered) ? [] : snapshot.nodes.map((node) => [node.nodeId, node]));
     const slots = found.filter(({ nodeId }) => nodeId === undefined || nodes.has(nodeId));
-    // Where a stopped task keeps its room, the snapshot does not tell an update whether a draining node still serves.
+    // With `stopRelease: terminal`, the snapshot cannot tell whether a task on a draining node is serving or stopping.
     const isUnclear = snapshot.settings.stopRelease === 'terminal' && isUnderWay(rollout);
     const isNeeded = (node: SchedulerNode): boolean =>
       slots.some(({ nodeId }) => nodeId === node.nodeId) || (isUnclear && markersOn(node, serviceId) > 0);
@@ -146,9 +146,8 @@ export class RoundReader {
   }
 
   /**
-   * The serving tasks, `atOnce` slots at a time, in an order that stays the same. Each slot costs a consistent query, since
-   * the index by service may not show yet what this evaluation is about. A slot that was down at its last pass is not read:
-   * the start of its task brings another evaluation.
+   * Yields the serving tasks, `atOnce` slots at a time, in a stable order. Each slot takes a consistent query, as the
+   * by-service index may lag. Slots last seen down are skipped, because a task's start triggers another evaluation.
    */
   async *servingTasks(progress: Progress, atOnce: number, options: ServingOptions = {}): AsyncGenerator<ServingTask[]> {
     // A slot is also down while its task runs but gets no traffic from its load balancer.
@@ -158,7 +157,7 @@ export class RoundReader {
     for (const some of chunksOf(keys, atOnce)) yield await this.#servingOf(await this.#readSlots(some), options);
   }
 
-  /** The stopped tasks of the moves under way that still run, and whose successors wait on the same node. */
+  /** Returns the stopped tasks that still run while their replacements wait on the same node. */
   async replacedTasks({ moves }: Progress): Promise<ServingTask[]> {
     const keys = [...moves.values()].flatMap(({ slot, ended }) => (ended ? [] : slot));
     return keys.length > 0 ? this.#replacedOf(await this.#readSlots(keys)) : [];
@@ -176,7 +175,10 @@ export class RoundReader {
     return { slots: new Set(slots.map(({ name }) => name)), serving, replaced };
   }
 
-  /** It makes no request unless there is such a task. */
+  /**
+   * Returns the stopped tasks of `slots` that still serve while their replacements wait. Reads nothing if there are
+   * none.
+   */
   async #replacedOf(slots: readonly Pick<Slot, 'tasks'>[]): Promise<ServingTask[]> {
     const found = slots.filter(({ tasks }) => replacedAmong(tasks).length > 0);
     return found.length > 0 ? this.#servingOf(found, { replaced: true }) : [];
@@ -210,7 +212,9 @@ export class RoundReader {
     return readAfterTakeover(this.#context, pool, names);
   }
 
-  /** The end of a task frees room without a new index, and a node that a task is on may be new. */
+  /**
+   * Refreshes the snapshot. It rereads the nodes of ended tasks and unknown nodes, as those changes move no pool index.
+   */
   async #snapshotFor(slots: readonly Pick<Slot, 'tasks'>[]): Promise<SchedulerSnapshot | undefined> {
     const tasks = slots.flatMap((slot) => slot.tasks);
     for (const task of tasks) if (isWanted(task) && isTerminal(task.state)) this.#doubted.add(task.nodeId);

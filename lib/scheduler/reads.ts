@@ -13,10 +13,10 @@ import type { UnschedulableReason } from './state/needs.ts';
 import type { Notice } from './state/record.ts';
 import { keyOfNode } from './state/slot-keys.ts';
 
-/** The most nodes whose tasks a round reads to find victims. */
+/** The maximum number of nodes whose tasks a round reads to find preemption victims. */
 const NODES_TO_PREEMPT = 8;
 
-/** Those of the templates that exist. */
+/** Reads templates by hash, and omits the missing ones. */
 export async function readTemplates(
   store: Pick<SchedulerStore, 'readTemplate'>,
   pool: PoolName,
@@ -27,7 +27,7 @@ export async function readTemplates(
   return new Map(read.flatMap(([hash, template]) => (template ? [[hash, template]] : [])));
 }
 
-/** Those of the draining nodes whose room only global tasks still hold. */
+/** Returns the draining nodes on which only global tasks still hold resources. */
 export async function readDrained(
   store: SchedulerStore,
   pool: PoolName,
@@ -37,7 +37,7 @@ export async function readDrained(
   return new Set(draining.filter((_, at) => tasks[at]?.every((task) => task.released || task.toleratesDrain)));
 }
 
-/** The room that global and pinned slots need on their nodes. */
+/** Returns the capacity reservations of global services, and of slots that are pinned to a node. */
 export async function readHolds(
   store: Pick<SchedulerStore, 'readTemplate'>,
   pool: PoolName,
@@ -50,7 +50,10 @@ export async function readHolds(
   return holdsOf(holders, await readTemplates(store, pool, hashes), homes);
 }
 
-/** With `shared`, the definitions and notices may be those that another evaluation has just read. */
+/**
+ * Reads what other services mean for placement: reservations, and failing or silent nodes. It may use the `shared`
+ * cache.
+ */
 export async function readNeighbours(
   { store, clock, shared }: Pick<SchedulerContext, 'store' | 'clock'> & { readonly shared?: SharedReads | undefined },
   definition: Definition,
@@ -63,7 +66,7 @@ export async function readNeighbours(
     settings.heartbeatSeconds === undefined ? [] : store.readUnheard(pool),
   ]);
   const holds = await readHolds(store, pool, definitions, notices);
-  // The service's own suspects are in its record, which is newer than its notice.
+  // Skip the service's own list of failing nodes, because its record has a newer one.
   const others = notices.filter(({ serviceId }) => serviceId !== definition.serviceId);
   return { holds, suspects: others.flatMap(({ suspects }) => suspects), unheard: new Set(unheard) };
 }
@@ -90,7 +93,7 @@ export async function readVictims(
   const { store, shared, clock } = context;
   const { pool } = definition;
   if (reasons.length === 0 || definition.priority < PRIORITY_GAP) return [];
-  // Nothing would wake the slots for a rival that is missed, so the definitions are as new as the snapshot.
+  // The definitions must be as new as the snapshot, because no event would follow for a missed preemptible service.
   const { index } = snapshot;
   const all = await (shared?.definitions(context, definition, { index, since: index }) ?? store.readDefinitions(pool));
   const rivals = await readRivals(store, definition, all);

@@ -12,7 +12,7 @@ import { recordSchema, type SchedulerRecord } from './state/record.ts';
 
 const MOST_UNSENT = 20;
 
-/** The record of a service during one evaluation: as it is stored, and as it is to be. */
+/** Holds a service's scheduler state during one evaluation, and saves it when it has changed. */
 export class RecordKeeper {
   progress: Progress;
   readonly #context: SchedulerContext;
@@ -24,12 +24,15 @@ export class RecordKeeper {
     this.#context = context;
     this.#definition = definition;
     this.#exists = record !== undefined;
-    // Versions begin with the time, so that the record of a service that is defined again repeats none.
+    // Versions start at the current time, so that a recreated service never reuses one.
     this.#stored = record ?? recordSchema.parse({ version: context.clock() });
     this.progress = progressOf(this.#stored, definition.template);
   }
 
-  /** A fence above all that were used, and at least the time, so that it is high enough after a restore too. */
+  /**
+   * Returns the next fencing token. It is at least the current time, so that it is still high enough after a table
+   * restore.
+   */
   raiseFence(): number {
     this.progress.fence = Math.max(this.progress.fence + 1, this.#context.clock());
     return this.progress.fence;
@@ -99,8 +102,8 @@ export class RecordKeeper {
   }
 
   /**
-   * Has the pool evaluated after the blocked slots were stored, since room may have appeared just before. If this is
-   * killed half way, `untold` makes the repeated evaluation do it.
+   * Queues an evaluation of the pool after blocked slots were saved, since capacity may have been freed just before.
+   * The stored flag `untold` makes a retry do so after a crash.
    */
   async tellPool(): Promise<void> {
     if (!this.progress.untold) return;
@@ -110,8 +113,8 @@ export class RecordKeeper {
   }
 
   /**
-   * Stores a changed name, and then stamps the pool's names. One transaction for both would make the services of a pool
-   * conflict. The further evaluation corrects the name if this one was overtaken by another that found nothing to write.
+   * Saves a changed service discovery record, and then updates the token that agents poll. One transaction for both
+   * would make a pool's services conflict. A further evaluation corrects the record after a race with another one.
    */
   async tellAgents(): Promise<void> {
     if (this.#hasNewName) await this.save();

@@ -1,13 +1,16 @@
 import { groupBy } from '../group-by.ts';
 import type { Progress } from './state/progress.ts';
 
-/** Blocked slots are looked at again by a timer, because not everything that frees one makes the pool's evaluation wake it. */
+/** Retries blocked slots on a timer, because the pool's evaluation does not notice everything that can unblock them. */
 
-/** The pause is as long as the service has been blocked, within these limits. */
+/** The limits of the retry interval, which otherwise equals the time for which the service has been blocked. */
 const PAUSE_MS = { least: 30_000, most: 300_000 } as const;
 const MOST_REVIEWED = 100;
 
-/** One of the slots that are blocked for the same reason on the same home stands for them all. If those are too many, they take turns. */
+/**
+ * Returns the blocked slots to retry now: one of each set with the same needs and node, in rotation if they are too
+ * many.
+ */
 export function slotsToReview({ blocked, reviewAt = Number.POSITIVE_INFINITY }: Progress, now: number): number[] {
   if (now < reviewAt) return [];
   const kinds = groupBy([...blocked], ([, { template, earlier, moving, pinned, home }]) =>
@@ -19,7 +22,7 @@ export function slotsToReview({ blocked, reviewAt = Number.POSITIVE_INFINITY }: 
   return [...slots.slice(from), ...slots.slice(0, from)].slice(0, MOST_REVIEWED);
 }
 
-/** Sets the time of the next review, unless one is still to come. */
+/** Schedules the next retry of blocked slots, unless one is already pending. */
 export function planReview(progress: Progress, now: number, hasReviewed: boolean): void {
   const { blocked, reviewAt, blockedSince = now } = progress;
   const pause = Math.min(Math.max(now - blockedSince, PAUSE_MS.least), PAUSE_MS.most);

@@ -15,13 +15,15 @@ export interface DecidedRound extends Decision {
   readonly facts: Facts;
   readonly slots: readonly Slot[];
   readonly batches: readonly Batch[];
-  /** When the reading of its snapshot began. */
+  /** When the read of the round's snapshot began. */
   readonly readAt: number;
 }
 
-/** Leaves two seconds to send a plan before a lost race would count against its node. */
+/** The maximum snapshot age for deciding ahead. It leaves two seconds before a lost race would count against a node. */
 const OLDEST_SNAPSHOT_MS = (RACES.excusedSeconds - 2) * 1000;
-/** A smaller round is the first of its evaluation, or shows that the applier is behind. */
+/**
+ * The minimum round size for deciding the next round ahead. A smaller one is the first, or means the applier is behind.
+ */
 export const LEAST_OVERLAPPED_ROUND = FULL_ROUND / 4;
 
 /** True for a round that only gives new slots their first tasks. Anything else needs a current view of the pool. */
@@ -30,7 +32,7 @@ function onlyFills({ slots, steps, progress, facts }: DecidedRound): boolean {
   return slots.every(({ isUnused, key }) => isUnused && steps.get(key)?.placement);
 }
 
-/** The round of the unused `slots`, on the nodes as `last` leaves them. Undefined if it cannot be decided that way. */
+/** Decides a round of new slots, assuming that the plans of `last` succeed. Undefined if it needs fresh reads. */
 export function decideAhead(
   last: DecidedRound,
   slots: readonly Slot[],
@@ -45,7 +47,7 @@ export function decideAhead(
   return onlyFills(round) ? round : undefined;
 }
 
-/** True if the round before `ahead` went as presumed, and quickly enough for a next one of `size` to be full. */
+/** True if a round that was decided ahead may be sent: the previous plans were all applied, and quickly enough. */
 export function isConfirmed(
   ahead: DecidedRound,
   results: readonly (PlanResult | undefined)[],

@@ -3,9 +3,9 @@ import type { Definition } from '../model/definition.ts';
 import type { Clock } from '../time.ts';
 import type { Notice } from './state/record.ts';
 
-/** Milliseconds for which a list is used again. */
+/** How long a pool's definitions and notices are cached. */
 const SHARED_MS = 1_000;
-/** A shorter list costs little, and is read by every evaluation. */
+/** The minimum length of a list that is served from the cache. A shorter one is cheap to read each time. */
 const LEAST_SHARED = 50;
 
 interface Read<T> {
@@ -32,7 +32,10 @@ export class SharedReads {
   readonly #definitions = new Map<PoolName, Read<Definition>>();
   readonly #notices = new Map<PoolName, Read<Notice>>();
 
-  /** They were read after `own` was written, so they have all that was applied before it, and after the commit `since`. */
+  /**
+   * Returns the pool's definitions. A cached list is used only if it contains `own`, and was read at index `since` or
+   * later.
+   */
   definitions(
     { store, clock }: Context,
     own: Definition,

@@ -13,7 +13,7 @@ import { awaitsCall, checkPauseMs } from './targets/compare.ts';
 import { checkGroup, type GroupCheck } from './targets/group-calls.ts';
 import { keyOfTarget, type SlotReading, targetsOf, withServingTasks } from './targets/ownership.ts';
 
-/** The targets of a service during one evaluation. A service without target groups costs no request here. */
+/** Reconciles a service's load balancer targets during one evaluation. Without target groups it makes no request. */
 export class TargetKeeper {
   readonly #evaluation: Evaluation;
   readonly #context: SchedulerContext;
@@ -32,10 +32,10 @@ export class TargetKeeper {
     this.#slots = new Set(evaluation.slots);
   }
 
-  /** A timer proves its time due, whatever the clock says. */
+  /** The current time, but at least the due time of the timer message, in case this clock is behind. */
   readonly #now = (): number => Math.max(this.#context.clock(), this.#evaluation.due ?? 0);
 
-  /** Notes the slots of a round, and returns the targets that it decides on. */
+  /** Remembers a round's slots for the later target sync, and returns the service's stored targets. */
   async readForRound({ slots, templates }: RoundReading, progress: Progress): Promise<readonly OwnedGroup[]> {
     for (const { name, tasks } of slots) {
       this.#slots.add(name);
@@ -45,15 +45,15 @@ export class TargetKeeper {
     return progress.hasTargets ? this.#read() : [];
   }
 
-  /** Makes the service's targets equal to its serving tasks, as far as the load balancers answer. */
+  /** Registers and deregisters targets so that they match the service's serving tasks. */
   async keep(record: RecordKeeper): Promise<void> {
     if (!record.progress.hasTargets) return;
     const before = await this.#read();
     const groups = withServingTasks(before, await this.#readChangedSlots(before));
-    // Only the record tells later evaluations that there is an item.
+    // Save `hasTargets` first, because later evaluations read the targets item only if it is set.
     if (groups.length > 0 && !this.#stored) await record.save();
     const checkAt = this.#stored?.checkAt ?? 0;
-    // Ownership is stored before any call, so that no kill can leave a target behind that nobody knows.
+    // Store the targets before registering them, so that a crash cannot leave an untracked target behind.
     await this.#write(groups, checkAt);
     if (groups.length > 0 && (this.#now() >= checkAt || awaitsCall(groups))) await this.#check(groups, checkAt);
     if (!this.#stored) record.progress.hasTargets = undefined;
@@ -72,7 +72,7 @@ export class TargetKeeper {
     return this.#reader.servingIn(new Set([...this.#slots, ...(this.#evaluation.all ? owned : [])]));
   }
 
-  /** Messages go before the write. One too many does no harm, and none can be missing. */
+  /** Syncs the target groups and stores the result. Follow-up messages are sent first, so that a crash loses none. */
   async #check(groups: readonly OwnedGroup[], timerAt: number): Promise<void> {
     const { store, targetGroups: api, log } = this.#context;
     const { pool, serviceId } = this.#definition;
@@ -127,7 +127,7 @@ export class TargetKeeper {
   }
 }
 
-/** The slots whose health or move depends on what a check has found. */
+/** Returns the slots whose target health has changed between `before` and `after`. */
 function slotsWithNews(before: readonly OwnedGroup[], after: readonly OwnedGroup[]): string[] {
   const standings = (groups: readonly OwnedGroup[]): [string, string][] =>
     groups.flatMap((group) =>

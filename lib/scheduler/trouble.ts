@@ -4,16 +4,22 @@ import type { Trouble } from './state/record.ts';
 
 /** Decides whether a service is in trouble, and from when that fires the alarm. */
 
-/** A silent node is given up within seven minutes by default, and a machine may take fifteen to join. */
+/**
+ * How long each problem may last before the alarm fires. By default a silent node is declared down within seven
+ * minutes, and a new machine may take fifteen to join.
+ */
 const PATIENCE_MINUTES: Readonly<Record<Trouble['health'], number>> = {
   failing: 5,
   paused: 5,
   unknown: 10,
   blocked: 15,
 };
-/** A service that goes from one trouble to the next gets no longer than this. */
+/** The maximum delay of the alarm for a service that goes from one problem to another. */
 const MOST_MINUTES = 30;
-/** A crash loop has gaps, and a new release may fail too. So a failure ends only after this, later if a slot is not up yet. */
+/**
+ * How long a service must be free of failures to count as recovered, since crash loops have gaps. It is longer while a
+ * slot is not up yet.
+ */
 const RECOVERY_MINUTES = { up: 5, starting: 15 } as const;
 
 function healthOf(progress: Progress): Trouble['health'] | undefined {
@@ -26,12 +32,12 @@ function healthOf(progress: Progress): Trouble['health'] | undefined {
   return isBlocked || isUnmatched ? 'blocked' : undefined;
 }
 
-/** True if the trouble fires the alarm. The time of its recovery does not count. */
+/** True if the problem has lasted long enough to fire the alarm. Time after `recoveredAt` does not count. */
 export function isAlarming({ alarmAt, recoveredAt }: Trouble, now: number): boolean {
   return alarmAt <= (recoveredAt ?? now);
 }
 
-/** When the trouble ends if nothing else happens. */
+/** Returns when a recovering service will count as healthy, if it does not fail again. */
 export function recoveryEndOf({ down, failing }: Progress, recoveredAt: number): number {
   return recoveredAt + RECOVERY_MINUTES[down.size + failing.size > 0 ? 'starting' : 'up'] * 60_000;
 }

@@ -15,46 +15,46 @@ import { pathsOf } from './spread.ts';
 
 export interface Request extends Leaving {
   readonly template: Template;
-  /** The only node that will do. */
+  /** The only node that the task may run on. */
   readonly pin?: NodeId | undefined;
   /** Groups of nodes to take only if no other will do, the worst first. */
   readonly avoid?: readonly ReadonlySet<NodeId>[] | undefined;
-  /** Nodes not to take, unless they have a task of the service. */
+  /** Nodes to exclude because tasks have failed there, unless they already run a task of the service. */
   readonly suspects?: ReadonlySet<NodeId> | undefined;
   /** A node to take, however the tasks are spread. */
   readonly prefer?: NodeId | undefined;
   /** Where the slot last ran, and may have left files. It wins among the nodes that are equally good. */
   readonly previous?: NodeId | undefined;
-  /** The node of its present task, if the node scaler wants it elsewhere. */
+  /** The node to exclude, because the node scaler wants the current task moved off it. */
   readonly leaves?: NodeId | undefined;
 }
 
-/** What is the same for all requests. */
+/** The reservations and avoided nodes that apply to all of a placer's requests. */
 interface Around {
   readonly holds?: readonly Hold[] | undefined;
-  /** The sets that all requests have in `avoid`. Only those may be large. */
+  /** The node sets that every request has in `avoid`. Other sets in `avoid` must be small, for speed. */
   readonly avoided?: readonly ReadonlySet<NodeId>[] | undefined;
 }
 
-/** Best fit looks at this many of the equally good nodes, so that services which plan at once seldom meet on one. */
+/** How many equally ranked nodes are sampled for best fit. Sampling keeps concurrent services off the same node. */
 const CANDIDATES = 4;
 const EXAMPLES = 3;
 const SUSPECT: FilterFailure = { code: 'suspect', reason: 'its tasks have recently failed there' };
 const LEFT: FilterFailure = { code: 'closed', reason: 'the task is being moved off this node' };
 
-/** What is known of the nodes for a task of one template that replaces none, and could go anywhere. */
+/** Cached filter results and rankings for a template. They apply to unpinned tasks that replace no other task. */
 interface Survey {
-  /** An entry holds until its node changes, and so is another object. */
+  /** Each node's failed filter. A changed node is a new object, so it misses this cache. */
   readonly failures: Map<SchedulerNode, FilterFailure | undefined>;
-  /** One for each kind of node (`#kindOf`). A node leaves it when it turns out to fail a filter. */
+  /** One ranking for each combination of avoided sets. A node is removed once it fails a filter. */
   rankings?: Map<number, Ranking>;
   /** The nodes that fail a filter, by the reason. */
   excluded?: Map<string, SchedulerNode[]> | undefined;
 }
 
 /**
- * Chooses nodes for the tasks of one service, and enters them in `nodes`. It ranks the nodes once for each template. A
- * request then costs only the nodes that are drawn from that ranking, and those that it names itself.
+ * Chooses nodes for one service's tasks, and subtracts each placement from `nodes`. It ranks the nodes once for each
+ * template, so a request tests only a few of the best, plus those that it lists itself.
  */
 export class Placer {
   readonly #nodes: Nodes;
@@ -121,7 +121,7 @@ export class Placer {
     take(this.#nodes, placement, [...(request.releases ?? []), ...preempted]);
     for (const survey of this.#surveys.values()) {
       survey.excluded = undefined;
-      // Its releases may have made room.
+      // Rank the node again, because the tasks that were stopped on it may have freed capacity.
       if (survey.rankings) this.#enter(nodeId, survey.rankings);
     }
   }
@@ -155,7 +155,7 @@ export class Placer {
     return drawn;
   }
 
-  /** The lowest rank is the best. */
+  /** Returns a node's sort key: avoided sets, then preference, then spread. Lower is better. */
   #rank({ nodeId }: SchedulerNode, { avoid = [], prefer }: Request): number[] {
     const rank = avoid.map((group) => Number(group.has(nodeId)));
     rank.push(Number(nodeId !== prefer));
@@ -163,7 +163,7 @@ export class Placer {
     return rank;
   }
 
-  /** Nodes of one kind are in the same of the sets that all requests avoid. */
+  /** Returns a bit mask of the commonly avoided sets that contain the node. */
   #kindOf(nodeId: NodeId): number {
     let kind = 0;
     for (const group of this.#avoided) kind = 2 * kind + Number(group.has(nodeId));
@@ -207,7 +207,7 @@ export class Placer {
     if (request.suspects?.has(node.nodeId) && markersOn(node, definition.serviceId) === 0) {
       return failedFilter(node, definition, template, request) ?? SUSPECT;
     }
-    // Holds take no room from a slot that has it already, or that has no other node either.
+    // Other services' reservations do not apply to a pinned slot, or to one that already has a task on this node.
     const isExempt = pin || leavingOf(request).some(({ nodeId }) => nodeId === node.nodeId);
     return isExempt ? failedFilter(node, definition, template, request) : this.#plainFailure(node, template);
   }
@@ -230,7 +230,7 @@ export class Placer {
     }
   }
 
-  /** Empty for a node that is gone. */
+  /** Returns the spread domains that contain a node. Empty if the node no longer exists. */
   #pathOf(nodeId: NodeId): Path {
     this.#paths ??= pathsOf(this.#nodes, this.#definition);
     return this.#paths.get(nodeId) ?? [];

@@ -11,9 +11,9 @@ import type { SchedulerNode } from '../state/node.ts';
 const COUNT = CHOSEN_PORTS.to - CHOSEN_PORTS.from + 1;
 
 /**
- * The ports that a task claims. The search for a free one begins at a place that follows from the task's id, so that
- * services which plan at once seldom choose the same, and a task that found its port in use gets another when it restarts.
- * If `node` has no free port, the answer has one that is taken, and so does not fit.
+ * Returns a task's port claims. The search for a dynamic port starts at a hash of the task's id, so that concurrent
+ * services seldom collide, and a restarted task gets another port. If `node` has no free port, the result contains a
+ * taken one, and so does not fit.
  */
 export function portClaimsOf(template: Template, taskId: TaskId, node?: SchedulerNode): Placement['ports'] {
   const claims = template.ports.map((port) => claimOf(port, ''));

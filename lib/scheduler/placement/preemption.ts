@@ -9,7 +9,7 @@ import { isPinning, markersOn } from './demand.ts';
 import type { Request } from './placer.ts';
 import { failedFilter, type Nodes } from './room.ts';
 
-/** A service with the template of its definition. */
+/** A lower-priority service whose tasks may be preempted, with its template. */
 export interface Rival {
   readonly definition: Definition;
   readonly template: Template | undefined;
@@ -22,8 +22,8 @@ export interface Victim {
 }
 
 /**
- * The nodes where preemption promises room, those with the lowest victims first. It judges by markers and definitions
- * alone; only the tasks of a node can tell for sure.
+ * Returns the nodes where preemption may make room, lowest victim priority first. It is an estimate from task counts
+ * and definitions, without reading any task.
  */
 export function prospectsOf(
   nodes: Iterable<SchedulerNode>,
@@ -44,7 +44,8 @@ export function prospectsOf(
     const freed = new Set(present.flatMap((rival) => rival.template?.ports.map(({ published }) => published) ?? []));
     const ports = template.ports.filter(({ published }) => !freed.has(published));
     const isTaken = failedFilter(node, definition, { ...template, reservations: {}, ports }) !== undefined;
-    // These may still do, with the room of a predecessor or of tasks that have an older template. So they come last.
+    // Keep doubtful nodes, but sort them last. A replaced task, or victims with an older template, may still free
+    // enough.
     const own = markersOn(node, serviceId);
     const isDoubtful = isShort || isTaken || own >= maxReplicasPerNode || (own > 0 && template.ports.length > 0);
     const lowest = Math.min(...present.map((rival) => rival.definition.priority));
@@ -53,7 +54,9 @@ export function prospectsOf(
   return prospects.sort((a, b) => a.doubt - b.doubt || a.lowest - b.lowest).map(({ nodeId }) => nodeId);
 }
 
-/** The node where the lowest and then the fewest victims make room. Undefined if they do so nowhere. */
+/**
+ * Chooses the node whose victims have the lowest priority, and then are fewest. Undefined if preemption helps nowhere.
+ */
 export function preemptionFor(
   nodes: Nodes,
   definition: Definition,
@@ -69,7 +72,7 @@ export function preemptionFor(
     };
     let needed = [...victims].filter(({ task }) => task.nodeId === nodeId).sort((a, b) => b.priority - a.priority);
     if (!makesRoom(needed)) return [];
-    // Spare each that the others make up for, the highest first.
+    // Spare each victim that is not needed, highest priority first.
     for (const victim of needed) {
       const others = needed.filter((other) => other !== victim);
       if (makesRoom(others)) needed = others;

@@ -1,34 +1,34 @@
 import type { NodeId } from '../../ids.ts';
 
-/** Nodes that a spread preference counts together, or a single node. */
+/** A spread domain: the nodes that share a value of a spread key, such as a zone, or a single node. */
 export interface Group {
-  /** The tasks of the service on its nodes. */
+  /** The number of the service's tasks in this domain. */
   tasks: number;
 }
 
-/** The groups of a node: one for each spread preference, and last the node itself. */
+/** The spread domains that contain a node: one for each spread key, and last the node itself. */
 export type Path = readonly Group[];
 
 interface Branch {
   readonly parent: Branch | undefined;
-  /** Only for a leaf. */
+  /** The node, if this branch is a leaf. */
   readonly nodeId: NodeId | undefined;
   /** The children that have a node left, by their number of tasks. Undefined for a leaf. */
   readonly children: Map<number, Branch[]> | undefined;
-  /** Its place among the children of its parent. `at` is -1 while it is not among them. */
+  /** The branch's position in its parent: `children.get(tasks)[at]`. `at` is -1 while it is detached. */
   tasks: number;
   at: number;
 }
 
-/** Of equally good groups, at most this many are compared by the groups within them. */
+/** Of spread domains with equally few tasks, at most this many are compared by their subdomains. */
 const GROUPS_COMPARED = 16;
 
-/** Keeps nodes in the order of their paths' tasks, so that finding the best does not depend on their number. */
+/** A tree of spread domains by task count, which finds the least used node without scanning all nodes. */
 export class Ranking {
   readonly #root: Branch = { parent: undefined, nodeId: undefined, children: new Map(), tasks: 0, at: -1 };
   readonly #branches = new Map<Group, Branch>();
 
-  /** Enters a node, unless it is there. */
+  /** Adds a node, unless it is already ranked. */
   add(nodeId: NodeId, path: Path): void {
     let parent = this.#root;
     for (const group of path) {
@@ -54,7 +54,7 @@ export class Ranking {
     return true;
   }
 
-  /** Follows a change of the tasks of the groups. */
+  /** Reorders the domains of `path` after their task counts have changed. */
   update(path: Path): void {
     for (const group of path) {
       const branch = this.#branches.get(group);
@@ -66,7 +66,7 @@ export class Ranking {
     }
   }
 
-  /** One of the nodes whose groups have the fewest tasks, the outermost group first. */
+  /** Returns a random node among those whose spread domains have the fewest tasks, comparing the outermost first. */
   best(random: () => number): NodeId | undefined {
     for (let best = [this.#root]; ; ) {
       const fewest = Math.min(...best.flatMap(({ children }) => [...(children?.keys() ?? [])]));

@@ -14,10 +14,13 @@ import type { SchedulerNode } from '../state/node.ts';
 import { asSeenBy, closureOf, mismatchOf } from './constraints.ts';
 import { demandOf, isGlobal, isPinning, markersOn } from './demand.ts';
 
-/** Nodes by id. Placements that have been decided are entered, so that later ones see what is left. */
+/** Nodes by id. Each decided placement is subtracted, so that later ones see the remaining capacity. */
 export type Nodes = Map<NodeId, SchedulerNode>;
 
-/** With `driver`, the nodes are as tasks of that driver find them. */
+/**
+ * Indexes nodes by id, with expired ineligibility lifted. With `driver`, an unresponsive runtime sets the node's
+ * status.
+ */
 export function nodesAt(nodes: readonly SchedulerNode[], now: EpochMs, driver?: DriverName): Nodes {
   const seen: Nodes = new Map();
   for (const stored of nodes.toSorted((a, b) => (a.nodeId < b.nodeId ? -1 : 1))) {
@@ -29,9 +32,9 @@ export function nodesAt(nodes: readonly SchedulerNode[], now: EpochMs, driver?: 
 
 /** The tasks that a new one takes the place of. */
 export interface Leaving {
-  /** Their room is free for it. */
+  /** Replaced tasks whose resources the new task may use. */
   readonly releases?: readonly Task[] | undefined;
-  /** They keep their room for now, but do not count for `maxReplicasPerNode`. */
+  /** Replaced tasks that keep their resources for now, but do not count for `maxReplicasPerNode`. */
   readonly beside?: readonly Task[] | undefined;
 }
 
@@ -52,7 +55,7 @@ export interface FilterFailure {
   readonly reason: string;
 }
 
-/** What a node must pass. The lasting reasons come first, because only the first one is shown. */
+/** The filters that a node must pass. Permanent reasons come first, because only the first failure is shown. */
 const FILTERS: readonly { readonly code: string; readonly explain: (candidate: Candidate) => string | undefined }[] = [
   { code: 'mismatch', explain: ({ node, definition, template }) => mismatchOf(definition, template.driver, node) },
   { code: 'spot', explain: spotOf },
@@ -79,7 +82,9 @@ export function failedFilter(
   return undefined;
 }
 
-/** The volume of a global service belongs to its node, wherever that runs. */
+/**
+ * Keeps tasks with named volumes off Spot instances. Global services are exempt, as their volumes belong to the node.
+ */
 function spotOf({ node, definition, template }: Candidate): string | undefined {
   if (node.labels[AGENT_GROUP_LABELS.spot] !== 'true' || isGlobal(definition.mode)) return undefined;
   return isPinning(definition, template) ? 'a named volume would be lost with a Spot machine' : undefined;
@@ -99,10 +104,10 @@ function replicaLimitOf({ node, definition, releases = [], beside = [] }: Candid
   return markersOn(node, serviceId) - own.length >= most ? `max_replicas_per_node (${most}) is reached` : undefined;
 }
 
-/** As long as the part of a real id that an account stores with each claim. */
+/** A placeholder task id for fit tests. It is as long as the part of a real id that is stored with each claim. */
 const ANY_TASK = 'any-new-task' as TaskId;
 
-/** What a task asks of a node takes a hash to work out. Without chosen ports it is the same for all nodes. */
+/** Caches what a template's task needs, which takes a hash to compute. Without dynamic ports, all nodes share it. */
 const askedFor = new WeakMap<Template, { readonly definition: Definition; readonly takes: readonly Holding[] }>();
 
 function shortageOf({ node, definition, template, releases }: Candidate): string | undefined {
@@ -133,7 +138,7 @@ export function amountText(resource: string, amount: number): string {
   return resource === 'cpu' ? `${amount / 1000} CPU` : `${amount}${resource === 'memory' ? ' MiB' : ''} of ${resource}`;
 }
 
-/** Enters a placement, and the releases on its own node. Those on other nodes are in plans that may come later. */
+/** Applies a placement, and the releases on the same node, to `nodes`. Releases elsewhere may commit later. */
 export function take(nodes: Nodes, placement: Placement, releases: readonly Task[] = []): void {
   const node = nodes.get(placement.nodeId);
   if (!node) return;

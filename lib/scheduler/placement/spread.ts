@@ -5,7 +5,7 @@ import { markersOn } from './demand.ts';
 import type { Group, Path } from './ranking.ts';
 import type { Nodes } from './room.ts';
 
-/** The groups of each node, with the tasks that the service has in them. */
+/** Returns each node's spread domains, with the number of the service's tasks in each. */
 export function pathsOf(nodes: Nodes, { spread, serviceId }: Definition): Map<NodeId, Path> {
   const paths = new Map<NodeId, Path>();
   const byName = new Map<string, Group>();

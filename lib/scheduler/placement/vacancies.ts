@@ -6,10 +6,10 @@ import type { SchedulerNode } from '../state/node.ts';
 import { mismatchOf } from './constraints.ts';
 import type { Nodes } from './room.ts';
 
-/** The open nodes by their free amounts, so that a service for which none has enough costs no fit test. */
+/** Indexes ready, eligible nodes by free resources, so that a service that fits nowhere needs no full fit test. */
 export class Vacancies {
   readonly #nodes: Nodes;
-  /** By resource, the largest amount first, as they were when it was first asked for. Room is only taken since. */
+  /** For each resource, the nodes by free amount, descending. It is built once, as the amounts can only fall. */
   readonly #sorted = new Map<string, { readonly nodeId: NodeId; readonly free: number }[]>();
 
   constructor(nodes: Iterable<SchedulerNode>) {
@@ -17,7 +17,7 @@ export class Vacancies {
     this.#nodes = new Map(open.map((node) => [node.nodeId, node]));
   }
 
-  /** The nodes of the right kind that have the amounts for one task. Only a fit test can tell the rest. */
+  /** Returns the matching nodes with enough free resources for one task. Ports and other filters are not checked. */
   candidatesFor(definition: Definition, { reservations, driver }: Template): Nodes {
     const amounts = Object.entries({ ...reservations, [TASKS_RESOURCE]: 1 }).filter(([, amount]) => amount > 0);
     const lists = amounts.map(([name, amount]) => ({ name, length: this.#countWith(name, amount) }));
@@ -31,7 +31,7 @@ export class Vacancies {
     return candidates;
   }
 
-  /** Enters a node of which room has been taken. */
+  /** Replaces a node after a placement has reduced its free capacity. */
   update(node: SchedulerNode): void {
     this.#nodes.set(node.nodeId, node);
   }

@@ -9,7 +9,7 @@ import { blameNode, clearNode, isAvoided } from './suspects.ts';
 
 /** Decides whether the failure of a task is its node's fault. */
 
-/** A failure on this many nodes counts as shared by all. The more speaks for the release, the more nodes it takes. */
+/** On how many nodes a release must fail before the nodes are no longer blamed. A well-proven release needs more. */
 const SHARED_BY = { unproven: 2, lasted: 3, running: MOST_BLAMED } as const;
 
 export function noteSuspects(round: HealthPass, slots: readonly Slot[]): void {
@@ -27,7 +27,7 @@ function hasLasted({ rollout, stable, fallback }: Progress, template: string): b
   return (template === rollout.target && rollout.lasted === true) || (template === stable && fallback === undefined);
 }
 
-/** A task may only have seemed to work, on a node that was gone already. Then nothing speaks for a new release. */
+/** Stops blaming other nodes for a new release's failures if the task that seemed to work was on a lost node. */
 function withdrawBlame({ progress, nodes, now }: HealthPass, task: SlotTask): void {
   const { template, failedOn = [], state } = task;
   const isLost = state === 'orphaned' || (state === 'running' && !mayRun(task, nodes));
@@ -37,7 +37,10 @@ function withdrawBlame({ progress, nodes, now }: HealthPass, task: SlotTask): vo
   );
 }
 
-/** When a task on a suspect will have run long enough to clear it. Nothing else would bring its slot up then. */
+/**
+ * Returns when a task on a suspected node will have run long enough to clear it. No event occurs then, so it needs a
+ * timer.
+ */
 export function clearsNodeAt({ progress, now }: HealthPass, { tasks }: Slot): number | undefined {
   const head = tasks.findLast(isWanted);
   const since = head?.state === 'running' && isEarly(head, now) ? head.stateTimes.running : undefined;
@@ -52,7 +55,7 @@ export function mayBeNodesFault({ progress, now }: HealthPass, task: SlotTask): 
   return isEarly(task, now) && runningReleases(progress).has(task.template);
 }
 
-/** The releases with which a slot is known to be healthy. While slots are being updated, that proves nothing yet. */
+/** Returns the templates that some slot is known to run healthily. During a rollout, none counts. */
 function runningReleases({ rollout, down, failing, unknown, healthyWith = {}, size = 0 }: Progress): Set<string> {
   const releases = new Set(isUnderWay(rollout) ? [] : Object.keys(healthyWith));
   const others = new Set([...down, ...failing, ...unknown, ...Object.values(healthyWith).flat()]);
@@ -61,7 +64,7 @@ function runningReleases({ rollout, down, failing, unknown, healthyWith = {}, si
   return releases;
 }
 
-/** True if some slot is healthy with the release, even one that a rollout has yet to judge or to move. */
+/** True if some slot is healthy with the template, even during a rollout. */
 export function isHealthyElsewhere(progress: Progress, template: string): boolean {
   return progress.healthyWith?.[template] !== undefined || runningReleases(progress).has(template);
 }
@@ -77,7 +80,7 @@ function noteFailure(round: HealthPass, task: SlotTask, runsElsewhere: boolean):
   const earlier = runsElsewhere
     ? failedOn.filter(({ twice }) => twice)
     : [...failedOn, ...progress.outage.filter((one) => one.template === template)];
-  // A node that goes on failing long after the others is alone with that.
+  // Count only recent failures, so that a node that keeps failing long after the others is blamed.
   const failed = new Set([nodeId, ...earlier.flatMap((one) => (isAvoided(one, now) ? one.nodeId : []))]);
   const standing = runsElsewhere ? 'running' : hasLasted(progress, template) ? 'lasted' : 'unproven';
   if (failed.size >= SHARED_BY[standing] || isEveryNode(round, failed)) {
@@ -85,7 +88,7 @@ function noteFailure(round: HealthPass, task: SlotTask, runsElsewhere: boolean):
   } else if (standing !== 'unproven' && cannotRunHere(task)) blameNode(round, failure);
 }
 
-/** A single node shares its failure with nobody. */
+/** True if the release has failed on every ready node that matches the service, and on at least two. */
 function isEveryNode({ definition, progress, nodes }: HealthPass, failed: ReadonlySet<NodeId>): boolean {
   if (failed.size < 2) return false;
   for (const node of nodes.values()) {
@@ -95,7 +98,7 @@ function isEveryNode({ definition, progress, nodes }: HealthPass, failed: Readon
   return true;
 }
 
-/** True if the task's node has rejected it, or has let it crash early once more. */
+/** True if the node's agent rejected the task, or tasks of the slot have repeatedly failed early on that node. */
 function cannotRunHere({ state, nodeId, failedOn = [] }: SlotTask): boolean {
   return state === 'rejected' || (state !== 'complete' && failedOn.some((one) => one.twice && one.nodeId === nodeId));
 }
@@ -110,7 +113,7 @@ function noteSuccess(round: HealthPass, task: SlotTask): void {
   const { nodeId, template, failedOn = [], stateTimes, createdAt } = task;
   progress.outage = progress.outage.filter((one) => one.template !== template);
   const failures = failedOn.filter(({ twice }) => twice);
-  // If it works where it had failed too, the cause has gone away, and the change of nodes was not the cure.
+  // If the task now works on a node where it had also failed, the nodes were not the cause, so clear them.
   const judge = failures.some((one) => one.nodeId === nodeId) ? clearNode : blameNode;
   for (const one of failures) if (one.nodeId !== nodeId) judge(round, { nodeId: one.nodeId, at: one.at, template });
   const isProof = task.state === 'complete' || !isEarly(task, now);

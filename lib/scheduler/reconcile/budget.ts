@@ -5,18 +5,20 @@ import { include, isAway, type Progress } from '../state/progress.ts';
 import type { Rollout } from '../state/record.ts';
 
 /**
- * The availability budget, which updates and relocations share: no further replica that may serve is stopped while
- * `parallelism` of the slots that were moved are on their way or unhealthy, however late they have failed.
+ * The disruption budget for updates and relocations (together called moves). No further serving replica is stopped
+ * while `parallelism` slots are moving, or are unhealthy after their move.
  */
 
-/** At most this many slots move at once, so that restarts always get their turn. */
+/** The maximum number of slots that are updated or relocated at once, so that restarts are never starved. */
 const MOST_MOVES = 50;
 
 export function policyOf(definition: Definition, { template, target }: Rollout): RolloutPolicy {
   return target === template ? definition.update : definition.rollback;
 }
 
-/** True if the slot was moved, and is unhealthy now. One that runs and asks for its next move does not hold that up. */
+/**
+ * True if the slot is unhealthy after an update or relocation. One that runs and awaits its next move does not count.
+ */
 function isCasualty(slot: number, progress: Progress): boolean {
   const { moved, moves, failing, waiting, blocked } = progress;
   if (!moved.has(slot) || moves.has(slot)) return false;
@@ -29,18 +31,18 @@ function casualtiesOf(progress: Progress): Set<number> {
 }
 
 export interface Budget {
-  /** The moves that may begin for slots that are down, which have nothing to lose. */
+  /** How many more updates or relocations may start for slots that are already down. */
   readonly forDown: number;
-  /** Those of them that may stop a task that runs. */
+  /** How many more updates or relocations may start that stop a running task. */
   readonly forServing: number;
-  /** The unhealthy slots that use up the budget, if waiting for the moves under way is not enough. */
+  /** The unhealthy slots that exhaust the budget. Empty if it is enough to wait for the moves in progress. */
   readonly spentOn: ReadonlySet<number>;
 }
 
 /** The unhealthy slots that a budget depends on. */
 interface Unhealthy {
   readonly casualties: Set<number>;
-  /** The slots that are away and expected back. */
+  /** The slots that are down or unreachable, and are expected to recover. */
   readonly awaited: Set<number>;
 }
 
@@ -49,10 +51,15 @@ function unhealthyOf(progress: Progress): Unhealthy {
   return { casualties: casualtiesOf(progress), awaited: new Set(away.filter((slot) => isExpected(slot, progress))) };
 }
 
-/** What perhaps only the move of another slot can lift, so that to wait for it could last for ever. */
+/**
+ * Reasons for being unschedulable that may end only when another slot moves. Waiting for such a slot could deadlock.
+ */
 const LIFTED_BY_MOVES: readonly string[] = ['no-room', 'replicas-per-node', HELD];
 
-/** A slot that cannot move still has its present task, which may come up. */
+/**
+ * True if a down slot is worth waiting for: it is not blocked, or it still has a task and does not depend on other
+ * moves.
+ */
 function isExpected(slot: number, { blocked }: Progress): boolean {
   const unschedulable = blocked.get(slot);
   return (
@@ -75,15 +82,15 @@ export function budgetOf(
   if (parallelism === 0 || failureAction === 'continue') return { forDown, forServing: forDown, spentOn: NO_SLOTS };
   const { casualties, awaited } = unhealthy;
   const left = parallelism - Math.max(0, casualties.size - Math.floor(maxFailureRatio * size));
-  // The last replica waits for those that are expected back, whatever has taken them away, unless the policy accepts an outage.
+  // Do not stop the last serving replica while others are expected to recover, unless the policy accepts an outage.
   const isSpared = parallelism < size && maxFailureRatio === 0 && wouldStopLast({ definition, progress });
   const spentOn = left <= 0 ? casualties : isSpared ? awaited : NO_SLOTS;
   return { forDown, forServing: spentOn.size > 0 ? 0 : Math.min(forDown, left - moves.size), spentOn };
 }
 
 /**
- * True if moving a replica that serves would leave none. The `doubted` slots are not counted on, like those that are away.
- * Without `progress`, the result is that for a service whose replicas all serve.
+ * True if moving a serving replica would leave none. The `doubted` slots count as not serving. Without `progress`, all
+ * replicas are assumed to serve.
  */
 export function wouldStopLast(
   { definition, progress }: { readonly definition: Definition; readonly progress?: Progress },
@@ -96,8 +103,8 @@ export function wouldStopLast(
 }
 
 /**
- * The budget while a round decides, once the health of its slots is known. The unhealthy slots are collected once: the
- * decision about a slot changes only that slot's part in them, unless it begins another rollout.
+ * The disruption budget during one round. It collects the unhealthy slots once, and updates them slot by slot. They are
+ * collected again only if another rollout begins.
  */
 export class RoundBudget {
   readonly #definition: Definition;
@@ -117,7 +124,7 @@ export class RoundBudget {
     return budgetOf(this.#definition, this.#progress, this.#known);
   }
 
-  /** Enters what has been decided about `slot`. */
+  /** Updates the budget after a decision about `slot`. */
   review(slot: number): void {
     if (!this.#known) return;
     include(this.#known.casualties, slot, isCasualty(slot, this.#progress));
@@ -125,21 +132,25 @@ export class RoundBudget {
   }
 }
 
-/** True if a move of the slot may begin now. Broken slots go before healthy ones. */
+/** True if the budget lets the slot's update or relocation start now. Unhealthy slots go first. */
 export function hasTurn(slot: number, { forDown, forServing }: Budget, { moves, down, urgent }: Progress): boolean {
   if (moves.has(slot)) return false;
   if (down.has(slot)) return forDown > 0;
   return forServing > 0 && (urgent.size === 0 || urgent.has(slot));
 }
 
-/** Notes since when nothing moves or waits, and every slot that was moved is healthy. */
+/**
+ * Updates `calmSince`: since when no slot has been moving or waiting to move, and all moved slots have been healthy.
+ */
 export function noteCalm(progress: Progress, now: number): void {
   const { moved, moves, waiting, blocked, calmSince = now } = progress;
   const isBusy = moves.size + waiting.size > 0 || [...blocked.values()].some(({ moving }) => moving);
   progress.calmSince = moved.size === 0 || isBusy || casualtiesOf(progress).size > 0 ? undefined : calmSince;
 }
 
-/** What fails after a long calm is not the fault of a move. */
+/**
+ * Forgets which slots were moved after ten quiet minutes, so that later failures do not use up the disruption budget.
+ */
 export function forgetOldMoves(progress: Progress, now: number): void {
   if (progress.calmSince === undefined || now < progress.calmSince + STAYED_UP_SECONDS * 1000) return;
   progress.moved.clear();

@@ -2,7 +2,9 @@ import { homeOfSlot, type VolumeCopies, volumeNamesOf } from '../../model/volume
 import type { UnschedulableReason } from '../state/needs.ts';
 import type { HealthPass, Slot } from './round.ts';
 
-/** A job does not start on an empty volume in place of a forgotten one: a backup would replace the last good one with nothing. */
+/**
+ * Blocks a job whose volume a user has given up. On an empty volume, a backup job would overwrite the last good backup.
+ */
 export function checkForgottenData(round: HealthPass, slot: Slot): UnschedulableReason | undefined {
   const { serviceId, template, movable } = round.definition;
   const mounts = movable ? [] : (round.templates.get(template)?.mounts ?? []);

@@ -4,8 +4,8 @@ import type { SchedulerRecord } from '../state/record.ts';
 import { isHealthyElsewhere } from './blame.ts';
 
 /**
- * The present release, if it is good: its rollout is complete, a task of it was healthy, and it is not crashing.
- * Once it has lasted, later crashes have other causes.
+ * Returns the current template if it is safe to roll back to: its rollout is complete, a task was healthy, and it is
+ * not crashing. Crashes are ignored once a task has run for ten minutes.
  */
 function goodRelease(progress: Progress, { update }: Definition): string | undefined {
   const { rollout, failed, failing, size = 0 } = progress;
@@ -15,7 +15,9 @@ function goodRelease(progress: Progress, { update }: Definition): string | undef
   return state === 'complete' && proven && (lasted || isWell) ? target : undefined;
 }
 
-/** Makes the present release the target of rollbacks, if it is good. Until it has lasted, the one before it is kept. */
+/**
+ * Makes a good current release the rollback target. The previous target is a fallback until it has run for ten minutes.
+ */
 export function promoteRelease(progress: Progress, definition: Definition): void {
   const good = goodRelease(progress, definition);
   if (good === undefined) return;

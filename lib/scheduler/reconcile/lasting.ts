@@ -7,14 +7,16 @@ import { hasFinished, hasStayedUp } from './restart.ts';
 import type { HealthPass, Slot } from './round.ts';
 import { isWanted, mayRun, type SlotTask } from './slot-view.ts';
 
-/** A release has lasted once one of its tasks has been healthy for ten minutes, or has done its work. */
+/** A release has "lasted" once one of its tasks has been healthy for ten minutes, or has finished successfully. */
 
-/** Enters the releases that a slot shows to have lasted. It must be called before the slot's health is entered. */
+/**
+ * Records the releases for which a task of the slot has run for ten minutes or finished. Call it before `noteHealth`.
+ */
 export function noteLasting(round: HealthPass, slot: Slot): void {
   const { definition, progress, now } = round;
   if (isJob(definition.mode)) return;
   for (const task of slot.tasks) {
-    // A release that is applied a second time is judged anew.
+    // Ignore tasks that ended before the definition changed, so that a reapplied release must prove itself again.
     if (!isWanted(task) && task.appliedAt < definition.changedAt && isTerminal(task.state)) continue;
     const isKnown = isTerminal(task.state) ? task.state !== 'orphaned' : isTakenToRun(round, slot, task);
     if (!task.stayedUp && !hasFinished(task, definition) && !(isKnown && hasStayedUp(task, now))) continue;
@@ -24,12 +26,16 @@ export function noteLasting(round: HealthPass, slot: Slot): void {
   }
 }
 
-/** An older agent reports only the end of a task, which is taken to run for as long as its slot is not away. */
+/**
+ * True if a task is assumed to be running because its slot is up. It applies to older agents, which report no uptime.
+ */
 function isTakenToRun({ progress, nodes }: HealthPass, slot: Slot, task: SlotTask): boolean {
   return mayRun(task, nodes) && !isAway(progress, slot) && !reportsUptime(nodes.get(task.nodeId)?.labels);
 }
 
-/** When the task of an older agent will have stayed up, if that ends the time for rollbacks. */
+/**
+ * Returns when a task on an older agent will have run for ten minutes, if that ends the period of automatic rollback.
+ */
 export function lastsAt(round: HealthPass, slot: Slot): number | undefined {
   const { definition, progress, now } = round;
   const task = slot.tasks.findLast(isWanted);

@@ -25,7 +25,7 @@ export function mustRunAfter(round: Round, last: SlotTask | undefined, { templat
   return isMoved && hasRun && !isOnProbation(last, now);
 }
 
-/** This is how Compose files write a migration. The task before may have been running only because it hung. */
+/** True if the service looks like a one-off command, such as a migration. Its last task may only have been hanging. */
 function isOneOff({ definition: { mode, replicas, restart }, templates }: Round, hash: string): boolean {
   const { ports = [], chosenPorts = [] } = templates.get(hash) ?? {};
   return (

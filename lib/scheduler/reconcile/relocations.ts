@@ -4,7 +4,7 @@ import { failedFilter } from '../placement/room.ts';
 import type { SchedulerNode } from '../state/node.ts';
 import type { HealthPass, Round, Slot } from './round.ts';
 
-/** The relocations that the node scaler asks for. It watches how they end (`lib/agent-groups/moves`). */
+/** Reads the node scaler's requests to move replicas off nodes. `lib/agent-groups/moves` tracks their outcome. */
 
 /** The request that the slot leave this node. */
 export function requestToLeave(round: HealthPass, slot: Slot, node: SchedulerNode | undefined): Relocation | undefined {
@@ -25,7 +25,7 @@ export function recallsOf({ nodes, definition }: HealthPass): Map<number, NodeId
   return recalls;
 }
 
-/** The node to which the slot is to return, if that can take it now and has not failed it too. */
+/** Returns the node that a slot should return to after a cancelled relocation, if it fits and has not failed there. */
 export function returnOf(round: Round, slot: Slot, hash: string): NodeId | undefined {
   const { recalls, nodes, templates, definition } = round;
   const nodeId = recalls.get(slot.key);

@@ -3,7 +3,7 @@ import { isGlobal } from '../placement/demand.ts';
 import { type Progress, requeue } from '../state/progress.ts';
 import { range } from '../state/slot-keys.ts';
 
-/** Which numbered slots a service has. They begin with 1, and skip those that a scale-down has given up as broken. */
+/** Tracks which slot numbers a service uses. They start at 1, and skip unhealthy slots that a scale-down removed. */
 
 export function replicasOf({ mode, replicas, removed }: Definition): number {
   return removed || isGlobal(mode) ? 0 : replicas;
@@ -23,9 +23,9 @@ function troubleOf(slot: number, { down, failing, unknown }: Progress): number {
 }
 
 /**
- * A scale-up takes the lowest free numbers. A scale-down gives up the broken slots first, and then the highest. Returns
- * the added slots, without those that may still have their task from before a scale-down. Slots that have data go by their
- * numbers alone, so that a passing fault does not choose whose data is kept.
+ * Changes the number of slots. A scale-up takes the lowest free numbers. A scale-down removes unhealthy slots first,
+ * then the highest. With `haveData` it goes by number alone, so that a brief fault does not decide whose data is kept.
+ * Returns the added slots, except those that may still have a task from before a scale-down.
  */
 export function resizeSlots(progress: Progress, from: number, to: number, haveData: boolean): number[] {
   const before = new Set(slotsFor(from, progress));

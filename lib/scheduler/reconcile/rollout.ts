@@ -10,7 +10,7 @@ import { isSurplus, replicasOf, resizeSlots, slotsFor } from './replicas.ts';
 
 type Nodes = Iterable<{ readonly nodeId: string }>;
 
-/** Has every slot looked at that the service is to have. Those of a removed service are all that it ever had. */
+/** Queues all of a service's slots for a check. For a removed service, these are all that it ever had. */
 export function queueAllSlots(progress: Progress, definition: Definition, nodes: Nodes): void {
   requeue(progress, definition.removed ? range(1, progress.extent) : slotsFor(replicasOf(definition), progress));
   if (!isGlobal(definition.mode) && !progress.seen?.global) return;
@@ -18,7 +18,7 @@ export function queueAllSlots(progress: Progress, definition: Definition, nodes:
   requeue(progress, keys);
 }
 
-/** Brings the record up to a definition that it has not seen. `nodes` are needed if either of them is global. */
+/** Updates the scheduler's state for a new definition. `nodes` are needed if the old or the new mode is global. */
 export function adoptDefinition(progress: Progress, definition: Definition, nodes: Nodes, haveData = false): void {
   const { version, changedAt, replicas: _replicas, file: _file, ...rest } = definition;
   const { seen, rollout } = progress;
@@ -27,23 +27,26 @@ export function adoptDefinition(progress: Progress, definition: Definition, node
   const policy = sha256(canonicalJson(rest)).toString('hex', 0, 12);
   const empty = resizeSlots(progress, seen?.replicas ?? 0, replicas, haveData);
   if (seen?.policy !== policy) queueAllSlots(progress, definition, nodes);
-  // A definition is written again unchanged when a volume is given up, which may be what its blocked slots wait for.
+  // Retry blocked slots. The definition is rewritten unchanged when a user gives up a volume, which may unblock them.
   else if (seen.replicas === replicas) requeue(progress, progress.blocked.keys());
-  // The room that is held for a global service may be free for others now.
+  // Have the pool evaluated, as capacity that was reserved for this global service may be free now.
   if (seen?.global) progress.untold = true;
-  // Changes may be seen together. A template that has come back, as after a removal or a pause, gets another try.
+  // Also compare `run`, as several changes may arrive together. A template that is applied again gets a new rollout.
   const isAnother = template !== rollout.template || (seen !== undefined && seen.run !== run);
   if (isAnother || (isJob(mode) && rollout.state !== 'complete')) {
     beginRollout(progress, { template, target: template, state: isJob(mode) ? 'complete' : 'updating' });
   } else if (replicas === 1 && seen?.replicas !== 1) spareLastReplica(progress, definition);
-  // Otherwise a scale-down before their first pass would keep them, and give up slots whose tasks are starting.
+  // Count new slots as down, so that an immediate scale-down removes them before slots whose tasks are starting.
   for (const slot of empty) enterHealth(progress, slot, { isDown: true, isUnknown: false, isFailing: false });
   if (seen?.run !== run || !isJob(mode)) progress.done.clear();
   const runAt = seen?.run === run ? seen.runAt : changedAt;
   progress.seen = { version, policy, replicas, global: isGlobal(mode), run, runAt };
 }
 
-/** A scale-down that gives up the only try of a release must not hand the last good replica over to it. */
+/**
+ * Counts a failure if scaling down to one removes the slot that was trying an unproven release. Otherwise the last good
+ * replica would be updated to that release.
+ */
 function spareLastReplica(progress: Progress, definition: Definition): void {
   const { rollout, moved, down } = progress;
   if (rollout.state !== 'updating' || rollout.proven) return;
@@ -53,7 +56,10 @@ function spareLastReplica(progress: Progress, definition: Definition): void {
   countFailure(progress, definition, { slot, cause }, []);
 }
 
-/** Counts a slot whose new task has failed, and takes the failure action if that is one too many. `isLate`: see `mayTurnBack`. */
+/**
+ * Counts a slot whose new task has failed, and pauses or rolls back once `maxFailureRatio` is exceeded. `isLate` is
+ * true for a failure soon after the rollout has finished.
+ */
 export function countFailure(
   progress: Progress,
   definition: Definition,
@@ -67,7 +73,7 @@ export function countFailure(
   if (!isOpen || failureAction === 'continue' || failed.size <= maxFailureRatio * size) return;
   if (rollout.state === 'rolling-back' || rollout.state === 'rolled-back') {
     const both = `${rollout.cause}; in the rollback ${cause}`;
-    // A young target that has crashed has been replaced by the one before it.
+    // If the rollback target itself crashed, `stable` is now the release before it, so roll back to that.
     if (stable !== undefined && stable !== rollout.target) rollBack(progress, definition, both, nodes);
     else progress.rollout = { ...rollout, state: 'paused', cause: both };
   } else if (failureAction === 'pause') {
@@ -91,7 +97,9 @@ export function isFinished({ state }: Rollout): boolean {
   return state === 'complete' || state === 'rolled-back';
 }
 
-/** True if the rollout is finished, but its release has not lasted yet, so that crashes still roll it back. */
+/**
+ * True if a finished rollout can still be rolled back by crashes, because no task of it has run for ten minutes yet.
+ */
 export function mayTurnBack({ rollout, stable }: Progress, { update }: Definition, now: number): boolean {
   const { proven, lasted, target, judgedUntil } = rollout;
   if (update.failureAction !== 'rollback' || stable === undefined || stable === target || lasted) return false;
@@ -104,7 +112,7 @@ export function undecidedSlots({ failing, moved, failed }: Progress): number[] {
   return [...failing].filter((slot) => moved.has(slot) && !failed.has(slot));
 }
 
-/** Ends the rollout if no slot is left to move or to judge. */
+/** Finishes the rollout once every slot is updated, and none that has crashed is still awaiting its outcome. */
 export function finishRollout(progress: Progress, now: number): void {
   const { rollout, moves, todo, unsettled, waiting, blocked } = progress;
   if (todo.size + unsettled.size + waiting.size > 0) return;

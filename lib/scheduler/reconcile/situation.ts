@@ -7,17 +7,17 @@ import type { HealthPass, Slot } from './round.ts';
 import { isOfRun, isWanted, type SlotTask } from './slot-view.ts';
 
 export type SlotSituation =
-  /** It is to have a task that keeps running. */
+  /** The slot should have a long-running task. */
   | 'service'
-  /** It is to have one task that completes. */
+  /** The slot should have one task that runs to completion. */
   | 'job'
-  /** It is not to be. */
+  /** The slot should no longer exist. */
   | 'surplus'
-  /** Its node no longer matches the global job, but its task may finish, and is then the proof that it has. */
+  /** The slot's node no longer matches the global job, but its task may finish, and is kept as the record of that. */
   | 'finishing'
-  /** Its node is draining, and only global tasks are left there. */
+  /** The slot's node is draining, and only global tasks are left there. */
   | 'drained'
-  /** Its node takes no new task, and keeps what it has. The node's next change brings the slot up again. */
+  /** The slot's node keeps its tasks but takes no new ones. The slot is checked again when the node changes. */
   | 'closed';
 
 export function situationOf(round: HealthPass, slot: Slot): SlotSituation {
@@ -36,7 +36,9 @@ export function situationOf(round: HealthPass, slot: Slot): SlotSituation {
   return isOpenToGlobal(mode, node) ? usual : 'closed';
 }
 
-/** A node that is ineligible for a limited time has its slot, which is blocked until then. */
+/**
+ * True if a global service should have a task on the node. A temporarily ineligible node counts: its slot is blocked.
+ */
 export function isOpenToGlobal(mode: string, { status, eligibility, eligibleAt, drain }: SchedulerNode): boolean {
   return (
     status === 'ready' && (eligibility === 'eligible' || eligibleAt !== undefined) && (!drain || mode === 'global')

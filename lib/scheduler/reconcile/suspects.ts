@@ -4,15 +4,15 @@ import type { Notice } from '../state/record.ts';
 import { type HealthPass, neighboursOf } from './round.ts';
 
 /**
- * A suspect is a node that has failed a release which has stayed up before, or runs elsewhere. A bad release does neither,
- * so it makes none. Each service keeps the suspects that it has found, and all services of the pool avoid them.
+ * A suspect is a node on which a release has failed although it has run for ten minutes before, or runs elsewhere. A
+ * bad release therefore creates no suspects. Each service stores its own, and all services of the pool avoid them.
  */
 
 type Suspects = Notice['suspects'];
 
-/** A suspect comes last for this long after a failure. Then it is tried again. */
+/** How long placement avoids a node after a failure that was blamed on it. */
 export const AVOIDED_MS = 30 * 60_000;
-/** For this long a failed update on it gets a second try elsewhere. */
+/** How long a suspected node is remembered. An update that fails on it in that time is retried on another node. */
 const REMEMBERED_MS = 24 * 3_600_000;
 const MOST_SUSPECTS = 100;
 
@@ -29,7 +29,7 @@ export function avoidedNodes(round: HealthPass, suspects: Suspects = suspectsOf(
   return new Set(recent.map(({ nodeId }) => nodeId));
 }
 
-/** Also true for a node that is being tried again. */
+/** True if any service still lists the node as a suspect, even if it is no longer avoided. */
 export function wasSuspect(round: HealthPass, node: NodeId): boolean {
   const isIt = ({ nodeId }: Suspects[number]): boolean => nodeId === node;
   return round.progress.suspects.some(isIt) || neighboursOf(round).suspects.some(isIt);
@@ -54,7 +54,7 @@ export function blameNode({ progress, now }: HealthPass, failure: Suspects[numbe
   if (!covers(progress.cleared, failure)) progress.suspects = withLatest(progress.suspects, failure, now);
 }
 
-/** Takes back the node's failures up to `at`. With a `template`, it stays a suspect for having failed another release. */
+/** Clears the failures blamed on a node up to `at`. With a `template`, failures of other templates remain. */
 export function clearNode({ progress, now }: HealthPass, { nodeId, at, template }: Suspects[number]): void {
   progress.cleared = withLatest(progress.cleared, { nodeId, at }, now);
   progress.suspects = progress.suspects.filter(

@@ -30,7 +30,7 @@ const SETS = [
 ] as const;
 type SetName = (typeof SETS)[number];
 
-/** A record while an evaluation works on it. */
+/** The mutable, in-memory form of a service's `SchedulerRecord` during an evaluation. */
 export interface Progress
   extends Omit<SchedulerRecord, SetName | 'moves' | 'needs' | 'rollout'>,
     Record<SetName, Set<number>> {
@@ -43,7 +43,9 @@ function eachSet<T>(convert: (name: SetName) => T): Record<SetName, T> {
   return Object.fromEntries(SETS.map((name) => [name, convert(name)])) as Record<SetName, T>;
 }
 
-/** A service's first template needs no rollout: there is nothing to replace. */
+/**
+ * Converts a stored record to its in-memory form. A new service's rollout starts as complete, as it replaces nothing.
+ */
 export function progressOf({ needs, ...record }: SchedulerRecord, template: string): Progress {
   return {
     ...record,
@@ -86,7 +88,7 @@ export function setUnsettled({ unsettled }: Progress, slots: Iterable<number>, i
   for (const slot of slots) include(unsettled, slot, isUnsettled);
 }
 
-/** What a pass over a slot finds. A slot that has ended as its service wants it to is none of these. */
+/** A slot's health. All flags are false if it is healthy, or has finished as intended. */
 export interface SlotHealth {
   readonly isDown: boolean;
   readonly isUnknown: boolean;
@@ -103,7 +105,7 @@ export function isAway({ down, unknown }: Progress, { key }: { readonly key: num
   return down.has(key) || unknown.has(key);
 }
 
-/** Enters the result of a pass over a slot. `again` keeps the slot's place among the urgent ones. */
+/** Updates a slot's queues after its decision. With `again`, it stays in `todo`, and stays `urgent` if it was. */
 export function finishPass(
   progress: Progress,
   slot: number,
@@ -121,33 +123,33 @@ export function block({ blocked }: Progress, slot: number, unschedulable: Unsche
   blocked.set(slot, unschedulable);
 }
 
-/** The slot's move, unless that only waits out the delay before the next one. */
+/** Returns the slot's update or relocation, unless it has ended and only the delay before the next one is left. */
 export function moveInProgressOf({ moves }: Progress, slot: number): Move | undefined {
   const move = moves.get(slot);
   return move?.ended ? undefined : move;
 }
 
-/** Enters a move that begins, or that is to be looked at at another time. */
+/** Records a new update or relocation, or a new `checkAt` for one in progress. */
 export function enterMove({ moves, moved }: Progress, move: Move): void {
   moves.set(move.slot, move);
   moved.add(move.slot);
 }
 
-/** A slot that is added during an update tries the new release like one that was moved to it. */
+/** Counts a slot that was added during an update as updated, so that its failures count against the rollout. */
 export function enterTrial({ moved }: Progress, slot: number): void {
   moved.add(slot);
 }
 
-/** Ends a move that has passed or failed. With `pauseUntil` it keeps its turn until then. */
+/** Ends an update or relocation. With `pauseUntil`, it counts against `parallelism` until then. */
 export function finishMove({ moves, blocked, waiting }: Progress, move: Move, pauseUntil?: number): void {
   if (pauseUntil === undefined) moves.delete(move.slot);
   else moves.set(move.slot, { ...move, ended: true, checkAt: pauseUntil });
-  // The room that this move has needed or left may be what the next one lacks.
+  // Retry one blocked move, because this one may have freed the capacity that it needs.
   const next = [...blocked].find(([, { moving }]) => moving);
   if (next) waiting.add(next[0]);
 }
 
-/** Ends a move that says nothing about its template. */
+/** Cancels an update or relocation without counting it as a success or a failure. */
 export function dropMove({ moves }: Progress, slot: number): void {
   moves.delete(slot);
 }
@@ -160,7 +162,7 @@ export function failSlot({ failed }: Progress, slot: number): void {
   failed.add(slot);
 }
 
-/** Begins another rollout. The slots that are moving keep their turn, and the broken ones get the next. */
+/** Starts a new rollout. Moves in progress are checked again at once, and unhealthy slots are updated next. */
 export function beginRollout(progress: Progress, rollout: Rollout): void {
   const { failed, down, failing, urgent, waiting, moves } = progress;
   progress.rollout = rollout;
@@ -177,18 +179,18 @@ export function leaveRollout({ moves, failed }: Progress, slot: number): void {
   failed.delete(slot);
 }
 
-/** Takes a slot that does not count any more out of the health of its service. */
+/** Removes a slot from the service's health tracking. */
 export function forgetHealth(progress: Progress, slot: number): void {
   const { down, unknown, failing, moved, healthyWith } = progress;
   for (const set of [down, unknown, failing, moved]) set.delete(slot);
   progress.healthyWith = withHealthySlot(healthyWith, slot);
 }
 
-/** Takes a slot that cannot be looked at out of everything that would bring it up again, or wait for it. */
+/** Removes an unreadable slot from the work queues and from health tracking, so that nothing waits for it. */
 export function forgetSlot(progress: Progress, slot: number): void {
   finishPass(progress, slot, {});
   dropMove(progress, slot);
   forgetHealth(progress, slot);
-  // A numbered slot is damaged, whereas a global one has lost its node.
+  // An unreadable numbered slot has a damaged task, and is reported. A global one has usually just lost its node.
   include(progress.broken, slot, isNumbered(slot));
 }

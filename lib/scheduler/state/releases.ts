@@ -4,10 +4,10 @@ import type { SchedulerRecord } from './record.ts';
 
 type HealthySlots = SchedulerRecord['healthyWith'];
 
-/** A sample keeps the record small. Updates move the highest slots last. */
+/** How many healthy slots are stored for each template. The highest are kept, because updates reach them last. */
 const MOST_SLOTS = 16;
 
-/** `known`, after a pass has found the slot healthy with `template`, or with none. */
+/** Records that a slot is healthy with `template`, or with no template if that is undefined. */
 export function withHealthySlot(known: HealthySlots, slot: number, template?: string): HealthySlots {
   if (known === undefined && template === undefined) return undefined;
   const releases = Object.entries({ ...(template !== undefined && { [template]: [] }), ...known });

@@ -2,8 +2,8 @@ import { sha256 } from '../../hash.ts';
 import { MAX_REPLICAS } from '../../model/definition.ts';
 
 /**
- * Within its service a slot is a number: its own, or for a global service a hash of its node's id, which lies above all
- * numbered slots. So one kind of set serves all modes, and its size does not depend on the length of ids.
+ * Returns the slot key for a global service's task on a node: a hash of the node id that is above all slot numbers. One
+ * kind of numeric set thus serves all modes, whatever the length of the ids.
  */
 
 export function keyOfNode(nodeId: string): number {
@@ -14,7 +14,7 @@ export function isNumbered(key: number): boolean {
   return key <= MAX_REPLICAS;
 }
 
-/** Undefined if the name is that of another service's slot, or of one that the scheduler never fills. */
+/** Converts a slot name such as `web#3` to its key. Undefined for another service's slot, or a number out of range. */
 export function keyOfName(serviceId: string, name: string): number | undefined {
   if (name.startsWith(`${serviceId}@`)) return keyOfNode(name.slice(serviceId.length + 1));
   const slot = name.startsWith(`${serviceId}#`) ? Number(name.slice(serviceId.length + 1)) : 0;

@@ -8,15 +8,15 @@ export function lacksVerdict(state: string): boolean {
   return state === 'unused' || state === 'unavailable';
 }
 
-/** A target of a group without a load balancer, or without health checks, never becomes healthy, so nothing waits for that. */
+/** True if the target is healthy, or can never be, because its group has no load balancer or no health checks. */
 function isAccepted({ isLeaving, state, isLeftOut }: Target): boolean {
   return !isLeaving && (state === 'healthy' || (lacksVerdict(state) && !isLeftOut));
 }
 
 export interface TargetProblem {
-  /** `pending` passes by itself, `trouble` may, and `lasting` does not. */
+  /** `pending` resolves by itself, `trouble` may, and `lasting` needs an operator. */
   readonly kind: 'pending' | 'trouble' | 'lasting';
-  /** The end of a sentence about the task. */
+  /** The problem, worded to follow "Its task". */
   readonly cause: string;
 }
 

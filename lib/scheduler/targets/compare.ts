@@ -2,18 +2,18 @@ import type { OwnedGroup, Target } from '../../model/targets.ts';
 import { lacksVerdict } from './admission.ts';
 import type { SeenGroup, TargetId } from './ports.ts';
 
-/** What to do about the owned targets of one group, from data to data. */
+/** Decides which targets to register and deregister in one target group. It makes no calls. */
 
-/** A read of a group may not show a call yet that is younger than this. */
+/** How long DescribeTargetHealth may take to reflect a registration or deregistration. */
 const SETTLE_MS = 10_000;
 
 /** Milliseconds until the groups are read again. */
 const CHECK_MS = { changing: 5_000, troubled: 15_000, atRest: 60_000 } as const;
 
 export interface Comparison {
-  /** Without the targets that have drained, and with the states that the group reports. */
+  /** Berth's targets with their current states, without those that have finished draining. */
   readonly targets: readonly Target[];
-  /** Those of `targets` that need a call. */
+  /** The entries of `targets` to register, and those to deregister. */
   readonly register: readonly Target[];
   readonly deregister: readonly Target[];
 }
@@ -26,7 +26,7 @@ function textOf({ id, port }: TargetId): string {
   return `${id} ${port}`;
 }
 
-/** `others` are the targets that other services own in the same group. */
+/** Compares a service's targets with what the target group reports. `others` are other services' targets in it. */
 export function compareGroup(
   owned: readonly Target[],
   { type, targets: registered }: SeenGroup,
@@ -40,7 +40,7 @@ export function compareGroup(
   const [targets, register, deregister]: [Target[], Target[], Target[]] = [[], [], []];
   for (const stored of owned) {
     const { isLeaving, calledAt, runningAt } = stored;
-    // To deregister it would take out the task that has its port now.
+    // Drop the entry without deregistering it, because a newer task now has the same address and port.
     if (isLeaving && (latest.get(placeOf(stored)) ?? -1) >= runningAt) continue;
     const isSettled = calledAt !== undefined && now >= calledAt + SETTLE_MS;
     const health = seen.get(placeOf(stored));
@@ -58,12 +58,12 @@ export function compareGroup(
 
 const UNREGISTERED = { state: 'unregistered', reason: undefined } as const;
 
-/** True if a target waits for its first call, in a group that has answered so far. */
+/** True if a target has yet to be registered or deregistered, in a target group without a known problem. */
 export function awaitsCall(groups: readonly OwnedGroup[]): boolean {
   return groups.some(({ problem, targets }) => !problem && targets.some(({ calledAt }) => calledAt === undefined));
 }
 
-/** No event tells of a target's health, so a service has a timer for as long as it has targets. */
+/** Returns the polling interval for target health, for which AWS sends no events. */
 export function checkPauseMs(groups: readonly OwnedGroup[]): number {
   const pauses = groups.flatMap(({ problem, targets }) => {
     if (problem) return problem.kind === 'failed' ? CHECK_MS.troubled : CHECK_MS.atRest;

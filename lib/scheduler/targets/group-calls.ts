@@ -24,10 +24,13 @@ export interface GroupCheck {
 
 type Problem = NonNullable<OwnedGroup['problem']>;
 
-/** Brings one group in line with the owned targets, and returns them as they are then. A failed call becomes its problem. */
+/**
+ * Syncs one target group with the service's targets, and returns their new state. A failed call is returned as
+ * `problem`.
+ */
 export async function checkGroup(check: GroupCheck, { arn, targets }: OwnedGroup): Promise<OwnedGroup> {
   const { api } = check;
-  // Nothing can be deregistered from such a group, and all must be registered if it becomes usable.
+  // For an unusable target group, drop leaving targets, and reset the others so that they are registered once it works.
   const unusable = (kind: Problem['kind'], message: string): OwnedGroup => ({
     arn,
     problem: { kind, message },
@@ -52,7 +55,7 @@ export async function checkGroup(check: GroupCheck, { arn, targets }: OwnedGroup
   }
 }
 
-/** The calls for one group. `targets` has the results of those that were answered. */
+/** Makes the register and deregister calls for one target group. `targets` reflects the calls that have returned. */
 class GroupRun {
   readonly #check: GroupCheck;
   readonly #api: TargetGroups;
@@ -79,17 +82,20 @@ class GroupRun {
     if (comparison.deregister.length > 0) comparison = compareGroup(owned, seen, await readOthers(this.#arn), now());
     this.#compared = comparison.targets;
     await this.#callAll('deregister', seen.type, comparison.deregister);
-    // The targets are stored by now. If a task is stopped after this read, its agent finds it there and waits.
+    // Register only tasks that still serve. If one is stopped after this read, its agent sees the stored target and
+    // waits.
     await this.#callAll('register', seen.type, await readServing(this.#arn, comparison.register));
   }
 
-  /** Those that have waited longest go first, so that targets which are refused every time cannot use up the time. */
+  /** Calls the API in batches, least recently tried first, so that targets that always fail cannot use up the time. */
   async #callAll(call: 'register' | 'deregister', type: string, targets: readonly Target[]): Promise<void> {
     const ordered = targets.toSorted((a, b) => (a.calledAt ?? 0) - (b.calledAt ?? 0));
     for (const some of chunksOf(ordered, TARGETS_OF_CALL)) await this.#call(call, type, some);
   }
 
-  /** One bad target, such as an instance that has ended, fails a whole call. The call is then halved. */
+  /**
+   * Makes one API call. One bad target, such as a terminated instance, fails it all, so it is then retried in halves.
+   */
   async #call(call: 'register' | 'deregister', type: string, targets: readonly Target[]): Promise<void> {
     const { now } = this.#check;
     this.#until ??= now() + CALLS_MS;

@@ -10,7 +10,7 @@ export interface SlotReading {
   readonly replaced: readonly ServingTask[];
 }
 
-/** The targets that the tasks should be, by a key that is the same only for the same task, group, address and port. */
+/** Returns the desired targets for the serving tasks, keyed by target group, task, address and port. */
 export function targetsOf(serving: readonly ServingTask[]): Map<string, { arn: string; target: Target }> {
   const all = serving.flatMap(({ task, template, ports }) =>
     (template.targetGroups ?? []).flatMap((group) => {
@@ -46,7 +46,7 @@ export function withServingTasks(groups: readonly OwnedGroup[], reading: SlotRea
     wanted.delete(key);
     if (target.isLeaving) return fresh ?? target;
     if (fresh) return target;
-    // Once its agent has seen the mark, it no longer waits for a drain.
+    // Keep `isLast` once it is set, because an agent that has seen it no longer waits for the target to drain.
     if (replaced.has(key) && (target.isLast || !hasOthers)) return { ...target, isLast: true };
     return { ...target, isLeaving: true, isLast: undefined, calledAt: undefined };
   };

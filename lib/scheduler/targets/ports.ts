@@ -7,12 +7,12 @@ export interface TargetId {
 interface SeenTarget extends TargetId {
   readonly state: string;
   readonly reason?: string | undefined;
-  /** True if it can never become healthy, because the group has no load balancer or no health check. */
+  /** True if the target can never become healthy, because its group has no load balancer or no health check. */
   readonly isUnchecked?: boolean | undefined;
 }
 
 export interface SeenGroup {
-  /** `instance`, `ip`, or a type that cannot lead to a task. */
+  /** The target type. Berth supports only `instance` and `ip`. */
   readonly type: string;
   /** All targets that are registered or draining, of any owner. */
   readonly targets: readonly SeenTarget[];
@@ -25,9 +25,11 @@ export interface SeenGroup {
 export interface TargetGroups {
   /** The ARNs that the deployment allows. */
   readonly allowed: readonly string[];
-  /** Set if the deployment also allows groups by a tag. It never fails. */
+  /**
+   * Checks whether a target group has the tag that allows it. Set only if the deployment uses such a tag. Never throws.
+   */
   isTagged?(arn: string): Promise<boolean>;
-  /** Undefined if there is no such group. The answer may lag behind the calls below. */
+  /** Describes a target group, or returns undefined if it does not exist. The result may lag behind registrations. */
   describe(arn: string): Promise<SeenGroup | undefined>;
   register(arn: string, targets: readonly TargetId[]): Promise<void>;
   deregister(arn: string, targets: readonly TargetId[]): Promise<void>;

@@ -20,7 +20,7 @@ export const agentRecordSchema = z.object({
     z.object({
       /** The status that the next report restores. */
       was: z.enum(NODE_STATUSES),
-      /** The last sign of life. */
+      /** When the agent last sent a heartbeat or another report. */
       heardAt: epochMs,
       /** When the node got its present status. */
       since: epochMs,

@@ -9,9 +9,9 @@ import type { Pool } from '../../lib/model/pool.ts';
 import type { ApplyContext, PoolCache } from '../../lib/plan-applier/apply-plans.ts';
 import { historyOfPlans } from '../../lib/plan-applier/history.ts';
 import { APPLIER } from '../../lib/settings/settings.ts';
-import { countStall, highestScore, openPools } from '../../lib/store/applier-upkeep.ts';
+import { countStall, highestRejectionCount, poolsWithOpenPlan } from '../../lib/store/applier-upkeep.ts';
 import { dynamoClient } from '../../lib/store/dynamo.ts';
-import { accountsOf, formatGate } from '../../lib/store/format-gate.ts';
+import { formatGate, formatSamplerForNodes } from '../../lib/store/format-gate.ts';
 import type { PlanDatabase } from '../../lib/store/plan-items.ts';
 import { planStore } from '../../lib/store/plan-store.ts';
 import { makeVisible, quarantine, queueClient, sendResume } from '../../lib/store/queue.ts';
@@ -79,7 +79,7 @@ async function upkeep(
   invocationMetrics: InvocationMetrics,
 ): Promise<SQSBatchResponse> {
   await checkFormat(db, async () => []);
-  const open = await openPools(db);
+  const open = await poolsWithOpenPlan(db);
   const now = systemClock();
   invocationMetrics.recordOpenPlanAge(Math.max(0, ...open.map(({ openedAt }) => (now - openedAt) / 1000)));
   for (const { pool, openedAt } of open) {
@@ -97,7 +97,7 @@ function sideEffectsFor(db: PlanDatabase, poolMetrics: PoolMetrics, invocationMe
     checkFormat: (records) =>
       checkFormat(
         db,
-        accountsOf(() => nodesNamedIn(records)),
+        formatSamplerForNodes(() => nodesNamedIn(records)),
       ),
     async quarantine(record, reason) {
       await quarantine(sqs, quarantineUrl, { ...record, reason }, db.signal);
@@ -140,7 +140,7 @@ async function measureHighestNodeScore(db: PlanDatabase, pool: Pool, poolMetrics
   if (!pool.settings.tracker.enabled || now < (scoredAt.get(pool.pool) ?? 0) + APPLIER.scoreEveryMs) return;
   scoredAt.set(pool.pool, now);
   try {
-    poolMetrics.score(await highestScore(db, pool, now));
+    poolMetrics.score(await highestRejectionCount(db, pool, now));
   } catch (error) {
     logger.warn('plan.node_score could not be measured', { pool: pool.pool, error: error as Error });
   }

@@ -10,7 +10,7 @@ import { afterUnexpectedEnds } from '../../lib/scheduler/triggers.ts';
 import { REPORTER } from '../../lib/settings/reporter.ts';
 import { dynamoClient } from '../../lib/store/dynamo.ts';
 import { sendEvaluation } from '../../lib/store/evaluation-queue.ts';
-import { formatGate, someAccounts } from '../../lib/store/format-gate.ts';
+import { formatGate, sampleAccountFormats } from '../../lib/store/format-gate.ts';
 import { makeVisible, quarantine, queueClient } from '../../lib/store/queue.ts';
 import { reporterContext } from '../../lib/store/report-store.ts';
 import { reportsQueue } from '../../lib/store/reports-queue.ts';
@@ -73,7 +73,7 @@ export async function handler(
     count: (what, count) => telemetry.count(what, count),
   };
   try {
-    await checkFormat({ dynamo, tables, signal }, someAccounts);
+    await checkFormat({ dynamo, tables, signal }, sampleAccountFormats);
     if ('Records' in event) return await applyRecords(event.Records, context, signal, events);
     await checkHeartbeats(context);
     return undefined;

@@ -6,7 +6,7 @@ import type { PoolName } from '../../lib/ids.ts';
 import { replacedPages } from '../../lib/migration/old-pages.ts';
 import { SWEEPER } from '../../lib/settings/settings.ts';
 import { dynamoClient } from '../../lib/store/dynamo.ts';
-import { formatGate, readFormatRecord, someTasks } from '../../lib/store/format-gate.ts';
+import { formatGate, readFormatRecord, sampleTaskFormats } from '../../lib/store/format-gate.ts';
 import { makeVisible, quarantine, queueClient } from '../../lib/store/queue.ts';
 import { slotStore } from '../../lib/store/slot-store.ts';
 import { sendPage, sweepStore } from '../../lib/store/sweep-store.ts';
@@ -69,7 +69,7 @@ function receivesOf({ attributes }: SQSRecord): number {
 
 async function handlePage(record: SQSRecord, deadline: EpochMs, signal: AbortSignal): Promise<void> {
   const db = { dynamo, tables, signal };
-  await checkFormat(db, someTasks);
+  await checkFormat(db, sampleTaskFormats);
   // Use the SQS timestamp, which is comparable with the applier's times. The sender's clock may be wrong by hours.
   const sentAt = Number(record.attributes.SentTimestamp) as EpochMs;
   const read = readPage(record.body);

@@ -1,10 +1,10 @@
 import type { NodeId, TaskId } from '../ids.ts';
 import { nodesOf } from '../node-scaler/state/node-pool.ts';
 import { wastesGpu } from '../scheduler/placement/cost.ts';
-import { demandOf } from '../scheduler/placement/demand.ts';
-import { type Hold, holdAgainst } from '../scheduler/placement/holds.ts';
+import { placementFor } from '../scheduler/placement/demand.ts';
+import { type CapacityReservation, reservationConflict } from '../scheduler/placement/holds.ts';
 import { Placer } from '../scheduler/placement/placer.ts';
-import { type FilterFailure, failedFilter, take } from '../scheduler/placement/room.ts';
+import { applyPlacement, type FilterFailure, failedFilter } from '../scheduler/placement/room.ts';
 import { isAvoided } from '../scheduler/reconcile/suspects.ts';
 import type { SchedulerNode } from '../scheduler/state/node.ts';
 import { byCost } from './cost.ts';
@@ -48,7 +48,7 @@ export interface Refusal {
  */
 export class Packing {
   readonly #groups: readonly SeenGroup[];
-  readonly #holds: readonly Hold[];
+  readonly #holds: readonly CapacityReservation[];
   #bins: Bin[];
   readonly #machines: ReadonlyMap<SeenGroup, SchedulerNode>;
   /** The machines that each group may still order. */
@@ -153,7 +153,10 @@ export class Packing {
   #take(bin: Bin, { definition, template }: Replicas): Bin {
     const { nodeId } = bin.node;
     const nodes = new Map([[nodeId, bin.node]]);
-    take(nodes, demandOf(definition, template, { taskId: `packed-${this.#tasks++}` as TaskId, slot: 0, nodeId }));
+    applyPlacement(
+      nodes,
+      placementFor(definition, template, { taskId: `packed-${this.#tasks++}` as TaskId, slot: 0, nodeId }),
+    );
     return Object.assign(bin, { node: nodes.get(nodeId), isUsed: true });
   }
 
@@ -181,7 +184,7 @@ export class Packing {
   }
 
   #failedFilter(node: SchedulerNode, { definition, template }: Replicas): FilterFailure | undefined {
-    return failedFilter(node, definition, template) ?? holdAgainst(node, definition, template, this.#holds);
+    return failedFilter(node, definition, template) ?? reservationConflict(node, definition, template, this.#holds);
   }
 }
 

@@ -1,6 +1,6 @@
 import { BugError, type ServiceName } from '../client/index.ts';
 import { ANY_ADDRESS, readAddress } from '../model/address.ts';
-import { keepsItsNumber, stackOfService } from '../model/service-names.ts';
+import { isPublishedOnSamePort, stackOfService } from '../model/service-names.ts';
 import { awaitsOtherNodes, LONGEST_WITHDRAWAL_SECONDS } from '../model/stop-delay.ts';
 import { addressOf } from './machine.ts';
 import { AGENT, type AgentOptions } from './options.ts';
@@ -45,7 +45,7 @@ export function continueWithdrawal(
   now: number,
 ): Withdrawal {
   const { task, template, unwantedAt = now } = record;
-  const bound = readAddress(template?.ports.find(keepsItsNumber)?.hostIp ?? '') ?? ANY_ADDRESS;
+  const bound = readAddress(template?.ports.find(isPublishedOnSamePort)?.hostIp ?? '') ?? ANY_ADDRESS;
   const own = bound === ANY_ADDRESS ? readAddress(nodeAddress) : bound;
   const addresses = names.find(({ serviceId }) => serviceId === task.serviceId)?.addresses ?? [];
   const hasOthers = addresses.some((address) => address !== own);

@@ -1,8 +1,8 @@
 import type { ServiceId } from '../ids.ts';
 import type { Holding } from '../model/account.ts';
 import { ANY_ADDRESS, readAddress } from '../model/address.ts';
-import { type ClaimKey, isListed, isPort, portKey, portOf } from '../model/claims.ts';
-import { mended } from '../model/drift.ts';
+import { type ClaimKey, isCoreOrDevice, isPort, portKey, portOf } from '../model/claims.ts';
+import { repairedAccount } from '../model/drift.ts';
 import { mergeRanges, type PortRanges } from '../model/ports.ts';
 import type { ServiceMode } from '../model/service.ts';
 import { NO_SERVICE, type ServiceRef, slotKeyOf, type Task } from '../model/task.ts';
@@ -67,7 +67,7 @@ export function newAccount(item: Item, holdings: readonly Holding[]): Item | und
   const account = unlessDamaged(accountFromItem, {
     ...Object.fromEntries(Object.entries(item).filter(([name]) => !/^(port|volume)\//.test(name))),
     incarnation: INCARNATION,
-    claims: Object.fromEntries(Object.entries(item.claims ?? {}).filter(([key]) => isListed(key))),
+    claims: Object.fromEntries(Object.entries(item.claims ?? {}).filter(([key]) => isCoreOrDevice(key))),
   });
   if (!account) return undefined;
   const reservedRanges = new Map<string, PortRanges>();
@@ -77,7 +77,7 @@ export function newAccount(item: Item, holdings: readonly Holding[]): Item | und
   }
   const respelled = (key: ClaimKey) => (isPort(key) ? portKey(spelled(portOf(key).address), portOf(key).number) : key);
   const withdrawn = new Set([...account.withdrawn].map(respelled));
-  const whole = { ...mended(account, holdings), withdrawn, reservedRanges, version: account.version };
+  const whole = { ...repairedAccount(account, holdings), withdrawn, reservedRanges, version: account.version };
   return accountItem({ poolShard: item.poolShard, nodeId: item.nodeId }, whole);
 }
 

@@ -4,9 +4,9 @@ import { nodeSpecs, steps } from '../../test/models/node-arbitraries.ts';
 import { accountWith, holder, NOW, placementOf } from '../../test/support/builders.ts';
 import { nodeOf } from '../../test/support/plans.ts';
 import type { EpochMs } from '../time.ts';
-import { type Account, accountAt, accountOf, exchanged, madeIneligible } from './account.ts';
+import { type Account, accountAt, accountOf, madeIneligible, withResourceChange } from './account.ts';
 import { FREE } from './claims.ts';
-import { misfitOf } from './fit.ts';
+import { findFitFailure } from './fit.ts';
 import { holdingOf } from './holding.ts';
 import type { NodeSpecInput } from './node.ts';
 
@@ -27,9 +27,9 @@ const held = accountWith(spec, [task]);
 
 const again = (account: Account, changes: Partial<NodeSpecInput>) =>
   accountOf(nodeOf({ nodeId: 'n1', pool: 'prod', capacity: {}, ...spec, ...changes }), account);
-const without = (account: Account) => exchanged(account, { gives: [holdingOf(task)], takes: [] });
+const without = (account: Account) => withResourceChange(account, { gives: [holdingOf(task)], takes: [] });
 const misfit = (account: Account, wants: Parameters<typeof placementOf>[1]) =>
-  misfitOf(account, { gives: [], takes: [holdingOf(placementOf('t9', wants))] })?.code;
+  findFitFailure(account, { gives: [], takes: [holdingOf(placementOf('t9', wants))] })?.code;
 
 describe('a node that is registered again', () => {
   it('keeps everything that tasks hold', () => {
@@ -127,11 +127,11 @@ describe('a node that is registered again', () => {
         let full = accountOf(first);
         const there = takes.filter((take) => {
           const exchange = { gives: [], takes: [take] };
-          if (misfitOf(full, exchange)) return false;
-          full = exchanged(full, exchange);
+          if (findFitFailure(full, exchange)) return false;
+          full = withResourceChange(full, exchange);
           return true;
         });
-        const end = (account: Account) => exchanged(account, { gives: there, takes: [] });
+        const end = (account: Account) => withResourceChange(account, { gives: there, takes: [] });
         const after = accountOf(second, end(full));
         const before = end(accountOf(second, full));
         // A core or device that the node no longer lists stays in the account as free and withdrawn until the next

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { accountWith, holder, holding, NOW } from '../../test/support/builders.ts';
 import type { EpochMs } from '../time.ts';
-import { type Account, accountAt, exchanged, isReserved, isSchedulable, madeIneligible } from './account.ts';
+import { type Account, accountAt, isReserved, isSchedulable, madeIneligible, withResourceChange } from './account.ts';
 import { type ClaimKey, FREE, portKey } from './claims.ts';
 import { UNLIMITED_TASKS } from './resources.ts';
 
@@ -132,7 +132,7 @@ describe('exchanged', () => {
   };
 
   it('takes resources, one of the places for tasks, and every claim', () => {
-    const account = exchanged(accountWith(spec), { gives: [], takes: [holding('t1', everything)] });
+    const account = withResourceChange(accountWith(spec), { gives: [], takes: [holding('t1', everything)] });
     expect(account.free).toEqual({ cpu: 600, 'max-tasks': 4 });
     expect(claimsOf(account)).toEqual({
       'core/0': holder('t1'),
@@ -147,13 +147,16 @@ describe('exchanged', () => {
   it('restores the account when a task releases everything', () => {
     const empty = accountWith(spec);
     const task = holding('t1', everything);
-    const taken = exchanged(empty, { gives: [], takes: [task] });
-    expect(exchanged(taken, { gives: [task], takes: [] })).toEqual(empty);
+    const taken = withResourceChange(empty, { gives: [], takes: [task] });
+    expect(withResourceChange(taken, { gives: [task], takes: [] })).toEqual(empty);
   });
 
   it('releases first, so that a task can take what another one leaves in the same exchange', () => {
-    const before = exchanged(accountWith(spec), { gives: [], takes: [holding('t1', everything)] });
-    const after = exchanged(before, { gives: [holding('t1', everything)], takes: [holding('t2', everything)] });
+    const before = withResourceChange(accountWith(spec), { gives: [], takes: [holding('t1', everything)] });
+    const after = withResourceChange(before, {
+      gives: [holding('t1', everything)],
+      takes: [holding('t2', everything)],
+    });
     expect(after.free).toEqual(before.free);
     expect(claimsOf(after)).toEqual({
       ...claimsOf(before),
@@ -166,85 +169,85 @@ describe('exchanged', () => {
   });
 
   it('does not release a claim that another task holds', () => {
-    const before = exchanged(accountWith(spec), { gives: [], takes: [holding('t1', everything)] });
-    const after = exchanged(before, { gives: [{ ...holding('t2', everything), resources: {} }], takes: [] });
+    const before = withResourceChange(accountWith(spec), { gives: [], takes: [holding('t1', everything)] });
+    const after = withResourceChange(before, { gives: [{ ...holding('t2', everything), resources: {} }], takes: [] });
     expect(after).toEqual(before);
   });
 
   describe('of a port that a task claims with ignoreCollision', () => {
     const KEY = portKey('::a', 80);
     const ignoring = (task: string) => holding(task, { ports: [{ ip: '::a', value: 80, ignoreCollision: true }] });
-    const before = exchanged(accountWith(spec), { gives: [], takes: [holding('t1', everything)] });
-    const beside = exchanged(before, { gives: [], takes: [ignoring('t2')] });
+    const before = withResourceChange(accountWith(spec), { gives: [], takes: [holding('t1', everything)] });
+    const beside = withResourceChange(before, { gives: [], takes: [ignoring('t2')] });
 
     it('lets the task share the port, which stays with its holder', () => {
       expect([beside.claims.get(KEY), beside.sharers.get(KEY)]).toEqual([holder('t1'), new Set([holder('t2')])]);
-      expect(exchanged(beside, { gives: [ignoring('t2')], takes: [] })).toEqual(before);
+      expect(withResourceChange(beside, { gives: [ignoring('t2')], takes: [] })).toEqual(before);
     });
 
     it('lets the task keep its share when the holder leaves', () => {
-      const left = exchanged(beside, { gives: [holding('t1', everything)], takes: [] });
+      const left = withResourceChange(beside, { gives: [holding('t1', everything)], takes: [] });
       expect([left.claims.has(KEY), left.sharers.get(KEY)]).toEqual([false, new Set([holder('t2')])]);
     });
 
     it('lets the task share the port even if nobody holds it', () => {
-      const account = exchanged(accountWith(spec), { gives: [], takes: [ignoring('t2'), ignoring('t3')] });
+      const account = withResourceChange(accountWith(spec), { gives: [], takes: [ignoring('t2'), ignoring('t3')] });
       expect([account.claims.has(KEY), account.sharers.get(KEY)]).toEqual([
         false,
         new Set([holder('t2'), holder('t3')]),
       ]);
       const gives = [ignoring('t2'), ignoring('t3')];
-      expect(exchanged(account, { gives, takes: [] })).toEqual(accountWith(spec));
+      expect(withResourceChange(account, { gives, takes: [] })).toEqual(accountWith(spec));
     });
 
     it('keeps the exclusive claim of a task that releases its claim with ignoreCollision', () => {
-      const both = exchanged(before, { gives: [], takes: [ignoring('t1')] });
-      expect(exchanged(both, { gives: [ignoring('t1')], takes: [] })).toEqual(before);
+      const both = withResourceChange(before, { gives: [], takes: [ignoring('t1')] });
+      expect(withResourceChange(both, { gives: [ignoring('t1')], takes: [] })).toEqual(before);
     });
   });
 
   it('keeps the other tasks that share a volume when one leaves', () => {
     const shares = (task: string) => holding(task, { volumes: [{ source: 'logs', mode: 'reader-only' }] });
-    const three = exchanged(accountWith(spec), { gives: [], takes: ['t1', 't2', 't3'].map(shares) });
-    expect(sharersOf(exchanged(three, { gives: [shares('t2')], takes: [] }))).toEqual({
+    const three = withResourceChange(accountWith(spec), { gives: [], takes: ['t1', 't2', 't3'].map(shares) });
+    expect(sharersOf(withResourceChange(three, { gives: [shares('t2')], takes: [] }))).toEqual({
       'volume/logs': [holder('t1'), holder('t3')],
     });
   });
 
   it('drops a resource that the node does not have and nobody uses any more', () => {
     const foreign = holding('t1', { resources: { fpga: 2, none: 0 } });
-    const taken = exchanged(accountWith(spec), { gives: [], takes: [foreign] });
+    const taken = withResourceChange(accountWith(spec), { gives: [], takes: [foreign] });
     expect(taken.free).toEqual({ cpu: 1000, fpga: -2, 'max-tasks': 4 });
-    expect(exchanged(taken, { gives: [foreign], takes: [] })).toEqual(accountWith(spec));
+    expect(withResourceChange(taken, { gives: [foreign], takes: [] })).toEqual(accountWith(spec));
   });
 
   it('does not change the account that it is given', () => {
     const task = holding('t1', everything);
-    const before = exchanged(accountWith(spec), { gives: [], takes: [task] });
+    const before = withResourceChange(accountWith(spec), { gives: [], takes: [task] });
     const copy = structuredClone(before);
-    exchanged(before, { gives: [task], takes: [holding('t2', everything), holding('t3', everything)] });
+    withResourceChange(before, { gives: [task], takes: [holding('t2', everything), holding('t3', everything)] });
     expect(before).toEqual(copy);
   });
 
   it('counts exactly up to the largest safe integer', () => {
     const capacity = { cpu: Number.MAX_SAFE_INTEGER };
     const task = holding('t1', { resources: { cpu: Number.MAX_SAFE_INTEGER - 1 } });
-    const account = exchanged(accountWith({ capacity }), { gives: [], takes: [task] });
+    const account = withResourceChange(accountWith({ capacity }), { gives: [], takes: [task] });
     expect(account.free.cpu).toBe(1);
   });
 
   it.each(['constructor', 'toString', 'hasOwnProperty'])('treats a resource named %s like any other', (name) => {
     const task = holding('t1', { resources: { [name]: 3 } });
     const empty = accountWith({ capacity: { [name]: 5 } });
-    const taken = exchanged(empty, { gives: [], takes: [task] });
+    const taken = withResourceChange(empty, { gives: [], takes: [task] });
     expect(taken.free[name]).toBe(2);
-    expect(exchanged(accountWith({}), { gives: [], takes: [task] }).free[name]).toBe(-3);
+    expect(withResourceChange(accountWith({}), { gives: [], takes: [task] }).free[name]).toBe(-3);
   });
 
   it('accepts a task whose id is __proto__', () => {
     const named = holding('__proto__', everything);
-    const account = exchanged(accountWith(spec), { gives: [], takes: [named] });
+    const account = withResourceChange(accountWith(spec), { gives: [], takes: [named] });
     expect(account.claims.get('core/0' as ClaimKey)).toBe(holder('__proto__'));
-    expect(exchanged(account, { gives: [named], takes: [] })).toEqual(accountWith(spec));
+    expect(withResourceChange(account, { gives: [named], takes: [] })).toEqual(accountWith(spec));
   });
 });

@@ -1,18 +1,18 @@
 import type { NodeId, TaskId } from '../ids.ts';
 import { BOUNDS } from '../settings/settings.ts';
 import type { EpochMs } from '../time.ts';
-import { additionsOf } from './additions.ts';
+import { unknownAttributesOf } from './additions.ts';
 import { ANY_ADDRESS, readAddress } from './address.ts';
 import { type AgentRecord, withoutSilence } from './agent.ts';
 import {
   type Claim,
   type ClaimKey,
+  claimEntryBytes,
   coreKey,
   deviceKey,
   FREE,
-  isListed,
+  isCoreOrDevice,
   isPort,
-  namedBytes,
   type Port,
   portKey,
   portOf,
@@ -131,7 +131,7 @@ export function isReserved({ withdrawn, reservedRanges }: Account, port: Port): 
 }
 
 /** Reserved ports by address; `*` stands for every address. */
-function reservations(spec: NodeSpec): Map<string, PortRanges> {
+function reservedPortsByAddress(spec: NodeSpec): Map<string, PortRanges> {
   const byAddress = new Map<string, PortRanges>();
   const add = (address: string, text: string) => {
     const ranges = mergeRanges([...(byAddress.get(address) ?? []), ...(parsePortRanges(text) ?? [])]);
@@ -148,7 +148,7 @@ function reservations(spec: NodeSpec): Map<string, PortRanges> {
  */
 export function accountOf(spec: NodeSpec, before?: Account, incarnation = 'unstored'): Account {
   const capacity: Resources = { ...spec.capacity, [TASKS_RESOURCE]: spec.maxTasks ?? UNLIMITED_TASKS };
-  const free = freeWith(capacity, before);
+  const free = freeAfterCapacityChange(capacity, before);
 
   const listed = new Set<ClaimKey>([...spec.cores.map(coreKey), ...spec.devices.map(({ id }) => deviceKey(id))]);
   const claims = new Map<ClaimKey, string>();
@@ -157,13 +157,14 @@ export function accountOf(spec: NodeSpec, before?: Account, incarnation = 'unsto
   for (const [key, holder] of before?.claims ?? []) {
     if (holder === FREE) continue;
     claims.set(key, holder);
-    if (isListed(key) && !listed.has(key)) withdrawn.add(key);
+    if (isCoreOrDevice(key) && !listed.has(key)) withdrawn.add(key);
   }
   for (const { id, healthy } of spec.devices) if (!healthy) withdrawn.add(deviceKey(id));
 
-  const reserved = reservations(spec);
-  const wide = [...reserved.values()].reduce((sum, ranges) => sum + countPorts(ranges), 0) > BOUNDS.reservedPortClaims;
-  if (!wide) {
+  const reserved = reservedPortsByAddress(spec);
+  const storesRanges =
+    [...reserved.values()].reduce((sum, ranges) => sum + countPorts(ranges), 0) > BOUNDS.reservedPortClaims;
+  if (!storesRanges) {
     for (const [address, ranges] of reserved) {
       for (const [from, to] of ranges) for (let port = from; port <= to; port++) withdrawn.add(portKey(address, port));
     }
@@ -174,7 +175,7 @@ export function accountOf(spec: NodeSpec, before?: Account, incarnation = 'unsto
   const eligibleAt = spec.eligibility === undefined ? before?.eligibleAt : undefined;
   const agent = before && withoutSilence(before).agent;
   return {
-    ...additionsOf(before),
+    ...unknownAttributesOf(before),
     nodeId: spec.nodeId,
     incarnation: before?.incarnation ?? incarnation,
     machine: machineOf(spec) ?? before?.machine,
@@ -190,7 +191,7 @@ export function accountOf(spec: NodeSpec, before?: Account, incarnation = 'unsto
     claims,
     sharers: before?.sharers ?? new Map(),
     withdrawn,
-    reservedRanges: wide ? reserved : new Map(),
+    reservedRanges: storesRanges ? reserved : new Map(),
     profile: (before?.profile ?? 0) + 1,
     version: (before?.version ?? 0) + 1,
     index: before?.index ?? 0,
@@ -199,7 +200,7 @@ export function accountOf(spec: NodeSpec, before?: Account, incarnation = 'unsto
 }
 
 /** Recomputes a node's free resources for a new `capacity`. They are negative if its tasks use more than that. */
-function freeWith(capacity: Resources, before: Account | undefined): Resources {
+function freeAfterCapacityChange(capacity: Resources, before: Account | undefined): Resources {
   const free: Record<string, number> = {};
   const names = new Set([...Object.keys(capacity), ...Object.keys(before?.free ?? {})]);
   for (const name of names) {
@@ -213,11 +214,11 @@ function freeWith(capacity: Resources, before: Account | undefined): Resources {
 /** Returns `account` with a new resource capacity, keeping its limit on the number of tasks. */
 export function withCapacity(account: Account, amounts: Resources): Account {
   const capacity = { ...amounts, [TASKS_RESOURCE]: amountOf(account.capacity, TASKS_RESOURCE) };
-  return { ...account, capacity, free: freeWith(capacity, account) };
+  return { ...account, capacity, free: freeAfterCapacityChange(capacity, account) };
 }
 
 /** What a change releases (`gives`) and allocates (`takes`) on a node. */
-export interface Exchange {
+export interface ResourceChange {
   readonly gives: readonly Holding[];
   readonly takes: readonly Holding[];
 }
@@ -230,7 +231,7 @@ export interface Holding {
 }
 
 /** The fields of a `Holding` that are needed to release it. */
-export interface Released extends Pick<Holding, 'resources'> {
+export interface ReleasedHolding extends Pick<Holding, 'resources'> {
   readonly claims: readonly Pick<Claim, 'key' | 'mode' | 'holder'>[];
 }
 
@@ -238,16 +239,16 @@ export interface Released extends Pick<Holding, 'resources'> {
  * Bytes that the port and volume claims of `holding` take in the account of their node
  * (`BOUNDS.namedClaimBytesPerNode`).
  */
-export function namedBytesOf({ claims }: Holding): number {
-  const entries = new Map(claims.map(({ key, mode, holder }) => [`${mode} ${key}`, namedBytes(key, holder)]));
+export function claimBytesOf({ claims }: Holding): number {
+  const entries = new Map(claims.map(({ key, mode, holder }) => [`${mode} ${key}`, claimEntryBytes(key, holder)]));
   return [...entries.values()].reduce((sum, bytes) => sum + bytes, 0);
 }
 
 /** Bytes that the port and volume claims of all tasks take in `account`. */
-export function namedBytesIn({ claims, sharers }: Account): number {
+export function claimBytesIn({ claims, sharers }: Account): number {
   let bytes = 0;
-  for (const [key, holder] of claims) bytes += namedBytes(key, holder);
-  for (const [key, tasks] of sharers) for (const task of tasks) bytes += namedBytes(key, task);
+  for (const [key, holder] of claims) bytes += claimEntryBytes(key, holder);
+  for (const [key, tasks] of sharers) for (const task of tasks) bytes += claimEntryBytes(key, task);
   return bytes;
 }
 
@@ -255,14 +256,14 @@ export function namedBytesIn({ claims, sharers }: Account): number {
  * Applies `exchange` to `account`, releases first. Nothing is checked: the caller has decided already, or repairs the
  * account.
  */
-export function exchanged(
+export function withResourceChange(
   account: Account,
-  { gives, takes }: Pick<Exchange, 'takes'> & { readonly gives: readonly Released[] },
+  { gives, takes }: Pick<ResourceChange, 'takes'> & { readonly gives: readonly ReleasedHolding[] },
 ): Account {
   const free: Record<string, number> = { ...account.free };
   const claims = new Map(account.claims);
   const sharers = new Map<ClaimKey, Sharers>(account.sharers);
-  const move = (resources: Resources, sign: 1 | -1) => {
+  const addToFree = (resources: Resources, sign: 1 | -1) => {
     for (const [name, amount] of Object.entries(resources)) {
       const left = (Object.hasOwn(free, name) ? (free[name] ?? 0) : 0) + sign * amount;
       // Drop a resource that the node does not have and nobody uses any more. Otherwise the item would grow with every
@@ -272,20 +273,20 @@ export function exchanged(
     }
   };
   for (const { resources, claims: held } of gives) {
-    move(resources, 1);
+    addToFree(resources, 1);
     for (const { key, mode, holder } of held) {
       if (mode !== 'exclusive') {
         const left = new Set([...(sharers.get(key) ?? [])].filter((sharer) => sharer !== holder));
         if (left.size > 0) sharers.set(key, left);
         else sharers.delete(key);
       } else if (claims.get(key) === holder) {
-        if (isListed(key)) claims.set(key, FREE);
+        if (isCoreOrDevice(key)) claims.set(key, FREE);
         else claims.delete(key);
       }
     }
   }
   for (const { resources, claims: asked } of takes) {
-    move(resources, -1);
+    addToFree(resources, -1);
     for (const { key, mode, holder } of asked) {
       if (mode === 'exclusive') claims.set(key, holder);
       else sharers.set(key, new Set([...(sharers.get(key) ?? []), holder]));

@@ -2,9 +2,9 @@
  * The key for stored attributes that a newer Berth has added and this version does not know. They are written back
  * unchanged. It is a symbol, so that a spread copies them and JSON omits them.
  */
-const ADDITIONS = Symbol('additions');
+const UNKNOWN_ATTRIBUTES = Symbol('additions');
 
-type Fields = Record<string, unknown> & { [ADDITIONS]?: Readonly<Record<string, unknown>> };
+type Fields = Record<string, unknown> & { [UNKNOWN_ATTRIBUTES]?: Readonly<Record<string, unknown>> };
 
 function hasFields(value: unknown): value is Fields {
   return Array.isArray(value) || Object.prototype.toString.call(value) === '[object Object]';
@@ -15,7 +15,7 @@ function hasFields(value: unknown): value is Fields {
  * excludes attributes that the writer recomputes. Each enclosing object is marked too, so that a write can skip the
  * rest.
  */
-export function withAdditions<T extends object>(
+export function withUnknownAttributes<T extends object>(
   parsed: T,
   item: object,
   isDerived: (name: string) => boolean = () => false,
@@ -28,11 +28,11 @@ export function withAdditions<T extends object>(
     if (known === stored || isDerived(name)) continue;
     if (!Object.hasOwn(parsed, name)) unknown.push([name, stored]);
     if (!hasFields(known) || !hasFields(stored)) continue;
-    const inner = withAdditions(known, stored);
+    const inner = withUnknownAttributes(known, stored);
     if (inner !== known) changed = Object.assign(changed ?? copyOf(parsed), { [name]: inner });
   }
   if (!changed && unknown.length === 0) return parsed;
-  return Object.assign(changed ?? copyOf(parsed), { [ADDITIONS]: Object.fromEntries(unknown) }) as T;
+  return Object.assign(changed ?? copyOf(parsed), { [UNKNOWN_ATTRIBUTES]: Object.fromEntries(unknown) }) as T;
 }
 
 function copyOf(value: object): Fields {
@@ -40,16 +40,16 @@ function copyOf(value: object): Fields {
 }
 
 /** Returns the unknown stored attributes of `before`. Spread them into the object that replaces it. */
-export function additionsOf(before: object | undefined): object {
-  const additions = (before as Fields | undefined)?.[ADDITIONS];
-  return additions ? { [ADDITIONS]: additions } : {};
+export function unknownAttributesOf(before: object | undefined): object {
+  const additions = (before as Fields | undefined)?.[UNKNOWN_ATTRIBUTES];
+  return additions ? { [UNKNOWN_ATTRIBUTES]: additions } : {};
 }
 
 /** Turns the preserved unknown attributes of `value` back into ordinary ones, for writing it to DynamoDB. */
-export function restored<T extends object>(value: T): T {
-  const additions = (value as Fields)[ADDITIONS];
+export function restoreUnknownAttributes<T extends object>(value: T): T {
+  const additions = (value as Fields)[UNKNOWN_ATTRIBUTES];
   if (!additions) return value;
-  const restore = (inner: unknown): unknown => (hasFields(inner) ? restored(inner) : inner);
+  const restore = (inner: unknown): unknown => (hasFields(inner) ? restoreUnknownAttributes(inner) : inner);
   if (Array.isArray(value)) return value.map(restore) as T;
   const known = Object.entries(value).map(([name, inner]) => [name, restore(inner)]);
   return { ...additions, ...Object.fromEntries(known) };

@@ -4,7 +4,7 @@ import { expect, it } from 'vitest';
 import { accountWith, holding, placementOf } from '../../test/support/builders.ts';
 import { readAddress } from './address.ts';
 import { driftOf } from './drift.ts';
-import { misfitOf } from './fit.ts';
+import { findFitFailure } from './fit.ts';
 import { holdingOf } from './holding.ts';
 
 it.each([
@@ -38,8 +38,8 @@ it.each([
   [on('10.0.0.5'), on('10.0.0.6'), false],
 ])('%j and %j collide: %s; within one plan that is its own fault', (first, second, collide) => {
   const tasks = [placementOf('a', first), placementOf('b', second)];
-  const later = misfitOf(accountWith({}, tasks.slice(0, 1)), { gives: [], takes: [holding('b', second)] });
-  const together = misfitOf(accountWith({}), { gives: [], takes: tasks.map(holdingOf) });
+  const later = findFitFailure(accountWith({}, tasks.slice(0, 1)), { gives: [], takes: [holding('b', second)] });
+  const together = findFitFailure(accountWith({}), { gives: [], takes: tasks.map(holdingOf) });
   expect([later?.ownFault, together?.ownFault]).toEqual(collide ? [false, true] : [undefined, undefined]);
   expect(driftOf(accountWith({}, tasks), tasks.map(holdingOf))).toHaveLength(collide ? 1 : 0);
 });

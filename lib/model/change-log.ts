@@ -25,7 +25,7 @@ const GROWTH_BYTES = 64;
 /**
  * Appends a commit to the pool's change log. If the pool's item overflows, also returns a page to store with `result`.
  */
-export function logged(
+export function appendToChangeLog(
   pool: Pool,
   changes: Changes,
   result: { readonly planId: PlanId },
@@ -41,7 +41,7 @@ export function logged(
   const uncopied = all.filter(({ index }) => index > (previous?.index ?? 0));
   if (uncopied.length <= fitting) return { recent, log };
   const page = { pool: pool.pool, commits: uncopied, previous };
-  const pageReads = Math.ceil((bytesOf([result, page]) + ITEM_BYTES) / PLATFORM.readUnitBytes);
+  const pageReads = Math.ceil((bytesOf([result, page]) + RESULT_OVERHEAD_BYTES) / PLATFORM.readUnitBytes);
   return {
     recent,
     log: { ...log, page: { planId: result.planId, index: changes.index }, reads: log.reads + pageReads },
@@ -50,7 +50,7 @@ export function logged(
 }
 
 /** An upper bound on the bytes of the key, fingerprint and expiry in a result's item. */
-const ITEM_BYTES = 256;
+const RESULT_OVERHEAD_BYTES = 256;
 
 /** The number of the newest commits that fit into `room` bytes. */
 function countFitting(commits: readonly Changes[], room: number): number {

@@ -25,7 +25,7 @@ export function decideNodeChange(account: Account, change: NodeChange, now: Epoc
   switch (change.kind) {
     case 'status': {
       if (account.status === change.status && !account.agent?.silence) return { kind: 'unchanged' };
-      return changed(
+      return writeDecisionFor(
         withoutSilence(account),
         { status: change.status },
         `status ${change.status}, was ${account.status}`,
@@ -35,7 +35,7 @@ export function decideNodeChange(account: Account, change: NodeChange, now: Epoc
     case 'drain': {
       if (account.drain === change.drain) return { kind: 'unchanged' };
       const { relocations: _dropped, ...rest } = account;
-      return changed(rest, { drain: change.drain }, change.drain ? 'drain begun' : 'drain ended', now);
+      return writeDecisionFor(rest, { drain: change.drain }, change.drain ? 'drain begun' : 'drain ended', now);
     }
     case 'eligibility':
       return eligibilityChange(account, change.eligibility, now);
@@ -52,10 +52,15 @@ function eligibilityChange(account: Account, eligibility: Eligibility, now: Epoc
   if (account.eligibility === eligibility && account.eligibleAt === undefined) return { kind: 'unchanged' };
   const { eligibleAt: _dropped, ...rest } = account;
   const event = eligibilitySetText(eligibility, accountAt(account, now).eligibility);
-  return changed(rest, { eligibility, eligibilitySet: account.version + 1 }, event, now);
+  return writeDecisionFor(rest, { eligibility, eligibilitySet: account.version + 1 }, event, now);
 }
 
-function changed(account: Account, change: Partial<Account>, message: string, at: EpochMs): NodeChangeDecision {
+function writeDecisionFor(
+  account: Account,
+  change: Partial<Account>,
+  message: string,
+  at: EpochMs,
+): NodeChangeDecision {
   return {
     kind: 'write',
     image: { ...account, ...change, version: account.version + 1 },

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { placementOf } from '../../test/support/builders.ts';
 import { isId } from '../ids.ts';
-import { claimsOf, claimsWithout, FREE, isListed } from './claims.ts';
+import { claimsOf, claimsWithout, FREE, isCoreOrDevice } from './claims.ts';
 
 describe('claimsOf', () => {
   it('lists all cores, ports, devices and volumes of a task', () => {
@@ -71,6 +71,11 @@ describe('a claim that nobody holds', () => {
   });
 
   it('is stored only for cores and devices, which the node lists', () => {
-    expect(['core/1', 'device/d', 'port/::a/1', 'volume/core/1'].map(isListed)).toEqual([true, true, false, false]);
+    expect(['core/1', 'device/d', 'port/::a/1', 'volume/core/1'].map(isCoreOrDevice)).toEqual([
+      true,
+      true,
+      false,
+      false,
+    ]);
   });
 });

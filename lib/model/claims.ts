@@ -48,7 +48,7 @@ export function portsOverlap(a: Port, b: Port): boolean {
 }
 
 /** How many trailing characters of a task id a holder token keeps. Consecutive ids often share their beginning. */
-const SHOWN = 12;
+const TASK_ID_SUFFIX_LENGTH = 12;
 
 /**
  * The token by which accounts name a task: the end of its id, for people, then `#` and 48 bits of the SHA-256 of its slot
@@ -56,7 +56,7 @@ const SHOWN = 12;
  */
 export function holderOf(ref: TaskRef): string {
   const hash = sha256Text(`${slotNameOf(ref)} ${ref.taskId}`).slice(0, 8);
-  return `${ref.taskId.slice(-SHOWN)}#${hash}`;
+  return `${ref.taskId.slice(-TASK_ID_SUFFIX_LENGTH)}#${hash}`;
 }
 
 /** Returns the hash part of a holder token, which identifies the task. */
@@ -67,11 +67,11 @@ export function holderHash(holder: string): string {
 /** The holder's task id as far as the token shows it: `t1`, or `…7M2N6P9RTBK0` for an id that may be longer. */
 export function holderName(holder: string): string {
   const [end = ''] = holder.split('#');
-  return end.length < SHOWN ? end : `…${end}`;
+  return end.length < TASK_ID_SUFFIX_LENGTH ? end : `…${end}`;
 }
 
 /** True for the claim key of a core or device. Nodes list those when they register, unlike ports and volumes. */
-export function isListed(key: string): boolean {
+export function isCoreOrDevice(key: string): boolean {
   return key.startsWith('core/') || key.startsWith('device/');
 }
 
@@ -145,8 +145,8 @@ const ENTRY_BYTES = 3;
  * Bytes that the claim of `task` on `key` takes in the account of its node. None for a core or device, which the
  * account lists anyway.
  */
-export function namedBytes(key: string, task: string): number {
-  return isListed(key) ? 0 : Buffer.byteLength(key) + Buffer.byteLength(task) + ENTRY_BYTES;
+export function claimEntryBytes(key: string, task: string): number {
+  return isCoreOrDevice(key) ? 0 : Buffer.byteLength(key) + Buffer.byteLength(task) + ENTRY_BYTES;
 }
 
 /** The entries of `claims` that are not in `others`. Two claims are the same if they have the same key, mode and scope. */

@@ -5,14 +5,21 @@ import { crowds, givenBack, nodeSpecs, type Step, steps } from '../../test/model
 import { assertVaried } from '../../test/support/tries.ts';
 import type { TaskId } from '../ids.ts';
 import { BOUNDS } from '../settings/settings.ts';
-import { type Account, accountOf, type Exchange, exchanged, isSchedulable, namedBytesIn } from './account.ts';
-import { addExchange, type ConditionalChange, type Demand } from './conditional-update.ts';
-import { misfitOf } from './fit.ts';
+import {
+  type Account,
+  accountOf,
+  claimBytesIn,
+  isSchedulable,
+  type ResourceChange,
+  withResourceChange,
+} from './account.ts';
+import { addResourceChange, type ConditionalChange, type RequiredNodeState } from './conditional-update.ts';
+import { findFitFailure } from './fit.ts';
 import { holdingOf } from './holding.ts';
 import type { NodeSpec } from './node.ts';
 import type { Placement } from './placement.ts';
 
-const demands: fc.Arbitrary<Demand> = fc.constantFrom('there', 'ready', 'schedulable');
+const demands: fc.Arbitrary<RequiredNodeState> = fc.constantFrom('there', 'ready', 'schedulable');
 
 /** Drops amounts of zero. The database keeps a zero where `exchanged` removes the entry. */
 function compared({ free, ...account }: Account) {
@@ -20,8 +27,8 @@ function compared({ free, ...account }: Account) {
 }
 
 interface Part {
-  readonly exchange: Exchange;
-  readonly demand: Demand;
+  readonly exchange: ResourceChange;
+  readonly demand: RequiredNodeState;
 }
 
 /**
@@ -39,8 +46,8 @@ function inTurn(account: Account, parts: readonly Part[]): { fits: boolean; afte
         return mode === 'ignoring' ? after.sharers.get(key)?.has(holder) : after.claims.get(key) === holder;
       }),
     );
-    fits &&= misfitOf(after, exchange) === undefined;
-    after = exchanged(after, exchange);
+    fits &&= findFitFailure(after, exchange) === undefined;
+    after = withResourceChange(after, exchange);
   }
   return { fits, after };
 }
@@ -52,20 +59,20 @@ function inTurn(account: Account, parts: readonly Part[]): { fits: boolean; afte
 const accounts: fc.Arbitrary<{ account: Account; tasks: readonly Placement[] }> = fc
   .record({ first: nodeSpecs, second: fc.option(nodeSpecs), list: steps(3), crowd: crowds })
   .map(({ first, second, list, crowd }) => {
-    let account = exchanged(accountOf(first), { gives: [], takes: crowd.map(holdingOf) });
+    let account = withResourceChange(accountOf(first), { gives: [], takes: crowd.map(holdingOf) });
     const tasks = list
       .flatMap(({ takes }) => takes)
       .map((task, at): Placement => ({ ...task, taskId: `h${at}` as TaskId }))
       .filter((task) => {
         const exchange = { gives: [], takes: [holdingOf(task)] };
-        if (misfitOf(account, exchange)) return false;
-        account = exchanged(account, exchange);
+        if (findFitFailure(account, exchange)) return false;
+        account = withResourceChange(account, exchange);
         return true;
       });
     return { account: second ? accountOf(second as NodeSpec, account) : account, tasks };
   });
 
-function partsFrom(list: readonly Step[], demand: readonly Demand[], tasks: readonly Placement[]): Part[] {
+function partsFrom(list: readonly Step[], demand: readonly RequiredNodeState[], tasks: readonly Placement[]): Part[] {
   const there = [...tasks];
   return list.map((step, at) => {
     const gone = givenBack(step, there);
@@ -86,14 +93,14 @@ describe('a conditional change', () => {
         const parts = partsFrom(list, demand, tasks);
         let change: ConditionalChange | undefined;
         for (const [at, part] of parts.entries()) {
-          change = addExchange(change, part.exchange, part.demand);
+          change = addResourceChange(change, part.exchange, part.demand);
           if (!change) {
             seen.inexpressible++;
             return;
           }
           const { fits, after } = inTurn(account, parts.slice(0, at + 1));
           const held = conditionallyChanged(account, change);
-          if (namedBytesIn(account) + (change.named.need ?? 0) > BOUNDS.namedClaimBytesPerNode) seen.full++;
+          if (claimBytesIn(account) + (change.named.need ?? 0) > BOUNDS.namedClaimBytesPerNode) seen.full++;
           // Conditions cannot tell addresses of one port number apart, nor look into ranges: the account decides then.
           const isExact = hasPortsAlone(account, change) && account.reservedRanges.size === 0;
           if (isExact || held) expect(held !== undefined).toBe(fits);
@@ -103,7 +110,7 @@ describe('a conditional change', () => {
           }
           seen.held++;
           expect(compared({ ...held, version: account.version })).toEqual(compared(after));
-          expect(namedBytesIn(account) + change.named.net).toBe(namedBytesIn(after));
+          expect(claimBytesIn(account) + change.named.net).toBe(claimBytesIn(after));
         }
       }),
       { numRuns: 500 },
@@ -116,9 +123,9 @@ describe('a conditional change', () => {
       fc.property(accounts, steps(2), ({ tasks }, list) => {
         const [first, second] = partsFrom(list, [], tasks);
         if (!first || !second) return;
-        const change = addExchange(undefined, first.exchange, first.demand);
+        const change = addResourceChange(undefined, first.exchange, first.demand);
         const copy = structuredClone(change);
-        addExchange(change, second.exchange, second.demand);
+        addResourceChange(change, second.exchange, second.demand);
         expect(change).toEqual(copy);
       }),
       { numRuns: 100 },

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import { holder, holding, type placementOf } from '../../test/support/builders.ts';
-import type { Exchange } from './account.ts';
-import { addExchange, type ConditionalChange, type Demand } from './conditional-update.ts';
+import type { ResourceChange } from './account.ts';
+import { addResourceChange, type ConditionalChange, type RequiredNodeState } from './conditional-update.ts';
 
 type Wants = NonNullable<Parameters<typeof placementOf>[1]>;
-type Part = Exchange & { readonly demand?: Demand };
+type Part = ResourceChange & { readonly demand?: RequiredNodeState };
 
 const takes = (...tasks: readonly [string, Wants][]): Part => ({
   gives: [],
@@ -19,7 +19,7 @@ const gives = (...tasks: readonly [string, Wants][]): Part => ({
 function adding(...parts: readonly Part[]): ConditionalChange | undefined {
   let change: ConditionalChange | undefined;
   for (const { demand = 'schedulable', ...exchange } of parts) {
-    change = addExchange(change, exchange, demand);
+    change = addResourceChange(change, exchange, demand);
     if (!change) return undefined;
   }
   return change;

@@ -1,4 +1,4 @@
-import { type Account, type Exchange, type Holding, namedBytesOf, type Taken } from './account.ts';
+import { type Account, claimBytesOf, type Holding, type ResourceChange, type Taken } from './account.ts';
 import { type ClaimKey, isPort, portOf, portsOverlap } from './claims.ts';
 import { sumResources } from './fit.ts';
 
@@ -11,7 +11,7 @@ import { sumResources } from './fit.ts';
  */
 export interface ConditionalChange {
   /** Required state of the node: registered, ready (for updates in place), or schedulable (for new tasks). */
-  readonly demand: Demand;
+  readonly demand: RequiredNodeState;
   /** Total amount taken of each resource; negative if more is released. */
   readonly net: ReadonlyMap<string, number>;
   /** How much of each resource must be free beforehand: the peak of the running total that ends at `net`. */
@@ -35,7 +35,7 @@ export interface ConditionalChange {
   readonly decided?: { readonly index: number; readonly incarnation: string };
 }
 
-export type Demand = 'there' | 'ready' | 'schedulable';
+export type RequiredNodeState = 'there' | 'ready' | 'schedulable';
 
 export type ConditionalClaim =
   /** The claim must be free and unshared, and `task` holds it afterwards. */
@@ -52,7 +52,7 @@ export type ConditionalClaim =
 const MAX_CLAIMS = 20;
 const MAX_RESOURCES = 24;
 
-const NOTHING: ConditionalChange = {
+const NO_CHANGE: ConditionalChange = {
   demand: 'there',
   net: new Map(),
   need: new Map(),
@@ -62,32 +62,33 @@ const NOTHING: ConditionalChange = {
   leaves: new Map(),
 };
 
-type Shares = Pick<ConditionalChange, 'joins' | 'leaves'>;
+type SharedClaimChanges = Pick<ConditionalChange, 'joins' | 'leaves'>;
 
-const RANK: Readonly<Record<Demand, number>> = { there: 0, ready: 1, schedulable: 2 };
+const STRICTNESS: Readonly<Record<RequiredNodeState, number>> = { there: 0, ready: 1, schedulable: 2 };
 
 /**
  * Adds `exchange` to `change`. Undefined if conditions cannot express the result, so that the account must be read: two
  * claims on one thing, more names than an expression holds, or an amount past the safe integers.
  */
-export function addExchange(
+export function addResourceChange(
   change: ConditionalChange | undefined,
-  exchange: Exchange,
-  demand: Demand,
+  exchange: ResourceChange,
+  demand: RequiredNodeState,
 ): ConditionalChange | undefined {
-  const before = change ?? NOTHING;
+  const before = change ?? NO_CHANGE;
   const amounts = conditionalAmounts(before, exchange);
   const claims = conditionalClaims(before.claims, exchange);
   const shares = conditionalShares(before, exchange);
   if (!amounts || !claims || !shares) return undefined;
   // Conditions cannot express the order if one thing is both shared and held alone in the same change.
   for (const key of claims.keys()) if (shares.joins.has(key) || shares.leaves.has(key)) return undefined;
-  if (claims.size + countShares(shares) > MAX_CLAIMS || amounts.net.size > MAX_RESOURCES) return undefined;
+  if (claims.size + countSharedClaimConditions(shares) > MAX_CLAIMS || amounts.net.size > MAX_RESOURCES)
+    return undefined;
   if (hasOverlappingPorts([...claims.keys(), ...shares.joins.keys(), ...shares.leaves.keys()])) return undefined;
   return {
-    demand: RANK[demand] > RANK[before.demand] ? demand : before.demand,
+    demand: STRICTNESS[demand] > STRICTNESS[before.demand] ? demand : before.demand,
     ...amounts,
-    named: conditionalNamed(before.named, exchange),
+    named: conditionalClaimBytes(before.named, exchange),
     claims,
     ...shares,
   };
@@ -97,13 +98,13 @@ export function addExchange(
  * Drops the conditions on capacity and node state from `change`, for a committed plan that can no longer be rejected.
  * Undefined if no condition can check its ports. `account` is the account after the change.
  */
-export function asDecided(change: ConditionalChange, account: Account): ConditionalChange | undefined {
+export function withoutFitConditions(change: ConditionalChange, account: Account): ConditionalChange | undefined {
   if (account.reservedRanges.size > 0 && [...change.claims.keys()].some(isPort)) return undefined;
   const { index, incarnation } = account;
   return {
     ...change,
     demand: 'there',
-    need: NOTHING.need,
+    need: NO_CHANGE.need,
     named: { net: change.named.net },
     decided: { index, incarnation },
   };
@@ -116,7 +117,7 @@ function hasOverlappingPorts(keys: readonly ClaimKey[]): boolean {
 
 function conditionalAmounts(
   before: ConditionalChange,
-  { gives, takes }: Exchange,
+  { gives, takes }: ResourceChange,
 ): Pick<ConditionalChange, 'net' | 'need'> | undefined {
   const net = new Map(before.net);
   const need = new Map(before.need);
@@ -131,8 +132,11 @@ function conditionalAmounts(
   return safe ? { net, need } : undefined;
 }
 
-function conditionalNamed(before: ConditionalChange['named'], { gives, takes }: Exchange): ConditionalChange['named'] {
-  const bytes = (holdings: readonly Holding[]) => holdings.reduce((sum, holding) => sum + namedBytesOf(holding), 0);
+function conditionalClaimBytes(
+  before: ConditionalChange['named'],
+  { gives, takes }: ResourceChange,
+): ConditionalChange['named'] {
+  const bytes = (holdings: readonly Holding[]) => holdings.reduce((sum, holding) => sum + claimBytesOf(holding), 0);
   const taken = bytes(takes);
   const net = before.net - bytes(gives) + taken;
   return taken === 0 ? { ...before, net } : { net, need: Math.max(before.need ?? net, net) };
@@ -140,7 +144,7 @@ function conditionalNamed(before: ConditionalChange['named'], { gives, takes }: 
 
 function conditionalClaims(
   before: ConditionalChange['claims'],
-  { gives, takes }: Exchange,
+  { gives, takes }: ResourceChange,
 ): Map<ClaimKey, ConditionalClaim> | undefined {
   const claims = new Map(before);
   for (const { claims: held } of gives) {
@@ -162,7 +166,10 @@ function conditionalClaims(
   return claims;
 }
 
-function conditionalShares(before: ConditionalChange, { gives, takes }: Exchange): Shares | undefined {
+function conditionalShares(
+  before: ConditionalChange,
+  { gives, takes }: ResourceChange,
+): SharedClaimChanges | undefined {
   const joins = new Map(before.joins);
   const leaves = new Map(before.leaves);
   const add = (map: Map<ClaimKey, ReadonlySet<string>>, key: ClaimKey, task: string) =>
@@ -176,6 +183,6 @@ function conditionalShares(before: ConditionalChange, { gives, takes }: Exchange
 }
 
 /** Counts the conditions for shared claims: one for each volume or port, but one for each task that leaves a port. */
-function countShares({ joins, leaves }: Shares): number {
+function countSharedClaimConditions({ joins, leaves }: SharedClaimChanges): number {
   return [...leaves].reduce((sum, [key, tasks]) => sum + (isPort(key) ? tasks.size : 1), joins.size);
 }

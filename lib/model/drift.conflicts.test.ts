@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { accountWith, holder, holding, type PlacementInput, placementOf } from '../../test/support/builders.ts';
 import type { Account } from './account.ts';
 import type { ClaimKey } from './claims.ts';
-import { driftOf, mended } from './drift.ts';
+import { driftOf, repairedAccount } from './drift.ts';
 
 const SPEC = { capacity: { cpu: 1000 }, devices: [{ id: 'gpu' }] };
 const volume = (source: string, mode: 'single-writer' | 'reader-only'): Partial<PlacementInput> => ({
@@ -22,7 +22,7 @@ describe('two tasks that claim one device', () => {
     ['b', 'b'],
     ['gone', 'a'],
   ])('leave it to %s after a repair if that is the holder, otherwise to the first', (task, expected) => {
-    expect(mended(heldBy(task), both).claims.get('device/gpu' as ClaimKey)).toBe(holder(expected));
+    expect(repairedAccount(heldBy(task), both).claims.get('device/gpu' as ClaimKey)).toBe(holder(expected));
   });
 });
 

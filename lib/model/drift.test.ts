@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { accountWith, holder, holding, type PlacementInput, placementOf } from '../../test/support/builders.ts';
 import type { Account } from './account.ts';
 import { type ClaimKey, FREE } from './claims.ts';
-import { driftOf, mended } from './drift.ts';
+import { driftOf, repairedAccount } from './drift.ts';
 import { holdingOf } from './holding.ts';
 
 const SPEC = { capacity: { cpu: 1000, memory: 512 }, cores: [0, 1], devices: [{ id: 'gpu' }] };
@@ -98,7 +98,7 @@ describe('the drift of an account', () => {
         { at: `claims.${KEY}`, stored: 'a', expected: 'nobody', mendable: true },
         { at: `sharers.${KEY}`, stored: 'nobody', expected: 'a, b', mendable: true },
       ]);
-      expect(mended(old, two)).toEqual({ ...passing, version: passing.version + 1 });
+      expect(repairedAccount(old, two)).toEqual({ ...passing, version: passing.version + 1 });
     });
   });
 
@@ -109,7 +109,7 @@ describe('the drift of an account', () => {
     expect(driftOf(drifted, both)).toEqual([
       { at: 'claims.device/gpu', stored: 'b', expected: 'one of a, b: stop the others', mendable: false },
     ]);
-    expect(mended(drifted, both).claims.get('device/gpu' as ClaimKey)).toBe(holder('b'));
+    expect(repairedAccount(drifted, both).claims.get('device/gpu' as ClaimKey)).toBe(holder('b'));
   });
 
   it('cannot be repaired if a single writer shares its volume', () => {
@@ -128,7 +128,7 @@ describe('the drift of an account', () => {
 describe('a repaired account', () => {
   it('keeps the cores and devices that the node lists, and those that it withdraws', () => {
     const spec = { ...SPEC, reservedPorts: '22', devices: [{ id: 'gpu', healthy: false }] };
-    const image = mended(accountWith(spec, [placementOf('ghost', { ...WEB, devices: ['gpu'] })]), []);
+    const image = repairedAccount(accountWith(spec, [placementOf('ghost', { ...WEB, devices: ['gpu'] })]), []);
     const fresh = accountWith(spec);
     expect(image).toEqual({ ...fresh, version: fresh.version + 1 });
     expect([...image.claims]).toEqual([
@@ -163,7 +163,7 @@ describe('a repaired account', () => {
           ghosts.map((of, at) => placementOf(`ghost-${at}`, wantsOf(of, at))),
         );
         const holdings = real.map((of, at) => holdingOf(placementOf(`real-${at}`, wantsOf(of, at))));
-        const image = mended(before, holdings);
+        const image = repairedAccount(before, holdings);
         expect(driftOf(image, holdings)).toEqual([]);
         expect(image.version).toBe(before.version + 1);
       }),

@@ -1,5 +1,5 @@
-import { type Account, exchanged, type Holding } from './account.ts';
-import { type ClaimKey, FREE, holderName, isListed, isPort, portOf, portsOverlap } from './claims.ts';
+import { type Account, type Holding, withResourceChange } from './account.ts';
+import { type ClaimKey, FREE, holderName, isCoreOrDevice, isPort, portOf, portsOverlap } from './claims.ts';
 import { claimsIn, claimsOnVolume, type PoolVolume } from './pool-volume.ts';
 import { amountOf, checkOrder } from './resources.ts';
 
@@ -61,11 +61,11 @@ function overlappingPorts(holdings: readonly Holding[]): Drift[] {
 /**
  * Rebuilds an account's usage from what its tasks hold. If two tasks have the same claim, the current holder keeps it.
  */
-export function mended(account: Account, holdings: readonly Holding[]): Account {
+export function repairedAccount(account: Account, holdings: readonly Holding[]): Account {
   const claims = new Map<ClaimKey, string>();
-  for (const key of account.claims.keys()) if (isListed(key)) claims.set(key, FREE);
+  for (const key of account.claims.keys()) if (isCoreOrDevice(key)) claims.set(key, FREE);
   const empty: Account = { ...account, free: account.capacity, claims, sharers: new Map() };
-  const image = exchanged(empty, { gives: [], takes: holdings });
+  const image = withResourceChange(empty, { gives: [], takes: holdings });
   const mendedClaims = new Map(image.claims);
   for (const [key, claimants] of claimantsOf(holdings)) {
     mendedClaims.set(key, expectedHolder(account.claims.get(key), claimants));
@@ -74,7 +74,7 @@ export function mended(account: Account, holdings: readonly Holding[]): Account 
 }
 
 /** True if `holdings` use exactly the amounts that `account` says are used, the number of tasks included. */
-export function addsUp(account: Account, holdings: readonly Holding[]): boolean {
+export function usageMatchesTasks(account: Account, holdings: readonly Holding[]): boolean {
   return driftOfAmounts(account, holdings).length === 0;
 }
 
@@ -99,9 +99,9 @@ function claimantsOf(holdings: readonly Holding[]): Map<ClaimKey, [string, ...st
   for (const { claims } of holdings) {
     for (const { key, mode, holder } of claims) {
       if (mode !== 'exclusive') continue;
-      const alone = claimants.get(key);
-      if (!alone) claimants.set(key, [holder]);
-      else if (!alone.includes(holder)) alone.push(holder);
+      const exclusiveHolders = claimants.get(key);
+      if (!exclusiveHolders) claimants.set(key, [holder]);
+      else if (!exclusiveHolders.includes(holder)) exclusiveHolders.push(holder);
     }
   }
   return claimants;
@@ -120,15 +120,17 @@ function driftOfClaims({ claims }: Pick<Account, 'claims'>, holdings: readonly H
   return [...keys].sort().flatMap((key): Drift[] => {
     const at = `claims.${key}`;
     const stored = claims.get(key);
-    const alone = claimants.get(key);
+    const exclusiveHolders = claimants.get(key);
     const shown = stored === undefined || stored === FREE ? 'nobody' : stored;
-    if (alone === undefined) {
+    if (exclusiveHolders === undefined) {
       return shown === 'nobody' ? [] : [{ at, stored: shown, expected: 'nobody', mendable: true }];
     }
-    if (alone.length > 1) {
-      return [{ at, stored: shown, expected: `one of ${alone.join(', ')}: stop the others`, mendable: false }];
+    if (exclusiveHolders.length > 1) {
+      return [
+        { at, stored: shown, expected: `one of ${exclusiveHolders.join(', ')}: stop the others`, mendable: false },
+      ];
     }
-    return stored === alone[0] ? [] : [{ at, stored: shown, expected: alone[0], mendable: true }];
+    return stored === exclusiveHolders[0] ? [] : [{ at, stored: shown, expected: exclusiveHolders[0], mendable: true }];
   });
 }
 
@@ -142,12 +144,12 @@ function driftOfSharers(
       if (mode !== 'exclusive') expected.set(key, (expected.get(key) ?? new Set()).add(holder));
     }
   }
-  const alone = claimantsOf(holdings);
+  const exclusiveHolders = claimantsOf(holdings);
   return [...new Set([...sharers.keys(), ...expected.keys()])].sort().flatMap((key): Drift[] => {
-    const stored = listed(sharers.get(key));
-    const wanted = listed(expected.get(key));
+    const stored = formatHolders(sharers.get(key));
+    const wanted = formatHolders(expected.get(key));
     const at = `sharers.${key}`;
-    const writer = isPort(key) ? undefined : alone.get(key)?.[0];
+    const writer = isPort(key) ? undefined : exclusiveHolders.get(key)?.[0];
     if (writer !== undefined && expected.has(key)) {
       const beside = `${wanted} or the single writer ${writer}: stop the others`;
       return [{ at, stored: `${stored} beside ${claims.get(key) ?? 'nobody'}`, expected: beside, mendable: false }];
@@ -156,6 +158,6 @@ function driftOfSharers(
   });
 }
 
-function listed(tasks: Iterable<string> | undefined): string {
+function formatHolders(tasks: Iterable<string> | undefined): string {
   return [...(tasks ?? [])].sort().join(', ') || 'nobody';
 }

@@ -1,13 +1,13 @@
 import { expect, it } from 'vitest';
 import type { EpochMs } from '../time.ts';
-import { eligibilitySetText, lastIneligibilityIn, markedText, REMOVAL_TEXT } from './eligibility-events.ts';
+import { eligibilitySetText, lastIneligibilityIn, madeIneligibleText, REMOVAL_TEXT } from './eligibility-events.ts';
 
 const read = (...messages: string[]) =>
   lastIneligibilityIn(messages.map((message, at) => ({ at: at as EpochMs, message })));
 const rejections = { count: 5, seconds: 300 };
 
 it.each([
-  [markedText(rejections), 'made ineligible: rejected 5 times in 300 seconds', { at: 0, rejections }],
+  [madeIneligibleText(rejections), 'made ineligible: rejected 5 times in 300 seconds', { at: 0, rejections }],
   [eligibilitySetText('ineligible', 'eligible'), 'ineligible, was eligible', { at: 0 }],
   [eligibilitySetText('ineligible', 'ineligible'), 'ineligible for good', { at: 0 }],
   [REMOVAL_TEXT, 'down and ineligible: it is being removed, its tasks are orphaned', { at: 0 }],
@@ -17,6 +17,10 @@ it.each([
 });
 
 it('takes the last event that made the node ineligible, and no label for one', () => {
-  const events = [markedText(rejections), eligibilitySetText('ineligible', 'ineligible'), 'labels changed: ineligible'];
+  const events = [
+    madeIneligibleText(rejections),
+    eligibilitySetText('ineligible', 'ineligible'),
+    'labels changed: ineligible',
+  ];
   expect(read(...events)).toEqual({ at: 1 });
 });

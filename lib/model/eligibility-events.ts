@@ -14,7 +14,7 @@ interface Rejections {
   readonly seconds: number;
 }
 
-export function markedText({ count, seconds }: Rejections): string {
+export function madeIneligibleText({ count, seconds }: Rejections): string {
   return `made ineligible: rejected ${count} times in ${seconds} seconds`;
 }
 
@@ -24,8 +24,8 @@ export function eligibilitySetText(eligibility: Eligibility, was: Eligibility): 
 
 export const REMOVAL_TEXT = 'down and ineligible: it is being removed, its tasks are orphaned';
 
-const MARKED = /^made ineligible: rejected (\d+) times in (\d+) seconds$/;
-const SET = /^(down and )?ineligible\b/;
+const INELIGIBLE_BY_REJECTIONS = /^made ineligible: rejected (\d+) times in (\d+) seconds$/;
+const INELIGIBLE_EXPLICITLY = /^(down and )?ineligible\b/;
 
 export interface Ineligibility {
   readonly at: EpochMs;
@@ -36,9 +36,9 @@ export interface Ineligibility {
 /** When and why a node was last made ineligible; undefined if none of its events says so. */
 export function lastIneligibilityIn(events: readonly NodeEvent[]): Ineligibility | undefined {
   for (const { at, message } of events.toReversed()) {
-    const marked = MARKED.exec(message);
+    const marked = INELIGIBLE_BY_REJECTIONS.exec(message);
     if (marked) return { at, rejections: { count: Number(marked[1]), seconds: Number(marked[2]) } };
-    if (SET.test(message)) return { at };
+    if (INELIGIBLE_EXPLICITLY.test(message)) return { at };
   }
   return undefined;
 }

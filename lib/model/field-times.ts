@@ -14,9 +14,9 @@ export type NodeField = (typeof NODE_FIELDS)[number];
 export type ReportTime = NonNullable<AgentRecord['last']>;
 
 /** Encodes a time as a sortable string. It is short, because every placement pays for the size of the account. */
-function stampOf(time: ReportTime | EpochMs): string {
+function sortableTimestamp(time: ReportTime | EpochMs): string {
   if (typeof time === 'number') return String(time).padStart(13, '0');
-  return `${stampOf(time.at)}.${String(time.place).padStart(2, '0')}.${time.message}`;
+  return `${sortableTimestamp(time.at)}.${String(time.place).padStart(2, '0')}.${time.message}`;
 }
 
 /**
@@ -24,12 +24,12 @@ function stampOf(time: ReportTime | EpochMs): string {
  */
 function timesOf(agent: AgentRecord | undefined): Readonly<Record<string, string>> {
   const last = agent?.last;
-  return agent?.times ?? (last ? Object.fromEntries(NODE_FIELDS.map((field) => [field, stampOf(last)])) : {});
+  return agent?.times ?? (last ? Object.fromEntries(NODE_FIELDS.map((field) => [field, sortableTimestamp(last)])) : {});
 }
 
 /** True if nobody has set `field` at `time` or later. */
-export function isNews(account: Account | undefined, field: NodeField, time: ReportTime | EpochMs): boolean {
-  return stampOf(time) > (timesOf(account?.agent)[field] ?? '');
+export function isNewerThanStored(account: Account | undefined, field: NodeField, time: ReportTime | EpochMs): boolean {
+  return sortableTimestamp(time) > (timesOf(account?.agent)[field] ?? '');
 }
 
 /** When `field` was last set. Undefined: not known. */
@@ -43,12 +43,12 @@ export function isSetByReport({ agent }: Pick<Account, 'agent'>, field: NodeFiel
 }
 
 /** Records that `fields` were set at `time`, unless they have a later time already. */
-export function stamped(account: Account, fields: readonly NodeField[], time: ReportTime | EpochMs): Account {
-  const stamp = stampOf(time);
+export function withFieldTimes(account: Account, fields: readonly NodeField[], time: ReportTime | EpochMs): Account {
+  const stamp = sortableTimestamp(time);
   const times = { ...timesOf(account.agent) };
-  for (const field of fields) if (isNews(account, field, time)) times[field] = stamp;
+  for (const field of fields) if (isNewerThanStored(account, field, time)) times[field] = stamp;
   const last = account.agent?.last;
-  const isLast = typeof time !== 'number' && (!last || stamp > stampOf(last));
+  const isLast = typeof time !== 'number' && (!last || stamp > sortableTimestamp(last));
   return { ...account, agent: { ...account.agent, times, ...(isLast ? { last: time } : {}) } };
 }
 
@@ -56,7 +56,7 @@ export function stamped(account: Account, fields: readonly NodeField[], time: Re
  * Applies a status that the agent or the node scaler has reported. A node with missed heartbeats stays out of service,
  * and gets that status with its next heartbeat.
  */
-export function withStatedStatus(account: Account, status: NodeStatus): Account {
+export function withReportedStatus(account: Account, status: NodeStatus): Account {
   const silence = account.agent?.silence;
   if (!silence) return { ...account, status };
   const agent = { ...account.agent, silence: { ...silence, was: status } };

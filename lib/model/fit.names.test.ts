@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { accountWith, holding, placementOf } from '../../test/support/builders.ts';
 import type { TaskId } from '../ids.ts';
-import { type Account, exchanged } from './account.ts';
+import { type Account, withResourceChange } from './account.ts';
 import { claimsOf } from './claims.ts';
-import { misfitOf } from './fit.ts';
+import { findFitFailure } from './fit.ts';
 
 type Wants = NonNullable<Parameters<typeof placementOf>[1]>;
 
@@ -24,9 +24,10 @@ describe('the names of ports and volumes', () => {
     const volumes = [volume('multi-writer', 'v'.repeat(rest))];
     const claims = claimsOf({ ...placementOf('h'), ports: ports.map((one) => ({ ...one, label: '' })), volumes });
     const takes = [{ taskId: 'h' as TaskId, resources: {}, claims }];
-    return exchanged(accountWith({ cores: [0] }), { gives: [], takes });
+    return withResourceChange(accountWith({ cores: [0] }), { gives: [], takes });
   };
-  const asking = (account: Account, wants: Wants) => misfitOf(account, { gives: [], takes: [holding('t', wants)] });
+  const asking = (account: Account, wants: Wants) =>
+    findFitFailure(account, { gives: [], takes: [holding('t', wants)] });
 
   it('fit as long as the account has room for them, and not one byte more', () => {
     const wants = { ports: [port(80)] }; // port/::a/80, the holder and three more: 24 bytes
@@ -45,7 +46,9 @@ describe('the names of ports and volumes', () => {
   it('leave room when they are released', () => {
     const gives = [holding('h', { ports: many(0, 1) })];
     const takes = [holding('t', { ports: many(0, 1) })];
-    expect(misfitOf(crowd(MOST), { gives, takes })).toBeUndefined();
-    expect(misfitOf(crowd(MOST), { gives, takes: [holding('tt', { ports: many(0, 1) })] })?.code).toBe('max-tasks');
+    expect(findFitFailure(crowd(MOST), { gives, takes })).toBeUndefined();
+    expect(findFitFailure(crowd(MOST), { gives, takes: [holding('tt', { ports: many(0, 1) })] })?.code).toBe(
+      'max-tasks',
+    );
   });
 });

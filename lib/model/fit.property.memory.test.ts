@@ -3,12 +3,12 @@ import { describe, expect, it } from 'vitest';
 import { crowds, givenBack, nodeSpecs, roomySpecs, steps } from '../../test/models/node-arbitraries.ts';
 import { NodeModel } from '../../test/models/node-model.ts';
 import { assertVaried } from '../../test/support/tries.ts';
-import { accountOf, type Exchange, exchanged } from './account.ts';
+import { accountOf, type ResourceChange, withResourceChange } from './account.ts';
 import { FREE, holderName } from './claims.ts';
-import { misfitOf } from './fit.ts';
+import { findFitFailure } from './fit.ts';
 import { holdingOf } from './holding.ts';
 
-describe('misfitOf', () => {
+describe('findFitFailure', () => {
   it('agrees with an independent model of a node, and so does the account after each exchange', () => {
     const codes = new Map<string, number>();
     let full = 0;
@@ -16,7 +16,7 @@ describe('misfitOf', () => {
       fc.property(fc.oneof(nodeSpecs, roomySpecs), crowds, steps(6), (spec, crowd, list) => {
         const model = new NodeModel(spec);
         const fresh = accountOf(spec);
-        let account = exchanged(fresh, { gives: [], takes: crowd.map(holdingOf) });
+        let account = withResourceChange(fresh, { gives: [], takes: crowd.map(holdingOf) });
         model.exchange([], crowd);
         for (const step of list) {
           const gone = givenBack(
@@ -24,13 +24,13 @@ describe('misfitOf', () => {
             [...model.tasks.values()].filter((task) => !crowd.includes(task)),
           );
           const ids = gone.map(({ taskId }) => taskId);
-          const exchange: Exchange = { gives: gone.map(holdingOf), takes: step.takes.map(holdingOf) };
-          const { code, message } = misfitOf(account, exchange) ?? {};
+          const exchange: ResourceChange = { gives: gone.map(holdingOf), takes: step.takes.map(holdingOf) };
+          const { code, message } = findFitFailure(account, exchange) ?? {};
           if (message?.includes('bytes')) full++;
           expect(code).toBe(model.misfit(ids, step.takes));
           codes.set(code ?? 'fits', (codes.get(code ?? 'fits') ?? 0) + 1);
           if (code !== undefined) continue;
-          account = exchanged(account, exchange);
+          account = withResourceChange(account, exchange);
           model.exchange(ids, step.takes);
           expect(account.free).toEqual(model.free());
           const portsIn = <T>(map: ReadonlyMap<string, T>, tasks: (value: T) => string[]) => {
@@ -45,7 +45,7 @@ describe('misfitOf', () => {
           );
         }
         const rest = [...model.tasks.values()].map(holdingOf);
-        expect(exchanged(account, { gives: rest, takes: [] })).toEqual(fresh);
+        expect(withResourceChange(account, { gives: rest, takes: [] })).toEqual(fresh);
       }),
       { numRuns: 600 },
     );

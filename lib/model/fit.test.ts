@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { accountWith, holder, holding, placementOf } from '../../test/support/builders.ts';
-import { type Account, exchanged } from './account.ts';
-import { type Misfit, misfitOf } from './fit.ts';
+import { type Account, withResourceChange } from './account.ts';
+import { type FitFailure, findFitFailure } from './fit.ts';
 import type { NodeSpecInput } from './node.ts';
 
 type Wants = NonNullable<Parameters<typeof placementOf>[1]>;
@@ -13,9 +13,9 @@ function misfit(
   spec: Partial<NodeSpecInput>,
   asked: readonly Wants[],
   held: readonly Wants[] = [],
-): Misfit | undefined {
+): FitFailure | undefined {
   const tasks = held.map((wants, at) => placementOf(`h${at + 1}`, wants));
-  return misfitOf(accountWith(spec, tasks), {
+  return findFitFailure(accountWith(spec, tasks), {
     gives: [],
     takes: asked.map((wants, at) => holding(`t${at + 1}`, wants)),
   });
@@ -62,7 +62,7 @@ describe('amounts', () => {
   it('that are not asked for are not checked, even if the node has less than zero left', () => {
     const account: Account = { ...accountWith({ capacity: { cpu: 10 } }), free: { cpu: -5, 'max-tasks': 3 } };
     const asking = (resources: Record<string, number>) =>
-      misfitOf(account, { gives: [], takes: [holding('t1', { resources })] })?.code;
+      findFitFailure(account, { gives: [], takes: [holding('t1', { resources })] })?.code;
     expect(asking({ cpu: 0 })).toBeUndefined();
     expect(asking({})).toBeUndefined();
     expect(asking({ cpu: 1 })).toBe('cpu');
@@ -72,9 +72,9 @@ describe('amounts', () => {
     const before = accountWith({ capacity: { cpu: 10 }, maxTasks: 1 }, [placementOf('h1', { resources: { cpu: 8 } })]);
     const takes = (cpu: number) => [holding('t1', { resources: { cpu } })];
     const gives = [holding('h1', { resources: { cpu: 8 } })];
-    expect(misfitOf(before, { gives: [], takes: takes(3) })?.code).toBe('cpu');
-    expect(misfitOf(before, { gives, takes: takes(10) })).toBeUndefined();
-    expect(misfitOf(before, { gives, takes: takes(11) })?.code).toBe('cpu');
+    expect(findFitFailure(before, { gives: [], takes: takes(3) })?.code).toBe('cpu');
+    expect(findFitFailure(before, { gives, takes: takes(10) })).toBeUndefined();
+    expect(findFitFailure(before, { gives, takes: takes(11) })?.code).toBe('cpu');
   });
 });
 
@@ -196,13 +196,17 @@ describe('ports', () => {
       holder: holder('h2'),
       ownFault: false,
     };
-    expect(misfitOf(account, { gives, takes: asking(false) })).toEqual(collision);
-    expect(misfitOf(exchanged(account, { gives, takes: [] }), { gives: [], takes: asking(false) })).toEqual(collision);
-    expect(misfitOf(account, { gives, takes: asking(true) })).toBeUndefined();
+    expect(findFitFailure(account, { gives, takes: asking(false) })).toEqual(collision);
+    expect(
+      findFitFailure(withResourceChange(account, { gives, takes: [] }), { gives: [], takes: asking(false) }),
+    ).toEqual(collision);
+    expect(findFitFailure(account, { gives, takes: asking(true) })).toBeUndefined();
     const all = [...gives, holding('h2', { ports: [port(80, true)] })];
-    expect(misfitOf(account, { gives: all, takes: asking(false) })).toBeUndefined();
+    expect(findFitFailure(account, { gives: all, takes: asking(false) })).toBeUndefined();
     // The message names the exclusive holder, not a task that shares the port.
-    expect(misfitOf(account, { gives: [], takes: asking(false) })?.message).toBe('port 80 on ::a is held by task h1');
+    expect(findFitFailure(account, { gives: [], takes: asking(false) })?.message).toBe(
+      'port 80 on ::a is held by task h1',
+    );
   });
 
   it.each([1, 65_535])('can have the number %d', (value) => {
@@ -274,10 +278,10 @@ describe('volumes', () => {
   it('can be claimed by a single writer only after the last other task has left', () => {
     const shares = (task: string) => holding(task, { volumes: [volume('multi-writer')] });
     const writer = { gives: [], takes: [holding('t1', { volumes: [volume('single-writer')] })] };
-    const two = exchanged(accountWith({}), { gives: [], takes: [shares('h1'), shares('h2')] });
-    const one = exchanged(two, { gives: [shares('h2')], takes: [] });
-    expect(misfitOf(one, writer)?.code).toBe('volume-conflict');
-    expect(misfitOf(one, { ...writer, gives: [shares('h1')] })).toBeUndefined();
+    const two = withResourceChange(accountWith({}), { gives: [], takes: [shares('h1'), shares('h2')] });
+    const one = withResourceChange(two, { gives: [shares('h2')], takes: [] });
+    expect(findFitFailure(one, writer)?.code).toBe('volume-conflict');
+    expect(findFitFailure(one, { ...writer, gives: [shares('h1')] })).toBeUndefined();
   });
 });
 

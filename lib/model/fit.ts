@@ -1,12 +1,19 @@
 import { BOUNDS } from '../settings/settings.ts';
-import { type Account, type Exchange, exchanged, isReserved, namedBytesIn, namedBytesOf } from './account.ts';
+import {
+  type Account,
+  claimBytesIn,
+  claimBytesOf,
+  isReserved,
+  type ResourceChange,
+  withResourceChange,
+} from './account.ts';
 import { type Claim, type ClaimKey, FREE, holderName, isPort, type Port, portOf, portsOverlap } from './claims.ts';
 import { heldText } from './held-text.ts';
 import type { RejectionCode, ResourceCode } from './rejection-codes.ts';
 import { amountOf, checkOrder, type Resources, TASKS_RESOURCE } from './resources.ts';
 
 /** The reason why something does not fit a node. */
-export interface Misfit {
+export interface FitFailure {
   readonly code: RejectionCode;
   readonly message: string;
   /** The task that holds what was asked for (`holderOf`), if the reason is a claim of a task. */
@@ -24,18 +31,18 @@ export interface Misfit {
  * volumes. Only what is asked for is checked: a node whose capacity was lowered below its use still accepts tasks that
  * need none of that resource.
  */
-export function misfitOf(account: Account, exchange: Exchange): Misfit | undefined {
-  const after = exchange.gives.length > 0 ? exchanged(account, { gives: exchange.gives, takes: [] }) : account;
+export function findFitFailure(account: Account, exchange: ResourceChange): FitFailure | undefined {
+  const after = exchange.gives.length > 0 ? withResourceChange(account, { gives: exchange.gives, takes: [] }) : account;
   const asked = exchange.takes.flatMap(({ claims }) => claims);
   const ofKind = (kind: Claim['kind']) => asked.filter((claim) => claim.kind === kind);
   const amounts = sumResources(exchange.takes.map(({ resources }) => resources));
   const others = checkOrder(amounts.keys()).filter((name) => name !== 'cpu');
   return (
     coreClaimedTwice(after, ofKind('core')) ??
-    short(after, 'cpu', amounts) ??
+    resourceShortage(after, 'cpu', amounts) ??
     coreNotListed(after, ofKind('core')) ??
-    others.map((name) => short(after, name, amounts)).find((misfit) => misfit !== undefined) ??
-    tooMuchNamed(after, exchange.takes) ??
+    others.map((name) => resourceShortage(after, name, amounts)).find((misfit) => misfit !== undefined) ??
+    claimBytesExceeded(after, exchange.takes) ??
     portCollision(after, ofKind('port')) ??
     deviceUnavailable(after, ofKind('device')) ??
     deviceOversubscribed(after, ofKind('device')) ??
@@ -54,7 +61,11 @@ export function sumResources(amounts: readonly Resources[]): Map<string, number>
   return sums;
 }
 
-function short(account: Account, name: string, amounts: ReadonlyMap<string, number>): Misfit | undefined {
+function resourceShortage(
+  account: Account,
+  name: string,
+  amounts: ReadonlyMap<string, number>,
+): FitFailure | undefined {
   const asked = amounts.get(name) ?? 0;
   const left = amountOf(account.free, name);
   if (asked === 0 || asked <= left) return undefined;
@@ -63,10 +74,14 @@ function short(account: Account, name: string, amounts: ReadonlyMap<string, numb
     return { code: 'max-tasks', message: `${asked} more tasks asked for, ${left} of at most ${capacity} are left` };
   }
   const message = `${asked} of ${name} asked for, ${left} of ${capacity} free`;
-  const meant = capacity === 0 ? otherSpelling(account, name) : undefined;
+  const intendedName = capacity === 0 ? otherSpelling(account, name) : undefined;
   const code = name as ResourceCode;
-  if (meant === undefined) return { code, message };
-  return { code, message: `${message}; the node has ${meant}, and case counts: write ${meant}`, ownFault: true };
+  if (intendedName === undefined) return { code, message };
+  return {
+    code,
+    message: `${message}; the node has ${intendedName}, and case counts: write ${intendedName}`,
+    ownFault: true,
+  };
 }
 
 /** The resource of the node that differs from `name` only in case. */
@@ -81,13 +96,13 @@ function otherSpelling({ capacity }: Account, name: string): string | undefined 
  * Checks that the port and volume claims fit the node's DynamoDB item (`BOUNDS.namedClaimBytesPerNode`). If they do
  * not, the rejection code is `max-tasks`.
  */
-function tooMuchNamed(account: Account, takes: Exchange['takes']): Misfit | undefined {
-  const asked = takes.reduce((sum, holding) => sum + namedBytesOf(holding), 0);
+function claimBytesExceeded(account: Account, takes: ResourceChange['takes']): FitFailure | undefined {
+  const asked = takes.reduce((sum, holding) => sum + claimBytesOf(holding), 0);
   if (asked === 0) return undefined;
-  const most = BOUNDS.namedClaimBytesPerNode;
-  const left = most - namedBytesIn(account);
+  const maxBytes = BOUNDS.namedClaimBytesPerNode;
+  const left = maxBytes - claimBytesIn(account);
   if (asked <= left) return undefined;
-  const message = `the ports and volumes asked for take ${asked} bytes to write down, ${left} of ${most} are left on the node`;
+  const message = `the ports and volumes asked for take ${asked} bytes to write down, ${left} of ${maxBytes} are left on the node`;
   return { code: TASKS_RESOURCE, message };
 }
 
@@ -111,7 +126,7 @@ interface Collision {
   readonly holder: string;
 }
 
-function collision(code: RejectionCode, { claim, holder }: Collision, asked: readonly Claim[]): Misfit {
+function collision(code: RejectionCode, { claim, holder }: Collision, asked: readonly Claim[]): FitFailure {
   return {
     code,
     message: heldText(claim.name, holderName(holder)),
@@ -121,12 +136,12 @@ function collision(code: RejectionCode, { claim, holder }: Collision, asked: rea
   };
 }
 
-function coreClaimedTwice(account: Account, cores: readonly Claim[]): Misfit | undefined {
+function coreClaimedTwice(account: Account, cores: readonly Claim[]): FitFailure | undefined {
   const twice = claimedTwice(account, cores);
   return twice && collision('cores', twice, cores);
 }
 
-function coreNotListed(account: Account, cores: readonly Claim[]): Misfit | undefined {
+function coreNotListed(account: Account, cores: readonly Claim[]): FitFailure | undefined {
   const claim = cores.find(({ key }) => !account.claims.has(key) || account.withdrawn.has(key));
   return claim && { code: 'cores', message: `${claim.name} is not among the cores that the node lists` };
 }
@@ -135,7 +150,7 @@ function coreNotListed(account: Account, cores: readonly Claim[]): Misfit | unde
  * A claim collides with an earlier claim on a port that overlaps it, unless the later one has `ignoreCollision`. A task that is
  * accepted like this also holds the port, and keeps it when the other task leaves. A reserved port counts as held.
  */
-function portCollision(account: Account, ports: readonly Claim[]): Misfit | undefined {
+function portCollision(account: Account, ports: readonly Claim[]): FitFailure | undefined {
   if (ports.length === 0) return undefined;
   const byNumber = new Map<number, { readonly port: Port; readonly holder: string }[]>();
   const hold = (port: Port, holder: string) => {
@@ -158,7 +173,7 @@ function portCollision(account: Account, ports: readonly Claim[]): Misfit | unde
   return undefined;
 }
 
-function deviceUnavailable(account: Account, devices: readonly Claim[]): Misfit | undefined {
+function deviceUnavailable(account: Account, devices: readonly Claim[]): FitFailure | undefined {
   for (const { key, name } of devices) {
     if (!account.claims.has(key)) return { code: 'device-unavailable', message: `${name} is not listed by the node` };
     if (account.withdrawn.has(key))
@@ -167,7 +182,7 @@ function deviceUnavailable(account: Account, devices: readonly Claim[]): Misfit 
   return undefined;
 }
 
-function deviceOversubscribed(account: Account, devices: readonly Claim[]): Misfit | undefined {
+function deviceOversubscribed(account: Account, devices: readonly Claim[]): FitFailure | undefined {
   const twice = claimedTwice(account, devices);
   return twice && collision('device-oversubscribed', twice, devices);
 }
@@ -176,7 +191,7 @@ function deviceOversubscribed(account: Account, devices: readonly Claim[]): Misf
 export function volumeConflict(
   account: Pick<Account, 'claims' | 'sharers'>,
   volumes: readonly Claim[],
-): Misfit | undefined {
+): FitFailure | undefined {
   if (volumes.length === 0) return undefined;
   const writers = new Map<ClaimKey, string>();
   const sharers = new Map<ClaimKey, string>();

@@ -5,9 +5,9 @@ import type { HistoryEvent, RejectedSlot } from './history.ts';
 import { historyEvent } from './history-event.ts';
 
 /** The maximum number of cached token buckets, and of event ids. Evicting one only allows extra writes. */
-const REMEMBERED = 10_000;
+const MAX_CACHE_ENTRIES = 10_000;
 
-interface Omitted {
+interface OmittedEvents {
   /** The first event that was left out since the last summary. */
   first: HistoryEvent | undefined;
   count: number;
@@ -22,7 +22,7 @@ export class HistoryBudget {
   /** For each token bucket, the time at which it is full again. */
   readonly #fullAt = new Map<string, number>();
   readonly #seen = new Map<string, true>();
-  readonly #omitted = new Map<string, Omitted>();
+  readonly #omitted = new Map<string, OmittedEvents>();
 
   /** The events to write: those of `events` that are new and within the rates, and the summaries that are due. */
   admit(events: readonly HistoryEvent[], now: EpochMs): HistoryEvent[] {
@@ -39,20 +39,20 @@ export class HistoryBudget {
         [`rejected ${one.pool}`, EVENT_RATES.rejectedSlots],
         [`rejected ${key}`, EVENT_RATES.rejectedSlot],
       ] as const;
-      return this.#isNew(`${key} ${one.planId}`) && this.#take(buckets, now) ? [one] : [];
+      return this.#isNew(`${key} ${one.planId}`) && this.#takeTokens(buckets, now) ? [one] : [];
     });
   }
 
   #isNew(id: string): boolean {
     if (this.#seen.has(id)) return false;
-    remember(this.#seen, id, true);
+    setBounded(this.#seen, id, true);
     return true;
   }
 
   #admits(event: HistoryEvent, now: EpochMs): boolean {
     const key = `${event.kind} ${event.level} ${event.pool ?? event.cluster}`;
     const ofSlot = event.slot === undefined ? [] : [[`${key} ${event.slot}`, EVENT_RATES.slot] as const];
-    if (this.#take([[key, EVENT_RATES.kind], ...ofSlot], now)) return true;
+    if (this.#takeTokens([[key, EVENT_RATES.kind], ...ofSlot], now)) return true;
     const omitted = this.#omitted.get(key) ?? { first: undefined, count: 0, toldAt: Number.NEGATIVE_INFINITY };
     omitted.first ??= event;
     omitted.count++;
@@ -61,13 +61,13 @@ export class HistoryBudget {
   }
 
   /** Takes a token from every bucket. If one is empty, takes none and returns false. */
-  #take(buckets: readonly (readonly [string, Rate])[], now: EpochMs): boolean {
+  #takeTokens(buckets: readonly (readonly [string, Rate])[], now: EpochMs): boolean {
     const after = buckets.map(([key, { burst, everyMs }]) => {
       const fullAt = Math.max(this.#fullAt.get(key) ?? now, now) + everyMs;
       return { key, fullAt, fits: fullAt - now <= burst * everyMs };
     });
     if (!after.every(({ fits }) => fits)) return false;
-    for (const { key, fullAt } of after) remember(this.#fullAt, key, fullAt);
+    for (const { key, fullAt } of after) setBounded(this.#fullAt, key, fullAt);
     return true;
   }
 
@@ -93,8 +93,8 @@ function summaryOf(first: HistoryEvent, omitted: number, at: EpochMs): HistoryEv
   return historyEvent({ at, kind, level, message, omitted, ...place }, first.id);
 }
 
-function remember<T>(map: Map<string, T>, key: string, value: T): void {
+function setBounded<T>(map: Map<string, T>, key: string, value: T): void {
   map.delete(key);
   map.set(key, value);
-  if (map.size > REMEMBERED) map.delete(map.keys().next().value as string);
+  if (map.size > MAX_CACHE_ENTRIES) map.delete(map.keys().next().value as string);
 }

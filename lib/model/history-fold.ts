@@ -23,12 +23,14 @@ export function foldedEvents(events: readonly HistoryEvent[]): FoldedEvent[] {
     const { id, kind, level, pool, cluster, slot, nodeId, taskId, planId, message, omitted } = event;
     const isChange = CHANGE_KINDS.some((one) => one === kind);
     if (isChange) changes.set(pool, (changes.get(pool) ?? 0) + 1);
-    const gist = [nodeId && `node ${nodeId}`, taskId, planId].reduce<string>(
+    const messageWithoutIds = [nodeId && `node ${nodeId}`, taskId, planId].reduce<string>(
       (text, name) => (name ? text.replace(` ${name}`, '') : text),
       message,
     );
     const key =
-      FOLDED.has(kind) && !omitted ? JSON.stringify([kind, level, pool, cluster, slot, gist, changes.get(pool)]) : id;
+      FOLDABLE_KINDS.has(kind) && !omitted
+        ? JSON.stringify([kind, level, pool, cluster, slot, messageWithoutIds, changes.get(pool)])
+        : id;
     const earlier = folded.get(key);
     const nodes = nodesOf.get(key) ?? new Set();
     if (nodeId !== undefined) nodesOf.set(key, nodes.add(nodeId));
@@ -39,7 +41,7 @@ export function foldedEvents(events: readonly HistoryEvent[]): FoldedEvent[] {
 }
 
 /** The kinds of events whose repeats are collapsed. Other kinds report state changes, whose order matters. */
-const FOLDED: ReadonlySet<HistoryEvent['kind']> = new Set([
+const FOLDABLE_KINDS: ReadonlySet<HistoryEvent['kind']> = new Set([
   'task-failed',
   'placement-rejected',
   'service-blocked',

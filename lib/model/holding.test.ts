@@ -2,10 +2,10 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { steps } from '../../test/models/node-arbitraries.ts';
 import { accountWith, placementOf } from '../../test/support/builders.ts';
-import { exchanged } from './account.ts';
+import { withResourceChange } from './account.ts';
 import { claimsOf } from './claims.ts';
 import type { holdingOf } from './holding.ts';
-import { differenceOf, leftOf } from './holding.ts';
+import { differenceOf, keptDuringUpdate } from './holding.ts';
 import type { Placement } from './placement.ts';
 
 const spec = { cores: [0, 1, 2, 3, 4, 5], devices: ['d0', 'd1', 'd2', 'd3'].map((id) => ({ id })) };
@@ -26,7 +26,7 @@ describe('an update in place', () => {
     fc.assert(
       fc.property(twice, ([before, after]) => {
         const { gives, takes } = differenceOf(before, after);
-        const updated = exchanged(accountWith(spec, [before]), { gives: [gives], takes: [takes] });
+        const updated = withResourceChange(accountWith(spec, [before]), { gives: [gives], takes: [takes] });
         expect(updated).toEqual(accountWith(spec, [after]));
       }),
     );
@@ -35,13 +35,13 @@ describe('an update in place', () => {
   it('has the same effect in two steps, first releasing and then taking', () => {
     fc.assert(
       fc.property(twice, ([before, after]) => {
-        const left: Placement = { ...before, ...leftOf(before, after) };
+        const left: Placement = { ...before, ...keptDuringUpdate(before, after) };
         const { gives, takes } = differenceOf(before, after);
-        const given = exchanged(accountWith(spec, [before]), { gives: [gives], takes: [] });
+        const given = withResourceChange(accountWith(spec, [before]), { gives: [gives], takes: [] });
         expect(given).toEqual(accountWith(spec, [left]));
         expect(differenceOf(left, after).gives).toEqual(expect.objectContaining({ resources: {}, claims: [] }));
         expect(plain(differenceOf(left, after).takes)).toEqual(plain(takes));
-        expect(exchanged(given, { gives: [], takes: [differenceOf(left, after).takes] })).toEqual(
+        expect(withResourceChange(given, { gives: [], takes: [differenceOf(left, after).takes] })).toEqual(
           accountWith(spec, [after]),
         );
       }),
@@ -53,7 +53,7 @@ describe('an update in place', () => {
       fc.property(twice, ([task]) => {
         const nothing = { taskId: task.taskId, resources: {}, claims: [] };
         expect(differenceOf(task, task)).toEqual({ gives: nothing, takes: nothing });
-        expect(claimsOf({ ...task, ...leftOf(task, task) })).toEqual(claimsOf(task));
+        expect(claimsOf({ ...task, ...keptDuringUpdate(task, task) })).toEqual(claimsOf(task));
       }),
     );
   });

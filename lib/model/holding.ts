@@ -1,4 +1,4 @@
-import type { Exchange, Holding } from './account.ts';
+import type { Holding, ResourceChange } from './account.ts';
 import { claimsOf, claimsWithout } from './claims.ts';
 import type { Placement } from './placement.ts';
 import { amountOf, TASKS_RESOURCE } from './resources.ts';
@@ -18,7 +18,7 @@ export interface TaskChange {
 /**
  * Returns the releases and allocations that task changes cause on their node. A task holds resources until `released`.
  */
-export function exchangeOf(changes: readonly TaskChange[]): Exchange {
+export function resourceChangeOf(changes: readonly TaskChange[]): ResourceChange {
   const gives: Holding[] = [];
   const takes: Holding[] = [];
   for (const { before, after } of changes) {
@@ -36,7 +36,7 @@ export function exchangeOf(changes: readonly TaskChange[]): Exchange {
 }
 
 /** The resources and claims that a task asks for on its node. */
-type Wants = Pick<
+type TaskRequirements = Pick<
   Placement,
   'taskId' | 'serviceId' | 'slot' | 'nodeId' | 'resources' | 'ports' | 'cores' | 'devices' | 'volumes'
 >;
@@ -45,7 +45,7 @@ type Wants = Pick<
  * The difference that an update in place makes: what it releases and what it takes. Everything else is left out, so
  * that an overfull node accepts an update that adds nothing.
  */
-export function differenceOf(before: Wants, after: Wants): { gives: Holding; takes: Holding } {
+export function differenceOf(before: TaskRequirements, after: TaskRequirements): { gives: Holding; takes: Holding } {
   const less: Record<string, number> = {};
   const more: Record<string, number> = {};
   for (const name of new Set([...Object.keys(before.resources), ...Object.keys(after.resources)])) {
@@ -65,9 +65,12 @@ export function differenceOf(before: Wants, after: Wants): { gives: Holding; tak
 /**
  * Returns the resources and claims that a task keeps throughout an in-place update: those in both `before` and `after`.
  */
-export function leftOf(before: Wants, after: Wants): Omit<Wants, 'taskId' | 'serviceId' | 'slot' | 'nodeId'> {
+export function keptDuringUpdate(
+  before: TaskRequirements,
+  after: TaskRequirements,
+): Omit<TaskRequirements, 'taskId' | 'serviceId' | 'slot' | 'nodeId'> {
   const wanted = claimsOf(after);
-  const isKept = (part: Partial<Wants>) =>
+  const isKept = (part: Partial<TaskRequirements>) =>
     claimsWithout(claimsOf({ ...before, ports: [], cores: [], devices: [], volumes: [], ...part }), wanted).length ===
     0;
   const resources = Object.entries(before.resources)

@@ -1,7 +1,7 @@
 import { canonicalJson } from '../hash.ts';
 import { BOUNDS } from '../settings/settings.ts';
-import { isScalerLabel, merged, NO_SHARE } from './owners.ts';
-import type { Description } from './registration.ts';
+import { isScalerLabel, mergeShares, NO_SHARE } from './owners.ts';
+import type { NodeDescription } from './registration.ts';
 
 /** Labels by name. null removes one. */
 export type LabelChanges = Readonly<Record<string, string | null>>;
@@ -9,10 +9,10 @@ export type LabelChanges = Readonly<Record<string, string | null>>;
 export type LabelDecision =
   | { readonly kind: 'unchanged' }
   | { readonly kind: 'rejected'; readonly reason: string }
-  | { readonly kind: 'write'; readonly description: Description };
+  | { readonly kind: 'write'; readonly description: NodeDescription };
 
 /** Decides what `changes` do to the operator's labels of a node. They hide those of the same name that others set. */
-export function decideLabels(before: Description, changes: LabelChanges): LabelDecision {
+export function decideLabels(before: NodeDescription, changes: LabelChanges): LabelDecision {
   const own = before.shares.operator ?? NO_SHARE;
   const labels = new Map(Object.entries(own.labels));
   const rejected = (reason: string): LabelDecision => ({ kind: 'rejected', reason });
@@ -30,5 +30,5 @@ export function decideLabels(before: Description, changes: LabelChanges): LabelD
   const operator = { ...own, labels: Object.fromEntries(labels) };
   if (canonicalJson(operator.labels) === canonicalJson(own.labels)) return { kind: 'unchanged' };
   const shares = { ...before.shares, operator };
-  return { kind: 'write', description: { ...before, labels: merged(shares).labels, shares } };
+  return { kind: 'write', description: { ...before, labels: mergeShares(shares).labels, shares } };
 }

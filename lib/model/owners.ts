@@ -26,7 +26,7 @@ export function isScalerLabel(name: string): boolean {
 /**
  * Attributes all labels and ports to `owner`, except that the node scaler owns the labels of a node that it registered.
  */
-export function soleShare({ labels, reservedPorts, addresses }: Share, owner: Owner): Shares {
+export function attributedTo({ labels, reservedPorts, addresses }: Share, owner: Owner): Shares {
   if (owner === 'scaler' || !Object.hasOwn(labels, 'berth/registered-by')) {
     return { [owner]: { labels, reservedPorts, addresses } };
   }
@@ -41,14 +41,14 @@ export function sharesOf(
 ): Shares {
   if (!profile) return {};
   const of = profile.owners?.revision === profile.revision ? profile.owners.of : 'agent';
-  if (!isMap(of)) return soleShare(sound(profile), OWNERS.includes(of) ? of : 'agent');
+  if (!isMap(of)) return attributedTo(sanitized(profile), OWNERS.includes(of) ? of : 'agent');
   return Object.fromEntries(
-    Object.entries(of).map(([owner, share]) => [owner, sound(isMap(share) ? share : NO_SHARE)]),
+    Object.entries(of).map(([owner, share]) => [owner, sanitized(isMap(share) ? share : NO_SHARE)]),
   );
 }
 
 /** Replaces malformed fields with empty ones, so that the next registration repairs the profile. */
-function sound({ labels, reservedPorts, addresses }: Share): Share {
+function sanitized({ labels, reservedPorts, addresses }: Share): Share {
   return {
     labels: isMap(labels) ? labels : {},
     reservedPorts: typeof reservedPorts === 'string' ? reservedPorts : '',
@@ -71,25 +71,25 @@ function hasAnything({ labels, reservedPorts, addresses }: Share = NO_SHARE): bo
 }
 
 /** The labels and reserved ports of all owners together. */
-export function merged(shares: Shares): Share {
+export function mergeShares(shares: Shares): Share {
   const all = OWNERS.flatMap((owner) => shares[owner] ?? []);
   const addresses: Share['addresses'] = [];
   for (const share of all) {
     const ofOthers = addresses.map(({ ip }) => ip);
     for (const address of share.addresses) {
       const at = ofOthers.indexOf(address.ip);
-      const reservedPorts = joined([addresses[at]?.reservedPorts, address.reservedPorts]);
+      const reservedPorts = joinPortRanges([addresses[at]?.reservedPorts, address.reservedPorts]);
       if (at < 0) addresses.push(address);
       else if (reservedPorts !== '') addresses[at] = { ip: address.ip, reservedPorts };
     }
   }
   return {
     labels: Object.fromEntries(all.flatMap(({ labels }) => Object.entries(labels))),
-    reservedPorts: joined(all.map(({ reservedPorts }) => reservedPorts)),
+    reservedPorts: joinPortRanges(all.map(({ reservedPorts }) => reservedPorts)),
     addresses,
   };
 }
 
-function joined(ranges: readonly (string | undefined)[]): string {
+function joinPortRanges(ranges: readonly (string | undefined)[]): string {
   return [...new Set(ranges.filter((text) => text?.trim()))].join(',');
 }

@@ -47,7 +47,7 @@ const volumesSchema = listOf(volumeSchema, BOUNDS.volumesPerTask).check(
 );
 
 /** The fields that identify a task and its slot: `service#slot`, or `service@node` for a global service. */
-export const place = {
+export const taskIdentityFields = {
   taskId,
   /** Empty for a task that belongs to no service, but is attached to its node. */
   serviceId: serviceIdOrNone,
@@ -57,7 +57,7 @@ export const place = {
 };
 
 export const placementSchema = objectOf({
-  ...place,
+  ...taskIdentityFields,
   /** `cpu` in thousandths of a core, `memory` and `disk` in MiB, others as the user names them. Default: nothing. */
   resources: z._default(resourcesSchema(BOUNDS.resourcesPerTask), {}),
   ports: z._default(listOf(portSchema, BOUNDS.portsPerTask), []),

@@ -2,7 +2,7 @@ import * as z from 'zod/mini';
 import { evalId, type NodeId, planId, poolName, taskId } from '../ids.ts';
 import { flag, integer, listOf, objectOf, oneOf, quantity } from '../schema.ts';
 import { BOUNDS, QUEUES } from '../settings/settings.ts';
-import { place, placementSchema } from './placement.ts';
+import { placementSchema, taskIdentityFields } from './placement.ts';
 
 export const plannedPlacementSchema = objectOf({
   ...placementSchema.shape,
@@ -24,7 +24,7 @@ export const plannedPlacementSchema = objectOf({
 });
 
 export const stopSchema = objectOf({
-  ...place,
+  ...taskIdentityFields,
   /** `shutdown` (the default), or `remove` to have the task deleted as soon as it has ended. */
   desiredState: z._default(oneOf(['shutdown', 'remove']), 'shutdown'),
   /** The placement of this plan that takes the task's place. If that is rejected, the stop is not committed. */
@@ -32,7 +32,7 @@ export const stopSchema = objectOf({
 });
 
 export const preemptionSchema = objectOf({
-  ...place,
+  ...taskIdentityFields,
   /** The placement of this plan that it makes room for. If that is rejected, the preemption is not committed. */
   preemptedBy: z.optional(taskId),
 });

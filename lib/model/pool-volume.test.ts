@@ -2,12 +2,12 @@ import { expect, it } from 'vitest';
 import { holder, holding } from '../../test/support/builders.ts';
 import { BOUNDS } from '../settings/settings.ts';
 import type { Holding } from './account.ts';
-import { exchangedVolume, freeVolume, poolVolumesOf, volumeMisfitOf } from './pool-volume.ts';
+import { findVolumeFitFailure, freeVolume, poolVolumesOf, volumeAfterChange } from './pool-volume.ts';
 
 const WRITES = { source: 'data', mode: 'single-writer', scope: 'pool' } as const;
 const writer = (id: string) => holding(id, { volumes: [WRITES] });
 const reader = (id: string, slot = 1) => holding(id, { slot, volumes: [{ ...WRITES, mode: 'reader-only' }] });
-const heldBy = (...takes: Holding[]) => exchangedVolume(freeVolume('data'), { gives: [], takes });
+const heldBy = (...takes: Holding[]) => volumeAfterChange(freeVolume('data'), { gives: [], takes });
 
 it.each([
   [writer, writer],
@@ -15,15 +15,18 @@ it.each([
   [reader, writer],
 ])('a single writer excludes every other claim until one is released: %#', (first, second) => {
   const [volume, takes] = [heldBy(first('a')), [second('b')]];
-  expect(volumeMisfitOf(volume, { gives: [], takes })).toMatchObject({ code: 'volume-conflict', holder: holder('a') });
-  expect(volumeMisfitOf(volume, { gives: [first('c')], takes })).toBeDefined();
-  expect(volumeMisfitOf(volume, { gives: [first('a')], takes })).toBeUndefined();
+  expect(findVolumeFitFailure(volume, { gives: [], takes })).toMatchObject({
+    code: 'volume-conflict',
+    holder: holder('a'),
+  });
+  expect(findVolumeFitFailure(volume, { gives: [first('c')], takes })).toBeDefined();
+  expect(findVolumeFitFailure(volume, { gives: [first('a')], takes })).toBeUndefined();
 });
 
 it('one id in many slots is many sharers, up to a bound', () => {
   const full = heldBy(...Array.from({ length: BOUNDS.sharersPerPoolVolume }, (_, slot) => reader('a', slot)));
-  expect(volumeMisfitOf(full, { gives: [], takes: [reader('b')] })?.message).toMatch(/^at most 1000 tasks/);
-  expect(volumeMisfitOf(full, { gives: [reader('a')], takes: [reader('b')] })).toBeUndefined();
+  expect(findVolumeFitFailure(full, { gives: [], takes: [reader('b')] })?.message).toMatch(/^at most 1000 tasks/);
+  expect(findVolumeFitFailure(full, { gives: [reader('a')], takes: [reader('b')] })).toBeUndefined();
 });
 
 it('only claims with the scope of the pool name a pool volume', () => {

@@ -11,7 +11,7 @@ import type { EpochMs } from '../time.ts';
 export const STOP_RELEASES = ['plan', 'terminal'] as const;
 export type StopRelease = (typeof STOP_RELEASES)[number];
 
-const RATE = 'a number above 0, at most 1000';
+const RATE_EXPECTED = 'a number above 0, at most 1000';
 
 /**
  * Settings of the node rejection tracker, which makes a node ineligible whose plans are rejected again and again
@@ -26,7 +26,7 @@ const trackerSchema = objectOf({
   windowSeconds: z._default(integer(1, 86_400), TRACKER_DEFAULTS.windowSeconds),
   /** Nodes that may be made ineligible per second in the long run. Default: 5 in 30 minutes. */
   markRatePerSecond: z._default(
-    z.number({ error: RATE }).check(z.gt(0, { error: RATE }), z.lte(1000, { error: RATE })),
+    z.number({ error: RATE_EXPECTED }).check(z.gt(0, { error: RATE_EXPECTED }), z.lte(1000, { error: RATE_EXPECTED })),
     TRACKER_DEFAULTS.markRatePerSecond,
   ),
   /** Nodes that may be made ineligible at once after a quiet time. Default 10. */
@@ -36,8 +36,11 @@ const trackerSchema = objectOf({
 });
 export type TrackerSettings = z.output<typeof trackerSchema>;
 
-const ROLE_ID = 'the id of a role, which begins with AROA (aws iam get-role --role-name NAME --query Role.RoleId)';
-const roleId = z.string({ error: ROLE_ID }).check(z.regex(/^AROA[A-Z0-9]{12,124}$/, { error: ROLE_ID }));
+const ROLE_ID_EXPECTED =
+  'the id of a role, which begins with AROA (aws iam get-role --role-name NAME --query Role.RoleId)';
+const roleId = z
+  .string({ error: ROLE_ID_EXPECTED })
+  .check(z.regex(/^AROA[A-Z0-9]{12,124}$/, { error: ROLE_ID_EXPECTED }));
 
 const ineligibleSeconds = integer(1, 31_536_000);
 

@@ -1,8 +1,8 @@
 import { RACES } from '../settings/settings.ts';
 import type { EpochMs } from '../time.ts';
-import { type Account, type Exchange, exchanged, type Released, type Taken } from './account.ts';
+import { type Account, type ReleasedHolding, type ResourceChange, type Taken, withResourceChange } from './account.ts';
 import { claimsWithout, holderHash } from './claims.ts';
-import { misfitOf, sumResources } from './fit.ts';
+import { findFitFailure, sumResources } from './fit.ts';
 import { holdingOf } from './holding.ts';
 import type { DecidedPlan, Pool } from './pool.ts';
 import { amountOf } from './resources.ts';
@@ -14,14 +14,14 @@ import type { Task } from './task.ts';
  * bounded. If it has a gap, a race is assumed until the worker has a newer snapshot.
  */
 
-type Memory = Pick<Account, 'taken' | 'forgotten'>;
+type RecentAllocations = Pick<Account, 'taken' | 'forgotten'>;
 
 /** Adds the allocations of `exchange`, in the commit `index`, to an account's recent allocations. */
-export function withTaken(
-  { taken: earlier = [], forgotten = 0 }: Memory,
-  { gives, takes }: Exchange,
+export function withRecentAllocation(
+  { taken: earlier = [], forgotten = 0 }: RecentAllocations,
+  { gives, takes }: ResourceChange,
   { index, now }: { readonly index: number; readonly now: EpochMs },
-): Memory {
+): RecentAllocations {
   if (takes.length === 0) return earlier.length > 0 ? { taken: earlier, forgotten } : {};
   const same = earlier.find((taken) => taken.index === index);
   const released = sumResources(gives.map(({ resources }) => resources));
@@ -30,7 +30,7 @@ export function withTaken(
     .filter(([, amount]) => amount > 0 && Number.isSafeInteger(amount));
   const entry: Taken = { ...same, index, at: now, amounts: Object.fromEntries(amounts.slice(0, RACES.names)) };
   const all = withHolders([...earlier.filter((one) => one !== same), entry], { gives, takes });
-  const taken = bounded(all, now);
+  const taken = trimAllocations(all, now);
   return { taken, forgotten: Math.max(forgotten, all.findLast((one) => !taken.includes(one))?.index ?? 0) };
 }
 
@@ -38,15 +38,17 @@ export function withTaken(
  * Adds the tasks that get claims to the last of `commits`. A claim that passes from one task to the next was never free, so
  * its new holder belongs to the commit of the old one.
  */
-function withHolders(commits: readonly Taken[], { gives, takes }: Exchange): readonly Taken[] {
+function withHolders(commits: readonly Taken[], { gives, takes }: ResourceChange): readonly Taken[] {
   const claims = takes.flatMap((take) => take.claims);
   if (claims.length === 0) return commits;
-  const givers = new Map(gives.flatMap((give) => give.claims.map(({ key, holder }) => [key, holderHash(holder)])));
+  const previousHolders = new Map(
+    gives.flatMap((give) => give.claims.map(({ key, holder }) => [key, holderHash(holder)])),
+  );
   return commits.map((commit) => {
     const { holders = [] } = commit;
     const own = claims.filter(({ key }) => {
-      const giver = givers.get(key);
-      return giver === undefined ? commit === commits.at(-1) : holders.includes(giver);
+      const previousHolder = previousHolders.get(key);
+      return previousHolder === undefined ? commit === commits.at(-1) : holders.includes(previousHolder);
     });
     if (own.length === 0) return commit;
     const all = new Set([...holders, ...own.map(({ holder }) => holderHash(holder))]);
@@ -60,7 +62,7 @@ function isFull({ amounts, holders = [] }: Taken): boolean {
 }
 
 /** Trims the recent allocations. The oldest two entries are kept longest, as they reveal a worker's stale snapshot. */
-function bounded(list: readonly Taken[], now: EpochMs): readonly Taken[] {
+function trimAllocations(list: readonly Taken[], now: EpochMs): readonly Taken[] {
   const lastOld = list.findLastIndex(({ at }) => at < now - RACES.keptSeconds * 1000);
   const kept = list.slice(Math.max(0, lastOld));
   return kept.length > RACES.commits ? [...kept.slice(0, 2), ...kept.slice(2 - RACES.commits)] : kept;
@@ -70,7 +72,7 @@ function bounded(list: readonly Taken[], now: EpochMs): readonly Taken[] {
  * Returns the pool's `delayed` range after a multi-transaction plan finishes. An earlier range is extended while plans
  * based on the stale snapshots of that time may still be queued.
  */
-export function delayedAfter({ delayed }: Pool, open: DecidedPlan, now: EpochMs): Pool['delayed'] {
+export function delayedRangeAfter({ delayed }: Pool, open: DecidedPlan, now: EpochMs): Pool['delayed'] {
   const excusedMs = RACES.excusedSeconds * 1000;
   if (now - open.openedAt <= excusedMs / 2) return delayed;
   const from = delayed && open.receivedAt <= delayed.endedAt + excusedMs ? delayed.from : open.index;
@@ -78,7 +80,7 @@ export function delayedAfter({ delayed }: Pool, open: DecidedPlan, now: EpochMs)
 }
 
 /** A plan that was rejected. */
-interface Loser {
+interface RejectedPlan {
   readonly snapshotIndex: number;
   readonly sentAt: EpochMs;
   /** The tasks that the plan stops or preempts on the node. */
@@ -91,8 +93,8 @@ interface Loser {
  */
 export function isLostRace(
   account: Account,
-  exchange: Exchange,
-  { snapshotIndex, sentAt, stops }: Loser,
+  exchange: ResourceChange,
+  { snapshotIndex, sentAt, stops }: RejectedPlan,
   { delayed }: Pool,
 ): boolean {
   const { taken = [], forgotten = 0 } = account;
@@ -102,7 +104,7 @@ export function isLostRace(
   const visibleAt = ({ index, at }: Taken): EpochMs =>
     delayed && delayed.from <= index && index <= delayed.to ? delayed.endedAt : at;
   if (missed.some((commit) => visibleAt(commit) < oldest)) return false;
-  const won = forgotten > snapshotIndex || missed.some(isFull) ? heldByAll(account) : heldBy(account, missed);
+  const takenByOthers = forgotten > snapshotIndex || missed.some(isFull) ? heldByAll(account) : heldBy(account, missed);
   // If a competing commit stopped the same task and reused its resources, they are not recorded in `taken`.
   const seenAt = Math.max(oldest, taken.findLast(({ index }) => index <= snapshotIndex)?.at ?? 0);
   const handedOn = stops
@@ -112,14 +114,14 @@ export function isLostRace(
     .map(holdingOf);
   const passed = handedOn.flatMap(({ claims }) => claims);
   const takes = exchange.takes.map((take) => ({ ...take, claims: claimsWithout(take.claims, passed) }));
-  const { free, ...before } = exchanged(account, { gives: [won, ...handedOn], takes: [] });
+  const { free, ...before } = withResourceChange(account, { gives: [takenByOthers, ...handedOn], takes: [] });
   // Cap the free amounts at the capacity, because an allocation that was released since is added back twice.
   const capped = Object.entries(free).map(([name, left]) => [name, Math.min(left, amountOf(account.capacity, name))]);
-  return misfitOf({ ...before, free: Object.fromEntries(capped) }, { ...exchange, takes }) === undefined;
+  return findFitFailure({ ...before, free: Object.fromEntries(capped) }, { ...exchange, takes }) === undefined;
 }
 
 /** Everything that the tasks of a node can hold, as if one task held it. */
-function heldByAll({ capacity, claims, sharers }: Account): Released {
+function heldByAll({ capacity, claims, sharers }: Account): ReleasedHolding {
   return {
     resources: capacity,
     claims: [
@@ -130,7 +132,7 @@ function heldByAll({ capacity, claims, sharers }: Account): Released {
 }
 
 /** Returns the resources and claims that `commits` allocated on the node. */
-function heldBy(account: Account, commits: readonly Taken[]): Released {
+function heldBy(account: Account, commits: readonly Taken[]): ReleasedHolding {
   const winners = new Set(commits.flatMap(({ holders = [] }) => holders));
   return {
     resources: Object.fromEntries(sumResources(commits.map(({ amounts }) => amounts))),

@@ -1,29 +1,29 @@
 import type { EpochMs } from '../time.ts';
 import { type Account, accountOf } from './account.ts';
-import { isNews, NODE_FIELDS, type ReportTime, stamped, withStatedStatus } from './field-times.ts';
+import { isNewerThanStored, NODE_FIELDS, type ReportTime, withFieldTimes, withReportedStatus } from './field-times.ts';
 import type { NodeSpec } from './node.ts';
-import { isScalerLabel, merged, type Share, type Shares, sharesOf, soleShare } from './owners.ts';
+import { attributedTo, isScalerLabel, mergeShares, type Share, type Shares, sharesOf } from './owners.ts';
 import type { Profile } from './profile.ts';
 
 /** The part of a profile that registrations write. */
-export type Description = Omit<Profile, 'nodeId' | 'registeredAt' | 'events' | 'revision' | 'owners'> & {
+export type NodeDescription = Omit<Profile, 'nodeId' | 'registeredAt' | 'events' | 'revision' | 'owners'> & {
   readonly shares: Shares;
 };
 
 /** A node after a registration. */
 export interface Registration {
   readonly account: Account;
-  readonly description: Description;
+  readonly description: NodeDescription;
 }
 
 /** A node before a registration, and the incarnation that it gets if it is new. */
-export interface Registering {
+export interface NodeBeforeRegistration {
   readonly account: Account | undefined;
-  readonly description: Description | undefined;
+  readonly description: NodeDescription | undefined;
   readonly incarnation: string;
 }
 
-export function descriptionOf(profile: Profile | undefined): Description | undefined {
+export function descriptionOf(profile: Profile | undefined): NodeDescription | undefined {
   if (!profile) return undefined;
   const { addresses, devices, labels, cores, reservedPorts, maxTasks } = profile;
   return { addresses, devices, labels, cores, reservedPorts, maxTasks, shares: sharesOf(profile) };
@@ -31,39 +31,48 @@ export function descriptionOf(profile: Profile | undefined): Description | undef
 
 /** Applies an operator's registration. It replaces the labels and ports of all owners, and clears missed heartbeats. */
 export function registeredByOperator(
-  node: Omit<Registering, 'description'>,
+  node: Omit<NodeBeforeRegistration, 'description'>,
   spec: NodeSpec,
   now: EpochMs,
 ): Registration {
-  const { account, description } = registered(node, spec, soleShare(spec, 'operator'), now);
-  return { account: stamped(account, NODE_FIELDS, now), description };
+  const { account, description } = registered(node, spec, attributedTo(spec, 'operator'), now);
+  return { account: withFieldTimes(account, NODE_FIELDS, now), description };
 }
 
 /** Applies the node scaler's registration: status, capacity and its own labels. Existing cores and devices are kept. */
-export function registeredByScaler(node: Registering, spec: NodeSpec, now: EpochMs): Registration {
+export function registeredByScaler(node: NodeBeforeRegistration, spec: NodeSpec, now: EpochMs): Registration {
   const { cores, devices, maxTasks, shares } = node.description ?? { ...spec, shares: {} };
   const whole = { ...spec, cores, devices, maxTasks: maxTasks ?? undefined };
   const { account, description } = registered(node, whole, { ...shares, scaler: shareOf(spec) }, now);
-  const stated = withStatedStatus(withStatusOf(node.account, account), spec.status ?? 'ready');
-  return { account: stamped(stated, ['status', 'capacity'], now), description };
+  const stated = withReportedStatus(withStatusOf(node.account, account), spec.status ?? 'ready');
+  return { account: withFieldTimes(stated, ['status', 'capacity'], now), description };
 }
 
 /** An agent's registration sets the fields that nobody has set since it was sent. Undefined if there is a newer one. */
-export function registeredByAgent(node: Registering, spec: NodeSpec, time: ReportTime): Registration | undefined {
+export function registeredByAgent(
+  node: NodeBeforeRegistration,
+  spec: NodeSpec,
+  time: ReportTime,
+): Registration | undefined {
   const before = node.account;
-  if (!isNews(before, 'description', time)) return undefined;
-  const capacity = before && !isNews(before, 'capacity', time) ? before.capacity : spec.capacity;
+  if (!isNewerThanStored(before, 'description', time)) return undefined;
+  const capacity = before && !isNewerThanStored(before, 'capacity', time) ? before.capacity : spec.capacity;
   // Drop the node scaler's labels, with which an agent could get another machine terminated or its node adopted.
   const labels = Object.fromEntries(Object.entries(spec.labels).filter(([name]) => !isScalerLabel(name)));
   const shares = { ...node.description?.shares, agent: { ...shareOf(spec), labels } };
   const { account, description } = registered(node, { ...spec, capacity }, shares, time.at);
   const kept = withStatusOf(before, account);
-  const stated = isNews(before, 'status', time) ? withStatedStatus(kept, spec.status ?? 'ready') : kept;
-  return { account: stamped(stated, NODE_FIELDS, time), description };
+  const stated = isNewerThanStored(before, 'status', time) ? withReportedStatus(kept, spec.status ?? 'ready') : kept;
+  return { account: withFieldTimes(stated, NODE_FIELDS, time), description };
 }
 
-function registered(node: Omit<Registering, 'description'>, spec: NodeSpec, shares: Shares, at: EpochMs): Registration {
-  const together = merged(shares);
+function registered(
+  node: Omit<NodeBeforeRegistration, 'description'>,
+  spec: NodeSpec,
+  shares: Shares,
+  at: EpochMs,
+): Registration {
+  const together = mergeShares(shares);
   const account = accountOf({ ...spec, ...together }, node.account, node.incarnation);
   const { cores, devices, maxTasks = null } = spec;
   return {

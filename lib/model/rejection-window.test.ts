@@ -6,11 +6,11 @@ import type { NodeId } from '../ids.ts';
 import type { EpochMs } from '../time.ts';
 import type { Marks, TrackerSettings } from './pool.ts';
 import {
-  type Counted,
   countRejection,
-  marksAt,
   type RejectionWindow,
   scoreOf,
+  type TrackerOutcome,
+  tokensAt,
   withRejection,
 } from './rejection-window.ts';
 
@@ -24,7 +24,7 @@ const rejection = (second: number, code = 'cpu') => ({ at: at(second), code, pla
 function counting(seconds: readonly number[], settings: Partial<TrackerSettings> = {}, marks?: Marks) {
   let window: RejectionWindow | undefined;
   let left = marks;
-  const counted: Counted[] = [];
+  const counted: TrackerOutcome[] = [];
   for (const second of seconds) {
     const one = countRejection({ nodeId: N1, window, marks: left }, rejection(second), { ...DEFAULTS, ...settings });
     counted.push(one);
@@ -121,7 +121,7 @@ describe('a node that is rejected again and again', () => {
 
 describe('the rate limit for making nodes ineligible', () => {
   it('allows ten nodes at first', () => {
-    expect(marksAt(undefined, NOW, DEFAULTS)).toBe(10);
+    expect(tokensAt(undefined, NOW, DEFAULTS)).toBe(10);
     const { verdicts, marks } = counting(times(12), { threshold: 1 });
     expect(verdicts.filter((verdict) => verdict === 'marked')).toHaveLength(10);
     expect(verdicts.slice(10)).toEqual(['withheld', 'withheld']);
@@ -131,12 +131,12 @@ describe('the rate limit for making nodes ineligible', () => {
   it('allows five more nodes after half an hour, and never more than ten', () => {
     const none: Marks = { left: 0, at: at(0) };
     expect(
-      [0, 360, 1800, 3600, 36_000].map((second) => Math.round(marksAt(none, at(second), DEFAULTS) * 1e9) / 1e9),
+      [0, 360, 1800, 3600, 36_000].map((second) => Math.round(tokensAt(none, at(second), DEFAULTS) * 1e9) / 1e9),
     ).toEqual([0, 1, 5, 10, 10]);
   });
 
   it('does not get stricter when the clock steps back', () => {
-    expect(marksAt({ left: 3, at: at(100) }, at(0), DEFAULTS)).toBe(3);
+    expect(tokensAt({ left: 3, at: at(100) }, at(0), DEFAULTS)).toBe(3);
   });
 
   it.each([1, 2, 3, 7])('allows the next node in the very second in which it is due: refill %d', (nth) => {

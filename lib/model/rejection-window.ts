@@ -1,7 +1,7 @@
 import type { NodeId } from '../ids.ts';
 import { type EpochMs, type EpochSeconds, expiryAfter } from '../time.ts';
-import { additionsOf } from './additions.ts';
-import { markedText } from './eligibility-events.ts';
+import { unknownAttributesOf } from './additions.ts';
+import { madeIneligibleText } from './eligibility-events.ts';
 import type { Marks, PoolSettings, TrackerSettings } from './pool.ts';
 import type { NodeEvent } from './profile.ts';
 
@@ -41,34 +41,34 @@ export interface RejectionWindow {
 }
 
 /** The maximum length of `latest` and of `codes`. Codes are unbounded, because any resource name can be one. */
-const REMEMBERED = 10;
+const MAX_DETAIL_ENTRIES = 10;
 
 /** A tolerance for floating-point rates such as 1/360, so that a token is available exactly when it is due. */
-const ROUNDING = 1e-9;
+const TOKEN_EPSILON = 1e-9;
 
 /**
  * True if `time` is within the sliding window, inclusive. A future time counts too, as the clock may have stepped back.
  */
-function isInside(time: EpochMs, now: EpochMs, { windowSeconds }: TrackerSettings): boolean {
+function isInWindow(time: EpochMs, now: EpochMs, { windowSeconds }: TrackerSettings): boolean {
   return time >= now - windowSeconds * 1000;
 }
 
 /** The times in `window` that count at `now`. */
 export function timesInside(window: RejectionWindow | undefined, now: EpochMs, settings: TrackerSettings): EpochMs[] {
-  return (window?.times ?? []).filter((time) => isInside(time, now, settings));
+  return (window?.times ?? []).filter((time) => isInWindow(time, now, settings));
 }
 
-function surplusInside(window: RejectionWindow | undefined, now: EpochMs, settings: TrackerSettings) {
-  return window?.surplus && isInside(window.surplus.since, now, settings) ? window.surplus : undefined;
+function overflowInWindow(window: RejectionWindow | undefined, now: EpochMs, settings: TrackerSettings) {
+  return window?.surplus && isInWindow(window.surplus.since, now, settings) ? window.surplus : undefined;
 }
 
 /** The number of a node's rejections that count at `now`. Exact up to the threshold, and never too high above it. */
 export function scoreOf(window: RejectionWindow | undefined, now: EpochMs, settings: TrackerSettings): number {
-  return timesInside(window, now, settings).length + (surplusInside(window, now, settings)?.count ?? 0);
+  return timesInside(window, now, settings).length + (overflowInWindow(window, now, settings)?.count ?? 0);
 }
 
 /** Returns the tokens in the pool's bucket at `now`, refilled up to the burst. An unused bucket is full. */
-export function marksAt(
+export function tokensAt(
   marks: Marks | undefined,
   now: EpochMs,
   { markRatePerSecond, markBurst }: TrackerSettings,
@@ -88,43 +88,43 @@ export function withRejection(
   const { at, code } = rejection;
   const times = [...timesInside(window, at, settings), at];
   const dropped = times.slice(0, -settings.threshold);
-  const earlier = surplusInside(window, at, settings);
+  const earlier = overflowInWindow(window, at, settings);
   const since = earlier?.since ?? dropped[0];
   const codes = window && times.length > 1 ? window.codes : [];
   const count = (codes.find((entry) => entry.code === code)?.count ?? 0) + 1;
   return {
-    ...additionsOf(window),
+    ...unknownAttributesOf(window),
     nodeId,
     times: times.slice(dropped.length),
     surplus: since === undefined ? undefined : { count: (earlier?.count ?? 0) + dropped.length, since },
-    codes: [...codes.filter((entry) => entry.code !== code), { code, count }].slice(-REMEMBERED),
-    latest: [...(window?.latest ?? []), rejection].slice(-REMEMBERED),
+    codes: [...codes.filter((entry) => entry.code !== code), { code, count }].slice(-MAX_DETAIL_ENTRIES),
+    latest: [...(window?.latest ?? []), rejection].slice(-MAX_DETAIL_ENTRIES),
     version: window ? window.version + 1 : at,
     expiresAt: expiryAfter(at, settings.windowSeconds + 1),
   };
 }
 
 /** Seconds for which `berth why` can still tell why a node was made ineligible. */
-const EXPLAINED_SECONDS = 7 * 24 * 3600;
+const DETAIL_RETENTION_SECONDS = 7 * 24 * 3600;
 
 /** Resets the rejection count of a node that is made ineligible, and keeps the details longer for `berth why`. */
-export function emptied(window: RejectionWindow): RejectionWindow {
+export function withCountReset(window: RejectionWindow): RejectionWindow {
   return {
     ...window,
     times: [],
     surplus: undefined,
-    expiresAt: (window.expiresAt + EXPLAINED_SECONDS) as EpochSeconds,
+    expiresAt: (window.expiresAt + DETAIL_RETENTION_SECONDS) as EpochSeconds,
   };
 }
 
 /** A node's recent rejections, and its pool's rate limit for making nodes ineligible. */
-interface Tracked {
+interface TrackerState {
   readonly nodeId: NodeId;
   readonly window: RejectionWindow | undefined;
   readonly marks: Marks | undefined;
 }
 
-export interface Counted extends Tracked {
+export interface TrackerOutcome extends TrackerState {
   readonly window: RejectionWindow;
   /**
    * `marked`: the node must be made ineligible. `withheld`: it has reached the threshold, but the rate limit spares it.
@@ -139,15 +139,25 @@ export interface Counted extends Tracked {
  * left, and otherwise its next rejection tries again. Nomad does the same (`plan_apply_node_tracker.go`), but does not
  * reset the count, and takes a token for each further rejection.
  */
-export function countRejection(tracked: Tracked, rejection: CountedRejection, settings: TrackerSettings): Counted {
+export function countRejection(
+  tracked: TrackerState,
+  rejection: CountedRejection,
+  settings: TrackerSettings,
+): TrackerOutcome {
   const { nodeId, marks } = tracked;
   const { at } = rejection;
   const window = withRejection(nodeId, tracked.window, rejection, settings);
   const score = scoreOf(window, at, settings);
   if (score < settings.threshold) return { nodeId, window, marks, verdict: 'counted', score };
-  const left = marksAt(marks, at, settings);
-  if (left < 1 - ROUNDING) return { nodeId, window, marks, verdict: 'withheld', score };
-  return { nodeId, window: emptied(window), marks: { left: Math.max(0, left - 1), at }, verdict: 'marked', score };
+  const left = tokensAt(marks, at, settings);
+  if (left < 1 - TOKEN_EPSILON) return { nodeId, window, marks, verdict: 'withheld', score };
+  return {
+    nodeId,
+    window: withCountReset(window),
+    marks: { left: Math.max(0, left - 1), at },
+    verdict: 'marked',
+    score,
+  };
 }
 
 /** Returns until when a node with `score` rejections at `at` is ineligible, and the node event that reports it. */
@@ -158,6 +168,6 @@ export function ineligibilityOf(
 ): { readonly until: EpochMs | undefined; readonly event: NodeEvent } {
   return {
     until: ineligibleForSeconds === undefined ? undefined : ((at + ineligibleForSeconds * 1000) as EpochMs),
-    event: { at, message: markedText({ count: score, seconds: tracker.windowSeconds }) },
+    event: { at, message: madeIneligibleText({ count: score, seconds: tracker.windowSeconds }) },
   };
 }

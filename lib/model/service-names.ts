@@ -9,7 +9,7 @@ import type { Template } from './template.ts';
  */
 
 /** The maximum number of addresses for one service name. It bounds the item's size and the slots read to build it. */
-export const MOST_NAME_ADDRESSES = 16;
+export const MAX_ADDRESSES_PER_NAME = 16;
 
 /** The service discovery record that agents read for one service. */
 export const serviceNameSchema = z.object({
@@ -59,7 +59,7 @@ export function isLoopback(address: string): boolean {
 }
 
 /** True if other nodes can reach the port under the number that it has in the container. */
-export function keepsItsNumber({ published, target, hostIp = '' }: Template['ports'][number]): boolean {
+export function isPublishedOnSamePort({ published, target, hostIp = '' }: Template['ports'][number]): boolean {
   return published === target && !isLoopback(hostIp);
 }
 

@@ -7,13 +7,13 @@ import { SERVICE_MODES } from './service-kinds.ts';
 
 export { isJob, SERVICE_MODES, type ServiceMode } from './service-kinds.ts';
 
-const ATTEMPTS = 'a whole number of 0 or more';
+const ATTEMPTS_EXPECTED = 'a whole number of 0 or more';
 
 /** SwarmKit's numbers have 64 bits, so a number past the safe integers stands for the largest possible one. */
 const attempts = z.pipe(
-  z.number({ error: ATTEMPTS }).check(
-    z.gte(0, { error: ATTEMPTS }),
-    z.refine((value) => Number.isInteger(value), { error: ATTEMPTS }),
+  z.number({ error: ATTEMPTS_EXPECTED }).check(
+    z.gte(0, { error: ATTEMPTS_EXPECTED }),
+    z.refine((value) => Number.isInteger(value), { error: ATTEMPTS_EXPECTED }),
   ),
   z.transform((value) => Math.min(value, Number.MAX_SAFE_INTEGER)),
 ) as unknown as z.ZodMiniType<number, number>;
@@ -83,17 +83,17 @@ export type Retention = Omit<ServiceSpec, 'pool' | 'serviceId'>;
  * The retention of a service without stored settings: the deployment's default limit. The service may be a job, so
  * complete tasks of every iteration above 0 are kept as its progress.
  */
-export const NEVER_SET: Retention = { mode: 'replicated-job', restartMaxAttempts: 0, jobIteration: 1 };
+export const DEFAULT_RETENTION: Retention = { mode: 'replicated-job', restartMaxAttempts: 0, jobIteration: 1 };
 
 /** How many old tasks of each kind a slot keeps. A kind without its own limit counts among the `others`. */
-export interface Limits {
+export interface HistoryLimits {
   readonly succeeded: number | undefined;
   readonly failed: number | undefined;
   readonly others: number;
 }
 
 /** Returns a service's history limits, each raised if `restartMaxAttempts` needs more. */
-export function limitsOf(service: Retention, clusterLimit: number | undefined): Limits {
+export function limitsOf(service: Retention, clusterLimit: number | undefined): HistoryLimits {
   const raised = (own: number | undefined) =>
     own === undefined ? undefined : effectiveLimit({ ...service, historyLimit: own }, clusterLimit);
   return {

@@ -1,4 +1,4 @@
-import { keepsItsNumber } from './service-names.ts';
+import { isPublishedOnSamePort } from './service-names.ts';
 import type { Template } from './template.ts';
 
 /** How long a task that Berth has stopped goes on serving before it gets its stop signal. */
@@ -25,7 +25,7 @@ export const LONGEST_WITHDRAWAL_SECONDS = 20;
  * True if a stopped task must wait until other nodes no longer resolve its name to it. A stop delay of 0 disables that.
  */
 export function awaitsOtherNodes({ ports, networks, stopDelaySeconds }: Template): boolean {
-  return stopDelaySeconds !== 0 && networks.length > 0 && ports.some(keepsItsNumber);
+  return stopDelaySeconds !== 0 && networks.length > 0 && ports.some(isPublishedOnSamePort);
 }
 
 export function longestStopDelaySecondsOf(template: Template): number {

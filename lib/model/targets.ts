@@ -12,7 +12,7 @@ export const TARGET_GROUP_EXPECTED =
   'the ARN of a target group, such as arn:aws:elasticloadbalancing:REGION:ACCOUNT:targetgroup/NAME/ID';
 
 /** The most targets of one service, in all its groups. It keeps their item below the size that DynamoDB allows. */
-export const MOST_TARGETS = 500;
+export const MAX_TARGETS = 500;
 
 const targetSchema = z.object({
   /** The name of the task's slot. */

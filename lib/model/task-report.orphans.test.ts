@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { NOW, taskOf } from '../../test/support/builders.ts';
 import type { EpochMs } from '../time.ts';
 import type { Task } from './task.ts';
-import { isLeftOnNode, orphanedTask } from './task-report.ts';
+import { needsCleanupWithNode, orphanedTask } from './task-report.ts';
 
 const LATER = (NOW + 1000) as EpochMs;
 const replicated = (state: Partial<Task>) => taskOf('t1', {}, state);
@@ -10,7 +10,7 @@ const onEveryNode = (state: Partial<Task>) => taskOf('t1', { slot: undefined }, 
 const attached = (state: Partial<Task>) => ({ ...onEveryNode(state), serviceId: '', slotKey: 'prod@n1' }) as Task;
 const ENDED = { state: 'failed', released: true } as const;
 
-describe('isLeftOnNode', () => {
+describe('needsCleanupWithNode', () => {
   it.each([
     ['runs', true, replicated({ state: 'running', released: false })],
     ['runs and was stopped', true, replicated({ state: 'running', released: true, desiredState: 'shutdown' })],
@@ -25,7 +25,7 @@ describe('isLeftOnNode', () => {
     ['has ended and belongs to no service', false, attached(ENDED)],
     ['has ended, in a slot with a malformed key', false, { ...replicated(ENDED), slotKey: 'web' } as Task],
   ])('for a task that %s is %s', (_what, expected, task) => {
-    expect(isLeftOnNode(task)).toBe(expected);
+    expect(needsCleanupWithNode(task)).toBe(expected);
   });
 });
 

@@ -1,10 +1,10 @@
 import { BugError } from '../errors.ts';
 import { type Account, madeIneligible } from '../model/account.ts';
-import type { Demand } from '../model/conditional-update.ts';
-import { leftOf, type TaskChange } from '../model/holding.ts';
+import type { RequiredNodeState } from '../model/conditional-update.ts';
+import { keptDuringUpdate, type TaskChange } from '../model/holding.ts';
 import type { Plan, PlannedPlacement, Preemption, Stop } from '../model/plan.ts';
 import type { Pool, StopRelease } from '../model/pool.ts';
-import { emptied, ineligibilityOf, withRejection } from '../model/rejection-window.ts';
+import { ineligibilityOf, withCountReset, withRejection } from '../model/rejection-window.ts';
 import { slotKeyOf, type Task, type TaskKey, taskKeyOf } from '../model/task.ts';
 import { orphanedTask } from '../model/task-report.ts';
 import { type DesiredState, isTerminal, laterDesired } from '../model/task-states.ts';
@@ -119,7 +119,7 @@ function taskAfter(before: Task | undefined, entry: ResolvedOperation, context: 
   if (!before || before.released || isGone) return undefined;
   return entry.do === 'update'
     ? updatedTask(before, entry.order, context)
-    : { ...before, ...leftOf(before, entry.order) };
+    : { ...before, ...keptDuringUpdate(before, entry.order) };
 }
 
 function stoppedTask(before: Task, order: Stop | Preemption, { stopRelease, now }: WriteContext): Task | undefined {
@@ -175,7 +175,7 @@ function withDesiredState(task: Task, wanted: DesiredState, now: EpochMs): Task 
   return desiredState === task.desiredState ? task : { ...task, desiredState, desiredAt: now };
 }
 
-function requiredNodeState({ operations }: NodeOperations): Demand {
+function requiredNodeState({ operations }: NodeOperations): RequiredNodeState {
   if (operations.some((operation) => operation.do === 'place')) return 'schedulable';
   return operations.some((operation) => operation.do === 'update') ? 'ready' : 'there';
 }
@@ -189,7 +189,7 @@ function recordRejection(
   const { nodeId } = account;
   const { settings } = state.pool;
   const window = withRejection(nodeId, state.get('window', nodeId), rejection, settings.tracker);
-  state.put('window', nodeId, ineligible ? emptied(window) : window);
+  state.put('window', nodeId, ineligible ? withCountReset(window) : window);
   if (!ineligible) return;
   const isOverruled = account.eligibility === 'ineligible' || (account.eligibilitySet ?? 0) > ineligible.version;
   if (isOverruled) return;

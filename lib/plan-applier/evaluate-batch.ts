@@ -1,6 +1,6 @@
 import { PermanentError } from '../errors.ts';
 import type { NodeId } from '../ids.ts';
-import { logged } from '../model/change-log.ts';
+import { appendToChangeLog } from '../model/change-log.ts';
 import type { Changes, Pool } from '../model/pool.ts';
 import { APPLIER, PLATFORM } from '../settings/settings.ts';
 import type { EpochMs } from '../time.ts';
@@ -100,7 +100,11 @@ function logChanges(state: WorkingState, outcomes: readonly PlanOutcome[]): Pick
   const stored = writes.find((write) => write.kind === 'result')?.value;
   if (!stored || !('result' in stored)) return {};
   const nodes = writes.flatMap((write) => (write.kind === 'account' ? [write.key] : []));
-  const { page, ...change } = logged(state.pool, changeLogEntry(state.index, nodes, outcomes), stored.result);
+  const { page, ...change } = appendToChangeLog(
+    state.pool,
+    changeLogEntry(state.index, nodes, outcomes),
+    stored.result,
+  );
   if (page) state.put('result', stored.result.planId, { ...stored, changes: page });
   return change;
 }

@@ -1,8 +1,14 @@
 import { groupBy } from '../group-by.ts';
 import type { NodeId } from '../ids.ts';
-import { type Account, type Exchange, exchanged } from '../model/account.ts';
-import { misfitOf } from '../model/fit.ts';
-import { exchangedVolume, freeVolume, type PoolVolume, poolVolumesOf, volumeMisfitOf } from '../model/pool-volume.ts';
+import { type Account, type ResourceChange, withResourceChange } from '../model/account.ts';
+import { findFitFailure } from '../model/fit.ts';
+import {
+  findVolumeFitFailure,
+  freeVolume,
+  type PoolVolume,
+  poolVolumesOf,
+  volumeAfterChange,
+} from '../model/pool-volume.ts';
 import { slotNameOf } from '../model/task.ts';
 import { APPLIER } from '../settings/settings.ts';
 import { type Allocation, holdingsOf, type ResourceRelease, successorOf } from './links.ts';
@@ -94,7 +100,7 @@ function joinMoves(moves: readonly Move[]): Move {
 }
 
 /** Returns what a move releases and allocates on `node`, or on all nodes if none is given. */
-export function resourceChangeOfMove({ releases, takes }: Move, node?: NodeId): Exchange {
+export function resourceChangeOfMove({ releases, takes }: Move, node?: NodeId): ResourceChange {
   const isOnNode = ({ order }: ResourceRelease | Allocation): boolean => node === undefined || order.nodeId === node;
   return { gives: holdingsOf(releases.filter(isOnNode)), takes: holdingsOf(takes.filter(isOnNode)) };
 }
@@ -122,11 +128,11 @@ class CapacitySimulation {
     for (const release of move.releases) this.#pendingReleases.delete(release);
     for (const node of nodesIn([...move.releases, ...move.takes])) {
       const account = this.#accounts.get(node);
-      if (account) this.#accounts.set(node, exchanged(account, resourceChangeOfMove(move, node)));
+      if (account) this.#accounts.set(node, withResourceChange(account, resourceChangeOfMove(move, node)));
     }
     const exchange = resourceChangeOfMove(move);
     for (const source of poolVolumesOf(exchange)) {
-      this.#volumes.set(source, exchangedVolume(this.#volumeOf(source), exchange));
+      this.#volumes.set(source, volumeAfterChange(this.#volumeOf(source), exchange));
     }
   }
 
@@ -138,7 +144,7 @@ class CapacitySimulation {
       [...this.#pendingReleases].filter((release) => !move.releases.includes(release));
     for (const node of nodesIn(move.takes)) {
       const account = this.#accounts.get(node);
-      const misfit = account && misfitOf(account, resourceChangeOfMove(move, node));
+      const misfit = account && findFitFailure(account, resourceChangeOfMove(move, node));
       if (!misfit) continue;
       const releasesOnNode = others().filter(({ order }) => order.nodeId === node);
       const helpful = releasesOnNode.filter(({ holding }) =>
@@ -149,7 +155,7 @@ class CapacitySimulation {
       if (releasesOnNode.length > 0) return new Set(helpful.length > 0 ? helpful : releasesOnNode);
     }
     const exchange = resourceChangeOfMove(move);
-    const busy = poolVolumesOf(exchange).filter((source) => volumeMisfitOf(this.#volumeOf(source), exchange));
+    const busy = poolVolumesOf(exchange).filter((source) => findVolumeFitFailure(this.#volumeOf(source), exchange));
     const holdsBusyVolume = ({ holding }: ResourceRelease) =>
       holding?.claims.some(({ poolVolume = '' }) => busy.includes(poolVolume));
     return new Set(busy.length > 0 ? others().filter(holdsBusyVolume) : []);

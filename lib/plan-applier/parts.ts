@@ -1,7 +1,7 @@
 import { groupBy } from '../group-by.ts';
 import type { Plan } from '../model/plan.ts';
 import type { DecidedPlan } from '../model/pool.ts';
-import { delayedAfter } from '../model/races.ts';
+import { delayedRangeAfter } from '../model/races.ts';
 import { taskKeyOf } from '../model/task.ts';
 import { PLATFORM, RESULTS } from '../settings/settings.ts';
 import { expiryAfter } from '../time.ts';
@@ -148,7 +148,7 @@ function finalCommit({ state, open, members }: OpenPlanContext): StoreRequest {
     ...result.ineligibleNodes,
   ]);
   const record = changeLogEntry(open.index, [...new Set(nodes)], outcomes);
-  const delayed = delayedAfter(state.pool, open, state.now);
+  const delayed = delayedRangeAfter(state.pool, open, state.now);
   return { type: 'commit', commit: state.commit({ open: undefined, delayed }, record), outcomes };
 }
 

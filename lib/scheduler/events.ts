@@ -4,7 +4,7 @@ import type { HistoryEvent } from '../model/history.ts';
 import { type EpochMs, isoTime } from '../time.ts';
 import type { SchedulerRecord } from './state/record.ts';
 
-interface AboutService {
+interface ServiceEventDetail {
   readonly pool: PoolName;
   readonly serviceId: ServiceId;
   /** Grows with each change of the service. */
@@ -16,7 +16,7 @@ interface AboutService {
 export type SchedulerEvent =
   | {
       readonly type: 'Service Health Changed';
-      readonly detail: AboutService & {
+      readonly detail: ServiceEventDetail & {
         readonly health: 'healthy' | 'failing' | 'blocked' | 'unknown' | 'paused' | 'removed';
         readonly previous: string;
       };
@@ -24,11 +24,11 @@ export type SchedulerEvent =
   | {
       readonly type: 'Rollout Finished' | 'Rollout Paused' | 'Rollout Rolled Back';
       /** `template` is the hash of the release that was applied. */
-      readonly detail: AboutService & { readonly template: string };
+      readonly detail: ServiceEventDetail & { readonly template: string };
     };
 
 /** Returns when the rollout finished. It counts as finished only once one of its tasks has been healthy. */
-function finishOf({ rollout }: SchedulerRecord): number | undefined {
+function rolloutFinishedAt({ rollout }: SchedulerRecord): number | undefined {
   return rollout?.state === 'complete' && rollout.proven ? rollout.completeAt : undefined;
 }
 
@@ -46,8 +46,8 @@ export function busEventsOf(
     if (kind === 'rollout-paused') return [{ type: 'Rollout Paused', detail }];
     return kind === 'rolled-back' ? [{ type: 'Rollout Rolled Back', detail }] : [];
   });
-  const finish = finishOf(after);
-  if (finish !== undefined && finish !== finishOf(before)) events.push({ type: 'Rollout Finished', detail });
+  const finish = rolloutFinishedAt(after);
+  if (finish !== undefined && finish !== rolloutFinishedAt(before)) events.push({ type: 'Rollout Finished', detail });
   if (before.trouble?.health === after.trouble?.health) return events;
   const health = after.trouble?.health ?? (removed ? 'removed' : 'healthy');
   const previous = before.trouble?.health ?? 'healthy';

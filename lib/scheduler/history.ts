@@ -6,7 +6,7 @@ import type { EpochMs } from '../time.ts';
 import { isFinished } from './reconcile/rollout.ts';
 import type { Rollout, SchedulerRecord } from './state/record.ts';
 
-type Step = readonly [HistoryEvent['kind'], HistoryEvent['level'], string];
+type EventDraft = readonly [HistoryEvent['kind'], HistoryEvent['level'], string];
 
 /** Returns the history events for a change of a service's record. They are a millisecond apart, to keep their order. */
 export function historyOfRecord(
@@ -15,10 +15,11 @@ export function historyOfRecord(
   after: SchedulerRecord,
   now: EpochMs,
 ): HistoryEvent[] {
-  const steps = isJob(mode) || removed || !after.rollout ? [] : stepsOf(serviceId, before, after, after.rollout);
+  const drafts =
+    isJob(mode) || removed || !after.rollout ? [] : rolloutEventsOf(serviceId, before, after, after.rollout);
   if (before.blockedSince === undefined && after.blockedSince !== undefined && !removed) {
     const reason = after.needs[0]?.exclusions[0]?.reason ?? 'the pool has no nodes';
-    steps.push(['service-blocked', 'warning', `${serviceId} has a task that no node can run: ${reason}.`]);
+    drafts.push(['service-blocked', 'warning', `${serviceId} has a task that no node can run: ${reason}.`]);
   }
   const relocated = after.moves.filter(
     ({ kind, slot, since }) =>
@@ -29,44 +30,57 @@ export function historyOfRecord(
       relocated.map(({ slot }) => `${serviceId}#${slot}`),
       5,
     );
-    steps.push(['tasks-moving', 'info', `Berth is moving ${slots} to another node.`]);
+    drafts.push(['tasks-moving', 'info', `Berth is moving ${slots} to another node.`]);
   }
   // Report only a stalled evaluation. A single rejection is a lost race, which the same evaluation retries.
   if (before.stalls === 0 && after.stalls > 0) {
-    steps.push([
+    drafts.push([
       'placement-rejected',
       'warning',
       `The plans for ${serviceId} are having no effect: ${after.stalledBy}.`,
     ]);
   }
-  return steps.map(([kind, level, message], place) =>
+  return drafts.map(([kind, level, message], place) =>
     historyEvent({ at: (now + place) as EpochMs, kind, level, message, pool, serviceId }, after.version),
   );
 }
 
-function stepsOf(service: string, before: SchedulerRecord, after: SchedulerRecord, rollout: Rollout): Step[] {
+function rolloutEventsOf(
+  service: string,
+  before: SchedulerRecord,
+  after: SchedulerRecord,
+  rollout: Rollout,
+): EventDraft[] {
   const { template, target, state, cause = 'too many tasks failed' } = rollout;
   const old = before.rollout;
   // A service's first deployment is not a rollout, because it replaces nothing.
   if (!old) return [];
   const isNew = old.template !== template || before.seen?.run !== after.seen?.run;
   const was = isNew ? 'updating' : old.state;
-  const steps: Step[] = [];
+  const drafts: EventDraft[] = [];
   if (isNew)
-    steps.push(['rollout-started', 'info', `The rollout of ${service} to template ${short(template)} started.`]);
+    drafts.push(['rollout-started', 'info', `The rollout of ${service} to template ${shortHash(template)} started.`]);
   if (target !== template && (was === 'updating' || was === 'complete' || old.target !== target)) {
-    steps.push(['rolled-back', 'warning', `${service} is being rolled back to template ${short(target)}: ${cause}.`]);
+    drafts.push([
+      'rolled-back',
+      'warning',
+      `${service} is being rolled back to template ${shortHash(target)}: ${cause}.`,
+    ]);
   }
-  if (state === was) return steps;
-  if (state === 'paused') steps.push(['rollout-paused', 'warning', `The rollout of ${service} is paused: ${cause}.`]);
+  if (state === was) return drafts;
+  if (state === 'paused') drafts.push(['rollout-paused', 'warning', `The rollout of ${service} is paused: ${cause}.`]);
   if (isFinished(rollout)) {
     const what = state === 'complete' ? 'rollout' : 'rollback';
-    const but = state === 'complete' && !rollout.proven ? ', but none of its tasks is healthy yet' : '';
-    steps.push(['rollout-finished', 'info', `The ${what} of ${service} to template ${short(target)} finished${but}.`]);
+    const caveat = state === 'complete' && !rollout.proven ? ', but none of its tasks is healthy yet' : '';
+    drafts.push([
+      'rollout-finished',
+      'info',
+      `The ${what} of ${service} to template ${shortHash(target)} finished${caveat}.`,
+    ]);
   }
-  return steps;
+  return drafts;
 }
 
-function short(hash: string): string {
+function shortHash(hash: string): string {
   return hash.slice(0, 12);
 }

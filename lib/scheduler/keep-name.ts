@@ -2,8 +2,8 @@ import { ANY_ADDRESS, readAddress } from '../model/address.ts';
 import type { Definition } from '../model/definition.ts';
 import {
   isLoopback,
-  keepsItsNumber,
-  MOST_NAME_ADDRESSES,
+  isPublishedOnSamePort,
+  MAX_ADDRESSES_PER_NAME,
   portName,
   type ServiceName,
   stackOfService,
@@ -18,17 +18,17 @@ import type { Progress } from './state/progress.ts';
  * Updates the record by which agents resolve the service's name to other nodes. Tasks are read only if the service
  * publishes a port.
  */
-export async function keepName(
+export async function syncServiceName(
   context: SchedulerContext,
   definition: Definition,
   reader: RoundReader,
   record: RecordKeeper,
 ): Promise<void> {
-  record.progress.serviceName = await readName(context, definition, reader, record.progress);
-  await record.tellAgents();
+  record.progress.serviceName = await buildServiceName(context, definition, reader, record.progress);
+  await record.notifyAgents();
 }
 
-async function readName(
+async function buildServiceName(
   { store }: SchedulerContext,
   { pool, serviceId, removed }: Definition,
   reader: RoundReader,
@@ -38,30 +38,32 @@ async function readName(
   const stack = template && stackOfService(serviceId, template);
   if (stack === undefined || !template) return undefined;
   const name = { serviceId, stack, networks: template.networks };
-  let ports = template.ports.filter(keepsItsNumber).map(portName);
+  let ports = template.ports.filter(isPublishedOnSamePort).map(portName);
   if (ports.length === 0) return { ...name, addresses: [], isLocal: true };
   const addresses = new Set<string>();
   // The members of a clustered application may have to resolve each other before any of them is healthy.
   const options = { early: template.resolveBeforeHealthy };
-  for await (const serving of reader.servingTasks(progress, MOST_NAME_ADDRESSES, options)) {
+  for await (const serving of reader.servingTasks(progress, MAX_ADDRESSES_PER_NAME, options)) {
     for (const task of serving) {
       const address = addressOf(task);
-      if (address === undefined || addresses.size >= MOST_NAME_ADDRESSES) continue;
+      if (address === undefined || addresses.size >= MAX_ADDRESSES_PER_NAME) continue;
       addresses.add(address);
       const offered = task.ports
-        .filter((port) => keepsItsNumber(port) && readAddress(port.address) === address)
+        .filter((port) => isPublishedOnSamePort(port) && readAddress(port.address) === address)
         .map(portName);
       ports = ports.filter((port) => offered.includes(port));
     }
-    if (addresses.size >= MOST_NAME_ADDRESSES) break;
+    if (addresses.size >= MAX_ADDRESSES_PER_NAME) break;
   }
   const replaced = addresses.size === 0 ? await reader.replacedTasks(progress) : [];
-  const leaving = [...new Set(replaced.flatMap((task) => addressOf(task) ?? []))].sort().slice(0, MOST_NAME_ADDRESSES);
+  const leaving = [...new Set(replaced.flatMap((task) => addressOf(task) ?? []))]
+    .sort()
+    .slice(0, MAX_ADDRESSES_PER_NAME);
   return { ...name, addresses: [...addresses].sort(), ...(leaving.length > 0 && { leaving }), ports };
 }
 
 /** Returns a task's address for service discovery. It needs a reachable IP, and equal host and container ports. */
 function addressOf({ ports }: ServingTask): string | undefined {
-  const address = readAddress(ports.find(keepsItsNumber)?.address ?? '');
+  const address = readAddress(ports.find(isPublishedOnSamePort)?.address ?? '');
   return address === undefined || address === ANY_ADDRESS || isLoopback(address) ? undefined : address;
 }

@@ -5,7 +5,7 @@
 
 /** The maximum number of slots in a round, which fills one plan. Larger rounds would overlap less with the applier. */
 export const FULL_ROUND = 2_000;
-const SLOTS = { least: 50, first: 100, most: FULL_ROUND } as const;
+const ROUND_SIZES = { least: 50, first: 100, most: FULL_ROUND } as const;
 /** How long a round waits for the results of its plans. */
 export const RESULT_WAIT_MS = 10_000;
 /**
@@ -13,11 +13,11 @@ export const RESULT_WAIT_MS = 10_000;
  */
 const ROUND_MS = 4_000;
 /** The maximum growth factor after a round that sent no plan, and so did not measure the applier's speed. */
-const QUIET_GROWTH = 4;
+const MAX_GROWTH_WITHOUT_PLANS = 4;
 
 /** Returns the first round's size. `stalls` counts the consecutive evaluations whose plans had no effect. */
 export function firstRoundSize(stalls: number): number {
-  return stalls > 0 ? SLOTS.least : SLOTS.first;
+  return stalls > 0 ? ROUND_SIZES.least : ROUND_SIZES.first;
 }
 
 /**
@@ -29,6 +29,6 @@ export function nextRoundSize(
   { ordered, ms }: { readonly ordered: number; readonly ms: number },
 ): number {
   const fitting = Math.floor(((ordered || size) * ROUND_MS) / Math.max(1, ms));
-  const most = ordered > 0 ? SLOTS.most : Math.min(SLOTS.most, size * QUIET_GROWTH);
-  return Math.min(most, Math.max(fitting, ms > ROUND_MS ? SLOTS.least : SLOTS.first));
+  const maxSize = ordered > 0 ? ROUND_SIZES.most : Math.min(ROUND_SIZES.most, size * MAX_GROWTH_WITHOUT_PLANS);
+  return Math.min(maxSize, Math.max(fitting, ms > ROUND_MS ? ROUND_SIZES.least : ROUND_SIZES.first));
 }

@@ -1,14 +1,14 @@
 import { describe, expect, it } from 'vitest';
 import type { PlanResult } from '../model/result.ts';
 import { PLATFORM } from '../settings/settings.ts';
-import { type Batch, batchesOf, rejectedSlots } from './plans.ts';
-import type { Step } from './reconcile/round.ts';
+import { batchesOf, type PlanBatch, rejectedSlots } from './plans.ts';
+import type { SlotAction } from './reconcile/round.ts';
 
 const on = (nodeId: string, ...stopped: string[]) => ({
   placement: { nodeId, taskId: `new-${nodeId}` },
   stops: stopped.map((node) => ({ nodeId: node })),
 });
-const batches = (steps: readonly object[]): Batch[] => batchesOf(new Map((steps as Step[]).entries()));
+const batches = (steps: readonly object[]): PlanBatch[] => batchesOf(new Map((steps as SlotAction[]).entries()));
 const slotsOf = (steps: readonly object[]): number[][] => batches(steps).map(({ slots }) => [...slots.keys()]);
 
 describe('the plans of a round', () => {
@@ -50,6 +50,6 @@ describe('the plans of a round', () => {
     ['expired', [0, 1]],
   ])('leave these slots to be tried again if one is %s: %j', (status, slots) => {
     const result = { status, rejectedNodes: [{ nodeId: 'n2' }] } as PlanResult;
-    expect(rejectedSlots(batches([on('n1'), on('n2')])[0] as Batch, result)).toEqual(slots);
+    expect(rejectedSlots(batches([on('n1'), on('n2')])[0] as PlanBatch, result)).toEqual(slots);
   });
 });

@@ -7,7 +7,7 @@ import type { PlanResult } from '../model/result.ts';
 import { isTerminal } from '../model/task-states.ts';
 import type { Template } from '../model/template.ts';
 import { mismatchOf } from './placement/constraints.ts';
-import { isGlobal, markersOn } from './placement/demand.ts';
+import { isGlobal, taskCountOn } from './placement/demand.ts';
 import type { SchedulerContext, SchedulerNode, SchedulerSnapshot } from './ports.ts';
 import { readDrained, readTemplates } from './reads.ts';
 import { replicasOf, slotsFor } from './reconcile/replicas.ts';
@@ -18,7 +18,7 @@ import { replacedAmong, runningTemplatesOf, type ServingOptions, type ServingTas
 import type { Progress } from './state/progress.ts';
 import { ascending, byKey, isNumbered, keyOfNode, range } from './state/slot-keys.ts';
 import type { SlotReading } from './targets/ownership.ts';
-import { readAfterTakeover, readByName, slotVolumeNames, type Volumes } from './volumes.ts';
+import { readAfterMigration, readByName, slotVolumeNames, type Volumes } from './volumes.ts';
 
 export interface RoundReading {
   /** The slots that were read, except damaged ones and those of removed nodes. */
@@ -30,28 +30,28 @@ export interface RoundReading {
 }
 
 /** The minimum number of new slots for which the by-service index, with its eight queries, saves requests. */
-const LEAST_NEW_SLOTS = 9;
+const MIN_NEW_SLOTS_FOR_INDEX = 9;
 /** The by-service index lists every task, so it is read only with at most this many existing slots for each new one. */
-const OLD_PER_NEW_SLOT = 50;
+const MAX_OLD_SLOTS_PER_NEW = 50;
 
 /** Reads the slots, nodes and templates for an evaluation's rounds. A read returns undefined if the pool is gone. */
 export class RoundReader {
   readonly #context: SchedulerContext;
   readonly #definition: Definition;
   /** The nodes that the next snapshot must read again. */
-  readonly #doubted: Set<NodeId>;
+  readonly #staleNodes: Set<NodeId>;
   /** The nodes that have rejected a plan, each with the free amounts on which that plan was decided. */
-  readonly #rejectedWith = new Map<NodeId, Resources>();
+  readonly #freeAtRejection = new Map<NodeId, Resources>();
   /** Slots that have never had a task, nor a plan. */
   #unused = new Set<number>();
   #index = 0;
-  #hasTakenOver = false;
+  #hasCheckedMigration = false;
   snapshot: SchedulerSnapshot | undefined;
 
   constructor(context: SchedulerContext, definition: Definition, changed: readonly NodeId[]) {
     this.#context = context;
     this.#definition = definition;
-    this.#doubted = new Set(changed);
+    this.#staleNodes = new Set(changed);
   }
 
   /**
@@ -60,7 +60,7 @@ export class RoundReader {
    */
   async findUnusedSlots({ from, to }: { readonly from: number; readonly to: number }): Promise<void> {
     const added = range(from + 1, to);
-    if (added.length < Math.max(LEAST_NEW_SLOTS, from / OLD_PER_NEW_SLOT)) return;
+    if (added.length < Math.max(MIN_NEW_SLOTS_FOR_INDEX, from / MAX_OLD_SLOTS_PER_NEW)) return;
     const used = await this.#context.store.readUsedSlots(this.#definition);
     this.#unused = new Set(added.filter((slot) => !used.has(slot)));
   }
@@ -73,10 +73,10 @@ export class RoundReader {
   /** Returns the slots of `keys` without a read if all are known to be empty, and otherwise undefined. */
   unusedSlots(keys: readonly number[]): Slot[] | undefined {
     if (keys.length === 0 || !keys.every((key) => this.#unused.has(key))) return undefined;
-    return keys.map((key) => ({ ...this.#numberedPlace(key), tasks: [], isUnused: true }));
+    return keys.map((key) => ({ ...this.#numberedSlot(key), tasks: [], isUnused: true }));
   }
 
-  #numberedPlace(key: number): Omit<Slot, 'tasks'> {
+  #numberedSlot(key: number): Omit<Slot, 'tasks'> {
     return { key, name: `${this.#definition.serviceId}#${key}`, nodeId: undefined };
   }
 
@@ -84,9 +84,9 @@ export class RoundReader {
   noteResult({ index, rejectedNodes }: PlanResult): void {
     this.#index = Math.max(this.#index, index);
     const rejected = new Set(rejectedNodes.map(({ nodeId }) => nodeId));
-    for (const nodeId of rejected) this.#doubted.add(nodeId);
+    for (const nodeId of rejected) this.#staleNodes.add(nodeId);
     for (const { nodeId, free } of (rejected.size > 0 && this.snapshot?.nodes) || []) {
-      if (rejected.has(nodeId)) this.#rejectedWith.set(nodeId, free);
+      if (rejected.has(nodeId)) this.#freeAtRejection.set(nodeId, free);
     }
   }
 
@@ -96,8 +96,8 @@ export class RoundReader {
    */
   rejectingNodes({ nodes }: SchedulerSnapshot): Set<NodeId> {
     const rejecting = new Set<NodeId>();
-    for (const { nodeId, free } of this.#rejectedWith.size > 0 ? nodes : []) {
-      const before = this.#rejectedWith.get(nodeId);
+    for (const { nodeId, free } of this.#freeAtRejection.size > 0 ? nodes : []) {
+      const before = this.#freeAtRejection.get(nodeId);
       if (before && Object.entries(before).every(([name, amount]) => amountOf(free, name) >= amount)) {
         rejecting.add(nodeId);
       }
@@ -106,8 +106,8 @@ export class RoundReader {
   }
 
   async refresh(): Promise<SchedulerSnapshot | undefined> {
-    const nodes = [...this.#doubted];
-    this.#doubted.clear();
+    const nodes = [...this.#staleNodes];
+    this.#staleNodes.clear();
     this.snapshot = await this.#context.store.snapshot(this.#definition.pool, { atLeast: this.#index, nodes });
     return this.snapshot;
   }
@@ -135,7 +135,7 @@ export class RoundReader {
     // With `stopRelease: terminal`, the snapshot cannot tell whether a task on a draining node is serving or stopping.
     const isUnclear = snapshot.settings.stopRelease === 'terminal' && isUnderWay(rollout);
     const isNeeded = (node: SchedulerNode): boolean =>
-      slots.some(({ nodeId }) => nodeId === node.nodeId) || (isUnclear && markersOn(node, serviceId) > 0);
+      slots.some(({ nodeId }) => nodeId === node.nodeId) || (isUnclear && taskCountOn(node, serviceId) > 0);
     const draining =
       mode === 'global' ? snapshot.nodes.flatMap((node) => (node.drain && isNeeded(node) ? node.nodeId : [])) : [];
     const [drained, volumes] = await Promise.all([
@@ -200,16 +200,16 @@ export class RoundReader {
     const driver = progress.driver ?? 'container';
     // The task of a global job may finish on a node that no longer matches.
     const mayHaveTask = (node: SchedulerNode): boolean =>
-      !mismatchOf(definition, driver, node) || markersOn(node, definition.serviceId) > 0;
+      !mismatchOf(definition, driver, node) || taskCountOn(node, definition.serviceId) > 0;
     const matching = nodes.filter((node) => node.status !== 'down' && mayHaveTask(node));
     return ascending(matching.map(({ nodeId }) => keyOfNode(nodeId)));
   }
 
   #readVolumes(names: readonly string[]): Promise<Volumes> {
     const { pool } = this.#definition;
-    if (this.#hasTakenOver || names.length === 0) return readByName(this.#context.store, pool, names);
-    this.#hasTakenOver = true;
-    return readAfterTakeover(this.#context, pool, names);
+    if (this.#hasCheckedMigration || names.length === 0) return readByName(this.#context.store, pool, names);
+    this.#hasCheckedMigration = true;
+    return readAfterMigration(this.#context, pool, names);
   }
 
   /**
@@ -217,19 +217,19 @@ export class RoundReader {
    */
   async #snapshotFor(slots: readonly Pick<Slot, 'tasks'>[]): Promise<SchedulerSnapshot | undefined> {
     const tasks = slots.flatMap((slot) => slot.tasks);
-    for (const task of tasks) if (isWanted(task) && isTerminal(task.state)) this.#doubted.add(task.nodeId);
+    for (const task of tasks) if (isWanted(task) && isTerminal(task.state)) this.#staleNodes.add(task.nodeId);
     const snapshot = await this.refresh();
     const unknown = new Set(tasks.flatMap(({ state, nodeId }) => (isTerminal(state) ? [] : nodeId)));
     for (const { nodeId } of (unknown.size > 0 && snapshot?.nodes) || []) unknown.delete(nodeId);
-    for (const nodeId of unknown) this.#doubted.add(nodeId);
-    return snapshot && this.#doubted.size > 0 ? this.refresh() : snapshot;
+    for (const nodeId of unknown) this.#staleNodes.add(nodeId);
+    return snapshot && this.#staleNodes.size > 0 ? this.refresh() : snapshot;
   }
 
   async #readSlots(keys: readonly number[]): Promise<Slot[]> {
     const { pool, serviceId } = this.#definition;
     const nodes = byKey(keys.every(isNumbered) ? [] : (this.snapshot?.nodes ?? []));
     const places = keys.flatMap((key): Omit<Slot, 'tasks'>[] => {
-      if (isNumbered(key)) return [this.#numberedPlace(key)];
+      if (isNumbered(key)) return [this.#numberedSlot(key)];
       const nodeId = nodes.get(key)?.nodeId;
       return nodeId ? [{ key, name: `${serviceId}@${nodeId}`, nodeId }] : [];
     });

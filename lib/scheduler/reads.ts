@@ -2,9 +2,9 @@ import type { NodeId, PoolName } from '../ids.ts';
 import { type Definition, evalIdOf } from '../model/definition.ts';
 import { isLive } from '../model/task.ts';
 import { scheduledPayload, type Template } from '../model/template.ts';
-import { isOutranked, isPinning, PRIORITY_GAP } from './placement/demand.ts';
-import { type Hold, holdsOf, isHolder } from './placement/holds.ts';
-import { prospectsOf, type Rival, type Victim } from './placement/preemption.ts';
+import { isOutranked, isPinnedByVolume, PRIORITY_GAP } from './placement/demand.ts';
+import { type CapacityReservation, capacityReservationsOf, reservesCapacity } from './placement/holds.ts';
+import { type PreemptibleService, preemptionCandidates, type Victim } from './placement/preemption.ts';
 import { nodesAt } from './placement/room.ts';
 import type { SchedulerContext, SchedulerSnapshot, SchedulerStore } from './ports.ts';
 import type { Neighbours } from './reconcile/round.ts';
@@ -14,7 +14,7 @@ import type { Notice } from './state/record.ts';
 import { keyOfNode } from './state/slot-keys.ts';
 
 /** The maximum number of nodes whose tasks a round reads to find preemption victims. */
-const NODES_TO_PREEMPT = 8;
+const MAX_PREEMPTION_NODES = 8;
 
 /** Reads templates by hash, and omits the missing ones. */
 export async function readTemplates(
@@ -38,16 +38,16 @@ export async function readDrained(
 }
 
 /** Returns the capacity reservations of global services, and of slots that are pinned to a node. */
-export async function readHolds(
+export async function readCapacityReservations(
   store: Pick<SchedulerStore, 'readTemplate'>,
   pool: PoolName,
   definitions: readonly Definition[],
   notices: readonly Notice[],
-): Promise<Hold[]> {
+): Promise<CapacityReservation[]> {
   const homes = new Map(notices.map((notice) => [notice.serviceId, notice.homes]));
-  const holders = definitions.filter((definition) => isHolder(definition, homes));
+  const holders = definitions.filter((definition) => reservesCapacity(definition, homes));
   const hashes = holders.map(({ template }) => template);
-  return holdsOf(holders, await readTemplates(store, pool, hashes), homes);
+  return capacityReservationsOf(holders, await readTemplates(store, pool, hashes), homes);
 }
 
 /**
@@ -65,18 +65,18 @@ export async function readNeighbours(
     shared?.notices({ store, clock }, pool) ?? store.readNotices(pool),
     settings.heartbeatSeconds === undefined ? [] : store.readUnheard(pool),
   ]);
-  const holds = await readHolds(store, pool, definitions, notices);
+  const holds = await readCapacityReservations(store, pool, definitions, notices);
   // Skip the service's own list of failing nodes, because its record has a newer one.
   const others = notices.filter(({ serviceId }) => serviceId !== definition.serviceId);
   return { holds, suspects: others.flatMap(({ suspects }) => suspects), unheard: new Set(unheard) };
 }
 
 /** The services that `definition` may preempt. */
-export async function readRivals(
+export async function readPreemptibleServices(
   store: SchedulerStore,
   definition: Definition,
   all: readonly Definition[],
-): Promise<Rival[]> {
+): Promise<PreemptibleService[]> {
   const lower = all.filter((other) => isOutranked(other, definition));
   const hashes = lower.map(({ template }) => template);
   const templates = await readTemplates(store, definition.pool, hashes);
@@ -96,21 +96,21 @@ export async function readVictims(
   // The definitions must be as new as the snapshot, because no event would follow for a missed preemptible service.
   const { index } = snapshot;
   const all = await (shared?.definitions(context, definition, { index, since: index }) ?? store.readDefinitions(pool));
-  const rivals = await readRivals(store, definition, all);
-  if (rivals.length === 0) return [];
+  const preemptible = await readPreemptibleServices(store, definition, all);
+  if (preemptible.length === 0) return [];
   const homes = reasons.every(({ pinned }) => pinned) ? new Set(reasons.map(({ home }) => home)) : undefined;
   const nodes = [...nodesAt(snapshot.nodes, clock()).values()];
   const possible = nodes.filter(({ nodeId }) => homes?.has(keyOfNode(nodeId)) ?? true);
-  const prospects = [...new Set(reasons.map(({ template }) => templates.get(template)))].flatMap((template) =>
-    template ? prospectsOf(possible, definition, template, rivals) : [],
+  const candidates = [...new Set(reasons.map(({ template }) => templates.get(template)))].flatMap((template) =>
+    template ? preemptionCandidates(possible, definition, template, preemptible) : [],
   );
-  const chosen = [...new Set(prospects)].slice(0, NODES_TO_PREEMPT);
+  const chosen = [...new Set(candidates)].slice(0, MAX_PREEMPTION_NODES);
   const tasks = (await Promise.all(chosen.map((nodeId) => store.readTasksOfNode(pool, nodeId)))).flat().filter(isLive);
   const hashes = tasks.map(({ payload }) => scheduledPayload(payload)?.template);
   const theirs = await readTemplates(store, pool, hashes);
   return tasks.flatMap((task, at) => {
-    const owner = rivals.find((rival) => rival.definition.serviceId === task.serviceId)?.definition;
-    if (!owner || task.evalId !== evalIdOf(owner) || isPinning(owner, theirs.get(hashes[at] ?? ''))) return [];
+    const owner = preemptible.find((service) => service.definition.serviceId === task.serviceId)?.definition;
+    if (!owner || task.evalId !== evalIdOf(owner) || isPinnedByVolume(owner, theirs.get(hashes[at] ?? ''))) return [];
     return [{ task, priority: owner.priority }];
   });
 }

@@ -6,11 +6,11 @@ import type { HistoryEvent } from '../model/history.ts';
 import { busEventsOf } from './events.ts';
 import { historyOfRecord } from './history.ts';
 import type { SchedulerContext } from './ports.ts';
-import { needsOf } from './state/needs.ts';
+import { groupBlockedSlots } from './state/needs.ts';
 import { type Progress, progressOf, recordOf } from './state/progress.ts';
 import { recordSchema, type SchedulerRecord } from './state/record.ts';
 
-const MOST_UNSENT = 20;
+const MAX_UNSENT_EVENTS = 20;
 
 /** Holds a service's scheduler state during one evaluation, and saves it when it has changed. */
 export class RecordKeeper {
@@ -39,7 +39,7 @@ export class RecordKeeper {
   }
 
   get hasNewNeeds(): boolean {
-    return !isSame(needsOf(this.progress.blocked), this.#stored.needs);
+    return !isSame(groupBlockedSlots(this.progress.blocked), this.#stored.needs);
   }
 
   get #hasNewName(): boolean {
@@ -66,13 +66,13 @@ export class RecordKeeper {
     next.unsent = this.#unsentAfter(next, history);
     const trouble = isSame(next.trouble ?? null, this.#stored.trouble ?? null) ? undefined : (next.trouble ?? null);
     const before = this.#exists ? version : undefined;
-    const beside = {
+    const relatedItems = {
       blocked: hasNewNeeds ? blocked : undefined,
       notice: hasNewNotice ? notice : undefined,
       name,
       trouble,
     };
-    const isWritten = await this.#context.store.writeRecord({ pool, serviceId }, next, before, beside);
+    const isWritten = await this.#context.store.writeRecord({ pool, serviceId }, next, before, relatedItems);
     if (!isWritten) throw new RetryError(`another evaluation of service ${serviceId} has written its record`);
     this.#context.tell?.(history);
     progress.unsent = next.unsent;
@@ -86,13 +86,13 @@ export class RecordKeeper {
     if (!publish || this.#definition.pool === EXERCISE_POOL) return undefined;
     const added = busEventsOf(this.#definition, { before: this.#stored, after }, history, clock());
     const all = [...(after.unsent ?? []), ...added.map(({ type, detail }) => ({ type, detail: { ...detail } }))];
-    if (all.length > MOST_UNSENT)
-      log('events are dropped, because the bus takes none', { events: all.slice(0, -MOST_UNSENT) });
-    return all.length > 0 ? all.slice(-MOST_UNSENT) : undefined;
+    if (all.length > MAX_UNSENT_EVENTS)
+      log('events are dropped, because the bus takes none', { events: all.slice(0, -MAX_UNSENT_EVENTS) });
+    return all.length > 0 ? all.slice(-MAX_UNSENT_EVENTS) : undefined;
   }
 
   /** Sends the events that were stored with the record, and then deletes them. Returns false if some are left. */
-  async tellBus(): Promise<boolean> {
+  async sendEvents(): Promise<boolean> {
     const { unsent } = this.progress;
     if (!unsent) return true;
     if ((await this.#context.publish?.(unsent)) === false) return false;
@@ -105,7 +105,7 @@ export class RecordKeeper {
    * Queues an evaluation of the pool after blocked slots were saved, since capacity may have been freed just before.
    * The stored flag `untold` makes a retry do so after a crash.
    */
-  async tellPool(): Promise<void> {
+  async queuePoolEvaluation(): Promise<void> {
     if (!this.progress.untold) return;
     await this.#context.store.send({ pool: this.#definition.pool });
     this.progress.untold = undefined;
@@ -116,7 +116,7 @@ export class RecordKeeper {
    * Saves a changed service discovery record, and then updates the token that agents poll. One transaction for both
    * would make a pool's services conflict. A further evaluation corrects the record after a race with another one.
    */
-  async tellAgents(): Promise<void> {
+  async notifyAgents(): Promise<void> {
     if (this.#hasNewName) await this.save();
     if (!this.progress.nameUntold) return;
     const { store, newId } = this.#context;

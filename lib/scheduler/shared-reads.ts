@@ -4,11 +4,11 @@ import type { Clock } from '../time.ts';
 import type { Notice } from './state/record.ts';
 
 /** How long a pool's definitions and notices are cached. */
-const SHARED_MS = 1_000;
+const CACHE_MS = 1_000;
 /** The minimum length of a list that is served from the cache. A shorter one is cheap to read each time. */
-const LEAST_SHARED = 50;
+const MIN_CACHED_LENGTH = 50;
 
-interface Read<T> {
+interface CachedRead<T> {
   readonly at: number;
   /** The pool's index when the read began. */
   readonly index: number;
@@ -29,8 +29,8 @@ interface Context {
  * work of placing all services of a pool would grow with the square of their number.
  */
 export class SharedReads {
-  readonly #definitions = new Map<PoolName, Read<Definition>>();
-  readonly #notices = new Map<PoolName, Read<Notice>>();
+  readonly #definitions = new Map<PoolName, CachedRead<Definition>>();
+  readonly #notices = new Map<PoolName, CachedRead<Notice>>();
 
   /**
    * Returns the pool's definitions. A cached list is used only if it contains `own`, and was read at index `since` or
@@ -44,31 +44,33 @@ export class SharedReads {
     const { pool, serviceId, version, changedAt } = own;
     const isOwn = (one: Definition): boolean =>
       one.serviceId === serviceId && one.version === version && one.changedAt === changedAt;
-    const isUsable = (items: readonly Definition[], read: Read<Definition>): boolean =>
+    const isUsable = (items: readonly Definition[], read: CachedRead<Definition>): boolean =>
       read.index >= since && items.some(isOwn);
-    return shared(this.#definitions, pool, { at: clock(), index, isUsable }, () => store.readDefinitions(pool));
+    return readThroughCache(this.#definitions, pool, { at: clock(), index, isUsable }, () =>
+      store.readDefinitions(pool),
+    );
   }
 
   notices({ store, clock }: Context, pool: PoolName): Promise<readonly Notice[]> {
     const read = (): Promise<Notice[]> => store.readNotices(pool);
-    return shared(this.#notices, pool, { at: clock(), index: 0 }, read);
+    return readThroughCache(this.#notices, pool, { at: clock(), index: 0 }, read);
   }
 }
 
-async function shared<T>(
-  reads: Map<PoolName, Read<T>>,
+async function readThroughCache<T>(
+  reads: Map<PoolName, CachedRead<T>>,
   pool: PoolName,
   {
     isUsable = () => true,
     ...now
-  }: Omit<Read<T>, 'items'> & { isUsable?: (items: readonly T[], read: Read<T>) => boolean },
+  }: Omit<CachedRead<T>, 'items'> & { isUsable?: (items: readonly T[], read: CachedRead<T>) => boolean },
   read: () => Promise<T[]>,
 ): Promise<readonly T[]> {
-  for (const [name, { at }] of reads) if (Math.abs(now.at - at) > SHARED_MS) reads.delete(name);
+  for (const [name, { at }] of reads) if (Math.abs(now.at - at) > CACHE_MS) reads.delete(name);
   const known = reads.get(pool);
   if (known) {
     const items = await known.items;
-    if (items.length >= LEAST_SHARED && isUsable(items, known)) return items;
+    if (items.length >= MIN_CACHED_LENGTH && isUsable(items, known)) return items;
   }
   const items = read();
   reads.set(pool, { ...now, items: items.catch(() => []) });

@@ -9,7 +9,7 @@ import type { RoundReader, RoundReading } from './read-round.ts';
 import type { RecordKeeper } from './record-keeper.ts';
 import type { Progress } from './state/progress.ts';
 import { findProblemInGroup } from './targets/admission.ts';
-import { awaitsCall, checkPauseMs } from './targets/compare.ts';
+import { checkPauseMs, hasPendingRegistrationChange } from './targets/compare.ts';
 import { checkGroup, type GroupCheck } from './targets/group-calls.ts';
 import { keyOfTarget, type SlotReading, targetsOf, withServingTasks } from './targets/ownership.ts';
 
@@ -46,7 +46,7 @@ export class TargetKeeper {
   }
 
   /** Registers and deregisters targets so that they match the service's serving tasks. */
-  async keep(record: RecordKeeper): Promise<void> {
+  async sync(record: RecordKeeper): Promise<void> {
     if (!record.progress.hasTargets) return;
     const before = await this.#read();
     const groups = withServingTasks(before, await this.#readChangedSlots(before));
@@ -55,7 +55,8 @@ export class TargetKeeper {
     const checkAt = this.#stored?.checkAt ?? 0;
     // Store the targets before registering them, so that a crash cannot leave an untracked target behind.
     await this.#write(groups, checkAt);
-    if (groups.length > 0 && (this.#now() >= checkAt || awaitsCall(groups))) await this.#check(groups, checkAt);
+    if (groups.length > 0 && (this.#now() >= checkAt || hasPendingRegistrationChange(groups)))
+      await this.#check(groups, checkAt);
     if (!this.#stored) record.progress.hasTargets = undefined;
   }
 
@@ -88,7 +89,7 @@ export class TargetKeeper {
         log('a target group cannot be used', { pool, serviceId, arn, ...problem });
       }
     }
-    const slots = slotsWithNews(groups, checked);
+    const slots = slotsWithChangedHealth(groups, checked);
     if (slots.length > 0) await store.send({ pool, serviceId, slots });
     const left = checked.filter(({ targets }) => targets.length > 0);
     const now = this.#now();
@@ -128,8 +129,8 @@ export class TargetKeeper {
 }
 
 /** Returns the slots whose target health has changed between `before` and `after`. */
-function slotsWithNews(before: readonly OwnedGroup[], after: readonly OwnedGroup[]): string[] {
-  const standings = (groups: readonly OwnedGroup[]): [string, string][] =>
+function slotsWithChangedHealth(before: readonly OwnedGroup[], after: readonly OwnedGroup[]): string[] {
+  const healthKeys = (groups: readonly OwnedGroup[]): [string, string][] =>
     groups.flatMap((group) =>
       group.targets
         .filter(({ isLeaving }) => !isLeaving)
@@ -138,6 +139,6 @@ function slotsWithNews(before: readonly OwnedGroup[], after: readonly OwnedGroup
           return [`${keyOfTarget(group.arn, one)} ${targetProblem?.kind}`, one.slot];
         }),
     );
-  const known = new Map(standings(before));
-  return [...new Set(standings(after).flatMap(([standing, slot]) => (known.has(standing) ? [] : slot)))];
+  const known = new Map(healthKeys(before));
+  return [...new Set(healthKeys(after).flatMap(([healthKey, slot]) => (known.has(healthKey) ? [] : slot)))];
 }

@@ -8,14 +8,14 @@ import type { Trouble } from './state/record.ts';
  * How long each problem may last before the alarm fires. By default a silent node is declared down within seven
  * minutes, and a new machine may take fifteen to join.
  */
-const PATIENCE_MINUTES: Readonly<Record<Trouble['health'], number>> = {
+const ALARM_DELAY_MINUTES: Readonly<Record<Trouble['health'], number>> = {
   failing: 5,
   paused: 5,
   unknown: 10,
   blocked: 15,
 };
 /** The maximum delay of the alarm for a service that goes from one problem to another. */
-const MOST_MINUTES = 30;
+const MAX_ALARM_DELAY_MINUTES = 30;
 /**
  * How long a service must be free of failures to count as recovered, since crash loops have gaps. It is longer while a
  * slot is not up yet.
@@ -57,6 +57,6 @@ export function troubleOf({ serviceId, removed }: Definition, progress: Progress
   if (before && (before.health === health || isAlarming(before, now)))
     return { serviceId, health, since: before.since, alarmAt: before.alarmAt, isUnheard };
   const since = before?.since ?? now;
-  const alarmAt = Math.min(now + PATIENCE_MINUTES[health] * 60_000, since + MOST_MINUTES * 60_000);
+  const alarmAt = Math.min(now + ALARM_DELAY_MINUTES[health] * 60_000, since + MAX_ALARM_DELAY_MINUTES * 60_000);
   return { serviceId, health, since, alarmAt, isUnheard };
 }

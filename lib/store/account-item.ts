@@ -2,8 +2,8 @@ import { randomBytes } from 'node:crypto';
 import * as z from 'zod/mini';
 import { PermanentError } from '../errors.ts';
 import { type NodeId, nodeId, type PoolName } from '../ids.ts';
-import { type Account, isSchedulable, namedBytesIn } from '../model/account.ts';
-import { restored, withAdditions } from '../model/additions.ts';
+import { type Account, claimBytesIn, isSchedulable } from '../model/account.ts';
+import { restoreUnknownAttributes, withUnknownAttributes } from '../model/additions.ts';
 import { agentRecordSchema } from '../model/agent.ts';
 import { type ClaimKey, isPort, portKey, portOf } from '../model/claims.ts';
 import { ELIGIBILITIES, NODE_STATUSES } from '../model/node.ts';
@@ -18,7 +18,7 @@ import { fromItem, storedMs } from './stored.ts';
  * DynamoDB adds to and deletes from top-level sets only, and removes a set that has become empty. All claims on one port
  * number are in such a set too, `port/8080`, so that one condition covers every address and protocol.
  */
-const SETS = /^(volume|port)\//;
+const CLAIM_SET_NAME = /^(volume|port)\//;
 
 /** A member of a port's set: the address, a protocol, `=` for an exclusive claim or `~` for `ignoreCollision`, the holder. */
 const PORT_MEMBER = /^([^/=~]+)(?:\/(\w+))?([=~])(.+)$/;
@@ -63,10 +63,10 @@ export function accountItem(key: AccountKey, account: Account): Record<string, u
   // Reserved ports are also stored by number alone, for the condition of a claim on all addresses.
   const reservedNumbers = new Set([...withdrawn].filter(isPort).map((port) => portOf(port).number));
   return {
-    ...restored(plain),
+    ...restoreUnknownAttributes(plain),
     ...key,
     schedulable: isSchedulable(account),
-    namedBytes: namedBytesIn(account),
+    namedBytes: claimBytesIn(account),
     claims: Object.fromEntries([...claims].filter(([claim]) => !isPort(claim))),
     ...Object.fromEntries(sets),
     ...(reservedNumbers.size > 0 ? { reservedNumbers } : {}),
@@ -121,21 +121,21 @@ const accountSchema = z.object({
 let compiledSchema: typeof accountSchema | undefined;
 
 /** Attributes that `accountItem` computes. */
-const DERIVED = new Set(['poolShard', 'schedulable', 'namedBytes', 'reservedNumbers']);
-const isDerived = (name: string): boolean => DERIVED.has(name) || SETS.test(name);
+const DERIVED_ATTRIBUTES = new Set(['poolShard', 'schedulable', 'namedBytes', 'reservedNumbers']);
+const isDerived = (name: string): boolean => DERIVED_ATTRIBUTES.has(name) || CLAIM_SET_NAME.test(name);
 
 /** The account in `item`. Throws PermanentError, with the node and the attribute, if the item is damaged. */
 export function accountFromItem(item: Readonly<Record<string, unknown>>): Account {
   checkFormatOf({ format: formatOfAccount(item) });
   const what = `account of node ${String(item.nodeId)}`;
   compiledSchema ??= z.compile(accountSchema);
-  const stored = withAdditions(fromItem(compiledSchema, item, what), item, isDerived);
+  const stored = withUnknownAttributes(fromItem(compiledSchema, item, what), item, isDerived);
   const claims = new Map(Object.entries(stored.claims) as [ClaimKey, string][]);
   const sharers = new Map<ClaimKey, Set<string>>();
   const damaged = (name: string) =>
     new PermanentError(`the stored ${what} is malformed: ${name} is not a set of claims`);
   for (const [name, members] of Object.entries(item)) {
-    if (!SETS.test(name)) continue;
+    if (!CLAIM_SET_NAME.test(name)) continue;
     if (!isTextSet(members)) throw damaged(name);
     if (!isPort(name)) {
       sharers.set(name as ClaimKey, members);

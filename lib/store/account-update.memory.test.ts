@@ -3,9 +3,9 @@ import { itemBytes } from '../../sim/dynamodb/item-size.ts';
 import { accountWith, holder, placementOf } from '../../test/support/builders.ts';
 import { nodeOf } from '../../test/support/plans.ts';
 import type { NodeId, TaskId } from '../ids.ts';
-import { accountOf, type Exchange, exchanged, type Holding, namedBytesOf } from '../model/account.ts';
+import { accountOf, claimBytesOf, type Holding, type ResourceChange, withResourceChange } from '../model/account.ts';
 import { type Claim, claimsOf } from '../model/claims.ts';
-import { addExchange, type ConditionalChange } from '../model/conditional-update.ts';
+import { addResourceChange, type ConditionalChange } from '../model/conditional-update.ts';
 import type { NodeSpecInput } from '../model/node.ts';
 import { BOUNDS, PLATFORM } from '../settings/settings.ts';
 import { accountItem } from './account-item.ts';
@@ -24,11 +24,11 @@ function holding(taskId: TaskId, claims: readonly Claim[], resources: Record<str
   return { taskId, resources, claims: claims.map((claim) => ({ ...claim, holder: holder(taskId) })) };
 }
 
-/** As many of what `claims(n)` claims as a change takes: the largest number that `addExchange` does not decline. */
-function largest(exchangeOf: (count: number) => Exchange): ConditionalChange {
+/** As many of what `claims(n)` claims as a change takes: the largest number that `addResourceChange` does not decline. */
+function largest(exchangeOf: (count: number) => ResourceChange): ConditionalChange {
   let change: ConditionalChange | undefined;
   for (let count = 1; count <= 1_000; count++) {
-    const next = addExchange(undefined, exchangeOf(count), 'schedulable');
+    const next = addResourceChange(undefined, exchangeOf(count), 'schedulable');
     if (!next) break;
     change = next;
   }
@@ -53,7 +53,7 @@ const amounts = (count: number) =>
 const HOLDER = 'b' as TaskId;
 const resources = largest((count) => ({ gives: [], takes: [holding(LONG_TASK, [], amounts(count))] })).net.size;
 /** Every kind of claim, as many as fit, with as many resources as fit. */
-const CHANGES: readonly (readonly [string, (count: number) => Exchange])[] = [
+const CHANGES: readonly (readonly [string, (count: number) => ResourceChange])[] = [
   ['ports that are taken', (count) => ({ gives: [], takes: [holding(LONG_TASK, ports(count), amounts(resources))] })],
   [
     'ports that are passed on',
@@ -167,11 +167,11 @@ describe('the largest account', () => {
     let bytes = 0;
     for (let at = 0; ; at++) {
       const next = holding(id(at), claimsOf({ ...nothing, volumes: volumesOf(at) }));
-      bytes += namedBytesOf(next);
+      bytes += claimBytesOf(next);
       if (bytes > BOUNDS.namedClaimBytesPerNode) break;
       takes.push(next);
     }
-    const account = { ...exchanged(accountOf(node), { gives: [], takes }), index: 2 ** 40, version: 2 ** 40 };
+    const account = { ...withResourceChange(accountOf(node), { gives: [], takes }), index: 2 ** 40, version: 2 ** 40 };
     expect(
       itemBytes(marshall(accountItem({ poolShard: `${node.pool}#63`, nodeId: node.nodeId as NodeId }, account))),
     ).toBeLessThan(PLATFORM.itemBytes);
@@ -195,7 +195,11 @@ describe('the account of an ordinary node', () => {
         [`gpu-milli/${at}`]: 1_000,
       }),
     );
-    const account = { ...exchanged(accountOf(node), { gives: [], takes }), index: 12_345_678, version: 1_234_567 };
+    const account = {
+      ...withResourceChange(accountOf(node), { gives: [], takes }),
+      index: 12_345_678,
+      version: 1_234_567,
+    };
     return itemBytes(marshall(accountItem({ poolShard: 'production#7', nodeId: node.nodeId as NodeId }, account)));
   };
   const ulid = (at: number) => `01JD3C5XQ4ZV8Y7M2N6P9RTBK${at}`;

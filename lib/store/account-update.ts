@@ -1,6 +1,6 @@
 import { ANY_ADDRESS } from '../model/address.ts';
-import { type ClaimKey, FREE, isListed, isPort, portKey, portOf } from '../model/claims.ts';
-import type { ConditionalChange, ConditionalClaim, Demand } from '../model/conditional-update.ts';
+import { type ClaimKey, FREE, isCoreOrDevice, isPort, portKey, portOf } from '../model/claims.ts';
+import type { ConditionalChange, ConditionalClaim, RequiredNodeState } from '../model/conditional-update.ts';
 import { BOUNDS } from '../settings/settings.ts';
 import { portEntry } from './account-item.ts';
 
@@ -17,13 +17,13 @@ const KEYWORDS = ['SET', 'REMOVE', 'ADD', 'DELETE'] as const;
 /**
  * Returns a function that appends a number to `prefix`. It caches the strings, as new ones are slow as property names.
  */
-function numbered(prefix: string): (number: number) => string {
+function placeholderFactory(prefix: string): (number: number) => string {
   const texts: string[] = [];
   return (number) => (texts[number] ??= `${prefix}${number}`);
 }
 
-const NAMES = numbered('#n');
-const VALUES = numbered(':v');
+const NAMES = placeholderFactory('#n');
+const VALUES = placeholderFactory(':v');
 
 /** Gives each name or value of an expression one placeholder. */
 class Placeholders<T> {
@@ -45,7 +45,7 @@ class Placeholders<T> {
 }
 
 /** An update that is being put together. It has exactly the placeholders that it uses, as DynamoDB demands. */
-class Update {
+class UpdateBuilder {
   readonly conditions: string[] = [];
   readonly clauses: Record<(typeof KEYWORDS)[number], string[]> = {
     SET: [],
@@ -76,7 +76,7 @@ class Update {
   }
 }
 
-const DEMANDS: Readonly<Record<Demand, (update: Update) => string>> = {
+const NODE_STATE_CONDITIONS: Readonly<Record<RequiredNodeState, (update: UpdateBuilder) => string>> = {
   there: (update) => `attribute_exists(${update.path('nodeId')})`,
   ready: (update) => `${update.path('status')} = ${update.value('ready')}`,
   schedulable: (update) => `${update.path('schedulable')} = ${update.value(true)}`,
@@ -88,9 +88,9 @@ const DEMANDS: Readonly<Record<Demand, (update: Update) => string>> = {
  */
 export function conditionalUpdate(change: ConditionalChange, poolIndex?: number): UpdateExpression {
   const { index = poolIndex, incarnation } = change.decided ?? {};
-  const update = new Update();
+  const update = new UpdateBuilder();
   const version = update.path('version');
-  update.conditions.push(DEMANDS[change.demand](update));
+  update.conditions.push(NODE_STATE_CONDITIONS[change.demand](update));
   update.clauses.SET.push(`${version} = ${version} + ${update.value(1)}`);
   if (incarnation) update.conditions.push(`${update.path('incarnation')} = ${update.value(incarnation)}`);
   if (change.taken) {
@@ -107,9 +107,10 @@ export function conditionalUpdate(change: ConditionalChange, poolIndex?: number)
   return update.expression;
 }
 
-function addAmounts(update: Update, { net, need, named }: ConditionalChange): void {
+function addAmounts(update: UpdateBuilder, { net, need, named }: ConditionalChange): void {
   const { conditions, clauses } = update;
-  for (const [resource, least] of need) conditions.push(`${update.path('free', resource)} >= ${update.value(least)}`);
+  for (const [resource, minFree] of need)
+    conditions.push(`${update.path('free', resource)} >= ${update.value(minFree)}`);
   for (const [resource, amount] of net) {
     if (amount === 0) continue;
     const free = update.path('free', resource);
@@ -122,18 +123,18 @@ function addAmounts(update: Update, { net, need, named }: ConditionalChange): vo
 }
 
 /** Adds the exclusive claims on cores, devices and volumes. */
-function addClaims(update: Update, { claims }: ConditionalChange): void {
+function addClaims(update: UpdateBuilder, { claims }: ConditionalChange): void {
   const { conditions, clauses } = update;
   for (const [key, claim] of claims) {
     if (isPort(key)) continue;
     const held = update.path('claims', key);
-    const nobody = isListed(key) ? FREE : undefined;
-    const { before = nobody, after = nobody } = holdersOf(claim);
+    const unheldValue = isCoreOrDevice(key) ? FREE : undefined;
+    const { before = unheldValue, after = unheldValue } = holdersOf(claim);
     conditions.push(before === undefined ? `attribute_not_exists(${held})` : `${held} = ${update.value(before)}`);
     if (after === undefined) clauses.REMOVE.push(held);
     else clauses.SET.push(`${held} = ${update.value(after)}`);
     if (claim.op === 'release') continue;
-    conditions.push(isListed(key) ? notWithdrawn(update, key) : `attribute_not_exists(${update.path(key)})`);
+    conditions.push(isCoreOrDevice(key) ? notWithdrawn(update, key) : `attribute_not_exists(${update.path(key)})`);
   }
 }
 
@@ -142,11 +143,11 @@ function holdersOf(claim: ConditionalClaim): { readonly before?: string; readonl
   return claim.op === 'take' ? { after: claim.task } : { before: claim.task };
 }
 
-function notWithdrawn(update: Update, key: ClaimKey): string {
+function notWithdrawn(update: UpdateBuilder, key: ClaimKey): string {
   return `NOT contains(${update.path('withdrawn')}, ${update.value(key)})`;
 }
 
-function addSharedVolumes(update: Update, { joins, leaves }: ConditionalChange): void {
+function addSharedVolumes(update: UpdateBuilder, { joins, leaves }: ConditionalChange): void {
   for (const [key, holders] of joins) {
     if (isPort(key)) continue;
     update.conditions.push(`attribute_not_exists(${update.path('claims', key)})`);
@@ -181,7 +182,7 @@ function portChangesOf({ claims, joins, leaves }: ConditionalChange): Map<string
   return changes;
 }
 
-function addPorts(update: Update, change: ConditionalChange): void {
+function addPorts(update: UpdateBuilder, change: ConditionalChange): void {
   const { conditions, clauses } = update;
   for (const [name, { gone, taken, joined }] of portChangesOf(change)) {
     const set = update.path(name);
@@ -201,7 +202,7 @@ function addPorts(update: Update, change: ConditionalChange): void {
 }
 
 /** Adds the conditions that the node reserves none of the ports that are taken. */
-function addReservations(update: Update, { claims }: ConditionalChange): void {
+function addReservations(update: UpdateBuilder, { claims }: ConditionalChange): void {
   const { conditions } = update;
   const ports = [...claims].filter(([key, { op }]) => isPort(key) && op !== 'release').map(([key]) => portOf(key));
   for (const { address, number } of ports) {

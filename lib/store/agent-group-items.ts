@@ -10,10 +10,10 @@ import { epochMs, parsed } from '../schema.ts';
 import type { EpochMs } from '../time.ts';
 import type { Item } from './dynamo.ts';
 import { orStoreError } from './errors.ts';
-import { queried } from './pages.ts';
+import { queryPartition } from './pages.ts';
 import { isWritten, type SchedulerTable } from './scheduler-table.ts';
 import { fromItem } from './stored.ts';
-import { unchanged } from './writes.ts';
+import { versionCondition } from './writes.ts';
 
 /**
  * The items of the Scheduler table about agent groups. They share one partition, so that one query reads them all. Each
@@ -45,7 +45,7 @@ const groupItem = z.object({
   declaredAt: epochMs,
 });
 const changesItem = z.object({ changes: z.pipe(json, z.record(z.string(), z.unknown())), version: z.int() });
-const markItem = z.object({
+const nodeAnnotationsItem = z.object({
   pool: poolName,
   nodeId,
   annotations: z.record(z.string(), z.string()),
@@ -57,7 +57,7 @@ function keyOf(kind: Kind, name: string): { readonly poolKind: string; readonly 
 }
 
 async function readItems(db: Table): Promise<Map<string, Item>> {
-  const items = await queried(db, db.table, ['poolKind', AGENT_GROUPS_PARTITION]);
+  const items = await queryPartition(db, db.table, ['poolKind', AGENT_GROUPS_PARTITION]);
   return new Map(items.map((item) => [String(item.name), item]));
 }
 
@@ -67,15 +67,18 @@ export async function readAgentGroups(db: Table): Promise<StoredAgentGroups> {
   const ofKind = (kind: Kind): [string, Item][] => [...items].filter(([name]) => name.startsWith(`${kind}#`));
   const groups = ofKind('group').map(([name, item]) => {
     const group = fromItem(groupItem, item, `record of agent ${name.replace('#', ' ')}`);
-    const beside = (kind: Kind): Item | undefined => items.get(keyOf(kind, group.declared.name).name);
+    const relatedItem = (kind: Kind): Item | undefined => items.get(keyOf(kind, group.declared.name).name);
     const { changes, version } = fromItem(
       changesItem,
-      beside('changes') ?? { changes: '{}', version: 0 },
+      relatedItem('changes') ?? { changes: '{}', version: 0 },
       `pause and overrides of agent group ${group.declared.name}`,
     );
-    return { ...group, changes, changesVersion: version, status: json.safeParse(beside('status')?.status).data };
+    return { ...group, changes, changesVersion: version, status: json.safeParse(relatedItem('status')?.status).data };
   });
-  return { groups, marks: ofKind('node').map(([name, item]) => fromItem(markItem, item, `marks of ${name}`)) };
+  return {
+    groups,
+    marks: ofKind('node').map(([name, item]) => fromItem(nodeAnnotationsItem, item, `marks of ${name}`)),
+  };
 }
 
 /** Creates a group, or replaces what is declared about it. Its pause and overrides stay. Throws InvalidInputError. */
@@ -96,7 +99,7 @@ export async function deleteAgentGroup(db: Table, name: string): Promise<void> {
 /** Stores a group's pause and overrides. Returns false if their stored version is no longer `before`. */
 export function writeGroupChanges(db: Table, name: string, changes: object, before: number): Promise<boolean> {
   const Item = { ...keyOf('changes', name), changes: JSON.stringify(changes), version: before + 1 };
-  const command = new PutCommand({ TableName: db.table, Item, ...unchanged('name', before) });
+  const command = new PutCommand({ TableName: db.table, Item, ...versionCondition('name', before) });
   return isWritten(db.dynamo.send(command, abortable(db.signal)));
 }
 
@@ -107,7 +110,7 @@ export function writeGroupStatus(db: Table, name: string, status: object): Promi
 /** Builds the write of a node's annotations, on the condition that their stored version is still `mark.version`. */
 export function markWrite(table: string, mark: NodeMark): TransactWriteItem {
   const Item = { ...markKey(mark), ...mark, version: mark.version + 1 };
-  return { Put: { TableName: table, Item, ...unchanged('name', mark.version) } };
+  return { Put: { TableName: table, Item, ...versionCondition('name', mark.version) } };
 }
 
 export function markKey({ pool, nodeId: node }: Pick<NodeMark, 'pool' | 'nodeId'>): ReturnType<typeof keyOf> {
@@ -115,7 +118,7 @@ export function markKey({ pool, nodeId: node }: Pick<NodeMark, 'pool' | 'nodeId'
 }
 
 export function markFromItem(item: Item): NodeMark {
-  return fromItem(markItem, item, `marks of ${String(item.name)}`);
+  return fromItem(nodeAnnotationsItem, item, `marks of ${String(item.name)}`);
 }
 
 export function deleteMark(db: Table, mark: NodeMark): Promise<void> {

@@ -57,7 +57,7 @@ export async function storeAnnouncements(
     const machines = machinesIn(items.find(({ pool }) => pool === scalerMachinesKey(cluster)) ?? {});
     const own = announcements.filter(({ instance }) => machines.has(instance));
     if (own.length === 0) continue;
-    await add({ dynamo, table, signal }, cluster, own);
+    await addAnnouncements({ dynamo, table, signal }, cluster, own);
     concerned.push(cluster);
   }
   return concerned;
@@ -68,7 +68,7 @@ function machinesIn(item: Item): Set<string> {
   return new Set(lists.flatMap((list) => gunzip(list, SCALER.baselineBytes).split(' ')));
 }
 
-async function add(
+async function addAnnouncements(
   { dynamo, table, signal }: ScalerTable,
   cluster: string,
   own: readonly Announcement[],
@@ -95,7 +95,7 @@ async function add(
 }
 
 /** Records that the EventBridge forwarding rule in the cluster's account and region has delivered a heartbeat. */
-export async function storeForwarding(
+export async function storeForwardingHeartbeat(
   { dynamo, table, signal }: ScalerTable,
   cluster: string,
   at: EpochMs,
@@ -115,7 +115,7 @@ export type MachineDigests = Readonly<Record<string, string>>;
 /**
  * The maximum number of instance lists in one update, as DynamoDB limits expressions. The next tick writes the rest.
  */
-const MOST_LISTS = 100;
+const MAX_LISTS_PER_UPDATE = 100;
 
 /** Writes the lists of instances that differ from `before`. Returns the new digests, or undefined if none differs. */
 export async function storeMachines(
@@ -129,7 +129,9 @@ export async function storeMachines(
   for (const [object, instances] of machines) {
     if (instances !== undefined) lists.set(object, instances.toSorted().join(' '));
   }
-  const changed = [...lists].filter(([object, list]) => digests.get(object) !== digestOf(list)).slice(0, MOST_LISTS);
+  const changed = [...lists]
+    .filter(([object, list]) => digests.get(object) !== digestOf(list))
+    .slice(0, MAX_LISTS_PER_UPDATE);
   if (changed.length === 0) return undefined;
   const clauses = { SET: [] as string[], REMOVE: [] as string[] };
   const values: Record<string, Uint8Array> = {};

@@ -7,14 +7,14 @@ import { QUEUES, RESULTS } from '../settings/settings.ts';
 import { type EpochMs, expiryAfter } from '../time.ts';
 import { orStoreError } from './errors.ts';
 import { stallKey, UNSENT_PARTITION } from './keys.ts';
-import { allPages, queried } from './pages.ts';
+import { allPages, queryPartition } from './pages.ts';
 import type { PlanDatabase } from './plan-items.ts';
 import { windowFromItem } from './records.ts';
 
 /** The plan applier's database requests outside of commits. Each throws a StoreError. */
 
 /** Lists the pools with an unfinished multi-transaction plan, and when each plan was started. */
-export async function openPools({
+export async function poolsWithOpenPlan({
   dynamo,
   tables,
   signal,
@@ -34,8 +34,8 @@ export async function openPools({
 }
 
 /** The highest number of rejections that a node of the pool has in its window. */
-export async function highestScore(db: PlanDatabase, { pool, settings }: Pool, now: EpochMs): Promise<number> {
-  const items = await queried(db, db.tables.rejections, ['pool', pool]);
+export async function highestRejectionCount(db: PlanDatabase, { pool, settings }: Pool, now: EpochMs): Promise<number> {
+  const items = await queryPartition(db, db.tables.rejections, ['pool', pool]);
   return items.reduce((most, item) => Math.max(most, scoreOf(windowFromItem(item), now, settings.tracker)), 0);
 }
 
@@ -58,7 +58,7 @@ export async function countStall(
 }
 
 /** Plans whose events are still to be sent. The events are made from their results. */
-export interface Unsent {
+export interface UnsentEvents {
   readonly key: string;
   readonly plans: readonly PlanId[];
 }
@@ -75,7 +75,7 @@ export async function storeUnsent(
 }
 
 /** Reads the oldest entries of unsent events, at most `limit`. */
-export async function readUnsent({ dynamo, tables, signal }: PlanDatabase, limit: number): Promise<Unsent[]> {
+export async function readUnsent({ dynamo, tables, signal }: PlanDatabase, limit: number): Promise<UnsentEvents[]> {
   const query = new QueryCommand({
     TableName: tables.rejections,
     KeyConditionExpression: '#pool = :unsent',
@@ -88,7 +88,7 @@ export async function readUnsent({ dynamo, tables, signal }: PlanDatabase, limit
   return Items.map(({ nodeId, plans }) => ({ key: nodeId, plans: Array.isArray(plans) ? plans : [] }));
 }
 
-export async function deleteUnsent({ dynamo, tables, signal }: PlanDatabase, { key }: Unsent): Promise<void> {
+export async function deleteUnsent({ dynamo, tables, signal }: PlanDatabase, { key }: UnsentEvents): Promise<void> {
   const command = new DeleteCommand({ TableName: tables.rejections, Key: { pool: UNSENT_PARTITION, nodeId: key } });
   await orStoreError(dynamo.send(command, abortable(signal)));
 }

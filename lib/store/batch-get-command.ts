@@ -25,22 +25,22 @@ export function batchGetCommand(input: BatchGetCommandInput): BatchGetCommand {
   const command = new BatchGetCommand(input);
   let items: Record<string, Item[]> | undefined;
   const takeItems: DeserializeMiddleware<object, object> = (next) => async (args) => {
-    const answer = await next(args);
-    const response = answer.response as { readonly statusCode: number; body: unknown };
-    if (response.statusCode !== 200 || !(response.body instanceof Readable)) return answer;
+    const result = await next(args);
+    const response = result.response as { readonly statusCode: number; body: unknown };
+    if (response.statusCode !== 200 || !(response.body instanceof Readable)) return result;
     const { Responses, ...rest } = (await json(response.body)) as { Responses: typeof items };
     items = Responses;
     response.body = Buffer.from(JSON.stringify(rest));
-    return answer;
+    return result;
   };
   const place = { relation: 'after', toMiddleware: 'deserializerMiddleware' } as const;
   command.middlewareStack.addRelativeTo(takeItems as never, { ...place, name: 'takeItems', override: true });
   command.middlewareStack.add(
     (next) => async (args) => {
-      const answer = await next(args);
+      const result = await next(args);
       for (const item of Object.values(items ?? {}).flat()) decodeInPlace(item);
-      if (items) answer.output.Responses = items;
-      return answer;
+      if (items) result.output.Responses = items;
+      return result;
     },
     { step: 'build', name: 'returnItems', override: true },
   );

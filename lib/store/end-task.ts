@@ -5,8 +5,8 @@ import {
   type TransactWriteItem,
 } from '@aws-sdk/lib-dynamodb';
 import { abortable } from '../aws/requests.ts';
-import { type Account, type Exchange, exchanged } from '../model/account.ts';
-import { addExchange, type ConditionalChange } from '../model/conditional-update.ts';
+import { type Account, type ResourceChange, withResourceChange } from '../model/account.ts';
+import { addResourceChange, type ConditionalChange } from '../model/conditional-update.ts';
 import { holdingOf } from '../model/holding.ts';
 import type { Task } from '../model/task.ts';
 import { type AccountKey, accountFromItem } from './account-item.ts';
@@ -25,7 +25,7 @@ export interface TaskTables {
 }
 
 /** The node's account. Undefined until it has been read, or returned by a failed condition. */
-type Known = Account | 'missing' | undefined;
+type KnownAccount = Account | 'missing' | undefined;
 
 /** Tasks of one node that end or are deleted together. */
 export interface TaskEnds {
@@ -46,19 +46,19 @@ export interface TaskEnds {
  */
 export async function writeTaskEnds(db: TaskTables, { key, ends, account, beside = [] }: TaskEnds): Promise<void> {
   const { dynamo, tables, signal } = db;
-  const holding = ends.map(({ before }) => before).filter(({ released }) => !released);
+  const unreleased = ends.map(({ before }) => before).filter(({ released }) => !released);
   const tasks = ends.map(({ before, image }) => taskWrite(tables.tasks, before, { before: before.version, image }));
-  const exchange = { gives: holding.map(holdingOf), takes: [] };
-  const volumes = holding[0] ? volumeReleases(tables.pools, holding[0].pool, exchange.gives) : [];
+  const exchange = { gives: unreleased.map(holdingOf), takes: [] };
+  const volumes = unreleased[0] ? volumeReleases(tables.pools, unreleased[0].pool, exchange.gives) : [];
   const others = [...tasks, ...volumes, ...beside];
-  const change = addExchange(undefined, exchange, 'there');
-  let known: Known = account || change ? undefined : await readAccount(db, key);
+  const change = addResourceChange(undefined, exchange, 'there');
+  let known: KnownAccount = account || change ? undefined : await readAccount(db, key);
   // The first write may not know the account. If it is rejected, the database returns the account, and the next write
   // uses it. Later writes are rejected only if somebody else writes the account in between.
   for (;;) {
     const release: NodeWrite | undefined = account
-      ? { kind: 'known', image: exchanged(account, exchange) }
-      : releaseOf(known, change, exchange);
+      ? { kind: 'known', image: withResourceChange(account, exchange) }
+      : releaseWriteOf(known, change, exchange);
     const writes = release ? [...others, accountWrite(tables.nodes, key, release)] : others;
     try {
       await dynamo.send(new TransactWriteCommand({ TransactItems: writes }), abortable(signal));
@@ -66,17 +66,22 @@ export async function writeTaskEnds(db: TaskTables, { key, ends, account, beside
     } catch (error) {
       const reasons = cancellationReasons(error) ?? [];
       const accountReason = reasons[others.length];
-      const othersHold = reasons.slice(0, others.length).every(({ Code }) => Code === 'None');
-      if (account || !othersHold || accountReason?.Code !== 'ConditionalCheckFailed') throw storeError(error);
+      const otherConditionsPassed = reasons.slice(0, others.length).every(({ Code }) => Code === 'None');
+      if (account || !otherConditionsPassed || accountReason?.Code !== 'ConditionalCheckFailed')
+        throw storeError(error);
       known = accountOrMissing(failedItem(accountReason));
     }
   }
 }
 
 /** Chooses the write that releases resources to a node's account. Undefined if the node no longer exists. */
-function releaseOf(known: Known, change: ConditionalChange | undefined, exchange: Exchange): NodeWrite | undefined {
+function releaseWriteOf(
+  known: KnownAccount,
+  change: ConditionalChange | undefined,
+  exchange: ResourceChange,
+): NodeWrite | undefined {
   if (known === 'missing') return undefined;
-  if (known) return { kind: 'known', image: { ...exchanged(known, exchange), version: known.version + 1 } };
+  if (known) return { kind: 'known', image: { ...withResourceChange(known, exchange), version: known.version + 1 } };
   return change && { kind: 'conditional', change };
 }
 

@@ -6,18 +6,18 @@ import { BugError, ConflictError, isStoreError, PermanentError, RetryError, type
  */
 
 /** The class of an error. `throttled` is a special case of `retry`, and `denied` one of `bug`. */
-type Kind = 'retry' | 'throttled' | 'conflict' | 'permanent' | 'denied' | 'bug';
+type ErrorKind = 'retry' | 'throttled' | 'conflict' | 'permanent' | 'denied' | 'bug';
 
 /** Builds a lookup Map. A plain object would also have inherited entries, such as `constructor`. */
-function table<K>(kinds: Readonly<Record<string, K>>): ReadonlyMap<string, K> {
+function lookupMap<K>(kinds: Readonly<Record<string, K>>): ReadonlyMap<string, K> {
   return new Map(Object.entries(kinds));
 }
 
 /** SQS cannot use the key that encrypts a queue. */
-const KEY_ERRORS = ['KmsAccessDenied', 'KmsDisabled', 'KmsInvalidState', 'KmsNotFound', 'KmsInvalidKeyUsage'];
+const KMS_ERRORS = ['KmsAccessDenied', 'KmsDisabled', 'KmsInvalidState', 'KmsNotFound', 'KmsInvalidKeyUsage'];
 
 /** Names of exceptions (DynamoDB API reference, common errors, SDK). */
-const EXCEPTIONS: ReadonlyMap<string, Kind> = table({
+const EXCEPTIONS: ReadonlyMap<string, ErrorKind> = lookupMap({
   ConditionalCheckFailedException: 'conflict',
   TransactionConflictException: 'conflict',
   ReplicatedWriteConflictException: 'conflict',
@@ -60,11 +60,11 @@ const EXCEPTIONS: ReadonlyMap<string, Kind> = table({
   AccessDenied: 'denied',
   UnrecognizedClientException: 'denied',
   InvalidClientTokenId: 'denied',
-  ...Object.fromEntries(KEY_ERRORS.map((name) => [name, 'denied' as const])),
+  ...Object.fromEntries(KMS_ERRORS.map((name) => [name, 'denied' as const])),
 });
 
 /** Codes of `CancellationReasons` (DynamoDB API reference, TransactWriteItems). */
-const REASONS: ReadonlyMap<string, Kind | 'none'> = table({
+const CANCELLATION_REASONS: ReadonlyMap<string, ErrorKind | 'none'> = lookupMap({
   None: 'none',
   ConditionalCheckFailed: 'conflict',
   TransactionConflict: 'conflict',
@@ -101,12 +101,12 @@ export function storeError(error: unknown): StoreError {
   if (isStoreError(error)) return error;
   const reasons = cancellationReasons(error);
   const message = describe(error);
-  if (isIndexUnready(error)) return make('retry', `${message}; ${INDEX_ADVICE}`, error);
-  if (reasons) return make(worstOf(reasons), message, error);
+  if (isIndexUnready(error)) return newStoreError('retry', `${message}; ${INDEX_ADVICE}`, error);
+  if (reasons) return newStoreError(worstOf(reasons), message, error);
   const kind = namesOf(error)
     .map((name) => EXCEPTIONS.get(name))
     .find((found) => found !== undefined);
-  return make(kind ?? (isServerFault(error) ? 'retry' : 'bug'), message, error);
+  return newStoreError(kind ?? (isServerFault(error) ? 'retry' : 'bug'), message, error);
 }
 
 const INDEX_ADVICE =
@@ -131,7 +131,7 @@ export async function orStoreError<T>(request: Promise<T>): Promise<T> {
  * Error codes of single statements that cancelled transactions do not have (DynamoDB API reference,
  * BatchStatementError).
  */
-const STATEMENTS: ReadonlyMap<string, Kind> = table({
+const STATEMENT_ERRORS: ReadonlyMap<string, ErrorKind> = lookupMap({
   RequestLimitExceeded: 'throttled',
   InternalServerError: 'retry',
   ResourceNotFound: 'bug',
@@ -141,8 +141,8 @@ const STATEMENTS: ReadonlyMap<string, Kind> = table({
 
 /** The error of one statement of a batch, as a store error. */
 export function statementError({ Code, Message }: Pick<CancellationReason, 'Code' | 'Message'>): StoreError {
-  const kind = STATEMENTS.get(Code ?? '') ?? REASONS.get(Code ?? '') ?? 'bug';
-  return make(kind === 'none' ? 'bug' : kind, `${Code}: ${Message}`, undefined);
+  const kind = STATEMENT_ERRORS.get(Code ?? '') ?? CANCELLATION_REASONS.get(Code ?? '') ?? 'bug';
+  return newStoreError(kind === 'none' ? 'bug' : kind, `${Code}: ${Message}`, undefined);
 }
 
 /**
@@ -150,13 +150,13 @@ export function statementError({ Code, Message }: Pick<CancellationReason, 'Code
  * those that may pass. Throttling outweighs a conflict, since an immediate retry would make it worse
  * (antiwork/gumroad#7454).
  */
-function worstOf(reasons: readonly CancellationReason[]): Kind {
-  const kinds = reasons.map(({ Code }) => REASONS.get(Code ?? 'None') ?? 'bug');
+function worstOf(reasons: readonly CancellationReason[]): ErrorKind {
+  const kinds = reasons.map(({ Code }) => CANCELLATION_REASONS.get(Code ?? 'None') ?? 'bug');
   for (const kind of ['bug', 'permanent', 'throttled', 'conflict'] as const) if (kinds.includes(kind)) return kind;
   return 'bug';
 }
 
-function make(kind: Kind, message: string, cause: unknown): StoreError {
+function newStoreError(kind: ErrorKind, message: string, cause: unknown): StoreError {
   switch (kind) {
     case 'retry':
     case 'throttled':
@@ -200,7 +200,7 @@ function describe(error: unknown): string {
   for (const { Code, Message } of cancellationReasons(error) ?? []) {
     if (Code === undefined || Code === 'None') continue;
     // The message of a validation error says what is wrong. That of a failed condition adds nothing.
-    const reason = REASONS.get(Code) === 'permanent' && Message ? `${Code} (${Message})` : Code;
+    const reason = CANCELLATION_REASONS.get(Code) === 'permanent' && Message ? `${Code} (${Message})` : Code;
     counts.set(reason, (counts.get(reason) ?? 0) + 1);
   }
   const cancelled = [...counts].map(([code, count]) => `${count} ${code}`).join(', ');
@@ -211,7 +211,7 @@ function describe(error: unknown): string {
     throttlingReasons?: Reasons;
   };
   const throttled = throttlingReasons.map(({ reason, resource }) => `${reason} on ${resource}`).join(', ');
-  const key = KEY_ERRORS.includes(error.name)
+  const key = KMS_ERRORS.includes(error.name)
     ? '; the KMS key of the queue must be enabled, and allow this role kms:GenerateDataKey and kms:Decrypt'
     : '';
   return `${error.name}: ${cancelled || error.message}${throttled && ` (${throttled})`}${key}`;

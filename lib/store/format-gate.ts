@@ -20,16 +20,16 @@ interface Database {
 }
 
 /** Reads a few items and returns their storage format versions. Each function samples what its IAM role may read. */
-export type Sample = (db: Database) => Promise<readonly number[]>;
+export type FormatSampler = (db: Database) => Promise<readonly number[]>;
 
 /** The maximum number of items in one sample. */
-const SAMPLED = 25;
+const SAMPLE_SIZE = 25;
 
 export function readFormatRecord(db: Database): Promise<Item | undefined> {
-  return readOfPools(db, FORMAT_KEY);
+  return readPoolsItem(db, FORMAT_KEY);
 }
 
-async function readOfPools({ dynamo, tables, signal }: Database, pool: string): Promise<Item | undefined> {
+async function readPoolsItem({ dynamo, tables, signal }: Database, pool: string): Promise<Item | undefined> {
   const get = new GetCommand({ TableName: tables.pools, Key: { pool }, ConsistentRead: true });
   return (await orStoreError(dynamo.send(get, abortable(signal)))).Item;
 }
@@ -38,7 +38,7 @@ async function readOfPools({ dynamo, tables, signal }: Database, pool: string): 
  * Returns a check that throws FormatError for an unsupported storage format. Once it has passed on a format record or
  * on sampled items, it sends no more requests.
  */
-export function formatGate(): (db: Database, sample: Sample) => Promise<void> {
+export function formatGate(): (db: Database, sample: FormatSampler) => Promise<void> {
   let hasPassed = false;
   return async (db, sample) => {
     if (hasPassed) return;
@@ -50,7 +50,7 @@ export function formatGate(): (db: Database, sample: Sample) => Promise<void> {
 }
 
 /** Samples the storage format from the first node accounts of each pool. */
-export const someAccounts: Sample = async ({ dynamo, tables, signal }) => {
+export const sampleAccountFormats: FormatSampler = async ({ dynamo, tables, signal }) => {
   const pools = await allPages((ExclusiveStartKey) =>
     dynamo.send(
       new ScanCommand({ TableName: tables.pools, ConsistentRead: true, ExclusiveStartKey }),
@@ -65,7 +65,7 @@ export const someAccounts: Sample = async ({ dynamo, tables, signal }) => {
         TableName: tables.nodes,
         KeyConditionExpression: 'poolShard = :shard',
         ExpressionAttributeValues: { ':shard': accountPartition(pool, shard) },
-        Limit: SAMPLED,
+        Limit: SAMPLE_SIZE,
       });
       const { Items = [] } = await orStoreError(dynamo.send(query, abortable(signal)));
       formats.push(...Items.map(formatOfAccount));
@@ -75,19 +75,19 @@ export const someAccounts: Sample = async ({ dynamo, tables, signal }) => {
 };
 
 /** Samples the storage format from the first tasks of the table. */
-export const someTasks: Sample = async ({ dynamo, tables, signal }) => {
-  const scan = new ScanCommand({ TableName: tables.tasks, Limit: SAMPLED });
+export const sampleTaskFormats: FormatSampler = async ({ dynamo, tables, signal }) => {
+  const scan = new ScanCommand({ TableName: tables.tasks, Limit: SAMPLE_SIZE });
   return ((await orStoreError(dynamo.send(scan, abortable(signal)))).Items ?? []).map(formatOfTask);
 };
 
 /** Samples the storage format from the accounts of the given nodes. */
-export function accountsOf(nodes: () => ReadonlyMap<PoolName, readonly NodeId[]>): Sample {
+export function formatSamplerForNodes(nodes: () => ReadonlyMap<PoolName, readonly NodeId[]>): FormatSampler {
   return async (db) => {
     const keys: (readonly [string, Item])[] = [];
     for (const [pool, ids] of nodes()) {
-      const shards = ids.length === 0 ? undefined : (await readOfPools(db, pool))?.shards;
+      const shards = ids.length === 0 ? undefined : (await readPoolsItem(db, pool))?.shards;
       if (!Number.isInteger(shards)) continue;
-      for (const id of [...new Set(ids)].slice(0, SAMPLED)) {
+      for (const id of [...new Set(ids)].slice(0, SAMPLE_SIZE)) {
         keys.push([db.tables.nodes, { ...accountKey(pool, shards, id) }]);
       }
     }
@@ -95,8 +95,8 @@ export function accountsOf(nodes: () => ReadonlyMap<PoolName, readonly NodeId[]>
   };
 }
 
-const GUARD = 'berthFormatGuard';
-const WRITES = /^(PutItem|UpdateItem|DeleteItem|BatchWriteItem|TransactWriteItems)Command$/;
+const GUARD_MIDDLEWARE = 'berthFormatGuard';
+const WRITE_COMMANDS = /^(PutItem|UpdateItem|DeleteItem|BatchWriteItem|TransactWriteItems)Command$/;
 
 /**
  * Has the first write of `dynamo` check the format, and record it if the tables have no record yet. Events in the table
@@ -108,7 +108,7 @@ export function guardWrites(dynamo: DynamoDBDocumentClient, tables: Database['ta
     (next, { commandName = '' }) =>
       async (request) => {
         const isEvent = history !== undefined && (request.input as { TableName?: string }).TableName === history;
-        if (WRITES.test(commandName) && !isRecord(request.input) && !isEvent) {
+        if (WRITE_COMMANDS.test(commandName) && !writesFormatRecord(request.input) && !isEvent) {
           checked ??= checkAndRecord({ dynamo, tables }).catch((error) => {
             checked = undefined;
             throw error;
@@ -117,16 +117,16 @@ export function guardWrites(dynamo: DynamoDBDocumentClient, tables: Database['ta
         }
         return next(request);
       },
-    { step: 'initialize', name: GUARD },
+    { step: 'initialize', name: GUARD_MIDDLEWARE },
   );
 }
 
 /** Lets `dynamo` write to tables of any format, as a migration must. */
 export function unguardWrites(dynamo: DynamoDBDocumentClient): void {
-  dynamo.middlewareStack.remove(GUARD);
+  dynamo.middlewareStack.remove(GUARD_MIDDLEWARE);
 }
 
-function isRecord(input: object): boolean {
+function writesFormatRecord(input: object): boolean {
   return (input as { Item?: Item }).Item?.pool === FORMAT_KEY;
 }
 
@@ -134,7 +134,7 @@ async function checkAndRecord(db: Database): Promise<void> {
   try {
     const record = await readFormatRecord(db);
     if (record) return checkFormatOf(record);
-    for (const format of await someAccounts(db)) checkFormatOf({ format });
+    for (const format of await sampleAccountFormats(db)) checkFormatOf({ format });
     const Item = { pool: FORMAT_KEY, format: FORMAT };
     const absent = {
       ConditionExpression: 'attribute_not_exists(#pool)',

@@ -25,12 +25,12 @@ interface Key {
 /** The key of the item that records the last probe of the reports queue. No pool's name begins with a `#`. */
 const PROBE_KEY: Key = { poolShard: '#reports', nodeId: 'probe' };
 
-function hearingKey(pool: PoolName): Key {
+function heartbeatCheckKey(pool: PoolName): Key {
   return { poolShard: `${pool}#hearing`, nodeId: 'checks' };
 }
 
 /** Stores a heartbeat time, unless a later one is stored. An `assumed` time is stored only if there is none. */
-export async function writeHeard(db: Database, key: Key, heardAt: EpochMs, assumed?: true): Promise<void> {
+export async function writeHeartbeat(db: Database, key: Key, heardAt: EpochMs, assumed?: true): Promise<void> {
   const command = new PutCommand({
     TableName: db.tables.nodes,
     Item: { ...key, heardAt, assumed },
@@ -44,15 +44,15 @@ export async function writeHeard(db: Database, key: Key, heardAt: EpochMs, assum
   }
 }
 
-export function writeProbed(db: Database, sentAt: EpochMs): Promise<void> {
-  return writeHeard(db, PROBE_KEY, sentAt);
+export function writeProbeTime(db: Database, sentAt: EpochMs): Promise<void> {
+  return writeHeartbeat(db, PROBE_KEY, sentAt);
 }
 
 export async function readProbed(db: Database): Promise<EpochMs | undefined> {
   return epochMs.safeParse((await read(db, PROBE_KEY))?.heardAt).data;
 }
 
-const hearingSchema = z.object({
+const heartbeatCheckSchema = z.object({
   checkedAt: epochMs,
   until: epochMs,
   delivered: z.optional(epochMs),
@@ -63,11 +63,11 @@ const hearingSchema = z.object({
 
 /** Reads the state of a pool's heartbeat check. A damaged item counts as missing, so the next check starts afresh. */
 export async function readHearing(db: Database, pool: PoolName): Promise<Hearing | undefined> {
-  return hearingSchema.safeParse(await read(db, hearingKey(pool))).data;
+  return heartbeatCheckSchema.safeParse(await read(db, heartbeatCheckKey(pool))).data;
 }
 
 /** How long the result of a heartbeat check stays valid. Checks stop when a pool's heartbeats are turned off. */
-const UNHEARD_MS = 300_000;
+const CHECK_VALID_MS = 300_000;
 
 /** Returns the nodes with overdue heartbeats that the last check left unchanged, because reports were not arriving. */
 export async function readUnheard(db: Database, pool: PoolName, now: EpochMs): Promise<readonly NodeId[]> {
@@ -76,9 +76,9 @@ export async function readUnheard(db: Database, pool: PoolName, now: EpochMs): P
 
 /** Reads the state of a pool's heartbeat check. Undefined unless a check has run in the last five minutes. */
 export async function readFreshHearing(db: Database, pool: PoolName, now: EpochMs): Promise<Hearing | undefined> {
-  const [item] = await batchReadTable(db, db.tables.nodes, [hearingKey(pool)]);
-  const hearing = hearingSchema.safeParse(item).data;
-  return hearing && now < hearing.checkedAt + UNHEARD_MS ? hearing : undefined;
+  const [item] = await batchReadTable(db, db.tables.nodes, [heartbeatCheckKey(pool)]);
+  const hearing = heartbeatCheckSchema.safeParse(item).data;
+  return hearing && now < hearing.checkedAt + CHECK_VALID_MS ? hearing : undefined;
 }
 
 /**
@@ -94,7 +94,7 @@ export async function writeHearing(
     ConditionExpression: 'checkedAt = :before',
     ExpressionAttributeValues: { ':before': before.checkedAt },
   };
-  const put = { TableName: db.tables.nodes, Item: { ...hearingKey(pool), ...hearing }, ...condition };
+  const put = { TableName: db.tables.nodes, Item: { ...heartbeatCheckKey(pool), ...hearing }, ...condition };
   await db.dynamo.send(new PutCommand(put), abortable(db.signal));
 }
 

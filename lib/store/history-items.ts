@@ -60,7 +60,7 @@ export function rejectedPut(rejected: RejectedSlot): HistoryPut {
       rejected,
       expiresAt: expiryAfter(at, EVENTS.unplacedSeconds),
     },
-    ...unlessLater(at),
+    ...unlessNewerCondition(at),
   };
 }
 
@@ -78,11 +78,11 @@ export function usagePut({ cluster, totals }: GroupTotals): HistoryPut {
       totals,
       expiresAt: expiryAfter(until, USAGE.keptDays * DAY_SECONDS),
     },
-    ...unlessLater(until),
+    ...unlessNewerCondition(until),
   };
 }
 
-function unlessLater(at: EpochMs): Omit<HistoryPut, 'Item'> {
+function unlessNewerCondition(at: EpochMs): Omit<HistoryPut, 'Item'> {
   return {
     ConditionExpression: 'attribute_not_exists(#at) OR #at < :at',
     ExpressionAttributeNames: { '#at': 'at' },

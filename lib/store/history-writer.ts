@@ -31,7 +31,7 @@ export class HistoryWriter {
   readonly #budget = new HistoryBudget();
   #unwritten: Entry[] = [];
   /** Set after a failed write. Nothing is written before `until`, so that an outage does not slow every batch. */
-  #rest: { readonly until: number; readonly error: Error } | undefined;
+  #backoff: { readonly until: number; readonly error: Error } | undefined;
 
   constructor(options: HistoryWriterOptions) {
     this.#options = options;
@@ -41,8 +41,8 @@ export class HistoryWriter {
   async write({ events, rejected = [], usage = [] }: HistoryEntries, signal?: AbortSignal): Promise<void> {
     const now = this.#options.clock();
     const fresh = [...this.#budget.admitRejected(rejected, now), ...this.#budget.admit(events, now), ...usage];
-    if (this.#rest && now < this.#rest.until) {
-      if (fresh.length > 0) this.#keep(fresh, this.#rest.error);
+    if (this.#backoff && now < this.#backoff.until) {
+      if (fresh.length > 0) this.#keepForRetry(fresh, this.#backoff.error);
       return;
     }
     const entries = [...this.#unwritten.splice(0), ...fresh];
@@ -51,11 +51,11 @@ export class HistoryWriter {
     setMaxListeners(0, limit);
     const { left, error } = await this.#putAll(entries, limit);
     if (!error) return;
-    this.#rest = { until: this.#options.clock() + EVENTS.restMs, error };
-    this.#keep(left, error);
+    this.#backoff = { until: this.#options.clock() + EVENTS.restMs, error };
+    this.#keepForRetry(left, error);
   }
 
-  #keep(entries: readonly Entry[], error: Error): void {
+  #keepForRetry(entries: readonly Entry[], error: Error): void {
     this.#unwritten = [...this.#unwritten, ...entries].slice(0, EVENTS.mostUnwritten);
     this.#options.onFailure(error, entries.length);
   }
@@ -68,7 +68,7 @@ export class HistoryWriter {
     const waiting = entries.values();
     const left: Entry[] = [];
     let error: Error | undefined;
-    const lane = async () => {
+    const worker = async () => {
       for (const entry of waiting) {
         try {
           if (error) throw error;
@@ -84,7 +84,7 @@ export class HistoryWriter {
         }
       }
     };
-    await Promise.all(Array.from({ length: Math.min(entries.length, EVENTS.writesAtOnce) }, lane));
+    await Promise.all(Array.from({ length: Math.min(entries.length, EVENTS.writesAtOnce) }, worker));
     return { left, error };
   }
 

@@ -22,7 +22,7 @@ interface Registration {
 
 /**
  * Builds the writes that bind a registered node to its machine; none if that is unchanged. They fail if the machine is
- * in another pool, which `machinesElsewhere` then explains.
+ * in another pool, which `machineConflictsIn` then explains.
  */
 export function machineWrites(
   table: string,
@@ -61,7 +61,7 @@ export function machineRelease(table: string, machine: string, node: NodeId, sto
 /**
  * Extracts from a cancelled transaction the machines that are already registered, each with a message that says where.
  */
-export function machinesElsewhere(error: unknown): Map<string, string> {
+export function machineConflictsIn(error: unknown): Map<string, string> {
   const prefix = machinePartition('');
   const found = new Map<string, string>();
   for (const reason of cancellationReasons(error) ?? []) {

@@ -14,7 +14,7 @@ interface Packed {
  */
 export function packMemories(memories: Memories): Packed {
   const kept = new Map(memories);
-  const cuts = (['unsent', 'lastValid', 'all'] as const).flatMap((part) =>
+  const partsToDrop = (['unsent', 'lastValid', 'all'] as const).flatMap((part) =>
     [...memories]
       .map(([uid, memory]) => ({
         uid,
@@ -24,18 +24,18 @@ export function packMemories(memories: Memories): Packed {
       .sort((a, b) => b.size - a.size),
   );
   let problem: string | undefined;
-  for (const { uid, part } of cuts) {
+  for (const { uid, part } of partsToDrop) {
     const text = JSON.stringify([...kept]);
     const bytes = Buffer.byteLength(text) <= SCALER.unpackedMemoryBytes ? gzip(text) : undefined;
     if (bytes !== undefined && bytes.length <= SCALER.memoryBytes) return { bytes, problem };
     if (part === 'all') kept.delete(uid);
     else kept.set(uid, { ...kept.get(uid), [part]: undefined });
-    problem = part === 'unsent' ? 'events that could not be sent were dropped for lack of room' : NO_ROOM;
+    problem = part === 'unsent' ? 'events that could not be sent were dropped for lack of room' : SPECS_DROPPED_MESSAGE;
   }
   return { bytes: gzip('[]'), problem };
 }
 
-const NO_ROOM = `the specs of the cluster take more than ${SCALER.memoryBytes} bytes, so the largest have no last valid spec: shorten their caBundle`;
+const SPECS_DROPPED_MESSAGE = `the specs of the cluster take more than ${SCALER.memoryBytes} bytes, so the largest have no last valid spec: shorten their caBundle`;
 
 /** Decodes the node scaler's state between ticks. Unreadable entries count as empty, as a tick can do without them. */
 export function unpackMemories(stored: unknown): Memories {

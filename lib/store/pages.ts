@@ -45,7 +45,7 @@ export async function allPages(page: (start: Item | undefined) => Promise<Page>)
 }
 
 /** All items of one partition, by a consistent query. */
-export function queried(
+export function queryPartition(
   { dynamo, signal }: { readonly dynamo: DynamoDBDocumentClient; readonly signal?: AbortSignal | undefined },
   table: string,
   [key, value]: readonly [key: string, value: string],

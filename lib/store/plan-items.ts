@@ -1,7 +1,7 @@
 import type { DynamoDBDocumentClient, TransactWriteItem } from '@aws-sdk/lib-dynamodb';
 import * as z from 'zod/mini';
 import { type PoolName, poolName } from '../ids.ts';
-import { additionsOf, restored, withAdditions } from '../model/additions.ts';
+import { restoreUnknownAttributes, unknownAttributesOf, withUnknownAttributes } from '../model/additions.ts';
 import type { Changes, Pool } from '../model/pool.ts';
 import { taskOfKey } from '../model/task.ts';
 import type { ItemRef, Put, ValueOf, Write, WrittenKind } from '../plan-applier/items.ts';
@@ -14,7 +14,14 @@ import { eventsFromItem, resultFromItem, resultItem, taskFromItem, windowFromIte
 import { fromItem, storedSeconds } from './stored.ts';
 import type { TableNames } from './tables.ts';
 import { volumeFromItem, volumeItem, volumeKey } from './volume-item.ts';
-import { accountWrite, eventsWrite, SHOW, taskWrite, unchanged, windowWrite } from './writes.ts';
+import {
+  accountWrite,
+  eventsWrite,
+  RETURN_ITEM_ON_FAILURE,
+  taskWrite,
+  versionCondition,
+  windowWrite,
+} from './writes.ts';
 
 /** Where each item of the plan applier is stored, how it is parsed, and by which action it is written. */
 
@@ -28,10 +35,10 @@ export interface PlanDatabase {
 }
 
 /** The pool that an item belongs to. */
-export type Home = Pick<Pool, 'pool' | 'shards'>;
+export type PoolLocation = Pick<Pool, 'pool' | 'shards'>;
 
 export function locationOf(
-  { pool, shards }: Home,
+  { pool, shards }: PoolLocation,
   { kind, key }: ItemRef<WrittenKind>,
 ): { readonly table: keyof PlanTables; readonly key: Item } {
   switch (kind) {
@@ -64,20 +71,20 @@ const PARSERS: { readonly [K in WrittenKind]: (item: Item) => ValueOf<K> } = {
   window: windowFromItem,
   task: taskFromItem,
   volume: volumeFromItem,
-  fence: ({ planId, ...item }) => withAdditions(fromItem(fenceSchema, item, `item ${String(planId)}`), item),
+  fence: ({ planId, ...item }) => withUnknownAttributes(fromItem(fenceSchema, item, `item ${String(planId)}`), item),
   lane: (item) => fromItem(cursorSchema, item, `item ${String(item.planId)}`),
   result: (item) => resultFromItem(item) ?? fromItem(placeholderSchema, item, `result of plan ${String(item.planId)}`),
 };
 
 /** Throws PermanentError if the item is damaged. */
-export function valueIn<K extends WrittenKind>(kind: K, item: Item): ValueOf<K> {
+export function parseItem<K extends WrittenKind>(kind: K, item: Item): ValueOf<K> {
   return PARSERS[kind](item);
 }
 
 /** Converts a write to a conditional transaction action. `index` is the commit's pool index. */
 export function actionOf(
   tables: PlanTables,
-  { pool, shards, index }: Home & Pick<Pool, 'index'>,
+  { pool, shards, index }: PoolLocation & Pick<Pool, 'index'>,
   write: Write,
 ): TransactWriteItem {
   switch (write.kind) {
@@ -97,8 +104,10 @@ export function actionOf(
     case 'task':
       return taskWrite(tables.tasks, write.value, { before: write.before?.version ?? 0, image: write.value });
     case 'volume': {
-      const condition = unchanged('pool', write.before?.version ?? 0);
-      return { Put: { TableName: tables.pools, Item: volumeItem(pool, write.value), ...condition, ...SHOW } };
+      const condition = versionCondition('pool', write.before?.version ?? 0);
+      return {
+        Put: { TableName: tables.pools, Item: volumeItem(pool, write.value), ...condition, ...RETURN_ITEM_ON_FAILURE },
+      };
     }
     case 'fence':
       return fenceAction(tables.plans, write);
@@ -113,10 +122,10 @@ function fenceAction(table: string, { key, before, value }: Put<'fence'>): Trans
   return {
     Put: {
       TableName: table,
-      Item: { ...restored(additionsOf(before)), planId: fenceKey(key), ...value },
+      Item: { ...restoreUnknownAttributes(unknownAttributesOf(before)), planId: fenceKey(key), ...value },
       ConditionExpression: before ? 'fence = :fence AND expiresAt = :expiresAt' : 'attribute_not_exists(planId)',
       ExpressionAttributeValues: before && { ':fence': before.fence, ':expiresAt': before.expiresAt },
-      ...SHOW,
+      ...RETURN_ITEM_ON_FAILURE,
     },
   };
 }
@@ -129,7 +138,7 @@ function cursorAction(table: string, { key, before, value }: Put<'lane'>): Trans
       Item: { planId: laneKey(key), ...value },
       ConditionExpression: before ? 'done = :done' : 'attribute_not_exists(planId)',
       ExpressionAttributeValues: before && { ':done': before.done },
-      ...SHOW,
+      ...RETURN_ITEM_ON_FAILURE,
     },
   };
 }
@@ -142,7 +151,7 @@ function resultAction(table: string, pool: PoolName, { key, value }: Put<'result
       Item: 'result' in value ? resultItem(value) : { planId: key, ...value },
       ConditionExpression: 'attribute_not_exists(planId) OR openIn = :pool',
       ExpressionAttributeValues: { ':pool': pool },
-      ...SHOW,
+      ...RETURN_ITEM_ON_FAILURE,
     },
   };
 }
@@ -184,7 +193,7 @@ export function poolAction(table: string, before: Pool, after: Pool): TransactWr
       ConditionExpression: conditions.join(' AND '),
       ExpressionAttributeNames: names,
       ExpressionAttributeValues: values,
-      ...SHOW,
+      ...RETURN_ITEM_ON_FAILURE,
     },
   };
 }

@@ -12,16 +12,16 @@ import { chunksOf } from './chunks.ts';
 import { putDocument, readDocument } from './documents.ts';
 import { failedItem, type Item } from './dynamo.ts';
 import { type CancellationReason, cancellationReasons, orStoreError, storeError } from './errors.ts';
-import { queried } from './pages.ts';
+import { queryPartition } from './pages.ts';
 import {
   actionOf,
   changesItem,
-  type Home,
   locationOf,
   type PlanDatabase,
   type PlanTables,
+  type PoolLocation,
+  parseItem,
   poolAction,
-  valueIn,
 } from './plan-items.ts';
 import { poolFromItem, taskFromItem } from './records.ts';
 import { isRemovedPool } from './removed-pool.ts';
@@ -59,35 +59,40 @@ export function planStore(dynamo: DynamoDBDocumentClient, tables: PlanTables, si
     putDocument: (document, at) => putDocument(db, document, at),
     async commit(commit) {
       // Write the change log entry first. After the plan has finished, nobody would retry it following a crash.
-      await putRecord(db, commit);
+      await putChangeLogEntry(db, commit);
       return transact(db, commit);
     },
   };
 }
 
 /** Reads `refs` into `found`. If a request fails, `found` keeps what the other requests have returned. */
-async function readInto(found: FoundItem[], db: PlanDatabase, home: Home, refs: readonly ItemRef[]): Promise<void> {
+async function readInto(
+  found: FoundItem[],
+  db: PlanDatabase,
+  location: PoolLocation,
+  refs: readonly ItemRef[],
+): Promise<void> {
   const items: ItemRef<WrittenKind>[] = [];
   const reads: (() => Promise<FoundItem | FoundItem[]>)[] = [];
   for (const ref of refs) {
-    if (ref.kind === 'slot') reads.push(() => readSlot(db, home, ref));
+    if (ref.kind === 'slot') reads.push(() => readSlot(db, location, ref));
     else if (ref.kind === 'plan' || ref.kind === 'decision') reads.push(() => readDocument(db, ref));
     else items.push(ref);
   }
-  for (const chunk of chunksOf(items, PLATFORM.batchGetKeys)) reads.push(() => readItems(db, home, chunk));
+  for (const chunk of chunksOf(items, PLATFORM.batchGetKeys)) reads.push(() => readItems(db, location, chunk));
   for (const wave of chunksOf(reads, APPLIER.readsAtOnce)) {
-    const answers = await Promise.allSettled(wave.map((start) => start()));
-    found.push(...answers.flatMap((answer) => (answer.status === 'fulfilled' ? answer.value : [])));
-    for (const answer of answers) if (answer.status === 'rejected') throw answer.reason;
+    const results = await Promise.allSettled(wave.map((start) => start()));
+    found.push(...results.flatMap((result) => (result.status === 'fulfilled' ? result.value : [])));
+    for (const result of results) if (result.status === 'rejected') throw result.reason;
   }
 }
 
 async function readItems(
   { dynamo, tables, signal }: PlanDatabase,
-  home: Home,
+  location: PoolLocation,
   refs: readonly ItemRef<WrittenKind>[],
 ): Promise<FoundItem[]> {
-  const wanted = refs.map((ref) => ({ ref, ...locationOf(home, ref) }));
+  const wanted = refs.map((ref) => ({ ref, ...locationOf(location, ref) }));
   const keys = wanted.map(({ table, key }): TableKey => [tables[table], key]);
   const found = await batchRead({ dynamo, signal }, keys);
   const items = new Map<string, Item>();
@@ -102,13 +107,13 @@ function keyText(table: keyof PlanTables, item: Item): string {
   return JSON.stringify([table, item[partitionKey], item[sortKey]]);
 }
 
-async function readSlot(db: PlanDatabase, { pool }: Home, ref: ItemRef<'slot'>): Promise<FoundItem> {
-  const items = await queried(db, db.tables.tasks, ['slotKey', slotKeyOfName(pool, ref.key)]);
+async function readSlot(db: PlanDatabase, { pool }: PoolLocation, ref: ItemRef<'slot'>): Promise<FoundItem> {
+  const items = await queryPartition(db, db.tables.tasks, ['slotKey', slotKeyOfName(pool, ref.key)]);
   return parsed(ref, () => items.map(taskFromItem).filter(isLive).map(taskKeyOf));
 }
 
 function foundIn(ref: ItemRef<WrittenKind>, item: Item | undefined): FoundItem {
-  return parsed(ref, () => item && valueIn(ref.kind, item));
+  return parsed(ref, () => item && parseItem(ref.kind, item));
 }
 
 /** A damaged item is reported and not thrown, so that it stops only the plans that need it. */
@@ -125,11 +130,11 @@ async function transact(db: PlanDatabase, commit: Commit): Promise<CancelledComm
   const { dynamo, tables, signal } = db;
   const { pool, name, writes } = commit;
   // Without a pool only results are written, whose keys need no shards.
-  const home = pool?.after ?? commit.home ?? { pool: name, shards: 1, index: 0 };
+  const location = pool?.after ?? commit.home ?? { pool: name, shards: 1, index: 0 };
   // The pool's update comes first, so that the condition that excludes a second applier is checked first.
   const TransactItems = [
     ...(pool ? [poolAction(tables.pools, pool.before, pool.after)] : []),
-    ...writes.map((write) => actionOf(tables, home, write)),
+    ...writes.map((write) => actionOf(tables, location, write)),
   ];
   try {
     await dynamo.send(transactionCommand(TransactItems), abortable(signal));
@@ -138,13 +143,13 @@ async function transact(db: PlanDatabase, commit: Commit): Promise<CancelledComm
     const failure = storeError(error);
     const reasons = cancellationReasons(error) ?? [];
     if (!(failure instanceof ConflictError) || !reasons.some(hasFailed)) throw failure;
-    if (reasons.length === TransactItems.length) return cancelledBy(db, reasons, commit);
+    if (reasons.length === TransactItems.length) return parseCancellation(db, reasons, commit);
     const message = `a transaction of ${TransactItems.length} actions was cancelled with ${reasons.length} reasons`;
     throw new BugError(message, { cause: error });
   }
 }
 
-async function cancelledBy(
+async function parseCancellation(
   db: PlanDatabase,
   reasons: readonly CancellationReason[],
   { pool, writes }: Commit,
@@ -170,7 +175,10 @@ function hasFailed({ Code }: CancellationReason): boolean {
 }
 
 /** Writes a commit's change log entry, and ignores errors: a reader that misses an entry reads the whole pool. */
-async function putRecord({ dynamo, tables, signal }: PlanDatabase, { name, record, at }: Commit): Promise<void> {
+async function putChangeLogEntry(
+  { dynamo, tables, signal }: PlanDatabase,
+  { name, record, at }: Commit,
+): Promise<void> {
   if (!record) return;
   const Item = changesItem(name, record, at);
   const put = new PutCommand({ TableName: tables.plans, Item, ReturnConsumedCapacity: 'INDEXES' });

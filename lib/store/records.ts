@@ -2,13 +2,13 @@ import * as z from 'zod/mini';
 import { BugError, PermanentError } from '../errors.ts';
 import { gunzip, gzip } from '../gzip.ts';
 import { nodeId, type PoolName, planId, poolName, serviceId } from '../ids.ts';
-import { restored, withAdditions } from '../model/additions.ts';
+import { restoreUnknownAttributes, withUnknownAttributes } from '../model/additions.ts';
 import { type Pool, poolSettingsSchema } from '../model/pool.ts';
 import type { NodeEvent } from '../model/profile.ts';
 import type { RejectionWindow } from '../model/rejection-window.ts';
 import { planResultSchema, type StoredResult } from '../model/result.ts';
 import { NO_SERVICE, type Task, taskSchema } from '../model/task.ts';
-import { isLeftOnNode } from '../model/task-report.ts';
+import { needsCleanupWithNode } from '../model/task-report.ts';
 import { isTerminal } from '../model/task-states.ts';
 import { RESULTS } from '../settings/settings.ts';
 import { phaseOf } from '../task-reaper/phase.ts';
@@ -29,7 +29,7 @@ export function taskItem({ serviceId, ...task }: Task): Item {
   const phase = phaseOf(task);
   const partition = servicePartitionOf(task);
   return {
-    ...restored(task),
+    ...restoreUnknownAttributes(task),
     ...(serviceId === NO_SERVICE ? {} : { serviceId, poolService: servicePartition(task.pool, serviceId, partition) }),
     poolNode: byNodePartition(task),
     ...(phase === undefined ? {} : { phase }),
@@ -39,11 +39,14 @@ export function taskItem({ serviceId, ...task }: Task): Item {
 /** The by-node index is sparse, so that an agent's query does not grow with the history of its node. */
 function byNodePartition(task: Omit<Task, 'serviceId'>): string | undefined {
   if (!isTerminal(task.state) || !task.released) return poolNodeKey(task.pool, task.nodeId);
-  return isLeftOnNode(task) ? nodeHistoryKey(task.pool, task.nodeId) : undefined;
+  return needsCleanupWithNode(task) ? nodeHistoryKey(task.pool, task.nodeId) : undefined;
 }
 
 export function taskFromItem({ poolNode: _key, poolService: _partition, phase: _derived, ...item }: Item): Task {
-  return withAdditions(fromItem(taskSchema, { serviceId: NO_SERVICE, ...item }, `task ${String(item.taskId)}`), item);
+  return withUnknownAttributes(
+    fromItem(taskSchema, { serviceId: NO_SERVICE, ...item }, `task ${String(item.taskId)}`),
+    item,
+  );
 }
 
 const openPlanFields = {
@@ -127,11 +130,11 @@ export function resultFromItem(item: Item): StoredResult | undefined {
  * Characters of JSON past which a value is compressed. An item holds 400 KB. Ids and codes repeat, so the result for
  * 5,000 nodes shrinks to a fifth.
  */
-const PACK_FROM = 100_000;
+const COMPRESS_FROM_LENGTH = 100_000;
 
 function packed(result: StoredResult['result']): Item {
   const json = JSON.stringify(result);
-  return json.length < PACK_FROM ? { result } : { resultPacked: gzip(json) };
+  return json.length < COMPRESS_FROM_LENGTH ? { result } : { resultPacked: gzip(json) };
 }
 
 function unpacked(item: Item): Item {
@@ -146,7 +149,7 @@ function unpacked(item: Item): Item {
 }
 
 export function windowItem(pool: PoolName, window: RejectionWindow): Item {
-  return { pool, ...restored(window) };
+  return { pool, ...restoreUnknownAttributes(window) };
 }
 
 const windowSchema = z.object({
@@ -169,7 +172,7 @@ const windowSchema = z.object({
 });
 
 export function windowFromItem({ pool: _key, ...item }: Item): RejectionWindow {
-  return withAdditions(fromItem(windowSchema, item, `window of node ${String(item.nodeId)}`), item);
+  return withUnknownAttributes(fromItem(windowSchema, item, `window of node ${String(item.nodeId)}`), item);
 }
 
 const eventsSchema = z.object({ events: z.array(z.object({ at: storedMs, message: z.string() })) });

@@ -3,7 +3,7 @@ import type { NodeId, PoolName } from '../ids.ts';
 import { ownersOf } from '../model/owners.ts';
 import type { Pool } from '../model/pool.ts';
 import type { NodeEvent } from '../model/profile.ts';
-import type { Description } from '../model/registration.ts';
+import type { NodeDescription } from '../model/registration.ts';
 import { REPORTER } from '../settings/reporter.ts';
 import { type EpochMs, expiryAfter } from '../time.ts';
 import { profileKey } from './account-item.ts';
@@ -23,7 +23,7 @@ interface ProfileChange {
 export function profileWrite(
   table: string,
   pool: Pick<Pool, 'pool' | 'shards'>,
-  { shares, ...described }: Description,
+  { shares, ...described }: NodeDescription,
   { nodeId, revision, basedOn, now, events }: ProfileChange,
 ): TransactWriteItem {
   const values = { ...described, revision, owners: ownersOf(shares, revision) };
@@ -53,7 +53,7 @@ export function profileWrite(
  * Builds a tombstone for a removed node. It lasts as long as SQS can hold an old registration that would revive the
  * node.
  */
-export function removalNote(table: string, pool: PoolName, node: NodeId, removedAt: EpochMs): TransactWriteItem {
+export function nodeTombstoneWrite(table: string, pool: PoolName, node: NodeId, removedAt: EpochMs): TransactWriteItem {
   const expiresAt = expiryAfter(removedAt, REPORTER.retentionSeconds);
   return { Put: { TableName: table, Item: { ...nodeRemovalKey(pool, node), removedAt, expiresAt } } };
 }

@@ -37,7 +37,7 @@ function isMarkedRemoved({ removedIndex, index }: Item): boolean {
 }
 
 /** The write that brings a removed pool back. */
-export function unmarking(tables: Pick<TableNames, 'pools'>, pool: string): UpdateCommand {
+export function restorePoolCommand(tables: Pick<TableNames, 'pools'>, pool: string): UpdateCommand {
   return new UpdateCommand({
     TableName: tables.pools,
     Key: { pool },

@@ -28,11 +28,11 @@ import { accountFromItem, accountKey, heartbeatKey, newIncarnation, profileKey }
 import type { Item } from './dynamo.ts';
 import { writeTaskEnds } from './end-task.ts';
 import { orStoreError } from './errors.ts';
-import { readHearing, readProbed, writeHeard, writeHearing, writeProbed } from './hearing-item.ts';
+import { readHearing, readProbed, writeHearing, writeHeartbeat, writeProbeTime } from './hearing-item.ts';
 import { accountPartition, heartbeatPartition, nodeRemovalKey } from './keys.ts';
-import { machinesElsewhere, machineWrites } from './machine-item.ts';
+import { machineConflictsIn, machineWrites } from './machine-item.ts';
 import { readItems, taskKeysOn, unlessDamaged } from './node-reads.ts';
-import { allPages, queried } from './pages.ts';
+import { allPages, queryPartition } from './pages.ts';
 import { eventsFromItem, poolFromItem, taskFromItem, windowFromItem } from './records.ts';
 import { profileWrite } from './registration.ts';
 import { storeFirstDigest, storeImageVolumes } from './release-item.ts';
@@ -83,14 +83,14 @@ function reportStore(db: Database): ReportStore {
     },
     commit: (pool, change, now) => orStoreError(commit(db, pool, change, now)),
     heard: ({ pool, shards }, node, at, assumed) =>
-      orStoreError(writeHeard(db, heartbeatKey(pool, shards, node), at, assumed)),
-    probed: (at) => orStoreError(writeProbed(db, at)),
+      orStoreError(writeHeartbeat(db, heartbeatKey(pool, shards, node), at, assumed)),
+    probed: (at) => orStoreError(writeProbeTime(db, at)),
     readProbed: () => orStoreError(readProbed(db)),
     readHearing: ({ pool }) => orStoreError(readHearing(db, pool)),
     writeHearing: ({ pool }, hearing, before) => orStoreError(writeHearing(db, pool, hearing, before)),
     wake: ({ pool }, nodes) => wakeUp(db, pool, nodes, db.signal),
     poolsWithHeartbeats: () => orStoreError(poolsWithHeartbeats(db)),
-    readHeard: (pool) => orStoreError(readHeard(db, pool)),
+    readHeard: (pool) => orStoreError(readNodesWithHeartbeats(db, pool)),
     readTasksOn: (pool, node) => orStoreError(readTasksOn(db, pool, node)),
   };
 }
@@ -110,7 +110,7 @@ async function read(db: Database, pool: Pool, wanted: Wanted): Promise<Stored> {
     ...windows.map((nodeId) => [db.tables.rejections, { pool: pool.pool, nodeId }] as const),
     ...removals.map((node) => [db.tables.rejections, nodeRemovalKey(pool.pool, node)] as const),
   ]);
-  const byName = new Map(items.map((item) => [nameOf(item), item]));
+  const byName = new Map(items.map((item) => [lookupKeyOf(item), item]));
   // Items are parsed when they are asked for, so that a damaged one fails only the reports that need it.
   const parsed = <T>(name: string, parse: (item: Item) => T) => {
     const item = byName.get(name);
@@ -126,7 +126,7 @@ async function read(db: Database, pool: Pool, wanted: Wanted): Promise<Stored> {
 }
 
 /** Returns a lookup key for an item, whose kind is inferred from its attributes. */
-function nameOf({ slotKey, taskId, poolShard, nodeId, removedAt }: Item): string {
+function lookupKeyOf({ slotKey, taskId, poolShard, nodeId, removedAt }: Item): string {
   if (slotKey) return `${slotKey} ${taskId}`;
   if (removedAt) return `removal ${nodeId}`;
   if (poolShard?.endsWith('#profile')) return `profile ${nodeId}`;
@@ -142,7 +142,7 @@ async function commit(db: Database, pool: Pool, change: NodeCommit, now: EpochMs
   const { nodeId, account, ends, window, marks, heardAt } = change;
   const beside = await profileWrites(db, pool, change, now);
   if (window) beside.push(windowWrite(db.tables.rejections, pool.pool, window.image, window.before));
-  if (marks) beside.push(marksWrite(db.tables.pools, pool, marks));
+  if (marks) beside.push(rateLimitWrite(db.tables.pools, pool, marks));
   if (heardAt !== undefined) {
     beside.push({
       ConditionCheck: {
@@ -156,7 +156,7 @@ async function commit(db: Database, pool: Pool, change: NodeCommit, now: EpochMs
   try {
     await writeTaskEnds(db, { key: accountKey(pool.pool, pool.shards, nodeId), ends, account, beside });
   } catch (error) {
-    const [problem] = machinesElsewhere((error as Error).cause).values();
+    const [problem] = machineConflictsIn((error as Error).cause).values();
     throw problem === undefined ? error : new MachineElsewhereError(problem, { cause: error });
   }
 }
@@ -165,7 +165,7 @@ async function commit(db: Database, pool: Pool, change: NodeCommit, now: EpochMs
  * Stores the rate limit after a node is made ineligible, and increments the pool's index to invalidate the appliers'
  * caches. The index is not a condition, which would always fail in a busy pool.
  */
-function marksWrite(table: string, { pool, marks: before }: Pool, marks: Marks): TransactWriteItem {
+function rateLimitWrite(table: string, { pool, marks: before }: Pool, marks: Marks): TransactWriteItem {
   return {
     Update: {
       TableName: table,
@@ -216,10 +216,10 @@ async function poolsWithHeartbeats({ dynamo, tables, signal }: Database): Promis
   return items.map(({ pool }) => pool);
 }
 
-async function readHeard(db: Database, { pool, shards }: Pool): Promise<HeardNode[]> {
+async function readNodesWithHeartbeats(db: Database, { pool, shards }: Pool): Promise<HeardNode[]> {
   const ofShard = async (shard: number) => {
-    const accounts = await queried(db, db.tables.nodes, ['poolShard', accountPartition(pool, shard)]);
-    const heartbeats = await queried(db, db.tables.nodes, ['poolShard', heartbeatPartition(pool, shard)]);
+    const accounts = await queryPartition(db, db.tables.nodes, ['poolShard', accountPartition(pool, shard)]);
+    const heartbeats = await queryPartition(db, db.tables.nodes, ['poolShard', heartbeatPartition(pool, shard)]);
     const times = new Map(heartbeats.map(({ nodeId, heardAt, assumed }) => [nodeId, { heardAt, assumed }]));
     return accounts
       .flatMap((item) => unlessDamaged(accountFromItem, item) ?? [])

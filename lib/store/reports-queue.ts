@@ -2,11 +2,11 @@ import { GetQueueAttributesCommand, SendMessageCommand, type SQSClient } from '@
 import { abortable } from '../aws/requests.ts';
 import type { ReportsQueue } from '../task-reporter/ports.ts';
 
-/** The reports queue in SQS. `unanswered` is called with the error if its length cannot be read. */
+/** The reports queue in SQS. `onBacklogError` is called with the error if its length cannot be read. */
 export function reportsQueue(
   sqs: SQSClient,
   QueueUrl: string,
-  unanswered: (error: unknown) => void,
+  onBacklogError: (error: unknown) => void,
   signal?: AbortSignal,
 ): ReportsQueue {
   return {
@@ -20,7 +20,7 @@ export function reportsQueue(
         const waiting = Number(Attributes?.ApproximateNumberOfMessages);
         return { waiting, inFlight: Number(Attributes?.ApproximateNumberOfMessagesNotVisible) };
       } catch (error) {
-        unanswered(error);
+        onBacklogError(error);
         return undefined;
       }
     },

@@ -19,7 +19,7 @@ import {
 import { failedItem, type Item } from './dynamo.ts';
 import { orStoreError, storeError } from './errors.ts';
 import { scalerKey } from './keys.ts';
-import { ledgerBytes, ledgerFromItem, ledgerItem, mustFit, NO_LEDGER } from './ledger-item.ts';
+import { assertLedgerFits, ledgerBytes, ledgerFromItem, ledgerItem, NO_LEDGER } from './ledger-item.ts';
 import { packMemories, unpackMemories } from './memory-item.ts';
 import type { TableNames } from './tables.ts';
 
@@ -33,10 +33,10 @@ const NAMES = { '#holder': 'holder', '#until': 'until', '#last': 'lastTick', '#l
 
 export interface ScalerStore extends LeaseStore {
   /** The stored state of a cluster, read without taking its lease. */
-  read(cluster: string): Promise<Remembered>;
+  read(cluster: string): Promise<StoredClusterState>;
 }
 
-export interface Remembered {
+export interface StoredClusterState {
   /** The scale-ups and removals in progress, by GameServerNode. */
   readonly ledgers: ReadonlyMap<string, Ledger>;
   /** Each GameServerNode's other state between ticks. Undefined if no tick has stored any. */
@@ -73,7 +73,7 @@ export function scalerStore(
       const { Item } = await orStoreError(dynamo.send(command, abortable(signal)));
       if (Item === undefined) return { ledgers: new Map() };
       return {
-        ledgers: readable(ledgersIn(Item)),
+        ledgers: readableLedgers(ledgersIn(Item)),
         memories: Item.memories && unpackMemories(Item.memories),
         lastTick: timeIn(Item.lastTick),
         problem: typeof Item.problem === 'string' ? Item.problem : undefined,
@@ -124,12 +124,12 @@ function takeLease({ scheduledAt, holder, now, until }: LeaseRequest): Change {
  * `ok`: whether the condition held. `item`: the new item if the request asked for it, or the item for which the
  * condition failed.
  */
-type Updated = { readonly ok: boolean; readonly item: Item };
+type UpdateOutcome = { readonly ok: boolean; readonly item: Item };
 
 async function update(
   { dynamo, table, cluster, signal }: ClusterItem,
   { values, ...change }: Change,
-): Promise<Updated> {
+): Promise<UpdateOutcome> {
   const command = new UpdateCommand({
     TableName: table,
     Key: { pool: scalerKey(cluster) },
@@ -153,7 +153,7 @@ function ledgersIn({ ledgers = {} }: Item): ReadonlyMap<string, Item> | undefine
   return isMap ? new Map(Object.entries(ledgers as Record<string, Item>)) : undefined;
 }
 
-function readable(stored: ReadonlyMap<string, Item> = new Map()): ReadonlyMap<string, Ledger> {
+function readableLedgers(stored: ReadonlyMap<string, Item> = new Map()): ReadonlyMap<string, Ledger> {
   return new Map(
     [...stored].flatMap(([object, item]): [string, Ledger][] => {
       const ledger = ledgerFromItem(item);
@@ -184,7 +184,7 @@ class StoredLease implements Lease {
     this.#holder = holder;
     this.#stored = new Map(stored);
     this.#isUnreadable = stored === undefined;
-    this.ledgers = readable(stored);
+    this.ledgers = readableLedgers(stored);
   }
 
   ledgerOf(object: string): LedgerStore {
@@ -206,7 +206,7 @@ class StoredLease implements Lease {
   async #write(object: string, next: Ledger): Promise<Ledger> {
     const written: Ledger = { ...next, version: next.version + 1 };
     const item = ledgerItem(written);
-    mustFit(object, item, this.#bytesBeside(object));
+    assertLedgerFits(object, item, this.#bytesOfOtherLedgers(object));
     const unchanged =
       next.version === 0
         ? { condition: 'attribute_not_exists(#ledgers.#object)', names: {}, values: {} }
@@ -228,7 +228,7 @@ class StoredLease implements Lease {
         values: { ':next': item, ':holder': this.#holder, ...unchanged.values },
       }),
     );
-    if (!outcome.ok) this.#mustBeDone(object, written, outcome.item);
+    if (!outcome.ok) this.#assertAlreadyWritten(object, written, outcome.item);
     this.#stored.set(object, item);
     return written;
   }
@@ -237,16 +237,16 @@ class StoredLease implements Lease {
    * Handles a failed write condition. If the new version is stored under our lease, the SDK has retried a successful
    * write after a lost response, and all is well. Otherwise this throws.
    */
-  #mustBeDone(object: string, written: Ledger, there: Item): void {
+  #assertAlreadyWritten(object: string, written: Ledger, storedItem: Item): void {
     const { cluster } = this.#clusterItem;
-    if (there.holder !== this.#holder) {
+    if (storedItem.holder !== this.#holder) {
       throw new CallError(
         'conflict',
         'LeaseLost',
         `another run has taken over ${cluster}: this one was paused too long`,
       );
     }
-    if (ledgersIn(there)?.get(object)?.version === written.version) return;
+    if (ledgersIn(storedItem)?.get(object)?.version === written.version) return;
     throw new CallError(
       'conflict',
       'LedgerConflict',
@@ -254,12 +254,12 @@ class StoredLease implements Lease {
     );
   }
 
-  #bytesBeside(object: string): number {
+  #bytesOfOtherLedgers(object: string): number {
     const others = [...this.#stored].filter(([name]) => name !== object);
     return others.reduce((sum, [name, item]) => sum + ledgerBytes(name, item), 0);
   }
 
-  async end(forget: readonly string[], notes: TickNotes = {}): Promise<readonly Announcement[]> {
+  async end(ledgersToDelete: readonly string[], notes: TickNotes = {}): Promise<readonly Announcement[]> {
     // Without the signal, since the lease must be released even when the run's time is over. If another run has it by
     // now, nothing is left to release.
     const item = { ...this.#clusterItem, signal: undefined };
@@ -269,7 +269,7 @@ class StoredLease implements Lease {
       (digests) => ({ digests }),
       (error: Error) => ({ problem: `the instances of the node groups could not be stored: ${error.message}` }),
     );
-    const released = await update(item, releaseLease(this.#holder, forget, { ...notes, ...stored }));
+    const released = await update(item, releaseLease(this.#holder, ledgersToDelete, { ...notes, ...stored }));
     const seen = announcementSet(this.announcements);
     const members = released.item.announced instanceof Set ? [...released.item.announced] : [];
     return announcementsIn({ announced: new Set(members.filter((member) => !seen.has(member))) });
@@ -278,7 +278,7 @@ class StoredLease implements Lease {
 
 function releaseLease(
   holder: string,
-  forget: readonly string[],
+  ledgersToDelete: readonly string[],
   { problem: ofTick, over = [], digests, memories }: TickNotes & { readonly digests?: MachineDigests | undefined },
 ): Change {
   const clauses = { SET: [] as string[], REMOVE: ['#holder', '#until'], DELETE: [] as string[] };
@@ -288,7 +288,7 @@ function releaseLease(
     clauses.SET.push(`${name} = :${name}`);
     values[`:${name}`] = value;
   };
-  for (const [at, object] of forget.entries()) {
+  for (const [at, object] of ledgersToDelete.entries()) {
     clauses.REMOVE.push(`#ledgers.#gone${at}`);
     names['#ledgers'] = NAMES['#ledgers'];
     names[`#gone${at}`] = object;

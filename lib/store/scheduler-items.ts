@@ -1,5 +1,5 @@
 import type { PoolName } from '../ids.ts';
-import { restored, withAdditions } from '../model/additions.ts';
+import { restoreUnknownAttributes, withUnknownAttributes } from '../model/additions.ts';
 import { type Definition, definitionSchema } from '../model/definition.ts';
 import { type ServiceName, serviceNameSchema } from '../model/service-names.ts';
 import type { ServiceRef } from '../model/task.ts';
@@ -58,12 +58,15 @@ export function troubleFromItem(item: Item): Trouble {
 }
 
 export function definitionItem(definition: Definition): Item {
-  return { ...restored(definition), ...schedulerKey(definition.pool, 'definitions', definition.serviceId) };
+  return {
+    ...restoreUnknownAttributes(definition),
+    ...schedulerKey(definition.pool, 'definitions', definition.serviceId),
+  };
 }
 
 /** Throws PermanentError if the item is damaged, like the other readers here. */
 export function definitionFromItem({ poolKind: _partition, name, ...item }: Item): Definition {
-  return withAdditions(fromItem(definitionSchema, item, `definition of service ${String(name)}`), item);
+  return withUnknownAttributes(fromItem(definitionSchema, item, `definition of service ${String(name)}`), item);
 }
 
 /** Builds a template's item. It is stored as a JSON string, since users choose the names of variables and labels. */
@@ -85,11 +88,11 @@ function parsedOrInvalid(json: unknown): Item {
 }
 
 export function recordItem({ pool, serviceId }: ServiceRef, record: SchedulerRecord): Item {
-  return { ...restored(record), ...schedulerKey(pool, 'records', serviceId) };
+  return { ...restoreUnknownAttributes(record), ...schedulerKey(pool, 'records', serviceId) };
 }
 
 export function recordFromItem({ poolKind: _partition, name, ...item }: Item): SchedulerRecord {
-  return withAdditions(fromItem(recordSchema, item, `record of service ${String(name)}`), item);
+  return withUnknownAttributes(fromItem(recordSchema, item, `record of service ${String(name)}`), item);
 }
 
 export function blockedItem(pool: PoolName, blocked: Blocked): Item {

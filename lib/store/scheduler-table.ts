@@ -14,7 +14,7 @@ import { batchReadTable } from './batch-read.ts';
 import type { Item } from './dynamo.ts';
 import { cancellationReasons, storeError } from './errors.ts';
 import { unlessDamaged } from './node-reads.ts';
-import { queried } from './pages.ts';
+import { queryPartition } from './pages.ts';
 import {
   blockedFromItem,
   blockedItem,
@@ -32,7 +32,7 @@ import {
   troubleFromItem,
   troubleItem,
 } from './scheduler-items.ts';
-import { unchanged } from './writes.ts';
+import { versionCondition } from './writes.ts';
 
 export interface SchedulerTable {
   readonly dynamo: DynamoDBDocumentClient;
@@ -43,7 +43,7 @@ export interface SchedulerTable {
 }
 
 /** The maximum number of cached templates. Each may take 256 KiB. */
-const KEPT_TEMPLATES = 200;
+const MAX_CACHED_TEMPLATES = 200;
 
 export type SchedulerItems = Pick<
   SchedulerStore,
@@ -65,7 +65,7 @@ export type SchedulerItems = Pick<
 export function schedulerItems(db: SchedulerTable): SchedulerItems {
   const { table: TableName, templates } = db;
   const all = async <T>(pool: PoolName, kind: SchedulerKind, parse: (item: Item) => T): Promise<T[]> => {
-    const items = await queried(db, TableName, ['poolKind', schedulerPartition(pool, kind)]);
+    const items = await queryPartition(db, TableName, ['poolKind', schedulerPartition(pool, kind)]);
     return items.flatMap((item) => unlessDamaged(parse, item) ?? []);
   };
   return {
@@ -82,7 +82,7 @@ export function schedulerItems(db: SchedulerTable): SchedulerItems {
       // A damaged template counts as missing: it then stops no other service, and `apply` writes it again.
       const template = item && unlessDamaged(templateFromItem, item);
       if (!template) return undefined;
-      if (templates.size >= KEPT_TEMPLATES) templates.clear();
+      if (templates.size >= MAX_CACHED_TEMPLATES) templates.clear();
       templates.set(name, template);
       return template;
     },
@@ -92,18 +92,18 @@ export function schedulerItems(db: SchedulerTable): SchedulerItems {
     readNotices: (pool) => all(pool, 'notices', noticeFromItem),
     readTroubles: (pool) => all(pool, 'troubles', troubleFromItem),
     writeRecord(ref, record, before, { blocked, notice, name, trouble } = {}) {
-      const Put = { TableName, Item: recordItem(ref, record), ...unchanged('name', before ?? 0) };
+      const Put = { TableName, Item: recordItem(ref, record), ...versionCondition('name', before ?? 0) };
       const write = (kind: SchedulerKind, Item: Item | null | undefined): TransactWriteItem[] => {
         if (Item === null) return [{ Delete: { TableName, Key: schedulerKey(ref.pool, kind, ref.serviceId) } }];
         return Item ? [{ Put: { TableName, Item } }] : [];
       };
-      const beside = [
+      const relatedWrites = [
         ...write('blocked', blocked && blockedItem(ref.pool, blocked)),
         ...write('notices', notice && noticeItem(ref.pool, notice)),
         ...write('names', name && nameItem(ref.pool, name)),
         ...write('troubles', trouble && troubleItem(ref.pool, trouble)),
       ];
-      if (beside.length > 0) return transact(db, [{ Put }, ...beside]);
+      if (relatedWrites.length > 0) return transact(db, [{ Put }, ...relatedWrites]);
       return isWritten(db.dynamo.send(new PutCommand(Put), abortable(db.signal)));
     },
     async stampNames(pool, stamp) {
@@ -112,7 +112,13 @@ export function schedulerItems(db: SchedulerTable): SchedulerItems {
     },
     deleteService: ({ pool, serviceId, version }) =>
       transact(db, [
-        { Delete: { TableName, Key: schedulerKey(pool, 'definitions', serviceId), ...unchanged('name', version) } },
+        {
+          Delete: {
+            TableName,
+            Key: schedulerKey(pool, 'definitions', serviceId),
+            ...versionCondition('name', version),
+          },
+        },
         { Delete: { TableName, Key: schedulerKey(pool, 'records', serviceId) } },
         { Delete: { TableName, Key: schedulerKey(pool, 'blocked', serviceId) } },
         { Delete: { TableName, Key: schedulerKey(pool, 'notices', serviceId) } },
@@ -124,7 +130,7 @@ export function schedulerItems(db: SchedulerTable): SchedulerItems {
 
 /** The records of a pool by service. Throws PermanentError if one is damaged. */
 export async function readRecords(db: SchedulerTable, pool: PoolName): Promise<Map<string, SchedulerRecord>> {
-  const items = await queried(db, db.table, ['poolKind', schedulerPartition(pool, 'records')]);
+  const items = await queryPartition(db, db.table, ['poolKind', schedulerPartition(pool, 'records')]);
   return new Map(items.map((item) => [String(item.name), recordFromItem(item)]));
 }
 

@@ -4,7 +4,7 @@ import type { PoolName } from '../ids.ts';
 import type { ServiceName } from '../model/service-names.ts';
 import { batchReadTable } from './batch-read.ts';
 import { unlessDamaged } from './node-reads.ts';
-import { allPages, queried } from './pages.ts';
+import { allPages, queryPartition } from './pages.ts';
 import { nameFromItem, namesStampKey, schedulerPartition } from './scheduler-items.ts';
 
 interface Table {
@@ -39,14 +39,17 @@ export async function readNamesOfStack(db: Table, pool: PoolName, stack: string)
 
 /** Reads the service discovery records of a whole pool, skipping damaged items. */
 export async function readNamesOfPool(db: Table, pool: PoolName): Promise<ServiceName[]> {
-  const items = await queried(db, db.table, ['poolKind', schedulerPartition(pool, 'names')]);
+  const items = await queryPartition(db, db.table, ['poolKind', schedulerPartition(pool, 'names')]);
   const named = items.filter(({ name }) => name !== namesStampKey(pool).name);
   return named.flatMap((item) => unlessDamaged(nameFromItem, item) ?? []);
 }
 
 /** Deletes all service discovery records of a pool, and their change token. */
 export async function deleteAllNames(db: Table, pool: PoolName): Promise<void> {
-  for (const { poolKind, name } of await queried(db, db.table, ['poolKind', schedulerPartition(pool, 'names')])) {
+  for (const { poolKind, name } of await queryPartition(db, db.table, [
+    'poolKind',
+    schedulerPartition(pool, 'names'),
+  ])) {
     await db.dynamo.send(new DeleteCommand({ TableName: db.table, Key: { poolKind, name } }), abortable(db.signal));
   }
 }

@@ -1,5 +1,5 @@
 import * as z from 'zod/mini';
-import { restored, withAdditions } from '../model/additions.ts';
+import { restoreUnknownAttributes, withUnknownAttributes } from '../model/additions.ts';
 import { historyLimit, type Service, serviceSpecSchema } from '../model/service.ts';
 import { type ServiceKey, serviceKeyOf } from '../model/task.ts';
 import { clip } from '../schema.ts';
@@ -25,7 +25,7 @@ const KEEP_ALL = -1;
 
 /** The key attribute `serviceId` holds `pool#service`. */
 export function serviceItem(service: Service): Item {
-  return { ...restored(service), serviceId: serviceKeyOf(service) };
+  return { ...restoreUnknownAttributes(service), serviceId: serviceKeyOf(service) };
 }
 
 /** The service in `item`, or the problem with it. */
@@ -90,7 +90,7 @@ function read<S extends z.ZodMiniType<object>>(
   effect: string,
 ): z.output<S> | Malformed {
   const outcome = parseStored(schema, item);
-  if (outcome.success) return withAdditions(outcome.data, item, (name) => name === 'serviceId');
+  if (outcome.success) return withUnknownAttributes(outcome.data, item, (name) => name === 'serviceId');
   const key = clip(what, 300);
   return { key, problem: clip(`the record is invalid, so ${effect}. ${z.prettifyError(outcome.error)}`, 400) };
 }

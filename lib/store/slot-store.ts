@@ -84,15 +84,15 @@ export function slotStore(
       };
       const removals = writes.filter(({ what }) => what === 'mark');
       const deletes = writes.filter(({ what, task }) => what !== 'mark' && task.released);
-      const holding = writes.filter(({ what, task }) => what !== 'mark' && !task.released);
+      const unreleased = writes.filter(({ what, task }) => what !== 'mark' && !task.released);
       for (const batch of chunksOf(deletes, REAPER.deletesPerRequest)) {
         await run(batch, () => deleteAll(tasks, batch));
       }
       for (const batch of chunksOf(removals, REAPER.deletesPerRequest)) {
         await run(batch, () => requestRemovals((part) => mark(part, now), batch));
       }
-      for (const write of holding) {
-        await run([write], async () => [await deleteHolding(write)]);
+      for (const write of unreleased) {
+        await run([write], async () => [await deleteAndRelease(write)]);
       }
       return writes.map((write) => outcomes.get(write) ?? new BugError('a write was not executed'));
     },
@@ -107,20 +107,20 @@ export function slotStore(
       const count = pool && nodeId ? await shardsOf(pool) : undefined;
       if (count !== undefined) keys.set(`${pool} ${nodeId}`, accountKey(pool, count, nodeId));
     }
-    const moves = [...keys.values()].map((key) => versionWrite(tables.nodes, key));
+    const versionBumps = [...keys.values()].map((key) => versionWrite(tables.nodes, key));
     try {
-      await dynamo.send(new TransactWriteCommand({ TransactItems: [...marks, ...moves] }), options);
+      await dynamo.send(new TransactWriteCommand({ TransactItems: [...marks, ...versionBumps] }), options);
     } catch (error) {
       // Retry without the version updates of nodes that no longer exist.
       const reasons = cancellationReasons(error)?.slice(marks.length) ?? [];
-      const there = moves.filter((_, at) => reasons[at]?.Code !== 'ConditionalCheckFailed');
-      if (there.length === moves.length) throw error;
-      await dynamo.send(new TransactWriteCommand({ TransactItems: [...marks, ...there] }), options);
+      const forExistingNodes = versionBumps.filter((_, at) => reasons[at]?.Code !== 'ConditionalCheckFailed');
+      if (forExistingNodes.length === versionBumps.length) throw error;
+      await dynamo.send(new TransactWriteCommand({ TransactItems: [...marks, ...forExistingNodes] }), options);
     }
   }
 
   /** Deletes a task and releases what it holds, in one transaction. */
-  async function deleteHolding({ task }: SlotWrite): Promise<WriteOutcome> {
+  async function deleteAndRelease({ task }: SlotWrite): Promise<WriteOutcome> {
     const whole = taskFromItem((task as SlotItem).item);
     try {
       const count = await shardsOf(whole.pool);

@@ -6,7 +6,7 @@ import { faultyClient } from '../../test/doubles/faulty-client.ts';
 import { NOW } from '../../test/support/builders.ts';
 import { nodeOf, poolOf } from '../../test/support/plans.ts';
 import type { NodeId } from '../ids.ts';
-import { type Account, accountOf, exchanged } from '../model/account.ts';
+import { type Account, accountOf, withResourceChange } from '../model/account.ts';
 import { holdingOf } from '../model/holding.ts';
 import type { Task } from '../model/task.ts';
 import type { SlotWrite } from '../task-reaper/reap-slots.ts';
@@ -108,7 +108,7 @@ describe('deleting a task that still holds resources', () => {
       { ...held, resources: { cpu: 3 } },
       { ...held, resources: { cpu: 2 }, desiredState: 'remove' },
     );
-    const made = exchanged(accountOf(nodeOf({ nodeId: 'n1', pool, capacity: { cpu: 10 } })), {
+    const made = withResourceChange(accountOf(nodeOf({ nodeId: 'n1', pool, capacity: { cpu: 10 } })), {
       gives: [],
       takes: tasks.map(holdingOf),
     });

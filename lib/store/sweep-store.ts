@@ -10,7 +10,7 @@ import {
 import * as z from 'zod/mini';
 import { abortable } from '../aws/requests.ts';
 import { BugError, ConflictError } from '../errors.ts';
-import { restored, withAdditions } from '../model/additions.ts';
+import { restoreUnknownAttributes, withUnknownAttributes } from '../model/additions.ts';
 import { placeOfSlot, type SlotKey } from '../model/task.ts';
 import { SWEEP_REASONS, type SweepPageInput, type SweepRecord } from '../task-reaper/sweep.ts';
 import type { SweepStore } from '../task-reaper/sweep-page.ts';
@@ -48,7 +48,7 @@ const recordSchema = z.object({
 function sweepItem({ serviceId, ...record }: SweepRecord): Item {
   return {
     serviceId: sweepKey(record.sweepId),
-    ...restored(record),
+    ...restoreUnknownAttributes(record),
     unknownServices: [...record.unknownServices],
     ...(serviceId === undefined ? {} : { sweptService: serviceId }),
   };
@@ -56,7 +56,7 @@ function sweepItem({ serviceId, ...record }: SweepRecord): Item {
 
 export function sweepFromItem(item: Item): SweepRecord {
   const stored = fromItem(recordSchema, item, `sweep ${String(item.sweepId)}`, BugError);
-  const { sweptService, ...record } = withAdditions(stored, item, (name) => name === 'serviceId');
+  const { sweptService, ...record } = withUnknownAttributes(stored, item, (name) => name === 'serviceId');
   return { ...record, ...(sweptService === undefined ? {} : { serviceId: sweptService }) };
 }
 

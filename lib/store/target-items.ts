@@ -5,11 +5,11 @@ import type { SchedulerStore } from '../scheduler/ports.ts';
 import { batchReadTable } from './batch-read.ts';
 import type { Item } from './dynamo.ts';
 import { unlessDamaged } from './node-reads.ts';
-import { queried } from './pages.ts';
+import { queryPartition } from './pages.ts';
 import { schedulerKey, schedulerPartition } from './scheduler-items.ts';
 import { isWritten, type SchedulerTable } from './scheduler-table.ts';
 import { fromItem } from './stored.ts';
-import { unchanged } from './writes.ts';
+import { versionCondition } from './writes.ts';
 
 export type TargetItems = Pick<SchedulerStore, 'readTargets' | 'readPoolTargets' | 'writeTargets'>;
 
@@ -26,12 +26,12 @@ export function targetItems(db: Omit<SchedulerTable, 'templates'>): TargetItems 
       return item && targetsFromItem(item);
     },
     async readPoolTargets(pool) {
-      const items = await queried(db, TableName, ['poolKind', schedulerPartition(pool, 'targets')]);
+      const items = await queryPartition(db, TableName, ['poolKind', schedulerPartition(pool, 'targets')]);
       return items.flatMap((item) => unlessDamaged(targetsFromItem, item) ?? []);
     },
     writeTargets({ pool, serviceId }, targets, before = 0) {
       const Key = schedulerKey(pool, 'targets', serviceId);
-      const common = { TableName, ...unchanged('name', before) };
+      const common = { TableName, ...versionCondition('name', before) };
       if (!targets) return isWritten(dynamo.send(new DeleteCommand({ ...common, Key }), abortable(signal)));
       return isWritten(dynamo.send(new PutCommand({ ...common, Item: { ...targets, ...Key } }), abortable(signal)));
     },

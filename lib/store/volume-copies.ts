@@ -3,15 +3,15 @@ import { abortable } from '../aws/requests.ts';
 import { PermanentError } from '../errors.ts';
 import { sha256 } from '../hash.ts';
 import type { PoolName } from '../ids.ts';
-import { restored, withAdditions } from '../model/additions.ts';
+import { restoreUnknownAttributes, withUnknownAttributes } from '../model/additions.ts';
 import { unknownVolume, type VolumeCopies, volumeCopiesSchema } from '../model/volume-copies.ts';
 import { batchReadTable } from './batch-read.ts';
 import type { Item } from './dynamo.ts';
-import { queried } from './pages.ts';
+import { queryPartition } from './pages.ts';
 import { type SchedulerKey, schedulerKey, schedulerPartition } from './scheduler-items.ts';
 import { isWritten, type SchedulerTable } from './scheduler-table.ts';
 import { fromItem } from './stored.ts';
-import { unchanged } from './writes.ts';
+import { versionCondition } from './writes.ts';
 
 /** The items of the Scheduler table that say where named volumes are. Reads throw PermanentError for a damaged one. */
 
@@ -24,7 +24,7 @@ function keyOf(pool: PoolName, name: string): SchedulerKey {
 
 function volumeFromItem({ poolKind: _partition, name: _hash, volume: name, ...rest }: Item): VolumeCopies {
   const item = { ...rest, name };
-  return withAdditions(fromItem(volumeCopiesSchema, item, `record of volume ${String(name)}`), item);
+  return withUnknownAttributes(fromItem(volumeCopiesSchema, item, `record of volume ${String(name)}`), item);
 }
 
 /** Reads one record for each volume name, in order. A volume that is not stored has no copies. */
@@ -36,7 +36,7 @@ export async function readVolumes(db: Table, pool: PoolName, names: readonly str
 }
 
 function readVolumeItems(db: Table, pool: PoolName): Promise<Item[]> {
-  return queried(db, db.table, ['poolKind', schedulerPartition(pool, 'volumes')]);
+  return queryPartition(db, db.table, ['poolKind', schedulerPartition(pool, 'volumes')]);
 }
 
 /** Reads all volumes of a pool, even those without copies. With `onDamaged`, a damaged one is reported and skipped. */
@@ -66,7 +66,7 @@ export async function deleteAllVolumes(db: Table, pool: PoolName): Promise<void>
 /** Stores the next version of `volume`. Returns false if somebody else has written it since it was read. */
 export function writeVolume(db: Table, pool: PoolName, volume: VolumeCopies): Promise<boolean> {
   const { name, version } = volume;
-  const Item = { ...restored(volume), ...keyOf(pool, name), volume: name, version: version + 1 };
-  const command = new PutCommand({ TableName: db.table, Item, ...unchanged('name', version) });
+  const Item = { ...restoreUnknownAttributes(volume), ...keyOf(pool, name), volume: name, version: version + 1 };
+  const command = new PutCommand({ TableName: db.table, Item, ...versionCondition('name', version) });
   return isWritten(db.dynamo.send(command, abortable(db.signal)));
 }

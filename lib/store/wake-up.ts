@@ -24,7 +24,7 @@ type Entry = WakeUps['recent'][number];
 /** The maximum size of `recent`. With the longest pool name, the item stays under 1 KB, which is one write unit. */
 const RECENT_BYTES = 840;
 /** The last attempt, which is unconditional and drops all older entries. Their readers then reload the whole pool. */
-const LAST_ROUND = 4;
+const LAST_ATTEMPT = 4;
 
 interface Database {
   readonly dynamo: Pick<DynamoDBDocumentClient, 'send'>;
@@ -46,21 +46,21 @@ export async function wakeUp(
   if (named.length === 0) return;
   const entry = bytesOf([named]) > RECENT_BYTES ? null : named;
   let full: Item | undefined;
-  for (let round = 1; ; round++) {
-    const update = full ? shortening(full, entry) : prepending(entry);
+  for (let attempt = 1; ; attempt++) {
+    const update = full ? trimUpdate(full, entry) : prependUpdate(entry);
     const command = new UpdateCommand({
       TableName: db.tables.pools,
       Key: { pool: wakeUpKey(pool) },
       ExpressionAttributeNames: { '#count': 'count', '#recent': 'recent', '#bytes': 'bytes' },
       ReturnValuesOnConditionCheckFailure: 'ALL_OLD',
-      ...(round === LAST_ROUND ? replacing([entry]) : update),
+      ...(attempt === LAST_ATTEMPT ? replaceUpdate([entry]) : update),
     });
     try {
       await db.dynamo.send(command, abortable(signal));
       return;
     } catch (error) {
       const failure = storeError(error);
-      if (!(failure instanceof ConflictError) || round === LAST_ROUND) throw failure;
+      if (!(failure instanceof ConflictError) || attempt === LAST_ATTEMPT) throw failure;
       full = full ? undefined : failedItem(error as object);
     }
   }
@@ -68,7 +68,7 @@ export async function wakeUp(
 
 type Update = Pick<UpdateCommandInput, 'UpdateExpression' | 'ConditionExpression' | 'ExpressionAttributeValues'>;
 
-function prepending(entry: Entry): Update {
+function prependUpdate(entry: Entry): Update {
   const bytes = bytesOf([entry]);
   return {
     UpdateExpression: 'SET #recent = list_append(:entry, if_not_exists(#recent, :none)) ADD #count :one, #bytes :bytes',
@@ -84,10 +84,10 @@ function prepending(entry: Entry): Update {
 }
 
 /** Drops the oldest entries until a third of the item is free, so that the next wake-ups take one request again. */
-function shortening(full: Item, entry: Entry): Update {
+function trimUpdate(full: Item, entry: Entry): Update {
   const recent = [entry, ...wakeUpsFromItem(full).recent];
   while (recent.length > 1 && bytesOf(recent) > (RECENT_BYTES * 2) / 3) recent.pop();
-  const { UpdateExpression, ExpressionAttributeValues: values } = replacing(recent);
+  const { UpdateExpression, ExpressionAttributeValues: values } = replaceUpdate(recent);
   return {
     UpdateExpression,
     ConditionExpression: '#count = :count',
@@ -95,7 +95,7 @@ function shortening(full: Item, entry: Entry): Update {
   };
 }
 
-function replacing(recent: readonly Entry[]): Update {
+function replaceUpdate(recent: readonly Entry[]): Update {
   return {
     UpdateExpression: 'SET #recent = :recent, #bytes = :bytes ADD #count :one',
     ExpressionAttributeValues: { ':recent': recent, ':bytes': bytesOf(recent), ':one': 1 },

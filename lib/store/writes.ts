@@ -35,13 +35,13 @@ interface EventsWrite {
   readonly events: readonly NodeEvent[];
 }
 
-export const SHOW = { ReturnValuesOnConditionCheckFailure: 'ALL_OLD' } as const;
+export const RETURN_ITEM_ON_FAILURE = { ReturnValuesOnConditionCheckFailure: 'ALL_OLD' } as const;
 
 /**
  * The condition that an item still has the version `before`; 0 means that it does not exist. `key` is a field of its
  * key.
  */
-export function unchanged(key: string, before: number) {
+export function versionCondition(key: string, before: number) {
   return before === 0
     ? { ConditionExpression: 'attribute_not_exists(#key)', ExpressionAttributeNames: { '#key': key } }
     : {
@@ -53,7 +53,7 @@ export function unchanged(key: string, before: number) {
 
 /** The condition that an account is still the one that was read. Version 0 means that the node has no account. */
 export function accountUnchanged({ incarnation, version }: Pick<Account, 'incarnation' | 'version'>) {
-  if (version === 0) return unchanged('nodeId', 0);
+  if (version === 0) return versionCondition('nodeId', 0);
   return {
     ConditionExpression: '#version = :before AND #incarnation = :incarnation',
     ExpressionAttributeNames: { '#version': 'version', '#incarnation': 'incarnation' },
@@ -77,7 +77,7 @@ export function accountWrite(
         TableName: table,
         Item: accountItem(key, write.image),
         ...accountUnchanged({ incarnation: write.image.incarnation, version: write.image.version - 1 }),
-        ...SHOW,
+        ...RETURN_ITEM_ON_FAILURE,
       },
     };
   }
@@ -90,7 +90,7 @@ export function accountWrite(
       ConditionExpression,
       ExpressionAttributeNames: names,
       ExpressionAttributeValues: values,
-      ...SHOW,
+      ...RETURN_ITEM_ON_FAILURE,
     },
   };
 }
@@ -115,7 +115,7 @@ export function taskWrite(
   { slotKey, taskId }: Pick<Task, 'slotKey' | 'taskId'>,
   { before, image }: TaskWrite,
 ): TransactWriteItem {
-  const condition = { TableName: table, ...unchanged('taskId', before), ...SHOW };
+  const condition = { TableName: table, ...versionCondition('taskId', before), ...RETURN_ITEM_ON_FAILURE };
   if (!image) return { Delete: { Key: { slotKey, taskId }, ...condition } };
   return { Put: { Item: taskItem(image), ...condition } };
 }
@@ -148,7 +148,7 @@ export function removalWrite(
         ':before': version,
         ':after': version + 1,
       },
-      ...SHOW,
+      ...RETURN_ITEM_ON_FAILURE,
     },
   };
 }
@@ -164,8 +164,8 @@ export function windowWrite(
     Put: {
       TableName: table,
       Item: windowItem(pool, window),
-      ...unchanged('nodeId', before?.version ?? 0),
-      ...SHOW,
+      ...versionCondition('nodeId', before?.version ?? 0),
+      ...RETURN_ITEM_ON_FAILURE,
     },
   };
 }
@@ -184,7 +184,7 @@ export function eventsWrite(
       ConditionExpression: '#events = :before',
       ExpressionAttributeNames: { '#events': 'events' },
       ExpressionAttributeValues: { ':events': events, ':before': before },
-      ...SHOW,
+      ...RETURN_ITEM_ON_FAILURE,
     },
   };
 }

@@ -1,5 +1,5 @@
 import type { TaskId } from '../ids.ts';
-import { isJob, type Limits, limitsOf, NEVER_SET, type Service } from '../model/service.ts';
+import { DEFAULT_RETENTION, type HistoryLimits, isJob, limitsOf, type Service } from '../model/service.ts';
 import { type DesiredState, isAssigned, isPast, isTerminal, type TaskState } from '../model/task-states.ts';
 import type { EpochMs } from '../time.ts';
 
@@ -95,7 +95,7 @@ export function decideSlot<T extends SlotTask>(
   clusterLimit: number | undefined,
   sweptAt?: EpochMs,
 ): SlotDecision<T> {
-  const service = owner === 'unknown' ? NEVER_SET : owner;
+  const service = owner === 'unknown' ? DEFAULT_RETENTION : owner;
   const ordered = tasks.toSorted(byAge);
   if (typeof service === 'string') {
     return { limit: undefined, verdicts: ordered.map((task) => verdictWithoutService(task, service)) };
@@ -130,7 +130,7 @@ export function decideSlot<T extends SlotTask>(
   return { limit: limits.others, verdicts };
 }
 
-const LIMIT_BY_STATE: Partial<Record<SlotTask['state'], keyof Limits>> = {
+const LIMIT_BY_STATE: Partial<Record<SlotTask['state'], keyof HistoryLimits>> = {
   complete: 'succeeded',
   failed: 'failed',
   rejected: 'failed',
@@ -138,14 +138,14 @@ const LIMIT_BY_STATE: Partial<Record<SlotTask['state'], keyof Limits>> = {
 };
 
 /** The limit against which an old task counts. */
-function limitKindOf({ state }: SlotTask, limits: Limits): keyof Limits {
+function limitKindOf({ state }: SlotTask, limits: HistoryLimits): keyof HistoryLimits {
   const kind = LIMIT_BY_STATE[state] ?? 'others';
   return limits[kind] === undefined ? 'others' : kind;
 }
 
 /** True if a limit applies to the old tasks of a slot, so that the verdict on one may depend on the others. */
 export function hasHistoryLimit(owner: SlotService, clusterLimit: number | undefined): boolean {
-  const service = owner === 'unknown' ? NEVER_SET : owner;
+  const service = owner === 'unknown' ? DEFAULT_RETENTION : owner;
   return typeof service !== 'string' && Object.values(limitsOf(service, clusterLimit)).some(Number.isFinite);
 }
 

@@ -1,6 +1,6 @@
 import { type Account, accountAt, isSchedulable, madeIneligible } from '../model/account.ts';
 import type { Pool } from '../model/pool.ts';
-import { type Counted, countRejection, ineligibilityOf } from '../model/rejection-window.ts';
+import { countRejection, ineligibilityOf, type TrackerOutcome } from '../model/rejection-window.ts';
 import type { EpochMs } from '../time.ts';
 import type { ReporterEvent } from './events.ts';
 import type { NodeCommit, Stored } from './ports.ts';
@@ -50,7 +50,7 @@ function countAll({ nodeId, ends }: NodeCommit, pool: Pool, stored: Stored, at: 
   const { tracker } = pool.settings;
   // The decision of an open plan relies on the marks that the pool has. The node's next rejection asks again.
   const marks = pool.open ? { left: 0, at } : pool.marks;
-  let last: (Counted & { readonly planId: string }) | undefined;
+  let last: (TrackerOutcome & { readonly planId: string }) | undefined;
   for (const { image } of ends) {
     const { state, appliedAt, planId, evalId, serviceId } = image;
     // A backlog of the queue must not press the rejections of hours into one window.

@@ -1,9 +1,9 @@
 import type { NodeId } from '../ids.ts';
 import { type Account, withCapacity } from '../model/account.ts';
-import { isNews, type ReportTime, stamped, withStatedStatus } from '../model/field-times.ts';
+import { isNewerThanStored, type ReportTime, withFieldTimes, withReportedStatus } from '../model/field-times.ts';
 import type { Pool } from '../model/pool.ts';
 import type { NodeEvent } from '../model/profile.ts';
-import { type Description, registeredByAgent } from '../model/registration.ts';
+import { type NodeDescription, registeredByAgent } from '../model/registration.ts';
 import type { EpochMs } from '../time.ts';
 import type { ReporterEvent, StatedStatus } from './events.ts';
 import type { NodeReport, TaskReport } from './report.ts';
@@ -17,7 +17,7 @@ export interface ReportedNode {
   readonly nodeId: NodeId;
   readonly account: Account | undefined;
   /** Its profile. It is read only if a message holds a registration. */
-  readonly description: Description | undefined;
+  readonly description: NodeDescription | undefined;
   readonly now: EpochMs;
   /** The incarnation that the node gets if it is registered for the first time. */
   readonly incarnation: Account['incarnation'];
@@ -32,7 +32,7 @@ export interface NodeDecision {
   /** The account afterwards: the same object if nothing changes, else its next version. */
   account: Account | undefined;
   /** The profile afterwards, if a registration took effect. */
-  description?: Description;
+  description?: NodeDescription;
   /** The newest sign of life. */
   heardAt?: EpochMs;
   /** Node reports that take effect. */
@@ -110,7 +110,10 @@ function isEarly({ pool, nodeId, account, removedAt }: ReportedNode, { message, 
   const { sender, sentAt } = message;
   if (report.kind === 'registration' || (removedAt !== undefined && sentAt <= removedAt)) return false;
   // An operator may register any sender, but has no reason to come late.
-  return registrationProblem(sender, nodeId, pool.settings) === undefined && isNews(account, 'description', sentAt);
+  return (
+    registrationProblem(sender, nodeId, pool.settings) === undefined &&
+    isNewerThanStored(account, 'description', sentAt)
+  );
 }
 
 function enterSignOfLife(decision: NodeDecision, { pool, now }: ReportedNode, { sentAt }: ReportMessage): void {
@@ -155,10 +158,10 @@ type Registration = Extract<NodeReport, { kind: 'registration' }>;
 
 /** The time is noted even if the value stays, because an older report that says otherwise may still come. */
 function changed(account: Account, report: Exclude<NodeReport, Registration>, time: ReportTime): Account | undefined {
-  if (!isNews(account, report.kind, time)) return undefined;
+  if (!isNewerThanStored(account, report.kind, time)) return undefined;
   const after =
-    report.kind === 'capacity' ? withCapacity(account, report.capacity) : withStatedStatus(account, report.status);
-  return stamped(after, [report.kind], time);
+    report.kind === 'capacity' ? withCapacity(account, report.capacity) : withReportedStatus(account, report.status);
+  return withFieldTimes(after, [report.kind], time);
 }
 
 function registered(

@@ -3,7 +3,7 @@ import type { NodeId, PoolName } from '../ids.ts';
 import type { Account } from '../model/account.ts';
 import type { Marks, Pool } from '../model/pool.ts';
 import type { NodeEvent, Profile } from '../model/profile.ts';
-import type { Description } from '../model/registration.ts';
+import type { NodeDescription } from '../model/registration.ts';
 import type { RejectionWindow } from '../model/rejection-window.ts';
 import type { Task } from '../model/task.ts';
 import type { Clock, EpochMs } from '../time.ts';
@@ -48,7 +48,11 @@ export interface NodeCommit {
   readonly account?: Account | undefined;
   /** The profile that belongs to `account`, the revision that it was made from, and the account before. */
   readonly registration?:
-    | { readonly description: Description; readonly basedOn: number | undefined; readonly before: Account | undefined }
+    | {
+        readonly description: NodeDescription;
+        readonly basedOn: number | undefined;
+        readonly before: Account | undefined;
+      }
     | undefined;
   /** Added to the events of the node. */
   readonly events: readonly NodeEvent[];

@@ -1,6 +1,6 @@
 import type { NodeId } from '../ids.ts';
 import type { Account } from '../model/account.ts';
-import { isNews } from '../model/field-times.ts';
+import { isNewerThanStored } from '../model/field-times.ts';
 import type { PoolSettings } from '../model/pool.ts';
 import type { EpochMs } from '../time.ts';
 
@@ -30,7 +30,7 @@ export function senderProblem(
       ? isAgentSession(sender, named.slice(ANY_AGENT_ROLE.length), settings)
       : sender === named;
   // A new sender's registration may overtake the last reports of the one before.
-  const wasRegistered = matches(account?.agent?.formerSender) && !isNews(account, 'description', sentAt);
+  const wasRegistered = matches(account?.agent?.formerSender) && !isNewerThanStored(account, 'description', sentAt);
   return matches(registered) || wasRegistered
     ? undefined
     : `the node is registered with the sender ${registered}; register it again if that has changed`;

@@ -1,9 +1,9 @@
 import type { NodeId, PlanId, PoolName } from '../../lib/ids.ts';
-import { type Account, accountOf, exchanged } from '../../lib/model/account.ts';
+import { type Account, accountOf, withResourceChange } from '../../lib/model/account.ts';
 import { holdingOf } from '../../lib/model/holding.ts';
 import type { NodeSpec } from '../../lib/model/node.ts';
 import { type Pool, poolSettingsSchema } from '../../lib/model/pool.ts';
-import { exchangedVolume, freeVolume, type PoolVolume, poolVolumesOf } from '../../lib/model/pool-volume.ts';
+import { freeVolume, type PoolVolume, poolVolumesOf, volumeAfterChange } from '../../lib/model/pool-volume.ts';
 import type { RejectionWindow } from '../../lib/model/rejection-window.ts';
 import { isLive, slotKeyOf, type Task, type TaskRef, taskKeyOf } from '../../lib/model/task.ts';
 import { isTerminal } from '../../lib/model/task-states.ts';
@@ -31,7 +31,7 @@ export function keyIn(pool: string, task: TaskRef): string {
 export function volumesOf({ tasks }: ClusterState, pool: PoolName): PoolVolume[] {
   const holders = [...tasks.values()].filter((task) => task.pool === pool && !task.released);
   const exchange = { gives: [], takes: holders.map(holdingOf) };
-  return poolVolumesOf(exchange).map((source) => ({ ...exchangedVolume(freeVolume(source), exchange), version: 1 }));
+  return poolVolumesOf(exchange).map((source) => ({ ...volumeAfterChange(freeVolume(source), exchange), version: 1 }));
 }
 
 /** Stands for the plans that placed the tasks that a case begins with. */
@@ -87,7 +87,7 @@ export function accountWith(node: NodeSpec, tasks: readonly Task[]): Account {
   const holders = tasks.filter(
     ({ pool, nodeId, released }) => pool === node.pool && nodeId === node.nodeId && !released,
   );
-  const held = exchanged(accountOf(node), { gives: [], takes: holders.map(holdingOf) });
+  const held = withResourceChange(accountOf(node), { gives: [], takes: holders.map(holdingOf) });
   // Registering the node again withdraws the things that its tasks hold and that it does not list.
   return accountOf(node, held);
 }

@@ -1,7 +1,7 @@
 import { CallError } from '../../lib/errors.ts';
 import type { Announcement, Ledger } from '../../lib/node-scaler/state/observation.ts';
 import type { Lease, LeaseOutcome, LeaseRequest, LeaseStore } from '../../lib/node-scaler/state/ports.ts';
-import { ledgerBytes, ledgerItem, mustFit } from '../../lib/store/ledger-item.ts';
+import { assertLedgerFits, ledgerBytes, ledgerItem } from '../../lib/store/ledger-item.ts';
 import { packMemories, unpackMemories } from '../../lib/store/memory-item.ts';
 import type { EpochMs } from '../../lib/time.ts';
 
@@ -54,7 +54,7 @@ export class MemoryLeaseStore implements LeaseStore {
         read: async () => mine.get(object) ?? { version: 0, pendingDeletions: [] },
         write: async (next) => {
           const written = { ...next, version: next.version + 1 };
-          mustFit(object, ledgerItem(written), bytesBeside(mine, object));
+          assertLedgerFits(object, ledgerItem(written), bytesBeside(mine, object));
           this.requests += 1;
           if (this.dead.has(holder)) throw new Error(`${holder} is dead`);
           if (kept.holder !== holder) throw new CallError('conflict', 'LeaseLost', 'taken over');

@@ -1,6 +1,6 @@
 import { ConflictError } from '../../lib/errors.ts';
 import type { NodeId } from '../../lib/ids.ts';
-import { type Account, exchanged } from '../../lib/model/account.ts';
+import { type Account, withResourceChange } from '../../lib/model/account.ts';
 import { holdingOf } from '../../lib/model/holding.ts';
 import { ownersOf } from '../../lib/model/owners.ts';
 import type { Pool } from '../../lib/model/pool.ts';
@@ -52,7 +52,7 @@ export function memoryReportStore(pool: Pool) {
       if (account && registration) register({ account, description: registration.description });
       const image = account ?? accounts.get(nodeId);
       const gives = ends.filter(({ before }) => !before.released).map(({ before }) => holdingOf(before));
-      if (image) accounts.set(nodeId, { ...exchanged(image, { gives, takes: [] }), version });
+      if (image) accounts.set(nodeId, { ...withResourceChange(image, { gives, takes: [] }), version });
     },
     async heard(_pool, node, heardAt, assumed) {
       const before = heard.get(node)?.heardAt;

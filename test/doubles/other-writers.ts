@@ -1,11 +1,11 @@
 import type { ServiceId } from '../../lib/ids.ts';
-import { accountOf, exchanged } from '../../lib/model/account.ts';
+import { accountOf, withResourceChange } from '../../lib/model/account.ts';
 import { decideNodeChange } from '../../lib/model/change-node.ts';
 import { holdingOf } from '../../lib/model/holding.ts';
 import type { Pool } from '../../lib/model/pool.ts';
-import { exchangedVolume, poolVolumesOf } from '../../lib/model/pool-volume.ts';
+import { poolVolumesOf, volumeAfterChange } from '../../lib/model/pool-volume.ts';
 import { type Task, taskKeyOf } from '../../lib/model/task.ts';
-import { decideReport, isLeftOnNode, orphanedTask } from '../../lib/model/task-report.ts';
+import { decideReport, needsCleanupWithNode, orphanedTask } from '../../lib/model/task-report.ts';
 import { isTerminal } from '../../lib/model/task-states.ts';
 import { expiryAfter } from '../../lib/time.ts';
 import type { OtherWrite } from '../models/pool-model.ts';
@@ -41,7 +41,7 @@ export function writeAsOther(state: MemoryState, write: OtherWrite): boolean {
     case 'remove':
       if (!state.accounts.has(write.node)) return false;
       for (const task of state.tasks.values()) {
-        if (task.nodeId === write.node && isLeftOnNode(task))
+        if (task.nodeId === write.node && needsCleanupWithNode(task))
           replaceTask(state, task, orphanedTask(task, SENT_AT, 'removed'));
       }
       for (const items of [state.accounts, state.events, state.windows]) items.delete(write.node);
@@ -80,9 +80,10 @@ function replaceTask(state: MemoryState, before: Task, image: Task): void {
   state.tasks.set(taskKeyOf(image), image);
   const exchange = { gives: image.released && !before.released ? [holdingOf(before)] : [], takes: [] };
   const account = state.accounts.get(image.nodeId);
-  if (account) state.accounts.set(image.nodeId, { ...exchanged(account, exchange), version: account.version + 1 });
+  if (account)
+    state.accounts.set(image.nodeId, { ...withResourceChange(account, exchange), version: account.version + 1 });
   for (const source of poolVolumesOf(exchange)) {
     const volume = state.volumes.get(source);
-    if (volume) state.volumes.set(source, { ...exchangedVolume(volume, exchange), version: volume.version + 1 });
+    if (volume) state.volumes.set(source, { ...volumeAfterChange(volume, exchange), version: volume.version + 1 });
   }
 }

@@ -63,7 +63,7 @@ const MUTATIONS: readonly (readonly [Property, string, keyof typeof SEARCHES, Ed
     'Books add up',
     'a task changes without its account',
     'largeNode',
-    ['working-state', 'exchangeOf(changes)', 'exchangeOf(changes.slice(1))'],
+    ['working-state', 'resourceChangeOf(changes)', 'resourceChangeOf(changes.slice(1))'],
   ],
   [
     'One task a slot',

@@ -3,7 +3,7 @@ import type { Placement } from '../../lib/model/placement.ts';
 import { addressOf } from '../../sim/invariants/no-overcommit.ts';
 
 /**
- * The rules of `misfitOf` in lib/model/fit.ts, written a second time: every answer is computed anew from the tasks of the
+ * The rules of `findFitFailure` in lib/model/fit.ts, written a second time: every answer is computed anew from the tasks of the
  * node. This file shares types with the code under test and nothing else.
  */
 
@@ -26,7 +26,7 @@ export interface Found {
 /** Bytes that a node has for the names of ports and volumes. */
 const NAMES_BYTES = 96 * 1024;
 
-/** The code of the first rule that `placed` breaks, in the order of `misfitOf`; undefined if all of it fits. */
+/** The code of the first rule that `placed` breaks, in the order of `findFitFailure`; undefined if all of it fits. */
 export function shortage({ spec, others }: Found, placed: readonly ModelWanted[]): string | undefined {
   const all = [...others, ...placed.map(({ after }) => after)];
   const short = (name: string): boolean => {

@@ -1,8 +1,8 @@
 import { RetryError } from '../../lib/errors.ts';
 import type { NodeId } from '../../lib/ids.ts';
-import { exchanged } from '../../lib/model/account.ts';
+import { withResourceChange } from '../../lib/model/account.ts';
 import { decideNodeChange } from '../../lib/model/change-node.ts';
-import { stamped } from '../../lib/model/field-times.ts';
+import { withFieldTimes } from '../../lib/model/field-times.ts';
 import { holdingOf } from '../../lib/model/holding.ts';
 import { decideLabels } from '../../lib/model/label-node.ts';
 import { type NodeStatus, nodeSpecSchema } from '../../lib/model/node.ts';
@@ -89,7 +89,7 @@ export class ReporterWorld {
     if (!account || !description) return false;
     if (said.kind === 'status') {
       const decision = decideNodeChange(account, { kind: 'status', status: said.status as NodeStatus }, this.now);
-      accounts.set(nodeId, stamped(decision.kind === 'write' ? decision.image : account, ['status'], this.now));
+      accounts.set(nodeId, withFieldTimes(decision.kind === 'write' ? decision.image : account, ['status'], this.now));
     } else if (said.kind === 'label') {
       const decision = decideLabels(description, { [said.name]: said.value });
       const image = { ...account, profile: account.profile + 1 };
@@ -105,7 +105,7 @@ export class ReporterWorld {
     const task = taskOf(taskId, { resources: { cpu: 1 } }, { ...state, nodeId, state: 'assigned' });
     const account = accounts.get(nodeId);
     tasks.set(taskId, task);
-    if (account && !stopped) accounts.set(nodeId, exchanged(account, { gives: [], takes: [holdingOf(task)] }));
+    if (account && !stopped) accounts.set(nodeId, withResourceChange(account, { gives: [], takes: [holdingOf(task)] }));
   }
 
   #context(tell: ReporterContext['tell']): ReporterContext {

@@ -11,7 +11,7 @@ import { unknownVolume, withUse } from '../../lib/model/volume-copies.ts';
 import { applyPlans } from '../../lib/plan-applier/apply-plans.ts';
 import { planStore } from '../../lib/store/plan-store.ts';
 import { quarantine } from '../../lib/store/queue.ts';
-import { unmarking } from '../../lib/store/removed-pool.ts';
+import { restorePoolCommand } from '../../lib/store/removed-pool.ts';
 import { writeVolume } from '../../lib/store/volume-copies.ts';
 import { volumeItem } from '../../lib/store/volume-item.ts';
 import type { EpochMs } from '../../lib/time.ts';
@@ -102,7 +102,7 @@ export class ClientCalls {
     await expect(started.pool('prod', { node: 'gone' })).rejects.toThrow(PoolNotFoundError);
     // A node that was registered during the removal keeps the pool in place.
     await started.tasksOf('prod', 'n1');
-    await client.send(unmarking(tables, 'prod'));
+    await client.send(restorePoolCommand(tables, 'prod'));
   }
 
   async operator(): Promise<void> {

@@ -69,8 +69,8 @@ export async function planApplier(log: RequestLog): Promise<void> {
   await store.read(pool, [{ kind: 'plan', key: 'hash' }]);
   const removed = () => ({ Item: { ...poolItem(pool), removedIndex: pool.index } });
   expect(await planStore(log.answering('dynamodb', removed), TABLES).readPool(PROD)).toBe('missing');
-  await upkeep.openPools(db);
-  await upkeep.highestScore(db, pool, NOW);
+  await upkeep.poolsWithOpenPlan(db);
+  await upkeep.highestRejectionCount(db, pool, NOW);
   await upkeep.countStall(db, 'm', 1, NOW);
   await upkeep.storeUnsent(db, ['p1' as PlanId], NOW);
   await upkeep.readUnsent(db, 1);

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import type { ServiceId } from '../../lib/ids.ts';
-import { MOST_NAME_ADDRESSES } from '../../lib/model/service-names.ts';
+import { MAX_ADDRESSES_PER_NAME } from '../../lib/model/service-names.ts';
 import { TEMPLATE_KEYS_LABELS } from '../../lib/model/template-keys.ts';
 import type { SchedulerRecord } from '../../lib/scheduler/record.ts';
 import { servingTasksOf } from '../../lib/scheduler/serving.ts';
@@ -153,7 +153,7 @@ it.each(['replicated', 'global'] as const)('one restart of a %s service reads as
     const task = bed.live('shop_db').find(({ nodeId }) => !named.includes(`10.0.0.${nodeId.slice(1)}`));
     bed.report(task, 'failed');
     await bed.run(10);
-    expect([named.length, addressesIn(bed)]).toEqual([MOST_NAME_ADDRESSES, named]);
+    expect([named.length, addressesIn(bed)]).toEqual([MAX_ADDRESSES_PER_NAME, named]);
     expect(bed.calls).not.toContain('stampNames');
     reads.push(bed.calls.length);
   }

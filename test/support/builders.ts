@@ -1,5 +1,5 @@
 import type { PoolName } from '../../lib/ids.ts';
-import { type Account, accountOf, exchanged, type Holding } from '../../lib/model/account.ts';
+import { type Account, accountOf, type Holding, withResourceChange } from '../../lib/model/account.ts';
 import { holderOf } from '../../lib/model/claims.ts';
 import { holdingOf } from '../../lib/model/holding.ts';
 import type { NodeSpecInput } from '../../lib/model/node.ts';
@@ -53,7 +53,7 @@ export function holding(taskId: string, wants: Wants = {}): Holding {
 /** The account of node `n1` of pool `prod`, on which `tasks` run. */
 export function accountWith(spec: Partial<NodeSpecInput>, tasks: readonly Placement[] = []): Account {
   const account = accountOf(nodeOf({ nodeId: 'n1', pool: 'prod', capacity: {}, ...spec }));
-  return exchanged(account, { gives: [], takes: tasks.map(holdingOf) });
+  return withResourceChange(account, { gives: [], takes: tasks.map(holdingOf) });
 }
 
 /** The token by which accounts name the task `taskId` of slot `web#1`. */

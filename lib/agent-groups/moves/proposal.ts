@@ -1,4 +1,4 @@
-import { markersOn } from '../../scheduler/placement/demand.ts';
+import { taskCountOn } from '../../scheduler/placement/demand.ts';
 import { wouldStopLast } from '../../scheduler/reconcile/budget.ts';
 import { isOutdated, type Member, type SeenGroup, type SeenPool, suspicionsIn } from '../group.ts';
 import { onlyReplicaText, whyBusy } from '../health.ts';
@@ -66,7 +66,7 @@ export function isTrusted({ seen, member }: Bin): boolean {
 
 /** False if the bin would have all of several replicas. */
 export function keepsApart({ node }: Bin, { definition: { replicas, serviceId } }: Replicas): boolean {
-  return replicas < 2 || markersOn(node, serviceId) + 1 < replicas;
+  return replicas < 2 || taskCountOn(node, serviceId) + 1 < replicas;
 }
 
 /** The nodes on which a move may begin. */

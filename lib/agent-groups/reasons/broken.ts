@@ -4,7 +4,7 @@ import { volumeNamesOf } from '../../model/volume-copies.ts';
 import type { Finding } from '../../node-scaler/state/actions.ts';
 import { hasLasted } from '../../node-scaler/state/annotations.ts';
 import type { DemandMemory } from '../../node-scaler/state/demand.ts';
-import { isGlobal, markersOn } from '../../scheduler/placement/demand.ts';
+import { isGlobal, taskCountOn } from '../../scheduler/placement/demand.ts';
 import { isOnProbation } from '../../scheduler/reconcile/restart.ts';
 import type { SlotTask } from '../../scheduler/reconcile/slot-view.ts';
 import { isAvoided } from '../../scheduler/reconcile/suspects.ts';
@@ -54,7 +54,7 @@ export async function packFailingReplicas(pool: PackedPool): Promise<Search[]> {
   const searches: Search[] = [];
   for (const { serviceId, changedAt, mode } of work.definitions) {
     const before = earlier.find((one) => one.serviceId === serviceId && one.since >= changedAt);
-    const isConcerned = (before ? nodes : suspected).some((node) => markersOn(node, serviceId) > 0);
+    const isConcerned = (before ? nodes : suspected).some((node) => taskCountOn(node, serviceId) > 0);
     if (isGlobal(mode) || !isConcerned || searches.length >= MOST_SEARCHES) continue;
     const service = (await health.services()).get(serviceId);
     if (!service || (!isJob(mode) && service.progress.failing.size === 0)) continue;
@@ -117,7 +117,7 @@ async function readFailing(
   { definition: { serviceId } }: ServiceHealth,
   doubted: ReadonlySet<NodeId>,
 ): Promise<SlotTask[]> {
-  const hosts = nodes.flatMap((node) => (markersOn(node, serviceId) > 0 ? [node.nodeId] : []));
+  const hosts = nodes.flatMap((node) => (taskCountOn(node, serviceId) > 0 ? [node.nodeId] : []));
   const first = hosts.sort((a, b) => Number(doubted.has(b)) - Number(doubted.has(a))).slice(0, MOST_READ);
   const tasks = await Promise.all(first.map((nodeId) => health.liveTasksOn(nodeId)));
   return tasks.flat().filter((task) => task.serviceId === serviceId && isOnProbation(task, now));

@@ -1,7 +1,7 @@
 import { mayBeCordoned } from '../../node-scaler/plan/scale-down.ts';
 import type { Finding } from '../../node-scaler/state/actions.ts';
 import { hasLasted } from '../../node-scaler/state/annotations.ts';
-import { markersOn } from '../../scheduler/placement/demand.ts';
+import { taskCountOn } from '../../scheduler/placement/demand.ts';
 import { wouldStopLast } from '../../scheduler/reconcile/budget.ts';
 import { keyOfNode } from '../../scheduler/state/slot-keys.ts';
 import { activeIn, isOutdated, type Member, retryText, type SeenGroup } from '../group.ts';
@@ -32,7 +32,7 @@ export async function proposeReplacement(pool: PackedPool): Promise<Proposal | u
   for (const { seen, member } of waiting) {
     const { agent } = member;
     const here = [...(await health.services()).values()].filter(
-      (one) => markersOn(agent, one.definition.serviceId) > 0,
+      (one) => taskCountOn(agent, one.definition.serviceId) > 0,
     );
     const [busy] = here.flatMap((one) => (one.definition.mode === 'replicated' && whyBusy(one)) || []);
     if (busy) blockers.set(member, busy);

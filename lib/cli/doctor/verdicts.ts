@@ -1,7 +1,7 @@
 import type { AccessEntry, Cluster } from '@aws-sdk/client-eks';
 import { haveTicksStopped } from '../../client/stored/ticks.ts';
 import type { ClusterSettings } from '../../node-scaler/state/cluster-settings.ts';
-import type { Remembered } from '../../store/scaler-store.ts';
+import type { StoredClusterState } from '../../store/scaler-store.ts';
 import { ageText, listed } from '../../text.ts';
 import type { EpochMs } from '../../time.ts';
 import { additionsOf, describeOptionalPermissions, type Manifest, OPTIONAL_PERMISSIONS } from '../scaler/installed.ts';
@@ -34,7 +34,7 @@ export function missingTicksAdvice(readLog: string): string {
 }
 
 export function tickVerdict(
-  { lastTick, problem: failure }: Remembered,
+  { lastTick, problem: failure }: StoredClusterState,
   now: EpochMs,
   readLog = "see the node scaler's log",
 ): Verdict {

@@ -2,7 +2,7 @@ import type { NodeDetails, NodeView } from '../../client/index.ts';
 import { FREE, holderOf, volumeKey } from '../../model/claims.ts';
 import { amountOf, checkOrder, TASKS_RESOURCE, UNLIMITED_TASKS } from '../../model/resources.ts';
 import { slotNameOf } from '../../model/task.ts';
-import { markerOf } from '../../scheduler/placement/demand.ts';
+import { markerVolumeOf } from '../../scheduler/placement/demand.ts';
 import { ageText } from '../../text.ts';
 import { fields, table, time } from '../frame/table.ts';
 
@@ -56,7 +56,7 @@ export function detailsText(
   const known = new Map(tasks.map((task) => [holderOf(task), `${task.taskId} (${slotNameOf(task)})`]));
   const named = (holder: string) => known.get(holder) ?? holder;
   const held = [...claims].filter(([, holder]) => holder !== FREE).map(([key, holder]) => [key, named(holder)]);
-  const markers = new Set(tasks.map(({ serviceId }) => volumeKey(markerOf(serviceId))));
+  const markers = new Set(tasks.map(({ serviceId }) => volumeKey(markerVolumeOf(serviceId))));
   const shared = [...sharers]
     .filter(([key]) => !markers.has(key))
     .map(([key, ids]) => [key, [...ids].map(named).sort().join(', ')]);

@@ -2,7 +2,7 @@ import { Command, InvalidArgumentError, Option } from 'commander';
 import type { Pool, PoolChange, PoolSettings } from '../../client/index.ts';
 import { InvalidInputError, PoolNotFoundError } from '../../client/index.ts';
 import { type GivenSettings, NEVER } from '../../model/pool.ts';
-import { marksAt } from '../../model/rejection-window.ts';
+import { tokensAt } from '../../model/rejection-window.ts';
 import { HEARTBEAT_DEFAULTS } from '../../settings/reporter.ts';
 import { type Cli, type CommonOptions, commandOf } from '../frame/context.ts';
 import { BadInputError, NotThereError } from '../frame/io.ts';
@@ -65,7 +65,7 @@ function showCommand(cli: Cli): Command {
           draining: nodes.filter(({ drain }) => drain).length,
           notReady: nodes.filter(({ status }) => status !== 'ready').length,
         };
-        const marksLeft = marksAt(pool.marks, connection.clock(), pool.settings.tracker);
+        const marksLeft = tokensAt(pool.marks, connection.clock(), pool.settings.tracker);
         print({ ...pool, marksLeft, nodes: { all: nodes.length, ...count } }, () =>
           fields([
             ...poolPairs(pool),

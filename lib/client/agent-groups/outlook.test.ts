@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import type { StoredAgentGroup } from '../../agent-groups/ports.ts';
-import type { Need } from '../../scheduler/state/record.ts';
+import type { BlockedSlotGroup } from '../../scheduler/state/record.ts';
 import type { EpochMs } from '../../time.ts';
 import { isExpectedWait, outlookOf } from './outlook.ts';
 
@@ -18,7 +18,10 @@ function group(name: string, blocked: object[], more: object = {}): StoredAgentG
 }
 
 function outlook(groups: StoredAgentGroup[], { seconds = 1, isStale = false, pinned = false } = {}) {
-  const record = { needs: [{ pinned, exclusions: [{ code: 'closed' }] } as Need], blockedSince: NOW - seconds * 1_000 };
+  const record = {
+    needs: [{ pinned, exclusions: [{ code: 'closed' }] } as BlockedSlotGroup],
+    blockedSince: NOW - seconds * 1_000,
+  };
   return outlookOf(WEB, record, { groups, isStale, now: NOW });
 }
 

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { type BerthBed, startBerthBed } from '../../../test/beds/berth.ts';
 import { storeName } from '../../../test/beds/service-names.ts';
-import { queried } from '../../store/pages.ts';
+import { queryPartition } from '../../store/pages.ts';
 
 let bed: BerthBed;
 beforeAll(async () => {
@@ -28,7 +28,7 @@ it('keeps nothing of a pool that is removed', async () => {
   await bed.berth.registerPool({ pool: 'gone', shards: 1 });
   await storeName(bed.connection, 'gone', 'shop', []);
   await bed.berth.removePool('gone');
-  expect(await queried(bed.connection, bed.connection.schedulerTable(), ['poolKind', 'gone#names'])).toEqual([]);
+  expect(await queryPartition(bed.connection, bed.connection.schedulerTable(), ['poolKind', 'gone#names'])).toEqual([]);
 });
 
 it('also returns the services of other stacks on the given networks', async () => {

@@ -2,7 +2,7 @@ import { GetCommand } from '@aws-sdk/lib-dynamodb';
 import { PermanentError } from '../../errors.ts';
 import type { NodeId, PoolName } from '../../ids.ts';
 import type { Account } from '../../model/account.ts';
-import { addsUp } from '../../model/drift.ts';
+import { usageMatchesTasks } from '../../model/drift.ts';
 import { holdingOf } from '../../model/holding.ts';
 import { isLive, type Task } from '../../model/task.ts';
 import { isAssigned, isTerminal } from '../../model/task-states.ts';
@@ -102,7 +102,8 @@ async function readTasksOf(
     .sort((a, b) => a.createdAt - b.createdAt || (nameOf(a) < nameOf(b) ? -1 : 1));
 
   const holdings = tasks.filter(({ released }) => !released).map(holdingOf);
-  const complete = addsUp(account, holdings) && versionOf(await readAccount(connection, pool, node)) === version;
+  const complete =
+    usageMatchesTasks(account, holdings) && versionOf(await readAccount(connection, pool, node)) === version;
   const open = tasks.filter(({ state }) => isAssigned(state) && !isTerminal(state));
   const openNames = new Set(open.map(nameOf));
   return {

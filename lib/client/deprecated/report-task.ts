@@ -2,7 +2,7 @@
 import * as z from 'zod/mini';
 import { RetryError } from '../../errors.ts';
 import type { PoolName } from '../../ids.ts';
-import { place } from '../../model/placement.ts';
+import { taskIdentityFields } from '../../model/placement.ts';
 import { slotKeyOf, type Task } from '../../model/task.ts';
 import { compareStates, isTerminal, TASK_STATES, type TaskState } from '../../model/task-states.ts';
 import { epochMs, objectOf, oneOf, parsed, text } from '../../schema.ts';
@@ -11,7 +11,7 @@ import type { Connection } from '../connection.ts';
 import { readTasks } from '../stored/node-tasks.ts';
 import { candidatePools, inSeveralPools } from './pools.ts';
 
-const refSchema = objectOf(place);
+const refSchema = objectOf(taskIdentityFields);
 const reportSchema = objectOf({
   state: oneOf(TASK_STATES),
   at: z.optional(epochMs),

@@ -2,9 +2,9 @@ import type { ServiceId } from '../../ids.ts';
 import {
   EXERCISE_SETTINGS,
   isExercisePool,
-  PLACED,
   EXERCISE_POOL as pool,
-  SCHEDULED,
+  SCHEDULED_SERVICE,
+  SELF_PLACED_SERVICE,
 } from '../../model/exercise-pool.ts';
 import type { Pool } from '../../model/pool.ts';
 import { driverLabel } from '../../model/template.ts';
@@ -45,9 +45,9 @@ export async function removePool(run: ExerciseRun): Promise<boolean> {
     throw new StepError('foreign', `pool ${pool} has the node ${foreign}, which was not registered by an exercise`);
   // In this order the scheduler replaces no task, no late plan finds its node, and the sweeps find every task ended.
   if (run.jobs.has('scheduler'))
-    await markRemoved(connection, { pool, serviceId: SCHEDULED }, (denial) => Promise.reject(denial));
+    await markRemoved(connection, { pool, serviceId: SCHEDULED_SERVICE }, (denial) => Promise.reject(denial));
   for (const nodeId of nodes) await berth.removeNode(pool, nodeId, { force: true });
-  for (const serviceId of run.jobs.has('task reaper') ? [PLACED, SCHEDULED] : []) {
+  for (const serviceId of run.jobs.has('task reaper') ? [SELF_PLACED_SERVICE, SCHEDULED_SERVICE] : []) {
     if (await isLeft(run, stored, serviceId)) await berth.removeService(pool, serviceId);
   }
   await run.until(

@@ -1,5 +1,10 @@
 import { ulid } from 'ulid';
-import { EXERCISE_REJECTIONS, PLACED, EXERCISE_POOL as pool, SCHEDULED } from '../../model/exercise-pool.ts';
+import {
+  EXERCISE_REJECTIONS,
+  EXERCISE_POOL as pool,
+  SCHEDULED_SERVICE,
+  SELF_PLACED_SERVICE,
+} from '../../model/exercise-pool.ts';
 import type { PlanInput } from '../../model/plan.ts';
 import type { PlanResult } from '../../model/result.ts';
 import { NO_SERVICE } from '../../model/task.ts';
@@ -37,7 +42,7 @@ async function submit(run: ExerciseRun, orders: Orders, expected: PlanResult['st
   throw new StepError('wrong', `plan ${planId} is ${result.status}, not ${expected}${reason ? `: ${reason}` : ''}`);
 }
 
-const placedTask = ({ id, nodeId }: ExerciseRun) => ({ taskId: id, serviceId: PLACED, slot: 1, nodeId });
+const placedTask = ({ id, nodeId }: ExerciseRun) => ({ taskId: id, serviceId: SELF_PLACED_SERVICE, slot: 1, nodeId });
 
 async function tasksIn({ berth, nodeId }: ExerciseRun, serviceId: string): Promise<TaskVerdict['task'][]> {
   const { tasks } = await berth.taskHistory(pool, `${serviceId}#1`);
@@ -67,7 +72,7 @@ async function haveRejected(run: ExerciseRun): Promise<string> {
 async function reportEnd(run: ExerciseRun): Promise<string> {
   await run.berth.reportTask({ pool, ...placedTask(run) }, { state: 'complete' });
   await run.until('the task reporter to end the task', async () =>
-    (await tasksIn(run, PLACED)).some(({ state, released }) => state === 'complete' && released),
+    (await tasksIn(run, SELF_PLACED_SERVICE)).some(({ state, released }) => state === 'complete' && released),
   );
   return 'the task reporter ended the task and released its resources';
 }
@@ -76,25 +81,28 @@ async function haveReaped(run: ExerciseRun): Promise<string> {
   await submit(run, { stops: [{ ...placedTask(run), desiredState: 'remove' }] }, 'applied');
   // Without reports, a task ends only with its node.
   if (!run.jobs.has('task reporter')) await run.berth.removeNode(pool, run.nodeId, { force: true });
-  await run.until('the task reaper to delete the task', async () => (await tasksIn(run, PLACED)).length === 0);
+  await run.until(
+    'the task reaper to delete the task',
+    async () => (await tasksIn(run, SELF_PLACED_SERVICE)).length === 0,
+  );
   return 'the task reaper deleted the task';
 }
 
 async function haveSwept(run: ExerciseRun): Promise<string> {
-  const sweepId = await run.berth.removeService(pool, PLACED);
+  const sweepId = await run.berth.removeService(pool, SELF_PLACED_SERVICE);
   await run.until(`the end of sweep ${sweepId}`, async () => (await run.berth.sweepRecord(sweepId))?.finishedAt);
   return 'the task sweeper removed the service of the task';
 }
 
 /** No agent reads the tasks of this node, so the command never runs. */
 function serviceOf(version: string): ScheduledServiceInput {
-  return { serviceId: SCHEDULED, template: { driver: 'process', command: ['true', version] } };
+  return { serviceId: SCHEDULED_SERVICE, template: { driver: 'process', command: ['true', version] } };
 }
 
 /** What the scheduler has stored about the service, once it has seen the present definition. */
 async function recordOf({ connection }: ExerciseRun): Promise<SchedulerRecord | undefined> {
   const { definition, record } = await reading(connection, (items) =>
-    items.readService({ pool, serviceId: SCHEDULED }),
+    items.readService({ pool, serviceId: SCHEDULED_SERVICE }),
   );
   return record?.seen?.version === definition?.version ? record : undefined;
 }
@@ -113,18 +121,18 @@ async function applyService(run: ExerciseRun): Promise<string> {
 
 async function havePlaced(run: ExerciseRun): Promise<string> {
   await run.berth.setEligibility(pool, run.nodeId, 'eligible');
-  await run.until('the scheduler to place a task', async () => (await tasksIn(run, SCHEDULED)).length > 0);
+  await run.until('the scheduler to place a task', async () => (await tasksIn(run, SCHEDULED_SERVICE)).length > 0);
   return 'the scheduler placed a task when the node became eligible';
 }
 
 async function haveReplaced(run: ExerciseRun): Promise<string> {
-  const { taskId = '' } = (await tasksIn(run, SCHEDULED))[0] ?? {};
+  const { taskId = '' } = (await tasksIn(run, SCHEDULED_SERVICE))[0] ?? {};
   await run.berth.reportTask(
-    { pool, nodeId: run.nodeId, serviceId: SCHEDULED, slot: 1, taskId },
+    { pool, nodeId: run.nodeId, serviceId: SCHEDULED_SERVICE, slot: 1, taskId },
     { state: 'complete' },
   );
   await run.until('the scheduler to replace the task', async () =>
-    (await tasksIn(run, SCHEDULED)).some((task) => task.taskId !== taskId),
+    (await tasksIn(run, SCHEDULED_SERVICE)).some((task) => task.taskId !== taskId),
   );
   return 'the scheduler replaced the task after it ended';
 }

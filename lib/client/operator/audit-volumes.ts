@@ -2,7 +2,7 @@ import { TransactWriteCommand } from '@aws-sdk/lib-dynamodb';
 import type { PoolName } from '../../ids.ts';
 import type { Holding } from '../../model/account.ts';
 import { type Drift, driftOfVolume } from '../../model/drift.ts';
-import { exchangedVolume, freeVolume, type PoolVolume, poolVolumesOf } from '../../model/pool-volume.ts';
+import { freeVolume, type PoolVolume, poolVolumesOf, volumeAfterChange } from '../../model/pool-volume.ts';
 import { cancellationReasons } from '../../store/errors.ts';
 import { poolVolumeKey } from '../../store/keys.ts';
 import { volumeFromItem, volumeWrite } from '../../store/volume-item.ts';
@@ -59,7 +59,7 @@ export async function auditVolumes(
     const takes = second.get(source) ?? [];
     const drift = driftOfVolume(volume, takes);
     if (drift.length === 0 || (after.get(source)?.version ?? 0) !== version) continue;
-    const image = exchangedVolume({ ...freeVolume(source), version: version + 1 }, { gives: [], takes });
+    const image = volumeAfterChange({ ...freeVolume(source), version: version + 1 }, { gives: [], takes });
     const mended = mend && drift.every(({ mendable }) => mendable) && (await writeVolume(connection, pool, image));
     drifts.push({ source, drift, mended });
   }

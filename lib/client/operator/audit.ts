@@ -1,7 +1,7 @@
 import { TransactWriteCommand } from '@aws-sdk/lib-dynamodb';
 import { isId, type NodeId, type PoolName, type TaskId } from '../../ids.ts';
 import { type Account, type Holding, isSameVersion } from '../../model/account.ts';
-import { type Drift, driftOf, mended } from '../../model/drift.ts';
+import { type Drift, driftOf, repairedAccount } from '../../model/drift.ts';
 import { holdingOf } from '../../model/holding.ts';
 import type { OpenPlan, Pool } from '../../model/pool.ts';
 import type { Task } from '../../model/task.ts';
@@ -140,7 +140,7 @@ export async function audit(
   const drifts: NodeDrift[] = [];
   for (const [nodeId, { account, holdings }] of confirmed) {
     const drift = driftOf(account, holdings);
-    accounts.set(nodeId, mended(account, holdings));
+    accounts.set(nodeId, repairedAccount(account, holdings));
     drifts.push({ nodeId, drift, mended: mend && (await mendNode(connection, name, { account, holdings, drift })) });
   }
   const allOf = ({ holdings }: TaskRead) => [...holdings.values()].flat();
@@ -251,7 +251,10 @@ async function mendNode(
   return retrying(async () => {
     const stored = await readNode(connection, pool, account.nodeId);
     if (!isSameVersion(account, stored.account) || (await readPool(connection, pool)).open) return false;
-    const writes = nodeWrites(connection, stored, mended(account, holdings), { at: systemTime(connection), message });
+    const writes = nodeWrites(connection, stored, repairedAccount(account, holdings), {
+      at: systemTime(connection),
+      message,
+    });
     await connection.dynamo.send(
       new TransactWriteCommand({ TransactItems: [...writes, indexMove(connection.tables.pools, pool)] }),
     );

@@ -3,7 +3,7 @@ import { BerthError } from '../../errors.ts';
 import type { NodeId, PoolName } from '../../ids.ts';
 import type { Account } from '../../model/account.ts';
 import { decideNodeChange, type NodeChange } from '../../model/change-node.ts';
-import { stamped } from '../../model/field-times.ts';
+import { withFieldTimes } from '../../model/field-times.ts';
 import type { NodeEvent } from '../../model/profile.ts';
 import { BOUNDS } from '../../settings/settings.ts';
 import { accountWrite, eventsWrite } from '../../store/writes.ts';
@@ -41,7 +41,7 @@ export async function changeNode(
       // The time is noted even if the status stays, because an older report that says otherwise may still come.
       const { image = { ...stored.account, version: stored.account.version + 1 }, event } =
         decision.kind === 'write' ? decision : {};
-      await writeNode(connection, stored, stamped(image, ['status'], now), event);
+      await writeNode(connection, stored, withFieldTimes(image, ['status'], now), event);
     } else if (decision.kind === 'write') {
       await writeNode(connection, stored, decision.image, decision.event);
     }

@@ -2,7 +2,7 @@ import type { NodeId, PlanId, PoolName } from '../../ids.ts';
 import { type Account, accountAt, isSchedulable } from '../../model/account.ts';
 import type { OpenPlan } from '../../model/pool.ts';
 import type { NodeEvent, Profile } from '../../model/profile.ts';
-import { marksAt, type RejectionWindow, timesInside } from '../../model/rejection-window.ts';
+import { type RejectionWindow, timesInside, tokensAt } from '../../model/rejection-window.ts';
 import type { PlanResult } from '../../model/result.ts';
 import type { Task } from '../../model/task.ts';
 import { isTerminal } from '../../model/task-states.ts';
@@ -68,7 +68,7 @@ export async function inspectNode(connection: Connection, name: PoolName, node: 
       threshold: tracker.threshold,
       windowSeconds: tracker.windowSeconds,
       enabled: tracker.enabled,
-      marksLeft: marksAt(pool.marks, now, tracker),
+      marksLeft: tokensAt(pool.marks, now, tracker),
     },
     tasks: tasks.sort((a, b) => (a.taskId < b.taskId ? -1 : 1)),
   };

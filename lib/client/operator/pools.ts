@@ -1,7 +1,7 @@
 import { UpdateCommand } from '@aws-sdk/lib-dynamodb';
 import { BerthError } from '../../errors.ts';
 import type { NodeId, PoolName } from '../../ids.ts';
-import { additionsOf, restored, withAdditions } from '../../model/additions.ts';
+import { restoreUnknownAttributes, unknownAttributesOf, withUnknownAttributes } from '../../model/additions.ts';
 import {
   type GivenSettings,
   NEVER,
@@ -131,9 +131,9 @@ export async function changePool(
     const input = changedSettings(known ?? before.settings, change);
     const settings = poolSettingsSchema.safeParse(input);
     if (!settings.success) return problemsOf(settings.error, input);
-    const kept = known && withAdditions(known, before.settings);
-    const tracker = { ...additionsOf(kept?.tracker), ...settings.data.tracker };
-    const after = restored({ ...additionsOf(kept), ...settings.data, tracker });
+    const kept = known && withUnknownAttributes(known, before.settings);
+    const tracker = { ...unknownAttributesOf(kept?.tracker), ...settings.data.tracker };
+    const after = restoreUnknownAttributes({ ...unknownAttributesOf(kept), ...settings.data, tracker });
     const { Attributes } = await dynamo.send(
       new UpdateCommand({
         TableName: tables.pools,

@@ -10,7 +10,7 @@ import { InvalidInputError, type Problem } from '../../schema.ts';
 import { accountFromItem, accountKey, newIncarnation } from '../../store/account-item.ts';
 import { failedItem } from '../../store/dynamo.ts';
 import { cancellationReasons, storeError } from '../../store/errors.ts';
-import { machinesElsewhere, machineWrites } from '../../store/machine-item.ts';
+import { machineConflictsIn, machineWrites } from '../../store/machine-item.ts';
 import { profileWrite } from '../../store/registration.ts';
 import { accountWrite } from '../../store/writes.ts';
 import { listed } from '../../text.ts';
@@ -164,7 +164,7 @@ async function registerGroup(
     }
   };
   const learn = (error: unknown, positions: ReadonlyMap<NodeSpec, number>) => {
-    const elsewhere = machinesElsewhere(error);
+    const elsewhere = machineConflictsIn(error);
     for (const [spec, at] of positions) {
       const problem = elsewhere.get(machineOf(spec) ?? '');
       if (problem !== undefined) {

@@ -1,19 +1,19 @@
 import { TransactWriteCommand, type TransactWriteItem } from '@aws-sdk/lib-dynamodb';
 import { BerthError } from '../../errors.ts';
 import type { NodeId, PoolName, TaskId } from '../../ids.ts';
-import { type Account, exchanged, isSameVersion, madeIneligible } from '../../model/account.ts';
+import { type Account, isSameVersion, madeIneligible, withResourceChange } from '../../model/account.ts';
 import { withoutSilence } from '../../model/agent.ts';
 import { REMOVAL_TEXT } from '../../model/eligibility-events.ts';
 import { heldOf } from '../../model/held.ts';
 import { holdingOf } from '../../model/holding.ts';
 import type { Task } from '../../model/task.ts';
-import { isLeftOnNode, orphanedTask } from '../../model/task-report.ts';
+import { needsCleanupWithNode, orphanedTask } from '../../model/task-report.ts';
 import { isTerminal } from '../../model/task-states.ts';
 import { APPLIER } from '../../settings/settings.ts';
 import { heartbeatKey } from '../../store/account-item.ts';
 import { nodeHistoryKey } from '../../store/keys.ts';
 import { machineKey, machineRelease } from '../../store/machine-item.ts';
-import { removalNote } from '../../store/registration.ts';
+import { nodeTombstoneWrite } from '../../store/registration.ts';
 import { volumeReleases } from '../../store/volume-item.ts';
 import { accountUnchanged, accountWrite, taskWrite } from '../../store/writes.ts';
 import type { EpochMs } from '../../time.ts';
@@ -116,7 +116,7 @@ export async function removeNode(
   const orphanAll = async (tasks: AsyncIterable<Task[]>): Promise<number> => {
     let changed = 0;
     for await (const page of tasks) {
-      for (const group of groupsOf(page.filter(isLeftOnNode))) {
+      for (const group of groupsOf(page.filter(needsCleanupWithNode))) {
         const written = await orphan(connection, removed, group);
         changed += written.length;
         orphaned += written.filter(({ state, released }) => !isTerminal(state) || !released).length;
@@ -194,7 +194,7 @@ async function orphan(
   let current: readonly Task[] | undefined = tasks;
   return retrying(async () => {
     const left = (current ?? (await readTasks(connection, tasks))).filter(
-      (task) => isLeftOnNode(task) && isOn(task, pool, node),
+      (task) => needsCleanupWithNode(task) && isOn(task, pool, node),
     );
     current = undefined;
     if (left.length === 0) return [];
@@ -208,7 +208,7 @@ async function orphan(
     const gives = left.filter(({ released }) => !released).map(holdingOf);
     writes.push(...volumeReleases(tables.pools, pool, gives));
     if (account) {
-      const image = { ...exchanged(account, { gives, takes: [] }), version: account.version + 1 };
+      const image = { ...withResourceChange(account, { gives, takes: [] }), version: account.version + 1 };
       writes.push(accountWrite(tables.nodes, accountKey, { kind: 'known', image }));
     }
     await dynamo.send(new TransactWriteCommand({ TransactItems: writes }));
@@ -248,7 +248,7 @@ async function deleteNode(
     // Only the node scaler names a revision, and agents do not register its nodes.
     if (revision === undefined) {
       const removedAt = Math.max(systemTime(connection), reportedAt) as EpochMs;
-      writes.push(removalNote(connection.rejectionsTable(), pool, node, removedAt));
+      writes.push(nodeTombstoneWrite(connection.rejectionsTable(), pool, node, removedAt));
     }
     if (account.machine !== undefined) {
       const [stored] = await batchGet(connection, tables.nodes, [machineKey(account.machine)]);

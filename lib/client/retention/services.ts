@@ -1,7 +1,7 @@
 import { GetCommand, PutCommand, TransactWriteCommand } from '@aws-sdk/lib-dynamodb';
 import { ulid } from 'ulid';
 import { RetryError } from '../../errors.ts';
-import { additionsOf, restored } from '../../model/additions.ts';
+import { restoreUnknownAttributes, unknownAttributesOf } from '../../model/additions.ts';
 import { isExerciseService } from '../../model/exercise-pool.ts';
 import {
   effectiveLimit,
@@ -18,7 +18,7 @@ import { parsed } from '../../schema.ts';
 import { SWEEPER } from '../../settings/settings.ts';
 import type { Item } from '../../store/dynamo.ts';
 import { CLUSTER_KEY } from '../../store/keys.ts';
-import { unmarking } from '../../store/removed-pool.ts';
+import { restorePoolCommand } from '../../store/removed-pool.ts';
 import { removedServicesWrite, resumedSweepId } from '../../store/service-removal.ts';
 import { clusterLimitFromItem, readClusterItem, readServiceItem, serviceItem } from '../../store/services.ts';
 import { sendPage } from '../../store/sweep-store.ts';
@@ -113,7 +113,7 @@ export async function setService(
   const replaced = await replaceService(connection, spec, options);
   // A removal of the pool that ran between the read and the write has not seen this service.
   if (!(await retrying(() => getPool(connection, spec.pool)))) {
-    await retrying(() => connection.dynamo.send(unmarking(connection.tables, spec.pool)));
+    await retrying(() => connection.dynamo.send(restorePoolCommand(connection.tables, spec.pool)));
   }
   const before = replaced && serviceIn(replaced);
   const sweeps = before === undefined || mayKeepLess(spec, before, clusterLimit);
@@ -138,7 +138,7 @@ async function replaceService(
     const before = await readRecord(connection, serviceKeyOf(spec));
     const { removedServices = [] } = await readPool(connection, spec.pool);
     if (!removedServices.includes(spec.serviceId)) {
-      const item = serviceItem({ ...additionsOf(before && serviceIn(before)), ...spec });
+      const item = serviceItem({ ...unknownAttributesOf(before && serviceIn(before)), ...spec });
       const written = await putUnlessRemoved(connection, item, before?.removalId);
       if (written) return written.replaced;
     } else if (!isResumed) {
@@ -253,7 +253,7 @@ export async function setHistoryLimit(
 ): Promise<LimitChange<number | undefined>> {
   const limit = input === null ? undefined : parsed(historyLimit, input, 'the history limit');
   const earlier = await readRecord(connection, CLUSTER_KEY);
-  const additions = restored(additionsOf(earlier && readClusterItem(earlier)));
+  const additions = restoreUnknownAttributes(unknownAttributesOf(earlier && readClusterItem(earlier)));
   const replaced = await put(connection, { ...additions, serviceId: CLUSTER_KEY, historyLimit: limit });
   const before = replaced && clusterLimitFromItem(replaced);
   const kept = (of: number | undefined) => effectiveLimit({ historyLimit: of, restartMaxAttempts: 0 }, undefined);

@@ -3,7 +3,7 @@ import * as z from 'zod/mini';
 import type { PoolName } from '../../ids.ts';
 import { epochMs } from '../../schema.ts';
 import type { Item } from '../../store/dynamo.ts';
-import { queried } from '../../store/pages.ts';
+import { queryPartition } from '../../store/pages.ts';
 import { schedulerKey, schedulerPartition } from '../../store/scheduler-items.ts';
 import { fromItem } from '../../store/stored.ts';
 import type { Connection } from '../connection.ts';
@@ -28,7 +28,7 @@ export const RELEASE_HEARTBEAT_MS = 60_000;
 
 function readItems(connection: Connection, pool: PoolName): Promise<Item[]> {
   const key = ['poolKind', schedulerPartition(pool, 'stacks')] as const;
-  return reading(connection, () => queried(connection, connection.schedulerTable(), key));
+  return reading(connection, () => queryPartition(connection, connection.schedulerTable(), key));
 }
 
 /** The releases that have not applied everything, whether or not they are under way. */

@@ -1,8 +1,8 @@
 import { ulid } from 'ulid';
 import * as z from 'zod/mini';
 import { type NodeId, nodeId } from '../../ids.ts';
-import { accountOf, exchanged, type Holding } from '../../model/account.ts';
-import { misfitOf } from '../../model/fit.ts';
+import { accountOf, type Holding, withResourceChange } from '../../model/account.ts';
+import { findFitFailure } from '../../model/fit.ts';
 import { holdingOf } from '../../model/holding.ts';
 import { nodeSpecSchema } from '../../model/node.ts';
 import { type PlanInput, type PlannedPlacement, plannedPlacementSchema } from '../../model/plan.ts';
@@ -90,7 +90,7 @@ export class SnapshotPlanner {
     const placement = { ...request.task, nodeId: node.nodeId };
     const key = taskKeyOf(placement);
     if (this.#placements.has(key)) throw invalidTask('taskId', `task ${task.taskId} is already in the plan`);
-    const after = { ...node, ...exchanged(node, { gives: [], takes: [holdingOf(placement)] }) };
+    const after = { ...node, ...withResourceChange(node, { gives: [], takes: [holdingOf(placement)] }) };
     this.#nodes.set(node.nodeId, after);
     // The task is kept as it was written, because its defaults would make the message longer.
     this.#placements.set(key, { ...structuredClone(task), nodeId: node.nodeId });
@@ -141,7 +141,7 @@ export class SnapshotPlanner {
     if (this.#snapshot.removedServices?.includes(task.serviceId)) {
       return refusal('service-removed', `service ${task.serviceId} is being removed`);
     }
-    const misfit = misfitOf(node, { gives: [], takes: [holding] });
+    const misfit = findFitFailure(node, { gives: [], takes: [holding] });
     return misfit && refusal(misfit.code, misfit.message);
   }
 }
@@ -172,7 +172,7 @@ function checkOwnClaims({ cores, devices }: Request['task'], holding: Holding): 
   if (holding.claims.length < 2) return;
   const empty = nodeSpecSchema.parse({ nodeId: SOME_NODE, pool: 'some-pool', capacity: {} });
   const node = accountOf({ ...empty, cores, devices: devices.map((id) => ({ id, healthy: true })) });
-  const claim = misfitOf(node, { gives: [], takes: [{ ...holding, resources: {} }] })?.claim;
+  const claim = findFitFailure(node, { gives: [], takes: [{ ...holding, resources: {} }] })?.claim;
   if (claim !== undefined) throw invalidTask('', `it claims ${claim} twice`);
 }
 

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import type { NodeId, ServiceId } from '../../ids.ts';
 import { volumeKey } from '../../model/claims.ts';
 import { unknownVolume } from '../../model/volume-copies.ts';
-import { markerOf } from './demand.ts';
+import { markerVolumeOf } from './demand.ts';
 import { claimedNodes, withClaim } from './homes.ts';
 import type { Nodes } from './room.ts';
 
@@ -20,7 +20,7 @@ it.each<[string, string, string, number, number, boolean]>([
   ['not on a node that is down', 'n1', 'down', 1, 0, false],
   ['not on a node that is gone', 'n2', 'ready', 1, 0, false],
 ])('a claim stands for other services %s', (_name, nodeId, status, ...[tasks, now, stands]) => {
-  const sharers = new Map([[volumeKey(markerOf('db' as ServiceId)), new Set(Array(tasks).keys())]]);
+  const sharers = new Map([[volumeKey(markerVolumeOf('db' as ServiceId)), new Set(Array(tasks).keys())]]);
   const nodes = new Map([[nodeId, { status, sharers }]]) as unknown as Nodes;
   expect(claimedNodes([volume], 'backup' as ServiceId, nodes, now)).toEqual(stands ? ['n1'] : []);
   expect(claimedNodes([volume], 'db' as ServiceId, nodes, now)).toEqual([]);

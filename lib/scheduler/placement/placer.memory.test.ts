@@ -6,10 +6,10 @@ import { type Definition, policySchema } from '../../model/definition.ts';
 import type { Task } from '../../model/task.ts';
 import { templateSchema } from '../../model/template.ts';
 import type { SchedulerNode } from '../state/node.ts';
-import { demandOf } from './demand.ts';
-import { Placer, type Request } from './placer.ts';
+import { placementFor } from './demand.ts';
+import { type PlacementRequest, Placer } from './placer.ts';
 import { failedFilter, type Nodes } from './room.ts';
-import { Vacancies } from './vacancies.ts';
+import { FreeCapacityIndex } from './vacancies.ts';
 
 const template = templateSchema.parse({ image: 'web', reservations: { cpu: 1 } });
 const serviceWith = (spread: string[]): Definition =>
@@ -33,9 +33,9 @@ function poolOf(
   return { nodes, fitChecks };
 }
 
-function place(placer: Placer, definition: Definition, slot: number, request: Request): Task | undefined {
+function place(placer: Placer, definition: Definition, slot: number, request: PlacementRequest): Task | undefined {
   const nodeId = placer.choose(request);
-  const demand = nodeId && demandOf(definition, template, { taskId: `t${slot}` as TaskId, slot, nodeId });
+  const demand = nodeId && placementFor(definition, template, { taskId: `t${slot}` as TaskId, slot, nodeId });
   if (demand) placer.take(demand, request);
   return demand as Task | undefined;
 }
@@ -119,7 +119,7 @@ describe('the placer', () => {
 
 it('offers a blocked service only the nodes that still have its amounts', () => {
   const { nodes } = poolOf(50, (at) => (at < 47 ? 0 : at));
-  const vacancies = new Vacancies(nodes.values());
+  const vacancies = new FreeCapacityIndex(nodes.values());
   vacancies.update({ ...(nodes.get('n49' as NodeId) as SchedulerNode), free: {} });
   const candidatesFor = (cpu: number) => [
     ...vacancies.candidatesFor(serviceWith([]), { ...template, reservations: { cpu } }).keys(),

@@ -7,13 +7,13 @@ import type { Task } from '../../model/task.ts';
 import type { Template } from '../../model/template.ts';
 import type { SchedulerNode } from '../state/node.ts';
 import type { Exclusion } from '../state/record.ts';
-import { markersOn } from './demand.ts';
-import { type Hold, holdAgainst } from './holds.ts';
-import { type Path, Ranking } from './ranking.ts';
-import { type FilterFailure, failedFilter, type Leaving, type Nodes, take } from './room.ts';
-import { pathsOf } from './spread.ts';
+import { taskCountOn } from './demand.ts';
+import { type CapacityReservation, reservationConflict } from './holds.ts';
+import { type DomainPath, Ranking } from './ranking.ts';
+import { applyPlacement, type FilterFailure, failedFilter, type Nodes, type ReplacedTasks } from './room.ts';
+import { domainPathsOf } from './spread.ts';
 
-export interface Request extends Leaving {
+export interface PlacementRequest extends ReplacedTasks {
   readonly template: Template;
   /** The only node that the task may run on. */
   readonly pin?: NodeId | undefined;
@@ -30,20 +30,20 @@ export interface Request extends Leaving {
 }
 
 /** The reservations and avoided nodes that apply to all of a placer's requests. */
-interface Around {
-  readonly holds?: readonly Hold[] | undefined;
+interface PlacerOptions {
+  readonly holds?: readonly CapacityReservation[] | undefined;
   /** The node sets that every request has in `avoid`. Other sets in `avoid` must be small, for speed. */
   readonly avoided?: readonly ReadonlySet<NodeId>[] | undefined;
 }
 
 /** How many equally ranked nodes are sampled for best fit. Sampling keeps concurrent services off the same node. */
 const CANDIDATES = 4;
-const EXAMPLES = 3;
-const SUSPECT: FilterFailure = { code: 'suspect', reason: 'its tasks have recently failed there' };
-const LEFT: FilterFailure = { code: 'closed', reason: 'the task is being moved off this node' };
+const MAX_EXAMPLE_NODES = 3;
+const RECENTLY_FAILED: FilterFailure = { code: 'suspect', reason: 'its tasks have recently failed there' };
+const BEING_VACATED: FilterFailure = { code: 'closed', reason: 'the task is being moved off this node' };
 
 /** Cached filter results and rankings for a template. They apply to unpinned tasks that replace no other task. */
-interface Survey {
+interface TemplateCache {
   /** Each node's failed filter. A changed node is a new object, so it misses this cache. */
   readonly failures: Map<SchedulerNode, FilterFailure | undefined>;
   /** One ranking for each combination of avoided sets. A node is removed once it fails a filter. */
@@ -60,12 +60,17 @@ export class Placer {
   readonly #nodes: Nodes;
   readonly #definition: Definition;
   readonly #random: () => number;
-  readonly #holds: readonly Hold[];
+  readonly #holds: readonly CapacityReservation[];
   readonly #avoided: readonly ReadonlySet<NodeId>[];
-  readonly #surveys = new Map<Template, Survey>();
-  #paths: Map<NodeId, Path> | undefined;
+  readonly #caches = new Map<Template, TemplateCache>();
+  #paths: Map<NodeId, DomainPath> | undefined;
 
-  constructor(nodes: Nodes, definition: Definition, random: () => number, { holds = [], avoided = [] }: Around = {}) {
+  constructor(
+    nodes: Nodes,
+    definition: Definition,
+    random: () => number,
+    { holds = [], avoided = [] }: PlacerOptions = {},
+  ) {
     this.#nodes = nodes;
     this.#definition = definition;
     this.#random = random;
@@ -73,40 +78,40 @@ export class Placer {
     this.#avoided = avoided;
   }
 
-  choose(request: Request): NodeId | undefined {
+  choose(request: PlacementRequest): NodeId | undefined {
     const { pin, template } = request;
     const fits = (node: SchedulerNode): boolean => this.#failedFilter(node, request) === undefined;
     if (pin !== undefined) return this.#nodesOf([pin]).find(fits)?.nodeId;
     const rankings = [...this.#rankingsOf(template).values()];
-    const named = this.#namedBy(request);
-    const leaving = leavingOf(request);
-    this.#count(leaving, -1);
-    const drawn = rankings.flatMap((ranking) => this.#draw(ranking, template, named));
+    const named = this.#nodesSpecificTo(request);
+    const leaving = replacedTasksOf(request);
+    this.#adjustTaskCounts(leaving, -1);
+    const drawn = rankings.flatMap((ranking) => this.#sampleBest(ranking, template, named));
     const ranked = [...drawn, ...named.filter(fits)].map((node) => ({ node, rank: this.#rank(node, request) }));
-    this.#count(leaving, 1);
+    this.#adjustTaskCounts(leaving, 1);
     const [first] = ranked.sort((a, b) => compare(a.rank, b.rank));
     const best = ranked.filter(({ rank }) => first && compare(rank, first.rank) === 0).map(({ node }) => node);
     return (best.find(({ nodeId }) => nodeId === request.previous) ?? this.#bestFit(best, template))?.nodeId;
   }
 
   /** Why `choose` finds no node, the most frequent reason first. */
-  explain(request: Request): Exclusion[] {
+  explain(request: PlacementRequest): Exclusion[] {
     const { pin, template } = request;
-    const named = pin === undefined ? this.#namedBy(request) : this.#nodesOf([pin]);
+    const named = pin === undefined ? this.#nodesSpecificTo(request) : this.#nodesOf([pin]);
     const byReason = new Map<string, Exclusion>();
-    const enter = (failure: FilterFailure | undefined, nodes: number, some: readonly SchedulerNode[]): void => {
+    const addExclusion = (failure: FilterFailure | undefined, nodes: number, some: readonly SchedulerNode[]): void => {
       if (!failure || nodes === 0) return;
       const before = byReason.get(failure.reason);
       const examples = pin ? [] : [...(before?.examples ?? []), ...some.map(({ nodeId }) => nodeId)].sort();
       const all = nodes + (before?.nodes ?? 0);
-      byReason.set(failure.reason, { ...failure, nodes: all, examples: examples.slice(0, EXAMPLES) });
+      byReason.set(failure.reason, { ...failure, nodes: all, examples: examples.slice(0, MAX_EXAMPLE_NODES) });
     };
     for (const [reason, nodes] of pin === undefined ? this.#excludedFor(template) : []) {
-      const apart = named.filter((node) => this.#plainFailure(node, template)?.reason === reason);
-      const some = nodes.slice(0, EXAMPLES + apart.length).filter((node) => !apart.includes(node));
-      enter(this.#plainFailure(nodes[0] as SchedulerNode, template), nodes.length - apart.length, some);
+      const apart = named.filter((node) => this.#cachedFailure(node, template)?.reason === reason);
+      const some = nodes.slice(0, MAX_EXAMPLE_NODES + apart.length).filter((node) => !apart.includes(node));
+      addExclusion(this.#cachedFailure(nodes[0] as SchedulerNode, template), nodes.length - apart.length, some);
     }
-    for (const node of named) enter(this.#failedFilter(node, request), 1, [node]);
+    for (const node of named) addExclusion(this.#failedFilter(node, request), 1, [node]);
     if (pin && byReason.size === 0)
       return [{ code: 'gone', reason: 'the node no longer exists', nodes: 1, examples: [] }];
     return [...byReason.values()].sort(
@@ -114,15 +119,15 @@ export class Placer {
     );
   }
 
-  take(placement: Placement, request: Leaving, preempted: readonly Task[] = []): void {
+  take(placement: Placement, request: ReplacedTasks, preempted: readonly Task[] = []): void {
     const { nodeId } = placement;
-    this.#count(leavingOf(request), -1);
-    this.#count([placement], 1);
-    take(this.#nodes, placement, [...(request.releases ?? []), ...preempted]);
-    for (const survey of this.#surveys.values()) {
-      survey.excluded = undefined;
+    this.#adjustTaskCounts(replacedTasksOf(request), -1);
+    this.#adjustTaskCounts([placement], 1);
+    applyPlacement(this.#nodes, placement, [...(request.releases ?? []), ...preempted]);
+    for (const cache of this.#caches.values()) {
+      cache.excluded = undefined;
       // Rank the node again, because the tasks that were stopped on it may have freed capacity.
-      if (survey.rankings) this.#enter(nodeId, survey.rankings);
+      if (cache.rankings) this.#addToRanking(nodeId, cache.rankings);
     }
   }
 
@@ -131,15 +136,15 @@ export class Placer {
   }
 
   /** The nodes that this request ranks or filters differently from other requests. */
-  #namedBy(request: Request): SchedulerNode[] {
+  #nodesSpecificTo(request: PlacementRequest): SchedulerNode[] {
     const { avoid = [], suspects = [], prefer, previous } = request;
     const own = avoid.flatMap((group) => (this.#avoided.includes(group) ? [] : [...group]));
-    const leaving = leavingOf(request).map(({ nodeId }) => nodeId);
+    const leaving = replacedTasksOf(request).map(({ nodeId }) => nodeId);
     return this.#nodesOf(new Set([...own, ...suspects, ...leaving, ...[prefer, previous].flatMap((id) => id ?? [])]));
   }
 
   /** Some of the best nodes of `ranking` that have room, without those that are `named`. */
-  #draw(ranking: Ranking, template: Template, named: readonly SchedulerNode[]): SchedulerNode[] {
+  #sampleBest(ranking: Ranking, template: Template, named: readonly SchedulerNode[]): SchedulerNode[] {
     const aside = named.filter(({ nodeId }) => ranking.remove(this.#pathOf(nodeId)));
     const drawn: SchedulerNode[] = [];
     while (drawn.length < CANDIDATES) {
@@ -149,14 +154,14 @@ export class Placer {
       if (drawn[0] && this.#pathOf(drawn[0].nodeId).some(({ tasks }, at) => tasks !== path[at]?.tasks)) break;
       ranking.remove(path);
       const node = this.#nodes.get(nodeId) as SchedulerNode;
-      if (!this.#plainFailure(node, template)) drawn.push(node);
+      if (!this.#cachedFailure(node, template)) drawn.push(node);
     }
     for (const { nodeId } of [...aside, ...drawn]) ranking.add(nodeId, this.#pathOf(nodeId));
     return drawn;
   }
 
   /** Returns a node's sort key: avoided sets, then preference, then spread. Lower is better. */
-  #rank({ nodeId }: SchedulerNode, { avoid = [], prefer }: Request): number[] {
+  #rank({ nodeId }: SchedulerNode, { avoid = [], prefer }: PlacementRequest): number[] {
     const rank = avoid.map((group) => Number(group.has(nodeId)));
     rank.push(Number(nodeId !== prefer));
     for (const { tasks } of this.#pathOf(nodeId)) rank.push(tasks);
@@ -164,75 +169,76 @@ export class Placer {
   }
 
   /** Returns a bit mask of the commonly avoided sets that contain the node. */
-  #kindOf(nodeId: NodeId): number {
+  #avoidanceMask(nodeId: NodeId): number {
     let kind = 0;
     for (const group of this.#avoided) kind = 2 * kind + Number(group.has(nodeId));
     return kind;
   }
 
-  #surveyOf(template: Template): Survey {
-    const survey = this.#surveys.get(template) ?? { failures: new Map() };
-    this.#surveys.set(template, survey);
-    return survey;
+  #cacheFor(template: Template): TemplateCache {
+    const cache = this.#caches.get(template) ?? { failures: new Map() };
+    this.#caches.set(template, cache);
+    return cache;
   }
 
   #rankingsOf(template: Template): Map<number, Ranking> {
-    const survey = this.#surveyOf(template);
-    if (survey.rankings) return survey.rankings;
-    survey.rankings = new Map();
+    const cache = this.#cacheFor(template);
+    if (cache.rankings) return cache.rankings;
+    cache.rankings = new Map();
     const amounts = Object.entries(template.reservations).filter(([, amount]) => amount > 0);
     for (const { nodeId, free } of this.#nodes.values()) {
-      if (amounts.every(([name, amount]) => amountOf(free, name) >= amount)) this.#enter(nodeId, survey.rankings);
+      if (amounts.every(([name, amount]) => amountOf(free, name) >= amount)) this.#addToRanking(nodeId, cache.rankings);
     }
-    return survey.rankings;
+    return cache.rankings;
   }
 
-  #enter(nodeId: NodeId, rankings: Map<number, Ranking>): void {
-    const kind = this.#kindOf(nodeId);
+  #addToRanking(nodeId: NodeId, rankings: Map<number, Ranking>): void {
+    const kind = this.#avoidanceMask(nodeId);
     if (!rankings.has(kind)) rankings.set(kind, new Ranking());
     rankings.get(kind)?.add(nodeId, this.#pathOf(nodeId));
   }
 
   #excludedFor(template: Template): Map<string, SchedulerNode[]> {
-    const survey = this.#surveyOf(template);
-    const reasonOf = (node: SchedulerNode): string => this.#plainFailure(node, template)?.reason ?? '';
-    survey.excluded ??= groupBy([...this.#nodes.values()].filter(reasonOf), reasonOf);
-    return survey.excluded;
+    const cache = this.#cacheFor(template);
+    const reasonOf = (node: SchedulerNode): string => this.#cachedFailure(node, template)?.reason ?? '';
+    cache.excluded ??= groupBy([...this.#nodes.values()].filter(reasonOf), reasonOf);
+    return cache.excluded;
   }
 
-  #failedFilter(node: SchedulerNode, request: Request): FilterFailure | undefined {
+  #failedFilter(node: SchedulerNode, request: PlacementRequest): FilterFailure | undefined {
     const { template, pin } = request;
     const definition = this.#definition;
-    if (request.leaves === node.nodeId && !node.drain) return LEFT;
-    if (request.suspects?.has(node.nodeId) && markersOn(node, definition.serviceId) === 0) {
-      return failedFilter(node, definition, template, request) ?? SUSPECT;
+    if (request.leaves === node.nodeId && !node.drain) return BEING_VACATED;
+    if (request.suspects?.has(node.nodeId) && taskCountOn(node, definition.serviceId) === 0) {
+      return failedFilter(node, definition, template, request) ?? RECENTLY_FAILED;
     }
     // Other services' reservations do not apply to a pinned slot, or to one that already has a task on this node.
-    const isExempt = pin || leavingOf(request).some(({ nodeId }) => nodeId === node.nodeId);
-    return isExempt ? failedFilter(node, definition, template, request) : this.#plainFailure(node, template);
+    const isExempt = pin || replacedTasksOf(request).some(({ nodeId }) => nodeId === node.nodeId);
+    return isExempt ? failedFilter(node, definition, template, request) : this.#cachedFailure(node, template);
   }
 
-  #plainFailure(node: SchedulerNode, template: Template): FilterFailure | undefined {
-    const { failures } = this.#surveyOf(template);
+  #cachedFailure(node: SchedulerNode, template: Template): FilterFailure | undefined {
+    const { failures } = this.#cacheFor(template);
     const definition = this.#definition;
     if (!failures.has(node)) {
-      const failure = failedFilter(node, definition, template) ?? holdAgainst(node, definition, template, this.#holds);
+      const failure =
+        failedFilter(node, definition, template) ?? reservationConflict(node, definition, template, this.#holds);
       failures.set(node, failure);
     }
     return failures.get(node);
   }
 
-  #count(tasks: readonly { readonly nodeId: NodeId }[], change: number): void {
+  #adjustTaskCounts(tasks: readonly { readonly nodeId: NodeId }[], change: number): void {
     for (const { nodeId } of tasks) {
       const path = this.#pathOf(nodeId);
       for (const group of path) group.tasks += change;
-      for (const { rankings } of this.#surveys.values()) for (const one of rankings?.values() ?? []) one.update(path);
+      for (const { rankings } of this.#caches.values()) for (const one of rankings?.values() ?? []) one.update(path);
     }
   }
 
   /** Returns the spread domains that contain a node. Empty if the node no longer exists. */
-  #pathOf(nodeId: NodeId): Path {
-    this.#paths ??= pathsOf(this.#nodes, this.#definition);
+  #pathOf(nodeId: NodeId): DomainPath {
+    this.#paths ??= domainPathsOf(this.#nodes, this.#definition);
     return this.#paths.get(nodeId) ?? [];
   }
 
@@ -252,7 +258,7 @@ export class Placer {
   }
 }
 
-function leavingOf({ releases = [], beside = [] }: Leaving): Task[] {
+function replacedTasksOf({ releases = [], beside = [] }: ReplacedTasks): Task[] {
   return [...releases, ...beside].filter(({ released }) => !released);
 }
 

@@ -8,7 +8,7 @@ import type { Placement } from '../../model/placement.ts';
 import type { Template } from '../../model/template.ts';
 import type { SchedulerNode } from '../state/node.ts';
 
-const COUNT = CHOSEN_PORTS.to - CHOSEN_PORTS.from + 1;
+const PORT_RANGE_SIZE = CHOSEN_PORTS.to - CHOSEN_PORTS.from + 1;
 
 /**
  * Returns a task's port claims. The search for a dynamic port starts at a hash of the task's id, so that concurrent
@@ -22,11 +22,11 @@ export function portClaimsOf(template: Template, taskId: TaskId, node?: Schedule
   const taken = new Set([...held.map((key) => portOf(key).number), ...claims.map(({ value }) => value)]);
   const isFree = (number: number): boolean =>
     !taken.has(number) && !(node && isReserved(node, { address: ANY_ADDRESS, number, protocol: undefined }));
-  let place = sha256(taskId).readUInt32BE();
-  const next = (): number => CHOSEN_PORTS.from + (place++ % COUNT);
+  let offset = sha256(taskId).readUInt32BE();
+  const next = (): number => CHOSEN_PORTS.from + (offset++ % PORT_RANGE_SIZE);
   for (const [at, port] of template.chosenPorts.entries()) {
     let published = next();
-    for (let tried = 1; tried < COUNT && !isFree(published); tried++) published = next();
+    for (let tried = 1; tried < PORT_RANGE_SIZE && !isFree(published); tried++) published = next();
     taken.add(published);
     claims.push(claimOf({ ...port, published }, labelOfChosenPort(at)));
   }

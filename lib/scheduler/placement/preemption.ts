@@ -4,13 +4,13 @@ import { amountOf } from '../../model/resources.ts';
 import type { Task } from '../../model/task.ts';
 import type { Template } from '../../model/template.ts';
 import type { SchedulerNode } from '../state/node.ts';
-import { closureOf, mismatchOf } from './constraints.ts';
-import { isPinning, markersOn } from './demand.ts';
-import type { Request } from './placer.ts';
+import { mismatchOf, whyUnschedulable } from './constraints.ts';
+import { isPinnedByVolume, taskCountOn } from './demand.ts';
+import type { PlacementRequest } from './placer.ts';
 import { failedFilter, type Nodes } from './room.ts';
 
 /** A lower-priority service whose tasks may be preempted, with its template. */
-export interface Rival {
+export interface PreemptibleService {
   readonly definition: Definition;
   readonly template: Template | undefined;
 }
@@ -25,33 +25,37 @@ export interface Victim {
  * Returns the nodes where preemption may make room, lowest victim priority first. It is an estimate from task counts
  * and definitions, without reading any task.
  */
-export function prospectsOf(
+export function preemptionCandidates(
   nodes: Iterable<SchedulerNode>,
   definition: Definition,
   template: Template,
-  rivals: readonly Rival[],
+  preemptible: readonly PreemptibleService[],
 ): NodeId[] {
-  const weaker = rivals.filter((rival) => !isPinning(rival.definition, rival.template));
+  const unpinned = preemptible.filter((service) => !isPinnedByVolume(service.definition, service.template));
   const { serviceId, maxReplicasPerNode = Number.POSITIVE_INFINITY } = definition;
-  const prospects = [...nodes].flatMap((node) => {
-    const present = weaker.filter((rival) => markersOn(node, rival.definition.serviceId) > 0);
-    if (present.length === 0 || mismatchOf(definition, template.driver, node) || closureOf(definition, node)) return [];
-    const heldBy = (rival: Rival, name: string) =>
-      markersOn(node, rival.definition.serviceId) * amountOf(rival.template?.reservations ?? {}, name);
+  const candidates = [...nodes].flatMap((node) => {
+    const present = unpinned.filter((service) => taskCountOn(node, service.definition.serviceId) > 0);
+    if (present.length === 0 || mismatchOf(definition, template.driver, node) || whyUnschedulable(definition, node))
+      return [];
+    const heldBy = (service: PreemptibleService, name: string) =>
+      taskCountOn(node, service.definition.serviceId) * amountOf(service.template?.reservations ?? {}, name);
     const isShort = Object.entries(template.reservations).some(
-      ([name, amount]) => present.reduce((sum, rival) => sum + heldBy(rival, name), amountOf(node.free, name)) < amount,
+      ([name, amount]) =>
+        present.reduce((sum, service) => sum + heldBy(service, name), amountOf(node.free, name)) < amount,
     );
-    const freed = new Set(present.flatMap((rival) => rival.template?.ports.map(({ published }) => published) ?? []));
+    const freed = new Set(
+      present.flatMap((service) => service.template?.ports.map(({ published }) => published) ?? []),
+    );
     const ports = template.ports.filter(({ published }) => !freed.has(published));
     const isTaken = failedFilter(node, definition, { ...template, reservations: {}, ports }) !== undefined;
     // Keep doubtful nodes, but sort them last. A replaced task, or victims with an older template, may still free
     // enough.
-    const own = markersOn(node, serviceId);
+    const own = taskCountOn(node, serviceId);
     const isDoubtful = isShort || isTaken || own >= maxReplicasPerNode || (own > 0 && template.ports.length > 0);
-    const lowest = Math.min(...present.map((rival) => rival.definition.priority));
+    const lowest = Math.min(...present.map((service) => service.definition.priority));
     return [{ nodeId: node.nodeId, doubt: Number(isDoubtful), lowest }];
   });
-  return prospects.sort((a, b) => a.doubt - b.doubt || a.lowest - b.lowest).map(({ nodeId }) => nodeId);
+  return candidates.sort((a, b) => a.doubt - b.doubt || a.lowest - b.lowest).map(({ nodeId }) => nodeId);
 }
 
 /**
@@ -60,7 +64,7 @@ export function prospectsOf(
 export function preemptionFor(
   nodes: Nodes,
   definition: Definition,
-  request: Request,
+  request: PlacementRequest,
   victims: ReadonlySet<Victim>,
 ): { readonly nodeId: NodeId; readonly victims: readonly Victim[] } | undefined {
   const options = [...new Set([...victims].map(({ task }) => task.nodeId))].flatMap((nodeId) => {

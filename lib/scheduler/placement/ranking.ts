@@ -1,13 +1,13 @@
 import type { NodeId } from '../../ids.ts';
 
 /** A spread domain: the nodes that share a value of a spread key, such as a zone, or a single node. */
-export interface Group {
+export interface SpreadDomain {
   /** The number of the service's tasks in this domain. */
   tasks: number;
 }
 
 /** The spread domains that contain a node: one for each spread key, and last the node itself. */
-export type Path = readonly Group[];
+export type DomainPath = readonly SpreadDomain[];
 
 interface Branch {
   readonly parent: Branch | undefined;
@@ -21,48 +21,48 @@ interface Branch {
 }
 
 /** Of spread domains with equally few tasks, at most this many are compared by their subdomains. */
-const GROUPS_COMPARED = 16;
+const MAX_DOMAINS_COMPARED = 16;
 
 /** A tree of spread domains by task count, which finds the least used node without scanning all nodes. */
 export class Ranking {
   readonly #root: Branch = { parent: undefined, nodeId: undefined, children: new Map(), tasks: 0, at: -1 };
-  readonly #branches = new Map<Group, Branch>();
+  readonly #branches = new Map<SpreadDomain, Branch>();
 
   /** Adds a node, unless it is already ranked. */
-  add(nodeId: NodeId, path: Path): void {
+  add(nodeId: NodeId, path: DomainPath): void {
     let parent = this.#root;
-    for (const group of path) {
-      const isLeaf = group === path.at(-1);
-      const branch = this.#branches.get(group) ?? {
+    for (const domain of path) {
+      const isLeaf = domain === path.at(-1);
+      const branch = this.#branches.get(domain) ?? {
         parent,
         nodeId: isLeaf ? nodeId : undefined,
         children: isLeaf ? undefined : new Map(),
-        tasks: group.tasks,
+        tasks: domain.tasks,
         at: -1,
       };
-      this.#branches.set(group, branch);
+      this.#branches.set(domain, branch);
       if (branch.at < 0) attach(branch);
       parent = branch;
     }
   }
 
   /** Takes a node out. False if it was not there. */
-  remove(path: Path): boolean {
-    let branch = this.#branches.get(path.at(-1) as Group);
+  remove(path: DomainPath): boolean {
+    let branch = this.#branches.get(path.at(-1) as SpreadDomain);
     if (!branch || branch.at < 0) return false;
     for (; branch.parent && !branch.children?.size; branch = branch.parent) detach(branch);
     return true;
   }
 
   /** Reorders the domains of `path` after their task counts have changed. */
-  update(path: Path): void {
-    for (const group of path) {
-      const branch = this.#branches.get(group);
+  update(path: DomainPath): void {
+    for (const domain of path) {
+      const branch = this.#branches.get(domain);
       if (!branch) continue;
-      const isThere = branch.at >= 0;
-      if (isThere) detach(branch);
-      branch.tasks = group.tasks;
-      if (isThere) attach(branch);
+      const isAttached = branch.at >= 0;
+      if (isAttached) detach(branch);
+      branch.tasks = domain.tasks;
+      if (isAttached) attach(branch);
     }
   }
 
@@ -76,7 +76,9 @@ export class Ranking {
       const start = Math.floor(random() * total);
       const { nodeId } = entryAt(lists, start);
       if (nodeId !== undefined) return nodeId;
-      best = Array.from({ length: Math.min(total, GROUPS_COMPARED) }, (_, at) => entryAt(lists, (start + at) % total));
+      best = Array.from({ length: Math.min(total, MAX_DOMAINS_COMPARED) }, (_, at) =>
+        entryAt(lists, (start + at) % total),
+      );
     }
   }
 }
@@ -90,17 +92,17 @@ function entryAt(lists: readonly Branch[][], index: number): Branch {
 
 function attach(branch: Branch): void {
   const children = branch.parent?.children as Map<number, Branch[]>;
-  const equals = children.get(branch.tasks) ?? [];
-  if (equals.length === 0) children.set(branch.tasks, equals);
-  branch.at = equals.push(branch) - 1;
+  const siblings = children.get(branch.tasks) ?? [];
+  if (siblings.length === 0) children.set(branch.tasks, siblings);
+  branch.at = siblings.push(branch) - 1;
 }
 
 function detach(branch: Branch): void {
   const children = branch.parent?.children as Map<number, Branch[]>;
-  const equals = children.get(branch.tasks) as Branch[];
-  const last = equals.pop() as Branch;
-  if (last !== branch) equals[branch.at] = last;
+  const siblings = children.get(branch.tasks) as Branch[];
+  const last = siblings.pop() as Branch;
+  if (last !== branch) siblings[branch.at] = last;
   last.at = branch.at;
   branch.at = -1;
-  if (equals.length === 0) children.delete(branch.tasks);
+  if (siblings.length === 0) children.delete(branch.tasks);
 }

@@ -1,16 +1,16 @@
 import type { NodeId } from '../../ids.ts';
 import type { Definition } from '../../model/definition.ts';
 import { attributeOf } from './constraints.ts';
-import { markersOn } from './demand.ts';
-import type { Group, Path } from './ranking.ts';
+import { taskCountOn } from './demand.ts';
+import type { DomainPath, SpreadDomain } from './ranking.ts';
 import type { Nodes } from './room.ts';
 
 /** Returns each node's spread domains, with the number of the service's tasks in each. */
-export function pathsOf(nodes: Nodes, { spread, serviceId }: Definition): Map<NodeId, Path> {
-  const paths = new Map<NodeId, Path>();
-  const byName = new Map<string, Group>();
+export function domainPathsOf(nodes: Nodes, { spread, serviceId }: Definition): Map<NodeId, DomainPath> {
+  const paths = new Map<NodeId, DomainPath>();
+  const byName = new Map<string, SpreadDomain>();
   for (const node of nodes.values()) {
-    const tasks = markersOn(node, serviceId);
+    const tasks = taskCountOn(node, serviceId);
     let name = '';
     const path = spread.map((key) => {
       name += JSON.stringify(attributeOf(node, key) ?? '');

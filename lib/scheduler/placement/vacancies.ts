@@ -7,7 +7,7 @@ import { mismatchOf } from './constraints.ts';
 import type { Nodes } from './room.ts';
 
 /** Indexes ready, eligible nodes by free resources, so that a service that fits nowhere needs no full fit test. */
-export class Vacancies {
+export class FreeCapacityIndex {
   readonly #nodes: Nodes;
   /** For each resource, the nodes by free amount, descending. It is built once, as the amounts can only fall. */
   readonly #sorted = new Map<string, { readonly nodeId: NodeId; readonly free: number }[]>();

@@ -1,7 +1,15 @@
 import type { NodeId } from '../../ids.ts';
 import { mismatchOf } from '../placement/constraints.ts';
 import type { Progress } from '../state/progress.ts';
-import { EARLY_MS, hasCrashed, hasFinished, hasStayedUp, isEarly, isOnProbation, MOST_BLAMED } from './restart.ts';
+import {
+  EARLY_FAILURE_MS,
+  hasCrashed,
+  hasFinished,
+  hasRunBriefly,
+  hasStayedUp,
+  isOnProbation,
+  MAX_FAILED_NODES,
+} from './restart.ts';
 import { isFinished, isUnderWay } from './rollout.ts';
 import type { HealthPass, Slot } from './round.ts';
 import { isWanted, mayRun, type SlotTask } from './slot-view.ts';
@@ -10,20 +18,20 @@ import { blameNode, clearNode, isAvoided } from './suspects.ts';
 /** Decides whether the failure of a task is its node's fault. */
 
 /** On how many nodes a release must fail before the nodes are no longer blamed. A well-proven release needs more. */
-const SHARED_BY = { unproven: 2, lasted: 3, running: MOST_BLAMED } as const;
+const FAILED_NODES_TO_BLAME_RELEASE = { unproven: 2, lasted: 3, running: MAX_FAILED_NODES } as const;
 
-export function noteSuspects(round: HealthPass, slots: readonly Slot[]): void {
+export function updateSuspectNodes(round: HealthPass, slots: readonly Slot[]): void {
   const { definition, progress, now } = round;
   const running = runningReleases(progress);
-  const heads = slots.flatMap(({ tasks }) => tasks.findLast(isWanted) ?? []);
-  for (const head of heads) {
-    if (hasCrashed(head, definition) && isEarly(head, now)) noteFailure(round, head, running.has(head.template));
+  const currentTasks = slots.flatMap(({ tasks }) => tasks.findLast(isWanted) ?? []);
+  for (const head of currentTasks) {
+    if (hasCrashed(head, definition) && hasRunBriefly(head, now)) noteFailure(round, head, running.has(head.template));
   }
-  for (const head of heads) if (hasWorked(round, head)) noteSuccess(round, head);
-  for (const head of heads) if (!running.has(head.template)) withdrawBlame(round, head);
+  for (const head of currentTasks) if (hasWorked(round, head)) noteSuccess(round, head);
+  for (const head of currentTasks) if (!running.has(head.template)) withdrawBlame(round, head);
 }
 
-function hasLasted({ rollout, stable, fallback }: Progress, template: string): boolean {
+function isProvenStable({ rollout, stable, fallback }: Progress, template: string): boolean {
   return (template === rollout.target && rollout.lasted === true) || (template === stable && fallback === undefined);
 }
 
@@ -31,7 +39,7 @@ function hasLasted({ rollout, stable, fallback }: Progress, template: string): b
 function withdrawBlame({ progress, nodes, now }: HealthPass, task: SlotTask): void {
   const { template, failedOn = [], state } = task;
   const isLost = state === 'orphaned' || (state === 'running' && !mayRun(task, nodes));
-  if (!isLost || hasStayedUp(task, now) || hasLasted(progress, template)) return;
+  if (!isLost || hasStayedUp(task, now) || isProvenStable(progress, template)) return;
   progress.suspects = progress.suspects.filter(
     (one) => one.template !== template || !failedOn.some(({ nodeId, at }) => nodeId === one.nodeId && at === one.at),
   );
@@ -43,16 +51,16 @@ function withdrawBlame({ progress, nodes, now }: HealthPass, task: SlotTask): vo
  */
 export function clearsNodeAt({ progress, now }: HealthPass, { tasks }: Slot): number | undefined {
   const head = tasks.findLast(isWanted);
-  const since = head?.state === 'running' && isEarly(head, now) ? head.stateTimes.running : undefined;
+  const since = head?.state === 'running' && hasRunBriefly(head, now) ? head.stateTimes.running : undefined;
   if (since === undefined) return undefined;
   const mayClear = progress.suspects.some(({ nodeId, at }) => nodeId === head?.nodeId && at <= since);
-  return mayClear ? since + EARLY_MS : undefined;
+  return mayClear ? since + EARLY_FAILURE_MS : undefined;
 }
 
 /** True if a task of a release that has run could not start, or has crashed early while another replica is healthy. */
 export function mayBeNodesFault({ progress, now }: HealthPass, task: SlotTask): boolean {
   if (task.state === 'rejected') return progress.rollout.proven === true;
-  return isEarly(task, now) && runningReleases(progress).has(task.template);
+  return hasRunBriefly(task, now) && runningReleases(progress).has(task.template);
 }
 
 /** Returns the templates that some slot is known to run healthily. During a rollout, none counts. */
@@ -75,21 +83,21 @@ function noteFailure(round: HealthPass, task: SlotTask, runsElsewhere: boolean):
   const failure = { nodeId, at, template };
   if (!runsElsewhere && isAvoided(failure, now)) {
     const others = progress.outage.filter((one) => one.nodeId !== nodeId || one.template !== template);
-    progress.outage = [...others, failure].slice(-MOST_BLAMED);
+    progress.outage = [...others, failure].slice(-MAX_FAILED_NODES);
   }
   const earlier = runsElsewhere
     ? failedOn.filter(({ twice }) => twice)
     : [...failedOn, ...progress.outage.filter((one) => one.template === template)];
   // Count only recent failures, so that a node that keeps failing long after the others is blamed.
   const failed = new Set([nodeId, ...earlier.flatMap((one) => (isAvoided(one, now) ? one.nodeId : []))]);
-  const standing = runsElsewhere ? 'running' : hasLasted(progress, template) ? 'lasted' : 'unproven';
-  if (failed.size >= SHARED_BY[standing] || isEveryNode(round, failed)) {
+  const releaseState = runsElsewhere ? 'running' : isProvenStable(progress, template) ? 'lasted' : 'unproven';
+  if (failed.size >= FAILED_NODES_TO_BLAME_RELEASE[releaseState] || hasFailedOnEveryNode(round, failed)) {
     for (const one of [...earlier, failure]) clearNode(round, { nodeId: one.nodeId, at: one.at, template });
-  } else if (standing !== 'unproven' && cannotRunHere(task)) blameNode(round, failure);
+  } else if (releaseState !== 'unproven' && cannotRunHere(task)) blameNode(round, failure);
 }
 
 /** True if the release has failed on every ready node that matches the service, and on at least two. */
-function isEveryNode({ definition, progress, nodes }: HealthPass, failed: ReadonlySet<NodeId>): boolean {
+function hasFailedOnEveryNode({ definition, progress, nodes }: HealthPass, failed: ReadonlySet<NodeId>): boolean {
   if (failed.size < 2) return false;
   for (const node of nodes.values()) {
     const isUntried = node.status === 'ready' && !failed.has(node.nodeId);
@@ -116,7 +124,7 @@ function noteSuccess(round: HealthPass, task: SlotTask): void {
   // If the task now works on a node where it had also failed, the nodes were not the cause, so clear them.
   const judge = failures.some((one) => one.nodeId === nodeId) ? clearNode : blameNode;
   for (const one of failures) if (one.nodeId !== nodeId) judge(round, { nodeId: one.nodeId, at: one.at, template });
-  const isProof = task.state === 'complete' || !isEarly(task, now);
+  const isProof = task.state === 'complete' || !hasRunBriefly(task, now);
   const since = stateTimes.running ?? createdAt;
   if (isProof && progress.suspects.some((one) => one.nodeId === nodeId && one.at <= since)) {
     clearNode(round, { nodeId, at: since });

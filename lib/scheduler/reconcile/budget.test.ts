@@ -17,7 +17,7 @@ it('collects the unhealthy slots once for a round, and follows the decision abou
   for (let slot = 1; slot <= 100; slot++) {
     expect(budget.at(slot).spentOn.size).toBe(101 - slot);
     finishPass(progress, slot, { waits: true });
-    budget.review(slot);
+    budget.updateSlot(slot);
   }
   expect([budget.at(101).forServing, collected]).toEqual([1, 1]);
   expect(budget.at(101)).toEqual(budgetOf(definition, progress));

@@ -1,7 +1,7 @@
 import type { Definition, RolloutPolicy } from '../../model/definition.ts';
 import { STAYED_UP_SECONDS } from '../../settings/scheduler.ts';
-import { HELD } from '../placement/holds.ts';
-import { include, isAway, type Progress } from '../state/progress.ts';
+import { RESERVED_CODE } from '../placement/holds.ts';
+import { isDownOrUnknown, type Progress, setMembership } from '../state/progress.ts';
 import type { Rollout } from '../state/record.ts';
 
 /**
@@ -10,7 +10,7 @@ import type { Rollout } from '../state/record.ts';
  */
 
 /** The maximum number of slots that are updated or relocated at once, so that restarts are never starved. */
-const MOST_MOVES = 50;
+const MAX_CONCURRENT_MOVES = 50;
 
 export function policyOf(definition: Definition, { template, target }: Rollout): RolloutPolicy {
   return target === template ? definition.update : definition.rollback;
@@ -19,18 +19,18 @@ export function policyOf(definition: Definition, { template, target }: Rollout):
 /**
  * True if the slot is unhealthy after an update or relocation. One that runs and awaits its next move does not count.
  */
-function isCasualty(slot: number, progress: Progress): boolean {
+function isUnhealthyAfterMove(slot: number, progress: Progress): boolean {
   const { moved, moves, failing, waiting, blocked } = progress;
   if (!moved.has(slot) || moves.has(slot)) return false;
-  return isAway(progress, { key: slot }) || (failing.has(slot) && !waiting.has(slot) && !blocked.has(slot));
+  return isDownOrUnknown(progress, { key: slot }) || (failing.has(slot) && !waiting.has(slot) && !blocked.has(slot));
 }
 
-function casualtiesOf(progress: Progress): Set<number> {
+function slotsUnhealthyAfterMove(progress: Progress): Set<number> {
   const { down, unknown, failing } = progress;
-  return new Set([...down, ...unknown, ...failing].filter((slot) => isCasualty(slot, progress)));
+  return new Set([...down, ...unknown, ...failing].filter((slot) => isUnhealthyAfterMove(slot, progress)));
 }
 
-export interface Budget {
+export interface DisruptionBudget {
   /** How many more updates or relocations may start for slots that are already down. */
   readonly forDown: number;
   /** How many more updates or relocations may start that stop a running task. */
@@ -48,24 +48,27 @@ interface Unhealthy {
 
 function unhealthyOf(progress: Progress): Unhealthy {
   const away = [...progress.down, ...progress.unknown];
-  return { casualties: casualtiesOf(progress), awaited: new Set(away.filter((slot) => isExpected(slot, progress))) };
+  return {
+    casualties: slotsUnhealthyAfterMove(progress),
+    awaited: new Set(away.filter((slot) => isExpectedToRecover(slot, progress))),
+  };
 }
 
 /**
  * Reasons for being unschedulable that may end only when another slot moves. Waiting for such a slot could deadlock.
  */
-const LIFTED_BY_MOVES: readonly string[] = ['no-room', 'replicas-per-node', HELD];
+const CODES_RESOLVED_BY_MOVES: readonly string[] = ['no-room', 'replicas-per-node', RESERVED_CODE];
 
 /**
  * True if a down slot is worth waiting for: it is not blocked, or it still has a task and does not depend on other
  * moves.
  */
-function isExpected(slot: number, { blocked }: Progress): boolean {
+function isExpectedToRecover(slot: number, { blocked }: Progress): boolean {
   const unschedulable = blocked.get(slot);
   return (
     !unschedulable ||
     (Boolean(unschedulable.moving) &&
-      !unschedulable.exclusions.some(({ code }) => !code || LIFTED_BY_MOVES.includes(code)))
+      !unschedulable.exclusions.some(({ code }) => !code || CODES_RESOLVED_BY_MOVES.includes(code)))
   );
 }
 
@@ -75,16 +78,16 @@ export function budgetOf(
   definition: Definition,
   progress: Progress,
   unhealthy: Unhealthy = unhealthyOf(progress),
-): Budget {
+): DisruptionBudget {
   const { moves, rollout, size = 0 } = progress;
   const { parallelism, failureAction, maxFailureRatio } = policyOf(definition, rollout);
-  const forDown = Math.min(parallelism || MOST_MOVES, MOST_MOVES) - moves.size;
+  const forDown = Math.min(parallelism || MAX_CONCURRENT_MOVES, MAX_CONCURRENT_MOVES) - moves.size;
   if (parallelism === 0 || failureAction === 'continue') return { forDown, forServing: forDown, spentOn: NO_SLOTS };
   const { casualties, awaited } = unhealthy;
   const left = parallelism - Math.max(0, casualties.size - Math.floor(maxFailureRatio * size));
   // Do not stop the last serving replica while others are expected to recover, unless the policy accepts an outage.
-  const isSpared = parallelism < size && maxFailureRatio === 0 && wouldStopLast({ definition, progress });
-  const spentOn = left <= 0 ? casualties : isSpared ? awaited : NO_SLOTS;
+  const protectsLastReplica = parallelism < size && maxFailureRatio === 0 && wouldStopLast({ definition, progress });
+  const spentOn = left <= 0 ? casualties : protectsLastReplica ? awaited : NO_SLOTS;
   return { forDown, forServing: spentOn.size > 0 ? 0 : Math.min(forDown, left - moves.size), spentOn };
 }
 
@@ -117,23 +120,31 @@ export class RoundBudget {
   }
 
   /** The budget as it is during the decision about `slot`. */
-  at(slot: number): Budget {
+  at(slot: number): DisruptionBudget {
     const { target } = this.#progress.rollout;
     if (this.#known?.target !== target) this.#known = { ...unhealthyOf(this.#progress), target };
-    this.review(slot);
+    this.updateSlot(slot);
     return budgetOf(this.#definition, this.#progress, this.#known);
   }
 
   /** Updates the budget after a decision about `slot`. */
-  review(slot: number): void {
+  updateSlot(slot: number): void {
     if (!this.#known) return;
-    include(this.#known.casualties, slot, isCasualty(slot, this.#progress));
-    include(this.#known.awaited, slot, isAway(this.#progress, { key: slot }) && isExpected(slot, this.#progress));
+    setMembership(this.#known.casualties, slot, isUnhealthyAfterMove(slot, this.#progress));
+    setMembership(
+      this.#known.awaited,
+      slot,
+      isDownOrUnknown(this.#progress, { key: slot }) && isExpectedToRecover(slot, this.#progress),
+    );
   }
 }
 
 /** True if the budget lets the slot's update or relocation start now. Unhealthy slots go first. */
-export function hasTurn(slot: number, { forDown, forServing }: Budget, { moves, down, urgent }: Progress): boolean {
+export function mayStartMove(
+  slot: number,
+  { forDown, forServing }: DisruptionBudget,
+  { moves, down, urgent }: Progress,
+): boolean {
   if (moves.has(slot)) return false;
   if (down.has(slot)) return forDown > 0;
   return forServing > 0 && (urgent.size === 0 || urgent.has(slot));
@@ -142,10 +153,10 @@ export function hasTurn(slot: number, { forDown, forServing }: Budget, { moves, 
 /**
  * Updates `calmSince`: since when no slot has been moving or waiting to move, and all moved slots have been healthy.
  */
-export function noteCalm(progress: Progress, now: number): void {
+export function updateCalmSince(progress: Progress, now: number): void {
   const { moved, moves, waiting, blocked, calmSince = now } = progress;
   const isBusy = moves.size + waiting.size > 0 || [...blocked.values()].some(({ moving }) => moving);
-  progress.calmSince = moved.size === 0 || isBusy || casualtiesOf(progress).size > 0 ? undefined : calmSince;
+  progress.calmSince = moved.size === 0 || isBusy || slotsUnhealthyAfterMove(progress).size > 0 ? undefined : calmSince;
 }
 
 /**

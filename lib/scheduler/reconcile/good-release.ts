@@ -11,8 +11,8 @@ function goodRelease(progress: Progress, { update }: Definition): string | undef
   const { rollout, failed, failing, size = 0 } = progress;
   const { state, target, proven, lasted, doubt } = rollout;
   const isSteady = new Set([...failed, ...failing]).size <= update.maxFailureRatio * size;
-  const isWell = isSteady && (!doubt?.crashed || isHealthyElsewhere(progress, target));
-  return state === 'complete' && proven && (lasted || isWell) ? target : undefined;
+  const isHealthy = isSteady && (!doubt?.crashed || isHealthyElsewhere(progress, target));
+  return state === 'complete' && proven && (lasted || isHealthy) ? target : undefined;
 }
 
 /**

@@ -1,5 +1,5 @@
 import { isJob } from '../../model/definition.ts';
-import { hasStayedUp, hasWorked, isOnProbation } from './restart.ts';
+import { hasRunLongEnough, hasStayedUp, isOnProbation } from './restart.ts';
 import type { Round } from './round.ts';
 import { hasExited, mayRun, type SlotTask } from './slot-view.ts';
 
@@ -19,7 +19,7 @@ export function mustRunAfter(round: Round, last: SlotTask | undefined, { templat
   if (!last || isJob(definition.mode) || definition.restart.condition === 'any') return false;
   if (startFirst) return true;
   if (isOneOff(round, template)) return false;
-  if (last.mustRun && !hasWorked(last, definition, now)) return true;
+  if (last.mustRun && !hasRunLongEnough(last, definition, now)) return true;
   const isMoved = !hasExited(last) && (mayRun(last, nodes) || last.template !== template);
   const hasRun = last.stateTimes.running !== undefined && hasStayedUp(last, now, definition.update.monitorSeconds);
   return isMoved && hasRun && !isOnProbation(last, now);

@@ -15,7 +15,7 @@ export function requestToLeave(round: HealthPass, slot: Slot, node: SchedulerNod
 }
 
 /** The node of each slot whose move off that node was called off. */
-export function recallsOf({ nodes, definition }: HealthPass): Map<number, NodeId> {
+export function cancelledRelocations({ nodes, definition }: HealthPass): Map<number, NodeId> {
   const recalls = new Map<number, NodeId>();
   for (const { nodeId, relocations = [] } of nodes.values()) {
     for (const { serviceId, slot, to } of relocations) {
@@ -26,7 +26,7 @@ export function recallsOf({ nodes, definition }: HealthPass): Map<number, NodeId
 }
 
 /** Returns the node that a slot should return to after a cancelled relocation, if it fits and has not failed there. */
-export function returnOf(round: Round, slot: Slot, hash: string): NodeId | undefined {
+export function nodeToReturnTo(round: Round, slot: Slot, hash: string): NodeId | undefined {
   const { recalls, nodes, templates, definition } = round;
   const nodeId = recalls.get(slot.key);
   const [node, template] = [nodeId && nodes.get(nodeId), templates.get(hash)];

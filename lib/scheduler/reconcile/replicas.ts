@@ -18,7 +18,7 @@ export function isSurplus(slot: number, definition: Definition, { vacated }: Pro
   return vacated.has(slot) || slot > replicasOf(definition) + vacated.size;
 }
 
-function troubleOf(slot: number, { down, failing, unknown }: Progress): number {
+function removalPriority(slot: number, { down, failing, unknown }: Progress): number {
   return down.has(slot) ? 3 : failing.has(slot) ? 2 : Number(unknown.has(slot));
 }
 
@@ -29,7 +29,9 @@ function troubleOf(slot: number, { down, failing, unknown }: Progress): number {
  */
 export function resizeSlots(progress: Progress, from: number, to: number, haveData: boolean): number[] {
   const before = new Set(slotsFor(from, progress));
-  const best = haveData ? before : [...before].sort((a, b) => troubleOf(a, progress) - troubleOf(b, progress));
+  const best = haveData
+    ? before
+    : [...before].sort((a, b) => removalPriority(a, progress) - removalPriority(b, progress));
   const free = range(1, to).filter((slot) => !before.has(slot));
   const after = new Set([...best, ...free].slice(0, to));
   const highest = Math.max(0, ...after);

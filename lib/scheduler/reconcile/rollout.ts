@@ -1,7 +1,7 @@
 import { canonicalJson, sha256 } from '../../hash.ts';
 import { type Definition, isJob } from '../../model/definition.ts';
 import { isGlobal } from '../placement/demand.ts';
-import { beginRollout, endPauses, enterHealth, failSlot, type Progress, requeue } from '../state/progress.ts';
+import { beginRollout, endMoveDelays, failSlot, type Progress, requeue, setSlotHealth } from '../state/progress.ts';
 import type { Rollout } from '../state/record.ts';
 import { withoutRelease } from '../state/releases.ts';
 import { keyOfNode, range } from '../state/slot-keys.ts';
@@ -32,12 +32,12 @@ export function adoptDefinition(progress: Progress, definition: Definition, node
   // Have the pool evaluated, as capacity that was reserved for this global service may be free now.
   if (seen?.global) progress.untold = true;
   // Also compare `run`, as several changes may arrive together. A template that is applied again gets a new rollout.
-  const isAnother = template !== rollout.template || (seen !== undefined && seen.run !== run);
-  if (isAnother || (isJob(mode) && rollout.state !== 'complete')) {
+  const isNewRelease = template !== rollout.template || (seen !== undefined && seen.run !== run);
+  if (isNewRelease || (isJob(mode) && rollout.state !== 'complete')) {
     beginRollout(progress, { template, target: template, state: isJob(mode) ? 'complete' : 'updating' });
   } else if (replicas === 1 && seen?.replicas !== 1) spareLastReplica(progress, definition);
   // Count new slots as down, so that an immediate scale-down removes them before slots whose tasks are starting.
-  for (const slot of empty) enterHealth(progress, slot, { isDown: true, isUnknown: false, isFailing: false });
+  for (const slot of empty) setSlotHealth(progress, slot, { isDown: true, isUnknown: false, isFailing: false });
   if (seen?.run !== run || !isJob(mode)) progress.done.clear();
   const runAt = seen?.run === run ? seen.runAt : changedAt;
   progress.seen = { version, policy, replicas, global: isGlobal(mode), run, runAt };
@@ -100,7 +100,7 @@ export function isFinished({ state }: Rollout): boolean {
 /**
  * True if a finished rollout can still be rolled back by crashes, because no task of it has run for ten minutes yet.
  */
-export function mayTurnBack({ rollout, stable }: Progress, { update }: Definition, now: number): boolean {
+export function mayStillRollBack({ rollout, stable }: Progress, { update }: Definition, now: number): boolean {
   const { proven, lasted, target, judgedUntil } = rollout;
   if (update.failureAction !== 'rollback' || stable === undefined || stable === target || lasted) return false;
   const isJudgedByTime = judgedUntil !== undefined && (now < judgedUntil || !proven);
@@ -118,7 +118,7 @@ export function finishRollout(progress: Progress, now: number): void {
   if (todo.size + unsettled.size + waiting.size > 0) return;
   if ([...moves.values()].some(({ ended }) => !ended)) return;
   if ([...blocked.values()].some(({ moving }) => moving)) return;
-  endPauses(progress, Number.POSITIVE_INFINITY);
+  endMoveDelays(progress, Number.POSITIVE_INFINITY);
   if (!isUnderWay(rollout) || undecidedSlots(progress).length > 0) return;
   progress.rollout = {
     ...progress.rollout,

@@ -1,10 +1,10 @@
 import { type Definition, isJob } from '../../model/definition.ts';
 import { brokenConstraint, mismatchOf } from '../placement/constraints.ts';
-import { isGlobal, markersOn } from '../placement/demand.ts';
+import { isGlobal, taskCountOn } from '../placement/demand.ts';
 import type { SchedulerNode } from '../state/node.ts';
 import { isSurplus } from './replicas.ts';
 import type { HealthPass, Slot } from './round.ts';
-import { isOfRun, isWanted, type SlotTask } from './slot-view.ts';
+import { isOfCurrentRun, isWanted, type SlotTask } from './slot-view.ts';
 
 export type SlotSituation =
   /** The slot should have a long-running task. */
@@ -30,7 +30,7 @@ export function situationOf(round: HealthPass, slot: Slot): SlotSituation {
   if (mismatchOf(definition, progress.driver ?? 'container', node)) {
     // A task that is still `ready` would wait forever, because nothing is started on such a node.
     const begun = slot.tasks.filter((task) => isWanted(task) && task.desiredState !== 'ready');
-    return isJob(mode) && begun.some((task) => isOfRun(task, definition)) ? 'finishing' : 'surplus';
+    return isJob(mode) && begun.some((task) => isOfCurrentRun(task, definition)) ? 'finishing' : 'surplus';
   }
   if (drained.has(node.nodeId)) return 'drained';
   return isOpenToGlobal(mode, node) ? usual : 'closed';
@@ -53,6 +53,6 @@ export function brokenRule(
 ): string | undefined {
   const { serviceId, maxReplicasPerNode: most = Number.POSITIVE_INFINITY } = definition;
   const own = tasks.filter(({ nodeId, released }) => nodeId === node.nodeId && !released);
-  const isCrowded = markersOn(node, serviceId) - own.length >= most;
+  const isCrowded = taskCountOn(node, serviceId) - own.length >= most;
   return brokenConstraint(definition, node) ?? (isCrowded ? `max_replicas_per_node (${most}) is exceeded` : undefined);
 }

@@ -14,7 +14,7 @@ type Suspects = Notice['suspects'];
 export const AVOIDED_MS = 30 * 60_000;
 /** How long a suspected node is remembered. An update that fails on it in that time is retried on another node. */
 const REMEMBERED_MS = 24 * 3_600_000;
-const MOST_SUSPECTS = 100;
+const MAX_SUSPECTS = 100;
 
 function suspectsOf(round: HealthPass): Suspects {
   return [...neighboursOf(round).suspects, ...round.progress.suspects];
@@ -31,8 +31,8 @@ export function avoidedNodes(round: HealthPass, suspects: Suspects = suspectsOf(
 
 /** True if any service still lists the node as a suspect, even if it is no longer avoided. */
 export function wasSuspect(round: HealthPass, node: NodeId): boolean {
-  const isIt = ({ nodeId }: Suspects[number]): boolean => nodeId === node;
-  return round.progress.suspects.some(isIt) || neighboursOf(round).suspects.some(isIt);
+  const isThisNode = ({ nodeId }: Suspects[number]): boolean => nodeId === node;
+  return round.progress.suspects.some(isThisNode) || neighboursOf(round).suspects.some(isThisNode);
 }
 
 export function forgetOldSuspects(progress: Progress, now: number): void {
@@ -47,7 +47,7 @@ function covers(list: Suspects, { nodeId, at }: Suspects[number]): boolean {
 
 function withLatest(list: Suspects, entry: Suspects[number], now: number): Suspects {
   if (covers(list, entry) || now >= entry.at + REMEMBERED_MS) return list;
-  return [...list.filter(({ nodeId }) => nodeId !== entry.nodeId), entry].slice(-MOST_SUSPECTS);
+  return [...list.filter(({ nodeId }) => nodeId !== entry.nodeId), entry].slice(-MAX_SUSPECTS);
 }
 
 export function blameNode({ progress, now }: HealthPass, failure: Suspects[number]): void {

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { needsOf, type UnschedulableReason } from './needs.ts';
+import { groupBlockedSlots, type UnschedulableReason } from './needs.ts';
 
 it('gives slots that may go anywhere the newest reason why they are blocked', () => {
   const unschedulable = (reason: string): UnschedulableReason => {
@@ -12,5 +12,5 @@ it('gives slots that may go anywhere the newest reason why they are blocked', ()
     };
   };
   const reasons = new Map<number, UnschedulableReason>().set(2, unschedulable('old')).set(1, unschedulable('new'));
-  expect(needsOf(reasons)).toMatchObject([{ exclusions: [{ reason: 'new' }] }]);
+  expect(groupBlockedSlots(reasons)).toMatchObject([{ exclusions: [{ reason: 'new' }] }]);
 });

@@ -1,7 +1,7 @@
-import { needsOf, reasonsBySlot, type UnschedulableReason } from './needs.ts';
+import { groupBlockedSlots, reasonsBySlot, type UnschedulableReason } from './needs.ts';
 import type { Move, Rollout, SchedulerRecord } from './record.ts';
 import { withHealthySlot } from './releases.ts';
-import { isNumbered, setOf, setText } from './slot-keys.ts';
+import { formatSlotSet, isNumbered, parseSlotSet } from './slot-keys.ts';
 
 /**
  * How a slot passes through a service's record:
@@ -14,7 +14,7 @@ import { isNumbered, setOf, setText } from './slot-keys.ts';
  * While a plan for it has no result it is also `unsettled`. Each pass over it enters its health.
  */
 
-const SETS = [
+const SLOT_SETS = [
   'unsettled',
   'todo',
   'waiting',
@@ -28,7 +28,7 @@ const SETS = [
   'moved',
   'vacated',
 ] as const;
-type SetName = (typeof SETS)[number];
+type SetName = (typeof SLOT_SETS)[number];
 
 /** The mutable, in-memory form of a service's `SchedulerRecord` during an evaluation. */
 export interface Progress
@@ -40,7 +40,7 @@ export interface Progress
 }
 
 function eachSet<T>(convert: (name: SetName) => T): Record<SetName, T> {
-  return Object.fromEntries(SETS.map((name) => [name, convert(name)])) as Record<SetName, T>;
+  return Object.fromEntries(SLOT_SETS.map((name) => [name, convert(name)])) as Record<SetName, T>;
 }
 
 /**
@@ -49,7 +49,7 @@ function eachSet<T>(convert: (name: SetName) => T): Record<SetName, T> {
 export function progressOf({ needs, ...record }: SchedulerRecord, template: string): Progress {
   return {
     ...record,
-    ...eachSet((name) => setOf(record[name])),
+    ...eachSet((name) => parseSlotSet(record[name])),
     rollout: record.rollout ?? { template, target: template, state: 'complete' },
     moves: new Map(record.moves.map((move) => [move.slot, move])),
     blocked: reasonsBySlot(needs),
@@ -59,9 +59,9 @@ export function progressOf({ needs, ...record }: SchedulerRecord, template: stri
 export function recordOf({ blocked, ...progress }: Progress): SchedulerRecord {
   return {
     ...progress,
-    ...eachSet((name) => setText(progress[name])),
+    ...eachSet((name) => formatSlotSet(progress[name])),
     moves: [...progress.moves.values()].sort((a, b) => a.slot - b.slot),
-    needs: needsOf(blocked),
+    needs: groupBlockedSlots(blocked),
   };
 }
 
@@ -75,7 +75,7 @@ export function copyOf(progress: Progress): Progress {
   };
 }
 
-export function include(set: Set<number>, slot: number, isIn: boolean): void {
+export function setMembership(set: Set<number>, slot: number, isIn: boolean): void {
   if (isIn) set.add(slot);
   else set.delete(slot);
 }
@@ -85,7 +85,7 @@ export function requeue({ todo }: Progress, slots: Iterable<number>): void {
 }
 
 export function setUnsettled({ unsettled }: Progress, slots: Iterable<number>, isUnsettled: boolean): void {
-  for (const slot of slots) include(unsettled, slot, isUnsettled);
+  for (const slot of slots) setMembership(unsettled, slot, isUnsettled);
 }
 
 /** A slot's health. All flags are false if it is healthy, or has finished as intended. */
@@ -95,13 +95,13 @@ export interface SlotHealth {
   readonly isFailing: boolean;
 }
 
-export function enterHealth({ down, unknown, failing }: Progress, slot: number, health: SlotHealth): void {
-  include(down, slot, health.isDown);
-  include(unknown, slot, health.isUnknown);
-  include(failing, slot, health.isFailing);
+export function setSlotHealth({ down, unknown, failing }: Progress, slot: number, health: SlotHealth): void {
+  setMembership(down, slot, health.isDown);
+  setMembership(unknown, slot, health.isUnknown);
+  setMembership(failing, slot, health.isFailing);
 }
 
-export function isAway({ down, unknown }: Progress, { key }: { readonly key: number }): boolean {
+export function isDownOrUnknown({ down, unknown }: Progress, { key }: { readonly key: number }): boolean {
   return down.has(key) || unknown.has(key);
 }
 
@@ -114,9 +114,9 @@ export function finishPass(
   const { todo, waiting, urgent, blocked, down, failing } = progress;
   const isBroken = down.has(slot) || failing.has(slot);
   blocked.delete(slot);
-  include(todo, slot, again);
-  include(waiting, slot, waits);
-  include(urgent, slot, (waits && isBroken) || ((waits || again) && urgent.has(slot)));
+  setMembership(todo, slot, again);
+  setMembership(waiting, slot, waits);
+  setMembership(urgent, slot, (waits && isBroken) || ((waits || again) && urgent.has(slot)));
 }
 
 export function block({ blocked }: Progress, slot: number, unschedulable: UnschedulableReason): void {
@@ -130,13 +130,13 @@ export function moveInProgressOf({ moves }: Progress, slot: number): Move | unde
 }
 
 /** Records a new update or relocation, or a new `checkAt` for one in progress. */
-export function enterMove({ moves, moved }: Progress, move: Move): void {
+export function recordMove({ moves, moved }: Progress, move: Move): void {
   moves.set(move.slot, move);
   moved.add(move.slot);
 }
 
 /** Counts a slot that was added during an update as updated, so that its failures count against the rollout. */
-export function enterTrial({ moved }: Progress, slot: number): void {
+export function countAsUpdated({ moved }: Progress, slot: number): void {
   moved.add(slot);
 }
 
@@ -154,7 +154,7 @@ export function dropMove({ moves }: Progress, slot: number): void {
   moves.delete(slot);
 }
 
-export function endPauses({ moves }: Progress, now: number): void {
+export function endMoveDelays({ moves }: Progress, now: number): void {
   for (const [slot, { ended, checkAt }] of moves) if (ended && checkAt <= now) moves.delete(slot);
 }
 
@@ -169,7 +169,7 @@ export function beginRollout(progress: Progress, rollout: Rollout): void {
   for (const slot of [...failed, ...down, ...failing]) urgent.add(slot);
   for (const slot of urgent) waiting.add(slot);
   failed.clear();
-  endPauses(progress, Number.POSITIVE_INFINITY);
+  endMoveDelays(progress, Number.POSITIVE_INFINITY);
   for (const [slot, move] of moves) moves.set(slot, { ...move, checkAt: 0 });
 }
 
@@ -192,5 +192,5 @@ export function forgetSlot(progress: Progress, slot: number): void {
   dropMove(progress, slot);
   forgetHealth(progress, slot);
   // An unreadable numbered slot has a damaged task, and is reported. A global one has usually just lost its node.
-  include(progress.broken, slot, isNumbered(slot));
+  setMembership(progress.broken, slot, isNumbered(slot));
 }

@@ -5,7 +5,7 @@ import type { SchedulerRecord } from './record.ts';
 type HealthySlots = SchedulerRecord['healthyWith'];
 
 /** How many healthy slots are stored for each template. The highest are kept, because updates reach them last. */
-const MOST_SLOTS = 16;
+const MAX_SAMPLED_SLOTS = 16;
 
 /** Records that a slot is healthy with `template`, or with no template if that is undefined. */
 export function withHealthySlot(known: HealthySlots, slot: number, template?: string): HealthySlots {
@@ -14,7 +14,7 @@ export function withHealthySlot(known: HealthySlots, slot: number, template?: st
   return withoutEmpty(
     releases.map(([hash, slots]) => {
       const others = slots.filter((one) => one !== slot);
-      return [hash, hash === template ? [...others, slot].sort((a, b) => a - b).slice(-MOST_SLOTS) : others];
+      return [hash, hash === template ? [...others, slot].sort((a, b) => a - b).slice(-MAX_SAMPLED_SLOTS) : others];
     }),
   );
 }

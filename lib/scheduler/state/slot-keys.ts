@@ -35,7 +35,7 @@ export function ascending(keys: Iterable<number>): number[] {
 }
 
 /** A set as it is stored: `1-500,502`. */
-export function setText(keys: Iterable<number>): string {
+export function formatSlotSet(keys: Iterable<number>): string {
   const runs: [number, number][] = [];
   for (const key of ascending(keys)) {
     const last = runs.at(-1);
@@ -45,7 +45,7 @@ export function setText(keys: Iterable<number>): string {
   return runs.map(([from, to]) => (from === to ? from : `${from}-${to}`)).join();
 }
 
-export function setOf(text: string): Set<number> {
+export function parseSlotSet(text: string): Set<number> {
   const runs = text === '' ? [] : text.split(',').map((run) => run.split('-').map(Number));
   return new Set(runs.flatMap(([from = 0, to = from]) => (isNumbered(to) ? range(from, to) : [from])));
 }

@@ -1,16 +1,16 @@
-import { MOST_TARGETS, nameOfGroup, type OwnedGroup, type Target } from '../../model/targets.ts';
+import { MAX_TARGETS, nameOfGroup, type OwnedGroup, type Target } from '../../model/targets.ts';
 import type { Template } from '../../model/template.ts';
 
 /** Whether the target groups of a task send it traffic. */
 
 /** True for the states of a target that gets no health checks. */
-export function lacksVerdict(state: string): boolean {
+export function isUncheckedState(state: string): boolean {
   return state === 'unused' || state === 'unavailable';
 }
 
 /** True if the target is healthy, or can never be, because its group has no load balancer or no health checks. */
 function isAccepted({ isLeaving, state, isLeftOut }: Target): boolean {
-  return !isLeaving && (state === 'healthy' || (lacksVerdict(state) && !isLeftOut));
+  return !isLeaving && (state === 'healthy' || (isUncheckedState(state) && !isLeftOut));
 }
 
 export interface TargetProblem {
@@ -39,19 +39,19 @@ export function findProblemInGroup(
   const { problem, targets = [] } = groups.find((group) => group.arn === arn) ?? {};
   const target = targets.find((one) => one.taskId === taskId && !one.isLeaving);
   const group = `target group ${nameOfGroup(arn)}`;
-  const notIn = (kind: TargetProblem['kind'], why: string): TargetProblem => ({
+  const cannotRegister = (kind: TargetProblem['kind'], why: string): TargetProblem => ({
     kind,
     cause: `cannot be registered in ${group}: ${why}`,
   });
-  if (problem && problem.kind !== 'failed') return notIn('lasting', problem.message);
+  if (problem && problem.kind !== 'failed') return cannotRegister('lasting', problem.message);
   if (target && isAccepted(target)) return undefined;
   if (problem) return { kind: 'trouble', cause: `is not known to be healthy in ${group}: ${problem.message}` };
-  if (target?.state === 'refused') return notIn('trouble', target.reason ?? 'it was refused');
-  if (!target && groups.flatMap((one) => one.targets).filter((one) => !one.isLeaving).length >= MOST_TARGETS) {
-    return notIn('trouble', `a service can have at most ${MOST_TARGETS} targets`);
+  if (target?.state === 'refused') return cannotRegister('trouble', target.reason ?? 'it was refused');
+  if (!target && groups.flatMap((one) => one.targets).filter((one) => !one.isLeaving).length >= MAX_TARGETS) {
+    return cannotRegister('trouble', `a service can have at most ${MAX_TARGETS} targets`);
   }
   const { state = 'unregistered', reason } = target ?? {};
-  const kind = state === 'unhealthy' || lacksVerdict(state) ? 'trouble' : 'pending';
+  const kind = state === 'unhealthy' || isUncheckedState(state) ? 'trouble' : 'pending';
   return { kind, cause: `is ${state} in ${group}${reason ? `: ${reason}` : ''}` };
 }
 

@@ -1,5 +1,5 @@
 import type { OwnedGroup, Target } from '../../model/targets.ts';
-import { lacksVerdict } from './admission.ts';
+import { isUncheckedState } from './admission.ts';
 import type { SeenGroup, TargetId } from './ports.ts';
 
 /** Decides which targets to register and deregister in one target group. It makes no calls. */
@@ -33,22 +33,22 @@ export function compareGroup(
   others: readonly Target[],
   now: number,
 ): Comparison {
-  const placeOf = (target: Target): string => textOf(idOf(type, target));
+  const endpointOf = (target: Target): string => textOf(idOf(type, target));
   const seen = new Map(registered.map((one) => [textOf(one), one]));
   const staying = [...owned, ...others].filter(({ isLeaving }) => !isLeaving).sort((a, b) => a.runningAt - b.runningAt);
-  const latest = new Map(staying.map((target) => [placeOf(target), target.runningAt]));
+  const latest = new Map(staying.map((target) => [endpointOf(target), target.runningAt]));
   const [targets, register, deregister]: [Target[], Target[], Target[]] = [[], [], []];
   for (const stored of owned) {
     const { isLeaving, calledAt, runningAt } = stored;
     // Drop the entry without deregistering it, because a newer task now has the same address and port.
-    if (isLeaving && (latest.get(placeOf(stored)) ?? -1) >= runningAt) continue;
+    if (isLeaving && (latest.get(endpointOf(stored)) ?? -1) >= runningAt) continue;
     const isSettled = calledAt !== undefined && now >= calledAt + SETTLE_MS;
-    const health = seen.get(placeOf(stored));
+    const health = seen.get(endpointOf(stored));
     if (isSettled && isLeaving && !health) continue;
-    const isIn = health !== undefined && !health.state.endsWith('draining');
-    const isDrifted = isSettled && (isLeaving ? isIn : !isIn);
+    const isRegistered = health !== undefined && !health.state.endsWith('draining');
+    const isDrifted = isSettled && (isLeaving ? isRegistered : !isRegistered);
     const { state, reason } = health ?? (stored.state === 'refused' ? stored : UNREGISTERED);
-    const isLeftOut = (lacksVerdict(state) && !health?.isUnchecked) || undefined;
+    const isLeftOut = (isUncheckedState(state) && !health?.isUnchecked) || undefined;
     const target = isSettled ? { ...stored, state, reason, isLeftOut } : stored;
     targets.push(target);
     if (calledAt === undefined || isDrifted) (isLeaving ? deregister : register).push(target);
@@ -59,7 +59,7 @@ export function compareGroup(
 const UNREGISTERED = { state: 'unregistered', reason: undefined } as const;
 
 /** True if a target has yet to be registered or deregistered, in a target group without a known problem. */
-export function awaitsCall(groups: readonly OwnedGroup[]): boolean {
+export function hasPendingRegistrationChange(groups: readonly OwnedGroup[]): boolean {
   return groups.some(({ problem, targets }) => !problem && targets.some(({ calledAt }) => calledAt === undefined));
 }
 

@@ -7,9 +7,9 @@ import { isAllowed } from './allowed.ts';
 import { compareGroup, idOf } from './compare.ts';
 import type { SeenGroup, TargetGroups } from './ports.ts';
 
-const TARGETS_OF_CALL = 100;
+const TARGETS_PER_CALL = 100;
 /** The time in which calls may begin, so that a slow load balancer does not hold up the service's next evaluation. */
-const CALLS_MS = 2_000;
+const CALL_BUDGET_MS = 2_000;
 const REASON_LENGTH = 160;
 
 /** What the comparison of a group needs from the evaluation. */
@@ -39,14 +39,14 @@ export async function checkGroup(check: GroupCheck, { arn, targets }: OwnedGroup
       .map((target) => ({ ...target, state: 'unregistered', reason: undefined, calledAt: undefined })),
   });
   if (!(api && (await isAllowed(api, arn)))) return unusable('not-allowed', NOT_ALLOWED);
-  const run = new GroupRun(check, api, arn, targets);
+  const run = new TargetGroupSync(check, api, arn, targets);
   try {
     const seen = await api.describe(arn);
     if (!seen) return unusable('missing', 'that group does not exist; correct its ARN in the file');
     if (seen.type !== 'instance' && seen.type !== 'ip') {
       return unusable('unsupported', `that group has the target type ${seen.type}; use one of type instance or ip`);
     }
-    await run.align(seen);
+    await run.sync(seen);
     return { arn, targets: run.targets };
   } catch (error) {
     if (!(error instanceof CallError)) throw error;
@@ -56,7 +56,7 @@ export async function checkGroup(check: GroupCheck, { arn, targets }: OwnedGroup
 }
 
 /** Makes the register and deregister calls for one target group. `targets` reflects the calls that have returned. */
-class GroupRun {
+class TargetGroupSync {
   readonly #check: GroupCheck;
   readonly #api: TargetGroups;
   readonly #arn: string;
@@ -75,7 +75,7 @@ class GroupRun {
     return this.#compared.map((target) => this.#called.get(target) ?? target);
   }
 
-  async align(seen: SeenGroup): Promise<void> {
+  async sync(seen: SeenGroup): Promise<void> {
     const { now, readOthers, readServing } = this.#check;
     const owned = this.#compared;
     let comparison = compareGroup(owned, seen, [], now());
@@ -90,7 +90,7 @@ class GroupRun {
   /** Calls the API in batches, least recently tried first, so that targets that always fail cannot use up the time. */
   async #callAll(call: 'register' | 'deregister', type: string, targets: readonly Target[]): Promise<void> {
     const ordered = targets.toSorted((a, b) => (a.calledAt ?? 0) - (b.calledAt ?? 0));
-    for (const some of chunksOf(ordered, TARGETS_OF_CALL)) await this.#call(call, type, some);
+    for (const some of chunksOf(ordered, TARGETS_PER_CALL)) await this.#call(call, type, some);
   }
 
   /**
@@ -98,7 +98,7 @@ class GroupRun {
    */
   async #call(call: 'register' | 'deregister', type: string, targets: readonly Target[]): Promise<void> {
     const { now } = this.#check;
-    this.#until ??= now() + CALLS_MS;
+    this.#until ??= now() + CALL_BUDGET_MS;
     if (now() >= this.#until) return;
     let outcome: Pick<Target, 'state' | 'reason'> = { state: call === 'register' ? 'initial' : 'draining' };
     try {

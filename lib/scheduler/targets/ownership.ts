@@ -1,4 +1,4 @@
-import { MOST_TARGETS, type OwnedGroup, portForGroup, type Target } from '../../model/targets.ts';
+import { MAX_TARGETS, type OwnedGroup, portForGroup, type Target } from '../../model/targets.ts';
 import { slotNameOf } from '../../model/task.ts';
 import type { ServingTask } from '../serving.ts';
 
@@ -51,7 +51,7 @@ export function withServingTasks(groups: readonly OwnedGroup[], reading: SlotRea
     return { ...target, isLeaving: true, isLast: undefined, calledAt: undefined };
   };
   const next = groups.map((group) => ({ ...group, targets: group.targets.map((one) => follow(group.arn, one)) }));
-  const room = MOST_TARGETS - next.flatMap(({ targets }) => targets).filter(({ isLeaving }) => !isLeaving).length;
+  const room = MAX_TARGETS - next.flatMap(({ targets }) => targets).filter(({ isLeaving }) => !isLeaving).length;
   for (const { arn, target } of [...wanted.values()].slice(0, Math.max(0, room))) {
     const group = next.find((one) => one.arn === arn);
     if (group) group.targets.push(target);

@@ -1,6 +1,6 @@
 import type { PoolName, ServiceId, TaskId } from '../../../lib/ids.ts';
 import type { SlotKey, Task } from '../../../lib/model/task.ts';
-import { isLeftOnNode, orphanedTask } from '../../../lib/model/task-report.ts';
+import { needsCleanupWithNode, orphanedTask } from '../../../lib/model/task-report.ts';
 import { phaseOf } from '../../../lib/task-reaper/phase.ts';
 import { reapSlots, type SlotRequest } from '../../../lib/task-reaper/reap-slots.ts';
 import type { SweepPage, SweepReason } from '../../../lib/task-reaper/sweep.ts';
@@ -89,7 +89,7 @@ class PureRun {
   /** Orphans the tasks of a node as `lib/client/operator/remove-node.ts` does. Answers the tasks that were on it. */
   #removeNode({ nodeId, at = this.#world.now }: Extract<ReaperEvent, { type: 'node-removed' }>): CaseRecord[] {
     const on = this.tasks.filter((task) => task.nodeId === nodeId) as readonly Task[];
-    for (const task of on.filter(isLeftOnNode)) {
+    for (const task of on.filter(needsCleanupWithNode)) {
       const orphan = orphanedTask(task, at, 'its node was removed');
       if (orphan.state !== task.state) this.markedOrphaned.push(task.taskId);
       this.#world.put(orphan);

@@ -1,6 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
 import { CallError } from '../../../lib/errors.ts';
-import { MOST_TARGETS } from '../../../lib/model/targets.ts';
+import { MAX_TARGETS } from '../../../lib/model/targets.ts';
 import { isAlarming } from '../../../lib/scheduler/trouble.ts';
 import { extremes, PORT_80, START_FIRST } from '../services.ts';
 import type { ServiceSetup, Setup } from '../world.ts';
@@ -124,9 +124,9 @@ describe('the targets of a service', () => {
       arn: bed.elb.create(name, { fixedState: 'unused' }),
       port: 80,
     }));
-    bed.define('web', { replicas: MOST_TARGETS / 5 + 1, ...CHOSEN, targetGroups });
+    bed.define('web', { replicas: MAX_TARGETS / 5 + 1, ...CHOSEN, targetGroups });
     await bed.run(10);
-    expect(bed.status('web').cause).toContain(`a service can have at most ${MOST_TARGETS} targets`);
+    expect(bed.status('web').cause).toContain(`a service can have at most ${MAX_TARGETS} targets`);
   });
 });
 

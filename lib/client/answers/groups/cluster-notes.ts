@@ -1,5 +1,5 @@
 import { accountOfCluster, type ClusterSettings, isAwsRegion } from '../../../node-scaler/state/cluster-settings.ts';
-import type { Remembered } from '../../../store/scaler-store.ts';
+import type { StoredClusterState } from '../../../store/scaler-store.ts';
 import { ageText } from '../../../text.ts';
 import type { EpochMs } from '../../../time.ts';
 import { haveTicksStopped } from '../../stored/ticks.ts';
@@ -46,7 +46,7 @@ export function clusterNoteText(note: ClusterNote): string {
 /** The problems that only Berth's own records show, because the node scaler could not write them into the cluster. */
 export function clusterNotes(
   settings: ClusterSettings,
-  remembered: Remembered,
+  remembered: StoredClusterState,
   deployment: DeploymentPlace,
   now: EpochMs,
 ): ClusterNote[] {
@@ -63,7 +63,7 @@ export function clusterNotes(
 /** The note for a cluster in another account or region, from which no events of AWS arrive. */
 export function forwardingNote(
   settings: ClusterSettings,
-  { forwardedAt }: Remembered,
+  { forwardedAt }: StoredClusterState,
   deployment: DeploymentPlace,
   now: EpochMs,
 ): ClusterNote | undefined {

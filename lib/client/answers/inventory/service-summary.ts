@@ -4,7 +4,7 @@ import type { ServiceStatus } from '../../../model/service-status.ts';
 import { isLive, type ServiceRef, slotNameOf, type Task } from '../../../model/task.ts';
 import { isTerminal, TASK_STATES } from '../../../model/task-states.ts';
 import { scheduledPayload } from '../../../model/template.ts';
-import { endOf } from '../../../scheduler/reconcile/slot-view.ts';
+import { describeEnd } from '../../../scheduler/reconcile/slot-view.ts';
 import { ageText } from '../../../text.ts';
 import type { EpochMs } from '../../../time.ts';
 import type { ServiceDetails, ServiceSummary, SlotDetails } from '../answers.ts';
@@ -65,7 +65,7 @@ export function standingOfTask(facts: Pick<ServiceFacts, 'nodesUp' | 'now'>, tas
   if (state === 'complete') return { kind: 'complete' };
   if (state !== 'failed' && state !== 'rejected' && state !== 'orphaned') return { kind: 'idle' };
   const isMissed = desiredState === 'complete' ? facts.now - appliedAt <= ONE_OFF_FAILS_MS : desiredState === 'running';
-  return { kind: isMissed ? 'failing' : 'idle', reason: `Its task ${endOf(task)}.` };
+  return { kind: isMissed ? 'failing' : 'idle', reason: `Its task ${describeEnd(task)}.` };
 }
 
 /** The tasks of each slot, the newest first. Slots that only wait have none. */

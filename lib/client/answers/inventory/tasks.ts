@@ -7,7 +7,7 @@ import { placeOfSlot, slotKeyOfName, slotNameOf, type Task } from '../../../mode
 import { isPast, isTerminal, TASK_STATES, type TaskState } from '../../../model/task-states.ts';
 import { scheduledPayload } from '../../../model/template.ts';
 import { InvalidInputError, integer, listOf, objectOf, oneOf, parsed, quantity, shown } from '../../../schema.ts';
-import { queried } from '../../../store/pages.ts';
+import { queryPartition } from '../../../store/pages.ts';
 import { listed } from '../../../text.ts';
 import type { EpochMs } from '../../../time.ts';
 import type { Connection } from '../../connection.ts';
@@ -100,7 +100,7 @@ async function slotTasks(connection: Connection, pool: PoolName, slot: string): 
     const message = `expected service#number, or service@node for a global service, got ${shown(slot)}`;
     throw new InvalidInputError('the slot', [{ path: '', message }]);
   }
-  return { tasks: tasksIn(await queried(connection, connection.tables.tasks, ['slotKey', key])), cut: false };
+  return { tasks: tasksIn(await queryPartition(connection, connection.tables.tasks, ['slotKey', key])), cut: false };
 }
 
 export async function findTask(

@@ -5,7 +5,7 @@ import type { ServiceStatus } from '../../../model/service-status.ts';
 import { isLive, NO_SERVICE, placeOfSlot, slotKeyOfName, slotNameOf, type Task } from '../../../model/task.ts';
 import { InvalidInputError, shown } from '../../../schema.ts';
 import { EVENTS } from '../../../settings/stored-events.ts';
-import { queried } from '../../../store/pages.ts';
+import { queryPartition } from '../../../store/pages.ts';
 import { ageText, countedNoun, shellWord } from '../../../text.ts';
 import type { EpochMs } from '../../../time.ts';
 import { AGENTS_CLUSTER_ID } from '../../agent-groups/read.ts';
@@ -189,7 +189,7 @@ async function tasksOf(
 ): Promise<readonly Task[]> {
   if (slot === undefined) return (await worker.tasksByService(pool, serviceId)).tasks;
   const key = ['slotKey', slotKeyOfName(pool, slot)] as const;
-  return tasksIn(await retrying(() => queried(connection, connection.tables.tasks, key)));
+  return tasksIn(await retrying(() => queryPartition(connection, connection.tables.tasks, key)));
 }
 
 async function rejectionsOf(connection: Connection, { pool, serviceId, slot }: Subject): Promise<ExplainedRejection[]> {

@@ -84,6 +84,7 @@ function initialRun(name: PoolName, deliveries: readonly Delivery[], { allowance
   return newRun(name, deliveries, allowance ?? PLATFORM.transactionActions);
 }
 
+/** Sends the requests that `nextStep` chooses, with retries, until the run is finished or fails. */
 async function runToCompletion(start: Run, context: ApplyContext): Promise<ApplyResult> {
   let run = start;
   /** The errors since the last successful write. Their number sets the back-off. */

@@ -52,6 +52,7 @@ export interface StoredDecision extends Decision {
 
 /** A set of lanes that are written in parallel. Each lane is a sequence of writes, and no two share an item. */
 export type Stage = readonly Lane[];
+/** A sequence of writes that keeps its order. Different lanes are written in parallel. */
 export type Lane = readonly LaneStep[];
 
 /** One plan's operations on one node. `member` is the index of that plan in its batch. */

@@ -31,9 +31,11 @@ export interface Run {
   /** Each delivery is in exactly one of the next three lists (invariant "Nothing lost"). */
   readonly pending: readonly Delivery[];
   readonly decided: readonly DecidedDelivery[];
+  /** The plans whose messages must go to the quarantine queue. */
   readonly parked: readonly QuarantinedDelivery[];
   /** The pool's item. Undefined until it is read. */
   readonly pool?: Pool | 'missing' | undefined;
+  /** The items that this run has read or written so far. */
   readonly known: ItemCache;
   /** The number of responses that have returned items since `known` was last cleared. It orders the reads. */
   readonly readRounds: number;

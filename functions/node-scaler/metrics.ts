@@ -85,8 +85,11 @@ export function publishScalerMetrics(report: ClusterReport): void {
   }));
   const deleted = 'leaving' in outcome ? (outcome.leaving ?? []) : [];
   // Count deleted GameServerNodes whose node group could not be handed back to its autoscaler. They have no status.
-  const unopened = deleted.filter(({ report }) => report.errors.some(isFailedOpening));
-  const allProblems = [...pools.map(({ problems }) => problems), ...unopened.map(() => new Set(['writes_failing']))];
+  const notHandedBack = deleted.filter(({ report }) => report.errors.some(isFailedOpening));
+  const allProblems = [
+    ...pools.map(({ problems }) => problems),
+    ...notHandedBack.map(() => new Set(['writes_failing'])),
+  ];
   const hasReadNoGroup = isClusterUnobserved(report) && objects.every(({ status }) => status.nodes === undefined);
   // Each metric that has values all month costs as much as three alarms.
   const isFullMonitoring = process.env[MONITORING_ENV] !== 'essential' && !isMinimalMonitoring();

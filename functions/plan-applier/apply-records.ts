@@ -28,7 +28,7 @@ export interface SideEffects {
 }
 
 /** How many of a pool's SQS records are done and can be deleted, and the error that stopped the rest. */
-interface Progress {
+interface BatchProgress {
   readonly finished: number;
   readonly error?: Error | undefined;
 }
@@ -43,15 +43,15 @@ export async function applyRecords(
   effects: SideEffects,
 ): Promise<readonly QueueRecord[]> {
   const { finished, error } = await applyOrQuarantine(records, context, effects).catch(
-    (cause): Progress => ({ finished: 0, error: errorOf(cause) }),
+    (cause): BatchProgress => ({ finished: 0, error: errorOf(cause) }),
   );
-  const left = records.slice(finished);
-  const [next] = left;
-  if (!next) return left;
+  const unfinished = records.slice(finished);
+  const [next] = unfinished;
+  if (!next) return unfinished;
   const reason = error ?? new OutOfTimeError(true);
   const backoff = Math.min(APPLIER.giveBackCapSeconds, 2 ** next.receives);
-  await effects.returnToQueue(left, reason, hasProgressed(reason) ? 0 : backoff);
-  return left;
+  await effects.returnToQueue(unfinished, reason, hasProgressed(reason) ? 0 : backoff);
+  return unfinished;
 }
 
 /**
@@ -63,7 +63,7 @@ async function applyOrQuarantine(
   records: readonly QueueRecord[],
   context: ApplyContext,
   effects: SideEffects,
-): Promise<Progress> {
+): Promise<BatchProgress> {
   await effects.checkFormat?.(records);
   const [first] = records;
   if (!first || first.receives <= APPLIER.uncountedReceives) return applyMessages(records, context, effects);
@@ -88,7 +88,7 @@ async function applyMessages(
   records: readonly QueueRecord[],
   context: ApplyContext,
   effects: SideEffects,
-): Promise<Progress> {
+): Promise<BatchProgress> {
   const messages = records.map((record) => ({ record, ...readMessage(record) }));
   const deliveries = messages.flatMap((message) => message.deliveries);
   // Applying any plan first finishes the pool's open plan, so a `Resume` message matters only if no plan follows it.
@@ -99,15 +99,16 @@ async function applyMessages(
       ? await resumePool(resume.record.group as PoolName, context)
       : await applyPlans(deliveries, context);
   await effects.report(applied);
-  const left = new Set(applied.left);
-  const parked = new Map(applied.parked.map(({ delivery, reason }) => [delivery, reason]));
+  const unfinished = new Set(applied.left);
+  const quarantineReasons = new Map(applied.parked.map(({ delivery, reason }) => [delivery, reason]));
   for (const [finished, message] of messages.entries()) {
-    if (message.deliveries.some((delivery) => left.has(delivery)) || (message === resume && applied.error)) {
+    if (message.deliveries.some((delivery) => unfinished.has(delivery)) || (message === resume && applied.error)) {
       return { finished, error: applied.error };
     }
     // A message with several plans is quarantined whole. After a redrive, those that have results are not applied
     // again.
-    const reason = message.unusable ?? message.deliveries.map((delivery) => parked.get(delivery)).find(Boolean);
+    const reason =
+      message.unusable ?? message.deliveries.map((delivery) => quarantineReasons.get(delivery)).find(Boolean);
     try {
       if (reason !== undefined) await effects.quarantine(message.record, reason);
     } catch (error) {

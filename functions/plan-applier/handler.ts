@@ -39,7 +39,7 @@ const sqs = queueClient();
 const checkFormat = formatGate();
 const pools: PoolCache = new Map();
 /** When this environment last measured the gauge `plan.node_score` of each pool. */
-const scoredAt = new Map<string, EpochMs>();
+const scoreMeasuredAt = new Map<string, EpochMs>();
 
 /** The event of the applier's schedule. */
 interface UpkeepEvent {
@@ -52,7 +52,7 @@ export async function handler(event: SQSEvent | UpkeepEvent, context: Context): 
   const db: PlanDatabase = { dynamo, tables, signal };
   const invocationMetrics = new InvocationMetrics();
   try {
-    if (!('Records' in event)) return await upkeep(db, deadline, invocationMetrics);
+    if (!('Records' in event)) return await runScheduledUpkeep(db, deadline, invocationMetrics);
     const store = planStore(dynamo, tables, signal);
     const applyContext: ApplyContext = { store, clock: systemClock, deadline, random: Math.random, pools, sleep };
     const failed = await Promise.all(
@@ -73,7 +73,7 @@ export async function handler(event: SQSEvent | UpkeepEvent, context: Context): 
  * The scheduled run: queues a `Resume` message for each unfinished multi-transaction plan, whose own message may be in
  * the dead-letter queue, and retries unsent events.
  */
-async function upkeep(
+async function runScheduledUpkeep(
   db: PlanDatabase,
   deadline: EpochMs,
   invocationMetrics: InvocationMetrics,
@@ -137,8 +137,8 @@ function sideEffectsFor(db: PlanDatabase, poolMetrics: PoolMetrics, invocationMe
 
 async function measureHighestNodeScore(db: PlanDatabase, pool: Pool, poolMetrics: PoolMetrics): Promise<void> {
   const now = systemClock();
-  if (!pool.settings.tracker.enabled || now < (scoredAt.get(pool.pool) ?? 0) + APPLIER.scoreEveryMs) return;
-  scoredAt.set(pool.pool, now);
+  if (!pool.settings.tracker.enabled || now < (scoreMeasuredAt.get(pool.pool) ?? 0) + APPLIER.scoreEveryMs) return;
+  scoreMeasuredAt.set(pool.pool, now);
   try {
     poolMetrics.score(await highestRejectionCount(db, pool, now));
   } catch (error) {

@@ -4,7 +4,7 @@ import type { PlanId } from '../../lib/ids.ts';
 import type { PlanResult } from '../../lib/model/result.ts';
 import { eventsOf, type PlanEvent } from '../../lib/plan-applier/events.ts';
 import { APPLIER } from '../../lib/settings/settings.ts';
-import { deleteUnsent, readUnsent, storeUnsent } from '../../lib/store/applier-upkeep.ts';
+import { deleteUnsentEvents, readUnsentEvents, storeUnsentEvents } from '../../lib/store/applier-upkeep.ts';
 import type { PlanDatabase } from '../../lib/store/plan-items.ts';
 import { readResults } from '../../lib/store/plan-store.ts';
 import { type EpochMs, systemClock } from '../../lib/time.ts';
@@ -40,7 +40,7 @@ export class Outbox {
     if (!isSent) this.#unstored.push(...new Set(events.map(({ detail }) => detail.planId)));
     const plans = this.#unstored.splice(0, MAX_PLANS_PER_ENTRY);
     if (plans.length > 0) {
-      await storeUnsent(db, plans, systemClock()).catch((error: Error) => {
+      await storeUnsentEvents(db, plans, systemClock()).catch((error: Error) => {
         this.#unstored.push(...plans);
         this.#logger.error('events could be neither sent nor stored; berth plan show has the results', {
           plans,
@@ -84,7 +84,7 @@ export class Outbox {
   /** Sends stored events, the oldest first, until `deadline`. Returns how many the bus did not take. Throws a StoreError. */
   async sendStored(db: PlanDatabase, deadline: EpochMs): Promise<number> {
     while (systemClock() < deadline) {
-      const entries = await readUnsent(db, ENTRIES_PER_READ);
+      const entries = await readUnsentEvents(db, ENTRIES_PER_READ);
       if (entries.length === 0) break;
       const results = await readResults(
         db,
@@ -98,7 +98,7 @@ export class Outbox {
         return error.unsent;
       }
       this.#pausedUntil = 0;
-      await Promise.all(entries.map((entry) => deleteUnsent(db, entry)));
+      await Promise.all(entries.map((entry) => deleteUnsentEvents(db, entry)));
     }
     return 0;
   }

@@ -61,9 +61,9 @@ export async function handler(
       signal,
     ),
     deadline,
-    tell(told) {
-      telemetry.recordEvent(told);
-      events.push(...historyOfTold(told, systemClock()));
+    tell(reporterEvent) {
+      telemetry.recordEvent(reporterEvent);
+      events.push(...historyOfTold(reporterEvent, systemClock()));
     },
     stated: (change) => events.push(...historyOfStated(change)),
     ended(tasks, lastLinesOf) {

@@ -29,22 +29,22 @@ export interface WatchResult {
 }
 
 export async function watch(connection: Connection, watched: Watched): Promise<WatchResult> {
-  const parts = new Parts();
+  const reads = new Parts();
   const [ofPools = [], ofMappings = [], ofQueues] = await Promise.all([
-    parts.read('the pools', () => poolProblems(connection, parts)),
-    parts.read('the event source mappings', () => mappingCauses(connection, watched)),
-    checkQueues(connection, watched, parts),
+    reads.read('the pools', () => poolProblems(connection, reads)),
+    reads.read('the event source mappings', () => mappingCauses(connection, watched)),
+    checkQueues(connection, watched, reads),
   ]);
-  const ofMetrics = await parts.read('the metrics', () => metricCauses(connection, watched, ofQueues.busy));
+  const ofMetrics = await reads.read('the metrics', () => metricCauses(connection, watched, ofQueues.busy));
   return {
     problems: [...ofPools, ...ofQueues.problems],
     causes: [...ofMappings, ...ofQueues.causes, ...(ofMetrics ?? [])],
-    unread: parts.unread,
+    unread: reads.unread,
   };
 }
 
-async function poolProblems(connection: Connection, parts: Parts): Promise<StatusProblem[]> {
-  const all = await readEveryPool(connection, connection.tables.pools, parts);
+async function poolProblems(connection: Connection, reads: Parts): Promise<StatusProblem[]> {
+  const all = await readEveryPool(connection, connection.tables.pools, reads);
   // Skip the test pool of `berth doctor`, which causes failures there on purpose.
   const pools = [...all.values()].flatMap((pool) => (pool && !isExercisePool(pool) ? pool : []));
   const problems = pools.flatMap((pool) => openPlanProblems(pool, systemTime(connection)));
@@ -66,12 +66,12 @@ async function mappingCauses({ env = {} }: Connection, { prefix, functions }: Wa
 async function checkQueues(
   connection: Connection,
   { functions, deadEventsUrl }: Watched,
-  parts: Parts,
+  reads: Parts,
 ): Promise<Omit<WatchResult, 'unread'> & { readonly busy: ReadonlySet<QueueName> }> {
   const queues = functions.flatMap(({ queue }) => queue ?? []);
   const { backlog } = await readBacklog(
     connection,
-    parts,
+    reads,
     queues.some(({ name }) => name === 'evaluations'),
   );
   const messagesOf = (counts: Awaited<ReturnType<typeof countsOf>> | undefined): number =>
@@ -83,13 +83,13 @@ async function checkQueues(
     const known = backlog.find(({ queue }) => queue === label);
     const count = known
       ? known.waiting + known.inFlight
-      : messagesOf(await parts.read(`queue ${label}`, () => countsOf(connection, name)));
+      : messagesOf(await reads.read(`queue ${label}`, () => countsOf(connection, name)));
     if (count > 0) busy.add(name);
     if (count >= mostMessages) causes.push({ code: 'queue-full', subject: label });
   }
   if (
     deadEventsUrl &&
-    messagesOf(await parts.read('the queue of dead events', () => countsAt(connection, deadEventsUrl)))
+    messagesOf(await reads.read('the queue of dead events', () => countsAt(connection, deadEventsUrl)))
   ) {
     causes.push({ code: 'events-dead', subject: deadEventsUrl.slice(deadEventsUrl.lastIndexOf('/') + 1) });
   }

@@ -118,7 +118,7 @@ describe('reserved ports', () => {
   });
 });
 
-describe('exchanged', () => {
+describe('withResourceChange', () => {
   const spec = { capacity: { cpu: 1000 }, cores: [0, 1], devices: [{ id: 'gpu' }], maxTasks: 5 };
   const everything = {
     resources: { cpu: 400 },

@@ -150,14 +150,17 @@ export function accountOf(spec: NodeSpec, before?: Account, incarnation = 'unsto
   const capacity: Resources = { ...spec.capacity, [TASKS_RESOURCE]: spec.maxTasks ?? UNLIMITED_TASKS };
   const free = freeAfterCapacityChange(capacity, before);
 
-  const listed = new Set<ClaimKey>([...spec.cores.map(coreKey), ...spec.devices.map(({ id }) => deviceKey(id))]);
+  const coreAndDeviceKeys = new Set<ClaimKey>([
+    ...spec.cores.map(coreKey),
+    ...spec.devices.map(({ id }) => deviceKey(id)),
+  ]);
   const claims = new Map<ClaimKey, string>();
   const withdrawn = new Set<ClaimKey>();
-  for (const key of listed) claims.set(key, FREE);
+  for (const key of coreAndDeviceKeys) claims.set(key, FREE);
   for (const [key, holder] of before?.claims ?? []) {
     if (holder === FREE) continue;
     claims.set(key, holder);
-    if (isCoreOrDevice(key) && !listed.has(key)) withdrawn.add(key);
+    if (isCoreOrDevice(key) && !coreAndDeviceKeys.has(key)) withdrawn.add(key);
   }
   for (const { id, healthy } of spec.devices) if (!healthy) withdrawn.add(deviceKey(id));
 
@@ -253,7 +256,7 @@ export function claimBytesIn({ claims, sharers }: Account): number {
 }
 
 /**
- * Applies `exchange` to `account`, releases first. Nothing is checked: the caller has decided already, or repairs the
+ * Applies a change to `account`, releases first. Nothing is checked: the caller has decided already, or repairs the
  * account.
  */
 export function withResourceChange(

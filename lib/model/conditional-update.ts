@@ -67,18 +67,18 @@ type SharedClaimChanges = Pick<ConditionalChange, 'joins' | 'leaves'>;
 const STRICTNESS: Readonly<Record<RequiredNodeState, number>> = { there: 0, ready: 1, schedulable: 2 };
 
 /**
- * Adds `exchange` to `change`. Undefined if conditions cannot express the result, so that the account must be read: two
+ * Adds `resourceChange` to `change`. Undefined if conditions cannot express the result, so that the account must be read: two
  * claims on one thing, more names than an expression holds, or an amount past the safe integers.
  */
 export function addResourceChange(
   change: ConditionalChange | undefined,
-  exchange: ResourceChange,
+  resourceChange: ResourceChange,
   demand: RequiredNodeState,
 ): ConditionalChange | undefined {
   const before = change ?? NO_CHANGE;
-  const amounts = conditionalAmounts(before, exchange);
-  const claims = conditionalClaims(before.claims, exchange);
-  const shares = conditionalShares(before, exchange);
+  const amounts = conditionalAmounts(before, resourceChange);
+  const claims = conditionalClaims(before.claims, resourceChange);
+  const shares = conditionalShares(before, resourceChange);
   if (!amounts || !claims || !shares) return undefined;
   // Conditions cannot express the order if one thing is both shared and held alone in the same change.
   for (const key of claims.keys()) if (shares.joins.has(key) || shares.leaves.has(key)) return undefined;
@@ -88,7 +88,7 @@ export function addResourceChange(
   return {
     demand: STRICTNESS[demand] > STRICTNESS[before.demand] ? demand : before.demand,
     ...amounts,
-    named: conditionalClaimBytes(before.named, exchange),
+    named: conditionalClaimBytes(before.named, resourceChange),
     claims,
     ...shares,
   };

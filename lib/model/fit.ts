@@ -25,24 +25,25 @@ export interface FitFailure {
 }
 
 /**
- * The first reason why `exchange` does not fit `account`, or undefined if it fits. Releases are applied before the
+ * The first reason why `resourceChange` does not fit `account`, or undefined if it fits. Releases are applied before the
  * check. The rules are checked in this order: cores claimed twice, cpu, cores that the node does not list, memory,
  * disk, the other resources by name, the number of tasks, room for the names of ports and volumes, ports, devices,
  * volumes. Only what is asked for is checked: a node whose capacity was lowered below its use still accepts tasks that
  * need none of that resource.
  */
-export function findFitFailure(account: Account, exchange: ResourceChange): FitFailure | undefined {
-  const after = exchange.gives.length > 0 ? withResourceChange(account, { gives: exchange.gives, takes: [] }) : account;
-  const asked = exchange.takes.flatMap(({ claims }) => claims);
+export function findFitFailure(account: Account, resourceChange: ResourceChange): FitFailure | undefined {
+  const after =
+    resourceChange.gives.length > 0 ? withResourceChange(account, { gives: resourceChange.gives, takes: [] }) : account;
+  const asked = resourceChange.takes.flatMap(({ claims }) => claims);
   const ofKind = (kind: Claim['kind']) => asked.filter((claim) => claim.kind === kind);
-  const amounts = sumResources(exchange.takes.map(({ resources }) => resources));
+  const amounts = sumResources(resourceChange.takes.map(({ resources }) => resources));
   const others = checkOrder(amounts.keys()).filter((name) => name !== 'cpu');
   return (
     coreClaimedTwice(after, ofKind('core')) ??
     resourceShortage(after, 'cpu', amounts) ??
     coreNotListed(after, ofKind('core')) ??
-    others.map((name) => resourceShortage(after, name, amounts)).find((misfit) => misfit !== undefined) ??
-    claimBytesExceeded(after, exchange.takes) ??
+    others.map((name) => resourceShortage(after, name, amounts)).find((fitFailure) => fitFailure !== undefined) ??
+    claimBytesExceeded(after, resourceChange.takes) ??
     portCollision(after, ofKind('port')) ??
     deviceUnavailable(after, ofKind('device')) ??
     deviceOversubscribed(after, ofKind('device')) ??
@@ -203,8 +204,8 @@ export function volumeConflict(
   for (const claim of volumes) {
     const holder = writers.get(claim.key) ?? (claim.mode === 'exclusive' ? sharers.get(claim.key) : undefined);
     if (holder !== undefined) {
-      const misfit = collision('volume-conflict', { claim, holder }, volumes);
-      return { ...misfit, message: `${misfit.message}, and one of the two claims it as single-writer` };
+      const fitFailure = collision('volume-conflict', { claim, holder }, volumes);
+      return { ...fitFailure, message: `${fitFailure.message}, and one of the two claims it as single-writer` };
     }
     (claim.mode === 'exclusive' ? writers : sharers).set(claim.key, claim.holder);
   }

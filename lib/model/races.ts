@@ -16,20 +16,20 @@ import type { Task } from './task.ts';
 
 type RecentAllocations = Pick<Account, 'taken' | 'forgotten'>;
 
-/** Adds the allocations of `exchange`, in the commit `index`, to an account's recent allocations. */
+/** Adds the allocations of a change, in the commit `index`, to an account's recent allocations. */
 export function withRecentAllocation(
   { taken: earlier = [], forgotten = 0 }: RecentAllocations,
   { gives, takes }: ResourceChange,
   { index, now }: { readonly index: number; readonly now: EpochMs },
 ): RecentAllocations {
   if (takes.length === 0) return earlier.length > 0 ? { taken: earlier, forgotten } : {};
-  const same = earlier.find((taken) => taken.index === index);
+  const sameCommit = earlier.find((taken) => taken.index === index);
   const released = sumResources(gives.map(({ resources }) => resources));
-  const amounts = [...sumResources([same?.amounts ?? {}, ...takes.map(({ resources }) => resources)])]
+  const amounts = [...sumResources([sameCommit?.amounts ?? {}, ...takes.map(({ resources }) => resources)])]
     .map(([name, amount]) => [name, amount - (released.get(name) ?? 0)] as const)
     .filter(([, amount]) => amount > 0 && Number.isSafeInteger(amount));
-  const entry: Taken = { ...same, index, at: now, amounts: Object.fromEntries(amounts.slice(0, RACES.names)) };
-  const all = withHolders([...earlier.filter((one) => one !== same), entry], { gives, takes });
+  const entry: Taken = { ...sameCommit, index, at: now, amounts: Object.fromEntries(amounts.slice(0, RACES.names)) };
+  const all = withHolders([...earlier.filter((one) => one !== sameCommit), entry], { gives, takes });
   const taken = trimAllocations(all, now);
   return { taken, forgotten: Math.max(forgotten, all.findLast((one) => !taken.includes(one))?.index ?? 0) };
 }
@@ -88,12 +88,12 @@ interface RejectedPlan {
 }
 
 /**
- * True if `exchange`, which does not fit `account`, would fit without the commits after `snapshotIndex`, and the worker
+ * True if `resourceChange`, which does not fit `account`, would fit without the commits after `snapshotIndex`, and the worker
  * has missed none of them for longer than `RACES.excusedSeconds` when it sent its plan.
  */
 export function isLostRace(
   account: Account,
-  exchange: ResourceChange,
+  resourceChange: ResourceChange,
   { snapshotIndex, sentAt, stops }: RejectedPlan,
   { delayed }: Pool,
 ): boolean {
@@ -107,17 +107,17 @@ export function isLostRace(
   const takenByOthers = forgotten > snapshotIndex || missed.some(isFull) ? heldByAll(account) : heldBy(account, missed);
   // If a competing commit stopped the same task and reused its resources, they are not recorded in `taken`.
   const seenAt = Math.max(oldest, taken.findLast(({ index }) => index <= snapshotIndex)?.at ?? 0);
-  const handedOn = stops
+  const reusedHoldings = stops
     .filter(
       ({ released, desiredAt = 0 }) => released && (desiredAt > seenAt || missed.some(({ at }) => at === desiredAt)),
     )
     .map(holdingOf);
-  const passed = handedOn.flatMap(({ claims }) => claims);
-  const takes = exchange.takes.map((take) => ({ ...take, claims: claimsWithout(take.claims, passed) }));
-  const { free, ...before } = withResourceChange(account, { gives: [takenByOthers, ...handedOn], takes: [] });
+  const reusedClaims = reusedHoldings.flatMap(({ claims }) => claims);
+  const takes = resourceChange.takes.map((take) => ({ ...take, claims: claimsWithout(take.claims, reusedClaims) }));
+  const { free, ...before } = withResourceChange(account, { gives: [takenByOthers, ...reusedHoldings], takes: [] });
   // Cap the free amounts at the capacity, because an allocation that was released since is added back twice.
   const capped = Object.entries(free).map(([name, left]) => [name, Math.min(left, amountOf(account.capacity, name))]);
-  return findFitFailure({ ...before, free: Object.fromEntries(capped) }, { ...exchange, takes }) === undefined;
+  return findFitFailure({ ...before, free: Object.fromEntries(capped) }, { ...resourceChange, takes }) === undefined;
 }
 
 /** Everything that the tasks of a node can hold, as if one task held it. */

@@ -44,8 +44,8 @@ export function registeredByScaler(node: NodeBeforeRegistration, spec: NodeSpec,
   const { cores, devices, maxTasks, shares } = node.description ?? { ...spec, shares: {} };
   const whole = { ...spec, cores, devices, maxTasks: maxTasks ?? undefined };
   const { account, description } = registered(node, whole, { ...shares, scaler: shareOf(spec) }, now);
-  const stated = withReportedStatus(withStatusOf(node.account, account), spec.status ?? 'ready');
-  return { account: withFieldTimes(stated, ['status', 'capacity'], now), description };
+  const withNewStatus = withReportedStatus(withStatusOf(node.account, account), spec.status ?? 'ready');
+  return { account: withFieldTimes(withNewStatus, ['status', 'capacity'], now), description };
 }
 
 /** An agent's registration sets the fields that nobody has set since it was sent. Undefined if there is a newer one. */
@@ -62,8 +62,10 @@ export function registeredByAgent(
   const shares = { ...node.description?.shares, agent: { ...shareOf(spec), labels } };
   const { account, description } = registered(node, { ...spec, capacity }, shares, time.at);
   const kept = withStatusOf(before, account);
-  const stated = isNewerThanStored(before, 'status', time) ? withReportedStatus(kept, spec.status ?? 'ready') : kept;
-  return { account: withFieldTimes(stated, NODE_FIELDS, time), description };
+  const withNewStatus = isNewerThanStored(before, 'status', time)
+    ? withReportedStatus(kept, spec.status ?? 'ready')
+    : kept;
+  return { account: withFieldTimes(withNewStatus, NODE_FIELDS, time), description };
 }
 
 function registered(
@@ -72,13 +74,13 @@ function registered(
   shares: Shares,
   at: EpochMs,
 ): Registration {
-  const together = mergeShares(shares);
-  const account = accountOf({ ...spec, ...together }, node.account, node.incarnation);
+  const combined = mergeShares(shares);
+  const account = accountOf({ ...spec, ...combined }, node.account, node.incarnation);
   const { cores, devices, maxTasks = null } = spec;
   return {
     // Revisions start at the current time, so that a recreated node's profile is not mistaken for the old one.
     account: node.account ? account : { ...account, profile: at },
-    description: { ...together, cores, devices, maxTasks, shares },
+    description: { ...combined, cores, devices, maxTasks, shares },
   };
 }
 

@@ -123,11 +123,11 @@ function taskAfter(before: Task | undefined, entry: ResolvedOperation, context: 
 }
 
 function stoppedTask(before: Task, order: Stop | Preemption, { stopRelease, now }: WriteContext): Task | undefined {
-  const ending = effectOfStop(before, order, stopRelease);
-  if (!ending) return undefined;
+  const effect = effectOfStop(before, order, stopRelease);
+  if (!effect) return undefined;
   return {
-    ...withDesiredState(before, ending.desiredState, now),
-    released: before.released || ending.releases,
+    ...withDesiredState(before, effect.desiredState, now),
+    released: before.released || effect.releases,
     ...('preemptedBy' in order ? { preemptedBy: order.preemptedBy } : {}),
   };
 }
@@ -191,8 +191,8 @@ function recordRejection(
   const window = withRejection(nodeId, state.get('window', nodeId), rejection, settings.tracker);
   state.put('window', nodeId, ineligible ? withCountReset(window) : window);
   if (!ineligible) return;
-  const isOverruled = account.eligibility === 'ineligible' || (account.eligibilitySet ?? 0) > ineligible.version;
-  if (isOverruled) return;
+  const keepsEligibility = account.eligibility === 'ineligible' || (account.eligibilitySet ?? 0) > ineligible.version;
+  if (keepsEligibility) return;
   const { until, event } = ineligibilityOf(ineligible.score, rejection.at, settings);
   state.putAccount(madeIneligible(account, until));
   const events = state.get('events', nodeId);

@@ -26,11 +26,11 @@ export interface Move {
  */
 export function movesIn({ releases, takes }: Move): Move[] {
   const slotOfTask = new Map(takes.map(({ order }) => [order.taskId, slotNameOf(order)]));
-  const filled = new Set(takes.map(({ order }) => slotNameOf(order)));
-  const joined = new Map<string, string>();
+  const filledSlots = new Set(takes.map(({ order }) => slotNameOf(order)));
+  const mergedSlots = new Map<string, string>();
   const rootOf = (slot: string): string => {
     let root = slot;
-    while (joined.has(root)) root = joined.get(root) as string;
+    while (mergedSlots.has(root)) root = mergedSlots.get(root) as string;
     return root;
   };
   const successorSlotOf = ({ order }: ResourceRelease): string => {
@@ -40,7 +40,7 @@ export function movesIn({ releases, takes }: Move): Move[] {
   // A task can have two replacements, one for its resources and one for its slot. Both belong to the same move.
   for (const release of releases) {
     const [own, served] = [rootOf(slotNameOf(release.order)), successorSlotOf(release)];
-    if (own !== served && filled.has(own)) joined.set(own, served);
+    if (own !== served && filledSlots.has(own)) mergedSlots.set(own, served);
   }
   const bySlot = groupBy(releases, successorSlotOf);
   return [...groupBy(takes, ({ order }) => rootOf(slotNameOf(order)))]
@@ -130,9 +130,9 @@ class CapacitySimulation {
       const account = this.#accounts.get(node);
       if (account) this.#accounts.set(node, withResourceChange(account, resourceChangeOfMove(move, node)));
     }
-    const exchange = resourceChangeOfMove(move);
-    for (const source of poolVolumesOf(exchange)) {
-      this.#volumes.set(source, volumeAfterChange(this.#volumeOf(source), exchange));
+    const resourceChange = resourceChangeOfMove(move);
+    for (const source of poolVolumesOf(resourceChange)) {
+      this.#volumes.set(source, volumeAfterChange(this.#volumeOf(source), resourceChange));
     }
   }
 
@@ -144,21 +144,23 @@ class CapacitySimulation {
       [...this.#pendingReleases].filter((release) => !move.releases.includes(release));
     for (const node of nodesIn(move.takes)) {
       const account = this.#accounts.get(node);
-      const misfit = account && findFitFailure(account, resourceChangeOfMove(move, node));
-      if (!misfit) continue;
+      const fitFailure = account && findFitFailure(account, resourceChangeOfMove(move, node));
+      if (!fitFailure) continue;
       const releasesOnNode = others().filter(({ order }) => order.nodeId === node);
-      const helpful = releasesOnNode.filter(({ holding }) =>
-        misfit.holder
-          ? holding?.claims.some(({ holder }) => holder === misfit.holder)
-          : holding?.resources[misfit.code],
+      const relevantReleases = releasesOnNode.filter(({ holding }) =>
+        fitFailure.holder
+          ? holding?.claims.some(({ holder }) => holder === fitFailure.holder)
+          : holding?.resources[fitFailure.code],
       );
-      if (releasesOnNode.length > 0) return new Set(helpful.length > 0 ? helpful : releasesOnNode);
+      if (releasesOnNode.length > 0) return new Set(relevantReleases.length > 0 ? relevantReleases : releasesOnNode);
     }
-    const exchange = resourceChangeOfMove(move);
-    const busy = poolVolumesOf(exchange).filter((source) => findVolumeFitFailure(this.#volumeOf(source), exchange));
+    const resourceChange = resourceChangeOfMove(move);
+    const conflictingVolumes = poolVolumesOf(resourceChange).filter((source) =>
+      findVolumeFitFailure(this.#volumeOf(source), resourceChange),
+    );
     const holdsBusyVolume = ({ holding }: ResourceRelease) =>
-      holding?.claims.some(({ poolVolume = '' }) => busy.includes(poolVolume));
-    return new Set(busy.length > 0 ? others().filter(holdsBusyVolume) : []);
+      holding?.claims.some(({ poolVolume = '' }) => conflictingVolumes.includes(poolVolume));
+    return new Set(conflictingVolumes.length > 0 ? others().filter(holdsBusyVolume) : []);
   }
 
   /** Estimates the size of a move's transaction: each item before and after the write, plus 25% for growth. */

@@ -108,7 +108,7 @@ function markTasksOfRemovedServices(context: OpenPlanContext): StoreRequest | un
   }
   if (steps.length === 0) return readRequestIfNeeded(state);
   // As in any removal of a service, the tasks keep their resources until they have ended.
-  const stopping = members.map(
+  const membersWithStops = members.map(
     (member): BatchMember => ({
       ...member,
       plan: { ...member.plan, stops },
@@ -116,7 +116,7 @@ function markTasksOfRemovedServices(context: OpenPlanContext): StoreRequest | un
     }),
   );
   const part = fillTransaction(
-    { ...context, members: stopping },
+    { ...context, members: membersWithStops },
     [...groupBy(steps, ({ nodeId }) => nodeId).values()].flat(),
     0,
   );

@@ -32,7 +32,7 @@ export function newRun(name: PoolName, deliveries: readonly Delivery[], maxActio
 
 /** The next request of a run; none at its end. Throws PermanentError if a decided plan needs a damaged item. */
 export function nextStep(start: Run, now: EpochMs): { readonly run: Run; readonly request?: StoreRequest } {
-  for (let run = withResults(start); ; run = withResults(run)) {
+  for (let run = withKnownResults(start); ; run = withKnownResults(run)) {
     const { pool } = run;
     if (pool === undefined) return { run, request: { type: 'read-pool' } };
     const open = pool === 'missing' ? undefined : pool.open;
@@ -192,7 +192,7 @@ function withQuarantined(run: Run, parked: QuarantinedDelivery): Run {
 }
 
 /** Takes the first deliveries off `pending` as long as their results are known. */
-function withResults(run: Run): Run {
+function withKnownResults(run: Run): Run {
   const decided = [...run.decided];
   let { sent } = run;
   for (const delivery of run.pending) {

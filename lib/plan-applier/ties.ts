@@ -17,20 +17,20 @@ export const RESERVED_ACTIONS = 2;
  * and places tasks. `state` is the state before the plan.
  */
 export function withTransactionTies(state: WorkingState, plan: Plan, decision: Decision, maxActions: number): Decision {
-  const writing = decision.groups.filter(changesTasks);
-  const operations = writing.flatMap((group) => group.operations);
+  const taskGroups = decision.groups.filter(changesTasks);
+  const operations = taskGroups.flatMap((group) => group.operations);
   if (!plan.allAtOnce && (operations.every(isAllocation) || !operations.some(isAllocation))) return decision;
   const committed = new Set(operations.map(operationKey));
   const isCommitted = ({ operation }: ResourceRelease | Allocation): boolean => committed.has(operationKey(operation));
   const parts = splitPlanByNode(state, plan);
-  const whole: Move = {
+  const wholePlan: Move = {
     releases: parts.flatMap(({ releases }) => releases).filter(isCommitted),
     takes: parts.flatMap(({ takes }) => takes).filter(isCommitted),
   };
   const fitsTransaction = (move: Move): boolean => countActions(move) <= maxActions - RESERVED_ACTIONS;
-  const groups = regroupByMoves(state, writing, whole, fitsTransaction);
+  const groups = regroupByMoves(state, taskGroups, wholePlan, fitsTransaction);
   const counts = decision.groups.filter((group) => !changesTasks(group));
-  return { ...decision, groups: [...(fitsTransaction(whole) ? tiedTogether(groups, 'plan') : groups), ...counts] };
+  return { ...decision, groups: [...(fitsTransaction(wholePlan) ? tiedTogether(groups, 'plan') : groups), ...counts] };
 }
 
 /**
@@ -40,15 +40,15 @@ export function withTransactionTies(state: WorkingState, plan: Plan, decision: D
 function regroupByMoves(
   state: WorkingState,
   groups: readonly NodeOperations[],
-  whole: Move,
+  wholePlan: Move,
   fitsTransaction: (move: Move) => boolean,
 ): NodeOperations[] {
-  const moves = movesIn(whole);
+  const moves = movesIn(wholePlan);
   const moving = new Set(moves.flatMap(({ releases, takes }) => [...releases, ...takes]));
   const targets = nodesIn(moves.flatMap(({ takes }) => takes));
   const isNeeded = ({ order, holding }: ResourceRelease) =>
     targets.has(order.nodeId) || (moves.length > 0 && holding?.claims.some(({ poolVolume }) => poolVolume));
-  const freed = whole.releases.filter((release) => !moving.has(release) && isNeeded(release));
+  const freed = wholePlan.releases.filter((release) => !moving.has(release) && isNeeded(release));
   const regrouped = new Set([...moving, ...freed].map(({ operation }) => operationKey(operation)));
   return [
     ...groupsByNode(state, freed),

@@ -219,11 +219,11 @@ class PoolEvaluation {
   async #setEligibilityTimers(named: ReadonlySet<NodeId>): Promise<void> {
     const { store, clock } = this.#context;
     const { pool, nodes = [], from } = this.#evaluation;
-    const isAwaited = this.#view.blocked.length > 0 && nodes.length === 0 && !from;
+    const mayUnblockServices = this.#view.blocked.length > 0 && nodes.length === 0 && !from;
     const timers = [...this.#view.nodes.values()].flatMap(({ nodeId, eligibleAt }) => {
       if (eligibleAt === undefined) return [];
       const seconds = Math.max(1, Math.ceil((eligibleAt - clock()) / 1000));
-      if (!named.has(nodeId) && !(isAwaited && seconds <= LONGEST_TIMER_SECONDS)) return [];
+      if (!named.has(nodeId) && !(mayUnblockServices && seconds <= LONGEST_TIMER_SECONDS)) return [];
       return store.send({ pool, nodes: [nodeId] }, Math.min(seconds, LONGEST_TIMER_SECONDS));
     });
     await Promise.all(timers);

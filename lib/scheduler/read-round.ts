@@ -133,9 +133,9 @@ export class RoundReader {
     const nodes = new Map(keys.every(isNumbered) ? [] : snapshot.nodes.map((node) => [node.nodeId, node]));
     const slots = found.filter(({ nodeId }) => nodeId === undefined || nodes.has(nodeId));
     // With `stopRelease: terminal`, the snapshot cannot tell whether a task on a draining node is serving or stopping.
-    const isUnclear = snapshot.settings.stopRelease === 'terminal' && isUnderWay(rollout);
+    const mayHideStoppedTasks = snapshot.settings.stopRelease === 'terminal' && isUnderWay(rollout);
     const isNeeded = (node: SchedulerNode): boolean =>
-      slots.some(({ nodeId }) => nodeId === node.nodeId) || (isUnclear && taskCountOn(node, serviceId) > 0);
+      slots.some(({ nodeId }) => nodeId === node.nodeId) || (mayHideStoppedTasks && taskCountOn(node, serviceId) > 0);
     const draining =
       mode === 'global' ? snapshot.nodes.flatMap((node) => (node.drain && isNeeded(node) ? node.nodeId : [])) : [];
     const [drained, volumes] = await Promise.all([

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { type Definition, policySchema } from '../model/definition.ts';
 import { type Progress, progressOf } from './state/progress.ts';
 import { recordSchema } from './state/record.ts';
-import { nextSlots, nextWake } from './turns.ts';
+import { nextSlots, nextTimerAt } from './turns.ts';
 
 const definition = policySchema.parse({ replicas: 9 }) as Definition;
 const progressWith = (record: object): Progress => progressOf(recordSchema.parse({ version: 1, ...record }), 'v1');
@@ -20,6 +20,6 @@ it('tries twice as many waiting slots after each round without orders', () => {
 });
 
 it('lets a stalled service back off although a move is overdue', () => {
-  expect(nextWake(progressWith({ moves }), 5000)).toBe(1000);
-  expect(nextWake(progressWith({ moves, stalls: 2 }), 5000)).toBe(7000);
+  expect(nextTimerAt(progressWith({ moves }), 5000)).toBe(1000);
+  expect(nextTimerAt(progressWith({ moves, stalls: 2 }), 5000)).toBe(7000);
 });

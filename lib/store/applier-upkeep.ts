@@ -64,7 +64,7 @@ export interface UnsentEvents {
 }
 
 /** Stores that the events of `plans` are still to be sent. */
-export async function storeUnsent(
+export async function storeUnsentEvents(
   { dynamo, tables, signal }: PlanDatabase,
   plans: readonly PlanId[],
   now: EpochMs,
@@ -75,7 +75,10 @@ export async function storeUnsent(
 }
 
 /** Reads the oldest entries of unsent events, at most `limit`. */
-export async function readUnsent({ dynamo, tables, signal }: PlanDatabase, limit: number): Promise<UnsentEvents[]> {
+export async function readUnsentEvents(
+  { dynamo, tables, signal }: PlanDatabase,
+  limit: number,
+): Promise<UnsentEvents[]> {
   const query = new QueryCommand({
     TableName: tables.rejections,
     KeyConditionExpression: '#pool = :unsent',
@@ -88,7 +91,10 @@ export async function readUnsent({ dynamo, tables, signal }: PlanDatabase, limit
   return Items.map(({ nodeId, plans }) => ({ key: nodeId, plans: Array.isArray(plans) ? plans : [] }));
 }
 
-export async function deleteUnsent({ dynamo, tables, signal }: PlanDatabase, { key }: UnsentEvents): Promise<void> {
+export async function deleteUnsentEvents(
+  { dynamo, tables, signal }: PlanDatabase,
+  { key }: UnsentEvents,
+): Promise<void> {
   const command = new DeleteCommand({ TableName: tables.rejections, Key: { pool: UNSENT_PARTITION, nodeId: key } });
   await orStoreError(dynamo.send(command, abortable(signal)));
 }

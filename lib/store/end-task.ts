@@ -48,17 +48,17 @@ export async function writeTaskEnds(db: TaskTables, { key, ends, account, beside
   const { dynamo, tables, signal } = db;
   const unreleased = ends.map(({ before }) => before).filter(({ released }) => !released);
   const tasks = ends.map(({ before, image }) => taskWrite(tables.tasks, before, { before: before.version, image }));
-  const exchange = { gives: unreleased.map(holdingOf), takes: [] };
-  const volumes = unreleased[0] ? volumeReleases(tables.pools, unreleased[0].pool, exchange.gives) : [];
+  const resourceChange = { gives: unreleased.map(holdingOf), takes: [] };
+  const volumes = unreleased[0] ? volumeReleases(tables.pools, unreleased[0].pool, resourceChange.gives) : [];
   const others = [...tasks, ...volumes, ...beside];
-  const change = addResourceChange(undefined, exchange, 'there');
+  const change = addResourceChange(undefined, resourceChange, 'there');
   let known: KnownAccount = account || change ? undefined : await readAccount(db, key);
   // The first write may not know the account. If it is rejected, the database returns the account, and the next write
   // uses it. Later writes are rejected only if somebody else writes the account in between.
   for (;;) {
     const release: NodeWrite | undefined = account
-      ? { kind: 'known', image: withResourceChange(account, exchange) }
-      : releaseWriteOf(known, change, exchange);
+      ? { kind: 'known', image: withResourceChange(account, resourceChange) }
+      : releaseWriteOf(known, change, resourceChange);
     const writes = release ? [...others, accountWrite(tables.nodes, key, release)] : others;
     try {
       await dynamo.send(new TransactWriteCommand({ TransactItems: writes }), abortable(signal));
@@ -78,10 +78,11 @@ export async function writeTaskEnds(db: TaskTables, { key, ends, account, beside
 function releaseWriteOf(
   known: KnownAccount,
   change: ConditionalChange | undefined,
-  exchange: ResourceChange,
+  resourceChange: ResourceChange,
 ): NodeWrite | undefined {
   if (known === 'missing') return undefined;
-  if (known) return { kind: 'known', image: { ...withResourceChange(known, exchange), version: known.version + 1 } };
+  if (known)
+    return { kind: 'known', image: { ...withResourceChange(known, resourceChange), version: known.version + 1 } };
   return change && { kind: 'conditional', change };
 }
 

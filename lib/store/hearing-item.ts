@@ -48,7 +48,7 @@ export function writeProbeTime(db: Database, sentAt: EpochMs): Promise<void> {
   return writeHeartbeat(db, PROBE_KEY, sentAt);
 }
 
-export async function readProbed(db: Database): Promise<EpochMs | undefined> {
+export async function readProbeTime(db: Database): Promise<EpochMs | undefined> {
   return epochMs.safeParse((await read(db, PROBE_KEY))?.heardAt).data;
 }
 

@@ -28,7 +28,7 @@ import { accountFromItem, accountKey, heartbeatKey, newIncarnation, profileKey }
 import type { Item } from './dynamo.ts';
 import { writeTaskEnds } from './end-task.ts';
 import { orStoreError } from './errors.ts';
-import { readHearing, readProbed, writeHearing, writeHeartbeat, writeProbeTime } from './hearing-item.ts';
+import { readHearing, readProbeTime, writeHearing, writeHeartbeat, writeProbeTime } from './hearing-item.ts';
 import { accountPartition, heartbeatPartition, nodeRemovalKey } from './keys.ts';
 import { machineConflictsIn, machineWrites } from './machine-item.ts';
 import { readItems, taskKeysOn, unlessDamaged } from './node-reads.ts';
@@ -85,7 +85,7 @@ function reportStore(db: Database): ReportStore {
     heard: ({ pool, shards }, node, at, assumed) =>
       orStoreError(writeHeartbeat(db, heartbeatKey(pool, shards, node), at, assumed)),
     probed: (at) => orStoreError(writeProbeTime(db, at)),
-    readProbed: () => orStoreError(readProbed(db)),
+    readProbed: () => orStoreError(readProbeTime(db)),
     readHearing: ({ pool }) => orStoreError(readHearing(db, pool)),
     writeHearing: ({ pool }, hearing, before) => orStoreError(writeHearing(db, pool, hearing, before)),
     wake: ({ pool }, nodes) => wakeUp(db, pool, nodes, db.signal),

@@ -45,9 +45,9 @@ export async function wakeUp(
   const named = [...new Set(nodes)];
   if (named.length === 0) return;
   const entry = bytesOf([named]) > RECENT_BYTES ? null : named;
-  let full: Item | undefined;
+  let fullItem: Item | undefined;
   for (let attempt = 1; ; attempt++) {
-    const update = full ? trimUpdate(full, entry) : prependUpdate(entry);
+    const update = fullItem ? trimUpdate(fullItem, entry) : prependUpdate(entry);
     const command = new UpdateCommand({
       TableName: db.tables.pools,
       Key: { pool: wakeUpKey(pool) },
@@ -61,7 +61,7 @@ export async function wakeUp(
     } catch (error) {
       const failure = storeError(error);
       if (!(failure instanceof ConflictError) || attempt === LAST_ATTEMPT) throw failure;
-      full = full ? undefined : failedItem(error as object);
+      fullItem = fullItem ? undefined : failedItem(error as object);
     }
   }
 }
@@ -84,14 +84,14 @@ function prependUpdate(entry: Entry): Update {
 }
 
 /** Drops the oldest entries until a third of the item is free, so that the next wake-ups take one request again. */
-function trimUpdate(full: Item, entry: Entry): Update {
-  const recent = [entry, ...wakeUpsFromItem(full).recent];
+function trimUpdate(fullItem: Item, entry: Entry): Update {
+  const recent = [entry, ...wakeUpsFromItem(fullItem).recent];
   while (recent.length > 1 && bytesOf(recent) > (RECENT_BYTES * 2) / 3) recent.pop();
   const { UpdateExpression, ExpressionAttributeValues: values } = replaceUpdate(recent);
   return {
     UpdateExpression,
     ConditionExpression: '#count = :count',
-    ExpressionAttributeValues: { ...values, ':count': full.count },
+    ExpressionAttributeValues: { ...values, ':count': fullItem.count },
   };
 }
 

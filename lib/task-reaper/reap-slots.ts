@@ -201,11 +201,11 @@ async function resolveRejectionsBeforeDeletes(
 ): Promise<void> {
   if (!settleRejections) return;
   const deleted = new Set(writes.flatMap(({ write }) => (write.what === 'mark' ? [] : write.task)));
-  const last = writes.filter(
+  const newestTaskDeletes = writes.filter(
     ({ work: { newest }, write }) => write.task === newest[0] && newest.every((task) => deleted.has(task)),
   );
-  const tasks = new Map(last.map(({ write: { task } }) => [task.slotKey, task]));
-  const pools = new Set(last.flatMap(({ work }) => work.location?.pool ?? []));
+  const tasks = new Map(newestTaskDeletes.map(({ write: { task } }) => [task.slotKey, task]));
+  const pools = new Set(newestTaskDeletes.flatMap(({ work }) => work.location?.pool ?? []));
   await inParallel([...pools], REAPER.slotsAtOnce, (pool) =>
     settleRejections(pool, ({ slot, at, taskId }) => {
       const task = tasks.get(slotKeyOfName(pool, slot));
@@ -228,12 +228,14 @@ async function recheckRemovedServices(
   settings: RetentionSettings,
   store: SlotStore,
 ): Promise<DecidedWrite[]> {
-  const marks = writes.filter(({ work, write }) => write.what === 'mark' && work.request.cascade === 'removed');
-  if (marks.length === 0) return writes;
-  const current = await store.readServices(servicesOf(marks.map(({ work }) => work.request))).catch(() => undefined);
+  const removalMarks = writes.filter(({ work, write }) => write.what === 'mark' && work.request.cascade === 'removed');
+  if (removalMarks.length === 0) return writes;
+  const current = await store
+    .readServices(servicesOf(removalMarks.map(({ work }) => work.request)))
+    .catch(() => undefined);
   const isStillRemoved = (key: ServiceKey) =>
     current?.services.get(key) === 'removed' && current.cleared?.get(key) === settings.cleared?.get(key);
-  for (const { work } of marks) work.isPending = ![...servicesOf([work.request])].every(isStillRemoved);
+  for (const { work } of removalMarks) work.isPending = ![...servicesOf([work.request])].every(isStillRemoved);
   return writes.filter(({ work }) => !work.isPending);
 }
 

@@ -79,7 +79,7 @@ export function isRemovable(task: SlotTask): boolean {
 }
 
 /** True if the desired state still asks the task to run. If it has ended, its owner has not dealt with the end yet. */
-const isStillWanted = ({ desiredState }: SlotTask) => desiredState === 'ready' || desiredState === 'running';
+const isMeantToRun = ({ desiredState }: SlotTask) => desiredState === 'ready' || desiredState === 'running';
 
 /**
  * Decides which tasks of one slot are deleted: the one rule of the reaper. `tasks` must hold all tasks of the slot and
@@ -102,19 +102,19 @@ export function decideSlot<T extends SlotTask>(
   }
   const limits = limitsOf(service, clusterLimit);
   const job = isJob(service.mode);
-  const left = ordered.filter((task) => !isRemovable(task));
+  const unremovable = ordered.filter((task) => !isRemovable(task));
   const isOld = (task: SlotTask) => hasEnded(task) || willNeverRun(task, job);
-  const alive = left.some((task) => !isOld(task));
-  const lastTrace = alive ? undefined : left.findLast(hasEnded);
+  const alive = unremovable.some((task) => !isOld(task));
+  const lastTrace = alive ? undefined : unremovable.findLast(hasEnded);
   const headroom = { succeeded: limits.succeeded ?? 0, failed: limits.failed ?? 0, others: limits.others };
-  for (const task of left.filter(isOld)) headroom[limitKindOf(task, limits)]--;
+  for (const task of unremovable.filter(isOld)) headroom[limitKindOf(task, limits)]--;
   const expiredUpTo =
     (sweptAt ?? Number.NEGATIVE_INFINITY) - (service.ttlSecondsAfterFinished ?? Number.POSITIVE_INFINITY) * 1000;
   const isExpired = (task: T) => hasEnded(task) && task.appliedAt !== undefined && task.appliedAt <= expiredUpTo;
 
   const reasonToKeep = (task: T): KeepReason | undefined => {
     if (!isOld(task)) return isUnassigned(task) ? 'wanted' : 'agent';
-    if (hasEnded(task) && isStillWanted(task)) return 'end-not-dealt-with';
+    if (hasEnded(task) && isMeantToRun(task)) return 'end-not-dealt-with';
     if (job && task.state === 'complete' && (task.jobIteration ?? 0) >= service.jobIteration) return 'job-progress';
     if (isExpired(task)) return undefined;
     if (headroom[limitKindOf(task, limits)] >= 0) return 'within-limit';

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { SendMessageCommand } from '@aws-sdk/client-sqs';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { readUnsent } from '../../lib/store/applier-upkeep.ts';
+import { readUnsentEvents } from '../../lib/store/applier-upkeep.ts';
 import { planOn } from '../beds/applier.ts';
 import { type BerthBed, startBerthBed } from '../beds/berth.ts';
 import { leaveOpen } from '../beds/open-plan.ts';
@@ -37,7 +37,9 @@ async function discardAll() {
 }
 
 const unsent = async () =>
-  (await readUnsent({ dynamo: bed.database.client, tables: bed.database.tables }, 100)).flatMap(({ plans }) => plans);
+  (await readUnsentEvents({ dynamo: bed.database.client, tables: bed.database.tables }, 100)).flatMap(
+    ({ plans }) => plans,
+  );
 const freeCpu = async () => (await bed.berth.node(pool, 'n1')).account.free.cpu;
 
 describe('discarding a dead letter', () => {

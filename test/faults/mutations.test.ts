@@ -137,7 +137,7 @@ const MUTATIONS: readonly (readonly [Property, string, keyof typeof SEARCHES, Ed
     'marks',
     ['open-plan', 'of members) writeFenceAndRateLimit(state, plan, decision);', 'of members);'],
   ],
-  ['Counted once', 'a part overrules an operator', 'marks', ['carry-out', 'if (isOverruled) return;', '']],
+  ['Counted once', 'a part overrules an operator', 'marks', ['carry-out', 'if (keepsEligibility) return;', '']],
   [
     'In order',
     'a batch is evaluated backwards',

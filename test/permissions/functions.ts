@@ -72,9 +72,9 @@ export async function planApplier(log: RequestLog): Promise<void> {
   await upkeep.poolsWithOpenPlan(db);
   await upkeep.highestRejectionCount(db, pool, NOW);
   await upkeep.countStall(db, 'm', 1, NOW);
-  await upkeep.storeUnsent(db, ['p1' as PlanId], NOW);
-  await upkeep.readUnsent(db, 1);
-  await upkeep.deleteUnsent(db, { key: 'k', plans: [] });
+  await upkeep.storeUnsentEvents(db, ['p1' as PlanId], NOW);
+  await upkeep.readUnsentEvents(db, 1);
+  await upkeep.deleteUnsentEvents(db, { key: 'k', plans: [] });
   await sendResume(log.answering('sqs'), 'plans.fifo', 'prod');
   await quarantine(log.answering('sqs'), 'quarantine', MESSAGE);
   await makeVisible(log.answering('sqs'), 'plans.fifo', { receiptHandles: ['r'], seconds: 0 });

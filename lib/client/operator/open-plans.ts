@@ -3,7 +3,7 @@ import type { OpenPlan } from '../../model/pool.ts';
 import type { PlanResult } from '../../model/result.ts';
 import { type ApplyContext, abandonPlan } from '../../plan-applier/apply-plans.ts';
 import { eventsOf } from '../../plan-applier/events.ts';
-import { storeUnsent } from '../../store/applier-upkeep.ts';
+import { storeUnsentEvents } from '../../store/applier-upkeep.ts';
 import type { PlanDatabase } from '../../store/plan-items.ts';
 import { planStore, readResults } from '../../store/plan-store.ts';
 import { sendResume } from '../../store/queue.ts';
@@ -74,7 +74,7 @@ export async function leaveEvents(
   ended: readonly { readonly result: PlanResult }[],
 ): Promise<void> {
   const plans = ended.filter(({ result }) => eventsOf(result).length > 0).map(({ result }) => result.planId);
-  if (plans.length > 0) await retrying(() => storeUnsent(databaseOf(connection), plans, connection.clock()));
+  if (plans.length > 0) await retrying(() => storeUnsentEvents(databaseOf(connection), plans, connection.clock()));
 }
 
 /** Lets the applier's own steps run with the operator's credentials. */

@@ -107,9 +107,15 @@ export class Placer {
       byReason.set(failure.reason, { ...failure, nodes: all, examples: examples.slice(0, MAX_EXAMPLE_NODES) });
     };
     for (const [reason, nodes] of pin === undefined ? this.#excludedFor(template) : []) {
-      const apart = named.filter((node) => this.#cachedFailure(node, template)?.reason === reason);
-      const some = nodes.slice(0, MAX_EXAMPLE_NODES + apart.length).filter((node) => !apart.includes(node));
-      addExclusion(this.#cachedFailure(nodes[0] as SchedulerNode, template), nodes.length - apart.length, some);
+      const requestSpecific = named.filter((node) => this.#cachedFailure(node, template)?.reason === reason);
+      const some = nodes
+        .slice(0, MAX_EXAMPLE_NODES + requestSpecific.length)
+        .filter((node) => !requestSpecific.includes(node));
+      addExclusion(
+        this.#cachedFailure(nodes[0] as SchedulerNode, template),
+        nodes.length - requestSpecific.length,
+        some,
+      );
     }
     for (const node of named) addExclusion(this.#failedFilter(node, request), 1, [node]);
     if (pin && byReason.size === 0)
@@ -145,7 +151,7 @@ export class Placer {
 
   /** Some of the best nodes of `ranking` that have room, without those that are `named`. */
   #sampleBest(ranking: Ranking, template: Template, named: readonly SchedulerNode[]): SchedulerNode[] {
-    const aside = named.filter(({ nodeId }) => ranking.remove(this.#pathOf(nodeId)));
+    const setAside = named.filter(({ nodeId }) => ranking.remove(this.#pathOf(nodeId)));
     const drawn: SchedulerNode[] = [];
     while (drawn.length < CANDIDATES) {
       const nodeId = ranking.best(this.#random);
@@ -156,7 +162,7 @@ export class Placer {
       const node = this.#nodes.get(nodeId) as SchedulerNode;
       if (!this.#cachedFailure(node, template)) drawn.push(node);
     }
-    for (const { nodeId } of [...aside, ...drawn]) ranking.add(nodeId, this.#pathOf(nodeId));
+    for (const { nodeId } of [...setAside, ...drawn]) ranking.add(nodeId, this.#pathOf(nodeId));
     return drawn;
   }
 

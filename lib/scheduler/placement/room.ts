@@ -122,8 +122,9 @@ function capacityFilter({ node, definition, template, releases }: Candidate): st
     requirementsCache.set(template, asked);
   }
   const gives = unreleasedOn(nodeId, releases).map(holdingOf);
-  const misfit = findFitFailure(node, { gives, takes: asked.takes });
-  if (misfit?.code !== 'port-collision' || !template.chosenPorts) return misfit && reasonOf(misfit, template);
+  const fitFailure = findFitFailure(node, { gives, takes: asked.takes });
+  if (fitFailure?.code !== 'port-collision' || !template.chosenPorts)
+    return fitFailure && reasonOf(fitFailure, template);
   const { chosenPorts: _chosen, ...fixed } = template;
   const none = `no port from ${CHOSEN_PORTS.from} to ${CHOSEN_PORTS.to} is free`;
   return capacityFilter({ node, definition, template: fixed, releases }) ?? none;

@@ -122,11 +122,12 @@ function noteSuccess(round: HealthPass, task: SlotTask): void {
   progress.outage = progress.outage.filter((one) => one.template !== template);
   const failures = failedOn.filter(({ twice }) => twice);
   // If the task now works on a node where it had also failed, the nodes were not the cause, so clear them.
-  const judge = failures.some((one) => one.nodeId === nodeId) ? clearNode : blameNode;
-  for (const one of failures) if (one.nodeId !== nodeId) judge(round, { nodeId: one.nodeId, at: one.at, template });
-  const isProof = task.state === 'complete' || !hasRunBriefly(task, now);
+  const applyVerdict = failures.some((one) => one.nodeId === nodeId) ? clearNode : blameNode;
+  for (const one of failures)
+    if (one.nodeId !== nodeId) applyVerdict(round, { nodeId: one.nodeId, at: one.at, template });
+  const clearsNode = task.state === 'complete' || !hasRunBriefly(task, now);
   const since = stateTimes.running ?? createdAt;
-  if (isProof && progress.suspects.some((one) => one.nodeId === nodeId && one.at <= since)) {
+  if (clearsNode && progress.suspects.some((one) => one.nodeId === nodeId && one.at <= since)) {
     clearNode(round, { nodeId, at: since });
   }
 }

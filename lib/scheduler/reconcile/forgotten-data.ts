@@ -30,13 +30,14 @@ function reasonToWait(
   { name, uses, forgotten }: VolumeCopies,
   readOnly: boolean,
 ): string | undefined {
-  const foreign = forgotten.filter(({ services = [] }) => services.some((user) => user !== serviceId));
-  if (foreign.some(({ at }) => at >= (progress.seen?.runAt ?? 0))) {
+  const usedByOthers = forgotten.filter(({ services = [] }) => services.some((user) => user !== serviceId));
+  if (usedByOthers.some(({ at }) => at >= (progress.seen?.runAt ?? 0))) {
     return `volume ${name} was forgotten after this job was applied: restore the data, and then apply the job with --force`;
   }
   // The job that has filled the volume first may do so again, since the other services may be waiting for it.
-  const isMissed = uses.length === 0 && foreign.some(({ services }) => readOnly || services?.[0] !== serviceId);
-  return isMissed
+  const lacksNeededData =
+    uses.length === 0 && usedByOthers.some(({ services }) => readOnly || services?.[0] !== serviceId);
+  return lacksNeededData
     ? `volume ${name} was forgotten: start the service that owns it, or make the job movable to run it on an empty volume`
     : undefined;
 }

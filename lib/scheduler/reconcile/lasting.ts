@@ -18,8 +18,8 @@ export function recordStableReleases(round: HealthPass, slot: Slot): void {
   for (const task of slot.tasks) {
     // Ignore tasks that ended before the definition changed, so that a reapplied release must prove itself again.
     if (!isWanted(task) && task.appliedAt < definition.changedAt && isTerminal(task.state)) continue;
-    const isKnown = isTerminal(task.state) ? task.state !== 'orphaned' : isAssumedRunning(round, slot, task);
-    if (!task.stayedUp && !hasFinished(task, definition) && !(isKnown && hasStayedUp(task, now))) continue;
+    const isUptimeKnown = isTerminal(task.state) ? task.state !== 'orphaned' : isAssumedRunning(round, slot, task);
+    if (!task.stayedUp && !hasFinished(task, definition) && !(isUptimeKnown && hasStayedUp(task, now))) continue;
     if (task.template === progress.stable) progress.fallback = undefined;
     if (task.template !== progress.rollout.target) continue;
     progress.rollout = { ...progress.rollout, proven: true, lasted: true, doubt: undefined };
@@ -39,8 +39,8 @@ function isAssumedRunning({ progress, nodes }: HealthPass, slot: Slot, task: Slo
 export function becomesStableAt(round: HealthPass, slot: Slot): number | undefined {
   const { definition, progress, now } = round;
   const task = slot.tasks.findLast(isWanted);
-  const isJudged = definition.update.failureAction === 'rollback' && progress.stable && !progress.rollout.lasted;
-  const since = isJudged && task && isAssumedRunning(round, slot, task) ? task.stateTimes.running : undefined;
+  const mayRollBack = definition.update.failureAction === 'rollback' && progress.stable && !progress.rollout.lasted;
+  const since = mayRollBack && task && isAssumedRunning(round, slot, task) ? task.stateTimes.running : undefined;
   const endsAt = (since ?? 0) + STAYED_UP_SECONDS * 1000;
   return endsAt > now ? endsAt : undefined;
 }

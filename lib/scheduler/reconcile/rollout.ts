@@ -69,13 +69,13 @@ export function countFailure(
   const { rollout, stable, failed, size = 0 } = progress;
   const { failureAction, maxFailureRatio } = isLate ? definition.update : policyOf(definition, rollout);
   failSlot(progress, slot);
-  const isOpen = isUnderWay(rollout) || isLate;
-  if (!isOpen || failureAction === 'continue' || failed.size <= maxFailureRatio * size) return;
+  const canStillFail = isUnderWay(rollout) || isLate;
+  if (!canStillFail || failureAction === 'continue' || failed.size <= maxFailureRatio * size) return;
   if (rollout.state === 'rolling-back' || rollout.state === 'rolled-back') {
-    const both = `${rollout.cause}; in the rollback ${cause}`;
+    const combinedCause = `${rollout.cause}; in the rollback ${cause}`;
     // If the rollback target itself crashed, `stable` is now the release before it, so roll back to that.
-    if (stable !== undefined && stable !== rollout.target) rollBack(progress, definition, both, nodes);
-    else progress.rollout = { ...rollout, state: 'paused', cause: both };
+    if (stable !== undefined && stable !== rollout.target) rollBack(progress, definition, combinedCause, nodes);
+    else progress.rollout = { ...rollout, state: 'paused', cause: combinedCause };
   } else if (failureAction === 'pause') {
     progress.rollout = { ...rollout, state: 'paused', cause };
   } else if (stable === undefined || stable === rollout.target) {

@@ -10,6 +10,7 @@ import { alarmMark } from '../../../store/tables.ts';
 import type { Connection } from '../../connection.ts';
 import { Parts } from '../deployment.ts';
 import { readAlarms } from './alarms.ts';
+import { readScalerPresence } from './scaler-presence.ts';
 
 const cloudWatch = mockClient(CloudWatchClient);
 beforeEach(() => void cloudWatch.reset());
@@ -50,6 +51,24 @@ it('stops after a thousand alarms, and says so', async () => {
   const parts = new Parts();
   await read({}, parts);
   expect([cloudWatch.calls().length, parts.unread]).toMatchObject([10, [{ cut: true }]]);
+});
+
+it.each([
+  ['ProdFunctions-MonitoringPlanBacklog', 'absent', 1],
+  ['ProdFunctions-MonitoringNodeScalerErrors', 'deployed', 1],
+  ['Mine-BerthMonitoringPlanBacklog', 'absent', 14],
+  ['Mine-BerthMonitoringNodeScalerErrors', 'deployed', 14],
+])('with %s after 1,200 other alarms, the node scaler is %s', async (AlarmName, kind, requests) => {
+  const others = Array.from({ length: 1200 }, (_, at) => ({ AlarmName: `Api-${at}` }));
+  const alarms = [...others, { AlarmName, AlarmDescription: alarmMark('Prod') }];
+  cloudWatch.on(DescribeAlarmsCommand).callsFake(({ AlarmNamePrefix = '', NextToken = '0' }) => {
+    const found = alarms.filter((alarm) => alarm.AlarmName.startsWith(AlarmNamePrefix));
+    const end = Number(NextToken) + 100;
+    return { MetricAlarms: found.slice(end - 100, end), NextToken: end < found.length ? String(end) : undefined };
+  });
+  const connection = { env: { BERTH_TABLE_POOLS: 'Prod-Pools', AWS_REGION: 'eu-west-1' } };
+  expect(await readScalerPresence(connection as unknown as Connection)).toEqual({ kind });
+  expect(cloudWatch.calls()).toHaveLength(requests);
 });
 
 it('asks nobody on the local engine', async () => {

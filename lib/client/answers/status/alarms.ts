@@ -1,4 +1,4 @@
-import type { MetricAlarm } from '@aws-sdk/client-cloudwatch';
+import type { DescribeAlarmsInput, MetricAlarm } from '@aws-sdk/client-cloudwatch';
 import { oneLine } from '../../../schema.ts';
 import { ALARM_METRICS } from '../../../settings/alarm-metrics.ts';
 import { alarmMark } from '../../../store/tables.ts';
@@ -12,7 +12,7 @@ import { readAlarmCauses } from './alarm-causes.ts';
 import { withCloudWatch } from './cloudwatch.ts';
 
 /** Pages of a hundred alarms that are read. They are those of the whole account. */
-const MOST_PAGES = 10;
+const MOST_PAGES = { firing: 10, all: 50 };
 
 /** False if the tables are not in AWS, as on the local engine, and no endpoint stands in for CloudWatch. */
 export function hasCloudWatch(env: Env): boolean {
@@ -20,9 +20,14 @@ export function hasCloudWatch(env: Env): boolean {
   return Boolean(env.AWS_ENDPOINT_URL_CLOUDWATCH) || !tables || /\.(amazonaws\.com|api\.aws)\b/.test(tables);
 }
 
-/** The alarms of earlier releases lack the mark. In Berth's own app their names begin with that of their stack. */
+/** In Berth's own app, the name of every alarm begins with this. */
+function ownAppNamePrefix(prefix: string): string {
+  return `${prefix}Functions-Monitoring`;
+}
+
+/** The alarms of earlier releases lack the mark. */
 function isOf(prefix: string, { AlarmName = '', AlarmDescription = '' }: MetricAlarm): boolean {
-  return AlarmDescription.includes(alarmMark(prefix)) || AlarmName.startsWith(`${prefix}Functions-Monitoring`);
+  return AlarmDescription.includes(alarmMark(prefix)) || AlarmName.startsWith(ownAppNamePrefix(prefix));
 }
 
 function problemOf(
@@ -54,16 +59,31 @@ interface ListedAlarms {
   readonly isCut: boolean;
 }
 
-/** The alarms of the deployment, or only those that are firing. */
-export async function listAlarms(connection: Connection, StateValue?: 'ALARM'): Promise<ListedAlarms> {
+/** The alarms of the deployment. In a user's own stack their names are not known, so the whole account is searched. */
+export async function listAlarms(connection: Connection): Promise<ListedAlarms> {
+  const AlarmNamePrefix = ownAppNamePrefix(requiredPrefix(connection));
+  const named = await searchAlarms(connection, { AlarmNamePrefix }, MOST_PAGES.all);
+  return named.alarms.length > 0 ? named : searchAlarms(connection, {}, MOST_PAGES.all);
+}
+
+function requiredPrefix(connection: Connection): string {
   const prefix = prefixOf(connection);
   if (prefix === undefined) throw new Error('the prefix of the deployment cannot be derived from the table names');
+  return prefix;
+}
+
+async function searchAlarms(
+  connection: Connection,
+  filter: DescribeAlarmsInput,
+  mostPages: number,
+): Promise<ListedAlarms> {
+  const prefix = requiredPrefix(connection);
   const { DescribeAlarmsCommand } = await import('@aws-sdk/client-cloudwatch');
   return withCloudWatch(connection, async (client) => {
     const alarms: MetricAlarm[] = [];
     let NextToken: string | undefined;
-    for (let pages = 0; pages === 0 || (NextToken && pages < MOST_PAGES); pages++) {
-      const page = await client.send(new DescribeAlarmsCommand({ StateValue, MaxRecords: 100, NextToken }));
+    for (let pages = 0; pages === 0 || (NextToken && pages < mostPages); pages++) {
+      const page = await client.send(new DescribeAlarmsCommand({ ...filter, MaxRecords: 100, NextToken }));
       alarms.push(...(page.MetricAlarms ?? []).filter((alarm) => isOf(prefix, alarm)));
       NextToken = page.NextToken;
     }
@@ -74,9 +94,13 @@ export async function listAlarms(connection: Connection, StateValue?: 'ALARM'): 
 /** A problem for each alarm of the deployment that is firing, and for its recorded causes. Mostly one request. */
 export async function readAlarms(connection: Connection, parts: Parts): Promise<StatusProblem[]> {
   if (!hasCloudWatch(connection.env ?? {})) return [];
-  const { prefix, alarms, isCut } = await listAlarms(connection, 'ALARM');
+  const { prefix, alarms, isCut } = await searchAlarms(connection, { StateValue: 'ALARM' }, MOST_PAGES.firing);
   if (isCut)
-    parts.add({ what: 'some alarms', reason: `more than ${MOST_PAGES * 100} are firing in this account`, cut: true });
+    parts.add({
+      what: 'some alarms',
+      reason: `more than ${MOST_PAGES.firing * 100} are firing in this account`,
+      cut: true,
+    });
   const readCauses = (): Promise<StatusProblem[]> =>
     withCloudWatch(connection, async (client) =>
       readAlarmCauses(client, { prefix, region: await client.config.region() }, systemTime(connection)),

@@ -6,6 +6,16 @@ import { deleteOptionsOf } from './delete-options.ts';
 import { budgetsOf, DISRUPTION_ALLOWED } from './disruption-budgets.ts';
 import type { KubeObject } from './kube-object.ts';
 import { type DeleteOptions, kubeTime, type ObjectStore } from './object-store.ts';
+import { isDryRun } from './write-options.ts';
+
+/** Stands in for a validating webhook for `pods/eviction`, and gets these fields of its request. It denies by throwing ApiError. */
+export type EvictionWebhook = (request: { readonly name: string; readonly dryRun: boolean }) => void;
+
+interface Server {
+  readonly store: ObjectStore;
+  readonly clock: Clock;
+  readonly evictionWebhook?: EvictionWebhook | undefined;
+}
 
 /** Phases in which the end of a pod disrupts nothing, so that no budget is asked. */
 const NOT_RUNNING = ['Pending', 'Succeeded', 'Failed'];
@@ -17,15 +27,17 @@ const NOT_RUNNING = ['Pending', 'Succeeded', 'Failed'];
  * @throws ApiError 429 when a budget does not allow it
  */
 export function allowEviction(
-  { store, clock }: { readonly store: ObjectStore; readonly clock: Clock },
+  { store, clock, evictionWebhook }: Server,
   pod: KubeObject,
-  { body, query }: ApiRequest,
+  request: ApiRequest,
 ): DeleteOptions {
-  const { metadata, deleteOptions } = (body ?? {}) as { metadata?: { name?: string }; deleteOptions?: object };
+  const { metadata, deleteOptions } = (request.body ?? {}) as { metadata?: { name?: string }; deleteOptions?: object };
   const { name, namespace, deletionTimestamp } = pod.metadata;
+  // Admission comes before the eviction's own options are read, so a webhook learns of a dry run only from the URL.
+  evictionWebhook?.({ name, dryRun: isDryRun(request) });
   if (metadata?.name !== name) throw badRequest('name in URL does not match name in Eviction object');
   const options = deleteOptionsOf({ query: {}, body: deleteOptions ?? {} });
-  const dryRun = options.dryRun || query.dryRun === 'All';
+  const dryRun = options.dryRun || isDryRun(request);
   if (deletionTimestamp === undefined && !NOT_RUNNING.includes(pod.status?.phase)) {
     const [budget, another] = budgetsOf(store, pod);
     if (another) {

@@ -5,7 +5,7 @@ import type { ApiRequest } from './api-request.ts';
 import type { ResourceTypes } from './custom-resources.ts';
 import { deleteOptionsOf } from './delete-options.ts';
 import { deleteObject } from './deletion.ts';
-import { allowEviction } from './eviction.ts';
+import { allowEviction, type EvictionWebhook } from './eviction.ts';
 import { withValueAt } from './json-path.ts';
 import type { KubeObject, ObjectInput } from './kube-object.ts';
 import type { ObjectStore } from './object-store.ts';
@@ -33,6 +33,7 @@ export interface ObjectApiOptions {
   readonly clock: Clock;
   /** True if a simulated kubelet ends pods. Then a pod on a node goes only when it is deleted without a grace period. */
   readonly kubelets: boolean;
+  readonly evictionWebhook?: EvictionWebhook | undefined;
 }
 
 /** Subresources of pods that a client creates, and that are no objects. */

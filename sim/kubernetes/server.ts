@@ -12,6 +12,7 @@ import { ChangeLog } from './change-log.ts';
 import { keepDefinitions, ResourceTypes } from './custom-resources.ts';
 import { describe, NOT_FOUND, PROTOBUF } from './description.ts';
 import { keepDisruptionBudgets } from './disruption-budgets.ts';
+import type { EvictionWebhook } from './eviction.ts';
 import type { ObjectInput } from './kube-object.ts';
 import { kubeconfigText } from './kubeconfig.ts';
 import { keepNodeTaints } from './node-taints.ts';
@@ -44,6 +45,7 @@ export interface KubernetesApiOptions {
   readonly intercept?: (request: RecordedRequest, act: () => ApiAnswer) => Promise<ApiAnswer | undefined>;
   /** True if a simulated kubelet ends the pods that are marked as deleted. Default false: deleted pods vanish at once. */
   readonly kubelets?: boolean;
+  readonly evictionWebhook?: EvictionWebhook | undefined;
 }
 
 export interface SimulatedKubernetesApi {
@@ -80,14 +82,14 @@ let certificates: ReturnType<typeof makeCertificates> | undefined;
 /** Serves the Kubernetes API for `store` on a free port of the loopback address. */
 export async function startKubernetesApi(options: KubernetesApiOptions): Promise<SimulatedKubernetesApi> {
   const { store, clock, cluster = 'local', manifests = [], authenticate, kubelets = false } = options;
-  const { intercept = async (_, act) => act() } = options;
+  const { intercept = async (_, act) => act(), evictionWebhook } = options;
   certificates ??= makeCertificates();
   const { caPem, certificatePem, keyPem } = await certificates;
   const token = randomBytes(24).toString('base64url');
   const types = new ResourceTypes(store);
   const lists = new PagedLists(store, clock);
   const log = new ChangeLog(store);
-  const api = new ObjectApi({ store, types, lists, clock, kubelets });
+  const api = new ObjectApi({ store, types, lists, clock, kubelets, evictionWebhook });
   const listeners = [
     keepDefinitions(store, clock),
     keepNodeTaints(store, clock),

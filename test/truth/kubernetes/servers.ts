@@ -1,4 +1,5 @@
 import { systemClock } from '../../../sim/clock.ts';
+import type { EvictionWebhook } from '../../../sim/kubernetes/eviction.ts';
 import { ObjectStore } from '../../../sim/kubernetes/object-store.ts';
 import { startKubernetesApi } from '../../../sim/kubernetes/server.ts';
 import type { KubernetesServer } from './client.ts';
@@ -13,13 +14,16 @@ export function realServer(): KubernetesServer {
 }
 
 /** Starts a simulated API server with the same definitions and users. */
-export async function startSimulatedServer(): Promise<KubernetesServer & { close(): Promise<void> }> {
+export async function startSimulatedServer(
+  evictionWebhook?: EvictionWebhook,
+): Promise<KubernetesServer & { close(): Promise<void> }> {
   const scaler = { name: 'berth-scaler', groups: ['berth:node-scaler', 'system:authenticated'] };
   const { url, caPem, token, close } = await startKubernetesApi({
     store: new ObjectStore({ clock: systemClock }),
     clock: systemClock,
     manifests: definitions(),
     kubelets: true,
+    evictionWebhook,
     authenticate: (given) => (given === 'scaler' ? scaler : undefined),
   });
   return { url, ca: caPem, tokens: { admin: token, scaler: 'scaler' }, close };

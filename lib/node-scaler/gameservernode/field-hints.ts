@@ -10,7 +10,7 @@ const RANGE = 'such as days: Mon-Fri, from: "07:30", to: "20:30"';
  * What to write for the fields of kube-green, KEDA, kube-downscaler, Karpenter, CronJob, Instance Scheduler and the
  * scheduled actions of Auto Scaling, by their names in lower case.
  */
-const HINTS: ReadonlyMap<string, string> = new Map([
+const WINDOW_HINTS: ReadonlyMap<string, string> = new Map([
   ['start', OPENS],
   ['starttime', OPENS],
   ['begintime', OPENS],
@@ -29,11 +29,35 @@ const HINTS: ReadonlyMap<string, string> = new Map([
   ['desiredcapacity', "a schedule's number of nodes is replicas"],
 ]);
 
+const SMALLEST = 'the smallest number of nodes is replicas';
+const LARGEST = 'the largest number of nodes is maxReplicas';
+
+/** The same for the limits of a HorizontalPodAutoscaler and of a node group, in a spec or a schedule. */
+const LIMIT_HINTS: ReadonlyMap<string, string> = new Map([
+  ['minreplicas', SMALLEST],
+  ['minsize', SMALLEST],
+  ['maxsize', LARGEST],
+]);
+
+/** Says what to write instead, if `problem` is about a field that the spec does not have. */
+export function withSpecHint(problem: Problem, known: readonly string[]): Problem {
+  const [, field] = /^spec\.([\w-]+)$/.exec(problem.path) ?? [];
+  return field === undefined || known.includes(field) ? problem : withHint(problem, commonHint(field, known));
+}
+
 /** Says what to write instead, if `problem` is about a field that the windows of the list `path` do not have. */
 export function withFieldHint(problem: Problem, path: string, known: readonly string[]): Problem {
   const [, list, field = ''] = /^([\w.]+)\[\d+\]\.([\w-]+)$/.exec(problem.path) ?? [];
   if (list !== path || known.includes(field)) return problem;
+  return withHint(problem, WINDOW_HINTS.get(field.toLowerCase()) ?? commonHint(field, known));
+}
+
+function commonHint(field: string, known: readonly string[]): string | undefined {
   const meant = nearMissOf(field, known);
-  const hint = HINTS.get(field.toLowerCase()) ?? (meant && `did you mean ${meant}?`);
+  if (meant !== undefined) return `did you mean ${meant}?`;
+  return known.includes('replicas') ? LIMIT_HINTS.get(field.toLowerCase()) : undefined;
+}
+
+function withHint(problem: Problem, hint: string | undefined): Problem {
   return hint === undefined ? problem : { path: problem.path, message: `unknown field: ${hint}` };
 }

@@ -61,6 +61,18 @@ it.each([
   expect(problemsOf({ ...OFFICE, [field]: 'x' })).toEqual([expect.stringContaining(hint)]);
 });
 
+it.each([
+  ['maxreplicas', 'did you mean maxReplicas?'],
+  ['schedule', 'did you mean schedules?'],
+  ['minReplicas', 'the smallest number of nodes is replicas'],
+  ['maxSize', 'the largest number of nodes is maxReplicas'],
+  ['start', 'remove it, or check its spelling'],
+])('says what to write for spec.%s', (field, hint) => {
+  expect(readSpec({ replicas: 0, [field]: 3 }, cronTimes)).toMatchObject({
+    problems: [{ path: `spec.${field}`, message: `unknown field: ${hint}` }],
+  });
+});
+
 it('names the fields for a window that is written as one text', () => {
   expect(readSpec({ replicas: 0, schedules: ['Mon-Fri 07:30-20:30'] }, cronTimes)).toMatchObject({
     problems: [{ path: 'spec.schedules[0]', message: expect.stringContaining('days, from and to') }],

@@ -102,6 +102,11 @@ it.each([
     /web-/,
   ],
   ['a pause', ({ bed }: Office) => bed.put({ ...OFFICE, paused: true }), /^paused$/],
+  [
+    'a pause of its steps',
+    ({ bed }: Office) => bed.put({ ...OFFICE, replicas: 1, maxReplicas: 3, paused: true }),
+    /^paused$/,
+  ],
 ])('names %s that keeps a group up, and counts its machines', async (_, trouble, cause) => {
   const bed = await office();
   await bed.until(`${THURSDAY}T18:00`);

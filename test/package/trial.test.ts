@@ -106,3 +106,13 @@ test("cdk destroy needs neither value, and addresses the trial's stack", async (
   await inShell(`cd trial\n${blockWith(PAGE, 'sh', 'cdk destroy').replace('cdk destroy', '$& --force')}`);
   expect(askedStacks).toContain(/--stack-name (\w+)/.exec(page)?.[1]);
 });
+
+test('the removal does not report success in a region without the stack', async () => {
+  const tools = 'aws() { return 254; }; cdk() { echo destroyed; }';
+  const output = await inShell(`${tools}\n${blockWith(PAGE, 'sh', 'cdk destroy')}\necho "status $?"`);
+  expect(output.trim()).toBe('status 254');
+});
+
+test('no function of the trial is in its VPC, whose deletion would wait for their network interfaces', () => {
+  expect(new Set(valuesOf('AWS::Lambda::Function', 'VpcConfig'))).toEqual(new Set([undefined]));
+});

@@ -21,6 +21,8 @@ const cluster = new eks.Cluster(stack, 'Cluster', {
   version: eks.KubernetesVersion.V1_36,
   defaultCapacityType: eks.DefaultCapacityType.NODEGROUP,
   defaultCapacity: 0,
+  // With a private endpoint, the CDK's functions join the VPC, and their network interfaces delay its deletion.
+  endpointAccess: eks.EndpointAccess.PUBLIC,
   kubectlProviderOptions: { kubectlLayer: new KubectlV36Layer(stack, 'Kubectl'), memory: Size.mebibytes(MEMORY_MIB) },
 });
 

@@ -59,12 +59,12 @@ test('closing the standing cluster ends its timer', async () => {
   cluster = await startStandingCluster();
 });
 
-test('without Agones the standing cluster has running pods with owners, on a group that can reach 0', async () => {
+test('without Agones the standing cluster has running pods with owners, on a group that allows the sizes of the examples', async () => {
   await cluster.close();
   cluster = await startStandingCluster(false);
   const pods = cluster.cluster().store.list('pods');
   expect(pods.map((pod) => [isReady(pod), pod.metadata.ownerReferences?.[0]?.kind])).toEqual(
     Array(4).fill([true, 'ReplicaSet']),
   );
-  expect(cluster.groups.get('eks-workers')).toMatchObject({ min: 0, max: 10, desired: 2 });
+  expect(cluster.groups.get('eks-workers')).toMatchObject({ min: 0, max: 40, desired: 2 });
 });

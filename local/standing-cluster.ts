@@ -26,7 +26,7 @@ const WITH_GAMES = {
   fleets: [{ name: FLEET, replicas: 6, scheduling: 'Distributed' }],
 } as const;
 const WITH_PODS = {
-  nodegroups: [{ name: 'workers', max: 10, desired: 2, zones: ['us-east-1a', 'us-east-1b'] }],
+  nodegroups: [{ name: 'workers', max: 40, desired: 2, zones: ['us-east-1a', 'us-east-1b'] }],
 } as const;
 
 /** Gives clients with the engine's credentials all rights in the cluster, as its administrator has them. */
@@ -54,7 +54,7 @@ export function withoutAgones(eks: SimulatedEks): (now: EpochMs) => void {
 
 /**
  * Starts a simulated EKS cluster that runs in real time, with 2 machines. With Agones it has the node group `gameserver`
- * (0 to 40) and the fleet `game`, on which games are played; without, the node group `workers` (0 to 10) and ordinary pods.
+ * (0 to 40) and the fleet `game`, on which games are played; without, the node group `workers` (0 to 40) and ordinary pods.
  */
 export async function startStandingCluster(agones = true): Promise<SimulatedEks> {
   let ago = PAST_MS;

@@ -13,25 +13,35 @@ concurrency:
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 
 jobs:
-  all-tests:
+  stage:
+    strategy:
+      fail-fast: false
+      matrix:
+        include:
+          - { stage: lint, node: 24 }
+          - { stage: quick, node: 20 }
+          - { stage: integration, node: 24 }
+          - { stage: truth, node: 24 }
     runs-on: ubuntu-24.04
     timeout-minutes: 90
     # .ci/run installs Debian's packages as root. Its tests start their own Docker daemons, which need privileges and a
     # /tmp that is not an overlay.
     container:
-      image: node:20-bookworm
+      image: node:${{ matrix.node }}-bookworm
       options: --privileged --init --shm-size 2g --volume /tmp
     steps:
       - uses: actions/checkout@v5
         with:
           fetch-depth: 0
           persist-credentials: false
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
       # Git refuses to clone a checkout that belongs to another user.
       - run: chown -R root:root .
-      - run: .ci/run
+      - name: Check that every package supports this version of Node.js
+        run: npm ci --engine-strict --dry-run --ignore-scripts
+      - run: .ci/run --strict ${{ matrix.stage }}
 
   # The README's two commands, on the platforms where the first use installs the database.
   first-use:

@@ -30,17 +30,17 @@ jobs:
         with:
           fetch-depth: 0
           persist-credentials: false
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
       # It builds Karpenter's controller.
-      - uses: actions/setup-go@v5
+      - uses: actions/setup-go@v6
         with:
           go-version: stable
           cache: false
       - run: chown -R root:root .
       - name: Install the tools, and test with the fixed seed
-        run: .ci/run
+        run: .ci/run --strict
       - name: Run every part at full size, with a fresh seed
         shell: bash
         run: |

@@ -10,7 +10,7 @@ import { schedulerItems } from '../../store/scheduler-table.ts';
 import type { ReportInput } from '../../task-reporter/report.ts';
 import type { Connection } from '../connection.ts';
 import { checkedNode, checkedPool } from '../names.ts';
-import { ownedGroupsOf, releaseOf } from '../stored/definitions.ts';
+import { ofTable, ownedGroupsOf, releaseOf } from '../stored/definitions.ts';
 import { retrying } from '../stored/retrying.ts';
 import { sendReports } from './send-reports.ts';
 import { type ServiceNames, type ServiceNamesOptions, serviceNames } from './service-names.ts';
@@ -48,23 +48,23 @@ export interface AgentCalls {
   tasksOf(pool: string, node: string, options?: TasksOfOptions): Promise<AgentTasks>;
   /**
    * What the scheduler's tasks with this hash in their payload run. Undefined if the pool has no such template. A template
-   * never changes, so it is read once. Needs `BERTH_TABLE_SCHEDULER`, or throws NoSchedulerError.
+   * never changes, so it is read once. Needs the scheduler, or throws NoSchedulerError.
    */
   template(pool: string, hash: string): Promise<Template | undefined>;
   /**
    * What is known about the template with this hash beyond its content: the digest of its image, once an agent has reported
    * one, and whether the image's own stop signal and health check apply. Every call reads the table. Needs
-   * `BERTH_TABLE_SCHEDULER`, or throws NoSchedulerError.
+   * the scheduler, or throws NoSchedulerError.
    */
   release(pool: string, hash: string): Promise<Release>;
   /**
    * The services of these stacks that publish a port under its own number, with the addresses of the nodes on which they
-   * serve. Needs `BERTH_TABLE_SCHEDULER`, or throws NoSchedulerError.
+   * serve. Needs the scheduler, or throws NoSchedulerError.
    */
   serviceNames(pool: string, stacks: readonly string[], options?: ServiceNamesOptions): Promise<ServiceNames>;
   /**
    * The targets that a service has in load balancers, also those that are draining. A stopped task that is missing from an
-   * answer to a later call gets no traffic any more. Needs `BERTH_TABLE_SCHEDULER`, or throws NoSchedulerError.
+   * answer to a later call gets no traffic any more. Needs the scheduler, or throws NoSchedulerError.
    */
   serviceTargets(pool: string, service: string): Promise<TargetStatus[]>;
 }
@@ -93,13 +93,18 @@ export function agentCalls(connection: Connection): AgentCalls {
       const name = checkedPool(pool);
       const checked = parsed(templateHash, hash, 'the hash');
       const items = schedulerItems({ dynamo: connection.dynamo, table: connection.schedulerTable(), templates });
-      return retrying(() => items.readTemplate(name, checked));
+      return ofTable(
+        connection,
+        retrying(() => items.readTemplate(name, checked)),
+      );
     },
     async serviceTargets(pool, service) {
       const ref = { pool: checkedPool(pool), serviceId: parsed(serviceId, service, 'the id of the service') };
-      return targetStatusesOf(await ownedGroupsOf(connection, ref));
+      return targetStatusesOf(await ofTable(connection, ownedGroupsOf(connection, ref)));
     },
-    release: async (pool, hash) => releaseOf(connection, checkedPool(pool), parsed(templateHash, hash, 'the hash')),
-    serviceNames: async (pool, stacks, options) => serviceNames(connection, checkedPool(pool), stacks, options),
+    release: async (pool, hash) =>
+      ofTable(connection, releaseOf(connection, checkedPool(pool), parsed(templateHash, hash, 'the hash'))),
+    serviceNames: async (pool, stacks, options) =>
+      ofTable(connection, serviceNames(connection, checkedPool(pool), stacks, options)),
   };
 }

@@ -4,7 +4,7 @@ import { TABLES } from '../../../store/tables.ts';
 import type { Connection } from '../../connection.ts';
 import { passOver } from '../../passed-over.ts';
 import { retrying } from '../../stored/retrying.ts';
-import { isCausedBy } from '../deployment.ts';
+import { isCausedBy, tableOf } from '../deployment.ts';
 
 /** Thrown by a call that needs the stored events, if the deployment or the environment lacks them, or the policy denies them. */
 export class NoHistoryError extends BerthError {
@@ -17,11 +17,12 @@ export const NO_REJECTIONS =
 
 /** One page of a consistent query of the History table. Throws NoHistoryError. */
 export async function historyPage(
-  { dynamo, env }: Connection,
+  connection: Connection,
   query: Omit<QueryCommandInput, 'TableName'>,
   signal?: AbortSignal,
 ): Promise<QueryCommandOutput> {
-  const TableName = env?.[TABLES.history.env];
+  const { dynamo } = connection;
+  const TableName = tableOf(connection, 'history');
   if (!TableName) {
     throw new NoHistoryError(
       `specify a deployment with --prefix Berth, or set the variables that the state stack or berth up prints: ${TABLES.history.env} is not set, so the stored events cannot be read`,

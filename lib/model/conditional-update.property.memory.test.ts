@@ -21,7 +21,7 @@ import type { Placement } from './placement.ts';
 
 const demands: fc.Arbitrary<RequiredNodeState> = fc.constantFrom('there', 'ready', 'schedulable');
 
-/** Drops amounts of zero. The database keeps a zero where `exchanged` removes the entry. */
+/** Drops amounts of zero. The database keeps a zero where `withResourceChange` removes the entry. */
 function compared({ free, ...account }: Account) {
   return { ...account, free: Object.fromEntries(Object.entries(free).filter(([, left]) => left !== 0)) };
 }

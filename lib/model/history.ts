@@ -60,7 +60,7 @@ export interface HistoryEvent {
   readonly message: string;
   readonly pool?: string;
   readonly serviceId?: string;
-  /** `web#3`, or `logs@n1`. */
+  /** The slot's name, such as `web#3`, or `logs@n1` for a global service. */
   readonly slot?: string;
   readonly nodeId?: string;
   readonly taskId?: string;
@@ -87,7 +87,7 @@ export interface HistoryEvent {
 export interface RejectedSlot {
   readonly pool: string;
   readonly serviceId: string;
-  /** `web#3`, or `logs@n1`. */
+  /** The slot's name, such as `web#3`, or `logs@n1` for a global service. */
   readonly slot: string;
   readonly taskId: string;
   readonly at: EpochMs;

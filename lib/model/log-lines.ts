@@ -8,7 +8,7 @@ export const AGENTS_DIR_ENV = 'BERTH_AGENTS_DIR';
 export interface LogLine {
   /** When the line was logged. Missing if the log source stores no timestamps. */
   readonly at?: EpochMs;
-  /** `web#3`, or `logs@n1`. */
+  /** The slot's name, such as `web#3`, or `logs@n1` for a global service. */
   readonly slot: string;
   readonly nodeId: string;
   readonly taskId: string;

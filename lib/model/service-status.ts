@@ -114,7 +114,7 @@ export type ServiceCondition =
   | 'rolled-back';
 
 export interface SlotStatus {
-  /** `web#3`, or `logs@n1`. */
+  /** The slot's name, such as `web#3`, or `logs@n1` for a global service. */
   readonly slot: string;
   /** The slot's newest live task, or else its newest task. Undefined if it has none. */
   readonly task?: {

@@ -12,7 +12,7 @@ export const dayTotalsSchema = z.object({
   /** The times of the day's first and last node scaler tick. */
   since: epochMs,
   until: epochMs,
-  /** The node group's size when no schedule has scaled it down. A Karpenter NodePool has none. */
+  /** The node group's size while it is awake, against which savings are measured. A Karpenter NodePool has none. */
   baseline: z.optional(z.int()),
   /** The time that was counted, which leaves out the gaps between ticks. */
   observed: seconds,

@@ -30,8 +30,10 @@ interface LaneCursor {
 
 /** Everything that the applier reads or writes for a pool, besides the pool's own item. */
 interface Items {
+  /** A node's capacity, free resources, and the tasks that hold its cores, devices, ports and volumes. */
   account: { key: NodeId; value: Account };
   events: { key: NodeId; value: readonly NodeEvent[] };
+  /** A node's recent rejections. */
   window: { key: NodeId; value: RejectionWindow };
   task: { key: TaskKey; value: Task };
   /** Keyed by the volume's `source`. */

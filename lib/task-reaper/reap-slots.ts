@@ -50,6 +50,7 @@ export interface SlotContent {
 export interface RetentionSettings {
   /** The settings of the requested services. A service without a stored record has no entry. */
   readonly services: ReadonlyMap<ServiceKey, Exclude<SlotService, 'none' | 'unknown'>>;
+  /** The deployment's default history limit, if one is set. */
   readonly clusterLimit: number | undefined;
   /** For each removed service whose cleanup has finished, the time when it did. */
   readonly cleared?: ReadonlyMap<ServiceKey, EpochMs>;
@@ -82,7 +83,7 @@ export interface SlotStore {
   write(writes: readonly SlotWrite[], now: EpochMs): Promise<readonly WriteOutcome[]>;
 }
 
-/** A slot that is to be examined. */
+/** A request to examine one slot, which is one replica of a service with its current and earlier tasks. */
 export interface SlotRequest {
   readonly slotKey: SlotKey;
   /** True if one of its tasks may have to be deleted even if the service keeps all its history. */

@@ -51,7 +51,7 @@ const MUTATIONS: readonly (readonly [Property, string, keyof typeof SEARCHES, Ed
     'No overcommit',
     'a large node takes before it releases',
     'largeNode',
-    ['ties', 'groupsByNode(state, freed),', 'groupsByNode(state, whole.takes), ...groupsByNode(state, freed),'],
+    ['ties', 'groupsByNode(state, freed),', 'groupsByNode(state, wholePlan.takes), ...groupsByNode(state, freed),'],
   ],
   [
     'By the rules',

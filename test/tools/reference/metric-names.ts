@@ -18,8 +18,8 @@ const textsOf = (node: ts.Node): string[] =>
   nodesIn(node, ts.isPropertyAssignment).flatMap(({ initializer }) => stringsIn(initializer));
 
 const problemsOf = (source: ts.SourceFile): string[] => [
-  ...textsOf(initializerOf(source, 'METRICS_OF_REASONS')),
-  ...stringsIn(initializerOf(source, 'PROBLEMS')),
+  ...textsOf(initializerOf(source, 'METRIC_BY_REASON')),
+  ...stringsIn(initializerOf(source, 'PROBLEM_METRICS')),
 ];
 
 const countedByReporter = (): string[] =>
@@ -33,7 +33,10 @@ const ENDINGS: Readonly<Record<string, (source: ts.SourceFile) => readonly strin
   'report.name': (source) => [...countedByReporter(), ...textsOf(initializerOf(source, 'METRICS'))],
   'scaler.name': problemsOf,
   'scaler.problem': problemsOf,
-  'scaler.what': (source) => [...keysOf(initializerOf(source, 'values')), ...keysOf(initializerOf(source, 'ofBuffer'))],
+  'scaler.what': (source) => [
+    ...keysOf(initializerOf(source, 'values')),
+    ...keysOf(initializerOf(source, 'bufferValues')),
+  ],
 };
 
 /** The metrics that a source writes. Throws if it puts a name together in an unknown way, so that none is missed. */

@@ -14,7 +14,10 @@ import { observedNode } from './nodes.ts';
 import { type AgentPorts, poolsIn } from './seen-pools.ts';
 import { endUnhealthy } from './unhealthy.ts';
 
-/** Brings the tasks and the blocked slots of Berth into a tick. The agents register their nodes themselves. */
+/**
+ * Returns the hooks through which a node scaler tick learns how many nodes the running and waiting tasks need. They do not
+ * register nodes for running agents, because agents do that themselves.
+ */
 export function agentWork(ports: AgentPorts): Registrations {
   return {
     leave: async () => [],
@@ -24,7 +27,7 @@ export function agentWork(ports: AgentPorts): Registrations {
       const demands = await demandsIn(ports, prepared, snapshot, now);
       return {
         snapshotFor(spec) {
-          // The tasks of a silent machine never report their end.
+          // Count a lost node as empty, because its agent will never report that its tasks have ended.
           const nodes = snapshot.nodes.map((node) =>
             isLost(node, { spec, now }) ? { ...node, tasks: 0 } : withFailedMove(node, now),
           );
@@ -46,7 +49,10 @@ export function agentWork(ports: AgentPorts): Registrations {
   };
 }
 
-/** A machine that AWS has only warned about would otherwise be drained again at once. */
+/**
+ * Keeps a node that AWS has reported at risk if the move of its tasks was cancelled. It would otherwise be drained again at
+ * once.
+ */
 function withFailedMove(node: ObservedNode, now: EpochMs): ObservedNode {
   const move = node.announced?.kind === 'at-risk' ? moveIn(node.annotations) : undefined;
   return move?.is === 'called-off' && (node.tasks || isRecalling(move, now))
@@ -54,7 +60,7 @@ function withFailedMove(node: ObservedNode, now: EpochMs): ObservedNode {
     : node;
 }
 
-/** Also tells the cluster with which move each cordon of this tick begins. */
+/** Decides what each group needs, by group name. Also records in the cluster which move begins if this tick cordons a node. */
 async function demandsIn(
   ports: AgentPorts,
   prepared: readonly PreparedPool[],
@@ -73,7 +79,11 @@ async function demandsIn(
   return demands;
 }
 
-/** An empty node gets one too, because a task may be placed on it just before its drain. A user has asked for an override. */
+/**
+ * Returns the gradual move that begins if this node is cordoned. An empty node gets one too, because a task may be placed on
+ * it just before the drain. There is none if the machine is not ready or is terminating, or if an override fixes the group's
+ * size.
+ */
 function moveWithCordon(
   { spec }: SeenGroup,
   member: Member,
@@ -86,7 +96,10 @@ function moveWithCordon(
   return newMove(trouble?.kind === 'at-risk' ? 'replace' : 'save', now);
 }
 
-/** Asks the tables again. The volumes are read last: once no task is left, none can make a new one. */
+/**
+ * Reads the tables again, and returns why the node's machine must not be terminated, or undefined if it may be. The volumes
+ * are read last, because no new volume can appear once no task is left.
+ */
 async function rejectEnd(ports: AgentPorts, context: TickContext, node: NodeId): Promise<string | undefined> {
   const { cluster, tables, clock } = ports;
   const pool = cluster.poolOf(node);

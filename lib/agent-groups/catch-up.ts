@@ -11,7 +11,7 @@ import { hasLostVolume, lostVolumes, volumesAtRisk } from './volume-findings.ts'
 
 interface CaughtUp {
   readonly snapshot: ClusterSnapshot;
-  /** By the name of the group. */
+  /** The actions taken and the problems found, by group name. */
   readonly reports: ReadonlyMap<string, { readonly actions: Action[]; readonly findings: Finding[] }>;
 }
 

@@ -17,7 +17,7 @@ export interface ServiceHealth {
 
 export type PoolHealth = ReadonlyMap<ServiceId, ServiceHealth>;
 
-/** What a tick reads only if a task moves, could move or keeps failing. All throw CallErrors. */
+/** Reads that a tick makes only if a task is moving, could move or keeps failing. Each can throw a CallError. */
 export interface HealthReads {
   services(): Promise<PoolHealth>;
   liveTasksOn(node: NodeId): Promise<SlotTask[]>;
@@ -62,7 +62,10 @@ export function onlyReplicaText(serviceId: ServiceId): string {
   return `${serviceId} has no other healthy replica, and would be down during a move; \`order: start-first\` in its update_config would allow the move`;
 }
 
-/** Why the scheduler would not move the service's tasks now, or their failure would say nothing about the move. */
+/**
+ * Returns why a service's tasks should not be moved now: it is being updated, or unhealthy replicas use up its disruption
+ * budget.
+ */
 export function whyBusy(service: ServiceHealth): string | undefined {
   const { definition, progress } = service;
   const { serviceId } = definition;

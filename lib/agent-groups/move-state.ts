@@ -5,8 +5,8 @@ import { epochMs } from '../schema.ts';
 import type { EpochMs } from '../time.ts';
 
 /**
- * A move takes tasks off one node for a reason of Berth's own. It is stored in the node's mark, in the same transaction as the
- * drain and the requests to the scheduler, so a tick may die at any point.
+ * The stored state of a move, in which Berth takes tasks off one node. It is kept in the node's annotations, and written in
+ * the same transaction as the drain and the requests to the scheduler, so a tick can safely crash at any point.
  */
 
 const MOVE = 'berth/move';
@@ -15,10 +15,10 @@ const movedSlotSchema = z.object({
   serviceId,
   slot: z.int(),
   to: z.optional(nodeId),
-  /** The service's template when the move began. The failure of a later one is not the fault of the move. */
+  /** The hash of the service's template when the move began. If a newer template fails, the move is not to blame. */
   template: z.string(),
   wasHealthy: z.boolean(),
-  /** True once it was seen healthy on another node. */
+  /** True once the replica has been seen healthy on another node. */
   hasArrived: z.optional(z.boolean()),
   stage: z.enum(['waiting', 'asked', 'left']),
   mayStopLast: z.optional(z.boolean()),
@@ -27,16 +27,19 @@ export type MovedSlot = z.output<typeof movedSlotSchema>;
 
 const openSchema = z.object({
   is: z.literal('open'),
-  /** The first two drain the node, and only the first may stop a service's only replica. */
+  /**
+   * `replace` and `save` drain the node, and `rearrange` moves only some tasks. Only `replace` may stop a service's only
+   * replica.
+   */
   purpose: z.enum(['replace', 'save', 'rearrange']),
-  /** One entry for each task that is to leave. */
+  /** The planned destination of each task that is to leave the node. */
   plan: z.array(z.object({ serviceId, to: nodeId })),
-  /** Global services that were healthy on a node of an earlier release, and so must run on the new machines. */
+  /** The global services that were healthy on the outdated node, and so must be healthy on the new machines too. */
   globals: z.array(z.object({ serviceId, template: z.string() })),
-  /** Undefined until the node's tasks have been read. */
+  /** The progress of each replica that moves. Undefined until the node's tasks have been read. */
   slots: z.optional(z.array(movedSlotSchema)),
   since: epochMs,
-  /** When a slot last reached a stage. */
+  /** When the `stage` of any of the slots last changed. */
   changedAt: epochMs,
   /** Since when all slots that were asked to leave have been healthy elsewhere. */
   steadySince: z.optional(epochMs),
@@ -47,11 +50,11 @@ const calledOffSchema = z.object({
   is: z.literal('called-off'),
   at: epochMs,
   why: z.string(),
-  /** The service that did not stay up. Undefined if the move was only stuck. */
+  /** The service whose task failed on its new node. Undefined if the move was only stuck. */
   failed: z.optional(serviceId),
-  /** True if that speaks against the group's new machines. */
+  /** True if the failure is attributed to the group's new machine image or agent version. */
   blamesRelease: z.boolean(),
-  /** True if a user has asked for another try, which begins when the recall is over. */
+  /** True if a user has asked for a retry, which begins once the tasks have had time to return to the node. */
   isRetried: z.optional(z.boolean()),
   /** The slots whose tasks return to the node, which is kept for them for a while. */
   recalled: z.array(z.object({ serviceId, slot: z.int() })),
@@ -83,7 +86,10 @@ export function isDrain(move: NodeMove | undefined): boolean {
   return move?.is === 'open' && move.purpose !== 'rearrange';
 }
 
-/** What is left of a drain when the work needs its node again: the slots that may have left are still watched. */
+/**
+ * Returns what remains of a move after its node is uncordoned. No more replicas leave, but those that may have left are
+ * still monitored.
+ */
 export function afterUncordon(move: NodeMove | undefined): OpenMove | undefined {
   if (move?.is !== 'open') return undefined;
   const slots = move.slots?.flatMap((one): MovedSlot[] => (one.stage === 'waiting' ? [] : [{ ...one, stage: 'left' }]));
@@ -102,7 +108,7 @@ export function isRecalling(move: NodeMove | undefined, now: EpochMs): boolean {
   return move?.is === 'called-off' && move.recalled.length > 0 && now < recalledUntil(move);
 }
 
-/** What the node's account is to ask of the scheduler. */
+/** Returns the requests that tell the scheduler to move replicas off the node, or back to it after a cancelled move. */
 export function relocationsOf(move: NodeMove | undefined, node: NodeId, now: EpochMs): Relocation[] | undefined {
   if (move?.is !== 'open')
     return isRecalling(move, now) ? move?.recalled.map((one) => ({ ...one, to: node })) : undefined;

@@ -6,9 +6,12 @@ import { runtimeStatusOf } from '../scheduler/placement/constraints.ts';
 import type { EpochMs } from '../time.ts';
 import type { AgentNode, NodeMark } from './ports.ts';
 
-/** Shows a node of Berth as the node scaler sees one of Kubernetes. Its drain is the cordon. */
+/** Converts a node of Berth to the form in which the node scaler sees Kubernetes nodes. A draining node appears as cordoned. */
 
-/** When a node that the scaler has registered for a machine without an agent was first seen. */
+/**
+ * The label with the time at which a machine was first seen. The node scaler sets it when it registers a node for a machine
+ * whose agent has not joined.
+ */
 export const FIRST_SEEN_LABEL = 'berth.group.first-seen';
 
 export function groupOf({ labels }: Pick<AgentNode, 'labels'>): string | undefined {
@@ -32,9 +35,9 @@ export function observedNode(node: AgentNode, mark: NodeMark | undefined): Obser
     ready,
     createdAt,
     deleting: false,
-    // The demand knows the eligibility, and decides about such nodes.
+    // Ineligible nodes are handled when the group's demand is computed, so the generic scaling code must not act on them.
     ineligible: false,
-    // An agent registers a removed node again, so the node stays until its machine has ended.
+    // This finalizer keeps the node until its machine is terminated, because a running agent would register it again.
     finalizers: ['its machine'],
     allocatable: {},
   };
@@ -53,7 +56,10 @@ function hasDeadRuntime(node: AgentNode): boolean {
   return (runtimeStatusOf(node, 'container') ?? 'ready') !== 'ready';
 }
 
-/** Such a machine is waited for like one that is starting. Otherwise each would cause an order for the next. */
+/**
+ * True if a node has never had a task, and lacks an agent or a working container runtime. It is treated as still starting,
+ * because each such machine would otherwise cause another to be launched.
+ */
 function hasNeverWorked(node: AgentNode): boolean {
   const hasNoAgent = node.labels[AGENT_GROUP_LABELS.release] === undefined;
   return node.index === 0 && (hasNoAgent || hasDeadRuntime(node));
@@ -63,7 +69,7 @@ function isReady(node: AgentNode): boolean {
   return node.status === 'ready' && node.unheardSince === undefined && !hasNeverWorked(node);
 }
 
-/** True if the node takes tasks, unless it is draining. */
+/** True if the node is ready and eligible, and its container runtime has not failed. Whether it is draining is not considered. */
 export function isUsable(node: AgentNode): boolean {
   return isReady(node) && node.eligibility === 'eligible' && !hasDeadRuntime(node);
 }

@@ -25,17 +25,17 @@ import type { Replicas } from './load.ts';
 import { FIRST_SEEN_LABEL, freeShare, isUsable } from './nodes.ts';
 import type { AgentNode } from './ports.ts';
 
-/** Room for tasks: a node, a draining node that would come back, or a machine that has not joined. */
+/** A bin for bin packing: a node, a draining node that could be uncordoned, or a machine that has not joined yet. */
 export interface Bin {
   readonly kind: 'node' | 'draining' | 'machine';
-  /** Undefined for a node of no group. */
+  /** The agent group of the node or machine. Undefined for a node that belongs to no group. */
   readonly seen: SeenGroup | undefined;
   readonly member?: Member | undefined;
   node: SchedulerNode;
   isUsed: boolean;
 }
 
-/** Why a group orders no machine for a task. */
+/** Why a group does not launch a machine for a task. */
 export interface Refusal {
   readonly outcome: 'unfit' | 'limited';
   readonly reason: string;
@@ -43,15 +43,15 @@ export interface Refusal {
 }
 
 /**
- * Packs tasks with the scheduler's own test of fit, each onto the first bin that takes it: the pool's nodes, the machines on
- * their way, the draining nodes, and last new machines. So each task is counted in one group only.
+ * Simulates the placement of tasks by first-fit bin packing, with the scheduler's own filters. It tries the pool's nodes,
+ * machines that are launching, draining nodes, and finally new machines. Each task is therefore counted in only one group.
  */
 export class Packing {
   readonly #groups: readonly SeenGroup[];
   readonly #holds: readonly CapacityReservation[];
   #bins: Bin[];
   readonly #machines: ReadonlyMap<SeenGroup, SchedulerNode>;
-  /** The machines that each group may still order. */
+  /** How many more machines each group may launch. */
   #room: Map<SeenGroup, number>;
   #tasks = 0;
 
@@ -60,7 +60,7 @@ export class Packing {
     this.#holds = work.holds;
     this.#machines = new Map(groups.map((seen) => [seen, newMachine(seen)]));
     this.#groups = groups.toSorted(byOrder);
-    // An unmet order is only counted on if no other group will do.
+    // Machines that AWS has no capacity for count as not yet requested, so that another group is tried first.
     this.#room = new Map(groups.map((seen) => [seen, seen.group.max - seen.group.desired + unmetOrders(seen)]));
     const owners = new Map(
       groups.flatMap((seen) => seen.members.map((member) => [member.agent, { seen, member }] as const)),
@@ -70,7 +70,7 @@ export class Packing {
       node.unheardSince === undefined &&
       owners.get(node)?.member.trouble?.kind !== 'ending' &&
       !suspects.has(node.nodeId);
-    // The emptiest nodes come last, so that they stay spare.
+    // The emptiest nodes come last, so that they stay empty and can be removed.
     const open = nodes.filter((node) => !node.drain && isRoom(node)).sort(byFreeRoom);
     this.#bins = [
       ...open.map((node): Bin => ({ kind: 'node', seen: undefined, ...owners.get(node), node, isUsed: false })),
@@ -87,14 +87,17 @@ export class Packing {
     return this.#bins.some((bin) => bin.isUsed && bin.member === member);
   }
 
-  /** Lets a task stay on the draining node that it cannot leave. Undefined if that node does not come back. */
+  /**
+   * Marks a draining node as needed, for a task that has nowhere else to go. Returns undefined if the node cannot be
+   * uncordoned.
+   */
   keepOn(node: NodeId | undefined): Bin | undefined {
     const bin = this.#bins.find((one) => one.kind === 'draining' && one.node.nodeId === node);
     if (bin) bin.isUsed = true;
     return bin;
   }
 
-  /** Returns a function that takes back everything that is added from now on. */
+  /** Returns a function that undoes all changes that are made to the packing after this call. */
   mark(): () => void {
     const [bins, room] = [this.#bins.map((bin) => ({ ...bin })), new Map(this.#room)];
     return () => {
@@ -102,13 +105,16 @@ export class Packing {
     };
   }
 
-  /** Takes a node out, because tasks are about to leave it. */
+  /** Excludes a node from further placements, because tasks are about to leave it. */
   close(node: NodeId): void {
     const at = this.#bins.findIndex((bin) => bin.kind === 'node' && bin.node.nodeId === node);
     if (at >= 0) this.#bins.splice(at, 1);
   }
 
-  /** Returns the bin of each task that has found one. With `onlyNodes`, no machine is used, and no node comes back. */
+  /**
+   * Places replicas, and returns the bin of each one that fits. With `onlyNodes`, it uses neither new machines nor draining
+   * nodes.
+   */
   add(replicas: Replicas, onlyNodes = false): Bin[] {
     const taken: Bin[] = [];
     for (let at = 0; taken.length < replicas.count; ) {
@@ -123,7 +129,10 @@ export class Packing {
     return taken;
   }
 
-  /** Like `add`, for the bins that `accepts`. It chooses among the nodes as the scheduler does, and so spreads the tasks. */
+  /**
+   * Places replicas on the bins that `accepts` allows, and returns those bins. It chooses among nodes as the scheduler does,
+   * and so spreads the tasks.
+   */
   move(replicas: Replicas, accepts: (bin: Bin) => boolean): Bin[] {
     const { definition, template, count } = replicas;
     const taken: Bin[] = [];
@@ -134,7 +143,8 @@ export class Packing {
       );
       const idsOf = (test: (bin: Bin) => boolean): Set<NodeId> =>
         new Set(joined.filter(test).map(({ node }) => node.nodeId));
-      // An empty node comes last, as it did before it had joined. Another choice might no longer fit, and waste its order.
+      // Empty nodes come last, as they did before they joined. A different placement might not fit, and would waste the new
+      // machine.
       const avoid = [idsOf(({ member }) => member?.load.tasks === 0), idsOf(({ node }) => wastesGpu(node, template))];
       const chosen = new Placer(nodes, definition, () => 0, { holds: this.#holds, avoided: avoid }).choose({
         template,
@@ -160,7 +170,7 @@ export class Packing {
     return Object.assign(bin, { node: nodes.get(nodeId), isUsed: true });
   }
 
-  /** Undefined: the group would order a machine for such a task. */
+  /** Returns why the group would not launch a machine for such a task, or undefined if it would. */
   refusalOf(seen: SeenGroup, replicas: Replicas): Refusal | undefined {
     const failure = this.#failedFilter(this.#machines.get(seen) as SchedulerNode, replicas) ?? misfitIn(seen, replicas);
     if (failure) return { outcome: 'unfit', reason: `on a new machine, ${failure.reason}` };
@@ -188,7 +198,10 @@ export class Packing {
   }
 }
 
-/** The cheapest group orders first, unless AWS has no machines for it, or its new ones do not join or fail their tasks. */
+/**
+ * Sorts groups by which should launch a machine first. The cheapest leads, unless AWS has no capacity for it, or its new
+ * machines do not join or make tasks fail.
+ */
 function byOrder(a: SeenGroup, b: SeenGroup): number {
   const hasUnjoined = (seen: SeenGroup): boolean =>
     activeIn(seen).some(({ agent }) => FIRST_SEEN_LABEL in agent.labels && !isUsable(agent));
@@ -209,7 +222,10 @@ function drainingBins(seen: SeenGroup): Bin[] {
     .map((member) => ({ kind: 'draining', seen, member, node: { ...member.agent, drain: false }, isUsed: false }));
 }
 
-/** A machine may turn out to be in a zone that the service excludes. While such a one is empty, no other is tried. */
+/**
+ * Returns the constraint that keeps a service off an empty node of the group, such as its zone. While there is such a node,
+ * no further machine is launched for the service.
+ */
 function misfitIn(seen: SeenGroup, { definition, template }: Replicas): FilterFailure | undefined {
   const empty = seen.members.filter((one) => one.load.tasks === 0 && !isOutdated(seen, one) && isUsable(one.agent));
   return empty.map(({ agent }) => failedFilter(agent, definition, template)).find((one) => one?.code === 'mismatch');

@@ -10,7 +10,7 @@ import { emptyNodes, type Idle, idleOf, keptUntil } from './reasons/idle.ts';
 import { OUTDATED, whyStillOutdated } from './reasons/outdated.ts';
 import { whyNotDrained } from './reasons/saving.ts';
 
-/** Adds up what the reasons have decided about one group. */
+/** Combines the decisions about new machines, idle nodes and moves into the size of one group. */
 
 export interface Choice {
   /** The move that begins in this tick. */
@@ -42,7 +42,8 @@ export function sizesOf(seen: SeenGroup, pool: PackedPool, { next, savable }: Ch
   const returning = returningNodes(seen, pool);
   const machines = packing.usedBins(seen, 'machine').length;
   const added = returning.size + machines;
-  // A spare node would stand in for a machine, although the tasks do not fit on it.
+  // Offer no node for removal while the group grows. It would be counted in place of a new machine, although the tasks do
+  // not fit on it.
   const spare = added > 0 ? [] : [...due, ...moving('save')].filter((one) => !replaced.has(one.node.name));
   const staying = active.filter((one) => !replaced.has(one.node.name) && !spare.includes(one));
   return {
@@ -69,7 +70,7 @@ function deadNodes(seen: SeenGroup, { now }: PackedPool): Member[] {
   return lost.filter(({ load }) => load.tasks === 0 || !isOutage(seen.pool));
 }
 
-/** Draining nodes that the work needs again, or that have gained a volume. */
+/** Returns the draining nodes to uncordon, because tasks need them again or they now hold a volume. */
 function returningNodes({ members }: SeenGroup, { packing }: PackedPool): Set<string> {
   const hasData = ({ node, load, trouble }: Member): boolean => load.data !== undefined && node.ready && !trouble;
   return namesOf(members.filter((one) => one.class === 'draining' && (packing.isUsed(one) || hasData(one))));

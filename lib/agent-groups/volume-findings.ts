@@ -7,10 +7,10 @@ import type { ReadPool } from './agent-cluster.ts';
 import type { NodeMark } from './ports.ts';
 import { hasRestarted } from './unhealthy.ts';
 
-/** The group of a machine that has ended with a named volume. */
+/** The annotation of a node whose machine was terminated while it held a named volume. Its value is the group's name. */
 export const LOST_VOLUME_OF = 'berth/lost-volume-of';
 
-/** True until a user has given up the volumes of that machine. */
+/** True if the node's machine was terminated with a volume, and no user has run `berth volume forget` for it yet. */
 export function hasLostVolume({ annotations, nodeId }: NodeMark, read: ReadPool | undefined): boolean {
   return LOST_VOLUME_OF in annotations && read?.volumes.has(nodeId) === true && !read.loads.has(nodeId);
 }

@@ -4,7 +4,7 @@ export class Bell {
   #wake: (() => void) | undefined;
   readonly #echoes: Bell[] = [];
 
-  /** A signal for another loop, which is notified whenever this one is. */
+  /** Returns a wake-up signal for another loop, which is notified whenever this one is. */
   echo(): Bell {
     const echo = new Bell();
     this.#echoes.push(echo);

@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import { bootId } from './pids.ts';
 import { readJson, writeJson } from './state.ts';
 
-/** Milliseconds that only grow, whatever happens to the time of day. */
+/** Returns a monotonic time in milliseconds, which changes of the system time do not affect. */
 export type Clock = () => number;
 
 /** Reads the system's monotonic clock, which all processes share until the next boot. */
@@ -12,7 +12,7 @@ export function monotonicMs(): number {
 
 interface StoredClock {
   readonly boot: string;
-  /** What the clock is ahead of the system's monotonic clock. */
+  /** The milliseconds to add to the system's monotonic clock. */
   readonly offset: number;
 }
 

@@ -3,7 +3,10 @@ import { groupBy } from '../group-by.ts';
 import type { AgentOptions } from './options.ts';
 import type { TaskRecord } from './record.ts';
 
-/** The target of a predecessor that had the same port leads to the task too. A service's last target is never drained. */
+/**
+ * True if a load balancer target that has to drain points to the task's node and port, even if it was registered for an
+ * earlier task. A service's last target does not count, because it is never drained.
+ */
 export function isAmongTargets({ nodeId, ports }: Task, targets: readonly TargetStatus[]): boolean {
   const leadsToTask = (target: TargetStatus): boolean =>
     target.nodeId === nodeId && ports.some(({ value }) => value === target.port);
@@ -11,8 +14,8 @@ export function isAmongTargets({ nodeId, ports }: Task, targets: readonly Target
 }
 
 /**
- * The names of the stopped tasks that are in no target group any more. It makes no request while no task waits for that.
- * `records` are older than the answers, so the scheduler cannot register one of these tasks afterwards.
+ * Yields the names of the stopped tasks that have left all target groups. It makes no request if no task waits for that. The
+ * targets are read after the stops were seen, so the scheduler cannot register one of these tasks afterwards.
  */
 export async function* drainedTasks(
   { berth, pool }: Pick<AgentOptions, 'berth' | 'pool'>,

@@ -18,7 +18,10 @@ export interface JanitorParts {
   readonly onIdle: () => void;
 }
 
-/** Removes the containers and records of ended tasks. It takes few at once, so that it leaves the runtime to the others. */
+/**
+ * Removes the containers and records of ended tasks. It removes only a few at a time, so that the runtime stays responsive
+ * for other tasks.
+ */
 export class Janitor {
   readonly #parts: JanitorParts;
   readonly #underWay = new Map<string, Promise<void>>();
@@ -55,7 +58,7 @@ export class Janitor {
   async #removeContainer(record: TaskRecord): Promise<void> {
     const { stateDir, drivers, problems, onContainerRemoved } = this.#parts;
     const log = hasNeverRun(record) ? undefined : await drivers.container?.logOf(record as Launch, AGENT.savedLogLines);
-    // A full disk needs the room more than the log.
+    // Remove the container even if its log cannot be saved, because that frees space on a full disk.
     if (log)
       await writeFile(logFilesOf(stateDir, record.name)[1], log, { mode: 0o600 }).catch((error: unknown) =>
         problems.passOver('save the log of a removed container', error),

@@ -7,23 +7,26 @@ import { partsOf, SECRET_NAME, withoutCredentials } from './redact.ts';
 
 /** An ordinary variable with a shorter value, such as `1`, `false` or `8080`, is not masked: it would hide too much else. */
 const SHORTEST_VARIABLE = 6;
-/** A shorter secret is masked only as a whole word, and a shorter piece of a value not at all. */
+/** A secret shorter than this is masked only as a whole word, and a shorter fragment of a value is not masked. */
 const SHORTEST_PIECE = 4;
 const FLAG = /^(true|false|yes|no|on|off|[01])$/i;
-/** A secret key has 40 such characters, and a session token more. The agent no longer knows those that it has replaced. */
+/**
+ * Matches AWS secret keys and session tokens. They are masked by pattern, because the agent forgets credentials once it has
+ * renewed them.
+ */
 const LIKE_AWS_KEY = /[A-Za-z0-9+/=]{40,}/g;
 const LINE_BREAKS = /[\r\n]/g;
 
 /** The end of a failed task's output for its report, without the values of its secrets, its role and its variables. */
 export function lastLinesOf(output: string, secrets: readonly string[], template: Template): string {
-  // The cut comes last, so that it splits no value.
+  // Mask before truncating, because a value that was cut in two would not be recognized.
   const hidden = hiddenValuesOf(secrets, template);
   const masked = withoutCredentials(withoutValues(withoutColors(output), hidden, masksOf(secrets, template)));
   const text = (template.role === undefined ? masked : masked.replace(LIKE_AWS_KEY, '***')).trimEnd();
   const lines = text.split(/\r*\n|\r/).slice(-LAST_LINES.lines);
   const kept = printable(lines.join('\n'));
   const cut = kept.length > LAST_LINES.length ? `…${kept.slice(1 - LAST_LINES.length)}` : kept;
-  // A queue takes these only as escapes, with which a message of many reports could become too long.
+  // Replace characters that SQS accepts only when escaped, which could make a message with many reports too long.
   return cut.replace(/[\p{Cs}\uFFFE\uFFFF]/gu, '\uFFFD');
 }
 
@@ -38,7 +41,10 @@ function hiddenValuesOf(secrets: readonly string[], { environment }: Template): 
   return [...new Set([...secrets.flatMap(formsOf), ...ofVariables])].filter(Boolean);
 }
 
-/** The name to show for the value of each ordinary variable. One that is also a secret gets none, which would give it away. */
+/**
+ * Maps the value of each ordinary variable to its placeholder, `${NAME}`. A value that is also a secret gets none, because
+ * the name would reveal it.
+ */
 function masksOf(secrets: readonly string[], { environment }: Template): Map<string, string> {
   const variables = Object.entries(environment);
   const secret = new Set(
@@ -51,7 +57,7 @@ function masksOf(secrets: readonly string[], { environment }: Template): Map<str
   return new Map([...named].map(([value, same]) => [value, `\${${same.map(([name]) => name).join('|')}}`]));
 }
 
-/** Looks for the values in the text without its line breaks, so that it also finds those that a program has wrapped. */
+/** Masks `values` in a text. The search ignores line breaks, so that it also finds a value that a program has wrapped. */
 function withoutValues(text: string, values: readonly string[], masks: ReadonlyMap<string, string>): string {
   const flat = text.replace(LINE_BREAKS, '');
   const isHidden = new Uint8Array(flat.length);
@@ -81,7 +87,7 @@ function withoutValues(text: string, values: readonly string[], masks: ReadonlyM
   });
 }
 
-/** The length of the longest end of `first` with which `second` begins. */
+/** Returns the length of the longest suffix of `first` that is a prefix of `second`, or 0 if that is too short to mask. */
 function overlapOf(first: string, second: string): number {
   for (let length = Math.min(first.length, second.length); length >= SHORTEST_PIECE; length--) {
     if (second.startsWith(first.slice(-length))) return length;

@@ -9,7 +9,7 @@ import type { TaskRecord } from './record.ts';
 
 const template = templateSchema.parse({ image: 'shop' });
 
-/** The task of release `number`, which began at that many hours. It has ended unless `ranMs` is undefined. */
+/** Returns a task record of release `number`, which started at hour `number`. The task has ended unless `ranMs` is undefined. */
 function recordOf(number: number, ranMs?: number, desiredState = 'shutdown'): TaskRecord {
   const at = number * 3_600_000;
   const payload = payloadText({ template: `${number}`.repeat(32), sequence: number, failures: 0, delaySeconds: 0 });

@@ -16,15 +16,15 @@ type Line = Pick<LogLine, 'at' | 'text'>;
 /** Returns the lines of one task that it has not returned before. */
 type TaskReader = (record: TaskRecord) => Promise<Line[]>;
 
-/** False if the agents of a folder all belong to other pools. */
+/** False if all agents whose state is in `folder` belong to other pools. */
 export function mayHavePool(folder: string, pool: string): boolean {
   const pools = stateDirsAt(folder).map((dir) => readNodeState(dir)?.pool);
   return pools.length === 0 || pools.includes(pool);
 }
 
 /**
- * Reads the output of the tasks of the agents whose state is in `folder`. The lines of a process have no times, so it returns
- * task by task, and `tail` counts for each.
+ * Reads the task logs of the agents whose state is in `folder`. The lines of a process have no timestamps, so they are
+ * returned task by task, and `tail` applies to each task.
  */
 export function localLogReader(folder: string, query: LogQuery): LogReader {
   const readers = new Map<string, TaskReader | 'ended'>();
@@ -62,7 +62,10 @@ function startedTasks(
     .sort((a, b) => a.record.task.createdAt - b.record.task.createdAt);
 }
 
-/** Docker writes a container's two outputs side by side, so a line can be a little older than the one before. */
+/**
+ * How far each read of a log overlaps the last. Docker writes stdout and stderr independently, so a line can be a little
+ * older than the one before.
+ */
 const OVERLAP_MS = 2_000;
 
 function containerReader(dir: string, since: number): TaskReader {
@@ -71,7 +74,7 @@ function containerReader(dir: string, since: number): TaskReader {
   return async ({ name }) => {
     const runtime = readNodeState(dir)?.runtime ?? 'docker';
     const words = ['logs', '--timestamps', `--since=${new Date(from).toISOString()}`, name];
-    // Through two pipes, a line of one output could land in the middle of a line of the other.
+    // Merge stderr into stdout in a shell. With two pipes, a line of one could land in the middle of a line of the other.
     const merged = ['-c', 'exec "$@" 2>&1', 'berth', runtime, ...words];
     const { status, output } = await runCommand('/bin/sh', merged, { mostBytes: 10 * AGENT.logBytes });
     if (status !== 0) {
@@ -80,14 +83,14 @@ function containerReader(dir: string, since: number): TaskReader {
       seen.add(text);
       return isNew ? [{ text }] : [];
     }
-    // The nanoseconds tell equal lines apart.
+    // Keep the timestamps, whose nanoseconds distinguish lines with the same text.
     const all = `${output}`
       .split(/\r?\n/)
       .filter((line) => /^\d{4}-\d\d-\d\dT\S+ /.test(line))
       .sort();
     const lines = all.flatMap((line) => {
       const blank = line.indexOf(' ');
-      // Docker cuts a long line into pieces, and puts the line's time before each.
+      // Docker splits a long line into chunks, and repeats the timestamp before each.
       const text = line.replaceAll(line.slice(0, blank + 1), '');
       return seen.has(line) ? [] : [{ at: Date.parse(line.slice(0, blank)) as EpochMs, text }];
     });
@@ -97,7 +100,7 @@ function containerReader(dir: string, since: number): TaskReader {
   };
 }
 
-/** So many bytes before the place where a read has ended find that place again after a rotation. */
+/** The reader remembers this many of the last bytes that it read, to find its position again after the log is rotated. */
 const ANCHOR_BYTES = 4_096;
 
 /** Reads the log of a process, or the saved one of a container. A file that has not changed after `since` is skipped. */

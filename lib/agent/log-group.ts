@@ -6,7 +6,10 @@ import type { Launch } from './drivers/driver.ts';
 import { AGENT, type AgentOptions } from './options.ts';
 import { reasonOf } from './problems.ts';
 
-/** Both answers show that CloudWatch can be reached, and Docker repeats a request that was throttled. */
+/**
+ * Errors of CreateLogStream that can be ignored. Both show that CloudWatch is reachable, and Docker retries a throttled
+ * request itself.
+ */
 const HARMLESS = /^(ResourceAlreadyExists|Throttling)/;
 
 /**
@@ -20,7 +23,10 @@ export class LogGroup {
   readonly #options: AgentOptions;
   readonly #name: string;
   #client: CloudWatchLogsClient | undefined;
-  /** CloudWatch is not asked before this time of `performance.now`, so that its trouble does not delay every start. */
+  /**
+   * After a failure, CloudWatch is not called before this `performance.now` time, so that an outage does not delay every
+   * start.
+   */
   #restsUntil = 0;
 
   constructor(name: string, options: AgentOptions) {
@@ -28,7 +34,10 @@ export class LogGroup {
     this.#options = options;
   }
 
-  /** `launch` with the logging of its container, unless its file sets that. Never throws. */
+  /**
+   * Returns `launch` with the `awslogs` driver configured, unless it is a process or sets its own `logging`. After an error,
+   * it warns and returns `launch` unchanged.
+   */
   async withLogging(launch: Launch): Promise<Launch> {
     const { task, template } = launch;
     if (template.driver !== 'container' || template.logging) return launch;
@@ -55,7 +64,10 @@ export class LogGroup {
     }
   }
 
-  /** Returns the region. Without one, Docker would ask the metadata service, and fail the start if that does not answer. */
+  /**
+   * Creates the log stream, and returns its region. Without a region, Docker would ask the instance metadata service, and
+   * fail the start if that does not respond.
+   */
   async #createStream(logStreamName: string): Promise<string> {
     if (performance.now() < this.#restsUntil) throw new Error('a request to CloudWatch Logs has just failed');
     const { CloudWatchLogsClient, CreateLogStreamCommand } = await import('@aws-sdk/client-cloudwatch-logs');

@@ -14,13 +14,16 @@ export interface TaskLog {
   readonly taskId: string;
   readonly slot: string;
   readonly nodeId: string;
-  /** The state on this node, which Berth may not show yet. */
+  /** The task's state on this node, which Berth may not have recorded yet. */
   readonly state: string;
   readonly message: string | undefined;
   readonly output: string;
 }
 
-/** The directory itself if an agent has used it, or else those in it that agents have used, as of `berth up --dev`. */
+/**
+ * Returns `dir` if it is an agent's state directory, and otherwise the state directories in it, as `berth up --dev` creates
+ * them.
+ */
 export function stateDirsAt(dir: string): string[] {
   const isUsed = (one: string): boolean => existsSync(join(one, 'tasks'));
   if (isUsed(dir)) return [dir];
@@ -37,8 +40,8 @@ export function slotsIn(stateDir: string): string[] {
 }
 
 /**
- * The last tasks on this machine of a slot, or of each slot of a service, the oldest first, each with its last `lines`.
- * `name` can also be the id of one task. It needs neither agent nor AWS.
+ * Returns the last `lines` of output of the recent tasks on this machine, oldest first. `name` is a slot, a service or a
+ * task id. This needs neither a running agent nor AWS.
  */
 export async function logsOf(stateDir: string, name: string, lines: number): Promise<TaskLog[]> {
   const dirs = new Map(
@@ -89,7 +92,7 @@ async function outputOf(
     .join('');
 }
 
-/** A log grows without a bound while no agent runs. */
+/** Reads the last `bytes` of a file. A log can be very large, because nothing rotates it while no agent runs. */
 export async function endOfFile(path: string, bytes: number = AGENT.logBytes): Promise<string> {
   const file = await open(path).catch((error) => (codeOf(error) === 'ENOENT' ? undefined : Promise.reject(error)));
   if (!file) return '';

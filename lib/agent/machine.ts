@@ -4,7 +4,7 @@ import { MACHINE_LABELS } from '../model/definition.ts';
 import { AGENT_LEVEL_LABELS } from '../model/template-keys.ts';
 import type { AgentOptions } from './options.ts';
 
-/** The address that was given, or the machine's first that others can reach. */
+/** Returns the node's configured address, or else the machine's first external one, preferably IPv4. */
 export function addressOf({ address }: Pick<AgentOptions, 'address'>): string {
   if (address !== undefined) return address;
   const own = Object.entries(networkInterfaces())
@@ -17,7 +17,7 @@ export function addressOf({ address }: Pick<AgentOptions, 'address'>): string {
 export function registrationOf(options: AgentOptions, driverLabels: Readonly<Record<string, string>>): ReportInput {
   return {
     kind: 'registration',
-    // A limit on the agent's own memory is none on its containers, so the whole machine counts.
+    // Report the machine's whole memory, because a limit on the agent's own memory does not apply to its containers.
     capacity: { cpu: availableParallelism() * 1000, memory: Math.floor(totalmem() / 2 ** 20), ...options.capacity },
     addresses: [{ ip: addressOf(options) }],
     labels: {
@@ -32,7 +32,7 @@ export function registrationOf(options: AgentOptions, driverLabels: Readonly<Rec
   };
 }
 
-/** In the words of `uname -m`, which Swarm's constraints use. */
+/** Returns the CPU architecture as `uname -m` names it, which is what Swarm's constraints use. */
 export function architecture(): string {
   const names: Record<string, string> = { x64: 'x86_64', arm64: 'aarch64' };
   return names[process.arch] ?? process.arch;

@@ -15,7 +15,7 @@ import { runAgent } from './run-agent.ts';
 import { saveRecord } from './state.ts';
 import { Supervisor } from './supervisor.ts';
 
-/** The user learns the cause of each error that the agent works around, once. */
+/** These tests check that the agent logs the cause of each error that it works around, and does so only once. */
 
 function newNode(docker = '') {
   const stateDir = mkdtempSync(join(tmpdir(), 'berth-agent-test-'));

@@ -1,4 +1,4 @@
-/** Tells each problem once, however often it is met, and then that it is over. */
+/** Logs each problem once, however often it recurs, and logs again when it is resolved. */
 export class Problems {
   readonly #warn: (line: string) => void;
   readonly #told = new Map<string, string>();
@@ -7,21 +7,24 @@ export class Problems {
     this.#warn = warn;
   }
 
-  /** `what` could not be done, such as `send reports`. */
+  /** Logs a failure that will be retried. `what` names the operation, such as `send reports`. */
   met(what: string, error: unknown): void {
     const reason = reasonOf(error);
     if (this.#told.get(what) !== reason) this.#warn(`cannot ${what}, trying again: ${reason}`);
     this.#told.set(what, reason);
   }
 
-  /** `what` could not be done, and the agent goes on without it. A full disk is one cause, whichever file has met it. */
+  /**
+   * Logs a failure of the operation `what`, which the agent skips. Errors with the same code, such as a full disk, count as
+   * repeats.
+   */
   passOver(what: string, error: unknown): undefined {
     const cause = codeOf(error) ?? reasonOf(error);
     if (this.#told.get(what) !== cause) this.#warn(`cannot ${what}: ${reasonOf(error)}`);
     this.#told.set(what, cause);
   }
 
-  /** Tells of a failure of `work` in place of throwing it. The caller tries again later. */
+  /** Runs `work`, and logs a failure instead of throwing it. The caller tries again later. */
   async attempt(what: string, work: () => Promise<unknown>): Promise<void> {
     try {
       await work();

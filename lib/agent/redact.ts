@@ -10,7 +10,7 @@ export const SECRET_NAME = /PASS|PWD|SECRET|TOKEN|KEY|CREDENTIAL|AUTH/i;
  * named like secrets, passwords in URLs, and the values of headers that carry credentials.
  */
 export function printableOutput(output: string, secrets: readonly string[], { environment }: Template): string {
-  // A secret at the cut would not be recognized.
+  // Output of this size may have been truncated in the middle of a secret, which could then not be masked.
   if (Buffer.byteLength(output) >= AGENT.checkOutputBytes) return 'its logs are too long to show';
   const variables = Object.entries(environment).flatMap(([name, value]) => (SECRET_NAME.test(name) ? [value] : []));
   const hidden = [...secrets, ...variables]
@@ -23,7 +23,10 @@ export function printableOutput(output: string, secrets: readonly string[], { en
   return line.length > SHOWN_CHARACTERS ? `...${line.slice(-SHOWN_CHARACTERS)}` : line;
 }
 
-/** A secret and its pieces. A line that is much shorter than its secret, such as the brace of a JSON file, gives nothing away. */
+/**
+ * Returns the strings to mask for a secret: the whole value, its lines and fields, and passwords in URLs. Very short parts,
+ * such as a brace of a JSON file, are left out.
+ */
 export function partsOf(secret: string): string[] {
   const passwords = [...secret.matchAll(/:\/\/[^\s:/@]*:([^\s/]+)@/g)].flatMap(([, one = '']) => [
     one,

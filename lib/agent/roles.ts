@@ -8,12 +8,18 @@ import { type TaskRecord, TaskRejection } from './record.ts';
 
 /** Gives tasks the credentials of their services' roles, and renews them. */
 
-/** STS allows no more when one role assumes another. */
+/** The duration of a role session. One hour is the maximum that STS allows for role chaining. */
 const SESSION_SECONDS = 3_600;
-/** The SDK for Python wants new credentials in the last quarter. So the agent or STS can be down for half of a session. */
+/**
+ * The fraction of their lifetime after which credentials are renewed. Boto3 wants new ones in the last quarter, so the agent
+ * or STS can be down for half a session.
+ */
 const RENEWED_AFTER = 1 / 4;
 
-/** Throws TaskRejection if the task cannot have its role. */
+/**
+ * Assumes the task's IAM role, if it has one, and writes the credential files. Throws TaskRejection if the role cannot be
+ * assumed.
+ */
 export async function provideRole({ name, task, template }: Launch, options: AgentOptions): Promise<void> {
   if (template.role === undefined) return;
   await expectMemory('roles');
@@ -25,7 +31,10 @@ export async function provideRole({ name, task, template }: Launch, options: Age
   writeCredentials(dir, credentials);
 }
 
-/** Returns the pause until it is to be called again. A task keeps its credentials until there are new ones. */
+/**
+ * Renews the role credentials that are due, and returns the milliseconds until the next call. If a renewal fails, the task
+ * keeps its old credentials.
+ */
 export async function renewRoles(
   records: readonly TaskRecord[],
   options: AgentOptions,
@@ -49,12 +58,15 @@ export async function renewRoles(
   return AGENT.probeMs;
 }
 
-/** After the clock was set back, their age is unknown. */
+/**
+ * True if credentials should be renewed. That includes those written in the future, whose age is unknown because the clock
+ * was set back.
+ */
 export function isDue({ writtenAt, Expiration }: { writtenAt: number; Expiration: string }, now: number): boolean {
   return now < Math.floor(writtenAt) || now - writtenAt >= (Date.parse(Expiration) - writtenAt) * RENEWED_AFTER;
 }
 
-/** A pattern is an ARN, or the beginning of one and `*`. */
+/** True if the role matches one of the patterns, each of which is an ARN or an ARN prefix followed by `*`. */
 export function isAllowed(role: string, patterns: readonly string[] = []): boolean {
   return patterns.some((one) => (one.endsWith('*') ? role.startsWith(one.slice(0, -1)) : role === one));
 }

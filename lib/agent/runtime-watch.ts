@@ -3,7 +3,7 @@ import { AGENT } from './options.ts';
 /** The value of the node's label `berth.driver.container`. */
 export type RuntimeHealth = 'true' | 'unresponsive' | 'down';
 
-/** Follows whether the container runtime answers. Times are those of `performance.now`. */
+/** Monitors whether the container runtime responds. Times come from `performance.now`. */
 export class RuntimeWatch {
   readonly #probe: () => Promise<unknown>;
   readonly #onChange: () => void;
@@ -15,7 +15,10 @@ export class RuntimeWatch {
   #probeAt = 0;
   #tickedAt = performance.now();
 
-  /** A node with containers keeps its label while the runtime is away, or it would lose its tasks at once. */
+  /**
+   * With `hasContainers`, the health starts as `unresponsive` instead of undefined. Without its driver label, the node would
+   * lose its tasks at once.
+   */
   constructor(
     probe: () => Promise<unknown>,
     hasContainers: boolean,
@@ -28,18 +31,21 @@ export class RuntimeWatch {
     this.#health = hasContainers ? 'unresponsive' : undefined;
   }
 
-  /** Undefined until the runtime has answered for the first time. */
+  /** Undefined until the runtime first responds, unless the node already had containers. */
   get health(): RuntimeHealth | undefined {
     return this.#health;
   }
 
-  /** A runtime that completes other work is busy, however long a probe takes. */
+  /** Records that the runtime has completed a request. It is then only busy and not down, however long a probe takes. */
   readonly noteAnswer = (): void => {
     this.#silentMs = 0;
     this.#firstFailureAt = undefined;
   };
 
-  /** Counts the silence, and starts a probe if one is due. The answer settles with the probe that is under way. */
+  /**
+   * Updates how long the runtime has not responded, and starts a probe if one is due. Returns the promise of the running
+   * probe, if any.
+   */
   tick(): Promise<void> | undefined {
     const now = performance.now();
     // Time in which the agent itself did not run, as on a machine that swaps, says nothing about the runtime.
@@ -62,7 +68,7 @@ export class RuntimeWatch {
     this.#probing = undefined;
     if (hasAnswered) {
       this.noteAnswer();
-      // Only a prompt answer brings the node back, so a runtime that is always slow does not come and go.
+      // Only a quick response makes the runtime healthy again, so that one that is always slow does not flap.
       if (this.#health === undefined || now - began < AGENT.unresponsiveMs) this.#change('true');
     } else {
       this.#firstFailureAt ??= now - this.#silentMs;

@@ -12,11 +12,14 @@ import type { TaskRecord } from './record.ts';
 export interface NodeState {
   readonly pool: string;
   readonly node: string;
-  /** The command that runs its containers. */
+  /** The CLI that runs the node's containers, such as `docker`. */
   readonly runtime?: string | undefined;
 }
 
-/** Makes a directory for this user alone. One of another user is rejected: its files would say what to kill. */
+/**
+ * Creates a directory that only this user can access. Throws if it belongs to another user, whose pid files could make the
+ * agent kill any process.
+ */
 export function makePrivateDir(dir: string): void {
   fs.mkdirSync(dir, { recursive: true, mode: 0o700 });
   const user = process.getuid?.();
@@ -41,12 +44,12 @@ export function readText(file: string): string | undefined {
   }
 }
 
-/** Undefined also for a file that a loss of power has cut short. */
+/** Reads a JSON file. Returns undefined if it is missing or invalid, as when a power failure has truncated it. */
 export function readJson<T>(file: string): T | undefined {
   return jsonIn(readText(file));
 }
 
-/** Undefined for what is not JSON. */
+/** Parses JSON. Returns undefined if the text is missing or invalid. */
 export function jsonIn<T>(text: string | undefined): T | undefined {
   try {
     return text === undefined ? undefined : (JSON.parse(text) as T);
@@ -55,7 +58,7 @@ export function jsonIn<T>(text: string | undefined): T | undefined {
   }
 }
 
-/** Replaces a file at once. A durable one is on the disk when this returns. */
+/** Replaces a JSON file atomically. With `isDurable`, it is flushed to disk before this returns. */
 export function writeJson(file: string, value: unknown, isDurable: boolean): void {
   fs.mkdirSync(dirname(file), { recursive: true, mode: 0o700 });
   fs.writeFileSync(`${file}.new`, JSON.stringify(value), { mode: 0o600, flush: isDurable });
@@ -72,7 +75,7 @@ export function writeJson(file: string, value: unknown, isDurable: boolean): voi
 /** A copy of a task's record from just before its start. It is never replaced, so a loss of power cannot damage it later. */
 const START_FILE = 'started.json';
 
-/** Puts on the disk that a task is about to start. Other tasks go on meanwhile. */
+/** Durably records that a task is about to start. The flush is asynchronous, so that it does not delay other tasks. */
 export async function saveStart(stateDir: string, record: TaskRecord): Promise<void> {
   const dir = taskDir(stateDir, record.name);
   const file = join(dir, START_FILE);
@@ -88,8 +91,8 @@ async function flush(path: string, flags: string): Promise<void> {
 }
 
 /**
- * It waits for the disk only if the record says how a started task ends, shows that a volume has data on this node, or is the
- * only proof of a start.
+ * Writes a task's record. It flushes to disk only if the record says how a started task ends, shows that a volume has data
+ * on this node, or is the only proof of a start.
  */
 export function saveRecord(stateDir: string, record: TaskRecord): void {
   const { name, startedAt, stopping, end, handle, template } = record;
@@ -100,7 +103,7 @@ export function saveRecord(stateDir: string, record: TaskRecord): void {
   writeJson(join(dir, 'record.json'), record, isDurable);
 }
 
-/** A damaged record is left out. Its task comes again with Berth's answer, and its driver finds it by its name. */
+/** Reads all task records, and skips damaged ones. The next poll returns such a task again, and its driver finds it by name. */
 export function readRecords(stateDir: string): TaskRecord[] {
   if (!fs.existsSync(join(stateDir, 'tasks'))) return [];
   return fs.readdirSync(join(stateDir, 'tasks')).flatMap((name) => readRecord(stateDir, name) ?? []);
@@ -119,7 +122,10 @@ export function readNodeState(stateDir: string): NodeState | undefined {
   return readJson(join(stateDir, 'node.json'));
 }
 
-/** Throws if the directory has open tasks of another node, which this agent would take for orphans. */
+/**
+ * Records which node uses the state directory. Throws if that has unfinished tasks of another node, which this agent would
+ * stop as orphans.
+ */
 export function claimForNode(stateDir: string, state: NodeState): void {
   const other = readRecords(stateDir).find(
     ({ task, end }) => !end && (task.pool !== state.pool || task.nodeId !== state.node),
@@ -134,8 +140,9 @@ export function claimForNode(stateDir: string, state: NodeState): void {
 }
 
 /**
- * Locks the directory, and returns the function that unlocks it. The lock with the highest number counts while its process
- * lives. A dead one is outbid and never replaced, so that two agents cannot both take it over.
+ * Locks the directory, and returns the function that unlocks it. The lock file with the highest number is valid while its
+ * process lives. A stale lock is superseded by the next number and never overwritten, so that two agents cannot both take it
+ * over.
  */
 export async function lockState(stateDir: string, signal: AbortSignal): Promise<() => void> {
   makePrivateDir(stateDir);
@@ -159,7 +166,7 @@ export async function lockState(stateDir: string, signal: AbortSignal): Promise<
   }
 }
 
-/** Creates a file with its whole content at once. False if it exists. */
+/** Creates a JSON file atomically. Returns false if it already exists. */
 export function createWhole(file: string, value: unknown): boolean {
   const draft = `${file}.${process.pid}.new`;
   fs.writeFileSync(draft, JSON.stringify(value), { mode: 0o600 });

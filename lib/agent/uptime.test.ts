@@ -44,7 +44,7 @@ function nodeWith(template: TemplateInput = {}, stored: Partial<TaskRecord> = {}
   const parts = { options, drivers: { process: driver }, problems: new Problems(() => undefined), bell: new Bell() };
   const newAgent = () => new Supervisor({ ...parts, onNews: () => undefined });
   let agent = newAgent();
-  /** Takes rounds while no time passes. */
+  /** Runs supervisor rounds until a record passes `test`, without advancing the clock. */
   const until = async (test: (record: TaskRecord) => unknown) => {
     while (!agent.records.some(test)) await agent.round().then(() => vi.advanceTimersByTimeAsync(0));
   };

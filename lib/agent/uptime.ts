@@ -1,16 +1,16 @@
 import { hasServed, type TaskRecord } from './record.ts';
 
 /**
- * How long a task is known to have run. An agent that was down, or whose machine or runtime was, learns of an end late,
- * and a runtime does not know when the power failed. So only the time until the task was last seen running counts.
+ * Computes how long a task is known to have run. After an outage of the agent, the machine or the runtime, the real time of
+ * its exit is unknown. So only the time until the task was last seen running counts.
  */
 
-/** A task whose end is found within this time after it was last seen running has run until then. */
+/** If a task's exit is noticed within this time after it was last seen running, it counts as having run until that moment. */
 const WATCHED_MS = 10_000;
 /** The time at which a task was last seen running is stored whenever the task's age has grown by this factor, which is about 70 times in a year. */
 const GROWTH = 1.25;
 
-/** The seconds for which a task that has ended was running. Undefined if it never was, or only under an older agent. */
+/** Returns for how many seconds an ended task ran. Undefined if it never became healthy, or if only an older agent saw it run. */
 export function ranSecondsOf(record: TaskRecord): number | undefined {
   const { startedAt, healthyAt, sightedAt, endedAt } = record;
   const since = healthyAt ?? startedAt;
@@ -32,8 +32,8 @@ interface LastCheck {
 }
 
 /**
- * True if a task that is seen running at `now` has served until then. Nobody checks its health while it is not watched,
- * so it may have hung all that time, unless a check has passed since.
+ * True if a running task can be counted as having served until `now`. After a gap in the agent's observations, it must first
+ * pass a health check, because it may have hung meanwhile.
  */
 export function hasServedUntil(record: TaskRecord, { checkedAt, failedChecks }: LastCheck, now: number): boolean {
   const { template, healthy, sightedAt } = record;
@@ -43,7 +43,10 @@ export function hasServedUntil(record: TaskRecord, { checkedAt, failedChecks }: 
   return checkedAt !== undefined && failedChecks === 0 && now <= checkedAt + intervalMs + WATCHED_MS;
 }
 
-/** True if it is to be stored that the task was seen running at `now`. */
+/**
+ * True if the time at which the task was last seen running should be written to disk now. Writes get rarer as the task gets
+ * older.
+ */
 export function isWorthStoring({ startedAt, healthyAt, sightedAt }: TaskRecord, now: number): boolean {
   const since = healthyAt ?? startedAt;
   if (since === undefined) return false;

@@ -7,23 +7,29 @@ import { AGENT, type AgentOptions } from './options.ts';
 import { hasServed, type TaskRecord, type Withdrawal } from './record.ts';
 
 /**
- * A stopped task goes on serving until its name no longer leads to it. The scheduler takes its address out of the name, and
- * the other agents read that with their next poll. A task that leaves no other behind does not wait for them, because its
- * successor would only start later.
+ * Delays a task's stop signal until its service's name no longer resolves to it. The scheduler removes its address, and the
+ * other agents see that with their next poll. A service's only task does not wait for them, because that would only delay
+ * its replacement.
  */
 
-/** For a client on this node that has just looked the name up. Every step of a rollout waits this long. */
+/**
+ * The stop delay for the sake of a client on this node that has just resolved the name. Every step of a rollout waits this
+ * long.
+ */
 const LOCAL_MS = 200;
-/** For the scheduler's write, and for this agent's read of it. */
+/** How long a stopped task waits for the scheduler to remove its address, and for this agent to read that. */
 const UNCONFIRMED_MS = 5_000;
-/** For one poll of every agent, whose reads may lag. */
+/** The time for a removed address to reach all agents: one poll interval, plus a margin for eventually consistent reads. */
 const SPREAD_MS = AGENT.namesMs + 3_000;
 
 function stackOf({ task, template }: TaskRecord): string | undefined {
   return template && stackOfService(task.serviceId, template);
 }
 
-/** How a task begins to leave its name when it is told to stop. Undefined if it need not wait. */
+/**
+ * Returns the initial delay of a stopped task's signal, during which clients stop resolving to it. Undefined if it need not
+ * wait.
+ */
 export function beginWithdrawal(record: TaskRecord, all: readonly TaskRecord[]): Withdrawal | undefined {
   const { name, task, template } = record;
   if (!template || record.end || !hasServed(record) || template.stopDelaySeconds === 0) return undefined;
@@ -37,7 +43,7 @@ export function beginWithdrawal(record: TaskRecord, all: readonly TaskRecord[]):
   return hasHeir && hasClient ? { holdMs: LOCAL_MS, isSettled: true } : undefined;
 }
 
-/** How long a task waits, by the `names` that were read after it was told to stop. */
+/** Recomputes the delay of a stopped task's signal from the service addresses (`names`) that were read after the stop. */
 export function continueWithdrawal(
   record: TaskRecord,
   names: readonly ServiceName[],
@@ -50,7 +56,8 @@ export function continueWithdrawal(
   const addresses = names.find(({ serviceId }) => serviceId === task.serviceId)?.addresses ?? [];
   const hasOthers = addresses.some((address) => address !== own);
   const longestMs = LONGEST_WITHDRAWAL_SECONDS * 1000;
-  // A name that resolves early keeps this address for a successor on the same node.
+  // Keep waiting while this node is listed. With `resolveBeforeHealthy`, the entry may belong to the task's replacement, so
+  // it is ignored.
   if (addresses.some((address) => address === own) && !template?.resolveBeforeHealthy) {
     return { holdMs: hasOthers ? longestMs : UNCONFIRMED_MS, isSettled: false };
   }
@@ -62,7 +69,10 @@ export interface Withdrawing {
   noteWithdrawal(name: string, decide: (now: number) => Withdrawal): void;
 }
 
-/** Returns true if a task was waiting to leave its name. Otherwise it has made no request. */
+/**
+ * Reads the service addresses, and updates the delay of each stopped task that waits to be removed from them. Returns false,
+ * without a request, if there is no such task.
+ */
 export async function followWithdrawals(options: AgentOptions, tasks: Withdrawing): Promise<boolean> {
   const { berth, pool, signal } = options;
   const waiting = tasks.records.filter(
@@ -71,7 +81,7 @@ export async function followWithdrawals(options: AgentOptions, tasks: Withdrawin
   if (waiting.length === 0) return false;
   const stacks = waiting.flatMap((record) => stackOf(record) ?? []);
   const answer = await berth.serviceNames?.(pool, stacks, { consistent: true, signal }).catch((error: unknown) => {
-    // With such a policy no name crosses nodes, which `RemoteNames` reports.
+    // Without this permission, service names do not resolve across nodes anyway. `RemoteNames` reports that.
     if (error instanceof BugError && error.denied) return undefined;
     throw error;
   });

@@ -18,12 +18,18 @@ export async function readRunningReplicas({ health }: SeenPool, { agent, load }:
   );
 }
 
-/** For what every tick considers. It reads only if the node's account shows other sizes than the definitions have. */
+/**
+ * Returns a node's replicas with their real reservations. It is cheap enough for every tick, because it reads the tasks only
+ * if the node's totals differ from the services' definitions.
+ */
 export async function sizedReplicas(pool: SeenPool, member: Member): Promise<readonly Replicas[]> {
   return member.load.hasOtherSizes ? readRunningReplicas(pool, member) : member.load.services;
 }
 
-/** A plan does not say which replica goes where, so each gets the room of the largest. */
+/**
+ * Returns a template with the larger of each reservation. A move does not plan which replica goes where, so each needs room
+ * for the largest.
+ */
 function covering(a: Template, b: Template): Template {
   const most = (name: string): [string, number] => [
     name,

@@ -6,7 +6,7 @@ import { bySize, type Replicas } from '../load.ts';
 import { newMove, type OpenMove } from '../move-state.ts';
 import type { Bin, Packing } from '../packing.ts';
 
-/** What the reasons for a move have in common: where its tasks may go, and which tasks may move. */
+/** The code that all kinds of move share, which decides which tasks may move and where they may go. */
 
 export interface PackedPool extends SeenPool {
   readonly packing: Packing;
@@ -31,13 +31,14 @@ export interface MoveRequest extends Source {
   accepts(bin: Bin, replicas: Replicas): boolean;
 }
 
-/** Takes room for all tasks that are to leave, or for none. */
+/** Reserves room on other nodes for all tasks of the request. If one does not fit, it reserves nothing and returns undefined. */
 export function packMove(
   pool: PackedPool,
   { purpose, leaving, accepts, ...source }: MoveRequest,
 ): Proposal | undefined {
   const { packing, now } = pool;
-  // A suspect is tried again after a while, but not at the cost of a task that runs.
+  // Never move a running task to a node on which tasks have failed, although the scheduler retries such a node after a
+  // while.
   const doubted = new Set(suspicionsIn(pool).map(({ nodeId }) => nodeId));
   const undo = packing.mark();
   packing.close(source.member.agent.nodeId);
@@ -53,23 +54,29 @@ export function packMove(
   return { ...source, move: newMove(purpose, now, plan), bins: placed.map(({ bin }) => bin) };
 }
 
-/** True once all machines that it needs have joined. */
+/** True if all destinations of the move are nodes that accept tasks now, so that it need not wait for a machine. */
 export function isReady(proposal: Proposal | undefined): boolean {
   return proposal?.bins.every(({ kind }) => kind === 'node') === true;
 }
 
-/** False for a node that is about to go, and for the machines of a release on which tasks have failed. */
+/**
+ * True if tasks may be moved here. False for a node that has a problem or is being emptied, and for machines of a new image
+ * on which tasks have failed.
+ */
 export function isTrusted({ seen, member }: Bin): boolean {
   if (member?.trouble || member?.move?.is === 'open') return false;
   return !seen?.halt || (member !== undefined && isOutdated(seen, member));
 }
 
-/** False if the bin would have all of several replicas. */
+/** False if one more replica on this node would put all of a service's two or more replicas there. */
 export function keepsApart({ node }: Bin, { definition: { replicas, serviceId } }: Replicas): boolean {
   return replicas < 2 || taskCountOn(node, serviceId) + 1 < replicas;
 }
 
-/** The nodes on which a move may begin. */
+/**
+ * Returns the nodes from which tasks may be moved: ready, not draining, without a recorded move, and in a group that is not
+ * paused.
+ */
 export function sourcesOf({ groups }: SeenPool): Source[] {
   return groups.flatMap((seen) =>
     seen.members
@@ -78,7 +85,10 @@ export function sourcesOf({ groups }: SeenPool): Source[] {
   );
 }
 
-/** Why one of these services stays where it is, unless its machine must be replaced. */
+/**
+ * Returns why one of these services should not be moved for an optional reason, such as saving a machine. Undefined if all
+ * may move.
+ */
 export async function whyNotMoved(
   { groups, health }: SeenPool,
   leaving: readonly Replicas[],

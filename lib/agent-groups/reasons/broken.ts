@@ -16,18 +16,19 @@ import { isTrusted, type PackedPool } from '../moves/proposal.ts';
 import type { Bin } from '../packing.ts';
 
 /**
- * Finds other room for replicas that keep failing on a node which the scheduler suspects. They go there with their next restart.
- * Healthy tasks stay, because the suspicion may be wrong, and the machine goes when it is idle.
+ * Finds room elsewhere for replicas that keep failing on a node which the scheduler suspects of being broken. They go there
+ * when they next restart. Healthy tasks stay, because the suspicion may be wrong, and the machine is removed once it is
+ * idle.
  */
 
-/** The search for a machine on which one service runs. */
+/** The stored state of an attempt to find a machine on which a failing service works. */
 export type Search = NonNullable<DemandMemory['searches']>[number];
 
-/** After failures on this many new machines, the cause is not one machine. */
+/** Once a service has failed on this many new machines, the machines are not the cause, and no more are launched for it. */
 const MOST_FAILED = 2;
 const SEARCH_SECONDS = 6 * 3_600;
 const MOST_SEARCHES = 50;
-/** Nodes of one service whose tasks a tick reads. */
+/** The maximum number of nodes whose tasks a tick reads for one service. */
 const MOST_READ = 10;
 
 export function searchesIn(groups: readonly SeenGroup[]): Search[] {
@@ -36,13 +37,16 @@ export function searchesIn(groups: readonly SeenGroup[]): Search[] {
   return [...new Map(open.map((search) => [search.serviceId, search])).values()];
 }
 
-/** The nodes that any service suspects, and those that the present release of one service does. */
+/** Nodes that are suspected of making tasks fail: `all` for any service, and `own` for the current release of one service. */
 interface Suspects {
   readonly all: ReadonlySet<NodeId>;
   readonly own: ReadonlySet<NodeId>;
 }
 
-/** Takes that room, and returns the searches that go on. */
+/**
+ * Reserves room elsewhere for replicas that keep failing on a suspected node. Returns the searches for a working machine
+ * that are still open.
+ */
 export async function packFailingReplicas(pool: PackedPool): Promise<Search[]> {
   const { work, groups, nodes, health, now } = pool;
   const earlier = searchesIn(groups).filter(({ since }) => !hasLasted(since, SEARCH_SECONDS, now));
@@ -89,7 +93,7 @@ async function packReplicas(
     (task) => !hasData(task),
   );
   const blamed = new Set(failing.flatMap(({ failedOn = [] }) => failedOn.map(({ nodeId }) => nodeId)));
-  // A release that has never run may be bad. Only the suspicion of other services can excuse its failures.
+  // A release that has never run may itself be broken. Blame the nodes only if all on which it failed are already suspected.
   const isExcused = blamed.size > 0 && [...blamed].every((nodeId) => suspects.all.has(nodeId));
   const hasRun = suspects.own.size > 0 || (before !== undefined && progress.rollout.proven);
   if (failing.length === 0 || !(hasRun || isExcused)) return before;
@@ -98,20 +102,20 @@ async function packReplicas(
     MOST_FAILED,
   );
   const stranded = failing.filter(({ nodeId }) => suspects.all.has(nodeId) || blamed.has(nodeId));
-  // While no replica is healthy, one shows whether another machine helps.
+  // If no replica is healthy, find room for just one, which shows whether another machine helps.
   const count = failedOn.length < MOST_FAILED ? Math.max(1, healthyReplicas(service)) : 0;
   const tried = pool.groups.filter(({ members }) => members.some(({ node }) => failedOn.includes(node.name)));
   const accepts = (bin: Bin): boolean => isTrusted(bin) && !blamed.has(bin.node.nodeId);
   const isUntried = (bin: Bin): boolean => bin.kind === 'node' || !tried.some((seen) => seen === bin.seen);
   for (const { resources } of stranded.slice(0, count)) {
-    // During an update, a task restarts with its own release.
+    // Use the task's own reservations, because during an update it restarts with the release that it had.
     const replica = { definition, template: { ...template, reservations: resources }, count: 1 };
     if (packing.move(replica, (bin) => accepts(bin) && isUntried(bin)).length === 0) packing.move(replica, accepts);
   }
   return { ...search, failedOn };
 }
 
-/** The tasks that follow a failure, and have not stayed up yet. The `doubted` nodes are read first. */
+/** Reads a service's tasks that were restarted after a failure and are not stable yet. The `doubted` nodes are read first. */
 async function readFailing(
   { nodes, health, now }: PackedPool,
   { definition: { serviceId } }: ServiceHealth,

@@ -6,25 +6,29 @@ import { activeIn, isOutdated, type Member, type SeenGroup } from '../group.ts';
 import { isRecalling } from '../move-state.ts';
 import type { PackedPool } from '../moves/proposal.ts';
 
-/** Times how long the work has not needed a node. */
+/** Tracks for how long a node has not been needed. */
 
 export type Idle = DemandMemory['idle'][number];
 
-/** The active nodes that have no tasks, and expect none. */
+/** Returns the group's removable nodes that have no tasks, and for which none are planned. */
 export function emptyNodes(seen: SeenGroup, { groups, packing, now }: PackedPool): Member[] {
   const moves = groups.flatMap(({ members }) => members.flatMap(({ move }) => (move?.is === 'open' ? [move] : [])));
   const expecting = new Set(moves.flatMap(({ plan }) => plan.map(({ to }) => to)));
   const isAwaited = (one: Member): boolean =>
     packing.isUsed(one) || expecting.has(one.agent.nodeId) || one.move?.is === 'open' || isRecalling(one.move, now);
   const empty = activeIn(seen).filter((one) => one.load.tasks === 0 && mayBeCordoned(one) && !isAwaited(one));
-  // Otherwise `minNodes` could keep the machines on which tasks fail, in place of those that work.
+  // After a new image has failed, remove its machines first. Otherwise `minNodes` could keep them instead of those that
+  // work.
   const failing = seen.halt ? empty.filter((one) => !isOutdated(seen, one)) : [];
   return failing.length > 0 ? failing : empty;
 }
 
-/** A task that came and went between two ticks has moved the node's index, and starts the time again. */
+/**
+ * Returns since when a node has been idle. A task that started and ended between two ticks has raised the node's `index`,
+ * which restarts that time.
+ */
 export function idleOf({ memory }: SeenGroup, { node, agent, load }: Member, now: EpochMs): Idle {
-  // Restarts move it too, and must not keep the node.
+  // Ignore the index while the node has tasks, because their restarts raise it too, and must not keep the node.
   const index = load.globals + load.tasks > 0 ? 0 : agent.index;
   const { tasks } = load;
   const before = memory?.demand?.idle.find(

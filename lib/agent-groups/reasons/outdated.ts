@@ -11,13 +11,16 @@ import { readRunningReplicas } from '../moves/as-running.ts';
 import { keepsApart, type PackedPool, type Proposal, packMove, type Source, sourcesOf } from '../moves/proposal.ts';
 import type { Bin } from '../packing.ts';
 
-/** Replaces the machines of an earlier release. */
+/** Replaces machines that run an earlier image or agent version. */
 
 export const OUTDATED = 'it runs an earlier image or version';
-/** Nodes for whose tasks one tick looks for room. */
+/** The maximum number of outdated nodes whose tasks one tick tries to place elsewhere. */
 const MOST_TRIED = 50;
 
-/** Chooses the next node, and takes room for its tasks. Nodes with the only replica of a service come last. */
+/**
+ * Chooses the next outdated node to replace, and reserves room for its tasks. Nodes with the only replica of a service come
+ * last.
+ */
 export async function proposeReplacement(pool: PackedPool): Promise<Proposal | undefined> {
   const { groups, packing, health, blockers } = pool;
   const replacing = groups.filter(mayReplace);
@@ -47,7 +50,10 @@ export async function proposeReplacement(pool: PackedPool): Promise<Proposal | u
   return undefined;
 }
 
-/** If the group's limits allow it, no task moves twice, and replicas that are apart stay so. */
+/**
+ * Reserves room for the tasks of an outdated node. If possible, it avoids nodes that will be replaced too, and does not put
+ * all replicas of a service on one node.
+ */
 function packTasks(pool: PackedPool, source: Source, leaving: readonly Replicas[]): Proposal | undefined {
   const isLasting = ({ seen, member }: Bin): boolean =>
     !seen || !member || !isOutdated(seen, member) || !mayBeCordoned(member);

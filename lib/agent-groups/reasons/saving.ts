@@ -19,12 +19,12 @@ import { freeShare } from '../nodes.ts';
 import type { Bin } from '../packing.ts';
 import { domainsOf } from './spreading.ts';
 
-/** Saves a machine whose tasks fit on the other nodes, or on one smaller machine. */
+/** Consolidation: removes a machine whose tasks fit on the other nodes, or on one smaller machine. */
 
-/** Nodes for whose tasks one tick looks for room. */
+/** The maximum number of nodes whose tasks one tick tries to place elsewhere. */
 const MOST_TRIED = 10;
 
-/** Why the tasks of a node are not moved to save its machine, even if there is room for them. */
+/** Returns why a node is not drained for consolidation, even if its tasks would fit elsewhere. */
 export function whyNotDrained({ load }: Member): string | undefined {
   if (load.data !== undefined) return `it holds ${load.data}`;
   if (load.jobs > 0) return 'a job is running on it';
@@ -33,7 +33,10 @@ export function whyNotDrained({ load }: Member): string | undefined {
   return unsized && `${unsized.definition.serviceId} has no reservations, so it is not known whether it fits elsewhere`;
 }
 
-/** Chooses one node, and takes room for its tasks. The health of services is read only if there is such room. */
+/**
+ * Chooses one node to remove, and reserves room for its tasks elsewhere. The health of services is read only if there is
+ * such room.
+ */
 export async function proposeSaving(pool: PackedPool): Promise<Proposal | undefined> {
   const { packing, blockers } = pool;
   let [tried, knowsHealth] = [0, false];
@@ -57,7 +60,10 @@ function wasIdle({ seen, member }: Source): boolean {
   return seen.memory?.demand?.idle.some(({ node }) => node === member.node.name) === true;
 }
 
-/** A replica that cannot start goes from node to node. It has nothing to lose, and must not keep each node that it tries. */
+/**
+ * Returns why the services on a node prevent its removal. On a node that was idle, replicas that repeatedly fail to start do
+ * not count, or they would keep every node that they are tried on.
+ */
 async function whyNotSaved(pool: PackedPool, source: Source): Promise<string | undefined> {
   const { load, agent } = source.member;
   const blocker = await whyNotMoved(pool, load.services);
@@ -70,14 +76,17 @@ async function whyNotSaved(pool: PackedPool, source: Source): Promise<string | u
   return whyNotMoved(pool, load.services.filter(mayServe));
 }
 
-/** First the node that was found last, then the dearest, then the emptiest. */
+/**
+ * Returns the nodes that consolidation could remove: first the one that the last tick chose, then the most expensive, then
+ * the emptiest. Nodes with a service's only replica come last.
+ */
 function candidatesOf(pool: PackedPool): Source[] {
   const { groups, packing } = pool;
   const state = stateOfWork(pool);
   const isBusy = (seen: SeenGroup): boolean =>
     (['node', 'draining'] as const).some((kind) => packing.usedBins(seen, kind)[0]);
   if (groups.some((seen) => isBusy(seen) || seen.memory?.demand?.failedDrain === state)) return [];
-  // A group may wait for machines for hours, so that holds up no other group.
+  // A growing group does not shrink. Other groups still may, because it can wait for machines for hours.
   const isGrowing = (seen: SeenGroup): boolean => comingMachines(seen) + packing.usedBins(seen, 'machine').length > 0;
   const staying = (seen: SeenGroup): number =>
     activeIn(seen).filter((one) => one.load.tasks > 0 || !mayBeCordoned(one)).length;
@@ -94,7 +103,10 @@ function candidatesOf(pool: PackedPool): Source[] {
     );
 }
 
-/** If it returns undefined, the caller takes back what was packed. */
+/**
+ * Reserves room for a node's tasks such that the pool gets cheaper. If it returns undefined, the caller must undo the
+ * reservations.
+ */
 function packTasks(pool: PackedPool, source: Source, leaving: readonly Replicas[]): Proposal | undefined {
   const atFloor = pool.groups.filter((seen) => activeIn(seen).length <= seen.floor);
   const staysAnyway = ({ seen, member }: Bin): boolean =>
@@ -104,7 +116,7 @@ function packTasks(pool: PackedPool, source: Source, leaving: readonly Replicas[
     const { seen, member, node } = bin;
     if (!seen || staysAnyway(bin)) return true;
     if (isExtra(bin)) return isSmaller(seen, source.seen) && seen.group.shortage === undefined;
-    // A dearer machine would go when its jobs have ended.
+    // Avoid a more expensive machine that runs only jobs, because it would be removed when they end.
     return byCost(seen, source.seen) <= 0 || (!wastesGpu(node, template) && Boolean(member?.load.services.length));
   };
   const accepts = (bin: Bin, replicas: Replicas): boolean => {
@@ -122,7 +134,10 @@ function packTasks(pool: PackedPool, source: Source, leaving: readonly Replicas[
   return leaving.some(losesSpread) ? undefined : proposal;
 }
 
-/** Stays the same for as long as a drain that found no room would find none again. */
+/**
+ * Returns a hash of the services' versions and the nodes' job counts. A drain that found no room is not retried until it
+ * changes.
+ */
 export function stateOfWork({ work, groups }: SeenPool): string {
   const members = groups.flatMap((seen) => seen.members);
   const fixed = members.map(({ node, load }) => `${node.name} ${load.jobs + load.foreign}`).sort();

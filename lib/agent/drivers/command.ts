@@ -2,27 +2,27 @@ import { type SpawnOptions, spawn } from 'node:child_process';
 import { sendSignal } from '../pids.ts';
 
 export interface Outcome {
-  /** Undefined if the command was killed, also for its time or its output. */
+  /** The exit status. Undefined if the command was killed, which includes a timeout or too much output. */
   readonly status: number | undefined;
   readonly output: Buffer;
-  /** The end of its error output. */
+  /** The last 2,000 characters of the command's stderr. */
   readonly errors: string;
 }
 
 export interface CommandOptions extends Pick<SpawnOptions, 'cwd' | 'env'> {
-  /** Default: a minute. */
+  /** The command is killed after this time. Default: one minute. */
   readonly timeoutMs?: number;
   /** Kills the command. The call then throws the reason. */
   readonly signal?: AbortSignal | undefined;
-  /** Most bytes of output. With 0 the output is dropped. Default 16 MiB. */
+  /** The command is killed if it prints more bytes than this. With 0, its output is discarded instead. Default 16 MiB. */
   readonly mostBytes?: number;
-  /** The error output is part of `output`. Default false. */
+  /** Includes stderr in `output`. Default false. */
   readonly mergesErrors?: boolean;
-  /** The output ends with the command, although a child that it leaves keeps the pipe open. Default false. */
+  /** Stops reading when the command exits, even if a child that it left behind keeps the pipe open. Default false. */
   readonly endsAtExit?: boolean;
 }
 
-/** Runs a program without a shell. It has a group of its own, so that a time-out ends its children too. */
+/** Runs a program without a shell. It gets its own process group, so that a timeout kills its children too. */
 export function runCommand(program: string, words: readonly string[], options: CommandOptions = {}): Promise<Outcome> {
   const { timeoutMs = 60_000, mostBytes = 16 * 1024 * 1024, mergesErrors, endsAtExit, signal, ...rest } = options;
   return new Promise((resolve, reject) => {

@@ -11,7 +11,10 @@ export function runtimeOf(asked = 'none', env: NodeJS.ProcessEnv = process.env):
   return runtime === 'none' ? undefined : runtime;
 }
 
-/** Uses the Engine API if the runtime's command leads to it, and otherwise the command. The runtime's first answer decides. */
+/**
+ * Returns a driver that uses Docker's Engine API if the runtime's CLI can connect to it, and otherwise the CLI itself. It
+ * chooses when the runtime first responds.
+ */
 export function containerDriver(parts: DriverParts): ContainerDriver {
   const engine = new EngineConnection(parts.runtime);
   const byCommand = commandDriver(parts);
@@ -33,7 +36,7 @@ export function containerDriver(parts: DriverParts): ContainerDriver {
   async function choose(): Promise<ContainerDriver> {
     if (await hasEngine()) return new EngineDriver(engine, parts);
     await byCommand.probe();
-    // The daemon may have started between the two.
+    // Try the API again, because the daemon may have started since the first attempt.
     if (await hasEngine()) return new EngineDriver(engine, parts);
     parts.problems.passOver(
       "use Docker's Engine API, so names work only within this node and releases are not pinned",

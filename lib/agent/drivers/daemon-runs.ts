@@ -4,8 +4,9 @@ import type { Problems } from '../problems.ts';
 import { readJson, readRecord, taskDir, writeJson } from '../state.ts';
 
 /**
- * Docker does not record whether a container ended by itself or because the daemon stopped. So each task has a file that
- * names the run of the daemon in which it was started, and an end that is first seen in another run counts as interrupted.
+ * Detects restarts of the Docker daemon, which does not record whether a container exited by itself or was stopped with the
+ * daemon. Each task has a file that identifies the daemon run in which it started. An exit that is first seen in a later run
+ * counts as an interruption.
  */
 
 /** The network `bridge`. Docker creates it again at each start, unless live restore has kept containers running. */
@@ -27,7 +28,8 @@ export function storeDaemonRun(stateDir: string, name: string, bridge: DefaultBr
   try {
     writeJson(fileOf(stateDir, name), runOf(bridge), false);
   } catch (error) {
-    // A full disk must not hide the task. Its start time then decides.
+    // A full disk must not keep the task from being observed. Without the file, a restart is detected from the task's start
+    // time.
     problems.passOver('store which run of Docker has started a task', error);
   }
 }
@@ -35,6 +37,6 @@ export function storeDaemonRun(stateDir: string, name: string, bridge: DefaultBr
 export function hasDaemonRestarted(stateDir: string, name: string, bridge: DefaultBridge): boolean {
   const run = readJson<string>(fileOf(stateDir, name));
   if (run !== undefined) return run !== runOf(bridge);
-  // An older agent has started it.
+  // There is no file, as for a task of an older agent. Docker has restarted if its bridge network is newer than the task.
   return (readRecord(stateDir, name)?.startedAt ?? Number.POSITIVE_INFINITY) < Date.parse(bridge.Created ?? '');
 }

@@ -4,12 +4,11 @@ import type { Template } from '../../model/template.ts';
 import { jsonIn, makePrivateDir } from '../state.ts';
 
 /**
- * The files from which AWS's SDKs get the credentials of a task's role. An SDK runs the `credential_process` of its
- * configuration again before the credentials expire, whereas it would read a file of keys only once. `secretsDir` is the
- * task's place in memory.
+ * The files from which the AWS SDKs get the credentials of a task's role. An SDK runs a `credential_process` again before
+ * the credentials expire, but would read a credentials file only once. `secretsDir` is the task's directory on a tmpfs.
  */
 
-/** The answer of a `credential_process`, as AWS specifies it. */
+/** The output of a `credential_process`, as AWS specifies it. */
 export interface RoleCredentials {
   readonly Version: 1;
   readonly AccessKeyId: string;
@@ -21,7 +20,10 @@ export interface RoleCredentials {
 const IN_CONTAINER = '/run/berth/aws';
 const CREDENTIALS = 'credentials.json';
 
-/** Only the agent's user can enter it. Within it is the directory that the task sees, which any user of its container can read. */
+/**
+ * Returns the directory for a task's role, which only the agent's user can enter. The task gets a subdirectory that any user
+ * in its container can read.
+ */
 export function roleDirOf(secretsDir: string): string {
   return `${secretsDir}-role`;
 }
@@ -34,7 +36,10 @@ function seenDirOf(secretsDir: string, { driver }: Template): string {
   return driver === 'container' ? IN_CONTAINER : sharedDirOf(secretsDir);
 }
 
-/** A directory is mounted, because the mount of a file would not follow its replacement. */
+/**
+ * Returns the mount with a container's credentials. It mounts a directory, because the mount of a file would not follow its
+ * replacement.
+ */
 export function roleMountOf(secretsDir: string): Template['mounts'][number] {
   return { type: 'bind', source: sharedDirOf(secretsDir), target: IN_CONTAINER, readOnly: true };
 }
@@ -42,11 +47,11 @@ export function roleMountOf(secretsDir: string): Template['mounts'][number] {
 export function roleVariablesOf(secretsDir: string, template: Template): Record<string, string> {
   return {
     AWS_CONFIG_FILE: join(seenDirOf(secretsDir, template), 'config'),
-    // Keys that the image has in ~/.aws/credentials would come first.
+    // Keys in the image's ~/.aws/credentials would otherwise take precedence over the role.
     AWS_SHARED_CREDENTIALS_FILE: '/dev/null',
-    // Older SDKs for Go and JavaScript read that file only if they are told to.
+    // Older SDKs for Go and JavaScript read the config file only if this is set.
     AWS_SDK_LOAD_CONFIG: '1',
-    // An SDK that cannot run the process would otherwise go on to the credentials of the machine.
+    // An SDK that cannot run the `credential_process` would otherwise fall back to the instance profile.
     AWS_EC2_METADATA_DISABLED: 'true',
   };
 }
@@ -59,12 +64,15 @@ export function createRoleFiles(secretsDir: string, template: Template, region: 
   replaceFile(secretsDir, 'config', ['[default]', command, ...(region ? [`region = ${region}`] : []), ''].join('\n'));
 }
 
-/** Fails if the task has ended, so that it leaves no credentials behind. */
+/**
+ * Replaces a task's credentials. Throws if the task has ended and its directory is gone, so that no credentials are left
+ * behind.
+ */
 export function writeCredentials(secretsDir: string, credentials: RoleCredentials): void {
   replaceFile(secretsDir, CREDENTIALS, JSON.stringify(credentials));
 }
 
-/** Undefined if the task has none. */
+/** Reads a task's role credentials and the time at which they were written. Undefined if it has none. */
 export function readCredentials(secretsDir: string): (RoleCredentials & { readonly writtenAt: number }) | undefined {
   const file = join(sharedDirOf(secretsDir), CREDENTIALS);
   const writtenAt = fs.statSync(file, { throwIfNoEntry: false })?.mtimeMs;

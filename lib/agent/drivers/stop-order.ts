@@ -30,7 +30,7 @@ export function findProcessesToSignal(
 }
 
 function goesWithParent(child: SessionMember, parent: SessionMember, signal: number): boolean {
-  // `timeout` opens its group by itself, so its parent does not know that it would have to pass the signal on.
+  // `timeout` creates its own process group, so its parent does not know that it would have to pass the signal on.
   if (TIMEOUT.test(child.name)) return true;
   if (child.group !== parent.group) return false;
   // A terminal sends signals such as SIGINT to a whole group, so launchers do not pass those on. A shell passes on none.

@@ -37,7 +37,7 @@ export async function expectMemory(what: 'secrets' | 'roles'): Promise<void> {
   if (memory.type !== TMPFS_MAGIC) throw new TaskRejection(`${what} need a tmpfs at ${MEMORY}, which this node lacks`);
 }
 
-/** Writes the secrets to memory and the configs to the task's directory. Each file has the name of its target. */
+/** Writes a task's secrets to a tmpfs, and its configs to its directory. Each file is named after its target. */
 export async function writeTaskFiles(name: string, template: Template, options: AgentOptions): Promise<TaskFile[]> {
   const files: TaskFile[] = [];
   const write = async (
@@ -70,7 +70,7 @@ export async function writeTaskFiles(name: string, template: Template, options: 
   return files;
 }
 
-/** The template's mounts with their real sources, and those of the task's files, which it writes. */
+/** Writes a container's secrets and configs, and returns all its mounts, with the sources of bind mounts checked and resolved. */
 export async function containerMountsOf(
   { name, template }: Launch,
   options: AgentOptions,
@@ -103,7 +103,7 @@ export async function removeSecrets(stateDir: string, name: string): Promise<voi
 }
 
 const FILE_NAME = /^\w[\w.@+=!-]*(\/\w[\w.@+=!-]*)*$/;
-/** A command could take these for an option, a URL or a way out of its directory, and a shell for several words. */
+/** Matches secret names that `--secret-command` could misread as an option, a URL, a path traversal or shell syntax. */
 const MISLEADING_NAME = /^-|:\/\/|(^|\/)\.\.(\/|$)|[\s\p{Cc}"'`$;&|<>()*?\\]/u;
 
 const AWS_ADVICE: Readonly<Record<string, string>> = {
@@ -146,7 +146,10 @@ async function readSecret(name: string, { secretsDir, secretCommand, signal }: A
   return output;
 }
 
-/** The real path of a bind mount's source, so that neither `..` nor a link leads out of what is allowed. */
+/**
+ * Returns the real path of a bind mount's source. Rejects the task if that is outside the allowed directories, even through
+ * `..` or a symlink.
+ */
 async function allowedSource(source: string, allowed: readonly string[] = []): Promise<string> {
   const causes: string[] = [];
   const resolve = (path: string) => realpath(path).catch((error: unknown) => void causes.push(reasonOf(error)));
@@ -155,7 +158,7 @@ async function allowedSource(source: string, allowed: readonly string[] = []): P
     const within = await resolve(prefix);
     if (real && within && !/^\.\.(\/|$)/.test(relative(within, real))) return real;
   }
-  // Whoever applies a file need not learn what exists outside of the allowed directories.
+  // Give the cause only for allowed directories, so that the error does not reveal which other paths exist.
   const isAllowed = allowed.some((prefix) => !/^\.\.(\/|$)/.test(relative(prefix, source)));
   const cause = isAllowed && causes[0] ? `: ${causes[0]}` : '';
   throw new TaskRejection(

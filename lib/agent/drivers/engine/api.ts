@@ -1,6 +1,6 @@
 import type { DefaultBridge } from '../daemon-runs.ts';
 
-/** The parts of the Engine API's answers that the agent reads. */
+/** The fields of the Docker Engine API's responses that the agent reads. */
 
 type Labels = Readonly<Record<string, string>> | null;
 
@@ -18,7 +18,7 @@ export interface ListedContainer {
 }
 
 export function nameOfListed({ Names }: ListedContainer): string {
-  // Links add further names, which have two slashes.
+  // Skip the names that Docker's legacy links add, which have two slashes.
   return Names.find((name) => name.lastIndexOf('/') === 0)?.slice(1) ?? '';
 }
 
@@ -42,7 +42,7 @@ export interface ImageConfig {
   readonly Volumes?: object | null;
   readonly User?: string;
   readonly Shell?: readonly string[] | null;
-  /** Times are in nanoseconds, and 0 is the default. */
+  /** Durations are in nanoseconds, and 0 means that the default applies. */
   readonly Healthcheck?: {
     readonly Test?: readonly string[] | null;
     readonly Interval?: number;
@@ -64,7 +64,7 @@ export interface Network extends DefaultBridge {
   readonly Id: string;
   readonly Name: string;
   readonly IPAM?: { readonly Config?: readonly { Subnet?: string; Gateway?: string }[] | null };
-  /** Those that run. */
+  /** The running containers that are attached to the network. */
   readonly Containers?: Readonly<Record<string, { readonly Name: string }>> | null;
 }
 

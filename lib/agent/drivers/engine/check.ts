@@ -29,7 +29,7 @@ export async function runCheck(engine: EngineConnection, launch: Launch, options
   try {
     const { Id } = await engine.json<{ Id: string }>('POST', `/containers/${launch.name}/exec`, { body, signal });
     const timeoutMs = ANSWER_MS + checkTimeoutMs(launch);
-    // Output takes a connection of its own, and so a process.
+    // Attach only if the output is wanted, because that needs its own connection, and so another `dial-stdio` process.
     const start = { body: { Detach: !wantsOutput }, signal, isFresh: wantsOutput, timeoutMs };
     const stream = await engine.open('POST', `/exec/${Id}/start`, start);
     const output = outputOf(stream, AGENT.checkOutputBytes).catch(
@@ -50,7 +50,7 @@ export async function runCheck(engine: EngineConnection, launch: Launch, options
   }
 }
 
-/** Its `ExitCode` is null if the time has run out. */
+/** Polls a `docker exec` until it ends. The result's `ExitCode` is null after a timeout. */
 async function endOf(engine: EngineConnection, id: string, timeoutMs: number, signal: AbortSignal): Promise<Exec> {
   const deadline = performance.now() + timeoutMs;
   for (let pause = 20; ; pause = Math.min(2 * pause, 500)) {
@@ -62,9 +62,13 @@ async function endOf(engine: EngineConnection, id: string, timeoutMs: number, si
   }
 }
 
-/** The Engine API cannot end a command that it has started. */
+/**
+ * Kills a health check that has timed out. The Engine API has no call for that, so its processes are found by the
+ * environment variable `mark`.
+ */
 async function killCheck(engine: EngineConnection, container: string, { Pid }: Exec, mark: string): Promise<void> {
-  // This works without a shell in the image. The mark proves that the daemon's pid means the same process here.
+  // First kill it from the host, which needs no shell in the image. The variable proves that Docker's pid is the same
+  // process here.
   const environment = await readFile(`/proc/${Pid}/environ`, 'utf8').catch(() => '');
   if (environment.includes(mark)) sendSignal(Pid, 'SIGKILL');
   try {

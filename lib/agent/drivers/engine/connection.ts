@@ -4,8 +4,8 @@ import type { Socket } from 'node:net';
 import { jsonIn } from '../../state.ts';
 
 /**
- * HTTP to the daemon that a command such as `docker` means. Each connection is a process of `COMMAND system dial-stdio`, so
- * contexts, TLS and wrappers apply. Connections are kept open and used again.
+ * An HTTP client for the Docker daemon. Each connection is a `docker system dial-stdio` process, so the CLI's contexts, TLS
+ * settings and wrapper scripts apply. Connections are kept open and reused.
  */
 
 /** The daemon has answered with an error. Any other error means that it has not answered. */
@@ -31,7 +31,7 @@ export interface EngineRequest {
   readonly query?: Readonly<Record<string, string | number | object>>;
   readonly body?: unknown;
   readonly signal?: AbortSignal | undefined;
-  /** For the whole answer. Default: two minutes. */
+  /** The timeout for the whole response, including its body. Default: two minutes. */
   readonly timeoutMs?: number;
   /** Uses a new connection. A daemon that is shutting down still serves its old ones. */
   readonly isFresh?: boolean;
@@ -49,7 +49,7 @@ export class EngineConnection {
   readonly #runtime: string;
   readonly #pool = new Agent(POOL);
   readonly #sockets = new Set<Socket>();
-  /** What the command of each connection has said, once it has ended. */
+  /** For each socket, the stderr of its `dial-stdio` process, which is available once that has exited. */
   readonly #errors = new WeakMap<object, Promise<string>>();
   #prefix = '';
   #isClosed = false;
@@ -59,7 +59,7 @@ export class EngineConnection {
     this.#pool.createConnection = () => this.#dial();
   }
 
-  /** Agrees on a version of the API, over a new connection. */
+  /** Negotiates the API version with the daemon, over a new connection. */
   async greet(): Promise<void> {
     for (const socket of Object.values(this.#pool.freeSockets).flat()) socket?.destroy();
     this.#prefix = '';
@@ -71,12 +71,12 @@ export class EngineConnection {
     this.#prefix = `/v${versions.sort(new Intl.Collator('en', { numeric: true }).compare)[1]}`;
   }
 
-  /** The JSON of the answer. It is undefined for a call that returns nothing. */
+  /** Sends a request, and returns the parsed JSON of the response, or undefined if it has none. */
   async json<T = undefined>(method: Method, path: string, options: EngineRequest = {}): Promise<T> {
     return jsonIn(await textOf(await this.open(method, path, options))) as T;
   }
 
-  /** An answer whose body is still to be read. */
+  /** Sends a request, and returns the response as a stream. Throws EngineError for a status of 400 or above. */
   async open(method: Method, path: string, options: EngineRequest = {}): Promise<IncomingMessage> {
     const response = await this.#send(method, path, options);
     const status = response.statusCode ?? 0;
@@ -144,7 +144,7 @@ export class EngineConnection {
       socket.on('close', () => {
         this.#sockets.delete(socket);
         if (this.#isClosed) child.kill('SIGKILL');
-        // The command ends with its input, unless the daemon hangs.
+        // `dial-stdio` exits when its input closes, unless the daemon hangs. So kill it after a moment.
         setTimeout(() => {
           child.kill('SIGKILL');
           child.stderr?.destroy();
@@ -164,7 +164,10 @@ async function textOf(response: IncomingMessage): Promise<string> {
   return text;
 }
 
-/** The last `mostBytes` that a container has printed. Without a terminal, each piece comes after a header with its length. */
+/**
+ * Reads the last `mostBytes` of a container's output stream. Without a TTY, Docker puts an 8-byte header with the length
+ * before each frame.
+ */
 export async function outputOf(stream: AsyncIterable<Buffer>, mostBytes: number, isTerminal = false): Promise<Buffer> {
   let pieces: Buffer[] = [];
   let [bytes, unread] = [0, Buffer.alloc(0)];

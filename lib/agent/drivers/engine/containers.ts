@@ -17,17 +17,17 @@ export interface Container {
   readonly is: 'idle' | 'running' | 'exited';
   readonly isPaused?: boolean;
   readonly labels: Readonly<Record<string, string>>;
-  /** By the name of the network. */
+  /** The container's IP addresses, by network name. */
   readonly addresses: Readonly<Record<string, readonly string[]>>;
   readonly exit?: {
     readonly status: number;
     readonly isOutOfMemory: boolean;
-    /** Somebody else has asked it to stop, as `docker stop` does. */
+    /** True if somebody other than the agent stopped the container, as with `docker stop`. */
     readonly wasStopped: boolean;
   };
 }
 
-/** What holds for one run of the daemon. */
+/** Facts about the Docker daemon that stay the same until it restarts. */
 export interface Daemon {
   readonly bridge: Partial<Network>;
   readonly info: DaemonInfo;
@@ -35,18 +35,21 @@ export interface Daemon {
 
 interface Entry {
   known?: Container | undefined;
-  /** Changes since `known` was read. */
+  /** The number of changes noticed since the container was last inspected. Above 0, `known` is out of date. */
   changes: number;
   reading?: Promise<void> | undefined;
-  /** The numbers of the signals that it was sent, and whether the agent has sent any. */
+  /** The numbers of the signals that Docker has sent to the container. `isStopping` is true if the agent asked for one. */
   readonly signals: Set<string>;
   isStopping?: boolean;
-  /** Undefined until it was inspected. */
+  /** Parts of the container's configuration. Undefined until the container has been inspected. */
   setup?: { readonly stopSignal: string | undefined; readonly hasPorts: boolean };
   hasRunOutOfMemory?: boolean;
 }
 
-/** One that is being removed may never have run, so its exit status means nothing. The last two are Podman's. */
+/**
+ * Maps the runtime's container states to the agent's. A container that is being removed may never have run, so it does not
+ * count as exited. The last two states are Podman's.
+ */
 const STATES: Readonly<Record<string, Container['is']>> = {
   created: 'idle',
   removing: 'idle',
@@ -57,10 +60,10 @@ const STATES: Readonly<Record<string, Container['is']>> = {
 };
 
 const PROBE_MS = 60_000;
-/** Events name a signal by its number on Linux. */
+/** The Linux numbers of common stop signals, because Docker's events give only the number. */
 const STOP_SIGNALS: Readonly<Record<string, string>> = { SIGINT: '2', SIGQUIT: '3', SIGTERM: '15', SIGWINCH: '28' };
 
-/** The node's containers. Events say which to read again, and each probe's listing makes up for an event that was lost. */
+/** A cache of the node's containers. Docker's events say which to inspect again, and a periodic listing covers lost events. */
 export class Containers {
   readonly #engine: EngineConnection;
   readonly #label: string;
@@ -76,7 +79,7 @@ export class Containers {
     this.#onChange = onChange;
   }
 
-  /** Connects, unless the daemon's events are being followed. */
+  /** Returns the facts about the daemon. If there is no connection, it first connects and subscribes to events. */
   daemon(): Promise<Daemon> {
     this.#daemon ??= this.#connect().catch((error: unknown) => {
       this.#disconnect();
@@ -94,7 +97,7 @@ export class Containers {
     });
   }
 
-  /** Undefined if it does not exist. It may be out of date, unless `isCurrent`. */
+  /** Returns the cached state of a container, or undefined if none is known. `isCurrent` says whether it is up to date. */
   lastSeen(name: string): Container | undefined {
     return this.#entries.get(name)?.known;
   }
@@ -120,7 +123,7 @@ export class Containers {
     this.#entries.delete(name);
   }
 
-  /** Reads a container that has changed. */
+  /** Inspects a container again if its cached state is out of date. */
   async update(name: string): Promise<void> {
     const entry = this.#entries.get(name);
     if (!entry?.changes) return;
@@ -153,7 +156,8 @@ export class Containers {
     const container = containerOf(Id, State.Status, Config.Labels, NetworkSettings);
     if (container.is !== 'exited') return container;
     const wasStopped = wasStoppedByOthers(entry);
-    // A daemon that shuts down stops its containers in the same way, but accepts no new connection by then.
+    // A daemon that shuts down also stops its containers. It accepts no new connection by then, which tells the two cases
+    // apart.
     if (wasStopped) await this.#reconnectIfRestarted();
     const isOutOfMemory = Boolean(State.OOMKilled || entry.hasRunOutOfMemory);
     return { ...container, exit: { status: State.ExitCode, isOutOfMemory, wasStopped } };
@@ -227,13 +231,13 @@ export class Containers {
       const container = containerOf(listed.Id, listed.State, listed.Labels, listed.NetworkSettings);
       const isNew = !unlisted.delete(name);
       const entry = this.#entryOf(name);
-      // A listing has no exit status, and may be older than what is known.
+      // Mark the container for inspection, because a listing has no exit status and may be older than the cache.
       if (isNew ? container.is === 'exited' : summary(container) !== summary(entry.known)) entry.changes++;
       if (isNew || container.is === 'exited') entry.known ??= container;
     }
     for (const name of unlisted) {
       this.noteChange(name);
-      // If a task needs it, the next round reads it again and reports the error.
+      // Ignore a failure. If a task needs this container, the next round inspects it again and reports the error.
       this.update(name).catch(() => undefined);
     }
     if ([...this.#entries.values()].some(({ changes, known }) => changes && known?.is !== 'exited')) this.#onChange();
@@ -246,8 +250,8 @@ function wasStoppedByOthers({ setup, signals, isStopping }: Entry): boolean {
 }
 
 /**
- * The container after an exit about which its event says everything. To inspect it would wait until Docker has taken its
- * network down. One with ports needs that wait, because they are taken until then.
+ * Returns a container's state from its exit event alone, or undefined if it must be inspected. Inspecting blocks until
+ * Docker has torn down its network. A container with published ports needs that wait, because they are in use until then.
  */
 function plainExitOf(entry: Entry, status: number): Container | undefined {
   const { known, changes, setup, hasRunOutOfMemory } = entry;

@@ -4,8 +4,8 @@ import type { DaemonInfo, InspectedContainer } from './api.ts';
 import { type EngineConnection, ignoring } from './connection.ts';
 
 /**
- * How the daemon logs by default. The API does not show its options, but it adds them to every new container. So this creates
- * one that never starts. Its name and `labels` let the agent remove it later if it is left behind.
+ * Reads the daemon's default logging. The API does not show the default options, so this inspects a temporary container that
+ * never starts. Its name and `labels` let the agent remove it later if it is left behind.
  */
 export async function readDaemonLogging(
   engine: EngineConnection,

@@ -9,7 +9,7 @@ import type { Network } from './api.ts';
 
 const BEGIN = '# The Berth agent rewrites the lines from here';
 const END = '# to here.';
-/** The container can write to the file. What it has added is dropped beyond this size. */
+/** The maximum number of bytes that are kept of a hosts file, because the container can write to it too. */
 const MOST_BYTES = 1024 * 1024;
 
 const USUAL = [
@@ -35,14 +35,17 @@ export function createHostsFile(file: string, { extraHosts = [] }: Template, bri
 
 function gatewayOf({ IPAM }: Partial<Network>): string {
   const { Gateway, Subnet } = IPAM?.Config?.find((range) => !range.Subnet?.includes(':')) ?? {};
-  // After its very first start Docker names only the subnet, whose first address it has taken.
+  // After its very first start, Docker reports only the subnet. The gateway is then the subnet's first address.
   const gateway = Gateway || Subnet?.replace(/(\d+)\/\d+$/, (_all, last: string) => `${Number(last) + 1}`);
   if (!gateway)
     throw new TaskRejection('host-gateway needs the network bridge, which this Docker lacks: give an address');
   return gateway;
 }
 
-/** Writes into the file itself, because a mount would not follow a new one. Names that extra hosts have taken are left out. */
+/**
+ * Replaces the agent's section of a hosts file. It writes in place, because a bind mount would not follow a new file. Names
+ * that `extra_hosts` defines are left out.
+ */
 export function writeHostLines(file: string, lines: readonly string[], { extraHosts = [] }: Template): void {
   const free = lines.filter((line) => !extraHosts.some(({ host }) => line.endsWith(`\t${host}`)));
   const descriptor = fs.openSync(file, 'r+');

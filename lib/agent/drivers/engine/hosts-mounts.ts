@@ -10,13 +10,16 @@ export interface HostsMount {
 /** Linux's flag for a descriptor that only refers to a file, so that no device or pipe is opened. */
 const O_PATH = 0o10000000;
 
-/** Finds containers in `/proc` by their hosts files. The pid that Docker names may be of another namespace or machine. */
+/**
+ * Finds a container's processes in `/proc` by the mount of its hosts file. The pid that Docker reports may belong to another
+ * namespace or machine.
+ */
 export class HostsMounts {
-  /** Undefined for a container whose processes the agent cannot see. */
+  /** The mounts found so far, by container name. The value is undefined if the agent cannot see the container's processes. */
   readonly #found = new Map<string, HostsMount | undefined>();
   readonly #descriptors = new Map<string, number>();
 
-  /** The container must be running. */
+  /** Finds the `/etc/hosts` mount of a running container. Undefined if the agent cannot see its processes. */
   async find(name: string): Promise<HostsMount | undefined> {
     const known = this.#found.get(name);
     if (!known && this.#found.has(name)) return undefined;
@@ -25,11 +28,11 @@ export class HostsMounts {
     return mount;
   }
 
-  /** Gets hold of a hosts file that was deleted, and lives on in its mount. Throws if the agent cannot write to it. */
+  /** Opens a deleted hosts file through the container's mount, where it still exists. Throws if the agent cannot write to it. */
   reopen(name: string, { processDir, id }: HostsMount): void {
     const descriptor = openSync(`${processDir}/root/etc/hosts`, O_PATH);
     try {
-      // The container decides where that path leads, which could be to a file of the node.
+      // Check the mount id, because the container controls that path and could point it at a file of the host.
       const reached = /^mnt_id:\s*(\d+)/m.exec(readFileSync(`/proc/self/fdinfo/${descriptor}`, 'latin1'))?.[1];
       if (reached !== id) throw new Error('its /etc/hosts is no longer the file that was mounted');
       this.#descriptors.set(name, openSync(`/proc/self/fd/${descriptor}`, 'r+'));

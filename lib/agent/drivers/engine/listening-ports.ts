@@ -1,14 +1,14 @@
 import { readFile } from 'node:fs/promises';
 import { portName } from '../../../model/service-names.ts';
 
-/** Reads from Linux's socket tables on which ports a container can be called. */
+/** Reads from Linux's socket tables which ports a container listens on. */
 
 /** The states of a TCP socket that listens, and of a UDP socket that is not connected. */
 const OPEN_STATES = { tcp: '0A', udp: '07' } as const;
 /** 127.0.0.0/8, also mapped to IPv6, and ::1, in little-endian words. */
 const LOOPBACK = /^((0{16}FFFF0000)?\w{6}7F|0{24}01000000)$/;
 
-/** Names such as `80/tcp`, without those that are bound to a loopback address. `processDir` is `/proc/PID`. */
+/** Returns the listening ports, such as `80/tcp`, except those bound to a loopback address. `processDir` is `/proc/PID`. */
 export async function readListeningPorts(processDir: string): Promise<string[]> {
   const ports = new Set<string>();
   for (const protocol of ['tcp', 'udp'] as const) {

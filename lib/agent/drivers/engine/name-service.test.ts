@@ -35,7 +35,8 @@ it('leads to other nodes as soon as the local task is told to stop, and never to
     return readFileSync(file, 'utf8').match(/^.*\tdb$/gm);
   };
   expect(linesWith('run', ['10.0.0.1', '10.0.0.2'])).toEqual(['172.18.0.2\tdb']);
-  // These records are like those of an earlier agent, which knew none of Swarm's names.
+  // The records lack Swarm's aliases, such as `tasks.db`, as those of an older agent do. The hosts file must still list
+  // them.
   expect(
     readFileSync(file, 'utf8')
       .match(/^.*\t(shop_|tasks\.)db$/gm)

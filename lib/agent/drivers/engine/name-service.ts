@@ -13,10 +13,10 @@ import { readListeningPorts } from './listening-ports.ts';
 import { hostLinesOf, type Peer, type Place } from './names.ts';
 import { stackOfRecord } from './remote-names.ts';
 
-/** Is `false` on a container that has no aliases in Docker's DNS. */
+/** A Docker label, which is `false` on a container that has no aliases in Docker's DNS. */
 export const DNS_LABEL = 'berth.dns';
 
-/** Is `true` on a container that has the agent's hosts file. */
+/** A Docker label, which is `true` on a container that mounts the agent's hosts file. */
 export const HOSTS_LABEL = 'berth.hosts';
 
 /** Keeps the hosts files of the node's containers up to date. */
@@ -37,7 +37,7 @@ export class NameService {
     this.#containers = containers;
   }
 
-  /** Makes the next `publish` write the file of this task, which is new. */
+  /** Makes the next `publish` write this task's hosts file, which has just been created or reopened. */
   noteNewFile(name: string): void {
     this.#published = '';
     this.#written.delete(name);
@@ -48,19 +48,23 @@ export class NameService {
     this.#turn++;
   }
 
-  /** Undefined if the task has no hosts file that the agent can write. */
+  /** Returns the path of a task's hosts file, or undefined if it has none that the agent can write. */
   fileOf(name: string): string | undefined {
     const file = hostsFileOf(this.#stateDir, name);
     return this.#mounts.reopenedFileOf(name) ?? (existsSync(file) ? file : undefined);
   }
 
-  /** Finds out on which ports those tasks listen whose calls could also go to the other nodes of `names`. */
+  /**
+   * Reads the listening ports of local tasks whose service also runs on other nodes. They decide whether local clients may
+   * be sent to those nodes.
+   */
   async readPorts(records: readonly TaskRecord[], names: readonly ServiceName[]): Promise<void> {
     const spread = names.filter(({ addresses }) => addresses.some((one) => one !== this.#place.address));
     const ports = new Map<string, readonly string[]>();
     try {
       for (const { name, task, template, wanted } of this.#running(records)) {
-        // Replicas that do not wait for other nodes before they stop would drop these calls.
+        // Skip services whose replicas stop before other nodes have dropped their address, because requests to them would
+        // fail.
         if (wanted !== 'run' || !template || !awaitsOtherNodes(template)) continue;
         const mount = spread.some(({ serviceId }) => serviceId === task.serviceId) && (await this.#mounts.find(name));
         if (mount) ports.set(name, await readListeningPorts(mount.processDir));
@@ -70,12 +74,15 @@ export class NameService {
     }
   }
 
-  /** Gets hold of the hosts files that were deleted under running containers. Returns the tasks for which that fails, and why. */
+  /**
+   * Reopens the hosts files that were deleted while their containers run. Returns the tasks for which that fails, with the
+   * errors.
+   */
   async recoverFiles(records: readonly TaskRecord[]): Promise<Map<string, unknown>> {
     const running = this.#running(records);
     const lost = new Map<string, unknown>();
     this.#mounts.keepOnly(running.map(({ name }) => name));
-    // A file would lose the names of the containers that the agent has not yet taken over.
+    // Wait until the agent has adopted all running containers. A rewritten hosts file would lack their names.
     if (running.some(({ handle, wanted }) => handle === undefined && wanted === 'run')) return lost;
     for (const { name, template } of running) {
       if (!template?.networks.some(hasDns) || this.fileOf(name)) continue;
@@ -99,7 +106,7 @@ export class NameService {
     this.#mounts.keepOnly([]);
   }
 
-  /** Throws the first error, after it has tried all files. */
+  /** Writes the hosts file of each container whose entries have changed. It tries all files before it throws the first error. */
   publish(records: readonly TaskRecord[], names: readonly ServiceName[]): void {
     const open = records.filter(({ template, end }) => template?.driver === 'container' && !end);
     const peers = open.map((record) => this.#peerOf(record));

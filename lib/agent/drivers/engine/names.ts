@@ -3,41 +3,51 @@ import { ALL_TASKS, type ServiceName, withSwarmNames } from '../../../model/serv
 import { aliasesOn } from '../container-words.ts';
 
 /**
- * Decides what the services' names mean in each container. Docker's DNS cannot add or withdraw the name of a running
- * container, so each container has a hosts file, which wins over DNS, with the names that DNS would get wrong.
+ * Decides to which addresses service names resolve in each container. Docker's DNS cannot add or remove an alias of a
+ * running container, so each container has a hosts file that overrides the names that DNS would get wrong.
  */
 
-/** A task whose container exists. */
+/** A container task on this node, with what name resolution needs to know about it. */
 export interface Peer {
   readonly name: string;
   readonly stack?: string | undefined;
   readonly hostname: string;
   /** `addresses` is empty unless the container runs. */
   readonly networks: readonly { name: string; aliases: readonly string[]; addresses: readonly string[] }[];
-  /** True from its first good health check, or its start if the service asks for that, until it is told to stop. */
+  /**
+   * True if the task should get requests: from its first successful health check, or its start if it need not wait for one,
+   * until it is told to stop.
+   */
   readonly isServing: boolean;
-  /** True if it has served and was told to stop, until its stop signal. Its name leads to it only for lack of another task. */
+  /**
+   * True if the task was told to stop, but has not had its stop signal yet. Its service's name resolves to it only if there
+   * is no other task.
+   */
   readonly isLeaving?: boolean;
   readonly isInDns: boolean;
-  /** Aliases that DNS lacks all the same, because an earlier agent has created the container. */
+  /** Aliases that are missing from Docker's DNS, because an older agent created the container without them. */
   readonly laterAliases?: readonly string[];
-  /** The ports on which it listens, such as `80/tcp`. Without any, the clients on its node call no other node. */
+  /**
+   * The ports that the task listens on, such as `80/tcp`. If none are known, local clients of its service are not sent to
+   * other nodes.
+   */
   readonly ports?: readonly string[] | undefined;
 }
 
 export interface Place {
   /** The address of this node. */
   readonly address?: string | undefined;
-  /** True if other nodes use the same Docker, whose DNS then knows tasks that are no peers. */
+  /** True if other agents use the same Docker daemon, whose DNS then also resolves to their tasks. */
   readonly sharesDns?: boolean;
 }
 
-/** A connection to it fails at once. One to a loopback address or to 0.0.0.0 would reach the client itself. */
+/** An address to which connections fail at once. A loopback address or 0.0.0.0 would reach the client itself. */
 const NOWHERE = '255.255.255.255';
 
 /**
- * `remote` has the services of the pool. A name of the container's own stack never leads to another stack. Most programs
- * take the first address, so each container and each `turn` begins with another.
+ * Returns the lines of the hosts file of the container `self`. `remote` lists the pool's services. A name that the
+ * container's own stack uses never resolves to another stack. Most programs use the first address, so the order varies by
+ * container and by `turn`.
  */
 export function hostLinesOf(
   self: Peer,
@@ -58,7 +68,7 @@ export function hostLinesOf(
     const isList = alias.startsWith(ALL_TASKS);
     const there = far.filter((one) => counts(one) && (isList || (!here.includes(self) && canStandIn(one, serving))));
     const all = [...new Set(there.flatMap(({ addresses }) => addresses))];
-    // The agent knows sooner than the scheduler what serves on its own node.
+    // Drop this node from the scheduler's list, because the agent has newer information about its own tasks.
     const nodes = all.filter((address) => address !== place.address);
     if (nodes.length > 0) {
       const local = serving.flatMap(addressesOf);
@@ -82,7 +92,7 @@ export function hostLinesOf(
     .flatMap(([name, addresses]) => addresses.map((address) => `${address}\t${name}`));
 }
 
-/** True if every call that one of the `local` tasks accepts is also accepted at the addresses of `service`. */
+/** True if `service` publishes every port that the `local` tasks listen on, so that other nodes can serve the same requests. */
 function canStandIn(service: ServiceName, local: readonly Peer[]): boolean {
   return local.every(({ ports = [] }) => ports.length > 0 && ports.every((port) => service.ports?.includes(port)));
 }
@@ -110,12 +120,15 @@ function peersByName(self: Peer, peers: readonly Peer[]): Map<string, Map<Peer, 
   return byAlias;
 }
 
-/** The tasks that the hosts file of `self` lists for a name. None leaves the name to DNS. It `isContested` if DNS has it for another stack. */
+/**
+ * Returns the local tasks that the hosts file of `self` lists for a name. An empty result leaves the name to Docker's DNS.
+ * `isContested` is true if DNS would also resolve it to another stack.
+ */
 function answering(self: Peer, alias: string, holders: readonly Peer[], isContested: boolean): readonly Peer[] {
   const serving = holders.filter(({ isServing }) => isServing);
   if (isContested) {
     if (serving.length > 0) return serving;
-    // A task that is not ready does less harm than the database of another stack.
+    // List tasks that are not ready, because that does less harm than letting DNS resolve to another stack's database.
     return holders.includes(self) ? [self] : holders;
   }
   // A health check may call its own service by name.

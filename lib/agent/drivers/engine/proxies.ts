@@ -16,8 +16,8 @@ interface ClientConfig {
 }
 
 /**
- * The variables that `docker create` would add from the `proxies` of its configuration, which the daemon does not know.
- * Another command than `docker` may read another file, and gets none.
+ * Returns the variables that `docker create` would add from the `proxies` in the CLI's config.json, which the daemon does
+ * not read. For any other CLI it returns none, because that may use another file.
  */
 export function proxyVariablesOf(
   runtime: string,
@@ -29,7 +29,7 @@ export function proxyVariablesOf(
   try {
     config = readJson(join(env.DOCKER_CONFIG || join(homedir(), '.docker'), 'config.json'));
   } catch (error) {
-    // Docker too goes on without a file that it cannot read.
+    // Docker also ignores a configuration file that it cannot read.
     problems?.passOver("read the proxies of Docker's configuration", error);
   }
   const proxies = config?.proxies?.[env.DOCKER_HOST || 'unix:///var/run/docker.sock'] ?? config?.proxies?.default;

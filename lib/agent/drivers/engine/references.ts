@@ -2,7 +2,7 @@ import type { Image } from './api.ts';
 
 /** References to images, such as `registry:5000/shop:1` and `shop@sha256:…`. */
 
-/** Without tag and digest, in the short form in which Docker lists it. */
+/** Returns an image's repository without tag or digest, in the short form that `docker images` shows. */
 function repositoryOf(reference: string): string {
   return reference
     .replace(/@.*/, '')
@@ -26,8 +26,8 @@ export function listedTagOf(reference: string): string {
 }
 
 /**
- * The digest under which the registry has served `reference`. An image can have several, such as that of one platform or of
- * an earlier list of platforms, so the one that the pull has printed goes first.
+ * Returns the registry digest of a pulled image. An image can have several, such as those of a manifest and of a manifest
+ * list, so the one in the pull's output is preferred.
  */
 export function pulledDigestOf(reference: string, { RepoDigests }: Image, printed: string): string | undefined {
   const own = RepoDigests?.filter((one) => repositoryOf(one) === repositoryOf(reference)) ?? [];

@@ -12,13 +12,19 @@ const WHAT = 'read the names of services on other nodes';
 const DENIED =
   "the agent's policy does not allow it, so names work only within this node: add the statement ReadNames of docs/policies/agent.json";
 
-/** The stack whose names a task's container gets. Undefined for a process, and for a container without a network of its own. */
+/**
+ * Returns the Compose stack whose service names a task can resolve. Undefined for a process, and for a container without a
+ * user-defined network.
+ */
 export function stackOfRecord({ task, template }: TaskRecord): string | undefined {
   const isOnNetwork = template?.driver === 'container' && template.networks.some(hasDns);
   return isOnNetwork ? stackOfService(task.serviceId, template) : undefined;
 }
 
-/** Where the services of this node's stacks and networks run in the pool. The last answer outlasts an outage, and the agent. */
+/**
+ * A cache of the nodes on which the services of this node's stacks and networks run. It is stored on disk, so it survives an
+ * outage and a restart of the agent.
+ */
 export class RemoteNames {
   readonly #parts: Pick<DriverParts, 'options' | 'problems' | 'records'>;
   readonly #onChange: () => void;
@@ -44,17 +50,20 @@ export class RemoteNames {
     if (isSound) this.#answer = { stamp, stacks, names };
   }
 
-  /** A name that has no other task leads to those that are about to be replaced. */
+  /** The cached addresses of each service. A service without any other task resolves to those that are about to be replaced. */
   get names(): readonly ServiceName[] {
     return (this.#answer?.names ?? []).map((name) => (name.leaving ? { ...name, addresses: name.leaving } : name));
   }
 
-  /** True while reads fail for a reason that may pass. */
+  /** True if the last read failed for a reason other than a missing permission, so that the cached addresses may be stale. */
   get isOutdated(): boolean {
     return this.#failure === 'other';
   }
 
-  /** Is called every `AGENT.namesMs`. It reads less often if that is not allowed, or if no name of the pool crosses nodes. */
+  /**
+   * Refreshes the addresses, and is called every `AGENT.namesMs`. It reads less often if access was denied, or if no service
+   * is reachable across nodes.
+   */
   async poll(): Promise<void> {
     const now = performance.now();
     const isLocal = this.#answer?.stamp === undefined || this.#answer.isLocal;
@@ -72,7 +81,10 @@ export class RemoteNames {
     await atMost(AGENT.namesWaitMs, this.#waiting);
   }
 
-  /** A name that loses a task here may have got one elsewhere since the last poll. */
+  /**
+   * Refreshes the addresses when a local task has been told to stop, because its replacement may have started elsewhere
+   * since the last poll.
+   */
   noteStops(): void {
     const stopped = this.#parts
       .records()

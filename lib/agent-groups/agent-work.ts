@@ -4,15 +4,15 @@ import { isLost } from '../node-scaler/state/health.ts';
 import type { ClusterSnapshot, ObservedNode } from '../node-scaler/state/observation.ts';
 import { attempt, type PreparedPool, type Registrations, type TickContext } from '../node-scaler/state/tick-context.ts';
 import type { EpochMs } from '../time.ts';
-import { catchUp } from './catch-up.ts';
-import { type DecidedGroup, demandsOf } from './demand.ts';
-import { type Member, nameOf, type SeenGroup } from './group.ts';
+import { syncNodesAndMoves } from './catch-up.ts';
+import { decidePoolDemands, type GroupDecision } from './demand.ts';
+import { type GroupMember, nameOf, type ObservedAgentGroup } from './group.ts';
 import { volumesByNode } from './load.ts';
-import { isDrain, isRecalling, moveIn, newMove, type OpenMove } from './move-state.ts';
+import { isAwaitingReturningTasks, isDrain, moveIn, newMove, type OpenMove } from './move-state.ts';
 import { storeMove } from './moves/follow.ts';
 import { observedNode } from './nodes.ts';
-import { type AgentPorts, poolsIn } from './seen-pools.ts';
-import { endUnhealthy } from './unhealthy.ts';
+import { type AgentPorts, observePools } from './seen-pools.ts';
+import { terminateUnhealthyMachines } from './unhealthy.ts';
 
 /**
  * Returns the hooks through which a node scaler tick learns how many nodes the running and waiting tasks need. They do not
@@ -22,16 +22,16 @@ export function agentWork(ports: AgentPorts): Registrations {
   return {
     leave: async () => [],
     async read(prepared, first) {
-      const { snapshot, reports } = await catchUp(ports, prepared, first);
+      const { snapshot, reports } = await syncNodesAndMoves(ports, prepared, first);
       const now = ports.clock();
-      const demands = await demandsIn(ports, prepared, snapshot, now);
+      const demands = await decideAllDemands(ports, prepared, snapshot, now);
       return {
         snapshotFor(spec) {
           // Count a lost node as empty, because its agent will never report that its tasks have ended.
           const nodes = snapshot.nodes.map((node) =>
-            isLost(node, { spec, now }) ? { ...node, tasks: 0 } : withFailedMove(node, now),
+            isLost(node, { spec, now }) ? { ...node, tasks: 0 } : keepIfMoveFailed(node, now),
           );
-          return { ...snapshot, nodes, demand: demands.get(prepared.find((one) => one.spec === spec)?.name ?? '') };
+          return { ...snapshot, nodes, demand: demands.get(prepared.find((group) => group.spec === spec)?.name ?? '') };
         },
         rejectEnd: (context, node) => rejectEnd(ports, context, node as NodeId),
         async sync(context) {
@@ -39,8 +39,8 @@ export function agentWork(ports: AgentPorts): Registrations {
           const { actions = [], findings = [] } = reports.get(context.object) ?? {};
           context.actions.push(...actions);
           context.findings.push(...findings, ...found);
-          const read = ports.cluster.readPoolOf(context.object);
-          if (read) await endUnhealthy(context, snapshot.nodes, read);
+          const poolSnapshot = ports.cluster.poolSnapshotOf(context.object);
+          if (poolSnapshot) await terminateUnhealthyMachines(context, snapshot.nodes, poolSnapshot);
           if (!next || isDrain(next.move)) return;
           await attempt(context, 'annotate', next.member.node.name, () => storeMove(ports.tables, next, now));
         },
@@ -53,27 +53,29 @@ export function agentWork(ports: AgentPorts): Registrations {
  * Keeps a node that AWS has reported at risk if the move of its tasks was cancelled. It would otherwise be drained again at
  * once.
  */
-function withFailedMove(node: ObservedNode, now: EpochMs): ObservedNode {
+function keepIfMoveFailed(node: ObservedNode, now: EpochMs): ObservedNode {
   const move = node.announced?.kind === 'at-risk' ? moveIn(node.annotations) : undefined;
-  return move?.is === 'called-off' && (node.tasks || isRecalling(move, now))
+  return move?.is === 'called-off' && (node.tasks || isAwaitingReturningTasks(move, now))
     ? { ...node, keptBy: `tasks whose move was called off, because ${move.why}` }
     : node;
 }
 
 /** Decides what each group needs, by group name. Also records in the cluster which move begins if this tick cordons a node. */
-async function demandsIn(
+async function decideAllDemands(
   ports: AgentPorts,
   prepared: readonly PreparedPool[],
   snapshot: ClusterSnapshot,
   now: EpochMs,
-): Promise<Map<string, DecidedGroup>> {
-  const pools = poolsIn(ports, prepared, snapshot, now);
-  const decided = await Promise.all(pools.map(({ read, groups }) => demandsOf({ ...read, groups, now })));
+): Promise<Map<string, GroupDecision>> {
+  const pools = observePools(ports, prepared, snapshot, now);
+  const decided = await Promise.all(
+    pools.map(({ poolSnapshot, groups }) => decidePoolDemands({ ...poolSnapshot, groups, now })),
+  );
   const demands = new Map(decided.flatMap((ofPool) => [...ofPool]));
-  for (const seen of pools.flatMap(({ groups }) => groups)) {
-    for (const member of seen.members) {
-      const move = moveWithCordon(seen, member, demands.get(nameOf(seen))?.next, now);
-      if (move) ports.cluster.intended.set(member.node.name, move);
+  for (const agentGroup of pools.flatMap(({ groups }) => groups)) {
+    for (const member of agentGroup.members) {
+      const move = moveToStartOnCordon(agentGroup, member, demands.get(nameOf(agentGroup))?.next, now);
+      if (move) ports.cluster.movesOnCordon.set(member.node.name, move);
     }
   }
   return demands;
@@ -84,10 +86,10 @@ async function demandsIn(
  * it just before the drain. There is none if the machine is not ready or is terminating, or if an override fixes the group's
  * size.
  */
-function moveWithCordon(
-  { spec }: SeenGroup,
-  member: Member,
-  next: DecidedGroup['next'],
+function moveToStartOnCordon(
+  { spec }: ObservedAgentGroup,
+  member: GroupMember,
+  next: GroupDecision['next'],
   now: EpochMs,
 ): OpenMove | undefined {
   const { node, trouble } = member;

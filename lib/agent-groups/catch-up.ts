@@ -2,14 +2,14 @@ import { failed } from '../node-scaler/registration/plan.ts';
 import type { Action, Finding } from '../node-scaler/state/actions.ts';
 import type { ClusterSnapshot, ObservedNode } from '../node-scaler/state/observation.ts';
 import { answerTo, type PreparedPool } from '../node-scaler/state/tick-context.ts';
-import { followMachines, staleMarks } from './machines.ts';
-import { followMoves } from './moves/follow.ts';
+import { findStaleAnnotationRecords, syncNodesWithMachines } from './machines.ts';
+import { advanceMoves } from './moves/follow.ts';
 import { groupOf } from './nodes.ts';
-import { type AgentPorts, poolsIn } from './seen-pools.ts';
-import { withRealEnd } from './unhealthy.ts';
+import { type AgentPorts, observePools } from './seen-pools.ts';
+import { withEffectiveNotice } from './unhealthy.ts';
 import { hasLostVolume, lostVolumes, volumesAtRisk } from './volume-findings.ts';
 
-interface CaughtUp {
+interface SyncResult {
   readonly snapshot: ClusterSnapshot;
   /** The actions taken and the problems found, by group name. */
   readonly reports: ReadonlyMap<string, { readonly actions: Action[]; readonly findings: Finding[] }>;
@@ -19,44 +19,55 @@ interface CaughtUp {
  * Brings nodes and moves up to date before a tick decides, and returns the snapshot after that. A failure becomes a finding: the tick goes on, and the
  * next one tries again.
  */
-export async function catchUp(
+export async function syncNodesAndMoves(
   ports: AgentPorts,
   prepared: readonly PreparedPool[],
-  first: ClusterSnapshot,
-): Promise<CaughtUp> {
+  firstSnapshot: ClusterSnapshot,
+): Promise<SyncResult> {
   const { cluster, tables, clock } = ports;
-  const announced = new Map(first.nodes.map((node) => [node.name, node.announced]));
-  const withEnds = (raw: ClusterSnapshot): ClusterSnapshot => ({
+  const announced = new Map(firstSnapshot.nodes.map((node) => [node.name, node.announced]));
+  const withEffectiveNotices = (raw: ClusterSnapshot): ClusterSnapshot => ({
     ...raw,
-    nodes: raw.nodes.map((one) => {
-      const node = { ...one, announced: announced.get(one.name) };
-      const [owner, read] = [prepared.find(({ name }) => name === groupOf(node)), cluster.readPoolOf(groupOf(node))];
-      return owner && read ? withRealEnd(node, owner, read) : node;
+    nodes: raw.nodes.map((observed) => {
+      const node = { ...observed, announced: announced.get(observed.name) };
+      const [owner, poolSnapshot] = [
+        prepared.find(({ name }) => name === groupOf(node)),
+        cluster.poolSnapshotOf(groupOf(node)),
+      ];
+      return owner && poolSnapshot ? withEffectiveNotice(node, owner, poolSnapshot) : node;
     }),
   });
-  const snapshot = withEnds(first);
+  const snapshot = withEffectiveNotices(firstSnapshot);
   const reports = new Map<string, { actions: Action[]; findings: Finding[] }>();
   let hasChanged = false;
-  for (const { read, groups } of poolsIn(ports, prepared, snapshot, clock())) {
-    for (const seen of groups) {
-      const { declared } = seen.stored;
-      const own = prepared.find(({ name }) => name === declared.name) as PreparedPool;
+  for (const { poolSnapshot, groups } of observePools(ports, prepared, snapshot, clock())) {
+    for (const agentGroup of groups) {
+      const { declared } = agentGroup.stored;
+      const preparedGroup = prepared.find(({ name }) => name === declared.name) as PreparedPool;
       const nodesIn = ({ nodes }: ClusterSnapshot): ObservedNode[] =>
         nodes.filter((node) => groupOf(node) === declared.name);
       const actions: Action[] = [];
-      const answers = [
-        await answerTo(() => followMoves(tables, seen, read, { now: clock(), report: (one) => actions.push(one) })),
+      const results = [
         await answerTo(() =>
-          followMachines(tables, { declared, prepared: own, nodes: nodesIn(snapshot), read, now: clock() }),
+          advanceMoves(tables, agentGroup, poolSnapshot, { now: clock(), report: (action) => actions.push(action) }),
+        ),
+        await answerTo(() =>
+          syncNodesWithMachines(tables, {
+            declared,
+            prepared: preparedGroup,
+            nodes: nodesIn(snapshot),
+            poolSnapshot,
+            now: clock(),
+          }),
         ),
       ];
-      hasChanged ||= answers.some((answer) => !answer.ok || answer.value);
+      hasChanged ||= results.some((result) => !result.ok || result.value);
       const findings = [
-        ...answers.flatMap((answer) =>
-          answer.ok ? [] : failed(`nodes could not be updated: ${answer.error.message}`),
+        ...results.flatMap((result) =>
+          result.ok ? [] : failed(`nodes could not be updated: ${result.error.message}`),
         ),
-        ...lostVolumes(declared.name, cluster.stored.marks, read),
-        ...volumesAtRisk(nodesIn(first), read),
+        ...lostVolumes(declared.name, cluster.stored.marks, poolSnapshot),
+        ...volumesAtRisk(nodesIn(firstSnapshot), poolSnapshot),
       ];
       reports.set(declared.name, { actions, findings });
     }
@@ -65,12 +76,13 @@ export async function catchUp(
   const reportToAll = (message: string): void => {
     for (const { findings } of reports.values()) findings.push(failed(message));
   };
-  for (const mark of staleMarks(marks, new Set(announced.keys()), clock())) {
+  for (const mark of findStaleAnnotationRecords(marks, new Set(announced.keys()), clock())) {
     const deleted = await answerTo(() => tables.deleteMark(mark));
     if (!deleted.ok)
       reportToAll(`the record of the removed node ${mark.nodeId} could not be deleted: ${deleted.error.message}`);
   }
-  const again = hasChanged ? await answerTo(() => cluster.snapshot()) : undefined;
-  if (again && !again.ok) reportToAll(`nodes could not be read again after their update: ${again.error.message}`);
-  return { snapshot: again?.ok ? withEnds(again.value) : snapshot, reports };
+  const secondSnapshot = hasChanged ? await answerTo(() => cluster.snapshot()) : undefined;
+  if (secondSnapshot && !secondSnapshot.ok)
+    reportToAll(`nodes could not be read again after their update: ${secondSnapshot.error.message}`);
+  return { snapshot: secondSnapshot?.ok ? withEffectiveNotices(secondSnapshot.value) : snapshot, reports };
 }

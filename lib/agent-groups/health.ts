@@ -66,7 +66,7 @@ export function onlyReplicaText(serviceId: ServiceId): string {
  * Returns why a service's tasks should not be moved now: it is being updated, or unhealthy replicas use up its disruption
  * budget.
  */
-export function whyBusy(service: ServiceHealth): string | undefined {
+export function whyServiceCannotMove(service: ServiceHealth): string | undefined {
   const { definition, progress } = service;
   const { serviceId } = definition;
   if (healthyReplicas(service) <= 0) return undefined;

@@ -9,7 +9,7 @@ import type { EpochMs } from '../time.ts';
  * the same transaction as the drain and the requests to the scheduler, so a tick can safely crash at any point.
  */
 
-const MOVE = 'berth/move';
+const MOVE_ANNOTATION = 'berth/move';
 
 const movedSlotSchema = z.object({
   serviceId,
@@ -25,7 +25,7 @@ const movedSlotSchema = z.object({
 });
 export type MovedSlot = z.output<typeof movedSlotSchema>;
 
-const openSchema = z.object({
+const openMoveSchema = z.object({
   is: z.literal('open'),
   /**
    * `replace` and `save` drain the node, and `rearrange` moves only some tasks. Only `replace` may stop a service's only
@@ -44,9 +44,9 @@ const openSchema = z.object({
   /** Since when all slots that were asked to leave have been healthy elsewhere. */
   steadySince: z.optional(epochMs),
 });
-export type OpenMove = z.output<typeof openSchema>;
+export type OpenMove = z.output<typeof openMoveSchema>;
 
-const calledOffSchema = z.object({
+const cancelledMoveSchema = z.object({
   is: z.literal('called-off'),
   at: epochMs,
   why: z.string(),
@@ -59,27 +59,30 @@ const calledOffSchema = z.object({
   /** The slots whose tasks return to the node, which is kept for them for a while. */
   recalled: z.array(z.object({ serviceId, slot: z.int() })),
 });
-export type CalledOffMove = z.output<typeof calledOffSchema>;
+export type CancelledMove = z.output<typeof cancelledMoveSchema>;
 
-const moveSchema = z.union([openSchema, calledOffSchema]);
-export type NodeMove = OpenMove | CalledOffMove;
+const moveSchema = z.union([openMoveSchema, cancelledMoveSchema]);
+export type NodeMove = OpenMove | CancelledMove;
 
 type Annotations = Readonly<Record<string, string>>;
 
 /** For this long after a move was called off, its node is kept for the tasks that return. */
-const RECALL_SECONDS = 1_200;
+const RETURN_WINDOW_SECONDS = 1_200;
 const RETRY_SECONDS = { stuck: 3_600, failed: 86_400 };
 
 export function newMove(purpose: OpenMove['purpose'], now: EpochMs, plan: OpenMove['plan'] = []): OpenMove {
   return { is: 'open', purpose, plan, globals: [], since: now, changedAt: now };
 }
 
-export function moveIn({ [MOVE]: text }: Annotations): NodeMove | undefined {
+export function moveIn({ [MOVE_ANNOTATION]: text }: Annotations): NodeMove | undefined {
   return text === undefined ? undefined : moveSchema.parse(JSON.parse(text));
 }
 
-export function withMove({ [MOVE]: _before, ...others }: Annotations, move: NodeMove | undefined): Annotations {
-  return move ? { ...others, [MOVE]: JSON.stringify(move) } : others;
+export function withMove(
+  { [MOVE_ANNOTATION]: _before, ...others }: Annotations,
+  move: NodeMove | undefined,
+): Annotations {
+  return move ? { ...others, [MOVE_ANNOTATION]: JSON.stringify(move) } : others;
 }
 
 export function isDrain(move: NodeMove | undefined): boolean {
@@ -90,28 +93,30 @@ export function isDrain(move: NodeMove | undefined): boolean {
  * Returns what remains of a move after its node is uncordoned. No more replicas leave, but those that may have left are
  * still monitored.
  */
-export function afterUncordon(move: NodeMove | undefined): OpenMove | undefined {
+export function moveAfterUncordon(move: NodeMove | undefined): OpenMove | undefined {
   if (move?.is !== 'open') return undefined;
-  const slots = move.slots?.flatMap((one): MovedSlot[] => (one.stage === 'waiting' ? [] : [{ ...one, stage: 'left' }]));
+  const slots = move.slots?.flatMap((movedSlot): MovedSlot[] =>
+    movedSlot.stage === 'waiting' ? [] : [{ ...movedSlot, stage: 'left' }],
+  );
   return slots?.length ? { ...move, purpose: 'rearrange', plan: [], slots } : undefined;
 }
 
-export function retryAt({ at, failed, isRetried }: CalledOffMove): EpochMs {
-  return (at + (isRetried ? RECALL_SECONDS : RETRY_SECONDS[failed ? 'failed' : 'stuck']) * 1000) as EpochMs;
+export function retryAt({ at, failed, isRetried }: CancelledMove): EpochMs {
+  return (at + (isRetried ? RETURN_WINDOW_SECONDS : RETRY_SECONDS[failed ? 'failed' : 'stuck']) * 1000) as EpochMs;
 }
 
-export function recalledUntil({ at }: CalledOffMove): EpochMs {
-  return (at + RECALL_SECONDS * 1000) as EpochMs;
+export function returnWindowEnd({ at }: CancelledMove): EpochMs {
+  return (at + RETURN_WINDOW_SECONDS * 1000) as EpochMs;
 }
 
-export function isRecalling(move: NodeMove | undefined, now: EpochMs): boolean {
-  return move?.is === 'called-off' && move.recalled.length > 0 && now < recalledUntil(move);
+export function isAwaitingReturningTasks(move: NodeMove | undefined, now: EpochMs): boolean {
+  return move?.is === 'called-off' && move.recalled.length > 0 && now < returnWindowEnd(move);
 }
 
 /** Returns the requests that tell the scheduler to move replicas off the node, or back to it after a cancelled move. */
 export function relocationsOf(move: NodeMove | undefined, node: NodeId, now: EpochMs): Relocation[] | undefined {
   if (move?.is !== 'open')
-    return isRecalling(move, now) ? move?.recalled.map((one) => ({ ...one, to: node })) : undefined;
+    return isAwaitingReturningTasks(move, now) ? move?.recalled.map((slot) => ({ ...slot, to: node })) : undefined;
   return (move.slots ?? [])
     .filter(({ stage }) => stage === 'asked')
     .map(({ serviceId, slot, to, mayStopLast }) => ({

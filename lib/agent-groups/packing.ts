@@ -9,17 +9,17 @@ import { isAvoided } from '../scheduler/reconcile/suspects.ts';
 import type { SchedulerNode } from '../scheduler/state/node.ts';
 import { byCost } from './cost.ts';
 import {
-  activeIn,
-  comingMachines,
+  activeNodesOf,
+  countLaunchingMachines,
+  countUnfulfilledLaunches,
+  findSuspectedNodes,
+  type GroupMember,
   isOutdated,
-  isRetired,
-  type Member,
   nameOf,
-  newMachine,
-  type SeenGroup,
-  type SeenPool,
-  suspicionsIn,
-  unmetOrders,
+  type ObservedAgentGroup,
+  type ObservedPool,
+  shouldStayCordoned,
+  simulateNewNode,
 } from './group.ts';
 import type { Replicas } from './load.ts';
 import { FIRST_SEEN_LABEL, freeShare, isUsable } from './nodes.ts';
@@ -29,14 +29,14 @@ import type { AgentNode } from './ports.ts';
 export interface Bin {
   readonly kind: 'node' | 'draining' | 'machine';
   /** The agent group of the node or machine. Undefined for a node that belongs to no group. */
-  readonly seen: SeenGroup | undefined;
-  readonly member?: Member | undefined;
+  readonly agentGroup: ObservedAgentGroup | undefined;
+  readonly member?: GroupMember | undefined;
   node: SchedulerNode;
   isUsed: boolean;
 }
 
 /** Why a group does not launch a machine for a task. */
-export interface Refusal {
+export interface LaunchRefusal {
   readonly outcome: 'unfit' | 'limited';
   readonly reason: string;
   readonly isAtMaximum?: true;
@@ -47,43 +47,54 @@ export interface Refusal {
  * machines that are launching, draining nodes, and finally new machines. Each task is therefore counted in only one group.
  */
 export class Packing {
-  readonly #groups: readonly SeenGroup[];
+  readonly #groups: readonly ObservedAgentGroup[];
   readonly #holds: readonly CapacityReservation[];
   #bins: Bin[];
-  readonly #machines: ReadonlyMap<SeenGroup, SchedulerNode>;
+  readonly #machines: ReadonlyMap<ObservedAgentGroup, SchedulerNode>;
   /** How many more machines each group may launch. */
-  #room: Map<SeenGroup, number>;
+  #remainingLaunches: Map<ObservedAgentGroup, number>;
   #tasks = 0;
 
-  constructor(pool: SeenPool) {
+  constructor(pool: ObservedPool) {
     const { groups, nodes, work, now } = pool;
     this.#holds = work.holds;
-    this.#machines = new Map(groups.map((seen) => [seen, newMachine(seen)]));
-    this.#groups = groups.toSorted(byOrder);
+    this.#machines = new Map(groups.map((agentGroup) => [agentGroup, simulateNewNode(agentGroup)]));
+    this.#groups = groups.toSorted(byLaunchPreference);
     // Machines that AWS has no capacity for count as not yet requested, so that another group is tried first.
-    this.#room = new Map(groups.map((seen) => [seen, seen.group.max - seen.group.desired + unmetOrders(seen)]));
-    const owners = new Map(
-      groups.flatMap((seen) => seen.members.map((member) => [member.agent, { seen, member }] as const)),
+    this.#remainingLaunches = new Map(
+      groups.map((agentGroup) => [
+        agentGroup,
+        agentGroup.group.max - agentGroup.group.desired + countUnfulfilledLaunches(agentGroup),
+      ]),
     );
-    const suspects = new Set(suspicionsIn(pool).flatMap((one) => (isAvoided(one, now) ? [one.nodeId] : [])));
-    const isRoom = (node: AgentNode): boolean =>
+    const owners = new Map(
+      groups.flatMap((agentGroup) =>
+        agentGroup.members.map((member) => [member.agent, { agentGroup, member }] as const),
+      ),
+    );
+    const suspects = new Set(
+      findSuspectedNodes(pool).flatMap((suspect) => (isAvoided(suspect, now) ? [suspect.nodeId] : [])),
+    );
+    const isAvailable = (node: AgentNode): boolean =>
       node.unheardSince === undefined &&
       owners.get(node)?.member.trouble?.kind !== 'ending' &&
       !suspects.has(node.nodeId);
     // The emptiest nodes come last, so that they stay empty and can be removed.
-    const open = nodes.filter((node) => !node.drain && isRoom(node)).sort(byFreeRoom);
+    const open = nodes.filter((node) => !node.drain && isAvailable(node)).sort(byFreeRoom);
     this.#bins = [
-      ...open.map((node): Bin => ({ kind: 'node', seen: undefined, ...owners.get(node), node, isUsed: false })),
-      ...this.#groups.flatMap((seen) => Array.from({ length: comingMachines(seen) }, () => this.#machineOf(seen))),
+      ...open.map((node): Bin => ({ kind: 'node', agentGroup: undefined, ...owners.get(node), node, isUsed: false })),
+      ...this.#groups.flatMap((agentGroup) =>
+        Array.from({ length: countLaunchingMachines(agentGroup) }, () => this.#newMachineBin(agentGroup)),
+      ),
       ...this.#groups.flatMap(drainingBins).filter(({ node }) => !suspects.has(node.nodeId)),
     ];
   }
 
-  usedBins(seen: SeenGroup, kind: Bin['kind']): Bin[] {
-    return this.#bins.filter((bin) => bin.seen === seen && bin.kind === kind && bin.isUsed);
+  usedBins(agentGroup: ObservedAgentGroup, kind: Bin['kind']): Bin[] {
+    return this.#bins.filter((bin) => bin.agentGroup === agentGroup && bin.kind === kind && bin.isUsed);
   }
 
-  isUsed(member: Member): boolean {
+  isUsed(member: GroupMember): boolean {
     return this.#bins.some((bin) => bin.isUsed && bin.member === member);
   }
 
@@ -91,17 +102,17 @@ export class Packing {
    * Marks a draining node as needed, for a task that has nowhere else to go. Returns undefined if the node cannot be
    * uncordoned.
    */
-  keepOn(node: NodeId | undefined): Bin | undefined {
-    const bin = this.#bins.find((one) => one.kind === 'draining' && one.node.nodeId === node);
+  keepDrainingNode(node: NodeId | undefined): Bin | undefined {
+    const bin = this.#bins.find((bin) => bin.kind === 'draining' && bin.node.nodeId === node);
     if (bin) bin.isUsed = true;
     return bin;
   }
 
   /** Returns a function that undoes all changes that are made to the packing after this call. */
-  mark(): () => void {
-    const [bins, room] = [this.#bins.map((bin) => ({ ...bin })), new Map(this.#room)];
+  checkpoint(): () => void {
+    const [bins, room] = [this.#bins.map((bin) => ({ ...bin })), new Map(this.#remainingLaunches)];
     return () => {
-      [this.#bins, this.#room] = [bins, room];
+      [this.#bins, this.#remainingLaunches] = [bins, room];
     };
   }
 
@@ -118,13 +129,13 @@ export class Packing {
   add(replicas: Replicas, onlyNodes = false): Bin[] {
     const taken: Bin[] = [];
     for (let at = 0; taken.length < replicas.count; ) {
-      const bin = this.#bins[at] ?? (onlyNodes ? undefined : this.#order(replicas));
+      const bin = this.#bins[at] ?? (onlyNodes ? undefined : this.#addNewMachine(replicas));
       if (!bin) break;
       if ((onlyNodes && bin.kind !== 'node') || this.#failedFilter(bin.node, replicas)) {
         at += 1;
         continue;
       }
-      taken.push(this.#take(bin, replicas));
+      taken.push(this.#reserve(bin, replicas));
     }
     return taken;
   }
@@ -152,15 +163,15 @@ export class Packing {
       });
       const bin =
         joined.find(({ node }) => node.nodeId === chosen) ??
-        this.#bins.find((one) => one.kind !== 'node' && accepts(one) && !this.#failedFilter(one.node, replicas)) ??
-        this.#order(replicas, accepts);
+        this.#bins.find((bin) => bin.kind !== 'node' && accepts(bin) && !this.#failedFilter(bin.node, replicas)) ??
+        this.#addNewMachine(replicas, accepts);
       if (!bin) break;
-      taken.push(this.#take(bin, replicas));
+      taken.push(this.#reserve(bin, replicas));
     }
     return taken;
   }
 
-  #take(bin: Bin, { definition, template }: Replicas): Bin {
+  #reserve(bin: Bin, { definition, template }: Replicas): Bin {
     const { nodeId } = bin.node;
     const nodes = new Map([[nodeId, bin.node]]);
     applyPlacement(
@@ -171,26 +182,28 @@ export class Packing {
   }
 
   /** Returns why the group would not launch a machine for such a task, or undefined if it would. */
-  refusalOf(seen: SeenGroup, replicas: Replicas): Refusal | undefined {
-    const failure = this.#failedFilter(this.#machines.get(seen) as SchedulerNode, replicas) ?? misfitIn(seen, replicas);
+  whyNoLaunch(agentGroup: ObservedAgentGroup, replicas: Replicas): LaunchRefusal | undefined {
+    const failure =
+      this.#failedFilter(this.#machines.get(agentGroup) as SchedulerNode, replicas) ??
+      findMismatchOnEmptyNode(agentGroup, replicas);
     if (failure) return { outcome: 'unfit', reason: `on a new machine, ${failure.reason}` };
-    if (seen.fixedBecause !== undefined) return { outcome: 'limited', reason: seen.fixedBecause };
-    if ((this.#room.get(seen) ?? 0) > 0) return undefined;
-    return { outcome: 'limited', reason: `the group is at its maxNodes of ${seen.group.max}`, isAtMaximum: true };
+    if (agentGroup.fixedBecause !== undefined) return { outcome: 'limited', reason: agentGroup.fixedBecause };
+    if ((this.#remainingLaunches.get(agentGroup) ?? 0) > 0) return undefined;
+    return { outcome: 'limited', reason: `the group is at its maxNodes of ${agentGroup.group.max}`, isAtMaximum: true };
   }
 
-  #order(replicas: Replicas, accepts: (bin: Bin) => boolean = () => true): Bin | undefined {
-    const seen = this.#groups.find(
-      (one) => accepts(this.#machineOf(one)) && this.refusalOf(one, replicas) === undefined,
+  #addNewMachine(replicas: Replicas, accepts: (bin: Bin) => boolean = () => true): Bin | undefined {
+    const agentGroup = this.#groups.find(
+      (agentGroup) => accepts(this.#newMachineBin(agentGroup)) && this.whyNoLaunch(agentGroup, replicas) === undefined,
     );
-    if (!seen) return undefined;
-    this.#room.set(seen, (this.#room.get(seen) ?? 0) - 1);
-    this.#bins.push(this.#machineOf(seen));
+    if (!agentGroup) return undefined;
+    this.#remainingLaunches.set(agentGroup, (this.#remainingLaunches.get(agentGroup) ?? 0) - 1);
+    this.#bins.push(this.#newMachineBin(agentGroup));
     return this.#bins.at(-1);
   }
 
-  #machineOf(seen: SeenGroup): Bin {
-    return { kind: 'machine', seen, node: this.#machines.get(seen) as SchedulerNode, isUsed: false };
+  #newMachineBin(agentGroup: ObservedAgentGroup): Bin {
+    return { kind: 'machine', agentGroup, node: this.#machines.get(agentGroup) as SchedulerNode, isUsed: false };
   }
 
   #failedFilter(node: SchedulerNode, { definition, template }: Replicas): FilterFailure | undefined {
@@ -202,10 +215,11 @@ export class Packing {
  * Sorts groups by which should launch a machine first. The cheapest leads, unless AWS has no capacity for it, or its new
  * machines do not join or make tasks fail.
  */
-function byOrder(a: SeenGroup, b: SeenGroup): number {
-  const hasUnjoined = (seen: SeenGroup): boolean =>
-    activeIn(seen).some(({ agent }) => FIRST_SEEN_LABEL in agent.labels && !isUsable(agent));
-  const isFailing = (seen: SeenGroup): number => Number(Boolean(seen.group.shortage ?? seen.halt) || hasUnjoined(seen));
+function byLaunchPreference(a: ObservedAgentGroup, b: ObservedAgentGroup): number {
+  const hasUnjoined = (agentGroup: ObservedAgentGroup): boolean =>
+    activeNodesOf(agentGroup).some(({ agent }) => FIRST_SEEN_LABEL in agent.labels && !isUsable(agent));
+  const isFailing = (agentGroup: ObservedAgentGroup): number =>
+    Number(Boolean(agentGroup.group.shortage ?? agentGroup.halt) || hasUnjoined(agentGroup));
   return isFailing(a) - isFailing(b) || byCost(a, b) || (nameOf(a) < nameOf(b) ? -1 : 1);
 }
 
@@ -213,20 +227,34 @@ function byFreeRoom(a: AgentNode, b: AgentNode): number {
   return freeShare(a) - freeShare(b) || (a.nodeId < b.nodeId ? -1 : 1);
 }
 
-function drainingBins(seen: SeenGroup): Bin[] {
-  if (seen.fixedBecause !== undefined) return [];
-  const mayReturn = (one: Member): boolean => one.node.ready && one.trouble === undefined && !isRetired(seen, one);
-  return (nodesOf({ nodes: seen.members }, 'draining') as Member[])
+function drainingBins(agentGroup: ObservedAgentGroup): Bin[] {
+  if (agentGroup.fixedBecause !== undefined) return [];
+  const mayReturn = (member: GroupMember): boolean =>
+    member.node.ready && member.trouble === undefined && !shouldStayCordoned(agentGroup, member);
+  return (nodesOf({ nodes: agentGroup.members }, 'draining') as GroupMember[])
     .filter(mayReturn)
     .sort((a, b) => byFreeRoom(a.agent, b.agent))
-    .map((member) => ({ kind: 'draining', seen, member, node: { ...member.agent, drain: false }, isUsed: false }));
+    .map((member) => ({
+      kind: 'draining',
+      agentGroup,
+      member,
+      node: { ...member.agent, drain: false },
+      isUsed: false,
+    }));
 }
 
 /**
  * Returns the constraint that keeps a service off an empty node of the group, such as its zone. While there is such a node,
  * no further machine is launched for the service.
  */
-function misfitIn(seen: SeenGroup, { definition, template }: Replicas): FilterFailure | undefined {
-  const empty = seen.members.filter((one) => one.load.tasks === 0 && !isOutdated(seen, one) && isUsable(one.agent));
-  return empty.map(({ agent }) => failedFilter(agent, definition, template)).find((one) => one?.code === 'mismatch');
+function findMismatchOnEmptyNode(
+  agentGroup: ObservedAgentGroup,
+  { definition, template }: Replicas,
+): FilterFailure | undefined {
+  const empty = agentGroup.members.filter(
+    (member) => member.load.tasks === 0 && !isOutdated(agentGroup, member) && isUsable(member.agent),
+  );
+  return empty
+    .map(({ agent }) => failedFilter(agent, definition, template))
+    .find((failure) => failure?.code === 'mismatch');
 }

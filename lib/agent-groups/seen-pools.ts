@@ -4,8 +4,8 @@ import { classify } from '../node-scaler/state/node-pool.ts';
 import type { ClusterSnapshot, Group } from '../node-scaler/state/observation.ts';
 import type { PreparedPool } from '../node-scaler/state/tick-context.ts';
 import type { Clock, EpochMs } from '../time.ts';
-import type { AgentCluster, ReadPool } from './agent-cluster.ts';
-import { haltOf, type SeenGroup } from './group.ts';
+import type { AgentCluster, PoolSnapshot } from './agent-cluster.ts';
+import { findReplacementHalt, type ObservedAgentGroup } from './group.ts';
 import { moveIn } from './move-state.ts';
 import type { AgentNode, AgentTables, StoredAgentGroup } from './ports.ts';
 
@@ -17,33 +17,39 @@ export interface AgentPorts {
 }
 
 /** Each pool with those of its groups that this tick works on. */
-export function poolsIn(
+export function observePools(
   { cluster, times }: AgentPorts,
   prepared: readonly PreparedPool[],
   snapshot: ClusterSnapshot,
   now: EpochMs,
-): { readonly read: ReadPool; readonly groups: SeenGroup[] }[] {
-  return [...cluster.pools].map(([pool, read]) => {
+): { readonly poolSnapshot: PoolSnapshot; readonly groups: ObservedAgentGroup[] }[] {
+  return [...cluster.pools].map(([pool, poolSnapshot]) => {
     const groups = cluster.stored.groups.flatMap((stored) => {
-      const own = prepared.find(({ name }) => name === stored.declared.name);
-      if (!own?.group || stored.declared.pool !== pool) return [];
-      return [seenGroup({ ...own, group: own.group, stored }, { snapshot, read, now }, times)];
+      const preparedGroup = prepared.find(({ name }) => name === stored.declared.name);
+      if (!preparedGroup?.group || stored.declared.pool !== pool) return [];
+      return [
+        observeGroup({ ...preparedGroup, group: preparedGroup.group, stored }, { snapshot, poolSnapshot, now }, times),
+      ];
     });
-    return { read, groups };
+    return { poolSnapshot, groups };
   });
 }
 
-function seenGroup(
-  own: PreparedPool & { readonly group: Group; readonly stored: StoredAgentGroup },
-  { snapshot, read, now }: { readonly snapshot: ClusterSnapshot; readonly read: ReadPool; readonly now: EpochMs },
+function observeGroup(
+  preparedGroup: PreparedPool & { readonly group: Group; readonly stored: StoredAgentGroup },
+  {
+    snapshot,
+    poolSnapshot,
+    now,
+  }: { readonly snapshot: ClusterSnapshot; readonly poolSnapshot: PoolSnapshot; readonly now: EpochMs },
   times: CronTimes,
-): SeenGroup {
-  const { name, spec, group, ledger, memory, stored } = own;
+): ObservedAgentGroup {
+  const { name, spec, group, ledger, memory, stored } = preparedGroup;
   const pool = classify({ object: name, spec, group, ledger, memory, snapshot, locations: new Map(), now });
-  const agents = new Map<string, AgentNode>(read.nodes.map((node) => [node.nodeId, node]));
-  const members = pool.nodes.flatMap((one) => {
-    const [agent, load] = [agents.get(one.node.name), read.loads.get(one.node.name)];
-    return agent && load ? [{ ...one, agent, load, move: moveIn(one.node.annotations) }] : [];
+  const agents = new Map<string, AgentNode>(poolSnapshot.nodes.map((node) => [node.nodeId, node]));
+  const members = pool.nodes.flatMap((poolNode) => {
+    const [agent, load] = [agents.get(poolNode.node.name), poolSnapshot.loads.get(poolNode.node.name)];
+    return agent && load ? [{ ...poolNode, agent, load, move: moveIn(poolNode.node.annotations) }] : [];
   });
   const fixed = [
     [spec.paused, 'the group is paused'],
@@ -52,7 +58,7 @@ function seenGroup(
   ] as const;
   return {
     ...{ stored, spec, memory, group, pool, members },
-    halt: haltOf({ stored, spec, memory, members }),
+    halt: findReplacementHalt({ stored, spec, memory, members }),
     floor: targetAt(spec, now, times).replicas,
     fixedBecause: fixed.find(([applies]) => applies)?.[1],
   };

@@ -2,19 +2,19 @@
 export class Bell {
   #isNotified = false;
   #wake: (() => void) | undefined;
-  readonly #echoes: Bell[] = [];
+  readonly #followers: Bell[] = [];
 
   /** Returns a wake-up signal for another loop, which is notified whenever this one is. */
-  echo(): Bell {
-    const echo = new Bell();
-    this.#echoes.push(echo);
-    return echo;
+  follower(): Bell {
+    const follower = new Bell();
+    this.#followers.push(follower);
+    return follower;
   }
 
   readonly notify = (): void => {
     this.#isNotified = true;
     this.#wake?.();
-    for (const echo of this.#echoes) echo.notify();
+    for (const follower of this.#followers) follower.notify();
   };
 
   async sleep(ms: number, signal?: AbortSignal): Promise<void> {
@@ -34,7 +34,7 @@ export class Bell {
 }
 
 /** The result of `work`, or undefined if that takes longer than `ms`. The work itself goes on. */
-export async function atMost<T>(ms: number, work: Promise<T> | undefined): Promise<T | undefined> {
+export async function waitAtMost<T>(ms: number, work: Promise<T> | undefined): Promise<T | undefined> {
   let timer: NodeJS.Timeout | undefined;
   const late = new Promise<undefined>((resolve) => {
     timer = setTimeout(resolve, Math.min(ms, 2 ** 31 - 1), undefined);

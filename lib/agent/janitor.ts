@@ -1,14 +1,14 @@
 import { rm, writeFile } from 'node:fs/promises';
-import { surplusOf } from './decide.ts';
+import { findDeletableRecords } from './decide.ts';
 import type { Drivers, Launch } from './drivers/driver.ts';
 import { logFilesOf } from './drivers/process.ts';
-import { hasNeverRun, spentOf } from './leftovers.ts';
+import { findRemovableContainers, hasNeverRun } from './leftovers.ts';
 import { AGENT } from './options.ts';
 import type { Problems } from './problems.ts';
 import type { TaskRecord } from './record.ts';
 import { taskDir } from './state.ts';
 
-export interface JanitorParts {
+export interface JanitorDependencies {
   readonly stateDir: string;
   readonly drivers: Drivers;
   readonly problems: Problems;
@@ -23,12 +23,12 @@ export interface JanitorParts {
  * for other tasks.
  */
 export class Janitor {
-  readonly #parts: JanitorParts;
+  readonly #deps: JanitorDependencies;
   readonly #underWay = new Map<string, Promise<void>>();
   readonly #retryAt = new Map<string, number>();
 
-  constructor(parts: JanitorParts) {
-    this.#parts = parts;
+  constructor(parts: JanitorDependencies) {
+    this.#deps = parts;
   }
 
   get removals(): Promise<void>[] {
@@ -36,9 +36,9 @@ export class Janitor {
   }
 
   beginRemovals(records: readonly TaskRecord[], now: number): void {
-    const { drivers, problems, onIdle } = this.#parts;
-    const surplus = surplusOf(records);
-    for (const record of [...surplus, ...(drivers.container ? spentOf(records, now) : [])]) {
+    const { drivers, problems, onIdle } = this.#deps;
+    const surplus = findDeletableRecords(records);
+    for (const record of [...surplus, ...(drivers.container ? findRemovableContainers(records, now) : [])]) {
       const { name } = record;
       if (this.#underWay.size >= AGENT.parallelRemovals) return;
       if (this.#underWay.has(name) || now < (this.#retryAt.get(name) ?? now)) continue;
@@ -56,19 +56,19 @@ export class Janitor {
   }
 
   async #removeContainer(record: TaskRecord): Promise<void> {
-    const { stateDir, drivers, problems, onContainerRemoved } = this.#parts;
+    const { stateDir, drivers, problems, onContainerRemoved } = this.#deps;
     const log = hasNeverRun(record) ? undefined : await drivers.container?.logOf(record as Launch, AGENT.savedLogLines);
     // Remove the container even if its log cannot be saved, because that frees space on a full disk.
     if (log)
       await writeFile(logFilesOf(stateDir, record.name)[1], log, { mode: 0o600 }).catch((error: unknown) =>
-        problems.passOver('save the log of a removed container', error),
+        problems.warnSkipped('save the log of a removed container', error),
       );
     await drivers.container?.remove(record.name);
     onContainerRemoved(record.name);
   }
 
   async #removeRecord({ name, template, isRemoved }: TaskRecord): Promise<void> {
-    const { stateDir, drivers, onRecordRemoved } = this.#parts;
+    const { stateDir, drivers, onRecordRemoved } = this.#deps;
     if (template && !isRemoved) await drivers[template.driver]?.remove(name);
     await rm(taskDir(stateDir, name), { recursive: true, force: true });
     onRecordRemoved(name);

@@ -3,13 +3,13 @@ import type { Template } from '../model/template.ts';
 import { printable } from '../schema.ts';
 import { LAST_LINES } from '../settings/reporter.ts';
 import { withoutColors } from '../text.ts';
-import { partsOf, SECRET_NAME, withoutCredentials } from './redact.ts';
+import { SECRET_NAME, secretFragmentsOf, withoutCredentials } from './redact.ts';
 
 /** An ordinary variable with a shorter value, such as `1`, `false` or `8080`, is not masked: it would hide too much else. */
-const SHORTEST_VARIABLE = 6;
+const MIN_MASKED_VARIABLE_LENGTH = 6;
 /** A secret shorter than this is masked only as a whole word, and a shorter fragment of a value is not masked. */
-const SHORTEST_PIECE = 4;
-const FLAG = /^(true|false|yes|no|on|off|[01])$/i;
+const MIN_MASKED_FRAGMENT_LENGTH = 4;
+const BOOLEAN_VALUE = /^(true|false|yes|no|on|off|[01])$/i;
 /**
  * Matches AWS secret keys and session tokens. They are masked by pattern, because the agent forgets credentials once it has
  * renewed them.
@@ -20,8 +20,8 @@ const LINE_BREAKS = /[\r\n]/g;
 /** The end of a failed task's output for its report, without the values of its secrets, its role and its variables. */
 export function lastLinesOf(output: string, secrets: readonly string[], template: Template): string {
   // Mask before truncating, because a value that was cut in two would not be recognized.
-  const hidden = hiddenValuesOf(secrets, template);
-  const masked = withoutCredentials(withoutValues(withoutColors(output), hidden, masksOf(secrets, template)));
+  const hidden = valuesToMask(secrets, template);
+  const masked = withoutCredentials(maskValues(withoutColors(output), hidden, placeholdersByValue(secrets, template)));
   const text = (template.role === undefined ? masked : masked.replace(LIKE_AWS_KEY, '***')).trimEnd();
   const lines = text.split(/\r*\n|\r/).slice(-LAST_LINES.lines);
   const kept = printable(lines.join('\n'));
@@ -30,13 +30,15 @@ export function lastLinesOf(output: string, secrets: readonly string[], template
   return cut.replace(/[\p{Cs}\uFFFE\uFFFF]/gu, '\uFFFD');
 }
 
-function hiddenValuesOf(secrets: readonly string[], { environment }: Template): string[] {
+function valuesToMask(secrets: readonly string[], { environment }: Template): string[] {
   const formsOf = (value: string): string[] =>
-    [...partsOf(value), JSON.stringify(value.trim()).slice(1, -1)].map((form) => form.replace(LINE_BREAKS, ''));
+    [...secretFragmentsOf(value), JSON.stringify(value.trim()).slice(1, -1)].map((form) =>
+      form.replace(LINE_BREAKS, ''),
+    );
   const ofVariables = Object.entries(environment).flatMap(([name, value]) =>
-    SECRET_NAME.test(name) && !FLAG.test(value)
+    SECRET_NAME.test(name) && !BOOLEAN_VALUE.test(value)
       ? formsOf(value)
-      : formsOf(value).filter(({ length }) => length >= SHORTEST_VARIABLE),
+      : formsOf(value).filter(({ length }) => length >= MIN_MASKED_VARIABLE_LENGTH),
   );
   return [...new Set([...secrets.flatMap(formsOf), ...ofVariables])].filter(Boolean);
 }
@@ -45,10 +47,12 @@ function hiddenValuesOf(secrets: readonly string[], { environment }: Template): 
  * Maps the value of each ordinary variable to its placeholder, `${NAME}`. A value that is also a secret gets none, because
  * the name would reveal it.
  */
-function masksOf(secrets: readonly string[], { environment }: Template): Map<string, string> {
+function placeholdersByValue(secrets: readonly string[], { environment }: Template): Map<string, string> {
   const variables = Object.entries(environment);
   const secret = new Set(
-    [...secrets, ...variables.flatMap(([name, value]) => (SECRET_NAME.test(name) ? value : []))].flatMap(partsOf),
+    [...secrets, ...variables.flatMap(([name, value]) => (SECRET_NAME.test(name) ? value : []))].flatMap(
+      secretFragmentsOf,
+    ),
   );
   const named = groupBy(
     variables.filter(([, value]) => !secret.has(value.trim())),
@@ -58,7 +62,7 @@ function masksOf(secrets: readonly string[], { environment }: Template): Map<str
 }
 
 /** Masks `values` in a text. The search ignores line breaks, so that it also finds a value that a program has wrapped. */
-function withoutValues(text: string, values: readonly string[], masks: ReadonlyMap<string, string>): string {
+function maskValues(text: string, values: readonly string[], masks: ReadonlyMap<string, string>): string {
   const flat = text.replace(LINE_BREAKS, '');
   const isHidden = new Uint8Array(flat.length);
   const places = [...text.matchAll(/[^\r\n]/g)].map(({ index }) => index);
@@ -67,7 +71,7 @@ function withoutValues(text: string, values: readonly string[], masks: ReadonlyM
   for (const value of values) {
     for (let at = flat.indexOf(value); at >= 0; at = flat.indexOf(value, at + 1)) {
       const end = at + value.length;
-      if (value.length >= SHORTEST_PIECE || !isInWord(at, end)) isHidden.fill(1, at, end);
+      if (value.length >= MIN_MASKED_FRAGMENT_LENGTH || !isInWord(at, end)) isHidden.fill(1, at, end);
     }
     // The text may begin in the middle of a value, and a task may have died in the middle of one.
     isHidden.fill(1, 0, overlapOf(value, flat));
@@ -89,7 +93,7 @@ function withoutValues(text: string, values: readonly string[], masks: ReadonlyM
 
 /** Returns the length of the longest suffix of `first` that is a prefix of `second`, or 0 if that is too short to mask. */
 function overlapOf(first: string, second: string): number {
-  for (let length = Math.min(first.length, second.length); length >= SHORTEST_PIECE; length--) {
+  for (let length = Math.min(first.length, second.length); length >= MIN_MASKED_FRAGMENT_LENGTH; length--) {
     if (second.startsWith(first.slice(-length))) return length;
   }
   return 0;

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { payloadText, templateSchema } from '../model/template.ts';
 import type { Drivers } from './drivers/driver.ts';
 import { Janitor } from './janitor.ts';
-import { type ImageUse, spentOf, usesAfter } from './leftovers.ts';
+import { findRemovableContainers, type ImageUse, imagesToKeep } from './leftovers.ts';
 import { AGENT } from './options.ts';
 import { Problems } from './problems.ts';
 import type { TaskRecord } from './record.ts';
@@ -29,16 +29,16 @@ it.each<[string, TaskRecord[], number, string[]]>([
   ['all of a service that has left', [recordOf(3, 0)], NOW + AGENT.keptContainerMs, ['t3']],
   ['none twice', [{ ...recordOf(3, 0, 'remove'), isRemoved: true }], NOW, []],
 ])('of the ended containers, an agent removes %s', (_what, records, now, names) => {
-  expect(spentOf(records, now).map(({ name }) => name)).toEqual(names);
+  expect(findRemovableContainers(records, now).map(({ name }) => name)).toEqual(names);
 });
 
 const idsOf = (uses: ImageUse[]) => uses.map(({ imageId }) => imageId);
 
 it('an agent keeps the last image that has stayed up, however many releases fail after it', () => {
-  let uses = usesAfter([], [recordOf(1, AGENT.stayedUpMs)], NOW);
-  for (const number of [2, 3, 4, 5]) uses = usesAfter(uses, [recordOf(number, 8000)], NOW);
+  let uses = imagesToKeep([], [recordOf(1, AGENT.stayedUpMs)], NOW);
+  for (const number of [2, 3, 4, 5]) uses = imagesToKeep(uses, [recordOf(number, 8000)], NOW);
   expect(idsOf(uses)).toEqual(['image 5', 'image 4', 'image 1']);
-  for (const number of [6, 7]) uses = usesAfter(uses, [recordOf(number, AGENT.stayedUpMs)], NOW);
+  for (const number of [6, 7]) uses = imagesToKeep(uses, [recordOf(number, AGENT.stayedUpMs)], NOW);
   expect(idsOf(uses)).toEqual(['image 7', 'image 6']);
 });
 
@@ -46,16 +46,16 @@ it.each([
   ['ended', recordOf(1, 3_600_000)],
   ['not served again', recordOf(1)],
 ])('a long silence does not make an image stay up whose task has %s', (_what, record) => {
-  const after = (ms: number) => usesAfter([], [{ ...record, sightedAt: record.seenAt + ms }], NOW)[0]?.hasStayedUp;
+  const after = (ms: number) => imagesToKeep([], [{ ...record, sightedAt: record.seenAt + ms }], NOW)[0]?.hasStayedUp;
   expect([after(8000), after(AGENT.stayedUpMs)]).toEqual([false, true]);
 });
 
 it('an agent gives up the images of a removed service at once, and those of an idle one after days', () => {
-  const uses = usesAfter([], [recordOf(1, 0)], NOW);
-  expect(usesAfter(uses, [recordOf(1, 0, 'remove')], NOW)).toEqual([]);
-  expect(idsOf(usesAfter(uses, [], NOW + AGENT.keptImageMs - 1))).toEqual(['image 1']);
-  expect(usesAfter(uses, [], NOW + AGENT.keptImageMs)).toEqual([]);
-  expect(idsOf(usesAfter(uses, [recordOf(1)], NOW + AGENT.keptImageMs))).toEqual(['image 1']);
+  const uses = imagesToKeep([], [recordOf(1, 0)], NOW);
+  expect(imagesToKeep(uses, [recordOf(1, 0, 'remove')], NOW)).toEqual([]);
+  expect(idsOf(imagesToKeep(uses, [], NOW + AGENT.keptImageMs - 1))).toEqual(['image 1']);
+  expect(imagesToKeep(uses, [], NOW + AGENT.keptImageMs)).toEqual([]);
+  expect(idsOf(imagesToKeep(uses, [recordOf(1)], NOW + AGENT.keptImageMs))).toEqual(['image 1']);
 });
 
 it('a removal that fails is logged, and tried again later', async () => {

@@ -73,10 +73,10 @@ function containerReader(dir: string, since: number): TaskReader {
   let seen = new Set<string>();
   return async ({ name }) => {
     const runtime = readNodeState(dir)?.runtime ?? 'docker';
-    const words = ['logs', '--timestamps', `--since=${new Date(from).toISOString()}`, name];
+    const args = ['logs', '--timestamps', `--since=${new Date(from).toISOString()}`, name];
     // Merge stderr into stdout in a shell. With two pipes, a line of one could land in the middle of a line of the other.
-    const merged = ['-c', 'exec "$@" 2>&1', 'berth', runtime, ...words];
-    const { status, output } = await runCommand('/bin/sh', merged, { mostBytes: 10 * AGENT.logBytes });
+    const merged = ['-c', 'exec "$@" 2>&1', 'berth', runtime, ...args];
+    const { status, output } = await runCommand('/bin/sh', merged, { maxBytes: 10 * AGENT.logBytes });
     if (status !== 0) {
       const text = `(no log: ${`${output}`.trim().split('\n').at(-1)})`;
       const isNew = !seen.has(text);

@@ -46,7 +46,7 @@ it.each([failing('ResourceNotFoundException'), () => new Promise(() => undefined
     expect(send).toHaveBeenCalledTimes(1);
     expect(warn).toHaveBeenCalledWith(expect.stringContaining('prod#web#3 stay on this node'));
     send.mockImplementation(async () => ({}));
-    await vi.advanceTimersByTimeAsync(AGENT.logStreamRestMs);
+    await vi.advanceTimersByTimeAsync(AGENT.logStreamBackoffMs);
     expect((await group.withLogging(launchOf())).template.logging?.driver).toBe('awslogs');
   },
 );

@@ -1,7 +1,7 @@
 import type { CloudWatchLogsClient } from '@aws-sdk/client-cloudwatch-logs';
 import { streamNameOf } from '../model/log-lines.ts';
 import { slotNameOf } from '../model/task.ts';
-import { atMost } from './bell.ts';
+import { waitAtMost } from './bell.ts';
 import type { Launch } from './drivers/driver.ts';
 import { AGENT, type AgentOptions } from './options.ts';
 import { reasonOf } from './problems.ts';
@@ -10,7 +10,7 @@ import { reasonOf } from './problems.ts';
  * Errors of CreateLogStream that can be ignored. Both show that CloudWatch is reachable, and Docker retries a throttled
  * request itself.
  */
-const HARMLESS = /^(ResourceAlreadyExists|Throttling)/;
+const IGNORABLE_ERRORS = /^(ResourceAlreadyExists|Throttling)/;
 
 /**
  * Has Docker send the output of containers to a log group of CloudWatch.
@@ -27,7 +27,7 @@ export class LogGroup {
    * After a failure, CloudWatch is not called before this `performance.now` time, so that an outage does not delay every
    * start.
    */
-  #restsUntil = 0;
+  #backoffUntil = 0;
 
   constructor(name: string, options: AgentOptions) {
     this.#name = name;
@@ -69,7 +69,7 @@ export class LogGroup {
    * fail the start if that does not respond.
    */
   async #createStream(logStreamName: string): Promise<string> {
-    if (performance.now() < this.#restsUntil) throw new Error('a request to CloudWatch Logs has just failed');
+    if (performance.now() < this.#backoffUntil) throw new Error('a request to CloudWatch Logs has just failed');
     const { CloudWatchLogsClient, CreateLogStreamCommand } = await import('@aws-sdk/client-cloudwatch-logs');
     this.#client ??= new CloudWatchLogsClient({ ...this.#options.logs });
     const client = this.#client;
@@ -77,16 +77,16 @@ export class LogGroup {
     const create = async (): Promise<string> => {
       const command = new CreateLogStreamCommand({ logGroupName: this.#name, logStreamName });
       await client.send(command, { abortSignal: ended.signal }).catch((error: Error) => {
-        if (!HARMLESS.test(error.name)) throw error;
+        if (!IGNORABLE_ERRORS.test(error.name)) throw error;
       });
       return client.config.region();
     };
     try {
-      const region = await atMost(AGENT.logStreamMs, create());
+      const region = await waitAtMost(AGENT.logStreamMs, create());
       if (region === undefined) throw new Error('CloudWatch Logs is not responding');
       return region;
     } catch (error) {
-      this.#restsUntil = performance.now() + AGENT.logStreamRestMs;
+      this.#backoffUntil = performance.now() + AGENT.logStreamBackoffMs;
       throw error;
     } finally {
       ended.abort();

@@ -25,12 +25,12 @@ export interface TaskLog {
  * them.
  */
 export function stateDirsAt(dir: string): string[] {
-  const isUsed = (one: string): boolean => existsSync(join(one, 'tasks'));
+  const isUsed = (path: string): boolean => existsSync(join(path, 'tasks'));
   if (isUsed(dir)) return [dir];
   if (!statSync(dir, { throwIfNoEntry: false })?.isDirectory()) return [];
   return readdirSync(dir)
     .map((name) => join(dir, name))
-    .filter((one) => isUsed(one) && readNodeState(one) !== undefined);
+    .filter((path) => isUsed(path) && readNodeState(path) !== undefined);
 }
 
 /** The names of the slots that have tasks in a state directory. */
@@ -51,7 +51,7 @@ export async function logsOf(stateDir: string, name: string, lines: number): Pro
   const slots = [...new Set(records.map(({ task }) => slotNameOf(task)))];
   const logs: TaskLog[] = [];
   for (const slot of slots.sort(new Intl.Collator('en', { numeric: true }).compare)) {
-    const last = newestFirst(records.filter(({ task }) => slotNameOf(task) === slot)).slice(0, AGENT.keptOfSlot);
+    const last = newestFirst(records.filter(({ task }) => slotNameOf(task) === slot)).slice(0, AGENT.keptTasksPerSlot);
     logs.push(
       ...(await Promise.all(last.reverse().map((record) => logOf(dirs.get(record) ?? stateDir, record, lines)))),
     );
@@ -82,7 +82,7 @@ async function outputOf(
   if (template?.driver === 'container' && !isRemoved) {
     const runtime = readNodeState(stateDir)?.runtime;
     if (runtime === undefined) throw new Error('the state directory does not record a container runtime');
-    const limits = { mostBytes: 3 * AGENT.logBytes, mergesErrors: true };
+    const limits = { maxBytes: 3 * AGENT.logBytes, mergesErrors: true };
     return `${(await runCommand(runtime, ['logs', `--tail=${lines}`, name], limits)).output}`;
   }
   const text = (await Promise.all(logFilesOf(stateDir, name).map((file) => endOfFile(file)))).join('');

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { templateSchema } from '../model/template.ts';
 import { AGENT } from './options.ts';
-import { partsOf, printableOutput } from './redact.ts';
+import { printableOutput, secretFragmentsOf } from './redact.ts';
 
 const template = templateSchema.parse({ environment: { DB_PASSWORD: 'swordfish', HOST: 'db.internal' } });
 const secrets = ['pin\n', '{\n"token": "abcd1234"\n}'];
@@ -24,5 +24,5 @@ it.each([
   ['user: app\npassword: swordfish', ['swordfish']],
   ['Server=db;Password=swordfish;Pooling=true', ['swordfish']],
 ])('knows the password within %j', (secret, passwords) => {
-  expect(partsOf(secret)).toEqual(expect.arrayContaining(passwords));
+  expect(secretFragmentsOf(secret)).toEqual(expect.arrayContaining(passwords));
 });

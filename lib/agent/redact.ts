@@ -14,7 +14,7 @@ export function printableOutput(output: string, secrets: readonly string[], { en
   if (Buffer.byteLength(output) >= AGENT.checkOutputBytes) return 'its logs are too long to show';
   const variables = Object.entries(environment).flatMap(([name, value]) => (SECRET_NAME.test(name) ? [value] : []));
   const hidden = [...secrets, ...variables]
-    .flatMap(partsOf)
+    .flatMap(secretFragmentsOf)
     .filter(Boolean)
     .sort((a, b) => b.length - a.length);
   const line = withoutCredentials(hidden.reduce((text, secret) => text.replaceAll(secret, '***'), output))
@@ -27,10 +27,10 @@ export function printableOutput(output: string, secrets: readonly string[], { en
  * Returns the strings to mask for a secret: the whole value, its lines and fields, and passwords in URLs. Very short parts,
  * such as a brace of a JSON file, are left out.
  */
-export function partsOf(secret: string): string[] {
-  const passwords = [...secret.matchAll(/:\/\/[^\s:/@]*:([^\s/]+)@/g)].flatMap(([, one = '']) => [
-    one,
-    percentDecoded(one),
+export function secretFragmentsOf(secret: string): string[] {
+  const passwords = [...secret.matchAll(/:\/\/[^\s:/@]*:([^\s/]+)@/g)].flatMap(([, password = '']) => [
+    password,
+    percentDecoded(password),
   ]);
   const pieces = [/[\r\n"'=]/, /[\r\n"'=;&]|: /].flatMap((between) => secret.split(between));
   const parts = [...new Set([...pieces, ...passwords].map((part) => part.trim()))];

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { isAllowed, isDue } from './roles.ts';
+import { isAllowed, isRenewalDue } from './roles.ts';
 
 const MINUTE = 60_000;
 
@@ -9,7 +9,9 @@ it.each([
   [90, true],
   [-1, true],
 ])('is due to renew credentials of an hour after %i minutes: %s', (minutes, expected) => {
-  expect(isDue({ writtenAt: 0, Expiration: new Date(60 * MINUTE).toISOString() }, minutes * MINUTE)).toBe(expected);
+  expect(isRenewalDue({ writtenAt: 0, Expiration: new Date(60 * MINUTE).toISOString() }, minutes * MINUTE)).toBe(
+    expected,
+  );
 });
 
 it.each([

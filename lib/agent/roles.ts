@@ -1,7 +1,7 @@
 import { chunksOf } from '../chunks.ts';
 import type { Launch } from './drivers/driver.ts';
 import { createRoleFiles, type RoleCredentials, readCredentials, writeCredentials } from './drivers/role-files.ts';
-import { expectMemory, secretsDirOf } from './drivers/task-files.ts';
+import { requireTmpfs, secretsDirOf } from './drivers/task-files.ts';
 import { AGENT, type AgentOptions } from './options.ts';
 import { type Problems, reasonOf } from './problems.ts';
 import { type TaskRecord, TaskRejection } from './record.ts';
@@ -14,7 +14,7 @@ const SESSION_SECONDS = 3_600;
  * The fraction of their lifetime after which credentials are renewed. Boto3 wants new ones in the last quarter, so the agent
  * or STS can be down for half a session.
  */
-const RENEWED_AFTER = 1 / 4;
+const RENEW_AT_LIFETIME_FRACTION = 1 / 4;
 
 /**
  * Assumes the task's IAM role, if it has one, and writes the credential files. Throws TaskRejection if the role cannot be
@@ -22,7 +22,7 @@ const RENEWED_AFTER = 1 / 4;
  */
 export async function provideRole({ name, task, template }: Launch, options: AgentOptions): Promise<void> {
   if (template.role === undefined) return;
-  await expectMemory('roles');
+  await requireTmpfs('roles');
   const credentials = await assumeRole(template.role, task, options).catch((cause: unknown) => {
     throw new TaskRejection(`it cannot assume the role ${template.role}: ${reasonOf(cause)}`, { cause });
   });
@@ -44,7 +44,7 @@ export async function renewRoles(
     if (template?.role === undefined || end) return [];
     const dir = secretsDirOf(options.stateDir, name);
     const present = readCredentials(dir);
-    return present && isDue(present, Date.now()) ? [{ dir, task, role: template.role }] : [];
+    return present && isRenewalDue(present, Date.now()) ? [{ dir, task, role: template.role }] : [];
   });
   for (const some of chunksOf(due, AGENT.parallelStarts)) {
     const renewals = some.map(({ dir, task, role }) =>
@@ -62,13 +62,18 @@ export async function renewRoles(
  * True if credentials should be renewed. That includes those written in the future, whose age is unknown because the clock
  * was set back.
  */
-export function isDue({ writtenAt, Expiration }: { writtenAt: number; Expiration: string }, now: number): boolean {
-  return now < Math.floor(writtenAt) || now - writtenAt >= (Date.parse(Expiration) - writtenAt) * RENEWED_AFTER;
+export function isRenewalDue(
+  { writtenAt, Expiration }: { writtenAt: number; Expiration: string },
+  now: number,
+): boolean {
+  return (
+    now < Math.floor(writtenAt) || now - writtenAt >= (Date.parse(Expiration) - writtenAt) * RENEW_AT_LIFETIME_FRACTION
+  );
 }
 
 /** True if the role matches one of the patterns, each of which is an ARN or an ARN prefix followed by `*`. */
 export function isAllowed(role: string, patterns: readonly string[] = []): boolean {
-  return patterns.some((one) => (one.endsWith('*') ? role.startsWith(one.slice(0, -1)) : role === one));
+  return patterns.some((pattern) => (pattern.endsWith('*') ? role.startsWith(pattern.slice(0, -1)) : role === pattern));
 }
 
 async function assumeRole(role: string, task: Launch['task'], options: AgentOptions): Promise<RoleCredentials> {

@@ -43,7 +43,7 @@ it('a runtime that is slow, or completes other work, stays in service', async ()
   const { watch, changes, pass } = watching(answers);
   await pass(5);
   await pass(100, takes(12));
-  await pass(200, takes(50), watch.noteAnswer);
+  await pass(200, takes(50), watch.recordResponse);
   expect(changes).toEqual(['0 true']);
 });
 

@@ -37,7 +37,7 @@ export class RuntimeWatch {
   }
 
   /** Records that the runtime has completed a request. It is then only busy and not down, however long a probe takes. */
-  readonly noteAnswer = (): void => {
+  readonly recordResponse = (): void => {
     this.#silentMs = 0;
     this.#firstFailureAt = undefined;
   };
@@ -50,13 +50,13 @@ export class RuntimeWatch {
     const now = performance.now();
     // Time in which the agent itself did not run, as on a machine that swaps, says nothing about the runtime.
     if (this.#probing !== undefined)
-      this.#noteSilence(this.#silentMs + Math.min(now - this.#tickedAt, 2 * AGENT.retryMs));
-    else if (now >= this.#probeAt) this.#probing = this.#ask(now);
+      this.#setUnresponsiveTime(this.#silentMs + Math.min(now - this.#tickedAt, 2 * AGENT.retryMs));
+    else if (now >= this.#probeAt) this.#probing = this.#runProbe(now);
     this.#tickedAt = now;
     return this.#probing;
   }
 
-  async #ask(began: number): Promise<void> {
+  async #runProbe(began: number): Promise<void> {
     const hasAnswered = await this.#probe().then(
       () => true,
       (error: unknown) => {
@@ -67,24 +67,24 @@ export class RuntimeWatch {
     const now = performance.now();
     this.#probing = undefined;
     if (hasAnswered) {
-      this.noteAnswer();
+      this.recordResponse();
       // Only a quick response makes the runtime healthy again, so that one that is always slow does not flap.
-      if (this.#health === undefined || now - began < AGENT.unresponsiveMs) this.#change('true');
+      if (this.#health === undefined || now - began < AGENT.unresponsiveMs) this.#setHealth('true');
     } else {
       this.#firstFailureAt ??= now - this.#silentMs;
-      this.#noteSilence(Math.max(this.#silentMs, now - this.#firstFailureAt));
+      this.#setUnresponsiveTime(Math.max(this.#silentMs, now - this.#firstFailureAt));
     }
     const isSettled = this.#health === undefined || (hasAnswered && this.#health === 'true');
     this.#probeAt = now + (isSettled ? AGENT.probeMs : 0);
   }
 
-  #noteSilence(ms: number): void {
+  #setUnresponsiveTime(ms: number): void {
     this.#silentMs = ms;
-    if (this.#health !== undefined && ms >= AGENT.runtimeDownMs) this.#change('down');
-    else if (this.#health === 'true' && ms >= AGENT.unresponsiveMs) this.#change('unresponsive');
+    if (this.#health !== undefined && ms >= AGENT.runtimeDownMs) this.#setHealth('down');
+    else if (this.#health === 'true' && ms >= AGENT.unresponsiveMs) this.#setHealth('unresponsive');
   }
 
-  #change(health: RuntimeHealth): void {
+  #setHealth(health: RuntimeHealth): void {
     if (health === this.#health) return;
     this.#health = health;
     this.#onChange();

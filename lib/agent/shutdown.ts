@@ -6,7 +6,7 @@ import type { Problems } from './problems.ts';
 export async function isMachineStopping(problems: Problems): Promise<boolean> {
   if (!existsSync('/run/systemd/system')) return false;
   const outcome = await runCommand('systemctl', ['is-system-running'], { timeoutMs: 2_000 }).catch((error: unknown) =>
-    problems.passOver('ask systemd whether the machine is shutting down', error),
+    problems.warnSkipped('ask systemd whether the machine is shutting down', error),
   );
   return `${outcome?.output}`.trim() === 'stopping';
 }

@@ -46,11 +46,11 @@ export function readText(file: string): string | undefined {
 
 /** Reads a JSON file. Returns undefined if it is missing or invalid, as when a power failure has truncated it. */
 export function readJson<T>(file: string): T | undefined {
-  return jsonIn(readText(file));
+  return tryParseJson(readText(file));
 }
 
 /** Parses JSON. Returns undefined if the text is missing or invalid. */
-export function jsonIn<T>(text: string | undefined): T | undefined {
+export function tryParseJson<T>(text: string | undefined): T | undefined {
   try {
     return text === undefined ? undefined : (JSON.parse(text) as T);
   } catch {
@@ -158,7 +158,7 @@ export async function lockState(stateDir: string, signal: AbortSignal): Promise<
         `another agent (pid ${holder.pid}) uses ${stateDir}: stop it, or give this one another state directory`,
       );
     }
-    if (!createWhole(fileOf(last + 1), processId(process.pid)) || Math.max(...numbers()) > last + 1) continue;
+    if (!createJsonAtomically(fileOf(last + 1), processId(process.pid)) || Math.max(...numbers()) > last + 1) continue;
     for (const number of numbers()) if (number <= last) fs.rmSync(fileOf(number), { force: true });
     return () => {
       if (fs.existsSync(fileOf(last + 1))) fs.truncateSync(fileOf(last + 1));
@@ -167,7 +167,7 @@ export async function lockState(stateDir: string, signal: AbortSignal): Promise<
 }
 
 /** Creates a JSON file atomically. Returns false if it already exists. */
-export function createWhole(file: string, value: unknown): boolean {
+export function createJsonAtomically(file: string, value: unknown): boolean {
   const draft = `${file}.${process.pid}.new`;
   fs.writeFileSync(draft, JSON.stringify(value), { mode: 0o600 });
   try {

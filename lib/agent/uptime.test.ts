@@ -12,7 +12,7 @@ import { Problems } from './problems.ts';
 import { nameOfTask, type ObservedState, type TaskRecord } from './record.ts';
 import { saveRecord } from './state.ts';
 import { Supervisor } from './supervisor.ts';
-import { isWorthStoring } from './uptime.ts';
+import { shouldSaveLastSeen } from './uptime.ts';
 
 const ref = { slotKey: 'p#s#1', serviceId: 's' };
 const task = { ...ref, state: 'assigned', desiredState: 'running', resources: {}, version: 1 } as Task;
@@ -194,7 +194,7 @@ it('no time is made up for a task that only an older agent has seen', async () =
 it('a task that runs for a day is stored fewer than 50 times', () => {
   const times = Array.from({ length: 43_200 }, (_, round) => round * 2000);
   const stored = times.filter((sightedAt) =>
-    isWorthStoring({ startedAt: 0, sightedAt } as TaskRecord, sightedAt + 2000),
+    shouldSaveLastSeen({ startedAt: 0, sightedAt } as TaskRecord, sightedAt + 2000),
   );
   expect(stored.length).toBeLessThan(50);
 });

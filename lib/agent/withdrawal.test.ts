@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { serviceNameSchema } from '../model/service-names.ts';
 import { templateSchema } from '../model/template.ts';
 import type { TaskRecord } from './record.ts';
-import { beginWithdrawal, continueWithdrawal } from './withdrawal.ts';
+import { initialDnsStopDelay, updatedDnsStopDelay } from './withdrawal.ts';
 
 const ports = [{ published: 80, target: 80 }];
 const recordOf = (name: string, service: string, more = {}) =>
@@ -21,7 +21,7 @@ it.each<[string, object, TaskRecord[], object | undefined]>([
   ['has no client', {}, [heir], undefined],
 ])('the first wait of a stopped task that %s', (_what, more, others, expected) => {
   const record = recordOf('a', 'api', more);
-  expect(beginWithdrawal(record, [record, ...others])).toEqual(expected);
+  expect(initialDnsStopDelay(record, [record, ...others])).toEqual(expected);
 });
 
 it.each<[string, string[], number, boolean]>([
@@ -31,5 +31,5 @@ it.each<[string, string[], number, boolean]>([
   ['does not wait if it was the only one', [], 0, true],
 ])('a task that other nodes call %s', (_what, addresses, holdMs, isSettled) => {
   const name = serviceNameSchema.parse({ serviceId: 'shop_api', stack: 'shop', networks: [], addresses });
-  expect(continueWithdrawal(recordOf('a', 'api', { ports }), [name], '10.0.0.1', 1500)).toEqual({ holdMs, isSettled });
+  expect(updatedDnsStopDelay(recordOf('a', 'api', { ports }), [name], '10.0.0.1', 1500)).toEqual({ holdMs, isSettled });
 });

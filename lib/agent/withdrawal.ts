@@ -4,7 +4,7 @@ import { isPublishedOnSamePort, stackOfService } from '../model/service-names.ts
 import { awaitsOtherNodes, LONGEST_WITHDRAWAL_SECONDS } from '../model/stop-delay.ts';
 import { addressOf } from './machine.ts';
 import { AGENT, type AgentOptions } from './options.ts';
-import { hasServed, type TaskRecord, type Withdrawal } from './record.ts';
+import { type DnsStopDelay, hasBecomeReady, type TaskRecord } from './record.ts';
 
 /**
  * Delays a task's stop signal until its service's name no longer resolves to it. The scheduler removes its address, and the
@@ -16,11 +16,11 @@ import { hasServed, type TaskRecord, type Withdrawal } from './record.ts';
  * The stop delay for the sake of a client on this node that has just resolved the name. Every step of a rollout waits this
  * long.
  */
-const LOCAL_MS = 200;
+const LOCAL_CLIENT_DELAY_MS = 200;
 /** How long a stopped task waits for the scheduler to remove its address, and for this agent to read that. */
-const UNCONFIRMED_MS = 5_000;
+const ADDRESS_REMOVAL_WAIT_MS = 5_000;
 /** The time for a removed address to reach all agents: one poll interval, plus a margin for eventually consistent reads. */
-const SPREAD_MS = AGENT.namesMs + 3_000;
+const PROPAGATION_MS = AGENT.namesMs + 3_000;
 
 function stackOf({ task, template }: TaskRecord): string | undefined {
   return template && stackOfService(task.serviceId, template);
@@ -30,26 +30,28 @@ function stackOf({ task, template }: TaskRecord): string | undefined {
  * Returns the initial delay of a stopped task's signal, during which clients stop resolving to it. Undefined if it need not
  * wait.
  */
-export function beginWithdrawal(record: TaskRecord, all: readonly TaskRecord[]): Withdrawal | undefined {
+export function initialDnsStopDelay(record: TaskRecord, all: readonly TaskRecord[]): DnsStopDelay | undefined {
   const { name, task, template } = record;
-  if (!template || record.end || !hasServed(record) || template.stopDelaySeconds === 0) return undefined;
-  if (awaitsOtherNodes(template) && stackOf(record)) return { holdMs: UNCONFIRMED_MS, isSettled: false };
+  if (!template || record.end || !hasBecomeReady(record) || template.stopDelaySeconds === 0) return undefined;
+  if (awaitsOtherNodes(template) && stackOf(record)) return { holdMs: ADDRESS_REMOVAL_WAIT_MS, isSettled: false };
   const networks = new Set(template.networks.map((network) => network.name));
-  const near = all.filter(
-    (one) => one.name !== name && !one.end && one.template?.networks.some((its) => networks.has(its.name)),
+  const networkPeers = all.filter(
+    (record) => record.name !== name && !record.end && record.template?.networks.some((its) => networks.has(its.name)),
   );
-  const hasHeir = near.some((one) => one.task.serviceId === task.serviceId && one.wanted === 'run' && hasServed(one));
-  const hasClient = near.some((one) => one.task.serviceId !== task.serviceId);
-  return hasHeir && hasClient ? { holdMs: LOCAL_MS, isSettled: true } : undefined;
+  const hasOtherReplica = networkPeers.some(
+    (record) => record.task.serviceId === task.serviceId && record.wanted === 'run' && hasBecomeReady(record),
+  );
+  const hasClient = networkPeers.some((record) => record.task.serviceId !== task.serviceId);
+  return hasOtherReplica && hasClient ? { holdMs: LOCAL_CLIENT_DELAY_MS, isSettled: true } : undefined;
 }
 
 /** Recomputes the delay of a stopped task's signal from the service addresses (`names`) that were read after the stop. */
-export function continueWithdrawal(
+export function updatedDnsStopDelay(
   record: TaskRecord,
   names: readonly ServiceName[],
   nodeAddress: string,
   now: number,
-): Withdrawal {
+): DnsStopDelay {
   const { task, template, unwantedAt = now } = record;
   const bound = readAddress(template?.ports.find(isPublishedOnSamePort)?.hostIp ?? '') ?? ANY_ADDRESS;
   const own = bound === ANY_ADDRESS ? readAddress(nodeAddress) : bound;
@@ -59,21 +61,21 @@ export function continueWithdrawal(
   // Keep waiting while this node is listed. With `resolveBeforeHealthy`, the entry may belong to the task's replacement, so
   // it is ignored.
   if (addresses.some((address) => address === own) && !template?.resolveBeforeHealthy) {
-    return { holdMs: hasOthers ? longestMs : UNCONFIRMED_MS, isSettled: false };
+    return { holdMs: hasOthers ? longestMs : ADDRESS_REMOVAL_WAIT_MS, isSettled: false };
   }
-  return { holdMs: hasOthers ? Math.min(now - unwantedAt + SPREAD_MS, longestMs) : 0, isSettled: true };
+  return { holdMs: hasOthers ? Math.min(now - unwantedAt + PROPAGATION_MS, longestMs) : 0, isSettled: true };
 }
 
-export interface Withdrawing {
+export interface StoppingTasks {
   readonly records: readonly TaskRecord[];
-  noteWithdrawal(name: string, decide: (now: number) => Withdrawal): void;
+  noteWithdrawal(name: string, decide: (now: number) => DnsStopDelay): void;
 }
 
 /**
  * Reads the service addresses, and updates the delay of each stopped task that waits to be removed from them. Returns false,
  * without a request, if there is no such task.
  */
-export async function followWithdrawals(options: AgentOptions, tasks: Withdrawing): Promise<boolean> {
+export async function followWithdrawals(options: AgentOptions, tasks: StoppingTasks): Promise<boolean> {
   const { berth, pool, signal } = options;
   const waiting = tasks.records.filter(
     ({ withdrawal, stopping, end }) => withdrawal?.isSettled === false && !stopping && !end,
@@ -87,7 +89,7 @@ export async function followWithdrawals(options: AgentOptions, tasks: Withdrawin
   });
   for (const record of waiting) {
     tasks.noteWithdrawal(record.name, (now) =>
-      continueWithdrawal(record, answer?.names ?? [], addressOf(options), now),
+      updatedDnsStopDelay(record, answer?.names ?? [], addressOf(options), now),
     );
   }
   return true;

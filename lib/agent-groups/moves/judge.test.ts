@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { templateSchema } from '../../model/template.ts';
 import type { EpochMs } from '../../time.ts';
 import { type MovedSlot, newMove } from '../move-state.ts';
-import { judgeMove, type MoveFacts } from './judge.ts';
+import { evaluateMove, type MoveFacts } from './judge.ts';
 
 // The grace period is an hour, and the move has a further 15 minutes to start the new task.
 it.each([
@@ -22,5 +22,5 @@ it.each([
     now: minutes * 60_000,
   } as unknown as MoveFacts;
   const slot = { serviceId: 'web', slot: 1, template: 't', wasHealthy: true, stage: 'left' } as MovedSlot;
-  expect(judgeMove({ ...newMove('save', 0 as EpochMs), slots: [slot] }, facts)?.is).toBe(state);
+  expect(evaluateMove({ ...newMove('save', 0 as EpochMs), slots: [slot] }, facts)?.is).toBe(state);
 });

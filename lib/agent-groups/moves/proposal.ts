@@ -1,31 +1,37 @@
 import { taskCountOn } from '../../scheduler/placement/demand.ts';
 import { wouldStopLast } from '../../scheduler/reconcile/budget.ts';
-import { isOutdated, type Member, type SeenGroup, type SeenPool, suspicionsIn } from '../group.ts';
-import { onlyReplicaText, whyBusy } from '../health.ts';
+import {
+  findSuspectedNodes,
+  type GroupMember,
+  isOutdated,
+  type ObservedAgentGroup,
+  type ObservedPool,
+} from '../group.ts';
+import { onlyReplicaText, whyServiceCannotMove } from '../health.ts';
 import { bySize, type Replicas } from '../load.ts';
 import { newMove, type OpenMove } from '../move-state.ts';
 import type { Bin, Packing } from '../packing.ts';
 
 /** The code that all kinds of move share, which decides which tasks may move and where they may go. */
 
-export interface PackedPool extends SeenPool {
+export interface PackedPool extends ObservedPool {
   readonly packing: Packing;
   /** Why the tasks of a node stay, although there is a reason to move them. */
-  readonly blockers: Map<Member, string>;
+  readonly blockers: Map<GroupMember, string>;
 }
 
-export interface Source {
-  readonly seen: SeenGroup;
-  readonly member: Member;
+export interface SourceNode {
+  readonly agentGroup: ObservedAgentGroup;
+  readonly member: GroupMember;
 }
 
 /** A possible move of tasks off a node, with the room that the packing has found for them. */
-export interface Proposal extends Source {
+export interface MoveProposal extends SourceNode {
   readonly move: OpenMove;
   readonly bins: readonly Bin[];
 }
 
-export interface MoveRequest extends Source {
+export interface MoveRequest extends SourceNode {
   readonly purpose: OpenMove['purpose'];
   readonly leaving: readonly Replicas[];
   accepts(bin: Bin, replicas: Replicas): boolean;
@@ -35,17 +41,17 @@ export interface MoveRequest extends Source {
 export function packMove(
   pool: PackedPool,
   { purpose, leaving, accepts, ...source }: MoveRequest,
-): Proposal | undefined {
+): MoveProposal | undefined {
   const { packing, now } = pool;
   // Never move a running task to a node on which tasks have failed, although the scheduler retries such a node after a
   // while.
-  const doubted = new Set(suspicionsIn(pool).map(({ nodeId }) => nodeId));
-  const undo = packing.mark();
+  const suspectedNodes = new Set(findSuspectedNodes(pool).map(({ nodeId }) => nodeId));
+  const undo = packing.checkpoint();
   packing.close(source.member.agent.nodeId);
   const placed = leaving.toSorted(bySize).flatMap((replicas) => {
     const bins = packing.move(
       replicas,
-      (bin) => isTrusted(bin) && !doubted.has(bin.node.nodeId) && accepts(bin, replicas),
+      (bin) => isSafeDestination(bin) && !suspectedNodes.has(bin.node.nodeId) && accepts(bin, replicas),
     );
     return bins.map((bin) => ({ serviceId: replicas.definition.serviceId, bin }));
   });
@@ -55,7 +61,7 @@ export function packMove(
 }
 
 /** True if all destinations of the move are nodes that accept tasks now, so that it need not wait for a machine. */
-export function isReady(proposal: Proposal | undefined): boolean {
+export function areDestinationsReady(proposal: MoveProposal | undefined): boolean {
   return proposal?.bins.every(({ kind }) => kind === 'node') === true;
 }
 
@@ -63,13 +69,13 @@ export function isReady(proposal: Proposal | undefined): boolean {
  * True if tasks may be moved here. False for a node that has a problem or is being emptied, and for machines of a new image
  * on which tasks have failed.
  */
-export function isTrusted({ seen, member }: Bin): boolean {
+export function isSafeDestination({ agentGroup, member }: Bin): boolean {
   if (member?.trouble || member?.move?.is === 'open') return false;
-  return !seen?.halt || (member !== undefined && isOutdated(seen, member));
+  return !agentGroup?.halt || (member !== undefined && isOutdated(agentGroup, member));
 }
 
 /** False if one more replica on this node would put all of a service's two or more replicas there. */
-export function keepsApart({ node }: Bin, { definition: { replicas, serviceId } }: Replicas): boolean {
+export function keepsReplicasApart({ node }: Bin, { definition: { replicas, serviceId } }: Replicas): boolean {
   return replicas < 2 || taskCountOn(node, serviceId) + 1 < replicas;
 }
 
@@ -77,11 +83,11 @@ export function keepsApart({ node }: Bin, { definition: { replicas, serviceId } 
  * Returns the nodes from which tasks may be moved: ready, not draining, without a recorded move, and in a group that is not
  * paused.
  */
-export function sourcesOf({ groups }: SeenPool): Source[] {
-  return groups.flatMap((seen) =>
-    seen.members
-      .filter((one) => one.class === 'active' && one.node.ready && !one.move && !seen.spec.paused)
-      .map((member) => ({ seen, member })),
+export function findSourceNodes({ groups }: ObservedPool): SourceNode[] {
+  return groups.flatMap((agentGroup) =>
+    agentGroup.members
+      .filter((member) => member.class === 'active' && member.node.ready && !member.move && !agentGroup.spec.paused)
+      .map((member) => ({ agentGroup, member })),
   );
 }
 
@@ -90,16 +96,16 @@ export function sourcesOf({ groups }: SeenPool): Source[] {
  * may move.
  */
 export async function whyNotMoved(
-  { groups, health }: SeenPool,
+  { groups, health }: ObservedPool,
   leaving: readonly Replicas[],
 ): Promise<string | undefined> {
-  const only = leaving.find((one) => wouldStopLast(one));
+  const only = leaving.find((replicas) => wouldStopLast(replicas));
   if (only) return onlyReplicaText(only.definition.serviceId);
   for (const { serviceId } of leaving.map(({ definition }) => definition)) {
-    const hasFailed = ({ move }: Member): boolean => move?.is === 'called-off' && move.failed === serviceId;
+    const hasFailed = ({ move }: GroupMember): boolean => move?.is === 'called-off' && move.failed === serviceId;
     if (groups.some(({ members }) => members.some(hasFailed))) return `the last move of ${serviceId} has failed`;
     const service = (await health.services()).get(serviceId);
-    const busy = service && whyBusy(service);
+    const busy = service && whyServiceCannotMove(service);
     if (busy) return busy;
     if (service && wouldStopLast(service, service.progress.failing)) return onlyReplicaText(serviceId);
   }

@@ -2,34 +2,40 @@ import { sha256 } from '../../hash.ts';
 import { mayBeCordoned } from '../../node-scaler/plan/scale-down.ts';
 import { wastesGpu } from '../../scheduler/placement/cost.ts';
 import { wouldStopLast } from '../../scheduler/reconcile/budget.ts';
-import { byCost, isSmaller } from '../cost.ts';
-import { activeIn, comingMachines, type Member, type SeenGroup, type SeenPool } from '../group.ts';
-import { isSized, type Replicas } from '../load.ts';
-import { sizedReplicas } from '../moves/as-running.ts';
+import { byCost, isClearlyCheaper } from '../cost.ts';
 import {
-  keepsApart,
+  activeNodesOf,
+  countLaunchingMachines,
+  type GroupMember,
+  type ObservedAgentGroup,
+  type ObservedPool,
+} from '../group.ts';
+import { hasReservations, type Replicas } from '../load.ts';
+import { replicasWithActualSizes } from '../moves/as-running.ts';
+import {
+  findSourceNodes,
+  keepsReplicasApart,
+  type MoveProposal,
   type PackedPool,
-  type Proposal,
   packMove,
-  type Source,
-  sourcesOf,
+  type SourceNode,
   whyNotMoved,
 } from '../moves/proposal.ts';
 import { freeShare } from '../nodes.ts';
 import type { Bin } from '../packing.ts';
-import { domainsOf } from './spreading.ts';
+import { spreadDomainsOf } from './spreading.ts';
 
 /** Consolidation: removes a machine whose tasks fit on the other nodes, or on one smaller machine. */
 
 /** The maximum number of nodes whose tasks one tick tries to place elsewhere. */
-const MOST_TRIED = 10;
+const MAX_CANDIDATES_PER_TICK = 10;
 
 /** Returns why a node is not drained for consolidation, even if its tasks would fit elsewhere. */
-export function whyNotDrained({ load }: Member): string | undefined {
+export function whyNotDrained({ load }: GroupMember): string | undefined {
   if (load.data !== undefined) return `it holds ${load.data}`;
   if (load.jobs > 0) return 'a job is running on it';
-  if (load.foreign > 0) return 'tasks of another worker are running on it';
-  const unsized = load.services.find((replicas) => !isSized(replicas));
+  if (load.otherWorkersTasks > 0) return 'tasks of another worker are running on it';
+  const unsized = load.services.find((replicas) => !hasReservations(replicas));
   return unsized && `${unsized.definition.serviceId} has no reservations, so it is not known whether it fits elsewhere`;
 }
 
@@ -37,16 +43,16 @@ export function whyNotDrained({ load }: Member): string | undefined {
  * Chooses one node to remove, and reserves room for its tasks elsewhere. The health of services is read only if there is
  * such room.
  */
-export async function proposeSaving(pool: PackedPool): Promise<Proposal | undefined> {
+export async function proposeConsolidation(pool: PackedPool): Promise<MoveProposal | undefined> {
   const { packing, blockers } = pool;
   let [tried, knowsHealth] = [0, false];
   for (const source of candidatesOf(pool)) {
-    let blocker = knowsHealth ? await whyNotSaved(pool, source) : undefined;
+    let blocker = knowsHealth ? await whyNotConsolidated(pool, source) : undefined;
     if (!blocker) {
-      if (tried++ >= MOST_TRIED) break;
-      const undo = packing.mark();
-      const proposal = packTasks(pool, source, await sizedReplicas(pool, source.member));
-      blocker = proposal && (await whyNotSaved(pool, source));
+      if (tried++ >= MAX_CANDIDATES_PER_TICK) break;
+      const undo = packing.checkpoint();
+      const proposal = packTasks(pool, source, await replicasWithActualSizes(pool, source.member));
+      blocker = proposal && (await whyNotConsolidated(pool, source));
       if (proposal && !blocker) return proposal;
       undo();
     }
@@ -56,15 +62,15 @@ export async function proposeSaving(pool: PackedPool): Promise<Proposal | undefi
   return undefined;
 }
 
-function wasIdle({ seen, member }: Source): boolean {
-  return seen.memory?.demand?.idle.some(({ node }) => node === member.node.name) === true;
+function wasIdle({ agentGroup, member }: SourceNode): boolean {
+  return agentGroup.memory?.demand?.idle.some(({ node }) => node === member.node.name) === true;
 }
 
 /**
  * Returns why the services on a node prevent its removal. On a node that was idle, replicas that repeatedly fail to start do
  * not count, or they would keep every node that they are tried on.
  */
-async function whyNotSaved(pool: PackedPool, source: Source): Promise<string | undefined> {
+async function whyNotConsolidated(pool: PackedPool, source: SourceNode): Promise<string | undefined> {
   const { load, agent } = source.member;
   const blocker = await whyNotMoved(pool, load.services);
   if (!blocker || !wasIdle(source)) return blocker;
@@ -72,7 +78,7 @@ async function whyNotSaved(pool: PackedPool, source: Source): Promise<string | u
     ({ state, failures }) => failures > 1 && state !== 'running',
   );
   const mayServe = ({ definition, count }: Replicas): boolean =>
-    failing.filter((one) => one.serviceId === definition.serviceId).length < count;
+    failing.filter((task) => task.serviceId === definition.serviceId).length < count;
   return whyNotMoved(pool, load.services.filter(mayServe));
 }
 
@@ -80,26 +86,32 @@ async function whyNotSaved(pool: PackedPool, source: Source): Promise<string | u
  * Returns the nodes that consolidation could remove: first the one that the last tick chose, then the most expensive, then
  * the emptiest. Nodes with a service's only replica come last.
  */
-function candidatesOf(pool: PackedPool): Source[] {
+function candidatesOf(pool: PackedPool): SourceNode[] {
   const { groups, packing } = pool;
-  const state = stateOfWork(pool);
-  const isBusy = (seen: SeenGroup): boolean =>
-    (['node', 'draining'] as const).some((kind) => packing.usedBins(seen, kind)[0]);
-  if (groups.some((seen) => isBusy(seen) || seen.memory?.demand?.failedDrain === state)) return [];
+  const state = workloadFingerprint(pool);
+  const isBusy = (agentGroup: ObservedAgentGroup): boolean =>
+    (['node', 'draining'] as const).some((kind) => packing.usedBins(agentGroup, kind)[0]);
+  if (groups.some((agentGroup) => isBusy(agentGroup) || agentGroup.memory?.demand?.failedDrain === state)) return [];
   // A growing group does not shrink. Other groups still may, because it can wait for machines for hours.
-  const isGrowing = (seen: SeenGroup): boolean => comingMachines(seen) + packing.usedBins(seen, 'machine').length > 0;
-  const staying = (seen: SeenGroup): number =>
-    activeIn(seen).filter((one) => one.load.tasks > 0 || !mayBeCordoned(one)).length;
-  const shrinking = groups.filter((seen) => !seen.fixedBecause && staying(seen) > seen.floor && !isGrowing(seen));
-  const rank = (source: Source): number =>
-    wasIdle(source) ? -1 : Number(source.member.load.services.some((one) => wouldStopLast(one)));
-  return sourcesOf(pool)
+  const isGrowing = (agentGroup: ObservedAgentGroup): boolean =>
+    countLaunchingMachines(agentGroup) + packing.usedBins(agentGroup, 'machine').length > 0;
+  const staying = (agentGroup: ObservedAgentGroup): number =>
+    activeNodesOf(agentGroup).filter((member) => member.load.tasks > 0 || !mayBeCordoned(member)).length;
+  const shrinking = groups.filter(
+    (agentGroup) => !agentGroup.fixedBecause && staying(agentGroup) > agentGroup.floor && !isGrowing(agentGroup),
+  );
+  const rank = (source: SourceNode): number =>
+    wasIdle(source) ? -1 : Number(source.member.load.services.some((replicas) => wouldStopLast(replicas)));
+  return findSourceNodes(pool)
     .filter(
-      ({ seen, member }) =>
-        shrinking.includes(seen) && member.load.tasks > 0 && mayBeCordoned(member) && !whyNotDrained(member),
+      ({ agentGroup, member }) =>
+        shrinking.includes(agentGroup) && member.load.tasks > 0 && mayBeCordoned(member) && !whyNotDrained(member),
     )
     .sort(
-      (a, b) => rank(a) - rank(b) || byCost(b.seen, a.seen) || freeShare(b.member.agent) - freeShare(a.member.agent),
+      (a, b) =>
+        rank(a) - rank(b) ||
+        byCost(b.agentGroup, a.agentGroup) ||
+        freeShare(b.member.agent) - freeShare(a.member.agent),
     );
 }
 
@@ -107,30 +119,34 @@ function candidatesOf(pool: PackedPool): Source[] {
  * Reserves room for a node's tasks such that the pool gets cheaper. If it returns undefined, the caller must undo the
  * reservations.
  */
-function packTasks(pool: PackedPool, source: Source, leaving: readonly Replicas[]): Proposal | undefined {
-  const atFloor = pool.groups.filter((seen) => activeIn(seen).length <= seen.floor);
-  const staysAnyway = ({ seen, member }: Bin): boolean =>
-    !seen || (member !== undefined && (atFloor.includes(seen) || !mayBeCordoned(member)));
-  const isExtra = (bin: Bin): boolean => !staysAnyway(bin) && !bin.member?.load.tasks;
+function packTasks(pool: PackedPool, source: SourceNode, leaving: readonly Replicas[]): MoveProposal | undefined {
+  const atFloor = pool.groups.filter((agentGroup) => activeNodesOf(agentGroup).length <= agentGroup.floor);
+  const staysAnyway = ({ agentGroup, member }: Bin): boolean =>
+    !agentGroup || (member !== undefined && (atFloor.includes(agentGroup) || !mayBeCordoned(member)));
+  const isExtraMachine = (bin: Bin): boolean => !staysAnyway(bin) && !bin.member?.load.tasks;
   const costsLess = (bin: Bin, { template }: Replicas): boolean => {
-    const { seen, member, node } = bin;
-    if (!seen || staysAnyway(bin)) return true;
-    if (isExtra(bin)) return isSmaller(seen, source.seen) && seen.group.shortage === undefined;
+    const { agentGroup, member, node } = bin;
+    if (!agentGroup || staysAnyway(bin)) return true;
+    if (isExtraMachine(bin))
+      return isClearlyCheaper(agentGroup, source.agentGroup) && agentGroup.group.shortage === undefined;
     // Avoid a more expensive machine that runs only jobs, because it would be removed when they end.
-    return byCost(seen, source.seen) <= 0 || (!wastesGpu(node, template) && Boolean(member?.load.services.length));
+    return (
+      byCost(agentGroup, source.agentGroup) <= 0 ||
+      (!wastesGpu(node, template) && Boolean(member?.load.services.length))
+    );
   };
   const accepts = (bin: Bin, replicas: Replicas): boolean => {
-    const wasTogether = isExtra(bin) && replicas.count >= replicas.definition.replicas;
-    return bin.kind !== 'draining' && costsLess(bin, replicas) && (wasTogether || keepsApart(bin, replicas));
+    const wasTogether = isExtraMachine(bin) && replicas.count >= replicas.definition.replicas;
+    return bin.kind !== 'draining' && costsLess(bin, replicas) && (wasTogether || keepsReplicasApart(bin, replicas));
   };
   const proposal = packMove(pool, { ...source, purpose: 'save', leaving, accepts });
-  if (!proposal || new Set(proposal.bins.filter(isExtra)).size > 1) return undefined;
+  if (!proposal || new Set(proposal.bins.filter(isExtraMachine)).size > 1) return undefined;
   const after = [
     ...pool.nodes.filter((node) => node !== source.member.agent),
     ...proposal.bins.map(({ node }) => node),
   ];
   const losesSpread = ({ definition }: Replicas): boolean =>
-    domainsOf(definition, after).size < Math.min(2, domainsOf(definition, pool.nodes).size);
+    spreadDomainsOf(definition, after).size < Math.min(2, spreadDomainsOf(definition, pool.nodes).size);
   return leaving.some(losesSpread) ? undefined : proposal;
 }
 
@@ -138,8 +154,8 @@ function packTasks(pool: PackedPool, source: Source, leaving: readonly Replicas[
  * Returns a hash of the services' versions and the nodes' job counts. A drain that found no room is not retried until it
  * changes.
  */
-export function stateOfWork({ work, groups }: SeenPool): string {
-  const members = groups.flatMap((seen) => seen.members);
-  const fixed = members.map(({ node, load }) => `${node.name} ${load.jobs + load.foreign}`).sort();
+export function workloadFingerprint({ work, groups }: ObservedPool): string {
+  const members = groups.flatMap((agentGroup) => agentGroup.members);
+  const fixed = members.map(({ node, load }) => `${node.name} ${load.jobs + load.otherWorkersTasks}`).sort();
   return sha256(JSON.stringify([work.definitions.map(({ version }) => version), fixed])).toString('hex', 0, 8);
 }

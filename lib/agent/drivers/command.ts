@@ -1,7 +1,7 @@
 import { type SpawnOptions, spawn } from 'node:child_process';
 import { sendSignal } from '../pids.ts';
 
-export interface Outcome {
+export interface CommandResult {
   /** The exit status. Undefined if the command was killed, which includes a timeout or too much output. */
   readonly status: number | undefined;
   readonly output: Buffer;
@@ -15,7 +15,7 @@ export interface CommandOptions extends Pick<SpawnOptions, 'cwd' | 'env'> {
   /** Kills the command. The call then throws the reason. */
   readonly signal?: AbortSignal | undefined;
   /** The command is killed if it prints more bytes than this. With 0, its output is discarded instead. Default 16 MiB. */
-  readonly mostBytes?: number;
+  readonly maxBytes?: number;
   /** Includes stderr in `output`. Default false. */
   readonly mergesErrors?: boolean;
   /** Stops reading when the command exits, even if a child that it left behind keeps the pipe open. Default false. */
@@ -23,12 +23,16 @@ export interface CommandOptions extends Pick<SpawnOptions, 'cwd' | 'env'> {
 }
 
 /** Runs a program without a shell. It gets its own process group, so that a timeout kills its children too. */
-export function runCommand(program: string, words: readonly string[], options: CommandOptions = {}): Promise<Outcome> {
-  const { timeoutMs = 60_000, mostBytes = 16 * 1024 * 1024, mergesErrors, endsAtExit, signal, ...rest } = options;
+export function runCommand(
+  program: string,
+  args: readonly string[],
+  options: CommandOptions = {},
+): Promise<CommandResult> {
+  const { timeoutMs = 60_000, maxBytes = 16 * 1024 * 1024, mergesErrors, endsAtExit, signal, ...rest } = options;
   return new Promise((resolve, reject) => {
     signal?.throwIfAborted();
-    const pipe = mostBytes === 0 ? 'ignore' : 'pipe';
-    const child = spawn(program, words, { ...rest, detached: true, stdio: ['ignore', pipe, pipe] });
+    const pipe = maxBytes === 0 ? 'ignore' : 'pipe';
+    const child = spawn(program, args, { ...rest, detached: true, stdio: ['ignore', pipe, pipe] });
     const chunks: Buffer[] = [];
     let bytes = 0;
     let errors = '';
@@ -46,7 +50,7 @@ export function runCommand(program: string, words: readonly string[], options: C
     signal?.addEventListener('abort', kill);
     const collect = (chunk: Buffer): void => {
       bytes += chunk.length;
-      if (bytes > mostBytes) kill();
+      if (bytes > maxBytes) kill();
       else chunks.push(chunk);
     };
     child.stdout?.on('data', collect);

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { containerDriver } from './container.ts';
-import type { DriverParts, Launch } from './driver.ts';
+import type { DriverDependencies, Launch } from './driver.ts';
 import { EngineConnection } from './engine/connection.ts';
 import { EngineDriver } from './engine/driver.ts';
 
@@ -13,12 +13,12 @@ it('the agent hears that an image is there, so that the old task can stop while 
     vi.restoreAllMocks();
     rmSync(stateDir, { recursive: true });
   });
-  vi.spyOn(EngineConnection.prototype, 'greet').mockResolvedValue();
+  vi.spyOn(EngineConnection.prototype, 'negotiateVersion').mockResolvedValue();
   vi.spyOn(EngineDriver.prototype, 'prepare').mockImplementation(async (_launch, _signal, onImage) => {
     onImage?.();
     return {};
   });
-  const driver = containerDriver({ runtime: 'unused', options: { pool: 'prod', stateDir } } as DriverParts);
+  const driver = containerDriver({ runtime: 'unused', options: { pool: 'prod', stateDir } } as DriverDependencies);
   const onImage = vi.fn();
   await driver.prepare({} as Launch, new AbortController().signal, onImage);
   driver.close();

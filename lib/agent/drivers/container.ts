@@ -1,5 +1,5 @@
-import { commandDriver } from './container-command.ts';
-import type { ContainerDriver, DriverParts } from './driver.ts';
+import { cliDriver } from './container-command.ts';
+import type { ContainerDriver, DriverDependencies } from './driver.ts';
 import { EngineConnection } from './engine/connection.ts';
 import { EngineDriver } from './engine/driver.ts';
 import { findProgram } from './process.ts';
@@ -15,15 +15,15 @@ export function runtimeOf(asked = 'none', env: NodeJS.ProcessEnv = process.env):
  * Returns a driver that uses Docker's Engine API if the runtime's CLI can connect to it, and otherwise the CLI itself. It
  * chooses when the runtime first responds.
  */
-export function containerDriver(parts: DriverParts): ContainerDriver {
+export function containerDriver(parts: DriverDependencies): ContainerDriver {
   const engine = new EngineConnection(parts.runtime);
-  const byCommand = commandDriver(parts);
+  const fallbackDriver = cliDriver(parts);
   let chosen: ContainerDriver | undefined;
   let choosing: Promise<ContainerDriver> | undefined;
 
   let refusal: Error | undefined;
   const hasEngine = (): Promise<boolean> =>
-    engine.greet().then(
+    engine.negotiateVersion().then(
       () => true,
       (error: Error) => {
         // A daemon that hangs is no sign that the command lacks `system dial-stdio`.
@@ -35,14 +35,14 @@ export function containerDriver(parts: DriverParts): ContainerDriver {
 
   async function choose(): Promise<ContainerDriver> {
     if (await hasEngine()) return new EngineDriver(engine, parts);
-    await byCommand.probe();
+    await fallbackDriver.probe();
     // Try the API again, because the daemon may have started since the first attempt.
     if (await hasEngine()) return new EngineDriver(engine, parts);
-    parts.problems.passOver(
+    parts.problems.warnSkipped(
       "use Docker's Engine API, so names work only within this node and releases are not pinned",
       refusal,
     );
-    return byCommand;
+    return fallbackDriver;
   }
 
   async function driver(): Promise<ContainerDriver> {
@@ -69,10 +69,10 @@ export function containerDriver(parts: DriverParts): ContainerDriver {
     declaredVolumesOf: async (name) => (await driver()).declaredVolumesOf?.(name) ?? [],
     publishNames: () => chosen?.publishNames?.(),
     pollNames: async () => chosen?.pollNames?.(),
-    removeLeftovers: async (isLeaving) => chosen?.removeLeftovers?.(isLeaving),
+    removeLeftovers: async (isAgentExiting) => chosen?.removeLeftovers?.(isAgentExiting),
     close() {
       engine.close();
-      byCommand.close();
+      fallbackDriver.close();
     },
   };
 }

@@ -15,28 +15,28 @@ export interface DefaultBridge {
   readonly Created?: string;
 }
 
-export const RESTARTED = 'Docker or the machine was restarted';
+export const RESTARTED_MESSAGE = 'Docker or the machine was restarted';
 
 const fileOf = (stateDir: string, name: string): string => join(taskDir(stateDir, name), 'daemon');
-const runOf = (bridge: DefaultBridge): string => `${bootId()} ${bridge.Id ?? ''}`;
+const daemonRunIdOf = (bridge: DefaultBridge): string => `${bootId()} ${bridge.Id ?? ''}`;
 
-export function hasDaemonRun(stateDir: string, name: string): boolean {
+export function hasStoredDaemonRun(stateDir: string, name: string): boolean {
   return readJson(fileOf(stateDir, name)) !== undefined;
 }
 
 export function storeDaemonRun(stateDir: string, name: string, bridge: DefaultBridge, problems: Problems): void {
   try {
-    writeJson(fileOf(stateDir, name), runOf(bridge), false);
+    writeJson(fileOf(stateDir, name), daemonRunIdOf(bridge), false);
   } catch (error) {
     // A full disk must not keep the task from being observed. Without the file, a restart is detected from the task's start
     // time.
-    problems.passOver('store which run of Docker has started a task', error);
+    problems.warnSkipped('store which run of Docker has started a task', error);
   }
 }
 
 export function hasDaemonRestarted(stateDir: string, name: string, bridge: DefaultBridge): boolean {
   const run = readJson<string>(fileOf(stateDir, name));
-  if (run !== undefined) return run !== runOf(bridge);
+  if (run !== undefined) return run !== daemonRunIdOf(bridge);
   // There is no file, as for a task of an older agent. Docker has restarted if its bridge network is newer than the task.
   return (readRecord(stateDir, name)?.startedAt ?? Number.POSITIVE_INFINITY) < Date.parse(bridge.Created ?? '');
 }

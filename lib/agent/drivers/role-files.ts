@@ -1,7 +1,7 @@
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import type { Template } from '../../model/template.ts';
-import { jsonIn, makePrivateDir } from '../state.ts';
+import { makePrivateDir, tryParseJson } from '../state.ts';
 
 /**
  * The files from which the AWS SDKs get the credentials of a task's role. An SDK runs a `credential_process` again before
@@ -17,8 +17,8 @@ export interface RoleCredentials {
   readonly Expiration: string;
 }
 
-const IN_CONTAINER = '/run/berth/aws';
-const CREDENTIALS = 'credentials.json';
+const DIR_IN_CONTAINER = '/run/berth/aws';
+const CREDENTIALS_FILE = 'credentials.json';
 
 /**
  * Returns the directory for a task's role, which only the agent's user can enter. The task gets a subdirectory that any user
@@ -32,8 +32,8 @@ function sharedDirOf(secretsDir: string): string {
   return join(roleDirOf(secretsDir), 'aws');
 }
 
-function seenDirOf(secretsDir: string, { driver }: Template): string {
-  return driver === 'container' ? IN_CONTAINER : sharedDirOf(secretsDir);
+function dirAsSeenByTask(secretsDir: string, { driver }: Template): string {
+  return driver === 'container' ? DIR_IN_CONTAINER : sharedDirOf(secretsDir);
 }
 
 /**
@@ -41,12 +41,12 @@ function seenDirOf(secretsDir: string, { driver }: Template): string {
  * replacement.
  */
 export function roleMountOf(secretsDir: string): Template['mounts'][number] {
-  return { type: 'bind', source: sharedDirOf(secretsDir), target: IN_CONTAINER, readOnly: true };
+  return { type: 'bind', source: sharedDirOf(secretsDir), target: DIR_IN_CONTAINER, readOnly: true };
 }
 
 export function roleVariablesOf(secretsDir: string, template: Template): Record<string, string> {
   return {
-    AWS_CONFIG_FILE: join(seenDirOf(secretsDir, template), 'config'),
+    AWS_CONFIG_FILE: join(dirAsSeenByTask(secretsDir, template), 'config'),
     // Keys in the image's ~/.aws/credentials would otherwise take precedence over the role.
     AWS_SHARED_CREDENTIALS_FILE: '/dev/null',
     // Older SDKs for Go and JavaScript read the config file only if this is set.
@@ -60,7 +60,7 @@ export function createRoleFiles(secretsDir: string, template: Template, region: 
   makePrivateDir(roleDirOf(secretsDir));
   fs.mkdirSync(sharedDirOf(secretsDir), { recursive: true });
   fs.chmodSync(sharedDirOf(secretsDir), 0o755);
-  const command = `credential_process = cat ${join(seenDirOf(secretsDir, template), CREDENTIALS)}`;
+  const command = `credential_process = cat ${join(dirAsSeenByTask(secretsDir, template), CREDENTIALS_FILE)}`;
   replaceFile(secretsDir, 'config', ['[default]', command, ...(region ? [`region = ${region}`] : []), ''].join('\n'));
 }
 
@@ -69,15 +69,15 @@ export function createRoleFiles(secretsDir: string, template: Template, region: 
  * behind.
  */
 export function writeCredentials(secretsDir: string, credentials: RoleCredentials): void {
-  replaceFile(secretsDir, CREDENTIALS, JSON.stringify(credentials));
+  replaceFile(secretsDir, CREDENTIALS_FILE, JSON.stringify(credentials));
 }
 
 /** Reads a task's role credentials and the time at which they were written. Undefined if it has none. */
 export function readCredentials(secretsDir: string): (RoleCredentials & { readonly writtenAt: number }) | undefined {
-  const file = join(sharedDirOf(secretsDir), CREDENTIALS);
+  const file = join(sharedDirOf(secretsDir), CREDENTIALS_FILE);
   const writtenAt = fs.statSync(file, { throwIfNoEntry: false })?.mtimeMs;
   if (writtenAt === undefined) return undefined;
-  const credentials = jsonIn<RoleCredentials>(fs.readFileSync(file, 'utf8'));
+  const credentials = tryParseJson<RoleCredentials>(fs.readFileSync(file, 'utf8'));
   return credentials && { ...credentials, writtenAt };
 }
 

@@ -24,12 +24,12 @@ export function findProcessesToSignal(
   const due = new Set(waiting.filter(({ parent }) => !pids.has(parent)));
   for (const parent of due) {
     for (const child of waiting)
-      if (child.parent === parent.pid && goesWithParent(child, parent, signal)) due.add(child);
+      if (child.parent === parent.pid && isSignalledWithParent(child, parent, signal)) due.add(child);
   }
   return [...due];
 }
 
-function goesWithParent(child: SessionMember, parent: SessionMember, signal: number): boolean {
+function isSignalledWithParent(child: SessionMember, parent: SessionMember, signal: number): boolean {
   // `timeout` creates its own process group, so its parent does not know that it would have to pass the signal on.
   if (TIMEOUT.test(child.name)) return true;
   if (child.group !== parent.group) return false;

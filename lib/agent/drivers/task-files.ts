@@ -17,24 +17,25 @@ export interface TaskFile {
   readonly target: string;
 }
 
-type Grant = Omit<Template['secrets'][number], 'name'>;
+type FileSpec = Omit<Template['secrets'][number], 'name'>;
 
-const MEMORY = '/dev/shm';
+const TMPFS_DIR = '/dev/shm';
 const TMPFS_MAGIC = 0x01021994;
 
 export function secretsDirOf(stateDir: string, name: string): string {
-  return join(MEMORY, `${name}-${sha256(stateDir).toString('hex', 0, 4)}`);
+  return join(TMPFS_DIR, `${name}-${sha256(stateDir).toString('hex', 0, 4)}`);
 }
 
 export function configsDirOf(stateDir: string, name: string): string {
   return join(taskDir(stateDir, name), 'configs');
 }
 
-export async function expectMemory(what: 'secrets' | 'roles'): Promise<void> {
-  const memory = await statfs(MEMORY).catch((cause: unknown) => {
-    throw new TaskRejection(`${what} need a tmpfs at ${MEMORY}: ${reasonOf(cause)}`, { cause });
+export async function requireTmpfs(what: 'secrets' | 'roles'): Promise<void> {
+  const memory = await statfs(TMPFS_DIR).catch((cause: unknown) => {
+    throw new TaskRejection(`${what} need a tmpfs at ${TMPFS_DIR}: ${reasonOf(cause)}`, { cause });
   });
-  if (memory.type !== TMPFS_MAGIC) throw new TaskRejection(`${what} need a tmpfs at ${MEMORY}, which this node lacks`);
+  if (memory.type !== TMPFS_MAGIC)
+    throw new TaskRejection(`${what} need a tmpfs at ${TMPFS_DIR}, which this node lacks`);
 }
 
 /** Writes a task's secrets to a tmpfs, and its configs to its directory. Each file is named after its target. */
@@ -42,7 +43,7 @@ export async function writeTaskFiles(name: string, template: Template, options: 
   const files: TaskFile[] = [];
   const write = async (
     dir: string,
-    { target, mode = 0o444, uid, gid }: Grant,
+    { target, mode = 0o444, uid, gid }: FileSpec,
     content: string | Buffer,
   ): Promise<void> => {
     const plain = join(dir, basename(target));
@@ -60,7 +61,7 @@ export async function writeTaskFiles(name: string, template: Template, options: 
   };
   const secrets = secretsDirOf(options.stateDir, name);
   if (template.secrets.length > 0) {
-    await expectMemory('secrets');
+    await requireTmpfs('secrets');
     makePrivateDir(secrets);
   }
   for (const secret of template.secrets) await write(secrets, secret, await readSecret(secret.name, options));
@@ -87,7 +88,7 @@ export async function containerMountsOf(
 }
 
 /** The secrets that a task was given. Throws if they cannot be read. */
-export async function givenSecrets(stateDir: string, { name, template }: Launch): Promise<string[]> {
+export async function readTaskSecrets(stateDir: string, { name, template }: Launch): Promise<string[]> {
   const dir = secretsDirOf(stateDir, name);
   const role = readCredentials(dir);
   const ofRole = role ? [role.SecretAccessKey, role.SessionToken ?? ''] : [];
@@ -104,7 +105,7 @@ export async function removeSecrets(stateDir: string, name: string): Promise<voi
 
 const FILE_NAME = /^\w[\w.@+=!-]*(\/\w[\w.@+=!-]*)*$/;
 /** Matches secret names that `--secret-command` could misread as an option, a URL, a path traversal or shell syntax. */
-const MISLEADING_NAME = /^-|:\/\/|(^|\/)\.\.(\/|$)|[\s\p{Cc}"'`$;&|<>()*?\\]/u;
+const UNSAFE_SECRET_NAME = /^-|:\/\/|(^|\/)\.\.(\/|$)|[\s\p{Cc}"'`$;&|<>()*?\\]/u;
 
 const AWS_ADVICE: Readonly<Record<string, string>> = {
   AccessDeniedException:
@@ -119,7 +120,7 @@ function awsCauseIn(errors: string): string {
 }
 
 async function readSecret(name: string, { secretsDir, secretCommand, signal }: AgentOptions): Promise<Buffer> {
-  if (secretCommand === undefined ? !FILE_NAME.test(name) : MISLEADING_NAME.test(name)) {
+  if (secretCommand === undefined ? !FILE_NAME.test(name) : UNSAFE_SECRET_NAME.test(name)) {
     const advice = 'use letters, digits and _.@+=!-/, or with --secret-command an ARN';
     throw new TaskRejection(`${JSON.stringify(name)} is not a valid secret name: ${advice}`);
   }
@@ -137,8 +138,8 @@ async function readSecret(name: string, { secretsDir, secretCommand, signal }: A
       `this node has no secret ${name}: give its agent --secrets-dir with that file, or --secret-command`,
     );
   }
-  const words = ['-c', secretCommand, 'berth', name];
-  const { status, output, errors } = await runCommand('/bin/sh', words, { signal, mostBytes: AGENT.secretBytes });
+  const args = ['-c', secretCommand, 'berth', name];
+  const { status, output, errors } = await runCommand('/bin/sh', args, { signal, maxBytes: AGENT.secretBytes });
   if (status !== 0)
     throw new TaskRejection(
       `--secret-command failed for the secret ${name}: ${status === undefined ? 'it took too long or printed over 1 MiB' : `exit status ${status}${awsCauseIn(errors)}`}`,

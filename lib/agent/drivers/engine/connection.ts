@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process';
 import { Agent, type IncomingMessage, request } from 'node:http';
 import type { Socket } from 'node:net';
-import { jsonIn } from '../../state.ts';
+import { tryParseJson } from '../../state.ts';
 
 /**
  * An HTTP client for the Docker daemon. Each connection is a `docker system dial-stdio` process, so the CLI's contexts, TLS
@@ -20,7 +20,7 @@ export class EngineError extends Error {
 }
 
 /** For `catch`: returns undefined in place of an error with one of these HTTP statuses. */
-export function ignoring(...statuses: number[]): (error: unknown) => undefined {
+export function ignoreStatuses(...statuses: number[]): (error: unknown) => undefined {
   return (error) => {
     if (error instanceof EngineError && statuses.includes(error.status)) return undefined;
     throw error;
@@ -34,7 +34,7 @@ export interface EngineRequest {
   /** The timeout for the whole response, including its body. Default: two minutes. */
   readonly timeoutMs?: number;
   /** Uses a new connection. A daemon that is shutting down still serves its old ones. */
-  readonly isFresh?: boolean;
+  readonly useNewConnection?: boolean;
 }
 
 type Method = 'GET' | 'POST' | 'DELETE';
@@ -42,7 +42,7 @@ type Method = 'GET' | 'POST' | 'DELETE';
 /** The newest version of the API that the agent is written for. */
 const API_VERSION = '1.44';
 /** How long the daemon may take to answer, unless a request says otherwise. */
-export const ANSWER_MS = 120_000;
+export const RESPONSE_TIMEOUT_MS = 120_000;
 const POOL = { keepAlive: true, maxSockets: 16, maxFreeSockets: 16, timeout: 60_000 };
 
 export class EngineConnection {
@@ -60,11 +60,11 @@ export class EngineConnection {
   }
 
   /** Negotiates the API version with the daemon, over a new connection. */
-  async greet(): Promise<void> {
+  async negotiateVersion(): Promise<void> {
     for (const socket of Object.values(this.#pool.freeSockets).flat()) socket?.destroy();
     this.#prefix = '';
     const daemon = await this.json<{ ApiVersion?: string; MinAPIVersion?: string }>('GET', '/version', {
-      isFresh: true,
+      useNewConnection: true,
     });
     if (!daemon?.ApiVersion) throw new Error(`${this.#runtime} does not serve Docker's Engine API`);
     const versions = [daemon.MinAPIVersion ?? '1.0', API_VERSION, daemon.ApiVersion];
@@ -73,7 +73,7 @@ export class EngineConnection {
 
   /** Sends a request, and returns the parsed JSON of the response, or undefined if it has none. */
   async json<T = undefined>(method: Method, path: string, options: EngineRequest = {}): Promise<T> {
-    return jsonIn(await textOf(await this.open(method, path, options))) as T;
+    return tryParseJson(await textOf(await this.open(method, path, options))) as T;
   }
 
   /** Sends a request, and returns the response as a stream. Throws EngineError for a status of 400 or above. */
@@ -82,7 +82,10 @@ export class EngineConnection {
     const status = response.statusCode ?? 0;
     if (status < 400) return response;
     const text = await textOf(response);
-    throw new EngineError(status, jsonIn<{ message?: string }>(text)?.message ?? (text.trim() || `status ${status}`));
+    throw new EngineError(
+      status,
+      tryParseJson<{ message?: string }>(text)?.message ?? (text.trim() || `status ${status}`),
+    );
   }
 
   close(): void {
@@ -91,7 +94,7 @@ export class EngineConnection {
   }
 
   #send(method: Method, path: string, options: EngineRequest): Promise<IncomingMessage> {
-    const { query = {}, body, signal, timeoutMs = ANSWER_MS, isFresh } = options;
+    const { query = {}, body, signal, timeoutMs = RESPONSE_TIMEOUT_MS, useNewConnection } = options;
     const search = new URLSearchParams();
     for (const [name, value] of Object.entries(query)) {
       search.set(name, typeof value === 'object' ? JSON.stringify(value) : `${value}`);
@@ -104,7 +107,7 @@ export class EngineConnection {
         path: `${this.#prefix}${path}?${search}`,
         headers: body === undefined ? {} : { 'content-type': 'application/json' },
         ...(signal && { signal }),
-        ...(isFresh ? { createConnection: () => this.#dial() } : { agent: this.#pool }),
+        ...(useNewConnection ? { createConnection: () => this.#dial() } : { agent: this.#pool }),
       });
       const giveUp = (): void => {
         reject(new DOMException(`${this.#runtime} is not responding`, 'TimeoutError'));
@@ -117,8 +120,10 @@ export class EngineConnection {
       sent.on('response', resolve);
       sent.on('error', (cause) => {
         if (signal?.aborted) return reject(signal.reason);
-        const said = (sent.socket && this.#errors.get(sent.socket)) ?? Promise.resolve('');
-        void said.then((text) => reject(new Error(text || `${this.#runtime} has closed the connection`, { cause })));
+        const stderrText = (sent.socket && this.#errors.get(sent.socket)) ?? Promise.resolve('');
+        void stderrText.then((text) =>
+          reject(new Error(text || `${this.#runtime} has closed the connection`, { cause })),
+        );
       });
       sent.end(body === undefined ? undefined : JSON.stringify(body));
     });
@@ -139,7 +144,7 @@ export class EngineConnection {
     child.stderr?.on('data', (chunk: Buffer) => {
       errors = `${errors}${chunk}`.slice(-500);
     });
-    const said = new Promise<string>((resolve) => {
+    const stderrText = new Promise<string>((resolve) => {
       child.on('close', () => resolve(errors.trim()));
       socket.on('close', () => {
         this.#sockets.delete(socket);
@@ -152,7 +157,7 @@ export class EngineConnection {
         }, 500).unref();
       });
     });
-    this.#errors.set(socket, said);
+    this.#errors.set(socket, stderrText);
     this.#sockets.add(socket);
     return socket;
   }
@@ -165,13 +170,13 @@ async function textOf(response: IncomingMessage): Promise<string> {
 }
 
 /**
- * Reads the last `mostBytes` of a container's output stream. Without a TTY, Docker puts an 8-byte header with the length
+ * Reads the last `maxBytes` of a container's output stream. Without a TTY, Docker puts an 8-byte header with the length
  * before each frame.
  */
-export async function outputOf(stream: AsyncIterable<Buffer>, mostBytes: number, isTerminal = false): Promise<Buffer> {
+export async function outputOf(stream: AsyncIterable<Buffer>, maxBytes: number, isTerminal = false): Promise<Buffer> {
   let pieces: Buffer[] = [];
   let [bytes, unread] = [0, Buffer.alloc(0)];
-  const last = (): Buffer => Buffer.concat(pieces).subarray(-mostBytes);
+  const last = (): Buffer => Buffer.concat(pieces).subarray(-maxBytes);
   for await (const chunk of stream) {
     bytes += chunk.length;
     if (isTerminal) pieces.push(chunk);
@@ -181,7 +186,7 @@ export async function outputOf(stream: AsyncIterable<Buffer>, mostBytes: number,
       pieces.push(unread.subarray(8, end));
       unread = unread.subarray(end);
     }
-    if (bytes > 2 * mostBytes) [pieces, bytes] = [[last()], mostBytes];
+    if (bytes > 2 * maxBytes) [pieces, bytes] = [[last()], maxBytes];
   }
   return last();
 }

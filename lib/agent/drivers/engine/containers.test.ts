@@ -9,7 +9,7 @@ async function containersAfter(heard: readonly [string, string?][], PortBindings
   const events = new PassThrough();
   const running = { Id: '1', State: { Status: 'running' }, Config: { Labels: {} }, HostConfig: { PortBindings } };
   const json = async (_method: string, path: string) => (path === '/containers/a/json' ? running : []);
-  const engine = { greet: async () => undefined, open: async () => events, json };
+  const engine = { negotiateVersion: async () => undefined, open: async () => events, json };
   const containers = new Containers(engine as unknown as EngineConnection, 'a=b', () => undefined);
   await containers.daemon();
   containers.noteChange('a');

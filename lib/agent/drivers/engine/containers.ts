@@ -1,6 +1,6 @@
 import type { IncomingMessage } from 'node:http';
 import { createInterface } from 'node:readline';
-import { jsonIn } from '../../state.ts';
+import { tryParseJson } from '../../state.ts';
 import {
   type ContainerEvent,
   type DaemonInfo,
@@ -10,7 +10,7 @@ import {
   type NetworkSettings,
   nameOfListed,
 } from './api.ts';
-import { type EngineConnection, ignoring } from './connection.ts';
+import { type EngineConnection, ignoreStatuses } from './connection.ts';
 
 export interface Container {
   readonly id: string;
@@ -33,9 +33,9 @@ export interface Daemon {
   readonly info: DaemonInfo;
 }
 
-interface Entry {
-  known?: Container | undefined;
-  /** The number of changes noticed since the container was last inspected. Above 0, `known` is out of date. */
+interface CacheEntry {
+  cached?: Container | undefined;
+  /** The number of changes noticed since the container was last inspected. Above 0, `cached` is out of date. */
   changes: number;
   reading?: Promise<void> | undefined;
   /** The numbers of the signals that Docker has sent to the container. `isStopping` is true if the agent asked for one. */
@@ -59,7 +59,7 @@ const STATES: Readonly<Record<string, Container['is']>> = {
   stopped: 'exited',
 };
 
-const PROBE_MS = 60_000;
+const PROBE_TIMEOUT_MS = 60_000;
 /** The Linux numbers of common stop signals, because Docker's events give only the number. */
 const STOP_SIGNALS: Readonly<Record<string, string>> = { SIGINT: '2', SIGQUIT: '3', SIGTERM: '15', SIGWINCH: '28' };
 
@@ -68,7 +68,7 @@ export class Containers {
   readonly #engine: EngineConnection;
   readonly #label: string;
   readonly #onChange: () => void;
-  readonly #entries = new Map<string, Entry>();
+  readonly #entries = new Map<string, CacheEntry>();
   #daemon: Promise<Daemon> | undefined;
   #events: IncomingMessage | undefined;
 
@@ -99,7 +99,7 @@ export class Containers {
 
   /** Returns the cached state of a container, or undefined if none is known. `isCurrent` says whether it is up to date. */
   lastSeen(name: string): Container | undefined {
-    return this.#entries.get(name)?.known;
+    return this.#entries.get(name)?.cached;
   }
 
   isCurrent(name: string): boolean {
@@ -107,8 +107,8 @@ export class Containers {
   }
 
   /** The names of the containers that are known not to run. */
-  get idleNames(): string[] {
-    return [...this.#entries].flatMap(([name, { known }]) => (known && known.is !== 'running' ? [name] : []));
+  get notRunningNames(): string[] {
+    return [...this.#entries].flatMap(([name, { cached }]) => (cached && cached.is !== 'running' ? [name] : []));
   }
 
   noteChange(name: string): void {
@@ -133,24 +133,26 @@ export class Containers {
     await entry.reading;
   }
 
-  #entryOf(name: string): Entry {
+  #entryOf(name: string): CacheEntry {
     const entry = this.#entries.get(name) ?? { changes: 0, signals: new Set() };
     this.#entries.set(name, entry);
     return entry;
   }
 
-  async #read(name: string, entry: Entry): Promise<void> {
+  async #read(name: string, entry: CacheEntry): Promise<void> {
     while (entry.changes > 0) {
       const { changes } = entry;
-      const found = await this.#engine.json<InspectedContainer>('GET', `/containers/${name}/json`).catch(ignoring(404));
-      entry.known = found && (await this.#containerOf(found, entry));
+      const found = await this.#engine
+        .json<InspectedContainer>('GET', `/containers/${name}/json`)
+        .catch(ignoreStatuses(404));
+      entry.cached = found && (await this.#containerOf(found, entry));
       entry.changes -= changes;
     }
-    if (!entry.known && this.#entries.get(name) === entry) this.#entries.delete(name);
+    if (!entry.cached && this.#entries.get(name) === entry) this.#entries.delete(name);
     this.#onChange();
   }
 
-  async #containerOf(found: InspectedContainer, entry: Entry): Promise<Container> {
+  async #containerOf(found: InspectedContainer, entry: CacheEntry): Promise<Container> {
     const { Id, State, Config, HostConfig, NetworkSettings } = found;
     entry.setup = { stopSignal: Config.StopSignal, hasPorts: Object.keys(HostConfig?.PortBindings ?? {}).length > 0 };
     const container = containerOf(Id, State.Status, Config.Labels, NetworkSettings);
@@ -168,24 +170,32 @@ export class Containers {
     if ((await this.#bridge(true)).Id !== bridge.Id) this.#disconnect();
   }
 
-  async #bridge(isFresh = false): Promise<Partial<Network>> {
-    return (await this.#engine.json<Network>('GET', '/networks/bridge', { isFresh }).catch(ignoring(404))) ?? {};
+  async #bridge(useNewConnection = false): Promise<Partial<Network>> {
+    return (
+      (await this.#engine.json<Network>('GET', '/networks/bridge', { useNewConnection }).catch(ignoreStatuses(404))) ??
+      {}
+    );
   }
 
   async #connect(): Promise<Daemon> {
-    await this.#engine.greet();
+    await this.#engine.negotiateVersion();
     const filters = {
       type: ['container'],
       event: ['kill', 'oom', 'die', 'destroy', 'pause', 'unpause'],
       label: [this.#label],
     };
     const waiting = new AbortController();
-    const timer = setTimeout(() => waiting.abort(new Error('the daemon sends no events')), PROBE_MS).unref();
-    const stream = { query: { filters }, isFresh: true, timeoutMs: Number.POSITIVE_INFINITY, signal: waiting.signal };
+    const timer = setTimeout(() => waiting.abort(new Error('the daemon sends no events')), PROBE_TIMEOUT_MS).unref();
+    const stream = {
+      query: { filters },
+      useNewConnection: true,
+      timeoutMs: Number.POSITIVE_INFINITY,
+      signal: waiting.signal,
+    };
     const events = await this.#engine.open('GET', '/events', stream).finally(() => clearTimeout(timer));
     this.#events = events;
     const lines = createInterface(events).on('error', () => undefined);
-    lines.on('line', (line) => this.#hear(jsonIn<ContainerEvent>(line)));
+    lines.on('line', (line) => this.#handleEvent(tryParseJson<ContainerEvent>(line)));
     events.on('close', () => {
       if (this.#events === events) this.#disconnect();
     });
@@ -201,7 +211,7 @@ export class Containers {
     events?.destroy();
   }
 
-  #hear(event: ContainerEvent | undefined): void {
+  #handleEvent(event: ContainerEvent | undefined): void {
     const { name, signal, exitCode } = event?.Actor?.Attributes ?? {};
     if (!name || (event?.Action === 'destroy' && !this.#entries.has(name))) return;
     const entry = this.#entryOf(name);
@@ -210,18 +220,18 @@ export class Containers {
       entry.hasRunOutOfMemory = true;
       return;
     }
-    const exited = event?.Action === 'die' ? plainExitOf(entry, Number(exitCode)) : undefined;
-    if (exited) entry.known = exited;
+    const exited = event?.Action === 'die' ? exitFromEventAlone(entry, Number(exitCode)) : undefined;
+    if (exited) entry.cached = exited;
     else entry.changes++;
     this.#onChange();
   }
 
-  async #list(isFresh: boolean): Promise<void> {
+  async #list(useNewConnection: boolean): Promise<void> {
     const query = { all: 1, filters: { label: [this.#label] } };
     const all = await this.#engine.json<ListedContainer[]>('GET', '/containers/json', {
       query,
-      isFresh,
-      timeoutMs: PROBE_MS,
+      useNewConnection,
+      timeoutMs: PROBE_TIMEOUT_MS,
     });
     const unlisted = new Set(this.#entries.keys());
     const summary = (one: Container | undefined): string =>
@@ -232,19 +242,19 @@ export class Containers {
       const isNew = !unlisted.delete(name);
       const entry = this.#entryOf(name);
       // Mark the container for inspection, because a listing has no exit status and may be older than the cache.
-      if (isNew ? container.is === 'exited' : summary(container) !== summary(entry.known)) entry.changes++;
-      if (isNew || container.is === 'exited') entry.known ??= container;
+      if (isNew ? container.is === 'exited' : summary(container) !== summary(entry.cached)) entry.changes++;
+      if (isNew || container.is === 'exited') entry.cached ??= container;
     }
     for (const name of unlisted) {
       this.noteChange(name);
       // Ignore a failure. If a task needs this container, the next round inspects it again and reports the error.
       this.update(name).catch(() => undefined);
     }
-    if ([...this.#entries.values()].some(({ changes, known }) => changes && known?.is !== 'exited')) this.#onChange();
+    if ([...this.#entries.values()].some(({ changes, cached }) => changes && cached?.is !== 'exited')) this.#onChange();
   }
 }
 
-function wasStoppedByOthers({ setup, signals, isStopping }: Entry): boolean {
+function wasStoppedByOthers({ setup, signals, isStopping }: CacheEntry): boolean {
   const stopSignal = STOP_SIGNALS[setup?.stopSignal ?? 'SIGTERM'];
   return !isStopping && [...signals].some((signal) => !stopSignal || signal === stopSignal || signal === '15');
 }
@@ -253,13 +263,13 @@ function wasStoppedByOthers({ setup, signals, isStopping }: Entry): boolean {
  * Returns a container's state from its exit event alone, or undefined if it must be inspected. Inspecting blocks until
  * Docker has torn down its network. A container with published ports needs that wait, because they are in use until then.
  */
-function plainExitOf(entry: Entry, status: number): Container | undefined {
-  const { known, changes, setup, hasRunOutOfMemory } = entry;
-  if (known?.is !== 'running' || changes > 0 || !setup || !Number.isInteger(status)) return undefined;
+function exitFromEventAlone(entry: CacheEntry, status: number): Container | undefined {
+  const { cached, changes, setup, hasRunOutOfMemory } = entry;
+  if (cached?.is !== 'running' || changes > 0 || !setup || !Number.isInteger(status)) return undefined;
   if (setup.hasPorts || hasRunOutOfMemory || wasStoppedByOthers(entry)) return undefined;
   // A SIGKILL that Docker has not sent may be for lack of memory, and containerd can report that after the exit.
   if (status === 137 && !entry.signals.has('9')) return undefined;
-  return { ...known, is: 'exited', exit: { status, isOutOfMemory: false, wasStopped: false } };
+  return { ...cached, is: 'exited', exit: { status, isOutOfMemory: false, wasStopped: false } };
 }
 
 function containerOf(

@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
-import { type DaemonLogging, limitsSize } from '../container-words.ts';
+import { type DaemonLogging, hasLogSizeLimit } from '../container-words.ts';
 import type { DaemonInfo, InspectedContainer } from './api.ts';
-import { type EngineConnection, ignoring } from './connection.ts';
+import { type EngineConnection, ignoreStatuses } from './connection.ts';
 
 /**
  * Reads the daemon's default logging. The API does not show the default options, so this inspects a temporary container that
@@ -19,8 +19,8 @@ export async function readDaemonLogging(
   await engine.json('POST', '/containers/create', { query: { name }, body });
   try {
     const { HostConfig } = await engine.json<InspectedContainer>('GET', `/containers/${name}/json`);
-    return { driver, hasLimits: limitsSize(HostConfig?.LogConfig?.Config) };
+    return { driver, hasLimits: hasLogSizeLimit(HostConfig?.LogConfig?.Config) };
   } finally {
-    await engine.json('DELETE', `/containers/${name}`, { query: { v: 1 } }).catch(ignoring(404, 409));
+    await engine.json('DELETE', `/containers/${name}`, { query: { v: 1 } }).catch(ignoreStatuses(404, 409));
   }
 }

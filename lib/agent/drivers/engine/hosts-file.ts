@@ -10,9 +10,9 @@ import type { Network } from './api.ts';
 const BEGIN = '# The Berth agent rewrites the lines from here';
 const END = '# to here.';
 /** The maximum number of bytes that are kept of a hosts file, because the container can write to it too. */
-const MOST_BYTES = 1024 * 1024;
+const MAX_FILE_BYTES = 1024 * 1024;
 
-const USUAL = [
+const DEFAULT_HOST_LINES = [
   '127.0.0.1\tlocalhost',
   '::1\tlocalhost ip6-localhost ip6-loopback',
   'fe00::0\tip6-localnet',
@@ -29,7 +29,7 @@ export function createHostsFile(file: string, { extraHosts = [] }: Template, bri
   const extra = extraHosts.map(
     ({ host, address }) => `${address === 'host-gateway' ? gatewayOf(bridge) : address}\t${host}`,
   );
-  fs.writeFileSync(file, [...USUAL, ...extra, BEGIN, END, ''].join('\n'));
+  fs.writeFileSync(file, [...DEFAULT_HOST_LINES, ...extra, BEGIN, END, ''].join('\n'));
   fs.chmodSync(file, 0o644);
 }
 
@@ -50,7 +50,7 @@ export function writeHostLines(file: string, lines: readonly string[], { extraHo
   const free = lines.filter((line) => !extraHosts.some(({ host }) => line.endsWith(`\t${host}`)));
   const descriptor = fs.openSync(file, 'r+');
   try {
-    const buffer = Buffer.allocUnsafe(Math.min(fs.fstatSync(descriptor).size, MOST_BYTES));
+    const buffer = Buffer.allocUnsafe(Math.min(fs.fstatSync(descriptor).size, MAX_FILE_BYTES));
     const old = buffer.toString('latin1', 0, fs.readSync(descriptor, buffer));
     const [begin, end] = [old.indexOf(BEGIN), old.lastIndexOf(END)];
     const [head, tail] =

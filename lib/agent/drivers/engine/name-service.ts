@@ -10,7 +10,7 @@ import type { Containers } from './containers.ts';
 import { hostsFileOf, writeHostLines } from './hosts-file.ts';
 import { HostsMounts } from './hosts-mounts.ts';
 import { readListeningPorts } from './listening-ports.ts';
-import { hostLinesOf, type Peer, type Place } from './names.ts';
+import { hostLinesOf, type NodeNetworking, type Peer } from './names.ts';
 import { stackOfRecord } from './remote-names.ts';
 
 /** A Docker label, which is `false` on a container that has no aliases in Docker's DNS. */
@@ -22,18 +22,18 @@ export const HOSTS_LABEL = 'berth.hosts';
 /** Keeps the hosts files of the node's containers up to date. */
 export class NameService {
   readonly #stateDir: string;
-  readonly #place: Place;
+  readonly #networking: NodeNetworking;
   readonly #containers: Containers;
   readonly #mounts = new HostsMounts();
   #ports = new Map<string, readonly string[]>();
   #published = '';
-  #turn = 0;
+  #rotation = 0;
   #written = new Map<string, string>();
 
   constructor(options: Pick<AgentOptions, 'stateDir' | 'address' | 'dnsAliases'>, containers: Containers) {
     this.#stateDir = options.stateDir;
     const address = addressOf(options);
-    this.#place = { address: readAddress(address), sharesDns: !!options.dnsAliases && isLoopback(address) };
+    this.#networking = { address: readAddress(address), sharesDns: !!options.dnsAliases && isLoopback(address) };
     this.#containers = containers;
   }
 
@@ -45,7 +45,7 @@ export class NameService {
 
   /** Makes the next `publish` put another address of each name first. */
   rotate(): void {
-    this.#turn++;
+    this.#rotation++;
   }
 
   /** Returns the path of a task's hosts file, or undefined if it has none that the agent can write. */
@@ -59,14 +59,17 @@ export class NameService {
    * be sent to those nodes.
    */
   async readPorts(records: readonly TaskRecord[], names: readonly ServiceName[]): Promise<void> {
-    const spread = names.filter(({ addresses }) => addresses.some((one) => one !== this.#place.address));
+    const multiNodeServices = names.filter(({ addresses }) =>
+      addresses.some((one) => one !== this.#networking.address),
+    );
     const ports = new Map<string, readonly string[]>();
     try {
       for (const { name, task, template, wanted } of this.#running(records)) {
         // Skip services whose replicas stop before other nodes have dropped their address, because requests to them would
         // fail.
         if (wanted !== 'run' || !template || !awaitsOtherNodes(template)) continue;
-        const mount = spread.some(({ serviceId }) => serviceId === task.serviceId) && (await this.#mounts.find(name));
+        const mount =
+          multiNodeServices.some(({ serviceId }) => serviceId === task.serviceId) && (await this.#mounts.find(name));
         if (mount) ports.set(name, await readListeningPorts(mount.processDir));
       }
     } finally {
@@ -110,14 +113,14 @@ export class NameService {
   publish(records: readonly TaskRecord[], names: readonly ServiceName[]): void {
     const open = records.filter(({ template, end }) => template?.driver === 'container' && !end);
     const peers = open.map((record) => this.#peerOf(record));
-    const summary = JSON.stringify([peers, names, this.#turn]);
+    const summary = JSON.stringify([peers, names, this.#rotation]);
     if (summary === this.#published) return;
     const written = new Map<string, string>();
     const errors: unknown[] = [];
     for (const [at, { name, template }] of open.entries()) {
       const file = this.fileOf(name);
       if (!template || !file) continue;
-      const lines = hostLinesOf(peers[at] as Peer, peers, names, { ...this.#place, turn: this.#turn });
+      const lines = hostLinesOf(peers[at] as Peer, peers, names, { ...this.#networking, turn: this.#rotation });
       try {
         if (this.#written.get(name) !== `${lines}`) writeHostLines(file, lines, template);
         written.set(name, `${lines}`);
@@ -140,15 +143,16 @@ export class NameService {
     const addresses = container?.is === 'running' ? container.addresses : {};
     const networks = withSwarmNames(record.task.serviceId, template?.networks ?? []);
     const isReady = !!healthy || !template?.healthcheck || !!template.resolveBeforeHealthy;
-    const answers = isReady && !stopping && !container?.isPaused;
+    const canServe = isReady && !stopping && !container?.isPaused;
     return {
       name,
       stack: stackOfRecord(record),
       hostname: template?.hostname ?? container?.id.slice(0, 12) ?? '',
       networks: networks.map((network) => ({ ...network, addresses: addresses[network.name] ?? [] })),
-      isServing: answers && wanted === 'run',
-      isLeaving: answers && wanted !== 'run',
-      laterAliases: networks[0]?.aliases.filter((alias) => !template?.networks[0]?.aliases.includes(alias)) ?? [],
+      isServing: canServe && wanted === 'run',
+      isLeaving: canServe && wanted !== 'run',
+      aliasesMissingFromDns:
+        networks[0]?.aliases.filter((alias) => !template?.networks[0]?.aliases.includes(alias)) ?? [],
       isInDns: container?.labels[DNS_LABEL] !== 'false',
       ports: this.#ports.get(name),
     };

@@ -26,7 +26,7 @@ export interface Peer {
   readonly isLeaving?: boolean;
   readonly isInDns: boolean;
   /** Aliases that are missing from Docker's DNS, because an older agent created the container without them. */
-  readonly laterAliases?: readonly string[];
+  readonly aliasesMissingFromDns?: readonly string[];
   /**
    * The ports that the task listens on, such as `80/tcp`. If none are known, local clients of its service are not sent to
    * other nodes.
@@ -34,7 +34,7 @@ export interface Peer {
   readonly ports?: readonly string[] | undefined;
 }
 
-export interface Place {
+export interface NodeNetworking {
   /** The address of this node. */
   readonly address?: string | undefined;
   /** True if other agents use the same Docker daemon, whose DNS then also resolves to their tasks. */
@@ -42,7 +42,7 @@ export interface Place {
 }
 
 /** An address to which connections fail at once. A loopback address or 0.0.0.0 would reach the client itself. */
-const NOWHERE = '255.255.255.255';
+const UNREACHABLE_ADDRESS = '255.255.255.255';
 
 /**
  * Returns the lines of the hosts file of the container `self`. `remote` lists the pool's services. A name that the
@@ -53,39 +53,46 @@ export function hostLinesOf(
   self: Peer,
   peers: readonly Peer[],
   remote: readonly ServiceName[] = [],
-  { turn = 0, ...place }: Place & { readonly turn?: number } = {},
+  { turn = 0, ...place }: NodeNetworking & { readonly turn?: number } = {},
 ): string[] {
   const first = sha256(self.name).readUInt32BE() + turn;
   const [holders, elsewhere] = [peersByName(self, peers), servicesElsewhere(self, remote)];
-  const neighbours = peers.filter(({ networks }) => networks.some(({ name }) => isOn(self, name)));
+  const neighbours = peers.filter(({ networks }) => networks.some(({ name }) => isOnNetwork(self, name)));
   const named = [...new Set([...holders.keys(), ...elsewhere.keys()])].map((alias) => {
     const addressesOf = (peer: Peer): readonly string[] => holders.get(alias)?.get(peer) ?? [];
-    const [near, far] = [[...(holders.get(alias)?.keys() ?? [])], elsewhere.get(alias) ?? []];
-    const isOwnName = [...near, ...far].some(({ stack }) => stack === self.stack);
-    const counts = ({ stack }: Pick<Peer, 'stack'>): boolean => !isOwnName || stack === self.stack;
-    const here = near.filter((peer) => counts(peer) && addressesOf(peer).length > 0);
-    const serving = here.filter(({ isServing }) => isServing);
-    const isList = alias.startsWith(ALL_TASKS);
-    const there = far.filter((one) => counts(one) && (isList || (!here.includes(self) && canStandIn(one, serving))));
-    const all = [...new Set(there.flatMap(({ addresses }) => addresses))];
+    const [localPeers, remoteServices] = [[...(holders.get(alias)?.keys() ?? [])], elsewhere.get(alias) ?? []];
+    const isOwnName = [...localPeers, ...remoteServices].some(({ stack }) => stack === self.stack);
+    const isInScope = ({ stack }: Pick<Peer, 'stack'>): boolean => !isOwnName || stack === self.stack;
+    const localCandidates = localPeers.filter((peer) => isInScope(peer) && addressesOf(peer).length > 0);
+    const serving = localCandidates.filter(({ isServing }) => isServing);
+    const listsAllTasks = alias.startsWith(ALL_TASKS);
+    const remoteCandidates = remoteServices.filter(
+      (service) =>
+        isInScope(service) &&
+        (listsAllTasks || (!localCandidates.includes(self) && publishesAllPortsOf(service, serving))),
+    );
+    const all = [...new Set(remoteCandidates.flatMap(({ addresses }) => addresses))];
     // Drop this node from the scheduler's list, because the agent has newer information about its own tasks.
     const nodes = all.filter((address) => address !== place.address);
     if (nodes.length > 0) {
       const local = serving.flatMap(addressesOf);
       const order = rotate([...local, ...nodes], first);
-      if (isList || local.length === 0 || local.includes(order[0] as string)) return [alias, order] as const;
+      if (listsAllTasks || local.length === 0 || local.includes(order[0] as string)) return [alias, order] as const;
       // glibc moves an address of the client's own subnet to the front, so the local task is listed by its node's address.
       return [
         alias,
-        [...order.filter((one) => nodes.includes(one)), ...all.filter((one) => one === place.address)],
+        [...order.filter((address) => nodes.includes(address)), ...all.filter((address) => address === place.address)],
       ] as const;
     }
-    const isContested = neighbours.some(
-      (peer) => !counts(peer) && (hasHostname(peer, alias) || (peer.isInDns && near.includes(peer))),
+    const isUsedByOtherStack = neighbours.some(
+      (peer) => !isInScope(peer) && (hasHostname(peer, alias) || (peer.isInDns && localPeers.includes(peer))),
     );
-    if (isContested && here.length === 0 && !place.sharesDns && !hasHostname(self, alias))
-      return [alias, [NOWHERE]] as const;
-    return [alias, rotate(answering(self, alias, here, isContested), first).flatMap(addressesOf)] as const;
+    if (isUsedByOtherStack && localCandidates.length === 0 && !place.sharesDns && !hasHostname(self, alias))
+      return [alias, [UNREACHABLE_ADDRESS]] as const;
+    return [
+      alias,
+      rotate(localTasksToList(self, alias, localCandidates, isUsedByOtherStack), first).flatMap(addressesOf),
+    ] as const;
   });
   return [[self.hostname, self.networks.flatMap(({ addresses }) => addresses)] as const, ...named]
     .filter(([name]) => /^[\w.-]+$/.test(name))
@@ -93,11 +100,11 @@ export function hostLinesOf(
 }
 
 /** True if `service` publishes every port that the `local` tasks listen on, so that other nodes can serve the same requests. */
-function canStandIn(service: ServiceName, local: readonly Peer[]): boolean {
+function publishesAllPortsOf(service: ServiceName, local: readonly Peer[]): boolean {
   return local.every(({ ports = [] }) => ports.length > 0 && ports.every((port) => service.ports?.includes(port)));
 }
 
-function isOn({ networks }: Peer, network: string): boolean {
+function isOnNetwork({ networks }: Peer, network: string): boolean {
   return networks.some(({ name }) => name === network);
 }
 
@@ -110,7 +117,7 @@ function hasHostname({ hostname }: Peer, name: string): boolean {
 function peersByName(self: Peer, peers: readonly Peer[]): Map<string, Map<Peer, readonly string[]>> {
   const byAlias = new Map<string, Map<Peer, readonly string[]>>();
   for (const peer of peers) {
-    for (const { aliases, addresses } of peer.networks.filter(({ name }) => isOn(self, name))) {
+    for (const { aliases, addresses } of peer.networks.filter(({ name }) => isOnNetwork(self, name))) {
       for (const alias of aliases) {
         const holders = byAlias.get(alias) ?? new Map<Peer, readonly string[]>();
         if (!holders.get(peer)?.length) byAlias.set(alias, holders.set(peer, addresses));
@@ -122,11 +129,16 @@ function peersByName(self: Peer, peers: readonly Peer[]): Map<string, Map<Peer, 
 
 /**
  * Returns the local tasks that the hosts file of `self` lists for a name. An empty result leaves the name to Docker's DNS.
- * `isContested` is true if DNS would also resolve it to another stack.
+ * `isUsedByOtherStack` is true if DNS would also resolve it to another stack.
  */
-function answering(self: Peer, alias: string, holders: readonly Peer[], isContested: boolean): readonly Peer[] {
+function localTasksToList(
+  self: Peer,
+  alias: string,
+  holders: readonly Peer[],
+  isUsedByOtherStack: boolean,
+): readonly Peer[] {
   const serving = holders.filter(({ isServing }) => isServing);
-  if (isContested) {
+  if (isUsedByOtherStack) {
     if (serving.length > 0) return serving;
     // List tasks that are not ready, because that does less harm than letting DNS resolve to another stack's database.
     return holders.includes(self) ? [self] : holders;
@@ -134,7 +146,9 @@ function answering(self: Peer, alias: string, holders: readonly Peer[], isContes
   // A health check may call its own service by name.
   if (serving.length === 0) return holders.filter((peer) => peer === self || (peer.isLeaving && !peer.isInDns));
   const isDnsRight = (peer: Peer): boolean =>
-    peer.isServing ? peer.isInDns && !peer.laterAliases?.includes(alias) : !peer.isInDns && !hasHostname(peer, alias);
+    peer.isServing
+      ? peer.isInDns && !peer.aliasesMissingFromDns?.includes(alias)
+      : !peer.isInDns && !hasHostname(peer, alias);
   return holders.every(isDnsRight) ? [] : serving;
 }
 
@@ -143,7 +157,7 @@ function servicesElsewhere(self: Peer, remote: readonly ServiceName[]): Map<stri
   const byAlias = new Map<string, ServiceName[]>();
   for (const service of remote) {
     const networks = withSwarmNames(service.serviceId, service.networks);
-    const shared = networks.filter(({ name }) => isOn(self, name));
+    const shared = networks.filter(({ name }) => isOnNetwork(self, name));
     for (const alias of shared.flatMap(aliasesOn)) {
       if (alias !== self.hostname) byAlias.set(alias, [...(byAlias.get(alias) ?? []), service]);
     }

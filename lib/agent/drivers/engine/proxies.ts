@@ -30,7 +30,7 @@ export function proxyVariablesOf(
     config = readJson(join(env.DOCKER_CONFIG || join(homedir(), '.docker'), 'config.json'));
   } catch (error) {
     // Docker also ignores a configuration file that it cannot read.
-    problems?.passOver("read the proxies of Docker's configuration", error);
+    problems?.warnSkipped("read the proxies of Docker's configuration", error);
   }
   const proxies = config?.proxies?.[env.DOCKER_HOST || 'unix:///var/run/docker.sock'] ?? config?.proxies?.default;
   return Object.fromEntries(

@@ -125,7 +125,7 @@ it('reads the names once more when a task of the node is told to stop', async ()
   await names.poll();
   for (const wanted of ['run', 'stop', 'stop']) {
     node.records = [recordOf('shop_web', 'back', { name: 'a', wanted })];
-    names.noteStops();
+    names.refreshAfterStops();
     await vi.advanceTimersByTimeAsync(1);
   }
   expect(node.reads.map(({ consistent }) => consistent)).toEqual([false, true]);

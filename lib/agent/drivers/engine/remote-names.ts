@@ -1,15 +1,15 @@
 import { join } from 'node:path';
 import { BugError, type ServiceName, type ServiceNames } from '../../../client/index.ts';
 import { serviceNameSchema, stackOfService } from '../../../model/service-names.ts';
-import { atMost } from '../../bell.ts';
+import { waitAtMost } from '../../bell.ts';
 import { AGENT } from '../../options.ts';
 import type { TaskRecord } from '../../record.ts';
 import { readJson, writeJson } from '../../state.ts';
 import { hasDns } from '../container-words.ts';
-import type { DriverParts } from '../driver.ts';
+import type { DriverDependencies } from '../driver.ts';
 
-const WHAT = 'read the names of services on other nodes';
-const DENIED =
+const READ_NAMES_OPERATION = 'read the names of services on other nodes';
+const ACCESS_DENIED_MESSAGE =
   "the agent's policy does not allow it, so names work only within this node: add the statement ReadNames of docs/policies/agent.json";
 
 /**
@@ -26,33 +26,33 @@ export function stackOfRecord({ task, template }: TaskRecord): string | undefine
  * outage and a restart of the agent.
  */
 export class RemoteNames {
-  readonly #parts: Pick<DriverParts, 'options' | 'problems' | 'records'>;
+  readonly #deps: Pick<DriverDependencies, 'options' | 'problems' | 'records'>;
   readonly #onChange: () => void;
   readonly #file: string;
-  #answer: ServiceNames | undefined;
+  #cached: ServiceNames | undefined;
   /** Reads run one after the other, so that no older answer replaces a newer one. */
-  #last: Promise<void> = Promise.resolve();
-  #waiting: Promise<void> | undefined;
+  #lastRead: Promise<void> = Promise.resolve();
+  #queuedRefresh: Promise<void> | undefined;
   #failure: 'denied' | 'other' | undefined;
   #readAt = Number.NEGATIVE_INFINITY;
   #startedAt = performance.now();
   #stopped = new Set<string>();
 
-  constructor(parts: Pick<DriverParts, 'options' | 'problems' | 'records'>, onChange: () => void) {
+  constructor(parts: Pick<DriverDependencies, 'options' | 'problems' | 'records'>, onChange: () => void) {
     const { stateDir, pool } = parts.options;
-    this.#parts = parts;
+    this.#deps = parts;
     this.#onChange = onChange;
     this.#file = join(stateDir, 'names.json');
     const stored = readJson<Partial<{ pool: string } & ServiceNames>>(this.#file);
     const { stamp, stacks, names } = stored?.pool === pool ? stored : {};
-    const isSound =
+    const isValid =
       Array.isArray(stacks) && Array.isArray(names) && names.every((name) => serviceNameSchema.safeParse(name).success);
-    if (isSound) this.#answer = { stamp, stacks, names };
+    if (isValid) this.#cached = { stamp, stacks, names };
   }
 
   /** The cached addresses of each service. A service without any other task resolves to those that are about to be replaced. */
   get names(): readonly ServiceName[] {
-    return (this.#answer?.names ?? []).map((name) => (name.leaving ? { ...name, addresses: name.leaving } : name));
+    return (this.#cached?.names ?? []).map((name) => (name.leaving ? { ...name, addresses: name.leaving } : name));
   }
 
   /** True if the last read failed for a reason other than a missing permission, so that the cached addresses may be stale. */
@@ -66,10 +66,10 @@ export class RemoteNames {
    */
   async poll(): Promise<void> {
     const now = performance.now();
-    const isLocal = this.#answer?.stamp === undefined || this.#answer.isLocal;
+    const isLocal = this.#cached?.stamp === undefined || this.#cached.isLocal;
     const isUnused = isLocal && now - this.#startedAt >= AGENT.unusedNamesMs;
     if ((isUnused || this.#failure === 'denied') && now - this.#readAt < AGENT.unusedNamesMs) return;
-    await this.#readInTurn(false);
+    await this.#queueRead(false);
   }
 
   /** Gets the newest names for a container that is about to start. An outage delays the start only briefly. */
@@ -77,16 +77,16 @@ export class RemoteNames {
     this.#startedAt = performance.now();
     if (this.#failure) return;
     // Containers that start together share the next read.
-    this.#waiting ??= this.#readInTurn(true);
-    await atMost(AGENT.namesWaitMs, this.#waiting);
+    this.#queuedRefresh ??= this.#queueRead(true);
+    await waitAtMost(AGENT.namesWaitMs, this.#queuedRefresh);
   }
 
   /**
    * Refreshes the addresses when a local task has been told to stop, because its replacement may have started elsewhere
    * since the last poll.
    */
-  noteStops(): void {
-    const stopped = this.#parts
+  refreshAfterStops(): void {
+    const stopped = this.#deps
       .records()
       .filter((record) => record.wanted !== 'run' && !record.end && stackOfRecord(record));
     const hasNew = stopped.some(({ name }) => !this.#stopped.has(name));
@@ -94,16 +94,16 @@ export class RemoteNames {
     if (hasNew && this.names.length > 0) void this.refresh();
   }
 
-  #readInTurn(consistent: boolean): Promise<void> {
-    this.#last = this.#last.then(() => {
-      if (consistent) this.#waiting = undefined;
+  #queueRead(consistent: boolean): Promise<void> {
+    this.#lastRead = this.#lastRead.then(() => {
+      if (consistent) this.#queuedRefresh = undefined;
       return this.#read(consistent);
     });
-    return this.#last;
+    return this.#lastRead;
   }
 
   async #read(consistent: boolean): Promise<void> {
-    const { options, problems, records } = this.#parts;
+    const { options, problems, records } = this.#deps;
     const { berth, pool, signal } = options;
     const stacks = records().flatMap((record) => (record.end ? [] : (stackOfRecord(record) ?? [])));
     if (stacks.length === 0 || !berth.serviceNames) return;
@@ -112,16 +112,17 @@ export class RemoteNames {
     );
     this.#readAt = performance.now();
     try {
-      const answer = await berth.serviceNames(pool, stacks, { since: this.#answer, networks, consistent, signal });
+      const answer = await berth.serviceNames(pool, stacks, { since: this.#cached, networks, consistent, signal });
       this.#failure = undefined;
-      problems.over(WHAT);
-      if (JSON.stringify(answer) === JSON.stringify(this.#answer)) return;
-      this.#answer = answer;
+      problems.markResolved(READ_NAMES_OPERATION);
+      if (JSON.stringify(answer) === JSON.stringify(this.#cached)) return;
+      this.#cached = answer;
       this.#onChange();
       await problems.attempt('store the names', async () => writeJson(this.#file, { pool, ...answer }, false));
     } catch (error) {
       this.#failure = error instanceof BugError && error.denied ? 'denied' : 'other';
-      if (!signal.aborted) problems.met(WHAT, this.#failure === 'denied' ? DENIED : error);
+      if (!signal.aborted)
+        problems.warnRetrying(READ_NAMES_OPERATION, this.#failure === 'denied' ? ACCESS_DENIED_MESSAGE : error);
     }
   }
 }

@@ -5,7 +5,7 @@ import { expect, it, onTestFinished, vi } from 'vitest';
 import { openClock } from './clock.ts';
 import { writeJson } from './state.ts';
 
-it('the clock ignores the time of day, also over a restart of the agent, until the machine restarts', () => {
+it("the agent's clock ignores changes of the system time until a reboot, even if the agent restarts", () => {
   const stateDir = mkdtempSync(join(tmpdir(), 'berth-agent-test-'));
   vi.useFakeTimers({ now: 1_000_000, toFake: ['Date', 'performance', 'hrtime'] });
   onTestFinished(() => {

@@ -25,9 +25,12 @@ it.each([
   [`swordfish-42${'x'.repeat(1_995)}\n`, `***${'x'.repeat(1_995)}`],
   [`first${'x'.repeat(2_000)}\n`, `…${'x'.repeat(1_999)}`],
   [`first\n${'line\n'.repeat(20)}`, 'line\n'.repeat(20).trim()],
-])('the last lines are short, and have no secret and no value of a variable (%#)', (output, lines) => {
-  expect(lastLinesOf(output, secrets, template)).toBe(lines);
-});
+])(
+  'the reported last lines of a task are truncated, and its secrets and variable values are masked (%#)',
+  (output, lines) => {
+    expect(lastLinesOf(output, secrets, template)).toBe(lines);
+  },
+);
 
 it('masks the credentials that a role had before the last renewal', () => {
   const output = `key ${'wJalrXUtnF'.repeat(4)} is refused\n`;
@@ -39,7 +42,7 @@ it('shows nothing of a secret that is longer than the output that was read', () 
   expect(lastLinesOf(secret.slice(100, 5_000), [secret], template)).toBe('***');
 });
 
-it('fits into a report, whatever a task prints', () => {
+it('the last lines fit into a report, whatever a task prints', () => {
   const piece = fc.constantFrom('\u0000', '\u{1F600}', '\uFFFF', '\n', 'x'.repeat(333));
   fc.assert(
     fc.property(fc.array(piece, { minLength: 30, maxLength: 60 }), (pieces) => {
@@ -50,7 +53,7 @@ it('fits into a report, whatever a task prints', () => {
   );
 });
 
-it('names no variable whose value is also a password', () => {
+it("does not show a variable's name in place of its value if that value is also a password", () => {
   const same = templateSchema.parse({
     environment: { DB_USER: 'postgres', DB_PASSWORD: 'postgres', A: 'orders', B: 'orders' },
   });

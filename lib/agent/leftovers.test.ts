@@ -34,7 +34,7 @@ it.each<[string, TaskRecord[], number, string[]]>([
 
 const idsOf = (uses: ImageUse[]) => uses.map(({ imageId }) => imageId);
 
-it('an agent keeps the last image that has stayed up, however many releases fail after it', () => {
+it('an agent keeps the last image that ran stably, however many releases fail after it', () => {
   let uses = imagesToKeep([], [recordOf(1, AGENT.stayedUpMs)], NOW);
   for (const number of [2, 3, 4, 5]) uses = imagesToKeep(uses, [recordOf(number, 8000)], NOW);
   expect(idsOf(uses)).toEqual(['image 5', 'image 4', 'image 1']);
@@ -45,12 +45,15 @@ it('an agent keeps the last image that has stayed up, however many releases fail
 it.each([
   ['ended', recordOf(1, 3_600_000)],
   ['not served again', recordOf(1)],
-])('a long silence does not make an image stay up whose task has %s', (_what, record) => {
-  const after = (ms: number) => imagesToKeep([], [{ ...record, sightedAt: record.seenAt + ms }], NOW)[0]?.hasStayedUp;
-  expect([after(8000), after(AGENT.stayedUpMs)]).toEqual([false, true]);
-});
+])(
+  'time in which a task was not observed does not make its image count as stable: the task has %s',
+  (_what, record) => {
+    const after = (ms: number) => imagesToKeep([], [{ ...record, sightedAt: record.seenAt + ms }], NOW)[0]?.hasStayedUp;
+    expect([after(8000), after(AGENT.stayedUpMs)]).toEqual([false, true]);
+  },
+);
 
-it('an agent gives up the images of a removed service at once, and those of an idle one after days', () => {
+it('an agent stops keeping the images of a removed service at once, and those of an idle service after days', () => {
   const uses = imagesToKeep([], [recordOf(1, 0)], NOW);
   expect(imagesToKeep(uses, [recordOf(1, 0, 'remove')], NOW)).toEqual([]);
   expect(idsOf(imagesToKeep(uses, [], NOW + AGENT.keptImageMs - 1))).toEqual(['image 1']);

@@ -20,7 +20,7 @@ function node(driver: string) {
   return { dir, save, read };
 }
 
-it('follows a process over half a line, a rotation of its log, its end and the next task', async () => {
+it("follows the log of a process through a partial line, a rotation, the task's end and the next task", async () => {
   const { save, read } = node('process');
   const [older, log] = save('a');
   appendFileSync(log, '1\n2\n3\nfo');
@@ -36,7 +36,7 @@ it('follows a process over half a line, a rotation of its log, its end and the n
   expect(await read()).toEqual([]);
 });
 
-it('follows a container whose lines are equal, or come out of order', async () => {
+it('follows the log of a container whose lines are identical or arrive out of order', async () => {
   const { dir, save, read } = node('container');
   const [runtime, output] = [join(dir, 'docker'), join(dir, 'output')];
   writeFileSync(runtime, `#!/bin/sh\ncat ${output}\n`, { mode: 0o700 });

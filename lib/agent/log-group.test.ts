@@ -27,11 +27,14 @@ it.each([async () => ({}), failing('ResourceAlreadyExistsException'), failing('T
   },
 );
 
-it.each([{ logging: { options: { 'max-size': '1m' } } }, { driver: 'process' }])('%j is left alone', async (more) => {
-  const { group, send } = groupThat(async () => ({}));
-  expect(await group.withLogging(launchOf(more))).toEqual(launchOf(more));
-  expect(send).not.toHaveBeenCalled();
-});
+it.each([{ logging: { options: { 'max-size': '1m' } } }, { driver: 'process' }])(
+  'a task with the template %j gets no CloudWatch logging from the agent',
+  async (more) => {
+    const { group, send } = groupThat(async () => ({}));
+    expect(await group.withLogging(launchOf(more))).toEqual(launchOf(more));
+    expect(send).not.toHaveBeenCalled();
+  },
+);
 
 it.each([failing('ResourceNotFoundException'), () => new Promise(() => undefined)])(
   'without CloudWatch a container logs to the node, and the next ones do not wait for it (%#)',

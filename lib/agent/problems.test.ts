@@ -37,7 +37,7 @@ it('says why Docker does not answer, also if it never has', async () => {
   expect(lines).toEqual([expect.stringMatching(/Docker.*permission denied/)]);
 });
 
-it('says why it works without the Engine API', async () => {
+it("the agent logs why it cannot use Docker's Engine API", async () => {
   const node = newNode('[ "$1" != system ] || { echo unknown command >&2; exit 1; }');
   const driver = containerDriver({ ...node, records: () => [], onChange: () => undefined });
   await driver.probe().then(driver.probe).finally(driver.close);
@@ -59,7 +59,7 @@ it('says why a log was not rotated', async () => {
 it.each([
   ['a log was not saved', 'round', /save the log.*EISDIR/],
   ['a container was left behind', 'endAll', /remove a: it is busy/],
-] as const)('says why %s', async (_what, call, line) => {
+] as const)('the agent logs why %s', async (_what, call, line) => {
   const node = newNode();
   const record = {
     name: 'a',
@@ -91,7 +91,7 @@ it('says why a path cannot be mounted, but only within the allowed directories',
 });
 
 it.runIf(process.platform === 'linux')(
-  "gives the secret command the names of AWS, and shows only AWS's error code",
+  "passes AWS secret names to the secret command, and shows only AWS's error code if it fails",
   async () => {
     const { stateDir, mountsOf } = newNode();
     const read = async (name: string, secretCommand = 'printf %s "$1"') => {

@@ -23,6 +23,6 @@ it.each([
   ['postgres://app:s3cr%40t@db/shop', ['s3cr%40t', 's3cr@t']],
   ['user: app\npassword: swordfish', ['swordfish']],
   ['Server=db;Password=swordfish;Pooling=true', ['swordfish']],
-])('knows the password within %j', (secret, passwords) => {
+])('masks a password that is part of the secret %j', (secret, passwords) => {
   expect(secretFragmentsOf(secret)).toEqual(expect.arrayContaining(passwords));
 });

@@ -8,7 +8,7 @@ it.each([
   [15, true],
   [90, true],
   [-1, true],
-])('is due to renew credentials of an hour after %i minutes: %s', (minutes, expected) => {
+])('credentials that last an hour are due for renewal after %i minutes: %s', (minutes, expected) => {
   expect(isRenewalDue({ writtenAt: 0, Expiration: new Date(60 * MINUTE).toISOString() }, minutes * MINUTE)).toBe(
     expected,
   );

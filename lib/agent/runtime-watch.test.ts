@@ -47,14 +47,14 @@ it('a runtime that is slow, or completes other work, stays in service', async ()
   expect(changes).toEqual(['0 true']);
 });
 
-it('a runtime that always answers too late does not come and go', async () => {
+it('the health of a runtime that always responds too slowly does not flap', async () => {
   const { changes, pass } = watching(answers);
   await pass(5);
   await pass(300, takes(20));
   expect(changes).toEqual(['0 true', '20 unresponsive']);
 });
 
-it('time in which the agent did not run is no silence of the runtime', async () => {
+it('time in which the agent was not running does not count toward the runtime being unresponsive', async () => {
   const { changes, pass } = watching(answers);
   await pass(5);
   await pass(1, takes(200));
@@ -66,8 +66,11 @@ it('time in which the agent did not run is no silence of the runtime', async () 
 it.each([
   [false, undefined],
   [true, 'down'],
-])('a runtime that has never answered gets a label only on a node with containers (%s)', async (has, health) => {
-  const { watch, pass } = watching(fails, has);
-  await pass(130);
-  expect(watch.health).toBe(health);
-});
+])(
+  'a runtime that has never responded gets a health label only if the node has containers (%s)',
+  async (has, health) => {
+    const { watch, pass } = watching(fails, has);
+    await pass(130);
+    expect(watch.health).toBe(health);
+  },
+);

@@ -74,7 +74,7 @@ function nodeWith(template: TemplateInput = {}, stored: Partial<TaskRecord> = {}
   });
 }
 
-it('an end that is seen at once has the whole time, however late it is sent', async () => {
+it('a task whose exit is noticed at once is reported with its full run time, however late the report is sent', async () => {
   const node = nodeWith();
   await node.start();
   await node.watch(30);
@@ -82,7 +82,7 @@ it('an end that is seen at once has the whole time, however late it is sent', as
   expect(await node.reportedAfter(EXITED)).toMatchObject({ state: 'failed', ranSeconds: 31 });
 });
 
-it('the time for which the runtime did not answer is left out', async () => {
+it("a task's run time excludes the time in which the runtime did not respond", async () => {
   const node = nodeWith();
   await node.start();
   await node.watch(30);
@@ -95,17 +95,20 @@ it.each([
   [0, EXITED],
   [30, EXITED],
   [900, { is: 'absent' } as const],
-])('a new agent knows four fifths of the %i s that were watched', async (seconds, observed) => {
-  const node = nodeWith();
-  await node.start();
-  await node.watch(seconds);
-  await node.restartAfter(600);
-  const ranSeconds = (await node.reportedAfter(observed))?.ranSeconds;
-  expect(ranSeconds).toBeGreaterThanOrEqual(seconds * 0.8);
-  expect(ranSeconds).toBeLessThanOrEqual(seconds);
-});
+])(
+  'a restarted agent reports at least 80 percent of the %i s for which the previous agent saw the task run',
+  async (seconds, observed) => {
+    const node = nodeWith();
+    await node.start();
+    await node.watch(seconds);
+    await node.restartAfter(600);
+    const ranSeconds = (await node.reportedAfter(observed))?.ranSeconds;
+    expect(ranSeconds).toBeGreaterThanOrEqual(seconds * 0.8);
+    expect(ranSeconds).toBeLessThanOrEqual(seconds);
+  },
+);
 
-it('a task that a new agent finds running has run all the time', async () => {
+it("a task's run time includes the agent's downtime if the restarted agent finds it running", async () => {
   const node = nodeWith();
   await node.start();
   await node.restartAfter(600);
@@ -116,7 +119,7 @@ it('a task that a new agent finds running has run all the time', async () => {
 it.each([
   [true, 20],
   [false, undefined],
-])('the time before a task is healthy (%s) is left out', async (isHealthy, ranSeconds) => {
+])("a task's run time excludes the time before it is healthy (becomes healthy: %s)", async (isHealthy, ranSeconds) => {
   const node = nodeWith({ healthcheck: { command: ['true'], startPeriodSeconds: 900, startIntervalSeconds: 1 } });
   await node.start();
   await node.watch(100);
@@ -150,25 +153,28 @@ describe('a task with a health check', () => {
     it.each([
       [false, 16, 22],
       [true, 620, 630],
-    ])('has served only if it passes a check afterwards (%s)', async (isHealthy, least, most) => {
-      const node = await healthyFor20Seconds();
-      node.isHealthy = isHealthy;
-      await interrupt(node);
-      await node.watch(8);
-      const ranSeconds = (await node.reportedAfter(EXITED))?.ranSeconds;
-      expect(ranSeconds).toBeGreaterThanOrEqual(least);
-      expect(ranSeconds).toBeLessThanOrEqual(most);
-    });
+    ])(
+      'counts that time as run time only if it passes a check afterwards (passes: %s)',
+      async (isHealthy, least, most) => {
+        const node = await healthyFor20Seconds();
+        node.isHealthy = isHealthy;
+        await interrupt(node);
+        await node.watch(8);
+        const ranSeconds = (await node.reportedAfter(EXITED))?.ranSeconds;
+        expect(ranSeconds).toBeGreaterThanOrEqual(least);
+        expect(ranSeconds).toBeLessThanOrEqual(most);
+      },
+    );
   });
 
-  it('has served through a pause of its agent in which no check was due', async () => {
+  it('counts a pause of the agent as run time if no check was due during it', async () => {
     const node = await healthyFor20Seconds(3600);
     await vi.advanceTimersByTimeAsync(600_000);
     await node.watch(2);
     expect((await node.reportedAfter(EXITED))?.ranSeconds).toBe(622);
   });
 
-  it('has served until its end if its agent has seen it fail its checks', async () => {
+  it('counts as running until its end if the agent has seen it fail its checks', async () => {
     const node = await healthyFor20Seconds(30);
     node.isHealthy = false;
     await node.watch(50);
@@ -176,7 +182,7 @@ describe('a task with a health check', () => {
   });
 });
 
-it('the time for which a container may have been paused is left out', async () => {
+it("a task's run time excludes the time in which its container may have been paused", async () => {
   const node = nodeWith();
   await node.start();
   await node.restartAfter(600);
@@ -185,13 +191,13 @@ it('the time for which a container may have been paused is left out', async () =
   expect(await node.reportedAfter(EXITED)).toMatchObject({ ranSeconds: 0 });
 });
 
-it('no time is made up for a task that only an older agent has seen', async () => {
+it('no run time is reported for a task that only an older agent has seen running', async () => {
   const node = nodeWith({}, { startedAt: 0, handle: 'h' });
   await node.restartAfter(5000);
   expect(await node.reportedAfter(EXITED)).not.toHaveProperty('ranSeconds');
 });
 
-it('a task that runs for a day is stored fewer than 50 times', () => {
+it('the record of a task that runs for a day is written fewer than 50 times', () => {
   const times = Array.from({ length: 43_200 }, (_, round) => round * 2000);
   const stored = times.filter((sightedAt) =>
     shouldSaveLastSeen({ startedAt: 0, sightedAt } as TaskRecord, sightedAt + 2000),
@@ -212,11 +218,14 @@ describe('a task that Berth shows as running', () => {
     [600, { payload }, { state: 'running', ranSeconds: 602 }],
     [600, { payload, stayedUp: true }, undefined],
     [600, { payload: 'of another worker' }, undefined],
-  ])('is reported once it has stayed up, if the scheduler needs that (%#)', async (seconds, fields, report) => {
-    const node = nodeWith({}, { task: { ...task, state: 'running', ...fields }, startedAt: 0, handle: 'h' });
-    node.observed = { is: 'running', handle: 'h' };
-    await node.restartAfter(seconds);
-    await node.watch(2);
-    expect(node.owed()).toEqual(report && expect.objectContaining(report));
-  });
+  ])(
+    "is reported again after ten minutes, if it is the scheduler's and is not yet recorded as stable (%#)",
+    async (seconds, fields, report) => {
+      const node = nodeWith({}, { task: { ...task, state: 'running', ...fields }, startedAt: 0, handle: 'h' });
+      node.observed = { is: 'running', handle: 'h' };
+      await node.restartAfter(seconds);
+      await node.watch(2);
+      expect(node.owed()).toEqual(report && expect.objectContaining(report));
+    },
+  );
 });

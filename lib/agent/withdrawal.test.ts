@@ -19,17 +19,20 @@ it.each<[string, object, TaskRecord[], object | undefined]>([
   ['leaves its clients to another on its node', {}, [heir, client], { holdMs: 200, isSettled: true }],
   ['is the only one on its node', {}, [client], undefined],
   ['has no client', {}, [heir], undefined],
-])('the first wait of a stopped task that %s', (_what, more, others, expected) => {
-  const record = recordOf('a', 'api', more);
-  expect(initialDnsStopDelay(record, [record, ...others])).toEqual(expected);
-});
+])(
+  'the stop signal is delayed only if clients may have to switch to another replica: the stopped task %s',
+  (_what, more, others, expected) => {
+    const record = recordOf('a', 'api', more);
+    expect(initialDnsStopDelay(record, [record, ...others])).toEqual(expected);
+  },
+);
 
 it.each<[string, string[], number, boolean]>([
   ['waits for the scheduler', ['10.0.0.1', '10.0.0.2'], 20_000, false],
   ['waits for a successor that the name may still lack', ['10.0.0.1'], 5000, false],
   ['gives the other agents time for a poll', ['10.0.0.2'], 8500, true],
   ['does not wait if it was the only one', [], 0, true],
-])('a task that other nodes call %s', (_what, addresses, holdMs, isSettled) => {
+])('before its stop signal, a task that is reachable from other nodes %s', (_what, addresses, holdMs, isSettled) => {
   const name = serviceNameSchema.parse({ serviceId: 'shop_api', stack: 'shop', networks: [], addresses });
   expect(updatedDnsStopDelay(recordOf('a', 'api', { ports }), [name], '10.0.0.1', 1500)).toEqual({ holdMs, isSettled });
 });

@@ -11,7 +11,7 @@ services:
     command: [sh, -c, 'case $$NODE in *1) exec sleep 600;; *) exit 1;; esac']
     deploy: { replicas: 2, update_config: { monitor: 1s }, restart_policy: { delay: 1s } }`;
 
-it('the deployed functions try a new image with one replica, and bring it back when it fails', async () => {
+it('the deployed functions test a new machine image with one replica, and move the replica back when it fails', async () => {
   const bed = await startGroupEngine(2);
   onTestFinished(() => bed.stop());
   const operator = envWith(bed.engine, 'operator', 'scaler-operator');

@@ -5,8 +5,8 @@ import { GroupsBed } from './bed.ts';
 const SPOT = { labels: { 'berth.spot': 'true' } };
 const on = (key: string, value: string, is: '==' | '!=' = '==') => ({ constraints: [{ key, is, value }] });
 
-describe('from zero', () => {
-  it('orders nothing while there is no work', async () => {
+describe('an agent group without machines', () => {
+  it('launches no machine while there are no tasks', async () => {
     const bed = await new GroupsBed().elapse(3);
     expect([bed.machines.size, bed.groupStatus().effectiveTarget, bed.degraded.size]).toEqual([0, 0, 0]);
   });
@@ -18,7 +18,7 @@ describe('from zero', () => {
     expect(bed.running('once')).toEqual(['v1']);
   });
 
-  it('orders one machine for one small task, at once, and says that it is coming', async () => {
+  it('launches one machine for one small task at once, and reports that it is coming', async () => {
     const bed = await new GroupsBed().elapse(0.25);
     bed.define('web', { cpu: 1 });
     await bed.elapse(0.25);
@@ -36,7 +36,7 @@ describe('from zero', () => {
     ['no reservations', { replicas: 50 }, 1],
     ['a host port', { replicas: 3, ports: PORT_80 }, 3],
     ['a limit for each node', { replicas: 4, maxReplicasPerNode: 2 }, 2],
-  ])('orders all machines for a service with %s in one step', async (_, service, machines) => {
+  ])('launches all machines for a service with %s in one step', async (_, service, machines) => {
     const bed = new GroupsBed();
     bed.define('web', service);
     await bed.elapse(0.25);
@@ -45,7 +45,7 @@ describe('from zero', () => {
     expect([bed.machines.size, bed.running('web').length]).toEqual([machines, service.replicas]);
   });
 
-  it('leaves room for global services, and orders nothing for them alone', async () => {
+  it('leaves room for global services, but launches no machine for them alone', async () => {
     const bed = new GroupsBed();
     bed.define('logs', { mode: 'global', cpu: 4 });
     await bed.elapse(2);
@@ -57,7 +57,7 @@ describe('from zero', () => {
     expect([bed.running('web').length, bed.running('logs').length]).toEqual([4, 2]);
   });
 
-  it('counts the machines on their way', async () => {
+  it('counts machines that are still launching as capacity', async () => {
     const bed = new GroupsBed();
     bed.define('web', { cpu: 4 });
     await bed.elapse(0.5);
@@ -71,7 +71,7 @@ describe('a slot that no machine of the group could run', () => {
   it.each([
     [{ cpu: 11 }, /less than 0.011 CPU is free/],
     [on('disk', 'ssd'), /constraint disk == ssd/],
-  ])('orders nothing, and says why: %j', async (service, reason) => {
+  ])('causes no launch, and the status says why: %j', async (service, reason) => {
     const bed = new GroupsBed();
     bed.define('web', service);
     await bed.elapse(3);
@@ -81,7 +81,7 @@ describe('a slot that no machine of the group could run', () => {
     ]);
   });
 
-  it('costs one machine once, if machines have less than their type promises', async () => {
+  it('causes only one launch if machines have less capacity than their instance type states', async () => {
     const bed = new GroupsBed({ workers: { real: { cpu: 9 } } });
     bed.define('web', { cpu: 10 });
     await bed.elapse(40);
@@ -96,7 +96,7 @@ describe('a slot that no machine of the group could run', () => {
   });
 });
 
-describe('limits', () => {
+describe('an agent group with limits', () => {
   it('stops at maxNodes, serves the higher priority first, and reports the rest', async () => {
     const bed = new GroupsBed({ workers: { max: 2 } });
     bed.define('batch', { replicas: 2, cpu: 10, priority: 45 });
@@ -116,7 +116,7 @@ describe('limits', () => {
     expect([bed.machines.size, bed.groupStatus().targetSource]).toEqual([3, 'demand']);
   });
 
-  it('orders nothing during a pause', async () => {
+  it('launches no machine while it is paused', async () => {
     const bed = new GroupsBed();
     await bed.patch({ paused: true });
     bed.define('web', { cpu: 1 });
@@ -128,10 +128,10 @@ describe('limits', () => {
   });
 });
 
-describe('several groups', () => {
+describe('with several agent groups, the node scaler', () => {
   const sizes = (bed: GroupsBed) => [...bed.groups.keys()].map((name) => bed.alive(name).length);
 
-  it('lets only the smallest that fits order, and the next when that is full', async () => {
+  it('grows only the group with the smallest machines that fit, and the next one when that is full', async () => {
     const bed = new GroupsBed({ large: { capacity: { cpu: 40 } }, small: { max: 1 } });
     bed.define('web', { cpu: 8 });
     expect(sizes(await bed.elapse(3))).toEqual([0, 1]);

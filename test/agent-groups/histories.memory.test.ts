@@ -3,7 +3,7 @@ import { GROUP_HISTORIES, RUN_SEED } from '../support/tries.ts';
 import { History } from './history.ts';
 
 // To play one history again: SEED=… HISTORIES=1 npx vitest run test/agent-groups/histories
-it('random histories lose no work to Berth, come to rest, and end without machines', {
+it('in random scenarios, Berth interrupts no work, scaling settles, and no machine is left at the end', {
   timeout: 600_000 + GROUP_HISTORIES * 5_000,
 }, async () => {
   for (let seed = RUN_SEED; seed < RUN_SEED + GROUP_HISTORIES; seed++) {
@@ -17,7 +17,7 @@ it.each([
   ['a replica of the earlier release needs more room than the paused one', 710_383],
   ['a paused release runs everywhere but on a full disk', 720_138],
   ['a paused release runs only in a slot that was filled during the pause', 34_744_758],
-])('replicas without a volume serve again before their machines are mended: %s', async (_, seed) => {
+])('replicas without a volume serve again before their broken machines are repaired: %s', async (_, seed) => {
   const { breaches, stranded } = await new History(seed).play();
   expect([...breaches, ...stranded.filter((name) => name !== 'db')]).toEqual([]);
 });
@@ -33,6 +33,6 @@ it.each([
   ['a paused update leaves slots with a release that lost its machine after 30 seconds', 704_599_421],
   ['the only replicas of two services would fit on another machine', 22],
   ['a full disk is freed just after a replica has left it', 2_013_358_127],
-])('a rare history: %s', async (_, seed) => {
+])('a rare random scenario breaks no invariant: %s', async (_, seed) => {
   expect((await new History(seed).play()).breaches).toEqual([]);
 });

@@ -28,7 +28,7 @@ const FAILURES = {
   },
 };
 
-describe('a new image', () => {
+describe('the rollout of a new machine image', () => {
   describe.each(['stop-first', 'start-first'] as const)('with %s', (order) => {
     it.each(Object.entries(FAILURES))('replaces no machine if tasks %s', async (_, fail) => {
       const service = { cpu: 6, update: { order } };
@@ -44,7 +44,7 @@ describe('a new image', () => {
     });
   });
 
-  it('replaces no machine if only a global service fails on it', async () => {
+  it('replaces no machine even if only a global service fails on the new image', async () => {
     const bed = await withServices({ logs: { mode: 'global' } }, { workers: { spec: { replicas: 2 } } });
     const old = bed.alive();
     FAILURES['cannot start'](bed);
@@ -53,7 +53,7 @@ describe('a new image', () => {
     expect([bed.alive(), bed.serving('logs').length, [...bed.degraded]]).toEqual([old, 2, ['NewNodesBroken']]);
   });
 
-  it('is given up after one machine if a global service fails there before any task has moved', async () => {
+  it('stops after one machine if a global service fails there before any task has moved', async () => {
     const bed = await withServices({ logs: { mode: 'global' }, web: { replicas: 2, cpu: 6 } });
     cannotStart(bed, isOnNew(bed));
     bed.declare('workers', { release: 'r2' });
@@ -61,7 +61,7 @@ describe('a new image', () => {
     expect([bed.machines.size, bed.history('web').length, [...bed.degraded]]).toEqual([3, 2, ['NewNodesBroken']]);
   });
 
-  it('is not blamed for one full disk, while a global service runs on its other machines', async () => {
+  it('is not blamed for one full disk while a global service runs on the other new machines', async () => {
     const bed = await withServices({ logs: { mode: 'global', cpu: 1 }, web: { replicas: 3, cpu: 6 } });
     bed.declare('workers', { release: 'r2' });
     const [task] = (await bed.elapse(20, 60)).serving('logs').filter(isOnNew(bed));
@@ -70,7 +70,7 @@ describe('a new image', () => {
     expect([releases(await bed.elapse(50, 60)), [...bed.degraded]]).toEqual([['r2', 'r2', 'r2'], []]);
   });
 
-  it('gives a task back as soon as the scheduler has given up on it', async () => {
+  it('cancels the move of a task as soon as the scheduler has given up starting it', async () => {
     const bed = await withServices({ web: { cpu: 6, progressDeadlineSeconds: 60 } });
     FAILURES['hang in their start'](bed);
     bed.declare('workers', { release: 'r2' });
@@ -80,7 +80,7 @@ describe('a new image', () => {
     expect(warnings).toMatchObject([{ reason: 'MoveCalledOff', message: expect.stringContaining('a task of web') }]);
   });
 
-  it('is given up if its machine hangs under the moved task', async () => {
+  it('stops if a new machine hangs after a task has moved to it', async () => {
     const bed = await withServices({ web: { cpu: 6 } });
     bed.declare('workers', { release: 'r2' });
     (await bed.elapse(7, 60)).hang(bed.where('web')[0] ?? '');
@@ -112,7 +112,7 @@ describe('a new image', () => {
     expect(releases(await bed.elapse(40, 60))).toEqual(['r2']);
   });
 
-  it('gets the only replicas last and one at a time, and never all replicas of a service at once', async () => {
+  it('moves single-replica services last and one at a time, and never moves all replicas of a service at once', async () => {
     const bed = await withServices({
       a: { cpu: 1 },
       b: { cpu: 1 },
@@ -124,7 +124,7 @@ describe('a new image', () => {
     expect(new Set(moved.map(({ createdAt }) => createdAt)).size).toBe(4);
   });
 
-  it('is planned for the tasks that run, and not for a larger release that was rolled back', async () => {
+  it('reserves room for the tasks that are running, and not for a larger release that was rolled back', async () => {
     const bed = await withServices({
       web: { replicas: 4, cpu: 4, update: { ...START_FIRST, failureAction: 'rollback' } },
     });
@@ -166,8 +166,8 @@ it('reports that the record of a removed node cannot be deleted', async () => {
   expect(JSON.stringify(bed.groupStatus().conditions)).toContain('could not be deleted');
 });
 
-describe('saving a machine', () => {
-  it('stops no only replica, and says what would allow the move', async () => {
+describe('consolidating machines', () => {
+  it("does not stop a service's only replica, and says what would allow the move", async () => {
     const bed = await withServices({ a: { cpu: 6 }, b: { cpu: 6 } });
     for (const node of bed.nodes) bed.register(node.nodeId, { labels: node.labels, capacity: { cpu: 20 } });
     await bed.elapse(30, 60);
@@ -188,7 +188,7 @@ describe('saving a machine', () => {
     expect([bed.alive().length, states.has('open')]).toEqual([2, false]);
   });
 
-  it('goes on beside a paused update, and names it', async () => {
+  it("continues while a service's update is paused, and reports that update", async () => {
     const bed = await withServices({ api: { replicas: 6, cpu: 6 } });
     bed.define('tool', { replicas: 4, cpu: 1 });
     (await bed.elapse(12, 60)).define('tool', { image: 'bad' });
@@ -208,7 +208,7 @@ describe('saving a machine', () => {
     expect([bed.alive('gpus'), bed.alive('plain')]).toEqual([[], bed.where('web')]);
   });
 
-  it('is not made impossible by placing a small service beside a GPU', async () => {
+  it('is helped by placing a new small service on a machine without a GPU', async () => {
     const train = { mode: 'replicated-job', reservations: { cpu: 30, gpu: 1 } } as const;
     const bed = await withServices({ train, web: { cpu: 3 } }, { plain: {}, gpus: { capacity: { cpu: 32, gpu: 1 } } });
     bed.define('api', { cpu: 2 });
@@ -216,7 +216,7 @@ describe('saving a machine', () => {
   });
 });
 
-it('separates replicas that the first machine has taken, and keeps no machine for that', async () => {
+it('spreads replicas that all started on the first machine, and keeps no extra machine afterwards', async () => {
   const bed = new GroupsBed();
   bed.joinDelay = () => (bed.machines.size === 2 ? 60 : 0);
   for (const name of ['web', 'api']) bed.define(name, { replicas: 2, cpu: 4 });
@@ -228,14 +228,14 @@ it('separates replicas that the first machine has taken, and keeps no machine fo
 it.each([
   ['db', { cpu: 5 }],
   ['logs', { cpu: 1, mode: 'global' }],
-] as const)('moves one replica to make way for %s', async (name, change) => {
+] as const)('moves one replica to make room for the service %s, which is tied to its node', async (name, change) => {
   const bed = await withServices({ db: { cpu: 4, mounts: VOLUME }, web: { replicas: 3, cpu: 2 } });
   bed.define(name, change);
   await bed.elapse(30, 60);
   expect([bed.status(name).condition, bed.serving('web').length, bed.history('web').length]).toEqual(['running', 3, 4]);
 });
 
-it('tells a global service which replica is in its way, and then that it moves', async () => {
+it('reports which replica blocks a global service, and then that this replica is moving', async () => {
   const bed = await withServices({ big: { cpu: 7 }, small: { cpu: 2 } });
   const outlook = () =>
     outlookOf(bed.status('logs'), bed.records.get('logs'), {
@@ -259,7 +259,7 @@ it('tells a global service which replica is in its way, and then that it moves',
   ]);
 });
 
-describe('a group orders', () => {
+describe('an agent group launches', () => {
   it.each([1, 3])('a machine for one of %i replicas whose disk is full', async (replicas) => {
     const bed = await withServices({ web: { replicas, cpu: 6 } });
     const [task] = bed.serving('web');
@@ -273,7 +273,7 @@ describe('a group orders', () => {
     ]);
   });
 
-  it('a machine for a job that fails on the suspect of another service', async () => {
+  it('a machine for a job that fails on a node where another service has failed', async () => {
     const bed = await withServices({ web: { replicas: 2, cpu: 6 } });
     const [task] = bed.serving('web');
     cannotStart(bed, ({ nodeId }) => nodeId === task?.nodeId);
@@ -290,7 +290,7 @@ describe('a group orders', () => {
     expect([bed.machines.size, [...bed.degraded]]).toEqual([3, ['NewNodesBroken']]);
   });
 
-  it.each(['never join', 'fail their tasks'])('from the next group if new machines %s', async (fault) => {
+  it.each(['never join', 'fail their tasks'])('machines from the next group if new machines %s', async (fault) => {
     const bed = await withServices({ web: { cpu: 6 } }, { workers: {}, large: { capacity: { cpu: 20 } } });
     if (fault === 'never join') bed.joins = ({ group }) => group === 'large';
     else cannotStart(bed, ({ nodeId }) => bed.machines.get(nodeId)?.group === 'workers');
@@ -298,7 +298,7 @@ describe('a group orders', () => {
     expect((await bed.elapse(25, 60)).serving('web').length).toBe(1);
   });
 
-  it('again as soon as a fix for machines that never join is deployed', async () => {
+  it('machines again as soon as a fix for machines that never join is deployed', async () => {
     const bed = new GroupsBed();
     bed.joins = ({ release }) => release === 'r2';
     bed.define('web', { cpu: 6 });
@@ -306,20 +306,20 @@ describe('a group orders', () => {
     expect((await bed.elapse(5, 60)).serving('web').length).toBe(1);
   });
 
-  it('nothing for a bad release', async () => {
+  it('no machine for a broken release of a service', async () => {
     const bed = await withServices({ web: { replicas: 2, cpu: 6 } });
     bed.define('web', { image: 'bad' });
     expect((await bed.elapse(30, 60)).machines.size).toBe(2);
   });
 
-  it('for the parallelism of an update', async () => {
+  it('only as many extra machines as the parallelism of an update needs', async () => {
     const bed = await withServices({ web: { replicas: 5, cpu: 1, ports: PORT_80, update: START_FIRST } });
     bed.define('web', { image: 'v2' });
     await bed.elapse(8, 60);
     expect([bed.machines.size, new Set(bed.running('web'))]).toEqual([6, new Set(['v2'])]);
   });
 
-  it('for the earlier release while an update is blocked', async () => {
+  it("a machine for a service's previous release while its update finds no room", async () => {
     const bed = await withServices({ web: { cpu: 8 } });
     bed.define('web', { cpu: 12 });
     bed.terminate(bed.where('web')[0] ?? '');

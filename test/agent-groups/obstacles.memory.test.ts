@@ -6,7 +6,7 @@ function setShortage(bed: GroupsBed, group: string): void {
 }
 
 describe('a maxNodes that is lowered below the size of the group', () => {
-  it.each([2, 1])('stops no task, and the machines go as the work does: %i', async (max) => {
+  it.each([2, 1])('stops no task, and machines are removed only as their tasks end (maxNodes %i)', async (max) => {
     const bed = new GroupsBed();
     bed.define('web', { replicas: 5, cpu: 8 });
     await bed.elapse(3);
@@ -22,7 +22,7 @@ describe('a maxNodes that is lowered below the size of the group', () => {
   });
 });
 
-describe('machines that do not come', () => {
+describe('requested machines that never arrive', () => {
   async function threeMachines(): Promise<GroupsBed> {
     const bed = new GroupsBed({ workers: {}, large: { capacity: { cpu: 20 } } });
     bed.define('web', { replicas: 3, cpu: 6 });
@@ -60,7 +60,7 @@ describe('machines that do not come', () => {
     expect([bed.alive().length, bed.running('web').length]).toEqual([2, 3]);
   });
 
-  it('do not stand in for a draining node that the work needs again', async () => {
+  it('do not prevent a draining node from being uncordoned when tasks need it again', async () => {
     const bed = await withUnmetOrder();
     bed.define('web', { replicas: 2 });
     await bed.elapse(9, 60);
@@ -72,8 +72,8 @@ describe('machines that do not come', () => {
   });
 });
 
-describe('a node of an earlier release whose tasks cannot move', () => {
-  it('says so, and does not keep the others from being replaced', async () => {
+describe('an outdated node whose tasks cannot move', () => {
+  it('is reported, and does not keep the other nodes from being replaced', async () => {
     const bed = new GroupsBed({ workers: { labels: { disk: 'hdd' } } });
     bed.define('legacy', { cpu: 8, constraints: [{ key: 'disk', is: '==', value: 'hdd' }] });
     await bed.elapse(3);

@@ -10,7 +10,7 @@ async function running(service: ServiceSetup, group: GroupSetup = {}): Promise<[
   return [bed, bed.where('web')[0] as string];
 }
 
-describe('a new release', () => {
+describe("a new release of a group's machines", () => {
   it('replaces the machines one at a time, while all replicas run', async () => {
     const [bed] = await running({ replicas: 3, cpu: 8, update: START_FIRST });
     const old = bed.alive();
@@ -46,7 +46,7 @@ describe('a new release', () => {
   });
 });
 
-describe('a machine that ends', () => {
+describe('a machine that leaves its group', () => {
   it('has its tasks replaced before a heartbeat is missed, and then loses its node', async () => {
     const [bed, node] = await running({ cpu: 1 }, { spec: { replicas: 2 } });
     await bed.elapse(20, 60);
@@ -85,7 +85,7 @@ describe('a machine that ends', () => {
   });
 });
 
-describe('a silent machine', () => {
+describe('a machine whose agent sends no heartbeats', () => {
   it.each([20, 1])('is replaced even if it is the only one, with maxNodes %i', async (max) => {
     const [bed, node] = await running({ cpu: 1 }, { max });
     bed.silence(node);
@@ -129,7 +129,7 @@ describe('machines that never join', () => {
     expect((await bed.elapse(120, 60)).machines.size).toBeLessThanOrEqual(4);
   });
 
-  it('are not ordered for ever, fire an alarm, and go with the work', async () => {
+  it('are not launched endlessly, fire an alarm, and are removed when no task needs them', async () => {
     const bed = new GroupsBed();
     bed.joins = () => false;
     bed.define('web', { cpu: 8 });

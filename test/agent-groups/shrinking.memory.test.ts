@@ -38,7 +38,7 @@ describe('an empty node', () => {
     expect([bed.volumeCopies.size, bed.alive()]).toEqual([1, [uses[0]?.nodeId]]);
   });
 
-  it('goes after the idle time, also with global tasks, and leaves nothing behind', async () => {
+  it('is removed after the idle time, even if it runs global tasks, and leaves no records behind', async () => {
     const bed = new GroupsBed();
     bed.define('logs', { mode: 'global', cpu: 1 });
     bed.define('web', { replicas: 2, cpu: 9 });
@@ -66,14 +66,14 @@ describe('an empty node', () => {
 });
 
 describe('a node whose tasks fit elsewhere', () => {
-  it('is drained, and its machine ends', async () => {
+  it('is drained, and its machine is terminated', async () => {
     const bed = await apart({ cpu: 4 }, { cpu: 2, update: START_FIRST });
     const staying = bed.where('first');
     await bed.elapse(26);
     expect([bed.alive(), bed.where('second'), bed.machines.size, [...bed.degraded]]).toEqual([staying, staying, 2, []]);
   });
 
-  it('is drained alone', async () => {
+  it('is never drained at the same time as another', async () => {
     const bed = new GroupsBed();
     bed.define('web', { replicas: 5, cpu: 6 });
     await bed.elapse(3);
@@ -121,7 +121,7 @@ describe('a node whose tasks fit elsewhere', () => {
 });
 
 describe('a drain', () => {
-  it('is cancelled when load returns, and nothing is ordered', async () => {
+  it('is cancelled when load returns, and no machine is launched', async () => {
     const bed = await apart({ cpu: 4 }, { cpu: 2, update: START_FIRST });
     expect(draining(await bed.elapse(13))).toHaveLength(1);
     bed.define('more', { cpu: 8 });
@@ -150,7 +150,7 @@ describe('a drain', () => {
 });
 
 describe('a volume', () => {
-  it('keeps its node without a service, against an override and a new release, until it is forgotten', async () => {
+  it('keeps its node until it is forgotten, even without a service, and despite an override or a new machine release', async () => {
     const bed = new GroupsBed();
     bed.define('db', { cpu: 1, mounts: VOLUME });
     await bed.elapse(2);
@@ -165,7 +165,7 @@ describe('a volume', () => {
     expect(bed.alive()).toEqual([]);
   });
 
-  it('brings back a node that got it just before its drain', async () => {
+  it('that is created just before its node is drained cancels the drain', async () => {
     const bed = new GroupsBed({ workers: { idleSeconds: 60 } });
     bed.define('web', { cpu: 1 });
     await bed.elapse(2);

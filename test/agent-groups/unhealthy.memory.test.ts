@@ -23,16 +23,19 @@ describe('a machine without a volume', () => {
     expect([bed.aws.find(node), bed.machines.size, bed.serving('app').length]).toEqual([undefined, 2, 1]);
   });
 
-  it.each(['interruptSpot', 'scheduleMaintenance'] as const)('has its successor in time after %s', async (notice) => {
-    const [bed, node] = await running({ update: START_FIRST });
-    const serving = extremes(bed, () => bed.serving('app').length);
-    bed[notice](node);
-    await (await bed.elapse(3)).elapse(20, 60);
-    expect([serving.least, bed.aws.find(node), bed.machines.size]).toEqual([1, undefined, 2]);
-  });
+  it.each(['interruptSpot', 'scheduleMaintenance'] as const)(
+    'is replaced in time after the notice %s',
+    async (notice) => {
+      const [bed, node] = await running({ update: START_FIRST });
+      const serving = extremes(bed, () => bed.serving('app').length);
+      bed[notice](node);
+      await (await bed.elapse(3)).elapse(20, 60);
+      expect([serving.least, bed.aws.find(node), bed.machines.size]).toEqual([1, undefined, 2]);
+    },
+  );
 });
 
-it('does not terminate a machine under its tasks that was stopped and started during a pause', async () => {
+it('is not terminated while it runs tasks if it was stopped and started while the group was paused', async () => {
   const [bed, node] = await running({});
   await bed.patch({ paused: true });
   bed.stop(node);
@@ -41,7 +44,7 @@ it('does not terminate a machine under its tasks that was stopped and started du
   expect((await bed.elapse(2)).alive()).toContain(node);
 });
 
-it('removes a stopped machine that is started again before it could be terminated', async () => {
+it('is removed if it was stopped, even if it is started again before it could be terminated', async () => {
   const [bed, node] = await running({});
   bed.beforeRequest = (name) => name.startsWith('Terminate') && Promise.reject(new Killed());
   bed.stop(node);
@@ -50,14 +53,14 @@ it('removes a stopped machine that is started again before it could be terminate
   expect((await bed.elapse(10, 60)).aws.find(node)).toBeUndefined();
 });
 
-it('reports tasks that cannot leave a machine before its maintenance', async () => {
+it('is reported if its tasks cannot leave before its maintenance', async () => {
   const [bed, node] = await running({});
   cannotStart(bed, ({ nodeId }) => nodeId !== node);
   bed.scheduleMaintenance(node);
   expect([await degradedAfter(bed, 20), bed.serving('app')]).toMatchObject([['DrainBlocked'], [{ nodeId: node }]]);
 });
 
-it('orders a machine for a slot that a paused update has left on a full disk, if its release runs elsewhere', async () => {
+it('with a full disk causes a launch for a replica that a paused update has left on it, if that release runs elsewhere', async () => {
   const bed = new GroupsBed();
   let isOutage = true;
   let full: string[] = [];
@@ -93,7 +96,7 @@ describe('a machine with a volume', () => {
     expect([await degradedAfter(bed, 20), bed.alive(), bed.serving('app').length]).toEqual([[], [node], 1]);
   });
 
-  it('is reported from its termination until the volume is given up', async () => {
+  it('is reported from its termination until the volume is forgotten', async () => {
     const [bed, node] = await running({ mounts: VOLUME });
     bed.terminate(node);
     expect([await degradedAfter(bed, 90), bed.machines.size]).toEqual([['VolumeLost'], 1]);

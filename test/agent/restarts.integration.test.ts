@@ -98,7 +98,7 @@ describe.concurrent.each([
     expect(node.pids().map(runs)).toEqual([false]);
   });
 
-  it('does not stay out of service when its predecessor leaves late', async (test) => {
+  it('does not leave its node down when the previous agent exits after the new one has started', async (test) => {
     const node = await newNode(test);
     const first = node.start();
     await node.until(node.account).toBeDefined();

@@ -7,7 +7,7 @@ import type { DriverDependencies, Launch } from './driver.ts';
 import { EngineConnection } from './engine/connection.ts';
 import { EngineDriver } from './engine/driver.ts';
 
-it('the agent hears that an image is there, so that the old task can stop while the new container is created', async () => {
+it('the driver reports when the image is pulled, so that the old task can stop while the new container is created', async () => {
   const stateDir = mkdtempSync(join(tmpdir(), 'berth-agent-test-'));
   onTestFinished(() => {
     vi.restoreAllMocks();

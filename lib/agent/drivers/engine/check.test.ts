@@ -8,7 +8,7 @@ import { runCheck } from './check.ts';
 import { EngineConnection } from './connection.ts';
 
 it.each([false, true])(
-  'a health check whose start the daemon never answers is given up (with output: %s)',
+  'a health check times out if Docker never responds to its start (with output: %s)',
   async (wantsOutput) => {
     const dir = mkdtempSync(join(tmpdir(), 'berth-agent-test-'));
     writeFileSync(join(dir, 'docker'), '#!/bin/sh\nexec cat >/dev/null\n', { mode: 0o700 });

@@ -37,11 +37,14 @@ it.each<[string, [string, string?][], object, number, unknown]>([
   ['may have been stopped by a daemon that shuts down', [['kill', '15']], {}, 137, 'to be inspected'],
   ['has run out of memory', [['oom']], {}, 1, 'to be inspected'],
   ['still holds a port', [], { '80/tcp': [] }, 1, 'to be inspected'],
-])('the exit of a container that %s', async (_what, earlier, ports, exitCode, expected) => {
-  expect(await exitAfter(earlier, ports, exitCode)).toBe(expected);
-});
+])(
+  "an exit status is taken from Docker's event unless the container must be inspected: the container %s",
+  async (_what, earlier, ports, exitCode, expected) => {
+    expect(await exitAfter(earlier, ports, exitCode)).toBe(expected);
+  },
+);
 
-it('a container has run out of memory even if that event follows its exit', async () => {
+it('a container is reported as out of memory even if the OOM event arrives after its exit', async () => {
   const containers = await containersAfter([['die'], ['oom']], {}, 137);
   await containers.update('a');
   expect(containers.lastSeen('a')?.exit).toMatchObject({ status: 137, isOutOfMemory: true });

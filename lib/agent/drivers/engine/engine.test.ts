@@ -67,7 +67,7 @@ it.each<[string, Peer[], typeof FAR, string[]]>([
   ],
   ['no node of another network', [], remote('shop', ['10.0.0.2'], 'front'), []],
   ['nothing for a name without addresses', [], remote('shop', []), []],
-])('with the names of the pool, a hosts file lists %s', (_what, peers, name, lines) => {
+])('given the services on other nodes, a hosts file lists %s', (_what, peers, name, lines) => {
   const self = { ...client, stack: 'shop' };
   expect(ofApi(hostLinesOf(self, [self, ...peers], [name]))).toEqual(lines);
 });
@@ -77,7 +77,7 @@ it('a health check that calls its own service never reaches another node', () =>
   expect(ofApi(hostLinesOf(self, [self], [FAR]))).toEqual(['1\tapi']);
 });
 
-it('a service that is down is not replaced by its namesake of another stack', () => {
+it('the name of a service that is down does not resolve to a service of the same name in another stack', () => {
   const self = { ...client, stack: 'shop' };
   expect(hostLinesOf(self, [self], [remote('shop', []), remote('blog', ['10.0.0.2'])])).toEqual([
     '10.0.0.2\tblog_api',
@@ -91,10 +91,13 @@ it.each<[string, Partial<Peer>, boolean, string[]]>([
   ['starts', { isServing: false }, false, []],
   ['starts, and DNS knows only the namesake', { isServing: false }, true, ['1\tapi']],
   ['has no address yet', { networks: [{ name: 'back', aliases: ['api'], addresses: [] }] }, false, []],
-])("a namesake on the same node gets no calls while the stack's own task %s", (_what, own, isInDns, lines) => {
-  const peers = [{ ...peer('1'), stack: 'shop', ...own }, peer('2', { stack: 'blog', isInDns })];
-  expect(hostLinesOf({ ...client, stack: 'shop' }, peers)).toEqual(lines);
-});
+])(
+  "another stack's local service of the same name gets no requests while the stack's own task %s",
+  (_what, own, isInDns, lines) => {
+    const peers = [{ ...peer('1'), stack: 'shop', ...own }, peer('2', { stack: 'blog', isInDns })];
+    expect(hostLinesOf({ ...client, stack: 'shop' }, peers)).toEqual(lines);
+  },
+);
 
 it.each<[string, Peer]>([
   ['by an alias', peer('2', { isInDns: true })],
@@ -103,31 +106,37 @@ it.each<[string, Peer]>([
     'as soon as it starts',
     { ...peer('2', { isInDns: true }), networks: [{ name: 'back', aliases: ['api'], addresses: [] }] },
   ],
-])('a name without a reachable task leads nowhere if DNS knows a namesake %s', (_what, namesake) => {
-  const lines = (sharesDns: boolean) =>
-    hostLinesOf({ ...client, stack: 'shop' }, [{ ...namesake, stack: 'blog' }], [remote('shop', [])], { sharesDns });
-  expect([lines(false), lines(true)]).toEqual([['255.255.255.255\tapi'], []]);
-});
+])(
+  "a name without a reachable task resolves to an unreachable address if Docker's DNS has that name for another stack %s",
+  (_what, namesake) => {
+    const lines = (sharesDns: boolean) =>
+      hostLinesOf({ ...client, stack: 'shop' }, [{ ...namesake, stack: 'blog' }], [remote('shop', [])], { sharesDns });
+    expect([lines(false), lines(true)]).toEqual([['255.255.255.255\tapi'], []]);
+  },
+);
 
 it.each<[string[], string[] | undefined, string[]]>([
   [['80/tcp'], ['80/tcp', '81/tcp'], ['1 10.0.0.2', '10.0.0.2 10.0.0.1']],
   [['80/tcp', '80/udp'], ['80/tcp'], ['1', '1']],
   [['80/tcp'], undefined, ['1', '1']],
   [[], ['80/tcp'], ['1', '1']],
-])('a local task that listens on %j and nodes that publish %j take the turns %j', (ports, published, turns) => {
-  const name = { ...remote('shop', ['10.0.0.1', '10.0.0.2']), ports: published };
-  const lines = [0, 1].map((turn) =>
-    hostLinesOf(client, [peer('1', { stack: 'shop', ports })], [name], { turn, address: '10.0.0.1' }),
-  );
-  expect(lines.map((all) => ofApi(all).join(' ').replaceAll('\tapi', '')).sort()).toEqual(turns);
-});
+])(
+  'if a local task listens on %j and other nodes publish %j, the hosts file alternates between the addresses %j',
+  (ports, published, turns) => {
+    const name = { ...remote('shop', ['10.0.0.1', '10.0.0.2']), ports: published };
+    const lines = [0, 1].map((turn) =>
+      hostLinesOf(client, [peer('1', { stack: 'shop', ports })], [name], { turn, address: '10.0.0.1' }),
+    );
+    expect(lines.map((all) => ofApi(all).join(' ').replaceAll('\tapi', '')).sort()).toEqual(turns);
+  },
+);
 
-it('a client begins with each task in turn', () => {
+it("the first address in a client's hosts file rotates through all tasks of the service", () => {
   const firsts = [0, 1, 2].map((turn) => hostLinesOf(client, [peer('1'), peer('2'), peer('3')], [], { turn })[0]);
   expect(new Set(firsts).size).toBe(3);
 });
 
-it('clients begin with different tasks', () => {
+it('the hosts files of different clients list different tasks first', () => {
   const firsts = [...'abcdefgh'].map((name) => hostLinesOf({ ...client, name }, [peer('1'), peer('2')])[0]);
   expect(new Set(firsts)).toEqual(new Set(['1\tapi', '2\tapi']));
 });
@@ -159,7 +168,7 @@ it('the digest of a release is the one that the pull has printed, and never that
   expect(pulledDigestOf('local', image, '')).toBeUndefined();
 });
 
-it("an image's health check keeps its shell and times, unless the service replaces them", () => {
+it("an image's health check keeps its shell and timings, unless the service overrides them", () => {
   const image = { Shell: ['bash', '-c'], Healthcheck: { Test: ['CMD-SHELL', 'ping'], Interval: 5e9, Retries: 7 } };
   const template = templateSchema.parse({ imageHealthcheck: { retries: 2 } });
   expect(imageDefaultsOf(template, { usesImageDefaults: true }, image)).toMatchObject({
@@ -168,7 +177,7 @@ it("an image's health check keeps its shell and times, unless the service replac
   expect(imageDefaultsOf(template, { usesImageDefaults: true }, { Healthcheck: { Test: ['NONE'] } })).toEqual({});
 });
 
-it("a service's own check takes the times that it leaves out from the image, unless an earlier version has applied it", () => {
+it("a service's health check inherits omitted timings from the image, unless an earlier version of Berth applied the service", () => {
   const image = { Healthcheck: { Test: ['CMD', 'theirs'], Interval: 5e9, StartPeriod: 120e9 } };
   const template = templateSchema.parse({ healthcheck: { command: ['ours'], intervalSeconds: 30 } });
   const release = { usesImageDefaults: true, inheritedCheckTimes: ['retries', 'startPeriodSeconds'] } as const;
@@ -178,7 +187,7 @@ it("a service's own check takes the times that it leaves out from the image, unl
   expect(imageDefaultsOf(template, { usesImageDefaults: false }, image)).toEqual({});
 });
 
-it("a container's output is read across the pieces in which it comes", async () => {
+it("a container's output is reassembled from the chunks of Docker's stream", async () => {
   const frame = (text: string) => Buffer.concat([Buffer.from([1, 0, 0, 0, 0, 0, 0, text.length]), Buffer.from(text)]);
   const bytes = [...Buffer.concat(['one ', 'two ', 'three'].map(frame))].map((byte) => Buffer.from([byte]));
   expect(`${await outputOf(Readable.from(bytes), 9)}`).toBe('two three');

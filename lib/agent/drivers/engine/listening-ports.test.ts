@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { readListeningPorts } from './listening-ports.ts';
 
-it('names the ports that others can call, without connections and loopback addresses', async () => {
+it("lists a container's listening ports, but not established connections or ports on loopback addresses", async () => {
   const dir = mkdtempSync(join(tmpdir(), 'berth-agent-test-'));
   onTestFinished(() => rmSync(dir, { recursive: true }));
   const tables = {

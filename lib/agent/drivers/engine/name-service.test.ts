@@ -14,7 +14,7 @@ const templateOf = (name: string) => templateSchema.parse({ image: 'i', networks
 const recordOf = (name: string, wanted: TaskRecord['wanted'] = 'run') =>
   ({ name, wanted, task: { serviceId: `shop_${name}` }, template: templateOf(name) }) as TaskRecord;
 
-it('leads to other nodes as soon as the local task is told to stop, and never to its own node', () => {
+it("a service name resolves to other nodes as soon as the local task is told to stop, and never to this node's address", () => {
   const stateDir = mkdtempSync(join(tmpdir(), 'berth-agent-test-'));
   onTestFinished(() => rmSync(stateDir, { recursive: true }));
   const file = hostsFileOf(stateDir, 'web');

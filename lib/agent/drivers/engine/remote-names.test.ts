@@ -54,7 +54,7 @@ async function pollFor(names: RemoteNames, minutes: number): Promise<void> {
   }
 }
 
-it('reads only for the stacks that have a container on a network of their own', async () => {
+it('reads service addresses only for stacks that have a container on a user-defined network', async () => {
   const node = newNode();
   node.records = [recordOf('ended_web', 'back', { end: {} }), recordOf('plain_web', 'bridge'), recordOf('mailer')];
   const names = node.start();
@@ -67,7 +67,7 @@ it('reads only for the stacks that have a container on a network of their own', 
   expect(node.changes).toBe(1);
 });
 
-it('keeps the last answer through an outage and a restart, but not for another pool or from a damaged file', async () => {
+it('keeps cached service addresses through an outage and a restart, but ignores those of another pool or in a damaged file', async () => {
   const node = newNode();
   await node.start().poll();
   node.answer = () => Promise.reject(new Error('no route'));
@@ -91,7 +91,7 @@ it('gives containers that start together one consistent read, and lets them star
 });
 
 it.each([{}, { stamp: '1', isLocal: true }])(
-  'reads once a minute after %j, except just after a start',
+  'if no service spans nodes (%j), reads addresses only once a minute, except just after a container starts',
   async (pool) => {
     const node = newNode();
     node.answer = async () => ({ ...pool, stacks: ['shop'], names: [] });
@@ -104,7 +104,7 @@ it.each([{}, { stamp: '1', isLocal: true }])(
   },
 );
 
-it('warns once of an older policy, and notices a newer one', async () => {
+it('warns once if IAM denies reading service addresses, and recovers when it is allowed', async () => {
   const node = newNode();
   const { answer } = node;
   const denied = () => Object.assign(new Error(`request ${node.reads.length}`), { name: 'AccessDeniedException' });
@@ -118,7 +118,7 @@ it('warns once of an older policy, and notices a newer one', async () => {
   expect(names.names).toEqual([dbAt('10.0.0.2')]);
 });
 
-it('reads the names once more when a task of the node is told to stop', async () => {
+it('reads the service addresses again when a task of the node is told to stop', async () => {
   const node = newNode();
   node.records = [recordOf('shop_web', 'back', { name: 'a', wanted: 'run' })];
   const names = node.start();
@@ -131,7 +131,7 @@ it('reads the names once more when a task of the node is told to stop', async ()
   expect(node.reads.map(({ consistent }) => consistent)).toEqual([false, true]);
 });
 
-it('a name without another task leads to the one that is being replaced', async () => {
+it('a service name resolves to the task that is being replaced if the service has no other', async () => {
   const node = newNode();
   const db = dbAt('10.0.0.2');
   node.answer = async () => ({

@@ -89,6 +89,13 @@ module.exports = {
       to: { path: `^lib/(${JOBS})/`, pathNot: '^lib/$1/' },
     },
     {
+      name: 'scaling-uses-no-forecast',
+      comment: 'The forecasts of berth scaler check are estimates for people. No tick may decide or act by them.',
+      severity: 'error',
+      from: { path: '^lib/node-scaler/[^/]+/', pathNot: ['^lib/node-scaler/check/', TEST] },
+      to: { path: '^lib/node-scaler/check/' },
+    },
+    {
       name: 'cli-is-an-edge',
       comment: 'The command stands on the rest of lib; nothing of lib or of a function stands on the command.',
       severity: 'error',

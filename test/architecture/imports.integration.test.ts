@@ -10,6 +10,7 @@ const rules = createRequire(import.meta.url)('../../.dependency-cruiser.cjs') as
 /** Files that may be imported. */
 const TARGETS: Files = {
   'lib/settings/settings.ts': 'export const LIMIT = 1;\n',
+  'lib/node-scaler/check/check-groups.ts': 'export const check = 1;\n',
   'lib/store/tables.ts': 'export const TABLES = 1;\n',
   'lib/store/put.ts': 'export interface Put {\n  a: 1;\n}\nexport const put = 1;\n',
   'lib/client/index.ts': "import { put } from '../store/put.ts';\nexport const submit = put;\n",
@@ -75,6 +76,8 @@ const WRONG: readonly (readonly [file: string, imported: string, rule: string])[
   ['lib/plan-applier/to-store.ts', '../store/put.ts', 'pure-imports-no-adapter'],
   ['lib/task-reaper/to-client.ts', '../client/index.ts', 'pure-imports-no-adapter'],
   ['lib/model/to-kubernetes.ts', '../kubernetes/pods.ts', 'pure-imports-no-adapter'],
+  ['lib/node-scaler/plan/to-check.ts', '../check/check-groups.ts', 'scaling-uses-no-forecast'],
+  ['lib/node-scaler/act/to-check.ts', '../check/check-groups.ts', 'scaling-uses-no-forecast'],
   ['lib/node-scaler/to-aws.ts', '../aws/groups.ts', 'pure-imports-no-adapter'],
   ['lib/time.ts', './store/put.ts', 'pure-imports-no-adapter'],
   ['lib/ids.ts', './client/index.ts', 'pure-imports-no-adapter'],

@@ -51,8 +51,8 @@ export class NightBed {
     this.cluster = world.outside.cluster();
     this.apps = [...new Map([...EKS_ADD_ONS, ...apps].map((app) => [app.name, app])).values()];
     this.workloads = new Deployments(this.cluster, []);
-    for (const [name, { nodes, min = 0, ...props }] of Object.entries(groups)) {
-      this.cluster.addNodegroup({ name, min, max: 40, desired: nodes, zones: ZONES });
+    for (const [name, { nodes, min = 0, taints = [], ...props }] of Object.entries(groups)) {
+      this.cluster.addNodegroup({ name, min, max: 40, desired: nodes, zones: ZONES, taints });
       this.#install(objectFor(name, name, props));
     }
     if (Object.values(groups).some((one) => one.clusterAutoscaler))

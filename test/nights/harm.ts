@@ -28,6 +28,7 @@ export class Harm {
       const app = bed.apps.find(({ name }) => name === object.metadata.labels?.app);
       const isWork = app?.work !== undefined || app?.everySeconds !== undefined;
       if (type !== 'DELETED' && !isBeingDeleted(object)) return;
+      if (app?.storesData && !object.spec.volumes) this.#events.add(`${app.name} lost its data`);
       if (isWork) this.#events.add(`${app.name} was cut short`);
       else if (this.#mustServe && app?.kind === 'StatefulSet') this.#events.add(`${app.name} was restarted`);
     });

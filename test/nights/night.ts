@@ -1,4 +1,5 @@
 import type { BerthNodegroupProps } from '../../infra/constructs/nodegroups/props.ts';
+import type { Taint } from '../../sim/eks/cluster-objects.ts';
 import type { Workload } from '../../sim/eks/workload.ts';
 
 /** A cluster, from the close of its schedule at 19:00 until the next morning. */
@@ -23,6 +24,7 @@ export interface Group extends BerthNodegroupProps {
   /** Its size by day. */
   readonly nodes: number;
   readonly min?: number;
+  readonly taints?: readonly Taint[];
 }
 
 export interface App extends Omit<Workload, 'replicas'> {
@@ -36,6 +38,8 @@ export interface App extends Omit<Workload, 'replicas'> {
   readonly memory?: number;
   /** Work that must not be cut short, with the minutes for which it runs before and after 19:00. */
   readonly work?: readonly [before: number, after: number];
+  /** True if it stores data in its pod, so that it needs a volume to keep that. */
+  readonly storesData?: boolean;
   /** The application that this work needs. */
   readonly uses?: string;
   /** The application whose webhook has to give it a sidecar. */

@@ -331,7 +331,7 @@ it('an estimate that cannot be finished finds no room', () => {
 
 it.each([
   [0, /set ignoreBudgetsAtZero/],
-  [1, /add a replica/],
+  [1, /maxUnavailable: 1/],
 ])('the advice about a budget fits a target of %i', async (replicas, advice) => {
   const bed = shrinking(replicas + 1, replicas);
   bed.addPod(`n${replicas + 1}`, 'dns', DNS);

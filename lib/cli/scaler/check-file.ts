@@ -9,11 +9,12 @@ import type { Cli, CommandRun } from '../frame/context.ts';
 import { failureOf } from '../frame/failure.ts';
 import { EXIT, type ExitStatus } from '../frame/io.ts';
 import { countedNoun, table } from '../frame/table.ts';
-import { checksText, dryTick, type PoolCheck, withDefinitionWarning, withPermissionWarning } from './check.ts';
+import { dryTick, type PoolCheck, withDefinitionWarning, withPermissionWarning } from './check.ts';
+import { checkedClustersText, offlineSummary } from './check-summary.ts';
 import { checkClosedPools } from './closed-pools.ts';
 import { type IgnoredObject, type ObjectFile, readObjectFile } from './file.ts';
 import { type WithKept, withKeptFields } from './kept-fields.ts';
-import { clustersJson, clustersText, exitOf, type OverOptions } from './over-clusters.ts';
+import { clustersJson, exitOf, type OverOptions } from './over-clusters.ts';
 import { problemText, timetablesText } from './timetable-view.ts';
 import { lineOf, poolJson } from './view.ts';
 
@@ -37,9 +38,15 @@ export function checkFileOffline(cli: Cli, options: CheckFileOptions): Promise<v
   return cli.runOffline(options, async ({ print, io }) => {
     const file = await readObjectFile(options.file, io);
     const pools = await poolsOf(file, []);
-    print({ file: fileJson(file, pools) }, () => `${fileText(file, pools)}\n\n${NOT_CHECKED}`);
+    print({ file: fileJson(file, pools) }, () => offlineText(file, pools));
     return pools.every(({ well }) => well) ? EXIT.done : EXIT.no;
   });
+}
+
+function offlineText(file: ObjectFile, pools: readonly PoolTimetable[]): string {
+  const specs = new Map(file.objects.map(({ name, spec }) => [name, spec]));
+  const summaries = pools.flatMap((pool) => offlineSummary(pool, specs.get(pool.object)));
+  return [fileText(file, pools), '', NOT_CHECKED, ...summaries].join('\n');
 }
 
 /** True if the deployment of `--prefix` has exactly one Kubernetes cluster. Otherwise it warns, and says why not. */
@@ -99,7 +106,7 @@ function print(
   views: readonly ClusterView<PoolCheck>[],
 ): void {
   run.print({ file: fileJson(file, pools), clusters: clustersJson(views, poolJson) }, () =>
-    [fileText(file, pools), clustersText(views, (checked) => checksText(checked, run.io.screen?.columns))].join('\n\n'),
+    [fileText(file, pools), checkedClustersText(views, run.io.screen?.columns)].join('\n\n'),
   );
 }
 

@@ -7,7 +7,8 @@ import type { Cli } from '../frame/context.ts';
 import { BadInputError } from '../frame/io.ts';
 import { fileOption, secondsOfDuration } from '../frame/options.ts';
 import { changeCommands } from './change-commands.ts';
-import { checksText, dryTick, withPermissionWarning } from './check.ts';
+import { dryTick, withPermissionWarning } from './check.ts';
+import { checkedClustersText } from './check-summary.ts';
 import { checkClosedPools } from './closed-pools.ts';
 import { manifestsCommand } from './manifests.ts';
 import { aboutClusters, clustersJson, clustersText, exitOf, type OverOptions } from './over-clusters.ts';
@@ -46,7 +47,10 @@ interface CheckOptions extends OverOptions {
 const CLUSTER_OPTIONS = ['cluster', 'kubeconfig', 'context'] as const;
 
 function checkCommand(cli: Cli): Command {
-  return aboutClusters('check', 'show what the next tick would do with each node group now, without changing anything')
+  return aboutClusters(
+    'check',
+    'estimate the next shrink of each node group and its problems, and show what the next tick would do, without changing anything',
+  )
     .addOption(fileOption('check as if the GameServerNodes of this file (YAML or JSON) were applied'))
     .addOption(new Option('--offline', 'check only the file, without a cluster').conflicts([...CLUSTER_OPTIONS]))
     .action(async (options: CheckOptions, command: Command) => {
@@ -74,7 +78,7 @@ function checkCommand(cli: Cli): Command {
           };
         });
         run.print({ clusters: clustersJson(views, poolJson) }, () =>
-          clustersText(views, (checked) => checksText(checked, run.io.screen?.columns)),
+          checkedClustersText(views, run.io.screen?.columns),
         );
         return exitOf(views);
       });

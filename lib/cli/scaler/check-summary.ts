@@ -1,0 +1,74 @@
+import type { ClusterView } from '../../client/answers/groups/over-clusters.ts';
+import type { PoolTimetable } from '../../client/answers/groups/timetable.ts';
+import { cronTimes } from '../../cron/croner.ts';
+import { findNextShrink, type Shrink } from '../../node-scaler/gameservernode/next-shrink.ts';
+import { withKarpenterTargets } from '../../node-scaler/gameservernode/pool-targets.ts';
+import { readSpec } from '../../node-scaler/gameservernode/spec.ts';
+import { countedNoun } from '../../text.ts';
+import { localTime } from '../../time.ts';
+import { checksText, type PoolCheck } from './check.ts';
+import { clustersText } from './over-clusters.ts';
+import { lineOf } from './view.ts';
+
+/** The output of the check for each cluster. It ends with a sentence for each group about its next shrink. */
+export function checkedClustersText(views: readonly ClusterView<PoolCheck>[], columns: number | undefined): string {
+  const textOf = (view: ClusterView<PoolCheck>): string =>
+    [clustersText([view], (pools) => checksText(pools, columns)), ...summariesOf(view.pools ?? [])].join('\n');
+  return views.map(textOf).join('\n\n');
+}
+
+/** The sentence about the next shrink of a group whose cluster was not read. An invalid object has none. */
+export function offlineSummary({ object, course, warnings = [] }: PoolTimetable, spec: unknown): string[] {
+  const read = readSpec(spec, cronTimes, true);
+  if (course === undefined || 'problems' in read) return [];
+  const shrink = findNextShrink({ spec: withKarpenterTargets(read.spec) }, course.from, cronTimes);
+  return [
+    lineOf(
+      `${object}: ${shrinkText(shrink)}; this estimate found ${problemsText(warnings.length)} in the file, but has not read the cluster.`,
+    ),
+  ];
+}
+
+function summariesOf(pools: readonly PoolCheck[]): string[] {
+  // A list that could not be read is reported for one group only, but limits the check of all.
+  const isPartial = pools.some(({ warnings }) => warnings?.some(({ kind }) => kind === 'unchecked'));
+  return pools
+    .filter(({ would }) => would !== undefined)
+    .map((pool) => lineOf(`${pool.object}: ${summaryOf(pool, isPartial)}.`));
+}
+
+function summaryOf(
+  { status, state, well, problems = [], warnings = [], nextShrink }: PoolCheck,
+  isPartial: boolean,
+): string {
+  if (status?.nodes === undefined || problems.length > 0)
+    return `there is no estimate of the next shrink, because the state is ${state}`;
+  const count = warnings.filter(({ kind }) => kind !== 'unchecked').length + Number(!well);
+  const gaps = [
+    ...(isPartial ? ['could not read everything'] : []),
+    ...(status.nodes.active ? [] : ['needs active nodes to examine what runs on them']),
+  ];
+  const limits = gaps.length > 0 ? `, but ${gaps.join(' and ')}` : '';
+  return `${shrinkText(nextShrink)}; this estimate found ${problemsText(count)}${limits}`;
+}
+
+function problemsText(count: number): string {
+  return count === 0 ? 'no problems' : countedNoun(count, 'problem');
+}
+
+const WAITS = { resume: ' if you resume the group', 'shrink-window': ' but waits for a shrink window' } as const;
+
+function shrinkText(shrink: Shrink | undefined): string {
+  if (shrink === undefined) return 'no shrink is expected';
+  const { at, timezone, method, waitsFor } = shrink;
+  const unscheduled = method === 'exact' ? 'is due now' : 'can come at any time';
+  const when = at === undefined ? unscheduled : `is due on ${localTime(Date.parse(at), timezone)}`;
+  return `the next shrink ${when}${waitsFor ? WAITS[waitsFor] : ''}, to ${sizeText(shrink)}`;
+}
+
+function sizeText({ method, replicas, maxReplicas, fewestNodes }: Shrink): string {
+  if (method === 'exact') return countedNoun(replicas, 'node');
+  if (method === 'demand') return `${countedNoun(replicas, 'node')} or as many as demand needs`;
+  const fewest = fewestNodes === undefined ? '' : ` (at least ${fewestNodes} with today's requests)`;
+  return `between ${replicas} and ${maxReplicas} nodes${fewest}${method === 'empty-nodes' ? ', by removing only empty nodes' : ''}`;
+}

@@ -10,6 +10,6 @@ export function describeNextChange({ ahead: [present, ...changes], paused, keptA
   if (turn) return `Next ${isAsleep ? 'wakes' : 'sleeps'} on ${clockWithZone(turn.at)}.`;
   const next = changes.find(({ target }) => target !== present.target);
   return next
-    ? `Its target next changes on ${clockWithZone(next.at)}.`
+    ? `Its scheduled size next changes on ${clockWithZone(next.at)}.`
     : 'Its schedule has no change in the week ahead.';
 }

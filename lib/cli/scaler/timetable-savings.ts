@@ -5,13 +5,14 @@ const hours = (value: number): string => value.toLocaleString('en-US', { maximum
 export const amount = (value: number): string => value.toLocaleString('en-US', { minimumFractionDigits: 2 });
 
 /** `600 machine hours, beside 1,680 for a node group fixed at 10: 64 % less`, and a line about the money. */
-export function savingsLines({ machineHours, peak, machineHoursAtPeak, money }: Savings): string[] {
+export function savingsLines({ machineHours, peak, machineHoursAtPeak, money }: Savings, mayGrow = false): string[] {
+  const upTo = mayGrow ? 'up to ' : '';
   const less = Math.round(100 * (1 - machineHours / machineHoursAtPeak));
-  const beside = `, compared with ${hours(machineHoursAtPeak)} for a node group fixed at ${peak}: ${less} % less`;
+  const beside = `, compared with ${hours(machineHoursAtPeak)} for a node group fixed at ${peak}: ${upTo}${less} % less`;
   const isFixed = machineHours === machineHoursAtPeak;
   const lines = [`${hours(machineHours)} machine hours${isFixed ? '' : `${beside}, not counting drain time`}`];
   if (money === undefined) return lines;
-  const saved = isFixed ? '' : ` instead of ${amount(money.costAtPeak)}, which saves ${amount(money.saved)}`;
+  const saved = isFixed ? '' : ` instead of ${amount(money.costAtPeak)}, which saves ${upTo}${amount(money.saved)}`;
   return [...lines, `in the period shown they cost ${amount(money.cost)}${saved}`];
 }
 

@@ -66,7 +66,11 @@ function limitsText({ name, min, max, desired }: NonNullable<Status['provider']>
 /** Without `change` the spec is invalid, and only the status knows the last valid one. */
 function nextText(status: Status | undefined, change: TimedChange | undefined): string {
   const shown = (replicas: number): string => describeTarget(replicas, status?.provider?.name);
-  if (change) return `${shown(change.replicas)} at ${localTime(Date.parse(change.at), change.timezone)}`;
+  if (change) {
+    const { replicas, maxReplicas = replicas, at, timezone } = change;
+    const size = maxReplicas > replicas ? `${replicas} to ${maxReplicas}` : shown(replicas);
+    return `${size} at ${localTime(Date.parse(at), timezone)}`;
+  }
   const next = status?.nextTransition;
   const at = new Date(next?.at ?? Number.NaN).getTime();
   return next === undefined || Number.isNaN(at) ? '-' : `${shown(next.target.replicas)} at ${localTime(at, 'UTC')}`;

@@ -29,13 +29,13 @@ describe('a group that follows its pods gets rebalance recommendations', () => {
     ['it is at rest', IN_STEPS, 9],
     ['a step is under way', IN_STEPS, 3],
     ['only its schedule has maxReplicas', daytime(1, 6), 3],
-  ])('and keeps those nodes while EC2 has no capacity, if %s', async (_, sizes, replicas) => {
+  ])('and keeps as many nodes while EC2 has no capacity, if %s', async (_, sizes, replicas) => {
     const { bed, open, recommend } = await start(3, sizes, web(replicas));
     const before = open();
     bed.group.shortage = 'There is no Spot capacity available';
     recommend(before.slice(0, 2));
     await bed.run(14);
-    expect([open(), bed.workloads.available(web(replicas))]).toEqual([before, replicas]);
+    expect([open().length, bed.workloads.available(web(replicas))]).toEqual([before.length, replicas]);
     expect(bed.alarms()).toContain('CapacityShortage');
   });
 

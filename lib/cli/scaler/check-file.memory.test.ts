@@ -30,7 +30,13 @@ describe('berth scaler check -f without a cluster', () => {
     expect(out).toMatch(/^standard input, 2 GameServerNodes\nOBJECT +WHERE +STATE\na +standard input:3 +Accepted\nb /);
     expect(out).toMatch(/\n\na: [14]( \(schedule\))?, 14 changes in 7 days\n/);
     expect(out).toContain('\n\nb: always 2\n');
-    expect(out).toMatch(/\n\nnot checked without a cluster: the group, the nodes, [^\n]+, add --cluster NAME\n$/);
+    expect(out).toMatch(/\n\nnot checked without a cluster: the group, the nodes, [^\n]+, add --cluster NAME\n/);
+    expect(out.trimEnd().split('\n').slice(-2)).toEqual([
+      expect.stringMatching(
+        /^a: the next shrink is due on .* 13:00 .*, to 1 node; this estimate found no problems in the file/,
+      ),
+      'b: no shrink is expected; this estimate found 1 problem in the file, but has not read the cluster.',
+    ]);
   });
 
   it('reports the same problems as the node scaler, and ignores other kinds', async () => {

@@ -13,7 +13,7 @@ import { lineOf } from './view.ts';
 /** The output of the check for each cluster. It ends with a sentence for each group about its next shrink. */
 export function checkedClustersText(views: readonly ClusterView<PoolCheck>[], columns: number | undefined): string {
   const textOf = (view: ClusterView<PoolCheck>): string =>
-    [clustersText([view], (pools) => checksText(pools, columns)), ...summariesOf(view.pools ?? [])].join('\n');
+    [clustersText([view], (pools) => checksText(pools, columns)), ...summariesOf(view)].join('\n');
   return views.map(textOf).join('\n\n');
 }
 
@@ -29,21 +29,23 @@ export function offlineSummary({ object, course, warnings = [] }: PoolTimetable,
   ];
 }
 
-function summariesOf(pools: readonly PoolCheck[]): string[] {
+function summariesOf({ pools = [], notes = [], leftCordoned = [] }: ClusterView<PoolCheck>): string[] {
+  const ofCluster = notes.length + leftCordoned.length;
   // A list that could not be read is reported for one group only, but limits the check of all.
   const isPartial = pools.some(({ warnings }) => warnings?.some(({ kind }) => kind === 'unchecked'));
   return pools
     .filter(({ would }) => would !== undefined)
-    .map((pool) => lineOf(`${pool.object}: ${summaryOf(pool, isPartial)}.`));
+    .map((pool) => lineOf(`${pool.object}: ${summaryOf(pool, ofCluster, isPartial)}.`));
 }
 
 function summaryOf(
   { status, state, well, problems = [], warnings = [], nextShrink }: PoolCheck,
+  problemsOfCluster: number,
   isPartial: boolean,
 ): string {
   if (status?.nodes === undefined || problems.length > 0)
     return `there is no estimate of the next shrink, because the state is ${state}`;
-  const count = warnings.filter(({ kind }) => kind !== 'unchecked').length + Number(!well);
+  const count = warnings.filter(({ kind }) => kind !== 'unchecked').length + Number(!well) + problemsOfCluster;
   const gaps = [
     ...(isPartial ? ['could not read everything'] : []),
     ...(status.nodes.active ? [] : ['needs active nodes to examine what runs on them']),

@@ -239,7 +239,8 @@ describe('nodes that were cordoned by an object that is gone', () => {
   it.each(['status', 'check'])('are listed by berth scaler %s, which exits with 3', async (command) => {
     const { status, out, err } = await berth(command);
     expect([status, err]).toEqual([3, '']);
-    expect(out.trimEnd().split('\n').at(-1)).toBe(line);
+    expect(out.split('\n')).toContain(line);
+    expect(out).not.toContain('no problems');
     const { clusters } = JSON.parse((await berth(command, '--json')).out);
     expect(clusters).toMatchObject([{ leftCordoned: [{ object: 'metal', nodes: ['m1', 'm2'] }] }]);
   });

@@ -51,7 +51,7 @@ export function withBoundedRounds(
   if (spec.paused) return { plan, memory: keeping({ count: 0, at: now, unjoined: 0 }) };
   const isOver = hasRecovered && hasLasted(rounds.at, SCALER.firstRetrySeconds, now);
   const before = isOver ? { ...rounds, count: 0, unjoined: 0 } : rounds;
-  const missing = plan.effective.replicas - nodesOf(plan.pool, 'active').length;
+  const missing = plan.effectiveTarget.replicas - nodesOf(plan.pool, 'active').length;
   // Machines that Berth has ordered in vain may fill the group, or the quota, that their replacements need.
   const isFull =
     rounds.at !== undefined &&
@@ -107,7 +107,7 @@ function lastRoundOf(plan: TickPlan, state: PoolState): LastRound {
   const failures = failed.length + Math.max(0, unjoined - working.length);
   const isMostlyBroken = failures > 0 && failures >= working.length;
   // A tick that dies after its order does not count it. The number of broken nodes shows such rounds all the same.
-  const unrecorded = isMostlyBroken ? Math.floor(failed.length / Math.max(1, plan.effective.replicas)) - 1 : 0;
+  const unrecorded = isMostlyBroken ? Math.floor(failed.length / Math.max(1, plan.effectiveTarget.replicas)) - 1 : 0;
   const count = Math.max(stored.count, Math.min(SCALER.replacementRounds, stored.count + unrecorded));
   const times = [at ?? 0, ...failed.map(({ node }) => node.createdAt)];
   return {
@@ -120,8 +120,8 @@ function lastRoundOf(plan: TickPlan, state: PoolState): LastRound {
 }
 
 /** As many as all rounds can leave. Nodes that break long after they joined would add up otherwise. */
-function mostBroken({ effective }: TickPlan): number {
-  return (SCALER.replacementRounds + 1) * effective.replicas;
+function mostBroken({ effectiveTarget }: TickPlan): number {
+  return (SCALER.replacementRounds + 1) * effectiveTarget.replicas;
 }
 
 function after(time: EpochMs, seconds: number): EpochMs {

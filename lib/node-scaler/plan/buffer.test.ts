@@ -124,8 +124,8 @@ describe('a buffer that needs five nodes', () => {
     ],
     ['is only shown for minikube', {}, { state: { capabilities: { changesSize: false } } }, [0, 'base', 'provider']],
   ])('%s', (_, more, given, [replicas, source, limitedBy]) => {
-    const { effective, target, buffer } = plan({ places: 20, ...more }, given);
-    expect([effective.replicas, target.source, buffer?.status.limitedBy]).toEqual([replicas, source, limitedBy]);
+    const { effectiveTarget, target, buffer } = plan({ places: 20, ...more }, given);
+    expect([effectiveTarget.replicas, target.source, buffer?.status.limitedBy]).toEqual([replicas, source, limitedBy]);
   });
 });
 

@@ -107,7 +107,7 @@ function forcedStep({ forcedOn: node, message }: Finding): Happening[] {
 
 function happeningsOf(
   actions: readonly Action[],
-  { pool, effective, step }: TickPlan,
+  { pool, effectiveTarget, step }: TickPlan,
   { karpenter }: PoolState,
 ): Happening[] {
   if (actions.length === 0) return [];
@@ -116,7 +116,9 @@ function happeningsOf(
     actions.filter((action) => action.kind === 'pod-evicted'),
     ({ node }) => node,
   );
-  const size = karpenter ? describeTarget(effective.replicas, 'karpenter') : countedNoun(effective.replicas, 'node');
+  const size = karpenter
+    ? describeTarget(effectiveTarget.replicas, 'karpenter')
+    : countedNoun(effectiveTarget.replicas, 'node');
   const target = `the target is ${size}`;
   const whyCordoned = (name: string): string =>
     step?.planned.some(({ node }) => node.node.name === name) ? 'its pods fit on the other nodes' : target;

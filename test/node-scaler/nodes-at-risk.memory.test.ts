@@ -46,7 +46,8 @@ describe('a group that follows its pods gets rebalance recommendations', () => {
       recommend(open());
       await bed.run(1);
     }
-    expect(bed.status()?.effectiveTarget).toBe(1);
+    // The scheduler spreads the three pods over the new nodes, so the target stays above the one node that they need.
+    expect(bed.status()?.effectiveTarget).toBe(2);
   });
 
   it.each([

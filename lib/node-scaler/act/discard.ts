@@ -15,7 +15,7 @@ import {
 
 const WHY = { failed: 'its launch failed, and it never joined', stopped: 'it is stopped' } as const;
 
-/** Deletes failed and stopped machines. They are not drained: no kubelet would confirm the end of a pod. */
+/** Deletes failed and stopped machines without draining them, because no kubelet is left to terminate their pods. */
 export async function discardMachines(context: TickContext, machines: readonly DeadMachine[]): Promise<void> {
   const { operations } = context.provider;
   if (operations === undefined || isGroupBusy(context) || !mayBegin(context, 'endMachine')) return;
@@ -37,7 +37,10 @@ export async function discardMachines(context: TickContext, machines: readonly D
   }
 }
 
-/** If somebody starts the machine before the cloud deletes it, it must get no game. True if the node is cordoned. */
+/**
+ * Cordons the node of a dead machine, so that it gets no game server if somebody starts it before the cloud has deleted
+ * it. Returns true if the node is cordoned.
+ */
 async function cordonForGood(context: TickContext, node: ObservedNode, machine: DeadMachine): Promise<boolean> {
   if (node.unschedulable && isPendingDelete(node)) return true;
   if (!mayBegin(context, 'cordon')) return false;

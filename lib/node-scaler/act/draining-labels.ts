@@ -9,14 +9,16 @@ import { attempt, type TickContext } from '../state/tick-context.ts';
 interface LabelChange {
   readonly server: ObservedGameServer;
   readonly isDraining: boolean;
-  /** The object that reports a failure. */
+  /** The context of the GameServerNode that reports a failed patch. */
   readonly context: TickContext;
 }
 
-/** A server that cannot be patched must not hold up the others, and a webhook that hangs must not fill the tick. */
+/**
+ * Labelling continues after a failed patch, but only up to this many, so that a hanging webhook cannot use up the tick.
+ */
 const MOST_FAILURES = 3;
 
-/** Runs after the actions of all objects, in the time that they have left. The next tick continues. */
+/** Updates the draining label of GameServers, in the time that is left after scaling. The next tick does the rest. */
 export async function labelDrainingServers(snapshot: ClusterSnapshot, contexts: readonly TickContext[]): Promise<void> {
   let failures = 0;
   for (const { server, isDraining, context } of changesOf(snapshot, contexts).slice(0, SCALER.labelsPerTick)) {
@@ -29,7 +31,7 @@ export async function labelDrainingServers(snapshot: ClusterSnapshot, contexts: 
   }
 }
 
-/** Removals come first, because a wrong label keeps players from a server that stays. */
+/** Lists the labels to change. Removals come first, because a stale label keeps players away from a usable server. */
 function changesOf({ nodes, gameServers }: ClusterSnapshot, contexts: readonly TickContext[]): LabelChange[] {
   const changed = new Map(contexts.flatMap((context) => [...context.changed]));
   const drainers = new Map(nodes.map((node) => [node.name, drainerOf(changed.get(node.name) ?? node)]));
@@ -38,14 +40,14 @@ function changesOf({ nodes, gameServers }: ClusterSnapshot, contexts: readonly T
     const drainer = drainers.get(nodeOf(server) ?? '');
     const isDraining = drainer !== undefined;
     const isDue = isDraining ? server.state === 'Allocated' && !server.draining : server.draining;
-    // A label is removed whichever object has set it, since that one may be gone.
+    // Any GameServerNode may remove a label, because the one that set it may have been deleted.
     const context = isDraining ? unpaused.get(drainer) : contexts[0];
     return isDue && !server.deleting && context !== undefined ? [{ server, isDraining, context }] : [];
   });
   return changes.sort((a, b) => Number(a.isDraining) - Number(b.isDraining));
 }
 
-/** The name of the object that drains a node. Undefined: none does. */
+/** The name of the GameServerNode that is draining a node, if any. */
 function drainerOf(node: ObservedNode): string | undefined {
   return node.unschedulable && !isOnHold(node) ? cordonerOf(node) : undefined;
 }

@@ -3,8 +3,9 @@ import { type KarpenterPool, type Ledger, type ObservedNode, POD_ANNOTATIONS } f
 import { attempt, mayBegin, type ObjectContext, remember, type TickContext } from '../state/tick-context.ts';
 
 /**
- * Closes a pool. The ledger names it first, so that it is opened again even if the object is deleted. If that fails, the tick
- * stops, because Karpenter would replace every node that is drained.
+ * Stops Karpenter from launching machines for a NodePool. The pool is first recorded in the ledger, so that it is
+ * reopened even if the GameServerNode is deleted. A failure stops the tick, because Karpenter would replace every
+ * drained node.
  */
 export async function closePool(context: TickContext, pool: KarpenterPool): Promise<void> {
   if (!(await noteAndClose(context, pool))) context.halted = true;
@@ -13,7 +14,7 @@ export async function closePool(context: TickContext, pool: KarpenterPool): Prom
 async function noteAndClose(context: TickContext, pool: KarpenterPool): Promise<boolean> {
   const { name } = pool;
   const { closedPool } = context.ledger;
-  // The ledger has room for one pool, and the one that the object named before has not been opened yet.
+  // The ledger holds only one closed NodePool, so one that the spec named earlier has to be reopened first.
   if (!mayBegin(context, 'closePool') || (closedPool !== undefined && closedPool !== name)) return false;
   if (closedPool === undefined && !(await remember(context, (ledger) => ({ ...ledger, closedPool: name }))))
     return false;
@@ -26,7 +27,10 @@ async function noteAndClose(context: TickContext, pool: KarpenterPool): Promise<
   return ok;
 }
 
-/** Removes Berth's limit from a pool, if that still exists and has it, and then the pool from the ledger. */
+/**
+ * Lets Karpenter launch machines again by removing Berth's limit from a NodePool. Then removes the pool from the
+ * ledger.
+ */
 export async function openPool(context: ObjectContext, name: string): Promise<void> {
   const { karpenter } = context.cluster;
   const opened = await attempt(context, 'openPool', name, async () => {

@@ -10,8 +10,8 @@ import { crowdedMachines, scalingGroupsOf, withoutMachines } from '../state/zone
 type Protect = Extract<PlannedAction, { kind: 'protect' }>;
 
 /**
- * Protects the other machines of the group if the end of `instance` leaves its zones uneven. False if they are not all
- * protected: the machine must then stay for now.
+ * Sets scale-in protection on the group's other machines if terminating `instance` would unbalance its zones. Returns
+ * false if they are not all protected, in which case the termination has to wait.
  */
 export async function protectBeforeEnd(context: TickContext, node: string, instance = ''): Promise<boolean> {
   const planned = scalingGroupsOf(context.group).find((one) => one.zones && liveMachines(one).includes(instance));
@@ -35,19 +35,19 @@ export async function protectBeforeEnd(context: TickContext, node: string, insta
     return hold(`machine ${stuck ?? starting[0]} cannot be protected until it is in service`, stuck !== undefined);
   }
   const busy = new Set(context.pool.nodes.flatMap((one) => (sessionsOn(one) > 0 && one.instance) || []));
-  // After an order of this tick, the group no longer has the surplus that the plan saw.
+  // If this tick has raised the desired capacity, the group no longer has machines above it.
   const hasGrown = context.actions.some(({ kind }) => kind === 'increased');
   const staying = hasGrown ? liveMachines(group) : allButSurplus(group, busy, context.pool, 0);
   const add = staying.filter((one) => isInService(one) && !isProtected.has(one));
   if (add.length === 0 && context.ledger.unbalanced) return true;
-  // After one failure, the other removals of the tick do not try again.
+  // Once setting the protection has failed, the tick does not retry it for its other removals.
   const failure = () => context.errors.find(({ operation }) => operation === 'protect');
   if (failure() === undefined && (await addProtection(context, add, true))) return true;
   const message = failure()?.message;
   return message !== undefined && hold(`the other machines could not be protected from scale-in: ${message}`, true);
 }
 
-/** True if a machine that is still starting has been known for `joinSeconds`, by its node or as one without a node. */
+/** True if a launching machine was first seen at least `joinSeconds` ago, with or without a Node. */
 function isStuck({ pool, ledger, spec, clock }: TickContext, machine: string): boolean {
   const since =
     pool.nodes.find(({ instance }) => instance === machine)?.node.createdAt ??
@@ -64,7 +64,10 @@ function protectedNow({ actions }: TickContext, group: Group): ReadonlySet<strin
   return now;
 }
 
-/** A machine is in the ledger before it is protected and until it no longer is, so a tick that dies leaves none behind. */
+/**
+ * Sets and removes scale-in protection. The ledger lists a machine from before it is protected until after it no longer
+ * is, so that a crash cannot leave a protection that Berth does not know about.
+ */
 export async function protect(context: TickContext, { add, remove, gone, unbalanced }: Protect): Promise<void> {
   // An earlier action of this tick has changed the zones, so the plan is out of date. The next tick makes a new one.
   if (context.actions.some(({ kind }) => kind === 'machine-ended' || kind === 'protected')) return;

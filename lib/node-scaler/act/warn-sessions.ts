@@ -2,7 +2,7 @@ import { unwarnedOn } from '../plan/announcements.ts';
 import type { PoolNode } from '../state/node-pool.ts';
 import { attempt, mayBegin, type TickContext } from '../state/tick-context.ts';
 
-/** Tells the sessions on a node that AWS is ending its machine. */
+/** Annotates the node's GameServers that have a session, to warn them that AWS is about to terminate the machine. */
 export async function warnSessions(context: TickContext, node: PoolNode): Promise<void> {
   const what = node.node.announced?.what ?? '';
   for (const server of unwarnedOn(node, context.spec)) {

@@ -13,30 +13,35 @@ import type { TickPlan } from './plan.ts';
 import { isOnlyUnusable, mayBeCordoned } from './scale-down.ts';
 
 /**
- * Bounds what a node group spends on machines that join broken. A round is an order that replaces the machines of the
- * round before, because at least half of them are broken. After `SCALER.replacementRounds` nothing is ordered, except
- * one machine at long intervals. Ordering goes on once most machines of the last round have worked for `joinSeconds`.
+ * Limits what a node group spends on machines that join broken. A round is a launch that replaces the machines of the
+ * previous one, because at least half of them are broken. After `SCALER.replacementRounds` rounds, only one machine is
+ * tried, at long intervals. Normal launches resume once most machines of the last round have worked for `joinSeconds`.
  */
 
 type Rounds = NonNullable<PoolMemory['brokenRounds']>;
 
 export interface BoundedPlan {
   readonly plan: TickPlan;
-  /** What to remember if the tick orders nothing after all, and what if it does. */
+  /**
+   * The count of replacement rounds to store: `afterOrder` if the tick does request machines, and `otherwise` if not.
+   */
   readonly memory: Readonly<Record<'otherwise' | 'afterOrder', Rounds | undefined>>;
 }
 
-/** How the machines of the last round have turned out. */
+/** The outcome of the latest launch that replaced broken machines. */
 interface LastRound {
   readonly rounds: Rounds;
   readonly broken: readonly PoolNode[];
   readonly isFailing: boolean;
   readonly hasRecovered: boolean;
-  /** When the round was ordered, or when its last broken node joined. Undefined: it has brought no machine. */
+  /** When the machines were requested, or when the last broken one joined. Undefined if no machine was launched. */
   readonly endedAt: EpochMs | undefined;
 }
 
-/** @param planWithAtMost plans the tick again, with an order of at most so many machines */
+/**
+ * Limits the launches in `plan` if new machines keep joining broken.
+ * @param planWithAtMost plans the tick again, launching at most that many machines
+ */
 export function withBoundedRounds(
   plan: TickPlan,
   state: PoolState,
@@ -52,7 +57,7 @@ export function withBoundedRounds(
   const isOver = hasRecovered && hasLasted(rounds.at, SCALER.firstRetrySeconds, now);
   const before = isOver ? { ...rounds, count: 0, unjoined: 0 } : rounds;
   const missing = plan.effectiveTarget.replicas - nodesOf(plan.pool, 'active').length;
-  // Machines that Berth has ordered in vain may fill the group, or the quota, that their replacements need.
+  // Broken machines may use up the group's maximum, or the quota, and leave no room for their replacements.
   const isFull =
     rounds.at !== undefined &&
     plan.idleReason === undefined &&
@@ -80,7 +85,7 @@ export function withBoundedRounds(
     plan: {
       ...limited,
       planned: [...givingUp(broken, Math.max(isRetry ? 1 : 0, broken.length - mostBroken(plan))), ...limited.planned],
-      // That finding names the same nodes.
+      // Drop NodesUnusable, because NewNodesBroken names the same nodes.
       findings: [
         ...limited.findings.filter(({ reason }) => reason !== 'NodesUnusable'),
         { reason: 'NewNodesBroken', message },
@@ -99,14 +104,14 @@ function lastRoundOf(plan: TickPlan, state: PoolState): LastRound {
   const stored = declaredAt && last.at && last.at < declaredAt ? { count: 0, at: declaredAt, unjoined: 0 } : last;
   const at = stored.at !== undefined && isAhead(stored.at, now) ? now : stored.at;
   const unjoined = unjoinedOrders(state, pool) || failedMachines(state, at) || stored.unjoined;
-  // The time of a Node is in whole seconds.
+  // A Node's creationTimestamp is rounded down to whole seconds.
   const joined = pool.nodes.filter(({ node }) => node.createdAt > (at ?? 0) - 1000);
   const failed = joined.filter((one) => isBroken(one, state));
   const working = joined.filter((one) => works(one, state));
-  // A machine that was given up may have joined since.
+  // A machine that was counted as never joining may have joined since.
   const failures = failed.length + Math.max(0, unjoined - working.length);
   const isMostlyBroken = failures > 0 && failures >= working.length;
-  // A tick that dies after its order does not count it. The number of broken nodes shows such rounds all the same.
+  // A tick that crashes after requesting machines does not count its round, so infer such rounds from the broken nodes.
   const unrecorded = isMostlyBroken ? Math.floor(failed.length / Math.max(1, plan.effectiveTarget.replicas)) - 1 : 0;
   const count = Math.max(stored.count, Math.min(SCALER.replacementRounds, stored.count + unrecorded));
   const times = [at ?? 0, ...failed.map(({ node }) => node.createdAt)];
@@ -119,7 +124,10 @@ function lastRoundOf(plan: TickPlan, state: PoolState): LastRound {
   };
 }
 
-/** As many as all rounds can leave. Nodes that break long after they joined would add up otherwise. */
+/**
+ * The most broken nodes to keep, which is what all replacement rounds can leave. Otherwise nodes that break later would
+ * pile up.
+ */
 function mostBroken({ effectiveTarget }: TickPlan): number {
   return (SCALER.replacementRounds + 1) * effectiveTarget.replicas;
 }
@@ -132,7 +140,9 @@ function retrySeconds(rounds: number): number {
   return Math.min(SCALER.firstRetrySeconds * 2 ** (rounds - SCALER.replacementRounds), SCALER.longestRetrySeconds);
 }
 
-/** True if a node takes no work, and Berth orders another in its place. The end of a Spot machine is no defect. */
+/**
+ * True if a node cannot run pods, so that Berth launches a replacement. A Spot interruption does not count as broken.
+ */
 function isBroken(one: PoolNode, state: PoolState): boolean {
   const { node, live, trouble } = one;
   if (!live || isAnnounced(one) || trouble?.kind === 'stopped' || isOnHold(node)) return false;
@@ -146,14 +156,19 @@ function works(one: PoolNode, state: PoolState): boolean {
   return one.live && one.node.ready && one.trouble === undefined && !isBroken(one, state);
 }
 
-/** The machines that a hook was asked for, and that the scaler has just stopped waiting for. */
+/**
+ * The number of machines that were requested from a custom provider's hook and have not joined within `joinSeconds`.
+ */
 function unjoinedOrders({ ledger: { pendingIncrease: order }, spec, now }: PoolState, { nodes }: GroupNodes): number {
   if (order === undefined || !hasLasted(order.since, spec.joinSeconds, now)) return 0;
   const before = new Set(order.baseline);
   return Math.max(0, order.count - nodes.filter(({ node }) => !before.has(node.uid)).length);
 }
 
-/** The machines that came with a failed order after `lastRound`, and that the scaler has given up. A shortage is no defect. */
+/**
+ * The number of machines whose launch failed after `lastRound` and that never joined. It is 0 during a capacity
+ * shortage.
+ */
 function failedMachines(state: PoolState, lastRound = 0): number {
   if (state.group?.largestOrder !== undefined) return 0;
   return deadMachinesOf(state).filter(

@@ -3,11 +3,11 @@ import { type GroupNodes, liveMachines } from '../state/node-pool.ts';
 import type { PoolState } from '../state/observation.ts';
 import type { TickPlan } from './plan.ts';
 
-/** Counts the machine hours of a pool, and stops its orders at `maxMachineHoursPerDay`. */
+/** Counts the machine hours of a node group, and stops its launches at `maxMachineHoursPerDay`. */
 
 const HOUR_MS = 3_600_000;
 
-/** The machines of the last tick count until this one, however many ticks were missed. A day begins at 00:00 UTC. */
+/** The machine hours used since 00:00 UTC. The last tick's number of machines is assumed to have run until now. */
 export function machineHoursOf({ memory, now }: Pick<PoolState, 'memory' | 'now'>): number {
   if (memory?.seen === undefined) return 0;
   const { at, machines, hours } = memory.seen;
@@ -20,7 +20,9 @@ export function countMachineHours(state: PoolState, pool: GroupNodes): NonNullab
   return { at: state.now, machines, hours: machineHoursOf(state) };
 }
 
-/** Takes the orders out of `plan` once `budget` hours are spent. Nodes are still uncordoned: they are paid for. */
+/**
+ * Removes the launches from `plan` once `budget` hours are spent. Uncordons stay, because those machines already run.
+ */
 export function withinBudget(plan: TickPlan, state: PoolState, budget: number): TickPlan {
   if (!state.budgetSpent) return plan;
   const planned = plan.planned.filter(({ kind }) => kind !== 'increase');

@@ -12,7 +12,7 @@ import { placesByRequests, waitingFor } from '../state/places.ts';
 import { useOf } from '../state/sessions.ts';
 import { holdsAbove } from './hold-down.ts';
 
-/** Lets the target of a pool follow demand. docs/reference/node-groups.md explains the sum. */
+/** Sizes a node group so that it keeps spare room for game servers. docs/reference/node-groups.md has the formula. */
 
 type BufferSpec = NonNullable<GameServerNodeSpec['buffer']>;
 
@@ -45,7 +45,7 @@ const LIMITS = {
 } as const;
 
 export interface BufferPlan {
-  /** The target of the pool, with replicas, schedules and overrides. */
+  /** The group's target, from the buffer together with `replicas`, schedules and overrides. */
   readonly target: Target;
   readonly status: BufferStatus;
   readonly memory: BufferMemory;
@@ -96,7 +96,10 @@ export function planBuffer(buffer: BufferSpec, state: PoolState, pool: GroupNode
   };
 }
 
-/** `placed`: the sessions on active nodes. The others need no place, or every cordon would raise the target. */
+/**
+ * Counts the game servers that need room. `placed` counts only the sessions on active nodes, because otherwise every
+ * cordon would raise the target.
+ */
 function demandOf(
   { places = 1, percent = 0 }: BufferSpec,
   state: PoolState,
@@ -105,12 +108,14 @@ function demandOf(
   const { sessions } = serversOn(pool.nodes, state);
   const { sessions: placed, ready, starting, ending } = serversOn(nodesOf(pool, 'active'), state);
   const { fit, unfit } = waitingFor(state, pool);
-  // The percentage is a share of the whole, as in applyBufferPolicy of Agones.
+  // The percentage is the buffer's share of sessions plus buffer, as in Agones's applyBufferPolicy.
   const wanted = Math.max(places, Math.ceil((100 * sessions) / (100 - percent)) - sessions);
   return { wanted, sessions, placed, ready, starting, waiting: Math.max(0, fit - ending), unfit };
 }
 
-/** `ending` counts the servers whose places are about to come free. */
+/**
+ * Counts the game servers on `nodes` by state. `ending` are those that are shutting down and about to free their room.
+ */
 function serversOn(nodes: readonly PoolNode[], { spec, now }: PoolState) {
   const counts = { sessions: 0, ready: 0, starting: 0, ending: 0 };
   const countEnding = (since = now) => {
@@ -144,7 +149,10 @@ function placesOf(
   return { placesPerNode: known, placesFrom: known === undefined ? undefined : 'remembered' };
 }
 
-/** The servers that the fleets ask for need room too. Otherwise a drained node would be brought back for them. */
+/**
+ * Calculates the number of nodes needed, and the formula as text. The fleets' unallocated servers count if they exceed
+ * the buffer, or a drained node would be brought back for them.
+ */
 function sumOf(placed: number, { wanted, ready, starting, waiting }: Demand, placesPerNode: number | undefined) {
   const ofFleets = ready + starting + waiting;
   const places = placed + Math.max(wanted, ofFleets);
@@ -156,7 +164,7 @@ function sumOf(placed: number, { wanted, ready, starting, waiting }: Demand, pla
   };
 }
 
-/** Places that are free only by the sum are none while servers find no node. */
+/** How many more game servers fit. While some are Pending, the calculated room is evidently unusable, so this is 0. */
 function usablePlaces({ free, waiting }: BufferStatus): number | undefined {
   return free && (waiting > 0 ? 0 : free);
 }

@@ -10,7 +10,7 @@ import { mayBeUncordoned } from './scale-up.ts';
 
 /** The three sizes of a node group in a tick. Each follows from the one before it. */
 export interface TargetDecision {
-  /** The number of nodes that the timetable, the buffer or an agent group's tasks ask for. */
+  /** The number of nodes that the schedules, the buffer or an agent group's tasks ask for. */
   readonly floor: number;
   /** The floor, raised as far as pods or Cluster Autoscaler need. */
   readonly target: Target;
@@ -32,7 +32,7 @@ export function decideTarget(state: PoolState, pool: GroupNodes, times: CronTime
   );
   const podDemand = planPodDemand(floor, state, pool, times);
   const target = podDemand?.target ?? followAutoscaler(floor, state, pool);
-  // Karpenter decides the size of a NodePool, so 1 only means that it is awake.
+  // Karpenter decides the size of a NodePool, so 1 only means that it may launch machines.
   const effectiveTarget = isAwakePool(state, target.replicas) ? { replicas: 1 } : clamp(target.replicas, group);
   return { floor: floor.replicas, target, effectiveTarget, buffer, podDemand };
 }

@@ -8,8 +8,8 @@ import type { PoolState } from '../state/observation.ts';
 type Asked = BufferMemory['asked'];
 
 /**
- * The larger numbers of nodes that demand has asked for within `seconds`, the largest first. The pool keeps that many, so
- * that it does not follow every dip. Without a memory, its present size is the only one.
+ * The sizes above `nodes` that were needed within the last `seconds`, the largest first. The group keeps that size, as
+ * in a scale-down stabilization window. If no history is stored, the current size counts as needed now.
  */
 export function holdsAbove(
   { nodes, most, seconds }: Readonly<Record<'nodes' | 'most' | 'seconds', number>>,
@@ -27,17 +27,20 @@ export function holdsAbove(
     .filter((one) => one.nodes > nodes && !hasLasted(one.at, one.seconds ?? seconds, now));
 }
 
-/** The nodes of the new group look idle for as long as the work still runs on the old one. */
+/**
+ * True if the spec names another node group than at the last tick. Its nodes look idle while pods still run on the old
+ * one.
+ */
 function hasChangedGroup({ memory, spec }: PoolState): boolean {
   const before = (memory?.lastValid?.spec.config as { readonly nodegroup?: unknown } | undefined)?.nodegroup;
   const { nodegroup } = spec.config;
-  // The memory has the name as it was written, and the spec has the exact one.
+  // The stored name is the one that the user wrote, whereas `spec` has the full generated name.
   return (
     typeof before === 'string' && nodegroup !== undefined && before !== nodegroup && !isGeneratedFrom(before, nodegroup)
   );
 }
 
-/** True while a group keeps the size of the group that it has replaced. Only that hold stores a duration of its own. */
+/** True while a group keeps the size of the group that it has replaced. Only such an entry has its own `seconds`. */
 export function isHeldAfterReplacement(asked: Asked): boolean {
   return asked.some(({ seconds }) => seconds !== undefined);
 }

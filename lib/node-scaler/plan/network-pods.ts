@@ -16,8 +16,8 @@ export function isNetworkPod({ ownerKind, name }: ObservedPod): boolean {
 }
 
 /**
- * Names the deadlock of a cluster that has slept: the API server creates no pod while a webhook does not answer, the webhook
- * needs a ready node, and a node is not ready without its network pod (aws/amazon-vpc-cni-k8s#1278).
+ * Reports a deadlock after a scale-up from zero: the API server creates no pod while a webhook is down, the webhook
+ * needs a Ready node, and a node is not Ready without its CNI pod (aws/amazon-vpc-cni-k8s#1278).
  */
 export function withoutNetworkPods(state: PoolState, pool: GroupNodes): Finding[] {
   const unready = pool.nodes.filter(({ node, live }) => live && wasNeverReady(node) && !isYoung(node, state));
@@ -30,7 +30,9 @@ export function withoutNetworkPods(state: PoolState, pool: GroupNodes): Finding[
   return [{ reason: 'NodesNotReady', message }];
 }
 
-/** A kubelet that runs reports False from its start. The condition of one that is silent is Unknown. */
+/**
+ * True if the Ready condition has been False since the node's first minute. An unreachable kubelet would show Unknown.
+ */
 function wasNeverReady({ conditions = [], createdAt }: ObservedNode): boolean {
   return conditions.some(
     ({ type, status, since = createdAt }) => type === 'Ready' && status === 'False' && !hasLasted(createdAt, 60, since),

@@ -13,7 +13,7 @@ import { findSleepingHost, isExpendable, podsIn, unschedulableIn, type WaitingPo
 import { hasRoomOn } from '../state/workloads.ts';
 import { mayBeUncordoned } from './scale-up.ts';
 
-/** Calls off the steps that have gone wrong, and notes what is not to be tried again soon. */
+/** Cancels shrink steps whose pods could not be moved, and records which workloads to leave alone for a while. */
 
 /** The nodes to uncordon, each with the reason. */
 export type Returns = ReadonlyMap<PoolNode, string>;
@@ -27,14 +27,19 @@ export function nodesInSteps(pool: GroupNodes): PoolNode[] {
   return nodesOf(pool, 'draining').filter(({ node }) => isInStep(node));
 }
 
-/** False for a pod that needs no successor: it is ending, only holds room, or has long been broken. */
+/**
+ * True if a shrink step has to wait for this pod's replacement. That always holds for a pod with a volume, and for
+ * others unless they are terminating, expendable or have long been unready.
+ */
 export function mustBePlaced(pod: ObservedPod, state: PoolState): boolean {
   if (pod.hasClaim) return true;
   const isBroken = !pod.ready && hasLasted(pod.startedAt, state.spec.evictionSeconds, state.now);
   return !pod.deleting && !isExpendable(pod) && !isBroken;
 }
 
-/** Once the group has an exact size, that decides which nodes go. */
+/**
+ * The nodes to uncordon because the group has changed to a fixed size before their shrink step has moved their pods.
+ */
 export function unfinishedSteps(state: PoolState, pool: GroupNodes): Returns {
   const open = nodesInSteps(pool).filter(
     (one) => mayBeUncordoned(one, state) && unplacedFrom(one.node, state.snapshot).length > 0,
@@ -42,7 +47,10 @@ export function unfinishedSteps(state: PoolState, pool: GroupNodes): Returns {
   return new Map(open.map((one) => [one, 'the group no longer follows its pods']));
 }
 
-/** @param doPodsAsk true if waiting pods ask for more nodes */
+/**
+ * Finds the shrink steps to cancel, and updates the stored unmovable workloads and cooldown.
+ * @param podsNeedNodes true if Pending pods need more nodes
+ */
 export function reviewSteps(state: PoolState, pool: GroupNodes, doPodsAsk: boolean): StepReview {
   const { snapshot, now } = state;
   const before = state.memory?.podDemand?.steps;
@@ -53,7 +61,7 @@ export function reviewSteps(state: PoolState, pool: GroupNodes, doPodsAsk: boole
   const last = nodes.filter(({ cordonedAt = now }) => began - cordonedAt < SCALER.tickSeconds * 1000);
 
   const homeless = findHomeless(last, knownWorkloads, state);
-  // A pod that waits beside free room has a rule that the estimate lacks.
+  // If a pod is Pending although a node has room, it has a constraint that Berth does not model, such as anti-affinity.
   const failed = new Set(homeless.filter((pod) => waitsBesideRoom(pod, pool, state)).map(identityOf));
   const returns = new Map<PoolNode, string>();
   for (const one of nodes) {
@@ -65,7 +73,7 @@ export function reviewSteps(state: PoolState, pool: GroupNodes, doPodsAsk: boole
   }
 
   const learnt = [...failed].filter((workload) => !knownWorkloads.has(workload));
-  // If one workload explains the failure, the other nodes can still go.
+  // No cooldown is needed if a particular workload explains the failure, because nodes without it can still be drained.
   const isExplained = learnt.some((workload) => podsOf(workload, snapshot).length > 0);
   const mustRest = !isExplained && (doPodsAsk || returns.size > 0);
   const moved = new Set([...(before?.starting ?? []), ...nodes.flatMap(({ node }) => movingFrom(node))]);
@@ -79,8 +87,8 @@ export function reviewSteps(state: PoolState, pool: GroupNodes, doPodsAsk: boole
 }
 
 /**
- * One pod of each workload that has found no node since the step began. It does not get the usual half minute. Pods from
- * elsewhere that are known to wait beside free room do not count, or a broken CronJob would call off every step.
+ * One Pending pod of each workload that the shrink step may have left without a node, however briefly. Workloads of
+ * other nodes that are known to be unmovable do not count, or a broken CronJob would cancel every step.
  */
 function findHomeless(step: readonly PoolNode[], unmovable: ReadonlySet<string>, state: PoolState): WaitingPod[] {
   if (step.length === 0) return [];
@@ -102,7 +110,7 @@ function waitsBesideRoom(pod: WaitingPod, { nodes }: GroupNodes, { snapshot }: P
   return nodes.some(({ node }) => hasRoomOn(node, constrained, residentsIn(snapshot).get(node.name)));
 }
 
-/** The workloads for which the last tick has given up the drain, unless they have moved since. */
+/** The workloads that the last tick found to be blocking this node's drain, unless they have moved since. */
 function findStuck({ node, plainPods = [] }: PoolNode, state: PoolState): string[] {
   const refusal = refusalsOf(state).get(node.uid);
   if (!refusal?.wasDrained || refusal.at !== state.memory?.seen?.at) return [];
@@ -110,7 +118,7 @@ function findStuck({ node, plainPods = [] }: PoolNode, state: PoolState): string
   return left.filter((workload) => workload === (refusal.workload ?? workload));
 }
 
-/** True if a pod or a game came between the estimate and the cordon. */
+/** True if a pod or a game server was scheduled on the node between planning its drain and cordoning it. */
 function hasUnexpectedPod(one: PoolNode, state: PoolState): boolean {
   const moving = movingFrom(one.node);
   const isUnexpected = (pod: ObservedPod): boolean =>
@@ -118,7 +126,10 @@ function hasUnexpectedPod(one: PoolNode, state: PoolState): boolean {
   return !isEmpty(one) || (one.plainPods ?? []).some(isUnexpected);
 }
 
-/** Each shortage that follows a rest doubles the next one, so that the group does not follow a load that swings. */
+/**
+ * Starts a cooldown without shrink steps. It doubles if room runs out again soon after the last one, to prevent
+ * flapping.
+ */
 function nextRest(last: StepMemory['rest'], now: EpochMs): StepMemory['rest'] {
   const { restSeconds, longestRestSeconds } = SCALER;
   if (!last || hasLasted(last.at, last.seconds + longestRestSeconds, now)) return { at: now, seconds: restSeconds };
@@ -126,7 +137,7 @@ function nextRest(last: StepMemory['rest'], now: EpochMs): StepMemory['rest'] {
   return { at: now, seconds: Math.min(times * last.seconds, longestRestSeconds) };
 }
 
-/** The length of the rest that is under way, during which even empty nodes stay. Undefined: there is none. */
+/** The length of the current cooldown, during which even empty nodes are kept. Undefined if there is none. */
 export function restSecondsOf({ rest }: StepMemory, now: EpochMs): number | undefined {
   return rest && !hasLasted(rest.at, rest.seconds, now) ? rest.seconds : undefined;
 }

@@ -7,7 +7,9 @@ function matching(pattern: RegExp, error: string) {
   return z.string({ error }).check(z.regex(pattern, { error }));
 }
 
-/** As `matching`, for a field where people paste credentials by mistake. A value that may have one is not quoted. */
+/**
+ * Like `matching`, for a field where people paste credentials by mistake. The error omits a value that may be a secret.
+ */
 function discreet(pattern: RegExp, error: string, mayBeSecret: RegExp) {
   const hidden = { error: `expected ${error}. The value is not shown, since it may be a secret`, abort: true };
   return z.string({ error }).check(

@@ -96,7 +96,7 @@ const clusterSchema = objectOf({
   regionRule(PLACE, false, (region) => PLACE_PATTERN.test(region) && !isAwsRegion(region)),
 );
 
-/** The keys of a cluster that say how it is reached. One without any is a cluster of EKS. */
+/** The settings that mark a cluster as not being on EKS, and say how to reach it. */
 export const OUTSIDE_KEYS = [...CLOUD_PROVIDERS, 'kubernetes', 'agents'] as const;
 type Reached = Readonly<Partial<Record<(typeof OUTSIDE_KEYS)[number], unknown>>>;
 
@@ -109,12 +109,12 @@ export function isOwnEks(cluster: ClusterSettings): boolean {
   return isOnEks(cluster) && cluster.roleArn === undefined;
 }
 
-/** Only clusters of EKS have such a region, so an id shows whether its cluster is one. */
+/** True for the name of an AWS region. Only EKS clusters may have one, so a cluster's id shows whether it is on EKS. */
 export function isAwsRegion(region: string): boolean {
   return REGION_PATTERN.test(region);
 }
 
-/** Checked even if other fields are wrong, so that all problems are told at once. */
+/** A check of `region` that runs even if other fields are invalid, so that all problems are reported at once. */
 function regionRule(expected: string, ofEks: boolean, fits: (region: string) => boolean) {
   return z.refine<Reached & { readonly region: string }>((one) => isOnEks(one) !== ofEks || fits(one.region), {
     path: ['region'],
@@ -127,7 +127,10 @@ export const clustersSchema = z
   .array(clusterSchema, { error: 'a list of clusters' })
   .check(z.maxLength(SCALER.maxClusters, { error: `at most ${SCALER.maxClusters} clusters` }));
 
-/** The token that the node scaler asks STS for, to show it to Entra. Its role may ask for no other. */
+/**
+ * The audience and lifetime of the STS token that the node scaler presents to Microsoft Entra. Its role allows no
+ * other.
+ */
 export const ENTRA_EXCHANGE = { audience: 'api://AzureADTokenExchange', seconds: 300 } as const;
 
 /** A cluster that the node scaler works on. */
@@ -157,8 +160,8 @@ function fromJson(text: string): { readonly value: unknown } | { readonly proble
 }
 
 /**
- * The id of a cluster in metrics, in the log and in the Scaler table. It does not contain the account, so a cluster
- * keeps its id, and with it its open orders, when it is reached through another role.
+ * The id of a cluster in metrics, logs and the Scaler table. It omits the account, so that a cluster keeps its stored
+ * state when it is reached through another role.
  */
 export function clusterIdOf({ region, name }: Pick<ClusterSettings, 'region' | 'name'>): string {
   return `${region}/${name}`;
@@ -187,7 +190,10 @@ function repeated(clusters: readonly ClusterSettings[]): Problem[] {
   });
 }
 
-/** The region of these clusters is only a label. Two entries would have two leases, and scale the same pools at once. */
+/**
+ * Finds a non-EKS cluster that is listed twice under different ids. The entries would scale the same groups
+ * concurrently.
+ */
 function aliases(clusters: readonly ClusterSettings[]): Problem[] {
   const places = clusters.map(({ name, aks, kubernetes }) => {
     if (aks !== undefined) return `${aks.subscription}/${aks.resourceGroup}/${name}`.toLowerCase();

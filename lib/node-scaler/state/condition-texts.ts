@@ -1,9 +1,9 @@
 import { countedNoun } from '../../text.ts';
 
 /**
- * The messages of conditions that commands read back. A condition in Kubernetes has no fields besides its reason and
- * its message, so each reader stands here beside its writer and shares its words. The readers only choose what a command
- * says: no decision of the node scaler depends on them.
+ * Builds and parses the condition messages that commands read back. A Kubernetes condition has no structured fields, so
+ * each parser is kept next to the function that writes its text. Parsing affects only the output of commands, never
+ * scaling.
  */
 
 const BEFORE_LIMIT = ': ';
@@ -24,12 +24,12 @@ export function poolStateText(isClosed: boolean, machines: number, limitedBy: st
   return limitedBy === undefined ? text : `${text}${BEFORE_LIMIT}${limitedBy}`;
 }
 
-/** True if a message of `atTargetText` says more than the numbers. */
+/** True if a message from `atTargetText` names a rule that keeps the group from its target. */
 export function namesLimit(message: string): boolean {
   return message.includes(BEFORE_LIMIT);
 }
 
-/** What condition FollowsPods says about a node that no step can empty. */
+/** The sentence in the condition FollowsPods about a node that cannot be drained. */
 export function keptNodeText(node: string, reason: string): string {
   return `Node ${node} stays because ${reason}`;
 }

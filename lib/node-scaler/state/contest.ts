@@ -5,7 +5,7 @@ import { isAgentGroup } from './demand.ts';
 import type { PoolMemory } from './memory.ts';
 import type { PoolState } from './observation.ts';
 
-/** Ends a contest with another autoscaler, which orders a machine for each one that the scaler removes. */
+/** Suspends shrinking when another autoscaler keeps launching a machine for each one that the scaler removes. */
 
 type Remembered = Pick<PoolState, 'memory' | 'now'>;
 
@@ -13,7 +13,7 @@ function isRecent(at: EpochMs, now: EpochMs): boolean {
   return !hasLasted(at, SCALER.contestSeconds, now) && !isAhead(at, now);
 }
 
-/** Why the pool does not shrink. Undefined: shrinking is not suspended. */
+/** The message that shrinking is suspended because of another autoscaler. Undefined if it is not. */
 export function suspensionText({ memory, now }: Remembered): string | undefined {
   const since = memory?.contest?.since;
   if (since === undefined || !isRecent(since, now)) return undefined;
@@ -21,10 +21,13 @@ export function suspensionText({ memory, now }: Remembered): string | undefined 
   return `shrinking is suspended until ${until}, because somebody else keeps raising the desired capacity`;
 }
 
-/** @param isRaised true if somebody has raised the group above its target since the last tick */
+/**
+ * Updates the record of capacity increases by others, and suspends shrinking after `SCALER.contestIncreases` of them.
+ * @param isRaised true if somebody has raised the group above its target since the last tick
+ */
 export function contestAfter(state: PoolState, isRaised: boolean): PoolMemory['contest'] {
   const { spec, memory, now } = state;
-  // No other autoscaler sees the work of an agent group.
+  // An agent group cannot have a competing autoscaler, because only Berth sees its tasks.
   if (spec.paused || isAgentGroup(state)) return undefined;
   if (suspensionText(state) !== undefined) return memory?.contest;
   const increases = [

@@ -3,21 +3,21 @@ import type { PoolMemory } from './memory.ts';
 
 export type DemandMemory = NonNullable<PoolMemory['demand']>;
 
-/** What the work of a pool asks of one agent group. Nodes are named as in the snapshot. */
+/** What the tasks of a Berth pool need from one agent group. Nodes are identified by their names in the snapshot. */
 export interface GroupDemand {
-  /** The nodes that the work needs, without those in `spare` and `replaced`. */
+  /** The number of nodes that the tasks need, not counting those in `spare` and `replaced`. */
   readonly nodes: number;
-  /** Those of them that have not joined yet. */
+  /** How many of the needed nodes are new machines that have not joined yet. */
   readonly machines: number;
-  /** Active nodes that the work has not needed for the idle time. */
+  /** Active nodes that no task has needed for the group's idle timeout. */
   readonly spare: ReadonlySet<string>;
-  /** Active nodes that are to go whatever the size, each with the reason. */
+  /** Active nodes that have to be replaced whatever the group's size, each with the reason. */
   readonly replaced: ReadonlyMap<string, string>;
-  /** Draining nodes that the work needs again. */
+  /** Draining nodes to uncordon, because tasks need them again. */
   readonly returning: ReadonlySet<string>;
-  /** Draining nodes that must not come back. */
+  /** Draining nodes that must not be uncordoned. */
   readonly retired: ReadonlySet<string>;
-  /** When the group was last deployed. Machines that were broken before then say nothing about the next. */
+  /** When the group was last deployed. Broken machines from before then do not count against new launches. */
   readonly declaredAt: EpochMs;
   readonly status: DemandStatus;
   readonly memory: PoolMemory['demand'];
@@ -26,23 +26,23 @@ export interface GroupDemand {
 /** `status.demand` of an agent group. */
 export interface DemandStatus {
   readonly pool: string;
-  /** The nodes that the work needs. */
+  /** The number of nodes that the tasks need. */
   readonly nodes: number;
-  /** The services with blocked slots, the first if there are many. */
+  /** The services with replicas that cannot be placed. A long list is truncated. */
   readonly blocked: readonly BlockedService[];
-  /** Why active nodes stay, the first if there are many. Those that simply run services are left out. */
+  /** Why active nodes are not removed, except those that simply run services. A long list is truncated. */
   readonly kept: readonly { readonly node: string; readonly reason: string }[];
 }
 
 export interface BlockedService {
   readonly serviceId: string;
   readonly slots: number;
-  /** `coming`: machines of this group are on their way for the slots. Otherwise `reason` says why it orders none. */
+  /** `coming` means that this group is launching machines for the replicas. Otherwise `reason` says why it is not. */
   readonly outcome: 'coming' | 'unfit' | 'limited';
   readonly reason?: string | undefined;
-  /** Set if each slot can run on one node only. `coming` then means that other replicas make way. */
+  /** Set if each replica can run on only one node. `coming` then means that other replicas are moved to make room. */
   readonly isPinned?: true | undefined;
-  /** Set if that limit is `maxNodes`. */
+  /** Set if the outcome is `limited` because the group is at `maxNodes`. */
   readonly isAtMaximum?: true | undefined;
 }
 

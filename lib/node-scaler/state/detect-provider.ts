@@ -40,7 +40,10 @@ export function detectProvider(
   };
 }
 
-/** True if a node tells the provider of a pool. The exact name of its group is only known once the provider is. */
+/**
+ * True if a node can be used to detect the group's provider. Generated group names match too, as they are not resolved
+ * yet.
+ */
 export function showsProvider(node: ObservedNode, spec: GameServerNodeSpec): boolean {
   const group = node.labels['eks.amazonaws.com/nodegroup'] ?? '';
   return isSelected(node, spec) || nodegroupsOf(spec.config).some((written) => isGeneratedFrom(written, group));
@@ -60,7 +63,7 @@ export function providerOfGroup({ config }: GameServerNodeSpec): 'eks' | 'asg' |
   return config.autoScalingGroup === undefined ? undefined : 'asg';
 }
 
-/** True for a cluster of minikube or kind, where `config.nodepool` names nothing. */
+/** True for a minikube or kind cluster, which has no node pools for `config.nodepool` to name. */
 export function isLocal(nodes: readonly ObservedNode[]): boolean {
   const isOfEks = ({ labels }: ObservedNode) => Object.keys(labels).some((key) => key.startsWith('eks.amazonaws.com/'));
   return (

@@ -14,13 +14,15 @@ export function isKarpenterController({ labels }: ObservedPod): boolean {
   return labels[KARPENTER_CONTROLLER.label] === KARPENTER_CONTROLLER.value;
 }
 
-/** False also if the controller has no pod at all, because EKS Auto Mode runs it outside the cluster. */
+/**
+ * True if Karpenter's controller has pods and none is ready. EKS Auto Mode runs it outside the cluster, without pods.
+ */
 export function isControllerDown(pods: readonly ObservedPod[]): boolean {
   const controllers = pods.filter(isKarpenterController);
   return controllers.length > 0 && !controllers.some(({ ready, deleting }) => ready && !deleting);
 }
 
-/** The command that opens a pool by hand. */
+/** The kubectl command that lets a NodePool launch machines again. */
 export function openPoolCommand(name: string): string {
   return `kubectl patch nodepool ${name} --type=merge -p '{"spec":{"limits":{"pods":null}}}'`;
 }

@@ -1,10 +1,10 @@
 import { shellWord } from '../../text.ts';
 import type { Ledger } from './observation.ts';
 
-/** Instances that one request of SetInstanceProtection takes. */
+/** The most instances that one SetInstanceProtection request accepts. */
 const MOST_IDS = 50;
 
-/** Says why machines that an object has left stay protected, and how to release them. */
+/** Explains why machines that are no longer managed keep their scale-in protection, and how to remove it. */
 export function keptProtectedText({ group, instances }: NonNullable<Ledger['keptProtected']>[number]): string {
   const ids = instances.slice(0, MOST_IDS).join(' ');
   const command = `aws autoscaling set-instance-protection --auto-scaling-group-name ${shellWord(group)} --no-protected-from-scale-in --instance-ids ${ids}`;

@@ -1,6 +1,6 @@
 import type { ClusterSnapshot } from './observation.ts';
 
-/** Computes something once for all objects of a cluster, which would otherwise each go through all of its pods. */
+/** Memoizes a function of the snapshot, so that the node groups of a cluster do not each scan all of its pods. */
 export function perSnapshot<T>(compute: (snapshot: ClusterSnapshot) => T): (snapshot: ClusterSnapshot) => T {
   const known = new WeakMap<ClusterSnapshot, T>();
   return (snapshot) => {

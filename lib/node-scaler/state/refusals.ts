@@ -9,19 +9,22 @@ import { identityOf } from './steps.ts';
 
 type Refusal = NonNullable<PoolMemory['refusals']>[number];
 
-/** By the uid of their nodes. */
+/** The recently refused evictions, by node uid. */
 export function refusalsOf({ memory, now }: PoolState): ReadonlyMap<string, Refusal> {
   const recent = memory?.refusals?.filter(({ at }) => !hasLasted(at, SCALER.refusalSeconds, now) && !isAhead(at, now));
   return new Map(recent?.map((one) => [one.uid, one]));
 }
 
-/** A test for the nodes that would probably refuse again. */
+/** Returns a predicate for the nodes on which an eviction would probably be refused again. */
 export function refusedIn(state: PoolState): (one: PoolNode) => boolean {
   const refusals = refusalsOf(state);
   return ({ node, plainPods }) => plainPods !== undefined && refusals.has(node.uid);
 }
 
-/** @param refusing names of the nodes that have refused in this tick */
+/**
+ * The refused evictions to store for the next tick.
+ * @param refusing the pods whose eviction was refused in this tick, by node name
+ */
 export function refusalsAfter(
   state: PoolState,
   pool: GroupNodes,

@@ -5,16 +5,18 @@ import { fits, type Mover, mayMoveTo, noRoom, occupy, type Room, residentsIn, ro
 import { isRunning } from './sessions.ts';
 import { takesPods } from './workloads.ts';
 
-/** `contested`: the pods that are on their way may take the room first. The next tick sees where they have gone. */
+/**
+ * Whether a pod fits elsewhere. `contested` means that replacements of already evicted pods may take the room first.
+ */
 export type RoomVerdict = 'free' | 'contested' | 'none';
 
-/** The room on the nodes that take pods, while one tick cordons nodes and evicts pods. */
+/** Tracks the free capacity of schedulable nodes while one tick cordons nodes and evicts pods. */
 export class RemainingRoom {
   readonly #snapshot: ClusterSnapshot;
   readonly #givesWay: (pod: ObservedPod) => boolean;
   readonly #nodes: Map<string, ObservedNode>;
   readonly #rooms = new Map<string, Room>();
-  /** What the pods on their way need, as negative numbers. */
+  /** The total requests of replacement pods that are not scheduled yet, as negative numbers. */
   readonly #underWay: Room = noRoom();
   #fitChecks = 0;
 
@@ -23,7 +25,7 @@ export class RemainingRoom {
     this.#snapshot = snapshot;
     this.#givesWay = givesWay;
     this.#nodes = new Map(snapshot.nodes.map((node) => [node.name, node]));
-    // Only a StatefulSet makes a successor after its pod has gone.
+    // A terminating pod of a StatefulSet still needs room, because its replacement is created only after it has gone.
     for (const pod of snapshot.pods) {
       if (pod.deleting && pod.ownerKind === 'StatefulSet' && isRunning(pod)) this.expect(pod, 1);
     }
@@ -33,20 +35,20 @@ export class RemainingRoom {
     return this.#nodes.get(name ?? '');
   }
 
-  /** Follows a cordon or an uncordon. */
+  /** Records that a node was cordoned or uncordoned. */
   update(node: ObservedNode): void {
     this.#nodes.set(node.name, node.unschedulable ? node : uncordoned(node));
   }
 
-  /** Counts the successor of a pod as being on its way, or takes that back with `times` -1. */
+  /** Reserves room for the replacement of a pod, or releases it if `times` is -1. */
   expect(pod: ObservedPod, times: 1 | -1): void {
     occupy(this.#underWay, pod, times);
   }
 
   /**
-   * The scheduler chooses the nodes, so the room is only free if it lasts wherever the pods on their way go: one node
-   * holds them all, or more nodes have room than they can take. After `SCALER.maxFitChecks` no room is found any more.
-   *
+   * Whether a pod fits on another node. The result is `free` only if it fits wherever the scheduler puts the other
+   * replacement pods: one node has room for all, or more nodes have room than they can fill. The search stops after
+   * `SCALER.maxFitChecks`.
    * @param replicas the other pods of its workload
    */
   roomFor(mover: Mover, replicas: readonly ObservedPod[] = []): RoomVerdict {
@@ -63,7 +65,10 @@ export class RemainingRoom {
     return found > 0 ? 'contested' : 'none';
   }
 
-  /** Whatever skew a spread allows, it allows the zones or nodes that have the fewest replicas. Only those are counted on. */
+  /**
+   * Returns a predicate for the nodes that a pod's topology spread allows at any `maxSkew`: those in the domains with
+   * the fewest replicas.
+   */
   #spreadTest(mover: Mover, replicas: readonly ObservedPod[]): (node: ObservedNode) => boolean {
     const tests = (mover.pod.spreadBy ?? []).map((label) => {
       const counts = groupBy(replicas, ({ nodeName }) => this.node(nodeName)?.labels[label]);

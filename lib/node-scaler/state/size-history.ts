@@ -14,9 +14,9 @@ const statusSchema = z.object({
 });
 
 /**
- * `objects`, with an event for each written status in which the target or the counts of a node group differ from the
- * status that was listed. So it takes no request, and no memory between ticks, to find a change. A move that is
- * called off is an event too.
+ * Wraps `objects` to emit a history event whenever a status write changes a group's target or node counts, and when a
+ * move of tasks is cancelled. It compares with the status that was listed, so it needs no extra request or stored
+ * state.
  */
 export function tellingSizes(
   objects: Objects,

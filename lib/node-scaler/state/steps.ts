@@ -6,16 +6,20 @@ import { fullName, isRunning, isWork } from './sessions.ts';
 import { workloadOf } from './waiting-pods.ts';
 
 /**
- * A *step* empties nodes that a group with `spec.maxReplicas` can do without, by an estimate that may be wrong. Its cordon
- * writes the workloads that have to move onto the node, so that no tick ends the machine before they have another.
+ * A *step* is one round of shrinking a group with `spec.maxReplicas`. It drains nodes whose pods are estimated to fit
+ * elsewhere. The estimate may be wrong, so the cordon lists their workloads in an annotation, and the machine stays
+ * until they are rescheduled.
  */
 
-/** True if its successor has its name, and so comes only after it has gone. Operators of databases work like a StatefulSet. */
+/**
+ * True if a pod's replacement reuses its name, and so is created only after it has gone. That holds for StatefulSets,
+ * and is assumed for operators' pods with a volume.
+ */
 export function isStateful(pod: ObservedPod): boolean {
   return pod.ownerKind === 'StatefulSet' || (pod.hasClaim === true && !isWork(pod) && pod.ownerKind !== 'ReplicaSet');
 }
 
-/** What a pod has in common with its successor. */
+/** A key that a pod shares with its replacement: its own name if it is stateful, and otherwise that of its workload. */
 export function identityOf(pod: ObservedPod): string {
   return isStateful(pod) ? fullName(pod) : workloadOf(pod);
 }
@@ -32,7 +36,7 @@ export function isInStep({ annotations }: ObservedNode): boolean {
   return annotations[NODE_ANNOTATIONS.moving] !== undefined;
 }
 
-/** The workloads that a step moves off a node: all of them, or those with a volume. */
+/** The workloads that a shrink step is moving off a node: all of them, or those with a volume. */
 export function movingFrom({ annotations }: ObservedNode, which: 'moving' | 'movingVolumes' = 'moving'): string[] {
   return annotations[NODE_ANNOTATIONS[which]]?.split(',').filter(Boolean) ?? [];
 }
@@ -44,12 +48,15 @@ const podsByIdentity = perSnapshot(({ pods }) =>
   ),
 );
 
-/** The pods of a workload that are not ending. */
+/** The pods of a workload that are not terminating. */
 export function podsOf(workload: string, snapshot: ClusterSnapshot): readonly ObservedPod[] {
   return podsByIdentity(snapshot).get(workload) ?? [];
 }
 
-/** The workloads of a step that have a pod on its node, a pod without a node, or no pod at all. */
+/**
+ * The workloads that a shrink step has not finished moving: they have a pod on this node, an unscheduled pod, or no
+ * pod.
+ */
 export function unplacedFrom(node: ObservedNode, snapshot: ClusterSnapshot): string[] {
   return movingFrom(node).filter((workload) => {
     const pods = podsOf(workload, snapshot);

@@ -1,6 +1,6 @@
 import { Annotations, Stack, Token } from 'aws-cdk-lib';
 import type { Construct } from 'constructs';
-import { type ClusterSettings, isOnEks, OUTSIDE_KEYS } from '../../lib/node-scaler/state/cluster-settings.ts';
+import { type ClusterSettings, isOnEks, NON_EKS_KEYS } from '../../lib/node-scaler/state/cluster-settings.ts';
 import { type Problem, problemsOf, shown } from '../../lib/schema.ts';
 import { SCALER } from '../../lib/settings/settings.ts';
 import { type CommonSettings, commonProblems, commonSchema } from './common-settings.ts';
@@ -131,7 +131,7 @@ function withStandIns(clusters: readonly BerthCluster[]): unknown[] {
   let isOfEks = true;
   const standIn = (field: string, value: unknown): unknown => {
     if (Array.isArray(value)) return value.map((one) => standIn(field, one));
-    if (['hooks', ...OUTSIDE_KEYS].includes(field)) return ofFields(value);
+    if (['hooks', ...NON_EKS_KEYS].includes(field)) return ofFields(value);
     if (typeof value !== 'string' || !Token.isUnresolved(value)) return value;
     if (!tokens.includes(value)) tokens.push(value);
     const name = `token-${tokens.indexOf(value)}`;

@@ -1,6 +1,6 @@
 import type { NodeId } from '../ids.ts';
 import { exactOverridesAt } from '../node-scaler/gameservernode/target.ts';
-import { isLost } from '../node-scaler/state/health.ts';
+import { isLongNotReady } from '../node-scaler/state/health.ts';
 import type { ClusterSnapshot, ObservedNode } from '../node-scaler/state/observation.ts';
 import { attempt, type PreparedPool, type Registrations, type TickContext } from '../node-scaler/state/tick-context.ts';
 import type { EpochMs } from '../time.ts';
@@ -29,11 +29,11 @@ export function agentWork(ports: AgentPorts): Registrations {
         snapshotFor(spec) {
           // Count a lost node as empty, because its agent will never report that its tasks have ended.
           const nodes = snapshot.nodes.map((node) =>
-            isLost(node, { spec, now }) ? { ...node, tasks: 0 } : keepIfMoveFailed(node, now),
+            isLongNotReady(node, { spec, now }) ? { ...node, tasks: 0 } : keepIfMoveFailed(node, now),
           );
           return { ...snapshot, nodes, demand: demands.get(prepared.find((group) => group.spec === spec)?.name ?? '') };
         },
-        rejectEnd: (context, node) => rejectEnd(ports, context, node as NodeId),
+        reasonToKeepMachine: (context, node) => rejectEnd(ports, context, node as NodeId),
         async sync(context) {
           const { next, findings: found = [] } = demands.get(context.object) ?? {};
           const { actions = [], findings = [] } = reports.get(context.object) ?? {};
@@ -112,7 +112,7 @@ async function rejectEnd(ports: AgentPorts, context: TickContext, node: NodeId):
     if (openPlan !== undefined) return `plan ${openPlan} is still being written`;
     if (tasks > 0) {
       const fresh = (await tables.readNodes(pool)).find(({ nodeId }) => nodeId === node);
-      const isSilent = fresh && isLost(observedNode(fresh, undefined), { spec: context.spec, now: clock() });
+      const isSilent = fresh && isLongNotReady(observedNode(fresh, undefined), { spec: context.spec, now: clock() });
       if (!isSilent) return `${tasks} ${tasks === 1 ? 'task has' : 'tasks have'} not ended`;
     }
     const volume = volumesByNode(await tables.readWork(pool), clock()).get(node);

@@ -1,7 +1,7 @@
 import { failed } from '../node-scaler/registration/plan.ts';
 import type { Action, Finding } from '../node-scaler/state/actions.ts';
 import type { ClusterSnapshot, ObservedNode } from '../node-scaler/state/observation.ts';
-import { answerTo, type PreparedPool } from '../node-scaler/state/tick-context.ts';
+import { type PreparedPool, tryCall } from '../node-scaler/state/tick-context.ts';
 import { findStaleAnnotationRecords, syncNodesWithMachines } from './machines.ts';
 import { advanceMoves } from './moves/follow.ts';
 import { groupOf } from './nodes.ts';
@@ -48,10 +48,10 @@ export async function syncNodesAndMoves(
         nodes.filter((node) => groupOf(node) === declared.name);
       const actions: Action[] = [];
       const results = [
-        await answerTo(() =>
+        await tryCall(() =>
           advanceMoves(tables, agentGroup, poolSnapshot, { now: clock(), report: (action) => actions.push(action) }),
         ),
-        await answerTo(() =>
+        await tryCall(() =>
           syncNodesWithMachines(tables, {
             declared,
             prepared: preparedGroup,
@@ -77,11 +77,11 @@ export async function syncNodesAndMoves(
     for (const { findings } of reports.values()) findings.push(failed(message));
   };
   for (const mark of findStaleAnnotationRecords(marks, new Set(announced.keys()), clock())) {
-    const deleted = await answerTo(() => tables.deleteMark(mark));
+    const deleted = await tryCall(() => tables.deleteMark(mark));
     if (!deleted.ok)
       reportToAll(`the record of the removed node ${mark.nodeId} could not be deleted: ${deleted.error.message}`);
   }
-  const secondSnapshot = hasChanged ? await answerTo(() => cluster.snapshot()) : undefined;
+  const secondSnapshot = hasChanged ? await tryCall(() => cluster.snapshot()) : undefined;
   if (secondSnapshot && !secondSnapshot.ok)
     reportToAll(`nodes could not be read again after their update: ${secondSnapshot.error.message}`);
   return { snapshot: secondSnapshot?.ok ? withEffectiveNotices(secondSnapshot.value) : snapshot, reports };

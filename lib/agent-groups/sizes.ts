@@ -1,6 +1,6 @@
 import { isOutage, mayBeCordoned } from '../node-scaler/plan/scale-down.ts';
 import type { GroupDemand } from '../node-scaler/state/demand.ts';
-import { isLost } from '../node-scaler/state/health.ts';
+import { isLongNotReady } from '../node-scaler/state/health.ts';
 import { isoTime } from '../time.ts';
 import { activeNodesOf, type GroupMember, isOutdated, type ObservedAgentGroup, shouldStayCordoned } from './group.ts';
 import { retryAt, returnWindowEnd } from './move-state.ts';
@@ -73,7 +73,7 @@ function namesOf(members: readonly GroupMember[]): Set<string> {
 
 function deadNodes(agentGroup: ObservedAgentGroup, { now }: PackedPool): GroupMember[] {
   const lost = activeNodesOf(agentGroup).filter(
-    (member) => mayBeCordoned(member) && isLost(member.node, { spec: agentGroup.spec, now }),
+    (member) => mayBeCordoned(member) && isLongNotReady(member.node, { spec: agentGroup.spec, now }),
   );
   return lost.filter(({ load }) => load.tasks === 0 || !isOutage(agentGroup.pool));
 }

@@ -2,7 +2,7 @@ import { groupBy } from '../group-by.ts';
 import { canonicalJson } from '../hash.ts';
 import type { CronTimes } from './gameservernode/cron-times.ts';
 import { type GameServerNodeSpec, readSpec } from './gameservernode/spec.ts';
-import { rulesIn, withProtection } from './plan/protection.ts';
+import { sessionRulesIn, withProtection } from './plan/protection.ts';
 import type { ObjectOutcome } from './report/accept.ts';
 import { withExactNames } from './report/exact-names.ts';
 import type { Action, TickError } from './state/actions.ts';
@@ -12,7 +12,7 @@ import type { Memories } from './state/memory.ts';
 import type { ClusterSnapshot, GameServerNodeObject, Ledger } from './state/observation.ts';
 import type { LedgerStore, Provider } from './state/ports.ts';
 import { loadOf, nodeOf, type SessionRules, sessionsOn } from './state/sessions.ts';
-import { answerTo, type OrphanOutcome } from './state/tick-context.ts';
+import { type OrphanOutcome, tryCall } from './state/tick-context.ts';
 
 /** Machines that an object has protected from scale-in and left: it was deleted, or names another group now. */
 export interface LeftMachines {
@@ -77,7 +77,7 @@ export async function releaseLeftMachines(
 ): Promise<OrphanOutcome | undefined> {
   const { object, instances, store, owners } = machines;
   const actions: Action[] = [];
-  const answer = await answerTo(async () => {
+  const answer = await tryCall(async () => {
     let ledger = await store.read();
     const own = new Set(ledger.protectedMachines);
     const left = instances.filter((instance) => own.has(instance));
@@ -124,11 +124,11 @@ async function rememberedRules(
     const provider = spec.provider === 'auto' ? providerOfGroup(spec) : spec.provider;
     if (provider !== 'eks' && provider !== 'asg') continue;
     const providerOf = (one: GameServerNodeSpec) => ports.provider(object, one);
-    const group = await answerTo(async () => {
+    const group = await tryCall(async () => {
       const exact = await withExactNames({ ...spec, provider }, providerOf);
       return providerOf(exact.spec).describe();
     });
-    if (group.ok && instances.some((instance) => group.value?.instances.has(instance))) return rulesIn(spec);
+    if (group.ok && instances.some((instance) => group.value?.instances.has(instance))) return sessionRulesIn(spec);
   }
   return undefined;
 }

@@ -15,9 +15,9 @@ import {
 import { SCALER } from '../settings/settings.ts';
 import type { EpochMs } from '../time.ts';
 import { planRemovals } from './plan/drain.ts';
-import { victimsOf } from './plan/node-order.ts';
+import { chooseNodesToDrain } from './plan/node-order.ts';
 import { planUp } from './plan/scale-up.ts';
-import { planJoins } from './plan/warnings.ts';
+import { checkJoins } from './plan/warnings.ts';
 import type { Selection } from './state/membership.ts';
 import { classify } from './state/node-pool.ts';
 import { isProtected } from './state/sessions.ts';
@@ -43,7 +43,7 @@ it('nodes are given up in this order: ineligible, without sessions, with few ser
     aPoolNode('n3', { servers: [aServer('g3', 'n3')] }),
     aPoolNode('n4', { node: aNode('n4', { ineligible: true }), protectedServers: 2 }),
   ];
-  expect(victimsOf(nodes, nodes, 4).map(({ node }) => node.name)).toEqual(['n4', 'n3', 'n2', 'n1']);
+  expect(chooseNodesToDrain(nodes, nodes, 4).map(({ node }) => node.name)).toEqual(['n4', 'n3', 'n2', 'n1']);
 });
 
 describe('the nodes of a pool', () => {
@@ -91,7 +91,7 @@ it('a machine is reported once it has not joined for the whole time allowed, unl
   const joins = (milliseconds: number) => {
     const unjoined = [{ instance: 'i-1', since: (NOW - milliseconds) as EpochMs }];
     const pendingDeletions = [{ node: 'n2', uid: 'uid-n2', since: NOW, instance: 'i-2' }];
-    return planJoins(
+    return checkJoins(
       aPoolState({ group: aGroup([], { instances }), ledger: { version: 1, pendingDeletions, unjoined } }),
     );
   };

@@ -1,6 +1,6 @@
 import { awsError, isInstanceUnknown } from '../aws/call-errors.ts';
 import { CallError } from '../errors.ts';
-import { lifeOf } from '../node-scaler/state/node-pool.ts';
+import { lifecyclePhaseOf } from '../node-scaler/state/node-pool.ts';
 import type { AwsCalls } from './aws-calls.ts';
 
 /**
@@ -24,7 +24,7 @@ export async function endMachines(
       failures.set(instance, new CallError('rejected', 'InstanceNotInGroup', message));
       continue;
     }
-    const life = /^Detach/.test(LifecycleState ?? '') ? 'held' : lifeOf(LifecycleState);
+    const life = /^Detach/.test(LifecycleState ?? '') ? 'held' : lifecyclePhaseOf(LifecycleState);
     if (life === 'leaving') continue;
     if (life === 'held') {
       const message = `instance ${instance} is ${LifecycleState} and not counted in the desired capacity, which would be lowered: put it into service again`;

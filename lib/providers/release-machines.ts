@@ -1,7 +1,7 @@
 import type { AutoScalingGroup } from '@aws-sdk/client-auto-scaling';
 import { groupBy } from '../group-by.ts';
 import type { Released } from '../node-scaler/left-machines.ts';
-import { mayEndUnprotected } from '../node-scaler/state/zones.ts';
+import { mayTerminateUnprotected } from '../node-scaler/state/zones.ts';
 import { AwsCalls } from './aws-calls.ts';
 import type { ProviderContext } from './context.ts';
 import { isSteady, scalingGroupOf, tagOf } from './group.ts';
@@ -35,7 +35,7 @@ export async function releaseMachines(context: ProviderContext, instances: reado
 
 /** A group that is being updated or deleted as a whole would wait for protected machines. */
 async function needsProtection(calls: AwsCalls, name: string, group: AutoScalingGroup): Promise<boolean> {
-  if (!mayEndUnprotected(scalingGroupOf({ name, group }))) return false;
+  if (!mayTerminateUnprotected(scalingGroupOf({ name, group }))) return false;
   const managed = tagOf(group, 'eks:nodegroup-name');
   return isSteady({ name, group, nodegroup: managed === undefined ? undefined : await calls.nodegroup(managed) });
 }

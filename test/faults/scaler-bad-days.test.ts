@@ -1,5 +1,5 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { withBoundedRounds } from '../../lib/node-scaler/plan/broken-nodes.ts';
+import { withReplacementLimit } from '../../lib/node-scaler/plan/broken-nodes.ts';
 import { offTarget } from '../../lib/node-scaler/report/off-target.ts';
 import { PROVIDERS } from '../beds/scaler-bad-days.ts';
 import { type BadDay, badDay, playBadDay } from '../models/scaler-bad-days.ts';
@@ -53,7 +53,7 @@ it('with the off-target check disabled, a group that is stuck in an upgrade stay
 
 it('with the limit on launch rounds disabled, machines with a broken image are launched again and again', async () => {
   const memory = { otherwise: undefined, afterOrder: undefined };
-  const bound = vi.mocked(withBoundedRounds).mockImplementation((plan) => ({ plan, memory }));
+  const bound = vi.mocked(withReplacementLimit).mockImplementation((plan) => ({ plan, memory }));
   onTestFinished(() => void bound.mockReset());
   const day = { ...lasting('brokenImage', 5), machines: 0 };
   expect((await playBadDay('aks', day)).join()).toContain('machines were launched');

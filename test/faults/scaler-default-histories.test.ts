@@ -1,8 +1,8 @@
 import fc from 'fast-check';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { protectBeforeEnd } from '../../lib/node-scaler/act/protection.ts';
+import { protectBeforeTermination } from '../../lib/node-scaler/act/protection.ts';
 import { planProtection } from '../../lib/node-scaler/plan/protection.ts';
-import { NOTHING } from '../../lib/node-scaler/state/actions.ts';
+import { EMPTY_PLAN } from '../../lib/node-scaler/state/actions.ts';
 import { firingAlarms } from '../beds/scaler-alarms.ts';
 import {
   type DefaultHistory,
@@ -50,8 +50,8 @@ it(
 
 it('without scale-in protection, the same random scenarios lose a game session to AZRebalance', UNHURRIED, async () => {
   const stubs = [
-    vi.mocked(protectBeforeEnd).mockResolvedValue(true),
-    vi.mocked(planProtection).mockReturnValue(NOTHING),
+    vi.mocked(protectBeforeTermination).mockResolvedValue(true),
+    vi.mocked(planProtection).mockReturnValue(EMPTY_PLAN),
   ];
   onTestFinished(() => {
     for (const stub of stubs) stub.mockReset();

@@ -1,5 +1,5 @@
 import { instanceOf } from '../../lib/node-scaler/state/membership.ts';
-import { lifeOf } from '../../lib/node-scaler/state/node-pool.ts';
+import { lifecyclePhaseOf } from '../../lib/node-scaler/state/node-pool.ts';
 import type { Group, Ledger, ObservedNode } from '../../lib/node-scaler/state/observation.ts';
 import type { ScalerBed } from '../beds/scaler.ts';
 
@@ -17,7 +17,7 @@ export function seenIn({ world, replicas, now, extra }: ScalerBed): Seen {
 /** Counts the nodes of a pool. Written independently of the scaler's code. */
 export function countsOf({ nodes, group, ledger, replicas, now, extra }: Seen) {
   const joinMs = Number(extra.joinSeconds ?? 900) * 1000;
-  const isLive = (instance = '') => group === undefined || lifeOf(group.instances.get(instance)) === 'live';
+  const isLive = (instance = '') => group === undefined || lifecyclePhaseOf(group.instances.get(instance)) === 'live';
   const live = nodes.filter((node) => isLive(instanceOf(node)));
   const open = live.filter(({ unschedulable, announced }) => !unschedulable && announced === undefined);
   const joining = open.filter(

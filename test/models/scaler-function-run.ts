@@ -1,7 +1,7 @@
 import { CallError } from '../../lib/errors.ts';
 import { type ClusterOutcome, reconcileCluster } from '../../lib/node-scaler/reconcile-cluster.ts';
 import { isUnobserved } from '../../lib/node-scaler/report/status-json.ts';
-import { lifeOf } from '../../lib/node-scaler/state/node-pool.ts';
+import { lifecyclePhaseOf } from '../../lib/node-scaler/state/node-pool.ts';
 import { SCALER } from '../../lib/settings/settings.ts';
 import type { EpochMs } from '../../lib/time.ts';
 import { ScalerLog } from '../../sim/invariants/node-scaler.ts';
@@ -188,7 +188,7 @@ export class FunctionRun {
     const { replicas, nodes, ledger, now, group } = this.#seen;
     const isRead = replicas !== undefined && nodes !== undefined && ledger !== undefined && now !== undefined;
     // A desired capacity that somebody has lowered starts no machine until it has passed those that run.
-    const running = [...(group?.instances.values() ?? [])].filter((state) => lifeOf(state) === 'live').length;
+    const running = [...(group?.instances.values() ?? [])].filter((state) => lifecyclePhaseOf(state) === 'live').length;
     const surplus = Math.max(0, running - (group?.desired ?? 0));
     this.#bed.world.log.judge({
       kind: 'run',

@@ -1,6 +1,6 @@
 import { isPendingDelete, NODE_ANNOTATIONS } from '../../lib/node-scaler/state/annotations.ts';
 import { instanceOf } from '../../lib/node-scaler/state/membership.ts';
-import { lifeOf } from '../../lib/node-scaler/state/node-pool.ts';
+import { lifecyclePhaseOf } from '../../lib/node-scaler/state/node-pool.ts';
 import type { Group, ObservedNode } from '../../lib/node-scaler/state/observation.ts';
 import type { ScalerBed } from '../beds/scaler.ts';
 import type { Event, Trouble } from './scaler-histories.ts';
@@ -111,7 +111,7 @@ export function calm(bed: ScalerBed): void {
 }
 
 function liveIn({ instances }: Group): string[] {
-  return [...instances].flatMap(([instance, state]) => (lifeOf(state) === 'live' ? [instance] : []));
+  return [...instances].flatMap(([instance, state]) => (lifecyclePhaseOf(state) === 'live' ? [instance] : []));
 }
 
 function changeGroup({ world }: ScalerBed, group: Group, event: Event): void {
@@ -167,7 +167,7 @@ function join(bed: ScalerBed): void {
 function cleanUp(bed: ScalerBed): void {
   const { world } = bed;
   if (world.group) {
-    const instances = new Map([...world.group.instances].filter(([, state]) => lifeOf(state) !== 'leaving'));
+    const instances = new Map([...world.group.instances].filter(([, state]) => lifecyclePhaseOf(state) !== 'leaving'));
     world.group = { ...world.group, instances };
     for (const node of world.nodes.values()) {
       if (!instances.has(instanceOf(node) ?? '')) world.nodes.delete(node.name);

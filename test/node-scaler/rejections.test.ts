@@ -3,11 +3,11 @@ import {
   rejectClearAnnotations,
   rejectCordon,
   rejectDrain,
-  rejectMachine,
   rejectRemoval,
+  rejectTermination,
   rejectUncordon,
 } from '../../lib/node-scaler/act/validation.ts';
-import { sparesOn } from '../../lib/node-scaler/plan/drain.ts';
+import { spareServersOn } from '../../lib/node-scaler/plan/drain.ts';
 import { NODE_ANNOTATIONS } from '../../lib/node-scaler/state/annotations.ts';
 import type { ObservedNode } from '../../lib/node-scaler/state/observation.ts';
 import {
@@ -111,11 +111,11 @@ describe('the check before a machine is ended', () => {
       'its machine is already being removed',
     ],
   ])('answers for one %s: %s', (_, now, reason) => {
-    expect(rejectMachine('i-1', now)).toBe(reason);
+    expect(rejectTermination('i-1', now)).toBe(reason);
   });
 
   it('rejects one without an instance id', () => {
-    expect(rejectMachine(undefined, group)).toBe('its machine is already being removed');
+    expect(rejectTermination(undefined, group)).toBe('its machine is already being removed');
   });
 });
 
@@ -131,5 +131,10 @@ it('deletes the servers of a node that have no session, in the order of their na
     { ...aServer('g6', 'n1'), deleting: true },
     { ...aServer('g7', 'n1'), development: true },
   ];
-  expect(sparesOn([planned], servers, aSpec()).map(({ name }) => name.split('/')[1])).toEqual(['a', 'g1', 'g2', 'g3']);
+  expect(spareServersOn([planned], servers, aSpec()).map(({ name }) => name.split('/')[1])).toEqual([
+    'a',
+    'g1',
+    'g2',
+    'g3',
+  ]);
 });

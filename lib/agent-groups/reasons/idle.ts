@@ -1,5 +1,5 @@
 import { mayBeCordoned } from '../../node-scaler/plan/scale-down.ts';
-import { isAhead } from '../../node-scaler/state/annotations.ts';
+import { isInFuture } from '../../node-scaler/state/annotations.ts';
 import type { DemandMemory } from '../../node-scaler/state/demand.ts';
 import type { EpochMs } from '../../time.ts';
 import { activeNodesOf, type GroupMember, isOutdated, type ObservedAgentGroup } from '../group.ts';
@@ -43,7 +43,7 @@ export function idleRecordOf(
   const before = memory?.demand?.idle.find(
     (idle) => idle.node === node.name && (idle.index === index || idle.tasks || tasks > 0),
   );
-  return { node: node.name, since: before && !isAhead(before.since, now) ? before.since : now, index, tasks };
+  return { node: node.name, since: before && !isInFuture(before.since, now) ? before.since : now, index, tasks };
 }
 
 export function keptUntil(agentGroup: ObservedAgentGroup, member: GroupMember, now: EpochMs): EpochMs {

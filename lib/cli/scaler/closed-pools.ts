@@ -2,14 +2,14 @@ import { KARPENTER_POOL_LABEL } from '../../node-scaler/gameservernode/karpenter
 import { nodePoolOf } from '../../node-scaler/gameservernode/pool-targets.ts';
 import { isKarpenterController, openPoolCommand } from '../../node-scaler/state/karpenter.ts';
 import type { Cluster } from '../../node-scaler/state/ports.ts';
-import { answerTo } from '../../node-scaler/state/tick-context.ts';
+import { tryCall } from '../../node-scaler/state/tick-context.ts';
 
 /** Warns of each closed NodePool that none of `objects` names, as after Berth was removed at night. */
 export async function checkClosedPools(
   cluster: Cluster,
   objects: readonly { readonly spec: unknown }[],
 ): Promise<{ readonly warnings?: readonly string[] }> {
-  const listed = await answerTo(async () => cluster.karpenter?.list());
+  const listed = await tryCall(async () => cluster.karpenter?.list());
   if (!listed.ok) {
     const warning = `Karpenter's NodePools were not checked, because they could not be listed: ${listed.error.message}`;
     // The API server also denies the list of a kind that it does not have.
@@ -26,7 +26,7 @@ export async function checkClosedPools(
 }
 
 async function showsKarpenter(cluster: Cluster): Promise<boolean> {
-  const snapshot = await answerTo(() => cluster.snapshot());
+  const snapshot = await tryCall(() => cluster.snapshot());
   if (!snapshot.ok) return false;
   const { nodes, pods } = snapshot.value;
   return nodes.some(({ labels }) => KARPENTER_POOL_LABEL in labels) || pods.some(isKarpenterController);

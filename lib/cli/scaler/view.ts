@@ -2,7 +2,7 @@ import { type DrainNote, type GroupNote, groupNoteText } from '../../client/answ
 import type { PoolView, TimedChange } from '../../client/answers/groups/group-view.ts';
 import { describeTarget } from '../../model/group-target.ts';
 import type { Action } from '../../node-scaler/state/actions.ts';
-import { namesBlockedDrain } from '../../node-scaler/state/condition-texts.ts';
+import { mentionsBlockedDrain } from '../../node-scaler/state/condition-texts.ts';
 import { oneLine } from '../../schema.ts';
 import { localTime } from '../../time.ts';
 import { type Cell, countedNoun, type NumberText, table } from '../frame/table.ts';
@@ -37,7 +37,7 @@ function notesOnce({ notes }: PoolView): GroupNote[] {
 }
 
 function describesDrain(note: GroupNote, { node, waitsFor, protectedServers, gamePods }: DrainNote): boolean {
-  if (waitsFor !== undefined) return note.kind === 'condition' && namesBlockedDrain(note.message, node, waitsFor);
+  if (waitsFor !== undefined) return note.kind === 'condition' && mentionsBlockedDrain(note.message, node, waitsFor);
   return note.kind === 'removal' && note.node === node && protectedServers === 0 && gamePods === 0;
 }
 

@@ -1,6 +1,6 @@
 import { type Annotations, NODE_ANNOTATIONS } from '../state/annotations.ts';
 import { type KarpenterPool, type Ledger, type ObservedNode, POD_ANNOTATIONS } from '../state/observation.ts';
-import { attempt, mayBegin, type ObjectContext, remember, type TickContext } from '../state/tick-context.ts';
+import { attempt, mayBegin, type ObjectContext, type TickContext, updateLedger } from '../state/tick-context.ts';
 
 /**
  * Stops Karpenter from launching machines for a NodePool. The pool is first recorded in the ledger, so that it is
@@ -8,15 +8,15 @@ import { attempt, mayBegin, type ObjectContext, remember, type TickContext } fro
  * drained node.
  */
 export async function closePool(context: TickContext, pool: KarpenterPool): Promise<void> {
-  if (!(await noteAndClose(context, pool))) context.halted = true;
+  if (!(await recordAndClosePool(context, pool))) context.halted = true;
 }
 
-async function noteAndClose(context: TickContext, pool: KarpenterPool): Promise<boolean> {
+async function recordAndClosePool(context: TickContext, pool: KarpenterPool): Promise<boolean> {
   const { name } = pool;
   const { closedPool } = context.ledger;
   // The ledger holds only one closed NodePool, so one that the spec named earlier has to be reopened first.
   if (!mayBegin(context, 'closePool') || (closedPool !== undefined && closedPool !== name)) return false;
-  if (closedPool === undefined && !(await remember(context, (ledger) => ({ ...ledger, closedPool: name }))))
+  if (closedPool === undefined && !(await updateLedger(context, (ledger) => ({ ...ledger, closedPool: name }))))
     return false;
   if (pool.isClosed) return true;
   if (!mayBegin(context, 'closePool')) return false;
@@ -41,7 +41,7 @@ export async function openPool(context: ObjectContext, name: string): Promise<vo
   });
   if (!opened.ok) return;
   if (opened.value) context.actions.push({ kind: 'pool-opened', pool: name });
-  if (context.ledger.closedPool === name) await remember(context, withoutClosedPool);
+  if (context.ledger.closedPool === name) await updateLedger(context, withoutClosedPool);
 }
 
 export function withoutClosedPool({ closedPool: _, ...rest }: Ledger): Ledger {
@@ -52,7 +52,7 @@ export function withoutClosedPool({ closedPool: _, ...rest }: Ledger): Ledger {
  * The annotations that keep Karpenter from consolidating a node while it is cordoned, which would evict its Jobs and sessions.
  * Somebody else's `do-not-disrupt` is neither taken over nor removed.
  */
-export function guardAnnotations({ annotations }: ObservedNode, isWanted: boolean): Annotations {
+export function doNotDisruptAnnotations({ annotations }: ObservedNode, isWanted: boolean): Annotations {
   const [guarded, doNotDisrupt] = [NODE_ANNOTATIONS.guarded, POD_ANNOTATIONS.doNotDisrupt];
   if (isWanted) return annotations[doNotDisrupt] === undefined ? { [guarded]: 'true', [doNotDisrupt]: 'true' } : {};
   return annotations[guarded] === undefined ? {} : { [guarded]: null, [doNotDisrupt]: null };

@@ -1,11 +1,11 @@
-import { allButSurplus, intendedEnds, rulesOf, withProtection } from '../plan/protection.ts';
+import { machinesToProtect, pendingTerminations, sessionRulesToStore, withProtection } from '../plan/protection.ts';
 import type { PlannedAction } from '../state/actions.ts';
 import { hasLasted } from '../state/annotations.ts';
 import { liveMachines } from '../state/node-pool.ts';
 import type { Group } from '../state/observation.ts';
 import { sessionsOn } from '../state/sessions.ts';
-import { attempt, mayBegin, remember, type TickContext } from '../state/tick-context.ts';
-import { crowdedMachines, scalingGroupsOf, withoutMachines } from '../state/zones.ts';
+import { attempt, mayBegin, type TickContext, updateLedger } from '../state/tick-context.ts';
+import { machinesInOverfullZones, scalingGroupsOf, withoutMachines } from '../state/zones.ts';
 
 type Protect = Extract<PlannedAction, { kind: 'protect' }>;
 
@@ -13,14 +13,14 @@ type Protect = Extract<PlannedAction, { kind: 'protect' }>;
  * Sets scale-in protection on the group's other machines if terminating `instance` would unbalance its zones. Returns
  * false if they are not all protected, in which case the termination has to wait.
  */
-export async function protectBeforeEnd(context: TickContext, node: string, instance = ''): Promise<boolean> {
+export async function protectBeforeTermination(context: TickContext, node: string, instance = ''): Promise<boolean> {
   const planned = scalingGroupsOf(context.group).find((one) => one.zones && liveMachines(one).includes(instance));
   if (planned === undefined || context.spec.protectFromScaleIn === false) return true;
   const ended = context.actions.flatMap((one) => (one.kind === 'machine-ended' && one.instance) || []);
   const group = withoutMachines(planned, new Set([...ended, instance]));
-  const crowded = crowdedMachines(group, new Set(intendedEnds(context.ledger)));
+  const crowded = machinesInOverfullZones(group, new Set(pendingTerminations(context.ledger)));
   if (crowded.length === 0) return true;
-  const hold = (what: string, overdue: boolean) => {
+  const postpone = (what: string, overdue: boolean) => {
     context.waits.set(node, {
       what: `terminating it would make Auto Scaling rebalance the zones, and ${what}`,
       overdue,
@@ -32,19 +32,19 @@ export async function protectBeforeEnd(context: TickContext, node: string, insta
   const starting = crowded.filter((one) => !isInService(one) && !isProtected.has(one));
   if (starting.length > 0) {
     const stuck = starting.find((one) => isStuck(context, one));
-    return hold(`machine ${stuck ?? starting[0]} cannot be protected until it is in service`, stuck !== undefined);
+    return postpone(`machine ${stuck ?? starting[0]} cannot be protected until it is in service`, stuck !== undefined);
   }
-  const busy = new Set(context.pool.nodes.flatMap((one) => (sessionsOn(one) > 0 && one.instance) || []));
+  const withSessions = new Set(context.pool.nodes.flatMap((one) => (sessionsOn(one) > 0 && one.instance) || []));
   // If this tick has raised the desired capacity, the group no longer has machines above it.
   const hasGrown = context.actions.some(({ kind }) => kind === 'increased');
-  const staying = hasGrown ? liveMachines(group) : allButSurplus(group, busy, context.pool, 0);
+  const staying = hasGrown ? liveMachines(group) : machinesToProtect(group, withSessions, context.pool, 0);
   const add = staying.filter((one) => isInService(one) && !isProtected.has(one));
   if (add.length === 0 && context.ledger.unbalanced) return true;
   // Once setting the protection has failed, the tick does not retry it for its other removals.
   const failure = () => context.errors.find(({ operation }) => operation === 'protect');
   if (failure() === undefined && (await addProtection(context, add, true))) return true;
   const message = failure()?.message;
-  return message !== undefined && hold(`the other machines could not be protected from scale-in: ${message}`, true);
+  return message !== undefined && postpone(`the other machines could not be protected from scale-in: ${message}`, true);
 }
 
 /** True if a launching machine was first seen at least `joinSeconds` ago, with or without a Node. */
@@ -56,12 +56,12 @@ function isStuck({ pool, ledger, spec, clock }: TickContext, machine: string): b
 }
 
 function protectedNow({ actions }: TickContext, group: Group): ReadonlySet<string> {
-  const now = new Set(group.protectedInstances);
+  const instances = new Set(group.protectedInstances);
   for (const action of actions) {
-    if (action.kind === 'protected') for (const instance of action.instances) now.add(instance);
-    if (action.kind === 'unprotected') for (const instance of action.instances) now.delete(instance);
+    if (action.kind === 'protected') for (const instance of action.instances) instances.add(instance);
+    if (action.kind === 'unprotected') for (const instance of action.instances) instances.delete(instance);
   }
-  return now;
+  return instances;
 }
 
 /**
@@ -72,16 +72,21 @@ export async function protect(context: TickContext, { add, remove, gone, unbalan
   // An earlier action of this tick has changed the zones, so the plan is out of date. The next tick makes a new one.
   if (context.actions.some(({ kind }) => kind === 'machine-ended' || kind === 'protected')) return;
   if (add.length > 0 && !(await addProtection(context, add, unbalanced))) return;
-  const over = new Set([...gone, ...((await setProtection(context, 'unprotected', remove)) ? remove : [])]);
-  if ((add.length > 0 && over.size === 0) || !mayBegin(context, 'ledger')) return;
-  const kept = (context.ledger.protectedMachines ?? []).filter((instance) => !over.has(instance));
-  await remember(context, (ledger) => withProtection(ledger, kept, rulesOf(context, kept), unbalanced));
+  const noLongerProtected = new Set([
+    ...gone,
+    ...((await setProtection(context, 'unprotected', remove)) ? remove : []),
+  ]);
+  if ((add.length > 0 && noLongerProtected.size === 0) || !mayBegin(context, 'ledger')) return;
+  const kept = (context.ledger.protectedMachines ?? []).filter((instance) => !noLongerProtected.has(instance));
+  await updateLedger(context, (ledger) => withProtection(ledger, kept, sessionRulesToStore(context, kept), unbalanced));
 }
 
 async function addProtection(context: TickContext, add: readonly string[], unbalanced: boolean): Promise<boolean> {
   if (!mayBegin(context, 'protect')) return false;
   const all = [...new Set([...(context.ledger.protectedMachines ?? []), ...add])];
-  const recorded = await remember(context, (ledger) => withProtection(ledger, all, rulesOf(context, all), unbalanced));
+  const recorded = await updateLedger(context, (ledger) =>
+    withProtection(ledger, all, sessionRulesToStore(context, all), unbalanced),
+  );
   return recorded && setProtection(context, 'protected', add);
 }
 

@@ -2,11 +2,11 @@ import { SCALER } from '../../settings/settings.ts';
 import { listed } from '../../text.ts';
 import { type EpochMs, isoTime } from '../../time.ts';
 import type { PlannedAction } from '../state/actions.ts';
-import { hasLasted, isAhead, isOnHold } from '../state/annotations.ts';
+import { hasLasted, isInFuture, isOnHold } from '../state/annotations.ts';
 import { deadMachinesOf, isGivenUp } from '../state/dead-machines.ts';
-import { isYoung } from '../state/health.ts';
+import { isWithinJoinTime } from '../state/health.ts';
 import type { PoolMemory } from '../state/memory.ts';
-import { type GroupNodes, isAnnounced, nodesOf, type PoolNode } from '../state/node-pool.ts';
+import { type GroupNodes, hasInterruptionNotice, nodesOf, type PoolNode } from '../state/node-pool.ts';
 import type { PoolState } from '../state/observation.ts';
 import { sessionsOn } from '../state/sessions.ts';
 import type { TickPlan } from './plan.ts';
@@ -18,19 +18,19 @@ import { isOnlyUnusable, mayBeCordoned } from './scale-down.ts';
  * tried, at long intervals. Normal launches resume once most machines of the last round have worked for `joinSeconds`.
  */
 
-type Rounds = NonNullable<PoolMemory['brokenRounds']>;
+type ReplacementRounds = NonNullable<PoolMemory['brokenRounds']>;
 
 export interface BoundedPlan {
   readonly plan: TickPlan;
   /**
    * The count of replacement rounds to store: `afterOrder` if the tick does request machines, and `otherwise` if not.
    */
-  readonly memory: Readonly<Record<'otherwise' | 'afterOrder', Rounds | undefined>>;
+  readonly memory: Readonly<Record<'otherwise' | 'afterOrder', ReplacementRounds | undefined>>;
 }
 
 /** The outcome of the latest launch that replaced broken machines. */
 interface LastRound {
-  readonly rounds: Rounds;
+  readonly rounds: ReplacementRounds;
   readonly broken: readonly PoolNode[];
   readonly isFailing: boolean;
   readonly hasRecovered: boolean;
@@ -42,18 +42,18 @@ interface LastRound {
  * Limits the launches in `plan` if new machines keep joining broken.
  * @param planWithAtMost plans the tick again, launching at most that many machines
  */
-export function withBoundedRounds(
+export function withReplacementLimit(
   plan: TickPlan,
   state: PoolState,
   planWithAtMost: (machines: number) => TickPlan,
 ): BoundedPlan {
   const { spec, group, now } = state;
   const { rounds, broken, isFailing, hasRecovered, endedAt } = lastRoundOf(plan, state);
-  const keeping = (kept: Rounds | undefined) => ({ otherwise: kept, afterOrder: kept });
+  const unchangedMemory = (kept: ReplacementRounds | undefined) => ({ otherwise: kept, afterOrder: kept });
   if (broken.length + rounds.unjoined === 0 && (rounds.count === 0 || plan.pool.pending === 0)) {
-    return { plan, memory: keeping(undefined) };
+    return { plan, memory: unchangedMemory(undefined) };
   }
-  if (spec.paused) return { plan, memory: keeping({ count: 0, at: now, unjoined: 0 }) };
+  if (spec.paused) return { plan, memory: unchangedMemory({ count: 0, at: now, unjoined: 0 }) };
   const isOver = hasRecovered && hasLasted(rounds.at, SCALER.firstRetrySeconds, now);
   const before = isOver ? { ...rounds, count: 0, unjoined: 0 } : rounds;
   const missing = plan.effectiveTarget.replicas - nodesOf(plan.pool, 'active').length;
@@ -64,16 +64,17 @@ export function withBoundedRounds(
     group !== undefined &&
     group.desired >= group.max &&
     missing > plan.pool.pending;
-  if (!isFull && !plan.planned.some(({ kind }) => kind === 'increase')) return { plan, memory: keeping(before) };
+  if (!isFull && !plan.planned.some(({ kind }) => kind === 'increase'))
+    return { plan, memory: unchangedMemory(before) };
 
   const next = { otherwise: before, afterOrder: { count: before.count + 1, at: now, unjoined: 0 } };
   const { replacementRounds } = SCALER;
   const isStopped = before.count > replacementRounds ? !hasRecovered : before.count === replacementRounds && isFailing;
   if (!isStopped) {
     const lacksRoom = isFull || group?.largestOrder !== undefined;
-    const tooMany = lacksRoom ? missing - plan.pool.pending : broken.length - mostBroken(plan);
-    const planned = [...givingUp(broken, tooMany), ...plan.planned];
-    return { plan: { ...plan, planned }, memory: isFailing ? next : keeping(before) };
+    const tooMany = lacksRoom ? missing - plan.pool.pending : broken.length - maxBrokenNodes(plan);
+    const planned = [...cordonBrokenNodes(broken, tooMany), ...plan.planned];
+    return { plan: { ...plan, planned }, memory: isFailing ? next : unchangedMemory(before) };
   }
 
   const retryAt = endedAt === undefined ? now : after(endedAt, retrySeconds(before.count));
@@ -84,7 +85,10 @@ export function withBoundedRounds(
   return {
     plan: {
       ...limited,
-      planned: [...givingUp(broken, Math.max(isRetry ? 1 : 0, broken.length - mostBroken(plan))), ...limited.planned],
+      planned: [
+        ...cordonBrokenNodes(broken, Math.max(isRetry ? 1 : 0, broken.length - maxBrokenNodes(plan))),
+        ...limited.planned,
+      ],
       // Drop NodesUnusable, because NewNodesBroken names the same nodes.
       findings: [
         ...limited.findings.filter(({ reason }) => reason !== 'NodesUnusable'),
@@ -92,7 +96,7 @@ export function withBoundedRounds(
       ],
       limitedBy: 'new nodes keep joining in a broken state',
     },
-    memory: isRetry ? (endedAt === undefined ? sameRound : next) : keeping(before),
+    memory: isRetry ? (endedAt === undefined ? sameRound : next) : unchangedMemory(before),
   };
 }
 
@@ -102,12 +106,12 @@ function lastRoundOf(plan: TickPlan, state: PoolState): LastRound {
   const last = memory?.brokenRounds ?? { count: 0, unjoined: 0 };
   const declaredAt = state.snapshot.demand?.declaredAt;
   const stored = declaredAt && last.at && last.at < declaredAt ? { count: 0, at: declaredAt, unjoined: 0 } : last;
-  const at = stored.at !== undefined && isAhead(stored.at, now) ? now : stored.at;
-  const unjoined = unjoinedOrders(state, pool) || failedMachines(state, at) || stored.unjoined;
+  const at = stored.at !== undefined && isInFuture(stored.at, now) ? now : stored.at;
+  const unjoined = countUnjoinedMachines(state, pool) || failedMachines(state, at) || stored.unjoined;
   // A Node's creationTimestamp is rounded down to whole seconds.
   const joined = pool.nodes.filter(({ node }) => node.createdAt > (at ?? 0) - 1000);
   const failed = joined.filter((one) => isBroken(one, state));
-  const working = joined.filter((one) => works(one, state));
+  const working = joined.filter((one) => isWorking(one, state));
   // A machine that was counted as never joining may have joined since.
   const failures = failed.length + Math.max(0, unjoined - working.length);
   const isMostlyBroken = failures > 0 && failures >= working.length;
@@ -119,7 +123,7 @@ function lastRoundOf(plan: TickPlan, state: PoolState): LastRound {
     rounds: { count, at, unjoined },
     broken: pool.nodes.filter((one) => isBroken(one, state)),
     isFailing: isMostlyBroken || (failures > 0 && count === 0),
-    hasRecovered: working.filter(({ node }) => !isYoung(node, state)).length > failures,
+    hasRecovered: working.filter(({ node }) => !isWithinJoinTime(node, state)).length > failures,
     endedAt: joined.length + unjoined + pool.pending === 0 ? undefined : (Math.max(...times) as EpochMs),
   };
 }
@@ -128,7 +132,7 @@ function lastRoundOf(plan: TickPlan, state: PoolState): LastRound {
  * The most broken nodes to keep, which is what all replacement rounds can leave. Otherwise nodes that break later would
  * pile up.
  */
-function mostBroken({ effectiveTarget }: TickPlan): number {
+function maxBrokenNodes({ effectiveTarget }: TickPlan): number {
   return (SCALER.replacementRounds + 1) * effectiveTarget.replicas;
 }
 
@@ -143,23 +147,29 @@ function retrySeconds(rounds: number): number {
 /**
  * True if a node cannot run pods, so that Berth launches a replacement. A Spot interruption does not count as broken.
  */
-function isBroken(one: PoolNode, state: PoolState): boolean {
-  const { node, live, trouble } = one;
-  if (!live || isAnnounced(one) || trouble?.kind === 'stopped' || isOnHold(node)) return false;
-  const neverStarts = !node.ready && !isYoung(node, state) && state.spec.replaceNotReady;
+function isBroken(poolNode: PoolNode, state: PoolState): boolean {
+  const { node, live, trouble } = poolNode;
+  if (!live || hasInterruptionNotice(poolNode) || trouble?.kind === 'stopped' || isOnHold(node)) return false;
+  const neverStarts = !node.ready && !isWithinJoinTime(node, state) && state.spec.replaceNotReady;
   return (
-    one.class === 'held' || trouble?.kind === 'unusable' || neverStarts || (state.replaceIneligible && node.ineligible)
+    poolNode.class === 'held' ||
+    trouble?.kind === 'unusable' ||
+    neverStarts ||
+    (state.replaceIneligible && node.ineligible)
   );
 }
 
-function works(one: PoolNode, state: PoolState): boolean {
-  return one.live && one.node.ready && one.trouble === undefined && !isBroken(one, state);
+function isWorking(poolNode: PoolNode, state: PoolState): boolean {
+  return poolNode.live && poolNode.node.ready && poolNode.trouble === undefined && !isBroken(poolNode, state);
 }
 
 /**
  * The number of machines that were requested from a custom provider's hook and have not joined within `joinSeconds`.
  */
-function unjoinedOrders({ ledger: { pendingIncrease: order }, spec, now }: PoolState, { nodes }: GroupNodes): number {
+function countUnjoinedMachines(
+  { ledger: { pendingIncrease: order }, spec, now }: PoolState,
+  { nodes }: GroupNodes,
+): number {
   if (order === undefined || !hasLasted(order.since, spec.joinSeconds, now)) return 0;
   const before = new Set(order.baseline);
   return Math.max(0, order.count - nodes.filter(({ node }) => !before.has(node.uid)).length);
@@ -177,7 +187,7 @@ function failedMachines(state: PoolState, lastRound = 0): number {
 }
 
 /** Cordons unusable nodes without a session, the oldest first, until `count` broken nodes are on their way out. */
-function givingUp(broken: readonly PoolNode[], count: number): PlannedAction[] {
+function cordonBrokenNodes(broken: readonly PoolNode[], count: number): PlannedAction[] {
   return broken
     .filter((one) => isOnlyUnusable(one) && mayBeCordoned(one) && sessionsOn(one) === 0)
     .sort((a, b) => a.node.createdAt - b.node.createdAt)

@@ -8,9 +8,9 @@ import { hasLasted } from '../state/annotations.ts';
 import type { BufferMemory } from '../state/memory.ts';
 import { type GroupNodes, nodesOf, type PoolNode } from '../state/node-pool.ts';
 import type { PoolState } from '../state/observation.ts';
-import { placesByRequests, waitingFor } from '../state/places.ts';
-import { useOf } from '../state/sessions.ts';
-import { holdsAbove } from './hold-down.ts';
+import { countPendingServers, serversPerNodeByRequests } from '../state/places.ts';
+import { classifyServer } from '../state/sessions.ts';
+import { recentPeaksAbove } from './hold-down.ts';
 
 /** Sizes a node group so that it keeps spare room for game servers. docs/reference/node-groups.md has the formula. */
 
@@ -25,7 +25,7 @@ export interface BufferStatus extends Demand {
   readonly sum: string;
   readonly heldAt: number | undefined;
   readonly heldUntil: EpochMs | undefined;
-  readonly limitedBy: keyof typeof LIMITS | 'shrinkWindow' | undefined;
+  readonly limitedBy: keyof typeof LIMIT_MESSAGES | 'shrinkWindow' | undefined;
 }
 
 interface Demand {
@@ -37,7 +37,7 @@ interface Demand {
   readonly unfit: number;
 }
 
-const LIMITS = {
+const LIMIT_MESSAGES = {
   paused: 'the node group is paused',
   override: 'an override sets the target: give it floor: true, or remove it',
   provider: 'the provider allows no more nodes: raise the maximum of the group',
@@ -58,21 +58,26 @@ export function planBuffer(buffer: BufferSpec, state: PoolState, pool: GroupNode
   const { spec, now, capabilities, group } = state;
   const active = nodesOf(pool, 'active').length;
   const { placed, ...demand } = demandOf(buffer, state, pool);
-  const places = placesOf(buffer, state, pool);
-  const { needed, sum } = sumOf(placed, demand, places.placesPerNode);
-  const most = buffer.maxReplicas ?? SCALER.maxReplicas;
-  const nodes = Math.min(needed, most);
-  const holds = holdsAbove({ nodes, most, seconds: buffer.holdDownSeconds }, state.memory?.buffer?.asked, state, pool);
-  const [hold] = holds;
-  const held = hold?.nodes ?? nodes;
+  const places = serversPerNodeOf(buffer, state, pool);
+  const { needed, sum } = calculateNodes(placed, demand, places.placesPerNode);
+  const maxNodes = buffer.maxReplicas ?? SCALER.maxReplicas;
+  const nodes = Math.min(needed, maxNodes);
+  const peaks = recentPeaksAbove(
+    { nodes, maxNodes, seconds: buffer.holdDownSeconds },
+    state.memory?.buffer?.asked,
+    state,
+    pool,
+  );
+  const [peak] = peaks;
+  const stabilizedNodes = peak?.nodes ?? nodes;
   const planned = targetAt(spec, now, times);
   const isOverridden = exactOverridesAt(spec, now).length > 0;
-  const rules = held > planned.replicas && !isOverridden && capabilities.changesSize;
-  const target: Target = rules ? { replicas: held, source: 'buffer' } : planned;
+  const bufferSetsTarget = stabilizedNodes > planned.replicas && !isOverridden && capabilities.changesSize;
+  const target: Target = bufferSetsTarget ? { replicas: stabilizedNodes, source: 'buffer' } : planned;
   const limits = [
     ['paused', spec.paused],
     ['override', isOverridden],
-    ['provider', !capabilities.changesSize || held > (group?.max ?? held)],
+    ['provider', !capabilities.changesSize || stabilizedNodes > (group?.max ?? stabilizedNodes)],
     ['maxReplicas', needed > target.replicas],
     ['shrinkWindow', active > target.replicas && !mayShrinkAt(spec, now, times)],
   ] as const;
@@ -82,11 +87,11 @@ export function planBuffer(buffer: BufferSpec, state: PoolState, pool: GroupNode
     free: places.placesPerNode && Math.max(0, places.placesPerNode * active - placed - demand.ready - demand.starting),
     nodes,
     sum,
-    heldAt: hold?.nodes,
-    heldUntil: hold && ((hold.at + buffer.holdDownSeconds * 1000) as EpochMs),
+    heldAt: peak?.nodes,
+    heldUntil: peak && ((peak.at + buffer.holdDownSeconds * 1000) as EpochMs),
     limitedBy: limits.find(([, applies]) => applies)?.[0],
   };
-  const memory = memoryOf(status, [...holds, { nodes, at: now }], state);
+  const memory = memoryOf(status, [...peaks, { nodes, at: now }], state);
   return {
     target,
     status,
@@ -107,7 +112,7 @@ function demandOf(
 ): Demand & { readonly placed: number } {
   const { sessions } = serversOn(pool.nodes, state);
   const { sessions: placed, ready, starting, ending } = serversOn(nodesOf(pool, 'active'), state);
-  const { fit, unfit } = waitingFor(state, pool);
+  const { fit, unfit } = countPendingServers(state, pool);
   // The percentage is the buffer's share of sessions plus buffer, as in Agones's applyBufferPolicy.
   const wanted = Math.max(places, Math.ceil((100 * sessions) / (100 - percent)) - sessions);
   return { wanted, sessions, placed, ready, starting, waiting: Math.max(0, fit - ending), unfit };
@@ -128,7 +133,7 @@ function serversOn(nodes: readonly PoolNode[], { spec, now }: PoolState) {
       else counts[phase === 'Running' ? 'ready' : 'starting'] += 1;
     }
     for (const server of servers) {
-      const use = useOf(server, spec);
+      const use = classifyServer(server, spec);
       if (use === 'session' || use === 'evictable') counts.sessions += 1;
       else if (use === 'ending') countEnding(server.deletedAt);
       else if (use !== 'broken') counts[use] += 1;
@@ -137,13 +142,13 @@ function serversOn(nodes: readonly PoolNode[], { spec, now }: PoolState) {
   return counts;
 }
 
-function placesOf(
+function serversPerNodeOf(
   buffer: BufferSpec,
   state: PoolState,
   pool: GroupNodes,
 ): Pick<BufferStatus, 'placesPerNode' | 'placesFrom'> {
   if (buffer.placesPerNode !== undefined) return { placesPerNode: buffer.placesPerNode, placesFrom: 'spec' };
-  const computed = placesByRequests(state, pool);
+  const computed = serversPerNodeByRequests(state, pool);
   if (computed !== undefined) return { placesPerNode: computed, placesFrom: 'requests' };
   const known = state.memory?.buffer?.placesPerNode;
   return { placesPerNode: known, placesFrom: known === undefined ? undefined : 'remembered' };
@@ -153,11 +158,15 @@ function placesOf(
  * Calculates the number of nodes needed, and the formula as text. The fleets' unallocated servers count if they exceed
  * the buffer, or a drained node would be brought back for them.
  */
-function sumOf(placed: number, { wanted, ready, starting, waiting }: Demand, placesPerNode: number | undefined) {
-  const ofFleets = ready + starting + waiting;
-  const places = placed + Math.max(wanted, ofFleets);
+function calculateNodes(
+  placed: number,
+  { wanted, ready, starting, waiting }: Demand,
+  placesPerNode: number | undefined,
+) {
+  const fleetServers = ready + starting + waiting;
+  const places = placed + Math.max(wanted, fleetServers);
   const needed = placesPerNode === undefined ? 1 : Math.ceil(places / placesPerNode);
-  const spare = ofFleets > wanted ? `${ofFleets} servers of the fleets` : wanted;
+  const spare = fleetServers > wanted ? `${fleetServers} servers of the fleets` : wanted;
   return {
     needed,
     sum: `${placed} sessions + ${spare} = ${places} places, ${placesPerNode ?? 'an unknown number'} per node: ${needed}`,
@@ -198,11 +207,11 @@ function findingsOf(
     const message = `${waiting} servers cannot be scheduled, although the buffer counts ${free} free places: check the events of their pods, and set buffer.placesPerNode to the number that really fit`;
     return [{ reason: 'BufferShort', message }];
   }
-  const unlimited =
+  const defaultReason =
     free + ready + starting >= wanted
       ? `${starting} servers are still starting`
       : 'the nodes that it asks for are not active: see the condition AtTarget';
-  const why = limitedBy === undefined || limitedBy === 'shrinkWindow' ? unlimited : LIMITS[limitedBy];
+  const why = limitedBy === undefined || limitedBy === 'shrinkWindow' ? defaultReason : LIMIT_MESSAGES[limitedBy];
   return [
     {
       reason: 'BufferShort',

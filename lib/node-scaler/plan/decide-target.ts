@@ -4,8 +4,8 @@ import { type Clamped, clamp, type Target, targetWithDemand } from '../gameserve
 import type { GroupNodes } from '../state/node-pool.ts';
 import type { PoolState } from '../state/observation.ts';
 import { type BufferPlan, planBuffer } from './buffer.ts';
-import { isAwakePool } from './karpenter.ts';
-import { type PodDemand, planPodDemand, withEveryZone } from './pod-demand.ts';
+import { isSizedByKarpenter } from './karpenter.ts';
+import { type PodDemand, planPodDemand, withNodePerZone } from './pod-demand.ts';
 import { mayBeUncordoned } from './scale-up.ts';
 
 /** The three sizes of a node group in a tick. Each follows from the one before it. */
@@ -25,7 +25,7 @@ export interface TargetDecision {
 export function decideTarget(state: PoolState, pool: GroupNodes, times: CronTimes): TargetDecision {
   const { spec, group, snapshot, now } = state;
   const buffer = spec.buffer && planBuffer(spec.buffer, state, pool, times);
-  const floor = withEveryZone(
+  const floor = withNodePerZone(
     buffer?.target ?? targetWithDemand(spec, snapshot.demand?.nodes ?? 0, now, times),
     state,
     pool,
@@ -33,7 +33,7 @@ export function decideTarget(state: PoolState, pool: GroupNodes, times: CronTime
   const podDemand = planPodDemand(floor, state, pool, times);
   const target = podDemand?.target ?? followAutoscaler(floor, state, pool);
   // Karpenter decides the size of a NodePool, so 1 only means that it may launch machines.
-  const effectiveTarget = isAwakePool(state, target.replicas) ? { replicas: 1 } : clamp(target.replicas, group);
+  const effectiveTarget = isSizedByKarpenter(state, target.replicas) ? { replicas: 1 } : clamp(target.replicas, group);
   return { floor: floor.replicas, target, effectiveTarget, buffer, podDemand };
 }
 

@@ -17,8 +17,8 @@ import type { PoolState } from '../state/observation.ts';
 import {
   drainsBlocked,
   drainsOf,
-  goingOf,
-  hasSettled,
+  hasCordonSettled,
+  nodesBeingRemoved,
   planRemovals,
   planServerDeletions,
   TERMINATE_SUSPENDED,
@@ -109,13 +109,13 @@ it('lists as going the nodes that this object cordoned, except held, deleted and
     aDrainingNode('n5'),
     aDrainingNode('n6', 10, { node: aCordonedNode('n6', 10, { deleting: true }) }),
   ];
-  expect(names(goingOf(aPool(nodes), new Set(['uid-n5'])))).toEqual(['n2', 'n3']);
+  expect(names(nodesBeingRemoved(aPool(nodes), new Set(['uid-n5'])))).toEqual(['n2', 'n3']);
 });
 
 it('takes a cordon as settled after 30 seconds, and never without a time', () => {
-  expect(hasSettled({ cordonedAt: (NOW - 30_000) as EpochMs }, NOW)).toBe(true);
-  expect(hasSettled({ cordonedAt: (NOW - 29_999) as EpochMs }, NOW)).toBe(false);
-  expect(hasSettled({}, NOW)).toBe(false);
+  expect(hasCordonSettled({ cordonedAt: (NOW - 30_000) as EpochMs }, NOW)).toBe(true);
+  expect(hasCordonSettled({ cordonedAt: (NOW - 29_999) as EpochMs }, NOW)).toBe(false);
+  expect(hasCordonSettled({}, NOW)).toBe(false);
 });
 
 describe('a blocked drain', () => {

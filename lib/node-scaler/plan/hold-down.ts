@@ -5,25 +5,25 @@ import type { BufferMemory } from '../state/memory.ts';
 import { type GroupNodes, nodesOf } from '../state/node-pool.ts';
 import type { PoolState } from '../state/observation.ts';
 
-type Asked = BufferMemory['asked'];
+type SizeHistory = BufferMemory['asked'];
 
 /**
  * The sizes above `nodes` that were needed within the last `seconds`, the largest first. The group keeps that size, as
  * in a scale-down stabilization window. If no history is stored, the current size counts as needed now.
  */
-export function holdsAbove(
-  { nodes, most, seconds }: Readonly<Record<'nodes' | 'most' | 'seconds', number>>,
-  asked: Asked | undefined,
+export function recentPeaksAbove(
+  { nodes, maxNodes, seconds }: Readonly<Record<'nodes' | 'maxNodes' | 'seconds', number>>,
+  history: SizeHistory | undefined,
   state: PoolState,
   pool: GroupNodes,
-): Asked {
+): SizeHistory {
   const { now } = state;
-  const holds = asked ?? [{ nodes: nodesOf(pool, 'active').length + pool.pending, at: now }];
+  const peaks = history ?? [{ nodes: nodesOf(pool, 'active').length + pool.pending, at: now }];
   const kept = hasChangedGroup(state)
-    ? holds.slice(0, 1).map((one) => ({ ...one, at: now, seconds: SCALER.replacementHoldSeconds }))
-    : holds;
+    ? peaks.slice(0, 1).map((one) => ({ ...one, at: now, seconds: SCALER.replacementHoldSeconds }))
+    : peaks;
   return kept
-    .map((one) => ({ ...one, nodes: Math.min(one.nodes, most) }))
+    .map((one) => ({ ...one, nodes: Math.min(one.nodes, maxNodes) }))
     .filter((one) => one.nodes > nodes && !hasLasted(one.at, one.seconds ?? seconds, now));
 }
 
@@ -41,6 +41,6 @@ function hasChangedGroup({ memory, spec }: PoolState): boolean {
 }
 
 /** True while a group keeps the size of the group that it has replaced. Only such an entry has its own `seconds`. */
-export function isHeldAfterReplacement(asked: Asked): boolean {
-  return asked.some(({ seconds }) => seconds !== undefined);
+export function isHeldAfterReplacement(history: SizeHistory): boolean {
+  return history.some(({ seconds }) => seconds !== undefined);
 }

@@ -3,7 +3,7 @@ import { listed } from '../../text.ts';
 import type { Finding } from '../state/actions.ts';
 import { hasLasted } from '../state/annotations.ts';
 import { isAgentGroup } from '../state/demand.ts';
-import { isYoung } from '../state/health.ts';
+import { isWithinJoinTime } from '../state/health.ts';
 import type { GroupNodes } from '../state/node-pool.ts';
 import type { ObservedNode, ObservedPod, PoolState } from '../state/observation.ts';
 
@@ -19,12 +19,12 @@ export function isNetworkPod({ ownerKind, name }: ObservedPod): boolean {
  * Reports a deadlock after a scale-up from zero: the API server creates no pod while a webhook is down, the webhook
  * needs a Ready node, and a node is not Ready without its CNI pod (aws/amazon-vpc-cni-k8s#1278).
  */
-export function withoutNetworkPods(state: PoolState, pool: GroupNodes): Finding[] {
-  const unready = pool.nodes.filter(({ node, live }) => live && wasNeverReady(node) && !isYoung(node, state));
+export function missingNetworkPodFindings(state: PoolState, pool: GroupNodes): Finding[] {
+  const unready = pool.nodes.filter(({ node, live }) => live && wasNeverReady(node) && !isWithinJoinTime(node, state));
   if (unready.length === 0 || isAgentGroup(state)) return [];
   const networkPods = state.snapshot.pods.filter(isNetworkPod);
-  const served = new Set(networkPods.map(({ nodeName }) => nodeName));
-  const names = unready.map(({ node }) => node.name).filter((name) => !served.has(name));
+  const nodesWithNetworkPod = new Set(networkPods.map(({ nodeName }) => nodeName));
+  const names = unready.map(({ node }) => node.name).filter((name) => !nodesWithNetworkPod.has(name));
   if (names.length === 0) return [];
   const message = `new nodes are not ready and have no network pod, such as aws-node: ${listed(names, SCALER.namesInMessage)}. A likely cause is an admission webhook that went to sleep with the last node, and now blocks the creation of pods. To find it, run \`kubectl get events -A --field-selector reason=FailedCreate\`. Then exempt kube-system and the webhook's own namespace with its namespaceSelector`;
   return [{ reason: 'NodesNotReady', message }];

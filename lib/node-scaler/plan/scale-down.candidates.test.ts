@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { aGroup, ago, aNode, aPoolNode, aSpec, NOW } from '../../../test/beds/scaler-plain.ts';
 import { cordonedAtOf, NODE_ANNOTATIONS } from '../state/annotations.ts';
-import { detectProvider, isLasting } from '../state/detect-provider.ts';
-import { instanceOf, isClaimed, membershipOf, poolKeyOf, unknownInstances } from '../state/membership.ts';
+import { detectProvider, isDetectionReusable } from '../state/detect-provider.ts';
+import { instanceOf, mayBelongByLabels, membershipOf, poolKeyOf, unknownInstances } from '../state/membership.ts';
 import { byUncordonOrder } from './node-order.ts';
 
 /** Tests which pool a node belongs to, and which node is chosen first. */
@@ -57,9 +57,9 @@ describe('the provider found for provider auto', () => {
 
   it('stays valid while config names its kind of group; minikube never does', () => {
     const [named, own] = [{ config: { nodegroup: 'games' } }, { config: { autoScalingGroup: 'own' } }];
-    expect([isLasting('eks', named), isLasting('eks', own)]).toEqual([true, false]);
-    expect([isLasting('asg', named), isLasting('asg', own)]).toEqual([false, true]);
-    expect(isLasting('minikube', { config: { ...named.config, ...own.config } })).toBe(false);
+    expect([isDetectionReusable('eks', named), isDetectionReusable('eks', own)]).toEqual([true, false]);
+    expect([isDetectionReusable('asg', named), isDetectionReusable('asg', own)]).toEqual([false, true]);
+    expect(isDetectionReusable('minikube', { config: { ...named.config, ...own.config } })).toBe(false);
   });
 });
 
@@ -124,9 +124,9 @@ describe('the pool of a node', () => {
   ] as const)(
     'while the provider does not answer, with provider %s and config %o, includes the node: %s',
     (provider, config, claimed) => {
-      expect(isClaimed(aNode('n1'), { provider, config })).toBe(claimed);
+      expect(mayBelongByLabels(aNode('n1'), { provider, config })).toBe(claimed);
       expect(
-        isClaimed(aNode('n1', { taints: [{ key: 'agones.dev/agones-system', effect: 'NoSchedule' }] }), {
+        mayBelongByLabels(aNode('n1', { taints: [{ key: 'agones.dev/agones-system', effect: 'NoSchedule' }] }), {
           provider,
           config,
         }),

@@ -12,7 +12,7 @@ import {
 import type { PoolNode } from '../state/node-pool.ts';
 import type { PoolState } from '../state/observation.ts';
 import { TERMINATE_SUSPENDED } from './drain.ts';
-import { planDown, turnoverOf } from './scale-down.ts';
+import { planDown, planReplacements } from './scale-down.ts';
 
 /** Tests which nodes are cordoned if a pool has more than its target. */
 
@@ -110,7 +110,7 @@ describe('nodes to replace', () => {
       ineligible('n3', {}, KEPT),
       ineligible('n4', { class: 'held' }),
     ]);
-    expect(turnoverOf(aPoolState({ replaceIneligible: true }), pool, true).replaced.size).toBe(1);
-    expect(turnoverOf(aPoolState(), pool, true).replaced.size).toBe(0);
+    expect(planReplacements(aPoolState({ replaceIneligible: true }), pool, true).replaced.size).toBe(1);
+    expect(planReplacements(aPoolState(), pool, true).replaced.size).toBe(0);
   });
 });

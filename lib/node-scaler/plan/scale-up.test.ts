@@ -19,7 +19,7 @@ import { SCALER } from '../../settings/settings.ts';
 import { NODE_ANNOTATIONS } from '../state/annotations.ts';
 import { planTick } from './plan.ts';
 import { planUp } from './scale-up.ts';
-import { planJoins } from './warnings.ts';
+import { checkJoins } from './warnings.ts';
 
 /** Tests how a pool is brought up to its target, and the plan of a whole tick. */
 
@@ -86,7 +86,7 @@ describe('machines that have not joined', () => {
   it('are stored in the order in which they appeared, then by id', () => {
     const late = { 'i-3': 20, 'i-1': 20, 'i-2': 30 };
     const machines = ['i-3', 'i-5', 'i-1', 'i-4', 'i-2'];
-    const { findings, remember } = planJoins(poolStateOf(late, machines));
+    const { findings, remember } = checkJoins(poolStateOf(late, machines));
     expect(remember).toEqual([
       { instance: 'i-2', since: ago(30) },
       { instance: 'i-1', since: ago(20) },
@@ -94,7 +94,7 @@ describe('machines that have not joined', () => {
       { instance: 'i-4', since: NOW },
       { instance: 'i-5', since: NOW },
     ]);
-    expect(planJoins(poolStateOf(late, machines.toReversed())).remember).toEqual(remember);
+    expect(checkJoins(poolStateOf(late, machines.toReversed())).remember).toEqual(remember);
     expect(findings).toEqual([
       {
         reason: 'NodesNotJoining',
@@ -104,24 +104,24 @@ describe('machines that have not joined', () => {
   });
 
   it('are forgotten once they have joined', () => {
-    expect(planJoins(poolStateOf({ 'i-1': 14, 'i-2': 14 }, ['i-1'])).remember).toEqual([
+    expect(checkJoins(poolStateOf({ 'i-1': 14, 'i-2': 14 }, ['i-1'])).remember).toEqual([
       { instance: 'i-1', since: ago(14) },
     ]);
   });
 
   it('are stored in a limited number', () => {
     const machines = Array.from({ length: SCALER.unjoinedRemembered + 1 }, (_, at) => `i-${at}`);
-    expect(planJoins(poolStateOf({}, machines)).remember).toHaveLength(SCALER.unjoinedRemembered);
+    expect(checkJoins(poolStateOf({}, machines)).remember).toHaveLength(SCALER.unjoinedRemembered);
   });
 
   it('cause no finding and no write if there are none, or if known ones still have time', () => {
-    expect(planJoins(aPoolState({ group: aGroup([]) }))).toEqual({ findings: [] });
-    expect(planJoins(poolStateOf({ 'i-1': 14 }))).toEqual({ findings: [] });
+    expect(checkJoins(aPoolState({ group: aGroup([]) }))).toEqual({ findings: [] });
+    expect(checkJoins(poolStateOf({ 'i-1': 14 }))).toEqual({ findings: [] });
   });
 
   it('keep a stored time that is up to one minute ahead of the clock', () => {
-    expect(planJoins(poolStateOf({ 'i-1': -1 }))).toEqual({ findings: [] });
-    expect(planJoins(poolStateOf({ 'i-1': -1.001 })).remember).toEqual([{ instance: 'i-1', since: NOW }]);
+    expect(checkJoins(poolStateOf({ 'i-1': -1 }))).toEqual({ findings: [] });
+    expect(checkJoins(poolStateOf({ 'i-1': -1.001 })).remember).toEqual([{ instance: 'i-1', since: NOW }]);
   });
 });
 

@@ -1,11 +1,11 @@
 import type { NodeRegistry } from '../state/ports.ts';
 import {
-  answerTo,
-  note,
   type ObjectContext,
   type OrphanOutcome,
   type OrphanPorts,
   type RegisteredOrphan,
+  recordError,
+  tryCall,
 } from '../state/tick-context.ts';
 import { failed } from './plan.ts';
 import { hasTime, PoolSync } from './pool-sync.ts';
@@ -37,10 +37,10 @@ async function leaveAll(contexts: readonly ObjectContext[], { cluster, registry,
   // Checked for every object, so that each one reports that it ran out of time.
   const timely = contexts.filter(hasTime);
   if (timely.length === 0) return;
-  const snapshot = await answerTo(() => cluster.snapshot());
+  const snapshot = await tryCall(() => cluster.snapshot());
   for (const context of timely) {
     const { registration } = context.ledger;
-    if (!snapshot.ok) note(context, 'read', 'cluster', snapshot.error);
+    if (!snapshot.ok) recordError(context, 'read', 'cluster', snapshot.error);
     else if (registration !== undefined && hasTime(context)) {
       const sources = { snapshot: snapshot.value, locate };
       await new PoolSync(context, sources, registry).leave(registration.pool, 'their GameServerNode was deleted');

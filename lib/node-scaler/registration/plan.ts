@@ -1,7 +1,7 @@
 import { canonicalJson, sha256 } from '../../hash.ts';
 import { isId } from '../../ids.ts';
 import type { Action, Finding } from '../state/actions.ts';
-import { announcementOf, isHeldByOthers } from '../state/health.ts';
+import { announcementOf, hasRemovalTaint } from '../state/health.ts';
 import { instanceOf } from '../state/membership.ts';
 import type { GroupNodes } from '../state/node-pool.ts';
 import type { RegisteredNode } from '../state/observation.ts';
@@ -32,7 +32,7 @@ export function presentNodes({ nodes }: Pick<GroupNodes, 'nodes'>, actions: read
         drain:
           cordoned ||
           of === 'leaving' ||
-          isHeldByOthers(node) ||
+          hasRemovalTaint(node) ||
           announcementOf(node)?.kind === 'ending' ||
           countsElsewhere,
       };

@@ -1,7 +1,7 @@
 import type { GroupNodes } from '../state/node-pool.ts';
 import type { InstanceLocation, Ledger, ObservedNode, RegisteredNode, Registration } from '../state/observation.ts';
 import type { NodeRegistry } from '../state/ports.ts';
-import { attempt, note, type ObjectContext, remember } from '../state/tick-context.ts';
+import { attempt, type ObjectContext, recordError, updateLedger } from '../state/tick-context.ts';
 import { isAllowed, notAllowedToLeave } from './allowed-pools.ts';
 import { type FateView, machineFateOf, machinesToLocate } from './machine-fate.ts';
 import { BERTH_LABELS, compareMachine, isRegisteredBy, type PresentNode, registrarOf } from './node-spec.ts';
@@ -44,12 +44,12 @@ export class PoolSync {
       this.#report(`nodes are still registered in pool ${pool}: ${reason}`);
       return false;
     }
-    return remember(this.#context, ({ registration: _, ...rest }) => rest);
+    return updateLedger(this.#context, ({ registration: _, ...rest }) => rest);
   }
 
   async update(pool: string, seen: Pick<GroupNodes, 'nodes'>, { answer, asked }: RegistryView): Promise<void> {
     if (!answer.ok) {
-      note(this.#context, 'readRegistry', pool, answer.error);
+      recordError(this.#context, 'readRegistry', pool, answer.error);
       this.#report(unreadMessage(pool, answer.error.message));
       return;
     }
@@ -197,7 +197,7 @@ export class PoolSync {
   }
 
   #write(registration: Registration): Promise<boolean> {
-    return remember(this.#context, (ledger: Ledger) => ({ ...ledger, registration }));
+    return updateLedger(this.#context, (ledger: Ledger) => ({ ...ledger, registration }));
   }
 
   #report(message: string): void {

@@ -2,14 +2,14 @@ import type { GameServerNodeSpec } from '../gameservernode/spec.ts';
 import { membershipOf, unknownInstances } from '../state/membership.ts';
 import type { ClusterSnapshot, Group, InstanceLocation, RegisteredNode } from '../state/observation.ts';
 import type { NodeRegistry } from '../state/ports.ts';
-import { type Answer, answerTo, attempt, type TickContext } from '../state/tick-context.ts';
+import { attempt, type CallResult, type TickContext, tryCall } from '../state/tick-context.ts';
 import { isAllowed } from './allowed-pools.ts';
 import { isMachineOf } from './node-spec.ts';
 
 /** The registrations of all pools that the objects of a cluster name, read once a tick. */
 export interface RegistryView {
   readonly registry: NodeRegistry;
-  readonly answer: Answer<ReadonlyMap<string, ReadonlyMap<string, RegisteredNode>>>;
+  readonly answer: CallResult<ReadonlyMap<string, ReadonlyMap<string, RegisteredNode>>>;
   /** Names of the nodes that were asked for, by pool. */
   readonly asked: ReadonlyMap<string, ReadonlySet<string>>;
 }
@@ -39,7 +39,7 @@ export async function readRegistry(
   }
   if (asked.size === 0) return undefined;
   const nodes = new Map([...asked].map(([pool, names]) => [pool, [...names]]));
-  return { registry, asked, answer: await answerTo(() => registry.read(nodes)) };
+  return { registry, asked, answer: await tryCall(() => registry.read(nodes)) };
 }
 
 /**

@@ -16,7 +16,7 @@ export function registrationsIn(registry: NodeRegistry | undefined): Registratio
       const view = await readRegistry(registry, objects, snapshot);
       return {
         snapshotFor: (spec) => withEligibility(snapshot, spec, view),
-        rejectEnd: (context, node) => rejectEnd(context, node, registry),
+        reasonToKeepMachine: (context, node) => rejectEnd(context, node, registry),
         sync: (context, poolState, pool) => syncRegistration(context, { poolState, pool, view, registry }),
       };
     },

@@ -1,9 +1,9 @@
 import { SCALER } from '../../settings/settings.ts';
 import { ageText, listed } from '../../text.ts';
 import type { Finding } from '../state/actions.ts';
-import { cordonerOf, hasLasted, isAhead, isOnHold } from '../state/annotations.ts';
+import { cordonerOf, hasLasted, isInFuture, isOnHold } from '../state/annotations.ts';
 import { isAgentGroup } from '../state/demand.ts';
-import { isHeldByOthers } from '../state/health.ts';
+import { hasRemovalTaint } from '../state/health.ts';
 import type { PoolMemory } from '../state/memory.ts';
 import type { GroupNodes, PoolNode } from '../state/node-pool.ts';
 import type { PoolState } from '../state/observation.ts';
@@ -16,7 +16,7 @@ export function leftCordoned(
   { object, spec, memory, snapshot, now }: PoolState,
   pool: GroupNodes,
 ): { readonly findings: readonly Finding[]; readonly memory: PoolMemory['foreignCordons'] } {
-  const known = new Map(memory?.foreignCordons?.map(({ uid, since }) => [uid, isAhead(since, now) ? now : since]));
+  const known = new Map(memory?.foreignCordons?.map(({ uid, since }) => [uid, isInFuture(since, now) ? now : since]));
   const followed = pool.nodes
     .filter((one) => isLeft(one, object))
     .map(({ node: { name, uid } }) => ({ name, uid, since: known.get(uid) ?? now }))
@@ -37,5 +37,5 @@ export function leftCordoned(
 /** The cordons of other objects are reported at once, and elsewhere. */
 function isLeft({ node, live, ours }: PoolNode, object: string): boolean {
   if (!live || node.deleting || isOnHold(node)) return false;
-  return isHeldByOthers(node) || (node.unschedulable && !ours && (cordonerOf(node) ?? object) === object);
+  return hasRemovalTaint(node) || (node.unschedulable && !ours && (cordonerOf(node) ?? object) === object);
 }

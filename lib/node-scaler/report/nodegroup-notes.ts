@@ -2,7 +2,7 @@ import { isoTime } from '../../time.ts';
 import { isCloudProvider, nodegroupsOf } from '../gameservernode/config.ts';
 import { hasLasted } from '../state/annotations.ts';
 import type { Ledger, PoolState } from '../state/observation.ts';
-import { answerTo, mayBegin, type TickContext } from '../state/tick-context.ts';
+import { mayBegin, type TickContext, tryCall } from '../state/tick-context.ts';
 
 /** Facts that only EKS knows about a node group. They are only reported, so a failure to read them stops nothing. */
 
@@ -17,7 +17,7 @@ export async function nodegroupWarningsOf(
 ): Promise<readonly string[]> {
   if (spec.provider !== 'eks') return [];
   if (group?.nodegroupWarnings !== undefined) return group.nodegroupWarnings;
-  const answer = ask && mayBegin(context, 'read') ? await answerTo(() => context.provider.inspect()) : undefined;
+  const answer = ask && mayBegin(context, 'read') ? await tryCall(() => context.provider.inspect()) : undefined;
   return (answer?.ok && answer.value?.nodegroupWarnings) || (context.ledger.nodegroupWarnings ?? []);
 }
 
@@ -29,7 +29,7 @@ export async function reportUpdate(
   context: TickContext,
   { spec, now }: PoolState,
 ): Promise<NonNullable<Ledger['frozenGroups']>> {
-  const answer = await answerTo(async () => context.provider.currentUpdate?.());
+  const answer = await tryCall(async () => context.provider.currentUpdate?.());
   const update = answer.ok ? answer.value : undefined;
   const since = update?.since ?? context.ledger.frozenGroups?.[0]?.since ?? now;
   const group = update?.nodegroup ?? nodegroupsOf(spec.config).join(' or ');

@@ -5,7 +5,7 @@ import { hasLasted } from '../state/annotations.ts';
 import type { Memories, PoolMemory } from '../state/memory.ts';
 import type { GameServerNodeObject } from '../state/observation.ts';
 import type { ClusterEvent, Objects } from '../state/ports.ts';
-import { answerTo } from '../state/tick-context.ts';
+import { tryCall } from '../state/tick-context.ts';
 import type { ObjectOutcome } from './accept.ts';
 import { actionEvents, conditionEvents, targetEvents } from './events.ts';
 import { isSameJson, statusJson } from './status-json.ts';
@@ -123,7 +123,7 @@ function unpublishedOf({ errors: [error], before }: Publication): PoolMemory['un
 
 async function write(one: Publication, operation: 'status' | 'event', call: () => Promise<void>): Promise<boolean> {
   if (one.clock() >= Math.min(one.until, operation === 'event' ? one.eventsUntil : one.until)) return false;
-  const answer = await answerTo(call);
+  const answer = await tryCall(call);
   if (answer.ok) return true;
   const { code, message, kind } = answer.error;
   one.errors.push({ operation, subject: one.object.name, code, message, kind });

@@ -10,7 +10,7 @@ function matching(pattern: RegExp, error: string) {
 /**
  * Like `matching`, for a field where people paste credentials by mistake. The error omits a value that may be a secret.
  */
-function discreet(pattern: RegExp, error: string, mayBeSecret: RegExp) {
+function matchingWithoutEcho(pattern: RegExp, error: string, mayBeSecret: RegExp) {
   const hidden = { error: `expected ${error}. The value is not shown, since it may be a secret`, abort: true };
   return z.string({ error }).check(
     z.refine((value) => !mayBeSecret.test(value), hidden),
@@ -18,7 +18,7 @@ function discreet(pattern: RegExp, error: string, mayBeSecret: RegExp) {
   );
 }
 
-export const secretArnSchema = discreet(
+export const secretArnSchema = matchingWithoutEcho(
   /^arn:aws(-[a-z]{1,8}){0,3}:secretsmanager:[a-z0-9-]{1,40}:\d{12}:secret:[\w/+=.@-]{1,512}-[A-Za-z0-9]{6}$/,
   'the complete ARN of a secret, with its last six characters, such as arn:aws:secretsmanager:eu-central-1:111122223333:secret:hook-AbCdEf',
   /^(?!arn:).{16}|\n/,
@@ -61,7 +61,7 @@ const ENDPOINT_PATTERN = /^https:\/\/[\w.-]{1,253}(:[1-9]\d{0,4})?(\/[\w./-]{0,2
 
 export const kubernetesSchema = objectOf({
   /** Address of the API server. */
-  endpoint: discreet(ENDPOINT_PATTERN, ENDPOINT, /[@?]/).check(
+  endpoint: matchingWithoutEcho(ENDPOINT_PATTERN, ENDPOINT, /[@?]/).check(
     z.refine((url) => !ENDPOINT_PATTERN.test(url) || URL.canParse(url), {
       error: ({ input }) => `expected ${ENDPOINT}, got ${shown(input)}`,
     }),

@@ -12,9 +12,9 @@ const REGION = 'a region such as eu-central-1';
 /** The last word of every region is a direction, which shows most misspelt names. */
 export const REGION_PATTERN =
   /^[a-z]{2,4}(-[a-z]{2,12}){0,2}-(central|east|north|northeast|northwest|south|southeast|southwest|west)-\d{1,2}$/;
-const PLACE =
+const EXPECTED_LOCATION =
   'the location of the cluster, such as europe-west1 (GKE), westeurope (AKS) or a name of your choice, but not an AWS region';
-const PLACE_PATTERN = /^[a-z][a-z0-9-]{0,39}$/;
+const LOCATION_PATTERN = /^[a-z][a-z0-9-]{0,39}$/;
 const ROLE = 'the ARN of a role, such as arn:aws:iam::111122223333:role/BerthScaler';
 /**
  * Characters of an Auto Scaling group's name, without those that have a meaning in an IAM policy: `*` and `?` are
@@ -28,7 +28,7 @@ export const ALL_OR_ONE_POOL = new RegExp(`^\\*$|${ID_PATTERN.source}`);
 
 const ADDRESS = 'the host and port of a hook, such as hook.example.com:8443';
 const SERVER_NAME = 'a host name, such as hook.games.svc';
-const MOST_HOOKS = 5;
+const MAX_HOOKS = 5;
 
 const hookSchema = objectOf({
   /** The only host and port that get the secret: `grpcHook.address`, or the load balancer of `grpcHook.service`. */
@@ -90,18 +90,18 @@ const clusterSchema = objectOf({
     [],
   ),
   /** Hooks to which the node scaler proves that it is the caller, at most 5. Default none: hooks get no credential. */
-  hooks: z.optional(listOf(hookSchema, MOST_HOOKS)),
+  hooks: z.optional(listOf(hookSchema, MAX_HOOKS)),
 }).check(
   regionRule(REGION, true, isAwsRegion),
-  regionRule(PLACE, false, (region) => PLACE_PATTERN.test(region) && !isAwsRegion(region)),
+  regionRule(EXPECTED_LOCATION, false, (region) => LOCATION_PATTERN.test(region) && !isAwsRegion(region)),
 );
 
 /** The settings that mark a cluster as not being on EKS, and say how to reach it. */
-export const OUTSIDE_KEYS = [...CLOUD_PROVIDERS, 'kubernetes', 'agents'] as const;
-type Reached = Readonly<Partial<Record<(typeof OUTSIDE_KEYS)[number], unknown>>>;
+export const NON_EKS_KEYS = [...CLOUD_PROVIDERS, 'kubernetes', 'agents'] as const;
+type AccessSettings = Readonly<Partial<Record<(typeof NON_EKS_KEYS)[number], unknown>>>;
 
-export function isOnEks(cluster: Reached): boolean {
-  return OUTSIDE_KEYS.every((key) => cluster[key] === undefined);
+export function isOnEks(cluster: AccessSettings): boolean {
+  return NON_EKS_KEYS.every((key) => cluster[key] === undefined);
 }
 
 /** True for a cluster of EKS that the node scaler reaches with its own role. */
@@ -116,7 +116,7 @@ export function isAwsRegion(region: string): boolean {
 
 /** A check of `region` that runs even if other fields are invalid, so that all problems are reported at once. */
 function regionRule(expected: string, ofEks: boolean, fits: (region: string) => boolean) {
-  return z.refine<Reached & { readonly region: string }>((one) => isOnEks(one) !== ofEks || fits(one.region), {
+  return z.refine<AccessSettings & { readonly region: string }>((one) => isOnEks(one) !== ofEks || fits(one.region), {
     path: ['region'],
     error: ({ input }) => `expected ${expected}, got ${shown((input as { region: string }).region)}`,
     when: ({ value }) => typeof (value as { region?: unknown } | null | undefined)?.region === 'string',
@@ -147,7 +147,9 @@ export function readClusters(
   if ('problem' in list) return { problems: [{ path: '', message: list.problem }] };
   const outcome = clustersSchema.safeParse(list.value);
   if (!outcome.success) return { problems: problemsOf(outcome.error, list.value) };
-  const problems = [repeated, aliases, idsWithoutRole, misfits, tooLong].flatMap((find) => find(outcome.data));
+  const problems = [findDuplicateIds, findAliases, idsWithoutRole, findConflictingKeys, checkEnvironmentSize].flatMap(
+    (find) => find(outcome.data),
+  );
   return problems.length > 0 ? { problems } : { clusters: outcome.data };
 }
 
@@ -180,7 +182,7 @@ export function clustersJson(clusters: readonly ClusterSettings[]): string {
   return JSON.stringify(clusters.map(({ groups: _, ...rest }) => rest));
 }
 
-function repeated(clusters: readonly ClusterSettings[]): Problem[] {
+function findDuplicateIds(clusters: readonly ClusterSettings[]): Problem[] {
   const ids = clusters.map(clusterIdOf);
   return ids.flatMap((id, at) => {
     const first = ids.indexOf(id);
@@ -194,15 +196,15 @@ function repeated(clusters: readonly ClusterSettings[]): Problem[] {
  * Finds a non-EKS cluster that is listed twice under different ids. The entries would scale the same groups
  * concurrently.
  */
-function aliases(clusters: readonly ClusterSettings[]): Problem[] {
-  const places = clusters.map(({ name, aks, kubernetes }) => {
+function findAliases(clusters: readonly ClusterSettings[]): Problem[] {
+  const addresses = clusters.map(({ name, aks, kubernetes }) => {
     if (aks !== undefined) return `${aks.subscription}/${aks.resourceGroup}/${name}`.toLowerCase();
     return kubernetes && new URL(kubernetes.endpoint).href.replace(/\/+$/, '');
   });
   const ids = clusters.map(clusterIdOf);
-  return places.flatMap((place, at) => {
-    const first = places.indexOf(place);
-    if (place === undefined || ids[first] === ids[at]) return [];
+  return addresses.flatMap((address, at) => {
+    const first = addresses.indexOf(address);
+    if (address === undefined || ids[first] === ids[at]) return [];
     return [
       {
         path: `[${at}]`,
@@ -220,9 +222,9 @@ function idsWithoutRole(clusters: readonly ClusterSettings[]): Problem[] {
   );
 }
 
-function misfits(clusters: readonly ClusterSettings[]): Problem[] {
+function findConflictingKeys(clusters: readonly ClusterSettings[]): Problem[] {
   return clusters.flatMap((cluster, at) => {
-    const [kind, ...others] = OUTSIDE_KEYS.filter((key) => cluster[key] !== undefined);
+    const [kind, ...others] = NON_EKS_KEYS.filter((key) => cluster[key] !== undefined);
     if (kind === undefined) return [];
     const ofEks = [...(cluster.roleArn ? ['roleArn'] : []), ...(cluster.groups.length > 0 ? ['groups'] : [])];
     return [...others, ...ofEks].map((key) => ({
@@ -232,7 +234,7 @@ function misfits(clusters: readonly ClusterSettings[]): Problem[] {
   });
 }
 
-function tooLong(clusters: readonly ClusterSettings[]): Problem[] {
+function checkEnvironmentSize(clusters: readonly ClusterSettings[]): Problem[] {
   const { length } = JSON.stringify(clustersJson(clusters));
   if (length <= SCALER.clustersBytes) return [];
   const message = `without its groups, the list takes ${length} bytes in the environment of a function, which has room for ${SCALER.clustersBytes}: spread the clusters over two deployments, each with its own prefix`;

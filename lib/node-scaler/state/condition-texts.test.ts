@@ -1,16 +1,22 @@
 import { expect, it } from 'vitest';
-import { atTargetText, blockedDrainText, namesBlockedDrain, namesLimit, withAdviceOnce } from './condition-texts.ts';
+import {
+  atTargetText,
+  blockedDrainText,
+  mentionsBlockedDrain,
+  mentionsLimit,
+  withAdviceOnce,
+} from './condition-texts.ts';
 
 it('reads back whether a rule keeps a node group from its target', () => {
   const counts = { active: 1, pending: 0, draining: 0, target: 3 };
-  expect([undefined, 'a budget'].map((rule) => namesLimit(atTargetText(counts, rule)))).toEqual([false, true]);
+  expect([undefined, 'a budget'].map((rule) => mentionsLimit(atTargetText(counts, rule)))).toEqual([false, true]);
 });
 
 it('reads back which drains a condition names', () => {
   const message = blockedDrainText('n10', '2 h', 'a game');
-  expect(namesBlockedDrain(message, 'n10', 'a game')).toBe(true);
-  expect(namesBlockedDrain(message, 'n1', 'a game')).toBe(false);
-  expect(namesBlockedDrain(message, 'n10', 'a volume')).toBe(false);
+  expect(mentionsBlockedDrain(message, 'n10', 'a game')).toBe(true);
+  expect(mentionsBlockedDrain(message, 'n1', 'a game')).toBe(false);
+  expect(mentionsBlockedDrain(message, 'n10', 'a volume')).toBe(false);
 });
 
 it('keeps the advice for blocked drains after the last one only', () => {

@@ -6,7 +6,7 @@ import { countedNoun } from '../../text.ts';
  * scaling.
  */
 
-const BEFORE_LIMIT = ': ';
+const LIMIT_SEPARATOR = ': ';
 
 /** The message of condition AtTarget. `limitedBy` is the rule that keeps the node group from its target. */
 export function atTargetText(
@@ -14,19 +14,19 @@ export function atTargetText(
   limitedBy: string | undefined,
 ): string {
   const counts = `${active} active, ${pending} pending, ${draining} draining, target ${target}`;
-  return limitedBy === undefined ? counts : `${counts}${BEFORE_LIMIT}${limitedBy}`;
+  return limitedBy === undefined ? counts : `${counts}${LIMIT_SEPARATOR}${limitedBy}`;
 }
 
 /** The message of condition AtTarget for a NodePool of Karpenter. */
 export function poolStateText(isClosed: boolean, machines: number, limitedBy: string | undefined): string {
   const state = isClosed ? (machines === 0 ? 'asleep' : 'going to sleep') : 'awake';
   const text = `${state}, with ${countedNoun(machines, 'machine')}`;
-  return limitedBy === undefined ? text : `${text}${BEFORE_LIMIT}${limitedBy}`;
+  return limitedBy === undefined ? text : `${text}${LIMIT_SEPARATOR}${limitedBy}`;
 }
 
 /** True if a message from `atTargetText` names a rule that keeps the group from its target. */
-export function namesLimit(message: string): boolean {
-  return message.includes(BEFORE_LIMIT);
+export function mentionsLimit(message: string): boolean {
+  return message.includes(LIMIT_SEPARATOR);
 }
 
 /** The sentence in the condition FollowsPods about a node that cannot be drained. */
@@ -40,16 +40,16 @@ export function findKeptNodeText(message: string, node: string): string | undefi
 }
 
 const ADVICE = '. The node scaler never forces a drain, and removes the node once nothing blocks it';
-const drainOf = (node: string): string => `node ${node} has been draining for `;
+const drainPrefix = (node: string): string => `node ${node} has been draining for `;
 
 /** What condition Degraded says about one blocked drain. */
 export function blockedDrainText(node: string, time: string, waitsFor: string): string {
-  return `${drainOf(node)}${time}: ${waitsFor}${ADVICE}`;
+  return `${drainPrefix(node)}${time}: ${waitsFor}${ADVICE}`;
 }
 
 /** True if the message of a condition contains the `blockedDrainText` of this drain. */
-export function namesBlockedDrain(message: string, node: string, waitsFor: string): boolean {
-  return message.includes(drainOf(node)) && message.includes(waitsFor);
+export function mentionsBlockedDrain(message: string, node: string, waitsFor: string): boolean {
+  return message.includes(drainPrefix(node)) && message.includes(waitsFor);
 }
 
 /** The message of a condition, with the advice for blocked drains only after the last of them. */

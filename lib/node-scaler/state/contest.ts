@@ -1,6 +1,6 @@
 import { SCALER } from '../../settings/settings.ts';
 import { type EpochMs, isoTime } from '../../time.ts';
-import { hasLasted, isAhead } from './annotations.ts';
+import { hasLasted, isInFuture } from './annotations.ts';
 import { isAgentGroup } from './demand.ts';
 import type { PoolMemory } from './memory.ts';
 import type { PoolState } from './observation.ts';
@@ -10,7 +10,7 @@ import type { PoolState } from './observation.ts';
 type Remembered = Pick<PoolState, 'memory' | 'now'>;
 
 function isRecent(at: EpochMs, now: EpochMs): boolean {
-  return !hasLasted(at, SCALER.contestSeconds, now) && !isAhead(at, now);
+  return !hasLasted(at, SCALER.contestSeconds, now) && !isInFuture(at, now);
 }
 
 /** The message that shrinking is suspended because of another autoscaler. Undefined if it is not. */
@@ -25,7 +25,7 @@ export function suspensionText({ memory, now }: Remembered): string | undefined 
  * Updates the record of capacity increases by others, and suspends shrinking after `SCALER.contestIncreases` of them.
  * @param isRaised true if somebody has raised the group above its target since the last tick
  */
-export function contestAfter(state: PoolState, isRaised: boolean): PoolMemory['contest'] {
+export function trackForeignIncreases(state: PoolState, isRaised: boolean): PoolMemory['contest'] {
   const { spec, memory, now } = state;
   // An agent group cannot have a competing autoscaler, because only Berth sees its tasks.
   if (spec.paused || isAgentGroup(state)) return undefined;

@@ -53,7 +53,10 @@ export function showsProvider(node: ObservedNode, spec: GameServerNodeSpec): boo
  * True if a detected provider still matches `config` and can be used without reading the nodes. Never true for
  * minikube: a node that has just joined may have no provider id yet, and turn out to be a node of AWS a moment later.
  */
-export function isLasting(provider: DetectedProvider, { config }: Pick<GameServerNodeSpec, 'config'>): boolean {
+export function isDetectionReusable(
+  provider: DetectedProvider,
+  { config }: Pick<GameServerNodeSpec, 'config'>,
+): boolean {
   if (provider === 'minikube') return false;
   return (provider === 'eks' ? nodegroupsOf(config)[0] : config.autoScalingGroup) !== undefined;
 }

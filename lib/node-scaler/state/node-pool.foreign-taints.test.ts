@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { aNode } from '../../../test/beds/scaler-plain.ts';
-import { isHeldByOthers } from './health.ts';
+import { hasRemovalTaint } from './health.ts';
 
 describe('a node with the taint', () => {
   it.each([
@@ -10,7 +10,7 @@ describe('a node with the taint', () => {
     ['node.cloudprovider.kubernetes.io/shutdown', 'the cloud provider'],
   ])('%s is left to %s, which is about to remove it', (taint) => {
     expect(
-      isHeldByOthers(
+      hasRemovalTaint(
         aNode('n1', {
           taints: [
             { key: 'dedicated', effect: 'NoSchedule' },
@@ -22,6 +22,6 @@ describe('a node with the taint', () => {
   });
 
   it.each(['dedicated', 'node.kubernetes.io/unschedulable', 'karpenter.sh'])('%s belongs to the scaler', (taint) => {
-    expect(isHeldByOthers(aNode('n1', { taints: [{ key: taint, effect: 'NoSchedule' }] }))).toBe(false);
+    expect(hasRemovalTaint(aNode('n1', { taints: [{ key: taint, effect: 'NoSchedule' }] }))).toBe(false);
   });
 });

@@ -13,7 +13,7 @@ import {
 } from '../../../test/beds/scaler-plain.ts';
 import { NODE_ANNOTATIONS } from './annotations.ts';
 import type { Selection } from './membership.ts';
-import { classify, isDetached, lifeOf } from './node-pool.ts';
+import { classify, isDetached, lifecyclePhaseOf } from './node-pool.ts';
 import type { Ledger, ObservedNode } from './observation.ts';
 
 /** Tests how nodes and machines of a pool are classified. */
@@ -54,7 +54,7 @@ describe('the lifecycle state of a machine in Auto Scaling', () => {
     ['Warmed:Terminating', 'held'],
     ['PendingElsewhere', 'held'],
   ] as const)('%s counts as %s', (state, life) => {
-    expect(lifeOf(state)).toBe(life);
+    expect(lifecyclePhaseOf(state)).toBe(life);
   });
 
   it('shows that a machine is being detached and keeps running', () => {

@@ -4,7 +4,7 @@ import { PODS } from '../../kubernetes/pod-shape.ts';
 import { readObject } from '../../kubernetes/read-object.ts';
 import { classify } from './node-pool.ts';
 import type { ObservedNode, ObservedPod } from './observation.ts';
-import { placesByRequests, waitingFor } from './places.ts';
+import { countPendingServers, serversPerNodeByRequests } from './places.ts';
 
 const ALLOCATABLE = { cpu: '4', memory: '8Gi', pods: '30' };
 const TAINT = { key: 'games', value: 'only', effect: 'NoSchedule' };
@@ -48,7 +48,7 @@ test.each<[string, object, number]>([
     pod({ ...spec, nodeName: 'n2' }),
     pod(asks({ cpu: '9' }, { nodeName: 'other' })),
   ]);
-  expect(placesByRequests(state, classify(state))).toBe(places);
+  expect(serversPerNodeByRequests(state, classify(state))).toBe(places);
 });
 
 const terms = (...nodeSelectorTerms: object[]) => ({
@@ -81,11 +81,11 @@ test.each<[object, number]>([
 ])('a waiting pod with %j counts as %d', (spec, fit) => {
   const labels = { size: '4', 'kubernetes.io/hostname': 'n1' };
   const state = stateOf([pod({ tolerations: [TAINT], ...spec })], { labels, taints: [TAINT] });
-  expect(waitingFor(state, classify(state))).toEqual({ fit, unfit: 1 - fit });
+  expect(countPendingServers(state, classify(state))).toEqual({ fit, unfit: 1 - fit });
 });
 
 test('a pod that two pools would take counts only in the older one', () => {
   const both = stateOf([pod({}), pod(asks({ cpu: '6' }))]);
   const state = { ...both, group: aGroup(['n2']), olderBuffers: [{ ...both, object: 'older', group: aGroup(['n1']) }] };
-  expect(waitingFor(state, classify(state))).toEqual({ fit: 1, unfit: 0 });
+  expect(countPendingServers(state, classify(state))).toEqual({ fit: 1, unfit: 0 });
 });

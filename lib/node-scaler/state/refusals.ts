@@ -1,9 +1,9 @@
 import { SCALER } from '../../settings/settings.ts';
-import { hasLasted, isAhead } from './annotations.ts';
+import { hasLasted, isInFuture } from './annotations.ts';
 import type { PoolMemory } from './memory.ts';
 import type { GroupNodes, PoolNode } from './node-pool.ts';
 import type { ObservedPod, PoolState } from './observation.ts';
-import { identityOf } from './steps.ts';
+import { replacementKeyOf } from './steps.ts';
 
 /** Remembers the nodes on which evictions were refused, so that others are chosen before them. */
 
@@ -11,12 +11,14 @@ type Refusal = NonNullable<PoolMemory['refusals']>[number];
 
 /** The recently refused evictions, by node uid. */
 export function refusalsOf({ memory, now }: PoolState): ReadonlyMap<string, Refusal> {
-  const recent = memory?.refusals?.filter(({ at }) => !hasLasted(at, SCALER.refusalSeconds, now) && !isAhead(at, now));
+  const recent = memory?.refusals?.filter(
+    ({ at }) => !hasLasted(at, SCALER.refusalSeconds, now) && !isInFuture(at, now),
+  );
   return new Map(recent?.map((one) => [one.uid, one]));
 }
 
 /** Returns a predicate for the nodes on which an eviction would probably be refused again. */
-export function refusedIn(state: PoolState): (one: PoolNode) => boolean {
+export function evictionWasRefusedIn(state: PoolState): (poolNode: PoolNode) => boolean {
   const refusals = refusalsOf(state);
   return ({ node, plainPods }) => plainPods !== undefined && refusals.has(node.uid);
 }
@@ -34,7 +36,7 @@ export function refusalsAfter(
   const all = pool.nodes.flatMap(({ node: { name, uid }, ours }) => {
     if (!refusing.has(name)) return before.get(uid) ?? [];
     const pod = refusing.get(name);
-    return { uid, at: state.now, wasDrained: ours, ...(pod && { workload: identityOf(pod) }) };
+    return { uid, at: state.now, wasDrained: ours, ...(pod && { workload: replacementKeyOf(pod) }) };
   });
   all.sort((a, b) => Number(b.wasDrained) - Number(a.wasDrained) || b.at - a.at);
   return all.length > 0 ? all.slice(0, SCALER.refusalsRemembered) : undefined;

@@ -1,9 +1,19 @@
 import { groupBy } from '../../group-by.ts';
 import { SCALER } from '../../settings/settings.ts';
 import type { ClusterSnapshot, ObservedNode, ObservedPod } from './observation.ts';
-import { fits, type Mover, mayMoveTo, noRoom, occupy, type Room, residentsIn, roomOn, uncordoned } from './room.ts';
+import {
+  fits,
+  mayMoveTo,
+  noRoom,
+  occupy,
+  type PodToMove,
+  podsByNodeIn,
+  type Room,
+  roomOn,
+  uncordoned,
+} from './room.ts';
 import { isRunning } from './sessions.ts';
-import { takesPods } from './workloads.ts';
+import { acceptsPods } from './workloads.ts';
 
 /**
  * Whether a pod fits elsewhere. `contested` means that replacements of already evicted pods may take the room first.
@@ -13,21 +23,21 @@ export type RoomVerdict = 'free' | 'contested' | 'none';
 /** Tracks the free capacity of schedulable nodes while one tick cordons nodes and evicts pods. */
 export class RemainingRoom {
   readonly #snapshot: ClusterSnapshot;
-  readonly #givesWay: (pod: ObservedPod) => boolean;
+  readonly #isPreemptible: (pod: ObservedPod) => boolean;
   readonly #nodes: Map<string, ObservedNode>;
   readonly #rooms = new Map<string, Room>();
   /** The total requests of replacement pods that are not scheduled yet, as negative numbers. */
-  readonly #underWay: Room = noRoom();
+  readonly #reserved: Room = noRoom();
   #fitChecks = 0;
 
   /** @param givesWay true for a pod that the scheduler would preempt before any session, so that its room is free */
   constructor(snapshot: ClusterSnapshot, givesWay: (pod: ObservedPod) => boolean = () => false) {
     this.#snapshot = snapshot;
-    this.#givesWay = givesWay;
+    this.#isPreemptible = givesWay;
     this.#nodes = new Map(snapshot.nodes.map((node) => [node.name, node]));
     // A terminating pod of a StatefulSet still needs room, because its replacement is created only after it has gone.
     for (const pod of snapshot.pods) {
-      if (pod.deleting && pod.ownerKind === 'StatefulSet' && isRunning(pod)) this.expect(pod, 1);
+      if (pod.deleting && pod.ownerKind === 'StatefulSet' && isRunning(pod)) this.reserve(pod, 1);
     }
   }
 
@@ -41,8 +51,8 @@ export class RemainingRoom {
   }
 
   /** Reserves room for the replacement of a pod, or releases it if `times` is -1. */
-  expect(pod: ObservedPod, times: 1 | -1): void {
-    occupy(this.#underWay, pod, times);
+  reserve(pod: ObservedPod, times: 1 | -1): void {
+    occupy(this.#reserved, pod, times);
   }
 
   /**
@@ -51,16 +61,16 @@ export class RemainingRoom {
    * `SCALER.maxFitChecks`.
    * @param replicas the other pods of its workload
    */
-  roomFor(mover: Mover, replicas: readonly ObservedPod[] = []): RoomVerdict {
+  roomFor(mover: PodToMove, replicas: readonly ObservedPod[] = []): RoomVerdict {
     const { pod } = mover;
     const keepsSpread = this.#spreadTest(mover, replicas);
     let found = 0;
     for (const node of this.#nodes.values()) {
       if (++this.#fitChecks > SCALER.maxFitChecks) break;
-      if (!takesPods(node)) continue;
+      if (!acceptsPods(node)) continue;
       const room = this.#roomOn(node);
       if (!fits(pod, room) || !mayMoveTo(node, mover) || !keepsSpread(node)) continue;
-      if (++found > -this.#underWay.pods || fits(pod, room, this.#underWay)) return 'free';
+      if (++found > -this.#reserved.pods || fits(pod, room, this.#reserved)) return 'free';
     }
     return found > 0 ? 'contested' : 'none';
   }
@@ -69,13 +79,13 @@ export class RemainingRoom {
    * Returns a predicate for the nodes that a pod's topology spread allows at any `maxSkew`: those in the domains with
    * the fewest replicas.
    */
-  #spreadTest(mover: Mover, replicas: readonly ObservedPod[]): (node: ObservedNode) => boolean {
+  #spreadTest(mover: PodToMove, replicas: readonly ObservedPod[]): (node: ObservedNode) => boolean {
     const tests = (mover.pod.spreadBy ?? []).map((label) => {
       const counts = groupBy(replicas, ({ nodeName }) => this.node(nodeName)?.labels[label]);
-      const countBeside = (node: ObservedNode): number => counts.get(node.labels[label])?.length ?? 0;
-      const hosts = [...this.#nodes.values()].filter((node) => takesPods(node) && mayMoveTo(node, mover));
-      const fewest = Math.min(...hosts.map(countBeside));
-      return (node: ObservedNode): boolean => label in node.labels && countBeside(node) === fewest;
+      const replicasInDomainOf = (node: ObservedNode): number => counts.get(node.labels[label])?.length ?? 0;
+      const hosts = [...this.#nodes.values()].filter((node) => acceptsPods(node) && mayMoveTo(node, mover));
+      const fewest = Math.min(...hosts.map(replicasInDomainOf));
+      return (node: ObservedNode): boolean => label in node.labels && replicasInDomainOf(node) === fewest;
     });
     return (node) => tests.every((test) => test(node));
   }
@@ -83,10 +93,10 @@ export class RemainingRoom {
   #roomOn(node: ObservedNode): Room {
     const known = this.#rooms.get(node.name);
     if (known !== undefined) return known;
-    const residents = residentsIn(this.#snapshot).get(node.name) ?? [];
+    const residents = podsByNodeIn(this.#snapshot).get(node.name) ?? [];
     const room = roomOn(
       node,
-      residents.filter((pod) => !this.#givesWay(pod)),
+      residents.filter((pod) => !this.#isPreemptible(pod)),
     );
     this.#rooms.set(node.name, room);
     return room;

@@ -2,13 +2,13 @@ import { expect, it } from 'vitest';
 import type { HistoryEvent } from '../../model/history.ts';
 import type { EpochMs } from '../../time.ts';
 import { actionEvents } from '../report/events.ts';
-import { tellingSizes } from './size-history.ts';
+import { withSizeEvents } from './size-history.ts';
 
 it('a move that is called off is a warning of berth events, and a cordon is none', async () => {
   const [told, at] = [[] as HistoryEvent[], 1_000 as EpochMs];
   const none = async () => undefined;
   const cluster = { list: none, writeStatus: none, createEvent: none };
-  const objects = tellingSizes(cluster, { cluster: 'berth/agents', clock: () => at }, (event) => told.push(event));
+  const objects = withSizeEvents(cluster, { cluster: 'berth/agents', clock: () => at }, (event) => told.push(event));
   const actions = (['cordoned', 'move-called-off'] as const).map((kind) => ({ kind, node: 'n1', why: 'web failed' }));
   for (const event of actionEvents({ actions }, { name: 'workers', uid: 'u' }, at)) await objects.createEvent(event);
   expect(told).toMatchObject([
@@ -20,7 +20,7 @@ it('the scaling of an agent group is an event of its pool', async () => {
   const told: HistoryEvent[] = [];
   const none = async () => undefined;
   const cluster = { list: none, writeStatus: none, createEvent: none };
-  const objects = tellingSizes(cluster, { cluster: 'berth/agents', clock: () => 1 as EpochMs }, (event) =>
+  const objects = withSizeEvents(cluster, { cluster: 'berth/agents', clock: () => 1 as EpochMs }, (event) =>
     told.push(event),
   );
   const status = { effectiveTarget: 1, nodes: { active: 0, pending: 1, draining: 0 }, demand: { pool: 'prod' } };

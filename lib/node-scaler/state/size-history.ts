@@ -18,10 +18,10 @@ const statusSchema = z.object({
  * move of tasks is cancelled. It compares with the status that was listed, so it needs no extra request or stored
  * state.
  */
-export function tellingSizes(
+export function withSizeEvents(
   objects: Objects,
   { cluster, clock }: { readonly cluster: string; readonly clock: Clock },
-  tell: (event: HistoryEvent) => void,
+  emit: (event: HistoryEvent) => void,
 ): Objects {
   const statuses = new Map<string, unknown>();
   return {
@@ -29,7 +29,7 @@ export function tellingSizes(
       const { reason, object, at } = event;
       if (reason === 'MoveCalledOff') {
         const message = `In node group ${object.name}, ${event.message}.`;
-        tell(
+        emit(
           historyEvent(
             {
               cluster,
@@ -53,9 +53,9 @@ export function tellingSizes(
     },
     async writeStatus(object, status) {
       await objects.writeStatus(object, status);
-      const event = scaled({ cluster, group: object.name, at: clock() }, statuses.get(object.uid), status);
+      const event = groupScaledEvent({ cluster, group: object.name, at: clock() }, statuses.get(object.uid), status);
       statuses.set(object.uid, status);
-      if (event) tell(event);
+      if (event) emit(event);
     },
   };
 }
@@ -67,7 +67,7 @@ function poolIn(status: unknown): { readonly pool?: string } {
   return demandSchema.safeParse(status).data?.demand ?? {};
 }
 
-function scaled(
+function groupScaledEvent(
   subject: { readonly cluster: string; readonly group: string; readonly at: EpochMs },
   before: unknown,
   after: unknown,

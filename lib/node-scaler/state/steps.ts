@@ -2,8 +2,8 @@ import { groupBy } from '../../group-by.ts';
 import { type Annotations, NODE_ANNOTATIONS } from './annotations.ts';
 import type { ClusterSnapshot, ObservedNode, ObservedPod } from './observation.ts';
 import { perSnapshot } from './per-snapshot.ts';
-import { fullName, isRunning, isWork } from './sessions.ts';
-import { workloadOf } from './waiting-pods.ts';
+import { fullName, isBatchPod, isRunning } from './sessions.ts';
+import { workloadNameOf } from './waiting-pods.ts';
 
 /**
  * A *step* is one round of shrinking a group with `spec.maxReplicas`. It drains nodes whose pods are estimated to fit
@@ -16,35 +16,40 @@ import { workloadOf } from './waiting-pods.ts';
  * and is assumed for operators' pods with a volume.
  */
 export function isStateful(pod: ObservedPod): boolean {
-  return pod.ownerKind === 'StatefulSet' || (pod.hasClaim === true && !isWork(pod) && pod.ownerKind !== 'ReplicaSet');
+  return (
+    pod.ownerKind === 'StatefulSet' || (pod.hasClaim === true && !isBatchPod(pod) && pod.ownerKind !== 'ReplicaSet')
+  );
 }
 
 /** A key that a pod shares with its replacement: its own name if it is stateful, and otherwise that of its workload. */
-export function identityOf(pod: ObservedPod): string {
-  return isStateful(pod) ? fullName(pod) : workloadOf(pod);
+export function replacementKeyOf(pod: ObservedPod): string {
+  return isStateful(pod) ? fullName(pod) : workloadNameOf(pod);
 }
 
 export function stepAnnotations(moving: readonly ObservedPod[]): Annotations {
-  const list = (pods: readonly ObservedPod[]): string => [...new Set(pods.map(identityOf))].join(',');
+  const list = (pods: readonly ObservedPod[]): string => [...new Set(pods.map(replacementKeyOf))].join(',');
   return {
     [NODE_ANNOTATIONS.moving]: list(moving),
     [NODE_ANNOTATIONS.movingVolumes]: list(moving.filter(({ hasClaim }) => hasClaim)),
   };
 }
 
-export function isInStep({ annotations }: ObservedNode): boolean {
+export function isInShrinkStep({ annotations }: ObservedNode): boolean {
   return annotations[NODE_ANNOTATIONS.moving] !== undefined;
 }
 
 /** The workloads that a shrink step is moving off a node: all of them, or those with a volume. */
-export function movingFrom({ annotations }: ObservedNode, which: 'moving' | 'movingVolumes' = 'moving'): string[] {
+export function workloadsMovingFrom(
+  { annotations }: ObservedNode,
+  which: 'moving' | 'movingVolumes' = 'moving',
+): string[] {
   return annotations[NODE_ANNOTATIONS[which]]?.split(',').filter(Boolean) ?? [];
 }
 
 const podsByIdentity = perSnapshot(({ pods }) =>
   groupBy(
-    pods.filter((pod) => isRunning(pod) && !pod.deleting && !isWork(pod) && pod.ownerKind !== 'DaemonSet'),
-    identityOf,
+    pods.filter((pod) => isRunning(pod) && !pod.deleting && !isBatchPod(pod) && pod.ownerKind !== 'DaemonSet'),
+    replacementKeyOf,
   ),
 );
 
@@ -57,8 +62,8 @@ export function podsOf(workload: string, snapshot: ClusterSnapshot): readonly Ob
  * The workloads that a shrink step has not finished moving: they have a pod on this node, an unscheduled pod, or no
  * pod.
  */
-export function unplacedFrom(node: ObservedNode, snapshot: ClusterSnapshot): string[] {
-  return movingFrom(node).filter((workload) => {
+export function workloadsNotYetMoved(node: ObservedNode, snapshot: ClusterSnapshot): string[] {
+  return workloadsMovingFrom(node).filter((workload) => {
     const pods = podsOf(workload, snapshot);
     return pods.length === 0 || pods.some(({ nodeName }) => nodeName === undefined || nodeName === node.name);
   });

@@ -3,7 +3,7 @@ import { taintsOf } from '../../node-scaler/gameservernode/config.ts';
 import { instanceOf } from '../../node-scaler/state/membership.ts';
 import type { CloudOperation, Group } from '../../node-scaler/state/observation.ts';
 import type { RecordOperations } from '../../node-scaler/state/ports.ts';
-import { answerTo } from '../../node-scaler/state/tick-context.ts';
+import { tryCall } from '../../node-scaler/state/tick-context.ts';
 import type { Problem } from '../../schema.ts';
 import { errorOf, hasFailed, isFailedResize, isFailureOf, markOf } from './aks-failure.ts';
 import type { AgentPool, AzureApi } from './azure-api.ts';
@@ -43,7 +43,7 @@ export class AksPool extends CloudPool<AksReading> {
 
   /** The pool shows how its latest operation has ended, if that cannot be read itself. */
   protected async stateOf(path: string, operation: CloudOperation): Promise<OperationState> {
-    const answer = path === UNNAMED ? undefined : await answerTo(() => this.#api.operation(path));
+    const answer = path === UNNAMED ? undefined : await tryCall(() => this.#api.operation(path));
     const end = answer?.ok ? answer.value : undefined;
     if (end === 'running' || end?.status === 'Succeeded') return end;
     const pool = await this.#api.agentPool(this.name);
@@ -107,7 +107,7 @@ export class AksPool extends CloudPool<AksReading> {
   protected async end({ pool, names, group }: AksReading, instances: readonly string[], record: RecordOperations) {
     const own = instances.filter((instance) => names.has(instance));
     if (own.length === 0) return new Map();
-    const sent = await answerTo(async () => {
+    const sent = await tryCall(async () => {
       if (names.size - own.length < group.min) {
         throw new CallError('rejected', 'BelowMinimum', `system pool ${this.name} needs at least one machine`);
       }
@@ -127,7 +127,7 @@ export class AksPool extends CloudPool<AksReading> {
     if (!(await record([...before, operation]))) {
       throw new CallError('conflict', 'NotRecorded', 'the request could not be stored in time, so it was not sent');
     }
-    const sent = await answerTo(request);
+    const sent = await tryCall(request);
     if (sent.ok || sent.error.kind === 'unknown') {
       this.known = [...before, { ...operation, path: (sent.ok && sent.value) || UNNAMED }];
     } else if (operation.kind === 'order' && sent.error.kind === 'rejected') {

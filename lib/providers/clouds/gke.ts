@@ -1,9 +1,9 @@
 import { randomUUID } from 'node:crypto';
 import { CallError } from '../../errors.ts';
-import { lifeOf } from '../../node-scaler/state/node-pool.ts';
+import { lifecyclePhaseOf } from '../../node-scaler/state/node-pool.ts';
 import { type CloudOperation, type Group, WITHOUT_MACHINE } from '../../node-scaler/state/observation.ts';
 import type { RecordOperations } from '../../node-scaler/state/ports.ts';
-import { answerTo } from '../../node-scaler/state/tick-context.ts';
+import { tryCall } from '../../node-scaler/state/tick-context.ts';
 import { autoscalerProblem, CloudPool, type OperationState, type PoolOf, type PoolReading } from './cloud-pool.ts';
 import { errorLine } from './error-text.ts';
 import { errorsText, type GoogleApi, type ManagedInstance, type NodePool, type ZoneGroup } from './google-api.ts';
@@ -45,7 +45,7 @@ export class GkePool extends CloudPool<GkeReading> {
   }
 
   protected async stateOf(path: string): Promise<OperationState> {
-    const state = await answerTo(() => this.#api.operation(path));
+    const state = await tryCall(() => this.#api.operation(path));
     this.#unread = state.ok ? this.#unread : state.error.message;
     return state.ok ? state.value : 'running';
   }
@@ -98,7 +98,7 @@ export class GkePool extends CloudPool<GkeReading> {
       if (!(await record([...before, order]))) {
         throw new CallError('conflict', 'NotRecorded', 'the order could not be stored in time, so it was not sent');
       }
-      const sent = await answerTo(() => this.#api.createInstances(zone.path, names, requestId));
+      const sent = await tryCall(() => this.#api.createInstances(zone.path, names, requestId));
       if (sent.ok) this.known = [...before, { ...order, path: sent.value }];
       else if (sent.error.kind === 'unknown') this.known = [...before, order];
       else if (sent.error.kind === 'rejected') this.known = this.#withRejected(order, sent.error);
@@ -113,9 +113,9 @@ export class GkePool extends CloudPool<GkeReading> {
     const failures = new Map<string, CallError>();
     const before = this.known;
     for (const { path: group, states } of zones) {
-      const own = all.filter((name) => lifeOf(states.get(name)) !== 'leaving');
+      const own = all.filter((name) => lifecyclePhaseOf(states.get(name)) !== 'leaving');
       if (own.length === 0) continue;
-      const sent = await answerTo(() => this.#api.deleteInstances(group, own, randomUUID()));
+      const sent = await tryCall(() => this.#api.deleteInstances(group, own, randomUUID()));
       if (!sent.ok) for (const name of own) failures.set(name, sent.error);
       else
         this.known = [...this.known, { kind: 'end', group, since: this.of.clock(), path: sent.value, instances: own }];
@@ -161,7 +161,7 @@ export class GkePool extends CloudPool<GkeReading> {
   #zoneOf(group: ZoneGroup): Zone {
     const running = this.running.filter((one) => one.group === group.path);
     const asked = new Set(running.flatMap(({ instances = [] }) => instances));
-    const counted = group.instances.filter((one) => lifeOf(lifecycleOf(one)) === 'live');
+    const counted = group.instances.filter((one) => lifecyclePhaseOf(lifecycleOf(one)) === 'live');
     const ending = counted.filter(({ name }) => asked.has(name)).length;
     const unseen = running.reduce((sum, { prefix, count = 0 }) => {
       return sum + Math.max(0, count - counted.filter(({ name }) => prefix && name.startsWith(prefix)).length);

@@ -1,7 +1,7 @@
 import { CallError } from '../../../lib/errors.ts';
 import { hasAnnotationOf, NODE_ANNOTATIONS } from '../../../lib/node-scaler/state/annotations.ts';
 import { instanceOf } from '../../../lib/node-scaler/state/membership.ts';
-import { lifeOf } from '../../../lib/node-scaler/state/node-pool.ts';
+import { lifecyclePhaseOf } from '../../../lib/node-scaler/state/node-pool.ts';
 import type {
   Group,
   InstanceLocation,
@@ -290,7 +290,7 @@ export class ScalerWorld {
 
   #isGoing(node: string, instance: string | undefined): boolean {
     if (this.group === undefined) return this.ended.has(node);
-    return lifeOf(this.group.instances.get(instance ?? '')) === 'leaving';
+    return lifecyclePhaseOf(this.group.instances.get(instance ?? '')) === 'leaving';
   }
 
   #locations(instance: string): InstanceLocation {

@@ -1,6 +1,6 @@
 import { CallError } from '../../../errors.ts';
 import { cordonsOfDeletedObjects } from '../../../node-scaler/plan/warnings.ts';
-import { isExcluded } from '../../../node-scaler/state/annotations.ts';
+import { isExcludedFromLoadBalancers } from '../../../node-scaler/state/annotations.ts';
 import type { Ledger, ObservedNode } from '../../../node-scaler/state/observation.ts';
 import type { InspectableCluster } from '../../../providers/reach-cluster.ts';
 
@@ -37,7 +37,7 @@ export function cordonsIn(
     ledgers.get(object)?.pendingDeletions.some((one) => one.uid === uid) ?? false;
   const left = cordonsOfDeletedObjects(nodes, new Set(objects.map(({ name }) => name)), isLeaving);
   if (left.size === 0) return {};
-  const excluded = new Set(nodes.filter(isExcluded).map(({ name }) => name));
+  const excluded = new Set(nodes.filter(isExcludedFromLoadBalancers).map(({ name }) => name));
   const leftExcluded = [...left.values()].flat().filter((name) => excluded.has(name));
   return {
     leftCordoned: [...left].map(([object, names]) => ({ object, nodes: names })),

@@ -2,7 +2,7 @@ import { groupBy } from '../../../group-by.ts';
 import { isId } from '../../../ids.ts';
 import { describeTarget } from '../../../model/group-target.ts';
 import { DRAIN_KINDS } from '../../../model/history.ts';
-import { findKeptNodeText, namesBlockedDrain } from '../../../node-scaler/state/condition-texts.ts';
+import { findKeptNodeText, mentionsBlockedDrain } from '../../../node-scaler/state/condition-texts.ts';
 import { SCALER } from '../../../settings/settings.ts';
 import { ageText, countedNoun, listed, shellWord } from '../../../text.ts';
 import { isoTime, localTime } from '../../../time.ts';
@@ -132,5 +132,5 @@ function describeDrain(
 }
 
 function isToldAsProblem({ node, heldBy }: GroupSummary['drains'][number], view: PoolView): boolean {
-  return namesBlockedDrain(problemNoteOf(view)?.message ?? '', node, heldBy);
+  return mentionsBlockedDrain(problemNoteOf(view)?.message ?? '', node, heldBy);
 }

@@ -33,7 +33,7 @@ export interface KubernetesRequest {
   readonly signal?: AbortSignal | undefined;
 }
 
-/** The token that a client shows to the server if it has no certificate. */
+/** The bearer token with which a client authenticates if it has no certificate. */
 export interface BearerToken {
   get(): Promise<string>;
   /** Returns another token after the server rejected `token`; undefined if there is no other. */
@@ -44,7 +44,7 @@ export interface ApiOptions {
   readonly token?: BearerToken | undefined;
   /** Aborts every request. */
   readonly signal?: AbortSignal | undefined;
-  /** Default: those of the settings. */
+  /** Timeouts and the response size limit. The defaults are in the `KUBERNETES` settings. */
   readonly bounds?: Partial<Bounds> | undefined;
   /** Waits `ms`, or until `signal` aborts. Default: by a timer. */
   readonly pause?: (ms: number, signal: AbortSignal) => Promise<void>;
@@ -63,7 +63,7 @@ export function connectToApi(endpoint: Endpoint, options: ApiOptions): Kubernete
     const text = body === undefined ? undefined : JSON.stringify(body);
     const headers: Record<string, string> = {
       accept: 'application/json',
-      // A NAT gateway bills every byte, and a list of pods shrinks to a fraction. Short answers come uncompressed.
+      // A NAT gateway bills every byte, and pod lists compress well. The server leaves short responses uncompressed.
       'accept-encoding': 'gzip',
       'user-agent': 'berth-node-scaler',
     };
@@ -82,7 +82,10 @@ export function connectToApi(endpoint: Endpoint, options: ApiOptions): Kubernete
     }
   }
 
-  /** A server that has just started denies everybody until it has loaded its roles. Only `/readyz` tells that apart. */
+  /**
+   * Sends a request, and checks `/readyz` after a 403. An API server that is starting denies everybody until it has
+   * loaded its RBAC roles.
+   */
   async function askChecked(request: KubernetesRequest, bearer: string | undefined): Promise<HttpAnswer> {
     const answer = await ask(request, bearer);
     if (answer.status !== 403 || !BY_RBAC.test(failureIn(answer.body).message)) return answer;
@@ -90,7 +93,7 @@ export function connectToApi(endpoint: Endpoint, options: ApiOptions): Kubernete
     if (ready !== undefined && (ready.status === 403 || ready.status >= 500)) {
       return { ...answer, isStarting: true, retryAfterMs: KUBERNETES.startingMs };
     }
-    // It may have become ready between the two requests.
+    // Retry a read, because the server may have become ready between the 403 and the readiness check.
     return request.method === 'GET' ? ask(request, bearer) : answer;
   }
 
@@ -129,7 +132,7 @@ export function connectToApi(endpoint: Endpoint, options: ApiOptions): Kubernete
   };
 }
 
-/** Statuses of a server, or of its load balancer, that say "not now". */
+/** The HTTP statuses with which an API server or its load balancer reports a temporary overload or outage. */
 const BUSY = [429, 502, 503, 504];
 const BY_RBAC = /forbidden: User ".*" cannot /;
 
@@ -159,7 +162,7 @@ function isReset(error: unknown): boolean {
   return error instanceof ExchangeError && (error.code === 'ECONNRESET' || error.code === 'EPIPE');
 }
 
-/** Thrown for an answer that is an error or cannot be read, before the request is known that it belongs to. */
+/** An error response or an unreadable one. `callError` adds the request and turns it into a CallError. */
 class AnswerError extends BerthError {
   static override readonly brand = 'AnswerError';
   override readonly name = 'AnswerError';
@@ -195,7 +198,7 @@ function contentOf({ status, body, isStarting }: HttpAnswer, request: Kubernetes
   return content;
 }
 
-/** Undefined if it is no JSON. The parser's message is not passed on, since it quotes the text. */
+/** Returns undefined for invalid JSON. The parser's error is dropped, because it quotes text that may be secret. */
 function parsedJson(body: string): unknown {
   try {
     return JSON.parse(body);
@@ -204,25 +207,32 @@ function parsedJson(body: string): unknown {
   }
 }
 
-/** The kind of a failed request, by the status of its answer. */
+/** Classifies a failed request by its HTTP status. */
 function kindOf(status: number, message: string, request: KubernetesRequest): CallErrorKind {
   if (status === 401 || status === 403) return 'denied';
-  // Every other 422 is a validation, which the same write fails again.
+  // A 422 about the uid means that the object was recreated. Any other 422 is a validation error, which a retry would
+  // repeat.
   if (status === 409 || (status === 422 && message.includes('metadata.uid: '))) return 'conflict';
   if (status === 429) return 'throttled';
   // Below 500 the server did nothing. A redirect is not followed, since the token is for this server alone.
   return status >= 500 ? uncertain(request) : 'rejected';
 }
 
-/** The kind of a request for which no answer says whether it was carried out. A read changes nothing. */
+/**
+ * Classifies a request that may or may not have been processed. Only a write is `unknown`, because a read changes
+ * nothing.
+ */
 function uncertain({ method }: KubernetesRequest): CallErrorKind {
   return method === 'GET' ? 'rejected' : 'unknown';
 }
 
-/** Reason and message of the Status that a server answers. Both are empty for other texts, such as those of a proxy. */
+/**
+ * The reason and message of a Kubernetes Status response. Both are empty for any other body, such as a proxy's error
+ * page.
+ */
 function failureIn(body: string): { readonly reason: string; readonly message: string } {
   const { reason, message, details } = (parsedJson(body) ?? {}) as Partial<Record<string, unknown>>;
-  // Only the cause of a blocked eviction names the budget.
+  // When an eviction is blocked, the budget's name appears only in `details.causes`.
   const { causes } = (details ?? {}) as { causes?: unknown };
   const budget = Array.isArray(causes) ? causes.find((one) => one?.reason === 'DisruptionBudget')?.message : undefined;
   return {

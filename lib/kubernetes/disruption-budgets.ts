@@ -23,7 +23,7 @@ const BUDGETS = shapeOf('poddisruptionbudgets', budget, ({ metadata, spec, statu
   return [{ ...metadata, selector: toRequirements(spec.selector), disruptionsAllowed, guardsUnready, hasFailed }];
 });
 
-/** Throws a CallError. */
+/** Lists the PodDisruptionBudgets of all namespaces. Throws a CallError. */
 export async function listDisruptionBudgets(api: KubernetesApi): Promise<DisruptionBudget[]> {
   return ((await listAll(api, BUDGETS, { path: ['apis', 'policy', 'v1', 'poddisruptionbudgets'] })) ?? []).flat();
 }

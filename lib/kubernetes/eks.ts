@@ -15,12 +15,14 @@ export interface EksCluster {
   readonly account?: string | undefined;
   /** A client for the account of the cluster. */
   readonly eks: EKSClient;
-  /** Credentials of a role that an access entry of the cluster names. The same object again reuses its token. */
+  /**
+   * Credentials of a role that has an access entry in the cluster. Tokens are cached by the identity of this object.
+   */
   readonly credentials: Credentials;
   readonly clock: Clock;
   /** Aborts every request. */
   readonly signal?: AbortSignal | undefined;
-  /** Default: those of the settings. */
+  /** Timeouts and the response size limit. The defaults are in the `KUBERNETES` settings. */
   readonly bounds?: Partial<Bounds> | undefined;
 }
 

@@ -17,11 +17,11 @@ export interface Endpoint {
   readonly client?: { readonly cert: string; readonly key: string } | undefined;
 }
 
-/** Limits of one request. The settings have the defaults. */
+/** The timeouts and the response size limit of one request. */
 export interface Bounds {
   readonly connectMs: number;
   readonly requestMs: number;
-  /** Counts the bytes of a compressed answer after they are inflated. */
+  /** The maximum size of a response body, after decompression. */
   readonly answerBytes: number;
 }
 
@@ -44,11 +44,11 @@ export interface HttpAnswer {
   readonly isStarting?: boolean;
 }
 
-/** Thrown when no complete answer came. */
+/** Thrown when no complete response was received. */
 export class ExchangeError extends BerthError {
   static override readonly brand = 'ExchangeError';
   override readonly name = 'ExchangeError';
-  /** Code of Node or of this file: `ECONNREFUSED`, `ETOOLARGE`. */
+  /** An error code of Node.js, such as `ECONNREFUSED`, or one of this module's own, such as `ETOOLARGE`. */
   readonly code: string;
   /** True if the server may have received the request, because the connection was established. */
   readonly sent: boolean;
@@ -72,7 +72,7 @@ export function agentOf({ ca, serverName, client }: Omit<Endpoint, 'server'>): A
   });
 }
 
-/** Sends one request and reads its answer, whatever its status. Redirects are not followed. */
+/** Sends one request and reads its response, whatever its status. Redirects are not followed. */
 export async function exchange(url: URL, agent: Agent, outgoing: Outgoing, bounds: Bounds): Promise<HttpAnswer> {
   const { method, path, headers, body, signals } = outgoing;
   const state: State = { sent: false };
@@ -137,7 +137,7 @@ function begun(options: RequestOptions): ClientRequest {
 
 interface State {
   sent: boolean;
-  /** Why this side ended the request. */
+  /** Why the client cancelled the request: a timeout or an abort. */
   end?: { readonly code: string; readonly message: string };
 }
 
@@ -152,7 +152,7 @@ async function textOf(answer: IncomingMessage, answerBytes: number): Promise<str
   }
   const sent = Buffer.concat(chunks, bytes);
   const all = answer.headers['content-encoding'] === 'gzip' && bytes > 0 ? inflated(sent, answerBytes) : sent;
-  // Nearly all answers are ASCII, which needs only a copy. Decoding them as UTF-8 takes as long as parsing.
+  // Nearly all responses are ASCII, which needs only a copy. Decoding them as UTF-8 takes as long as parsing.
   return all.toString(isAscii(all) ? 'latin1' : 'utf8');
 }
 

@@ -4,7 +4,10 @@ import { CallError } from '../errors.ts';
 import type { BearerToken } from './api.ts';
 import type { Endpoint } from './exchange.ts';
 
-/** Credential plugins: `exec` of a kubeconfig, by the protocol of client.authentication.k8s.io. No function loads this. */
+/**
+ * Runs the `exec` credential plugins of a kubeconfig (client.authentication.k8s.io). No Lambda function loads this
+ * module.
+ */
 
 export interface ExecPlugin {
   readonly apiVersion: string;
@@ -57,7 +60,7 @@ export async function pluginCredentials(
   const { token, clientCertificateData: cert, clientKeyData: key } = await latest;
   const tokenUnless = async (isStale: (credential: Credential) => boolean): Promise<string> => {
     const seen = latest;
-    // Requests that wait together share one run.
+    // Concurrent requests share one run of the plugin.
     if (isStale(await seen) && latest === seen) latest = fetched();
     return (await latest).token ?? '';
   };
@@ -114,7 +117,7 @@ function outputOf(plugin: ExecPlugin, host: PluginHost): Promise<string> {
   });
 }
 
-/** The parser's message is not passed on, since it quotes the text. */
+/** Returns undefined for invalid JSON. The parser's error is dropped, because it could quote a credential. */
 function parsedJson(text: string): unknown {
   try {
     return JSON.parse(text);

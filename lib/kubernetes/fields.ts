@@ -1,11 +1,11 @@
 import * as z from 'zod/mini';
 import type { EpochMs } from '../time.ts';
 
-/** The building blocks of the shapes by which Kubernetes objects are read. */
+/** Building blocks for the schemas that parse Kubernetes objects. */
 
 export const text = z.string({ error: 'a string' });
 export const bool = z.boolean({ error: 'true or false' });
-/** Go leaves out empty values; a custom resource may have null instead. */
+/** An optional map of strings. The API server omits empty maps, and a custom resource may have null instead. */
 export const texts = z.nullish(z.record(text, text, { error: 'a map of strings' }));
 
 export const time = z.pipe(
@@ -29,7 +29,7 @@ export function list<S extends z.ZodMiniType>(item: S) {
 
 /** How objects of one kind are read. */
 export interface Shape<T> {
-  /** In plural, for messages. */
+  /** The plural name of the resource, for error messages. */
   readonly kind: string;
   readonly schema: z.ZodMiniType<T, unknown>;
 }
@@ -48,5 +48,5 @@ export function timeOf(at: unknown): EpochMs | undefined {
   return Number.isNaN(ms) ? undefined : (ms as EpochMs);
 }
 
-/** A field that is read later, or only for some objects. */
+/** A field that is not validated here, because it is parsed later or only for some objects. */
 export const unread = z.optional(z.unknown());

@@ -9,7 +9,7 @@ const PAGE = shapeOf(
   'a list',
   shape({
     metadata: shape({ resourceVersion: text, continue: z.nullish(text), remainingItemCount: z.nullish(z.number()) }),
-    // Go writes null for an empty list. Without the field, this is no list.
+    // An empty list may have `items: null`. A response without the field is not a list.
     items: z.nullable(z.array(z.unknown(), { error: 'a list' })),
   }),
   ({ metadata, items }) => ({
@@ -24,11 +24,11 @@ type Query = Readonly<Record<string, string>>;
 
 export interface ListOf {
   readonly path: readonly string[];
-  /** Selectors. Without a resourceVersion, as here, the answer is current; with 0 it would be whatever a cache has. */
+  /** Label and field selectors. Do not add `resourceVersion: 0`, which would allow a stale response from a cache. */
   readonly query?: Query;
-  /** Selectors of which each object matches exactly one. A long list is read in these parts at the same time. */
+  /** Selectors that partition the objects. A long list is fetched with all of them in parallel. */
   readonly parts?: readonly Query[];
-  /** Most objects of a page. Default: that of the settings. */
+  /** The maximum number of objects per page. Default: `KUBERNETES.pageSize`. */
   readonly pageSize?: number;
   readonly signal?: AbortSignal | undefined;
 }
@@ -51,7 +51,7 @@ export async function listAll<T>(api: KubernetesApi, kind: Shape<T>, of: ListOf)
   throw new CallError('rejected', '410', message);
 }
 
-/** `version`: the state to read. Left out: the present one. */
+/** Reads all pages of a list at the resourceVersion `version`, or at the current one if that is omitted. */
 async function pagesOf<T>(reading: Reading<T>, version?: string): Promise<T[] | 'restart' | undefined> {
   const { parts = [], pageSize = KUBERNETES.pageSize } = reading;
   const objects: T[] = [];
@@ -61,21 +61,21 @@ async function pagesOf<T>(reading: Reading<T>, version?: string): Promise<T[] | 
   for (let asked = 0; asked < KUBERNETES.listObjects; asked += limit) {
     const page = await readPage(reading, position, limit);
     if (page === 'gone') return state === undefined ? undefined : 'restart';
-    // Pages of different states would miss objects that moved between them.
+    // Pages with different resourceVersions could miss objects, so start again.
     if (page === 'expired' || (state !== undefined && page.resourceVersion !== state)) return 'restart';
     state = page.resourceVersion;
     if (parts.length > 0 && page.remaining > KUBERNETES.splitAbove) return inParts(reading, state);
     for (const object of page.objects) objects.push(object);
     if (page.next === '') return objects;
     position = { continue: page.next };
-    // Pages that had to shrink grow back slowly: objects of one size stand together, and a failed page is expensive.
+    // Raise a reduced page size only slowly, because large objects tend to be adjacent, and a failed page is expensive.
     limit = Math.min(pageSize, Math.ceil(page.limit * 1.1));
   }
   const message = `the list of ${reading.kind.kind} has more than ${KUBERNETES.listObjects} objects`;
   throw new CallError('rejected', 'ETOOLARGE', message);
 }
 
-/** All parts are read at one version, so an object whose labels change meanwhile is in exactly one of them. */
+/** Lists all partitions at one resourceVersion, so that an object whose labels change meanwhile is in exactly one. */
 async function inParts<T>({ parts = [], ...whole }: Reading<T>, version: string): Promise<T[] | 'restart'> {
   const read = await Promise.all(
     parts.map((part) => pagesOf({ ...whole, query: { ...whole.query, ...part } }, version)),
@@ -96,9 +96,10 @@ async function readPage<T>({ api, kind, path, query, signal }: Reading<T>, posit
     } catch (error) {
       const code = error instanceof CallError ? error.code : undefined;
       if (code === '404') return 'gone';
-      // The token of the next page has expired. The answer holds another one, but it leads to a later state.
+      // The continue token has expired. The response offers another, but that would make the list inconsistent.
       if (code === '410') return 'expired';
-      // A slow page must not cost all those before it. A server that fails a first page of the usual size is not there.
+      // After a timeout, retry with a smaller page. If even a first page of the default size times out, the server is
+      // down.
       const least = Object.keys(position).length === 0 ? KUBERNETES.pageSize : KUBERNETES.pageSize / 10;
       const isSlow = code === 'ETIMEDOUT' && limit > least;
       const mayShrink = isSlow || (code === 'ETOOLARGE' && limit > 1);

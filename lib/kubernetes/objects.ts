@@ -15,9 +15,9 @@ const PATH = ['apis', 'stable.agones.dev', 'v1alpha1', 'gameservernodes'];
 
 /** The namespace that the API server requires for events about objects without a namespace. */
 const EVENTS_PATH = ['api', 'v1', 'namespaces', 'default', 'events'];
-/** Most characters of an event's message (validation of core/v1 Event). */
+/** The maximum length of an Event's message, from the validation of core/v1 Event. */
 const EVENT_MESSAGE_LENGTH = 1024;
-/** Most characters of an object's name. */
+/** The maximum length of an object's name. */
 const NAME_LENGTH = 253;
 
 /** The GameServerNodes behind an API server. */
@@ -89,7 +89,7 @@ function eventOf({ object, type, reason, message, at }: ClusterEvent): object {
   const digest = sha256(JSON.stringify([object.uid, type, reason, message, at]))
     .toString('hex')
     .slice(0, 16);
-  // A name may not have a dot or a hyphen before the dot.
+  // Trim trailing dots and hyphens, which would make the name invalid once `.digest` is appended.
   const name = object.name.slice(0, NAME_LENGTH - digest.length - 1).replace(/[.-]+$/, '');
   return {
     apiVersion: 'v1',

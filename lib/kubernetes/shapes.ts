@@ -9,9 +9,8 @@ import {
 import { bool, list, name, named, type Shape, shape, shapeOf, text, texts, time, timeOf, unread } from './fields.ts';
 
 /**
- * The fields of Kubernetes objects that the scaler uses. All others are dropped, so that a cluster's pods fit into a
- * small memory. Fields that decide about nodes and games must be of their type; fields that are only reported may be
- * missing.
+ * The fields of Kubernetes objects that the scaler uses. All others are dropped to save memory. Fields that affect
+ * scaling decisions are validated strictly, and those that are only reported may be missing.
  */
 
 const node = shape({
@@ -108,7 +107,7 @@ export const NODES: Shape<ObservedNode> = shapeOf('nodes', node, ({ metadata, sp
   deletedAt: timeOf(metadata.deletionTimestamp),
   finalizers: metadata.finalizers ?? undefined,
   attachedVolumes: status?.volumesAttached?.length || undefined,
-  // Berth's own table knows this, not the cluster.
+  // Eligibility is stored in Berth's own table, and is filled in later.
   ineligible: false,
   allocatable: status?.allocatable ?? {},
 }));
@@ -118,7 +117,10 @@ interface NodeInfo {
   readonly systemUUID?: string | null | undefined;
 }
 
-/** Takes both ids, because images are cloned with their machine id, and boards are sold with the same UUID. */
+/**
+ * Combines machineID and systemUUID, because neither is unique: cloned images share the first, and some boards the
+ * second.
+ */
 function machineIdOf({ machineID, systemUUID }: NodeInfo): { readonly machineId?: string } {
   return machineID && systemUUID ? { machineId: `${systemUUID}/${machineID}` } : {};
 }
@@ -132,7 +134,7 @@ export const GAME_SERVERS: Shape<ObservedGameServer> = shapeOf(
     uid: metadata.uid,
     resourceVersion: metadata.resourceVersion,
     ...(status?.nodeName ? { nodeName: status.nodeName } : {}),
-    // Empty until Agones has seen the server. As an unknown state, it protects the server's node.
+    // The state is empty until Agones has seen the server. That counts as unknown, so the server's node is not removed.
     state: status?.state ?? '',
     deleting: isSet(metadata.deletionTimestamp),
     development: metadata.annotations?.['agones.dev/dev-address'] !== undefined,

@@ -21,7 +21,7 @@ export interface TokenOf {
 
 interface Made {
   readonly token: Promise<string>;
-  /** Milliseconds since 1970. */
+  /** When the token was signed, in epoch milliseconds. */
   readonly at: number;
 }
 
@@ -57,7 +57,7 @@ export function eksToken(of: TokenOf): BearerToken {
     },
     async renew(token) {
       const last = await tokens.get(key)?.token.catch(() => undefined);
-      // Another request has made a new token since.
+      // If a concurrent request has already replaced the rejected token, use the new one.
       return last !== undefined && last !== token ? last : make();
     },
   };
@@ -68,7 +68,10 @@ function unsigned(error: unknown, cluster: string): CallError {
   return new CallError(kind, code, `no token for cluster ${cluster} could be signed: ${message}`, { cause: error });
 }
 
-/** Made as in aws-iam-authenticator (pkg/token/token.go). The signed name keeps other clusters from accepting it. */
+/**
+ * Builds a token as aws-iam-authenticator does (pkg/token/token.go). The cluster name is signed, so other clusters
+ * reject it.
+ */
 async function presigned({ cluster, region, credentials, sha256, clock }: TokenOf): Promise<string> {
   const hostname = `sts.${region}.amazonaws.com${region.startsWith('cn-') ? '.cn' : ''}`;
   const signer = new SignatureV4({ service: 'sts', region, credentials, sha256 });

@@ -14,7 +14,10 @@ import type { LedgerStore, Provider } from './state/ports.ts';
 import { loadOf, nodeOf, type SessionRules, sessionsOn } from './state/sessions.ts';
 import { type OrphanOutcome, tryCall } from './state/tick-context.ts';
 
-/** Machines that an object has protected from scale-in and left: it was deleted, or names another group now. */
+/**
+ * Machines that still have Berth's scale-in protection after their GameServerNode was deleted or pointed at another
+ * group.
+ */
 export interface LeftMachines {
   readonly object: string;
   readonly instances: readonly string[];
@@ -24,7 +27,9 @@ export interface LeftMachines {
   readonly owners: readonly Owner[];
 }
 
-/** An object that exists, and may have a left machine now. Without `machines` it may have any. */
+/**
+ * An existing GameServerNode that may have taken over such machines. If `machines` is unknown, it may have any of them.
+ */
 interface Owner extends Pick<ObjectOutcome, 'machines' | 'withTasks'> {
   readonly rules: readonly SessionRules[];
 }
@@ -32,21 +37,24 @@ interface Owner extends Pick<ObjectOutcome, 'machines' | 'withTasks'> {
 export interface ReleasePorts {
   snapshot(): Promise<ClusterSnapshot>;
   provider(object: string, spec: GameServerNodeSpec): Provider;
-  /** See `ReachedCluster`. */
+  /** Removes the scale-in protection from machines of any group. */
   release(instances: readonly string[]): Promise<Released>;
 }
 
-/** The machines whose protection has just ended, and those that need no more attention for another reason. */
+/** The result of removing scale-in protection. `released` have just lost it, and `gone` need no further attention. */
 export interface Released {
   readonly released: readonly string[];
   readonly gone: readonly string[];
-  /** The machines that stay protected, because their group would end one otherwise. */
+  /** The machines that stay protected, because Auto Scaling would otherwise terminate one. */
   readonly kept: NonNullable<Ledger['keptProtected']>;
 }
 
 const AGONES_ONLY: SessionRules = { honourSafeToEvict: false };
 
-/** What the objects of a cluster, and the memories of deleted ones, say about sessions. */
+/**
+ * Collects the rules for what counts as a game session, from existing GameServerNodes and the stored specs of deleted
+ * ones.
+ */
 export function knownRules(
   objects: readonly GameServerNodeObject[],
   outcomes: readonly ObjectOutcome[],
@@ -68,8 +76,8 @@ export function knownRules(
 }
 
 /**
- * Ends the protection of each left machine that has no session, unless its group would then end a machine. Undefined if
- * there was nothing to do or to report.
+ * Removes the scale-in protection from machines that are no longer managed and have no session, unless Auto Scaling
+ * would then terminate one. Returns undefined if there was nothing to do or to report.
  */
 export async function releaseLeftMachines(
   machines: LeftMachines,
@@ -82,7 +90,8 @@ export async function releaseLeftMachines(
     const own = new Set(ledger.protectedMachines);
     const left = instances.filter((instance) => own.has(instance));
     if (left.length === 0) return;
-    // The memory of a deleted object ends with this tick.
+    // Copy the session rules into the ledger, because the stored spec of a deleted GameServerNode is dropped after this
+    // tick.
     const sessionRules = ledger.sessionRules ? undefined : await rememberedRules(machines, ports);
     if (sessionRules !== undefined) ledger = await store.write({ ...ledger, sessionRules });
     const idle = idleAmong(left, ledger.sessionRules, owners, await ports.snapshot());
@@ -107,7 +116,10 @@ export async function releaseLeftMachines(
   return { name: object, report: { actions, errors, findings: [], outOfTime: false } };
 }
 
-/** Nobody needs to act on the machines that another object has now: it ends them when its target falls. */
+/**
+ * The still protected machines to warn about. Those that another GameServerNode now manages need no action from the
+ * user.
+ */
 function toReport(kept: Released['kept'], owners: readonly Owner[]): Released['kept'] {
   const owned = new Set(owners.flatMap(({ machines = [] }) => machines));
   return kept
@@ -115,7 +127,10 @@ function toReport(kept: Released['kept'], owners: readonly Owner[]): Released['k
     .filter(({ instances }) => instances.length > 0);
 }
 
-/** A memory does not have the name of its object, so it is recognised by the group that has the machines. */
+/**
+ * Finds the session rules of a deleted GameServerNode. Stored specs have no name, so it picks the one whose group has
+ * the machines.
+ */
 async function rememberedRules(
   { object, instances, lastSpecs }: LeftMachines,
   ports: ReleasePorts,
@@ -133,7 +148,10 @@ async function rememberedRules(
   return undefined;
 }
 
-/** Without `rules`, any pod may be a session unless it belongs to the node, as that of a DaemonSet does. */
+/**
+ * Those of `instances` that have no session or task. Without `rules`, every pod except DaemonSet and static pods counts
+ * as a session.
+ */
 function idleAmong(
   instances: readonly string[],
   rules: SessionRules | undefined,

@@ -19,7 +19,7 @@ const HALF_DAY_MS = 12 * 3_600_000;
 /** In the order of cron, which counts from Sunday. */
 const DAYS = ['sunday', 'monday', 'tuesday', 'wednesday', 'thursday', 'friday', 'saturday'];
 
-/** The blanks are those that `\s` stands for in the API server. */
+/** Matches `Mon` or `Mon-Fri`. It allows only the whitespace that `\s` matches in the API server's validation. */
 const DAY_OR_RANGE = /^[ \t\n\f\r]*([a-z]+)[ \t\n\f\r]*(?:-[ \t\n\f\r]*([a-z]+)[ \t\n\f\r]*)?$/i;
 
 function dayOf(name: string): number {
@@ -55,10 +55,13 @@ interface Edges {
   readonly lengthMs: number;
 }
 
-/** `rememberedTimes` compares by identity, so a window must always give the same objects. */
+/** Caches each window's cron expressions, because the cache of start times is keyed by object identity. */
 const EDGES = new WeakMap<ClockWindow, Edges>();
 
-/** Both ends of a valid window as cron expressions, so that skipped and repeated times behave as they do there. */
+/**
+ * Converts a window's opening and closing times to cron expressions, so that both forms handle daylight saving time
+ * alike.
+ */
 export function edgesOf(window: ClockWindow): Edges {
   const known = EDGES.get(window);
   if (known !== undefined) return known;
@@ -75,13 +78,13 @@ export function edgesOf(window: ClockWindow): Edges {
   return edges;
 }
 
-/** The end of the last window that opens up to `until`. Undefined: there is none that ends after `now`. */
+/** When the last window that opens at or before `until` closes. Undefined if that is not after `now`. */
 export function clockClosing(window: ClockWindow, now: EpochMs, until: EpochMs, times: CronTimes): EpochMs | undefined {
   const { opens, closes, lengthMs } = edgesOf(window);
   const start = times.last(opens, (now - lengthMs - HALF_DAY_MS) as EpochMs, until);
   if (start === undefined) return undefined;
-  // The first end after the start may be that of another day: a skipped 2:30 becomes 3:30, which is after 3:00.
-  // Ends are a day apart, and clocks change by much less than half a day.
+  // Search from half a day before the expected end, and not from the start. Daylight saving time can move a 2:30 start
+  // to 3:30, past a 3:00 end, and the next end would then be that of another day.
   const end = times.next(closes, (start + lengthMs - HALF_DAY_MS) as EpochMs);
   return end !== undefined && end > now ? end : undefined;
 }

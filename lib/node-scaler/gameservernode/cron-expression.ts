@@ -26,14 +26,14 @@ const FIELDS: readonly Field[] = [
 const EXPECTED = `five fields (${FIELDS.map(({ name }) => name).join(', ')})`;
 
 /**
- * The problem with `cron`, as a sentence that says what was expected. Undefined: there is none.
- *
- * @param isStored true if a cluster has it already. The first release accepted texts with two readings, and they keep its reading.
+ * Validates a cron expression, and returns a sentence that says what was expected. Undefined if it is valid.
+ * @param isStored true if the object is already in a cluster. Ambiguous day fields, which the first release accepted,
+ * then stay valid
  */
 export function cronProblem(cron: string, isStored = false): string | undefined {
   if (/^\s*(CRON_)?TZ=/i.test(cron)) return `expected ${EXPECTED} without a zone: write the zone in timezone`;
   if (/^\s*@/.test(cron)) return `expected ${EXPECTED}: write the times that a name such as @daily stands for`;
-  // These are the blanks that the API server knows.
+  // Split only at the whitespace that `\s` matches in the API server's validation.
   const fields = cron.split(/[ \t\n\f\r]+/).filter((field) => field !== '');
   if (/^\s*(cron|rate|at)\(/i.test(cron) || (fields.length === 6 && fields.includes('?'))) return EVENT_BRIDGE;
   if (fields.length !== FIELDS.length) {
@@ -52,7 +52,10 @@ export function cronProblem(cron: string, isStored = false): string | undefined 
   return hasDay(fields) ? undefined : `expected a day that exists, got day of month ${days} in month ${months}`;
 }
 
-/** Whoever only cuts such an expression down to five fields gets the next day. */
+/**
+ * The error for an EventBridge expression. It mentions weekday numbers, because just dropping the year would shift them
+ * by a day.
+ */
 const EVENT_BRIDGE =
   'expected five fields as in crontab, got the EventBridge format: remove cron( ) and the year, write * for ?, and ' +
   'name the days, because EventBridge counts from 1 (SUN) to 7 (SAT), so that its 6 is FRI, whereas crontab counts ' +
@@ -70,7 +73,9 @@ function unwrapped(part: string, field: Field): string | undefined {
   return [...range(first, field.max), ...range(isWeek ? 1 : field.min, last)].join(',');
 }
 
-/** Vixie cron takes a field that begins with a star for unrestricted. robfig/cron does so only without a step. */
+/**
+ * The error for ambiguous day fields. Vixie cron treats a star with a step as unrestricted, and robfig/cron does not.
+ */
 export const TWO_READINGS =
   'is ambiguous: with */n in one day field, crontab starts on days that match both day fields, but CronJob and ' +
   'Agones start on days that match either. Write 1-31/n or 0-6/n to match either, or * in one of the fields';
@@ -84,7 +89,9 @@ function hasStarStep(field: string): boolean {
   return field.split(',').some((part) => part.startsWith('*/') && !isUnrestricted(part));
 }
 
-/** True if a field is a star. Beside such a day field, the other one decides alone. A step of 1 is no step. */
+/**
+ * True if a cron field is a star, or a star with a step of 1. If one day field is, the other alone decides the days.
+ */
 export function isUnrestricted(field: string): boolean {
   return field.split(',').some((part) => /^\*(\/0?1)?$/.test(part));
 }
@@ -108,7 +115,7 @@ export interface WeekValues {
   readonly minutes: readonly number[];
   readonly hours: readonly number[];
   readonly weekdays: readonly number[];
-  /** True if it starts at all of them in every week. */
+  /** True if the expression is not limited to certain months or days of the month. */
   readonly isWeekly: boolean;
 }
 

@@ -7,8 +7,8 @@ const AWAKE = 'a window is the time in which the nodes run';
 const RANGE = 'such as days: Mon-Fri, from: "07:30", to: "20:30"';
 
 /**
- * What to write for the fields of kube-green, KEDA, kube-downscaler, Karpenter, CronJob, Instance Scheduler and the
- * scheduled actions of Auto Scaling, by their names in lower case.
+ * Hints for users who write a field of another tool, by its name in lower case. They cover kube-green, KEDA,
+ * kube-downscaler, Karpenter, CronJob, Instance Scheduler and the scheduled actions of Auto Scaling.
  */
 const WINDOW_HINTS: ReadonlyMap<string, string> = new Map([
   ['start', OPENS],
@@ -32,7 +32,7 @@ const WINDOW_HINTS: ReadonlyMap<string, string> = new Map([
 const SMALLEST = 'the smallest number of nodes is replicas';
 const LARGEST = 'the largest number of nodes is maxReplicas';
 
-/** The same for the limits of a HorizontalPodAutoscaler and of a node group, in a spec or a schedule. */
+/** Hints for users who write the size limits of a HorizontalPodAutoscaler or of an EKS node group. */
 const LIMIT_HINTS: ReadonlyMap<string, string> = new Map([
   ['minreplicas', SMALLEST],
   ['minsize', SMALLEST],
@@ -45,7 +45,7 @@ export function withSpecHint(problem: Problem, known: readonly string[]): Proble
   return field === undefined || known.includes(field) ? problem : withHint(problem, commonHint(field, known));
 }
 
-/** Says what to write instead, if `problem` is about a field that the windows of the list `path` do not have. */
+/** Adds a hint to `problem` if it is about an unknown field of a schedule or shrink window in the list at `path`. */
 export function withFieldHint(problem: Problem, path: string, known: readonly string[]): Problem {
   const [, list, field = ''] = /^([\w.]+)\[\d+\]\.([\w-]+)$/.exec(problem.path) ?? [];
   if (list !== path || known.includes(field)) return problem;

@@ -21,7 +21,7 @@ export function overruledSchedules(spec: Timetable): Overruled[] {
       (other) => other.isWeekly && overrules(other.schedule, schedule) && (other.open & open) !== 0n,
     );
     const alone = larger.reduce((left, other) => left & ~other.open, open);
-    // Where no larger schedule is open, this one asks for what `replicas` asks for anyway.
+    // A schedule also has no effect if, whenever no larger one is open, it only repeats `spec.replicas`.
     const repeatsBase =
       schedule.replicas === base &&
       ![spec, schedule].some(followsPods) &&
@@ -52,7 +52,7 @@ function ones(count: number): bigint {
   return (1n << BigInt(count)) - 1n;
 }
 
-/** This computes windows by itself, so it must be kept in line with `closingOf` in `target.ts`. */
+/** The minutes of a week in which a schedule is open. Keep this consistent with `closingOf` in `target.ts`. */
 function weekOf(schedule: Schedule): Week {
   const [cron, length] =
     schedule.cron === undefined
@@ -65,7 +65,7 @@ function weekOf(schedule: Schedule): Week {
   return { schedule, open: repeated(day, weekdays, 24 * 60), isWeekly: isWeekly && !schedule.except?.length };
 }
 
-/** Joins copies of `open` that are each later by one of `delays`. What passes the end of the week comes at its start. */
+/** Combines copies of the bit mask `open`, each shifted by one of `delays`, wrapping around at the end of the week. */
 function repeated(open: bigint, delays: readonly number[], unitMinutes: number): bigint {
   const joined = delays.reduce((sum, delay) => sum | (open << BigInt(delay * unitMinutes)), 0n);
   return (joined & WHOLE_WEEK) | (joined >> BigInt(WEEK_MINUTES));

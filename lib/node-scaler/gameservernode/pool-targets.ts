@@ -7,7 +7,9 @@ export function nodePoolOf(spec: unknown): string | undefined {
   return isPool && typeof config?.nodepool === 'string' ? config.nodepool : undefined;
 }
 
-/** Gives a NodePool only the targets 0 and 1, so that its timetable changes only when it sleeps or wakes. */
+/**
+ * Caps every size of a Karpenter spec at 1, so that its target changes only when the NodePool is switched on or off.
+ */
 export function withKarpenterTargets(spec: GameServerNodeSpec): GameServerNodeSpec {
   if (spec.provider !== 'karpenter') return spec;
   const capped = <T extends { readonly replicas: number }>(one: T): T => ({

@@ -1,7 +1,7 @@
 import type { EpochMs } from '../../time.ts';
 import type { CronTimes, ZonedCron } from './cron-times.ts';
 
-/** The starts of one schedule: all that exist after `from` and up to `to`, in order. */
+/** The cached start times of one schedule: all that are after `from` and up to `to`, in order. */
 interface Known {
   from: number;
   to: number;
@@ -14,8 +14,8 @@ export interface RememberedTimes extends CronTimes {
 }
 
 /**
- * Caches the starts that `times` returns. The walk through a week asks for the same starts at every boundary. Make
- * one for each walk, and walk forwards: it never drops anything. Schedules are compared by identity.
+ * Caches the start times that `times` returns, because iterating over a week asks for the same ones at every boundary.
+ * Create one for each forward iteration, since nothing is ever evicted. Schedules are compared by identity.
  */
 export function rememberedTimes(times: CronTimes): RememberedTimes {
   const known = new Map<ZonedCron, Known>();
@@ -24,7 +24,7 @@ export function rememberedTimes(times: CronTimes): RememberedTimes {
     asked += 1;
     return of === 'last' ? times.last(schedule, after, until) : times.next(schedule, after);
   };
-  /** Finds the next start. */
+  /** Adds the schedule's next start time to the cache. */
   const extend = (schedule: ZonedCron, of: Known) => {
     const next = ask('next', schedule, of.to as EpochMs, of.to as EpochMs);
     if (next !== undefined) of.starts.push(next);

@@ -1,7 +1,10 @@
 import type { Problem } from '../../schema.ts';
 import { type SpecFields, sizeFieldsIn } from './karpenter-spec.ts';
 
-/** The rules for a spec whose group is shared with Cluster Autoscaler. Its target is a floor, or 0 for asleep. */
+/**
+ * Validates the spec of a group that is shared with Cluster Autoscaler. Its target is a minimum, and 0 switches the
+ * group off.
+ */
 
 type Config = Readonly<Record<string, string>>;
 

@@ -81,7 +81,8 @@ export function windowsAt(
    */
   const eventOf = (window: Target['source'], replicas: number, was: boolean, is: boolean) => {
     const said = (target: Target) => target.source === window && target.replicas === replicas;
-    // A schedule below `replicas` can uncover an override with `floor`, and cover it again.
+    // A schedule below `spec.replicas` can make a `floor` override take effect when it opens, and lose it when it
+    // closes.
     const uncovers = (base: Target, floor: Target) =>
       window === 'schedule' &&
       base.source === 'base' &&

@@ -26,13 +26,16 @@ export const windowFields = {
   suspend: z.optional(flag),
 };
 
-/** An object with these fields. Other tools write a whole window as one text, such as `Mon-Fri 07:30-20:30`. */
+/**
+ * The schema of a window. Its error helps users who write a single string, such as `Mon-Fri 07:30-20:30`, as in other
+ * tools.
+ */
 export function windowOf<Shape extends z.core.$ZodLooseShape>(shape: Shape): z.ZodMiniObject<Shape, z.core.$strict> {
   const expected = 'an object with fields such as days, from and to';
   return z.strictObject(shape, { error: ({ code }) => (code === 'invalid_type' ? expected : undefined) });
 }
 
-/** A window before `windowProblems` has checked that it has exactly one of the two forms. */
+/** A window as the user wrote it, before the check that it has either `cron` or `from` and `to`. */
 export type WrittenWindow = z.output<z.ZodMiniObject<typeof windowFields>>;
 
 type Absent<Field extends string> = { [Name in Field]?: undefined };
@@ -50,7 +53,10 @@ export type InOneForm<Window> =
   | (ByCron<Window> & Absent<'days' | 'from' | 'to'>)
   | (ByClock<Window> & Absent<'cron' | 'durationMinutes'>);
 
-/** @param isStored see `cronProblem` */
+/**
+ * Validates the times and the time zone of a window.
+ * @param isStored true if the object is already in a cluster, so that an ambiguous cron expression stays valid
+ */
 export function windowProblems(window: WrittenWindow, path: string, times: CronTimes, isStored: boolean): Problem[] {
   const problems = formProblems(window, isStored);
   if (!times.hasZone(window.timezone)) {

@@ -34,7 +34,7 @@ async function leaveAll(contexts: readonly ObjectContext[], { cluster, registry,
       findings.push(failed('nodes cannot be removed from Berth, because this process has no connection to it'));
     return;
   }
-  // Checked for every object, so that each one reports that it ran out of time.
+  // `hasTime` records a timeout, so it is called for every object.
   const timely = contexts.filter(hasTime);
   if (timely.length === 0) return;
   const snapshot = await tryCall(() => cluster.snapshot());

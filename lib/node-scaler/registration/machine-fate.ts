@@ -15,11 +15,11 @@ export type MachineFate = 'ended' | 'unsure' | 'unknown' | 'elsewhere';
 export interface FateView {
   readonly snapshot: Pick<ClusterSnapshot, 'nodes'>;
   readonly actions: readonly Action[];
-  /** Undefined: there is no group to look into. */
+  /** The cloud's group, if the provider reports one. */
   readonly group?: Group | undefined;
   /** Locations of the machines that `machinesToLocate` returns, as far as they are known. */
   readonly locations: ReadonlyMap<string, InstanceLocation>;
-  /** Uids of nodes whose machines were ended by earlier ticks. */
+  /** The uids of nodes whose machines earlier ticks have terminated. */
   readonly ended: readonly string[];
 }
 
@@ -28,7 +28,7 @@ export function machineFateOf(registered: RegisteredNode, view: FateView): Machi
   const instance = labels[BERTH_LABELS.instance];
   const node = view.snapshot.nodes.find(({ name }) => name === nodeId);
   if (node !== undefined && isMachineOf(registered, node)) {
-    // A node is only deleted after its machine has ended.
+    // The scaler deletes a Node only after its machine has been terminated.
     return view.actions.some((action) => action.kind === 'node-deleted' && action.node === nodeId)
       ? 'ended'
       : 'elsewhere';
@@ -38,7 +38,7 @@ export function machineFateOf(registered: RegisteredNode, view: FateView): Machi
     action.kind === 'machine-ended' && instance !== undefined && action.instance === instance;
   if (view.actions.some(isEnded) || view.ended.includes(labels[BERTH_LABELS.uid] ?? '')) return 'ended';
   const life = instance === undefined ? 'unknown' : machineFate(instance, view);
-  // Two machines of a cluster have the same name only one after the other.
+  // If another machine now has the node's name, the registered one must be gone, because names are unique in a cluster.
   const isTaken = node !== undefined && compareMachine(registered, node) === 'other';
   return life === 'unknown' && isTaken ? 'ended' : life;
 }

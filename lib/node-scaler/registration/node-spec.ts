@@ -16,11 +16,13 @@ export const BERTH_LABELS = {
   /** Cluster and GameServerNode that registered the node. */
   registeredBy: 'berth/registered-by',
   uid: 'berth/node-uid',
-  /** The EC2 instance. Names are used again: on AWS they follow from the IP address. */
+  /**
+   * The instance id. A node's name does not identify its machine, because on AWS it derives from a reusable IP address.
+   */
   instance: 'berth/instance',
   /** Identifies the machine if there is no instance id. */
   machine: 'berth/machine',
-  /** Set if the scaler began the drain. A drain that somebody else began is never ended. */
+  /** Set if the scaler began the drain. It never cancels a drain that somebody else began. */
   drained: 'berth/drained-by-cordon',
 } as const;
 
@@ -55,7 +57,7 @@ export function isMachineOf(registered: RegisteredNode, node: MachineIdentity): 
   return compareMachine(registered, node) === 'same';
 }
 
-/** Shortened to the length of a label. */
+/** Truncates a machine id to the maximum length of a label. */
 function shortMachineId(machineId: string): string {
   return machineId.slice(0, BOUNDS.labelLength);
 }
@@ -86,7 +88,7 @@ export function specOf(
   const instance = instanceOf(node);
   return {
     nodeId: node.name,
-    // AWS names the session of an instance profile after its instance.
+    // The role session name of an instance profile is the instance id, so this matches only that machine.
     sender: ec2InstanceOf(node) && `*:${instance}`,
     machineId: instance ?? (node.providerId?.slice(-BOUNDS.labelLength) || undefined),
     pool,
@@ -151,7 +153,9 @@ function capacityOf(allocatable: ObservedNode['allocatable']): Resources {
 const LABEL_NAME = /^[A-Za-z0-9][A-Za-z0-9_./-]*$/;
 const LABEL_VALUE = /^[A-Za-z0-9_.-]*$/;
 
-/** The labels that fit beside Berth's own, the first by name. */
+/**
+ * The node's Kubernetes labels that Berth can store beside its own. If there are too many, the first by name are kept.
+ */
 function labelsOf(labels: ObservedNode['labels']): Record<string, string> {
   const fits = ([name, value]: readonly [string, string]) =>
     !name.startsWith(RESERVED) &&

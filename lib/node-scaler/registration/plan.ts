@@ -59,19 +59,19 @@ export interface RegistrationView {
 }
 
 /**
- * With `force` the machine has ended, and its tasks are orphaned. Without it a node that holds tasks stays, and
- * `held` is the message about that.
+ * A node to unregister. With `force` its machine is terminated, and its tasks are orphaned. Otherwise a node with tasks
+ * stays, and the message `held` is reported.
  */
 export type Removal =
   | { readonly seen: RegisteredNode; readonly force: true }
   | { readonly seen: RegisteredNode; readonly force: false; readonly held: string };
 
 export interface RegistrationPlan {
-  /** Carried out before any registration. */
+  /** The nodes to unregister, which happens before any is registered. */
   readonly removals: readonly Removal[];
   readonly entries: readonly RegistryEntry[];
   readonly findings: readonly Finding[];
-  /** True if nodes stay registered for now though they are not present. */
+  /** True if some nodes that have left the group stay registered for now. */
   readonly keeps: boolean;
 }
 
@@ -123,8 +123,8 @@ export function planRegistration(view: RegistrationView): RegistrationPlan {
 }
 
 /**
- * How a node leaves its pool: it is removed now, or registered as drained for the time being. `message` is a message
- * about it.
+ * How a node leaves a Berth pool: it is removed now, or marked as drained for the time being. `message` is reported in
+ * the status.
  */
 type Departure = ({ readonly removal: Removal } | { readonly spec: RegistryEntry['spec'] }) & {
   readonly message?: string;

@@ -8,13 +8,13 @@ import { BERTH_LABELS, compareMachine, isRegisteredBy, type PresentNode, registr
 import { digestOf, failed, planRegistration, presentNodes, type RegistrationPlan, type Removal } from './plan.ts';
 import type { RegistryView } from './read.ts';
 
-/** The data that shows what has become of a node. */
+/** The sources that show whether the machine of a registered node has been terminated. */
 export interface FateSources extends Pick<FateView, 'snapshot' | 'group'> {
   /** Locates machines that neither the cluster nor the group shows. Unknown instances are left out of the map. */
   locate(instances: readonly string[]): Promise<ReadonlyMap<string, InstanceLocation>>;
 }
 
-/** Updates the registrations of one object's nodes in Berth. Every failure becomes a finding. */
+/** Updates the registrations of one GameServerNode's nodes in Berth. Every failure is reported in its status. */
 export class PoolSync {
   readonly #context: ObjectContext;
   readonly #sources: FateSources;
@@ -105,8 +105,8 @@ export class PoolSync {
   }
 
   /**
-   * Returns nothing for machines that never belonged to a group: they are in none, whether they run or not. If the
-   * call fails, all of them count as `here`, so none counts as ended.
+   * Looks up which group each machine is in. Machines that never had a group are skipped, because being in none proves
+   * nothing for them. If the call fails, all count as `here`, so that none counts as terminated.
    */
   async #locate(instances: readonly string[]): Promise<ReadonlyMap<string, InstanceLocation>> {
     if (instances.length === 0 || !this.#wereGrouped()) return new Map();
@@ -114,7 +114,7 @@ export class PoolSync {
     return answer.ok ? answer.value : new Map(instances.map((instance) => [instance, 'here']));
   }
 
-  /** True if everything was done and no node is left that has to go. */
+  /** Applies a registration plan. Returns true if it all succeeded, and no node is left to unregister. */
   async #carryOut(pool: string, { removals, entries, findings, keeps }: RegistrationPlan): Promise<boolean> {
     this.#context.findings.push(...findings);
     const stay = new Set<string>();
@@ -182,7 +182,7 @@ export class PoolSync {
     return undefined;
   }
 
-  /** True if all nodes registered so far belonged to a group. */
+  /** True if all nodes registered so far belonged to a cloud group, such as an Auto Scaling group. */
   #wereGrouped(): boolean {
     const { registration } = this.#context.ledger;
     return registration === undefined ? this.#sources.group !== undefined : registration.grouped === true;

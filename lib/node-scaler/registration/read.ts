@@ -20,8 +20,8 @@ interface PoolObject {
 }
 
 /**
- * Undefined: no object names a pool that it may use, so nothing was read. Other pools are left out, because one that the
- * function has no permission for would fail the request for all.
+ * Reads the registrations for all GameServerNodes in one request. Pools that the cluster may not use are skipped,
+ * because IAM would deny the whole request. Returns undefined if there is nothing to read.
  */
 export async function readRegistry(
   registry: NodeRegistry | undefined,
@@ -71,7 +71,10 @@ export function withEligibility(
   return { ...snapshot, nodes };
 }
 
-/** See `RegisteredPools`. A node may still be registered in the pool that the object named before. */
+/**
+ * Why Berth's tasks forbid terminating a node's machine, if they do. It also checks the pool that the spec named
+ * before.
+ */
 export async function rejectEnd(
   context: TickContext,
   node: string,

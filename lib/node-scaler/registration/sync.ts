@@ -8,7 +8,9 @@ import { failed } from './plan.ts';
 import { hasTime, PoolSync } from './pool-sync.ts';
 import { type RegistryView, readRegistry, rejectEnd, withEligibility } from './read.ts';
 
-/** Registers nodes in `registry`. Without one, objects that ask for it get a finding. */
+/**
+ * Registers nodes in `registry`. If that is undefined, a GameServerNode with `config.pool` reports RegistrationFailed.
+ */
 export function registrationsIn(registry: NodeRegistry | undefined): Registrations {
   return {
     leave: (orphans, ports) => leaveOrphans(orphans, { ...ports, registry }),
@@ -31,7 +33,7 @@ interface Synced {
   readonly pool: GroupNodes;
   /** The registrations as they were before the actions. Undefined: no object of the cluster names a pool that it may use. */
   readonly view: RegistryView | undefined;
-  /** Undefined: the caller cannot register nodes. */
+  /** Undefined if this process has no connection to Berth's node registry. */
   readonly registry: NodeRegistry | undefined;
 }
 

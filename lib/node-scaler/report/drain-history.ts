@@ -16,7 +16,7 @@ import { fullName, namesOf } from '../state/sessions.ts';
 
 /** The events that `berth events` keeps about drains. Those of Kubernetes are gone after an hour. */
 
-/** An event without its id and its cluster, which the deciding part does not know. */
+/** A history event without its id and its cluster, which the caller adds. */
 export type DrainEvent = Omit<HistoryEvent, 'id' | 'cluster'>;
 
 /** What has happened to one node. `text` continues a sentence about the node. */
@@ -59,7 +59,7 @@ const TURNS = {
   'group-opened': 'opened, so Cluster Autoscaler sizes it',
 } as const;
 
-/** The events for the NodePools and shared groups that the object `group` has closed or opened. */
+/** The history events for taking a NodePool or a shared group away from its autoscaler, or giving it back. */
 export function poolEvents(actions: readonly Action[], group: string, at: EpochMs): DrainEvent[] {
   return actions.flatMap((action): DrainEvent[] => {
     if (action.kind === 'group-closed' || action.kind === 'group-opened') {
@@ -82,7 +82,7 @@ function poolOf({ snapshot: { demand } }: PoolState): Pick<HistoryEvent, 'pool'>
   return demand === undefined ? {} : { pool: demand.status.pool };
 }
 
-/** One event for each of a few nodes, and one for all if there are more. */
+/** One event per node, or a single summary if there are more than `SCALER.drainEventsPerKind`. */
 function summedUp(alike: readonly Happening[], group: string): Omit<DrainEvent, 'at'>[] {
   const [first] = alike;
   if (first === undefined || alike.length <= SCALER.drainEventsPerKind) {
@@ -162,7 +162,7 @@ function stillRunningOn(one: PoolNode | undefined, evicted: ReadonlySet<string>)
     : `. These pods ended with it, without an eviction: ${listed(left, SCALER.namesInMessage)}`;
 }
 
-/** Each cause of a drain's wait is told once, and so is the moment from which the drain is reported as blocked. */
+/** The new events about waiting drains: one for each new cause, and one when a drain is first reported as blocked. */
 function newBlocks(
   { memory }: PoolState,
   drains: readonly DrainStatus[],

@@ -69,10 +69,7 @@ export function deletionReasons({ actions, pool, changed, servers = [] }: TickCo
   return reasons.size === 0 ? undefined : reasons;
 }
 
-/**
- * The events about conditions that differ from the status that `object` has: whether it is acted on, and whether the
- * pool is healthy. An unchanged status gives no event.
- */
+/** The Kubernetes Events for changes of the conditions Valid and Degraded since the object's stored status. */
 export function conditionEvents(
   { conditions }: Pick<PoolStatus, 'conditions'>,
   object: Subject & Pick<GameServerNodeObject, 'status' | 'createdAt'>,
@@ -84,7 +81,7 @@ export function conditionEvents(
     .map((text) => eventOf(text, object, at));
 }
 
-/** The events about a change of the buffer's number, and about a `kubectl scale` that has no effect for now. */
+/** The Events for a change in the nodes that the buffer needs, and for a `kubectl scale` that has no effect for now. */
 export function targetEvents(
   { status, memory }: ObjectOutcome,
   before: PoolMemory,
@@ -198,12 +195,12 @@ function conditionTexts(now: Condition, there: ReadonlyMap<string, FoundConditio
   return [];
 }
 
-/** A condition with status Unknown says nothing about the pool, so there is nothing to compare with. */
+/** The stored condition, unless its status is Unknown, which gives nothing to compare with. */
 function lastKnown(there: FoundCondition | undefined): FoundCondition | undefined {
   return there?.status === 'Unknown' ? undefined : there;
 }
 
-/** A new object that is accepted without warnings gets no event. */
+/** The Event for a change of the condition Valid. A new object that is accepted without warnings gets none. */
 function validTexts(now: Condition, before: FoundCondition | undefined): EventText[] {
   const { status, reason, message } = now;
   if (status === before?.status && reason === before.reason && isSameMessage(now, textOf(before.message))) return [];
@@ -212,23 +209,23 @@ function validTexts(now: Condition, before: FoundCondition | undefined): EventTe
   return before === undefined ? [] : [{ type: 'Normal', reason, message: 'the object is valid and has no warnings' }];
 }
 
-/** Compares by reason, because messages name nodes and numbers that change with every tick. */
+/** The Event for a change of the condition Degraded. Messages are not compared, because they change with every tick. */
 function degradedTexts({ status, reason, message }: Condition, before: FoundCondition | undefined): EventText[] {
   // The pool was not read. Condition Valid says why.
   if (status === 'Unknown') return [];
   if (status === (before?.status ?? 'False') && (status === 'False' || reason === before?.reason)) return [];
-  // The pool could not be read for a while. Its problem had its event before that, and has not changed.
+  // A degraded group became unreadable, or readable again. It has already had a warning Event, so it gets no other.
   if (status === before?.status && [reason, before.reason].includes('ObservationFailed')) return [];
   if (status === 'True') return [{ type: 'Warning', reason, message }];
   return [{ type: 'Normal', reason: 'Recovered', message: `no longer the case: ${textOf(before?.message)}` }];
 }
 
-/** Reasons that come and go every minute while a service answers only now and then. */
+/** The condition reasons that come and go while an API fails intermittently. */
 const CALL_REASONS: readonly unknown[] = ['ProviderUnreachable', 'ObservationFailed', 'Unknown', 'TerminateRefused'];
 
 /**
- * True if a condition changes back and forth because calls are answered only now and then. An event for each change
- * would hide all others.
+ * True if a condition is changing back and forth because calls fail intermittently. An Event for each change would bury
+ * all others.
  */
 function isFlapping(
   { status, reason }: Condition,
@@ -240,20 +237,18 @@ function isFlapping(
   const since = Date.parse(textOf(before.lastTransitionTime));
   const isRecent = (earlier: number, later: number) =>
     later >= earlier && later - earlier < SCALER.flappingSeconds * 1000;
-  // The first status of a new object did not change from anything.
+  // The first status of a new object does not count as a recent transition.
   return isRecent(since, at) && !isRecent(createdAt, since);
 }
 
-/**
- * Ignores numbers, which change with every new machine, and the provider's error text, which changes with every call.
- */
+/** Compares two messages of the condition Valid, ignoring numbers and the provider's error text, which change often. */
 function isSameMessage({ reason, message }: Condition, before: string): boolean {
   if (reason === 'ProviderUnreachable' || message === before) return true;
   const [now, then] = [message, before].map((one) => one.replace(/\d+/g, '0'));
   return reason === 'Accepted' && now === then;
 }
 
-/** Somebody may have written anything into the status by hand. */
+/** Returns '' for anything but a string, because the status may have been edited by hand. */
 function textOf(message: unknown): string {
   return typeof message === 'string' ? message : '';
 }

@@ -5,22 +5,22 @@ import { hasLasted } from '../state/annotations.ts';
 import type { PoolMemory } from '../state/memory.ts';
 import type { PoolState } from '../state/observation.ts';
 
-/** Failures of these calls are no writes, or have a finding of their own. */
+/** The operations that never cause WritesFailing, because they are reads or their failures are reported separately. */
 const TOLD_ELSEWHERE: readonly Operation[] = ['read', 'readRegistry', 'register', 'unregister', 'endMachine'];
 
 /**
- * Finds the writes that fail for the second time: the same write, or one of the same kind in two ticks in a row, since
- * a webhook that is down may meet other servers every minute. Returns the failures to remember too.
+ * Reports writes that have failed twice: the same write, or the same operation in consecutive ticks, because a broken
+ * webhook may reject different objects each time. Also returns the failures to store.
  */
 export function failedWrites(
   errors: readonly TickError[],
   { memory = {}, capabilities, now }: Pick<PoolState, 'memory' | 'capabilities' | 'now'>,
 ): { readonly findings: readonly Finding[]; readonly failed: PoolMemory['failed'] } {
   const before = (memory.failed ?? []).filter(({ at }) => !hasLasted(at, SCALER.failedWriteSeconds, now));
-  // GKE and AKS reject an order that finds no room. That is a shortage, and has its own finding.
+  // GKE and AKS reject a scale-up for which they lack capacity. That is reported as CapacityShortage.
   const lacksRoom = ({ operation, kind }: TickError) =>
     operation === 'increase' && kind === 'rejected' && capabilities.isAsynchronous;
-  // A conflict is a race that was lost. Denials are told the first time.
+  // Ignore conflicts, which are only lost races, and denials, which are already reported the first time.
   const writes = errors
     .filter((error) => !lacksRoom(error))
     .filter(
@@ -34,7 +34,7 @@ export function failedWrites(
     ({ operation, subject, message }) => `${operation} of ${subject} has failed again: ${message}`,
   );
   if (memory.unpublished !== undefined && memory.unpublished.ticks > 1) messages.push(memory.unpublished.message);
-  // One of each kind comes last, so that many failures of another kind do not push it out.
+  // Only the end of the list is stored, so put one failure of each operation there.
   const added = [...new Set([...lastOfEachKind(writes), ...writes])]
     .reverse()
     .map(({ operation, subject }) => ({ operation, subject, at: now }));

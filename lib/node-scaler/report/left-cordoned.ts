@@ -9,8 +9,8 @@ import type { GroupNodes, PoolNode } from '../state/node-pool.ts';
 import type { PoolState } from '../state/observation.ts';
 
 /**
- * Reports the nodes that somebody else has cordoned or claimed, and then left for `drainWarningSeconds`. The scaler
- * never touches them, so their machines would run for good. Only the oldest are followed if there are many.
+ * Reports nodes that somebody else has left cordoned or tainted for removal for `drainWarningSeconds`. The scaler never
+ * touches them, so their machines would run forever. If there are many, only the oldest are tracked.
  */
 export function leftCordoned(
   { object, spec, memory, snapshot, now }: PoolState,
@@ -22,7 +22,7 @@ export function leftCordoned(
     .map(({ node: { name, uid } }) => ({ name, uid, since: known.get(uid) ?? now }))
     .sort((a, b) => a.since - b.since || (a.name < b.name ? -1 : 1))
     .slice(0, SCALER.undoneCordonsRemembered);
-  // The drains of an agent group may wait for jobs without a limit. One that a person began has the usual one.
+  // An agent group's own drains may wait for jobs indefinitely, so a manual drain uses the default warning time.
   const seconds = isAgentGroup({ snapshot }) ? SCALER.drainWarningSeconds : spec.drainWarningSeconds;
   const late = followed.filter(({ since }) => hasLasted(since, seconds, now)).map(({ name }) => name);
   const message = snapshot.demand
@@ -34,7 +34,10 @@ export function leftCordoned(
   };
 }
 
-/** The cordons of other objects are reported at once, and elsewhere. */
+/**
+ * True if a person or another tool has cordoned or tainted the node. Cordons of other GameServerNodes are reported
+ * elsewhere.
+ */
 function isLeft({ node, live, ours }: PoolNode, object: string): boolean {
   if (!live || node.deleting || isOnHold(node)) return false;
   return hasRemovalTaint(node) || (node.unschedulable && !ours && (cordonerOf(node) ?? object) === object);

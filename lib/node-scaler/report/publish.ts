@@ -12,7 +12,7 @@ import { isSameJson, statusJson } from './status-json.ts';
 
 interface PublishPorts {
   readonly to: Objects;
-  /** As they were before the tick. */
+  /** The state that the previous tick stored for each GameServerNode. */
   readonly memories: Memories;
   readonly clock: Clock;
   /** The end of the lease. Nothing is written after it, because another run may have written since. */
@@ -23,7 +23,7 @@ interface PublishPorts {
 
 type Unsent = Omit<ClusterEvent, 'object'>;
 
-/** One object while its results are written. */
+/** The progress of writing one GameServerNode's status and Events. */
 interface Publication extends PublishPorts {
   readonly object: GameServerNodeObject;
   readonly before: PoolMemory;
@@ -67,7 +67,10 @@ export async function publish(
   return { errors: all.flatMap(({ errors }) => errors), kept };
 }
 
-/** The events about conditions wait until the status is written, or they would appear twice. */
+/**
+ * Writes the status if it has changed, and queues the Events. Those about conditions are queued only if the write
+ * succeeds, or the next tick would repeat them.
+ */
 async function writeStatus(one: Publication): Promise<void> {
   const { to, object, before, outcome, events } = one;
   if (outcome === undefined) return;
@@ -79,7 +82,7 @@ async function writeStatus(one: Publication): Promise<void> {
     events.push(...conditionEvents(outcome.status, object, at));
   }
   const failing = unpublishedOf(one);
-  // The event is repeated before the cluster deletes it, because no condition can show this.
+  // Only an Event can show that the status cannot be written, so repeat it before Kubernetes expires it.
   if (failing !== undefined && failing.ticks % REMINDER_TICKS === 2) {
     events.push({ type: 'Warning', reason: 'WritesFailing', message: failing.message, at });
   }
@@ -87,14 +90,14 @@ async function writeStatus(one: Publication): Promise<void> {
 
 const REMINDER_TICKS = 30;
 
-/** A tick may delete thousands of servers. Their events come last, and are the first to be dropped. */
+/** True for the Event of a deleted game server. There can be thousands, so they are sent last and dropped first. */
 function isAboutServer({ reason }: Unsent): boolean {
   return reason === 'ServerDeleted';
 }
 
 async function sendEvents(one: Publication, events: readonly Unsent[], atOnce: number): Promise<void> {
   const object = { name: one.object.name, uid: one.object.uid };
-  // Only a validation is about one event. After any other failure the rest would fail too.
+  // A 422 concerns only one Event. After any other failure the remaining ones would fail too.
   const isTaking = () => one.errors.every(({ operation, code }) => operation !== 'event' || code === '422');
   const waiting = events.values();
   const lane = async () => {

@@ -18,11 +18,11 @@ const TAG_HAS_RETURNED: Finding = {
   message: `somebody else has restored the tag ${DISCOVERY_TAG} of the sleeping group, so Cluster Autoscaler can launch machines until Berth has removed it again. Look for an aws_autoscaling_group_tag in Terraform, or for CreateOrUpdateTags in CloudTrail`,
 };
 
-/** Says who sizes a shared group after the `actions` of a tick. */
+/** Reports whether Berth or Cluster Autoscaler controls the size of a shared group after this tick's `actions`. */
 export function reportSharing(state: PoolState, plan: TickPlan, actions: readonly Action[]): SharingReport {
   const { spec, ledger, memory, now } = state;
   const discovery = state.group?.discovery;
-  // A pause also delays the hand-back.
+  // A group that is no longer shared is still reported while it is paused, because its tag is restored only afterwards.
   const applies = isShared(spec) || (spec.paused && ledger.sharedGroup !== undefined);
   if (discovery === undefined || !applies) return { findings: [], conditions: [] };
   const did = (kind: 'group-opened' | 'group-closed'): boolean =>

@@ -32,7 +32,10 @@ interface StoredCondition extends Condition {
 export interface StatusJson extends InTexts<Omit<PoolStatus, 'degraded' | 'conditions'>> {
   /** The generation of the spec that this status belongs to. Left out until a tick has read the pool. */
   readonly observedGeneration?: number;
-  /** The time of the numbers. Set only while the pool cannot be read, or every tick would have to write it. */
+  /**
+   * When the counts were last read. Set only while the group is unreadable, or every tick would have to write the
+   * status.
+   */
   readonly lastObservedAt?: string | undefined;
   readonly conditions: readonly StoredCondition[];
 }
@@ -86,7 +89,7 @@ function inTexts(shown: Omit<PoolStatus, 'degraded' | 'conditions'>): InTexts<ty
 }
 
 function withTime<T extends { readonly since?: EpochMs }>({ since, ...rest }: T): Omit<T, 'since'> & { since: string } {
-  // A drain without a time gets no field for it.
+  // Omit `since` if it is not known.
   return (since === undefined ? rest : { ...rest, since: isoTime(since) }) as Omit<T, 'since'> & { since: string };
 }
 
@@ -99,7 +102,7 @@ export function isUnobserved(degraded: PoolStatus['degraded']): boolean {
   return degraded?.[0] === 'ObservationFailed';
 }
 
-/** A condition as it stands in the cluster. Anybody with the permission may have written it. */
+/** An unvalidated condition from the cluster, which anybody with the permission may have written. */
 export interface FoundCondition {
   readonly type: string;
   readonly status?: unknown;

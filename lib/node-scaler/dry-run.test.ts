@@ -41,14 +41,14 @@ describe('ports of a dry run', () => {
     expect(world.ledger).toEqual(first);
   });
 
-  it('answer every registration as done', async () => {
+  it('report a registration as successful without calling the registry', async () => {
     const registry = new MemoryRegistry('eu');
     expect(await dryRegistry(registry).register([])).toEqual([]);
     expect(registry.takeCalls()).toEqual([]);
   });
 });
 
-describe('objects that a user is about to apply', () => {
+describe('GameServerNodes that a user is about to apply', () => {
   const there = [
     { name: 'a', createdAt: at(5), spec: 'old' },
     { name: 'b', createdAt: at(9), spec: 'other' },
@@ -61,13 +61,16 @@ describe('objects that a user is about to apply', () => {
   it.each([
     [7, 10],
     [70, 70],
-  ])('are younger than all existing objects if they are new: at %i they get the age %i', (now, createdAt) => {
-    expect(withApplied(there, [{ name: 'c', spec: 'new' }], at(now)).at(-1)).toEqual({
-      name: 'c',
-      createdAt,
-      spec: 'new',
-    });
-  });
+  ])(
+    'are younger than all existing objects if they are new: applied at time %i, they get createdAt %i',
+    (now, createdAt) => {
+      expect(withApplied(there, [{ name: 'c', spec: 'new' }], at(now)).at(-1)).toEqual({
+        name: 'c',
+        createdAt,
+        spec: 'new',
+      });
+    },
+  );
 
   it('are checked without calls to a cluster or provider', async () => {
     const spec = { replicas: 1, provider: 'eks', config: { nodegroup: 'games' } };

@@ -36,7 +36,7 @@ describe('a game server', () => {
   });
 });
 
-it('nodes are given up in this order: ineligible, without sessions, with few servers', () => {
+it('nodes are drained in this order: ineligible, without sessions, with few servers', () => {
   const nodes = [
     aPoolNode('n1', { protectedServers: 1 }),
     aPoolNode('n2', { servers: [aServer('g1', 'n2'), aServer('g2', 'n2')] }),
@@ -73,7 +73,7 @@ describe('the nodes of a pool', () => {
     expect(poolOf({ group }).nodes).toEqual([['n1', 'held', false]]);
   });
 
-  it('all live if the provider cannot be asked', () => {
+  it('all count as active if the provider cannot list its machines', () => {
     const spec = { provider: 'custom' as const, config: { nodeSelector: 'eks.amazonaws.com/nodegroup=games' } };
     expect(poolOf({ spec }).nodes).toEqual([
       ['n1', 'active', true],
@@ -82,7 +82,7 @@ describe('the nodes of a pool', () => {
   });
 });
 
-it('a machine is reported once it has not joined for the whole time allowed, unless it is being ended', () => {
+it('a machine that has not joined within joinSeconds is reported, unless it is terminating', () => {
   const instances = new Map([
     ['i-1', 'InService'],
     ['i-2', 'InService'],
@@ -110,13 +110,13 @@ describe('a pool that needs one more node', () => {
     expect(planned).toEqual([{ kind: 'uncordon', node: draining[1] }]);
   });
 
-  it('orders nothing from a group at its maximum, and reports that', () => {
+  it('requests no machine from a group at its maximum, and reports that', () => {
     const part = planUp(aPoolState({ group: aGroup(['n1'], { max: 1 }) }), aPool([]), 1);
     expect(part).toMatchObject({ planned: [], findings: [{ reason: 'AtProviderMaximum' }] });
   });
 });
 
-it('a node whose machine has ended is removed even if its group is at its minimum', () => {
+it('a node whose machine has been terminated is removed even if its group is at its minimum', () => {
   const state = aPoolState({ group: aGroup(['n1'], { min: 1 }) });
   const removed = (live: boolean) =>
     planRemovals(state, aPool([aDrainingNode('n1', 10, { live })]), new Set()).planned.length;

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { ClusterBed, Dead, MINUTE_MS } from '../../test/beds/scaler-cluster.ts';
 
-describe('a function that dies', () => {
+describe('a node scaler invocation that crashes', () => {
   /** Two ticks to interrupt: one that cordons, drains and removes nodes, and one that orders machines. */
   const TICKS: readonly {
     readonly what: string;

@@ -19,7 +19,7 @@ describe('events in the cluster', () => {
     expect(bed.takeEvents()).toEqual(['Normal NodeUncordoned', 'Normal NodesOrdered']);
   });
 
-  test('report ended machines and removed nodes, about the right object', async () => {
+  test('report terminated machines and removed nodes, about the right object', async () => {
     bed.replicas = 1;
     await bed.run();
     bed.takeEvents();

@@ -11,7 +11,7 @@ beforeEach(() => {
   bed = new ClusterBed();
 });
 
-describe('the ledger of a deleted object', () => {
+describe('the ledger of a deleted GameServerNode', () => {
   const remember = async (ledger: Omit<Ledger, 'version'>) => {
     const begun = await bed.leases.begin({
       cluster: CLUSTER,

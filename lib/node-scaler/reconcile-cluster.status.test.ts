@@ -8,7 +8,7 @@ beforeEach(() => {
   bed = new ClusterBed();
 });
 
-describe('the status of an object', () => {
+describe('the status of a GameServerNode', () => {
   test('names the generation it belongs to, and keeps the time of a condition while its status stays', async () => {
     bed.objects = [bed.objectOf(OBJECT, { generation: 7 })];
     await bed.run();

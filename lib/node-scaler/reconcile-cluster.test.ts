@@ -30,7 +30,7 @@ describe('a tick with nothing to do', () => {
   });
 });
 
-test('throws the bug of one object only after the statuses of all others are written', async () => {
+test('throws the unexpected error of one GameServerNode only after the statuses of all others are written', async () => {
   bed.objects = [bed.objectOf(OBJECT), bed.objectOf('younger', { createdAt: (bed.now + 1) as EpochMs })];
   bed.beforeCall = (name) => {
     if (name === 'validate') throw new TypeError('Invalid URL');
@@ -48,7 +48,7 @@ describe('a tick does not run', () => {
     expect(await bed.run((first - MINUTE_MS) as EpochMs)).toEqual({ kind: 'past' });
   });
 
-  test('while another run has the lease, or died a moment ago', async () => {
+  test('while another run has the lease, or crashed a moment ago', async () => {
     bed.dies = { after: 2, arrives: true };
     await expect(bed.run()).rejects.toThrow(Dead);
     bed.dies = undefined;
@@ -61,7 +61,7 @@ describe('a tick does not run', () => {
 });
 
 describe('a cluster', () => {
-  test('without the kind GameServerNode is left alone', async () => {
+  test('without the GameServerNode CRD is left alone', async () => {
     bed.objects = undefined;
     expect(await bed.run()).toEqual({ kind: 'no-kind' });
     expect(bed.calls).toEqual(['begin', 'reach', 'listObjects', 'end']);

@@ -21,11 +21,11 @@ const IN_CI = [
 const rows = readRows();
 const chosen = NIGHTS.filter(({ name }) => sized(IN_CI.includes(name), true));
 
-it('has one recorded row for each night, including those that CI plays', () => {
+it('the table has one row for each simulated night, including those that CI runs', () => {
   expect([...rows.keys()]).toEqual(NIGHTS.map(({ name }) => name));
   expect(IN_CI.filter((name) => !rows.has(name))).toEqual([]);
 });
 
-it.each(chosen)('the night $name goes as `npm run nights` has recorded it', async (night) => {
+it.each(chosen)('the simulated night $name has the result that `npm run nights` has recorded', async (night) => {
   expect(rowOf(night.name, await play(night))).toBe(rows.get(night.name));
 });

@@ -166,7 +166,7 @@ describe('cordoning a node', () => {
   });
 });
 
-describe('an order for machines', () => {
+describe('a request for more machines', () => {
   it('is reported as a capacity shortage if it is rejected, but not after other failures', async () => {
     const rejected = await degradedAfter(bedWith(1, 2), failing('increase', 'rejected').intercept);
     expect(rejected).toMatchObject({
@@ -208,8 +208,8 @@ describe('an order for machines', () => {
 
 describe('after the deadline', () => {
   it.each<[string, () => ScalerBed]>([
-    ['nothing is ordered', () => bedWith(1, 2)],
-    ['nothing is ordered from a hook', () => bedWith(1, 2, 'custom')],
+    ['no machine is requested', () => bedWith(1, 2)],
+    ['no machine is requested from a hook', () => bedWith(1, 2, 'custom')],
     ['no node is cordoned', () => bedWith(2, 1)],
     [
       'no server is deleted',

@@ -54,7 +54,7 @@ describe('an action that a webhook denies', () => {
     expect(bed.takeLog().gameServersDeleted).toEqual([later]);
   });
 
-  it('does not stop other cordons and orders', async () => {
+  it('does not stop other cordons and scale-ups', async () => {
     const bed = bedWith(4, 1);
     await bed.tick(denying('cordon', 'n2'));
     expect(bed.takeLog().cordoned).toEqual(['n1', 'n3']);
@@ -65,7 +65,7 @@ describe('an action that a webhook denies', () => {
   });
 
   it.each(['annotate', 'deleteNode'] as const)(
-    'with operation %s leaves the node complete, or its machine ended',
+    'at the call %s is completed by the next tick, and no Node is deleted while its machine runs',
     async (operation) => {
       const bed = bedWith(3, 1);
       for (const name of ['n2', 'n3']) bed.drain(name);

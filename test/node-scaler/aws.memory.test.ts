@@ -72,7 +72,7 @@ describe('a pool of several node groups', () => {
     expect([desired(), cordoned()]).toEqual([[2, 0], []]);
   });
 
-  test('sends a further order to the next group at once, and no more to groups that are all short', async () => {
+  test('uses the next group at once after a capacity shortage, and stops requesting machines when all groups have one', async () => {
     await start({ replicas: 1 }, { shortage }, { shortage });
     await ticks(1);
     edit({ replicas: 3 });
@@ -85,20 +85,20 @@ describe('a pool of several node groups', () => {
     ]);
   });
 
-  test('orders no replacement for a node that the minimum of the old group keeps, and says so', async () => {
+  test('requests no replacement for a node that the minimum of the old group keeps, and says so', async () => {
     await start({ replicas: 2, rotate: { awayFrom: 'b' } }, {}, { min: 1, desired: 2 });
     await ticks(6);
     expect([desired(), world.outside.machines.list().length]).toEqual([[1, 1], 3]);
     expect(condition('Degraded')).toMatch(/^BelowProviderMinimum: .* group b/);
   });
 
-  test('orders from the old group for players, and never for a rotation', async () => {
+  test('grows the group in rotate.awayFrom to reach the target, but never for a replacement', async () => {
     await start({ replicas: 3, rotate: { awayFrom: 'b' } }, { max: 1 }, { desired: 1 });
     await ticks(3);
     expect([desired(), condition('Degraded')]).toEqual([[1, 2], expect.stringMatching(/^AtProviderMaximum/)]);
   });
 
-  test('keeps a younger object from any of its groups, even an empty one', async () => {
+  test('conflicts with a younger GameServerNode that names any of its groups, even an empty one', async () => {
     await start({ replicas: 0 }, {}, {});
     edit({ replicas: 2, config: { nodegroup: 'b' } }, 'other');
     await ticks(1);
@@ -106,7 +106,7 @@ describe('a pool of several node groups', () => {
   });
 });
 
-test('protectFromScaleIn follows the sessions, and ends no protection that somebody else has set', async () => {
+test('protectFromScaleIn protects the machines with sessions, and never removes a protection that somebody else has set', async () => {
   await start({ replicas: 4, protectFromScaleIn: true }, { desired: 4 });
   const protections = () => [...nodegroup().group.instances.values()].map((one) => Number(one.protectedFromScaleIn));
   world.outside.groups.protect('eks-a', [machine(2).instance], true);
@@ -123,7 +123,7 @@ test('protectFromScaleIn follows the sessions, and ends no protection that someb
   expect(protections()).toEqual([0, 0, 1, 0]);
 });
 
-test('node repair is told from the first tick on, and idle ticks do not ask EKS for it', async () => {
+test('the status warns of EKS node repair from the first tick on, and idle ticks do not call EKS again', async () => {
   await start({ replicas: 1 }, { desired: 1 });
   nodegroup().nodeRepair = true;
   await ticks(3);
@@ -132,7 +132,7 @@ test('node repair is told from the first tick on, and idle ticks do not ask EKS 
 });
 
 describe('an update by EKS', () => {
-  test('is told with its id and error once it has kept a pool from growing for too long', async () => {
+  test('is reported with its id and error once it has kept a pool from growing for too long', async () => {
     await start({ replicas: 2 }, { desired: 1, status: 'UPDATING' });
     const errors = [{ errorCode: 'PodEvictionFailure', errorMessage: 'max retries' }];
     nodegroup().updates = [
@@ -149,7 +149,7 @@ describe('an update by EKS', () => {
     expect(listed('events')).toContainEqual(expect.objectContaining({ reason: 'ProviderFrozen' }));
   });
 
-  test('is told even if EKS does not name it', async () => {
+  test('is reported even if EKS does not name it', async () => {
     await start({ replicas: 2 }, { desired: 1, status: 'UPDATING' });
     await ticks(2, 30);
     expect(condition('Degraded')).toMatch(/^ProviderFrozen/);
@@ -164,8 +164,8 @@ describe('an update by EKS', () => {
   });
 });
 
-describe('an end that AWS announces', () => {
-  test('is all that its tick acts on, unless the schedule has missed its tick', async () => {
+describe('an interruption notice from AWS', () => {
+  test('triggers a tick that does no other scaling, unless the scheduled tick is overdue', async () => {
     await start({ replicas: 2 }, { desired: 2 });
     await ticks(1);
     edit({ replicas: 3 });
@@ -176,7 +176,7 @@ describe('an end that AWS announces', () => {
     expect(desired()).toEqual([3]);
   });
 
-  test('is told to each session once, even during an update, and so is a suspended health check', async () => {
+  test('reaches each session once, even during an update, and a suspended HealthCheck process is reported', async () => {
     await start({ replicas: 1 }, { desired: 1, status: 'UPDATING', suspended: ['HealthCheck'] });
     play(0);
     await announce('stopping');
@@ -192,7 +192,7 @@ describe('an end that AWS announces', () => {
     expect([desired(), cordoned()]).toEqual([[1], [machine(0).node]]);
   });
 
-  test('as a maintenance is met by a replacement, and the machine ends after its game', async () => {
+  test('for scheduled maintenance launches a replacement, and the machine is terminated after its game', async () => {
     await start({ replicas: 1 }, { desired: 1 });
     play(0);
     await announce('scheduled-change');
@@ -203,7 +203,7 @@ describe('an end that AWS announces', () => {
     expect([desired(), machine(0).ending, world.scaler.leases.announcements]).toEqual([[1], 'by id', []]);
   });
 
-  test('as a recommendation costs one replacement if the group rebalances itself', async () => {
+  test('for a rebalance recommendation causes only one replacement if the group has Capacity Rebalancing', async () => {
     await start({ replicas: 2 }, { desired: 2, capacityRebalance: true });
     await ticks(1);
     world.outside.machines.announce(machine(0).instance, 'rebalance-recommendation');

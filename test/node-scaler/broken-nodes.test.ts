@@ -69,14 +69,14 @@ describe('machines that join broken', () => {
     expect([group.launched, group.machines]).toEqual([9 + 5, 2 + 9]);
   });
 
-  it('no longer stop the orders once a retry has worked', async () => {
+  it('no longer block launches once a retry has worked', async () => {
     const group = new Growing({ replicas: 5 });
     await group.pass(70, withoutNetwork);
     await group.pass(70, sound);
     expect([group.launched, group.bed.status().nodes]).toMatchObject([9 + 3, { active: 5 }]);
   });
 
-  it('no longer stop the orders after a pause', async () => {
+  it('no longer block launches after the group is paused and resumed', async () => {
     const group = new Growing({ replicas: 5 });
     await group.pass(60, withoutNetwork);
     group.bed.extra.paused = true;
@@ -98,7 +98,7 @@ describe('machines that join broken', () => {
     expect(group.bed.takeEvents()).not.toContain('Warning NewNodesBroken');
   });
 
-  it('stay few although every tick that orders loses its memory', async () => {
+  it('are limited in number even if every tick that launches some fails to store its state', async () => {
     const group = new Growing({ replicas: 5 });
     group.forgetsOrders = true;
     await group.pass(12 * 60, withoutNetwork);
@@ -131,14 +131,14 @@ describe('machines that join broken', () => {
     expect(group.bed.condition('Degraded')?.message).toContain('agent-not-ready');
   });
 
-  it('and never become ready are not replaced for ever by replaceNotReady', async () => {
+  it('and never become ready are not replaced forever by replaceNotReady', async () => {
     const group = new Growing({ replicas: 3, replaceNotReady: true });
     await group.pass(6 * 60, (bed, node) => bed.setReady(node, false));
     expect(group.launched).toBeLessThanOrEqual(5);
   });
 });
 
-it('nodes that break long after they joined do not add up', async () => {
+it('nodes that break long after they joined are removed, so that they do not accumulate', async () => {
   const group = new Growing({ replicas: 2 });
   for (let round = 0; round < 12; round++) {
     for (const node of group.bed.world.nodes.keys()) withoutNetwork(group.bed, node);

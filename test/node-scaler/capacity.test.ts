@@ -46,7 +46,7 @@ describe('a node', () => {
     expect(late.degraded).toMatch(/^NodesUnusable.*n2 \(taint starting:NoSchedule\)/);
   });
 
-  it('without a provider id is named, and no machine is said not to have joined that may be its own', async () => {
+  it('without a provider id is reported, and the machine that it may run on is not reported as failing to join', async () => {
     const bed = settledPool(2, 3);
     bed.changeNode('n2', { providerId: '' });
     bed.world.setInstance('i-9', 'InService');
@@ -92,14 +92,14 @@ describe('the taints of a pool', () => {
   });
 });
 
-describe('a machine in its next life', () => {
+describe('a machine that returns to its group after its removal began', () => {
   async function endedWithItsNodeLeft(): Promise<ScalerBed> {
     const bed = drainingPool();
     expect(await did(bed, failingOnce('deleteNode', '500'))).toEqual(['machine-ended n2']);
     return bed;
   }
 
-  it.each(['Warmed:Stopped', 'Detaching', 'unseen'])('is brought back after it was %s', async (state) => {
+  it.each(['Warmed:Stopped', 'Detaching', 'unseen'])('has its node uncordoned after it was %s', async (state) => {
     const bed = await endedWithItsNodeLeft();
     bed.world.setInstance('i-2', state);
     if (state === 'unseen') pass(bed, 5);
@@ -111,7 +111,7 @@ describe('a machine in its next life', () => {
     expect(bed.world.ledger.pendingDeletions).toEqual([]);
   });
 
-  it('is not ended for an old intent while it starts', async () => {
+  it('is not terminated for a stale ledger entry while it is launching', async () => {
     const bed = drainingPool();
     await did(bed, failingOnce('providerDelete', 'Timeout'));
     bed.world.nodes.delete('n2');
@@ -132,7 +132,7 @@ it('a detached machine is reported, and its Node is deleted once it has no kubel
   expect(await did(bed)).toEqual(['node-deleted n2']);
 });
 
-it('an order succeeds after the same tick has ended a machine without a node', async () => {
+it('a scale-up succeeds after the same tick has terminated a machine without a node', async () => {
   const bed = drainingPool();
   await did(bed, failingOnce('providerDelete', 'Timeout'));
   bed.world.nodes.delete('n2');

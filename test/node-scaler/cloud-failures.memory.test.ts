@@ -27,7 +27,7 @@ const putsOf = ({ cloud }: CloudBed) =>
   cloud.server.requests.filter(({ call }) => call === PUT).map(({ body }) => JSON.parse(body).properties);
 const countsOf = (bed: CloudBed) => putsOf(bed).map(({ count }) => count);
 
-describe.each(CLOUDS)('a pool of %s', (name) => {
+describe.each(CLOUDS)('a node pool on %s', (name) => {
   const start = (machines: number) => closing<CloudBed>(CloudBed[name](machines));
 
   it('gets what the quota has room for, and the rest once that is raised', async () => {
@@ -42,7 +42,7 @@ describe.each(CLOUDS)('a pool of %s', (name) => {
     expect(machines.launches).toBe(14);
   });
 
-  it('reports no failed order once it has the nodes that it needs', async () => {
+  it('reports no failed scale-up once it has the nodes that it needs', async () => {
     const bed = await start(2);
     bed.cloud.api.failure = 'QUOTA_EXCEEDED';
     bed.retarget(3);
@@ -70,7 +70,7 @@ describe.each(CLOUDS)('a pool of %s', (name) => {
     expect(store.list('nodes')).toHaveLength(5);
   });
 
-  it('does not take machines that are evicted again and again for broken ones', async () => {
+  it('does not treat repeatedly preempted machines as broken', async () => {
     const bed = await start(1);
     bed.retarget(1);
     for (let eviction = 0; eviction < 4; eviction++) {
@@ -88,7 +88,7 @@ describe.each(CLOUDS)('a pool of %s', (name) => {
   });
 });
 
-describe('a pool of aks', () => {
+describe('a node pool on aks', () => {
   const start = (machines: number) => closing(CloudBed.aks(machines));
 
   it.each([
@@ -128,7 +128,7 @@ describe('a pool of aks', () => {
     expect([api.resumedUpgrades, countsOf(bed)]).toEqual([0, [9]]);
   });
 
-  it('does not take an upgrade that it has seen for an order, whatever count that leaves', async () => {
+  it('does not mistake a failed upgrade that it has seen for a failed scale-up, whatever count it leaves', async () => {
     const bed = await start(2);
     const { api } = bed.cloud;
     api.startUpgrade(3600);
@@ -140,26 +140,29 @@ describe('a pool of aks', () => {
     expect(putsOf(bed)).toEqual([]);
   });
 
-  it.each(['answered', 'not answered', 'killed'])('gives up the count of a failed order that was %s', async (how) => {
-    const bed = await start(3);
-    const { api, server, machines } = bed.cloud;
-    api.capacity = 8;
-    server.fault = ({ call }, act) => {
-      const reply = act();
-      if (call === PUT && how === 'killed') bed.kill();
-      return call === PUT && how !== 'answered' ? undefined : reply;
-    };
-    bed.retarget(30);
-    await bed.tick();
-    server.fault = undefined;
-    bed.retarget(3);
-    await run(bed, 2, 600);
-    bed.retarget(4);
-    expect(await run(bed, 2, 5)).toEqual([]);
-    expect([machines.running.size, countsOf(bed)]).toEqual([4, [30, 4]]);
-  });
+  it.each(['answered', 'not answered', 'killed'])(
+    'does not reuse the node count of a failed scale-up (its request was %s)',
+    async (how) => {
+      const bed = await start(3);
+      const { api, server, machines } = bed.cloud;
+      api.capacity = 8;
+      server.fault = ({ call }, act) => {
+        const reply = act();
+        if (call === PUT && how === 'killed') bed.kill();
+        return call === PUT && how !== 'answered' ? undefined : reply;
+      };
+      bed.retarget(30);
+      await bed.tick();
+      server.fault = undefined;
+      bed.retarget(3);
+      await run(bed, 2, 600);
+      bed.retarget(4);
+      expect(await run(bed, 2, 5)).toEqual([]);
+      expect([machines.running.size, countsOf(bed)]).toEqual([4, [30, 4]]);
+    },
+  );
 
-  it('does not take the surge machine of an upgrade that it has not seen for a failed order', async () => {
+  it('does not take the surge machine of an upgrade that it has not seen for a failed scale-up', async () => {
     const bed = await start(3);
     const { api } = bed.cloud;
     api.startUpgrade(3_600);
@@ -182,7 +185,7 @@ describe('a pool of aks', () => {
     expect(machines.running.size).toBe(1);
   });
 
-  it('replaces the failed machines of an order, but not one whose Node was deleted', async () => {
+  it('replaces the failed machines of a scale-up request, but not one whose Node was deleted', async () => {
     const bed = await start(2);
     const { api, machines, store } = bed.cloud;
     const [old = ''] = machines.running;
@@ -197,7 +200,7 @@ describe('a pool of aks', () => {
     expect([...machines.running]).toEqual(expect.arrayContaining([old, young]));
   });
 
-  it('stops ordering if the machines of every order fail', async () => {
+  it('stops launching if the machines of every scale-up fail', async () => {
     const bed = await start(1);
     bed.cloud.api.failingMachines = 100;
     bed.retarget(3);
@@ -205,7 +208,7 @@ describe('a pool of aks', () => {
     expect([countsOf(bed), bed.cloud.api.machines.size]).toEqual([[3, 3, 3], 1]);
   });
 
-  it('names the right that Azure misses at the end of a long text', async () => {
+  it('names the missing Azure permission even if it comes at the end of a long error', async () => {
     const bed = await start(1);
     const scope = `/subscriptions/${'x'.repeat(300)}`;
     const text = `It may use 'Microsoft.ContainerService/managedClusters/agentPools/write' on '${scope}', but not 'Microsoft.Network/publicIPPrefixes/join/action' on '${scope}'.`;
@@ -217,7 +220,7 @@ describe('a pool of aks', () => {
     expect(message).toContain('LinkedAuthorizationFailed: grant Microsoft.Network/publicIPPrefixes/join/action (');
   });
 
-  it('does not name its image in an order', async () => {
+  it('does not send nodeImageVersion when it scales up', async () => {
     const bed = await start(1);
     expect(bed.cloud.api.pool).toHaveProperty('nodeImageVersion');
     await (await bed.provider()).increase({ by: 1 });
@@ -235,7 +238,7 @@ describe('a pool of aks', () => {
   });
 });
 
-describe('a pool of gke', () => {
+describe('a node pool on gke', () => {
   it('is scaled in the status ERROR', async () => {
     const bed = await closing(CloudBed.gke(2));
     bed.cloud.api.setStaleError(true);

@@ -20,21 +20,24 @@ async function ticked(bed: CloudBed, ...minutes: number[]): Promise<string[]> {
   return (await bed.ticks(1)).flat();
 }
 
-describe.each(CLOUDS)('a pool of %s', (name) => {
+describe.each(CLOUDS)('a node pool on %s', (name) => {
   const start = (machines: number) => closing<CloudBed>(CloudBed[name](machines));
 
-  it.each([{ status: 500 }, { body: '<html>' }])('goes on if its operations are answered with %j', async (reply) => {
-    const bed = await start(1);
-    bed.cloud.server.fault = ({ call }, act) => (OPERATION.test(call) ? reply : act());
-    bed.retarget(2);
-    await ticked(bed, 1, 1, 3);
-    bed.retarget(3);
-    expect(await ticked(bed, 1, 5, 5)).toEqual([]);
-    expect(bed.cloud.machines.launches).toBe(2);
-    expect(bed.ledger?.operations).toBeUndefined();
-  });
+  it.each([{ status: 500 }, { body: '<html>' }])(
+    'keeps scaling if polling its operations returns %j',
+    async (reply) => {
+      const bed = await start(1);
+      bed.cloud.server.fault = ({ call }, act) => (OPERATION.test(call) ? reply : act());
+      bed.retarget(2);
+      await ticked(bed, 1, 1, 3);
+      bed.retarget(3);
+      expect(await ticked(bed, 1, 5, 5)).toEqual([]);
+      expect(bed.cloud.machines.launches).toBe(2);
+      expect(bed.ledger?.operations).toBeUndefined();
+    },
+  );
 
-  it('reports a deletion that succeeds and ends no machine', async () => {
+  it('reports a deletion that succeeds and terminates no machine', async () => {
     const bed = await start(1);
     const done = { name: 'operation-0', status: 'DONE' };
     bed.cloud.server.fault = ({ call }, act) => (DELETE.test(call) || OPERATION.test(call) ? { body: done } : act());
@@ -47,7 +50,7 @@ describe.each(CLOUDS)('a pool of %s', (name) => {
     expect(bed.cloud.machines.running.size).toBe(0);
   });
 
-  it('does not take back a node whose deletion is carried out and answered with 408', async () => {
+  it('does not uncordon a node whose deletion took effect but returned 408', async () => {
     const bed = await start(1);
     bed.cloud.api.operationSeconds = 600;
     bed.cloud.server.fault = ({ call }, act) => {
@@ -73,7 +76,7 @@ describe.each(CLOUDS)('a pool of %s', (name) => {
     expect(bed.takeCalls().filter((call) => ORDER.test(call))).toEqual([]);
   });
 
-  it('does not take an identity that is gone for a pool that is gone', async () => {
+  it('does not mistake a 404 for its identity for a deleted node pool', async () => {
     const bed = await start(1);
     const provider = await bed.provider();
     bed.memory.tokens.clear();
@@ -82,7 +85,7 @@ describe.each(CLOUDS)('a pool of %s', (name) => {
   });
 });
 
-describe('a pool of gke', () => {
+describe('a node pool on gke', () => {
   async function short(replicas: number, codes: (string | undefined)[], config: object = {}) {
     const bed = await closing(CloudBed.gke(0));
     for (const [at, manager] of bed.cloud.api.managers.entries()) manager.shortage = codes[at];
@@ -90,7 +93,7 @@ describe('a pool of gke', () => {
     return { bed, reasons: await ticked(bed, 1, 3, 3, 3, 3) };
   }
 
-  it('gets from another zone what one zone lacks, and drains what comes late', async () => {
+  it('makes up for an exhausted zone in another one, and drains the machines that arrive late', async () => {
     const { bed, reasons } = await short(4, [undefined, EXHAUSTED]);
     const { api, machines } = bed.cloud;
     expect([reasons, machines.running.size, api.size]).toEqual([[], 4, 6]);
@@ -104,16 +107,16 @@ describe('a pool of gke', () => {
 
   it.each([
     ['once in each zone if all are short', [EXHAUSTED, EXHAUSTED], {}, 4],
-    ['no more for a quota, which holds for the region', [undefined, 'QUOTA_EXCEEDED'], {}, 4],
-    ['no more than maxNodes', [undefined, EXHAUSTED], { maxNodes: '5' }, 5],
-  ])('orders %s', async (_, codes, config, size) => {
+    ['in no other zone if the regional quota is used up', [undefined, 'QUOTA_EXCEEDED'], {}, 4],
+    ['only up to maxNodes', [undefined, EXHAUSTED], { maxNodes: '5' }, 5],
+  ])('during a shortage, requests machines %s', async (_, codes, config, size) => {
     const { bed, reasons } = await short(4, codes, config);
     expect(bed.cloud.api.size).toBe(size);
     expect(reasons).toContain('CapacityShortage');
     expect(bed.condition('Degraded').message).toContain(`europe-west1-c: ${codes[1]}`);
   });
 
-  it('passes over a zone that rejects orders', async () => {
+  it('passes over a zone that rejects scale-ups', async () => {
     const bed = await closing(CloudBed.gke(0));
     bed.cloud.server.fault = ({ call, url }, act) =>
       ORDER.test(call) && url.pathname.includes('west1-b') ? googleError(400, 'invalid', 'no') : act();
@@ -125,7 +128,7 @@ describe('a pool of gke', () => {
   it.each([
     ['not found', googleError(404, 'notFound', 'no')],
     ['done', { body: { name: 'operation-1', status: 'DONE' } }],
-  ])('does not repeat an order that is %s before the group shows it', async (_, reply) => {
+  ])('does not repeat a scale-up whose operation is %s before the group lists the machine', async (_, reply) => {
     const bed = await closing(CloudBed.gke(1));
     bed.cloud.server.fault = ({ call }, act) => (OPERATION.test(call) ? reply : act());
     bed.retarget(2);

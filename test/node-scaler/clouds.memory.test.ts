@@ -14,10 +14,10 @@ const ORDER = /createInstances|createOrUpdate/;
 const DELETE = /deleteInstances|deleteMachines/;
 const count = (calls: string[], pattern: RegExp) => calls.filter((call) => pattern.test(call)).length;
 
-describe.each(CLOUDS)('a pool of %s', (name) => {
+describe.each(CLOUDS)('a node pool on %s', (name) => {
   const start = (machines: number) => closing<CloudBed>(CloudBed[name](machines));
 
-  it('grows from nothing with only replicas and nodepool, and orders each machine once', async () => {
+  it('grows from nothing with only replicas and nodepool, and requests each machine once', async () => {
     const bed = await start(0);
     bed.retarget(5);
     expect((await bed.ticks(7)).flat()).toEqual([]);
@@ -30,7 +30,7 @@ describe.each(CLOUDS)('a pool of %s', (name) => {
     expect(bed.ledger).toEqual({ version: expect.any(Number), pendingDeletions: [] });
   });
 
-  it('shrinks around a session with one operation for each group, and leaves the Nodes to the cloud', async () => {
+  it('shrinks with one operation per instance group, keeps the node with a session, and lets the cloud delete the Nodes', async () => {
     const bed = await start(5);
     const { fleets, machines, kubernetes, store } = bed.cloud;
     fleets.add({ name: 'f', replicas: 1 });
@@ -52,7 +52,7 @@ describe.each(CLOUDS)('a pool of %s', (name) => {
     expect(bed.cloud.api.size).toBe(3);
   });
 
-  it('reports an order that is done with an error in every tick, until one succeeds', async () => {
+  it('reports a failed scale-up operation in every tick, until one succeeds', async () => {
     const bed = await start(1);
     bed.cloud.api.failure = 'QUOTA_EXCEEDED';
     bed.retarget(2);
@@ -78,7 +78,7 @@ describe.each(CLOUDS)('a pool of %s', (name) => {
     expect(bed.cloud.machines.running.size).toBe(1);
   });
 
-  it('never takes back a node whose deletion is still to run', async () => {
+  it('never uncordons a node whose deletion is still pending in the cloud', async () => {
     const bed = await start(1);
     const { api, store } = bed.cloud;
     api.operationSeconds = 600;
@@ -108,7 +108,7 @@ describe.each(CLOUDS)('a pool of %s', (name) => {
     ['AccessDenied', googleError(403, 'forbidden', 'no'), azureError(403, 'AuthorizationFailed', 'no')],
     ['CapacityShortage', googleError(403, 'quotaExceeded', 'no'), azureError(409, 'OperationNotAllowed', 'quota')],
     ['WritesFailing', googleError(403, 'rateLimitExceeded', 'no'), azureError(429, 'Throttled', 'no')],
-  ])('reports %s for an order that is rejected so', async (reason, ofGoogle, ofAzure) => {
+  ])('reports %s if the cloud rejects a scale-up for that reason', async (reason, ofGoogle, ofAzure) => {
     const bed = await start(1);
     bed.cloud.server.fault = ({ call }, act) => (ORDER.test(call) ? (name === 'gke' ? ofGoogle : ofAzure) : act());
     bed.retarget(2);
@@ -158,7 +158,7 @@ describe.each(CLOUDS)('a pool of %s', (name) => {
   });
 });
 
-describe('a pool of gke', () => {
+describe('a node pool on gke', () => {
   it('fills its zones evenly, and passes over one whose launches fail', async () => {
     const bed = await closing(CloudBed.gke(3));
     const { managers } = bed.cloud.api;
@@ -172,7 +172,7 @@ describe('a pool of gke', () => {
     expect(managers.map(({ instances }) => instances.size)).toEqual([4, 2]);
   });
 
-  it('repeats an order without an answer under the same id, which Google carries out once', async () => {
+  it('retries an unanswered scale-up with the same request id, so that Google carries it out once', async () => {
     const bed = await closing(CloudBed.gke(1));
     const { server, api, machines } = bed.cloud;
     const orders = () => server.requests.filter(({ call }) => ORDER.test(call));
@@ -185,25 +185,28 @@ describe('a pool of gke', () => {
     expect(machines.launches).toBe(1);
   });
 
-  it.each([true, false])('orders once if the function dies at the request (it arrives: %s)', async (arrives) => {
-    const bed = await closing(CloudBed.gke(1));
-    bed.cloud.server.fault = ({ call }, act) => {
-      if (!ORDER.test(call)) return act();
-      bed.kill();
-      return arrives ? act() : undefined;
-    };
-    bed.retarget(2);
-    await bed.tick();
-    bed.cloud.server.fault = undefined;
-    // The lease of the dead function ends after 65 seconds, and the operation runs after 70.
-    await bed.tick(1.1);
-    await bed.ticks(9);
-    expect(bed.cloud.machines.launches).toBe(1);
-  });
+  it.each([true, false])(
+    'launches one machine if the function crashes during the request (the request arrives: %s)',
+    async (arrives) => {
+      const bed = await closing(CloudBed.gke(1));
+      bed.cloud.server.fault = ({ call }, act) => {
+        if (!ORDER.test(call)) return act();
+        bed.kill();
+        return arrives ? act() : undefined;
+      };
+      bed.retarget(2);
+      await bed.tick();
+      bed.cloud.server.fault = undefined;
+      // The lease of the dead function ends after 65 seconds, and the operation runs after 70.
+      await bed.tick(1.1);
+      await bed.ticks(9);
+      expect(bed.cloud.machines.launches).toBe(1);
+    },
+  );
 });
 
-describe('a pool of aks', () => {
-  it('sends back every setting with the larger count', async () => {
+describe('a node pool on aks', () => {
+  it('keeps all other settings of the pool when it raises the count', async () => {
     const bed = await closing(CloudBed.aks(1));
     const before = Object.assign(bed.cloud.api.pool, { aFutureSetting: { on: true } });
     await (await bed.provider()).increase({ by: 2, from: 1 });
@@ -227,7 +230,7 @@ describe('a pool of aks', () => {
     [2, 4, 'Succeeded', 5],
     [9, 4, 'Failed', 5],
     [9, 4, 'Succeeded', 9],
-  ])('with a count of %i, %i machines and the state %s is set to %i for one more', async (...row) => {
+  ])('with a count of %i, %i machines and the state %s gets the count %i when one machine is added', async (...row) => {
     const [count, machines, provisioningState, sent] = row;
     const bed = await closing(CloudBed.aks(machines));
     Object.assign(bed.cloud.api.pool, { count, provisioningState });
@@ -235,7 +238,7 @@ describe('a pool of aks', () => {
     expect(bed.cloud.api.size).toBe(sent);
   });
 
-  it('uncordons a node while an operation runs, and orders when that has ended', async () => {
+  it('uncordons a node while an operation runs, and requests machines when that has ended', async () => {
     const bed = await closing(CloudBed.aks(2));
     const { api, store } = bed.cloud;
     bed.retarget(1);
@@ -258,17 +261,20 @@ describe('a pool of aks', () => {
     expect(count(bed.takeCalls(), ORDER)).toBe(2);
   });
 
-  it.each(['denied', 'not named'])('takes the error of an operation that is %s from the pool', async (how) => {
-    const bed = await closing(CloudBed.aks(1));
-    bed.cloud.api.failure = 'QuotaExceeded';
-    bed.cloud.server.fault = ({ call }, act) => {
-      if (how === 'not named') return { ...act(), headers: {} };
-      return call === 'operations.get' ? azureError(403, 'AuthorizationFailed', 'no') : act();
-    };
-    bed.retarget(2);
-    expect(await bed.ticks(4)).toEqual([[], [], [], ['CapacityShortage']]);
-    expect(bed.condition('Degraded').message).toContain('QuotaExceeded');
-  });
+  it.each(['denied', 'not named'])(
+    'reads the error from the node pool if its operation cannot be polled (%s)',
+    async (how) => {
+      const bed = await closing(CloudBed.aks(1));
+      bed.cloud.api.failure = 'QuotaExceeded';
+      bed.cloud.server.fault = ({ call }, act) => {
+        if (how === 'not named') return { ...act(), headers: {} };
+        return call === 'operations.get' ? azureError(403, 'AuthorizationFailed', 'no') : act();
+      };
+      bed.retarget(2);
+      expect(await bed.ticks(4)).toEqual([[], [], [], ['CapacityShortage']]);
+      expect(bed.condition('Degraded').message).toContain('QuotaExceeded');
+    },
+  );
 
   it('is invalid with growDuringUpdate', async () => {
     const bed = await closing(CloudBed.aks(1));
@@ -293,7 +299,7 @@ describe('a pool of aks', () => {
   });
 });
 
-it('an order on GKE has eight random digits in its names, even with the longest base name', async () => {
+it('the names of new GKE machines have eight random hex digits, even with the longest base name', async () => {
   const bed = await closing(CloudBed.gke({ [`europe-west1-b/${'g'.repeat(58)}-grp`]: [] }));
   bed.retarget(1);
   await bed.ticks(7);

@@ -12,7 +12,7 @@ import { registered } from '../beds/scaler-registered.ts';
 
 const ROTATING = { rotate: { annotation: 'replace' } };
 
-describe('a person who uncordons a draining node and cordons it later keeps it', () => {
+describe('a draining node that a person uncordons and cordons again is left alone', () => {
   const brakes = {
     pause: (bed: ClusterBed, paused: boolean) => Object.assign(bed.extra, { paused }),
     hold: (bed: ClusterBed, isOn: boolean) => bed.annotate('n2', NODE_ANNOTATIONS.hold, isOn ? 'dump' : undefined),
@@ -35,7 +35,7 @@ describe('a person who uncordons a draining node and cordons it later keeps it',
   });
 });
 
-describe('an object that is edited to name the pool of a younger one', () => {
+describe('a GameServerNode that is edited to name the pool of a younger one', () => {
   const specOf = (nodegroups: string) => ({ replicas: 1, config: { nodegroups } });
   const edited = (name: string, minutes: number, nodegroups: string) => ({
     name,
@@ -48,10 +48,13 @@ describe('an object that is edited to name the pool of a younger one', () => {
     ['arena', 'arena', ['arena']],
     ['lobby,arena', 'new,arena', ['arena']],
     ['arena', 'lobby', ['lobby', 'arena']],
-  ])('gets it only if that lets go: %s against %s', (ofLobby, ofArena, acting) => {
-    const judged = accepted([edited('lobby', 9, ofLobby), edited('arena', 1, ofArena)], cronTimes);
-    expect(judged.flatMap((one) => ('outcome' in one ? [] : one.name))).toEqual(acting);
-  });
+  ])(
+    'gets that group only if the younger one no longer names it (older: %s, younger: %s)',
+    (ofLobby, ofArena, acting) => {
+      const judged = accepted([edited('lobby', 9, ofLobby), edited('arena', 1, ofArena)], cronTimes);
+      expect(judged.flatMap((one) => ('outcome' in one ? [] : one.name))).toEqual(acting);
+    },
+  );
 });
 
 describe('tasks of Berth', () => {
@@ -87,7 +90,7 @@ describe('a rotation', () => {
     expect(await did(bed)).toEqual(['increased 1']);
   });
 
-  it('waits during an outage', async () => {
+  it('does not begin while many nodes are NotReady', async () => {
     const bed = settledPool(3, 3, ROTATING);
     bed.annotate('n1', 'replace', 'true');
     for (const node of ['n2', 'n3']) bed.setReady(node, false);
@@ -95,11 +98,11 @@ describe('a rotation', () => {
   });
 
   it.each<[string, object, object]>([
-    ['the budget is spent', { maxMachineHoursPerDay: 1 }, {}],
-    ['no order is allowed', { maxNodesUpPerTick: 0 }, {}],
+    ['maxMachineHoursPerDay is used up', { maxMachineHoursPerDay: 1 }, {}],
+    ['maxNodesUpPerTick is 0', { maxNodesUpPerTick: 0 }, {}],
     ['launches are suspended', {}, { replacementSuspended: ['Launch'] }],
     ['AWS has no machines', { replicas: 3 }, { desired: 3, shortage: 'InsufficientInstanceCapacity' }],
-  ])('gives its node back to the players if %s', async (_, spec, group) => {
+  ])('uncordons the old node to reach the target if %s', async (_, spec, group) => {
     const bed = new ClusterBed();
     bed.extra = { ...ROTATING, ...spec };
     await bed.run();
@@ -114,7 +117,7 @@ describe('a rotation', () => {
   });
 });
 
-it('sessions are told about an interruption before a drain can use up the tick', async () => {
+it('sessions are warned of an interruption before a drain can use up the tick', async () => {
   const bed = drainingPool();
   bed.addNode();
   const [session, spare] = [bed.addServer('n3', 'Allocated'), bed.addServer('n2', 'Ready')];
@@ -132,8 +135,8 @@ it('a pool remembers its own taints while it has no nodes', async () => {
   expect((await bed.tick())?.status.nodes).toMatchObject({ active: 1, pending: 0 });
 });
 
-describe('a pool that stands still', () => {
-  it('because its buffer counts places that no server can use says so', async () => {
+describe('a node group that does not grow for Pending game servers', () => {
+  it('reports BufferShort if placesPerNode counts room that they cannot use', async () => {
     const bed = new ClusterBed();
     bed.extra = { buffer: { places: 2, placesPerNode: 50 } };
     const waiting = { since: ago(1), nodeSelector: {}, tolerations: [] };

@@ -18,7 +18,7 @@ describe('a buffer', () => {
     bed.extra = { buffer };
   });
 
-  test('rises at once, orders once, and falls ten minutes after it last asked for more', async () => {
+  test('raises the target at once, requests machines once, and lowers the target ten minutes after demand falls', async () => {
     await bed.run();
     const games = play(10);
     await bed.pass(2);
@@ -35,7 +35,7 @@ describe('a buffer', () => {
     expect(bed.events.map(({ message }) => message)).toContainEqual(expect.stringContaining('from 3 to 2 nodes'));
   });
 
-  test('holds the size that it finds, also over ticks that see nothing', async () => {
+  test('keeps the initial size for ten minutes, even across ticks that cannot read the cluster', async () => {
     await bed.run();
     bed.reject('snapshot');
     await bed.pass(8);
@@ -46,13 +46,13 @@ describe('a buffer', () => {
     expect(bed.status().effectiveTarget).toBe(1);
   });
 
-  test('costs a tick that changes nothing no request', async () => {
+  test('adds no request to an idle tick', async () => {
     const plain = new ClusterBed();
     await Promise.all([bed.pass(2), plain.pass(2)]);
     expect(bed.calls).toEqual(plain.calls);
   });
 
-  test('says that it does not know the places of a node, learns them, and remembers them', async () => {
+  test('reports that it does not know how many servers fit on a node, then learns that from a pod and remembers it', async () => {
     bed.extra = { buffer: { places: 9 } };
     for (const node of ['n1', 'n2']) bed.changeNode(node, { allocatable: { pods: '5' } });
     await bed.run();
@@ -66,7 +66,7 @@ describe('a buffer', () => {
     expect(bed.status().buffer).toMatchObject({ placesPerNode: 5, placesFrom: 'remembered', nodes: 2 });
   });
 
-  test('says after joinSeconds what keeps it short', async () => {
+  test('reports BufferShort with the limiting setting after joinSeconds', async () => {
     bed.extra = { buffer: { ...buffer, maxReplicas: 2 }, joinSeconds: 120 };
     play(7);
     await bed.pass(2);
@@ -89,7 +89,7 @@ describe('a buffer', () => {
   });
 });
 
-test('a spent budget stops orders until the next day, and ends no machine', async () => {
+test('reaching maxMachineHoursPerDay stops launches until the next day, and terminates no machine', async () => {
   bed.extra = { maxMachineHoursPerDay: 4 };
   await bed.run();
   bed.later(119 * MINUTE_MS);
@@ -105,7 +105,7 @@ test('a spent budget stops orders until the next day, and ends no machine', asyn
   expect(bed.world.group?.desired).toBe(3);
 });
 
-test('a change of replicas while an override rules is told once', async () => {
+test('a change of replicas that an override hides causes one ReplicasOverruled event', async () => {
   bed.extra = { overrides: [{ name: 'o', start: '2026-01-01T00:00:00Z', end: '2027-01-01T00:00:00Z', replicas: 2 }] };
   await bed.run();
   bed.replicas = 5;

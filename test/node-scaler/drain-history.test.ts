@@ -16,7 +16,7 @@ const linesOf = (events: readonly DrainEvent[]) =>
   events.map(({ kind, level, message }) => `${level} ${kind}: ${message}`);
 
 describe('the stored events of a drain', () => {
-  it('tell each step of an evening once, with the pod and the cause', async () => {
+  it('record each stage of a scale-down to zero once, with the pod and the cause', async () => {
     const bed = new ClusterBed();
     [bed.replicas, bed.extra] = [0, { ignoreBudgetsAtZero: true, evictionSeconds: 120 }];
     const game = bed.addServer('n1', 'Allocated');
@@ -40,7 +40,7 @@ describe('the stored events of a drain', () => {
     expect(events[0]).toMatchObject({ group: 'game', nodeId: 'n2' });
   });
 
-  it('name the pods that end with their machine', async () => {
+  it('name the pods that are killed with their machine', async () => {
     const bed = new ClusterBed();
     [bed.replicas, bed.extra] = [0, { ignoreBudgetsAtZero: true, evictionSeconds: 120 }];
     bed.addPod('n2', 'db');
@@ -63,7 +63,7 @@ describe('the stored events of a drain', () => {
     expect(await kindsOf(2)).toEqual(['info node-cordoned', 'info drain-blocked']);
   });
 
-  it('call no drain blocked in the tick that cancels it', async () => {
+  it('do not report a drain as blocked in the tick that cancels it', async () => {
     const bed = new ClusterBed();
     bed.addServer('n2', 'Allocated');
     bed.drain('n2');

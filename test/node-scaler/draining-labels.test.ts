@@ -10,7 +10,7 @@ import type { Intercept } from '../doubles/scaler/world.ts';
 const labelled = ({ world }: ScalerBed) =>
   [...world.servers.values()].filter((one) => one.draining).map(({ name }) => name);
 
-describe('the label about a drain', () => {
+describe('the draining label of GameServers', () => {
   it('is set on the Allocated servers of a node in the tick that cordons it, and only once', async () => {
     const bed = settledPool(2, 1);
     for (const _ of [1, 2]) bed.addServer('n1', 'Allocated');

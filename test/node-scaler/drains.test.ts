@@ -15,7 +15,7 @@ function ofFleet(bed: ScalerBed, node: string, state: string, fleet = 'arena'): 
 }
 
 describe('a minimum of Ready servers', () => {
-  it('that the fleet keeps exactly lets one go at a time, the next when its successor is Ready', async () => {
+  it('that is only just met allows one deletion at a time, each after the previous replacement is Ready', async () => {
     const bed = drainingPool({ minReadyServers: 2 });
     ofFleet(bed, 'n2', 'Ready');
     ofFleet(bed, 'n2', 'Ready');
@@ -30,7 +30,7 @@ describe('a minimum of Ready servers', () => {
     expect(await did(bed)).toEqual(['server-deleted g4']);
   });
 
-  it.each(['arena', 'default/arena'])('of fleet %s keeps its servers alone', async (fleet) => {
+  it.each(['arena', 'default/arena'])('for the fleet %s protects only the servers of that fleet', async (fleet) => {
     const bed = drainingPool({ minReadyServersPerFleet: { [fleet]: 2 } });
     ofFleet(bed, 'n2', 'Ready');
     for (const node of ['n2', 'n1', 'n1']) ofFleet(bed, node, 'Ready', 'lobby');
@@ -56,7 +56,7 @@ it.each(['deleteGameServer', 'evictPod'] as const)('calls of %s stop soon after 
   expect(await did(bed, afterCall(operation, uncordon, 5))).toHaveLength(5);
 });
 
-describe('a pod that is no game', () => {
+describe('an ordinary pod on a draining node', () => {
   it('is evicted, and has ended before the machine does', async () => {
     const bed = drainingPool();
     bed.addPod('n2', 'chat');
@@ -65,7 +65,7 @@ describe('a pod that is no game', () => {
     expect(await did(bed)).toEqual(removalOf('n2'));
   });
 
-  it('that is still ending after evictionSeconds ends with the machine, and is named', async () => {
+  it('that is still terminating after evictionSeconds is killed with the machine, and is named', async () => {
     const bed = drainingPool({ evictionSeconds: 60 });
     bed.addPod('n2', 'chat');
     await did(bed);
@@ -108,7 +108,7 @@ describe('a pod that is no game', () => {
     },
   );
 
-  it('whose successors tolerate the cordon does not keep the node for good', async () => {
+  it('whose replacements tolerate the cordon does not keep the node forever', async () => {
     const bed = drainingPool({ evictionSeconds: 60 });
     bed.addPod('n2', 'a');
     await did(bed);
@@ -117,7 +117,7 @@ describe('a pod that is no game', () => {
   });
 });
 
-it('a game that arrives after the node was marked keeps the machine, and the intent is taken back', async () => {
+it('a game that arrives after the pending-delete annotation cancels the termination', async () => {
   const bed = drainingPool();
   expect(
     await did(
@@ -130,10 +130,10 @@ it('a game that arrives after the node was marked keeps the machine, and the int
 });
 
 it.each([
-  ['its mark fails', () => failingOnce('annotate', '409')],
-  ['the provider rejects the end', () => failingOnce('providerDelete', 'ValidationError')],
+  ['annotating the node fails', () => failingOnce('annotate', '409')],
+  ['the provider rejects the termination', () => failingOnce('providerDelete', 'ValidationError')],
   ['a game arrives', (bed: ScalerBed) => afterCall('annotate', () => bed.addServer('n2', 'Allocated'))],
-])('a tick leaves the intent of another one alone if %s', async (_, fault) => {
+])('a tick keeps the pending deletion that another tick recorded if %s', async (_, fault) => {
   const bed = drainingPool();
   const pendingDeletions = [{ node: 'n2', uid: 'uid-n2', instance: 'i-2', since: bed.now }];
   bed.world.ledger = { version: 1, pendingDeletions };
@@ -151,7 +151,7 @@ it('a node that a finalizer holds is reported as removed once, when it is gone',
   expect([...(await did(bed)), ...(await did(bed))]).toEqual(['node-deleted n2']);
 });
 
-describe('a hold', () => {
+describe('the hold annotation', () => {
   const hold = (bed: ScalerBed, node: string) => bed.annotate(node, NODE_ANNOTATIONS.hold, 'core dump');
 
   it('keeps a draining node from being emptied or brought back, until it is lifted', async () => {
@@ -185,7 +185,7 @@ describe('a hold', () => {
   });
 });
 
-it('an object that is being deleted changes nothing', async () => {
+it('a GameServerNode that is being deleted changes nothing', async () => {
   const bed = new ClusterBed();
   bed.replicas = 0;
   bed.objects = bed.objects?.map((one) => ({ ...one, deleting: true }));
@@ -193,7 +193,7 @@ it('an object that is being deleted changes nothing', async () => {
   expect([bed.takeLog().changes, bed.condition('AtTarget')?.reason]).toEqual([0, 'Deleting']);
 });
 
-it('one failed call to the provider does not bring an earlier target back', async () => {
+it('one failed call to the provider does not cause a fallback to the previous spec', async () => {
   const bed = new ClusterBed();
   bed.extra = { maxNodesDownPerTick: 1 };
   bed.replicas = 0;

@@ -4,7 +4,7 @@ import { access, SimulatedEksBed } from '../beds/simulated-eks.ts';
 
 const bed = SimulatedEksBed.use();
 
-test('the API server tells of attached volumes, of the budget that blocks, and only checks when asked to', async () => {
+test('the cluster client reads attached volumes, and a dry-run eviction names the blocking budget and evicts nothing', async () => {
   await bed.start({ dynamics: false, clusters: [{ name: 'game', access }] });
   const cluster = await bed.connect();
   const { content } = bed.simulation;

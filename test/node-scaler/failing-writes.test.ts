@@ -19,7 +19,7 @@ test.each([
   ['unknown', '500'],
   ['rejected', '422'],
   ['throttled', '429'],
-] as const)('a write that is %s with %s is told at its second failure, until it succeeds', async (kind, code) => {
+] as const)('a write that is %s with %s is reported at its second failure, until it succeeds', async (kind, code) => {
   failCordons(kind, code);
   await bed.pass();
   expect(bed.takeEvents()).toEqual([]);
@@ -31,7 +31,7 @@ test.each([
   expect(bed.condition('Degraded')?.status).toBe('False');
 });
 
-test('the same write is told even if ticks lie between its failures', async () => {
+test('the same write is reported even if ticks lie between its failures', async () => {
   failCordons('unknown', '500');
   for (const replicas of [1, 2, 1]) {
     bed.replicas = replicas;
@@ -40,13 +40,13 @@ test('the same write is told even if ticks lie between its failures', async () =
   expect(bed.condition('Degraded')?.reason).toBe('WritesFailing');
 });
 
-test('conflicts are not told', async () => {
+test('conflicts are not reported', async () => {
   failCordons('conflict', '409');
   await bed.pass(3);
   expect(bed.takeEvents()).toEqual([]);
 });
 
-test('a status that cannot be written is told by an event at the second failure', async () => {
+test('a status that cannot be written is reported by an event at the second failure', async () => {
   bed.replicas = 2;
   bed.reject('writeStatus');
   await bed.pass(2);
@@ -55,7 +55,7 @@ test('a status that cannot be written is told by an event at the second failure'
   expect(bed.takeEvents()).toEqual([]);
 });
 
-test('events that cannot be written are told by the status, and come later: once, in order, with their times', async () => {
+test('events that cannot be written are reported by the status, and come later: once, in order, with their times', async () => {
   const at = bed.now + MINUTE_MS;
   bed.reject('createEvent');
   await bed.pass(3);

@@ -23,31 +23,34 @@ describe.each(CLOUDS)('on %s', (name) => {
   it.each([
     ['first', 0],
     ['last', 10],
-  ])('the two empty machines that come %s end, although rejected evictions fill each tick', async (_, from) => {
-    const { bed, slowDown } = await slowBed(name, 12);
-    const { machines, store } = bed.cloud;
-    const nodes = [...machines.running].sort();
-    const empty = nodes.splice(from, 2);
-    const owner = { apiVersion: 'apps/v1', kind: 'ReplicaSet', name: 'web', uid: 'web' };
-    for (const node of nodes) {
-      for (const pod of ['a', 'b', 'c'])
-        store.create('pods', podInput({ name: `${node}-${pod}`, node, labels: { app: 'web' }, owner }));
-    }
-    const metadata = { name: 'web', namespace: 'default' };
-    const spec = { minAvailable: 99, selector: { matchLabels: { app: 'web' } } };
-    store.create('poddisruptionbudgets', { apiVersion: 'policy/v1', kind: 'PodDisruptionBudget', metadata, spec });
-    bed.retarget(0, { sessions: 'none' });
-    await bed.tick();
-    slowDown(1_000);
-    const ticks = [];
-    for (let count = 0; count < 4; count++) ticks.push(await bed.tick(3));
-    bed.pass(3);
-    expect(ticks).toMatchObject(Array(4).fill({ objects: [{ report: { outOfTime: true } }] }));
-    expect(empty.filter((node) => machines.running.has(node))).toEqual([]);
-  });
+  ])(
+    'two empty machines that sort %s are terminated, although refused evictions use up every tick',
+    async (_, from) => {
+      const { bed, slowDown } = await slowBed(name, 12);
+      const { machines, store } = bed.cloud;
+      const nodes = [...machines.running].sort();
+      const empty = nodes.splice(from, 2);
+      const owner = { apiVersion: 'apps/v1', kind: 'ReplicaSet', name: 'web', uid: 'web' };
+      for (const node of nodes) {
+        for (const pod of ['a', 'b', 'c'])
+          store.create('pods', podInput({ name: `${node}-${pod}`, node, labels: { app: 'web' }, owner }));
+      }
+      const metadata = { name: 'web', namespace: 'default' };
+      const spec = { minAvailable: 99, selector: { matchLabels: { app: 'web' } } };
+      store.create('poddisruptionbudgets', { apiVersion: 'policy/v1', kind: 'PodDisruptionBudget', metadata, spec });
+      bed.retarget(0, { sessions: 'none' });
+      await bed.tick();
+      slowDown(1_000);
+      const ticks = [];
+      for (let count = 0; count < 4; count++) ticks.push(await bed.tick(3));
+      bed.pass(3);
+      expect(ticks).toMatchObject(Array(4).fill({ objects: [{ report: { outOfTime: true } }] }));
+      expect(empty.filter((node) => machines.running.has(node))).toEqual([]);
+    },
+  );
 });
 
-it('events that do not fit before the cut-off wait for the next tick, and no write fails', async () => {
+it('events that cannot be sent before the deadline wait for the next tick, and no write fails', async () => {
   const { bed, slowDown } = await slowBed('gke', 10);
   bed.cloud.fleets.add({ name: 'f', replicas: 40 });
   const reach = bed.reach.bind(bed);

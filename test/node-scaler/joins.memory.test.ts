@@ -115,7 +115,7 @@ describe('a machine that does not join', () => {
     expect(bed.world.ledger).not.toHaveProperty('unjoined');
   });
 
-  it('is one of a few that are named and stored if there are hundreds', async () => {
+  it('is named and stored only up to a limit if there are hundreds', async () => {
     const bed = bedWith('InService', 150);
     await later(bed, 0);
     const { message, writes } = await later(bed, 15);
@@ -149,7 +149,7 @@ describe('the stored list of machines without a node', () => {
     expect(bed.takeLog()).toMatchObject({ increaseBy: 2, violations: [] });
   });
 
-  it('is written once by two functions at the same time, which order once', async () => {
+  it('stays consistent if two invocations run at once, and only one requests a machine', async () => {
     const bed = bedWith();
     bed.replicas = 4;
     let calls = 0;
@@ -237,7 +237,7 @@ describe('over HTTP', () => {
     return events.filter(({ reason }) => reason === of).length;
   };
 
-  it('a machine that does not join causes one event and no second order, until the group replaces it', async () => {
+  it('a machine that does not join causes one event and no second scale-up, until the group replaces it', async () => {
     world = await HttpWorld.start(2, 0);
     world.retarget(2);
     await minutes(3);

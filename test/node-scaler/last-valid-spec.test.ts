@@ -21,7 +21,7 @@ async function spoil(more: object = {}): Promise<void> {
   bed.extra = { replicas: 9, schedules: [{ ...schedule, cron: '3 12 * * 5-1', replicas: 9 }], ...more };
 }
 
-test('an object that has become wrong says so, and its pool goes on by the last valid spec', async () => {
+test('a GameServerNode that becomes invalid reports that, and keeps scaling by its last valid spec', async () => {
   await spoil();
   await bed.pass(3);
   expect(bed.world.group?.desired).toBe(4);
@@ -32,7 +32,7 @@ test('an object that has become wrong says so, and its pool goes on by the last 
   });
 });
 
-test('a wrong object can still be paused', async () => {
+test('an invalid GameServerNode can still be paused', async () => {
   await spoil({ paused: true });
   await bed.pass(3);
   expect([bed.world.group?.desired, bed.condition('AtTarget')?.reason]).toEqual([2, 'Paused']);

@@ -40,7 +40,7 @@ describe('a machine that somebody detaches from its group', () => {
   });
 });
 
-describe('a machine that is to be ended and whose Node is gone', () => {
+describe('a machine that is to be terminated and whose Node is gone', () => {
   function orphaned(): ScalerBed {
     const bed = bedWith(2, 1);
     bed.world.nodes.delete('n2');
@@ -70,7 +70,7 @@ describe('a machine that is to be ended and whose Node is gone', () => {
     expect(bed.takeLog()).toMatchObject({ instancesDeleted: [], violations: [] });
   });
 
-  it('is ended even if another machine now has the name of its node', async () => {
+  it('is terminated even if another machine now has the name of its node', async () => {
     const bed = orphaned();
     await tickWith(bed, () => {
       const node = bed.world.nodes.get('n1');

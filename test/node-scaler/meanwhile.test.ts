@@ -29,7 +29,7 @@ describe('a node that is about to be uncordoned', () => {
   it.each([
     ['whose cordon somebody else has taken over', { annotations: {} }],
     [
-      'whose machine another function is about to end',
+      'whose machine another invocation is about to terminate',
       { annotations: { [NODE_ANNOTATIONS.cordonedBy]: 'game', [NODE_ANNOTATIONS.pendingDelete]: 'i-2' } },
     ],
     ['that another tool now holds', { taints: [{ key: 'karpenter.sh/disrupted', effect: 'NoSchedule' }] }],
@@ -80,7 +80,7 @@ describe('a node that is about to be removed', () => {
     expect(bed.takeLog()).toMatchObject({ instancesDeleted: [], nodesDeleted: [], violations: [] });
   });
 
-  it('is deleted without ending its machine if that is ending by itself', async () => {
+  it('is deleted without terminating its machine if that is terminating by itself', async () => {
     const bed = bedWith(2, 1);
     bed.drain('n2');
     const interrupt = () => {
@@ -135,7 +135,7 @@ it('does nothing more in a tick that cannot write the ledger', async () => {
   expect(writes).toHaveLength(1);
 });
 
-describe('a function that is paused past its deadline', () => {
+describe('an invocation that stalls past its deadline', () => {
   /** The function gets the answer to `operation` a minute late, after its deadline. */
   function pausedAfter(bed: ScalerBed, operation: WorldCall['operation']): Intercept {
     return async (call, act) => {
@@ -145,14 +145,14 @@ describe('a function that is paused past its deadline', () => {
     };
   }
 
-  it.each(['podsOn', 'annotate'] as const)('after %s ends no machine', async (operation) => {
+  it.each(['podsOn', 'annotate'] as const)('after %s terminates no machine', async (operation) => {
     const bed = bedWith(2, 1);
     bed.drain('n2');
     await bed.tick(pausedAfter(bed, operation));
     expect(bed.takeLog()).toMatchObject({ instancesDeleted: [], nodesDeleted: [] });
   });
 
-  it('ends no machine whose node is gone either', async () => {
+  it('terminates no machine whose node is gone either', async () => {
     const bed = bedWith(2, 1);
     bed.world.nodes.delete('n2');
     const pendingDeletions = [{ node: 'n2', uid: 'uid-n2', instance: 'i-2', since: bed.now }];
@@ -191,7 +191,7 @@ describe('a function that is paused past its deadline', () => {
     expect(bed.takeLog().gameServersDeleted).toEqual([]);
   });
 
-  it('orders nothing from a hook and deletes its order from the ledger, because another run may have ordered', async () => {
+  it('requests no machine from a hook and removes the request from the ledger, because another run may have sent it', async () => {
     const bed = new ScalerBed('custom', 2);
     await bed.tick(pausedAfter(bed, 'writeLedger'));
     expect(bed.takeLog().increaseBy).toBe(0);

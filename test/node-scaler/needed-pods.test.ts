@@ -55,7 +55,7 @@ describe("a webhook's pod", () => {
     expect(await did(bed)).toContain('pod-evicted injector');
   });
 
-  it("stays for evictionSeconds and two minutes from that node's first eviction, which a Job delays", async () => {
+  it('waits for a Job on another node, and then for evictionSeconds plus two minutes from the first eviction there', async () => {
     const bed = evening(0, { drainJobsSeconds: 3600, evictionSeconds: 120 });
     bed.addPod('n2', 'build', { ownerKind: 'Job' });
     bed.addPod('n2', 'web');
@@ -82,10 +82,13 @@ describe("a webhook's pod", () => {
   });
 
   it.each([
-    ['another needed pod', (bed: ScalerBed) => bed.addPod('n2', 'web', { priority: 2_000_000_000, ready: true })],
-    ['a hold', (bed: ScalerBed) => bed.annotate('n2', NODE_ANNOTATIONS.hold, 'core dump')],
-    ["a Deployment's marked pod", (bed: ScalerBed) => bed.addPod('n2', 'pinned', MARKED)],
-    ['an object that is gone', (bed: ScalerBed) => bed.annotate('n2', NODE_ANNOTATIONS.cordonedBy, 'other')],
+    ['only a critical pod', (bed: ScalerBed) => bed.addPod('n2', 'web', { priority: 2_000_000_000, ready: true })],
+    ['the hold annotation', (bed: ScalerBed) => bed.annotate('n2', NODE_ANNOTATIONS.hold, 'core dump')],
+    ["a Deployment's do-not-evict pod", (bed: ScalerBed) => bed.addPod('n2', 'pinned', MARKED)],
+    [
+      'the cordon of a deleted GameServerNode',
+      (bed: ScalerBed) => bed.annotate('n2', NODE_ANNOTATIONS.cordonedBy, 'other'),
+    ],
   ])('does not stay for a node with %s', async (_, change) => {
     const bed = evening(0);
     bed.addPod('n2', 'web');
@@ -101,7 +104,7 @@ describe("a webhook's pod", () => {
     expect(await did(bed)).not.toContain('pod-evicted injector');
   });
 
-  it('stays for a pod that was deleted late, for as long as its machine does', async () => {
+  it('waits for a terminating pod on another node for evictionSeconds from its deletion', async () => {
     const bed = evening(0, { evictionSeconds: 300 });
     bed.addPod('n2', 'db');
     bed.world.budgeted.add('db');
@@ -174,7 +177,7 @@ describe('a pod whose budget refuses its eviction', () => {
     expect(bed.world.pods.get('default/web')?.deleting).toBeUndefined();
   });
 
-  it('ends with its machine if Berth may not delete it, with a warning and no alarm', async () => {
+  it('is killed with its machine if Berth may not delete it, with a warning and no alarm', async () => {
     const bed = await refused(0);
     bed.world.mayDeletePods = false;
     const tick = await nextTick(bed);
@@ -183,7 +186,7 @@ describe('a pod whose budget refuses its eviction', () => {
     expect(tick.valid).toContain('the node scaler may not delete pods');
   });
 
-  it('ends with its machine if a policy refuses the deletion too', async () => {
+  it('is killed with its machine if a policy refuses the deletion too', async () => {
     const bed = await refused(0);
     const policy = failing('deletePod', new CallError('rejected', ADMISSION_DENIED, 'denied the request'));
     expect(await nextTick(bed, policy)).toMatchObject({ did: removalOf('n1'), degraded: 'AsExpected: ' });

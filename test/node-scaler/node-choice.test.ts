@@ -26,7 +26,7 @@ function cordoned({ world }: ScalerBed): string[] {
 
 it.each<[string, string, Pod[][], string[]]>([
   ['the last node in the zone of a volume', 'abb', [[DB], [DB, {}], [DB, {}, {}]], ['n2']],
-  ['one node of that zone if several go', 'aabb', [[DB], [DB], [DB, {}], [DB, {}]], ['n1', 'n3']],
+  ['one node in the zone of a volume if several go', 'aabb', [[DB], [DB], [DB, {}], [DB, {}]], ['n1', 'n3']],
   ['a node with a volume, if one without can go', 'aa', [[DB], [{}, {}]], ['n2']],
   ['a node whose pod has no room elsewhere', 'aaa', [[cores(3)], [cores(1), cores(1)], [cores(2), {}, {}]], ['n2']],
   ['replicas that cannot share a node', 'aaa', [[APART], [APART], [cores(2), cores(2)]], ['n3']],
@@ -45,7 +45,7 @@ it.each<[string, string, Pod[][], string[]]>([
   expect(cordoned(bed)).toEqual(going);
 });
 
-it('a game counts for more than any ordinary pod', async () => {
+it('a node with a database and Jobs is drained before a node with a game session', async () => {
   const bed = settledPool(2, 1);
   const job = { annotations: { 'cluster-autoscaler.kubernetes.io/safe-to-evict': 'on-completion' } };
   fill(bed, 'ab', [[], [DB, job, job]]);
@@ -64,7 +64,7 @@ describe('a drain that a budget blocks', () => {
     return bed;
   }
 
-  it('gives way to another, and is taken up again neither if that one sticks nor the next evening', async () => {
+  it('is swapped for another node, and is not chosen again on the next day even if that one is blocked too', async () => {
     const bed = await blocked();
     await bed.pass();
     expect(cordoned(bed)).toEqual(['n2']);
@@ -79,7 +79,7 @@ describe('a drain that a budget blocks', () => {
     }
   });
 
-  it('stays while the other node would refuse too, and evicts nothing there', async () => {
+  it('is not swapped while a budget would block the other node too, and nothing is evicted there', async () => {
     const bed = await blocked();
     bed.world.budgeted.add('n2-1');
     await bed.pass(3);
@@ -100,7 +100,7 @@ describe('a drain that a budget blocks', () => {
   });
 });
 
-it('a higher minimum is not taken for another autoscaler', async () => {
+it('a desired capacity that rises with the minimum is not blamed on another autoscaler', async () => {
   const bed = new ClusterBed();
   await bed.pass();
   bed.replicas = 3;
@@ -109,7 +109,7 @@ it('a higher minimum is not taken for another autoscaler', async () => {
   expect(bed.condition('Degraded')?.status).toBe('False');
 });
 
-it('after three increases by another autoscaler, a group only grows for two hours', async () => {
+it('after three increases by another autoscaler, a group does not shrink for two hours, but can still grow', async () => {
   const bed = new ClusterBed();
   await bed.pass();
   for (const left of [2, 2, 3]) {

@@ -24,10 +24,10 @@ async function start(nodes: number, sizes: object, workload: Workload) {
   return { bed, open, recommend };
 }
 
-describe('a group that follows its pods gets rebalance recommendations', () => {
+describe('a group that is sized by its pods gets rebalance recommendations', () => {
   it.each([
-    ['it is at rest', IN_STEPS, 9],
-    ['a step is under way', IN_STEPS, 3],
+    ['its size is steady', IN_STEPS, 9],
+    ['a shrink step is under way', IN_STEPS, 3],
     ['only its schedule has maxReplicas', daytime(1, 6), 3],
   ])('and keeps as many nodes while EC2 has no capacity, if %s', async (_, sizes, replicas) => {
     const { bed, open, recommend } = await start(3, sizes, web(replicas));
@@ -39,7 +39,7 @@ describe('a group that follows its pods gets rebalance recommendations', () => {
     expect(bed.alarms()).toContain('CapacityShortage');
   });
 
-  it('and still lowers its target with the load if they never stop', async () => {
+  it('and still lowers its target when the load falls, even if the recommendations never stop', async () => {
     const { bed, open, recommend } = await start(3, IN_STEPS, web(9));
     bed.workloads.apply(web(3));
     for (let minute = 0; minute < 16; minute++) {

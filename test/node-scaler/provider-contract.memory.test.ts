@@ -118,7 +118,7 @@ describe.each([
     ]);
   });
 
-  it('adds machines, counts them at once, and rejects the same order again', async () => {
+  it('adds machines, counts them at once, and rejects the same scale-up again', async () => {
     const { provider, settled, first, second, third } = await start();
     const one = await provider();
     await one.increase({ by: 2, from: 3 });
@@ -129,7 +129,7 @@ describe.each([
     expect(after).toEqual(expect.arrayContaining([first, second, third]));
   });
 
-  it('rejects an order that would shrink the group, exceed its maximum, or is based on another size', async () => {
+  it('rejects a scale-up request that would shrink the group, exceed its maximum, or is based on another size', async () => {
     const { provider, settled } = await start();
     const one = await provider();
     for (const by of [-1, 0, 0.5, 4]) await expect(one.increase({ by })).rejects.toMatchObject({ kind: 'rejected' });
@@ -137,7 +137,7 @@ describe.each([
     expect(await settled()).toHaveLength(3);
   });
 
-  it('ends the named machine and no other, however often it is asked', async () => {
+  it('terminates the named machine and no other, however often it is asked', async () => {
     const { provider, settled, first, second, third, end } = await start();
     await (await provider()).endMachine(end);
     await (await provider()).endMachine(end).catch((error) => expect(error).toMatchObject({ kind: 'conflict' }));
@@ -155,7 +155,7 @@ describe.each([
     [403, 'denied', 3, 3],
     [429, 'throttled', 3, 3],
     ['lost', 'unknown', 4, 3],
-  ] as const)('tells a change that is answered with %s as %s', async (how, kind, grown, shrunk) => {
+  ] as const)('classifies a write whose response is %s as the error kind %s', async (how, kind, grown, shrunk) => {
     const { provider, settled, harm, end } = await start();
     harm(how);
     await expect((await provider()).increase({ by: 1, from: 3 })).rejects.toMatchObject({ kind });

@@ -93,7 +93,7 @@ it('a machine that the scaler has registered cannot join another pool', async ()
   await expect(berth.berth.registerNode(node)).rejects.toThrow(`is node n1 of pool ${poolName()}`);
 });
 
-it('the scaler leaves the removal of nodes to a later tick while a plan is open', async () => {
+it('the scaler does not unregister nodes while a plan is only partly written', async () => {
   bed.extra = { config: { nodegroup: 'games' } };
   for (const open of [true, false]) {
     await setOpenPlan(berth, poolName(), open);
@@ -118,7 +118,7 @@ it('a task that a plan has stopped keeps the machine until it has ended', async 
   expect(bed.takeLog().instancesDeleted).toEqual(['i-3']);
 });
 
-it('no machine is ended while a plan is open, whose tasks may be committed and not written yet', async () => {
+it('no machine is terminated while a plan is only partly written, because it may have tasks for the node', async () => {
   bed.replicas = 2;
   bed.drain('n3');
   for (const open of [true, false]) {

@@ -31,19 +31,19 @@ async function leave(ledgers: readonly Ledger[], secondsPerList = 0) {
   return { outcomes, calls: registry.calls, written: beds.map(({ world }) => world.ledger.version) };
 }
 
-it('a deleted object whose nodes have all left Berth has no findings, and its ledger is updated', async () => {
+it('a deleted GameServerNode whose nodes have all left Berth has no findings, and its ledger is updated', async () => {
   const { outcomes, written } = await leave([REGISTERED]);
   expect(outcomes).toEqual([{ name: '0', report: { actions: [], errors: [], findings: [], outOfTime: false } }]);
   expect(written).toEqual([1]);
 });
 
-it('a deleted object without registered nodes causes no call', async () => {
+it('a deleted GameServerNode without registered nodes causes no call', async () => {
   const { registration: _, ...ledger } = REGISTERED;
   const { calls, written } = await leave([ledger]);
   expect({ calls, written }).toEqual({ calls: [], written: [0] });
 });
 
-it('a deleted object that is reached too late reports that time ran out, and causes no call', async () => {
+it('a deleted GameServerNode that is reached too late reports that time ran out, and causes no call', async () => {
   const { outcomes, calls } = await leave([REGISTERED, REGISTERED], 20);
   expect(outcomes.map(({ report }) => report.outOfTime)).toEqual([false, true]);
   expect(calls).toEqual(['list eu']);

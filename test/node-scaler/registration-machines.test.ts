@@ -131,7 +131,7 @@ describe('with a provider that cannot be asked about machines', () => {
     expect(eu.get('n1')).toMatchObject({ tasks: 2 });
   });
 
-  it('an ended machine stays in the ledger until its node has left Berth, wherever the tick dies', async () => {
+  it('a terminated machine stays in the ledger until its node has left Berth, wherever the tick crashes', async () => {
     let deaths = 0;
     for (let after = 0, dead = true; dead; after++) {
       const { bed, registry, eu } = await poolOf('custom');
@@ -169,7 +169,7 @@ describe('a machine of a group', () => {
     expect(eu.get('n1')).toMatchObject(KEPT);
   });
 
-  it('does not count as ended while another group has it', async () => {
+  it('does not count as terminated while another group has it', async () => {
     const { bed, eu } = await poolOf('eks');
     stateOf(bed, undefined);
     bed.world.elsewhere.add('i-1');
@@ -181,7 +181,7 @@ describe('a machine of a group', () => {
     expect(eu.has('n1')).toBe(false);
   });
 
-  it('does not count as ended if its location cannot be read', async () => {
+  it('does not count as terminated if its location cannot be read', async () => {
     const { bed, eu } = await poolOf('eks');
     stateOf(bed, undefined);
     bed.world.nodes.delete('n1');
@@ -194,7 +194,7 @@ describe('a machine of a group', () => {
     expect(eu.has('n1')).toBe(false);
   });
 
-  it('does not count as ended because it is in no group, if it never was in one', async () => {
+  it('does not count as terminated because it is in no group, if it never was in one', async () => {
     const { bed, eu } = await poolOf('custom');
     for (const name of ['n1', 'n2']) bed.changeNode(name, { providerId: `aws:///z/i-${name}` });
     await bed.tick(untouched);
@@ -205,7 +205,7 @@ describe('a machine of a group', () => {
   });
 });
 
-it('two objects that swap their pools of Berth, and then their nodes, orphan no task', async () => {
+it('two GameServerNodes that swap their pools of Berth, and then their nodes, orphan no task', async () => {
   const bed = new ScalerBed('minikube', 1);
   const registry = new MemoryRegistry('eu', 'us');
   const ledgers = new Map<string, Ledger>();

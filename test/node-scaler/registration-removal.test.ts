@@ -4,7 +4,7 @@ import { degradedOf, pass, registered, untouched } from '../beds/scaler-register
 import { failingOnce } from '../doubles/scaler/faults.ts';
 
 describe('a node is removed from Berth', () => {
-  it('once its machine has ended, not before', async () => {
+  it('once its machine has been terminated, not before', async () => {
     const { bed, registry, eu } = await registered(2, 1);
     bed.extra.drainTasksSeconds = 0;
     await bed.tick();
@@ -27,7 +27,7 @@ describe('a node is removed from Berth', () => {
     expect([...eu.keys()]).toEqual(['n2']);
   });
 
-  it('in the tick that ends its machine, if somebody had deleted the node', async () => {
+  it('in the tick that terminates its machine, if somebody had deleted the node', async () => {
     const { bed, eu } = await registered(2, 1);
     bed.world.nodes.delete('n1');
     const entry = { node: 'n1', uid: 'uid-n1', instance: 'i-1', since: bed.now };
@@ -37,7 +37,7 @@ describe('a node is removed from Berth', () => {
     expect([...eu.keys()]).toEqual(['n2']);
   });
 
-  it('only after its machine has ended: until then it is down, and a finding says so', async () => {
+  it('only after its machine has been terminated: until then it is down, and a warning says so', async () => {
     const { bed, registry, eu } = await registered(2);
     registry.change('eu', 'n1', { tasks: 2 });
     bed.world.nodes.delete('n1');

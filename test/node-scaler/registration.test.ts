@@ -35,7 +35,7 @@ describe('registering with Berth', () => {
     expect(degradedOf(outcome)).toContain('AsExpected');
   });
 
-  it('drains a node at once when AWS announces its end, and sets it down when its kubelet stops', async () => {
+  it('drains a node at once when AWS announces its termination, and sets it down when its kubelet stops', async () => {
     const { bed, eu } = await registered(2);
     bed.changeNode('n1', { announced: { kind: 'ending', what: 'a Spot interruption' } });
     await bed.tick();
@@ -135,7 +135,7 @@ describe('registering with Berth', () => {
     expect(eu.get('n1')).toMatchObject({ tasks: 0, ineligible: false, labels: { [BERTH_LABELS.instance]: 'i-9' } });
   });
 
-  it('waits with a node whose name is taken until the old one could be removed', async () => {
+  it('registers a node that reuses a name only after the old registration has been removed', async () => {
     const { bed, registry, eu } = await registered(2);
     const withMachine = { providerId: '', machineId: 'a' };
     for (const name of ['n1', 'n2']) bed.changeNode(name, withMachine);

@@ -9,7 +9,7 @@ import { bedWith, registered, untouched } from '../beds/scaler-registered.ts';
 import { MemoryRegistry } from '../doubles/memory-registry.ts';
 
 describe('the calls of a tick to Berth', () => {
-  it('are none if no object names a pool', async () => {
+  it('are none if no GameServerNode names a pool', async () => {
     const { bed, registry } = bedWith(2);
     bed.extra = {};
     await bed.tick();

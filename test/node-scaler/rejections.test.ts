@@ -45,7 +45,7 @@ describe.each([
   ['drained', drain, ours()],
   ['removed', removal, ours()],
 ] as const)('a node may be %s', (_, reject, right) => {
-  it('if it is as it was planned', () => {
+  it('if it has not changed since the tick was planned', () => {
     expect(reject(right)).toBeUndefined();
   });
 
@@ -92,7 +92,7 @@ describe('a node may be removed', () => {
   });
 });
 
-describe('the check before a machine is ended', () => {
+describe('the check before a machine is terminated', () => {
   const group = aGroup(['n1', 'n2'], { min: 1 });
 
   it.each([
@@ -101,16 +101,16 @@ describe('the check before a machine is ended', () => {
     ['at the minimum', { ...group, min: 2 }, 'the group is at its minimum of 2'],
     ['of a group that its provider changes', { ...group, steady: false }, 'the provider is changing the group'],
     [
-      'of a group that may end none',
+      'of a group whose Terminate process is suspended',
       { ...group, terminateSuspended: true },
       "the group's Terminate process is suspended",
     ],
     [
-      'that is going by itself',
+      'that is already leaving its group',
       { ...group, instances: new Map([['i-1', 'Terminating']]) },
       'its machine is already being removed',
     ],
-  ])('answers for one %s: %s', (_, now, reason) => {
+  ])('for a machine %s, gives the objection: %s', (_, now, reason) => {
     expect(rejectTermination('i-1', now)).toBe(reason);
   });
 

@@ -19,7 +19,7 @@ describe('an empty node', () => {
     expect(bed.world.ledger.pendingDeletions).toEqual([]);
   });
 
-  it('is deleted without ending its machine if that is ending already', async () => {
+  it('is deleted without terminating its machine if that is terminating already', async () => {
     const bed = bedWith(2, 1);
     bed.drain('n2');
     const { group } = bed.world;
@@ -85,7 +85,7 @@ describe('an empty node', () => {
   });
 });
 
-describe('an intent to end a machine that another tick wrote', () => {
+describe('a pending deletion that another tick recorded', () => {
   /** Only the ledger has the intent: the tick that wrote it died before it could annotate the node. */
   function foundBed(): ScalerBed {
     const bed = bedWith(2, 1);
@@ -109,7 +109,7 @@ describe('an intent to end a machine that another tick wrote', () => {
   });
 });
 
-describe('the end of a machine', () => {
+describe('the termination of a machine', () => {
   const registration = { pool: 'eu', digest: 'd' };
 
   it('is recorded for a registered node if the provider cannot be asked about machines', async () => {
@@ -132,7 +132,7 @@ describe('the end of a machine', () => {
   });
 });
 
-it('a machine that began to end by itself is not ended again, and nothing is written for it', async () => {
+it('a machine that is already terminating is not terminated again, and nothing is written for it', async () => {
   const bed = bedWith(2, 1);
   bed.drain('n2');
   const { intercept, times } = watching();
@@ -159,7 +159,7 @@ describe('a machine whose node is gone', () => {
     ['the group cannot be read again', 'inspect', 2],
     ['the cluster does not say if its node is back', 'readNode', 1],
     ['its pods cannot be read', 'podsOn', 1],
-  ])('is not ended if %s', async (_, operation, from) => {
+  ])('is not terminated if %s', async (_, operation, from) => {
     const bed = deserted();
     await bed.tick(failing(operation, 'unknown', from).intercept);
     expect(bed.takeLog().instancesDeleted).toEqual([]);
@@ -169,7 +169,7 @@ describe('a machine whose node is gone', () => {
   it.each<[CallErrorKind, string]>([
     ['rejected', 'TerminateRefused'],
     ['unknown', 'Unknown'],
-  ])('stays in the ledger if ending it is %s, which is reported as %s', async (kind, expected) => {
+  ])('stays in the ledger if terminating it is %s, which is reported as %s', async (kind, expected) => {
     const bed = deserted();
     const { reason, message, outcome } = await degradedAfter(bed, failing('providerDelete', kind).intercept);
     expect({ reason, message }).toEqual({
@@ -180,7 +180,7 @@ describe('a machine whose node is gone', () => {
     expect(bed.world.ledger.pendingDeletions).toHaveLength(1);
   });
 
-  it('is not ended if the minimum of the group has been raised', async () => {
+  it('is not terminated if the minimum of the group has been raised', async () => {
     const bed = deserted();
     await bed.tick(async (call, act) => {
       const result = act();
@@ -228,7 +228,7 @@ describe('an obsolete entry in the ledger', () => {
       },
     ],
     [
-      'of an order to a hook that the object had before',
+      'of a request to a hook that is no longer the provider',
       (bed) => {
         const pendingIncrease = { count: 1, since: bed.now, baseline: [] };
         bed.world.ledger = { version: 1, pendingDeletions: [], pendingIncrease };

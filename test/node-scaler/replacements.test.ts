@@ -41,7 +41,7 @@ describe('replaceNotReady', () => {
   it.each([
     [10, ['increased 2'], 'Each is replaced'],
     [9, [], 'nothing is replaced'],
-  ])('with two of %i nodes lost does %j', async (nodes, actions, text) => {
+  ])('with two of %i nodes NotReady takes the actions %j', async (nodes, actions, text) => {
     const bed = settledPool(nodes, nodes, { replaceNotReady: true });
     lose(bed, 'n1', 'n2');
     expect(await nextTick(bed)).toMatchObject({ did: actions, degraded: expect.stringContaining(text) });
@@ -49,7 +49,7 @@ describe('replaceNotReady', () => {
 });
 
 describe('rotation', () => {
-  it('orders, drains and ends one old node after the other, and waits for sessions', async () => {
+  it('launches a replacement for one old node at a time, then drains and terminates it, and waits for sessions', async () => {
     const bed = settledPool(2, 2, { rotate: { olderThanSeconds: 3_600 } });
     const game = bed.addServer('n1', 'Allocated');
     bed.addServer('n2', 'Allocated');
@@ -71,7 +71,7 @@ describe('rotation', () => {
     expect([...(await did(bed)), ...(await did(bed))]).toEqual(['cordoned n3', ...removalOf('n3')]);
   });
 
-  it('orders nothing outside shrink windows', async () => {
+  it('requests no machine outside shrink windows', async () => {
     expect(await did(settledPool(2, 2, { rotate: { olderThanSeconds: 60 }, ...NIGHT }))).toEqual([]);
   });
 
@@ -87,8 +87,8 @@ describe('rotation', () => {
   });
 });
 
-describe('an announced end, whatever the limits and windows say,', () => {
-  it('that is near drains the node, and leaves its end and its replacement to the group', async () => {
+describe('an interruption notice, regardless of limits and shrink windows,', () => {
+  it('for a Spot interruption drains the node, and leaves its termination and replacement to Auto Scaling', async () => {
     const bed = settledPool(2, 2, { ...NO_CHANGES, maxNodesUpPerTick: 5, minReadyServers: 5 });
     const server = bed.addServer('n2', 'Ready');
     bed.changeNode('n2', { announced: { kind: 'ending', what: 'a Spot interruption' } });
@@ -97,7 +97,7 @@ describe('an announced end, whatever the limits and windows say,', () => {
     expect(await did(bed)).toEqual([]);
   });
 
-  it('that is a risk is met by order, drain and end', async () => {
+  it('for maintenance launches a replacement, drains the node and terminates it', async () => {
     const bed = settledPool(2, 2, NO_CHANGES);
     const server = bed.addServer('n2', 'Ready');
     bed.changeNode('n2', { announced: { kind: 'at-risk', what: 'a maintenance' } });
@@ -108,7 +108,7 @@ describe('an announced end, whatever the limits and windows say,', () => {
     expect(await did(bed)).toEqual(removalOf('n2'));
   });
 
-  it('that the group has replaced already is left to the group', async () => {
+  it('for a machine that Auto Scaling has already replaced only cordons the node', async () => {
     const bed = settledPool(2, 2);
     bed.changeNode('n2', { announced: { kind: 'at-risk', what: 'a recommendation' } });
     bed.addNode({ grow: false });

@@ -37,7 +37,7 @@ async function waitOf(bed: ScalerBed, node: string): Promise<string | undefined>
   return status.drains?.find((one) => one.node === node)?.waitsFor;
 }
 
-describe('a pod that outranks a session', () => {
+describe('a pod on a draining node that has a higher priority than a game session', () => {
   it('stays while the remaining nodes are full, says why, and goes once a game has ended', async () => {
     const bed = shrinking(2, 1);
     const game = addGame(bed, 'n1', cpu(500));
@@ -60,7 +60,7 @@ describe('a pod that outranks a session', () => {
     ],
     ['would preempt only an idle server', (bed) => addGame(bed, 'n1', cpu(1_000), 'Ready'), {}],
     [
-      'is on a machine whose end is announced',
+      'is on a machine with an interruption notice',
       (bed) => [addGame(bed, 'n1'), bed.changeNode('n2', { announced: { kind: 'at-risk', what: 'maintenance' } })],
       {},
     ],
@@ -73,8 +73,8 @@ describe('a pod that outranks a session', () => {
 
   it.each<[string, object, Partial<ObservedPod>]>([
     ['of another framework', { sessions: { podSelector: 'app=arena' } }, { labels: { app: 'arena' } }],
-    ['that is a marked pod', {}, { annotations: { [POD_ANNOTATIONS.safeToEvict]: 'false' } }],
-  ])('%s stays too', async (_, spec, session) => {
+    ['that is a do-not-evict pod', {}, { annotations: { [POD_ANNOTATIONS.safeToEvict]: 'false' } }],
+  ])('is also kept if it could preempt a session %s', async (_, spec, session) => {
     const bed = shrinking(2, 1, spec);
     bed.addPod('n1', 'match', { ...cpu(1_000), ...session });
     bed.addPod('n2', 'api', API);
@@ -85,7 +85,7 @@ describe('a pod that outranks a session', () => {
     [0, ['pod-evicted api']],
     [-5, []],
   ])(
-    'counts on the room of a placeholder of priority -1 only if sessions, of priority %i, rank higher',
+    'may take the room of a placeholder of priority -1 only if sessions rank above that (their priority: %i)',
     async (priority, actions) => {
       const bed = shrinking(2, 1);
       addGame(bed, 'n1', { ...cpu(500), priority });
@@ -112,15 +112,18 @@ describe('a pod that outranks a session', () => {
   it.each([
     ['b', []],
     ['c', ['pod-evicted api']],
-  ])('and is spread over zones counts only on those with the fewest replicas: room in %s', async (zone, actions) => {
-    const bed = shrinking(4, 3);
-    for (const [at, one] of ['a', 'b', zone, 'a'].entries())
-      bed.changeNode(`n${at + 1}`, { labels: { 'eks.amazonaws.com/nodegroup': 'games', zone: one } });
-    addGame(bed, 'n1');
-    bed.addPod('n2', 'other', { ...API, spreadBy: ['zone'] });
-    bed.addPod('n4', 'api', { ...API, spreadBy: ['zone'] });
-    expect(await did(bed)).toEqual(actions);
-  });
+  ])(
+    'and has a zone spread is evicted only if a zone with the fewest replicas has room (room in zone %s)',
+    async (zone, actions) => {
+      const bed = shrinking(4, 3);
+      for (const [at, one] of ['a', 'b', zone, 'a'].entries())
+        bed.changeNode(`n${at + 1}`, { labels: { 'eks.amazonaws.com/nodegroup': 'games', zone: one } });
+      addGame(bed, 'n1');
+      bed.addPod('n2', 'other', { ...API, spreadBy: ['zone'] });
+      bed.addPod('n4', 'api', { ...API, spreadBy: ['zone'] });
+      expect(await did(bed)).toEqual(actions);
+    },
+  );
 
   it('and tolerates a cordon stays for the games of a draining node', async () => {
     const bed = shrinking(2, 0);
@@ -168,7 +171,7 @@ describe('a pod that outranks a session', () => {
     expect(await did(bed)).toEqual(['pod-evicted api']);
   });
 
-  it('is an idle server that its fleet would replace at the cost of a game', async () => {
+  it('is kept even if it is an idle game server, whose replacement would preempt the game', async () => {
     const bed = shrinking(2, 1);
     const game = addGame(bed, 'n1');
     const idle = addGame(bed, 'n2', { ...cpu(500), priority: 10 }, 'Ready');
@@ -195,14 +198,17 @@ describe('a pod that outranks a session', () => {
   it.each([
     [1_000, 'increased 1'],
     [900, 'uncordoned n1'],
-  ])('and waits for a node, beside games that take %i of a draining node, leads to "%s"', async (taken, action) => {
-    const bed = shrinking(1, 0);
-    addGame(bed, 'n1', cpu(taken));
-    const waiting = { since: bed.now, nodeSelector: {}, tolerations: [] };
-    bed.addPod('n1', 'dns', { ...DNS, nodeName: undefined, ready: false, phase: 'Pending', waiting });
-    bed.replicas = 1;
-    expect(await did(bed)).toEqual([action]);
-  });
+  ])(
+    'and is Pending gets a draining node back only if it fits without preemption (games use %i millicores: "%s")',
+    async (taken, action) => {
+      const bed = shrinking(1, 0);
+      addGame(bed, 'n1', cpu(taken));
+      const waiting = { since: bed.now, nodeSelector: {}, tolerations: [] };
+      bed.addPod('n1', 'dns', { ...DNS, nodeName: undefined, ready: false, phase: 'Pending', waiting });
+      bed.replicas = 1;
+      expect(await did(bed)).toEqual([action]);
+    },
+  );
 });
 
 describe.each([
@@ -230,7 +236,7 @@ describe.each([
     expect(await did(bed)).toContain('pod-evicted on-n3');
   });
 
-  it('outlasts a budget that ignoreBudgetsAtZero overrules, although the other still looks ready', async () => {
+  it('keeps its machine when ignoreBudgetsAtZero removes the other replica, although that still looks ready', async () => {
     const { bed } = night({ evictionSeconds: 60 });
     bed.world.budgeted.add('on-n2').add('on-n3');
     const actions = [];
@@ -245,7 +251,7 @@ describe.each([
     expect(await did(bed)).toEqual(['pod-evicted only']);
   });
 
-  it('that came past the cordon does not end with its machine', async () => {
+  it('that was scheduled after the cordon still blocks the drain while a game runs', async () => {
     const bed = shrinking(2, 0);
     addGame(bed, 'n1');
     bed.addPod('n2', 'late', { ...fields, startedAt: (bed.now + 60_000) as EpochMs });
@@ -284,7 +290,7 @@ describe("without a session, Agones's controller", () => {
   it.each([
     ['goes if it may run', {}, ['pod-evicted agones']],
     ['stays if it may not run', GAMES_ONLY, []],
-  ])('%s on the full nodes of idle servers', async (_, node, actions) => {
+  ])('%s on the remaining nodes, which idle game servers fill', async (_, node, actions) => {
     const bed = shrinking(2, 1, { config: { nodegroup: 'games', taints: 'games' } });
     bed.changeNode('n1', node);
     addGame(bed, 'n1', cpu(1_000), 'Ready');
@@ -293,7 +299,7 @@ describe("without a session, Agones's controller", () => {
   });
 });
 
-it('the group of the add-ons knows the sessions of another group, and waits as long as that one would', async () => {
+it("the group that runs DNS waits for the sessions of another group, and uses that group's drainWarningSeconds", async () => {
   const bed = shrinking(1, 0, { sessions: 'none' });
   bed.addPod('n1', 'dns', DNS);
   bed.world.nodes.set('m9', aNode('m9', { ...GAMES_ONLY, labels: { pool: 'arena' }, providerId: '' }));
@@ -321,7 +327,7 @@ it('the group of the add-ons knows the sessions of another group, and waits as l
   });
 });
 
-it('an estimate that cannot be finished finds no room', () => {
+it('the search for room reports none once it has used up maxFitChecks', () => {
   const nodes = Array.from({ length: 5_000 }, (_, at) => aNode(`n${at}`, { unschedulable: at < 4_999 }));
   const room = new RemainingRoom(aSnapshot({ nodes }));
   const look = () => room.roomFor({ pod: aGamePod('n0'), zone: undefined });

@@ -8,7 +8,7 @@ import type { Intercept } from '../doubles/scaler/world.ts';
 const KARPENTER = 'karpenter.sh/do-not-disrupt';
 const MARKED = { annotations: { [KARPENTER]: 'true' } };
 
-describe('a marked pod', () => {
+describe('a do-not-evict pod', () => {
   it.each<Partial<ObservedPod>>([
     MARKED,
     { ...MARKED, deleting: true },
@@ -25,7 +25,7 @@ describe('a marked pod', () => {
   });
 
   it.each([{ ownerKind: 'DaemonSet' }, { mirror: true }])(
-    'keeps nothing if it belongs to the node: %j',
+    'does not block a drain if it is a DaemonSet or static pod: %j',
     async (owner) => {
       const bed = drainingPool();
       bed.addPod('n2', 'agent', { ...MARKED, ...owner });
@@ -34,7 +34,7 @@ describe('a marked pod', () => {
   );
 });
 
-it('a node that must not be disrupted is neither chosen nor ended', async () => {
+it('a node with karpenter.sh/do-not-disrupt is neither cordoned nor terminated', async () => {
   const bed = drainingPool();
   bed.replicas = 0;
   for (const name of ['n1', 'n2']) bed.annotate(name, KARPENTER, 'true');
@@ -64,7 +64,7 @@ describe('the servers of another framework', () => {
     expect(await did(bed, afterCall('snapshot', allocate))).toEqual([]);
   });
 
-  it('have to be named in a cluster without Agones', async () => {
+  it('must be configured in spec.sessions if the cluster has no Agones', async () => {
     const withoutAgones: Intercept = async ({ operation }, act) =>
       operation === 'snapshot' ? { ...act(), withoutAgones: true } : act();
     expect(await nextTick(drainingPool(), withoutAgones)).toMatchObject({

@@ -12,7 +12,7 @@ function bedWith(nodes: number, replicas: number, kind: 'eks' | 'custom' | 'mini
   return bed;
 }
 
-describe('several objects', () => {
+describe('several GameServerNodes', () => {
   it('are independent: an invalid one stops no other, and the older one of two gets a shared pool', async () => {
     const bed = bedWith(1, 2);
     const spec = bed.spec();
@@ -40,7 +40,7 @@ describe('several objects', () => {
   });
 });
 
-describe('an older invalid object', () => {
+describe('an older invalid GameServerNode', () => {
   const younger = { name: 'younger', createdAt: 2 as EpochMs };
   const older = { name: 'older', createdAt: 1 as EpochMs };
   const cron = { name: 'a', timezone: 'UTC', cron: '0 0 17 * * FRI', durationMinutes: 60, replicas: 5 };

@@ -17,7 +17,7 @@ function drainedBed(): ScalerBed {
 const degradedOf = (outcome: ObjectOutcome | undefined) =>
   outcome?.status.conditions.find(({ type }) => type === 'Degraded');
 
-describe('a machine that could not be ended', () => {
+describe('a machine that could not be terminated', () => {
   it('because of a missing permission is reported only as AccessDenied', async () => {
     const bed = drainedBed();
     const outcome = await bed.tick(failingOnce('providerDelete', 'AccessDenied'));
@@ -25,7 +25,7 @@ describe('a machine that could not be ended', () => {
   });
 
   it.each(['ValidationError', 'ScalingActivityInProgress', 'Throttling'])(
-    'because of %s is reported, and ended by the next tick',
+    'because of %s is reported, and terminated by the next tick',
     async (error) => {
       const bed = drainedBed();
       const outcome = await bed.tick(failingOnce('providerDelete', error));

@@ -22,7 +22,7 @@ async function outcomesOf(bed: ScalerBed, objects: readonly TickObject[]) {
   return outcomes.map(({ name, problems, status }) => ({ name, problems, valid: status.conditions[0] }));
 }
 
-describe('objects that select the same pool', () => {
+describe('GameServerNodes that select the same pool', () => {
   it('are sorted by age, then by name, and the first gets the pool', async () => {
     const bed = bedWith(1, 1);
     const spec = bed.spec();
@@ -41,7 +41,7 @@ describe('objects that select the same pool', () => {
     ]);
   });
 
-  it('are told which object has the pool, the third one too', async () => {
+  it('each name the oldest one as the owner in their error, including the third', async () => {
     const bed = bedWith(1, 1);
     const spec = bed.spec();
     const names = ['first', 'second', 'third'];
@@ -65,7 +65,7 @@ describe('objects that select the same pool', () => {
   });
 });
 
-it('names the shared node and its owner if two objects select it by different labels', async () => {
+it('names the shared node and its owner if two GameServerNodes select it by different labels', async () => {
   const bed = bedWith(1, 1, 'custom');
   bed.changeNode('n1', { labels: { role: 'game', zone: 'a' } });
   const [spec, hook] = [bed.spec(), { provider: 'custom' }];

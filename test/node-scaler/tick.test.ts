@@ -52,7 +52,7 @@ describe('a schedule beyond the limits of the group', () => {
 });
 
 describe('nothing is changed', () => {
-  it('for a paused object, which still shows its target', async () => {
+  it('for a paused GameServerNode, which still shows its target', async () => {
     const bed = bedWith(3, 1);
     bed.extra = { paused: true };
     const outcome = await bed.tick();
@@ -61,7 +61,7 @@ describe('nothing is changed', () => {
     expect(await conditionAfter(bed, 'AtTarget')).toBe('Paused');
   });
 
-  it('for an invalid object, not even to finish a drain', async () => {
+  it('for an invalid GameServerNode, not even to finish a drain', async () => {
     const bed = bedWith(2, 1);
     bed.drain('n2');
     bed.extra = { grpcHook: { address: 'a:1', caBundle: 'LS0tLS1CRUdJTg==' } };
@@ -78,25 +78,28 @@ describe('nothing is changed', () => {
   });
 
   it.each([
-    ['nothing', undefined],
-    ['a text', 'game 12'],
+    ['missing', undefined],
+    ['not a time', 'game 12'],
     ['a time that is far ahead', '2999-01-01T00:00:00Z'],
     ['a time that no status could show', '+275760-09-13T00:00:00.000Z'],
-  ])('on a node whose cordon has %s as its time, until that is corrected and has settled', async (_, at) => {
-    const bed = bedWith(2, 1);
-    const annotations = {
-      [NODE_ANNOTATIONS.cordonedBy]: OBJECT,
-      ...(at === undefined ? {} : { [NODE_ANNOTATIONS.cordonedAt]: at }),
-    };
-    bed.changeNode('n2', { unschedulable: true, annotations });
-    const outcome = await bed.tick(untouched);
-    expect(outcome?.status.drains).toEqual([{ node: 'n2', since: bed.now, protectedServers: 0, gamePods: 0 }]);
-    expect(bed.world.nodes.get('n2')?.annotations[NODE_ANNOTATIONS.cordonedAt]).toBe(new Date(bed.now).toISOString());
-    expect(bed.takeLog().instancesDeleted).toEqual([]);
-    bed.now = (bed.now + 60_000) as EpochMs;
-    await bed.tick(untouched);
-    expect(bed.world.nodes.has('n2')).toBe(false);
-  });
+  ])(
+    'on a node whose cordoned-at annotation is %s, until a tick has rewritten it and time has passed',
+    async (_, at) => {
+      const bed = bedWith(2, 1);
+      const annotations = {
+        [NODE_ANNOTATIONS.cordonedBy]: OBJECT,
+        ...(at === undefined ? {} : { [NODE_ANNOTATIONS.cordonedAt]: at }),
+      };
+      bed.changeNode('n2', { unschedulable: true, annotations });
+      const outcome = await bed.tick(untouched);
+      expect(outcome?.status.drains).toEqual([{ node: 'n2', since: bed.now, protectedServers: 0, gamePods: 0 }]);
+      expect(bed.world.nodes.get('n2')?.annotations[NODE_ANNOTATIONS.cordonedAt]).toBe(new Date(bed.now).toISOString());
+      expect(bed.takeLog().instancesDeleted).toEqual([]);
+      bed.now = (bed.now + 60_000) as EpochMs;
+      await bed.tick(untouched);
+      expect(bed.world.nodes.has('n2')).toBe(false);
+    },
+  );
 
   it('after a permission was missing', async () => {
     const bed = bedWith(4, 2);
@@ -125,7 +128,7 @@ describe('nothing is changed', () => {
     expect(bed.takeLog().changes).toBe(0);
   });
 
-  it('on a node that another object cordoned', async () => {
+  it('on a node that another GameServerNode cordoned', async () => {
     const bed = bedWith(2, 2);
     bed.drain('n2');
     const annotations = {
@@ -151,7 +154,7 @@ describe('the annotations of a cordon', () => {
     expect(bed.takeLog()).toMatchObject({ uncordoned: [], nodesDeleted: [] });
   });
 
-  it('get a time if it is missing, and the node settles from then on', async () => {
+  it('get a time if it is missing, and the node is removed 30 seconds later', async () => {
     const bed = bedWith(2, 1);
     bed.changeNode('n2', { unschedulable: true, annotations: { [NODE_ANNOTATIONS.cordonedBy]: OBJECT } });
     await bed.tick();
@@ -161,7 +164,7 @@ describe('the annotations of a cordon', () => {
     expect(bed.takeLog().nodesDeleted).toEqual(['n2']);
   });
 
-  it('are reset if the machine could not be ended, and the node may be uncordoned', async () => {
+  it('are reset if the machine could not be terminated, and the node may be uncordoned', async () => {
     const bed = bedWith(2, 1);
     bed.drain('n2');
     await bed.tick(failingOnce('providerDelete', 'ValidationError'));
@@ -172,7 +175,7 @@ describe('the annotations of a cordon', () => {
     expect(bed.takeLog().uncordoned).toEqual(['n2']);
   });
 
-  it('stay if it is unknown whether the machine ended, and the node is not uncordoned', async () => {
+  it('stay if it is unknown whether the machine was terminated, and the node is not uncordoned', async () => {
     const bed = bedWith(2, 1);
     bed.drain('n2');
     await bed.tick(failingOnce('providerDelete', 'Timeout'));
@@ -185,8 +188,8 @@ describe('the annotations of a cordon', () => {
   });
 });
 
-describe('orders', () => {
-  it('that a hook rejects leave the earlier order in the ledger', async () => {
+describe('requests for machines', () => {
+  it('that a hook rejects leave the earlier scale-up in the ledger', async () => {
     const bed = bedWith(1, 3, 'custom');
     await bed.tick();
     const before = bed.world.ledger.pendingIncrease;
@@ -268,10 +271,10 @@ describe('ineligible nodes that are to be replaced', () => {
   });
 });
 
-describe('a machine that is to be ended and whose node is gone', () => {
+describe('a machine that is to be terminated and whose node is gone', () => {
   const entry = { node: 'n2', uid: 'uid-n2', instance: 'i-2', since: 0 as EpochMs };
 
-  it('is not ended while games may run on it', async () => {
+  it('is not terminated while games may run on it', async () => {
     const bed = bedWith(2, 1);
     bed.addServer('n2', 'Allocated');
     bed.world.nodes.delete('n2');
@@ -342,12 +345,12 @@ it('a tick with nothing to do only makes the calls that read its data', async ()
 });
 
 describe('the status shows unfinished work', () => {
-  it('of an order to a hook, already in the tick that sends it', async () => {
+  it('of a scale-up request to a hook, already in the tick that sends it', async () => {
     const bed = bedWith(1, 4, 'custom');
     expect((await bed.tick())?.status.pendingIncrease).toEqual({ count: 3, since: bed.now });
   });
 
-  it('of a machine until its end is certain', async () => {
+  it('of a machine until its termination is certain', async () => {
     const bed = bedWith(2, 1);
     bed.drain('n2');
     const unanswered = failingOnce('providerDelete', 'Timeout');

@@ -231,14 +231,14 @@ describe('an event', () => {
       expected,
       [{ type: 'Normal', reason: 'Recovered', message: 'no longer the case: n1' }],
     ],
-  ])('is written, or not, for %s', (_, before, now, events) => {
+  ])('is written only if a condition has changed in a way that matters: %s', (_, before, now, events) => {
     const status = before === undefined ? undefined : { conditions: [before] };
     expect(conditionEvents({ conditions: [now] }, { ...object, status }, NOW)).toEqual(
       events.map((one) => expect.objectContaining({ object: about, at: NOW, ...one })),
     );
   });
 
-  it('is based on a stored status that somebody may have damaged by hand', () => {
+  it('is not written, and nothing fails, if the stored conditions are malformed', () => {
     for (const conditions of ['x', [null, { status: 'True' }, { type: 3 }]]) {
       const events = conditionEvents({ conditions: [accepted] }, { ...object, status: { conditions } }, NOW);
       expect(events).toEqual([]);

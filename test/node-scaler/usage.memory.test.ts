@@ -71,7 +71,7 @@ async function office(replicas = 3) {
   return { bed, content, annotate, ...meter(bed) };
 }
 
-it('counts a group that grows and drains, and does not take its growth from the saving', async () => {
+it('the usage counts the hours of a group that grows and drains, and growth above the baseline does not reduce the saving', async () => {
   const { until, usage, day, error } = await office(12);
   await until(`${FRIDAY}T00:10`);
   expect(error(THURSDAY)).toBeLessThan(0.01);
@@ -97,31 +97,34 @@ it.each([
     /^ip-\S+: on hold: core dump$/,
   ],
   [
-    'a marked pod',
+    'a do-not-evict pod',
     ({ annotate }: Office) => annotate('pods', { 'cluster-autoscaler.kubernetes.io/safe-to-evict': 'false' }),
     /web-/,
   ],
   ['a pause', ({ bed }: Office) => bed.put({ ...OFFICE, paused: true }), /^paused$/],
   [
-    'a pause of its steps',
+    'a pause of shrinking in steps',
     ({ bed }: Office) => bed.put({ ...OFFICE, replicas: 1, maxReplicas: 3, paused: true }),
     /^paused$/,
   ],
-])('names %s that keeps a group up, and counts its machines', async (_, trouble, cause) => {
-  const bed = await office();
-  await bed.until(`${THURSDAY}T18:00`);
-  trouble(bed);
-  await bed.until(`${FRIDAY}T00:10`);
-  expect(bed.error(THURSDAY)).toBeLessThan(0.01);
-  expect(bed.day(THURSDAY)).toMatchObject({
-    asleepHours: 0,
-    lateHours: expect.closeTo(5, 0),
-    cause: expect.stringMatching(cause),
-  });
-  expect(bed.day(THURSDAY)?.savedHours).toBeLessThanOrEqual(10);
-});
+])(
+  'the usage names %s as the reason why a group stayed up, and counts its machine hours',
+  async (_, trouble, cause) => {
+    const bed = await office();
+    await bed.until(`${THURSDAY}T18:00`);
+    trouble(bed);
+    await bed.until(`${FRIDAY}T00:10`);
+    expect(bed.error(THURSDAY)).toBeLessThan(0.01);
+    expect(bed.day(THURSDAY)).toMatchObject({
+      asleepHours: 0,
+      lateHours: expect.closeTo(5, 0),
+      cause: expect.stringMatching(cause),
+    });
+    expect(bed.day(THURSDAY)?.savedHours).toBeLessThanOrEqual(10);
+  },
+);
 
-it('does not call the machines of a minimum late', async () => {
+it("machines that the group's minimum keeps do not count as staying up too long", async () => {
   const { bed, until, day } = await office();
   bed.group.min = 1;
   await until(`${FRIDAY}T00:10`);
@@ -133,17 +136,20 @@ it('does not call the machines of a minimum late', async () => {
 it.each([
   ['19:45', /pinned-/],
   ['23:00', /^paused$/],
-])('of a pause until %s and marked pods above a minimum, names the one that lasted longer', async (time, cause) => {
-  const { bed, until, day } = await office();
-  const annotations = { 'cluster-autoscaler.kubernetes.io/safe-to-evict': 'false' };
-  bed.workloads.apply({ name: 'pinned', replicas: 2, avoids: 'pinned', annotations });
-  bed.group.min = 1;
-  bed.put({ ...OFFICE, paused: true });
-  await until(`${THURSDAY}T${time}`);
-  bed.put(OFFICE);
-  await until(`${FRIDAY}T00:10`);
-  expect(day(THURSDAY)?.cause).toMatch(cause);
-});
+])(
+  'if both a pause until %s and do-not-evict pods keep machines up, the usage names the cause that lasted longer',
+  async (time, cause) => {
+    const { bed, until, day } = await office();
+    const annotations = { 'cluster-autoscaler.kubernetes.io/safe-to-evict': 'false' };
+    bed.workloads.apply({ name: 'pinned', replicas: 2, avoids: 'pinned', annotations });
+    bed.group.min = 1;
+    bed.put({ ...OFFICE, paused: true });
+    await until(`${THURSDAY}T${time}`);
+    bed.put(OFFICE);
+    await until(`${FRIDAY}T00:10`);
+    expect(day(THURSDAY)?.cause).toMatch(cause);
+  },
+);
 
 it.each([
   ['0 8 27 11 *', 'beside a weekly one', 3],
@@ -151,7 +157,7 @@ it.each([
   ['0 8 * 6-8 SAT', 'beside a weekly one', 9],
   ['0 8 1-31/2 6 *', 'beside a weekly one', 9],
   ['0 8 27 11 *', 'alone', 9],
-])('the schedule "%s" %s gives a baseline of %i', async (cron, where, baseline) => {
+])('the schedule "%s" %s makes savings count from a baseline of %i nodes', async (cron, where, baseline) => {
   const { bed } = await office();
   const peak = { name: 'peak', timezone: 'UTC', cron, durationMinutes: 60, replicas: 9 };
   bed.put({ ...OFFICE, schedules: where === 'alone' ? [peak] : [...OFFICE.schedules, peak] });
@@ -159,14 +165,14 @@ it.each([
   expect(bed.objectOutcomes().at(-1)?.memory?.usage?.baseline).toBe(baseline);
 });
 
-it("keeps the baseline within the group's maximum", async () => {
+it("the baseline for savings is capped at the group's maximum", async () => {
   const { bed } = await office();
   bed.put({ ...OFFICE, schedules: [{ ...WINDOW, replicas: 40 }] });
   await bed.run(1);
   expect(bed.objectOutcomes().at(-1)?.memory?.usage?.baseline).toBe(12);
 });
 
-it('counts a day without capacity neither as machines nor as a saving', async () => {
+it('hours in which AWS has no capacity count neither as machine hours nor as saved', async () => {
   const { bed, until, day, error } = await office();
   await until(`${FRIDAY}T07:00`);
   bed.group.shortage = 'InsufficientInstanceCapacity';
@@ -193,7 +199,7 @@ it('shows an outage of Berth as not observed on each of its days, and never as a
   ]);
 });
 
-it('adds up the records of an object that was deleted and created again', async () => {
+it('adds up the records of a GameServerNode that was deleted and created again', async () => {
   const { bed, content, until, error } = await office();
   await until(`${THURSDAY}T15:49`);
   content.remove('gameservernodes', 'a');
@@ -203,7 +209,7 @@ it('adds up the records of an object that was deleted and created again', async 
   expect(error(THURSDAY)).toBeLessThan(0.01);
 });
 
-it('counts no minute twice if ticks die or run twice', async () => {
+it('counts no minute twice if ticks crash or run twice', async () => {
   const { bed, until, error } = await office();
   for (let round = 0; round < 12; round++) {
     await until(`${THURSDAY}T13:${String(5 * round).padStart(2, '0')}`);
@@ -221,20 +227,23 @@ it('counts no minute twice if ticks die or run twice', async () => {
 it.each([
   ['2026-03-29', '2026-03-28T22:45', '2026-03-29T22:10', 23],
   ['2026-10-25', '2026-10-24T21:45', '2026-10-25T23:10', 25],
-])('gives %s in Berlin its own length, and stores totals once an hour', async (date, from, to, hours) => {
-  const bed = await WorkloadBed.start(0, []);
-  bed.put({ ...OFFICE, schedules: [{ ...WINDOW, days: 'Mon', timezone: 'Europe/Berlin', replicas: 2 }] });
-  bed.world.now = Date.parse(`${from}Z`) as EpochMs;
-  const { until, day } = meter(bed);
-  await until(to);
-  expect(day(date)).toMatchObject({ asleepHours: hours, savedHours: 2 * hours, unobservedHours: 0 });
-  expect(writesOf(bed)).toHaveLength(hours + 1);
-});
+])(
+  'the usage has the right number of hours for the clock change of %s in Berlin, and is stored once an hour',
+  async (date, from, to, hours) => {
+    const bed = await WorkloadBed.start(0, []);
+    bed.put({ ...OFFICE, schedules: [{ ...WINDOW, days: 'Mon', timezone: 'Europe/Berlin', replicas: 2 }] });
+    bed.world.now = Date.parse(`${from}Z`) as EpochMs;
+    const { until, day } = meter(bed);
+    await until(to);
+    expect(day(date)).toMatchObject({ asleepHours: hours, savedHours: 2 * hours, unobservedHours: 0 });
+    expect(writesOf(bed)).toHaveLength(hours + 1);
+  },
+);
 
 it.each([
   ['sleeps', false],
   ['keeps its machines, because Karpenter is stuck', true],
-])('counts a NodePool that %s, without a baseline', async (_, isStuck) => {
+])('the usage counts the hours of a NodePool that %s, and claims no saving', async (_, isStuck) => {
   const pool = await KarpenterBed.start([
     { name: 'web', replicas: 6, requests: { cpu: '1500m' }, nodeSelector: IN_POOL },
   ]);

@@ -9,7 +9,7 @@ import { failingOnce } from '../doubles/scaler/faults.ts';
 
 const ago = (bed: ScalerBed, seconds: number) => (bed.now - seconds * 1000) as EpochMs;
 
-describe('a machine', () => {
+describe('the machine of a draining node', () => {
   it('waits evictionSeconds from the deletion of each pod, whoever deleted it', async () => {
     const bed = drainingPool({ evictionSeconds: 180 });
     bed.addPod('n2', 'early', { deleting: true, deletedAt: bed.now });
@@ -20,7 +20,7 @@ describe('a machine', () => {
     expect(await did(bed)).toEqual(removalOf('n2'));
   });
 
-  it('whose node stops being ready waits for the grace of a pod that was told before', async () => {
+  it('that becomes NotReady still waits for the grace period of a pod that was deleted earlier', async () => {
     const bed = drainingPool();
     bed.addPod('n2', 'db', { deleting: true, deletedAt: ago(bed, 10), graceSeconds: 100 });
     bed.setReady('n2', false);
@@ -41,7 +41,7 @@ describe('a machine', () => {
     expect(await nextTick(bed)).toMatchObject({ did: removalOf('n2'), degraded: 'AsExpected: ' });
   });
 
-  it('stays for the budget of a pod that came past the cordon, which is never evicted', async () => {
+  it('stays while a budget protects a pod that was scheduled after the cordon, which is never evicted', async () => {
     const bed = drainingPool();
     bed.addPod('n2', 'first');
     await did(bed);
@@ -59,7 +59,7 @@ describe('a machine', () => {
     expect(await did(bed)).toEqual(removalOf('n2'));
   });
 
-  it('waits evictionSeconds from the deletion of a pod that came past the cordon', async () => {
+  it('waits evictionSeconds from the deletion of a pod that was scheduled after the cordon', async () => {
     const bed = drainingPool({ evictionSeconds: 180 });
     bed.addPod('n2', 'first');
     await did(bed);
@@ -70,7 +70,7 @@ describe('a machine', () => {
     expect(await did(bed)).toEqual(removalOf('n2'));
   });
 
-  it('is not kept for good by pods that come past the cordon and end, one after the other', async () => {
+  it('is not kept forever by pods that keep being scheduled on it and terminating', async () => {
     const bed = drainingPool({ evictionSeconds: 180 });
     bed.addPod('n2', 'pod-0');
     await did(bed);
@@ -86,7 +86,7 @@ describe('a machine', () => {
   it.each([
     [3, { max: 0 }],
     [0, { min: 1 }],
-  ])('stays for a budget if a target of %i meets the limit %j', async (replicas, limit) => {
+  ])('respects budgets despite ignoreBudgetsAtZero if a target of %i is clamped by %j', async (replicas, limit) => {
     const bed = settledPool(2, replicas, { ignoreBudgetsAtZero: true, evictionSeconds: 60 });
     changeGroup(bed, limit);
     for (const node of ['n1', 'n2']) {
@@ -109,7 +109,7 @@ describe('a machine', () => {
     expect(await did(bed)).toEqual(['pod-evicted dns']);
   });
 
-  it('that ignores budgets at 0 still waits for a pod that is ending, and for an eviction that fails', async () => {
+  it('that ignores budgets at 0 still waits for a pod that is terminating, and for an eviction that fails', async () => {
     const bed = settledPool(1, 0, { ignoreBudgetsAtZero: true, evictionSeconds: 120 });
     bed.drain('n1');
     bed.addPod('n1', 'dns');
@@ -142,7 +142,7 @@ it.each([
   expect(await did(bed)).toEqual(actions);
 });
 
-it('a target above the maximum is degraded although the pool is complete', async () => {
+it('a target above the maximum is reported as AtProviderMaximum although all allowed nodes are running', async () => {
   const bed = settledPool(2, 3);
   changeGroup(bed, { max: 2 });
   expect((await nextTick(bed)).degraded).toMatch(/^AtProviderMaximum: the target is 3, .* is 2/);
@@ -151,11 +151,14 @@ it('a target above the maximum is degraded although the pool is complete', async
 it.each([
   [20, ['increased 3']],
   [3, ['increased 2']],
-])('an order covers the machines beyond the desired capacity, within a maximum of %i', async (max, actions) => {
-  const bed = settledPool(3, 4);
-  changeGroup(bed, { desired: 1, max });
-  expect(await did(bed)).toEqual(actions);
-});
+])(
+  'an increase also covers the machines that already exceed the desired capacity, within a maximum of %i',
+  async (max, actions) => {
+    const bed = settledPool(3, 4);
+    changeGroup(bed, { desired: 1, max });
+    expect(await did(bed)).toEqual(actions);
+  },
+);
 
 async function degradedAfter(bed: ClusterBed, minutes = 1): Promise<string> {
   pass(bed, minutes);
@@ -165,7 +168,7 @@ async function degradedAfter(bed: ClusterBed, minutes = 1): Promise<string> {
 }
 
 describe('a change of the desired capacity', () => {
-  it('by somebody else is told once, and the orders and removals of the scaler never', async () => {
+  it("by somebody else is reported once, and the scaler's own changes never are", async () => {
     const bed = new ClusterBed();
     bed.replicas = 1;
     for (let tick = 0; tick < 3; tick++) expect(await degradedAfter(bed)).toMatch(/^AsExpected/);
@@ -175,7 +178,7 @@ describe('a change of the desired capacity', () => {
     expect(await degradedAfter(bed)).toMatch(/^AsExpected/);
   });
 
-  it('during an update by EKS, and at its end, is not told', async () => {
+  it('during an update by EKS, and at its end, is not reported', async () => {
     const bed = new ClusterBed();
     await degradedAfter(bed);
     changeGroup(bed, { desired: 4, steady: false, updating: true });
@@ -187,7 +190,7 @@ describe('a change of the desired capacity', () => {
   it.each([
     [4, /^AsExpected/],
     [5, /^ChangedByOthers/],
-  ])('to %i after a missed tick is only told if that tick cannot have ordered it', async (desired, told) => {
+  ])('to %i after a missed tick is only reported if that tick cannot have made it', async (desired, told) => {
     const bed = new ClusterBed();
     await degradedAfter(bed);
     bed.replicas = 4;
@@ -196,7 +199,7 @@ describe('a change of the desired capacity', () => {
   });
 });
 
-it('a cordon of somebody else is told after drainWarningSeconds, unless the node is on hold', async () => {
+it('a cordon of somebody else is reported after drainWarningSeconds, unless the node is on hold', async () => {
   const bed = new ClusterBed();
   [bed.replicas, bed.extra] = [1, { drainWarningSeconds: 600 }];
   bed.changeNode('n2', { unschedulable: true });
@@ -211,13 +214,13 @@ it('a cordon of somebody else is told after drainWarningSeconds, unless the node
 it.each([
   [0, true],
   [3, false],
-])('a lead on a schedule from 2 to %i nodes is warned of: %s', async (replicas, isWarned) => {
+])('leadSeconds on a schedule that goes from 2 to %i nodes gets a warning: %s', async (replicas, isWarned) => {
   const window = { name: 'night', timezone: 'UTC', cron: '0 3 1 7 *', durationMinutes: 60, leadSeconds: 900 };
   const bed = settledPool(2, 2, { schedules: [{ ...window, replicas }] });
   expect((await nextTick(bed)).valid?.includes('900 s early')).toBe(isWarned);
 });
 
-describe('the object of the original design', () => {
+describe('a GameServerNode with config.nodepool, as in the original Agones design,', () => {
   it.each(['auto', 'Auto', 'EKS'])('with provider %s starts the first node of its group', async (provider) => {
     const bed = settledPool(0, 1, { provider, config: { nodepool: 'games' } });
     expect(await nextTick(bed)).toMatchObject({
@@ -233,7 +236,7 @@ describe('the object of the original design', () => {
     expect((await nextTick(bed)).status).toMatchObject({ provider: { name: 'minikube' }, nodes: { active: 1 } });
   });
 
-  it('leaves the group to another key that names one', async () => {
+  it('ignores that key, with a warning, if config.nodegroup is set too', async () => {
     const bed = settledPool(1, 1, { config: { nodegroup: 'games', nodepool: 'other' } });
     expect(await nextTick(bed)).toMatchObject({ did: [], valid: expect.stringContaining('config.nodepool') });
   });

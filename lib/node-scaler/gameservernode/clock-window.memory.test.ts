@@ -112,11 +112,11 @@ const SUNDAYS = { timezone: 'Europe/Berlin', ranges: [[0, 1]], lead: 0 } as cons
 it.each<[string, Window]>([
   ['a night in which the clocks change', { ...SUNDAYS, ranges: [[6, 1]], from: 22 * 60, to: 8 * 60 }],
   ['whole days over the end of the week', { ...SUNDAYS, ranges: [[5, 4]], from: 0, to: DAY }],
-  ['a skipped start that passes its end', { ...SUNDAYS, from: 150, to: 180 }],
-  ['a skipped end that passes the next start', { ...SUNDAYS, ranges: [[6, 2]], from: 180, to: 150 }],
-])('%s matches the model', (_, window) => compare(window));
+  ['a window whose start a clock change moves past its end', { ...SUNDAYS, from: 150, to: 180 }],
+  ['a window whose end a clock change moves past the next start', { ...SUNDAYS, ranges: [[6, 2]], from: 180, to: 150 }],
+])('the opening and closing times of %s match a reference model', (_, window) => compare(window));
 
-it('a year of any window matches the model', () => {
+it('the opening and closing times of random windows match a reference model for a whole year', () => {
   const nearChange = fc.integer({ min: -2, max: 8 }).map((halfHours) => (halfHours * 30 + DAY) % DAY);
   const minute = fc.oneof(nearChange, fc.nat(DAY - 1));
   const windows = fc.record({

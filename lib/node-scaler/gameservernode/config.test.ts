@@ -6,7 +6,7 @@ it.each([
   ['nodegroup', 'dev:workers'],
   ['nodegroup', 'arn:aws:eks:eu-central-1:111122223333:nodegroup/dev/workers/0ac5e3f1'],
   ['nodegroups', 'spot, dev/workers'],
-])('says which name to write instead of %s: %s', (key, written) => {
+])('config.%s rejects the qualified name %s, and suggests the plain node group name', (key, written) => {
   expect(configProblems('eks', { [key]: written })).toEqual([
     { path: `spec.config.${key}`, message: expect.stringContaining('without its cluster: write "workers"') },
   ]);

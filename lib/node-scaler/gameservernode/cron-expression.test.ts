@@ -81,7 +81,7 @@ it.each([
 });
 
 it.each(['0 16 */2 * SAT', '0 16 1 * */2', '0 16 */2 * */2', '0 16 4,*/2 * 1-5'])(
-  'rejects "%s" with both of its readings',
+  'rejects "%s" as ambiguous, and explains how crontab and CronJob would read it',
   (cron) => {
     expect(cronProblem(cron)).toMatch(/crontab .* both day fields, but CronJob and Agones .* either\. Write 1-31\/n/);
   },

@@ -16,6 +16,6 @@ test.each([
   ['the oldest if all are being deleted', [deleting(NEW), deleting(OLD)], OLD, []],
   ['no group of a longer name', [staying(`workers-gpu-${SUFFIX}`), staying(`workers2-${SUFFIX}`)], 'workers', []],
   ['no other suffix', [staying('workers-2'), staying(`${OLD}0`), staying(OLD.slice(0, -1))], 'workers', []],
-])('the name of a node group means %s', (_, groups, name, others) => {
+])('a node group name without the Terraform suffix resolves to %s', (_, groups, name, others) => {
   expect(matchNodegroup('workers', groups)).toEqual({ written: 'workers', name, others });
 });

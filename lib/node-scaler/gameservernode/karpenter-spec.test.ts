@@ -8,7 +8,7 @@ const FLOOR = { name: 'late', start: '2027-01-01T00:00:00Z', end: '2027-01-02T00
 const read = (fields: object) =>
   readSpec({ replicas: 0, provider: 'karpenter', config: { nodepool: 'apps' }, ...fields }, cronTimes);
 
-it('a pool with a schedule is valid, and has no warning', () => {
+it('a Karpenter spec with a schedule is valid, and has no warning', () => {
   const outcome = read({ schedules: [DAY] });
   expect('spec' in outcome && specWarnings(outcome.spec)).toEqual([]);
 });
@@ -25,6 +25,6 @@ it.each([
   ['spec.config.nodepool', { config: {} }],
   ['spec.config.nodeSelector', { config: { nodepool: 'apps', nodeSelector: 'a=b' } }],
   ['spec.config.nodegroup', { config: { nodepool: 'apps', nodegroup: 'workers' } }],
-])('a pool is rejected for %s', (path, fields) => {
+])('a Karpenter spec is rejected with a problem at %s', (path, fields) => {
   expect(read(fields)).toMatchObject({ problems: [{ path }] });
 });

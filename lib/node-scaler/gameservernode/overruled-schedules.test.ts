@@ -21,14 +21,19 @@ function warningsOf(replicas: number, windows: readonly object[]): string[] {
 
 it.each<[string, number, object[], string]>([
   ['a weekend at 0 under a daily schedule', 0, [WEEKEND, DAILY], '"b"'],
-  ['the same with cron', 0, [byCron('0 0 * * SAT', 2880, 0), byCron('0 8 * * *', 660, 5)], '"b"'],
+  [
+    'a cron weekend at 0 under a daily schedule',
+    0,
+    [byCron('0 0 * * SAT', 2880, 0), byCron('0 8 * * *', 660, 5)],
+    '"b"',
+  ],
   ['a weekend under whole days', 1, [WEEKEND, byCron('0 0 * * *', 1440, 5)], '"b"'],
   ['a holiday under whole days', 1, [byCron('0 0 25 12 *', 1440, 0), byCron('0 */2 * * *', 120, 5)], '"b"'],
   ['a smaller window inside of a larger one', 0, [LUNCH, DAILY], '"b"'],
-  ['one that two cover together', 0, [LUNCH, { ...DAILY, to: '12:30' }, { ...DAILY, from: '12:30' }], '"b", "c"'],
-  ['one that a lead covers', 0, [LUNCH, { ...DAILY, from: '12:10', leadSeconds: 600 }], '"b"'],
+  ['two larger ones cover it together', 0, [LUNCH, { ...DAILY, to: '12:30' }, { ...DAILY, from: '12:30' }], '"b", "c"'],
+  ['the leadSeconds of a larger one cover it', 0, [LUNCH, { ...DAILY, from: '12:10', leadSeconds: 600 }], '"b"'],
   [
-    'one after the end of the week',
+    'a larger one covers it across the end of the week',
     0,
     [
       { ...LUNCH, days: 'Sun' },
@@ -36,7 +41,7 @@ it.each<[string, number, object[], string]>([
     ],
     '"b"',
   ],
-])('warns of %s', (_, replicas, windows, larger) => {
+])('warns that a schedule never takes effect: %s', (_, replicas, windows, larger) => {
   expect(warningsOf(replicas, windows)).toEqual([
     `schedule "a" never changes the target, because the largest open schedule applies: take its times out of ${larger}, or remove it`,
   ]);
@@ -47,15 +52,15 @@ it.each<[string, number, object[]]>([
   ['a weekend that lowers the nights', 1, [WEEKEND, DAILY]],
   ['a peak inside of a day', 0, [DAILY, { ...LUNCH, replicas: 9 }]],
   ['one that lifts a smaller one to replicas', 5, [DAILY, { ...LUNCH, replicas: 9 }, WEEKEND]],
-  ['one that is alone for a minute', 0, [{ ...LUNCH, to: '19:01' }, DAILY]],
-  ['one that lets pods ask for more', 0, [{ ...LUNCH, maxReplicas: 6 }, DAILY]],
+  ['it is the only open one for a minute', 0, [{ ...LUNCH, to: '19:01' }, DAILY]],
+  ['its maxReplicas is higher', 0, [{ ...LUNCH, maxReplicas: 6 }, DAILY]],
   ['one that follows pods from replicas', 0, [{ ...WEEKEND, maxReplicas: 2 }, DAILY]],
   ['one under a suspended schedule', 0, [LUNCH, { ...DAILY, suspend: true }]],
   ['one under a schedule of December', 0, [LUNCH, byCron('0 8 * 12 *', 660, 5)]],
   ['one under a monthly schedule', 0, [LUNCH, byCron('0 8 1 * *', 660, 5)]],
   ['one that also opens on a day of the month', 0, [byCron('0 9 1 * MON', 60, 2), { ...DAILY, days: 'Mon' }]],
-  ['one in another zone', 0, [LUNCH, { ...DAILY, timezone: 'America/Los_Angeles' }]],
-])('does not warn of %s', (_, replicas, windows) => {
+  ['it has another time zone', 0, [LUNCH, { ...DAILY, timezone: 'America/Los_Angeles' }]],
+])('does not warn that a schedule never takes effect: %s', (_, replicas, windows) => {
   expect(warningsOf(replicas, windows)).toEqual([]);
 });
 

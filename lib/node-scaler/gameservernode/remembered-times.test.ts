@@ -26,7 +26,7 @@ function timesOf(starts: readonly number[]) {
 
 const at = (time: number) => time as EpochMs;
 
-describe('cached times', () => {
+describe('cached cron start times', () => {
   it('equal the underlying times for any requests in any order', () => {
     const starts = fc.uniqueArray(fc.nat(30), { maxLength: 8 });
     const question = fc.record({ of: fc.constantFrom('last', 'next'), from: fc.nat(32), length: fc.nat(12) });

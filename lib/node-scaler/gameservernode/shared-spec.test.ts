@@ -18,14 +18,14 @@ it.each([
     { provider: 'asg', config: { autoScalingGroup: 'a', clusterAutoscaler: 'true' } },
     'only to a managed node group',
   ],
-])('a shared group rejects %s', (path, fields, says) => {
+])('the spec of a group that is shared with Cluster Autoscaler is rejected at %s', (path, fields, says) => {
   expect(read(fields)).toMatchObject({ problems: [{ path: `spec.${path}`, message: expect.stringContaining(says) }] });
 });
 
 it.each([
   { provider: 'auto', config: { ...config, taints: 'gpu' } },
   { config: { ...config, clusterAutoscaler: 'false' }, schedules: [{ ...DAY, maxReplicas: 5 }] },
-])('%j is valid', (fields) => {
+])('a spec with config.clusterAutoscaler and the fields %j is valid', (fields) => {
   expect(read(fields)).toHaveProperty('spec');
 });
 
@@ -33,7 +33,7 @@ it.each([
   [0, 1],
   [3, 0],
 ])(
-  'beside replicas: %i, a window of 0 gets %i warnings that the autoscaler cannot grow the group',
+  'with spec.replicas %i, a schedule of 0 nodes gets %i warnings that Cluster Autoscaler cannot grow the group',
   (replicas, count) => {
     const accepted = read({ replicas, schedules: [{ ...DAY, replicas: 0 }] });
     const warnings = 'spec' in accepted ? scheduleWarnings(accepted.spec) : ['invalid'];

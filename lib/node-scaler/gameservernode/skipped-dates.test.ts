@@ -28,31 +28,31 @@ function changes(schedule: object, from: number, until: number): string[] {
 }
 
 it.each([OFFICE, { cron: '0 8 * * 1-5', durationMinutes: 660 }])(
-  '%j skips dates, and both ends of a range',
+  'the schedule %j skips the dates in except, including both ends of a range',
   (times) => {
     const except = ['2027-12-24', '2027-12-27..2027-12-29'];
     expect(changes({ ...times, except }, 23, 30)).toEqual(['23T08:00 3', '23T19:00 0', '30T08:00 3', '30T19:00 0']);
   },
 );
 
-it("the date is that of the schedule's time zone", () => {
+it("a date in except is read in the schedule's time zone", () => {
   const schedule = { ...OFFICE, timezone: 'Pacific/Auckland', except: ['2027-12-22'] };
   expect(changes(schedule, 21, 22)).toEqual(['21T06:00 0', '22T19:00 3']);
 });
 
-it('the date is that of from, also if the lead begins on the day before', () => {
+it('except applies to the date on which a window opens, even if leadSeconds starts it on the day before', () => {
   const schedule = { from: '0:00', to: '06:00', leadSeconds: 600, except: ['2027-12-24'] };
   expect(changes(schedule, 23, 24)).toEqual(['23T06:00 0', '24T23:50 3']);
 });
 
-it('a window that opened earlier runs on, and a skipped one does not reach into the next day', () => {
+it('a window that opened before a skipped date stays open, and a skipped window stays closed past midnight', () => {
   expect(changes({ from: '22:00', to: '06:00', except: ['2027-12-24'] }, 24, 25)).toEqual(['24T06:00 0', '25T22:00 3']);
   const overlapping = { cron: '0 8 * * *', durationMinutes: 36 * 60, except: ['2027-12-24'] };
   expect(changes(overlapping, 24, 25)).toEqual(['24T20:00 0', '25T08:00 3']);
   expect(nextTransition(specOf([overlapping]), at('2027-12-24T10:00Z'), cronTimes)?.at).toBe(at('2027-12-24T20:00Z'));
 });
 
-it('the next change is found beyond a long range, and there is none after an endless one', () => {
+it('the next change of the target is found after years of skipped dates, and there is none if all are skipped', () => {
   const next = (range: string) =>
     nextTransition(specOf([{ cron: '* * * * *', durationMinutes: 1, except: [range] }]), at('2027-06-01'), cronTimes);
   expect(next('2027-01-01..2031-12-31')?.at).toBe(at('2032-01-01'));
@@ -63,7 +63,7 @@ it.each([
   ['2027-12-24T00:00:00Z', 'expected a date in quotes, because Kustomize adds a time to one without'],
   ['2027-02-29', 'expected a date that exists, such as 2027-12-24, or a range such as 2027-12-27..2027-12-31'],
   ['2027-12-31..2027-12-27', 'expected the earlier date of the range first'],
-])('rejects %s', (entry, expected) => {
+])('rejects %s as an entry of except', (entry, expected) => {
   expect(read([{ ...OFFICE, except: ['2028-02-29', entry] }])).toEqual({
     reason: 'InvalidSpec',
     problems: [{ path: 'spec.schedules[0].except[1]', message: `${expected}, got "${entry}"` }],

@@ -3,7 +3,7 @@ import { cronTimes } from '../../cron/croner.ts';
 import { selectorOf } from './selectors.ts';
 import { claimIn, readSpec } from './spec.ts';
 
-describe('the pool that an invalid spec claims', () => {
+describe('the node selection that is read from an invalid spec', () => {
   it.each([
     [
       { provider: 'eks', config: { nodegroup: 'a', other: 'x', pool: 'p' } },

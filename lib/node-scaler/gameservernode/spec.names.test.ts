@@ -16,7 +16,7 @@ describe('the names of overrides', () => {
     expect(read('launch', 'finals')).toHaveProperty('spec');
   });
 
-  it('are rejected if one comes twice, with the place of the second', () => {
+  it('are rejected if one is repeated, with the path of the second', () => {
     expect(read('launch', 'finals', 'launch')).toMatchObject({
       problems: [{ path: 'spec.overrides[2].name', message: 'expected a unique name, got "launch" again' }],
     });

@@ -137,7 +137,7 @@ describe('the limits of the provider', () => {
     [12, { min: 3, max: 9 }, { replicas: 9, clamped: 'AboveProviderMaximum' }],
     [3, { min: 3, max: 3 }, { replicas: 3 }],
     [7, undefined, { replicas: 7 }],
-  ])('change a target of %i within %o', (replicas, limits, expected) => {
+  ])('clamp a target of %i to %o', (replicas, limits, expected) => {
     expect(clamp(replicas, limits)).toEqual(expected);
   });
 });

@@ -95,7 +95,7 @@ describe('the list of changes of a target', () => {
     ]);
   });
 
-  it('says how far it goes if the work was limited', () => {
+  it('is marked as capped, with an earlier end, if it runs out of cron evaluations', () => {
     let asked = 0;
     const counted: CronTimes = {
       ...cronTimes,
@@ -239,7 +239,7 @@ describe('the list of changes, for random windows', () => {
   });
 });
 
-describe('cached times', () => {
+describe('cached cron start times', () => {
   it('equal the underlying times, in whatever order they are requested', () => {
     const asks = fc.array(
       fc.record({ which: minute(0, 1), last: fc.boolean(), after: minute(-150, SPAN), span: minute(0, 200) }),

@@ -30,7 +30,7 @@ function woken(wake: Override, earlier: Override, others: Override[], canSetAsid
   return night(override, ...(setAside && canSetAside ? [setAside] : []), ...others);
 }
 
-it('a wake never leaves fewer nodes than there would have been without it', () => {
+it('berth scaler wake never results in fewer nodes than there would have been without it', () => {
   void fc.assert(
     fc.property(wakes, overrides, fc.array(overrides, { maxLength: 2 }), fc.boolean(), (wake, earlier, others, can) => {
       const [before, after] = [night(earlier, ...others), woken(wake, earlier, others, can)];
@@ -41,7 +41,7 @@ it('a wake never leaves fewer nodes than there would have been without it', () =
   );
 });
 
-it('a wake gets its nodes, also from a sleep, and keeps none after its end that nobody has asked for', () => {
+it('berth scaler wake reaches its size even during a sleep override, and changes nothing after it expires', () => {
   void fc.assert(
     fc.property(wakes, overrides, (wake, earlier) => {
       const after = woken(wake, earlier, [], true);

@@ -25,7 +25,7 @@ it.each([
   { from: '6:30' },
   { from: '0:00', to: '24:00' },
   { to: '0:00' },
-])('accepts %j', (times) => {
+])('accepts a schedule with %j', (times) => {
   expect(problemsOf({ ...OFFICE, ...times })).toEqual([]);
 });
 
@@ -43,7 +43,7 @@ it.each([
   [{ days: '1-5' }, /^\.days: expected days from Mon to Sun/],
   [{ days: '' }, /^\.days: expected days from Mon to Sun/],
   [{ days: ['Sat', 'Sun'] }, /^\.days: expected days in one string .* "Sat,Sun", got a list/],
-])('rejects %j', (times, problem) => {
+])('rejects a schedule with %j', (times, problem) => {
   expect(problemsOf({ ...OFFICE, ...times })).toEqual([expect.stringMatching(problem)]);
 });
 
@@ -57,7 +57,7 @@ it.each([
   ['timeZone', 'did you mean timezone?'],
   ['tz', 'did you mean timezone?'],
   ['constructor', 'remove it, or check its spelling'],
-])('says what to write for the field %s', (field, hint) => {
+])('suggests what to write instead of the unknown schedule field %s', (field, hint) => {
   expect(problemsOf({ ...OFFICE, [field]: 'x' })).toEqual([expect.stringContaining(hint)]);
 });
 
@@ -67,7 +67,7 @@ it.each([
   ['minReplicas', 'the smallest number of nodes is replicas'],
   ['maxSize', 'the largest number of nodes is maxReplicas'],
   ['start', 'remove it, or check its spelling'],
-])('says what to write for spec.%s', (field, hint) => {
+])('suggests what to write instead of the unknown field spec.%s', (field, hint) => {
   expect(readSpec({ replicas: 0, [field]: 3 }, cronTimes)).toMatchObject({
     problems: [{ path: `spec.${field}`, message: `unknown field: ${hint}` }],
   });

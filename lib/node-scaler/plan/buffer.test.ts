@@ -47,15 +47,25 @@ const played = (count: number) => servers(count, 'Allocated');
 const deleted = (minutes: number) => servers(4, 'Shutdown', 'n1', { deleting: true, deletedAt: ago(minutes) });
 
 test.each<[string, object, Given, string]>([
-  ['places', { places: 3 }, { servers: [played(6), servers(2, 'Ready')] }, '6 sessions + 3 = 9 places, 4 per node: 3'],
   [
-    'a share of the whole',
+    'a fixed number of spare servers',
+    { places: 3 },
+    { servers: [played(6), servers(2, 'Ready')] },
+    '6 sessions + 3 = 9 places, 4 per node: 3',
+  ],
+  [
+    'a percentage of all servers',
     { percent: 20, placesPerNode: 8 },
     { servers: [played(50)] },
     '50 sessions + 13 = 63 places, 8 per node: 8',
   ],
-  ['the larger of both', { places: 8, percent: 20 }, { servers: [played(5)] }, '5 sessions + 8 ='],
-  ['one place for a share of nothing', { percent: 20 }, {}, '0 sessions + 1 = 1 places, 4 per node: 1'],
+  ['the larger of places and percent', { places: 8, percent: 20 }, { servers: [played(5)] }, '5 sessions + 8 ='],
+  [
+    'one spare server if percent has no sessions to apply to',
+    { percent: 20 },
+    {},
+    '0 sessions + 1 = 1 places, 4 per node: 1',
+  ],
   [
     'starting servers, but no broken ones',
     { places: 1 },
@@ -63,10 +73,20 @@ test.each<[string, object, Given, string]>([
     '+ 3 servers',
   ],
   ['pods that have waited for 30 s', { places: 2 }, { pods: [...waiting(4, 0.5), ...waiting(3, 0.4)] }, '+ 4 servers'],
-  ['no pod whose place comes free', { places: 2 }, { servers: [deleted(1.9)], pods: waiting(4) }, '+ 2 ='],
-  ['a pod whose place does not', { places: 2 }, { servers: [deleted(2)], pods: waiting(4) }, '+ 4 servers'],
   [
-    'the share, but not the places, of draining sessions',
+    'no Pending pod that will get the room of a terminating server',
+    { places: 2 },
+    { servers: [deleted(1.9)], pods: waiting(4) },
+    '+ 2 =',
+  ],
+  [
+    'a Pending pod for which no room is about to come free',
+    { places: 2 },
+    { servers: [deleted(2)], pods: waiting(4) },
+    '+ 4 servers',
+  ],
+  [
+    'sessions on draining nodes only for its percentage',
     { percent: 50 },
     { servers: [played(4), servers(3, 'Reserved', 'n0')] },
     '4 sessions + 7 =',
@@ -96,19 +116,34 @@ describe('a buffer that needs five nodes', () => {
 
   test.each<[string, object, Given, [number, string, string?]]>([
     ['sets the target', {}, {}, [5, 'buffer']],
-    ['leaves it to as many replicas', {}, { spec: { replicas: 5 } }, [5, 'base']],
+    ['does not set the target if replicas is as high', {}, { spec: { replicas: 5 } }, [5, 'base']],
     ['stops at maxReplicas', { maxReplicas: 4 }, {}, [4, 'buffer', 'maxReplicas']],
     ['holds no more than maxReplicas', { maxReplicas: 6, holdDownSeconds: 60 }, { active: 9 }, [6, 'buffer']],
-    ['limits no schedule', { maxReplicas: 4 }, { spec: { schedules: [{ ...window, replicas: 6 }] } }, [6, 'schedule']],
     [
-      'is not raised by a suspended one',
+      'does not limit a schedule',
+      { maxReplicas: 4 },
+      { spec: { schedules: [{ ...window, replicas: 6 }] } },
+      [6, 'schedule'],
+    ],
+    [
+      'is not raised by a suspended schedule',
       {},
       { spec: { schedules: [{ ...window, replicas: 6, suspend: true }] } },
       [5, 'buffer'],
     ],
     ['yields to an override', {}, { spec: { overrides: [{ ...override, replicas: 0 }] } }, [0, 'override', 'override']],
-    ['rises above a floor', {}, { spec: { overrides: [{ ...override, replicas: 4, floor: true }] } }, [5, 'buffer']],
-    ['stays on a floor', {}, { spec: { overrides: [{ ...override, replicas: 7, floor: true }] } }, [7, 'override']],
+    [
+      'rises above a floor override',
+      {},
+      { spec: { overrides: [{ ...override, replicas: 4, floor: true }] } },
+      [5, 'buffer'],
+    ],
+    [
+      'yields to a higher floor override',
+      {},
+      { spec: { overrides: [{ ...override, replicas: 7, floor: true }] } },
+      [7, 'override'],
+    ],
     [
       'stops at the maximum of the group',
       {},
@@ -129,7 +164,7 @@ describe('a buffer that needs five nodes', () => {
   });
 });
 
-test('cordons leave room for the sessions and the buffer, and never raise its number', () => {
+test('shrinking leaves room for the sessions and the buffer, and its cordons never raise the target', () => {
   const loads = fc.array(fc.tuple(fc.nat(2), fc.nat(2)), { minLength: 1, maxLength: 12 });
   const buffers = fc.record({ places: fc.integer({ min: 1, max: 9 }), percent: fc.integer({ min: 1, max: 60 }) });
   fc.assert(

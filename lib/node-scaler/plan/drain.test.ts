@@ -47,7 +47,7 @@ describe('deleting servers', () => {
 });
 
 describe('removing nodes', () => {
-  it('is planned for cordoned, settled and empty nodes, the oldest cordon first, then by name', () => {
+  it('is planned for empty nodes that have been cordoned long enough, the oldest cordon first, then by name', () => {
     const nodes = [
       aDrainingNode('n3', 10),
       aDrainingNode('n2', 20),
@@ -63,13 +63,13 @@ describe('removing nodes', () => {
     }
   });
 
-  it('is reported as impossible if the provider cannot end machines and a node could be removed', () => {
+  it('is reported as impossible if the provider cannot terminate machines and a node could be removed', () => {
     const poolState = aPoolState({ capabilities: { changesSize: false } });
     expect(removalsOf(poolState, [aDrainingNode('n1')])).toEqual({ removed: [], findings: [], beyondProvider: true });
     expect(removalsOf(poolState, [aDrainingNode('n1', 0)])).toEqual({ removed: [], findings: [] });
   });
 
-  it('stops at the minimum of the group, not counting machines that are ending already', () => {
+  it('stops at the minimum of the group, not counting machines that are terminating already', () => {
     const gone = aDrainingNode('n1', 30, { class: 'leaving', live: false });
     const nodes = [gone, aDrainingNode('n2', 20), aDrainingNode('n3', 10), aPoolNode('n4')];
     const { removed, findings } = removalsOf(poolStateOf(nodes, { desired: 3, min: 2 }), nodes);
@@ -82,7 +82,7 @@ describe('removing nodes', () => {
     ]);
   });
 
-  it('is skipped with one finding while Terminate is suspended, except for machines that are ending already', () => {
+  it('is skipped with one warning while Terminate is suspended, except for machines that are terminating already', () => {
     const gone = aDrainingNode('n1', 10, { class: 'leaving', live: false });
     const nodes = [aDrainingNode('n2'), aDrainingNode('n3'), gone];
     const { removed, findings } = removalsOf(poolStateOf(nodes, { terminateSuspended: true }), nodes);
@@ -100,7 +100,7 @@ describe('removing nodes', () => {
   });
 });
 
-it('lists as going the nodes that this object cordoned, except held, deleted and uncordoned ones', () => {
+it('covers the nodes that this GameServerNode cordoned, except held, deleted and uncordoned ones', () => {
   const nodes = [
     aPoolNode('n1'),
     aDrainingNode('n2'),
@@ -112,7 +112,7 @@ it('lists as going the nodes that this object cordoned, except held, deleted and
   expect(names(nodesBeingRemoved(aPool(nodes), new Set(['uid-n5'])))).toEqual(['n2', 'n3']);
 });
 
-it('takes a cordon as settled after 30 seconds, and never without a time', () => {
+it('is allowed 30 seconds after the cordon, and never if the time of the cordon is unknown', () => {
   expect(hasCordonSettled({ cordonedAt: (NOW - 30_000) as EpochMs }, NOW)).toBe(true);
   expect(hasCordonSettled({ cordonedAt: (NOW - 29_999) as EpochMs }, NOW)).toBe(false);
   expect(hasCordonSettled({}, NOW)).toBe(false);

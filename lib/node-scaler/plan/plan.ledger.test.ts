@@ -26,7 +26,7 @@ describe('a removal that an earlier tick began', () => {
     });
   const lives = aPool([], { orphans: [entry] });
 
-  it('needs nothing here while its node is still cordoned by this object', () => {
+  it('needs no repair while its node is still cordoned by this GameServerNode', () => {
     const poolState = poolStateOf({ nodes: [aNode('n2'), aCordonedNode('n1')] });
     expect(planLedger(poolState, aPool([]))).toEqual({ planned: [], findings: [] });
   });
@@ -40,7 +40,7 @@ describe('a removal that an earlier tick began', () => {
     expect(planLedger(poolStateOf({ nodes }), aPool([])).planned).toEqual([{ kind: 'forget', entry }]);
   });
 
-  it('ends the machine if its node is gone and the machine still runs', () => {
+  it('terminates the machine if its node is gone and the machine still runs', () => {
     const finish = { planned: [{ kind: 'finish', entry }], findings: [] };
     expect(planLedger(poolStateOf({}), lives)).toEqual(finish);
     expect(planLedger(poolStateOf({ pods: [aGamePod('n2'), aGamePod('n1', { phase: 'Failed' })] }), lives)).toEqual(
@@ -48,11 +48,11 @@ describe('a removal that an earlier tick began', () => {
     );
   });
 
-  it('does not end the machine while pods still name its deleted node', () => {
+  it('does not terminate the machine while pods are still bound to its deleted node', () => {
     expect(planLedger(poolStateOf({ nodes: [aNode('n2')], pods: [aGamePod('n1')] }), lives).planned).toEqual([]);
   });
 
-  it('ends the machine if the pods belong to another node with the same name', () => {
+  it('terminates the machine if the pods belong to another node with the same name', () => {
     const poolState = poolStateOf({
       nodes: [aNode('n2'), aNode('n1', { uid: 'uid-other', providerId: '' })],
       pods: [aGamePod('n1')],
@@ -61,12 +61,12 @@ describe('a removal that an earlier tick began', () => {
   });
 });
 
-describe('an order to a hook', () => {
+describe('a request for machines to a custom hook', () => {
   const pendingIncrease = { count: 3, since: ago(15), baseline: ['uid-n1'] };
   const poolState = aPoolState({ ledger: { version: 1, pendingDeletions: [], pendingIncrease } });
   const forgotten = [{ kind: 'forget-order' }];
 
-  it('needs nothing if there is none', () => {
+  it('causes no action if the ledger has none', () => {
     expect(planLedger(aPoolState(), aPool([]))).toEqual({ planned: [], findings: [] });
   });
 
@@ -74,12 +74,12 @@ describe('an order to a hook', () => {
     expect(planLedger(poolState, aPool([], { pending: 1 }))).toEqual({ planned: [], findings: [] });
   });
 
-  it('is deleted from the ledger once it is filled, without a finding', () => {
+  it('is deleted from the ledger once it is filled, without a warning', () => {
     const joined = ['n1', 'n2', 'n3', 'n4'].map((name) => aPoolNode(name));
     expect(planLedger(poolState, aPool(joined))).toEqual({ planned: forgotten, findings: [] });
   });
 
-  it('is deleted from the ledger after 15 minutes, with a finding about the missing nodes', () => {
+  it('is deleted from the ledger after 15 minutes, with a warning about the missing nodes', () => {
     const { planned, findings } = planLedger(poolState, aPool([aPoolNode('n1'), aPoolNode('n2')]));
     expect(planned).toEqual(forgotten);
     expect(findings).toEqual([
@@ -87,7 +87,7 @@ describe('an order to a hook', () => {
     ]);
   });
 
-  it('is deleted from the ledger, without a finding, once the provider can be read', () => {
+  it('is deleted from the ledger, without a warning, once the provider reports a group', () => {
     expect(planLedger({ ...poolState, group: aGroup([]), now: NOW }, aPool([]))).toEqual({
       planned: forgotten,
       findings: [],

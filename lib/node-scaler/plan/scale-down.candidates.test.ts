@@ -78,7 +78,7 @@ describe('the pool of a node', () => {
   const group = aGroup(['n1']);
 
   it.each(['xaws:///eu-west-1a/i-1', 'aws:///eu-west-1a/i-1/more'])(
-    'is not decided by an instance for provider id %s',
+    'is not derived from the malformed provider id %s',
     (providerId) => {
       expect(instanceOf({ providerId })).toBeUndefined();
     },

@@ -35,14 +35,14 @@ function cordonedOf(
 }
 
 describe('nodes beyond the target', () => {
-  it('are cordoned, as many as there are too many', () => {
+  it('are cordoned until the target is reached', () => {
     const nodes = active(3);
     const part = planDown(poolStateOf(nodes), aPool(nodes), 1);
     expect(part.planned.map(({ kind }) => kind)).toEqual(['cordon', 'cordon']);
     expect(part.findings).toEqual([]);
   });
 
-  it('are not cordoned while the process Terminate is suspended, and a finding says so', () => {
+  it('are not cordoned while the process Terminate is suspended, and a warning says so', () => {
     const nodes = active(3);
     const part = planDown(poolStateOf(nodes, { terminateSuspended: true }), aPool(nodes), 1);
     expect(part).toEqual({ planned: [], findings: [TERMINATE_SUSPENDED] });
@@ -52,7 +52,7 @@ describe('nodes beyond the target', () => {
     ['the pool is at its target', active(2), 2],
     ['nodes are missing', active(2), 3],
     ['all surplus nodes are kept by their annotation', [aPoolNode('n1', { node: aNode('n1', KEPT) })], 0],
-  ])('cause no finding about a suspended Terminate if %s', (_, nodes, target) => {
+  ])('cause no warning about a suspended Terminate if %s', (_, nodes, target) => {
     const part = planDown(poolStateOf(nodes, { terminateSuspended: true }), aPool(nodes), target);
     expect(part).toMatchObject({ planned: [], findings: [] });
   });

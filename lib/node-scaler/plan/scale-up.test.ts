@@ -27,12 +27,12 @@ describe('a pool below its target', () => {
   const draining = aDrainingNode('n2');
   const uncordon = { kind: 'uncordon', node: draining };
 
-  it('orders nothing if pending machines make up for it', () => {
+  it('requests no machine if pending machines make up for it', () => {
     const pool = aPool([aPoolNode('n1'), draining], { pending: 1 });
     expect(planUp(aPoolState(), pool, 2)).toEqual({ planned: [], findings: [] });
   });
 
-  it('uncordons nodes first, and orders nothing if those are enough', () => {
+  it('uncordons nodes first, and requests no machine if those are enough', () => {
     const poolState = aPoolState({ capabilities: { changesSize: false } });
     expect(planUp(poolState, aPool([aPoolNode('n1'), draining]), 2)).toEqual({ planned: [uncordon], findings: [] });
   });
@@ -43,7 +43,7 @@ describe('a pool below its target', () => {
     expect(part).toEqual({ planned: [uncordon], findings: [], beyondProvider: true });
   });
 
-  it('orders the rest, and writes all open orders down if the provider is a hook', () => {
+  it('requests the remaining machines, and records all outstanding ones if the provider is a custom hook', () => {
     const part = planUp(aPoolState(), aPool([aPoolNode('n1'), draining], { pending: 2 }), 6);
     const entry = { count: 4, since: NOW, baseline: ['uid-n1', 'uid-n2'] };
     expect(part).toEqual({ planned: [uncordon, { kind: 'increase', order: { by: 2, entry } }], findings: [] });
@@ -52,7 +52,7 @@ describe('a pool below its target', () => {
   it.each([
     [4, '1 more node is needed'],
     [5, '2 more nodes are needed'],
-  ])('orders up to the maximum of the group: a target of %i reports that %s', (target, message) => {
+  ])('requests machines up to the maximum of the group: a target of %i reports that %s', (target, message) => {
     const poolState = aPoolState({ group: aGroup(['n1'], { max: 3 }) });
     const { planned, findings } = planUp(poolState, aPool([aPoolNode('n1')]), target);
     expect(planned).toEqual([{ kind: 'increase', order: { by: 2, from: 1 } }]);
@@ -114,7 +114,7 @@ describe('machines that have not joined', () => {
     expect(checkJoins(poolStateOf({}, machines)).remember).toHaveLength(SCALER.unjoinedRemembered);
   });
 
-  it('cause no finding and no write if there are none, or if known ones still have time', () => {
+  it('cause no warning and no write if there are none, or if known ones still have time', () => {
     expect(checkJoins(aPoolState({ group: aGroup([]) }))).toEqual({ findings: [] });
     expect(checkJoins(poolStateOf({ 'i-1': 14 }))).toEqual({ findings: [] });
   });
@@ -132,7 +132,7 @@ describe('the plan of a tick', () => {
 
   it.each([
     ['paused', { spec: aSpec({ replicas: 0, paused: true }), group: aGroup(['n1', 'n2']) }, 'Paused'],
-    ['frozen by its provider', { group: aGroup(['n1', 'n2'], { steady: false }) }, 'ProviderFrozen'],
+    ['being changed by its cloud', { group: aGroup(['n1', 'n2'], { steady: false }) }, 'ProviderFrozen'],
   ])('for a pool that is %s has no actions', (_, fields, idleReason) => {
     const { planned, findings, beyondProvider, ...plan } = planTick(
       aPoolState({ snapshot: aSnapshot({ nodes }), ...fields }),
@@ -164,7 +164,7 @@ describe('the plan of a tick', () => {
     for (const { message } of plan.findings) expect(message).toContain('launched: no capacity in eu-west-1a. The');
   });
 
-  it('deletes servers on nodes that are cordoned or going, except if the machine is ending already', () => {
+  it('deletes game servers on draining and newly cordoned nodes, unless the machine is already terminating', () => {
     const gameServers = ['n1', 'n2', 'n3'].map((node, at) => aServer(`g${at}`, node));
     const group = aGroup(['n1', 'n2', 'n3'], { desired: 2 });
     const plan = planTick(
@@ -183,7 +183,7 @@ describe('the plan of a tick', () => {
     const ineligible = ['n1', 'n2', 'n3'].map((name) => aNode(name, { ineligible: true }));
     const spec = aSpec({ replicas: 2 });
 
-    it('orders and cordons in the same tick', () => {
+    it('requests machines and cordons in the same tick', () => {
       const group = aGroup(['n1', 'n2', 'n3']);
       const poolState = aPoolState({
         snapshot: aSnapshot({ nodes: ineligible }),

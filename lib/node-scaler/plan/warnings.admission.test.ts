@@ -12,7 +12,7 @@ const denied = (subject: string): TickError => ({
 });
 const forbidden: TickError = { operation: 'cordon', subject: 'n1', code: '403', message: 'no right', kind: 'denied' };
 
-test('reports all denials by webhooks in one finding, with a few names and the first message', () => {
+test('reports all denials by webhooks in one warning, with a few names and the first message', () => {
   const [finding, ...more] = admissionFindings([
     forbidden,
     ...Array.from({ length: 200 }, (_, at) => denied(`g${at}`)),

@@ -18,7 +18,7 @@ import { warningsOf } from './warnings.ts';
 
 const EMPTY = { version: 1, pendingDeletions: [] };
 
-describe('a machine that two nodes name', () => {
+describe('a machine that has two Nodes', () => {
   const twice = { duplicates: ['old'] };
 
   it('counts once in the pool, as the node that is ready', () => {
@@ -43,14 +43,14 @@ describe('a machine that two nodes name', () => {
     expect([cordoned({}), cordoned(twice)]).toEqual([1, 0]);
   });
 
-  it('is not ended, even if one of the nodes is empty', () => {
+  it('is not terminated, even if one of the nodes is empty', () => {
     const state = aPoolState({ group: aGroup(['n1']) });
     const removed = (one: object) =>
       planRemovals(state, aPool([aDrainingNode('n1', 10, one)]), new Set()).planned.length;
     expect([removed({}), removed(twice)]).toEqual([1, 0]);
   });
 
-  it('is reported with the names of all its nodes, as long as it lives', () => {
+  it('is reported with the names of all its Nodes, until it is terminated', () => {
     const findings = (one: object) => warningsOf(aPoolState(), aPool([aPoolNode('n1', one)]));
     expect(findings(twice)).toEqual([{ reason: 'NodesShareMachine', message: expect.stringContaining('n1 and old') }]);
     expect(findings({ duplicates: ['old', 'older'] })[0]?.message).toContain('n1 and old, older. ');

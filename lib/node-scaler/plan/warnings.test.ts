@@ -25,7 +25,7 @@ describe('a cordon whose drain is never finished', () => {
   const left = (...nodes: ReturnType<typeof aNode>[]) =>
     messagesOf(aPoolState({ snapshot: aSnapshot({ nodes }) }), aPool([]));
 
-  it('is reported if the node has left the pool of this object', () => {
+  it('is reported if the node has left the pool of this GameServerNode', () => {
     expect(left(aCordonedNode('n1'))).toEqual([
       expect.stringContaining('no longer belong to its node group: n1. Their'),
     ]);
@@ -53,7 +53,7 @@ describe('a cordon whose drain is never finished', () => {
     expect(left(...nodes)[0]).toContain('its node group: n1, n2, n3, n4, n5 and 2 more. Their');
   });
 
-  it('is reported if another object cordoned a node of this pool', () => {
+  it('is reported if another GameServerNode cordoned a node of this pool', () => {
     const held = (fields: object, more: object = {}) =>
       aPoolNode('n1', { class: 'held', node: aNode('n1', { unschedulable: true, ...fields }), ...more });
     const warningsAbout = (node: ReturnType<typeof held>) => messagesOf(aPoolState(), aPool([node]));
@@ -66,7 +66,7 @@ describe('a cordon whose drain is never finished', () => {
   });
 });
 
-describe('a cordon of a deleted object', () => {
+describe('a cordon of a deleted GameServerNode', () => {
   const left = (...nodes: ReturnType<typeof aNode>[]) => [
     ...cordonsOfDeletedObjects(nodes, new Set(['there']), (object, { name }) => object === 'gone' && name === 'going'),
   ];
@@ -89,7 +89,7 @@ describe('a cordon of a deleted object', () => {
     ['that is not cordoned any more', cordoned('n1', 'gone', { unschedulable: false })],
     ['that is not ready', cordoned('n1', 'gone', { ready: false })],
     ['that is being deleted', cordoned('n1', 'gone', { deleting: true })],
-    ['whose machine is being ended', cordoned('going', 'gone')],
+    ['whose machine is being terminated', cordoned('going', 'gone')],
   ])('is not found for a node %s', (_, node) => {
     expect(left(node)).toEqual([]);
   });
@@ -136,7 +136,7 @@ describe('a group with more machines than its desired capacity', () => {
     ]);
   });
 
-  it('is told to set its desired capacity to the number of machines that run, without those that are ending', () => {
+  it('is told to set its desired capacity to the number of machines that run, without those that are terminating', () => {
     const instances = new Map([...aGroup(['n1', 'n2', 'n3']).instances, ['i-9', 'Terminating']]);
     const group = aGroup([], { desired: 2, min: 1, instances });
     const [finding] = planDown(aPoolState({ group }), aPool(nodes), 1).findings;

@@ -109,7 +109,7 @@ const failing = (label: string) => (call: string) => {
   if (call === label) throw NO_ANSWER;
 };
 
-describe('the nodes of a deleted object', () => {
+describe('the nodes of a deleted GameServerNode', () => {
   test('are drained, then removed once they hold no task, and the ledger is deleted at the end', async () => {
     berthNodes.change('eu', 'n1', { tasks: 1 });
     objects = [];
@@ -137,7 +137,7 @@ describe('the nodes of a deleted object', () => {
     expect(bed.takeLog().violations).toEqual([]);
   });
 
-  test('are removed together with their tasks once their machine has ended, not before', async () => {
+  test('are removed together with their tasks once their machine has been terminated, not before', async () => {
     berthNodes.change('eu', 'n1', { tasks: 3 });
     objects = [];
     bed.world.nodes.delete('n1');
@@ -180,7 +180,7 @@ describe('the nodes of a deleted object', () => {
     expect([...eu().values()]).toMatchObject([1, 2].map(() => ({ drain: false, status: 'ready', tasks: 1 })));
   });
 
-  test('are not touched by another object; a new object of the same name continues with them', async () => {
+  test('are not touched by another GameServerNode; a new object of the same name continues with them', async () => {
     berthNodes.change('eu', 'n1', { tasks: 1 });
     objects = ['successor'];
     await tick();
@@ -198,7 +198,7 @@ describe('the nodes of a deleted object', () => {
   });
 });
 
-describe('the nodes of a deleted object stay as they are', () => {
+describe('the nodes of a deleted GameServerNode stay as they are', () => {
   test.each(['list objects', 'snapshot'])('if the call %s fails', async (call) => {
     objects = [];
     beforeCall = failing(call);
@@ -213,7 +213,7 @@ describe('the nodes of a deleted object stay as they are', () => {
     expect(ledgers()).toEqual([OBJECT]);
   });
 
-  test('if the cluster no longer knows the kind, and the outcome names the object', async () => {
+  test('if the CRD is no longer installed, and the outcome names the GameServerNode', async () => {
     objects = undefined;
     expect(await tick()).toEqual({ kind: 'no-kind', stranded: [OBJECT] });
     expect(registered()).toEqual(['n1 open ready', 'n2 open ready']);
@@ -247,7 +247,7 @@ test('retries a failed call to the registry in the next tick', async () => {
   }
 });
 
-test('completes the removal in later ticks, wherever a tick dies', async () => {
+test('completes the removal in later ticks, wherever a tick crashes', async () => {
   let deaths = 0;
   for (let after = 0, dead = true; dead; after++) {
     await setUp();

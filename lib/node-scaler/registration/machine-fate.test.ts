@@ -29,7 +29,7 @@ function fate(one: RegisteredNode, nodes: readonly ObservedNode[], view: Partial
 describe('the machine of a registered node', () => {
   const deleted = (node: string): Action => ({ kind: 'node-deleted', node });
 
-  it('counts as ended, if the node still exists, only when this tick deleted the node', () => {
+  it('counts as terminated, if the node still exists, only when this tick deleted the node', () => {
     expect(fate(registered(), [aNode('n1')])).toBe('elsewhere');
     expect(fate(registered(), [aNode('n1')], { actions: [deleted('n1')] })).toBe('ended');
     expect(fate(registered(), [aNode('n1')], { actions: [deleted('n2'), { kind: 'cordoned', node: 'n1' }] })).toBe(
@@ -37,14 +37,14 @@ describe('the machine of a registered node', () => {
     );
   });
 
-  it('counts as ended if this or an earlier tick ended it, whatever its node was called', () => {
+  it('counts as terminated if this or an earlier tick terminated it, whatever its node was called', () => {
     const ended: Action = { kind: 'machine-ended', node: 'n7', instance: 'i-1' };
     expect(fate(registered(), [], { actions: [ended] })).toBe('ended');
     expect(fate(registered(), [], { actions: [{ ...ended, instance: 'i-7' }] })).toBe('unknown');
     expect(fate(bare, [], { ended: ['uid-n1'] })).toBe('ended');
   });
 
-  it('does not count as ended because another machine without an instance id has', () => {
+  it('does not count as terminated just because another machine without an instance id was', () => {
     expect(fate(bare, [], { actions: [{ kind: 'machine-ended', node: 'n7' }] })).toBe('unknown');
   });
 
@@ -73,7 +73,7 @@ describe('the machine of a registered node', () => {
     expect(fate(bare, [aNode('n1', { uid: 'uid-other', providerId: '' })])).toBe('unknown');
   });
 
-  it('whose node name was taken over counts as ended, unless its group shows that it may run', () => {
+  it('whose node name was taken over counts as terminated, unless its group shows that it may run', () => {
     const other = aNode('n1', { uid: 'uid-other', providerId: '', machineId: 'b' });
     expect(fate(bare, [other])).toBe('ended');
     const taken = [aNode('n1', { uid: 'uid-other', providerId: 'aws:///eu-west-1a/i-9' })];
@@ -148,7 +148,7 @@ describe('a node that has to leave its pool', () => {
     [{ drain: true, status: 'ready' }, 'drained and down first'],
     [{ drain: false, status: 'down' }, 'drained and down first'],
     [{ drain: true, status: 'down' }, 'removed, unless tasks hold it'],
-  ] as const)('while its machine is unknown, in state %o, is %s', (state, expected) => {
+  ] as const)('whose machine cannot be looked up, and whose registration is %o, is %s', (state, expected) => {
     const { removals, entries, keeps } = planOf(registered(state), 'unknown');
     if (expected === 'drained and down first') {
       expect({ removals, keeps }).toEqual({ removals: [], keeps: true });
@@ -163,7 +163,7 @@ describe('a node that has to leave its pool', () => {
 it.each([
   ['prod/other', 'was registered by prod/other and'],
   [undefined, 'was registered by somebody else and'],
-])('names %s as owner of a node that this object did not register', (by, message) => {
+])('names %s as owner of a node that this GameServerNode did not register', (by, message) => {
   const seen = registered({ labels: by === undefined ? {} : { [BERTH_LABELS.registeredBy]: by } });
   const present = [{ node: aNode('n1'), drain: false }];
   const plan = planRegistration({

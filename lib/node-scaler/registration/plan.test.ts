@@ -120,7 +120,7 @@ const isOurs = ({ labels }: RegisteredNode) => labels[BERTH_LABELS.registeredBy]
 const isDone = ({ removals, entries }: RegistrationPlan) => removals.length + entries.length === 0;
 
 describe('the plan for the registrations of a pool', () => {
-  it('leads from any state to the present nodes, and is empty afterwards', () => {
+  it('converges from any state to the nodes that exist, and is empty afterwards', () => {
     fc.assert(
       fc.property(presents, registereds, fates, (nodes, before, fate) => {
         // A node that belongs to another pool is drained by the first plan and removed by the second.
@@ -166,7 +166,7 @@ describe('the plan for the registrations of a pool', () => {
     );
   });
 
-  it('orphans tasks only if their machine has ended', () => {
+  it('orphans tasks only if their machine has been terminated', () => {
     fc.assert(
       fc.property(presents, registereds, fates, (nodes, before, fate) => {
         for (const { seen, force } of plan(nodes, before, fate).removals) {

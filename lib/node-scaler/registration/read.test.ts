@@ -37,7 +37,7 @@ it('reads the registrations of all pools at once, for the nodes that may belong 
   expect([...(view?.asked.get('us') ?? [])]).toEqual(['n4']);
 });
 
-it('does not read registrations if no object names a pool, or without a connection to Berth', async () => {
+it('does not read registrations if no GameServerNode names a pool, or without a connection to Berth', async () => {
   const registry = new MemoryRegistry('eu');
   const named = [{ spec: berth('eu'), group: aGroup(['n1']) }];
   expect(await readRegistry(registry, [{ spec: aSpec(), group: aGroup([]) }], aSnapshot())).toBeUndefined();

@@ -78,7 +78,7 @@ describe('the ledger of registrations is written', () => {
     expect(bed.world.ledger.registration).toEqual({ pool: 'eu', grouped: true });
   });
 
-  it('without ended machines whose nodes are no longer registered', async () => {
+  it('without terminated machines whose nodes are no longer registered', async () => {
     const { bed } = await registered(2, 'custom');
     const registration = { pool: 'eu', digest: 'd', ended: ['uid-n2', 'uid-n9'] };
     bed.world.ledger = { ...bed.world.ledger, registration };
@@ -124,7 +124,7 @@ describe('locating machines', () => {
   });
 });
 
-describe('a registered node whose machine has ended', () => {
+describe('a registered node whose machine has been terminated', () => {
   async function ended() {
     const all = await registered(2);
     lose(all.bed, 'n2', 'i-2');
@@ -233,7 +233,7 @@ it('makes no calls for an object that never named a pool', async () => {
   expect(registry.takeCalls()).toEqual([]);
 });
 
-it('reads the whole pool once when the provider becomes readable', async () => {
+it('lists the whole Berth pool once when the provider starts to report a group', async () => {
   const { bed, registry } = await registered(1);
   const { grouped: _, ...registration } = bed.world.ledger.registration ?? { pool: 'eu' };
   bed.world.ledger = { ...bed.world.ledger, registration };
@@ -244,7 +244,7 @@ it('reads the whole pool once when the provider becomes readable', async () => {
   expect(registry.takeCalls()).toEqual(['read']);
 });
 
-it('removes the nodes of an object that names no pool any more, while another object names one', async () => {
+it('removes the nodes of a GameServerNode that names no pool any more, while another GameServerNode names one', async () => {
   const { bed, registry, eu } = await registered(1);
   const other = bedWith(0, 0);
   const tick = async () => {

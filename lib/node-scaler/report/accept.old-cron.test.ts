@@ -15,13 +15,13 @@ const valid = {
 };
 const object = { name: 'games', createdAt: 0 as EpochMs, deleting: false, spec };
 
-test('a cron text with two readings is rejected in an object that no tick has accepted', () => {
+test('an ambiguous cron expression is rejected in a GameServerNode that no tick has accepted', () => {
   expect(accepted([object], cronTimes)).toMatchObject([
     { outcome: { problems: [{ path: 'spec.schedules[0].cron' }] } },
   ]);
 });
 
-test('in an object that was accepted it starts on odd days and on Saturdays, with a warning', () => {
+test('an ambiguous cron expression that was accepted earlier matches either day field, and gets a warning', () => {
   const [{ spec: read }] = accepted([{ ...object, status: { conditions: [valid] } }], cronTimes) as [Accepted];
   expect(specWarnings(read)).toEqual([expect.stringMatching(/^schedule "sat" starts on days that match either/)]);
   const after = (day: number) => cronTimes.next(schedule, Date.UTC(2026, 5, day, 17) as EpochMs);

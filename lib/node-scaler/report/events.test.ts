@@ -41,7 +41,7 @@ function eventReasons(
   return events;
 }
 
-describe('a service that answers only now and then', () => {
+describe('an API that fails intermittently', () => {
   test.each([
     ['ProviderUnreachable', accepted(), unreachable('Throttling: slower')],
     ['ObservationFailed', fine, degraded('ObservationFailed')],
@@ -62,7 +62,7 @@ describe('a service that answers only now and then', () => {
     ]);
   });
 
-  test('causes an event in the first minutes of an object too', () => {
+  test('causes an event in the first minutes of a GameServerNode too', () => {
     const states = [[fine, 1] as const, [degraded('ObservationFailed'), 1] as const];
     expect(eventReasons(states, START)).toEqual(['ObservationFailed']);
   });
@@ -92,7 +92,7 @@ test("reports every change of the spec's validity that a person causes", () => {
   ]);
 });
 
-describe('an object whose pool was not read', () => {
+describe('a GameServerNode whose pool was not read', () => {
   const unknown: Condition = { type: 'Degraded', status: 'Unknown', reason: 'ProviderUnreachable', message: 'm' };
   const lasting = [unknown, 2] as const;
 

@@ -77,7 +77,7 @@ describe('the stored status', () => {
     ['conditions that are no list', { conditions: 'x' }],
     ['conditions without a type', { conditions: [null, {}, { type: 3 }] }],
     ['a condition with an invalid time', { conditions: [{ type: 'Valid', status: 'True', lastTransitionTime: 5 }] }],
-  ])('replaces %s', (_, status) => {
+  ])('gets fresh transition times if the previous status was %s', (_, status) => {
     const stored = statusJson(WHOLE, { generation: 1, status }, NOW);
     expect(stored.conditions.map(({ lastTransitionTime }) => lastTransitionTime)).toEqual(
       Array(4).fill('2027-01-01T00:00:00.000Z'),
@@ -100,7 +100,7 @@ describe('the condition AtTarget', () => {
     return { shown: `${is} ${reason}`, stored };
   };
 
-  test('is Unknown for an invalid object, with the reason that the columns State and Health show', () => {
+  test('is Unknown for an invalid GameServerNode, with the reason that the columns State and Health show', () => {
     const { shown, stored } = stateAfter(invalidStatus('ProviderUnreachable', 'x'));
     expect(shown).toBe('Unknown ProviderUnreachable');
     expect(stored.conditions.find(({ type }) => type === 'Degraded')).toMatchObject({

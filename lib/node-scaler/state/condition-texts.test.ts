@@ -7,12 +7,12 @@ import {
   withAdviceOnce,
 } from './condition-texts.ts';
 
-it('reads back whether a rule keeps a node group from its target', () => {
+it('the AtTarget message shows whether a rule keeps a node group from its target', () => {
   const counts = { active: 1, pending: 0, draining: 0, target: 3 };
   expect([undefined, 'a budget'].map((rule) => mentionsLimit(atTargetText(counts, rule)))).toEqual([false, true]);
 });
 
-it('reads back which drains a condition names', () => {
+it('a blocked drain is recognized in a condition message by its node and its cause', () => {
   const message = blockedDrainText('n10', '2 h', 'a game');
   expect(mentionsBlockedDrain(message, 'n10', 'a game')).toBe(true);
   expect(mentionsBlockedDrain(message, 'n1', 'a game')).toBe(false);

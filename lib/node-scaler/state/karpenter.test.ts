@@ -20,7 +20,7 @@ it.each([
   [{ 'topology.kubernetes.io/zone': 'eu-central-1a', 'kubernetes.io/os': 'linux' }, true],
   [{ 'kubernetes.io/hostname': 'n1' }, false],
   [{ 'eks.amazonaws.com/nodegroup': 'system' }, false],
-])('a pool accepts a pod with the nodeSelector %j: %s', (nodeSelector, accepts) => {
+])('a NodePool can run a pod with the nodeSelector %j: %s', (nodeSelector, accepts) => {
   expect(poolAccepts(POOL, { nodeSelector, tolerations: [] })).toBe(accepts);
 });
 
@@ -28,7 +28,7 @@ it.each([
   [{ key: 'karpenter.sh/nodepool', operator: 'DoesNotExist', values: [] }, false],
   [{ key: ARCH, operator: 'NotIn', values: ['amd64'] }, true],
   [{ key: ARCH, operator: 'NotIn', values: ['amd64', 'arm64'] }, false],
-])('a pool accepts a pod with the affinity %j: %s', (requirement, accepts) => {
+])('a NodePool can run a pod with the affinity %j: %s', (requirement, accepts) => {
   expect(poolAccepts(POOL, { nodeSelector: {}, tolerations: [], affinity: [[requirement]] })).toBe(accepts);
 });
 

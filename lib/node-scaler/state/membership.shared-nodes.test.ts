@@ -11,13 +11,13 @@ const byGroup = (name: string, group: ReturnType<typeof aGroup>, config: Record<
   return { name, spec: { provider: 'asg', config: { autoScalingGroup: 'own', ...config } }, group };
 };
 
-describe('an object shares nodes', () => {
+describe('a GameServerNode conflicts over nodes', () => {
   it('with an older object, even if the two select them differently', () => {
     const shared = sharedNodes([byHook('old', 'zone=a'), byHook('new', 'role=game')], nodes);
     expect([...shared]).toEqual([['new', { node: 'n2', owner: 'old' }]]);
   });
 
-  it('and then keeps none of its nodes from a younger object', () => {
+  it('and, once rejected, does not block a younger object from its other nodes', () => {
     const third = byGroup('third', aGroup(['n1']));
     const shared = sharedNodes([byHook('old', 'zone=a'), byHook('new', 'role=game'), third], nodes);
     expect([...shared.keys()]).toEqual(['new']);
@@ -36,7 +36,7 @@ describe('an object shares nodes', () => {
     expect(sharedNodes([old, unlabelled], nodes).size).toBe(0);
   });
 
-  it('with nobody if it is too invalid to claim any', () => {
+  it('with no other if its spec is too invalid to select any', () => {
     expect(sharedNodes([{ name: 'wrong', spec: undefined }, byHook('new', 'role=game')], nodes).size).toBe(0);
   });
 });

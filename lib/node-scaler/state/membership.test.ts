@@ -68,9 +68,12 @@ describe('a node', () => {
     expect(kindOf(node({ providerId: 'aws:///a/i-2' }), here)).toBe('foreign');
   });
 
-  it.each(['agones.dev/agones-system', 'agones.dev/agones-metrics'])('is foreign with taint %s', (taint) => {
-    expect(kindOf(node({ taints: [{ key: taint, effect: 'NoSchedule' }] }))).toBe('foreign');
-  });
+  it.each(['agones.dev/agones-system', 'agones.dev/agones-metrics'])(
+    'belongs to no node group if it has the taint %s',
+    (taint) => {
+      expect(kindOf(node({ taints: [{ key: taint, effect: 'NoSchedule' }] }))).toBe('foreign');
+    },
+  );
 
   it('is selected by labels with provider custom, except for the control plane', () => {
     const custom: Selection = {

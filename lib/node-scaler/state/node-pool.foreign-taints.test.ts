@@ -21,7 +21,10 @@ describe('a node with the taint', () => {
     ).toBe(true);
   });
 
-  it.each(['dedicated', 'node.kubernetes.io/unschedulable', 'karpenter.sh'])('%s belongs to the scaler', (taint) => {
-    expect(hasRemovalTaint(aNode('n1', { taints: [{ key: taint, effect: 'NoSchedule' }] }))).toBe(false);
-  });
+  it.each(['dedicated', 'node.kubernetes.io/unschedulable', 'karpenter.sh'])(
+    '%s is still managed by the scaler',
+    (taint) => {
+      expect(hasRemovalTaint(aNode('n1', { taints: [{ key: taint, effect: 'NoSchedule' }] }))).toBe(false);
+    },
+  );
 });

@@ -95,7 +95,7 @@ describe('the class of a node', () => {
     expect(classOf(aCordonedNode('n1'), entry('uid-other'))).toBe('draining');
   });
 
-  it('is leaving if its machine is ending, even if the node is not cordoned', () => {
+  it('is leaving if its machine is terminating, even if the node is not cordoned', () => {
     const group = aGroup(['n1'], { instances: new Map([['i-1', 'Terminating']]) });
     expect(poolOf([aNode('n1')], group).nodes[0]).toMatchObject({ class: 'leaving', live: false });
   });
@@ -168,7 +168,7 @@ describe('machines without a node', () => {
     expect({ pending, orphans }).toEqual({ pending: 2, orphans: [entry('n3')] });
   });
 
-  it('count as pending in place of machines that are ending', () => {
+  it('count as pending in place of machines that are terminating', () => {
     const group = aGroup(['n1', 'n2'], {
       instances: new Map([
         ['i-1', 'InService'],
@@ -178,7 +178,7 @@ describe('machines without a node', () => {
     expect(poolOf([aNode('n1'), aNode('n2')], group).pending).toBe(1);
   });
 
-  it('are orphans if the ledger lists them and they still run', () => {
+  it('are still to be terminated if the ledger lists their removal and they are running', () => {
     const again = aNode('n2', { uid: 'uid-again' });
     const group = aGroup(['n1', 'n2', 'n3', 'n4'], {
       instances: new Map([...aGroup(['n1', 'n2', 'n3']).instances, ['i-4', 'Terminating']]),
@@ -188,12 +188,12 @@ describe('machines without a node', () => {
     expect(poolOf([aCordonedNode('n1'), again], group, ledger).orphans).toEqual([entry('n3')]);
   });
 
-  it('are not orphans if their node exists, even without a provider id', () => {
+  it('do not include one whose Node exists, even without a provider id', () => {
     const ledger = { ...EMPTY, pendingDeletions: [entry('n1')] };
     expect(poolOf([aCordonedNode('n1', 10, { providerId: '' })], aGroup(['n1']), ledger).orphans).toEqual([]);
   });
 
-  it('are not orphans if the provider cannot be read, whatever the ledger says', () => {
+  it('are not tracked for termination if the provider reports no group, whatever the ledger says', () => {
     const ledger = { ...EMPTY, pendingDeletions: [entry('n1')] };
     const selection = { spec: { provider: 'custom' as const, config: {} }, locations: new Map() };
     expect(
@@ -211,7 +211,7 @@ describe('machines without a node', () => {
     });
   });
 
-  it('count as pending for 15 minutes after an order to a hook, minus those that have joined', () => {
+  it('count as pending for 15 minutes after a scale-up request to a hook, minus those that have joined', () => {
     const pending = (minutes: number) => {
       const pendingIncrease = { count: 3, since: ago(minutes), baseline: ['uid-n1'] };
       const spec = { provider: 'custom' as const, config: {} };

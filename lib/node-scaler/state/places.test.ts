@@ -42,7 +42,7 @@ test.each<[string, object, number]>([
     2,
   ],
   ['the requests and the overhead of the whole pod', asks({ cpu: '500m' }, { overhead: { cpu: '250m' } }), 4],
-])('the places of the smallest node are limited by %s', (_, spec, places) => {
+])('the number of game servers that fit on the smallest node is limited by %s', (_, spec, places) => {
   const state = stateOf([
     pod({ nodeName: 'n1' }),
     pod({ ...spec, nodeName: 'n2' }),
@@ -78,13 +78,13 @@ test.each<[object, number]>([
   [terms(term('size', 'In', '8'), term('size', 'Gt', '3')), 1],
   [terms(term('gpu', 'DoesNotExist')), 1],
   [terms({}, term('size', 'NotIn', '4'), term('size', 'Lt', '4'), term('gpu', 'Exists')), 0],
-])('a waiting pod with %j counts as %d', (spec, fit) => {
+])('a Pending game server pod with %j adds %d to the pods that a new node could run', (spec, fit) => {
   const labels = { size: '4', 'kubernetes.io/hostname': 'n1' };
   const state = stateOf([pod({ tolerations: [TAINT], ...spec })], { labels, taints: [TAINT] });
   expect(countPendingServers(state, classify(state))).toEqual({ fit, unfit: 1 - fit });
 });
 
-test('a pod that two pools would take counts only in the older one', () => {
+test('a Pending game server that fits two node groups counts only for the older one', () => {
   const both = stateOf([pod({}), pod(asks({ cpu: '6' }))]);
   const state = { ...both, group: aGroup(['n2']), olderBuffers: [{ ...both, object: 'older', group: aGroup(['n1']) }] };
   expect(countPendingServers(state, classify(state))).toEqual({ fit: 1, unfit: 0 });

@@ -4,7 +4,7 @@ import type { EpochMs } from '../../time.ts';
 import { actionEvents } from '../report/events.ts';
 import { withSizeEvents } from './size-history.ts';
 
-it('a move that is called off is a warning of berth events, and a cordon is none', async () => {
+it('a cancelled move of tasks is stored as a warning for berth events, and a cordon is not', async () => {
   const [told, at] = [[] as HistoryEvent[], 1_000 as EpochMs];
   const none = async () => undefined;
   const cluster = { list: none, writeStatus: none, createEvent: none };

@@ -1,4 +1,4 @@
-import { failed } from '../node-scaler/registration/plan.ts';
+import { registrationFailure } from '../node-scaler/registration/plan.ts';
 import type { Action, Finding } from '../node-scaler/state/actions.ts';
 import type { ClusterSnapshot, ObservedNode } from '../node-scaler/state/observation.ts';
 import { type PreparedPool, tryCall } from '../node-scaler/state/tick-context.ts';
@@ -64,7 +64,7 @@ export async function syncNodesAndMoves(
       hasChanged ||= results.some((result) => !result.ok || result.value);
       const findings = [
         ...results.flatMap((result) =>
-          result.ok ? [] : failed(`nodes could not be updated: ${result.error.message}`),
+          result.ok ? [] : registrationFailure(`nodes could not be updated: ${result.error.message}`),
         ),
         ...lostVolumes(declared.name, cluster.stored.marks, poolSnapshot),
         ...volumesAtRisk(nodesIn(firstSnapshot), poolSnapshot),
@@ -74,7 +74,7 @@ export async function syncNodesAndMoves(
   }
   const marks = cluster.stored.marks.filter((mark) => !hasLostVolume(mark, cluster.pools.get(mark.pool)));
   const reportToAll = (message: string): void => {
-    for (const { findings } of reports.values()) findings.push(failed(message));
+    for (const { findings } of reports.values()) findings.push(registrationFailure(message));
   };
   for (const mark of findStaleAnnotationRecords(marks, new Set(announced.keys()), clock())) {
     const deleted = await tryCall(() => tables.deleteMark(mark));

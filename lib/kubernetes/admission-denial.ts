@@ -4,10 +4,10 @@
  * admission/plugin/webhook/errors/statuserror.go (ToStatusErr) and admission/plugin/policy/validating.
  */
 export function isAdmissionDenial(message: string): boolean {
-  return WEBHOOK.test(message) || POLICY.test(message);
+  return WEBHOOK_DENIAL.test(message) || POLICY_DENIAL.test(message);
 }
 
 /** Both patterns are anchored at the start, because user names and other messages may contain the same words. */
-const WEBHOOK = /^admission webhook "[^"]*" denied the request\b/;
-const POLICY =
+const WEBHOOK_DENIAL = /^admission webhook "[^"]*" denied the request\b/;
+const POLICY_DENIAL =
   /^[\w.-]+( "[^"]*")? is forbidden: ValidatingAdmissionPolicy '[^']*' (with binding '[^']*' )?denied request\b/;

@@ -3,7 +3,7 @@ import { ADMISSION_DENIED, BerthError, CallError, type CallErrorKind } from '../
 import { clip } from '../schema.ts';
 import { KUBERNETES } from '../settings/settings.ts';
 import { isAdmissionDenial } from './admission-denial.ts';
-import { agentOf, type Bounds, type Endpoint, ExchangeError, exchange, type HttpAnswer } from './exchange.ts';
+import { agentOf, type Endpoint, ExchangeError, exchange, type HttpResponse, type RequestLimits } from './exchange.ts';
 
 /** A client of one API server, with credentials. */
 export interface KubernetesApi {
@@ -45,7 +45,7 @@ export interface ApiOptions {
   /** Aborts every request. */
   readonly signal?: AbortSignal | undefined;
   /** Timeouts and the response size limit. The defaults are in the `KUBERNETES` settings. */
-  readonly bounds?: Partial<Bounds> | undefined;
+  readonly bounds?: Partial<RequestLimits> | undefined;
   /** Waits `ms`, or until `signal` aborts. Default: by a timer. */
   readonly pause?: (ms: number, signal: AbortSignal) => Promise<void>;
 }
@@ -55,10 +55,10 @@ export function connectToApi(endpoint: Endpoint, options: ApiOptions): Kubernete
   const { token, signal, bounds, pause = pauseByTimer } = options;
   const url = addressOf(endpoint.server);
   const agent = agentOf(endpoint);
-  const within: Bounds = { ...KUBERNETES, ...bounds };
+  const limits: RequestLimits = { ...KUBERNETES, ...bounds };
   const signalsOf = (request: KubernetesRequest) => [signal, request.signal].filter((one) => one !== undefined);
 
-  async function ask(request: KubernetesRequest, bearer: string | undefined): Promise<HttpAnswer> {
+  async function send(request: KubernetesRequest, bearer: string | undefined): Promise<HttpResponse> {
     const { method, body, contentType = 'application/json' } = request;
     const text = body === undefined ? undefined : JSON.stringify(body);
     const headers: Record<string, string> = {
@@ -75,10 +75,10 @@ export function connectToApi(endpoint: Endpoint, options: ApiOptions): Kubernete
     const path = url.pathname.replace(/\/$/, '') + pathOf(request);
     const outgoing = { method, path, headers, body: text, signals: signalsOf(request) };
     try {
-      return await exchange(url, agent, outgoing, within);
+      return await exchange(url, agent, outgoing, limits);
     } catch (error) {
       if (!isReset(error) || method !== 'GET') throw error;
-      return exchange(url, agent, outgoing, within);
+      return exchange(url, agent, outgoing, limits);
     }
   }
 
@@ -86,28 +86,31 @@ export function connectToApi(endpoint: Endpoint, options: ApiOptions): Kubernete
    * Sends a request, and checks `/readyz` after a 403. An API server that is starting denies everybody until it has
    * loaded its RBAC roles.
    */
-  async function askChecked(request: KubernetesRequest, bearer: string | undefined): Promise<HttpAnswer> {
-    const answer = await ask(request, bearer);
-    if (answer.status !== 403 || !BY_RBAC.test(failureIn(answer.body).message)) return answer;
-    const ready = await ask({ method: 'GET', path: ['readyz'], signal: request.signal }, bearer).catch(() => undefined);
+  async function sendCheckingReadiness(request: KubernetesRequest, bearer: string | undefined): Promise<HttpResponse> {
+    const response = await send(request, bearer);
+    if (response.status !== 403 || !RBAC_DENIAL.test(parseStatus(response.body).message)) return response;
+    const ready = await send({ method: 'GET', path: ['readyz'], signal: request.signal }, bearer).catch(
+      () => undefined,
+    );
     if (ready !== undefined && (ready.status === 403 || ready.status >= 500)) {
-      return { ...answer, isStarting: true, retryAfterMs: KUBERNETES.startingMs };
+      return { ...response, isStarting: true, retryAfterMs: KUBERNETES.startingMs };
     }
     // Retry a read, because the server may have become ready between the 403 and the readiness check.
-    return request.method === 'GET' ? ask(request, bearer) : answer;
+    return request.method === 'GET' ? send(request, bearer) : response;
   }
 
-  async function askPatiently(request: KubernetesRequest, bearer: string | undefined): Promise<HttpAnswer> {
+  async function sendWithRetries(request: KubernetesRequest, bearer: string | undefined): Promise<HttpResponse> {
     let waited = 0;
-    for (let repeats = 0; ; repeats++) {
-      const answer = await askChecked(request, bearer);
-      if (request.method !== 'GET' || !(answer.isStarting || BUSY.includes(answer.status))) return answer;
-      const ms = answer.retryAfterMs ?? KUBERNETES.repeatMs * 2 ** repeats;
+    for (let retries = 0; ; retries++) {
+      const response = await sendCheckingReadiness(request, bearer);
+      if (request.method !== 'GET' || !(response.isStarting || RETRYABLE_STATUSES.includes(response.status)))
+        return response;
+      const ms = response.retryAfterMs ?? KUBERNETES.repeatMs * 2 ** retries;
       waited += ms;
-      if (repeats === KUBERNETES.readRepeats || waited > KUBERNETES.repeatWaitMs) return answer;
+      if (retries === KUBERNETES.readRepeats || waited > KUBERNETES.repeatWaitMs) return response;
       const deadline = AbortSignal.any(signalsOf(request));
       await pause(ms, deadline);
-      if (deadline.aborted) return answer;
+      if (deadline.aborted) return response;
     }
   }
 
@@ -115,15 +118,15 @@ export function connectToApi(endpoint: Endpoint, options: ApiOptions): Kubernete
     async request(request) {
       let bearer = await token?.get();
       try {
-        let answer = await askPatiently(request, bearer);
-        if (answer.status === 401 && token && bearer !== undefined) {
-          const other = await token.renew(bearer);
-          if (other !== undefined) {
-            bearer = other;
-            answer = await askPatiently(request, bearer);
+        let response = await sendWithRetries(request, bearer);
+        if (response.status === 401 && token && bearer !== undefined) {
+          const renewedToken = await token.renew(bearer);
+          if (renewedToken !== undefined) {
+            bearer = renewedToken;
+            response = await sendWithRetries(request, bearer);
           }
         }
-        return contentOf(answer, request);
+        return contentOf(response, request);
       } catch (error) {
         throw callError(error, request, url, bearer);
       }
@@ -133,8 +136,8 @@ export function connectToApi(endpoint: Endpoint, options: ApiOptions): Kubernete
 }
 
 /** The HTTP statuses with which an API server or its load balancer reports a temporary overload or outage. */
-const BUSY = [429, 502, 503, 504];
-const BY_RBAC = /forbidden: User ".*" cannot /;
+const RETRYABLE_STATUSES = [429, 502, 503, 504];
+const RBAC_DENIAL = /forbidden: User ".*" cannot /;
 
 function pauseByTimer(ms: number, signal: AbortSignal): Promise<void> {
   // The timer rejects only when it is aborted, which the caller checks.
@@ -176,9 +179,9 @@ class AnswerError extends BerthError {
   }
 }
 
-function contentOf({ status, body, isStarting }: HttpAnswer, request: KubernetesRequest): unknown {
+function contentOf({ status, body, isStarting }: HttpResponse, request: KubernetesRequest): unknown {
   if (status < 200 || status > 299) {
-    const { reason, message } = failureIn(body);
+    const { reason, message } = parseStatus(body);
     const text = [reason, message].filter((part) => part !== '').join(': ') || body.trim();
     if (isStarting) {
       throw new AnswerError(
@@ -194,7 +197,7 @@ function contentOf({ status, body, isStarting }: HttpAnswer, request: Kubernetes
   }
   if (body === '') return undefined;
   const content = parsedJson(body);
-  if (content === undefined) throw new AnswerError(uncertain(request), 'EJSON', 'its response is not JSON');
+  if (content === undefined) throw new AnswerError(kindOfUnknownOutcome(request), 'EJSON', 'its response is not JSON');
   return content;
 }
 
@@ -215,14 +218,14 @@ function kindOf(status: number, message: string, request: KubernetesRequest): Ca
   if (status === 409 || (status === 422 && message.includes('metadata.uid: '))) return 'conflict';
   if (status === 429) return 'throttled';
   // Below 500 the server did nothing. A redirect is not followed, since the token is for this server alone.
-  return status >= 500 ? uncertain(request) : 'rejected';
+  return status >= 500 ? kindOfUnknownOutcome(request) : 'rejected';
 }
 
 /**
  * Classifies a request that may or may not have been processed. Only a write is `unknown`, because a read changes
  * nothing.
  */
-function uncertain({ method }: KubernetesRequest): CallErrorKind {
+function kindOfUnknownOutcome({ method }: KubernetesRequest): CallErrorKind {
   return method === 'GET' ? 'rejected' : 'unknown';
 }
 
@@ -230,7 +233,7 @@ function uncertain({ method }: KubernetesRequest): CallErrorKind {
  * The reason and message of a Kubernetes Status response. Both are empty for any other body, such as a proxy's error
  * page.
  */
-function failureIn(body: string): { readonly reason: string; readonly message: string } {
+function parseStatus(body: string): { readonly reason: string; readonly message: string } {
   const { reason, message, details } = (parsedJson(body) ?? {}) as Partial<Record<string, unknown>>;
   // When an eviction is blocked, the budget's name appears only in `details.causes`.
   const { causes } = (details ?? {}) as { causes?: unknown };
@@ -250,7 +253,7 @@ function callError(error: unknown, request: KubernetesRequest, url: URL, bearer:
   };
   if (error instanceof AnswerError) return new CallError(error.kind, error.code, described(error.message));
   if (error instanceof ExchangeError) {
-    const kind = error.sent ? uncertain(request) : 'rejected';
+    const kind = error.sent ? kindOfUnknownOutcome(request) : 'rejected';
     return new CallError(kind, error.code, described(`${error.code}: ${error.message}`), { cause: error });
   }
   throw error;

@@ -4,7 +4,7 @@ import { abortable } from '../aws/requests.ts';
 import { CallError } from '../errors.ts';
 import type { Clock } from '../time.ts';
 import { connectToApi, type KubernetesApi } from './api.ts';
-import type { Bounds, Endpoint } from './exchange.ts';
+import type { Endpoint, RequestLimits } from './exchange.ts';
 import { type Credentials, eksToken } from './token.ts';
 
 export interface EksCluster {
@@ -23,16 +23,16 @@ export interface EksCluster {
   /** Aborts every request. */
   readonly signal?: AbortSignal | undefined;
   /** Timeouts and the response size limit. The defaults are in the `KUBERNETES` settings. */
-  readonly bounds?: Partial<Bounds> | undefined;
+  readonly bounds?: Partial<RequestLimits> | undefined;
 }
 
 /**
  * A client of an EKS cluster's API server, with the endpoint and the certificates that EKS names. Throws CallError if
  * EKS does not answer or names no endpoint. The cluster itself is not contacted before the first request.
  */
-export async function connectToEks(of: EksCluster): Promise<KubernetesApi> {
-  const { cluster, region, eks, credentials, clock, signal, bounds } = of;
-  const endpoint = await endpointOf(of);
+export async function connectToEks(options: EksCluster): Promise<KubernetesApi> {
+  const { cluster, region, eks, credentials, clock, signal, bounds } = options;
+  const endpoint = await endpointOf(options);
   return connectToApi(endpoint, {
     token: eksToken({ cluster, region, credentials, sha256: eks.config.sha256, clock }),
     signal,
@@ -47,9 +47,9 @@ async function endpointOf({ cluster: name, account, eks, signal }: EksCluster): 
       const { kind, code, message } = awsError(error);
       throw new CallError(kind, code, `DescribeCluster of ${name}: ${message}`, { cause: error });
     });
-  const found = cluster?.arn?.split(':')[4];
-  if (account !== undefined && found !== undefined && found !== account) {
-    const message = `cluster ${name} is in account ${account}, but these credentials reach another cluster of that name, in account ${found}: pass --kubeconfig`;
+  const actualAccount = cluster?.arn?.split(':')[4];
+  if (account !== undefined && actualAccount !== undefined && actualAccount !== account) {
+    const message = `cluster ${name} is in account ${account}, but these credentials reach another cluster of that name, in account ${actualAccount}: pass --kubeconfig`;
     throw new CallError('rejected', 'OtherAccount', message);
   }
   const data = cluster?.certificateAuthority?.data;

@@ -18,14 +18,14 @@ export interface Endpoint {
 }
 
 /** The timeouts and the response size limit of one request. */
-export interface Bounds {
+export interface RequestLimits {
   readonly connectMs: number;
   readonly requestMs: number;
   /** The maximum size of a response body, after decompression. */
   readonly answerBytes: number;
 }
 
-export interface Outgoing {
+export interface OutgoingRequest {
   readonly method: string;
   /** Path and query. */
   readonly path: string;
@@ -34,7 +34,7 @@ export interface Outgoing {
   readonly signals: readonly AbortSignal[];
 }
 
-export interface HttpAnswer {
+export interface HttpResponse {
   readonly status: number;
   readonly body: string;
   readonly headers?: IncomingHttpHeaders;
@@ -73,24 +73,29 @@ export function agentOf({ ca, serverName, client }: Omit<Endpoint, 'server'>): A
 }
 
 /** Sends one request and reads its response, whatever its status. Redirects are not followed. */
-export async function exchange(url: URL, agent: Agent, outgoing: Outgoing, bounds: Bounds): Promise<HttpAnswer> {
+export async function exchange(
+  url: URL,
+  agent: Agent,
+  outgoing: OutgoingRequest,
+  bounds: RequestLimits,
+): Promise<HttpResponse> {
   const { method, path, headers, body, signals } = outgoing;
-  const state: State = { sent: false };
+  const state: RequestState = { sent: false };
   if (signals.some(({ aborted }) => aborted)) throw new ExchangeError('ABORTED', false, 'the request was aborted');
   // A URL has brackets around an IPv6 address; a connection needs it without.
   const host = url.hostname.replace(/^\[(.*)\]$/, '$1');
   const options: RequestOptions = { agent, host, port: url.port === '' ? 443 : url.port, method, path, headers };
-  const request = begun(options);
+  const request = startRequest(options);
   const end = (code: string, message: string) => {
     state.end ??= { code, message };
     request.destroy(new Error(message));
   };
   const onAbort = () => end('ABORTED', 'the request was aborted');
-  const connecting = setTimeout(
+  const connectTimer = setTimeout(
     () => end('ETIMEDOUT', `no connection within ${bounds.connectMs} ms`),
     bounds.connectMs,
   );
-  const answering = setTimeout(
+  const responseTimer = setTimeout(
     () => end('ETIMEDOUT', `no complete response within ${bounds.requestMs} ms`),
     bounds.requestMs,
   );
@@ -99,35 +104,35 @@ export async function exchange(url: URL, agent: Agent, outgoing: Outgoing, bound
     request.once('socket', (socket) => {
       const connected = () => {
         state.sent = true;
-        clearTimeout(connecting);
+        clearTimeout(connectTimer);
       };
       // A socket that was used before is connected already.
       const { secureConnecting } = socket as TLSSocket & { secureConnecting?: boolean };
       if (secureConnecting) socket.once('secureConnect', connected);
       else connected();
     });
-    const answered = new Promise<IncomingMessage>((resolve, reject) => {
+    const responsePromise = new Promise<IncomingMessage>((resolve, reject) => {
       request.once('response', resolve);
       // With `on`, not `once`: a second error without a listener would end the process.
       request.on('error', reject);
     });
     request.end(body);
-    const answer = await answered;
-    const seconds = answer.headers['retry-after'] ?? '';
+    const response = await responsePromise;
+    const seconds = response.headers['retry-after'] ?? '';
     const retryAfterMs = /^\d+$/.test(seconds) ? Number(seconds) * 1000 : undefined;
-    const text = await textOf(answer, bounds.answerBytes);
-    return { status: answer.statusCode ?? 0, body: text, headers: answer.headers, retryAfterMs };
+    const text = await textOf(response, bounds.answerBytes);
+    return { status: response.statusCode ?? 0, body: text, headers: response.headers, retryAfterMs };
   } catch (error) {
     throw exchangeError(error, state);
   } finally {
-    clearTimeout(connecting);
-    clearTimeout(answering);
+    clearTimeout(connectTimer);
+    clearTimeout(responseTimer);
     for (const signal of signals) signal.removeEventListener('abort', onAbort);
   }
 }
 
 /** Starts a request. A certificate or key that OpenSSL rejects, or a token that no header can hold, throws at once. */
-function begun(options: RequestOptions): ClientRequest {
+function startRequest(options: RequestOptions): ClientRequest {
   try {
     return send(options);
   } catch (error) {
@@ -135,23 +140,23 @@ function begun(options: RequestOptions): ClientRequest {
   }
 }
 
-interface State {
+interface RequestState {
   sent: boolean;
   /** Why the client cancelled the request: a timeout or an abort. */
   end?: { readonly code: string; readonly message: string };
 }
 
-async function textOf(answer: IncomingMessage, answerBytes: number): Promise<string> {
+async function textOf(response: IncomingMessage, answerBytes: number): Promise<string> {
   const chunks: Buffer[] = [];
   let bytes = 0;
-  for await (const chunk of answer as AsyncIterable<Buffer>) {
+  for await (const chunk of response as AsyncIterable<Buffer>) {
     bytes += chunk.length;
     // Leaving the loop closes the connection.
     if (bytes > answerBytes) throw tooLarge(answerBytes);
     chunks.push(chunk);
   }
   const sent = Buffer.concat(chunks, bytes);
-  const all = answer.headers['content-encoding'] === 'gzip' && bytes > 0 ? inflated(sent, answerBytes) : sent;
+  const all = response.headers['content-encoding'] === 'gzip' && bytes > 0 ? inflated(sent, answerBytes) : sent;
   // Nearly all responses are ASCII, which needs only a copy. Decoding them as UTF-8 takes as long as parsing.
   return all.toString(isAscii(all) ? 'latin1' : 'utf8');
 }
@@ -168,7 +173,7 @@ function tooLarge(answerBytes: number): ExchangeError {
   return new ExchangeError('ETOOLARGE', true, `its response is larger than ${answerBytes} bytes`);
 }
 
-function exchangeError(error: unknown, { sent, end }: State): ExchangeError {
+function exchangeError(error: unknown, { sent, end }: RequestState): ExchangeError {
   if (error instanceof ExchangeError) return error;
   if (end) return new ExchangeError(end.code, sent, end.message, { cause: error });
   const { code, message } = error as NodeJS.ErrnoException;

@@ -55,19 +55,19 @@ export async function pluginCredentials(
   plugin: ExecPlugin,
   host: PluginHost,
 ): Promise<{ readonly token: BearerToken | undefined; readonly client: Endpoint['client'] }> {
-  const fetched = async () => credentialIn(await outputOf(plugin, host), plugin);
-  let latest = fetched();
+  const fetchCredential = async () => credentialIn(await outputOf(plugin, host), plugin);
+  let latest = fetchCredential();
   const { token, clientCertificateData: cert, clientKeyData: key } = await latest;
-  const tokenUnless = async (isStale: (credential: Credential) => boolean): Promise<string> => {
+  const refreshTokenIf = async (isStale: (credential: Credential) => boolean): Promise<string> => {
     const seen = latest;
     // Concurrent requests share one run of the plugin.
-    if (isStale(await seen) && latest === seen) latest = fetched();
+    if (isStale(await seen) && latest === seen) latest = fetchCredential();
     return (await latest).token ?? '';
   };
   const bearer: BearerToken = {
-    get: () => tokenUnless(({ expirationTimestamp: end }) => Date.parse(end ?? '') <= Date.now()),
+    get: () => refreshTokenIf(({ expirationTimestamp: end }) => Date.parse(end ?? '') <= Date.now()),
     async renew(rejected) {
-      const next = await tokenUnless((credential) => credential.token === rejected);
+      const next = await refreshTokenIf((credential) => credential.token === rejected);
       return next === rejected ? undefined : next;
     },
   };

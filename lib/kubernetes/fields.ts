@@ -6,7 +6,7 @@ import type { EpochMs } from '../time.ts';
 export const text = z.string({ error: 'a string' });
 export const bool = z.boolean({ error: 'true or false' });
 /** An optional map of strings. The API server omits empty maps, and a custom resource may have null instead. */
-export const texts = z.nullish(z.record(text, text, { error: 'a map of strings' }));
+export const stringMap = z.nullish(z.record(text, text, { error: 'a map of strings' }));
 
 export const time = z.pipe(
   z.iso.datetime({ offset: true, error: 'an RFC 3339 time' }),
@@ -17,7 +17,7 @@ export const time = z.pipe(
 const NAME = 'a name of 1 to 253 characters that is valid in a path';
 export const name = z.string({ error: NAME }).check(z.regex(/^(?!\.{1,2}$)[^\p{C}\p{Z}/%]{1,253}$/u, { error: NAME }));
 
-export const named = { name, uid: text, resourceVersion: text };
+export const identityFields = { name, uid: text, resourceVersion: text };
 
 export function shape<T extends z.core.$ZodLooseShape>(fields: T) {
   return z.object(fields, { error: 'an object' });
@@ -49,4 +49,4 @@ export function timeOf(at: unknown): EpochMs | undefined {
 }
 
 /** A field that is not validated here, because it is parsed later or only for some objects. */
-export const unread = z.optional(z.unknown());
+export const unvalidated = z.optional(z.unknown());

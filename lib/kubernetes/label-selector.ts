@@ -1,9 +1,9 @@
 import * as z from 'zod/mini';
 import type { Requirement } from '../node-scaler/state/observation.ts';
-import { list, shape, text, texts } from './fields.ts';
+import { list, shape, stringMap, text } from './fields.ts';
 
 export const labelSelector = z.nullish(
-  shape({ matchLabels: texts, matchExpressions: list(shape({ key: text, operator: text, values: list(text) })) }),
+  shape({ matchLabels: stringMap, matchExpressions: list(shape({ key: text, operator: text, values: list(text) })) }),
 );
 
 export function toRequirements(selector: z.output<typeof labelSelector>): Requirement[] {

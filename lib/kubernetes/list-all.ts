@@ -22,7 +22,7 @@ const PAGE = shapeOf(
 
 type Query = Readonly<Record<string, string>>;
 
-export interface ListOf {
+export interface ListOptions {
   readonly path: readonly string[];
   /** Label and field selectors. Do not add `resourceVersion: 0`, which would allow a stale response from a cache. */
   readonly query?: Query;
@@ -33,7 +33,7 @@ export interface ListOf {
   readonly signal?: AbortSignal | undefined;
 }
 
-interface Reading<T> extends ListOf {
+interface ListRequest<T> extends ListOptions {
   readonly api: KubernetesApi;
   readonly kind: Shape<T>;
 }
@@ -42,9 +42,9 @@ interface Reading<T> extends ListOf {
  * Lists all objects in one consistent state, or throws CallError. Each page is reduced to the fields in use before the
  * next is requested. Returns undefined if the server does not know the kind.
  */
-export async function listAll<T>(api: KubernetesApi, kind: Shape<T>, of: ListOf): Promise<T[] | undefined> {
+export async function listAll<T>(api: KubernetesApi, kind: Shape<T>, options: ListOptions): Promise<T[] | undefined> {
   for (let restarts = 0; restarts <= KUBERNETES.listRestarts; restarts++) {
-    const outcome = await pagesOf({ ...of, api, kind });
+    const outcome = await pagesOf({ ...options, api, kind });
     if (outcome !== 'restart') return outcome;
   }
   const message = `the list of ${kind.kind} changed or expired while it was read, ${KUBERNETES.listRestarts + 1} times in a row`;
@@ -52,31 +52,31 @@ export async function listAll<T>(api: KubernetesApi, kind: Shape<T>, of: ListOf)
 }
 
 /** Reads all pages of a list at the resourceVersion `version`, or at the current one if that is omitted. */
-async function pagesOf<T>(reading: Reading<T>, version?: string): Promise<T[] | 'restart' | undefined> {
-  const { parts = [], pageSize = KUBERNETES.pageSize } = reading;
+async function pagesOf<T>(request: ListRequest<T>, version?: string): Promise<T[] | 'restart' | undefined> {
+  const { parts = [], pageSize = KUBERNETES.pageSize } = request;
   const objects: T[] = [];
-  let state = version;
+  let listVersion = version;
   let position: Query = version === undefined ? {} : { resourceVersion: version, resourceVersionMatch: 'Exact' };
   let limit = pageSize;
   for (let asked = 0; asked < KUBERNETES.listObjects; asked += limit) {
-    const page = await readPage(reading, position, limit);
-    if (page === 'gone') return state === undefined ? undefined : 'restart';
+    const page = await readPage(request, position, limit);
+    if (page === 'gone') return listVersion === undefined ? undefined : 'restart';
     // Pages with different resourceVersions could miss objects, so start again.
-    if (page === 'expired' || (state !== undefined && page.resourceVersion !== state)) return 'restart';
-    state = page.resourceVersion;
-    if (parts.length > 0 && page.remaining > KUBERNETES.splitAbove) return inParts(reading, state);
+    if (page === 'expired' || (listVersion !== undefined && page.resourceVersion !== listVersion)) return 'restart';
+    listVersion = page.resourceVersion;
+    if (parts.length > 0 && page.remaining > KUBERNETES.splitAbove) return listInParallel(request, listVersion);
     for (const object of page.objects) objects.push(object);
     if (page.next === '') return objects;
     position = { continue: page.next };
     // Raise a reduced page size only slowly, because large objects tend to be adjacent, and a failed page is expensive.
     limit = Math.min(pageSize, Math.ceil(page.limit * 1.1));
   }
-  const message = `the list of ${reading.kind.kind} has more than ${KUBERNETES.listObjects} objects`;
+  const message = `the list of ${request.kind.kind} has more than ${KUBERNETES.listObjects} objects`;
   throw new CallError('rejected', 'ETOOLARGE', message);
 }
 
 /** Lists all partitions at one resourceVersion, so that an object whose labels change meanwhile is in exactly one. */
-async function inParts<T>({ parts = [], ...whole }: Reading<T>, version: string): Promise<T[] | 'restart'> {
+async function listInParallel<T>({ parts = [], ...whole }: ListRequest<T>, version: string): Promise<T[] | 'restart'> {
   const read = await Promise.all(
     parts.map((part) => pagesOf({ ...whole, query: { ...whole.query, ...part } }, version)),
   );
@@ -87,8 +87,8 @@ async function inParts<T>({ parts = [], ...whole }: Reading<T>, version: string)
  * Reads one page and reduces its objects, so that nothing else of it stays in memory while the next is awaited. A page
  * that is too large is asked for again with fewer objects.
  */
-async function readPage<T>({ api, kind, path, query, signal }: Reading<T>, position: Query, most: number) {
-  for (let limit = most; ; limit = Math.ceil(limit / 4)) {
+async function readPage<T>({ api, kind, path, query, signal }: ListRequest<T>, position: Query, maxObjects: number) {
+  for (let limit = maxObjects; ; limit = Math.ceil(limit / 4)) {
     try {
       const pageQuery = { ...query, ...position, limit: String(limit) };
       const { items, ...page } = readObject(PAGE, await api.request({ method: 'GET', path, query: pageQuery, signal }));
@@ -100,8 +100,8 @@ async function readPage<T>({ api, kind, path, query, signal }: Reading<T>, posit
       if (code === '410') return 'expired';
       // After a timeout, retry with a smaller page. If even a first page of the default size times out, the server is
       // down.
-      const least = Object.keys(position).length === 0 ? KUBERNETES.pageSize : KUBERNETES.pageSize / 10;
-      const isSlow = code === 'ETIMEDOUT' && limit > least;
+      const minPageSize = Object.keys(position).length === 0 ? KUBERNETES.pageSize : KUBERNETES.pageSize / 10;
+      const isSlow = code === 'ETIMEDOUT' && limit > minPageSize;
       const mayShrink = isSlow || (code === 'ETOOLARGE' && limit > 1);
       if (!mayShrink) throw error;
     }

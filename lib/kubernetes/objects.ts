@@ -37,7 +37,7 @@ export function objectsOf(api: KubernetesApi): Objects {
       try {
         await api.request({ method: 'PATCH', path: [...PATH, name, 'status'], query, contentType, body });
       } catch (error) {
-        if (isAnswer(error, '404') || (isAnswer(error, '422') && (await isGone(api, { name, uid })))) return;
+        if (hasStatusCode(error, '404') || (hasStatusCode(error, '422') && (await isGone(api, { name, uid })))) return;
         throw error;
       }
     },
@@ -52,7 +52,7 @@ export function objectsOf(api: KubernetesApi): Objects {
         });
       } catch (error) {
         // The name is made from the content, so this very event exists already.
-        if (!isAnswer(error, '409')) throw error;
+        if (!hasStatusCode(error, '409')) throw error;
       }
     },
   };
@@ -76,12 +76,12 @@ async function isGone(api: KubernetesApi, { name, uid }: Named): Promise<boolean
   try {
     return readObject(GAME_SERVER_NODES, await api.request({ method: 'GET', path: [...PATH, name] })).uid !== uid;
   } catch (error) {
-    if (isAnswer(error, '404')) return true;
+    if (hasStatusCode(error, '404')) return true;
     throw error;
   }
 }
 
-function isAnswer(error: unknown, code: string): boolean {
+function hasStatusCode(error: unknown, code: string): boolean {
   return error instanceof CallError && error.code === code;
 }
 

@@ -6,7 +6,20 @@ import {
   type ObservedGameServer,
   type ObservedNode,
 } from '../node-scaler/state/observation.ts';
-import { bool, list, name, named, type Shape, shape, shapeOf, text, texts, time, timeOf, unread } from './fields.ts';
+import {
+  bool,
+  identityFields,
+  list,
+  name,
+  type Shape,
+  shape,
+  shapeOf,
+  stringMap,
+  text,
+  time,
+  timeOf,
+  unvalidated,
+} from './fields.ts';
 
 /**
  * The fields of Kubernetes objects that the scaler uses. All others are dropped to save memory. Fields that affect
@@ -15,9 +28,9 @@ import { bool, list, name, named, type Shape, shape, shapeOf, text, texts, time,
 
 const node = shape({
   metadata: shape({
-    ...named,
-    labels: texts,
-    annotations: texts,
+    ...identityFields,
+    labels: stringMap,
+    annotations: stringMap,
     finalizers: list(text),
     creationTimestamp: time,
     deletionTimestamp: z.nullish(text),
@@ -31,8 +44,8 @@ const node = shape({
   ),
   status: z.nullish(
     shape({
-      conditions: list(shape({ type: text, status: text, lastTransitionTime: unread })),
-      allocatable: texts,
+      conditions: list(shape({ type: text, status: text, lastTransitionTime: unvalidated })),
+      allocatable: stringMap,
       volumesAttached: list(z.unknown()),
       nodeInfo: z.nullish(shape({ machineID: z.nullish(text), systemUUID: z.nullish(text) })),
     }),
@@ -43,11 +56,11 @@ const eviction = z.nullish(shape({ safe: z.nullish(text) }));
 
 const gameServer = shape({
   metadata: shape({
-    ...named,
+    ...identityFields,
     namespace: name,
-    labels: texts,
-    annotations: texts,
-    creationTimestamp: unread,
+    labels: stringMap,
+    annotations: stringMap,
+    creationTimestamp: unvalidated,
     deletionTimestamp: z.nullish(text),
   }),
   spec: z.nullish(shape({ eviction })),
@@ -64,7 +77,7 @@ const gameServer = shape({
 
 const gameServerNode = shape({
   metadata: shape({
-    ...named,
+    ...identityFields,
     generation: z.number({ error: 'a number' }),
     creationTimestamp: time,
     deletionTimestamp: z.nullish(text),

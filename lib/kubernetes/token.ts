@@ -9,7 +9,7 @@ type Signing = ConstructorParameters<typeof SignatureV4>[0];
 /** AWS credentials, or the function that provides them. */
 export type Credentials = Signing['credentials'];
 
-export interface TokenOf {
+export interface TokenOptions {
   /** Name of the cluster in EKS. */
   readonly cluster: string;
   readonly region: string;
@@ -19,7 +19,7 @@ export interface TokenOf {
   readonly clock: Clock;
 }
 
-interface Made {
+interface CachedToken {
   readonly token: Promise<string>;
   /** When the token was signed, in epoch milliseconds. */
   readonly at: number;
@@ -29,29 +29,29 @@ interface Made {
  * Tokens by credentials, region and cluster. They outlive a connection, because EKS asks STS about every token that is
  * new to it, and STS throttles. They are dropped together with the credentials.
  */
-const made = new WeakMap<object, Map<string, Made>>();
+const tokenCache = new WeakMap<object, Map<string, CachedToken>>();
 
 /** The token by which EKS identifies the holder of AWS credentials: a request to STS that is signed but not sent. */
-export function eksToken(of: TokenOf): BearerToken {
-  const tokens = made.get(of.credentials) ?? new Map<string, Made>();
-  made.set(of.credentials, tokens);
-  const key = `${of.region}/${of.cluster}`;
+export function eksToken(options: TokenOptions): BearerToken {
+  const tokens = tokenCache.get(options.credentials) ?? new Map<string, CachedToken>();
+  tokenCache.set(options.credentials, tokens);
+  const key = `${options.region}/${options.cluster}`;
 
   async function make(): Promise<string> {
-    const next: Made = { token: presigned(of), at: of.clock() };
+    const next: CachedToken = { token: presignToken(options), at: options.clock() };
     tokens.set(key, next);
     try {
       return await next.token;
     } catch (error) {
       if (tokens.get(key) === next) tokens.delete(key);
-      throw unsigned(error, of.cluster);
+      throw signingError(error, options.cluster);
     }
   }
 
   return {
     async get() {
       const last = tokens.get(key);
-      const age = last === undefined ? Number.NaN : of.clock() - last.at;
+      const age = last === undefined ? Number.NaN : options.clock() - last.at;
       // If the clock was set back, the age of the token is unknown.
       return last !== undefined && age >= 0 && age < KUBERNETES.tokenSeconds * 1000 ? last.token : make();
     },
@@ -63,7 +63,7 @@ export function eksToken(of: TokenOf): BearerToken {
   };
 }
 
-function unsigned(error: unknown, cluster: string): CallError {
+function signingError(error: unknown, cluster: string): CallError {
   const { kind, code, message } = awsError(error);
   return new CallError(kind, code, `no token for cluster ${cluster} could be signed: ${message}`, { cause: error });
 }
@@ -72,7 +72,7 @@ function unsigned(error: unknown, cluster: string): CallError {
  * Builds a token as aws-iam-authenticator does (pkg/token/token.go). The cluster name is signed, so other clusters
  * reject it.
  */
-async function presigned({ cluster, region, credentials, sha256, clock }: TokenOf): Promise<string> {
+async function presignToken({ cluster, region, credentials, sha256, clock }: TokenOptions): Promise<string> {
   const hostname = `sts.${region}.amazonaws.com${region.startsWith('cn-') ? '.cn' : ''}`;
   const signer = new SignatureV4({ service: 'sts', region, credentials, sha256 });
   const request = {

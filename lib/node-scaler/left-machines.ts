@@ -18,7 +18,7 @@ import { type OrphanOutcome, tryCall } from './state/tick-context.ts';
  * Machines that still have Berth's scale-in protection after their GameServerNode was deleted or pointed at another
  * group.
  */
-export interface LeftMachines {
+export interface UnmanagedMachines {
   readonly object: string;
   readonly instances: readonly string[];
   readonly store: LedgerStore;
@@ -60,7 +60,7 @@ export function knownRules(
   outcomes: readonly ObjectOutcome[],
   memories: Memories,
   times: CronTimes,
-): Pick<LeftMachines, 'lastSpecs' | 'owners'> {
+): Pick<UnmanagedMachines, 'lastSpecs' | 'owners'> {
   const valid = (inputs: readonly unknown[]) =>
     inputs.flatMap((input) => {
       const read = input === undefined ? undefined : readSpec(input, times, true);
@@ -80,15 +80,15 @@ export function knownRules(
  * would then terminate one. Returns undefined if there was nothing to do or to report.
  */
 export async function releaseLeftMachines(
-  machines: LeftMachines,
+  machines: UnmanagedMachines,
   ports: ReleasePorts,
 ): Promise<OrphanOutcome | undefined> {
   const { object, instances, store, owners } = machines;
   const actions: Action[] = [];
-  const answer = await tryCall(async () => {
+  const result = await tryCall(async () => {
     let ledger = await store.read();
-    const own = new Set(ledger.protectedMachines);
-    const left = instances.filter((instance) => own.has(instance));
+    const protectedByBerth = new Set(ledger.protectedMachines);
+    const left = instances.filter((instance) => protectedByBerth.has(instance));
     if (left.length === 0) return;
     // Copy the session rules into the ledger, because the stored spec of a deleted GameServerNode is dropped after this
     // tick.
@@ -98,18 +98,18 @@ export async function releaseLeftMachines(
     if (idle.length === 0) return;
     const { released, gone, kept } = await ports.release(idle);
     if (released.length > 0) actions.push({ kind: 'unprotected', instances: released });
-    const over = new Set([...released, ...gone]);
+    const noLongerProtected = new Set([...released, ...gone]);
     const keptProtected = toReport(kept, owners);
-    const isNews = canonicalJson(keptProtected) !== canonicalJson(ledger.keptProtected ?? []);
-    if (over.size === 0 && !isNews) return;
-    const staying = (ledger.protectedMachines ?? []).filter((instance) => !over.has(instance));
+    const hasChanged = canonicalJson(keptProtected) !== canonicalJson(ledger.keptProtected ?? []);
+    if (noLongerProtected.size === 0 && !hasChanged) return;
+    const staying = (ledger.protectedMachines ?? []).filter((instance) => !noLongerProtected.has(instance));
     await store.write(
       withProtection({ ...ledger, keptProtected }, staying, ledger.sessionRules, ledger.unbalanced === true),
     );
     if (ledger.keptProtected === undefined)
       actions.push(...keptProtected.map((one) => ({ kind: 'kept-protected', ...one }) as const));
   });
-  const errors = (answer.ok ? [] : [answer.error]).map(
+  const errors = (result.ok ? [] : [result.error]).map(
     ({ code, message, kind }): TickError => ({ operation: 'protect', subject: object, code, message, kind }),
   );
   if (actions.length + errors.length === 0) return undefined;
@@ -132,7 +132,7 @@ function toReport(kept: Released['kept'], owners: readonly Owner[]): Released['k
  * the machines.
  */
 async function rememberedRules(
-  { object, instances, lastSpecs }: LeftMachines,
+  { object, instances, lastSpecs }: UnmanagedMachines,
   ports: ReleasePorts,
 ): Promise<SessionRules | undefined> {
   for (const spec of lastSpecs) {
@@ -167,8 +167,8 @@ function idleAmong(
     const residents = { pods: pods.get(node.name) ?? [], servers: servers.get(node.name) ?? [] };
     const { gamePods, plainPods = [] } = loadOf(residents, AGONES_ONLY);
     if (rules === undefined && gamePods + plainPods.length > 0) return true;
-    const theirs = owners.flatMap((owner) => (owner.machines?.includes(instance) === false ? [] : owner.rules));
-    return [rules ?? AGONES_ONLY, ...theirs].some((one) => sessionsOn({ ...loadOf(residents, one), node }) > 0);
+    const newOwnerRules = owners.flatMap((owner) => (owner.machines?.includes(instance) === false ? [] : owner.rules));
+    return [rules ?? AGONES_ONLY, ...newOwnerRules].some((one) => sessionsOn({ ...loadOf(residents, one), node }) > 0);
   });
   const kept = new Set([...busy.map(instanceOf), ...owners.flatMap(({ withTasks = [] }) => withTasks)]);
   return instances.filter((instance) => !kept.has(instance));

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { cronTimes } from '../../lib/cron/croner.ts';
 import { CallError } from '../../lib/errors.ts';
-import { accepted } from '../../lib/node-scaler/report/accept.ts';
+import { validateSpecs } from '../../lib/node-scaler/report/accept.ts';
 import { NODE_ANNOTATIONS } from '../../lib/node-scaler/state/annotations.ts';
 import { ClusterBed } from '../beds/scaler-cluster.ts';
 import { aGamePod, ago } from '../beds/scaler-plain.ts';
@@ -51,7 +51,7 @@ describe('a GameServerNode that is edited to name the pool of a younger one', ()
   ])(
     'gets that group only if the younger one no longer names it (older: %s, younger: %s)',
     (ofLobby, ofArena, acting) => {
-      const judged = accepted([edited('lobby', 9, ofLobby), edited('arena', 1, ofArena)], cronTimes);
+      const judged = validateSpecs([edited('lobby', 9, ofLobby), edited('arena', 1, ofArena)], cronTimes);
       expect(judged.flatMap((one) => ('outcome' in one ? [] : one.name))).toEqual(acting);
     },
   );

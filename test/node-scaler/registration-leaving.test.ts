@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { leaveOrphans } from '../../lib/node-scaler/registration/deleted-objects.ts';
+import { unregisterDeletedObjects } from '../../lib/node-scaler/registration/deleted-objects.ts';
 import type { Ledger } from '../../lib/node-scaler/state/observation.ts';
 import type { EpochMs } from '../../lib/time.ts';
 import { NOW } from '../beds/scaler-plain.ts';
@@ -17,7 +17,7 @@ async function leave(ledgers: readonly Ledger[], secondsPerList = 0) {
   registry.before = () => {
     now = (now + secondsPerList * 1_000) as EpochMs;
   };
-  const outcomes = await leaveOrphans(
+  const outcomes = await unregisterDeletedObjects(
     ledgers.map((ledger, at) => ({ object: String(at), ledger })),
     {
       cluster: bedWith(0, 0).world.cluster,

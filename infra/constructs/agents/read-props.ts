@@ -6,7 +6,7 @@ import * as z from 'zod/mini';
 import { cronTimes } from '../../../lib/cron/croner.ts';
 import { poolName } from '../../../lib/ids.ts';
 import { AGENT_GROUP_LABELS, AGENT_GROUP_NAME, DEFAULT_IDLE_SECONDS } from '../../../lib/model/agent-group.ts';
-import { MOST_SECONDS, readSpec } from '../../../lib/node-scaler/gameservernode/spec.ts';
+import { MAX_SECONDS, readSpec } from '../../../lib/node-scaler/gameservernode/spec.ts';
 import { scheduleWarnings } from '../../../lib/node-scaler/gameservernode/spec-warnings.ts';
 import {
   flag,
@@ -45,7 +45,7 @@ const schema = objectOf({
   labels: z._default(recordOf(label(1), label(0), 20, 'a map of labels'), {}),
   spot: z._default(flag, false),
   schedules: z.optional(z.unknown()),
-  idleSeconds: z._default(integer(0, MOST_SECONDS), DEFAULT_IDLE_SECONDS),
+  idleSeconds: z._default(integer(0, MAX_SECONDS), DEFAULT_IDLE_SECONDS),
   reservedMemoryMiB: z._default(integer(0, 1_048_576), 0),
   diskGiB: z._default(integer(8, 16_384), 30),
   logDays: z._default(z.literal(LOG_DAYS, { error: `one of ${LOG_DAYS.join(', ')}` }), 14),

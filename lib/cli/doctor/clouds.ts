@@ -1,6 +1,6 @@
 import { cronTimes } from '../../cron/croner.ts';
 import type { KubernetesApi } from '../../kubernetes/api.ts';
-import { isByNodepool } from '../../node-scaler/gameservernode/original-design.ts';
+import { usesNodepoolKey } from '../../node-scaler/gameservernode/original-design.ts';
 import { readSpec } from '../../node-scaler/gameservernode/spec.ts';
 import { limitWarnings } from '../../node-scaler/plan/warnings.ts';
 import type { ReachedCluster } from '../../node-scaler/reconcile-cluster.ts';
@@ -88,7 +88,7 @@ export async function cloudPoolFindings(
   const read = readSpec(written, cronTimes, true);
   if ('problems' in read) return skip('the object is invalid');
   const { spec } = read;
-  if (cloud === undefined || !['auto', cloud].includes(spec.provider) || !isByNodepool(spec.config)) {
+  if (cloud === undefined || !['auto', cloud].includes(spec.provider) || !usesNodepoolKey(spec.config)) {
     return skip('it has no config.nodepool');
   }
   const provider = providerOf(name, { ...spec, provider: cloud });

@@ -48,7 +48,7 @@ export function minutesOf(time: string): number {
   return sum <= DAY_MINUTES ? sum : Number.NaN;
 }
 
-interface Edges {
+interface WindowCrons {
   readonly opens: ZonedCron;
   readonly closes: ZonedCron;
   /** The length of the window on a day on which the clocks do not change. */
@@ -56,31 +56,36 @@ interface Edges {
 }
 
 /** Caches each window's cron expressions, because the cache of start times is keyed by object identity. */
-const EDGES = new WeakMap<ClockWindow, Edges>();
+const CRON_CACHE = new WeakMap<ClockWindow, WindowCrons>();
 
 /**
  * Converts a window's opening and closing times to cron expressions, so that both forms handle daylight saving time
  * alike.
  */
-export function edgesOf(window: ClockWindow): Edges {
-  const known = EDGES.get(window);
+export function windowCronsOf(window: ClockWindow): WindowCrons {
+  const known = CRON_CACHE.get(window);
   if (known !== undefined) return known;
   const { timezone, except, days = 'Sun-Sat' } = window;
   const weekdays = [...new Set(days.split(',').flatMap(daysIn))];
-  const at = (minutes: number): ZonedCron => {
+  const cronAt = (minutes: number): ZonedCron => {
     const on = weekdays.map((day) => (day + Math.floor(minutes / DAY_MINUTES)) % 7);
     return { timezone, cron: `${minutes % 60} ${Math.floor(minutes / 60) % 24} * * ${on.join(',')}` };
   };
   const [from, to] = [minutesOf(window.from), minutesOf(window.to)];
   const end = to < from ? to + DAY_MINUTES : to;
-  const edges = { opens: { ...at(from), except }, closes: at(end), lengthMs: (end - from) * 60_000 };
-  EDGES.set(window, edges);
+  const edges = { opens: { ...cronAt(from), except }, closes: cronAt(end), lengthMs: (end - from) * 60_000 };
+  CRON_CACHE.set(window, edges);
   return edges;
 }
 
 /** When the last window that opens at or before `until` closes. Undefined if that is not after `now`. */
-export function clockClosing(window: ClockWindow, now: EpochMs, until: EpochMs, times: CronTimes): EpochMs | undefined {
-  const { opens, closes, lengthMs } = edgesOf(window);
+export function closingTimeOf(
+  window: ClockWindow,
+  now: EpochMs,
+  until: EpochMs,
+  times: CronTimes,
+): EpochMs | undefined {
+  const { opens, closes, lengthMs } = windowCronsOf(window);
   const start = times.last(opens, (now - lengthMs - HALF_DAY_MS) as EpochMs, until);
   if (start === undefined) return undefined;
   // Search from half a day before the expected end, and not from the start. Daylight saving time can move a 2:30 start

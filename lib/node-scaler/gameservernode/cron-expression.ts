@@ -35,34 +35,34 @@ export function cronProblem(cron: string, isStored = false): string | undefined 
   if (/^\s*@/.test(cron)) return `expected ${EXPECTED}: write the times that a name such as @daily stands for`;
   // Split only at the whitespace that `\s` matches in the API server's validation.
   const fields = cron.split(/[ \t\n\f\r]+/).filter((field) => field !== '');
-  if (/^\s*(cron|rate|at)\(/i.test(cron) || (fields.length === 6 && fields.includes('?'))) return EVENT_BRIDGE;
+  if (/^\s*(cron|rate|at)\(/i.test(cron) || (fields.length === 6 && fields.includes('?'))) return EVENT_BRIDGE_MESSAGE;
   if (fields.length !== FIELDS.length) {
     return `expected ${EXPECTED}, got ${fields.length}`;
   }
   for (const [at, field] of FIELDS.entries()) {
-    const wrong = (fields[at] ?? '').split(',').find((part) => !isPart(part, field));
+    const wrong = (fields[at] ?? '').split(',').find((part) => !isValidPart(part, field));
     if (wrong === undefined) continue;
-    const split = unwrapped(wrong, field);
+    const split = splitWrappingRange(wrong, field);
     if (split !== undefined)
       return `expected an ascending range in the ${field.name} field, got "${wrong}": write ${split}`;
     return `expected the ${field.name} field to contain ${expectedOf(field)}, got "${wrong}"`;
   }
   const [, , days = '', months] = fields;
-  if (!isStored && hasTwoReadings(cron)) return TWO_READINGS;
-  return hasDay(fields) ? undefined : `expected a day that exists, got day of month ${days} in month ${months}`;
+  if (!isStored && hasAmbiguousDays(cron)) return AMBIGUOUS_DAYS_MESSAGE;
+  return matchesAnyDay(fields) ? undefined : `expected a day that exists, got day of month ${days} in month ${months}`;
 }
 
 /**
  * The error for an EventBridge expression. It mentions weekday numbers, because just dropping the year would shift them
  * by a day.
  */
-const EVENT_BRIDGE =
+const EVENT_BRIDGE_MESSAGE =
   'expected five fields as in crontab, got the EventBridge format: remove cron( ) and the year, write * for ?, and ' +
   'name the days, because EventBridge counts from 1 (SUN) to 7 (SAT), so that its 6 is FRI, whereas crontab counts ' +
   'from 0 (SUN) to 6 (SAT)';
 
 /** `FRI-SUN,MON` for `FRI-MON`. Undefined if `part` is no range that wraps around the end of its field. */
-function unwrapped(part: string, field: Field): string | undefined {
+function splitWrappingRange(part: string, field: Field): string | undefined {
   const [, from = '', to = ''] = /^(\w+)-(\w+)$/.exec(part) ?? [];
   const [first, last] = [numberOf(from, field), numberOf(to, field)];
   if (first === undefined || last === undefined || first <= last) return undefined;
@@ -76,11 +76,11 @@ function unwrapped(part: string, field: Field): string | undefined {
 /**
  * The error for ambiguous day fields. Vixie cron treats a star with a step as unrestricted, and robfig/cron does not.
  */
-export const TWO_READINGS =
+export const AMBIGUOUS_DAYS_MESSAGE =
   'is ambiguous: with */n in one day field, crontab starts on days that match both day fields, but CronJob and ' +
   'Agones start on days that match either. Write 1-31/n or 0-6/n to match either, or * in one of the fields';
 
-export function hasTwoReadings(cron: string): boolean {
+export function hasAmbiguousDays(cron: string): boolean {
   const [, , days = '', , weekdays = ''] = cron.trim().split(/\s+/);
   return (hasStarStep(days) && !isUnrestricted(weekdays)) || (hasStarStep(weekdays) && !isUnrestricted(days));
 }
@@ -97,16 +97,18 @@ export function isUnrestricted(field: string): boolean {
 }
 
 /** Number of days of each month in a leap year. */
-const LENGTHS = [31, 29, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31];
+const MONTH_LENGTHS = [31, 29, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31];
 
 /** True if the expression matches any day. 30 February never comes, and libraries search thousands of years for it. */
-function hasDay([, , days = '', months = '', weekdays = '']: readonly string[]): boolean {
+function matchesAnyDay([, , days = '', months = '', weekdays = '']: readonly string[]): boolean {
   if (!isUnrestricted(weekdays)) return true;
   const [, , dayField, monthField] = FIELDS;
   if (dayField === undefined || monthField === undefined) return true;
   const first = Math.min(...rangesOf(days, dayField).map((range) => range.first));
   return rangesOf(months, monthField).some(({ first: from, last, step }) =>
-    LENGTHS.some((length, at) => at + 1 >= from && at + 1 <= last && (at + 1 - from) % step === 0 && first <= length),
+    MONTH_LENGTHS.some(
+      (length, at) => at + 1 >= from && at + 1 <= last && (at + 1 - from) % step === 0 && first <= length,
+    ),
   );
 }
 
@@ -161,7 +163,7 @@ function expectedOf({ min, max, names }: Field): string {
   return `*, numbers from ${min} to ${max}${named}, ranges a-b and steps */n or a-b/n, separated by commas`;
 }
 
-function isPart(part: string, field: Field): boolean {
+function isValidPart(part: string, field: Field): boolean {
   return rangeOf(part, field) !== undefined;
 }
 

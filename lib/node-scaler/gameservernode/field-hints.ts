@@ -1,27 +1,27 @@
 import type { Problem } from '../../schema.ts';
 import { nearMissOf } from '../../text.ts';
 
-const OPENS = 'write the time at which the window opens in from, such as "08:00", and its days in days';
-const CLOSES = 'write the time at which the window closes in to, such as "19:00"';
-const AWAKE = 'a window is the time in which the nodes run';
-const RANGE = 'such as days: Mon-Fri, from: "07:30", to: "20:30"';
+const START_HINT = 'write the time at which the window opens in from, such as "08:00", and its days in days';
+const END_HINT = 'write the time at which the window closes in to, such as "19:00"';
+const WINDOW_MEANING = 'a window is the time in which the nodes run';
+const WINDOW_EXAMPLE = 'such as days: Mon-Fri, from: "07:30", to: "20:30"';
 
 /**
  * Hints for users who write a field of another tool, by its name in lower case. They cover kube-green, KEDA,
  * kube-downscaler, Karpenter, CronJob, Instance Scheduler and the scheduled actions of Auto Scaling.
  */
 const WINDOW_HINTS: ReadonlyMap<string, string> = new Map([
-  ['start', OPENS],
-  ['starttime', OPENS],
-  ['begintime', OPENS],
-  ['end', CLOSES],
-  ['endtime', CLOSES],
-  ['wakeupat', `${AWAKE}, so write this time in from`],
-  ['sleepat', `${AWAKE}, so write this time in to`],
-  ['uptime', `write days, from and to, ${RANGE}`],
-  ['downtime', `${AWAKE}, so write the other hours, ${RANGE}`],
+  ['start', START_HINT],
+  ['starttime', START_HINT],
+  ['begintime', START_HINT],
+  ['end', END_HINT],
+  ['endtime', END_HINT],
+  ['wakeupat', `${WINDOW_MEANING}, so write this time in from`],
+  ['sleepat', `${WINDOW_MEANING}, so write this time in to`],
+  ['uptime', `write days, from and to, ${WINDOW_EXAMPLE}`],
+  ['downtime', `${WINDOW_MEANING}, so write the other hours, ${WINDOW_EXAMPLE}`],
   ['weekdays', 'write days, with names such as Mon-Fri'],
-  ['duration', `${CLOSES}, or durationMinutes beside cron`],
+  ['duration', `${END_HINT}, or durationMinutes beside cron`],
   ['schedule', 'write days, from and to, or cron and durationMinutes'],
   ['recurrence', 'write days, from and to, or cron and durationMinutes'],
   ['tz', 'did you mean timezone?'],
@@ -29,14 +29,14 @@ const WINDOW_HINTS: ReadonlyMap<string, string> = new Map([
   ['desiredcapacity', "a schedule's number of nodes is replicas"],
 ]);
 
-const SMALLEST = 'the smallest number of nodes is replicas';
-const LARGEST = 'the largest number of nodes is maxReplicas';
+const MINIMUM_HINT = 'the smallest number of nodes is replicas';
+const MAXIMUM_HINT = 'the largest number of nodes is maxReplicas';
 
 /** Hints for users who write the size limits of a HorizontalPodAutoscaler or of an EKS node group. */
 const LIMIT_HINTS: ReadonlyMap<string, string> = new Map([
-  ['minreplicas', SMALLEST],
-  ['minsize', SMALLEST],
-  ['maxsize', LARGEST],
+  ['minreplicas', MINIMUM_HINT],
+  ['minsize', MINIMUM_HINT],
+  ['maxsize', MAXIMUM_HINT],
 ]);
 
 /** Says what to write instead, if `problem` is about a field that the spec does not have. */

@@ -1,4 +1,4 @@
-import { edgesOf } from './clock-window.ts';
+import { windowCronsOf } from './clock-window.ts';
 import { weekValuesOf } from './cron-expression.ts';
 import type { Schedule } from './spec.ts';
 import { followsPods, type Timetable } from './target.ts';
@@ -20,21 +20,21 @@ export function overruledSchedules(spec: Timetable): Overruled[] {
     const larger = weeks.filter(
       (other) => other.isWeekly && overrules(other.schedule, schedule) && (other.open & open) !== 0n,
     );
-    const alone = larger.reduce((left, other) => left & ~other.open, open);
+    const uncoveredMinutes = larger.reduce((left, other) => left & ~other.open, open);
     // A schedule also has no effect if, whenever no larger one is open, it only repeats `spec.replicas`.
     const repeatsBase =
       schedule.replicas === base &&
       ![spec, schedule].some(followsPods) &&
       weeks.every((other) => other.schedule.replicas >= base);
-    if (larger.length === 0 || (alone !== 0n && !repeatsBase)) return [];
+    if (larger.length === 0 || (uncoveredMinutes !== 0n && !repeatsBase)) return [];
     return [{ name: schedule.name, by: larger.map((other) => other.schedule.name) }];
   });
 }
 
-function overrules(one: Schedule, other: Schedule): boolean {
-  const most = ({ replicas, maxReplicas = replicas }: Schedule): number => maxReplicas;
-  const isSameZone = one.timezone.toLowerCase() === other.timezone.toLowerCase();
-  return isSameZone && one.replicas > other.replicas && most(one) >= most(other);
+function overrules(schedule: Schedule, other: Schedule): boolean {
+  const maxNodesOf = ({ replicas, maxReplicas = replicas }: Schedule): number => maxReplicas;
+  const isSameZone = schedule.timezone.toLowerCase() === other.timezone.toLowerCase();
+  return isSameZone && schedule.replicas > other.replicas && maxNodesOf(schedule) >= maxNodesOf(other);
 }
 
 interface Week {
@@ -56,7 +56,7 @@ function ones(count: number): bigint {
 function weekOf(schedule: Schedule): Week {
   const [cron, length] =
     schedule.cron === undefined
-      ? [edgesOf(schedule).opens.cron, edgesOf(schedule).lengthMs / 60_000]
+      ? [windowCronsOf(schedule).opens.cron, windowCronsOf(schedule).lengthMs / 60_000]
       : [schedule.cron, schedule.durationMinutes];
   const { minutes, hours, weekdays, isWeekly } = weekValuesOf(cron);
   const lead = Math.ceil(schedule.leadSeconds / 60);

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { cronTimes } from '../../cron/croner.ts';
 import { selectorOf } from './selectors.ts';
-import { claimIn, readSpec } from './spec.ts';
+import { nodeSelectionIn, readSpec } from './spec.ts';
 
 describe('the node selection that is read from an invalid spec', () => {
   it.each([
@@ -27,7 +27,7 @@ describe('the node selection that is read from an invalid spec', () => {
     [{ config: 'nodegroup' }, undefined],
     [null, undefined],
   ])('is, for %o, %o', (input, claim) => {
-    expect(claimIn(input)).toEqual(claim);
+    expect(nodeSelectionIn(input)).toEqual(claim);
   });
 });
 

@@ -76,11 +76,11 @@ export function windowsAt(
   const before = (at - 1) as EpochMs;
   const hasFloor = spec.overrides.some(({ floor, start, end }) => floor && start < at && at < end);
   /**
-   * Returns how a window contributes to the change: `was` is true if it is open just before, `is` if it is open from
+   * Returns how a window contributes to the change: `wasOpen` is true if it is open just before, `isOpenNow` if it is open from
    * then on.
    */
-  const eventOf = (window: Target['source'], replicas: number, was: boolean, is: boolean) => {
-    const said = (target: Target) => target.source === window && target.replicas === replicas;
+  const eventOf = (window: Target['source'], replicas: number, wasOpen: boolean, isOpenNow: boolean) => {
+    const decides = (target: Target) => target.source === window && target.replicas === replicas;
     // A schedule below `spec.replicas` can make a `floor` override take effect when it opens, and lose it when it
     // closes.
     const uncovers = (base: Target, floor: Target) =>
@@ -89,8 +89,8 @@ export function windowsAt(
       floor.source === 'override' &&
       floor.replicas < base.replicas &&
       hasFloor;
-    if (was && !is && (said(from) || uncovers(to, from))) return 'closes';
-    return !was && is && (said(to) || uncovers(from, to)) ? 'opens' : undefined;
+    if (wasOpen && !isOpenNow && (decides(from) || uncovers(to, from))) return 'closes';
+    return !wasOpen && isOpenNow && (decides(to) || uncovers(from, to)) ? 'opens' : undefined;
   };
   const overrides = spec.overrides.flatMap(({ name, start, end, replicas }): WindowEvent[] => {
     const isOpen = (now: EpochMs) => start <= now && now < end;

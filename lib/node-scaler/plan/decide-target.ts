@@ -1,6 +1,6 @@
 import type { CronTimes } from '../gameservernode/cron-times.ts';
 import { isShared } from '../gameservernode/shared-spec.ts';
-import { type Clamped, clamp, type Target, targetWithDemand } from '../gameservernode/target.ts';
+import { type ClampedTarget, clamp, type Target, targetWithDemand } from '../gameservernode/target.ts';
 import type { GroupNodes } from '../state/node-pool.ts';
 import type { PoolState } from '../state/observation.ts';
 import { type BufferPlan, planBuffer } from './buffer.ts';
@@ -15,7 +15,7 @@ export interface TargetDecision {
   /** The floor, raised as far as pods or Cluster Autoscaler need. */
   readonly target: Target;
   /** The target, limited to the minimum and maximum of the cloud's group. The tick scales to this size. */
-  readonly effectiveTarget: Clamped;
+  readonly effectiveTarget: ClampedTarget;
   /** How the buffer was calculated. Undefined if the group has none. */
   readonly buffer?: BufferPlan | undefined;
   /** What the pods need. Undefined unless a `maxReplicas` applies now. */

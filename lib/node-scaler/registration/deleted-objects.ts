@@ -7,7 +7,7 @@ import {
   recordError,
   tryCall,
 } from '../state/tick-context.ts';
-import { failed } from './plan.ts';
+import { registrationFailure } from './plan.ts';
 import { hasTime, PoolSync } from './pool-sync.ts';
 
 type Ports = OrphanPorts & { readonly registry: NodeRegistry | undefined };
@@ -18,27 +18,32 @@ type Ports = OrphanPorts & { readonly registry: NodeRegistry | undefined };
  * ledger. Makes no calls if there are no such objects, and changes nothing without a complete snapshot of the
  * cluster.
  */
-export async function leaveOrphans(orphans: readonly RegisteredOrphan[], ports: Ports): Promise<OrphanOutcome[]> {
+export async function unregisterDeletedObjects(
+  orphans: readonly RegisteredOrphan[],
+  ports: Ports,
+): Promise<OrphanOutcome[]> {
   if (orphans.length === 0) return [];
   const contexts = orphans.map((orphan) => contextOf(orphan, ports));
-  await leaveAll(contexts, ports);
+  await unregisterAll(contexts, ports);
   return contexts.map(({ object, actions, errors, findings, outOfTime }) => ({
     name: object,
     report: { actions, errors, findings, outOfTime },
   }));
 }
 
-async function leaveAll(contexts: readonly ObjectContext[], { cluster, registry, locate }: Ports): Promise<void> {
+async function unregisterAll(contexts: readonly ObjectContext[], { cluster, registry, locate }: Ports): Promise<void> {
   if (registry === undefined) {
     for (const { findings } of contexts)
-      findings.push(failed('nodes cannot be removed from Berth, because this process has no connection to it'));
+      findings.push(
+        registrationFailure('nodes cannot be removed from Berth, because this process has no connection to it'),
+      );
     return;
   }
   // `hasTime` records a timeout, so it is called for every object.
-  const timely = contexts.filter(hasTime);
-  if (timely.length === 0) return;
+  const withTimeLeft = contexts.filter(hasTime);
+  if (withTimeLeft.length === 0) return;
   const snapshot = await tryCall(() => cluster.snapshot());
-  for (const context of timely) {
+  for (const context of withTimeLeft) {
     const { registration } = context.ledger;
     if (!snapshot.ok) recordError(context, 'read', 'cluster', snapshot.error);
     else if (registration !== undefined && hasTime(context)) {

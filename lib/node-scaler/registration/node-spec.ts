@@ -26,7 +26,7 @@ export const BERTH_LABELS = {
   drained: 'berth/drained-by-cordon',
 } as const;
 
-const RESERVED = 'berth/';
+const RESERVED_PREFIX = 'berth/';
 
 /** The value of label `registeredBy`. */
 export function registrarOf(cluster: string, object: string): string {
@@ -118,16 +118,16 @@ export function differs({ capacity, labels, status, drain }: NodeSpecInput, befo
   return canonicalJson(wanted) !== canonicalJson({ capacity: had, labels: named, status: was, drain: drains });
 }
 
-interface Drained {
+interface DrainFields {
   readonly spec: { readonly drain?: boolean };
   readonly labels: Readonly<Record<string, string>>;
 }
 
-function drainOf(wanted: boolean, registrar: string, before: RegisteredNode | undefined): Drained {
+function drainOf(wanted: boolean, registrar: string, before: RegisteredNode | undefined): DrainFields {
   const ours = before?.labels[BERTH_LABELS.drained] !== undefined;
   if (!wanted) return { spec: ours ? { drain: false } : {}, labels: {} };
-  const others = before?.drain === true && !ours;
-  return { spec: { drain: true }, labels: others ? {} : { [BERTH_LABELS.drained]: registrar } };
+  const drainedByOthers = before?.drain === true && !ours;
+  return { spec: { drain: true }, labels: drainedByOthers ? {} : { [BERTH_LABELS.drained]: registrar } };
 }
 
 /** Berth's names and units (docs/workers.md). All other resources are counted in whole units. */
@@ -158,7 +158,7 @@ const LABEL_VALUE = /^[A-Za-z0-9_.-]*$/;
  */
 function labelsOf(labels: ObservedNode['labels']): Record<string, string> {
   const fits = ([name, value]: readonly [string, string]) =>
-    !name.startsWith(RESERVED) &&
+    !name.startsWith(RESERVED_PREFIX) &&
     LABEL_NAME.test(name) &&
     LABEL_VALUE.test(value) &&
     Math.max(name.length, value.length) <= BOUNDS.labelLength;

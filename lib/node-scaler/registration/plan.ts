@@ -23,18 +23,18 @@ export function presentNodes({ nodes }: Pick<GroupNodes, 'nodes'>, actions: read
     actions.some((action) => action.kind === kind && isAbout(action, name));
   return nodes
     .filter(({ node }) => !did('node-deleted', node.name))
-    .map(({ node, class: of, duplicates, live }) => {
+    .map(({ node, class: nodeClass, duplicates, live }) => {
       const cordoned = did('cordoned', node.name) || (node.unschedulable && !did('uncordoned', node.name));
       // A machine with two Nodes must not offer its resources twice.
-      const countsElsewhere = duplicates !== undefined && !live;
+      const isDuplicateNode = duplicates !== undefined && !live;
       return {
         node,
         drain:
           cordoned ||
-          of === 'leaving' ||
+          nodeClass === 'leaving' ||
           hasRemovalTaint(node) ||
           announcementOf(node)?.kind === 'ending' ||
-          countsElsewhere,
+          isDuplicateNode,
       };
     });
 }
@@ -85,7 +85,7 @@ export function planRegistration(view: RegistrationView): RegistrationPlan {
   const registered = new Map([...view.registered].map((one) => [one.nodeId, one]));
   const [removals, entries, findings]: [Removal[], RegistryEntry[], Finding[]] = [[], [], []];
   let keeps = false;
-  const entryOf = (spec: RegistryEntry['spec'], seen: RegisteredNode) => {
+  const addIfChanged = (spec: RegistryEntry['spec'], seen: RegisteredNode) => {
     if (differs(spec, seen)) entries.push({ spec, seen });
   };
   const leave = (seen: RegisteredNode) => {
@@ -93,9 +93,9 @@ export function planRegistration(view: RegistrationView): RegistrationPlan {
     if ('removal' in departure) removals.push(departure.removal);
     else {
       keeps = true;
-      entryOf(departure.spec, seen);
+      addIfChanged(departure.spec, seen);
     }
-    if (departure.message !== undefined) findings.push(failed(departure.message));
+    if (departure.message !== undefined) findings.push(registrationFailure(departure.message));
     return 'removal' in departure;
   };
   for (const present of view.present) {
@@ -103,14 +103,16 @@ export function planRegistration(view: RegistrationView): RegistrationPlan {
     const seen = registered.get(node.name);
     if (!isId(node.name)) {
       findings.push(
-        failed(`node ${node.name} is not registered in pool ${pool}, because its name is not a valid id in Berth`),
+        registrationFailure(
+          `node ${node.name} is not registered in pool ${pool}, because its name is not a valid id in Berth`,
+        ),
       );
     } else if (seen === undefined) {
       entries.push({ spec: specOf(present, pool, registrar, undefined) });
     } else if (!isRegisteredBy(registrar, seen)) {
-      findings.push(failed(foreignMessage(seen, pool)));
+      findings.push(registrationFailure(foreignMessage(seen, pool)));
     } else if (isMachineOf(seen, node)) {
-      entryOf(specOf(present, pool, registrar, seen), seen);
+      addIfChanged(specOf(present, pool, registrar, seen), seen);
     } else if (leave(seen)) {
       entries.push({ spec: specOf(present, pool, registrar, undefined) });
     }
@@ -147,7 +149,7 @@ function departureOf(seen: RegisteredNode, fate: MachineFate, { pool, registrar 
 }
 
 /** A finding about the registrations in a pool of Berth. */
-export function failed(message: string): Finding {
+export function registrationFailure(message: string): Finding {
   return { reason: 'RegistrationFailed', message };
 }
 

@@ -5,7 +5,14 @@ import { attempt, type ObjectContext, recordError, updateLedger } from '../state
 import { isAllowed, notAllowedToLeave } from './allowed-pools.ts';
 import { type FateView, machineFateOf, machinesToLocate } from './machine-fate.ts';
 import { BERTH_LABELS, compareMachine, isRegisteredBy, type PresentNode, registrarOf } from './node-spec.ts';
-import { digestOf, failed, planRegistration, presentNodes, type RegistrationPlan, type Removal } from './plan.ts';
+import {
+  digestOf,
+  planRegistration,
+  presentNodes,
+  type RegistrationPlan,
+  type Removal,
+  registrationFailure,
+} from './plan.ts';
 import type { RegistryView } from './read.ts';
 
 /** The sources that show whether the machine of a registered node has been terminated. */
@@ -50,7 +57,7 @@ export class PoolSync {
   async update(pool: string, seen: Pick<GroupNodes, 'nodes'>, { answer, asked }: RegistryView): Promise<void> {
     if (!answer.ok) {
       recordError(this.#context, 'readRegistry', pool, answer.error);
-      this.#report(unreadMessage(pool, answer.error.message));
+      this.#report(readFailureMessage(pool, answer.error.message));
       return;
     }
     const known = answer.value.get(pool);
@@ -64,11 +71,11 @@ export class PoolSync {
     const digest = digestOf(present);
     const last = this.#context.ledger.registration;
     const grouped = this.#sources.group !== undefined;
-    const settled =
+    const isUnchanged =
       last?.digest === digest &&
       (last.grouped ?? false) === grouped &&
       present.every(({ node }) => asked.get(pool)?.has(node.name));
-    if (settled) {
+    if (isUnchanged) {
       await this.#carryOut(pool, await this.#plan(pool, present, [...known.values()]));
       return;
     }
@@ -100,7 +107,7 @@ export class PoolSync {
       registrar: this.#registrar,
       present,
       registered,
-      machineFateOf: (one) => machineFateOf(one, view),
+      machineFateOf: (registeredNode) => machineFateOf(registeredNode, view),
     });
   }
 
@@ -110,39 +117,39 @@ export class PoolSync {
    */
   async #locate(instances: readonly string[]): Promise<ReadonlyMap<string, InstanceLocation>> {
     if (instances.length === 0 || !this.#wereGrouped()) return new Map();
-    const answer = await attempt(this.#context, 'read', this.#context.object, () => this.#sources.locate(instances));
-    return answer.ok ? answer.value : new Map(instances.map((instance) => [instance, 'here']));
+    const result = await attempt(this.#context, 'read', this.#context.object, () => this.#sources.locate(instances));
+    return result.ok ? result.value : new Map(instances.map((instance) => [instance, 'here']));
   }
 
   /** Applies a registration plan. Returns true if it all succeeded, and no node is left to unregister. */
   async #carryOut(pool: string, { removals, entries, findings, keeps }: RegistrationPlan): Promise<boolean> {
     this.#context.findings.push(...findings);
-    const stay = new Set<string>();
+    const notRemoved = new Set<string>();
     for (const removal of removals) {
       if (!hasTime(this.#context)) return false;
-      if (!(await this.#remove(pool, removal))) stay.add(removal.seen.nodeId);
+      if (!(await this.#remove(pool, removal))) notRemoved.add(removal.seen.nodeId);
     }
-    const free = entries.filter(({ spec, seen }) => seen !== undefined || !stay.has(spec.nodeId));
-    if (free.length > 0 && !hasTime(this.#context)) return false;
-    const done = free.length === 0 || (await this.#register(pool, free));
-    return done && stay.size === 0 && !keeps;
+    const toRegister = entries.filter(({ spec, seen }) => seen !== undefined || !notRemoved.has(spec.nodeId));
+    if (toRegister.length > 0 && !hasTime(this.#context)) return false;
+    const done = toRegister.length === 0 || (await this.#register(pool, toRegister));
+    return done && notRemoved.size === 0 && !keeps;
   }
 
   async #register(pool: string, entries: RegistrationPlan['entries']): Promise<boolean> {
     const context = this.#context;
-    const answer = await attempt(context, 'register', pool, () => this.#registry.register(entries));
-    if (!answer.ok) {
-      this.#report(`some or all nodes of pool ${pool} were not registered: ${answer.error.message}`);
+    const result = await attempt(context, 'register', pool, () => this.#registry.register(entries));
+    if (!result.ok) {
+      this.#report(`some or all nodes of pool ${pool} were not registered: ${result.error.message}`);
       return false;
     }
-    for (const node of answer.value)
+    for (const node of result.value)
       this.#report(`somebody else registered node ${node} of pool ${pool} at the same time, so it is left alone`);
-    const left = new Set(answer.value);
+    const conflicted = new Set(result.value);
     for (const { spec, seen } of entries) {
-      if (seen === undefined && !left.has(spec.nodeId))
+      if (seen === undefined && !conflicted.has(spec.nodeId))
         context.actions.push({ kind: 'registered', node: spec.nodeId, pool });
     }
-    return left.size === 0;
+    return conflicted.size === 0;
   }
 
   /** Removes a node. If that orphans tasks, the cluster is read once more before. True if the node is gone. */
@@ -154,17 +161,17 @@ export class PoolSync {
       const fresh = await attempt(context, 'read', nodeId, () => context.cluster.readNode(nodeId));
       if (!fresh.ok || (fresh.value !== undefined && this.#mayBeSameMachine(seen, fresh.value))) return false;
     }
-    const answer = await attempt(context, 'unregister', nodeId, () => this.#registry.remove(pool, seen, { force }));
-    if (!answer.ok) {
-      this.#report(`node ${nodeId} could not be removed from pool ${pool}: ${answer.error.message}`);
+    const result = await attempt(context, 'unregister', nodeId, () => this.#registry.remove(pool, seen, { force }));
+    if (!result.ok) {
+      this.#report(`node ${nodeId} could not be removed from pool ${pool}: ${result.error.message}`);
       return false;
     }
-    if (answer.value === 'later') return false;
-    if (answer.value === 'held') {
+    if (result.value === 'later') return false;
+    if (result.value === 'held') {
       if (!removal.force) this.#report(removal.held);
       return false;
     }
-    context.actions.push({ kind: 'unregistered', node: nodeId, pool, orphaned: answer.value });
+    context.actions.push({ kind: 'unregistered', node: nodeId, pool, orphaned: result.value });
     return true;
   }
 
@@ -176,9 +183,9 @@ export class PoolSync {
   }
 
   async #list(pool: string): Promise<readonly RegisteredNode[] | undefined> {
-    const answer = await attempt(this.#context, 'readRegistry', pool, () => this.#registry.list(pool));
-    if (answer.ok) return answer.value;
-    this.#report(unreadMessage(pool, answer.error.message));
+    const result = await attempt(this.#context, 'readRegistry', pool, () => this.#registry.list(pool));
+    if (result.ok) return result.value;
+    this.#report(readFailureMessage(pool, result.error.message));
     return undefined;
   }
 
@@ -201,11 +208,11 @@ export class PoolSync {
   }
 
   #report(message: string): void {
-    this.#context.findings.push(failed(message));
+    this.#context.findings.push(registrationFailure(message));
   }
 }
 
-function unreadMessage(pool: string, why: string): string {
+function readFailureMessage(pool: string, why: string): string {
   return `the registered nodes of pool ${pool} could not be read: ${why}. They count as eligible, and stay registered as they are`;
 }
 

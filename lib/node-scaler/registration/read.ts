@@ -75,7 +75,7 @@ export function withEligibility(
  * Why Berth's tasks forbid terminating a node's machine, if they do. It also checks the pool that the spec named
  * before.
  */
-export async function rejectEnd(
+export async function reasonToKeepMachine(
   context: TickContext,
   node: string,
   registry: NodeRegistry | undefined,
@@ -88,9 +88,9 @@ export async function rejectEnd(
       if (pool === last) return unknown;
       continue;
     }
-    const answer = await attempt(context, 'readRegistry', pool, () => registry.tasksOn(pool, node));
-    if (!answer.ok) return unknown;
-    const { tasks, drain, openPlan } = answer.value ?? { tasks: 0, drain: true };
+    const result = await attempt(context, 'readRegistry', pool, () => registry.tasksOn(pool, node));
+    if (!result.ok) return unknown;
+    const { tasks, drain, openPlan } = result.value ?? { tasks: 0, drain: true };
     if (tasks > 0) return `${tasks} ${tasks === 1 ? 'task has' : 'tasks have'} not ended in Berth`;
     if (!drain) return `it is not drained in Berth pool ${pool} yet`;
     if (openPlan !== undefined) return `plan ${openPlan} is open in Berth pool ${pool}, and may have tasks for it`;

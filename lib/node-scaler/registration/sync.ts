@@ -3,32 +3,32 @@ import type { PoolState } from '../state/observation.ts';
 import type { NodeRegistry } from '../state/ports.ts';
 import type { Registrations, TickContext } from '../state/tick-context.ts';
 import { isAllowed, notAllowed } from './allowed-pools.ts';
-import { leaveOrphans } from './deleted-objects.ts';
-import { failed } from './plan.ts';
+import { unregisterDeletedObjects } from './deleted-objects.ts';
+import { registrationFailure } from './plan.ts';
 import { hasTime, PoolSync } from './pool-sync.ts';
-import { type RegistryView, readRegistry, rejectEnd, withEligibility } from './read.ts';
+import { type RegistryView, readRegistry, reasonToKeepMachine, withEligibility } from './read.ts';
 
 /**
  * Registers nodes in `registry`. If that is undefined, a GameServerNode with `config.pool` reports RegistrationFailed.
  */
 export function registrationsIn(registry: NodeRegistry | undefined): Registrations {
   return {
-    leave: (orphans, ports) => leaveOrphans(orphans, { ...ports, registry }),
+    leave: (orphans, ports) => unregisterDeletedObjects(orphans, { ...ports, registry }),
     read: async (objects, snapshot) => {
       const view = await readRegistry(registry, objects, snapshot);
       return {
         snapshotFor: (spec) => withEligibility(snapshot, spec, view),
-        reasonToKeepMachine: (context, node) => rejectEnd(context, node, registry),
+        reasonToKeepMachine: (context, node) => reasonToKeepMachine(context, node, registry),
         sync: (context, poolState, pool) => syncRegistration(context, { poolState, pool, view, registry }),
       };
     },
   };
 }
 
-const NOT_NAMED = 'the object now names another pool or none, and the nodes must leave this one first';
+const POOL_CHANGED_REASON = 'the object now names another pool or none, and the nodes must leave this one first';
 
 /** The state that registrations are updated from, after the actions of a tick. */
-interface Synced {
+interface SyncInput {
   readonly poolState: PoolState;
   readonly pool: GroupNodes;
   /** The registrations as they were before the actions. Undefined: no object of the cluster names a pool that it may use. */
@@ -45,23 +45,23 @@ interface Synced {
  * the ledger holds a digest of all registered nodes. The digest is deleted before registrations change, so the pool
  * is read again if the tick dies in between.
  */
-async function syncRegistration(context: TickContext, synced: Synced): Promise<void> {
-  const wanted = synced.poolState.spec.config.pool;
+async function syncRegistration(context: TickContext, input: SyncInput): Promise<void> {
+  const wanted = input.poolState.spec.config.pool;
   const last = context.ledger.registration;
   if (wanted === undefined && last === undefined) return;
-  if (synced.registry === undefined) {
+  if (input.registry === undefined) {
     context.findings.push(
-      failed('nodes cannot be registered with Berth, because this process has no connection to it'),
+      registrationFailure('nodes cannot be registered with Berth, because this process has no connection to it'),
     );
     return;
   }
   if (!hasTime(context)) return;
-  const { snapshot, group } = synced.poolState;
+  const { snapshot, group } = input.poolState;
   const locate = (instances: readonly string[]) => context.provider.locate(instances);
   const sources = { snapshot, locate, group };
-  const one = new PoolSync(context, sources, synced.registry);
-  if (last !== undefined && last.pool !== wanted && !(await one.leave(last.pool, NOT_NAMED))) return;
+  const poolSync = new PoolSync(context, sources, input.registry);
+  if (last !== undefined && last.pool !== wanted && !(await poolSync.leave(last.pool, POOL_CHANGED_REASON))) return;
   if (wanted === undefined) return;
-  if (!isAllowed(synced.registry, wanted)) context.findings.push(notAllowed(synced.registry, wanted));
-  else if (synced.view !== undefined) await one.update(wanted, synced.pool, synced.view);
+  if (!isAllowed(input.registry, wanted)) context.findings.push(notAllowed(input.registry, wanted));
+  else if (input.view !== undefined) await poolSync.update(wanted, input.pool, input.view);
 }

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { cronTimes } from '../../cron/croner.ts';
 import type { EpochMs } from '../../time.ts';
 import { specWarnings } from '../gameservernode/spec-warnings.ts';
-import { type Accepted, accepted } from './accept.ts';
+import { type AcceptedObject, validateSpecs } from './accept.ts';
 
 const schedule = { name: 'sat', timezone: 'UTC', cron: '0 16 */2 * SAT', durationMinutes: 60, replicas: 9 };
 const spec = { replicas: 2, provider: 'eks', config: { nodegroup: 'games' }, schedules: [schedule] };
@@ -16,13 +16,15 @@ const valid = {
 const object = { name: 'games', createdAt: 0 as EpochMs, deleting: false, spec };
 
 test('an ambiguous cron expression is rejected in a GameServerNode that no tick has accepted', () => {
-  expect(accepted([object], cronTimes)).toMatchObject([
+  expect(validateSpecs([object], cronTimes)).toMatchObject([
     { outcome: { problems: [{ path: 'spec.schedules[0].cron' }] } },
   ]);
 });
 
 test('an ambiguous cron expression that was accepted earlier matches either day field, and gets a warning', () => {
-  const [{ spec: read }] = accepted([{ ...object, status: { conditions: [valid] } }], cronTimes) as [Accepted];
+  const [{ spec: read }] = validateSpecs([{ ...object, status: { conditions: [valid] } }], cronTimes) as [
+    AcceptedObject,
+  ];
   expect(specWarnings(read)).toEqual([expect.stringMatching(/^schedule "sat" starts on days that match either/)]);
   const after = (day: number) => cronTimes.next(schedule, Date.UTC(2026, 5, day, 17) as EpochMs);
   // 6 June 2026 is a Saturday.

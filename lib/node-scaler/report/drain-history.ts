@@ -20,7 +20,7 @@ import { fullName, namesOf } from '../state/sessions.ts';
 export type DrainEvent = Omit<HistoryEvent, 'id' | 'cluster'>;
 
 /** What has happened to one node. `text` continues a sentence about the node. */
-interface Happening extends Pick<HistoryEvent, 'level'> {
+interface NodeEvent extends Pick<HistoryEvent, 'level'> {
   readonly kind: keyof typeof SUMMARIES;
   readonly node: string;
   readonly text: string;
@@ -45,16 +45,20 @@ export function drainHistory(
   { actions, findings }: Pick<Report, 'actions' | 'findings'>,
   drains: readonly DrainStatus[],
 ): DrainHistory {
-  const blocks = newBlocks(state, drains);
-  const happenings = [...findings.flatMap(forcedStep), ...happeningsOf(actions, plan, state), ...blocks.happenings];
+  const blocks = newBlockedDrainEvents(state, drains);
+  const happenings = [
+    ...findings.flatMap(timedOutDrainEvents),
+    ...nodeEventsOf(actions, plan, state),
+    ...blocks.happenings,
+  ];
   const subject = { at: state.now, group: state.object, ...poolOf(state) };
   const events = [...groupBy(happenings, ({ kind, level }) => `${kind} ${level}`).values()].flatMap((alike) =>
-    summedUp(alike, state.object).map((event) => ({ ...subject, ...event })),
+    summarizeEvents(alike, state.object).map((event) => ({ ...subject, ...event })),
   );
   return { events: [...poolEvents(actions, state.object, state.now), ...events], memory: blocks.memory };
 }
 
-const TURNS = {
+const SHARED_GROUP_TEXTS = {
   'group-closed': 'closed to Cluster Autoscaler, so Berth sizes it',
   'group-opened': 'opened, so Cluster Autoscaler sizes it',
 } as const;
@@ -63,7 +67,7 @@ const TURNS = {
 export function poolEvents(actions: readonly Action[], group: string, at: EpochMs): DrainEvent[] {
   return actions.flatMap((action): DrainEvent[] => {
     if (action.kind === 'group-closed' || action.kind === 'group-opened') {
-      const message = `Node group ${group} was ${TURNS[action.kind]} (${action.group}).`;
+      const message = `Node group ${group} was ${SHARED_GROUP_TEXTS[action.kind]} (${action.group}).`;
       return [{ at, group, kind: action.kind, level: 'info', message }];
     }
     if (action.kind !== 'pool-closed' && action.kind !== 'pool-opened') return [];
@@ -83,7 +87,7 @@ function poolOf({ snapshot: { demand } }: PoolState): Pick<HistoryEvent, 'pool'>
 }
 
 /** One event per node, or a single summary if there are more than `SCALER.drainEventsPerKind`. */
-function summedUp(alike: readonly Happening[], group: string): Omit<DrainEvent, 'at'>[] {
+function summarizeEvents(alike: readonly NodeEvent[], group: string): Omit<DrainEvent, 'at'>[] {
   const [first] = alike;
   if (first === undefined || alike.length <= SCALER.drainEventsPerKind) {
     return alike.map(({ kind, level, node, text }) => {
@@ -99,17 +103,17 @@ function summedUp(alike: readonly Happening[], group: string): Omit<DrainEvent, 
   return [{ kind, level, message }];
 }
 
-function forcedStep({ forcedOn: node, message }: Finding): Happening[] {
+function timedOutDrainEvents({ forcedOn: node, message }: Finding): NodeEvent[] {
   return node === undefined
     ? []
     : [{ kind: 'pods-evicted', level: 'warning', node, text: `could not wait any longer: ${message}` }];
 }
 
-function happeningsOf(
+function nodeEventsOf(
   actions: readonly Action[],
   { pool, effectiveTarget, step }: TickPlan,
   { karpenter }: PoolState,
-): Happening[] {
+): NodeEvent[] {
   if (actions.length === 0) return [];
   const nodes = new Map(pool.nodes.map((one) => [one.node.name, one]));
   const evicted = groupBy(
@@ -122,10 +126,10 @@ function happeningsOf(
   const target = `the target is ${size}`;
   const whyCordoned = (name: string): string =>
     step?.planned.some(({ node }) => node.node.name === name) ? 'its pods fit on the other nodes' : target;
-  const info = (kind: Happening['kind'], node: string, text: string): Happening[] => [
+  const info = (kind: NodeEvent['kind'], node: string, text: string): NodeEvent[] => [
     { kind, level: 'info', node, text },
   ];
-  const ofNodes = actions.flatMap((action): Happening[] => {
+  const nodeEvents = actions.flatMap((action): NodeEvent[] => {
     if (action.kind === 'cordoned')
       return info('node-cordoned', action.node, `was cordoned (${action.why ?? whyCordoned(action.node)})`);
     if (action.kind === 'uncordoned')
@@ -137,21 +141,21 @@ function happeningsOf(
     const lost = stillRunningOn(one, new Set(evicted.get(action.node)?.map(fullName)));
     return info('node-removed', action.node, `was removed (${why}), and ${machine}${lost}`);
   });
-  const ofPods = [...evicted].flatMap(([node, pods]) => {
-    const told = (some: typeof pods, what: string): Happening[] =>
+  const podEvents = [...evicted].flatMap(([node, pods]) => {
+    const describePods = (some: typeof pods, what: string): NodeEvent[] =>
       some.length === 0
         ? []
         : info('pods-evicted', node, `had ${countedNoun(some.length, 'pod')} ${what}: ${namesOf(some)}`);
     const deleted = pods.filter(({ isDeleted }) => isDeleted);
     return [
-      ...told(
+      ...describePods(
         pods.filter(({ isDeleted }) => !isDeleted),
         'evicted for its drain',
       ),
-      ...told(deleted, 'deleted, because ignoreBudgetsAtZero overruled a refused eviction'),
+      ...describePods(deleted, 'deleted, because ignoreBudgetsAtZero overruled a refused eviction'),
     ];
   });
-  return [...ofPods, ...ofNodes];
+  return [...podEvents, ...nodeEvents];
 }
 
 function stillRunningOn(one: PoolNode | undefined, evicted: ReadonlySet<string>): string {
@@ -163,15 +167,15 @@ function stillRunningOn(one: PoolNode | undefined, evicted: ReadonlySet<string>)
 }
 
 /** The new events about waiting drains: one for each new cause, and one when a drain is first reported as blocked. */
-function newBlocks(
+function newBlockedDrainEvents(
   { memory }: PoolState,
   drains: readonly DrainStatus[],
-): { readonly happenings: Happening[]; readonly memory: PoolMemory['toldBlocks'] } {
+): { readonly happenings: NodeEvent[]; readonly memory: PoolMemory['toldBlocks'] } {
   const before = new Map(memory?.toldBlocks?.map(({ drain, causes }) => [drain, causes]));
-  const happenings: Happening[] = [];
-  const told: NonNullable<PoolMemory['toldBlocks']> = [];
+  const happenings: NodeEvent[] = [];
+  const reported: NonNullable<PoolMemory['toldBlocks']> = [];
   for (const { node, waitsFor, cause, isReported } of drains) {
-    if (told.length === SCALER.blockedDrainsRemembered) break;
+    if (reported.length === SCALER.blockedDrainsRemembered) break;
     const drain = sha256(cordonIdOf(node)).toString('base64url', 0, 6);
     const known = before.get(drain) ?? [];
     const fresh = [cause ?? [], isReported ? 'reported' : []].flat().filter((one) => !known.includes(one));
@@ -179,7 +183,7 @@ function newBlocks(
       const level = isReported ? 'warning' : 'info';
       happenings.push({ kind: 'drain-blocked', level, node: node.name, text: `cannot be removed yet: ${waitsFor}` });
     }
-    if (known.length + fresh.length > 0) told.push({ drain, causes: [...known, ...fresh] });
+    if (known.length + fresh.length > 0) reported.push({ drain, causes: [...known, ...fresh] });
   }
-  return { happenings, memory: told.length > 0 ? told : undefined };
+  return { happenings, memory: reported.length > 0 ? reported : undefined };
 }

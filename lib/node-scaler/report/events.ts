@@ -12,7 +12,7 @@ import { fullName } from '../state/sessions.ts';
 import type { TickContext } from '../state/tick-context.ts';
 import type { ObjectOutcome } from './accept.ts';
 import type { Condition, PoolStatus } from './status.ts';
-import { conditionsIn, type FoundCondition } from './status-json.ts';
+import { conditionsIn, type RawCondition } from './status-json.ts';
 
 /** Longest message of an event that the API server accepts, in characters (`validation.go` of core/v1 events). */
 const MESSAGE_LENGTH = 1_024;
@@ -75,9 +75,9 @@ export function conditionEvents(
   object: Subject & Pick<GameServerNodeObject, 'status' | 'createdAt'>,
   at: EpochMs,
 ): ClusterEvent[] {
-  const there = conditionsIn(object.status);
+  const stored = conditionsIn(object.status);
   return conditions
-    .flatMap((now) => conditionTexts(now, there, { at, createdAt: object.createdAt }))
+    .flatMap((now) => conditionTexts(now, stored, { at, createdAt: object.createdAt }))
     .map((text) => eventOf(text, object, at));
 }
 
@@ -149,7 +149,7 @@ function actionTexts(action: Action): EventText[] {
     case 'unregistered':
       return normal(
         'NodeUnregistered',
-        `node ${action.node} is removed from pool ${action.pool}${orphans(action.orphaned)}`,
+        `node ${action.node} is removed from pool ${action.pool}${orphanedTasksText(action.orphaned)}`,
       );
     case 'server-deleted':
       return normal('ServerDeleted', `game server ${fullName(action)} is deleted`);
@@ -177,7 +177,7 @@ function inBrackets(detail: string | undefined): string {
   return detail === undefined ? '' : ` (${detail})`;
 }
 
-function orphans(count: number): string {
+function orphanedTasksText(count: number): string {
   return count === 0 ? '' : `, which orphans ${count} ${count === 1 ? 'task' : 'tasks'}`;
 }
 
@@ -187,8 +187,8 @@ interface Times {
   readonly createdAt: EpochMs;
 }
 
-function conditionTexts(now: Condition, there: ReadonlyMap<string, FoundCondition>, times: Times): EventText[] {
-  const before = lastKnown(there.get(now.type));
+function conditionTexts(now: Condition, stored: ReadonlyMap<string, RawCondition>, times: Times): EventText[] {
+  const before = lastKnown(stored.get(now.type));
   if (isFlapping(now, before, times)) return [];
   if (now.type === 'Valid') return validTexts(now, before);
   if (now.type === 'Degraded') return degradedTexts(now, before);
@@ -196,12 +196,12 @@ function conditionTexts(now: Condition, there: ReadonlyMap<string, FoundConditio
 }
 
 /** The stored condition, unless its status is Unknown, which gives nothing to compare with. */
-function lastKnown(there: FoundCondition | undefined): FoundCondition | undefined {
-  return there?.status === 'Unknown' ? undefined : there;
+function lastKnown(stored: RawCondition | undefined): RawCondition | undefined {
+  return stored?.status === 'Unknown' ? undefined : stored;
 }
 
 /** The Event for a change of the condition Valid. A new object that is accepted without warnings gets none. */
-function validTexts(now: Condition, before: FoundCondition | undefined): EventText[] {
+function validTexts(now: Condition, before: RawCondition | undefined): EventText[] {
   const { status, reason, message } = now;
   if (status === before?.status && reason === before.reason && isSameMessage(now, textOf(before.message))) return [];
   if (status === 'False') return [{ type: 'Warning', reason, message }];
@@ -210,7 +210,7 @@ function validTexts(now: Condition, before: FoundCondition | undefined): EventTe
 }
 
 /** The Event for a change of the condition Degraded. Messages are not compared, because they change with every tick. */
-function degradedTexts({ status, reason, message }: Condition, before: FoundCondition | undefined): EventText[] {
+function degradedTexts({ status, reason, message }: Condition, before: RawCondition | undefined): EventText[] {
   // The pool was not read. Condition Valid says why.
   if (status === 'Unknown') return [];
   if (status === (before?.status ?? 'False') && (status === 'False' || reason === before?.reason)) return [];
@@ -221,7 +221,12 @@ function degradedTexts({ status, reason, message }: Condition, before: FoundCond
 }
 
 /** The condition reasons that come and go while an API fails intermittently. */
-const CALL_REASONS: readonly unknown[] = ['ProviderUnreachable', 'ObservationFailed', 'Unknown', 'TerminateRefused'];
+const TRANSIENT_REASONS: readonly unknown[] = [
+  'ProviderUnreachable',
+  'ObservationFailed',
+  'Unknown',
+  'TerminateRefused',
+];
 
 /**
  * True if a condition is changing back and forth because calls fail intermittently. An Event for each change would bury
@@ -229,11 +234,11 @@ const CALL_REASONS: readonly unknown[] = ['ProviderUnreachable', 'ObservationFai
  */
 function isFlapping(
   { status, reason }: Condition,
-  before: FoundCondition | undefined,
+  before: RawCondition | undefined,
   { at, createdAt }: Times,
 ): boolean {
   if (before === undefined || status === before.status) return false;
-  if (![reason, before.reason].some((one) => CALL_REASONS.includes(one))) return false;
+  if (![reason, before.reason].some((one) => TRANSIENT_REASONS.includes(one))) return false;
   const since = Date.parse(textOf(before.lastTransitionTime));
   const isRecent = (earlier: number, later: number) =>
     later >= earlier && later - earlier < SCALER.flappingSeconds * 1000;

@@ -6,7 +6,7 @@ import type { PoolMemory } from '../state/memory.ts';
 import type { PoolState } from '../state/observation.ts';
 
 /** The operations that never cause WritesFailing, because they are reads or their failures are reported separately. */
-const TOLD_ELSEWHERE: readonly Operation[] = ['read', 'readRegistry', 'register', 'unregister', 'endMachine'];
+const REPORTED_ELSEWHERE: readonly Operation[] = ['read', 'readRegistry', 'register', 'unregister', 'endMachine'];
 
 /**
  * Reports writes that have failed twice: the same write, or the same operation in consecutive ticks, because a broken
@@ -18,14 +18,17 @@ export function failedWrites(
 ): { readonly findings: readonly Finding[]; readonly failed: PoolMemory['failed'] } {
   const before = (memory.failed ?? []).filter(({ at }) => !hasLasted(at, SCALER.failedWriteSeconds, now));
   // GKE and AKS reject a scale-up for which they lack capacity. That is reported as CapacityShortage.
-  const lacksRoom = ({ operation, kind }: TickError) =>
+  const isCapacityError = ({ operation, kind }: TickError) =>
     operation === 'increase' && kind === 'rejected' && capabilities.isAsynchronous;
   // Ignore conflicts, which are only lost races, and denials, which are already reported the first time.
   const writes = errors
-    .filter((error) => !lacksRoom(error))
+    .filter((error) => !isCapacityError(error))
     .filter(
       ({ operation, kind, code }) =>
-        !TOLD_ELSEWHERE.includes(operation) && kind !== 'conflict' && kind !== 'denied' && code !== ADMISSION_DENIED,
+        !REPORTED_ELSEWHERE.includes(operation) &&
+        kind !== 'conflict' &&
+        kind !== 'denied' &&
+        code !== ADMISSION_DENIED,
     );
   const repeated = writes.filter(({ operation, subject }) =>
     before.some((one) => one.operation === operation && (one.subject === subject || one.at === memory.seen?.at)),

@@ -17,20 +17,20 @@ export function leftCordoned(
   pool: GroupNodes,
 ): { readonly findings: readonly Finding[]; readonly memory: PoolMemory['foreignCordons'] } {
   const known = new Map(memory?.foreignCordons?.map(({ uid, since }) => [uid, isInFuture(since, now) ? now : since]));
-  const followed = pool.nodes
-    .filter((one) => isLeft(one, object))
+  const tracked = pool.nodes
+    .filter((one) => isCordonedByOthers(one, object))
     .map(({ node: { name, uid } }) => ({ name, uid, since: known.get(uid) ?? now }))
     .sort((a, b) => a.since - b.since || (a.name < b.name ? -1 : 1))
     .slice(0, SCALER.undoneCordonsRemembered);
   // An agent group's own drains may wait for jobs indefinitely, so a manual drain uses the default warning time.
   const seconds = isAgentGroup({ snapshot }) ? SCALER.drainWarningSeconds : spec.drainWarningSeconds;
-  const late = followed.filter(({ since }) => hasLasted(since, seconds, now)).map(({ name }) => name);
+  const late = tracked.filter(({ since }) => hasLasted(since, seconds, now)).map(({ name }) => name);
   const message = snapshot.demand
     ? `nodes have been manually drained for ${ageText(seconds * 1000)} or more, and their machines keep running: ${listed(late, SCALER.namesInMessage)}. To let Berth use or remove one, run \`berth node drain ${late[0]} off --pool ${snapshot.demand.status.pool}\`. To keep it, run \`berth scaler hold ${late[0]}\``
     : `somebody else has cordoned or claimed nodes and left them for ${ageText(spec.drainWarningSeconds * 1000)} or more, as a failed upgrade does: ${listed(late, SCALER.namesInMessage)}. Their machines keep running: uncordon them (\`kubectl uncordon ${late[0]}\`) or remove the other tool's taint. To keep one, run \`berth scaler hold ${late[0]}\``;
   return {
     findings: late.length === 0 ? [] : [{ reason: 'LeftCordoned', message }],
-    memory: followed.length === 0 ? undefined : followed.map(({ uid, since }) => ({ uid, since })),
+    memory: tracked.length === 0 ? undefined : tracked.map(({ uid, since }) => ({ uid, since })),
   };
 }
 
@@ -38,7 +38,7 @@ export function leftCordoned(
  * True if a person or another tool has cordoned or tainted the node. Cordons of other GameServerNodes are reported
  * elsewhere.
  */
-function isLeft({ node, live, ours }: PoolNode, object: string): boolean {
+function isCordonedByOthers({ node, live, ours }: PoolNode, object: string): boolean {
   if (!live || node.deleting || isOnHold(node)) return false;
   return hasRemovalTaint(node) || (node.unschedulable && !ours && (cordonerOf(node) ?? object) === object);
 }

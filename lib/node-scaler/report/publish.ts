@@ -21,15 +21,15 @@ interface PublishPorts {
   readonly eventsUntil: EpochMs;
 }
 
-type Unsent = Omit<ClusterEvent, 'object'>;
+type UnsentEvent = Omit<ClusterEvent, 'object'>;
 
 /** The progress of writing one GameServerNode's status and Events. */
 interface Publication extends PublishPorts {
   readonly object: GameServerNodeObject;
   readonly before: PoolMemory;
   readonly outcome: ObjectOutcome | undefined;
-  readonly events: Unsent[];
-  readonly sent: Set<Unsent>;
+  readonly events: UnsentEvent[];
+  readonly sent: Set<UnsentEvent>;
   readonly errors: TickError[];
 }
 
@@ -55,15 +55,16 @@ export async function publish(
       outcome: outcomes.find(({ name }) => name === object.name),
     };
   });
-  for (const one of all) await writeStatus(one);
-  for (const one of all)
+  for (const publication of all) await writeStatus(publication);
+  for (const publication of all)
     await sendEvents(
-      one,
-      one.events.filter((event) => !isAboutServer(event)),
+      publication,
+      publication.events.filter((event) => !isAboutServer(event)),
       1,
     );
-  for (const one of all) await sendEvents(one, one.events.filter(isAboutServer), SCALER.eventsAtOnce);
-  const kept = new Map(all.map((one) => [one.object.uid, memoryAfter(one)]));
+  for (const publication of all)
+    await sendEvents(publication, publication.events.filter(isAboutServer), SCALER.eventsAtOnce);
+  const kept = new Map(all.map((publication) => [publication.object.uid, memoryAfter(publication)]));
   return { errors: all.flatMap(({ errors }) => errors), kept };
 }
 
@@ -71,17 +72,17 @@ export async function publish(
  * Writes the status if it has changed, and queues the Events. Those about conditions are queued only if the write
  * succeeds, or the next tick would repeat them.
  */
-async function writeStatus(one: Publication): Promise<void> {
-  const { to, object, before, outcome, events } = one;
+async function writeStatus(publication: Publication): Promise<void> {
+  const { to, object, before, outcome, events } = publication;
   if (outcome === undefined) return;
-  const at = one.clock();
+  const at = publication.clock();
   events.push(...targetEvents(outcome, before, object, at), ...actionEvents(outcome.report, object, at));
   const shown = statusJson(outcome.status, object, at, before.seen?.at);
   if (isSameJson(shown, object.status)) return;
-  if (await write(one, 'status', () => to.writeStatus(object, shown))) {
+  if (await write(publication, 'status', () => to.writeStatus(object, shown))) {
     events.push(...conditionEvents(outcome.status, object, at));
   }
-  const failing = unpublishedOf(one);
+  const failing = unpublishedOf(publication);
   // Only an Event can show that the status cannot be written, so repeat it before Kubernetes expires it.
   if (failing !== undefined && failing.ticks % REMINDER_TICKS === 2) {
     events.push({ type: 'Warning', reason: 'WritesFailing', message: failing.message, at });
@@ -91,31 +92,35 @@ async function writeStatus(one: Publication): Promise<void> {
 const REMINDER_TICKS = 30;
 
 /** True for the Event of a deleted game server. There can be thousands, so they are sent last and dropped first. */
-function isAboutServer({ reason }: Unsent): boolean {
+function isAboutServer({ reason }: UnsentEvent): boolean {
   return reason === 'ServerDeleted';
 }
 
-async function sendEvents(one: Publication, events: readonly Unsent[], atOnce: number): Promise<void> {
-  const object = { name: one.object.name, uid: one.object.uid };
+async function sendEvents(publication: Publication, events: readonly UnsentEvent[], atOnce: number): Promise<void> {
+  const object = { name: publication.object.name, uid: publication.object.uid };
   // A 422 concerns only one Event. After any other failure the remaining ones would fail too.
-  const isTaking = () => one.errors.every(({ operation, code }) => operation !== 'event' || code === '422');
+  const acceptsEvents = () =>
+    publication.errors.every(({ operation, code }) => operation !== 'event' || code === '422');
   const waiting = events.values();
-  const lane = async () => {
+  const worker = async () => {
     for (const event of waiting) {
-      if (isTaking() && (await write(one, 'event', () => one.to.createEvent({ ...event, object }))))
-        one.sent.add(event);
+      if (
+        acceptsEvents() &&
+        (await write(publication, 'event', () => publication.to.createEvent({ ...event, object })))
+      )
+        publication.sent.add(event);
     }
   };
-  await Promise.all(Array.from({ length: atOnce }, lane));
+  await Promise.all(Array.from({ length: atOnce }, worker));
 }
 
-function memoryAfter(one: Publication): PoolMemory {
-  const unsent = one.events
-    .filter((event) => !one.sent.has(event))
+function memoryAfter(publication: Publication): PoolMemory {
+  const unsent = publication.events
+    .filter((event) => !publication.sent.has(event))
     .sort((a, b) => Number(isAboutServer(b)) - Number(isAboutServer(a)))
     .slice(-SCALER.unsentEvents)
     .map(({ type, reason, message, at }) => ({ type, reason, message, at }));
-  return { ...(one.outcome?.memory ?? one.before), unsent, unpublished: unpublishedOf(one) };
+  return { ...(publication.outcome?.memory ?? publication.before), unsent, unpublished: unpublishedOf(publication) };
 }
 
 function unpublishedOf({ errors: [error], before }: Publication): PoolMemory['unpublished'] {
@@ -124,11 +129,19 @@ function unpublishedOf({ errors: [error], before }: Publication): PoolMemory['un
   return { ticks: (before.unpublished?.ticks ?? 0) + 1, message: `${what} could not be written: ${error.message}` };
 }
 
-async function write(one: Publication, operation: 'status' | 'event', call: () => Promise<void>): Promise<boolean> {
-  if (one.clock() >= Math.min(one.until, operation === 'event' ? one.eventsUntil : one.until)) return false;
-  const answer = await tryCall(call);
-  if (answer.ok) return true;
-  const { code, message, kind } = answer.error;
-  one.errors.push({ operation, subject: one.object.name, code, message, kind });
+async function write(
+  publication: Publication,
+  operation: 'status' | 'event',
+  call: () => Promise<void>,
+): Promise<boolean> {
+  if (
+    publication.clock() >=
+    Math.min(publication.until, operation === 'event' ? publication.eventsUntil : publication.until)
+  )
+    return false;
+  const result = await tryCall(call);
+  if (result.ok) return true;
+  const { code, message, kind } = result.error;
+  publication.errors.push({ operation, subject: publication.object.name, code, message, kind });
   return false;
 }

@@ -40,14 +40,22 @@ export function reportSharing(state: PoolState, plan: TickPlan, actions: readonl
 }
 
 function conditionOf(isOpen: boolean, { floor, idleReason }: TickPlan): Condition {
-  const say = (reason: string, message: string): Condition => ({ type: 'Shared', status: 'True', reason, message });
+  const condition = (reason: string, message: string): Condition => ({
+    type: 'Shared',
+    status: 'True',
+    reason,
+    message,
+  });
   const nodes = countedNoun(floor, 'node');
   if (isOpen) {
     const kept = floor > 0 && idleReason === undefined ? `, and Berth keeps at least ${nodes}` : '';
-    return say('SizedByAutoscaler', `Cluster Autoscaler sizes the group${kept}`);
+    return condition('SizedByAutoscaler', `Cluster Autoscaler sizes the group${kept}`);
   }
   if (idleReason === 'Paused')
-    return say('SizedByNobody', 'the group is paused, and stays closed to Cluster Autoscaler until you resume it');
+    return condition(
+      'SizedByNobody',
+      'the group is paused, and stays closed to Cluster Autoscaler until you resume it',
+    );
   const until = floor === 0 ? 'it wakes' : `it has been raised to ${nodes} and opened`;
-  return say('SizedByBerth', `Berth sizes the group, which is closed to Cluster Autoscaler until ${until}`);
+  return condition('SizedByBerth', `Berth sizes the group, which is closed to Cluster Autoscaler until ${until}`);
 }

@@ -10,12 +10,12 @@ import type { Condition, PoolStatus } from './status.ts';
 const MESSAGE_LENGTH = 4_096;
 
 /** Replaces times in epoch milliseconds by texts as in RFC 3339, which people can read in the cluster. */
-type InTexts<T> = T extends EpochMs
+type WithIsoTimes<T> = T extends EpochMs
   ? string
   : T extends readonly (infer Item)[]
-    ? readonly InTexts<Item>[]
+    ? readonly WithIsoTimes<Item>[]
     : T extends object
-      ? { readonly [K in keyof T]: InTexts<T[K]> }
+      ? { readonly [K in keyof T]: WithIsoTimes<T[K]> }
       : T;
 
 /** A condition as it is stored in the cluster. Source: Kubernetes API conventions, "Typical status properties". */
@@ -29,7 +29,7 @@ interface StoredCondition extends Condition {
  * The status of a GameServerNode as in `deploy/kubernetes/crd.yaml`. The cluster drops fields that the CRD does not
  * list.
  */
-export interface StatusJson extends InTexts<Omit<PoolStatus, 'degraded' | 'conditions'>> {
+export interface StatusJson extends WithIsoTimes<Omit<PoolStatus, 'degraded' | 'conditions'>> {
   /** The generation of the spec that this status belongs to. Left out until a tick has read the pool. */
   readonly observedGeneration?: number;
   /**
@@ -59,7 +59,7 @@ export function statusJson(
     const text = oneLine(message, MESSAGE_LENGTH);
     return { type, status, reason, message: text, lastTransitionTime, observedGeneration: object.generation };
   });
-  const texts = inTexts(shown);
+  const texts = withIsoTimes(shown);
   const isUnreachable = shown.nodes === undefined && stored.some(({ reason }) => reason === 'ProviderUnreachable');
   if (!isUnobserved(degraded) && !isUnreachable)
     return { ...texts, observedGeneration: object.generation, conditions: stored };
@@ -76,7 +76,7 @@ export function statusJson(
   };
 }
 
-function inTexts(shown: Omit<PoolStatus, 'degraded' | 'conditions'>): InTexts<typeof shown> {
+function withIsoTimes(shown: Omit<PoolStatus, 'degraded' | 'conditions'>): WithIsoTimes<typeof shown> {
   const { nextTransition: next, buffer, drains, pendingDeletions, pendingIncrease, ...rest } = shown;
   return {
     ...rest,
@@ -93,7 +93,7 @@ function withTime<T extends { readonly since?: EpochMs }>({ since, ...rest }: T)
   return (since === undefined ? rest : { ...rest, since: isoTime(since) }) as Omit<T, 'since'> & { since: string };
 }
 
-function isKnown(condition: FoundCondition | undefined): boolean {
+function isKnown(condition: RawCondition | undefined): boolean {
   return condition?.status === 'True' || condition?.status === 'False';
 }
 
@@ -103,7 +103,7 @@ export function isUnobserved(degraded: PoolStatus['degraded']): boolean {
 }
 
 /** An unvalidated condition from the cluster, which anybody with the permission may have written. */
-export interface FoundCondition {
+export interface RawCondition {
   readonly type: string;
   readonly status?: unknown;
   readonly reason?: unknown;
@@ -112,10 +112,10 @@ export interface FoundCondition {
 }
 
 /** The conditions of an unvalidated status, by type. */
-export function conditionsIn(status: unknown): ReadonlyMap<string, FoundCondition> {
+export function conditionsIn(status: unknown): ReadonlyMap<string, RawCondition> {
   const list = isRecord(status) && Array.isArray(status.conditions) ? (status.conditions as unknown[]) : [];
   return new Map(
-    list.flatMap((one): [string, FoundCondition][] => {
+    list.flatMap((one): [string, RawCondition][] => {
       if (!isRecord(one) || typeof one.type !== 'string') return [];
       return [[one.type, { ...one, type: one.type }]];
     }),

@@ -25,17 +25,17 @@ export function evictionWasRefusedIn(state: PoolState): (poolNode: PoolNode) => 
 
 /**
  * The refused evictions to store for the next tick.
- * @param refusing the pods whose eviction was refused in this tick, by node name
+ * @param blockedNodes the pods whose eviction was refused in this tick, by node name
  */
 export function refusalsAfter(
   state: PoolState,
   pool: GroupNodes,
-  refusing: ReadonlyMap<string, ObservedPod | undefined>,
+  blockedNodes: ReadonlyMap<string, ObservedPod | undefined>,
 ): PoolMemory['refusals'] {
   const before = refusalsOf(state);
   const all = pool.nodes.flatMap(({ node: { name, uid }, ours }) => {
-    if (!refusing.has(name)) return before.get(uid) ?? [];
-    const pod = refusing.get(name);
+    if (!blockedNodes.has(name)) return before.get(uid) ?? [];
+    const pod = blockedNodes.get(name);
     return { uid, at: state.now, wasDrained: ours, ...(pod && { workload: replacementKeyOf(pod) }) };
   });
   all.sort((a, b) => Number(b.wasDrained) - Number(a.wasDrained) || b.at - a.at);

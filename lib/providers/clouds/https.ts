@@ -1,7 +1,7 @@
 import type * as z from 'zod/mini';
 import { CallError, type CallErrorKind } from '../../errors.ts';
 import type { BearerToken } from '../../kubernetes/api.ts';
-import { agentOf, type Endpoint, ExchangeError, exchange, type HttpAnswer } from '../../kubernetes/exchange.ts';
+import { agentOf, type Endpoint, ExchangeError, exchange, type HttpResponse } from '../../kubernetes/exchange.ts';
 import { oneLine, pathText } from '../../schema.ts';
 import { KUBERNETES } from '../../settings/settings.ts';
 import type { Clock } from '../../time.ts';
@@ -26,7 +26,7 @@ export interface CloudRequest {
 
 export interface CloudAnswer {
   readonly text: string;
-  readonly headers: NonNullable<HttpAnswer['headers']>;
+  readonly headers: NonNullable<HttpResponse['headers']>;
   /** The JSON of the answer. Throws a CallError if it does not have that shape. */
   as<S extends z.ZodMiniType>(schema: S): z.output<S>;
 }
@@ -57,7 +57,7 @@ export function connectToCloud(line: CloudLine): { readonly call: CloudCall; clo
   const { clock, signal, simulator, pauses = new Map<string, number>() } = line;
   const agent = agentOf(simulator ?? {});
 
-  function send(request: CloudRequest, bearer: string | undefined): Promise<HttpAnswer> {
+  function send(request: CloudRequest, bearer: string | undefined): Promise<HttpResponse> {
     const { host, method, path, json, form } = request;
     const body = form?.toString() ?? (json && JSON.stringify(json));
     const headers = {

@@ -8,11 +8,11 @@ import { agentOf, type Endpoint, ExchangeError, exchange, type HttpResponse, typ
 /** A client of one API server, with credentials. */
 export interface KubernetesApi {
   /**
-   * Sends a request and returns the parsed content; undefined if the answer is empty. Throws CallError: `denied` for
-   * 401 and 403, `conflict` for 409 and a changed uid, `throttled` for 429, `unknown` for a write that may have been done, and
-   * `rejected` for everything else, failed reads included. Its code is the status (`404`) or that of the network
-   * (`ECONNREFUSED`). A write that a webhook or a policy denied is `rejected` with ADMISSION_DENIED, whatever its
-   * status. Writes are never repeated, except one that the server did not process because it rejected the token.
+   * Sends a request and returns the parsed content; undefined if the response is empty. Throws CallError: `denied` for
+   * 401 and 403, `conflict` for 409 and a changed uid, `throttled` for 429, `unknown` for a write that may have been
+   * done, and `rejected` for everything else, failed reads included. Its code is the status (`404`) or that of the
+   * network (`ECONNREFUSED`). A write that a webhook or a policy denied is `rejected` with ADMISSION_DENIED, whatever
+   * its status. Writes are never repeated, except one that the server did not process because it rejected the token.
    * Reads are repeated while the server is busy or starting, after the time that it asks for.
    */
   request(request: KubernetesRequest): Promise<unknown>;

@@ -9,7 +9,9 @@ import { BerthError } from '../errors.ts';
 export interface Endpoint {
   /** `https://host:port`, with a path before `/api` if a proxy needs one. */
   readonly server: string;
-  /** Trusted certificates, PEM. No others are trusted, not even those of the system. Undefined: the public ones. */
+  /**
+   * Trusted certificates, PEM. No others are trusted, not even those of the system. Undefined means the public ones.
+   */
   readonly ca?: string | undefined;
   /** Name that the certificate must be valid for. Default: the host of `server`. */
   readonly serverName?: string | undefined;
@@ -38,7 +40,7 @@ export interface HttpResponse {
   readonly status: number;
   readonly body: string;
   readonly headers?: IncomingHttpHeaders;
-  /** The header Retry-After. Undefined: there is none, or it is a date, which API servers do not send. */
+  /** The header Retry-After. Undefined if there is none, or it is a date, which API servers do not send. */
   readonly retryAfterMs?: number | undefined;
   /** True if the server denied the request while it was not ready. */
   readonly isStarting?: boolean;

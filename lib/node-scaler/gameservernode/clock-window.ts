@@ -5,7 +5,7 @@ import type { CronTimes, ZonedCron } from './cron-times.ts';
 /** A window that opens and closes at two times of the wall clock. */
 export interface ClockWindow {
   readonly timezone: string;
-  /** The days on which it opens. Undefined: every day. */
+  /** The days on which it opens. Undefined means every day. */
   readonly days?: string | undefined;
   readonly from: string;
   readonly to: string;
@@ -26,7 +26,7 @@ function dayOf(name: string): number {
   return DAYS.findIndex((day) => [day, day.slice(0, 3)].includes(name.toLowerCase()));
 }
 
-/** The days of `Mon` or `Fri-Mon`. Empty: `part` is neither a day nor a range. */
+/** The days of `Mon` or `Fri-Mon`. Empty if `part` is neither a day nor a range. */
 function daysIn(part: string): number[] {
   const [, from = '', to = from] = DAY_OR_RANGE.exec(part) ?? [];
   const [first, last] = [dayOf(from), dayOf(to)];
@@ -34,7 +34,7 @@ function daysIn(part: string): number[] {
   return Array.from({ length: ((last - first + 7) % 7) + 1 }, (_, later) => (first + later) % 7);
 }
 
-/** The problem with `days`, as a sentence that says what was expected. Undefined: there is none. */
+/** The problem with `days`, as a sentence that says what was expected. Undefined if there is none. */
 export function daysProblem(days: string): string | undefined {
   const wrong = days.split(',').find((part) => daysIn(part).length === 0);
   if (wrong === undefined) return undefined;

@@ -167,7 +167,7 @@ function isValidPart(part: string, field: Field): boolean {
   return rangeOf(part, field) !== undefined;
 }
 
-/** The values that `part` matches. Undefined: it is not valid for this field. */
+/** The values that `part` matches. Undefined if it is not valid for this field. */
 function rangeOf(part: string, field: Field): Range | undefined {
   const match = /^(?:(\*)|([0-9]{1,2}|[A-Z]{3})(?:-([0-9]{1,2}|[A-Z]{3}))?)(?:\/([0-9]{1,2}))?$/i.exec(part);
   if (match === null) return undefined;

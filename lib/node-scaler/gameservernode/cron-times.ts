@@ -11,9 +11,9 @@ export interface CronTimes {
   hasZone(zone: string): boolean;
   /** The date that calendars in `zone` show at `instant`, such as `2027-12-24`. */
   dateAt(instant: EpochMs, zone: string): string;
-  /** The last start after `after` and up to `until`. Undefined: there is none. */
+  /** The last start after `after` and up to `until`. Undefined if there is none. */
   last(schedule: ZonedCron, after: EpochMs, until: EpochMs): EpochMs | undefined;
-  /** The first start after `after`. Undefined: there is none. */
+  /** The first start after `after`. Undefined if there is none. */
   next(schedule: ZonedCron, after: EpochMs): EpochMs | undefined;
 }
 

@@ -20,7 +20,7 @@ export function matcherOf(selector: string): (labels: Labels) => boolean {
   return (labels) => tests.every((test) => test(labels));
 }
 
-/** The labels that a node of the pool must have, with their values. Undefined: `selector` is not valid. */
+/** The labels that a node of the node group must have, with their values. Undefined if `selector` is not valid. */
 export function selectorOf(selector: string | undefined): ReadonlyMap<string, string> | undefined {
   const labels = new Map<string, string>();
   if (selector === undefined) return labels;

@@ -10,6 +10,7 @@ type Config = Readonly<Record<string, string>>;
 
 const NOT_IF_SHARED = 'does not apply to a group that is shared with Cluster Autoscaler';
 
+/** True if Berth and Cluster Autoscaler take turns to size the group. */
 export function isShared({ config }: { readonly config?: Config | undefined }): boolean {
   return config?.clusterAutoscaler === 'true';
 }

@@ -14,7 +14,7 @@ export interface WindowEvent {
   readonly leadSeconds?: number;
 }
 
-/** A change in the number of nodes that a pool is to have. */
+/** A change in the number of nodes that a node group is to have. */
 export interface TargetChange extends Transition {
   readonly from: Target;
   /**
@@ -24,7 +24,7 @@ export interface TargetChange extends Transition {
   readonly windows: readonly WindowEvent[];
 }
 
-/** The target of a pool over a period. */
+/** The target of a node group over a period. */
 export interface Timeline {
   readonly from: EpochMs;
   /** The end of the period, inclusive. Earlier than requested if the period needed too much work. */

@@ -13,10 +13,10 @@ import { hasTime, PoolSync } from './pool-sync.ts';
 type Ports = OrphanPorts & { readonly registry: NodeRegistry | undefined };
 
 /**
- * Removes the nodes of deleted objects from Berth, in the same way as when an object names another pool: they are
- * drained, then removed once they hold no task or their machine has ended. The registration is then deleted from the
- * ledger. Makes no calls if there are no such objects, and changes nothing without a complete snapshot of the
- * cluster.
+ * Removes the nodes of deleted GameServerNodes from Berth, in the same way as when an object names another pool: they
+ * are drained, then removed once they hold no task or their machine has been terminated. The registration is then
+ * deleted from the ledger. Makes no calls if there are no such objects, and changes nothing without a complete snapshot
+ * of the cluster.
  */
 export async function unregisterDeletedObjects(
   orphans: readonly RegisteredOrphan[],

@@ -5,7 +5,7 @@ import { BERTH_LABELS, compareMachine, isMachineOf } from './node-spec.ts';
 /**
  * The state of a machine whose registered node is no longer in the pool. Only `ended` orphans its tasks.
  *
- * - ended: the machine has certainly ended.
+ * - ended: the machine has certainly been terminated.
  * - unsure: the node is gone, and the machine may still run. A later tick will see its end.
  * - unknown: the node is gone, and the provider cannot be asked about the machine.
  * - elsewhere: the node still exists.

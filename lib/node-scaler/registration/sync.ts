@@ -31,7 +31,10 @@ const POOL_CHANGED_REASON = 'the object now names another pool or none, and the 
 interface SyncInput {
   readonly poolState: PoolState;
   readonly pool: GroupNodes;
-  /** The registrations as they were before the actions. Undefined: no object of the cluster names a pool that it may use. */
+  /**
+   * The registrations as they were before the actions. Undefined if no object of the cluster names a pool that it may
+   * use.
+   */
   readonly view: RegistryView | undefined;
   /** Undefined if this process has no connection to Berth's node registry. */
   readonly registry: NodeRegistry | undefined;

@@ -211,7 +211,7 @@ function validTexts(now: Condition, before: RawCondition | undefined): EventText
 
 /** The Event for a change of the condition Degraded. Messages are not compared, because they change with every tick. */
 function degradedTexts({ status, reason, message }: Condition, before: RawCondition | undefined): EventText[] {
-  // The pool was not read. Condition Valid says why.
+  // The node group was not read. The condition Valid already reports why.
   if (status === 'Unknown') return [];
   if (status === (before?.status ?? 'False') && (status === 'False' || reason === before?.reason)) return [];
   // A degraded group became unreadable, or readable again. It has already had a warning Event, so it gets no other.

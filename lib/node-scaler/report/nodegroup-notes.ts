@@ -22,8 +22,9 @@ export async function nodegroupWarningsOf(
 }
 
 /**
- * Adds a finding once the update that keeps the pool from growing has lasted `updateWarningSeconds`. If EKS does not
- * name the update, the time counts from the first tick that waited for it. Returns the note for the ledger.
+ * Reports ProviderFrozen once the update that keeps the node group from growing has lasted `updateWarningSeconds`. If
+ * EKS does not name the update, the time counts from the first tick that waited for it. Returns the note for the
+ * ledger.
  */
 export async function reportUpdate(
   context: TickContext,

@@ -34,8 +34,9 @@ interface Publication extends PublishPorts {
 }
 
 /**
- * Writes each status that has changed, and then the events: the many events of one pool must not take the time for the
- * status of another. The next tick repeats the writes that fail. Returns those failures, and the memories to store.
+ * Writes each status that has changed, and then the events: the many events of one node group must not take the time
+ * for the status of another. The next tick repeats the writes that fail. Returns those failures, and the memories to
+ * store.
  */
 export async function publish(
   objects: readonly GameServerNodeObject[],

@@ -4,8 +4,8 @@ import type { GameServerNodeObject } from '../state/observation.ts';
 import type { Condition, PoolStatus } from './status.ts';
 
 /**
- * Longest message, in characters. A pool with hundreds of blocked drains would name each of them, and etcd limits an
- * object to 1.5 MB.
+ * Longest message, in characters. A node group with hundreds of blocked drains would name each of them, and etcd limits
+ * an object to 1.5 MB.
  */
 const MESSAGE_LENGTH = 4_096;
 
@@ -30,7 +30,7 @@ interface StoredCondition extends Condition {
  * list.
  */
 export interface StatusJson extends WithIsoTimes<Omit<PoolStatus, 'degraded' | 'conditions'>> {
-  /** The generation of the spec that this status belongs to. Left out until a tick has read the pool. */
+  /** The generation of the spec that this status belongs to. Left out until a tick has read the node group. */
   readonly observedGeneration?: number;
   /**
    * When the counts were last read. Set only while the group is unreadable, or every tick would have to write the
@@ -41,9 +41,9 @@ export interface StatusJson extends WithIsoTimes<Omit<PoolStatus, 'degraded' | '
 }
 
 /**
- * The status to write to the cluster, given the one that is there. A condition keeps its time while its status does
- * not change. If the pool could not be read, the last numbers stay, and so does every known condition that would only
- * become Unknown. `seenAt` is when the pool was last read.
+ * The status to write to the cluster, given the one that is there. A condition keeps its time while its status does not
+ * change. If the node group could not be read, the last numbers stay, and so does every known condition that would only
+ * become Unknown. `seenAt` is when the node group was last read.
  */
 export function statusJson(
   { degraded, conditions, ...shown }: PoolStatus,
@@ -97,7 +97,7 @@ function isKnown(condition: RawCondition | undefined): boolean {
   return condition?.status === 'True' || condition?.status === 'False';
 }
 
-/** True if the pool could not be read completely. */
+/** True if the node group could not be read completely. */
 export function isUnobserved(degraded: PoolStatus['degraded']): boolean {
   return degraded?.[0] === 'ObservationFailed';
 }

@@ -2,7 +2,7 @@ import { KARPENTER_POOL_LABEL } from '../gameservernode/karpenter-spec.ts';
 import type { Constraints, KarpenterPool, ObservedNode, ObservedPod, Requirement } from './observation.ts';
 import { mayRunOn, meets } from './pod-fit.ts';
 
-/** Karpenter removes its finalizer from a Node once the machine has ended. */
+/** Karpenter removes its finalizer from a Node once the machine has been terminated. */
 export function hasKarpenterFinalizer({ finalizers = [] }: ObservedNode): boolean {
   return finalizers.includes('karpenter.sh/termination');
 }

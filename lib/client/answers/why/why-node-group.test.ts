@@ -34,7 +34,7 @@ describe('the explanation of a node group', () => {
       'Last change in the timetable: on Fri 2027-01-15 19:00 +01:00 Europe/Berlin, schedule weekdays closed, which set the target to 0.',
       'Next change: on Mon 2027-01-18 08:00 +01:00 Europe/Berlin, schedule weekdays opens, which sets the target to 3 (up to 10 if pods wait).',
     ]);
-    expect(poolsText([viewOf({})])).toContain('3 at Mon 2027-01-18 08:00 +01:00 Europe/Berlin');
+    expect(poolsText([viewOf({})])).toContain('3 to 10 at Mon 2027-01-18 08:00 +01:00 Europe/Berlin');
   });
 
   it('shows an override that no tick has seen yet, and its end', () => {

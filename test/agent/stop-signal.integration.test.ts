@@ -23,6 +23,11 @@ const SCRIPTS = {
 signal.signal(signal.SIGTERM, lambda *_: print('stopping', file=open('notes', 'a')))
 subprocess.call(['sh', 'job'])
 print('acknowledged', file=open('notes', 'a'))`,
+  // Like Celery, it runs its job in a fork of itself.
+  'celery.py': `import os, signal, subprocess
+signal.signal(signal.SIGTERM, lambda *_: None)
+if os.fork() == 0: os._exit(subprocess.call(['sh', 'job']))
+os.wait()`,
   // A launcher that passes the signal on, as make does.
   make: `process.title = 'make'
 const child = require('child_process').spawn(process.argv[2], process.argv.slice(3))
@@ -151,6 +156,15 @@ it.for(['exec', 'exec node make', 'exec node parent.cjs'])(
     expect(await task.notes()).toEqual(['stopping', 'signal', 'finished']);
   },
 );
+
+it.for(['-m', '-u -m'])('python %s celery is suspended behind an unknown launcher', async (flags, test) => {
+  const task = await stopped(`exec node pool.cjs python3 ${flags} celery`, test);
+  const statOf = (pid: unknown) => readText(`/proc/${pid}/stat`)?.split(' ') ?? [];
+  const parentOf = (pid: unknown) => statOf(pid)[3];
+  task.extend();
+  await expect.poll(task.notes).toContain('signal');
+  await expect.poll(() => statOf(parentOf(parentOf(task.pid())))[2]).toBe('T');
+});
 
 it('a job whose worker ends late keeps its own grace period, and gets no second signal', async (test) => {
   const task = await stopped('exec bash worker sh job', test);

@@ -230,3 +230,11 @@ describe('tasks and services', () => {
     }
   });
 });
+
+it("explains a worker's service to a role that may not read the Scheduler table", async () => {
+  await placed(bed, { taskId: 'a', serviceId: 'own', slot: 1, nodeId: 'n2' });
+  const { berth } = watched((_, input) =>
+    JSON.stringify(input).includes(bed.connection.schedulerTable()) ? 'AccessDeniedException' : undefined,
+  );
+  expect(await berth.explainService('prod', 'own')).toEqual(await bed.berth.explainService('prod', 'own'));
+});

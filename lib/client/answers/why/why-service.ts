@@ -9,7 +9,7 @@ import { queryPartition } from '../../../store/pages.ts';
 import { ageText, countedNoun, shellWord } from '../../../text.ts';
 import type { EpochMs } from '../../../time.ts';
 import { AGENTS_CLUSTER_ID } from '../../agent-groups/read.ts';
-import { type Connection, NoSchedulerError } from '../../connection.ts';
+import type { Connection } from '../../connection.ts';
 import type { Scheduled } from '../../services/apply.ts';
 import { serviceStatus } from '../../services/status.ts';
 import { readDefinition, unlessSchedulerUnreadable } from '../../stored/definitions.ts';
@@ -102,12 +102,8 @@ function subjectOf(pool: PoolName, name: string): Subject {
 }
 
 async function isScheduled(connection: Connection, { pool, serviceId }: Subject): Promise<boolean> {
-  try {
-    return (await readDefinition(connection, { pool, serviceId })) !== undefined;
-  } catch (error) {
-    if (error instanceof NoSchedulerError) return false;
-    throw error;
-  }
+  const ifUnreadable = unlessSchedulerUnreadable(connection, 'it is not known whether the scheduler runs the service');
+  return (await readDefinition(connection, { pool, serviceId }).catch(ifUnreadable)) !== undefined;
 }
 
 function ofScheduler(status: ServiceStatus, subject: Subject): Finding[] {

@@ -62,3 +62,16 @@ describe('a group that is sized by its pods gets rebalance recommendations', () 
     expect([open().length, old[0]?.running, open().some((one) => old.includes(one))]).toEqual([expected, true, false]);
   });
 });
+
+it('a recommendation for a node that may not be removed does not stop the steps', async () => {
+  const { bed, open, recommend } = await start(4, IN_STEPS, { name: 'web', replicas: 4 });
+  const pinned = open()[0] as Machine;
+  const annotations = { 'cluster-autoscaler.kubernetes.io/scale-down-disabled': 'true' };
+  bed.world.outside.content.change('nodes', pinned.node, (node) => ({
+    ...node,
+    metadata: { ...node.metadata, annotations },
+  }));
+  recommend([pinned]);
+  await bed.run(16);
+  expect([pinned.running, bed.group.desired]).toEqual([true, 2]);
+});

@@ -58,19 +58,22 @@ function problemsText(count: number): string {
   return count === 0 ? 'no problems' : countedNoun(count, 'problem');
 }
 
+const NO_STEPS =
+  ', but only nodes that are already empty go, because moving pods needs a spec.maxReplicas above that lower end';
 const WAITS = { resume: ' if you resume the group', 'shrink-window': ' but waits for a shrink window' } as const;
 
 function shrinkText(shrink: Shrink | undefined): string {
   if (shrink === undefined) return 'no shrink is expected';
-  const { at, timezone, method, waitsFor } = shrink;
+  const { at, timezone, method, waitsFor, mayComeSooner } = shrink;
   const unscheduled = method === 'exact' ? 'is due now' : 'can come at any time';
   const when = at === undefined ? unscheduled : `is due on ${localTime(Date.parse(at), timezone)}`;
-  return `the next shrink ${when}${waitsFor ? WAITS[waitsFor] : ''}, to ${sizeText(shrink)}`;
+  const sooner = mayComeSooner && !waitsFor ? ', and nodes can go sooner if the load falls' : '';
+  return `the next shrink ${when}${waitsFor ? WAITS[waitsFor] : ''}, to ${sizeText(shrink)}${sooner}`;
 }
 
 function sizeText({ method, replicas, maxReplicas, fewestNodes }: Shrink): string {
   if (method === 'exact') return countedNoun(replicas, 'node');
   if (method === 'demand') return `${countedNoun(replicas, 'node')} or as many as demand needs`;
   const fewest = fewestNodes === undefined ? '' : ` (at least ${fewestNodes} with today's requests)`;
-  return `between ${replicas} and ${maxReplicas} nodes${fewest}${method === 'empty-nodes' ? ', by removing only empty nodes' : ''}`;
+  return `between ${replicas} and ${maxReplicas} nodes${fewest}${method === 'empty-nodes' ? NO_STEPS : ''}`;
 }

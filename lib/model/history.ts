@@ -64,16 +64,17 @@ export interface HistoryEvent {
   readonly slot?: string;
   readonly nodeId?: string;
   readonly taskId?: string;
-  /** `REGION/NAME` of the cluster, and the name of the GameServerNode. */
+  /** `REGION/NAME` of the cluster. */
   readonly cluster?: string;
+  /** The name of the GameServerNode. */
   readonly group?: string;
-  /** Of `task-failed`: the end of the task's output, if its agent has sent it. */
+  /** For a `task-failed` event: the end of the task's output, if its agent has sent it. */
   readonly lastLines?: string;
-  /** Of `group-scaled`: the size from now on. */
+  /** For a `group-scaled` event: the new size. */
   readonly size?: GroupSize;
-  /** Of `group-scaled`: the size until now, unless it was not known. */
+  /** For a `group-scaled` event: the previous size, if it was known. */
   readonly sizeBefore?: GroupSize;
-  /** Of `placement-rejected`: the plan. */
+  /** For a `placement-rejected` event: the plan. */
   readonly planId?: string;
   /** The rule that a placement has failed, or what a change was, such as `apply` or `drain`. */
   readonly code?: string;

@@ -7,8 +7,9 @@ export interface ServiceStatus {
   readonly pool: string;
   readonly serviceId: string;
   readonly mode: ServiceMode;
-  /** The version of the definition, and the hash of its template. */
+  /** The version of the definition. */
   readonly version: number;
+  /** The hash of the definition's template. */
   readonly template: string;
   /** The image digest that the service runs or is rolling out. Undefined until an agent has reported one. */
   readonly digest?: string;

@@ -18,7 +18,7 @@ import type { WorkingState } from './working-state.ts';
  * decision. If tasks have ended or nodes have changed since, that is treated as having happened after the plan.
  */
 
-/** Writes a whole decision to `state`, except for its result. */
+/** Buffers a decision's writes in `state`, except for its result. `PlanStore.commit` later sends them to DynamoDB. */
 export function writeDecision(state: WorkingState, plan: Plan, decision: Decision): void {
   writeFenceAndRateLimit(state, plan, decision);
   for (const group of decision.groups) writeNodeOperations(state, plan, decision, group);

@@ -13,6 +13,9 @@ import { cacheKeyOf, type ItemCache, type ReadMode, WorkingState } from './worki
 /**
  * The applier as a pure state machine: `nextStep` chooses the next database request, and `afterAnswer` applies its
  * response. `applyPlans` sends the requests, and the tests try every interleaving of several runs.
+ *
+ * Plans are decided by `evaluatePlan`, which is called through `evaluateBatch`, or through `continueOpenPlan` for plans
+ * that need several transactions.
  */
 
 /** Creates the initial state for one pool. Without deliveries, the run only finishes the pool's open plan. */

@@ -82,7 +82,7 @@ function parsedOrInvalid(json: unknown): Item {
   try {
     return JSON.parse(String(json));
   } catch {
-    // No schema accepts this, so the error names the template.
+    // An array fails the caller's schema check, whose error names the damaged template. A SyntaxError would not.
     return [];
   }
 }

@@ -241,8 +241,8 @@ async function recheckRemovedServices(
 }
 
 /**
- * Reads the settings of the slots' services. A batch of one slot uses cached settings instead if they delete exactly
- * one task, which is the usual case (docs/contributing/design.md).
+ * Reads the settings of the slots' services. A batch of one slot uses cached settings instead if exactly one task
+ * would be deleted under them, which is the usual case (docs/contributing/design.md).
  */
 async function readRetentionSettings(
   works: readonly SlotWork[],

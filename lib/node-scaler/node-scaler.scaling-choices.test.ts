@@ -105,7 +105,7 @@ it('a machine that has not joined within joinSeconds is reported, unless it is t
 describe('a pool that needs one more node', () => {
   const draining = [1, 3, 2].map((gamePods) => aDrainingNode(`n${gamePods}`, 10, { gamePods }));
 
-  it('brings back the draining node with most games, and no other', () => {
+  it('uncordons the draining node with the most games, and no other', () => {
     const { planned } = planUp(aPoolState({ group: aGroup(['n1', 'n2', 'n3']) }), aPool(draining), 1);
     expect(planned).toEqual([{ kind: 'uncordon', node: draining[1] }]);
   });

@@ -112,7 +112,7 @@ describe('deleting the servers of a cordoned node', () => {
     }
   });
 
-  it('tries all servers, and counts rejections that are not from a webhook against the limit', async () => {
+  it('continues after a rejection that is not from a webhook, and counts it against maxGameServerDeletesPerTick', async () => {
     const { bed } = drainingBed(3);
     bed.limit = 2;
     const { intercept, times } = failing('deleteGameServer', 'rejected');

@@ -15,7 +15,7 @@ describe('a node', () => {
     ['no network', condition('NetworkUnavailable')],
     ['the taint out-of-service', tainted('node.kubernetes.io/out-of-service')],
     ['a rebalance recommendation', tainted('aws-node-termination-handler/rebalance-recommendation')],
-  ])('with %s is replaced once, and is not brought back', async (_, change) => {
+  ])('with %s is replaced once, and is not uncordoned', async (_, change) => {
     for (const bed of [settledPool(2, 2), drainingPool()]) {
       bed.replicas = 2;
       bed.addServer('n2', 'Allocated');

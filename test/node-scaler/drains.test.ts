@@ -154,7 +154,7 @@ it('a node that a finalizer holds is reported as removed once, when it is gone',
 describe('the hold annotation', () => {
   const hold = (bed: ScalerBed, node: string) => bed.annotate(node, NODE_ANNOTATIONS.hold, 'core dump');
 
-  it('keeps a draining node from being emptied or brought back, until it is lifted', async () => {
+  it('keeps a draining node from being emptied or uncordoned, until it is lifted', async () => {
     const bed = drainingPool();
     bed.addServer('n2', 'Ready');
     hold(bed, 'n2');

@@ -31,7 +31,7 @@ test.each([
   expect(bed.condition('Degraded')?.status).toBe('False');
 });
 
-test('the same write is reported even if ticks lie between its failures', async () => {
+test('a write that keeps failing is reported even if a tick in between does not attempt it', async () => {
   failCordons('unknown', '500');
   for (const replicas of [1, 2, 1]) {
     bed.replicas = replicas;

@@ -10,7 +10,7 @@ function own(endpoint: string, secretArn = 'arn:aws:secretsmanager:eu-central-1:
 }
 
 describe('the clusters of a deployment', () => {
-  test('may have ten groups each, because the environment of the function does not hold them', () => {
+  test('may have ten groups each, as group names do not count against the size limit of Lambda environment variables', () => {
     const groups = Array.from({ length: 10 }, (_, at) => `${'g'.repeat(30)}-${at}`);
     const clusters = Array.from({ length: 25 }, (_, at) => ({ ...GAME, name: `c${at}`, groups }));
     expect(readClusters(clusters)).toMatchObject({ clusters });

@@ -138,7 +138,7 @@ class Cluster {
       deadline: (NOW + 60_000) as EpochMs,
       sleep: async () => undefined,
       random: () => 0,
-      recent: new Map(),
+      settingsCache: new Map(),
     };
     this.database.putService({ serviceId: CLUSTER_KEY, historyLimit: LIMIT });
   }

@@ -23,7 +23,7 @@ const dynamo = dynamoClient();
 const settleRejections = rejectionSettler(dynamo, logger);
 const checkFormat = formatGate();
 const shards = new Map<PoolName, number>();
-const recent: SettingsCache = new Map();
+const settingsCache: SettingsCache = new Map();
 
 /** Deletes tasks of the slots that changed in this batch of the stream. Examines each slot once and reads no others. */
 export async function handler(event: DynamoDBStreamEvent, context: Context): Promise<DynamoDBBatchResponse> {
@@ -39,7 +39,7 @@ export async function handler(event: DynamoDBStreamEvent, context: Context): Pro
     sleep: (ms) => sleep(ms),
     random: Math.random,
     settleRejections,
-    recent,
+    settingsCache,
   });
 
   for (const outcome of outcomes) logSlot(logger, outcome);

@@ -31,16 +31,16 @@ export function lastLinesOf(output: string, secrets: readonly string[], template
 }
 
 function valuesToMask(secrets: readonly string[], { environment }: Template): string[] {
-  const formsOf = (value: string): string[] =>
+  const printedFormsOf = (value: string): string[] =>
     [...secretFragmentsOf(value), JSON.stringify(value.trim()).slice(1, -1)].map((form) =>
       form.replace(LINE_BREAKS, ''),
     );
   const ofVariables = Object.entries(environment).flatMap(([name, value]) =>
     SECRET_NAME.test(name) && !BOOLEAN_VALUE.test(value)
-      ? formsOf(value)
-      : formsOf(value).filter(({ length }) => length >= MIN_MASKED_VARIABLE_LENGTH),
+      ? printedFormsOf(value)
+      : printedFormsOf(value).filter(({ length }) => length >= MIN_MASKED_VARIABLE_LENGTH),
   );
-  return [...new Set([...secrets.flatMap(formsOf), ...ofVariables])].filter(Boolean);
+  return [...new Set([...secrets.flatMap(printedFormsOf), ...ofVariables])].filter(Boolean);
 }
 
 /**

@@ -26,7 +26,7 @@ export function isScalerLabel(name: string): boolean {
 /**
  * Attributes all labels and ports to `owner`, except that the node scaler owns the labels of a node that it registered.
  */
-export function attributedTo({ labels, reservedPorts, addresses }: Share, owner: Owner): Shares {
+export function splitByOwner({ labels, reservedPorts, addresses }: Share, owner: Owner): Shares {
   if (owner === 'scaler' || !Object.hasOwn(labels, 'berth/registered-by')) {
     return { [owner]: { labels, reservedPorts, addresses } };
   }
@@ -41,7 +41,7 @@ export function sharesOf(
 ): Shares {
   if (!profile) return {};
   const of = profile.owners?.revision === profile.revision ? profile.owners.of : 'agent';
-  if (!isMap(of)) return attributedTo(sanitized(profile), OWNERS.includes(of) ? of : 'agent');
+  if (!isMap(of)) return splitByOwner(sanitized(profile), OWNERS.includes(of) ? of : 'agent');
   return Object.fromEntries(
     Object.entries(of).map(([owner, share]) => [owner, sanitized(isMap(share) ? share : NO_SHARE)]),
   );

@@ -2,7 +2,7 @@ import type { EpochMs } from '../time.ts';
 import { type Account, accountOf } from './account.ts';
 import { isNewerThanStored, NODE_FIELDS, type ReportTime, withFieldTimes, withReportedStatus } from './field-times.ts';
 import type { NodeSpec } from './node.ts';
-import { attributedTo, isScalerLabel, mergeShares, type Share, type Shares, sharesOf } from './owners.ts';
+import { isScalerLabel, mergeShares, type Share, type Shares, sharesOf, splitByOwner } from './owners.ts';
 import type { Profile } from './profile.ts';
 
 /** The part of a profile that registrations write. */
@@ -35,7 +35,7 @@ export function registeredByOperator(
   spec: NodeSpec,
   now: EpochMs,
 ): Registration {
-  const { account, description } = registered(node, spec, attributedTo(spec, 'operator'), now);
+  const { account, description } = registered(node, spec, splitByOwner(spec, 'operator'), now);
   return { account: withFieldTimes(account, NODE_FIELDS, now), description };
 }
 

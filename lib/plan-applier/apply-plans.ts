@@ -7,7 +7,7 @@ import type { PlanOutcome } from './decision.ts';
 import type { PlanStore } from './items.ts';
 import type { Delivery } from './plan-message.ts';
 import type { Run, StoreRequest, StoreResponse } from './run.ts';
-import { afterAnswer, newRun, nextStep, resumedOutcomes } from './steps.ts';
+import { afterResponse, newRun, nextStep, resumedOutcomes } from './steps.ts';
 
 /** The pool items that a warm Lambda environment keeps between invocations, each with the time when it was cached. */
 export type PoolCache = Map<PoolName, { readonly pool: Pool; readonly at: EpochMs }>;
@@ -96,7 +96,7 @@ async function runToCompletion(start: Run, context: ApplyContext): Promise<Apply
       if (!step.request) return finish(run, context);
       if (context.clock() >= context.deadline) throw new OutOfTimeError(run.commits > 0, failures.at(-1));
       const response = await send(step.request, run.name, context);
-      run = afterAnswer(run, step.request, response);
+      run = afterResponse(run, step.request, response);
       const worst = worstResponse(response);
       if (responsesIn(response).some(({ type }) => type === 'written')) failures = [];
       if (worst.type === 'cancelled')

@@ -11,7 +11,7 @@ import type { CommitRequest, QuarantinedDelivery, Run, StoreRequest, StoreRespon
 import { cacheKeyOf, type ItemCache, type ReadMode, WorkingState } from './working-state.ts';
 
 /**
- * The applier as a pure state machine: `nextStep` chooses the next database request, and `afterAnswer` applies its
+ * The applier as a pure state machine: `nextStep` chooses the next database request, and `afterResponse` applies its
  * response. `applyPlans` sends the requests, and the tests try every interleaving of several runs.
  *
  * Plans are decided by `evaluatePlan`, which is called through `evaluateBatch`, or through `continueOpenPlan` for plans
@@ -76,7 +76,7 @@ function cannotAbandon({ abandon, pending: [first] }: Run, open: OpenPlan | unde
  * Returns the run's state after the response to `request`. Throws a non-retryable database error if the pool is unread
  * or has an open plan.
  */
-export function afterAnswer(run: Run, request: StoreRequest, response: StoreResponse): Run {
+export function afterResponse(run: Run, request: StoreRequest, response: StoreResponse): Run {
   // A commit may have taken effect whatever the response says, because the SDK retries after a lost response.
   const sent = request.type === 'commit' ? [...run.sent, ...request.outcomes] : run.sent;
   switch (response.type) {

@@ -45,7 +45,7 @@ interface Setup {
   /** The outcome of each write. Default: it is carried out. */
   readonly answer?: (write: SlotWrite, nth: number) => WriteOutcome;
   readonly readSlot?: (slotKey: SlotKey) => void;
-  readonly recent?: SettingsCache;
+  readonly settingsCache?: SettingsCache;
   readonly clock?: () => EpochMs;
 }
 
@@ -90,7 +90,7 @@ async function reap(requests: readonly SlotRequest[], setup: Setup) {
     deadline: NOW,
     sleep,
     random: () => 0.5,
-    recent: setup.recent,
+    settingsCache: setup.settingsCache,
   });
   return { outcomes, asked, pauses, most };
 }
@@ -280,14 +280,14 @@ describe("a batch of one slot whose service's settings are cached", () => {
   const key = 'prod#web#1';
   const tasks = [task(key, 'a'), task(key, 'b'), running(key)];
   const requestsOf = async (earlier: number, later: number, secondsAgo = REAPER.recentSeconds - 1) => {
-    const recent: SettingsCache = new Map();
+    const settingsCache: SettingsCache = new Map();
     await reap([slot(key)], {
       tasks,
-      recent,
+      settingsCache,
       clusterLimit: earlier,
       clock: () => (NOW - secondsAgo * 1000) as EpochMs,
     });
-    const { asked } = await reap([slot(key)], { tasks, recent, clusterLimit: later });
+    const { asked } = await reap([slot(key)], { tasks, settingsCache, clusterLimit: later });
     return asked.map((request) => request.split(' ')[0]);
   };
 

@@ -125,7 +125,7 @@ export interface ReapContext {
   readonly sleep: (ms: number) => Promise<void>;
   readonly random: () => number;
   /** A settings cache that is kept between invocations. Without it, the settings are read for every batch. */
-  readonly recent?: SettingsCache | undefined;
+  readonly settingsCache?: SettingsCache | undefined;
   /** Marks a pool's rejected placements as resolved, so that the status no longer shows them. Never throws. */
   readonly settleRejections?:
     | ((pool: PoolName, isSettled: (rejected: RejectedSlot) => boolean) => Promise<void>)
@@ -246,18 +246,18 @@ async function recheckRemovedServices(
  */
 async function readRetentionSettings(
   works: readonly SlotWork[],
-  { store, clock, deadline, recent }: ReapContext,
+  { store, clock, deadline, settingsCache }: ReapContext,
 ): Promise<RetentionSettings> {
   const services = servicesOf(works.map(({ request }) => request));
   const [work] = works;
-  if (!recent || works.length > 1 || !work?.location) return store.readServices(services);
+  if (!settingsCache || works.length > 1 || !work?.location) return store.readServices(services);
   const now = clock();
-  for (const [key, { at }] of recent) {
+  for (const [key, { at }] of settingsCache) {
     if (now - at < REAPER.recentSeconds * 1000) break;
-    recent.delete(key);
+    settingsCache.delete(key);
   }
   const key = serviceKeyOf(work.location);
-  const cached = recent.get(key)?.settings;
+  const cached = settingsCache.get(key)?.settings;
   if (cached && now <= deadline && hasHistoryLimit(serviceOfSlot(cached, work.location), cached.clusterLimit)) {
     work.content = await store.readSlot(work.request.slotKey);
     const { tasks } = work.content;
@@ -265,8 +265,8 @@ async function readRetentionSettings(
     if (verdicts.filter((verdict) => 'reap' in verdict).length === 1) return cached;
   }
   const settings = await store.readServices(services);
-  recent.delete(key);
-  recent.set(key, { settings, at: now });
+  settingsCache.delete(key);
+  settingsCache.set(key, { settings, at: now });
   return settings;
 }
 

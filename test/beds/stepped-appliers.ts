@@ -3,7 +3,7 @@ import type { Pool } from '../../lib/model/pool.ts';
 import type { Commit, FoundItem } from '../../lib/plan-applier/items.ts';
 import type { Delivery } from '../../lib/plan-applier/plan-message.ts';
 import type { Run, StoreRequest, StoreResponse } from '../../lib/plan-applier/run.ts';
-import { afterAnswer, newRun, nextStep } from '../../lib/plan-applier/steps.ts';
+import { afterResponse, newRun, nextStep } from '../../lib/plan-applier/steps.ts';
 import { APPLIER } from '../../lib/settings/settings.ts';
 import type { EpochMs } from '../../lib/time.ts';
 import type { OtherWrite } from '../models/pool-model.ts';
@@ -17,7 +17,7 @@ import { afterCommit, afterWrite, type JudgedPool, judgedPool, type PoolSetup, r
  */
 
 /** The functions that move a world. A test may replace them by mutated or memoized ones. */
-export const MACHINE = { nextStep, afterAnswer, afterCommit, afterWrite };
+export const MACHINE = { nextStep, afterResponse, afterCommit, afterWrite };
 export type Machine = typeof MACHINE;
 
 export interface Scenario extends PoolSetup {
@@ -127,11 +127,11 @@ export function stepped(world: World, applier: Applier, lost?: 'request' | 'answ
     const others = { ...killed(world, applier), pool };
     if (partsUnderWay(next).length > 0) return { ...others, appliers: [...others.appliers, next] };
     const answers = Object.values(next.arrived);
-    return continued(others, world.machine.afterAnswer(applier.run, request, { type: 'each', answers }));
+    return continued(others, world.machine.afterResponse(applier.run, request, { type: 'each', answers }));
   }
   const { pool, answer } = lost === 'request' ? { pool: world.pool, answer: UNANSWERED } : performed(world, applier);
   if (pool.committed.size > world.pool.committed.size) checkCommits(world, pool, applier.run);
-  const run = world.machine.afterAnswer(applier.run, applier.request, lost ? UNANSWERED : answer);
+  const run = world.machine.afterResponse(applier.run, applier.request, lost ? UNANSWERED : answer);
   return continued({ ...killed(world, applier), pool }, run);
 }
 

@@ -108,7 +108,7 @@ function memoized(machine: Machine, numbers: ValueNumbers): Machine {
       // Only logs tell who has stored a result.
       return { ...step, run: { ...run, decided: run.decided.map((one) => ({ ...one, stored: true })) } };
     }),
-    afterAnswer: numbers.memoized(machine.afterAnswer),
+    afterResponse: numbers.memoized(machine.afterResponse),
     afterCommit: numbers.memoized(machine.afterCommit),
     afterWrite: numbers.memoized(machine.afterWrite),
   };

@@ -182,7 +182,7 @@ describe("the node scaler's handler", () => {
     expect((await tick()).clusters.map(({ outcome }) => outcome)).toEqual(['unobserved', 'done']);
   });
 
-  test('begins no action after four fifths of its time', async () => {
+  test('begins no action if little time is left, and scales the group in the next tick', async () => {
     const bed = new ScalerBed('eks', 2);
     bed.now = Date.now() as EpochMs;
     reached.set('game', async () => clusterWith(bed));
@@ -269,7 +269,7 @@ describe('an EventBridge event', () => {
     expect(bed.world.log.cordoned).toEqual(['n1']);
   });
 
-  test('is deleted once it expires, or once its instance with scheduled maintenance has left the node group', async () => {
+  test('is deleted once it expires, or once its instance with scheduled maintenance is terminating', async () => {
     const bed = await poolWith('i-d');
     const longAgo = (Date.now() - 3_600_000) as EpochMs;
     await handler(interruption('i-d', longAgo), context());

@@ -120,7 +120,7 @@ describe('the metrics of a tick', () => {
     ['could not be listed', done([object('p', unobservedStatus('x'))]), 1],
     ['does not know the kind', other({ kind: 'no-kind' }), 0],
     ['has an invalid object', done([object('p', invalidStatus('InvalidSpec', 'x'))]), 0],
-  ])('set cluster_unobserved correctly for a cluster that %s', (_, report, value) => {
+  ])('set cluster_unobserved to 1 only after a failed read or tick (the cluster %s)', (_, report, value) => {
     publishScalerMetrics(report);
     expect(unobserved()).toEqual([`scaler.cluster_unobserved ${CLUSTER} ${SERVICE}: ${value}`]);
   });

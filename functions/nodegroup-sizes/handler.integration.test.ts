@@ -243,11 +243,14 @@ describe("a node group's replacement", () => {
   test.each([
     ['at night', 0, {}, [0, 2, 10]],
     ['by fewer and larger machines', 9, { MaxSize: 3 }, [0, 3, 3]],
-  ])('%s launches no more instances than it needs', async (_, desired, changes, sizes) => {
-    const [old, next] = [groupOf({ desired }), groupOf()];
-    expect(await send('Update', next, changes, old.name)).toMatchObject(succeeded(next));
-    expect(sizesOf(next)).toEqual(sizes);
-  });
+  ])(
+    "%s does not copy the old group's size, but keeps its initial size or stops at its own maximum",
+    async (_, desired, changes, sizes) => {
+      const [old, next] = [groupOf({ desired }), groupOf()];
+      expect(await send('Update', next, changes, old.name)).toMatchObject(succeeded(next));
+      expect(sizesOf(next)).toEqual(sizes);
+    },
+  );
 
   test("fails if its instances do not launch, and its rollback does not wait for the old group's missing instances", async () => {
     const [old, next] = [groupOf({ desired: 5 }), groupOf()];
@@ -260,7 +263,7 @@ describe("a node group's replacement", () => {
   });
 });
 
-describe('the deletion', () => {
+describe('the deletion of a node group', () => {
   const protectedOf = ({ group }: Group) => liveOf(group).filter((one) => one.protectedFromScaleIn).length;
   const protectedGroup = (desired: number, cluster?: string, name?: string) =>
     groupOf(
@@ -278,7 +281,7 @@ describe('the deletion', () => {
     expect(sizesOf(workers)).toEqual([0, 59, 60]);
   });
 
-  test('of a group that is gone succeeds', async () => {
+  test('succeeds if the group is already gone', async () => {
     expect(await send('Delete', { name: 'gone' })).toMatchObject(succeeded({ name: 'gone' }));
   });
 });

@@ -151,7 +151,7 @@ describe('the plan applier', () => {
     expect(await applier.quarantined()).toEqual(expect.arrayContaining(parked));
   });
 
-  it('counts the deliveries that make no progress, and quarantines the plan at the limit', async () => {
+  it('counts the deliveries that make no progress, and quarantines the plan after APPLIER.stalledDeliveries of them', async () => {
     const pool = await applier.newPool();
     const stalled = record(pool, plan(pool, 1), APPLIER.uncountedReceives + 1);
     for (let left = APPLIER.stalledDeliveries - 1; left >= 0; left--) {

@@ -184,7 +184,7 @@ describe('a message group id that is not a pool', () => {
   });
 });
 
-it('writes no metrics if nothing happened', () => {
+it('writes no metrics for a plan that was only delivered again', () => {
   const measure = new PoolMetrics('prod');
   measure.applied(batch(decided('applied', {}, true)));
   measure.publish();

@@ -68,7 +68,7 @@ const leftOf = async (slotKeys: readonly string[]) =>
   (await Promise.all(slotKeys.map(sweeper.tasksOf))).map(({ length }) => length);
 
 describe('a page of a sweep', () => {
-  it('brings the slots of the table within their limit, and logs the result of the sweep at its end', async () => {
+  it('trims the slots of the table to their history limit, and logs the result of the sweep at its end', async () => {
     const slotKeys = await slotsWith(3, 2);
     const page = pageOf();
     expect(await failedOf(sweeper.sweep([messageOf(page)]))).toEqual([]);

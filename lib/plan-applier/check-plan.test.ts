@@ -311,7 +311,7 @@ describe('the ids in a plan', () => {
 });
 
 describe("a plan's validation problems", () => {
-  it('are listed up to the limit, followed by "and more"', () => {
+  it('are listed up to RESULTS.maxProblems, followed by "and more"', () => {
     const wrong = (count: number) =>
       problems({ ...plan, stops: Array.from({ length: count }, (_, nth) => ({ ...at, taskId: `t${nth}`, slot: -1 })) });
     expect(wrong(RESULTS.maxProblems).at(-1)).toMatch(/^stops\[49]\.slot: /);

@@ -17,7 +17,7 @@ it('the error for a message that is not JSON gives the line and column', () => {
   expect(read('{\n"planId": "p1",\n}').unusable).toContain('line 2, column 15: JSON does not allow a comma before }');
 });
 
-describe('null', () => {
+describe('null in a plan', () => {
   it('in an optional field equals omitting the field, also for the fingerprint', () => {
     const port = { ip: '::', value: 80 };
     const withNulls = bodyOf(

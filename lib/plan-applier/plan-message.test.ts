@@ -117,7 +117,7 @@ describe('a message', () => {
   });
 });
 
-describe('the fingerprint', () => {
+describe('the fingerprint of a plan', () => {
   it('is the same for the same plan, whatever its white space and the order of its fields', () => {
     const body = JSON.stringify(plan);
     const turned = JSON.stringify({ placements: plan.placements, pool: 'prod', planId: 'p1' }, null, 2);

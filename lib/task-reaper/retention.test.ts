@@ -88,7 +88,7 @@ describe('the history limit of decideSlot', () => {
     ['raised by attempts', { historyLimit: 0, restartMaxAttempts: 3 }, undefined, ['h1', 'h2']],
     ['not lowered by attempts', { historyLimit: 5, restartMaxAttempts: 1 }, undefined, ['h1']],
     ['all, attempts or not', { historyLimit: -1, restartMaxAttempts: 1 }, undefined, []],
-  ])('deletes the oldest tasks beyond it when the limit is %s', (_what, set, clusterLimit, expected) => {
+  ])('decides how many of the oldest tasks are deleted (history kept: %s)', (_what, set, clusterLimit, expected) => {
     expect(gone([...six, running], service(set), clusterLimit)).toEqual(expected);
   });
 
@@ -143,7 +143,7 @@ describe('the order in which decideSlot deletes old tasks', () => {
     );
   });
 
-  it('ignores properties that every object inherits when it looks for the time of a state', () => {
+  it('puts a task without any timestamp first', () => {
     const odd = task('odd', 'failed', 'shutdown', { stateTimes: {} });
     expect(orderOf([old('a', 1), odd])).toEqual(['odd', 'a']);
   });

@@ -44,7 +44,7 @@ describe('deleting the servers of a cordoned node', () => {
     expect(times('listGameServers')).toBe(1);
   });
 
-  it('reads no node without servers, and none after the limit is reached', async () => {
+  it('reads no node without servers, and none after maxGameServerDeletesPerTick is reached', async () => {
     const { bed, names } = drainingBed();
     bed.limit = 1;
     const other = bed.addNode();
@@ -96,7 +96,7 @@ describe('deleting the servers of a cordoned node', () => {
     expect(outcome?.report.errors).toHaveLength(errors);
   });
 
-  it('counts a server against the limit if it has a session now or cannot be deleted any more', async () => {
+  it('counts a server against maxGameServerDeletesPerTick if it has a session now or cannot be deleted any more', async () => {
     for (const change of [{ state: 'Allocated' }, { deleting: true }, { uid: 'uid-other' }]) {
       const { bed, names } = drainingBed(2);
       bed.limit = 1;
@@ -206,7 +206,7 @@ describe('a request for more machines', () => {
   });
 });
 
-describe('after the deadline', () => {
+describe("after a tick's deadline", () => {
   it.each<[string, () => ScalerBed]>([
     ['no machine is requested', () => bedWith(1, 2)],
     ['no machine is requested from a hook', () => bedWith(1, 2, 'custom')],

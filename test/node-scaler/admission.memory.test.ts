@@ -81,7 +81,7 @@ describe('an action that a webhook denies', () => {
     },
   );
 
-  it('does not stop the tick as a missing permission does', async () => {
+  it('differs from a missing permission, which is reported as AccessDenied', async () => {
     const bed = bedWith(3, 1);
     bed.drain('n3');
     for (let at = 0; at < 2; at++) bed.addServer('n3', 'Ready');

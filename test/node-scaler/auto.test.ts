@@ -38,7 +38,7 @@ describe('the provider detected for provider auto', () => {
     expect(bed.world.ledger.detectedProvider).toBe('asg');
   });
 
-  it('takes one snapshot of the cluster for any number of objects', async () => {
+  it('adds only one snapshot of the cluster to a tick, even with 30 objects', async () => {
     const bed = bedWith(0, 1);
     let looks = 0;
     bed.world.intercept = async (call, act) => {

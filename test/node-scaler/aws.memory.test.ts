@@ -123,7 +123,7 @@ test('protectFromScaleIn protects the machines with sessions, and never removes 
   expect(protections()).toEqual([0, 0, 1, 0]);
 });
 
-test('the status warns of EKS node repair from the first tick on, and idle ticks do not call EKS again', async () => {
+test('the status warns of EKS node repair, and three ticks call DescribeNodegroup only once', async () => {
   await start({ replicas: 1 }, { desired: 1 });
   nodegroup().nodeRepair = true;
   await ticks(3);

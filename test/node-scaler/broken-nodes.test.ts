@@ -52,7 +52,7 @@ describe('machines that join broken', () => {
       'have an unknown taint',
       (bed, node) => bed.changeNode(node, { taints: [{ key: 'no-gpu', effect: 'NoSchedule' }] }),
     ],
-  ])('and %s are replaced twice, and then the group says that it has stopped', async (_, spoil) => {
+  ])('and %s are replaced twice, and then launches stop and NewNodesBroken is reported', async (_, spoil) => {
     const group = new Growing({ replicas: 5 });
     await group.pass(70, spoil);
     expect(group.launched).toBe(9);

@@ -30,7 +30,7 @@ const countsOf = (bed: CloudBed) => putsOf(bed).map(({ count }) => count);
 describe.each(CLOUDS)('a node pool on %s', (name) => {
   const start = (machines: number) => closing<CloudBed>(CloudBed[name](machines));
 
-  it('gets what the quota has room for, and the rest once that is raised', async () => {
+  it('gets as many machines as its cloud quota allows, and the rest once the quota is raised', async () => {
     const bed = await start(2);
     const { api, machines } = bed.cloud;
     api.quota = 5;

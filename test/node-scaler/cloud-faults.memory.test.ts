@@ -76,7 +76,7 @@ describe.each(CLOUDS)('a node pool on %s', (name) => {
     expect(bed.takeCalls().filter((call) => ORDER.test(call))).toEqual([]);
   });
 
-  it('does not mistake a 404 for its identity for a deleted node pool', async () => {
+  it('does not mistake a 404 from the token endpoint for a deleted node pool', async () => {
     const bed = await start(1);
     const provider = await bed.provider();
     bed.memory.tokens.clear();

@@ -11,7 +11,7 @@ beforeEach(() => {
 
 const play = (count: number) => Array.from({ length: count }, () => bed.addServer('n1', 'Allocated'));
 
-describe('a buffer', () => {
+describe('a buffer of spare game servers', () => {
   const buffer = { places: 2, placesPerNode: 4 };
   beforeEach(() => {
     bed.replicas = 0;

@@ -46,15 +46,18 @@ describe('a minimum of Ready servers', () => {
   });
 });
 
-it.each(['deleteGameServer', 'evictPod'] as const)('calls of %s stop soon after an uncordon', async (operation) => {
-  const bed = drainingPool();
-  for (let at = 0; at < 40; at++) {
-    if (operation === 'evictPod') bed.addPod('n2', `p${at}`);
-    else bed.addServer('n2', 'Ready');
-  }
-  const uncordon = () => bed.changeNode('n2', { unschedulable: false });
-  expect(await did(bed, afterCall(operation, uncordon, 5))).toHaveLength(5);
-});
+it.each(['deleteGameServer', 'evictPod'] as const)(
+  'a drain stops its calls of %s if the node is uncordoned during the tick',
+  async (operation) => {
+    const bed = drainingPool();
+    for (let at = 0; at < 40; at++) {
+      if (operation === 'evictPod') bed.addPod('n2', `p${at}`);
+      else bed.addServer('n2', 'Ready');
+    }
+    const uncordon = () => bed.changeNode('n2', { unschedulable: false });
+    expect(await did(bed, afterCall(operation, uncordon, 5))).toHaveLength(5);
+  },
+);
 
 describe('an ordinary pod on a draining node', () => {
   it('is evicted, and has ended before the machine does', async () => {
@@ -75,7 +78,7 @@ describe('an ordinary pod on a draining node', () => {
     });
   });
 
-  it('keeps its node while its budget says so, which is reported after evictionSeconds', async () => {
+  it('keeps its node while its disruption budget refuses the eviction, which is reported after evictionSeconds', async () => {
     const bed = drainingPool({ evictionSeconds: 60 });
     bed.addPod('n2', 'chat');
     bed.world.budgeted.add('chat');
@@ -94,7 +97,7 @@ describe('an ordinary pod on a draining node', () => {
     [0, false, []],
     [1, true, []],
   ])(
-    'with a budget, at a target of %i and with ignoreBudgetsAtZero %s, leads to %j',
+    'with a disruption budget, at a target of %i and with ignoreBudgetsAtZero %s, leads to the actions %j',
     async (replicas, flag, actions) => {
       const bed = drainingPool({ evictionSeconds: 120, ignoreBudgetsAtZero: flag });
       bed.addServer('n1', 'Allocated');
@@ -167,7 +170,7 @@ describe('the hold annotation', () => {
     expect(await did(bed)).toEqual(['server-deleted g3']);
   });
 
-  it('keeps an active node from being chosen', async () => {
+  it('keeps an active node from being chosen for a drain', async () => {
     const bed = settledPool(2, 1);
     hold(bed, 'n1');
     expect(await did(bed)).toEqual(['cordoned n2']);

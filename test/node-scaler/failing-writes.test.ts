@@ -40,7 +40,7 @@ test('a write that keeps failing is reported even if a tick in between does not 
   expect(bed.condition('Degraded')?.reason).toBe('WritesFailing');
 });
 
-test('conflicts are not reported', async () => {
+test('cordons that keep failing with a 409 conflict cause no event', async () => {
   failCordons('conflict', '409');
   await bed.pass(3);
   expect(bed.takeEvents()).toEqual([]);

@@ -10,7 +10,7 @@ describe('nodes that Berth made ineligible', () => {
     expect(bed.takeLog().cordoned).toEqual(['n3']);
   });
 
-  it('are replaced without exceeding the maximum', async () => {
+  it("are replaced without exceeding the group's maximum size", async () => {
     const { bed, registry } = await registered(3, 3, { replaceIneligible: 'true' });
     if (bed.world.group) bed.world.group = { ...bed.world.group, max: 4 };
     for (const name of ['n1', 'n2']) registry.change('eu', name, { ineligible: true });

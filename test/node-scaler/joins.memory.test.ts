@@ -115,7 +115,7 @@ describe('a machine that does not join', () => {
     expect(bed.world.ledger).not.toHaveProperty('unjoined');
   });
 
-  it('is named and stored only up to a limit if there are hundreds', async () => {
+  it('is listed only up to a limit: of 150 such machines, 25 are stored and five are named', async () => {
     const bed = bedWith('InService', 150);
     await later(bed, 0);
     const { message, writes } = await later(bed, 15);
@@ -136,18 +136,21 @@ describe('the stored list of machines without a node', () => {
         throw new CallError('unknown', 'Timeout', 'no answer');
       },
     ],
-  ])('may be lost (%s): it is written a minute later, and the tick does everything else', async (_, struck) => {
-    const bed = bedWith();
-    bed.replicas = 5;
-    const lost: Intercept = async (call, act) => (call.operation === 'writeLedger' ? struck(act) : act());
-    const { outcome } = await later(bed, 0, lost);
-    expect(outcome?.report.actions).toEqual([{ kind: 'increased', by: 2 }]);
-    expect(outcome?.report.errors).toMatchObject([{ operation: 'ledger' }]);
-    await later(bed, 1);
-    expect(remembered(bed)).toEqual(['i-late000']);
-    expect((await later(bed, 15)).reason).toBe('NodesNotJoining');
-    expect(bed.takeLog()).toMatchObject({ increaseBy: 2, violations: [] });
-  });
+  ])(
+    'is stored by the next tick at the latest if its write fails (%s), and the scale-up still happens',
+    async (_, struck) => {
+      const bed = bedWith();
+      bed.replicas = 5;
+      const lost: Intercept = async (call, act) => (call.operation === 'writeLedger' ? struck(act) : act());
+      const { outcome } = await later(bed, 0, lost);
+      expect(outcome?.report.actions).toEqual([{ kind: 'increased', by: 2 }]);
+      expect(outcome?.report.errors).toMatchObject([{ operation: 'ledger' }]);
+      await later(bed, 1);
+      expect(remembered(bed)).toEqual(['i-late000']);
+      expect((await later(bed, 15)).reason).toBe('NodesNotJoining');
+      expect(bed.takeLog()).toMatchObject({ increaseBy: 2, violations: [] });
+    },
+  );
 
   it('stays consistent if two invocations run at once, and only one requests a machine', async () => {
     const bed = bedWith();

@@ -82,7 +82,7 @@ describe('a machine that is to be terminated and whose Node is gone', () => {
   });
 });
 
-it('reads a throttled provider only once, not for every node', async () => {
+it('stops reading the provider at the first throttled call, instead of trying for every node', async () => {
   const bed = bedWith(6, 1);
   for (const name of ['n2', 'n3', 'n4', 'n5', 'n6']) bed.drain(name);
   let inspections = 0;

@@ -91,7 +91,7 @@ describe('a node that is about to be removed', () => {
     expect(bed.takeLog()).toMatchObject({ instancesDeleted: [], nodesDeleted: ['n2'] });
   });
 
-  it('waits if the minimum has room for only one removal, and the status says so', async () => {
+  it("waits if the group's minimum size allows only one removal, and the status says so", async () => {
     const bed = bedWith(4, 1);
     for (const name of ['n2', 'n3']) bed.drain(name);
     // The node that somebody else cordoned counts towards the minimum.

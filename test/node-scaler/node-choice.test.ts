@@ -53,7 +53,7 @@ it('a node with a database and Jobs is drained before a node with a game session
   expect(await did(bed)).toEqual(['cordoned n2']);
 });
 
-describe('a drain that a budget blocks', () => {
+describe('a drain that a disruption budget blocks', () => {
   async function blocked(other: Pod = {}): Promise<ClusterBed> {
     const bed = new ClusterBed();
     fill(bed, 'ab', [[{}], [other, {}]]);

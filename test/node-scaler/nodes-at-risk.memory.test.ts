@@ -63,7 +63,7 @@ describe('a group that is sized by its pods gets rebalance recommendations', () 
   });
 });
 
-it('a recommendation for a node that may not be removed does not stop the steps', async () => {
+it('a rebalance recommendation for a node that may not be removed does not stop the group from shrinking in steps', async () => {
   const { bed, open, recommend } = await start(4, IN_STEPS, { name: 'web', replicas: 4 });
   const pinned = open()[0] as Machine;
   const annotations = { 'cluster-autoscaler.kubernetes.io/scale-down-disabled': 'true' };

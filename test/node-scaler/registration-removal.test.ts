@@ -18,7 +18,7 @@ describe('a node is removed from Berth', () => {
     expect([...eu.keys()]).toEqual(['n2']);
   });
 
-  it('with its tasks orphaned, if somebody deleted both the node and its machine', async () => {
+  it('if somebody deleted the Node and its machine is terminating', async () => {
     const { bed, eu } = await registered(2);
     const { group } = bed.world;
     if (group) bed.world.group = { ...group, instances: new Map(group.instances).set('i-1', 'Terminating') };

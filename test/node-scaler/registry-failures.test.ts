@@ -42,7 +42,7 @@ describe('a failing registry', () => {
     },
   );
 
-  it('leaves no deleted node registered if its answer was lost', async () => {
+  it('leaves no deleted node registered if the ledger could not be written after its registration', async () => {
     const { bed, registry, eu } = await registered(1);
     const before = bed.world.group;
     const name = bed.addNode();

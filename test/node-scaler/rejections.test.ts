@@ -72,7 +72,7 @@ it.each([
   ['removed', 'its cordon is too recent', removal, ours({}, 0)],
   ['removed', 'its cordon is too recent', removal, ours({ annotations: { [NODE_ANNOTATIONS.cordonedBy]: OBJECT } })],
   ['removed', undefined, removal, ours(PENDING)],
-])('before a node is %s, the check answers: %s', (_, reason, reject, fresh) => {
+])('the check just before a node is %s gives the objection: %s', (_, reason, reject, fresh) => {
   expect(reject(fresh)).toBe(reason);
 });
 

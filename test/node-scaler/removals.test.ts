@@ -193,7 +193,7 @@ describe('a machine whose node is gone', () => {
   it.each([
     ['has its name and no provider id yet: it may be its own', '', []],
     ['has its name and is on another machine', 'aws:///eu-west-1a/i-7', ['i-2']],
-  ])('is checked again if a node appears that %s', async (_, providerId, ended) => {
+  ])('is terminated only if a new node is known to be another machine (the node %s)', async (_, providerId, ended) => {
     const bed = deserted();
     const node = bed.world.nodes.get('n1');
     if (node === undefined) throw new Error('the world has no node');
@@ -204,7 +204,7 @@ describe('a machine whose node is gone', () => {
     expect(bed.takeLog().instancesDeleted).toEqual(ended);
   });
 
-  it('is left to the next tick once such calls are throttled', async () => {
+  it('is left to the next tick once a termination call is throttled', async () => {
     const bed = deserted();
     bed.addNode();
     bed.world.nodes.delete('n3');

@@ -63,7 +63,7 @@ describe('rotation', () => {
     expect([...(await did(bed)), ...(await did(bed))]).toEqual([...removalOf('n1'), 'increased 1']);
   });
 
-  it('takes maxAtOnce of the nodes with its annotation', async () => {
+  it('replaces only the nodes with its annotation, at most maxAtOnce at a time', async () => {
     const bed = settledPool(5, 5, { rotate: { annotation: 'old', maxAtOnce: 2 } });
     for (const name of ['n2', 'n3', 'n4', 'n5']) bed.annotate(name, 'old', String(name !== 'n2'));
     expect(await did(bed)).toEqual(['increased 2']);

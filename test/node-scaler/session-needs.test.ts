@@ -37,7 +37,7 @@ async function waitOf(bed: ScalerBed, node: string): Promise<string | undefined>
   return status.drains?.find((one) => one.node === node)?.waitsFor;
 }
 
-describe('a pod on a draining node that has a higher priority than a game session', () => {
+describe('a pod on a draining node that might preempt a game session', () => {
   it('stays while the remaining nodes are full, says why, and goes once a game has ended', async () => {
     const bed = shrinking(2, 1);
     const game = addGame(bed, 'n1', cpu(500));
@@ -338,9 +338,12 @@ it('the search for room reports none once it has used up maxFitChecks', () => {
 it.each([
   [0, /set ignoreBudgetsAtZero/],
   [1, /maxUnavailable: 1/],
-])('the advice about a budget fits a target of %i', async (replicas, advice) => {
-  const bed = shrinking(replicas + 1, replicas);
-  bed.addPod(`n${replicas + 1}`, 'dns', DNS);
-  bed.world.budgeted.add('dns');
-  expect(await waitOf(bed, `n${replicas + 1}`)).toMatch(advice);
-});
+])(
+  'a drain that a disruption budget blocks gets the advice that applies at a target of %i',
+  async (replicas, advice) => {
+    const bed = shrinking(replicas + 1, replicas);
+    bed.addPod(`n${replicas + 1}`, 'dns', DNS);
+    bed.world.budgeted.add('dns');
+    expect(await waitOf(bed, `n${replicas + 1}`)).toMatch(advice);
+  },
+);

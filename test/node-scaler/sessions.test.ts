@@ -91,7 +91,7 @@ it.each<[object, Partial<ObservedGameServer>, boolean]>([
     { state: 'Allocated', evictionSafe: 'Always', lists: { names: 1 } },
     false,
   ],
-])('under %j a server with %j is deleted: %s', async (rules, fields, isDeleted) => {
+])('with the spec %j, a drain deletes a game server with %j: %s', async (rules, fields, isDeleted) => {
   const bed = drainingPool(rules);
   bed.changeServer(bed.addServer('n2', 'Ready'), fields);
   await bed.tick();

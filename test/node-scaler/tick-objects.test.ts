@@ -194,7 +194,7 @@ describe('the group is read again', () => {
     bed.world.ledger = { version: 1, pendingDeletions, pendingIncrease };
   }
 
-  it('and machines are located only if labelled nodes are missing in it', async () => {
+  it('but no machine is looked up if the group has all labelled nodes', async () => {
     for (const kind of ['eks', 'custom'] as const) {
       const { intercept, times } = watching();
       await bedWith(1, 2, kind).tick(intercept);

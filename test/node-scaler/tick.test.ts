@@ -101,7 +101,7 @@ describe('nothing is changed', () => {
     },
   );
 
-  it('after a permission was missing', async () => {
+  it('after a call is denied for a missing permission, which is reported as AccessDenied', async () => {
     const bed = bedWith(4, 2);
     const outcome = await bed.tick(failingOnce('cordon', '403'));
     expect(bed.takeLog().changes).toBe(0);
@@ -198,7 +198,7 @@ describe('requests for machines', () => {
     expect(bed.world.ledger.pendingIncrease).toEqual(before);
   });
 
-  it('that a hook may have received count for 15 minutes', async () => {
+  it('that a hook may have received are not repeated for 15 minutes', async () => {
     const bed = bedWith(1, 3, 'custom');
     await bed.tick(failingOnce('increase', 'DEADLINE_EXCEEDED'));
     await bed.tick(untouched);

@@ -260,7 +260,7 @@ it.each([
   expect(Object.keys(usage())).not.toContain('money');
 });
 
-it('counts the machines that Cluster Autoscaler adds to a shared group, and compares with its floor', async () => {
+it('the usage counts the machines that Cluster Autoscaler adds to a shared group, with the scheduled size as baseline', async () => {
   const { bed, share } = await startSharedGroup();
   const { until, usage, day, error } = meter(bed);
   share(0, { schedules: [{ ...WINDOW, replicas: 2 }] });

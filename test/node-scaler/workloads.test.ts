@@ -97,7 +97,7 @@ describe('the machine of a draining node', () => {
     expect((await nextTick(bed)).status.drains?.[0]?.waitsFor).toMatch(/^a disruption budget [^;]+$/);
   });
 
-  it('that ignores budgets at 0 says when their pods are ended', async () => {
+  it('with ignoreBudgetsAtZero shows in the status when pods are deleted despite their disruption budget', async () => {
     const bed = settledPool(1, 0, { ignoreBudgetsAtZero: true, evictionSeconds: 120 });
     bed.drain('n1');
     bed.addPod('n1', 'dns');
@@ -109,7 +109,7 @@ describe('the machine of a draining node', () => {
     expect(await did(bed)).toEqual(['pod-evicted dns']);
   });
 
-  it('that ignores budgets at 0 still waits for a pod that is terminating, and for an eviction that fails', async () => {
+  it('with ignoreBudgetsAtZero still waits for a pod that is terminating, and for an eviction that fails', async () => {
     const bed = settledPool(1, 0, { ignoreBudgetsAtZero: true, evictionSeconds: 120 });
     bed.drain('n1');
     bed.addPod('n1', 'dns');

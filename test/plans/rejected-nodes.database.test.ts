@@ -50,7 +50,7 @@ async function evaluate(pool: string, tries: number): Promise<PlanResult[]> {
   return results;
 }
 
-test('the tracker makes a bad node ineligible at the threshold, and the next plan is applied', async () => {
+test('a node that keeps rejecting plans becomes ineligible at the rejection threshold, and the next plan is applied', async () => {
   await makePool('tracked', 1, { threshold: 5 });
   const results = await evaluate('tracked', 20);
   expect(results.map(({ status }) => status)).toEqual([...Array(5).fill('rejected'), 'applied']);
@@ -61,7 +61,7 @@ test('the tracker makes a bad node ineligible at the threshold, and the next pla
   expect(profile?.events.map(({ message }) => message)).toEqual(['made ineligible: rejected 5 times in 300 seconds']);
 });
 
-test('without the tracker a bad node rejects every plan', async () => {
+test('with the rejection tracker disabled, a node that rejects every plan stays eligible', async () => {
   await makePool('untracked', 1, { threshold: 5, enabled: false });
   const results = await evaluate('untracked', 15);
   expect(new Set(results.map(({ status }) => status))).toEqual(new Set(['rejected']));

@@ -75,7 +75,7 @@ it.each([
   ['60 8 * * *', 'numbers from 0 to 59, ranges'],
   ['0 8 * 13 *', 'numbers from 1 to 12 or JAN to DEC, ranges'],
   ['0 8 * * 8', 'numbers from 0 to 7 or SUN to SAT, ranges'],
-])('says for "%s" which values the field accepts', (cron, expected) => {
+])('the error for the cron expression "%s" says which values the field accepts', (cron, expected) => {
   expect(cronProblem(cron)).toMatch(/^expected the [a-z ]+ field to contain /);
   expect(cronProblem(cron)).toContain(expected);
 });

@@ -86,7 +86,7 @@ it('a smaller schedule is not called useless if it applies on the dates that a l
   expect(scheduleWarnings(specOf([{ ...OFFICE, except: ['2027-12-24'] }, small]))).toEqual([]);
 });
 
-it('warns of a range that is so long that its year is probably wrong', () => {
+it('warns of a date range in except that is so long that its year is probably wrong', () => {
   const warnings = (range: string) => scheduleWarnings(specOf([{ ...OFFICE, except: [range] }]));
   expect(warnings('2027-07-01..2027-08-31')).toEqual([]);
   expect(warnings('2026-12-24..2027-12-31')).toEqual([expect.stringContaining('skips 373 days in a row')]);

@@ -78,7 +78,7 @@ describe('the preview of the next change', () => {
     expect(nextTransition(spec([always]), at('2026-01-15T12:00:00Z'), cronTimes)).toBeUndefined();
   });
 
-  it('limits the number of requested starts if there are many schedules', () => {
+  it('limits the number of cron evaluations if there are many schedules', () => {
     let asked = 0;
     const counted: CronTimes = {
       ...cronTimes,

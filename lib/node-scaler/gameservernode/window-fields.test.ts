@@ -73,7 +73,7 @@ it.each([
   });
 });
 
-it('names the fields for a window that is written as one text', () => {
+it('the error for a schedule that is written as one string names the fields days, from and to', () => {
   expect(readSpec({ replicas: 0, schedules: ['Mon-Fri 07:30-20:30'] }, cronTimes)).toMatchObject({
     problems: [{ path: 'spec.schedules[0]', message: expect.stringContaining('days, from and to') }],
   });

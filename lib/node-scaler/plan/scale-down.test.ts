@@ -58,7 +58,7 @@ describe('nodes beyond the target', () => {
   });
 });
 
-describe('the number of cordoned nodes is limited by the minimum', () => {
+describe("the number of cordoned nodes is limited by the group's minimum size", () => {
   it('if somebody has just lowered the desired capacity', () => {
     const nodes = active(4);
     expect(cordonedOf(poolStateOf(nodes, { desired: 4, min: 3 }), nodes, 2)).toHaveLength(1);

@@ -109,7 +109,7 @@ describe('machines that have not joined', () => {
     ]);
   });
 
-  it('are stored in a limited number', () => {
+  it('are stored up to the limit SCALER.unjoinedRemembered', () => {
     const machines = Array.from({ length: SCALER.unjoinedRemembered + 1 }, (_, at) => `i-${at}`);
     expect(checkJoins(poolStateOf({}, machines)).remember).toHaveLength(SCALER.unjoinedRemembered);
   });

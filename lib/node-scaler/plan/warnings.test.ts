@@ -148,7 +148,7 @@ describe('a group with more machines than its desired capacity', () => {
     expect(findings(3, 1, 0)).toEqual([]);
   });
 
-  it('includes machines that are being removed and have no node', () => {
+  it('is also reported if one of its machines is being removed and has no node', () => {
     const orphans = [{ node: 'n9', uid: 'uid-n9', instance: instanceOn('n9'), since: ago(1) }];
     expect(findings(3, 2, 1, aPool([...nodes.slice(0, 2), aDrainingNode('n3')], { orphans }))).toHaveLength(1);
   });

@@ -180,7 +180,7 @@ describe('the nodes of a deleted GameServerNode', () => {
     expect([...eu().values()]).toMatchObject([1, 2].map(() => ({ drain: false, status: 'ready', tasks: 1 })));
   });
 
-  test('are not touched by another GameServerNode; a new object of the same name continues with them', async () => {
+  test('pass to another GameServerNode only once they hold no task, and a new object of the same name takes them back', async () => {
     berthNodes.change('eu', 'n1', { tasks: 1 });
     objects = ['successor'];
     await tick();
@@ -233,7 +233,7 @@ describe('the nodes of a deleted GameServerNode stay as they are', () => {
   });
 });
 
-test('retries a failed call to the registry in the next tick', async () => {
+test('retries a failed registry call for the nodes of a deleted GameServerNode in later ticks', async () => {
   for (const operation of ['list', 'register', 'remove']) {
     await setUp();
     objects = [];
@@ -247,7 +247,7 @@ test('retries a failed call to the registry in the next tick', async () => {
   }
 });
 
-test('completes the removal in later ticks, wherever a tick crashes', async () => {
+test('later ticks finish unregistering the nodes of a deleted GameServerNode, wherever a tick crashes', async () => {
   let deaths = 0;
   for (let after = 0, dead = true; dead; after++) {
     await setUp();
@@ -284,7 +284,7 @@ async function tickThatDies(after: number): Promise<ClusterOutcome> {
   }
 }
 
-test('makes no further calls if there is no deleted object with registered nodes', async () => {
+test('a tick makes no cleanup calls unless a deleted GameServerNode has registered nodes', async () => {
   const { requests } = leases;
   await tick();
   expect(calls).toEqual(['list objects', 'validate', 'describe', 'snapshot']);

@@ -224,7 +224,7 @@ it('registers nothing in a new pool before the old one has been read', async () 
   expect(bed.world.ledger.registration?.pool).toBe('eu');
 });
 
-it('makes no calls for an object that never named a pool', async () => {
+it('makes no calls to the registry once a GameServerNode has stopped naming a pool and its nodes have left', async () => {
   const { bed, registry } = await registered(1);
   bed.extra = {};
   for (const _ of [1, 2]) await bed.tick(watching().intercept);

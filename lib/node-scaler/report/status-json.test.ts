@@ -155,7 +155,7 @@ describe('isSameJson', () => {
     [null, {}, false],
     [1, '1', false],
     [{ a: 1 }, undefined, false],
-  ])('compares %j and %j: %s', (a, b, same) => {
+  ])('says whether %j equals %j: %s', (a, b, same) => {
     expect(isSameJson(a, b)).toBe(same);
     expect(isSameJson(b, a)).toBe(same);
   });

@@ -63,7 +63,7 @@ describe('a node', () => {
     expect(membershipOf(node({ providerId: 'aws:///a/i-2' }), gone)).toEqual({ kind: 'member', instance: 'i-2' });
   });
 
-  it('is left out if its machine joined after the group was read: it counts as pending', () => {
+  it('is left out if its machine joined after the group was read', () => {
     const here = { ...eks, locations: new Map([['i-2', 'here' as const]]) };
     expect(kindOf(node({ providerId: 'aws:///a/i-2' }), here)).toBe('foreign');
   });

@@ -17,14 +17,33 @@ export function recentPeaksAbove(
   state: PoolState,
   pool: GroupNodes,
 ): SizeHistory {
+  return withReplacementHold(history, state, pool)
+    .map((one) => ({ ...one, nodes: Math.min(one.nodes, maxNodes) }))
+    .filter((one) => one.nodes > nodes && !hasLasted(one.at, one.seconds ?? seconds, state.now));
+}
+
+/**
+ * The hold after a replacement, if it still lasts although the pods use that many `nodes` already. The first pods of the old
+ * group spread over all new nodes, so the hold must stay in the history for those that have not moved yet.
+ */
+export function reachedReplacementHold(
+  nodes: number,
+  history: SizeHistory | undefined,
+  state: PoolState,
+  pool: GroupNodes,
+): SizeHistory {
+  return withReplacementHold(history, state, pool).filter(
+    (one) => one.seconds !== undefined && one.nodes <= nodes && !hasLasted(one.at, one.seconds, state.now),
+  );
+}
+
+/** The history, or, in the tick in which the group has replaced another, only a hold on the old group's size. */
+function withReplacementHold(history: SizeHistory | undefined, state: PoolState, pool: GroupNodes): SizeHistory {
   const { now } = state;
   const peaks = history ?? [{ nodes: nodesOf(pool, 'active').length + pool.pending, at: now }];
-  const kept = hasChangedGroup(state)
+  return hasChangedGroup(state)
     ? peaks.slice(0, 1).map((one) => ({ ...one, at: now, seconds: SCALER.replacementHoldSeconds }))
     : peaks;
-  return kept
-    .map((one) => ({ ...one, nodes: Math.min(one.nodes, maxNodes) }))
-    .filter((one) => one.nodes > nodes && !hasLasted(one.at, one.seconds ?? seconds, now));
 }
 
 /**

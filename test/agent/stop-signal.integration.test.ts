@@ -157,7 +157,7 @@ it.for(['exec', 'exec node make', 'exec node parent.cjs'])(
   },
 );
 
-it.for(['-m', '-u -m'])('python %s celery is suspended behind an unknown launcher', async (flags, test) => {
+it.for(['-m', '-u -W ignore -m'])('python %s celery is suspended behind an unknown launcher', async (flags, test) => {
   const task = await stopped(`exec node pool.cjs python3 ${flags} celery`, test);
   const statOf = (pid: unknown) => readText(`/proc/${pid}/stat`)?.split(' ') ?? [];
   const parentOf = (pid: unknown) => statOf(pid)[3];

@@ -45,8 +45,8 @@ export function eventPuts(event: HistoryEvent, days: number, now: EpochMs): Hist
     ConditionExpression: 'attribute_not_exists(#entry)',
     ExpressionAttributeNames: { '#entry': 'entry' },
   });
-  const own = put(event.at, days * DAY_SECONDS, {});
-  return now - event.at > EVENTS.lateMs ? [own, put(now, DAY_SECONDS, { copy: true })] : [own];
+  const originalPut = put(event.at, days * DAY_SECONDS, {});
+  return now - event.at > EVENTS.lateMs ? [originalPut, put(now, DAY_SECONDS, { copy: true })] : [originalPut];
 }
 
 /** The write that notes a slot's rejection, unless a later one is noted. */

@@ -31,7 +31,7 @@ export async function protectBeforeTermination(context: TickContext, node: strin
   const isInService = (one: string) => group.instances.get(one) === 'InService';
   const starting = crowded.filter((one) => !isInService(one) && !isProtected.has(one));
   if (starting.length > 0) {
-    const stuck = starting.find((one) => isStuck(context, one));
+    const stuck = starting.find((one) => isStuckLaunching(context, one));
     return postpone(`machine ${stuck ?? starting[0]} cannot be protected until it is in service`, stuck !== undefined);
   }
   const withSessions = new Set(context.pool.nodes.flatMap((one) => (sessionsOn(one) > 0 && one.instance) || []));
@@ -48,7 +48,7 @@ export async function protectBeforeTermination(context: TickContext, node: strin
 }
 
 /** True if a launching machine was first seen at least `joinSeconds` ago, with or without a Node. */
-function isStuck({ pool, ledger, spec, clock }: TickContext, machine: string): boolean {
+function isStuckLaunching({ pool, ledger, spec, clock }: TickContext, machine: string): boolean {
   const since =
     pool.nodes.find(({ instance }) => instance === machine)?.node.createdAt ??
     ledger.unjoined?.find(({ instance }) => instance === machine)?.since;

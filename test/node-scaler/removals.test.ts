@@ -121,7 +121,7 @@ describe('the termination of a machine', () => {
     expect(bed.world.ledger.registration).toEqual({ ...registration, ended: ['uid-n2'] });
   });
 
-  it('is not recorded if the provider can be asked', async () => {
+  it('is not recorded in the ledger if the provider can report whether the machine exists', async () => {
     const bed = bedWith(2, 1);
     bed.drain('n2');
     bed.world.ledger = { version: 1, pendingDeletions: [], registration };

@@ -50,7 +50,10 @@ const cancelledMoveSchema = z.object({
   is: z.literal('called-off'),
   at: epochMs,
   why: z.string(),
-  /** The service whose task failed on its new node. Undefined if the move was only stuck. */
+  /**
+   * The service whose task failed on its new node. Undefined if the move was only stuck, or is not to blame for the
+   * failure.
+   */
   failed: z.optional(serviceId),
   /** True if the failure is attributed to the group's new machine image or agent version. */
   blamesRelease: z.boolean(),

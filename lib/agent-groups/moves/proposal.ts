@@ -66,8 +66,8 @@ export function areDestinationsReady(proposal: MoveProposal | undefined): boolea
 }
 
 /**
- * True if tasks may be moved here. False for a node that has a problem or is being emptied, and for machines of a new image
- * on which tasks have failed.
+ * True if tasks may be moved here. False for a node that has a problem or an open move of its own, and for machines of
+ * a new image on which tasks have failed.
  */
 export function isSafeDestination({ agentGroup, member }: Bin): boolean {
   if (member?.trouble || member?.move?.is === 'open') return false;

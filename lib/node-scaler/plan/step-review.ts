@@ -29,7 +29,7 @@ export function nodesInSteps(pool: GroupNodes): PoolNode[] {
 
 /**
  * True if a shrink step has to wait for this pod's replacement. That always holds for a pod with a volume, and for
- * others unless they are terminating, expendable or have long been unready.
+ * others unless they are terminating, expendable, or unready although they started at least `evictionSeconds` ago.
  */
 export function mustBeRescheduled(pod: ObservedPod, state: PoolState): boolean {
   if (pod.hasClaim) return true;

@@ -9,7 +9,7 @@ export interface GroupDemand {
   readonly nodes: number;
   /** How many of the needed nodes are new machines that have not joined yet. */
   readonly machines: number;
-  /** Active nodes that no task has needed for the group's idle timeout. */
+  /** Active nodes that have been empty, or whose tasks would have fit elsewhere, for the group's idle timeout. */
   readonly spare: ReadonlySet<string>;
   /** Active nodes that have to be replaced whatever the group's size, each with the reason. */
   readonly replaced: ReadonlyMap<string, string>;
@@ -37,7 +37,10 @@ export interface DemandStatus {
 export interface BlockedService {
   readonly serviceId: string;
   readonly slots: number;
-  /** `coming` means that this group is launching machines for the replicas. Otherwise `reason` says why it is not. */
+  /**
+   * `coming` means that this group is launching machines or uncordoning nodes for the replicas. Otherwise `reason` says
+   * why it is not.
+   */
   readonly outcome: 'coming' | 'unfit' | 'limited';
   readonly reason?: string | undefined;
   /** Set if each replica can run on only one node. `coming` then means that other replicas are moved to make room. */

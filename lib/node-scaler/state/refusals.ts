@@ -24,8 +24,8 @@ export function evictionWasRefusedIn(state: PoolState): (poolNode: PoolNode) => 
 }
 
 /**
- * The refused evictions to store for the next tick.
- * @param blockedNodes the pods whose eviction was refused in this tick, by node name
+ * The stuck drains and refused dry-run evictions to store for the next tick.
+ * @param blockedNodes those of this tick by node name, each with the blocking pod if it is known
  */
 export function refusalsAfter(
   state: PoolState,

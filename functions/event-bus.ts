@@ -27,8 +27,8 @@ export class EventsError extends BerthError {
 }
 
 /**
- * Sends events to the bus. Throws an EventsError if one of them fails. The caller then sends all of them again, so
- * consumers may see some of them twice.
+ * Sends events to the bus. Throws an EventsError if one of them fails. A caller that retries sends all of them again,
+ * so consumers may see some of them twice.
  */
 export async function putEvents(
   client: EventBridgeClient,

@@ -71,8 +71,9 @@ function problemsOf(
 }
 
 /**
- * Writes the metrics of one cluster's tick in embedded metric format. The dimensions are the cluster, the pool (for
- * the first `SCALER.meteredPools` objects by name), and the class of an error. A tick that did not run writes none.
+ * Writes the metrics of one cluster's tick in embedded metric format. The dimensions are the cluster, the class of an
+ * error and, with full monitoring, the pool (for the first `SCALER.meteredPools` objects by name). A tick that did not
+ * run writes none.
  */
 export function publishScalerMetrics(report: ClusterReport): void {
   const { cluster, seconds, outcome } = report;

@@ -120,7 +120,7 @@ export class InvocationMetrics {
     for (let count = 0; count < messages; count++) this.#returned.push(reason);
   }
 
-  /** Counts events that the bus did not accept. */
+  /** Counts events that were not sent, because the bus did not accept them or sending is paused. */
   countUnsentEvents(events: number): void {
     this.#unsentEvents += events;
   }

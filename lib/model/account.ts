@@ -45,7 +45,9 @@ export interface Account {
   readonly relocations?: readonly Relocation[] | undefined;
   /** When an ineligible node becomes eligible again by itself. Undefined: only an operator can make it eligible. */
   readonly eligibleAt?: EpochMs | undefined;
-  /** Undefined until the node has a sender, a node report, or a silent agent. */
+  /**
+   * The agent's identity and missed heartbeats, and when each field was last set. A node without an agent has it too.
+   */
   readonly agent?: AgentRecord | undefined;
   /**
    * The account's `version` when an operator last set the eligibility. A plan decided before that does not override it.

@@ -3,8 +3,8 @@ import { epochMs } from '../schema.ts';
 import { NODE_STATUSES } from './node.ts';
 
 /**
- * The state of a node's agent. It changes with node reports and missed heartbeats, but not with each heartbeat. It is
- * stored in the node's account, so that the account's version protects it.
+ * The state of a node's agent. It changes with registrations, node reports and missed heartbeats, but not with each
+ * heartbeat. It is stored in the node's account, so that the account's version protects it.
  */
 export const agentRecordSchema = z.object({
   /** The sender of the node's registration: `roleId:session`, or `*:session` for any of the pool's `agentRoles`. */

@@ -10,8 +10,8 @@ export interface NodeEvent {
 }
 
 /**
- * The description of a node for workers and people. Decisions about placements do not need it. It is written when the
- * node is registered and when it gets an event, never by a placement.
+ * The description of a node for workers and people. The plan applier does not need it to decide a placement. It is
+ * written when the node is registered, is relabelled or gets an event, never by a placement.
  */
 export interface Profile extends Pick<NodeSpec, 'addresses' | 'devices' | 'labels' | 'cores' | 'reservedPorts'> {
   readonly nodeId: NodeId;

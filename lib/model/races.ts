@@ -88,8 +88,9 @@ interface RejectedPlan {
 }
 
 /**
- * True if `resourceChange`, which does not fit `account`, would fit without the commits after `snapshotIndex`, and the worker
- * has missed none of them for longer than `RACES.excusedSeconds` when it sent its plan.
+ * True if a plan was rejected only because a competing plan was faster: `resourceChange` would fit `account` without
+ * the commits after `snapshotIndex`, and none of those had been visible for longer than `RACES.excusedSeconds` when the
+ * worker sent its plan.
  */
 export function isLostRace(
   account: Account,

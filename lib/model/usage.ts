@@ -23,7 +23,10 @@ export const dayTotalsSchema = z.object({
   overridden: seconds,
   /** The seconds in which the group had machines that its schedule no longer asked for. */
   late: seconds,
-  /** The main reason for `late`. `lead` is how many seconds longer it applied than the other reasons. */
+  /**
+   * An estimate of the main reason for `late`. `lead` grows by each second in which this reason applies, and shrinks
+   * while another does. The other reason takes over once it is used up.
+   */
   cause: z.optional(z.object({ kind: z.string(), text: z.string(), lead: seconds })),
 });
 

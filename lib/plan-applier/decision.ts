@@ -31,7 +31,7 @@ export interface Decision extends PlanOutcome {
   readonly stopRelease: StopRelease;
   /** The fencing token to store for the plan's `evalId`. */
   readonly fence?: number | undefined;
-  /** True if a node rejected its placements because they did not fit. */
+  /** True if a schedulable node rejected placements because it had less free than the worker believed. */
   readonly crowded: boolean;
 }
 

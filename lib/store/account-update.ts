@@ -83,8 +83,8 @@ const NODE_STATE_CONDITIONS: Readonly<Record<RequiredNodeState, (update: UpdateB
 };
 
 /**
- * The update of an account that was not read: it applies `change` on the condition that every part of it fits. `poolIndex`
- * is the pool's index of the commit; it is left out if no plan causes the change.
+ * Builds an update that needs no read of the account: it applies `change` if the conditions of `change` hold.
+ * `poolIndex` is the pool's index of the commit; it is left out if no plan causes the change.
  */
 export function conditionalUpdate(change: ConditionalChange, poolIndex?: number): UpdateExpression {
   const { index = poolIndex, incarnation } = change.decided ?? {};

@@ -69,7 +69,10 @@ export async function readHearing(db: Database, pool: PoolName): Promise<Hearing
 /** How long the result of a heartbeat check stays valid. Checks stop when a pool's heartbeats are turned off. */
 const CHECK_VALID_MS = 300_000;
 
-/** Returns the nodes with overdue heartbeats that the last check left unchanged, because reports were not arriving. */
+/**
+ * Returns the nodes with overdue heartbeats that the last check left `ready`, because too much of the pool was silent
+ * or reports were delayed.
+ */
 export async function readUnheard(db: Database, pool: PoolName, now: EpochMs): Promise<readonly NodeId[]> {
   return (await readFreshHearing(db, pool, now))?.unheard ?? [];
 }

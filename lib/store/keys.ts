@@ -68,10 +68,7 @@ export function sweepKey(sweepId: string): string {
   return `#sweep/${sweepId}`;
 }
 
-/**
- * Key in the Scaler table of everything that is stored about a cluster (`clusterIdOf`). No pool's name begins with a
- * `#`.
- */
+/** Key in the Scaler table of a cluster's lease and state (`clusterIdOf`). No pool's name begins with a `#`. */
 export function scalerKey(cluster: string): string {
   return `#cluster/${cluster}`;
 }

@@ -37,7 +37,7 @@ export type SchedulerKind = (typeof SCHEDULER_KINDS)[number];
 
 export interface SchedulerKey {
   readonly poolKind: string;
-  /** The id of a service, or the hash of a template. */
+  /** The item's name within its kind, such as the id of a service or the hash of a template. */
   readonly name: string;
 }
 

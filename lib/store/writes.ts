@@ -12,14 +12,14 @@ import { taskItem, windowItem } from './records.ts';
 import type { TableNames } from './tables.ts';
 
 /**
- * The actions of all transactions. Each has the condition that the state from which it was computed has not changed,
- * and asks for the item if the condition fails.
+ * The transaction actions on nodes and tasks. Each has a condition on the stored item, and all but `versionWrite` ask
+ * for the item if the condition fails.
  */
 
 export type NodeWrite =
   /** The account was read. It becomes `image` if it still has the version that was read. */
   | { readonly kind: 'known'; readonly image: Account }
-  /** The account was not read. The conditions of `change` say what must hold. */
+  /** The account is updated whatever its version, if the conditions of `change` hold. */
   | { readonly kind: 'conditional'; readonly change: ConditionalChange };
 
 export interface TaskWrite {
@@ -61,10 +61,7 @@ export function accountUnchanged({ incarnation, version }: Pick<Account, 'incarn
   };
 }
 
-/**
- * Writes an account. An account that was read is replaced if it has not changed; otherwise the change is applied on
- * conditions.
- */
+/** Writes an account: either replaces it if its version is unchanged, or applies a change on conditions. */
 export function accountWrite(
   table: TableNames['nodes'],
   key: AccountKey,

@@ -103,7 +103,7 @@ export interface SlotOutcome {
   readonly deleted: readonly { readonly taskId: TaskId; readonly rule: ReapRule }[];
   /** Tasks whose desired state has become `remove`. */
   readonly marked: readonly TaskId[];
-  /** How many tasks are left, without malformed ones; undefined if the slot did not have to be read. */
+  /** How many tasks are left, without malformed ones; undefined if the slot was skipped or could not be read. */
   readonly remaining: number | undefined;
   /** Writes that were not carried out because the task had changed. */
   readonly conflicts: number;

@@ -35,7 +35,10 @@ function isProvenStable({ rollout, stable, fallback }: Progress, template: strin
   return (template === rollout.target && rollout.lasted === true) || (template === stable && fallback === undefined);
 }
 
-/** Stops blaming other nodes for a new release's failures if the task that seemed to work was on a lost node. */
+/**
+ * Nodes are blamed when a release fails on them and then runs elsewhere. If that running task is lost with its node
+ * before the release has proved stable, it is no longer evidence, so the blame is withdrawn.
+ */
 function withdrawBlame({ progress, nodes, now }: HealthPass, task: SlotTask): void {
   const { template, failedOn = [], state } = task;
   const isLost = state === 'orphaned' || (state === 'running' && !mayRun(task, nodes));

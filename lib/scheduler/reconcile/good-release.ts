@@ -16,7 +16,8 @@ function goodRelease(progress: Progress, { update }: Definition): string | undef
 }
 
 /**
- * Makes a good current release the rollback target. The previous target is a fallback until it has run for ten minutes.
+ * Makes the current release the rollback target, if it is good. An earlier target is kept as a fallback until a task of
+ * the current release has run for ten minutes.
  */
 export function promoteRelease(progress: Progress, definition: Definition): void {
   const good = goodRelease(progress, definition);

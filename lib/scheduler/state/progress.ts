@@ -11,7 +11,7 @@ import { formatSlotSet, isNumbered, parseSlotSet } from './slot-keys.ts';
  *                                        → moves, until its new task has passed or failed
  *                                        → blocked, until the pool's evaluation finds room and names it
  *
- * While a plan for it has no result it is also `unsettled`. Each pass over it enters its health.
+ * While a plan for it has no result it is also `unsettled`. Each round that reads it records its health.
  */
 
 const SLOT_SETS = [

@@ -22,18 +22,10 @@ export function recentPeaksAbove(
     .filter((one) => one.nodes > nodes && !hasLasted(one.at, one.seconds ?? seconds, state.now));
 }
 
-/**
- * The hold after a replacement, if it still lasts although the pods use that many `nodes` already. The first pods of the old
- * group spread over all new nodes, so the hold must stay in the history for those that have not moved yet.
- */
-export function reachedReplacementHold(
-  nodes: number,
-  history: SizeHistory | undefined,
-  state: PoolState,
-  pool: GroupNodes,
-): SizeHistory {
+/** The entry that holds the size of a replaced group, for as long as that hold lasts. Otherwise the list is empty. */
+export function replacementHoldIn(history: SizeHistory | undefined, state: PoolState, pool: GroupNodes): SizeHistory {
   return withReplacementHold(history, state, pool).filter(
-    (one) => one.seconds !== undefined && one.nodes <= nodes && !hasLasted(one.at, one.seconds, state.now),
+    ({ at, seconds }) => seconds !== undefined && !hasLasted(at, seconds, state.now),
   );
 }
 

@@ -40,6 +40,7 @@ it.each([
   ['a task that only seemed to run on a dead node leaves no sound one blamed', 1_355_454_135],
   ['a task that waits for its successor on a dead node counts as running until Berth can know', 1_277_233_750],
   ['a scale-down keeps the lowest slot although only a higher one has started', 1_277_234_779],
+  ['a node whose runtime is down does not hide that a global service has only one replica left', 1_084_400_619],
 ])('%s', async (_name, seed) => {
   expect([...(await play(drawStory(seed))).breaches.keys()]).toEqual([]);
 });

@@ -46,9 +46,11 @@ function summaryOf(
   if (status?.nodes === undefined || problems.length > 0)
     return `there is no estimate of the next shrink, because the state is ${state}`;
   const count = warnings.filter(({ kind }) => kind !== 'unchecked').length + Number(!well) + problemsOfCluster;
+  const pendingPods = status.nodes.active ? nextShrink?.pendingPods : undefined;
   const gaps = [
     ...(isPartial ? ['could not read everything'] : []),
     ...(status.nodes.active ? [] : ['needs active nodes to examine what runs on them']),
+    ...(pendingPods ? [`has not counted ${countedNoun(pendingPods, 'Pending pod')}`] : []),
   ];
   const limits = gaps.length > 0 ? `, but ${gaps.join(' and ')}` : '';
   return `${shrinkText(nextShrink)}; this estimate found ${problemsText(count)}${limits}`;

@@ -113,6 +113,11 @@ async function remove(): Promise<void> {
   await until(async () => JSON.parse(await berth('service status --json')).services).toEqual([]);
 }
 
+function expectNoFailedRemovals(): void {
+  const failed = warnings.filter((line) => line.startsWith('cannot remove'));
+  expect(failed, failed.join('; ')).toEqual([]);
+}
+
 let first: Awaited<ReturnType<typeof push>>;
 
 it('keeps the build of a release after its tag is pushed again, also for a new replica and a new agent', async () => {
@@ -144,8 +149,11 @@ it('takes the newest build with --force, and the first one again with a rollback
 it('replaces its tasks with the same build after a restart of Docker, while the registry is down', async () => {
   await stopRegistry();
   const running = await containers();
+  expectNoFailedRemovals();
   await restartDockerd(runtime);
   await until(builds).toEqual(['1', '1']);
+  // If the agent's periodic cleanup ran while Docker was down, it has warned that it must try again.
+  warnings.length = 0;
   expect((await containers()).filter((id) => running.includes(id))).toEqual([]);
   expect(await berth('events')).not.toContain('task-failed');
 });
@@ -179,5 +187,5 @@ it(`holds no more after ${ROUNDS} rounds of apply and remove than after 5, and k
   expect(await berthCommand({}, ['agent', 'logs', 'shop_web#1', `--state-dir=${stateDir}`])).toMatchObject({
     out: expect.stringContaining('ready\n'),
   });
-  expect(warnings.filter((line) => line.startsWith('cannot remove'))).toEqual([]);
+  expectNoFailedRemovals();
 }, 1_800_000);

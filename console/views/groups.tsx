@@ -98,6 +98,7 @@ function Group({ group: summary, events, usage, range }: GroupProps): VNode {
   const { times, active, draining, target, planned } = groupTimeline(summary, events, range);
   const [present] = ahead;
   const changes = scheduledChanges(summary);
+  const hasRange = [...ahead, ...changes].some(({ maxReplicas }) => maxReplicas !== undefined);
   // The target of a NodePool is no number of nodes.
   const hasSize = provider !== 'karpenter';
   const isAtTarget = hasSize ? size?.active === size?.target : state === 'AtTarget';
@@ -144,7 +145,12 @@ function Group({ group: summary, events, usage, range }: GroupProps): VNode {
           ...(hasSize
             ? ([
                 { label: 'Target', colour: 'text', draw: 'line', values: target },
-                { label: 'Scheduled', colour: 'good', draw: 'dashes', values: planned },
+                {
+                  label: hasRange ? 'Scheduled minimum' : 'Scheduled',
+                  colour: 'good',
+                  draw: 'dashes',
+                  values: planned,
+                },
               ] as const)
             : ([{ label: 'Scheduled (1 is awake)', colour: 'good', draw: 'dashes', values: planned }] as const)),
         ]}

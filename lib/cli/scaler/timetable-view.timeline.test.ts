@@ -57,6 +57,12 @@ it.each([
   expect(timetablesText(await weekOf({ replicas: 1, maxReplicas: 5, schedules }))).toMatch(text);
 });
 
+it('the legend says that the bar of a range shows its lower end', async () => {
+  const schedules = [{ ...schedule, replicas: 3, maxReplicas: 20 }];
+  const text = timetablesText(await weekOf({ replicas: 1, maxReplicas: 5, schedules }));
+  expect(text).toContain('shows the lower end of the range, at its largest; the highest is 3');
+});
+
 it('JSON lists the changes of maxReplicas alone apart from those of the target', async () => {
   const pools = await weekOf({ maxReplicas: 6, schedules: [{ ...schedule, replicas: 5, maxReplicas: 20 }] });
   const maxChanges = [{ to: { maxReplicas: 20 } }, { to: { maxReplicas: 6 } }];

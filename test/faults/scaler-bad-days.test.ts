@@ -45,6 +45,14 @@ it('a new surplus machine that appears just as the previous one is removed is no
   expect(await playBadDay('gke', { machines: 3, steps: [...steps] })).toEqual([]);
 });
 
+it('a machine whose game has just ended is not reported as a problem once an older surplus has gone', async () => {
+  const steps = [
+    { target: 1, failure: 'failingOperations', recovers: false, games: 1, gamesEnd: false, minutes: 10 },
+    { target: 0, failure: 'longUpgrade', recovers: true, games: 1, gamesEnd: false, minutes: 70 },
+  ] as const;
+  expect(await playBadDay('gke', { machines: 4, steps: [...steps] })).toEqual([]);
+});
+
 it('with the off-target check disabled, a group that is stuck in an upgrade stays too large without an alarm', async () => {
   const rule = vi.mocked(offTarget).mockReturnValue({ findings: [], memory: undefined });
   onTestFinished(() => void rule.mockReset());

@@ -45,6 +45,8 @@ class Play {
   readonly #alarmIsDue: number[] = [];
   readonly #failures: string[] = [];
   readonly #cordoned = new Set<string>();
+  /** The nodes that have waited for a game since the surplus began, and so have not been part of it all along. */
+  readonly #haveWaited = new Set<string>();
   #away = { below: 0, above: 0 };
   #target = 0;
   #isImageBroken = false;
@@ -129,7 +131,11 @@ class Play {
     const add = (minutes: number, isAway: boolean) => (isAway ? minutes + TICK_MINUTES : 0);
     // If the surplus has gone and another has come within one tick, its time starts again.
     const stayed = this.#cloud.running().filter((name) => !name || before.includes(name));
-    if (stayed.length - waiting.length <= this.#target) this.#away.above = 0;
+    for (const { metadata } of waiting) this.#haveWaited.add(metadata.name);
+    if (stayed.filter((name) => !name || !this.#haveWaited.has(name)).length <= this.#target) {
+      this.#away.above = 0;
+      this.#haveWaited.clear();
+    }
     this.#away = {
       below: add(this.#away.below, this.#usable() < this.#target),
       above: add(this.#away.above, this.#cloud.running().length - waiting.length > this.#target),

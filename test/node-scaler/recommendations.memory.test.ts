@@ -140,6 +140,16 @@ describe('Berth itself replaces a machine that Auto Scaling does not', () => {
     expect([aws.machine(0).ending, aws.launches(), aws.harm()]).toEqual(['by id', 1, []]);
   });
 
+  it('from a second Spot group, if the first has no capacity', async () => {
+    const aws = await startBesideAws({ nodes: 2, apps: [WEB] }, QUICK);
+    aws.cluster.addNodegroup({ name: 'b', max: 2, capacityType: 'SPOT' });
+    aws.bed.put({ ...QUICK, replicas: 2, joinSeconds: 300, config: { nodegroups: 'a,b' } });
+    aws.bed.group.shortage = 'InsufficientInstanceCapacity';
+    aws.act('declined recommendation');
+    await aws.run(12);
+    expect([aws.live().map(({ nodegroup }) => nodegroup), aws.downSeconds, aws.harm()]).toEqual([['a', 'b'], {}, []]);
+  });
+
   it.each([true, false])('after its game, if it is protected (AWS launches for it: %s)', async (launches) => {
     const aws = await startBesideAws({ nodes: 2, zones: 2 }, { protectFromScaleIn: true });
     startGame(aws, 0);

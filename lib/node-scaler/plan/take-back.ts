@@ -22,24 +22,29 @@ function cordonReasonOf({ node }: PoolNode): string | undefined {
   return node.annotations[NODE_ANNOTATIONS.cordonedFor];
 }
 
-/** The nodes that drain only because the group was above its target, and that could stay. */
-export function nodesDrainingForSize(state: PoolState, pool: GroupNodes): PoolNode[] {
+/** The nodes that match `isWanted`, drain only because the group was above its target, and could stay. */
+export function nodesDrainingForSize(
+  state: PoolState,
+  pool: GroupNodes,
+  isWanted: (poolNode: PoolNode) => boolean,
+): PoolNode[] {
   const isRejected = cordonWasRejectedIn(state);
   const hasToGo = (poolNode: PoolNode): boolean =>
     ![undefined, CHOSEN_BY_RANGE].includes(cordonReasonOf(poolNode)) ||
     poolNode.node.ineligible ||
     rotationReasonOf(poolNode, state) !== undefined;
-  return nodesBeingRemoved(pool).filter(
-    (one) => !isInShrinkStep(one.node) && mayBeUncordoned(one, state) && !hasToGo(one) && !isRejected(one),
-  );
+  // `mayBeUncordoned` comes last, because it can read all Pending pods for each node.
+  return nodesBeingRemoved(pool)
+    .filter((one) => isWanted(one) && !isInShrinkStep(one.node) && !hasToGo(one) && !isRejected(one))
+    .filter((one) => mayBeUncordoned(one, state));
 }
 
 /** The draining nodes with pods that come back to a group whose maximum leaves `room` for more nodes. */
 export function nodesToTakeBack(state: PoolState, pool: GroupNodes, room: number): NodesToUncordon {
-  const nodes = nodesDrainingForSize(state, pool)
-    .filter((one) => hasPodsLeft(one) && cordonReasonOf(one) !== CHOSEN_BY_RANGE)
-    .sort(byUncordonOrder)
-    .slice(0, Math.max(0, room));
+  if (room <= 0) return new Map();
+  const isWanted = (poolNode: PoolNode): boolean =>
+    hasPodsLeft(poolNode) && cordonReasonOf(poolNode) !== CHOSEN_BY_RANGE;
+  const nodes = nodesDrainingForSize(state, pool, isWanted).sort(byUncordonOrder).slice(0, room);
   return new Map(nodes.map((one) => [one, 'it still has pods, and maxReplicas leaves room for it']));
 }
 

@@ -137,6 +137,27 @@ describe('a halted move or drain', () => {
     expect(bed.serving('worker')).toHaveLength(5);
   });
 
+  it('gives its node back during a pause for an update that needs the room of the old task', async () => {
+    const { bed } = await halfReplaced({ web: SMALL_APP.web, api: { cpu: 6 } });
+    await bed.patch({ paused: true });
+    await bed.elapse(1, 60);
+    bed.define('worker', { cpu: 6 });
+    await bed.elapse(15, 60);
+    bed.define('api', { cpu: 6, image: 'api:2' });
+    await bed.elapse(10, 60);
+    expect([bed.serving('api').length, bed.history('api').length]).toEqual([1, 2]);
+  });
+
+  it('is not called off during a pause for a service that its node could not run', async () => {
+    const { bed } = await halfReplaced({ ...SMALL_APP, huge: { cpu: 64 } });
+    const machines = bed.machines.size;
+    await bed.patch({ paused: true });
+    await bed.elapse(20, 60);
+    await bed.patch({ paused: null });
+    await bed.elapse(60, 60);
+    expect([releases(bed), bed.alive().length, bed.machines.size]).toEqual([['r2'], 1, machines]);
+  });
+
   it('does not blame the new image for a task that is starting when the halt ends', async () => {
     const { bed, old } = await halfReplaced();
     await bed.hold(old, true);
@@ -202,6 +223,15 @@ describe('a deployment during a replacement', () => {
     bed.declare('workers', { release: 'r3' });
     await bed.elapse(90, 60);
     expect([releases(bed), bed.history('api').length]).toEqual([['r3'], 2]);
+  });
+
+  it('of a third image sends no replica that has moved back to the first image', async () => {
+    const { bed, old } = await halfReplaced();
+    await until(bed, () => tasksOn(bed, old).length === 2);
+    bed.declare('workers', { release: 'r3' });
+    await bed.elapse(90, 60);
+    const tasks = ['api', 'cache', 'mail'].map((name) => bed.history(name).length);
+    expect([releases(bed), tasks.sort()]).toEqual([['r3'], [2, 2, 3]]);
   });
 
   it.each(

@@ -148,6 +148,17 @@ describe('a halted move or drain', () => {
     expect([bed.serving('api').length, bed.history('api').length]).toEqual([1, 2]);
   });
 
+  it('gives its node back during a pause for a service that can only preempt tasks there', async () => {
+    const { bed } = await halfReplaced();
+    await bed.patch({ paused: true });
+    await bed.elapse(1, 60);
+    bed.define('worker', { cpu: 8, priority: 100 });
+    await bed.elapse(15, 60);
+    bed.define('urgent', { cpu: 5, priority: 100 });
+    await bed.elapse(5, 60);
+    expect(bed.serving('urgent')).toHaveLength(1);
+  });
+
   it('is not called off during a pause for a service that its node could not run', async () => {
     const { bed } = await halfReplaced({ ...SMALL_APP, huge: { cpu: 64 } });
     const machines = bed.machines.size;
@@ -222,16 +233,16 @@ describe('a deployment during a replacement', () => {
     const { bed } = await halfReplaced();
     bed.declare('workers', { release: 'r3' });
     await bed.elapse(90, 60);
-    expect([releases(bed), bed.history('api').length]).toEqual([['r3'], 2]);
+    expect([releases(bed), bed.alive().length, bed.history('api').length]).toEqual([['r3'], 1, 2]);
   });
 
-  it('of a third image sends no replica that has moved back to the first image', async () => {
+  it('of a third image lets the move finish once a single replica has left, and ends on one machine', async () => {
     const { bed, old } = await halfReplaced();
     await until(bed, () => tasksOn(bed, old).length === 2);
     bed.declare('workers', { release: 'r3' });
     await bed.elapse(90, 60);
     const tasks = ['api', 'cache', 'mail'].map((name) => bed.history(name).length);
-    expect([releases(bed), tasks.sort()]).toEqual([['r3'], [2, 2, 3]]);
+    expect([releases(bed), bed.alive().length, tasks]).toEqual([['r3'], 1, [3, 3, 3]]);
   });
 
   it.each(

@@ -66,6 +66,27 @@ describe('a backlog of small plans', () => {
     expect(await indexesOf(newPool(), [...plansOf(8), stop])).toEqual([...Array(8).fill(2), 3]);
   });
 
+  it('is split before a plan that preempts a task of an earlier one', async () => {
+    const preemptions = [{ ...taskRef('t0', 'n0'), slot: 0, preemptedBy: 'urgent' }];
+    const plan = { placements: [placement('urgent', 6, { slot: 99, nodeId: 'n0' })], preemptions };
+    const results = await newPool().results(...plansOf(8), plan);
+    expect(results.at(-1)).toMatchObject({ index: 3, status: 'applied' });
+  });
+
+  it('stops the holder of a single-writer volume before it places the next one, even if the stop is throttled', async () => {
+    const volumes = [{ source: 'v', mode: 'single-writer', scope: 'pool' } as const];
+    const pool = newPool();
+    await pool.results({ planId: 'first', placements: [placement('old', 1, { nodeId: 'n20', volumes })] });
+    const holders: number[] = [];
+    pool.after = () =>
+      holders.push([...pool.tasks.values()].filter((task) => task.volumes.length > 0 && !task.released).length);
+    pool.beforeNext('part', () => fail(new RetryError('slow down', { throttled: true })));
+    const stop = { planId: 'stop', stops: [taskRef('old', 'n20')] };
+    const next = { planId: 'next', placements: [placement('new', 1, { slot: 99, nodeId: 'n21', volumes })] };
+    expect(await pool.verdicts(stop, ...plansOf(7), next)).toEqual(Array(9).fill('applied'));
+    expect(Math.max(...holders)).toBe(1);
+  });
+
   it('skips a plan that already has a result', async () => {
     const pool = newPool();
     const plans = plansOf(9);

@@ -30,6 +30,7 @@ const ours = (fields: Partial<ObservedNode> = {}, minutes = 10) => aCordonedNode
 const TAINT = { taints: [{ key: 'ToBeDeletedByClusterAutoscaler', effect: 'NoSchedule' }] };
 const { annotations: CORDONED } = ours();
 const PENDING = { annotations: { ...CORDONED, [NODE_ANNOTATIONS.pendingDelete]: 'i-1' } };
+const DO_NOT_DISRUPT = { annotations: { ...CORDONED, 'karpenter.sh/do-not-disrupt': 'true' } };
 
 const cordon = (fresh?: ObservedNode) => rejectCordon(fresh, planned, OBJECT);
 const uncordon = (fresh?: ObservedNode) => rejectUncordon(fresh, planned, OBJECT);
@@ -71,6 +72,7 @@ it.each([
   ['removed', 'it is no longer cordoned by Berth', removal, ours({ unschedulable: false })],
   ['removed', 'its cordon is too recent', removal, ours({}, 0)],
   ['removed', 'its cordon is too recent', removal, ours({ annotations: { [NODE_ANNOTATIONS.cordonedBy]: OBJECT } })],
+  ['removed', 'it must not be disrupted', removal, ours(DO_NOT_DISRUPT)],
   ['removed', undefined, removal, ours(PENDING)],
 ])('the check just before a node is %s gives the objection: %s', (_, reason, reject, fresh) => {
   expect(reject(fresh)).toBe(reason);

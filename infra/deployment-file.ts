@@ -38,7 +38,10 @@ export function readDeployment(file?: string, own = fromProjectRoot(DEPLOYMENT_F
   ]);
 }
 
-/** True unless the roles show that the clusters are in two accounts. */
+/**
+ * Compares the clusters' ids and the accounts of their roles. The deployment's own account is not known here, so a
+ * cluster with a role never equals one without.
+ */
 function isSame(one: ClusterSettings, other: ClusterSettings): boolean {
   const [account, otherAccount] = [one, other].map(({ roleArn }) => roleArn?.split(':')[4]);
   return clusterIdOf(one) === clusterIdOf(other) && account === otherAccount;

@@ -71,7 +71,7 @@ describe('a commit', () => {
     expect(sent).toEqual(['PutItem']);
   });
 
-  it('keeps a result for 16 days and a record for an hour, and does not fail with a record', async () => {
+  it('keeps a result for 16 days and a change log entry for an hour, and succeeds if the entry cannot be written', async () => {
     const { pool, commit, store } = await start(faultAt(1, 'denied'));
     expect(await store.commit({ ...commit, record: { index: 5, nodes: [] } })).toBe('committed');
     await store.commit({ ...commit, record: { index: 6, nodes: [] } });

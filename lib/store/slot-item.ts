@@ -25,7 +25,7 @@ const slotTaskSchema = z.object({
   appliedAt: z.optional(epochMs),
   appliedPlace: z.optional(z.int()),
   desiredAt: z.optional(epochMs),
-  // Not used in decisions, so an invalid time counts as missing.
+  // A task without a valid time counts as placed long ago, so a scale-down or a removal stops it.
   createdAt: z.catch(z.optional(epochMs), undefined),
   stateTimes: z.optional(z.record(z.string(), epochMs)),
   jobIteration: z.optional(z.int()),

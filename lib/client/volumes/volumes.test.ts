@@ -169,15 +169,18 @@ describe('the warnings for a file', () => {
     ]);
   });
 
-  it.each([{ replicas: 2 }, { mode: 'global' }] as const)('name a service beside one with %o', async (spread) => {
-    const { pool } = await poolWith([], {});
-    const warned = [expect.stringContaining('service backup mounts volume data, which service db can spread')];
-    expect(await warnings(pool, [mounting('db', 'data', spread), backup])).toEqual(warned);
-    await bed.berth.apply(pool, [mounting('db', 'data', spread)]);
-    expect(await warnings(pool, [backup])).toEqual(warned);
-    expect(await warnings(pool, [backup], ['db'])).toEqual([]);
-    expect(await warnings(pool, [mounting('db', 'data'), backup])).toEqual([]);
-  });
+  it.each([{ replicas: 2 }, { mode: 'global' }] as const)(
+    'name a service that shares a volume with a service that has %o',
+    async (spread) => {
+      const { pool } = await poolWith([], {});
+      const warned = [expect.stringContaining('service backup mounts volume data, which service db can spread')];
+      expect(await warnings(pool, [mounting('db', 'data', spread), backup])).toEqual(warned);
+      await bed.berth.apply(pool, [mounting('db', 'data', spread)]);
+      expect(await warnings(pool, [backup])).toEqual(warned);
+      expect(await warnings(pool, [backup], ['db'])).toEqual([]);
+      expect(await warnings(pool, [mounting('db', 'data'), backup])).toEqual([]);
+    },
+  );
 
   it('are empty if replicas mount a volume that exists on one node only, or each slot has its own volume', async () => {
     const { pool } = await poolWith([], { data: ['n1 db 1'] });

@@ -20,7 +20,7 @@ interface Waiter {
 /** Pauses between two reads, in milliseconds: short when somebody has just begun to wait, longer later. */
 const SHORTEST_MS = 15;
 const LONGEST_MS = 500;
-/** A key costs a read unit even without an item. This pause for each holds a client to 1,000 units a second. */
+/** Even a missing item costs a read unit. Pausing this long for each key limits a client to 1,000 units a second. */
 const MS_PER_KEY = 1;
 
 /** Waits for results. One consistent batch read serves a hundred waits. */

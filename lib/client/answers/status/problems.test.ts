@@ -107,7 +107,7 @@ describe('a pool', () => {
     ]);
   });
 
-  it('names a silent node that is not marked, and says if it will stay so', () => {
+  it('names a silent node whose status is still ready, and says if Berth will not change that status', () => {
     const nodes = [{}, { nodeId: 'n2' }];
     expect(problemsOf(nodes, {}, { n1: NOW - 30_000 })).toEqual([]);
     expect(problemsOf(nodes, {}, { n1: NOW - 31_000, n2: NOW })).toMatchObject([

@@ -91,7 +91,7 @@ export function demoCommand(name: string): Command {
     .option('--seed <number>', 'seed of the built-in workload and of the workers', wholeNumber(0, MAX_SEED), 1)
     .option(
       '--bad-nodes <number>',
-      `nodes to add that workers choose and that reject every placement, 0 to ${MAX_BAD_NODES}: shows how Berth makes them ineligible`,
+      `nodes to add that workers choose and on which no placement fits, 0 to ${MAX_BAD_NODES}: shows how Berth makes them ineligible`,
       wholeNumber(0, MAX_BAD_NODES),
       0,
     )

@@ -38,11 +38,11 @@ async function placeAll(berth: Berth, tasks: number): Promise<Map<number, string
     const rejected = new Map(result.rejectedNodes.map(({ nodeId, message }) => [nodeId as string, message]));
     for (const { taskId, slot = 0, nodeId } of plan.placements)
       if (!rejected.has(nodeId)) placed.set(slot, `${nodeId} ${taskId}`);
-    for (const [node, why] of rejected) console.log(`  ${node} rejected: ${why}`);
+    for (const [node, why] of rejected) console.log(`  rejected on ${node}: ${why}`);
     console.log(`plan ${plan.planId} ${result.status} at index ${result.index}, ${placed.size} of ${tasks} placed`);
 
     waiting = waiting.filter((slot) => !placed.has(slot));
-    // The snapshot was stale, or is stale now. Nodes that rejected the plan are read again in any case, the others if
+    // The snapshot was stale, or is stale now. Nodes with a rejection are read again in any case, the others if
     // plans have changed them.
     view = await berth.snapshot(POOL, { since: view, atLeast: result.index, nodes: [...rejected.keys()] });
   }

@@ -45,7 +45,7 @@ export function workloadPage(summary: Summary, replay: Replay, { nodes }: Worklo
       section('Plans', 'Plans of all workers by their status.', plansChart(replay)),
       section(
         'Rejections',
-        `Nodes that rejected their part of a plan, because another worker was faster${badNodes === undefined ? '' : ' or because they are bad'}. The worker reads the pool again and plans again.`,
+        `Nodes whose part of a plan was rejected, because another worker was faster${badNodes === undefined ? '' : ' or because they are bad'}. The worker reads the pool again and plans again.`,
         rejectionsChart(replay),
       ),
     ],
@@ -196,6 +196,6 @@ function badNodesSection({ nodes, tracker }: BadNodesSummary, seconds: number): 
       marked === null ? [] : [{ at: marked.afterSeconds, text: `${nodeId} becomes ineligible` }],
     ),
   });
-  const text = `Nodes that look best to some tasks and reject them each time. The commit that counts ${threshold} rejections in ${windowSeconds} s makes the node ineligible, and the workers choose another one.`;
+  const text = `Nodes that look best to some tasks, but for which every plan is rejected. The commit that counts ${threshold} rejections in ${windowSeconds} s makes the node ineligible, and the workers choose another one.`;
   return section('Bad nodes', text, drawing);
 }

@@ -12,13 +12,13 @@ export const plannedPlacementSchema = objectOf({
    */
   desiredState: z.optional(oneOf(['ready', 'running', 'complete'])),
   /**
-   * A condition on the slot: it has no live task (null), or none but this one, which the plan must stop. Otherwise the node
-   * rejects with `slot-taken`. It costs a query. Default: the slot is not checked.
+   * A condition on the slot: it has no live task (null), or none but this one, which the plan must stop. Otherwise the
+   * placement gets the code `slot-taken`. It costs a query. Default: the slot is not checked.
    */
   replaces: z.optional(z.nullable(taskId)),
   /**
-   * True if the slot must have no task with this id, live or ended. Otherwise the node rejects with `task-conflict`.
-   * Default false: a live task with this id on this node is updated in place.
+   * True if the slot must have no task with this id, live or ended. Otherwise the placement gets the code
+   * `task-conflict`. Default false: a live task with this id on this node is updated in place.
    */
   ifNew: z.optional(flag),
 });

@@ -48,7 +48,7 @@ function ineligibleNodeEvents(result: PlanResult): HistoryEvent[] {
   return result.ineligibleNodes.map((nodeId) => {
     const cause = result.rejectedNodes.find((node) => node.nodeId === nodeId);
     const last = cause ? `, most recently because ${cause.message || cause.code}` : '';
-    const message = `Node ${nodeId} was made ineligible: it repeatedly rejected plans${last}.`;
+    const message = `Node ${nodeId} was made ineligible: plans for it were rejected repeatedly${last}.`;
     return historyEvent({
       at: timeOf(result),
       kind: 'node-ineligible',

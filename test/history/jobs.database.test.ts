@@ -232,7 +232,7 @@ describe('a node', () => {
     expect(well).toBe(false);
     expect(says[0]).toMatch(
       new RegExp(
-        `rejected placements 7 times.*, \\d+ s ago.*of checkout.*80.* task ${holder.taskId} of shop#1[^.]*\\. Fix the cause`,
+        `plans for it were rejected 7 times.*, \\d+ s ago.*of checkout.*80.* task ${holder.taskId} of shop#1[^.]*\\. Fix the cause`,
       ),
     );
     expect((await events()).filter(({ kind }) => kind === 'node-ineligible')).toHaveLength(1);

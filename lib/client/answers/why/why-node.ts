@@ -139,13 +139,13 @@ function eligibility({ account: { nodeId, eligibleAt }, events, pool: { pool }, 
   const count = event?.rejections && `${event.rejections.count} times in ${event.rejections.seconds} seconds`;
   const when = event ? `, ${ageText(now - event.at)} ago` : '';
   const cause = count
-    ? `, because it rejected placements ${count}`
+    ? `, because plans for it were rejected ${count}`
     : event
       ? ', because someone made it ineligible'
       : '';
   const last = count && explained[0] ? ` ${rejectionText('The last task', explained[0])}` : '';
   const end = eligibleAt === undefined ? '' : ` It becomes eligible again in ${ageText(eligibleAt - now)}.`;
-  const advice = count ? ' Fix the cause, or it will reject the next tasks too.' : '';
+  const advice = count ? ' Fix the cause, or the next plans will be rejected too.' : '';
   const says = `Node ${nodeId} is ineligible${cause}${when}.${last}${advice}${end}`;
   const restore = [`berth node eligibility ${nodeId} eligible --pool ${pool}`];
   if (!count) return { says, next: restore };

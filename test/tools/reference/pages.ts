@@ -8,7 +8,7 @@ function signalsPage(): string {
   return page('Metrics and events', [
     '## Metrics',
     "The namespace is the deployment's prefix. Every metric has the dimension `service`, which the headings give. Most counts are written only when they are not 0.",
-    'Each `*.returned` metric has a value for each [class](../alarms.md#classes-of-failures), and a sum without a class that leaves `continues` out. For the node scaler, the dimension `pool` is the name of a node group. A node group has the metric for a problem only while the problem lasts.',
+    'Each `*.returned` metric has a value for each [class](../alarms.md#classes-of-failures), and a sum without a class that leaves `continues` out. For the node scaler, the dimension `pool` is the name of a node group. A node group has the metric for a problem only while the problem lasts. Only [`full` monitoring](../alarms.md#choose-the-monitoring) writes `scaler.tick_seconds` and the metrics for each node group.',
     ...metricSections(),
     '## Events',
     'The bus has the name of the prefix, and the `source` is `berth`. Every `detail` has `appliedAt`, in RFC 3339. A field with `?` may be missing.',

@@ -14,7 +14,8 @@ if (adminRoleArn.includes(':sts:'))
 const stack = new Stack(new App(), 'Office');
 
 const cluster = new eks.Cluster(stack, 'Cluster', {
-  // Upgrade before its standard support ends. In extended support, a cluster costs six times as much.
+  // Upgrade before its standard support ends, which is expected on 2 August 2027.
+  // In extended support, a cluster costs six times as much.
   version: eks.KubernetesVersion.V1_36,
   defaultCapacityType: eks.DefaultCapacityType.NODEGROUP,
   defaultCapacity: 0,

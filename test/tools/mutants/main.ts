@@ -33,9 +33,10 @@ const TESTS: Readonly<Record<string, string>> = {
 const BUNDLED = {
   testRunner: 'bundled',
   appendPlugins: ['./test/tools/mutants/bundled-runner.ts'],
-  testRunnerNodeArgs: ['--import', 'tsx'],
   timeoutMS: 90_000,
 };
+/** Each child process of Stryker loads all plugins. Ours are TypeScript, which Node.js 20 cannot load by itself. */
+const WITH_TSX = { testRunnerNodeArgs: ['--import', 'tsx'], checkerNodeArgs: ['--import', 'tsx'] };
 const FOLDERS = Object.keys(TESTS);
 
 const resultsOf = (folder: string) => `${RESULTS}/${folder.replaceAll('/', '-')}.json`;
@@ -55,7 +56,8 @@ async function run(target: string, concurrency: number): Promise<number> {
   process.env.MUTANTS_ROOT = process.cwd();
   const runner = ['lib/scheduler', 'lib/agent-groups'].includes(folder) ? BUNDLED : {};
   const Stryker = await loadStryker();
-  await new Stryker({ mutate, concurrency, incrementalFile: resultsOf(folder), ...runner }).runMutationTest();
+  const options = { mutate, concurrency, incrementalFile: resultsOf(folder), ...WITH_TSX, ...runner };
+  await new Stryker(options).runMutationTest();
 
   const mutants = readMutants(folder).filter(({ file }) => file.startsWith(target));
   console.log(`\n${target}: tests notice ${scoreOf(mutants)} of ${mutants.length} mutants`);

@@ -47,6 +47,23 @@ describe('amounts', () => {
     expect(misfit({}, [{ resources: { fpga: 0 } }])).toBeUndefined();
   });
 
+  it('of a resource that the node has only in another case are the fault of the plan', () => {
+    expect(misfit({ capacity: { cpu: 1, Gpu: 1 } }, [{ resources: { GPU: 1 } }])).toEqual({
+      code: 'GPU',
+      message: '1 of GPU asked for, 0 of 0 free; the node has Gpu, and case counts: write Gpu',
+      ownFault: true,
+    });
+  });
+
+  it.each([
+    ['the node has both spellings', { gpu: 1, GPU: 1 }, 'gpu'],
+    ['the node lists the resource with a capacity of zero', { gpu: 0 }, 'gpu'],
+    ['the other spelling is the limit of tasks', {}, 'Max-Tasks'],
+  ])('are not taken for a misspelling if %s', (_, capacity, name) => {
+    const fitFailure = misfit({ capacity }, [{ resources: { [name]: 2 } }]);
+    expect(fitFailure).toEqual({ code: name, message: expect.stringMatching(/ free$/) });
+  });
+
   it('that add up past the safe integers do not fit the largest node', () => {
     const most = Number.MAX_SAFE_INTEGER;
     expect(misfit({ capacity: { cpu: most } }, [{ resources: { cpu: most } }])).toBeUndefined();
@@ -207,6 +224,11 @@ describe('ports', () => {
     expect(findFitFailure(account, { gives: [], takes: asking(false) })?.message).toBe(
       'port 80 on ::a is held by task h1',
     );
+  });
+
+  it.each(['single-writer', 'reader-only'] as const)('do not collide with a %s volume named like a port', (mode) => {
+    const held = { volumes: [volume(mode, 'data/80')] };
+    expect(misfit(spec, [{ ports: [port(80, false, '0.0.0.0')] }], [held])).toBeUndefined();
   });
 
   it.each([1, 65_535])('can have the number %d', (value) => {

@@ -36,13 +36,15 @@ export const LONG_TRUTH_PARTS: readonly string[] = Object.keys(TRUTH_RUNS);
 
 export const LONG_PARTS: readonly string[] = [...Object.keys(PATHS), ...LONG_TRUTH_PARTS];
 
-/** The targets of the part `mutants`. They delete tasks or take nodes out of use, so every survivor needs a reason. */
+/** The targets of the part `mutants`. They admit or delete tasks, or take nodes out of use, so survivors need a reason. */
 export const KEPT_CLEAN: readonly string[] = [
   'lib/task-reaper',
   'lib/plan-applier/evaluate-plan.ts',
   'lib/plan-applier/evaluate-node.ts',
   'lib/plan-applier/check-plan.ts',
   'lib/model/rejection-window.ts',
+  'lib/model/races.ts',
+  'lib/model/fit.ts',
 ];
 
 /** The imports that give a test a size or a seed. Any other test would only repeat what the two suites show. */

@@ -184,7 +184,7 @@ describe('berth plan', () => {
   it('checks a plan without changing anything', async () => {
     const checked = await berth('plan', 'check', file('fits.json', plan('x1')));
     expect(checked.status).toBe(0);
-    expect(checked.out).toMatch(/^PLAN +STATUS +INDEX +PLACED +STOPPED +PREEMPTED +REJECTED ON\nx1 +applied +\d+ +1/);
+    expect(checked.out).toMatch(/^PLAN +STATUS +INDEX +PLACED +STOPPED +PREEMPTED +REJECTED BY\nx1 +applied +\d+ +1/);
     expect(checked.out).not.toContain('alone');
     const both = await berth('plan', 'check', file('a.json', plan('xa')), file('b.json', plan('xb')));
     expect(both.out).toMatch(/\nthis is a preview: nothing was sent\neach plan was checked separately: .*\n$/);

@@ -23,7 +23,7 @@ function outcomes(prefix: string): cloudwatch.IWidget[] {
   };
   return [
     graph('Plans by outcome', ['applied', 'partial', 'rejected', 'invalid', 'expired'].map(byPool)),
-    graph('Rejections on nodes', [byPool('node_rejected')]),
+    graph('Rejections by nodes', [byPool('node_rejected')]),
     graph('Nodes made ineligible', [byPool('node_marked_ineligible'), byPool('node_mark_withheld')]),
   ];
 }

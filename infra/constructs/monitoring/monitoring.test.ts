@@ -146,7 +146,7 @@ describe('the dashboard', () => {
     expect(shown[0]?.[0]).toBe('Plans by outcome');
     expect(Object.fromEntries(shown)).toEqual({
       'Plans by outcome': ['applied', 'partial', 'rejected', 'invalid', 'expired'].map(byPool),
-      'Rejections on nodes': [byPool('node_rejected')],
+      'Rejections by nodes': [byPool('node_rejected')],
       'Nodes made ineligible': ['node_marked_ineligible', 'node_mark_withheld'].map(byPool),
       'Plans waiting': [
         'AWS/SQS ApproximateNumberOfMessagesVisible QueueName Berth-plans.fifo Maximum',

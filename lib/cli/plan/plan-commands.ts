@@ -223,7 +223,7 @@ function resultsText(results: readonly PlanResult[], plans: readonly PlanInput[]
   const ineligible = results.flatMap(({ planId, ineligibleNodes }) => ineligibleNodes.map((node) => [planId, node]));
   const parts = [
     table(
-      ['plan', 'status', 'index', 'placed', 'stopped', 'preempted', 'rejected on'],
+      ['plan', 'status', 'index', 'placed', 'stopped', 'preempted', 'rejected by'],
       results.map(({ planId, status, index, committed, rejectedNodes }) => [
         planId,
         status,
@@ -236,7 +236,7 @@ function resultsText(results: readonly PlanResult[], plans: readonly PlanInput[]
       'no results',
     ),
   ];
-  if (rejections.length > 0) parts.push(table(['plan', 'rejected on', 'code', 'why'], rejections, ''));
+  if (rejections.length > 0) parts.push(table(['plan', 'rejected by', 'code', 'why'], rejections, ''));
   if (ineligible.length > 0) parts.push(table(['plan', 'made ineligible'], ineligible, ''));
   if (problems.length > 0) parts.push(table(['plan', 'at', 'problem'], problems, ''));
   return parts.join('\n\n');

@@ -3,6 +3,7 @@ import { isBeingDeleted, isCordoned } from '../../sim/eks/cluster-objects.ts';
 import type { Machine } from '../../sim/eks/machines.ts';
 import { actOn } from '../beds/aws-actions.ts';
 import { NightBed } from './bed.ts';
+import { DB } from './cases/apps.ts';
 import { type App, each, HOURS, README_GROUP } from './night.ts';
 
 const RANGE = { replicas: 3, maxReplicas: 10 };
@@ -83,6 +84,27 @@ describe('a change of mind during the drain of the evening', () => {
       expect([evicted(), bed.machines()]).toEqual([0, 4]);
     },
   );
+
+  it.each([
+    ['before one with only stateless pods', 3, [1]],
+    ['after those with Jobs', 2, [1, 2]],
+  ])('a node with a volume comes back %s', async (_, size, draining) => {
+    const apps = [{ name: 'web', on: [1] }, { ...DB, on: [2] }, ...jobsOn([0, 3])];
+    const { play, run, cordoned, machine } = await evening(apps, {}, { nodes: 4 });
+    await play(0, 1);
+    await run(`override workers --replicas ${size} --for 2h`);
+    await play(2, 2);
+    expect(cordoned().sort()).toEqual(draining.map((at) => machine(at).node).sort());
+  });
+
+  it('a node with many claims does not displace an older one with a single database', async () => {
+    const apps = [{ ...DB, on: [1] }, { ...DB, name: 'cms', on: [2, 2] }, ...jobsOn([0])];
+    const { play, run, cordoned, machine } = await evening(apps, {}, { nodes: 3 });
+    await play(0, 1);
+    await run('override workers --replicas 2 --for 2h');
+    await play(2, 2);
+    expect(cordoned()).toEqual([machine(2).node]);
+  });
 
   it("a hold on a Job's node keeps the pods that the Job may need for the rest of its hour", async () => {
     const { bed, play, run, evicted, machine } = await evening([{ name: 'db', on: [0], cpu: 500 }, ...jobsOn([5])]);

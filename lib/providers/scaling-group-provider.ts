@@ -188,7 +188,7 @@ export class ScalingGroupProvider implements Provider {
     return this.#place.isOfAgents ? asAgentGroup(group, details, this.#place.maxNodes) : group;
   }
 
-  /** This is only reported, so a failure to read it stops nothing. */
+  /** A failure to read this stops nothing. Other groups then wait for this one as if it could launch machines. */
   async #readLaunches(name: string): Promise<{ readonly failure?: string | undefined; readonly unread?: string }> {
     try {
       return { failure: failedLaunchOf(await this.#calls.activities(name), this.#now()) };

@@ -97,6 +97,18 @@ describe('a change of mind during the drain of the evening', () => {
     expect(cordoned().sort()).toEqual(draining.map((at) => machine(at).node).sort());
   });
 
+  it.each([
+    ['an exact size', { replicas: 2 }],
+    ['a range', { replicas: 1, maxReplicas: 2 }],
+  ])('%s gives each zone with a volume a node before another gets two', async (_, size) => {
+    const apps = [{ ...DB, on: [0, 1] }, ...jobsOn([3])];
+    const { play, edit, cordoned, machine } = await evening(apps, {}, { nodes: 4 });
+    await play(0, 1);
+    edit(size);
+    await play(2, 2);
+    expect(cordoned().sort()).toEqual([machine(0).node, machine(2).node].sort());
+  });
+
   it('a node with many claims does not displace an older one with a single database', async () => {
     const apps = [{ ...DB, on: [1] }, { ...DB, name: 'cms', on: [2, 2] }, ...jobsOn([0])];
     const { play, run, cordoned, machine } = await evening(apps, {}, { nodes: 3 });

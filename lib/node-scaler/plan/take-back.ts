@@ -4,7 +4,7 @@ import type { GroupNodes, PoolNode } from '../state/node-pool.ts';
 import type { PoolState } from '../state/observation.ts';
 import { isInShrinkStep } from '../state/steps.ts';
 import { nodesBeingRemoved } from './drain.ts';
-import { byUncordonOrder, hasPodsLeft } from './node-order.ts';
+import { hasPodsLeft, inUncordonOrder } from './node-order.ts';
 import { cordonWasRejectedIn, rotationReasonOf } from './scale-down.ts';
 import { mayBeUncordoned } from './scale-up.ts';
 import type { NodesToUncordon } from './step-review.ts';
@@ -44,7 +44,7 @@ export function nodesToTakeBack(state: PoolState, pool: GroupNodes, room: number
   if (room <= 0) return new Map();
   const isWanted = (poolNode: PoolNode): boolean =>
     hasPodsLeft(poolNode) && cordonReasonOf(poolNode) !== CHOSEN_BY_RANGE;
-  const nodes = nodesDrainingForSize(state, pool, isWanted).sort(byUncordonOrder).slice(0, room);
+  const nodes = inUncordonOrder(nodesDrainingForSize(state, pool, isWanted), pool).slice(0, room);
   return new Map(nodes.map((one) => [one, 'it still has pods, and maxReplicas leaves room for it']));
 }
 

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { ZONES } from '../beds/scaler-workloads.ts';
 import { DB } from './cases/apps.ts';
 import { ranged, startBeforeMorning } from './mornings.ts';
-import { type App, type Group, inGroup } from './night.ts';
+import { type App, type Group, group, inGroup } from './night.ts';
 import { WAKES } from './play.ts';
 
 const NO_CAPACITY = 'InsufficientInstanceCapacity';
@@ -96,15 +96,31 @@ describe('while AWS has no capacity for the oldest group', () => {
   });
 });
 
-it.each([
-  ['one spare machine in a group that sleeps', ranged(0), 1],
-  ['nothing in a group that would keep the pods at night', STAYS_UP, 0],
-])('a shortage of two minutes costs %s', async (_, steady, spare) => {
-  const { play, available, cloud } = await shortMorning({ steady });
-  await play(WAKES, WAKES + 1);
-  cloud('cheap').shortage = undefined;
-  await play(WAKES + 2, WAKES + 9);
-  expect([available('web'), cloud('steady').desired - steady.nodes]).toEqual([6, spare]);
+describe('a shortage of three minutes', () => {
+  it.each<[string, Record<string, Group>, number]>([
+    ['costs one spare machine in a group that sleeps', { steady: ranged(0) }, 1],
+    ['adds no machine to a group that would keep it at night', { steady: STAYS_UP }, 0],
+    ['adds none there either if the waking group has an exact size', { cheap: group(3, 0), steady: STAYS_UP }, 0],
+  ])('%s', async (_, groups, spare) => {
+    const { play, available, cloud } = await shortMorning(groups);
+    const before = cloud('steady').desired;
+    await play(WAKES, WAKES + 2);
+    cloud('cheap').shortage = undefined;
+    await play(WAKES + 3, WAKES + 9);
+    expect([available('web'), cloud('steady').desired - before]).toEqual([6, spare]);
+  });
+
+  it.each([7, 20])('adds none to a group that never sleeps in a peak %i minutes after the wake', async (minutes) => {
+    const peak = WAKES + minutes;
+    const { play, available, cloud } = await shortMorning({ steady: STAYS_UP }, [{ ...WEB, load: { [peak]: 12 } }]);
+    cloud('cheap').shortage = undefined;
+    await play(WAKES, WAKES + 6);
+    cloud('cheap').shortage = NO_CAPACITY;
+    await play(peak, peak + 2);
+    cloud('cheap').shortage = undefined;
+    await play(peak + 3, peak + 9);
+    expect([available('web'), cloud('steady').desired]).toEqual([12, 1]);
+  });
 });
 
 describe('a group that leaves pods to an older one', () => {

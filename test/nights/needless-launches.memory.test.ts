@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
 import { CONTROLLER } from '../beds/scaler-karpenter.ts';
+import { ZONES } from '../beds/scaler-workloads.ts';
 import { ranged, startBeforeMorning } from './mornings.ts';
 import { type App, type Group, group, inGroup } from './night.ts';
 import { WAKES } from './play.ts';
@@ -22,7 +23,7 @@ async function checkAndPlay(groups: Record<string, Group>, apps = [WEB], hasNode
   const { bed, sleep, play, cloud } = await startBeforeMorning({ groups, apps, hasNodePool });
   if (hasNodePool) bed.cluster.content.remove('gameservernodes', 'apps');
   await bed.tick();
-  const warned = (await bed.check()).match(/\w+(?=: warning: this group has no taint)/g) ?? [];
+  const warned = (await bed.check()).match(/\w+(?=: warning: this group opens together)/g) ?? [];
   await sleep();
   expect(cloud('gpu').desired).toBe(0);
   await play(WAKES, WAKES + 5);
@@ -51,6 +52,11 @@ it.each<Layout>([
   ['it opens two hours earlier', { workers, gpu: ranged(0, { from: '06:00' }) }],
   ['it is paused', { workers, gpu: { ...IDLE, paused: true } }],
   ['the main group is paused', { workers: { ...workers, paused: true }, gpu: IDLE }],
+  [
+    'a budget keeps the pods running',
+    { workers: { ...workers, ignoreBudgetsAtZero: false }, gpu: IDLE },
+    [{ name: 'coredns', on: [0, 1], minAvailable: 2 }],
+  ],
   ['the older main group has a range', { apps: workers, gpu: IDLE }],
   ['CoreDNS moves to a group that stays up', { workers, gpu: IDLE, system: SYSTEM }, [PINNED]],
   [
@@ -81,6 +87,19 @@ it('the check is silent if a NodePool without a schedule takes the pods at night
 it('the warning names the pods and both remedies, and changes no exit status', async () => {
   const { bed } = await startBeforeMorning({ groups: { workers, gpu: IDLE }, apps: [PINNED] });
   const { status, out } = await bed.scaler(['check']);
-  expect(out).toMatch(/as workers, .*all day: kube-system\/coredns\. .*overflow.*taint it.*ten minutes later/);
+  expect(out).toMatch(/with workers, .*on it: kube-system\/coredns\. .*overflow.*ten minutes later.*taint it/);
   expect(status).toBe(0);
+});
+
+it('a self-managed group is told to declare its taint, and the warning then ends', async () => {
+  const { bed } = await startBeforeMorning({ groups: { workers: group(2, 0) }, apps: [WEB] });
+  bed.world.outside.groups.add({ name: 'gpu', cluster: 'game', zones: ZONES, max: 10, desired: 0 });
+  const check = (more: object) => {
+    const config = { autoScalingGroup: 'gpu', ...more };
+    const spec = { replicas: 0, schedules: IDLE.schedules, sessions: 'none', provider: 'asg', config };
+    bed.cluster.content.putGameServerNode({ name: 'gpu', spec });
+    return bed.check();
+  };
+  expect(await check({})).toContain('list the taint in config.taints');
+  expect(await check({ taints: 'gpu' })).not.toContain('opens together');
 });

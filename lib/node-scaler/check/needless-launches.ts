@@ -17,7 +17,10 @@ import { workloadNamesOf } from './workload-names.ts';
  * Ticks do not prevent that launch, because the pods that really need the second group would then start late.
  */
 
-type Group = CheckedGroup & KnownGroup;
+interface Group extends CheckedGroup, Pick<KnownGroup, 'name'> {
+  /** True if its pods may keep running all night, so that the morning cannot be forecast for them. */
+  readonly mayKeepPods: boolean;
+}
 
 /** A time at which a group's range opens at 0, and the groups that open with a floor at the same time. */
 interface Opening {
@@ -25,40 +28,56 @@ interface Opening {
   readonly withFloor: readonly string[];
 }
 
-export function warnOfNeedlessLaunches(checked: readonly CheckedGroup[], times: CronTimes): WarningsByObject {
-  // A paused group neither sleeps nor grows.
-  const groups = checked.filter(({ spec, deleting }) => !spec.paused && !deleting).map(asKnownGroup);
-  return new Map(groups.map((group) => [group.object, warnOf(group, groups, times)]));
+const KINDS_THAT_KEEP_PODS: readonly Warning['kind'][] = ['blocking-budgets', 'marked-pods', 'taken-pods'];
+
+/** @param earlier the results of the other checks */
+export function warnOfNeedlessLaunches(
+  checked: readonly CheckedGroup[],
+  earlier: readonly WarningsByObject[],
+  times: CronTimes,
+): WarningsByObject {
+  const groups = checked.map((group): Group => {
+    const warnings = earlier.flatMap((byObject) => byObject.get(group.object) ?? []);
+    const isKept = warnings.some(({ kind }) => KINDS_THAT_KEEP_PODS.includes(kind));
+    return { ...asKnownGroup(group), mayKeepPods: isKept || group.spec.paused || group.deleting === true };
+  });
+  const mornings = new Map<EpochMs, readonly PoolState[]>();
+  const warningsOf = (group: Group, index: number): Warning[] => {
+    const opening = hasTaint(group) ? undefined : findSharedOpening(group, groups, times);
+    if (opening === undefined) return [];
+    const states = mornings.get(opening.at) ?? forecastStates(groups, opening.at, times);
+    mornings.set(opening.at, states);
+    return warnOfLaunch(states[index] as PoolState, opening, times);
+  };
+  return new Map(groups.map((group, index) => [group.object, warningsOf(group, index)]));
 }
 
-function warnOf(group: Group, groups: readonly Group[], times: CronTimes): Warning[] {
-  const opening = hasTaint(group) ? undefined : findSharedOpening(group, groups, times);
-  if (opening === undefined) return [];
-  const morning = forecastState(group, groups, opening.at, times);
+function warnOfLaunch(morning: PoolState, { withFloor }: Opening, times: CronTimes): Warning[] {
   const pods = podsToLaunchFor(morning, times);
   const homes = (morning.sleeping ?? []).filter(
-    ({ object, wouldRun }) => opening.withFloor.includes(object) && pods.some(wouldRun),
+    ({ object, wouldRun }) => withFloor.includes(object) && pods.some(wouldRun),
   );
   // A pod that none of those groups could run needs the machine anyway.
   if (pods.length === 0 || !pods.every((pod) => homes.some(({ wouldRun }) => wouldRun(pod)))) return [];
   const names = homes.map(({ object }) => object).join(' or ');
-  const message = `this group has no taint and opens at the same time as ${names}, so it will launch a machine for Pending pods that could run there, and may keep it all day: ${workloadNamesOf(pods)}`;
-  const exception =
-    group.spec.provider === 'eks'
-      ? 'if a Pending pod tolerates every taint'
-      : 'that stays empty for about a quarter of an hour';
-  const fix = `That is intended if this group is there for overflow. Otherwise taint it: its own pods then need a toleration, and it still launches a machine ${exception}. Or open it ten minutes later: its own pods then start later. So do pods that do not fit on the scheduled replicas of ${names}, and this group still grows for those (docs/reference/node-groups.md#pods-that-wait)`;
+  const message = `this group opens together with ${names}, and leaves pods only to an older group with a range. It will launch a machine for these pods, and keep it all day if one lands on it: ${workloadNamesOf(pods)}`;
+  const taint =
+    morning.spec.provider === 'eks'
+      ? 'Or taint it, and give its own pods a toleration. It then still grows for a pod that tolerates every taint'
+      : 'Or taint it, list the taint in config.taints, and give its own pods a toleration. It may then still run an empty machine for a quarter of an hour';
+  const fix = `The launch is intended if this group is there for overflow. Otherwise open it ten minutes later, which delays its own pods and any that do not fit on the first nodes of ${names}. ${taint} (docs/reference/node-groups.md#pods-that-wait)`;
   return [{ kind: 'needless-launch', message, fix }];
 }
 
 function hasTaint(group: Group): boolean {
-  const ofNodes = emptyNodesOf(group, templateNodesOf(group.pool)).flatMap(({ taints }) => taints);
+  const nodes = group.pool.nodes.map(({ node }) => node);
+  const ofNodes = emptyNodesOf(group, nodes).flatMap(({ taints }) => taints);
   return [...knownTaintsOf(group), ...ofNodes].some(({ effect }) => effect !== 'PreferNoSchedule');
 }
 
 function findSharedOpening(group: Group, groups: readonly Group[], times: CronTimes): Opening | undefined {
   const opensAt = (one: Group, at: EpochMs): boolean =>
-    isAtZero(one, justBefore(at), times) && !isAtZero(one, at, times);
+    !one.mayKeepPods && isAtZero(one, justBefore(at), times) && !isAtZero(one, at, times);
   const hasFloor = ({ spec }: Group, at: EpochMs): boolean => targetAt(spec, at, times).replicas > 0;
   for (const at of targetChangeTimes(group, group.now, times)) {
     if (at === group.now || hasFloor(group, at) || !opensAt(group, at)) continue;
@@ -72,26 +91,25 @@ function justBefore(at: EpochMs): EpochMs {
   return (at - 1) as EpochMs;
 }
 
-/** What a group's tick will see at that time: the groups that were at zero have no nodes, and their pods are Pending. */
-function forecastState(group: Group, groups: readonly Group[], at: EpochMs, times: CronTimes): PoolState {
+/** What each group's tick will see at that time: the groups that were at zero have no nodes, and their pods are Pending. */
+function forecastStates(groups: readonly Group[], at: EpochMs, times: CronTimes): PoolState[] {
+  const present = groups[0] as Group;
   const asleep = groups.filter((one) => isAtZero(one, justBefore(at), times));
+  const emptied = asleep.filter(({ mayKeepPods }) => !mayKeepPods);
   // A group that is at zero now, but not then, will have taken the pods that it can run.
-  const nightGroups = (group.sleeping ?? []).filter(
+  const nightGroups = (present.sleeping ?? []).filter(
     ({ object, isWaking }) => !isWaking && !asleep.some(({ name }) => name === object),
   );
-  const pending = [...findSleepingPods(asleep)]
+  const pending = [...findSleepingPods(emptied)]
     .filter(({ ownerKind }) => ownerKind !== undefined)
-    .map((pod) => asPending(pod, group.now))
+    .map((pod) => asPending(pod, present.now))
     .filter((pod) => !nightGroups.some(({ wouldRun }) => wouldRun(pod)));
-  const remaining = withoutNodes(
-    group.snapshot,
-    asleep.flatMap(({ pool }) => pool.nodes),
-  );
-  const snapshot = { ...remaining, pods: pending };
-  const later = groups.map((one) => ({ ...(asleep.includes(one) ? afterSleep(one, at) : one), snapshot, now: at }));
+  const removed = emptied.flatMap(({ pool }) => pool.nodes);
+  const snapshot = { ...withoutNodes(present.snapshot, removed), pods: pending };
+  const later = groups.map((one) => (asleep.includes(one) ? afterSleep(one, at) : one));
   const sleeping = findSleepingGroups(later, at, times);
-  const older = later.slice(0, groups.indexOf(group)).map((one) => ({ ...one, sleeping }));
-  return { ...afterSleep(group, at), snapshot, now: at, sleeping, olderWithMaxReplicas: older };
+  const states = later.map((one) => ({ ...one, snapshot, sleeping, now: at }));
+  return states.map((one, index) => ({ ...one, olderWithMaxReplicas: states.slice(0, index) }));
 }
 
 /** A group remembers only its zones and its last node over a night. A shortage of today is assumed to have ended. */

@@ -109,6 +109,15 @@ describe('a change of mind during the drain of the evening', () => {
     expect(cordoned().sort()).toEqual([machine(0).node, machine(2).node].sort());
   });
 
+  it('a node whose database fits on no other in its zone keeps its turn', async () => {
+    const apps = [{ ...DB, on: [0, 1], cpu: 2000 }, ...jobsOn([3])];
+    const { play, edit, cordoned, machine } = await evening(apps, {}, { nodes: 4 });
+    await play(0, 1);
+    edit({ replicas: 2 });
+    await play(2, 2);
+    expect(cordoned().sort()).toEqual([machine(1).node, machine(2).node].sort());
+  });
+
   it('a node with many claims does not displace an older one with a single database', async () => {
     const apps = [{ ...DB, on: [1] }, { ...DB, name: 'cms', on: [2, 2] }, ...jobsOn([0])];
     const { play, run, cordoned, machine } = await evening(apps, {}, { nodes: 3 });

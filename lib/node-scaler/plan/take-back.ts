@@ -44,7 +44,7 @@ export function nodesToTakeBack(state: PoolState, pool: GroupNodes, room: number
   if (room <= 0) return new Map();
   const isWanted = (poolNode: PoolNode): boolean =>
     hasPodsLeft(poolNode) && cordonReasonOf(poolNode) !== CHOSEN_BY_RANGE;
-  const nodes = inUncordonOrder(nodesDrainingForSize(state, pool, isWanted), pool).slice(0, room);
+  const nodes = inUncordonOrder(nodesDrainingForSize(state, pool, isWanted), pool, state.snapshot).slice(0, room);
   return new Map(nodes.map((one) => [one, 'it still has pods, and maxReplicas leaves room for it']));
 }
 

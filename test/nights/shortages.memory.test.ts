@@ -100,6 +100,11 @@ describe('a shortage of three minutes', () => {
   it.each<[string, Record<string, Group>, number]>([
     ['costs one spare machine in a group that sleeps', { steady: ranged(0) }, 1],
     ['adds no machine to a group that would keep it at night', { steady: STAYS_UP }, 0],
+    [
+      'adds none there if its range is in a schedule',
+      { steady: { ...ranged(1), replicas: 1, ignoreBudgetsAtZero: false } },
+      0,
+    ],
     ['adds none there either if the waking group has an exact size', { cheap: group(3, 0), steady: STAYS_UP }, 0],
   ])('%s', async (_, groups, spare) => {
     const { play, available, cloud } = await shortMorning(groups);
@@ -108,6 +113,14 @@ describe('a shortage of three minutes', () => {
     cloud('cheap').shortage = undefined;
     await play(WAKES + 3, WAKES + 9);
     expect([available('web'), cloud('steady').desired - before]).toEqual([6, spare]);
+  });
+
+  it('adds none to a group that never sleeps although another pod has been Pending all night', async () => {
+    const { play, available, cloud } = await shortMorning({ steady: STAYS_UP }, [WEB, { name: 'huge', cpu: 9000 }]);
+    await play(WAKES, WAKES + 1);
+    cloud('cheap').shortage = undefined;
+    await play(WAKES + 2, WAKES + 9);
+    expect([available('web'), cloud('steady').desired]).toEqual([6, 1]);
   });
 
   it.each([7, 20])('adds none to a group that never sleeps in a peak %i minutes after the wake', async (minutes) => {

@@ -103,3 +103,13 @@ it('a self-managed group is told to declare its taint, and the warning then ends
   expect(await check({})).toContain('list the taint in config.taints');
   expect(await check({ taints: 'gpu' })).not.toContain('opens together');
 });
+
+it('a pod that requests a GPU needs the machine, even without a nodeSelector', async () => {
+  const { bed } = await startBeforeMorning({ groups: { workers, gpu: IN_USE }, apps: [{ name: 'model', on: [2] }] });
+  const { store, content } = bed.cluster;
+  expect(await bed.check()).toContain('opens together');
+  const containers = [{ name: 'model', resources: { requests: { 'nvidia.com/gpu': '1' } } }];
+  for (const { metadata } of store.list('pods', 'default'))
+    content.change('pods', metadata.name, (pod) => ({ ...pod, spec: { ...pod.spec, containers } }), 'default');
+  expect(await bed.check()).not.toContain('opens together');
+});

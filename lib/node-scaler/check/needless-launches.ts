@@ -60,11 +60,11 @@ function warnOfLaunch(morning: PoolState, { withFloor }: Opening, times: CronTim
   // A pod that none of those groups could run needs the machine anyway.
   if (pods.length === 0 || !pods.every((pod) => homes.some(({ wouldRun }) => wouldRun(pod)))) return [];
   const names = homes.map(({ object }) => object).join(' or ');
-  const message = `this group opens together with ${names}, and leaves pods only to an older group with a range. It will launch a machine for these pods, and keep it all day if one lands on it: ${workloadNamesOf(pods)}`;
+  const message = `this group opens together with ${names}, and would wait only for a group that is older and has maxReplicas. It will launch a machine for these pods, and keep it all day if one lands on it: ${workloadNamesOf(pods)}`;
   const taint =
     morning.spec.provider === 'eks'
       ? 'Or taint it, and give its own pods a toleration. It then still grows for a pod that tolerates every taint'
-      : 'Or taint it, list the taint in config.taints, and give its own pods a toleration. It may then still run an empty machine for a quarter of an hour';
+      : 'Or taint it, list the taint in config.taints, and give its own pods a toleration. It then still runs an empty machine for a quarter of an hour each morning';
   const fix = `The launch is intended if this group is there for overflow. Otherwise open it ten minutes later, which delays its own pods and any that do not fit on the first nodes of ${names}. ${taint} (docs/reference/node-groups.md#pods-that-wait)`;
   return [{ kind: 'needless-launch', message, fix }];
 }
@@ -102,7 +102,7 @@ function forecastStates(groups: readonly Group[], at: EpochMs, times: CronTimes)
   );
   const pending = [...findSleepingPods(emptied)]
     .filter(({ ownerKind }) => ownerKind !== undefined)
-    .map((pod) => asPending(pod, present.now))
+    .map((pod) => withDeviceNeeds(asPending(pod, present.now)))
     .filter((pod) => !nightGroups.some(({ wouldRun }) => wouldRun(pod)));
   const removed = emptied.flatMap(({ pool }) => pool.nodes);
   const snapshot = { ...withoutNodes(present.snapshot, removed), pods: pending };
@@ -110,6 +110,12 @@ function forecastStates(groups: readonly Group[], at: EpochMs, times: CronTimes)
   const sleeping = findSleepingGroups(later, at, times);
   const states = later.map((one) => ({ ...one, snapshot, sleeping, now: at }));
   return states.map((one, index) => ({ ...one, olderWithMaxReplicas: states.slice(0, index) }));
+}
+
+/** Adds the scheduler's message about devices such as GPUs, from which `findFittingNode` learns that a pod needs them. */
+function withDeviceNeeds(pod: WaitingPod): WaitingPod {
+  const lacking = Object.keys(pod.otherRequests ?? {}).map((resource) => `Insufficient ${resource}`);
+  return { ...pod, waiting: { ...pod.waiting, message: lacking.join(', ') } };
 }
 
 /** A group remembers only its zones and its last node over a night. A shortage of today is assumed to have ended. */

@@ -104,12 +104,14 @@ it('a self-managed group is told to declare its taint, and the warning then ends
   expect(await check({ taints: 'gpu' })).not.toContain('opens together');
 });
 
-it('a pod that requests a GPU needs the machine, even without a nodeSelector', async () => {
+it.each([
+  ['1', false],
+  ['0', true],
+])('a pod without a nodeSelector requests %s GPUs, so the launch is needless: %s', async (gpus, isNeedless) => {
   const { bed } = await startBeforeMorning({ groups: { workers, gpu: IN_USE }, apps: [{ name: 'model', on: [2] }] });
   const { store, content } = bed.cluster;
-  expect(await bed.check()).toContain('opens together');
-  const containers = [{ name: 'model', resources: { requests: { 'nvidia.com/gpu': '1' } } }];
+  const containers = [{ name: 'model', resources: { requests: { 'nvidia.com/gpu': gpus } } }];
   for (const { metadata } of store.list('pods', 'default'))
     content.change('pods', metadata.name, (pod) => ({ ...pod, spec: { ...pod.spec, containers } }), 'default');
-  expect(await bed.check()).not.toContain('opens together');
+  expect((await bed.check()).includes('opens together')).toBe(isNeedless);
 });

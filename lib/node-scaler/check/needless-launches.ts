@@ -114,7 +114,9 @@ function forecastStates(groups: readonly Group[], at: EpochMs, times: CronTimes)
 
 /** Adds the scheduler's message about devices such as GPUs, from which `findFittingNode` learns that a pod needs them. */
 function withDeviceNeeds(pod: WaitingPod): WaitingPod {
-  const lacking = Object.keys(pod.otherRequests ?? {}).map((resource) => `Insufficient ${resource}`);
+  const lacking = Object.entries(pod.otherRequests ?? {}).flatMap(([resource, amount]) =>
+    amount > 0 ? [`Insufficient ${resource}`] : [],
+  );
   return { ...pod, waiting: { ...pod.waiting, message: lacking.join(', ') } };
 }
 

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { ZONES } from '../beds/scaler-workloads.ts';
 import { DB } from './cases/apps.ts';
 import { ranged, startBeforeMorning } from './mornings.ts';
-import { type App, type Group, group, inGroup } from './night.ts';
+import { type App, type Group, group, HOURS, inGroup } from './night.ts';
 import { WAKES } from './play.ts';
 
 const NO_CAPACITY = 'InsufficientInstanceCapacity';
@@ -103,6 +103,11 @@ describe('a shortage of three minutes', () => {
     [
       'adds none there if its range is in a schedule',
       { steady: { ...ranged(1), replicas: 1, ignoreBudgetsAtZero: false } },
+      0,
+    ],
+    [
+      'adds none there if it sleeps only at weekends',
+      { steady: { ...STAYS_UP, schedules: [{ ...HOURS, days: 'Sat-Sun', replicas: 0, leadSeconds: 0 }] } },
       0,
     ],
     ['adds none there either if the waking group has an exact size', { cheap: group(3, 0), steady: STAYS_UP }, 0],

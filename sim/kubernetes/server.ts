@@ -59,6 +59,8 @@ export interface SimulatedKubernetesApi {
   readonly requests: readonly RecordedRequest[];
   /** Number of requests by verb and resource: `list nodes`, `patch gameservernodes/status`. */
   readonly counts: ReadonlyMap<string, number>;
+  /** Answers a request for objects without a connection, as if `user` had sent it. */
+  answer(request: ApiRequest, user: Identity): Promise<ApiAnswer | undefined>;
   /** Text of a kubeconfig file with the administrator's token. */
   kubeconfig(): string;
   /** Does what a compaction of etcd does: continue tokens and old resource versions are answered with 410. */
@@ -117,6 +119,16 @@ export async function startKubernetesApi(options: KubernetesApiOptions): Promise
     return authenticate?.(given);
   }
 
+  function handle(request: RecordedRequest, user: Identity): Promise<ApiAnswer | undefined> {
+    const act = () => {
+      authorize(store, user, request);
+      if (request.resource === '') return describe(request, types);
+      if (!types.serves(request.group, request.version)) return NOT_FOUND;
+      return request.verb === 'watch' ? STREAM : api.handle(request);
+    };
+    return intercept(request, () => attempt(act));
+  }
+
   async function serve(message: IncomingMessage, response: ServerResponse): Promise<void> {
     const request = await readRequest(message);
     const user = identify(message.headers.authorization);
@@ -127,13 +139,7 @@ export async function startKubernetesApi(options: KubernetesApiOptions): Promise
     };
     try {
       if (!user) throw new ApiError(401, 'Unauthorized', 'Unauthorized');
-      const act = () => {
-        authorize(store, user, request);
-        if (request.resource === '') return describe(request, types);
-        if (!types.serves(request.group, request.version)) return NOT_FOUND;
-        return request.verb === 'watch' ? STREAM : api.handle(request);
-      };
-      const given = await intercept(recorded, () => attempt(act));
+      const given = await handle(recorded, user);
       if (given === undefined) {
         message.socket.destroy();
       } else if (given === STREAM) {
@@ -158,6 +164,7 @@ export async function startKubernetesApi(options: KubernetesApiOptions): Promise
     token,
     requests,
     counts,
+    answer: (request, user) => handle(record(request, user), user),
     kubeconfig: () => kubeconfigText({ name: cluster, url, caPem, token }),
     compact() {
       lists.expire();

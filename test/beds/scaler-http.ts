@@ -4,7 +4,7 @@ import { readAwsEvent } from '../../functions/node-scaler/aws-event.ts';
 import { cronTimes } from '../../lib/cron/croner.ts';
 import { CallError } from '../../lib/errors.ts';
 import { type ClusterOutcome, reconcileCluster } from '../../lib/node-scaler/reconcile-cluster.ts';
-import { type ConnectedCluster, reachThroughEks } from '../../lib/providers/reach-cluster.ts';
+import { type ConnectedCluster, type Reach, reachThroughEks } from '../../lib/providers/reach-cluster.ts';
 import { SCALER } from '../../lib/settings/settings.ts';
 import type { Clock, EpochMs } from '../../lib/time.ts';
 import { type SimulatedEks, startSimulatedEks } from '../../sim/eks/simulated-eks.ts';
@@ -31,6 +31,9 @@ export class LocalScaler {
   readonly leases = new MemoryLeaseStore();
   /** Id of the cluster in `leases`. */
   readonly cluster: string;
+  /** How each tick reaches the cluster. */
+  reach: (reach: Reach) => Promise<ConnectedCluster> = reachThroughEks;
+  times = cronTimes;
   readonly #settings: { readonly name: string; readonly region: string };
   readonly #clock: Clock;
   #clients: { readonly eks: EKSClient; readonly autoScaling: AutoScalingClient } | undefined;
@@ -83,10 +86,10 @@ export class LocalScaler {
     };
     let connected: ConnectedCluster | undefined;
     const reach = async () => {
-      connected = await reachThroughEks({ settings: this.#settings, ...clients, clock, signal });
+      connected = await this.reach({ settings: this.#settings, ...clients, clock, signal });
       return connected;
     };
-    const done = reconcileCluster(tick, { leases: this.leases, reach, times: cronTimes, clock })
+    const done = reconcileCluster(tick, { leases: this.leases, reach, times: this.times, clock })
       .then(
         (outcome) => (signal.aborted ? ({ kind: 'killed' } as const) : outcome),
         (error: unknown) => {

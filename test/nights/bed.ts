@@ -13,7 +13,7 @@ import { installKarpenter } from '../beds/scaler-karpenter.ts';
 import { ZONES } from '../beds/scaler-workloads.ts';
 import { berthCommand } from '../support/command.ts';
 import { NO_ACCOUNT } from '../support/no-account.ts';
-import { type App, EKS_ADD_ONS, HOURS, type Night, README_GROUP } from './night.ts';
+import { type App, EKS_ADD_ONS, type Group, HOURS, type Night, README_GROUP } from './night.ts';
 
 /** A Monday. All minutes count from here. */
 const CLOSES = Date.parse('2026-01-19T19:00:00+01:00');
@@ -55,18 +55,26 @@ export class NightBed {
     this.cluster = world.outside.cluster();
     this.apps = [...new Map([...EKS_ADD_ONS, ...apps].map((app) => [app.name, app])).values()];
     this.workloads = new Deployments(this.cluster, []);
-    for (const [name, { nodes, min = 0, taints = [], capacityType = 'ON_DEMAND', ...props }] of Object.entries(
-      groups,
-    )) {
-      this.cluster.addNodegroup({ name, min, max: 40, desired: nodes, zones: ZONES, taints, capacityType });
-      this.#install(objectFor(name, name, props));
-    }
+    for (const [name, group] of Object.entries(groups)) this.#addGroup(name, group);
     if (Object.values(groups).some((one) => one.clusterAutoscaler))
       this.autoscaler = new ClusterAutoscaler(world.outside);
     if (hasNodePool) {
       this.#karpenter = installKarpenter(this.cluster);
       this.#install(poolObjectFor('apps', { schedules: [HOURS], ignoreBudgetsAtZero: true }));
     }
+  }
+
+  #addGroup(name: string, group: Group): void {
+    const { nodes, min = 0, zones = ZONES, taints = [], capacityType = 'ON_DEMAND', listedBy, ...props } = group;
+    this.cluster.addNodegroup({ name, min, max: 40, desired: nodes, zones, taints, capacityType });
+    if (listedBy === undefined) {
+      this.#install(objectFor(name, name, props));
+      return;
+    }
+    this.cluster.content.change('gameservernodes', listedBy, (one) => {
+      const nodegroups = `${one.spec.config.nodegroups ?? listedBy},${name}`;
+      return { ...one, spec: { ...one.spec, config: { nodegroups } } };
+    });
   }
 
   #install(object: ReturnType<typeof objectFor>): void {
@@ -117,9 +125,9 @@ export class NightBed {
     workloads.advance(world.now);
   }
 
-  async tick(): Promise<readonly ObjectOutcome[]> {
+  async tick(event?: object): Promise<readonly ObjectOutcome[]> {
     this.#followWebhookForNodes();
-    const outcome = await this.world.scaler.run().done;
+    const outcome = await this.world.scaler.run(event).done;
     if (outcome.kind !== 'done') throw new Error(`the tick of minute ${this.minute} was ${outcome.kind}`);
     return outcome.objects;
   }

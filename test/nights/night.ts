@@ -22,11 +22,15 @@ export interface Night {
   readonly apps: readonly App[];
 }
 
-/** A managed node group in three zones. Each node has 3,920 thousandths of a core and 15 GiB. */
+/** A managed node group. Each node has 3,920 thousandths of a core and 15 GiB. */
 export interface Group extends BerthNodegroupProps {
   /** Its size by day. */
   readonly nodes: number;
   readonly min?: number;
+  /** Default: all three. */
+  readonly zones?: readonly [string, ...string[]];
+  /** The group whose object lists this one in `config.nodegroups`, so that it has none of its own. */
+  readonly listedBy?: string;
   readonly capacityType?: 'ON_DEMAND' | 'SPOT';
   readonly taints?: readonly Taint[];
 }

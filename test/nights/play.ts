@@ -23,7 +23,7 @@ export interface Played {
   readonly warnings: readonly string[];
 }
 
-type Watcher = (bed: NightBed, outcomes: readonly ObjectOutcome[]) => void;
+export type Watcher = (bed: NightBed, outcomes: readonly ObjectOutcome[]) => void;
 
 /** @param watch is called after each tick */
 export async function play(night: Night, watch?: Watcher): Promise<Played> {

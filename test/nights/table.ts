@@ -21,8 +21,8 @@ export function rowOf(name: string, played: Played): string {
 }
 
 /** The recorded rows by the names of their nights. */
-export function readRows(): Map<string, string> {
-  const lines = existsSync(FILE) ? readFileSync(FILE, 'utf8').split(/\r?\n/) : [];
+export function readRows(file = FILE): Map<string, string> {
+  const lines = existsSync(file) ? readFileSync(file, 'utf8').split(/\r?\n/) : [];
   const [, ...rows] = lines.filter((line) => line.startsWith('| '));
   return new Map(rows.map((row) => [row.split(' ')[1] ?? '', row]));
 }

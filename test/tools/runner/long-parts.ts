@@ -8,6 +8,7 @@ const PATHS: Readonly<Record<string, RegExp>> = {
   cases: /^test\/cases\//,
   engine: /^test\/(engine|upgrade)\//,
   nights: /^test\/nights\//,
+  incidents: /^test\/incidents\//,
   'node-scaler': /scaler|\/cron\//,
   'task-reaper': /task-reaper|task-reporter|slot-histories/,
   'plan-applier': /plan-applier|^test\/faults\//,

@@ -13,6 +13,7 @@ it('reads a managed group from the list of all groups, and asks EKS before it ch
   expect(seen).toEqual({
     steady: true,
     desired: 2,
+    launchZones: ['eu-central-1a'],
     discovery: { name: 'eks-fast', isOpen: false },
     min: 1,
     max: 4,

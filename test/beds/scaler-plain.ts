@@ -10,6 +10,7 @@ import type {
   ObservedPod,
   PoolState,
 } from '../../lib/node-scaler/state/observation.ts';
+import type { WaitingPod } from '../../lib/node-scaler/state/waiting-pods.ts';
 import type { EpochMs } from '../../lib/time.ts';
 
 /** Builders for the plain data that a tick decides from. Each makes one thing, and `fields` overrides its defaults. */
@@ -71,6 +72,45 @@ export function aGamePod(node: string, fields: Partial<ObservedPod> = {}): Obser
     phase: 'Running',
     ...fields,
   };
+}
+
+/** A pod of one core that has found no node for a minute. */
+export function aPendingPod(
+  name: string,
+  fields: Partial<ObservedPod> = {},
+  waiting: Partial<WaitingPod['waiting']> = {},
+): WaitingPod {
+  const pod = {
+    namespace: 'default',
+    name,
+    labels: {},
+    phase: 'Pending',
+    requests: { cpu: 1000, memory: 0 },
+    ...fields,
+  };
+  return { ...pod, waiting: { nodeSelector: {}, tolerations: [], since: ago(1), ...waiting } };
+}
+
+/** Nodes of four cores, one for each letter of `zones`. They are numbered from `first`. */
+export function nodesInZones(zones: string, first = 1): ObservedNode[] {
+  return [...zones].map((zone, at) => {
+    const node = aNode(`n${first + at}`, { allocatable: { cpu: '4' } });
+    return { ...node, labels: { ...node.labels, 'topology.kubernetes.io/zone': zone } };
+  });
+}
+
+/** A spec with one to ten nodes in office hours, and otherwise none. `NOW` is noon on a Thursday. */
+export function anOfficeSpec(hours: object = {}, fields: object = {}): PoolState['spec'] {
+  const day = {
+    name: 'day',
+    days: 'Mon-Fri',
+    from: '08:00',
+    to: '19:00',
+    timezone: 'UTC',
+    replicas: 1,
+    maxReplicas: 10,
+  };
+  return aSpec({ replicas: 0, schedules: [{ ...day, ...hours }], ...fields });
 }
 
 /** An active node of the pool without games. */

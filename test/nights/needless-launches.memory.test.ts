@@ -23,7 +23,7 @@ async function checkAndPlay(groups: Record<string, Group>, apps = [WEB], hasNode
   const { bed, sleep, play, cloud } = await startBeforeMorning({ groups, apps, hasNodePool });
   if (hasNodePool) bed.cluster.content.remove('gameservernodes', 'apps');
   await bed.tick();
-  const warned = (await bed.check()).match(/\w+(?=: warning: this group opens together)/g) ?? [];
+  const warned = (await bed.check()).match(/\w+(?=: warning: each morning, this group will launch)/g) ?? [];
   await sleep();
   expect(cloud('gpu').desired).toBe(0);
   await play(WAKES, WAKES + 5);
@@ -84,12 +84,18 @@ it('the check is silent if a NodePool without a schedule takes the pods at night
   expect(seen).toEqual({ warned: [], launches: false });
 });
 
-it('the warning names the pods and both remedies, and changes no exit status', async () => {
-  const { bed } = await startBeforeMorning({ groups: { workers, gpu: IDLE }, apps: [PINNED] });
-  const { status, out } = await bed.scaler(['check']);
-  expect(out).toMatch(/with workers, .*on it: kube-system\/coredns\. .*overflow.*ten minutes later.*taint it/);
-  expect(status).toBe(0);
-});
+it.each([
+  ['a range', workers, 'so that workers is older'],
+  ['an exact size', group(2, 0), 'ten minutes later'],
+])(
+  'beside a group with %s, the warning names the pods and two remedies, and changes no exit status',
+  async (_, main, remedy) => {
+    const { bed } = await startBeforeMorning({ groups: { workers: main, gpu: IDLE }, apps: [PINNED] });
+    const { status, out } = await bed.scaler(['check']);
+    expect(out).toMatch(new RegExp(`workers could run: kube-system/coredns\\. .*overflow, taint it.*${remedy}`));
+    expect(status).toBe(0);
+  },
+);
 
 it('a self-managed group is told to declare its taint, and the warning then ends', async () => {
   const { bed } = await startBeforeMorning({ groups: { workers: group(2, 0) }, apps: [WEB] });
@@ -101,7 +107,7 @@ it('a self-managed group is told to declare its taint, and the warning then ends
     return bed.check();
   };
   expect(await check({})).toContain('list the taint in config.taints');
-  expect(await check({ taints: 'gpu' })).not.toContain('opens together');
+  expect(await check({ taints: 'gpu' })).not.toContain('will launch machines');
 });
 
 it.each([
@@ -113,5 +119,5 @@ it.each([
   const containers = [{ name: 'model', resources: { requests: { 'nvidia.com/gpu': gpus } } }];
   for (const { metadata } of store.list('pods', 'default'))
     content.change('pods', metadata.name, (pod) => ({ ...pod, spec: { ...pod.spec, containers } }), 'default');
-  expect((await bed.check()).includes('opens together')).toBe(isNeedless);
+  expect((await bed.check()).includes('will launch machines')).toBe(isNeedless);
 });

@@ -1,13 +1,13 @@
 import type { EpochMs } from '../../time.ts';
 import type { CronTimes } from '../gameservernode/cron-times.ts';
-import { targetAt } from '../gameservernode/target.ts';
-import { planPodDemand, podsThatNeedNodes } from '../plan/pod-demand.ts';
+import { maxReplicasAt, targetAt } from '../gameservernode/target.ts';
+import { planPodDemand } from '../plan/pod-demand.ts';
 import type { Warning, WarningsByObject } from '../report/warning.ts';
 import { classify } from '../state/node-pool.ts';
 import type { PoolState } from '../state/observation.ts';
 import { emptyNodesOf } from '../state/places.ts';
 import { findSleepingGroups, isAtZero, type KnownGroup, knownTaintsOf } from '../state/sleeping-groups.ts';
-import { podsIn, templateNodesOf, type WaitingPod } from '../state/waiting-pods.ts';
+import { podsIn, podsThatNeedNodes, templateNodesOf, type WaitingPod } from '../state/waiting-pods.ts';
 import { asKnownGroup, asPending, type CheckedGroup, targetChangeTimes } from './coming-drains.ts';
 import { findSleepingPods, withoutNodes } from './coming-removals.ts';
 import { workloadNamesOf } from './workload-names.ts';
@@ -26,6 +26,8 @@ interface Group extends CheckedGroup, Pick<KnownGroup, 'name'> {
 interface Opening {
   readonly at: EpochMs;
   readonly withFloor: readonly string[];
+  /** The groups that may grow for pods then. */
+  readonly withRange: readonly string[];
 }
 
 const KINDS_THAT_KEEP_PODS: readonly Warning['kind'][] = ['blocking-budgets', 'marked-pods', 'taken-pods'];
@@ -52,7 +54,7 @@ export function warnOfNeedlessLaunches(
   return new Map(groups.map((group, index) => [group.object, warningsOf(group, index)]));
 }
 
-function warnOfLaunch(morning: PoolState, { withFloor }: Opening, times: CronTimes): Warning[] {
+function warnOfLaunch(morning: PoolState, { withFloor, withRange }: Opening, times: CronTimes): Warning[] {
   const pods = podsToLaunchFor(morning, times);
   const homes = (morning.sleeping ?? []).filter(
     ({ object, wouldRun }) => withFloor.includes(object) && pods.some(wouldRun),
@@ -60,12 +62,16 @@ function warnOfLaunch(morning: PoolState, { withFloor }: Opening, times: CronTim
   // A pod that none of those groups could run needs the machine anyway.
   if (pods.length === 0 || !pods.every((pod) => homes.some(({ wouldRun }) => wouldRun(pod)))) return [];
   const names = homes.map(({ object }) => object).join(' or ');
-  const message = `this group opens together with ${names}, and would wait only for a group that is older and has maxReplicas. It will launch a machine for these pods, and keep it all day if one lands on it: ${workloadNamesOf(pods)}`;
+  const message = `each morning, this group will launch machines for pods that ${names} could run: ${workloadNamesOf(pods)}`;
   const taint =
     morning.spec.provider === 'eks'
-      ? 'Or taint it, and give its own pods a toleration. It then still grows for a pod that tolerates every taint'
-      : 'Or taint it, list the taint in config.taints, and give its own pods a toleration. It then still runs an empty machine for a quarter of an hour each morning';
-  const fix = `The launch is intended if this group is there for overflow. Otherwise open it ten minutes later, which delays its own pods and any that do not fit on the first nodes of ${names}. ${taint} (docs/reference/node-groups.md#pods-that-wait)`;
+      ? 'taint it, and give its own pods a toleration'
+      : 'taint it, list the taint in config.taints, and give its own pods a toleration, which still leaves an empty machine for a quarter of an hour';
+  // The oldest group takes all growth, so a later start would not keep it from the pods of a group with a range.
+  const alternative = homes.some(({ object }) => withRange.includes(object))
+    ? `delete its object and apply it again, so that ${names} is older and grows first`
+    : 'open it ten minutes later';
+  const fix = `Unless it is there for overflow, ${taint}. Or ${alternative} (docs/node-groups.md#several-groups)`;
   return [{ kind: 'needless-launch', message, fix }];
 }
 
@@ -82,7 +88,9 @@ function findSharedOpening(group: Group, groups: readonly Group[], times: CronTi
   for (const at of targetChangeTimes(group, group.now, times)) {
     if (at === group.now || hasFloor(group, at) || !opensAt(group, at)) continue;
     const withFloor = groups.filter((one) => hasFloor(one, at) && opensAt(one, at)).map(({ name }) => name);
-    if (withFloor.length > 0) return { at, withFloor };
+    if (withFloor.length === 0) continue;
+    const withRange = groups.filter(({ spec }) => maxReplicasAt(spec, at, times) !== undefined).map(({ name }) => name);
+    return { at, withFloor, withRange };
   }
   return undefined;
 }
@@ -102,7 +110,7 @@ function forecastStates(groups: readonly Group[], at: EpochMs, times: CronTimes)
   );
   const pending = [...findSleepingPods(emptied)]
     .filter(({ ownerKind }) => ownerKind !== undefined)
-    .map((pod) => withDeviceNeeds(asPending(pod, present.now)))
+    .map((pod) => asPending(pod, present.now))
     .filter((pod) => !nightGroups.some(({ wouldRun }) => wouldRun(pod)));
   const removed = emptied.flatMap(({ pool }) => pool.nodes);
   const snapshot = { ...withoutNodes(present.snapshot, removed), pods: pending };
@@ -110,14 +118,6 @@ function forecastStates(groups: readonly Group[], at: EpochMs, times: CronTimes)
   const sleeping = findSleepingGroups(later, at, times);
   const states = later.map((one) => ({ ...one, snapshot, sleeping, now: at }));
   return states.map((one, index) => ({ ...one, olderWithMaxReplicas: states.slice(0, index) }));
-}
-
-/** Adds the scheduler's message about devices such as GPUs, from which `findFittingNode` learns that a pod needs them. */
-function withDeviceNeeds(pod: WaitingPod): WaitingPod {
-  const lacking = Object.entries(pod.otherRequests ?? {}).flatMap(([resource, amount]) =>
-    amount > 0 ? [`Insufficient ${resource}`] : [],
-  );
-  return { ...pod, waiting: { ...pod.waiting, message: lacking.join(', ') } };
 }
 
 /** A group remembers only its zones and its last node over a night. A shortage of today is assumed to have ended. */

@@ -1,0 +1,70 @@
+import { expect, test, vi } from 'vitest';
+import {
+  aGroup,
+  ago,
+  anOfficeSpec,
+  aPendingPod,
+  aPoolState,
+  aSnapshot,
+  aSpec,
+  NOW,
+} from '../../test/beds/scaler-plain.ts';
+import { cronTimes } from '../cron/croner.ts';
+import { CallError } from '../errors.ts';
+import { readVolumeZones } from './read-volume-zones.ts';
+import { ZONE_LABEL } from './state/pod-fit.ts';
+
+const VOLUME = {
+  claim: 'default/data',
+  isLocal: false,
+  driver: 'ebs',
+  affinity: [[{ key: ZONE_LABEL, operator: 'In', values: ['a'] }]],
+};
+const LIST = { parts: new Map() };
+
+async function read({
+  spec = anOfficeSpec(),
+  group = {},
+  pod = {},
+  waiting = {},
+  secondsLeft = 40,
+  list = async () => [VOLUME],
+}) {
+  const pods = [aPendingPod('db', { hasClaim: true, claims: ['data'], ...pod }, waiting)];
+  const cluster = { listClaimedVolumes: vi.fn(list) };
+  const ports = { cluster, times: cronTimes, clock: () => NOW, deadline: ago(-secondsLeft / 60) };
+  const snapshot = await readVolumeZones(aSnapshot({ pods }), [aPoolState({ spec, group: aGroup([], group) })], ports);
+  return {
+    zones: snapshot.pods[0]?.waiting?.volumeZones,
+    calls: cluster.listClaimedVolumes.mock.calls,
+    code: snapshot.volumeErrorCode,
+  };
+}
+
+test.each([
+  ['a group has a range', {}],
+  ['a list of an exact size is about to order', { spec: aSpec(), group: LIST }],
+])('a tick reads the volumes if %s', async (_, settings) => {
+  expect(await read(settings)).toEqual({ zones: ['a'], calls: [[5000]] });
+});
+
+test.each([
+  ['no Pending pod has a claim', { pod: { hasClaim: undefined } }],
+  ['the claim is missing', { waiting: { message: 'persistentvolumeclaim "data" not found' } }],
+  ['the pod selects another group', { waiting: { nodeSelector: { 'eks.amazonaws.com/nodegroup': 'other' } } }],
+  ['the group sleeps', { spec: anOfficeSpec({ from: '17:00' }) }],
+  ['it is paused', { spec: anOfficeSpec({}, { paused: true }) }],
+  ['it has an exact size', { spec: aSpec() }],
+  ['a list has its exact size', { spec: aSpec(), group: { ...LIST, desired: 1 } }],
+])('a tick makes no request if %s', async (_, settings) => {
+  expect(await read(settings)).toEqual({ calls: [] });
+});
+
+test('the read gets at most a quarter of the time that is left', async () => {
+  expect((await read({ secondsLeft: 6 })).calls).toEqual([[1500]]);
+});
+
+test('a failed read leaves the zones unknown, and is noted', async () => {
+  const list = () => Promise.reject(new CallError('denied', '403', 'forbidden'));
+  expect(await read({ list })).toMatchObject({ zones: undefined, code: '403' });
+});

@@ -1,0 +1,46 @@
+import { SCALER } from '../settings/settings.ts';
+import type { Clock, EpochMs } from '../time.ts';
+import type { CronTimes } from './gameservernode/cron-times.ts';
+import { maxReplicasAt, targetAt } from './gameservernode/target.ts';
+import type { ClusterSnapshot, PoolState } from './state/observation.ts';
+import type { Cluster } from './state/ports.ts';
+import { tryCall } from './state/tick-context.ts';
+import { withVolumeZones } from './state/volume-zones.ts';
+import { hasUnreadyClaim, mayBelongTo, type WaitingPod } from './state/waiting-pods.ts';
+
+type ScaledGroup = Pick<PoolState, 'spec' | 'group' | 'ledger'>;
+
+interface VolumePorts {
+  readonly cluster: Pick<Cluster, 'listClaimedVolumes'>;
+  readonly times: CronTimes;
+  readonly clock: Clock;
+  readonly deadline: EpochMs;
+}
+
+/**
+ * Gives Pending pods the zones of their volumes, if a group could grow for one of them. If the read fails or is slow, the
+ * snapshot says so, and the groups find the zones by trial.
+ */
+export async function readVolumeZones(
+  snapshot: ClusterSnapshot,
+  groups: readonly ScaledGroup[],
+  { cluster, times, clock, deadline }: VolumePorts,
+): Promise<ClusterSnapshot> {
+  const now = clock();
+  const pods = snapshot.pods
+    .filter((pod): pod is WaitingPod => pod.waiting !== undefined && pod.hasClaim === true)
+    .filter((pod) => !pod.deleting && !hasUnreadyClaim(pod));
+  if (!groups.some((one) => pods.some((pod) => mayBelongTo(one, pod)) && ordersByZone(one, now, times)))
+    return snapshot;
+  const withinMs = Math.max(0, Math.min(SCALER.volumeReadMs, Math.floor((deadline - now) / 4)));
+  const read = await tryCall(async () => (await cluster.listClaimedVolumes?.(withinMs)) ?? []);
+  if (read.ok) return { ...snapshot, pods: withVolumeZones(snapshot.pods, read.value) };
+  return { ...snapshot, volumeErrorCode: read.error.code };
+}
+
+/** A group of an exact size needs the zones only to choose among the node groups that it lists. */
+function ordersByZone({ spec, group }: ScaledGroup, now: EpochMs, times: CronTimes): boolean {
+  if (spec.paused) return false;
+  if (maxReplicasAt(spec, now, times) !== undefined) return true;
+  return group?.parts !== undefined && targetAt(spec, now, times).replicas > group.desired;
+}

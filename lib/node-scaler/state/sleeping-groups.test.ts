@@ -1,0 +1,28 @@
+import { expect, test } from 'vitest';
+import { aGroup, ago, anOfficeSpec, aPendingPod, aSpec, NOW } from '../../../test/beds/scaler-plain.ts';
+import { cronTimes } from '../../cron/croner.ts';
+import { findSleepingGroups } from './sleeping-groups.ts';
+
+test.each([
+  [true, ['younger']],
+  [false, []],
+])('if a waking group is out of capacity (%s), these groups may take its pods: %j', (outOfCapacity, expected) => {
+  const spec = anOfficeSpec();
+  const groups = [
+    { name: 'older', spec },
+    { name: 'waking', spec, group: aGroup([], { outOfCapacity }), memory: { asleep: { at: ago(2) } } },
+    { name: 'younger', spec },
+    { name: 'exact', spec: anOfficeSpec({ maxReplicas: 1 }) },
+    { name: 'always', spec: aSpec({ maxReplicas: 10 }) },
+  ];
+  expect(findSleepingGroups(groups, NOW, cronTimes)).toMatchObject([{ object: 'waking', ignoredBy: expected }]);
+});
+
+test('a pod waits for a sleeping group only if that has the zone of its volume', () => {
+  const evening = { name: 'evening', spec: anOfficeSpec({ from: '17:00' }), group: aGroup([], { launchZones: ['a'] }) };
+  const [sleeper] = findSleepingGroups([evening, { name: 'day', spec: aSpec() }], NOW, cronTimes);
+  expect(['a', 'b'].map((zone) => sleeper?.wouldRun(aPendingPod('db', {}, { volumeZones: [zone] })))).toEqual([
+    true,
+    false,
+  ]);
+});

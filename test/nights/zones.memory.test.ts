@@ -1,0 +1,111 @@
+import { describe, expect, it } from 'vitest';
+import { ZONE_LABEL } from '../../sim/eks/cluster-objects.ts';
+import { speedUpTicks } from '../beds/scaler-direct.ts';
+import { ZONES } from '../beds/scaler-workloads.ts';
+import { sized } from '../support/tries.ts';
+import { ranged, startBeforeMorning } from './mornings.ts';
+import { type App, each, type Group } from './night.ts';
+import { WAKES } from './play.ts';
+
+const DB: App = { name: 'db', kind: 'StatefulSet', cpu: 1500 };
+const SPREAD: App = { name: 'web', replicas: 30, cpu: 1500, spreadBy: ZONE_LABEL };
+
+function eachZone(nodes: number, more: Partial<Group> = {}) {
+  const inZone = (zone: string): Group => ({ ...ranged(1, { maxReplicas: 20 }), nodes, zones: [zone] });
+  return { a: inZone(ZONES[0]), b: { ...inZone(ZONES[1]), ...more }, c: { ...inZone(ZONES[2]), ...more } };
+}
+
+async function afterNight(groups: Record<string, Group>, apps: App[]) {
+  const morning = await startBeforeMorning({ groups, apps, aws: {} });
+  speedUpTicks(morning.bed.world);
+  await morning.sleep();
+  const said = (name: string) =>
+    JSON.stringify(morning.bed.cluster.store.get('gameservernodes', name)?.status.conditions);
+  return { ...morning, said };
+}
+
+describe('with a group for each zone', () => {
+  it.each<[string, number, App]>([
+    ['18 zonal volumes', 9, { ...DB, replicas: 18 }],
+    ['18 volumes that fit any zone', 9, { ...DB, replicas: 18, volume: 'longhorn' }],
+    ['30 spread pods', 15, SPREAD],
+  ])('a morning with %s launches %i machines', async (_, machines, app) => {
+    const { bed, play, available, problems } = await afterNight(eachZone(machines / 3), [app]);
+    await play(WAKES, WAKES + 9);
+    expect([available(app.name), bed.machines(), [...problems]]).toEqual([app.replicas, machines, []]);
+  });
+
+  it('a volume whose zone has no group is reported with that zone, and nothing is launched for it', async () => {
+    const { bed, play, said } = await afterNight(eachZone(1), [{ ...DB, on: [2] }]);
+    bed.cluster.content.remove('gameservernodes', 'c');
+    await play(WAKES, WAKES + 16);
+    expect([bed.machines(), said('a')]).toEqual([2, expect.stringContaining('The volume is in us-east-1c')]);
+  });
+
+  it('a role that may not list volumes causes a warning and trials, but no alarm', async () => {
+    const { bed, play, said, available, problems } = await afterNight(eachZone(2), [{ ...DB, on: [4, 4, 5] }]);
+    bed.cluster.content.change('clusterroles', 'berth-node-scaler', (role) => ({
+      ...role,
+      rules: (role.rules as { resources: string[] }[]).filter(({ resources }) => resources[0] !== 'persistentvolumes'),
+    }));
+    await play(WAKES, WAKES);
+    expect(said('c')).toContain('may not list persistentvolumes');
+    await play(WAKES + 1, WAKES + 11);
+    expect([available('db'), [...problems]]).toEqual([3, []]);
+  });
+
+  it('a tick orders its machines although the list of volumes never arrives', async () => {
+    const { bed, sleep, play, cloud, problems } = await startBeforeMorning({ groups: eachZone(1), apps: [DB] });
+    await sleep();
+    bed.world.outside.faults.add({
+      operation: 'list persistentvolumes',
+      fault: { kind: 'late', until: new Promise(() => undefined) },
+    });
+    await play(WAKES, WAKES);
+    expect([cloud('a').desired, [...problems]]).toEqual([1, []]);
+    expect(JSON.stringify(bed.cluster.store.get('gameservernodes', 'a'))).toContain(
+      'could not list persistentvolumes in time',
+    );
+  });
+
+  it('a list of those groups wakes each database, and the check warns if it is to leave a zone', async () => {
+    const { bed, play, available } = await afterNight(eachZone(1, { listedBy: 'a' }), [{ ...DB, on: each(3) }]);
+    await play(WAKES, WAKES + 9);
+    expect([available('db'), bed.machines()]).toEqual([3, 3]);
+    expect(await bed.check()).not.toContain('will order no machine');
+    bed.cluster.content.change('gameservernodes', 'a', (one) => ({
+      ...one,
+      spec: { ...one.spec, rotate: { awayFrom: 'c' } },
+    }));
+    expect(await bed.check()).toMatch(/will order no machine .*: default\/db-2\./);
+  });
+});
+
+describe.each<[string, Group]>([
+  ['sleeps', ranged(3)],
+  ['has room for one more node', ranged(3, { maxReplicas: 4 })],
+  ['never sleeps', { nodes: 3, replicas: 3, maxReplicas: 10, capacityType: 'SPOT' }],
+])('in a group that %s', (_, workers) => {
+  const lengths = sized([27], [...each(20).map((at) => 3 + 4 * at), 240]);
+  it.each(lengths)(
+    'a database runs within 30 minutes after its zone was short for %i, under one alarm',
+    async (minutes) => {
+      const apps = [
+        { name: 'web', on: each(3), cpu: 1000 },
+        { ...DB, on: [2] },
+      ];
+      const { bed, play, cloud, available, problems, said } = await afterNight({ workers }, apps);
+      const group = Object.assign(cloud('workers'), { shortZones: [ZONES[2]] });
+      for (const { id, zone } of group.instances.values()) if (zone === ZONES[2]) bed.cluster.machines.interrupt(id);
+      let alarm = '';
+      for (let minute = 0; minute < minutes + 30 && (minute <= minutes || available('db') === 0); minute++) {
+        if (minute === minutes) bed.world.outside.groups.converge(Object.assign(group, { shortZones: [] }));
+        problems.clear();
+        await play(WAKES + minute, WAKES + minute);
+        alarm += problems.has('workers: PodsPending') ? (said('workers').includes(ZONES[2]) ? '!' : '?') : '.';
+      }
+      // An interrupted pod is recreated after some minutes, and is reported after `joinSeconds`.
+      expect([available('db'), alarm]).toEqual([1, expect.stringMatching(/^\.{0,22}!*\.{0,2}$/)]);
+    },
+  );
+});

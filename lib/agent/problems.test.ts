@@ -2,6 +2,7 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, truncateSync, writeFileSy
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
+import { needsLinux } from '../../test/support/needs-linux.ts';
 import { templateSchema } from '../model/template.ts';
 import { Bell } from './bell.ts';
 import { containerDriver } from './drivers/container.ts';
@@ -90,27 +91,20 @@ it('says why a path cannot be mounted, but only within the allowed directories',
   await expect(mountsOf({ mounts }, {})).rejects.toThrow(/^(?!.*ENOTDIR)/);
 });
 
-it.runIf(process.platform === 'linux')(
-  "passes AWS secret names to the secret command, and shows only AWS's error code if it fails",
-  async () => {
-    const { stateDir, mountsOf } = newNode();
-    const read = async (name: string, secretCommand = 'printf %s "$1"') => {
-      const [file] = await mountsOf({ secrets: [{ name, target: '/key' }] }, { secretsDir: stateDir, secretCommand });
-      return readFileSync(file?.source ?? '', 'utf8');
-    };
-    for (const name of [
-      'rds!db-1',
-      '/prod/db',
-      'arn:aws:secretsmanager:eu-west-1:123456789012:secret:rds!db-1-AbCdEf',
-    ]) {
-      expect(await read(name)).toBe(name);
-    }
-    for (const name of ['../key', '--help', 'file://key', 'a b'])
-      await expect(read(name)).rejects.toThrow('not a valid');
-    const denied =
-      'echo "An error occurred (AccessDeniedException) when calling the GetSecretValue operation: hidden" >&2; false';
-    await expect(read('db', denied)).rejects.toThrow(
-      /^(?!.*hidden).*AccessDeniedException.*agents\.allowSecret.*secret\.grantRead/,
-    );
-  },
-);
+it("passes AWS secret names to the secret command, and shows only AWS's error code if it fails", async (context) => {
+  needsLinux(context, '/dev/shm');
+  const { stateDir, mountsOf } = newNode();
+  const read = async (name: string, secretCommand = 'printf %s "$1"') => {
+    const [file] = await mountsOf({ secrets: [{ name, target: '/key' }] }, { secretsDir: stateDir, secretCommand });
+    return readFileSync(file?.source ?? '', 'utf8');
+  };
+  for (const name of ['rds!db-1', '/prod/db', 'arn:aws:secretsmanager:eu-west-1:123456789012:secret:rds!db-1-AbCdEf']) {
+    expect(await read(name)).toBe(name);
+  }
+  for (const name of ['../key', '--help', 'file://key', 'a b']) await expect(read(name)).rejects.toThrow('not a valid');
+  const denied =
+    'echo "An error occurred (AccessDeniedException) when calling the GetSecretValue operation: hidden" >&2; false';
+  await expect(read('db', denied)).rejects.toThrow(
+    /^(?!.*hidden).*AccessDeniedException.*agents\.allowSecret.*secret\.grantRead/,
+  );
+});

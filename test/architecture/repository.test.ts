@@ -26,6 +26,9 @@ const MACHINE = /(?:(?<![\w.~$}/-])|(?<=file:\/\/))\/(?:home|Users|root|work)\/[
 const REGISTRY =
   /https?:\/\/[^\s"'`)]*(?:registry|artifactory|nexus|verdaccio)[^\s"'`)]*|registry\.npm[\w]*\.|^\s*(?:@[\w-]+:)?registry\s*=/m;
 
+/** Vitest's ways to skip a test under a condition: a modifier, an option, and `skip` of the test's context. */
+const SKIP = /\.(?:runIf|skipIf|skip|todo)\b|[{,] (?:skip|todo)\b[^{}]*\}(?:\) =>|, (?:async )?\()/;
+
 const TEXT = /\.(?:[cm]?[jt]s|json|jsonc|md|html|css|svg|txt|ya?ml|proto|sh|csv)$|(?:^|\/)[^.]+$|(?:^|\/)\.[\w-]+$/;
 
 /** The lines of the repository that `pattern` finds, as `file:line: text`. */
@@ -62,6 +65,13 @@ describe('the files of the repository', () => {
   it('contain no command that could fetch a package by the name of this one', () => {
     const fetching = /\b(?:npx|npm (?:exec|install|i|add))(?: -[\w-]+)* berth(?![\w.-])/;
     expect(linesWith(fetching, texts)).toEqual([]);
+  });
+
+  // The runner counts any other skip as a failure, but only on the system on which it happens.
+  it('skip tests only with needsLinux, which gives the runner a reason', () => {
+    const exempt = /^test\/(?:support\/needs-linux|architecture\/(?:repository|run\.integration)\.test)\.ts$/;
+    const tests = texts.filter((path) => /^test\/.*\.ts$|\.test\.ts$/.test(path) && !exempt.test(path));
+    expect(linesWith(SKIP, tests)).toEqual([]);
   });
 
   it('include an executable .ci/run', () => {
@@ -117,6 +127,17 @@ describe('the patterns', () => {
       expect(text).not.toMatch(REGISTRY);
     },
   );
+
+  it.each([
+    'it.runIf(isLinux)(',
+    'describe.skipIf(isMac)(',
+    '(isLinux ? it : it.skip)(',
+    'if (isMac) context.skip();',
+    "it('reads', ({ skip }) => {",
+    "it('reads', { skip: isMac }, async () => {",
+  ])('find a skip: %s', (text) => {
+    expect(text).toMatch(SKIP);
+  });
 });
 
 describe('package.json', () => {

@@ -59,7 +59,7 @@ async function test({ name, suites = [] }: Part, env: Running['env']) {
     TRUTH_FILES: JSON.stringify(files),
   });
   testing -= 1;
-  return { counts: tallyOf({ ...tested, chosenByName: false }), comparisons: comparisonsOf(tested.report) };
+  return { counts: tallyOf(tested), comparisons: comparisonsOf(tested.report) };
 }
 
 /** The parts that the arguments name, by default all but the large ones. */

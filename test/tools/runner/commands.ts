@@ -4,7 +4,7 @@ import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { failureLines, skippedLines, type TestReport } from './tally.ts';
+import { failureLines, skippedLines, type TestReport, type TestRun } from './tally.ts';
 
 const vitest = join(createRequire(import.meta.url).resolve('vitest/package.json'), '..', 'vitest.mjs');
 const progress = fileURLToPath(new URL('progress-reporter.ts', import.meta.url));
@@ -51,7 +51,7 @@ export class Commands {
   }
 
   /** Runs vitest and reads its report; the report is undefined if vitest ended without one. */
-  async runVitest(args: readonly string[], env: NodeJS.ProcessEnv = process.env) {
+  async runVitest(args: readonly string[], env: NodeJS.ProcessEnv = process.env): Promise<TestRun> {
     const folder = mkdtempSync(join(tmpdir(), 'berth-test-'));
     const file = join(folder, 'report.json');
     try {
@@ -62,9 +62,10 @@ export class Commands {
         `--outputFile.json=${file}`,
       ];
       const status = await this.run(process.execPath, [vitest, 'run', ...reporters, ...args], { env });
-      const report = reportIn(file);
-      for (const line of [...skippedLines(report), ...failureLines(report)]) console.log(line);
-      return { status, report };
+      const chosenByName = args.some((arg) => /^(-t|--testNamePattern)\b/.test(arg));
+      const run = { status, report: reportIn(file), chosenByName };
+      for (const line of [...skippedLines(run.report), ...failureLines(run)]) console.log(line);
+      return run;
     } finally {
       rmSync(folder, { recursive: true, force: true });
     }

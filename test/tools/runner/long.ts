@@ -31,7 +31,7 @@ async function passes(part: string, seed: string): Promise<boolean> {
     return (await commands.run(process.execPath, args, { env: { ...env, ...truth.env } })) === 0;
   }
   const tested = await commands.runVitest(['--maxWorkers=2', ...filesOfLongPart(part)], env);
-  return tallyOf({ ...tested, chosenByName: false }).failed === 0;
+  return tallyOf(tested).failed === 0;
 }
 
 /** Runs every part whatever fails, and answers the exit status. */

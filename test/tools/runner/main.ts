@@ -36,8 +36,7 @@ async function runChecks(chosen: readonly string[]): Promise<TestCounts & { read
 }
 
 async function runTests(args: readonly string[]): Promise<TestCounts> {
-  const chosenByName = args.some((arg) => /^(-t|--testNamePattern)\b/.test(arg));
-  return tallyOf({ ...(await commands.runVitest(args)), chosenByName });
+  return tallyOf(await commands.runVitest(args));
 }
 
 /** True if the arguments choose files by their paths. */

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { type TestReport, tallyOf } from './tally.ts';
+import { failureLines, type TestReport, tallyOf } from './tally.ts';
 
 describe('tallyOf', () => {
   const report = (status: string, ...tests: string[]): TestReport => ({
@@ -19,5 +19,27 @@ describe('tallyOf', () => {
     ['nothing ran', { status: 0, report: { testResults: [] } }, { passed: 0, failed: 1 }],
   ])('%s', (_, run, expected) => {
     expect(tallyOf({ ...run, chosenByName: false })).toEqual(expected);
+  });
+});
+
+describe('failureLines', () => {
+  const assertionResults = [
+    { fullName: 'adds', status: 'passed' },
+    { fullName: 'reads', status: 'skipped' },
+    { fullName: 'mounts', status: 'skipped', meta: { skippedBecause: 'it needs Linux' } },
+  ];
+  const linesOf = (file: { status: string; message?: string }, chosenByName = false) =>
+    failureLines({ status: 0, report: { testResults: [{ name: 'a.ts', assertionResults, ...file }] }, chosenByName });
+
+  it('names a test that is skipped without a reason', () => {
+    expect(linesOf({ status: 'passed' })).toEqual(['failed: a.ts > reads: skipped without a reason']);
+  });
+
+  it('names no skipped test if tests were chosen by name', () => {
+    expect(linesOf({ status: 'passed' }, true)).toEqual([]);
+  });
+
+  it("gives a hook's error instead of the tests that were skipped after it", () => {
+    expect(linesOf({ status: 'failed', message: 'no server' })).toEqual(['failed: a.ts: no server']);
   });
 });

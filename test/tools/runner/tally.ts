@@ -30,6 +30,12 @@ export interface TestRun {
   readonly chosenByName: boolean;
 }
 
+type TestResult = TestReport['testResults'][number]['assertionResults'][number];
+
+function countsAsFailed({ status, meta }: TestResult, chosenByName: boolean): boolean {
+  return status === 'failed' || !(status === 'passed' || chosenByName || meta?.skippedBecause);
+}
+
 /**
  * Counts a run of vitest. A file that cannot be loaded, a hook that fails, a test that is skipped without a reason, a crash,
  * an error outside any test and a run without a test each count as failed: none of them is to look like success.
@@ -38,11 +44,8 @@ export function tallyOf({ status, report, chosenByName }: TestRun): TestCounts {
   let passed = 0;
   let failed = 0;
   for (const file of report?.testResults ?? []) {
-    let failedHere = 0;
-    for (const test of file.assertionResults) {
-      if (test.status === 'passed') passed += 1;
-      else if (test.status === 'failed' || !(chosenByName || test.meta?.skippedBecause)) failedHere += 1;
-    }
+    passed += file.assertionResults.filter((test) => test.status === 'passed').length;
+    const failedHere = file.assertionResults.filter((test) => countsAsFailed(test, chosenByName)).length;
     failed += file.status === 'failed' ? Math.max(1, failedHere) : failedHere;
   }
   if (failed === 0 && (status !== 0 || passed === 0)) failed = 1;
@@ -50,12 +53,17 @@ export function tallyOf({ status, report, chosenByName }: TestRun): TestCounts {
 }
 
 /** One line for each failure. `.ci/run` repeats the lines that begin like these at its end, where a long log is read. */
-export function failureLines(report: TestReport | undefined): string[] {
+export function failureLines({ report, chosenByName }: TestRun): string[] {
   const line = (what: string | undefined, why = '') => `failed: ${what}: ${why.replace(/\s+/g, ' ').slice(0, 400)}`;
   return (report?.testResults ?? []).flatMap(({ name, status, message, assertionResults }) => {
-    const tests = assertionResults.filter((test) => test.status === 'failed');
-    if (tests.length === 0) return status === 'failed' ? [line(name, message)] : [];
-    return tests.map((test) => line(`${name} > ${test.fullName}`, test.failureMessages?.[0]));
+    // Vitest skips the tests after a failed hook. Their names would hide the cause.
+    if (status === 'failed' && !assertionResults.some((test) => test.status === 'failed')) return [line(name, message)];
+    return assertionResults
+      .filter((test) => countsAsFailed(test, chosenByName))
+      .map((test) => {
+        const why = test.status === 'failed' ? test.failureMessages?.[0] : 'skipped without a reason';
+        return line(`${name} > ${test.fullName}`, why);
+      });
   });
 }
 

@@ -1,0 +1,11 @@
+import { expect, it } from 'vitest';
+import { aDrainingNode, aGamePod, aNode, aPoolNode, aSnapshot } from '../../../test/beds/scaler-plain.ts';
+import { findNeededForVolumes } from './volume-nodes.ts';
+
+it('does not let two pods with volumes count on the same free room', () => {
+  const active = aPoolNode('n1', { node: aNode('n1', { allocatable: { cpu: '4' } }) });
+  const database = { ownerKind: 'StatefulSet', labels: {}, hasClaim: true, requests: { cpu: 3_000, memory: 0 } };
+  const draining = ['n2', 'n3'].map((name) => aDrainingNode(name, 10, { plainPods: [aGamePod(name, database)] }));
+  const needed = findNeededForVolumes(draining, [active], aSnapshot());
+  expect([...needed].map(({ node }) => node.name)).toEqual(['n3']);
+});

@@ -60,7 +60,8 @@ export function addDemandSource(
   { pools, streamArn }: AgentGroups,
   scaler: Settings['scaler'],
 ): void {
-  // Only the items of blocked slots have `since`. Filters cannot match the end of a key.
+  // Filters cannot match the end of a key, so `since` identifies blocked slots. A service's trouble has it too, and starts
+  // a needless tick if `pools` is `*`.
   const NewImage = { since: { N: [{ exists: true }] } };
   const ofPools = pools.includes('*') ? {} : { Keys: { poolKind: { S: pools.map((pool) => `${pool}#blocked`) } } };
   const source = fn.addEventSourceMapping('BlockedSlots', {

@@ -127,7 +127,7 @@ function Group({ group: summary, events, usage, range }: GroupProps): VNode {
       )}
       <p>
         {present?.maxReplicas !== undefined &&
-          `Its schedule now allows ${describeTarget(present.target, provider, present.maxReplicas)} nodes. `}
+          `It may now have ${describeTarget(present.target, provider, present.maxReplicas)} nodes. `}
         {describeNextChange(summary)}
       </p>
       {notes.map((note) => (

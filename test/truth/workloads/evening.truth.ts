@@ -196,6 +196,68 @@ test('with maxReplicas, a group shrinks as far as its volumes allow, and takes b
   expect(said).toContain('kube-system/ledger0-0 could not be moved');
 });
 
+/** Gives the node scaler the role of release 0.7.3, until the manifests are applied again. */
+async function forbidListingVolumes(): Promise<void> {
+  const path = '/apis/rbac.authorization.k8s.io/v1/clusterroles/berth-node-scaler';
+  const all: { resources: string[] }[] = (await client.ask({ path })).body.rules;
+  const rules = all.filter(({ resources }) => !resources.includes('persistentvolumes'));
+  await client.ask(patch(path, MERGE, { rules }));
+  await expect
+    .poll(() => client.ask({ path: '/api/v1/persistentvolumes', as: 'scaler' }))
+    .toMatchObject({ status: 403 });
+}
+
+test.each([
+  ["only the one in a volume's zone grows", { mayList: true, grown: ['c'] }],
+  ['both are tried if the role may not list volumes', { mayList: false, grown: ['a', 'c'] }],
+])('of two groups in different zones, %s', async (_, { mayList, grown }) => {
+  for (const objects of synthesizedManifests()) await apply(...objects);
+  await expect.poll(() => client.ask({ path: POOLS, as: 'scaler' })).toMatchObject({ status: 200 });
+  const { kubelets, machines, ready, pass } = await openOffice(client, { a: [ZONES[0]], c: [ZONES[2]] });
+  onTestFinished(async () => {
+    await kubectl.say('delete', 'gsn,statefulsets,nodes,pods', '--all', '--all-namespaces', '--force');
+    await kubectl.say('delete', 'pvc,pv', '--all', '--all-namespaces');
+  });
+  if (!mayList) await forbidListingVolumes();
+  const { apiVersion, kind } = (await client.ask({ path: `${POOLS}/workers` })).body;
+  const day = {
+    name: 'day',
+    timezone: 'Europe/Berlin',
+    cron: '0 0 * * *',
+    durationMinutes: 600,
+    replicas: 0,
+    maxReplicas: 3,
+  };
+  const group = (name: string) => ({
+    apiVersion,
+    kind,
+    metadata: { name },
+    spec: { provider: 'eks', config: { nodegroup: name }, sessions: 'none', replicas: 0, schedules: [day] },
+  });
+  await kubectl.say('delete', 'gsn/workers');
+  // The older group grows first, and is in the wrong zone. Within one second, the names give the same order.
+  await apply(group('a'), group('c'), NETWORK, ...database('kube-system/db', '1', EBS));
+  await expect
+    .poll(() => kubelets.list('/api/v1/persistentvolumeclaims'))
+    .toMatchObject([{ status: { phase: 'Bound' } }]);
+
+  const degraded = async (): Promise<string[]> =>
+    (await kubelets.list(POOLS)).flatMap(({ metadata, status }) => {
+      const condition = status.conditions.find(({ type }: { type: string }) => type === 'Degraded');
+      return condition.status === 'False' ? [] : `${metadata.name}: ${condition.reason}`;
+    });
+  const launched = new Map<string, Machine>();
+  for (let minute = 0; minute < 60 && (await ready()).db === 0; minute++) {
+    await pass(1);
+    for (const machine of machines()) launched.set(machine.instance, machine);
+    // A group that has tried in vain reports the pod until it is scheduled. The refused list itself is no fault.
+    expect.soft((await degraded()).filter((one) => mayList || one !== 'a: PodsPending')).toEqual([]);
+  }
+  expect(await ready()).toMatchObject({ db: 1 });
+  expect(await degraded()).toEqual([]);
+  expect([...launched.values()].map(({ nodegroup }) => nodegroup).sort(), 'the group of each machine').toEqual(grown);
+});
+
 test('a pod keeps its long grace period while its machine waits in a lifecycle hook', async () => {
   for (const objects of synthesizedManifests()) await apply(...objects);
   await expect.poll(() => client.ask({ path: POOLS, as: 'scaler' })).toMatchObject({ status: 200 });

@@ -19,7 +19,7 @@ import { serveWebhook } from './webhook-server.ts';
 /** The number of ready pods of each application. */
 type Ready = Record<string, number>;
 
-/** The node group `workers` of a simulated EKS, whose nodes are in the real cluster. It ends with the test. */
+/** The node groups of a simulated EKS, whose nodes are in the real cluster. They end with the test. */
 export interface Office {
   readonly kubelets: Kubelets;
   /** The objects of two webhooks, each of which answers only while one of its pods is ready. */
@@ -40,9 +40,13 @@ export interface Office {
 const MIDNIGHT = Date.parse('2060-01-15T00:00:00+01:00') as EpochMs;
 const MINUTE = 60_000;
 
-export async function openOffice(client: Client): Promise<Office> {
+/** @param groups the zones of each node group */
+export async function openOffice(
+  client: Client,
+  groups: Readonly<Record<string, readonly [string, ...string[]]>> = { workers: ZONES },
+): Promise<Office> {
   const clock = new FastClock(MIDNIGHT);
-  const nodegroups = [{ name: 'workers', min: 0, max: 10, desired: 0, zones: ZONES }];
+  const nodegroups = Object.entries(groups).map(([name, zones]) => ({ name, min: 0, max: 10, desired: 0, zones }));
   const aws = await startSimulatedEks({ clock: clock.now, clusters: [{ name: 'live', nodegroups }] });
   onTestFinished(() => aws.close());
   const leases = new MemoryLeaseStore();

@@ -44,7 +44,8 @@ function fieldsOf(value: unknown): object {
   return Object.fromEntries(members.map(([name, member]) => [`f:${name}`, fieldsOf(member)]));
 }
 
-function managed(fields: object) {
+/** An entry of `managedFields` for these fields. */
+export function managed(fields: object): object {
   return { manager: 'agones', operation: 'Update', time: AT, fieldsType: 'FieldsV1', fieldsV1: fieldsOf(fields) };
 }
 

@@ -17,6 +17,7 @@ import { type Crowd, crowd, poolsOf } from './scaler-crowd.ts';
 import { DRAINED, drain } from './scaler-drain.ts';
 import { manyGroups } from './scaler-groups.ts';
 import { packed } from './scaler-packed.ts';
+import { type TickCosts, volumes } from './scaler-volumes.ts';
 
 /** Name of the node scaler in the engine and in its meter. */
 const SCALER = 'NodeScaler';
@@ -106,7 +107,7 @@ async function withCrowd<T>(of: Crowd, assembly: string, measure: (bed: Bed) => 
 }
 
 /**
- * Imports the bundle in a new process, as Lambda does, and runs two ticks a minute apart, a cold one and a warm one. The memory
+ * Imports the bundle in a new process, as Lambda does, and runs a tick for each time, of which the first is cold. The memory
  * is that of the whole process with Node. The seconds are CPU time. The simulated cluster shares the machine, so the clock
  * stands still and time-outs are ten times as long: a busy machine must not end a lease or a request.
  */
@@ -128,21 +129,28 @@ process.stderr.write(JSON.stringify({ seconds, mib: process.resourceUsage().maxR
 process.exit(0);
 `;
 
-async function large({ engine, outside }: Bed): Promise<Measure[]> {
+function definitionIn(engine: Engine) {
   const definition = engine.functions.get(SCALER)?.definition;
   if (!definition) throw new Error(`there is no function ${SCALER}`);
-  const now = systemClock();
-  const times = [-1, 0].map((minutes) => isoTime((now + minutes * MINUTE_MS) as EpochMs));
+  return definition;
+}
+
+async function ticksInNewProcess(engine: Engine, times: readonly string[]): Promise<TickCosts> {
+  const definition = definitionIn(engine);
   const url = pathToFileURL(definition.bundle).href;
   const { stderr } = await promisify(execFile)(
     process.execPath,
     ['--input-type=module', '--eval', SCRIPT, url, ...times],
     { env: { ...definition.environment }, maxBuffer: 16 * 1024 * 1024 },
   );
-  const { seconds, mib } = JSON.parse(stderr.slice(stderr.lastIndexOf('{"seconds"'))) as {
-    readonly seconds: readonly [number, number];
-    readonly mib: number;
-  };
+  return JSON.parse(stderr.slice(stderr.lastIndexOf('{"seconds"')));
+}
+
+async function large({ engine, outside }: Bed): Promise<Measure[]> {
+  const definition = definitionIn(engine);
+  const now = systemClock();
+  const times = [-1, 0].map((minutes) => isoTime((now + minutes * MINUTE_MS) as EpochMs));
+  const { seconds, mib } = await ticksInNewProcess(engine, times);
   mustBeAtTarget(outside);
   const pages = outside
     .cluster()
@@ -162,7 +170,7 @@ async function large({ engine, outside }: Bed): Promise<Measure[]> {
       atMost: MOST_SECONDS / 3,
     }),
     clock('CPU of a tick over the large cluster, cold', seconds[0], { unit: 's' }),
-    clock('CPU of a tick over the large cluster, warm', seconds[1], { unit: 's' }),
+    clock('CPU of a tick over the large cluster, warm', seconds[1] ?? Number.NaN, { unit: 's' }),
     clock('a tick at the deployed CPU share, with that wait', Math.max(...seconds) / share + waited, {
       unit: 's',
       atMost: MOST_SECONDS,
@@ -170,6 +178,7 @@ async function large({ engine, outside }: Bed): Promise<Measure[]> {
     // A clock and not a count, because the memory depends on when garbage is collected.
     clock('memory of the process of both', mib, { unit: 'MiB', atMost: definition.memoryMiB * 0.75 }),
     count('bundle, minified', statSync(definition.bundle).size / 1024, { unit: 'KiB', atMost: MOST_KIB }),
+    ...(await volumes(outside, () => ticksInNewProcess(engine, [isoTime(systemClock())]))),
   ];
 }
 

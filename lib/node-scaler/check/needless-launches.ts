@@ -65,11 +65,11 @@ function warnOfLaunch(morning: PoolState, { withFloor, withRange }: Opening, tim
   const message = `each morning, this group will launch machines for pods that ${names} could run: ${workloadNamesOf(pods)}`;
   const taint =
     morning.spec.provider === 'eks'
-      ? 'taint it, and give its own pods a toleration'
-      : 'taint it, list the taint in config.taints, and give its own pods a toleration, which still leaves an empty machine for a quarter of an hour';
+      ? 'taint it, and give its own pods a toleration and a nodeSelector'
+      : 'taint it, list the taint in config.taints, and give its own pods a toleration and a nodeSelector, which still leaves an empty machine for a quarter of an hour';
   // The oldest group takes all growth, so a later start would not keep it from the pods of a group with a range.
   const alternative = homes.some(({ object }) => withRange.includes(object))
-    ? `delete its object and apply it again, so that ${names} is older and grows first`
+    ? `delete its object and apply it again during its hours, so that ${names} is older and grows first`
     : 'open it ten minutes later';
   const fix = `Unless it is there for overflow, ${taint}. Or ${alternative} (docs/node-groups.md#several-groups)`;
   return [{ kind: 'needless-launch', message, fix }];

@@ -8,6 +8,7 @@ import {
   aSnapshot,
   aSpec,
   NOW,
+  nodesInZones,
 } from '../../test/beds/scaler-plain.ts';
 import { cronTimes } from '../cron/croner.ts';
 import { CallError } from '../errors.ts';
@@ -33,7 +34,11 @@ async function read({
   const pods = [aPendingPod('db', { hasClaim: true, claims: ['data'], ...pod }, waiting)];
   const cluster = { listClaimedVolumes: vi.fn(list) };
   const ports = { cluster, times: cronTimes, clock: () => NOW, deadline: ago(-secondsLeft / 60) };
-  const snapshot = await readVolumeZones(aSnapshot({ pods }), [aPoolState({ spec, group: aGroup([], group) })], ports);
+  const snapshot = await readVolumeZones(
+    aSnapshot({ pods, nodes: nodesInZones('b') }),
+    [aPoolState({ spec, group: aGroup(['n1'], group) })],
+    ports,
+  );
   return {
     zones: snapshot.pods[0]?.waiting?.volumeZones,
     calls: cluster.listClaimedVolumes.mock.calls,
@@ -43,7 +48,8 @@ async function read({
 
 test.each([
   ['a group has a range', {}],
-  ['a list of an exact size is about to order', { spec: aSpec(), group: LIST }],
+  ['a list of an exact size is about to order', { spec: aSpec({ replicas: 2 }), group: LIST }],
+  ['the pod selects a zone without a node', { waiting: { nodeSelector: { [ZONE_LABEL]: 'a' } } }],
 ])('a tick reads the volumes if %s', async (_, settings) => {
   expect(await read(settings)).toEqual({ zones: ['a'], calls: [[5000]] });
 });
@@ -52,6 +58,7 @@ test.each([
   ['no Pending pod has a claim', { pod: { hasClaim: undefined } }],
   ['the claim is missing', { waiting: { message: 'persistentvolumeclaim "data" not found' } }],
   ['the pod selects another group', { waiting: { nodeSelector: { 'eks.amazonaws.com/nodegroup': 'other' } } }],
+  ['it selects a label that the nodes lack', { waiting: { nodeSelector: { role: 'apps' } } }],
   ['the group sleeps', { spec: anOfficeSpec({ from: '17:00' }) }],
   ['it is paused', { spec: anOfficeSpec({}, { paused: true }) }],
   ['it has an exact size', { spec: aSpec() }],

@@ -2,7 +2,9 @@ import { SCALER } from '../settings/settings.ts';
 import type { Clock, EpochMs } from '../time.ts';
 import type { CronTimes } from './gameservernode/cron-times.ts';
 import { maxReplicasAt, targetAt } from './gameservernode/target.ts';
+import { membershipOf } from './state/membership.ts';
 import type { ClusterSnapshot, PoolState } from './state/observation.ts';
+import { ZONE_LABEL } from './state/pod-fit.ts';
 import type { Cluster } from './state/ports.ts';
 import { tryCall } from './state/tick-context.ts';
 import { withVolumeZones } from './state/volume-zones.ts';
@@ -30,8 +32,8 @@ export async function readVolumeZones(
   const pods = snapshot.pods
     .filter((pod): pod is WaitingPod => pod.waiting !== undefined && pod.hasClaim === true)
     .filter((pod) => !pod.deleting && !hasUnreadyClaim(pod));
-  if (!groups.some((one) => pods.some((pod) => mayBelongTo(one, pod)) && ordersByZone(one, now, times)))
-    return snapshot;
+  const mayOrder = (group: ScaledGroup): boolean => ordersByZone(group, now, times) && mayRunAny(group, pods, snapshot);
+  if (pods.length === 0 || !groups.some(mayOrder)) return snapshot;
   const withinMs = Math.max(0, Math.min(SCALER.volumeReadMs, Math.floor((deadline - now) / 4)));
   const read = await tryCall(async () => (await cluster.listClaimedVolumes?.(withinMs)) ?? []);
   if (read.ok) return { ...snapshot, pods: withVolumeZones(snapshot.pods, read.value) };
@@ -43,4 +45,13 @@ function ordersByZone({ spec, group }: ScaledGroup, now: EpochMs, times: CronTim
   if (spec.paused) return false;
   if (maxReplicasAt(spec, now, times) !== undefined) return true;
   return group?.parts !== undefined && targetAt(spec, now, times).replicas > group.desired;
+}
+
+/** False if each pod selects other nodes, as those of a sleeping group do all night. */
+function mayRunAny(group: ScaledGroup, pods: readonly WaitingPod[], { nodes }: ClusterSnapshot): boolean {
+  const owner = { ...group, locations: new Map() };
+  const members = nodes.filter((node) => membershipOf(node, owner).kind === 'member');
+  const isOffered = ([label, value]: [string, string]): boolean =>
+    members.length === 0 || label === ZONE_LABEL || members.some(({ labels }) => labels[label] === value);
+  return pods.some((pod) => mayBelongTo(group, pod) && Object.entries(pod.waiting.nodeSelector).every(isOffered));
 }

@@ -4,7 +4,7 @@ import { speedUpTicks } from '../beds/scaler-direct.ts';
 import { ZONES } from '../beds/scaler-workloads.ts';
 import { sized } from '../support/tries.ts';
 import { ranged, startBeforeMorning } from './mornings.ts';
-import { type App, each, type Group } from './night.ts';
+import { type App, each, type Group, group } from './night.ts';
 import { WAKES } from './play.ts';
 
 const DB: App = { name: 'db', kind: 'StatefulSet', cpu: 1500 };
@@ -72,12 +72,47 @@ describe('with a group for each zone', () => {
     const { bed, play, available } = await afterNight(eachZone(1, { listedBy: 'a' }), [{ ...DB, on: each(3) }]);
     await play(WAKES, WAKES + 9);
     expect([available('db'), bed.machines()]).toEqual([3, 3]);
-    expect(await bed.check()).not.toContain('will order no machine');
+    expect(await bed.check()).not.toContain('too few machines');
     bed.cluster.content.change('gameservernodes', 'a', (one) => ({
       ...one,
       spec: { ...one.spec, rotate: { awayFrom: 'c' } },
     }));
-    expect(await bed.check()).toMatch(/will order no machine .*: default\/db-2\./);
+    expect(await bed.check()).toMatch(/too few machines .*: default\/db-2\./);
+  });
+});
+
+describe('a list of one group for each zone', () => {
+  const exactly = (size: number) => ({
+    ...eachZone(size / 3, { listedBy: 'a' }),
+    a: group(size, 0, { nodes: size / 3, zones: [ZONES[0]], loadBalancerSeconds: 0 }),
+  });
+
+  it.each(['InsufficientInstanceCapacity', 'VcpuLimitExceeded'])(
+    'starts the other pods while the group of a volume fails with %s',
+    async (shortage) => {
+      const apps = [
+        { ...DB, on: [2] },
+        { name: 'web', replicas: 8, cpu: 1500 },
+      ];
+      const { bed, play, cloud, available } = await afterNight(eachZone(2, { listedBy: 'a' }), apps);
+      cloud('b').shortage = shortage;
+      await play(WAKES, WAKES + 12);
+      expect([available('web'), bed.machines(), cloud('b').desired]).toEqual([8, 4, 1]);
+    },
+  );
+
+  it('keeps the late node that a database has waited for, at an exact size', async () => {
+    const { bed, play, cloud, available } = await afterNight(exactly(3), [{ ...DB, on: [1] }]);
+    cloud('b').shortage = 'InsufficientInstanceCapacity';
+    await play(WAKES, WAKES + 20);
+    cloud('b').shortage = undefined;
+    await play(WAKES + 21, WAKES + 30);
+    expect([available('db'), bed.machines()]).toEqual([1, 3]);
+  });
+
+  it('is warned of if it has an exact size, and volumes use two nodes of a later group', async () => {
+    const { bed } = await startBeforeMorning({ groups: exactly(6), apps: [{ ...DB, on: each(5) }] });
+    expect(await bed.check()).toMatch(/too few machines .*: default\/db-2, default\/db-3\./);
   });
 });
 
@@ -95,11 +130,11 @@ describe.each<[string, Group]>([
         { ...DB, on: [2] },
       ];
       const { bed, play, cloud, available, problems, said } = await afterNight({ workers }, apps);
-      const group = Object.assign(cloud('workers'), { shortZones: [ZONES[2]] });
-      for (const { id, zone } of group.instances.values()) if (zone === ZONES[2]) bed.cluster.machines.interrupt(id);
+      const scaling = Object.assign(cloud('workers'), { shortZones: [ZONES[2]] });
+      for (const { id, zone } of scaling.instances.values()) if (zone === ZONES[2]) bed.cluster.machines.interrupt(id);
       let alarm = '';
       for (let minute = 0; minute < minutes + 30 && (minute <= minutes || available('db') === 0); minute++) {
-        if (minute === minutes) bed.world.outside.groups.converge(Object.assign(group, { shortZones: [] }));
+        if (minute === minutes) bed.world.outside.groups.converge(Object.assign(scaling, { shortZones: [] }));
         problems.clear();
         await play(WAKES + minute, WAKES + minute);
         alarm += problems.has('workers: PodsPending') ? (said('workers').includes(ZONES[2]) ? '!' : '?') : '.';

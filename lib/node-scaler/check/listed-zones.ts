@@ -1,4 +1,8 @@
+import { groupBy } from '../../group-by.ts';
+import { everFollowsPods } from '../gameservernode/target.ts';
 import type { Warning } from '../report/warning.ts';
+import type { PoolNode } from '../state/node-pool.ts';
+import type { ObservedPod } from '../state/observation.ts';
 import type { ClaimedVolume } from '../state/ports.ts';
 import { zoneOf } from '../state/room.ts';
 import { zonesOfVolume } from '../state/volume-zones.ts';
@@ -6,24 +10,28 @@ import type { CheckedGroup } from './coming-drains.ts';
 import { isZonal } from './missing-zones.ts';
 import { workloadNamesOf } from './workload-names.ts';
 
-/** Warns of pods for which a list of node groups cannot order a machine in the zone of their volume. */
+/** Warns of pods for which a list of node groups may order no machine in the zone of their volume. */
 export function warnOfListedZones({ group, spec, pool }: CheckedGroup, volumes: readonly ClaimedVolume[]): Warning[] {
   if (group?.parts === undefined) return [];
-  const growing = [...group.parts].flatMap(([name, part]) => (name === spec.rotate?.awayFrom ? [] : [part]));
+  const [first, ...later] = [...group.parts].flatMap(([name, part]) => (name === spec.rotate?.awayFrom ? [] : [part]));
   const zonal = new Map(volumes.filter(isZonal).map((volume) => [volume.claim, volume]));
-  const isOutOfReach = (claim: string, zone: string): boolean => {
-    // If a tick cannot tell the zone of a volume, it orders from the first group.
-    const candidates = zonesOfVolume(zonal.get(claim)) ? growing : growing.slice(0, 1);
-    return zonal.has(claim) && !candidates.some(({ launchZones }) => launchZones?.includes(zone) ?? true);
-  };
-  const pods = pool.nodes.flatMap(({ node, plainPods = [] }) =>
-    plainPods.filter(({ namespace, claims }) =>
-      claims?.some((name) => isOutOfReach(`${namespace}/${name}`, zoneOf(node))),
-    ),
+  const volumesOf = ({ namespace, claims = [] }: ObservedPod): ClaimedVolume[] =>
+    claims.flatMap((name) => zonal.get(`${namespace}/${name}`) ?? []);
+  const withVolumes = ({ plainPods = [] }: PoolNode): ObservedPod[] =>
+    plainPods.filter((pod) => volumesOf(pod).length > 0);
+  const byZone = groupBy(
+    pool.nodes.filter((one) => withVolumes(one).length > 0),
+    ({ node }) => zoneOf(node),
   );
+  const pods = [...byZone].flatMap(([zone, nodes]) => {
+    if (first?.launchZones?.includes(zone)) return [];
+    const zones = later.find(({ launchZones }) => launchZones?.includes(zone))?.launchZones;
+    // At an exact size, a later group wakes with one machine, and gets no second try.
+    const isReached = everFollowsPods(spec) ? zones !== undefined : zones?.length === 1 && nodes.length === 1;
+    return nodes.flatMap(withVolumes).filter((pod) => !isReached || !volumesOf(pod).some(zonesOfVolume));
+  });
   if (pods.length === 0) return [];
-  const message = `this list of node groups will order no machine in the zones of these pods' volumes, so they can stay Pending once their nodes are gone: ${workloadNamesOf(pods)}`;
-  const fix =
-    'List a group that has those zones first, or give each zone its own object (docs/node-groups.md#several-groups)';
+  const message = `this list of node groups may order too few machines in the zones of these pods' volumes, so they can stay Pending once their nodes are gone: ${workloadNamesOf(pods)}`;
+  const fix = 'Give each zone a group with its own object and maxReplicas (docs/node-groups.md#several-groups)';
   return [{ kind: 'missing-zone', message, fix }];
 }

@@ -11,7 +11,7 @@ import {
   nodesInZones,
 } from '../../../test/beds/scaler-plain.ts';
 import { cronTimes } from '../../cron/croner.ts';
-import { findPodsOfOlderGroups } from './older-groups.ts';
+import { areProbedByOlderGroups, findPodsOfOlderGroups } from './older-groups.ts';
 
 const OFFICE = anOfficeSpec();
 const ALWAYS = aSpec({ maxReplicas: 10 });
@@ -67,4 +67,18 @@ test.each([
   [4, 'is short, and may lack its zone', { cloud: { ...SHORT, launchZones: ['a'] }, volume: '?' }],
 ])('a group with other hours grows for a database in minute %i if the older group %s', (expected, _, settings) => {
   expect(minutesOfWait({ older: ALWAYS, volume: 'a', ...settings })).toBe(expected);
+});
+
+const PROBE = { zones: ['a'], count: 0, at: NOW };
+
+test.each([
+  ['has other hours', true, ALWAYS, PROBE],
+  ['has the same hours', false, OFFICE, PROBE],
+  ['has ended its probes', false, ALWAYS, undefined],
+])('a group leaves the probes of a zone to an older one that %s: %s', (_, expected, spec, probe) => {
+  const pods = [aPendingPod('db', { hasClaim: true })];
+  const memory = { podDemand: { asked: [], givenUp: { count: 1, newest: NOW, most: 10, probe } } };
+  const older = { object: 'older', spec, group: aGroup([]), memory, ledger: aPoolState().ledger };
+  const state = aPoolState({ spec: OFFICE, snapshot: aSnapshot({ pods }), olderWithMaxReplicas: [older] });
+  expect(areProbedByOlderGroups(new Set(pods), state, cronTimes)).toBe(expected);
 });

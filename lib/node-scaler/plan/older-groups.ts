@@ -27,6 +27,8 @@ interface OlderGroup {
   /** The Pending pods that it grows for, and those of them that their spread allows in its zones. */
   readonly pods: ReadonlySet<WaitingPod>;
   readonly share: ReadonlySet<WaitingPod>;
+  /** The pods for which it only tries a zone now and then. */
+  readonly probed: ReadonlySet<WaitingPod>;
   readonly skippedZones: readonly string[];
 }
 
@@ -34,16 +36,9 @@ const cacheOf = perSnapshot((): { groups: Map<string, OlderGroup[]>; hours?: Gro
 
 /** Finds the Pending pods for which this group adds no nodes yet, because an older one does. */
 export function findPodsOfOlderGroups(waiting: EquivalentPods[], state: PoolState, times: CronTimes): Set<WaitingPod> {
-  const { olderWithMaxReplicas = [], snapshot, group, memory, now } = state;
+  const { group, memory, now } = state;
   if (waiting.length === 0) return new Set();
-  const cache = cacheOf(snapshot);
-  const hours = cache.hours ?? new GroupHours(now, times);
-  cache.hours = hours;
-  const olderGroups = olderWithMaxReplicas.flatMap((older) => {
-    const found = cache.groups.get(older.object) ?? ifGrowing({ ...state, ...older }, times);
-    cache.groups.set(older.object, found);
-    return found;
-  });
+  const { olderGroups, hours } = olderGroupsOf(state, times);
   const isLeftTo = (older: OlderGroup, pod: WaitingPod): boolean => {
     const isInOtherZones = group?.launchZones?.every((zone) => !older.state.group?.launchZones?.includes(zone));
     if (!(isInOtherZones ? older.share : older.pods).has(pod)) return false;
@@ -53,6 +48,26 @@ export function findPodsOfOlderGroups(waiting: EquivalentPods[], state: PoolStat
   return new Set(podsIn(waiting).filter((pod) => olderGroups.some((older) => isLeftTo(older, pod))));
 }
 
+/** True if older groups with other hours still try a zone for all these pods. A probe of this group could take them first. */
+export function areProbedByOlderGroups(pods: ReadonlySet<WaitingPod>, state: PoolState, times: CronTimes): boolean {
+  const { olderGroups, hours } = olderGroupsOf(state, times);
+  return [...pods].every((pod) =>
+    olderGroups.some((older) => older.probed.has(pod) && !hours.keepsHoursOf(older.state.spec, state.spec)),
+  );
+}
+
+function olderGroupsOf(state: PoolState, times: CronTimes): { olderGroups: OlderGroup[]; hours: GroupHours } {
+  const { olderWithMaxReplicas = [], snapshot, now } = state;
+  const cache = cacheOf(snapshot);
+  cache.hours ??= new GroupHours(now, times);
+  const olderGroups = olderWithMaxReplicas.flatMap((older) => {
+    const found = cache.groups.get(older.object) ?? ifGrowing({ ...state, ...older }, times);
+    cache.groups.set(older.object, found);
+    return found;
+  });
+  return { olderGroups, hours: cache.hours };
+}
+
 function ifGrowing(state: PoolState, times: CronTimes): OlderGroup[] {
   const maxNodes = maxReplicasAt(state.spec, state.now, times);
   if (maxNodes === undefined || state.spec.paused) return [];
@@ -60,11 +75,13 @@ function ifGrowing(state: PoolState, times: CronTimes): OlderGroup[] {
   const isFull = nodesOf(pool, 'active').length >= Math.min(maxNodes, state.group?.max ?? maxNodes);
   if (isFull) return [];
   const waiting = podsThatNeedNodes(waitingPodsOf(state, pool));
-  const givenUpPods = findGivenUpPods(state.memory?.podDemand?.givenUp, waiting);
+  const givenUp = state.memory?.podDemand?.givenUp;
+  const givenUpPods = findGivenUpPods(givenUp, waiting);
+  const probed = givenUp?.probe ? givenUpPods : new Set<WaitingPod>();
   const stillTried = (some: EquivalentPods[]): Set<WaitingPod> =>
     new Set(podsIn(some).filter((pod) => !givenUpPods.has(pod)));
   const skippedZones = findSkippedZones(podsIn(waiting), state, pool);
-  return [{ state, pods: stillTried(waiting), share: stillTried(withinSpread(waiting, state)), skippedZones }];
+  return [{ state, pods: stillTried(waiting), share: stillTried(withinSpread(waiting, state)), probed, skippedZones }];
 }
 
 /** A shortage shortens the wait only for a group on which the pod would keep its hours. */

@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import {
   aGroup,
   ago,
+  aNode,
   aPendingPod,
   aPool,
   aPoolNode,
@@ -39,4 +40,18 @@ test('a group tries the zone of a volume although it has never had a node there'
 
 test('the wait for the first probe of that zone counts from the last order', () => {
   expect(afterRound([DB], 3).givenUp?.probe).toEqual({ zones: ['b'], count: 0, at: ago(5) });
+});
+
+test.each([
+  [9, undefined],
+  [10, 1],
+])('after %i minutes without the GPUs of its new node, a group has given up on so many pods: %s', (minutes, count) => {
+  const pods = [{ ...WEB, otherRequests: { 'nvidia.com/gpu': 1 } }];
+  const node = { labels: {}, taints: [], cpu: 4000, memory: 1, pods: 10, devices: ['nvidia.com/gpu'] };
+  const round = { at: ago(12), readyAt: ago(minutes), nodes: 1, pods: { count: 1, newest: ago(9) }, failures: 0 };
+  const state = aPoolState({ memory: { podDemand: { asked: [], round } } });
+  const pool = aPool([aPoolNode('n1', { node: aNode('n1', { createdAt: ago(11) }) })]);
+  expect(planScaleUpRound([{ pods, node }], { used: 0, minNodes: 0, maxNodes: 10 }, state, pool).givenUp?.count).toBe(
+    count,
+  );
 });

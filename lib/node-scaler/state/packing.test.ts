@@ -11,6 +11,7 @@ const job = (gpus: number) =>
   aPendingPod('job', { otherRequests: { [GPU]: gpus } }, { message: `1 Insufficient ${GPU}.` });
 const db = (zone: string) => aPendingPod('db', { hasClaim: true }, { volumeZones: [zone] });
 const WEB = aPendingPod('web', { requests: { cpu: 3000, memory: 0 } });
+const HALF = aPendingPod('api', { requests: { cpu: 2000, memory: 0 } });
 
 /** @param gpus of each node that the group has */
 function nodesFor(pods: ObservedPod[], gpus = [0], memory: PoolState['memory'] = {}) {
@@ -30,6 +31,8 @@ test.each([
   ['volumes in one zone share a node', [db('b'), db('b')], 1],
   ['volumes in two zones need two nodes', [db('a'), db('b')], 2],
   ['a volume shares a node with a pod that needs no zone', [WEB, db('b')], 1],
+  ['larger pods do not crowd volumes onto further nodes', [HALF, HALF, db('a'), db('b')], 2],
+  ['volumes fill the gaps beside large pods', [WEB, WEB, db('a'), db('a')], 2],
   ['a volume in a zone that the group lacks gets no node', [db('c')], 0],
 ])('%s', (_, pods, expected) => {
   expect(nodesFor(pods)).toBe(expected);

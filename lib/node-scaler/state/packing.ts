@@ -11,9 +11,17 @@ interface PlannedNode extends EmptyNode {
 
 /** The number of new nodes that Pending pods need, packing the largest first. It is 1 if there is no node template. */
 export function countNodesFor(waiting: readonly EquivalentPods[]): number {
-  const nodes: PlannedNode[] = [];
   const placesFor = ({ node, pods: [pod] }: EquivalentPods): number => (node && pod ? countPlacesFor(pod, node) : 0);
-  for (const { pods, node: model } of [...waiting].sort((a, b) => placesFor(a) - placesFor(b))) {
+  const bySize = [...waiting].sort((a, b) => placesFor(a) - placesFor(b));
+  const zonal = bySize.filter(({ pods: [pod] }) => pod?.waiting.volumeZones);
+  if (zonal.length === 0) return countInOrder(bySize);
+  // Small pods with volumes would otherwise come last, and open a further node in each of their zones.
+  return Math.min(countInOrder(bySize), countInOrder(new Set([...zonal, ...bySize])));
+}
+
+function countInOrder(waiting: Iterable<EquivalentPods>): number {
+  const nodes: PlannedNode[] = [];
+  for (const { pods, node: model } of waiting) {
     if (model === undefined) return 1;
     const pod = pods[0] as WaitingPod;
     for (let at = 0, left = pods.length; left > 0; at++) {

@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest';
-import { aGroup, aPendingPod, aPoolState, aSnapshot, nodesInZones } from '../../../test/beds/scaler-plain.ts';
+import { aGroup, ago, aPendingPod, aPoolState, aSnapshot, nodesInZones } from '../../../test/beds/scaler-plain.ts';
 import { planIncreases, sumOfGroups } from './node-groups.ts';
 import { classify } from './node-pool.ts';
+import { withoutFailingOrders } from './volume-orders.ts';
 
 test.each([
   ['orders from its first group without volumes', '', {}, { first: 3 }],
@@ -21,4 +22,17 @@ test.each([
   expect(planIncreases(state, 3, 0, classify(state)).planned).toMatchObject(
     Object.entries(expected).map(([part, by]) => ({ order: { part, by } })),
   );
+});
+
+test.each([
+  ['sets aside a pod that needs its failing second group', 'b', 1, [0, 1]],
+  ['no longer counts that machine after joinSeconds', 'b', 15, [0, 0]],
+  ['keeps a pod that its first group can run', 'a', 1, [1, 0]],
+])('a list %s', (_, zone, minutes, expected) => {
+  const short = (launchZones: string[]) => aGroup([], { launchZones, desired: 2, shortage: 'no capacity' });
+  const group = sumOfGroups(new Map(Object.entries({ first: short(['a']), second: short(['a', 'b']) })));
+  const ledger = { ...aPoolState().ledger, unmetOrders: [{ group: 'second', since: ago(minutes) }] };
+  const waiting = [{ pods: [aPendingPod('db', {}, { volumeZones: [zone] })] }];
+  const { pods, failing } = withoutFailingOrders(waiting, aPoolState({ group, ledger }));
+  expect([pods.length, failing]).toEqual(expected);
 });

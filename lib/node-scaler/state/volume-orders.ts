@@ -1,8 +1,8 @@
-import type { GroupNodes } from './node-pool.ts';
+import { type GroupNodes, missingMachines, overdueParts } from './node-pool.ts';
 import type { Group, PoolState } from './observation.ts';
 import { countNodesFor } from './packing.ts';
 import { volumeZonesIn } from './volume-zones.ts';
-import { onlyPods, podsThatNeedNodes, waitingPodsOf } from './waiting-pods.ts';
+import { type EquivalentPods, onlyPods, podsThatNeedNodes, type WaitingPod, waitingPodsOf } from './waiting-pods.ts';
 
 /**
  * The further machines that each node group of a list needs for the Pending pods whose volumes it is the first to reach.
@@ -16,4 +16,30 @@ export function machinesForVolumes(parts: readonly Group[], state: PoolState, po
     const starting = Math.max(0, part.desired - ready);
     return Math.max(0, Math.min(countNodesFor(own) - starting, part.max - part.desired));
   });
+}
+
+/**
+ * Sets aside the pods whose volumes need a later group of a list that cannot launch, so that they do not hold up the others.
+ * @returns the other pods, and the number of failing machines that still count towards the size of the list
+ */
+export function withoutFailingOrders(
+  waiting: readonly EquivalentPods[],
+  state: PoolState,
+): { readonly pods: readonly EquivalentPods[]; readonly failing: number } {
+  const { group } = state;
+  if (group?.parts === undefined) return { pods: waiting, failing: 0 };
+  const parts = [...group.parts.values()];
+  const overdue = overdueParts(group, state);
+  const failingPartOf = (pod: WaitingPod): Group | undefined => {
+    const inZone = parts.filter((part) => volumeZonesIn(part, pod.waiting)?.length);
+    const awaited = inZone.find((part) => !overdue.includes(part)) ?? inZone[0];
+    return inZone[0] !== parts[0] && awaited?.shortage !== undefined ? awaited : undefined;
+  };
+  const failing = parts
+    .filter((part) => !overdue.includes(part))
+    .map((part) =>
+      Math.min(missingMachines(part), countNodesFor(onlyPods(waiting, (pod) => failingPartOf(pod) === part))),
+    )
+    .reduce((sum, machines) => sum + machines, 0);
+  return { pods: onlyPods(waiting, (pod) => failingPartOf(pod) === undefined), failing };
 }

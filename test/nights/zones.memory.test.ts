@@ -110,6 +110,16 @@ describe('a list of one group for each zone', () => {
     expect([available('db'), bed.machines()]).toEqual([1, 3]);
   });
 
+  it.each([
+    [7, true],
+    [8, false],
+  ])('with six nodes of volumes and a range from 6 to %i is warned of: %s', async (maxReplicas, expected) => {
+    const { a, ...others } = exactly(6);
+    const groups = { a: { ...a, ...ranged(6, { maxReplicas }), nodes: 2 }, ...others };
+    const { bed } = await startBeforeMorning({ groups, apps: [{ ...DB, on: each(6) }] });
+    expect((await bed.check()).includes('too few machines')).toBe(expected);
+  });
+
   it('is warned of if it has an exact size, and volumes use two nodes of a later group', async () => {
     const { bed } = await startBeforeMorning({ groups: exactly(6), apps: [{ ...DB, on: each(5) }] });
     expect(await bed.check()).toMatch(/too few machines .*: default\/db-2, default\/db-3\./);

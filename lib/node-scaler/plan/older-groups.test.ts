@@ -72,7 +72,8 @@ test.each([
 const PROBE = { zones: ['a'], count: 0, at: NOW };
 
 test.each([
-  ['has other hours', true, ALWAYS, PROBE],
+  ['stays up longer', true, ALWAYS, PROBE],
+  ['sleeps sooner', false, anOfficeSpec({ to: '13:00' }), PROBE],
   ['has the same hours', false, OFFICE, PROBE],
   ['has ended its probes', false, ALWAYS, undefined],
 ])('a group leaves the probes of a zone to an older one that %s: %s', (_, expected, spec, probe) => {

@@ -48,11 +48,11 @@ export function findPodsOfOlderGroups(waiting: EquivalentPods[], state: PoolStat
   return new Set(podsIn(waiting).filter((pod) => olderGroups.some((older) => isLeftTo(older, pod))));
 }
 
-/** True if older groups with other hours still try a zone for all these pods. A probe of this group could take them first. */
+/** True if older groups that stay up longer still try a zone for all these pods. This group would put them to sleep. */
 export function areProbedByOlderGroups(pods: ReadonlySet<WaitingPod>, state: PoolState, times: CronTimes): boolean {
   const { olderGroups, hours } = olderGroupsOf(state, times);
   return [...pods].every((pod) =>
-    olderGroups.some((older) => older.probed.has(pod) && !hours.keepsHoursOf(older.state.spec, state.spec)),
+    olderGroups.some((older) => older.probed.has(pod) && hours.sleepsBefore(state.spec, older.state.spec)),
   );
 }
 

@@ -27,8 +27,12 @@ export class GroupHours {
 
   /** Pods take on the hours of the group that runs them, so it must neither sleep sooner nor keep them up all night. */
   keepsHoursOf(home: GameServerNodeSpec, standIn: GameServerNodeSpec): boolean {
-    const [wanted, actual] = [this.secondsUntilSleep(home), this.secondsUntilSleep(standIn)];
-    return actual >= wanted - SCALER.standInEarlierSeconds && actual <= wanted + SCALER.standInLaterSeconds;
+    const latest = this.secondsUntilSleep(home) + SCALER.standInLaterSeconds;
+    return !this.sleepsBefore(standIn, home) && this.secondsUntilSleep(standIn) <= latest;
+  }
+
+  sleepsBefore(one: GameServerNodeSpec, other: GameServerNodeSpec): boolean {
+    return this.secondsUntilSleep(one) < this.secondsUntilSleep(other) - SCALER.standInEarlierSeconds;
   }
 
   /** Infinity if the group does not sleep within a week. */

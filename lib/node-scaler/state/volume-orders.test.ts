@@ -36,3 +36,13 @@ test.each([
   const { pods, failing } = withoutFailingOrders(waiting, aPoolState({ group, ledger }));
   expect([pods.length, failing]).toEqual(expected);
 });
+
+test.each([
+  ['can launch', 2, {}],
+  ['is full', 0, { max: 0 }],
+  ['is suspended', 0, { replacementSuspended: ['Launch'] }],
+])('if the first group %s, other pods pass over %i failing machines of the second', (_, expected, first) => {
+  const parts = { first: aGroup([], first), second: aGroup([], { desired: 2, shortage: 'full subnet' }) };
+  const state = aPoolState({ group: sumOfGroups(new Map(Object.entries(parts))) });
+  expect(withoutFailingOrders([{ pods: [aPendingPod('web')] }], state).failing).toBe(expected);
+});

@@ -29,17 +29,26 @@ export function withoutFailingOrders(
   const { group } = state;
   if (group?.parts === undefined) return { pods: waiting, failing: 0 };
   const parts = [...group.parts.values()];
+  const [first] = parts;
   const overdue = overdueParts(group, state);
   const failingPartOf = (pod: WaitingPod): Group | undefined => {
     const inZone = parts.filter((part) => volumeZonesIn(part, pod.waiting)?.length);
     const awaited = inZone.find((part) => !overdue.includes(part)) ?? inZone[0];
-    return inZone[0] !== parts[0] && awaited?.shortage !== undefined ? awaited : undefined;
+    return inZone[0] !== first && awaited?.shortage !== undefined ? awaited : undefined;
   };
+  const pods = onlyPods(waiting, (pod) => failingPartOf(pod) === undefined);
+  // An order can outlast its pods, and must then not keep the first group from growing. Otherwise it may be a fallback,
+  // for which the list waits.
+  const growsInFirst = pods.length > 0 && first !== undefined && mayLaunchFirst(first, state);
+  const neededIn = (part: Group): number => countNodesFor(onlyPods(waiting, (pod) => failingPartOf(pod) === part));
   const failing = parts
-    .filter((part) => !overdue.includes(part))
-    .map((part) =>
-      Math.min(missingMachines(part), countNodesFor(onlyPods(waiting, (pod) => failingPartOf(pod) === part))),
-    )
-    .reduce((sum, machines) => sum + machines, 0);
-  return { pods: onlyPods(waiting, (pod) => failingPartOf(pod) === undefined), failing };
+    .filter((part) => part.shortage !== undefined && !overdue.includes(part))
+    .map((part) => (growsInFirst ? missingMachines(part) : Math.min(missingMachines(part), neededIn(part))));
+  return { pods, failing: failing.reduce((sum, machines) => sum + machines, 0) };
+}
+
+function mayLaunchFirst(part: Group, { group, spec }: PoolState): boolean {
+  const isLeft = group?.parts?.get(spec.rotate?.awayFrom ?? '') === part;
+  const isWorking = part.steady && !part.shortage && !part.replacementSuspended?.includes('Launch');
+  return isWorking && !isLeft && part.desired < part.max;
 }

@@ -28,6 +28,17 @@ const LOPSIDED: DefaultHistory = {
   steps: [{ target: 2, zone: 0, begins: [], ends: 0, seconds: [0, 59, 0, 0, 0, 0] }],
 };
 
+/** An evicted pod's replacement is scheduled just before its new node is cordoned. */
+const SHRINKS_TWICE: DefaultHistory = {
+  ...LOPSIDED,
+  nodes: 6,
+  min: 2,
+  steps: [
+    { target: 4, zone: 0, begins: [], ends: 1, seconds: [30, 0] },
+    { target: 3, zone: 0, begins: [], ends: 0, seconds: [30, 0, 0, 0] },
+  ],
+};
+
 const ringing = ({ outcomes }: Played) => firingAlarms(outcomes).at(-1) ?? [];
 
 it(
@@ -43,7 +54,7 @@ it(
         expect(ringing(played)).not.toEqual([]);
         expect(ringing(played).join()).not.toContain('Unobserved');
       },
-      { examples: [[LOPSIDED]], endOnFailure: true },
+      { examples: [[LOPSIDED], [SHRINKS_TWICE]], endOnFailure: true },
     );
   },
 );

@@ -4,6 +4,7 @@ import { SCALER } from '../../lib/settings/settings.ts';
 import type { EpochMs } from '../../lib/time.ts';
 import { isCordoned, isReady } from '../../sim/eks/cluster-objects.ts';
 import { Deployments } from '../../sim/eks/deployments.ts';
+import { kubeTime } from '../../sim/kubernetes/object-store.ts';
 import { HttpWorld } from '../beds/scaler-http.ts';
 
 /** Random histories of a node group in several zones, with games and a Deployment, under a spec without any setting. */
@@ -138,6 +139,12 @@ class Play {
     world.now = ((Math.floor(world.now / 60_000) + 1) * 60_000 + second * 1000) as EpochMs;
     world.outside.settle();
     this.#deployments.advance(world.now);
+    // A kubelet sets the start time when it admits a pod. Set a tick later, it could fall after the node's first eviction.
+    const { store } = world.outside.cluster();
+    for (const pod of this.#deployments.podsOf(this.#history.deployment)) {
+      if (pod.spec.nodeName === undefined || pod.status.startTime !== undefined) continue;
+      store.updateStatus('pods', { ...pod, status: { ...pod.status, startTime: kubeTime(world.now) } });
+    }
   }
 
   async #tick(second: number): Promise<void> {

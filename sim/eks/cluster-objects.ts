@@ -37,7 +37,7 @@ export interface NodeSettings {
   readonly deletedAt?: EpochMs;
 }
 
-const ALLOCATABLE = { cpu: '3920m', memory: '15Gi', pods: '58' };
+const ALLOCATABLE = { cpu: '3920m', memory: '15Gi', pods: '58', 'ephemeral-storage': '18Gi' };
 
 export function nodeInput(settings: NodeSettings): ObjectInput {
   const { name, providerId, zone, nodegroup, unschedulable = false, ready = true, taints = [] } = settings;

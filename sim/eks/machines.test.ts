@@ -32,7 +32,7 @@ describe('machines', () => {
       labels: { 'eks.amazonaws.com/nodegroup': 'games', 'topology.kubernetes.io/zone': 'eu-central-1b' },
     });
     expect(node?.spec.providerID).toBe(`aws:///eu-central-1b/${cluster.machines.list()[0]?.instance}`);
-    expect(node?.status.allocatable).toEqual({ cpu: '3920m', memory: '15Gi', pods: '58' });
+    expect(node?.status.allocatable).toEqual({ cpu: '3920m', memory: '15Gi', pods: '58', 'ephemeral-storage': '18Gi' });
   });
 
   test('when the clock moves by one large step, each event still happens at its own time', () => {

@@ -13,7 +13,7 @@ import { installKarpenter } from '../beds/scaler-karpenter.ts';
 import { ZONES } from '../beds/scaler-workloads.ts';
 import { berthCommand } from '../support/command.ts';
 import { NO_ACCOUNT } from '../support/no-account.ts';
-import { type App, EKS_ADD_ONS, type Group, HOURS, type Night, README_GROUP } from './night.ts';
+import { type App, EKS_ADD_ONS, GPU, type Group, HOURS, type Night, README_GROUP } from './night.ts';
 
 /** A Monday. All minutes count from here. */
 const CLOSES = Date.parse('2026-01-19T19:00:00+01:00');
@@ -31,6 +31,8 @@ export class NightBed {
   /** False if the user of `check` has only the node scaler's permissions. */
   mayReadEverything = true;
   readonly #karpenter: Karpenter | undefined;
+  readonly #gpus: Night['gpus'];
+  #firstNode: string | undefined;
   #allowNodeWrites: (() => void) | undefined;
 
   /** Returns at 18:59, with everything running. */
@@ -47,7 +49,7 @@ export class NightBed {
     return bed;
   }
 
-  private constructor(world: HttpWorld, { apps, groups = { workers: README_GROUP }, hasNodePool, aws }: Night) {
+  private constructor(world: HttpWorld, { apps, groups = { workers: README_GROUP }, hasNodePool, aws, gpus }: Night) {
     this.world = world;
     this.groups = groups;
     this.aws = aws;
@@ -56,6 +58,7 @@ export class NightBed {
     this.apps = [...new Map([...EKS_ADD_ONS, ...apps].map((app) => [app.name, app])).values()];
     this.workloads = new Deployments(this.cluster, []);
     for (const [name, group] of Object.entries(groups)) this.#addGroup(name, group);
+    this.#gpus = gpus;
     if (Object.values(groups).some((one) => one.clusterAutoscaler))
       this.autoscaler = new ClusterAutoscaler(world.outside);
     if (hasNodePool) {
@@ -122,7 +125,20 @@ export class NightBed {
       // Before the first tick, nothing keeps the floor of a shared group.
       if (minute >= 0) this.autoscaler?.advance();
     }
+    if (this.#gpus) this.#reportGpus(this.#gpus);
     workloads.advance(world.now);
+  }
+
+  /** Stands in for the device plugin. */
+  #reportGpus({ each, oneFailsAt }: NonNullable<Night['gpus']>): void {
+    const { store } = this.cluster;
+    for (const node of store.list('nodes')) {
+      this.#firstNode ??= node.metadata.name;
+      const hasFailed = node.metadata.name === this.#firstNode && this.minute >= oneFailsAt;
+      const allocatable = { ...node.status.allocatable, [GPU]: String(hasFailed ? each - 1 : each) };
+      if (allocatable[GPU] !== node.status.allocatable[GPU])
+        store.updateStatus('nodes', { ...node, status: { ...node.status, allocatable } });
+    }
   }
 
   async tick(event?: object): Promise<readonly ObjectOutcome[]> {

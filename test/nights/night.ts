@@ -18,11 +18,13 @@ export interface Night {
   readonly startsNodesInTurn?: boolean;
   /** What AWS does in these minutes after 19:00, and to which of the machines that it is not ending yet. */
   readonly aws?: Readonly<Record<number, readonly [action: AwsAction, machines: 'oldest' | 'all']>>;
+  /** The GPUs of each node, and the minute after 19:00 from which the first node has one fewer. */
+  readonly gpus?: { readonly each: number; readonly oneFailsAt: number };
   /** They run beside the add-ons of EKS, and replace one of the same name. */
   readonly apps: readonly App[];
 }
 
-/** A managed node group. Each node has 3,920 thousandths of a core and 15 GiB. */
+/** A managed node group. Each node has 3,920 thousandths of a core, 15 GiB of memory and 18 GiB of disk. */
 export interface Group extends BerthNodegroupProps {
   /** Its size by day. */
   readonly nodes: number;
@@ -56,6 +58,7 @@ export interface App extends Omit<Workload, 'replicas'> {
   readonly load?: Readonly<Record<number, number>>;
 }
 
+export const GPU = 'nvidia.com/gpu';
 export const CRITICAL = 2_000_000_000;
 export const NODE_CRITICAL = 2_000_001_000;
 export const SAFE_TO_EVICT = { 'cluster-autoscaler.kubernetes.io/safe-to-evict': 'true' };

@@ -1,6 +1,6 @@
 import { ZONE_LABEL } from '../../../sim/eks/cluster-objects.ts';
 import { HOST_LABEL } from '../../../sim/eks/workload.ts';
-import { type App, CRITICAL, each, type Group, group, inGroup, MARKED, type Night } from '../night.ts';
+import { type App, CRITICAL, each, GPU, type Group, group, inGroup, MARKED, type Night } from '../night.ts';
 import { CRON, DB, IDLE_RUNNER, JOB, MADE_UP } from './apps.ts';
 
 const SMALL: App = { name: 'web', replicas: 4, cpu: 100 };
@@ -29,6 +29,22 @@ export const RANGE: readonly Night[] = [
   range('rising-load', [6, 2], [{ name: 'web', replicas: 6, cpu: 900, load: { 30: 18, 60: 6 } }]),
   range('below-the-day', [12, 4], [{ name: 'web', replicas: 12, cpu: 900 }], { maxReplicas: 8 }),
   range('memory', [4, 1], [{ name: 'cache', replicas: 8, memory: 3500 }]),
+  range(
+    'full-disks',
+    [1, 1],
+    [{ name: 'build', requests: { cpu: '500m', 'ephemeral-storage': '10Gi' }, load: { 30: 9 } }],
+    { maxReplicas: 10, schedules: [] },
+  ),
+  {
+    name: 'range-lost-gpu',
+    source: MADE_UP,
+    groups: { workers: group(1, 1, { maxReplicas: 4, schedules: [] }) },
+    gpus: { each: 4, oneFailsAt: 10 },
+    apps: [
+      { name: 'serve', requests: { [GPU]: '1' } },
+      { name: 'train', replicas: 0, requests: { [GPU]: '4' }, load: { 30: 1 } },
+    ],
+  },
   range(
     'quorum',
     [2, 1],

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { aGroup, ago, aNode, aPendingPod, aPool, aPoolNode, aPoolState } from '../../../test/beds/scaler-plain.ts';
-import { lateNodesIn, sumOfGroups } from './node-groups.ts';
+import { sumOfGroups } from '../state/node-groups.ts';
+import { lateNodesIn } from './node-groups.ts';
 
 test.each<[string, boolean, { hasClaim?: boolean; ownerKind?: string; min?: number; strands?: boolean }]>([
   ['has no volume', true, { hasClaim: false }],

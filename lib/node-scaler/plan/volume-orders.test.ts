@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest';
 import { aGroup, ago, aPendingPod, aPoolState, aSnapshot, nodesInZones } from '../../../test/beds/scaler-plain.ts';
-import { planIncreases, sumOfGroups } from './node-groups.ts';
-import { classify } from './node-pool.ts';
+import { sumOfGroups } from '../state/node-groups.ts';
+import { classify } from '../state/node-pool.ts';
+import { planIncreases } from './node-groups.ts';
 import { withoutFailingOrders } from './volume-orders.ts';
 
 test.each([

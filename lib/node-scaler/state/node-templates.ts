@@ -12,7 +12,13 @@ import { volumeZonesIn } from './volume-zones.ts';
 
 /** Builds node templates, which predict a group's next node from its present nodes, or from the last one that it had. */
 
-/** A node as it would be with nothing but its DaemonSets. A resource that it does not report is infinite. */
+/**
+ * A node as it would be with nothing but its DaemonSets. A resource that it does not report is infinite.
+ *
+ * `Room` in room.ts is a second model, because the two must err in opposite directions. This one is a stored guess at a
+ * future node, and in doubt a pod fits, or it would never get a machine. `Room` counts what is left on a real node, where
+ * a device or disk that is not reported is absent, or a drain would evict a pod that has nowhere to go.
+ */
 export interface EmptyNode extends Pick<ObservedNode, 'labels' | 'taints'> {
   readonly cpu: number;
   readonly memory: number;
@@ -71,7 +77,7 @@ function isCounted(resource: string): boolean {
   return isDevice(resource) || resource === 'ephemeral-storage' || resource.startsWith('hugepages-');
 }
 
-/** The zones that the group launches in, or else those in which it has had nodes. */
+/** The zones of a group that rebalances, or else those in which it has had nodes. */
 export function zonesOfPool(
   { group, memory }: Pick<PoolState, 'group' | 'memory'>,
   { nodes }: Pick<GroupNodes, 'nodes'>,

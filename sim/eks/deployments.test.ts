@@ -87,3 +87,20 @@ test('the container of a healthy pod is ready', () => {
   const pod = cluster.store.list('pods').find(({ metadata }) => metadata.name.startsWith('web'));
   expect(pod?.status.containerStatuses).toMatchObject([{ ready: true }]);
 });
+
+test.each([
+  ['one zone', 4, 2, 'zone-a'],
+  ['one zone', 6, 1, 'zone-a'],
+  ['every zone', 30, 2, undefined],
+])('if %s is silent for %i minutes, %i of two pods survive', (_, minutes, survivors, zone) => {
+  const web = { name: 'web', replicas: 2, avoids: 'web' };
+  const { cluster, deployments, pass } = running(web);
+  const before = names(deployments.podsOf(web));
+  const repair = cluster.silentNodes.cutOff(zone);
+  pass(minutes);
+  expect(deployments.available(web)).toBe(zone === undefined ? 0 : 1);
+  repair();
+  pass(3);
+  expect(deployments.available(web)).toBe(2);
+  expect(names(deployments.podsOf(web)).filter((name) => before.includes(name))).toHaveLength(survivors);
+});

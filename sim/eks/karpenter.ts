@@ -5,6 +5,8 @@ import type { SimulatedCluster } from './simulated-cluster.ts';
 
 const POOL_LABEL = 'karpenter.sh/nodepool';
 const FINALIZER = 'karpenter.sh/termination';
+/** Karpenter gives up a machine that has not joined after this time. */
+const REGISTRATION_MS = 900_000;
 
 /** As much of the definition of NodePool as Berth needs. Its limits are a map, whose entries have owners of their own. */
 export const NODE_POOL_DEFINITION: ObjectInput = {
@@ -51,6 +53,13 @@ export interface PoolSettings {
   readonly limits?: Readonly<Record<string, string>>;
 }
 
+interface StartingMachine {
+  readonly name: string;
+  readonly node: ObjectInput;
+  readonly launchedAt: number;
+  readonly isBroken: boolean;
+}
+
 export function nodePoolInput({ name, labels, taints, limits }: PoolSettings): ObjectInput {
   const template = { metadata: { labels }, spec: { taints: taints?.map((one) => ({ effect: 'NoSchedule', ...one })) } };
   return { apiVersion: 'karpenter.sh/v1', kind: 'NodePool', metadata: { name }, spec: { template, limits } };
@@ -64,9 +73,11 @@ export class Karpenter {
   /** The pool of each running machine, by the name of its node. */
   readonly machines = new Map<string, string>();
   launches = 0;
+  /** What goes wrong with new machines: EC2 refuses them, or they never join. */
+  failure: 'launch' | 'join' | undefined;
   readonly #cluster: SimulatedCluster;
-  /** The Nodes of machines that have not joined yet. */
-  #starting: ObjectInput[] = [];
+  /** The machine that has not joined yet. */
+  #starting: StartingMachine | undefined;
 
   constructor(cluster: SimulatedCluster, pools: readonly PoolSettings[]) {
     this.#cluster = cluster;
@@ -76,19 +87,35 @@ export class Karpenter {
 
   /** Moves everything one step: a machine joins in the call after its launch. */
   advance(): void {
-    const { store, content } = this.#cluster;
-    const hasJoined = this.#starting.length > 0;
-    for (const node of this.#starting.splice(0)) content.add('nodes', node);
+    const { store, areControllersStopped } = this.#cluster;
+    if (areControllersStopped) return;
+    const hasJoined = this.#join();
     if (this.#isDown('app.kubernetes.io/name', 'karpenter') || this.#isDown('k8s-app', 'kube-dns')) return;
+    this.#giveUpUnjoined();
     for (const node of store.list('nodes'))
       if (isBeingDeleted(node) && this.machines.has(node.metadata.name)) this.#end(node);
     for (const pool of store.list('nodepools')) {
-      if (!hasJoined && this.#starting.length === 0 && !Object.values(pool.spec.limits ?? {}).includes('0'))
+      if (!hasJoined && this.#starting === undefined && !Object.values(pool.spec.limits ?? {}).includes('0'))
         this.#launchIfNeeded(pool);
       const nodes = String([...this.machines.values()].filter((name) => name === pool.metadata.name).length);
       if (pool.status?.resources?.nodes !== nodes)
         store.updateStatus('nodepools', { ...pool, status: { resources: { nodes } } });
     }
+  }
+
+  #join(): boolean {
+    const { machines, content } = this.#cluster;
+    // Its machines have no zone.
+    if (this.#starting === undefined || this.#starting.isBroken || !machines.mayJoinIn(undefined)) return false;
+    content.add('nodes', this.#starting.node);
+    this.#starting = undefined;
+    return true;
+  }
+
+  #giveUpUnjoined(): void {
+    if (this.#starting === undefined || this.#cluster.now() - this.#starting.launchedAt < REGISTRATION_MS) return;
+    this.machines.delete(this.#starting.name);
+    this.#starting = undefined;
   }
 
   #isDown(label: string, value: string): boolean {
@@ -106,10 +133,10 @@ export class Karpenter {
       pod.spec.nodeName === undefined &&
       pod.status.conditions !== undefined &&
       'node' in schedule(pod, [node as KubeObject], [], undefined);
-    if (!store.list('pods').some(waits)) return;
+    if (this.failure === 'launch' || !store.list('pods').some(waits)) return;
     this.launches += 1;
     this.machines.set(name, pool);
-    this.#starting.push(node);
+    this.#starting = { name, node, launchedAt: this.#cluster.now(), isBroken: this.failure === 'join' };
   }
 
   /** Its own drain waits for budgets and volumes, and ends every other pod without regard to Jobs or sessions. */

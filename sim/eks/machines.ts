@@ -58,6 +58,7 @@ export class Machines {
   #names = 0;
   readonly #freeNames: string[] = [];
   #failingJoins = 0;
+  readonly #joinDelays = new Set<{ readonly zone: string | undefined }>();
 
   constructor(settings: MachinesSettings) {
     this.#settings = settings;
@@ -109,6 +110,17 @@ export class Machines {
   /** Keeps the next `count` machines from joining the cluster. */
   failNextJoins(count: number): void {
     this.#failingJoins = count;
+  }
+
+  /** Makes new machines wait with joining, in one zone or in all. Returns a function that lets them join. */
+  delayJoins(zone?: string): () => void {
+    const delay = { zone };
+    this.#joinDelays.add(delay);
+    return () => this.#joinDelays.delete(delay);
+  }
+
+  mayJoinIn(zone: string | undefined): boolean {
+    return [...this.#joinDelays].every((delay) => delay.zone !== undefined && delay.zone !== zone);
   }
 
   /** Fails a machine. Its group replaces it after the next health check. */
@@ -196,10 +208,15 @@ export class Machines {
     return `ip-10-0-${number >> 8}-${number & 255}.${this.#settings.region}.compute.internal`;
   }
 
-  #join(machine: Machine, { labels, taints }: ScalingGroup): void {
+  #join(machine: Machine, group: ScalingGroup): void {
     if (!machine.running) return;
     const { store, agenda } = this.#settings;
     const { node, instance, zone, nodegroup } = machine;
+    const { labels, taints } = group;
+    if (!this.mayJoinIn(zone)) {
+      agenda.after(TIMINGS.pollSeconds, () => this.#join(machine, group));
+      return;
+    }
     machine.joined = true;
     // A kubelet keeps an existing Node of its name as it is, with its cordon, its annotations and even its providerID.
     if (store.get('nodes', node) === undefined) {

@@ -14,6 +14,7 @@ import { deleteNodegroup } from './nodegroup-deletion.ts';
 import { updateNodegroup } from './nodegroup-update.ts';
 import { runPodGc } from './pod-gc.ts';
 import type { GroupSettings, ScalingGroup } from './scaling-group.ts';
+import { SilentNodes } from './silent-nodes.ts';
 import type { Timings } from './timings.ts';
 
 export interface NodegroupSettings extends Omit<GroupSettings, 'cluster' | 'nodegroup'> {
@@ -60,6 +61,9 @@ export class SimulatedCluster {
   readonly content: ClusterContent;
   readonly checker: InvariantChecker;
   readonly nodegroups = new Map<string, Nodegroup>();
+  readonly silentNodes: SilentNodes;
+  /** True while workloads and Karpenter stand still, as they do without an API server. Requests need a fault of their own. */
+  areControllersStopped = false;
   readonly #world: ClusterWorld;
   readonly #needs = new Map<string, () => number>();
 
@@ -94,6 +98,7 @@ export class SimulatedCluster {
       }
     };
     this.content = new ClusterContent({ store, machines, checker: this.checker, atTime });
+    this.silentNodes = new SilentNodes({ store, agenda, machines, content: this.content });
     const isRunning = (node: string): boolean => machines.isRunning(node);
     const controller = new AgonesController(store, agenda, isRunning);
     this.fleets = new Fleets({ store, agenda, controller });

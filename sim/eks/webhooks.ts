@@ -24,6 +24,8 @@ interface Server {
 
 /** Calls the admission webhooks that pods of the cluster serve. A namespace has no label but its name. */
 export class Webhooks {
+  /** No pod is admitted to these, although every webhook looks healthy, as with an expired certificate. */
+  readonly refusedNamespaces = new Set<string>();
   readonly #content: ClusterContent;
   readonly #all: (Webhook & { readonly server: Server })[] = [];
   /** An installation lets a webhook refuse nothing before its server has first started. */
@@ -57,6 +59,7 @@ export class Webhooks {
   /** The pod with the labels `injected` and `injected/SERVER` of the mutating webhooks that answer. Undefined: it is refused. */
   admit(pod: ObjectInput): ObjectInput | undefined {
     const { namespace = 'default', labels = {} } = pod.metadata;
+    if (this.refusedNamespaces.has(namespace)) return undefined;
     const called = this.#all.filter(
       ({ resource = 'pods', namespaces, objects }) =>
         resource === 'pods' &&

@@ -31,6 +31,8 @@ export interface Workload {
   readonly needsQuorum?: boolean;
   /** True if only its first pods get ready, because each needs a person. */
   readonly needsPerson?: boolean;
+  /** True while its pods crash, so that none is ready. */
+  readonly crashes?: boolean;
   readonly requests?: Texts;
   /** Further fields of its container, such as ports and probes. */
   readonly container?: object;

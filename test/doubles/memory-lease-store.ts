@@ -1,4 +1,4 @@
-import { CallError } from '../../lib/errors.ts';
+import { CallError, RetryError } from '../../lib/errors.ts';
 import type { Announcement, Ledger } from '../../lib/node-scaler/state/observation.ts';
 import type { Lease, LeaseOutcome, LeaseRequest, LeaseStore } from '../../lib/node-scaler/state/ports.ts';
 import { assertLedgerFits, ledgerBytes, ledgerItem } from '../../lib/store/ledger-item.ts';
@@ -26,9 +26,12 @@ export class MemoryLeaseStore implements LeaseStore {
   announcements: readonly Announcement[] = [];
   /** Number of requests that would have been sent to DynamoDB. */
   requests = 0;
+  /** The requests that DynamoDB fails without effect: all, so that no tick gets its lease, or the writes of ledgers. */
+  failing: 'all' | 'ledgers' | undefined;
 
   async begin({ cluster, scheduledAt, holder, now, until }: LeaseRequest): Promise<LeaseOutcome> {
     this.requests += 1;
+    if (this.failing === 'all') throw new RetryError('DynamoDB has failed');
     const kept: Kept = this.clusters.get(cluster) ?? {
       until: 0,
       lastTick: Number.NEGATIVE_INFINITY,
@@ -57,6 +60,7 @@ export class MemoryLeaseStore implements LeaseStore {
           assertLedgerFits(object, ledgerItem(written), bytesBeside(mine, object));
           this.requests += 1;
           if (this.dead.has(holder)) throw new Error(`${holder} is dead`);
+          if (this.failing) throw new CallError('unknown', 'InternalServerError', 'DynamoDB has failed');
           if (kept.holder !== holder) throw new CallError('conflict', 'LeaseLost', 'taken over');
           if ((kept.ledgers.get(object)?.version ?? 0) !== next.version) {
             throw new CallError('conflict', 'LedgerConflict', 'changed');

@@ -1,4 +1,4 @@
-import type { Group } from '../nights/night.ts';
+import { each, type Group, HOURS } from '../nights/night.ts';
 import type { Scene } from './cases.ts';
 
 /** The times of a scene, in the minutes of the nights, which count from Monday at 19:00. */
@@ -6,7 +6,7 @@ import type { Scene } from './cases.ts';
 const DAY = 1440;
 
 /** @param day 0 for Monday */
-function minuteOf(day: number, time: string): number {
+export function minuteOf(day: number, time: string): number {
   const [hours = 0, minutes = 0] = time.split(':').map(Number);
   return day * DAY + (hours - 19) * 60 + minutes;
 }
@@ -48,5 +48,27 @@ export function calendarOf({ groups, moment, hasWeekend }: Scene): Calendar {
     edges: edges.flatMap((edge) => [edge - 1, edge]),
     isOpen: (minute) =>
       !schedule || workdays.some((day) => minute >= minuteOf(day, '08:00') && minute < minuteOf(day, to)),
+  };
+}
+
+/**
+ * The calendar of groups with the README's hours, until noon on `lastDay`.
+ *
+ * @param servesAllDay true if the application should also run outside those hours
+ */
+export function officeCalendar(start: number, moment: number, lastDay: number, servesAllDay = false): Calendar {
+  const today = Math.floor((moment - minuteOf(0, '00:00')) / DAY);
+  const days = each(lastDay + 1);
+  const workdays = days.filter((day) => day % 7 < 5);
+  const edges = workdays.flatMap((day) => ['07:50', HOURS.from, HOURS.to].map((time) => minuteOf(day, time)));
+  return {
+    start,
+    moment,
+    evening: [minuteOf(today, '21:30')],
+    night: minuteOf(today + 1, '03:00'),
+    noons: days.slice(today + 1).map((day) => minuteOf(day, '12:00')),
+    edges: edges.flatMap((edge) => [edge - 1, edge]),
+    isOpen: (minute) =>
+      servesAllDay || workdays.some((day) => minute >= minuteOf(day, HOURS.from) && minute < minuteOf(day, HOURS.to)),
   };
 }

@@ -5,6 +5,12 @@ import type { Calendar } from './calendar.ts';
 /** Every kind of monitoring has fired its alarm after so many minutes. */
 const ALARM_MINUTES = 15;
 
+export interface Tick {
+  readonly outcomes: readonly ObjectOutcome[];
+  /** Set if the tick did not run, or could not read the cluster or a group. */
+  readonly failure?: 'no ticks' | 'failed ticks';
+}
+
 interface State {
   readonly minute: number;
   /** The ready pods of the application. */
@@ -16,6 +22,10 @@ interface State {
 export class Course {
   /** The first three count only within the application's hours. */
   readonly totals = { pendingMinutes: 0, downMinutes: 0, evictions: 0, machineMinutes: 0 };
+  /** Minutes of replicas that are not ready or do not exist, within the application's hours. */
+  missingMinutes = 0;
+  /** Each Job that was cut short, and by whom. */
+  readonly lostJobs: string[] = [];
   readonly alarms = new Set<string>();
   readonly calendar: Calendar;
   warnings: readonly string[] = [];
@@ -35,6 +45,7 @@ export class Course {
     this.totals.machineMinutes += minutes * bed.machines();
     if (!this.calendar.isOpen(minute)) return;
     this.totals.pendingMinutes += minutes * countPending(bed);
+    for (const one of own) this.missingMinutes += minutes * Math.max(0, one.replicas - workloads.available(one));
     this.totals.downMinutes += minutes * ready.filter((pods) => pods === 0).length;
   }
 
@@ -43,8 +54,9 @@ export class Course {
     if (this.calendar.isOpen(minute)) this.totals.evictions += evictions.length;
   }
 
-  noteAlarms(minute: number, outcomes: readonly ObjectOutcome[]): void {
-    const reasons = outcomes.flatMap(({ status }) => status.degraded ?? []).filter((one) => one !== 'MachinesEnding');
+  noteAlarms(minute: number, { outcomes, failure }: Tick): void {
+    const degraded = outcomes.flatMap(({ status }) => status.degraded ?? []).filter((one) => one !== 'MachinesEnding');
+    const reasons = failure === undefined ? degraded : [...degraded, failure];
     this.#degradedSince = new Map(reasons.map((reason) => [reason, this.#degradedSince.get(reason) ?? minute]));
     for (const [reason, since] of this.#degradedSince) if (minute - since + 1 >= ALARM_MINUTES) this.alarms.add(reason);
   }

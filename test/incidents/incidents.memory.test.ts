@@ -1,8 +1,7 @@
 import { expect, it } from 'vitest';
 import { readRows } from '../nights/table.ts';
 import { sized } from '../support/tries.ts';
-import { INCIDENTS } from './cases.ts';
-import { playRow, TABLE } from './table.ts';
+import { CASES, playRow, TABLE } from './table.ts';
 
 /** CI plays these scenes with each shortage. */
 const IN_CI = [
@@ -11,15 +10,29 @@ const IN_CI = [
   ...['one-office/volumes/wake', 'one-always/volumes/spot', 'zones-office/volumes/wake'],
   ...['list-always/volumes/spot', 'listed-zones/volumes/wake'],
 ];
+const OUTAGES_IN_CI = [
+  'outage/plain/wake/join-never/15',
+  'outage/data/drain/silent-nodes/4',
+  'outage/data/drain/silent-zone/30',
+  'outage/karpenter/drain/silent-nodes/4',
+  'outage/services/closing/webhook/60',
+  'outage/services/closing/refused-pods/60',
+  'outage/plain/wake/quota/4',
+  'outage/data/drain/api-server/4',
+  'outage/data/drain/auto-scaling/4',
+  'outage/data/drain/dynamodb/4',
+];
 const rows = readRows(TABLE);
-const sample = INCIDENTS.filter(({ name }) => IN_CI.some((scene) => name.startsWith(scene)));
+const sample = CASES.filter(
+  ({ name }) => OUTAGES_IN_CI.includes(name) || IN_CI.some((scene) => name.startsWith(scene)),
+);
 
 it('the table has one row for each incident, including those that CI runs', () => {
-  expect([...rows.keys()]).toEqual(INCIDENTS.map(({ name }) => name));
-  expect(sample).toHaveLength(4 * IN_CI.length);
+  expect([...rows.keys()]).toEqual(CASES.map(({ name }) => name));
+  expect(sample).toHaveLength(4 * IN_CI.length + OUTAGES_IN_CI.length);
 });
 
-it.each(sized(sample, INCIDENTS))(
+it.each(sized(sample, CASES))(
   'the incident $name has the result that `npm run incidents` has recorded',
   async (incident) => {
     expect(await playRow(incident)).toBe(rows.get(incident.name));

@@ -1,4 +1,4 @@
-import { isCordoned } from '../../sim/eks/cluster-objects.ts';
+import { instanceOfNode, isCordoned } from '../../sim/eks/cluster-objects.ts';
 import type { ScalingGroup } from '../../sim/eks/scaling-group.ts';
 import { speedUpTicks } from '../beds/scaler-direct.ts';
 import { ZONES } from '../beds/scaler-workloads.ts';
@@ -8,10 +8,17 @@ import type { Watcher } from '../nights/play.ts';
 import { kindsOfWarning } from '../nights/warnings.ts';
 import { type Calendar, calendarOf } from './calendar.ts';
 import type { Scene, Shortage } from './cases.ts';
-import { Course, countPending } from './course.ts';
+import { Course, countPending, type Tick } from './course.ts';
 
 /** What happens from outside, by its minute. */
-type Script = Map<number, () => void>;
+export type Script = Map<number, () => void>;
+
+interface Playing {
+  readonly watch?: Watcher | undefined;
+  /** Further minutes that get a tick. */
+  readonly stops?: readonly number[];
+  tick(event?: object): Promise<Tick>;
+}
 
 /** Without a shortage, this plays the twin, which has the growth but no Spot interruption. Only the twin runs the check. */
 export async function playScene(scene: Scene, shortage?: Shortage, watch?: Watcher): Promise<Course> {
@@ -21,9 +28,8 @@ export async function playScene(scene: Scene, shortage?: Shortage, watch?: Watch
     const course = new Course(calendarOf(scene));
     bed.advanceTo(course.calendar.start);
     if (shortage === undefined) course.warnings = kindsOfWarning(await bed.check('--json'));
-    await playScript(bed, scriptOf(bed, scene, course.calendar, shortage), course, watch);
-    const { violations } = bed.world.outside;
-    if (violations.length > 0) throw new Error(violations.join('\n'));
+    const tick = async (event?: object): Promise<Tick> => ({ outcomes: await bed.tick(event) });
+    await playScript(bed, scriptOf(bed, scene, course.calendar, shortage), course, { tick, watch });
     return course;
   } finally {
     await bed.world.close();
@@ -54,22 +60,23 @@ function scriptOf(
   return script.set(moment + shortage.minutes, () => setShortZones([]));
 }
 
-async function playScript(bed: NightBed, script: Script, course: Course, watch?: Watcher): Promise<void> {
+/** Plays until the last noon. The script acts after the tick of its minute. @throws Error if an invariant was broken */
+export async function playScript(bed: NightBed, script: Script, course: Course, playing: Playing): Promise<void> {
   const { calendar } = course;
-  const stops = [...script.keys(), ...calendar.edges, ...calendar.noons];
+  const stops = [...script.keys(), ...calendar.edges, ...calendar.noons, ...(playing.stops ?? [])];
   const events: object[] = [];
   bed.cluster.machines.onEvent((event) => events.push(event));
   let [seen, changedAt] = ['', bed.minute];
   while (bed.minute < Math.max(...calendar.noons)) {
     const { minute } = bed;
     if (Number.isInteger(minute)) {
-      const outcomes = await bed.tick();
-      watch?.(bed, outcomes);
-      course.countEvictions(minute, outcomes);
-      course.noteAlarms(minute, outcomes);
+      const tick = await playing.tick();
+      playing.watch?.(bed, tick.outcomes);
+      course.countEvictions(minute, tick.outcomes);
+      course.noteAlarms(minute, tick);
     }
     script.get(minute)?.();
-    for (const event of events.splice(0)) course.countEvictions(minute, await bed.tick(event));
+    for (const event of events.splice(0)) course.countEvictions(minute, (await playing.tick(event)).outcomes);
     const state = fingerprintOf(bed);
     if (state !== seen || script.has(minute)) [seen, changedAt] = [state, minute];
     const stride = strideAfter(minute - changedAt, bed, calendar);
@@ -77,6 +84,8 @@ async function playScript(bed: NightBed, script: Script, course: Course, watch?:
     course.count(bed, next - minute);
     bed.advanceTo(next);
   }
+  const { violations } = bed.world.outside;
+  if (violations.length > 0) throw new Error(violations.join('\n'));
 }
 
 function fingerprintOf({ cluster: { store }, world }: NightBed): string {
@@ -91,6 +100,11 @@ function fingerprintOf({ cluster: { store }, world }: NightBed): string {
 function strideAfter(quiet: number, bed: NightBed, { isOpen }: Calendar): number {
   const podsWait = (isOpen(bed.minute) || isOpen(bed.minute + 10)) && countPending(bed) > 0;
   if (quiet < (podsWait ? 26 : 2)) return 0.5;
-  if (quiet < 20 || bed.cluster.store.list('nodes').some(isCordoned)) return 5;
+  if (quiet < 20 || bed.cluster.store.list('nodes').some(isCordoned) || hasMachineWithoutNode(bed)) return 5;
   return quiet < 60 ? 20 : 240;
+}
+
+function hasMachineWithoutNode({ cluster: { store, machines } }: NightBed): boolean {
+  const withNodes = store.list('nodes').map(instanceOfNode);
+  return machines.list().some(({ instance, running }) => running && !withNodes.includes(instance));
 }

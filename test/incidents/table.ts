@@ -2,13 +2,20 @@ import { writeFileSync } from 'node:fs';
 import type { Watcher } from '../nights/play.ts';
 import { INCIDENTS, type Incident, type Scene } from './cases.ts';
 import type { Course } from './course.ts';
+import { differences } from './differences.ts';
+import { OUTAGES, type OutageCase } from './outages/cases.ts';
+import { OUTAGE_COLUMNS, playOutageRow } from './outages/row.ts';
 import { playScene } from './play.ts';
 
 export const TABLE = new URL('table.md', import.meta.url);
 
+export const CASES = [...INCIDENTS, ...OUTAGES];
+
 const HEAD = `# Passing incidents
 
 \`npm run incidents -- --write\` records this table. [Testing](../../docs/contributing/testing.md#passing-incidents) explains its columns.
+
+## Shortages
 
 | incident | pending | down | evictions | machine minutes | fewer pods | more machines | alarms | warnings |
 |---|---|---|---|---|---|---|---|---|
@@ -17,7 +24,11 @@ const HEAD = `# Passing incidents
 const twins = new Map<Scene, Course>();
 
 /** Plays an incident, and its twin if that has not been played yet. */
-export async function playRow({ name, scene, shortage }: Incident, watch?: Watcher): Promise<string> {
+export function playRow(one: Incident | OutageCase, watch?: Watcher): Promise<string> {
+  return 'outage' in one ? playOutageRow(one, watch) : playShortageRow(one, watch);
+}
+
+async function playShortageRow({ name, scene, shortage }: Incident, watch?: Watcher): Promise<string> {
   const twin = twins.get(scene) ?? (await playScene(scene));
   twins.set(scene, twin);
   const course = await playScene(scene, shortage, watch);
@@ -36,13 +47,7 @@ export async function playRow({ name, scene, shortage }: Incident, watch?: Watch
   return `| ${cells.join(' | ')} |`;
 }
 
-function differences(differenceAt: (minute: number) => number, times: Record<string, readonly number[]>): string[] {
-  return Object.entries(times).flatMap(([when, minutes]) => {
-    const most = Math.max(...minutes.map(differenceAt));
-    return most > 0 ? [`${most} ${when}`] : [];
-  });
-}
-
 export function writeRows(rows: ReadonlyMap<string, string>): void {
-  writeFileSync(TABLE, `${HEAD}${INCIDENTS.flatMap(({ name }) => rows.get(name) ?? []).join('\n')}\n`);
+  const linesOf = (cases: readonly { name: string }[]) => cases.flatMap(({ name }) => rows.get(name) ?? []).join('\n');
+  writeFileSync(TABLE, `${HEAD}${linesOf(INCIDENTS)}\n\n## Outages\n\n${OUTAGE_COLUMNS}${linesOf(OUTAGES)}\n`);
 }

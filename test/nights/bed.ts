@@ -30,7 +30,7 @@ export class NightBed {
   readonly autoscaler: ClusterAutoscaler | undefined;
   /** False if the user of `check` has only the node scaler's permissions. */
   mayReadEverything = true;
-  readonly #karpenter: Karpenter | undefined;
+  readonly karpenter: Karpenter | undefined;
   readonly #gpus: Night['gpus'];
   #firstNode: string | undefined;
   #allowNodeWrites: (() => void) | undefined;
@@ -62,7 +62,7 @@ export class NightBed {
     if (Object.values(groups).some((one) => one.clusterAutoscaler))
       this.autoscaler = new ClusterAutoscaler(world.outside);
     if (hasNodePool) {
-      this.#karpenter = installKarpenter(this.cluster);
+      this.karpenter = installKarpenter(this.cluster);
       this.#install(poolObjectFor('apps', { schedules: [HOURS], ignoreBudgetsAtZero: true }));
     }
   }
@@ -104,7 +104,7 @@ export class NightBed {
   /** The number of machines that are not being terminated. */
   machines(): number {
     const ofGroups = this.cluster.machines.list().filter(({ ending }) => ending === undefined);
-    return ofGroups.length + (this.#karpenter?.machines.size ?? 0);
+    return ofGroups.length + (this.karpenter?.machines.size ?? 0);
   }
 
   /** Sets the clock, and moves the pods one step. The autoscalers take theirs at whole minutes. */
@@ -121,7 +121,7 @@ export class NightBed {
       for (const machine of which === 'all' ? live : live.slice(0, 1)) actOn(world.outside, machine, action);
     }
     if (Number.isInteger(minute)) {
-      this.#karpenter?.advance();
+      this.karpenter?.advance();
       // Before the first tick, nothing keeps the floor of a shared group.
       if (minute >= 0) this.autoscaler?.advance();
     }

@@ -23,7 +23,7 @@ export function rowOf(name: string, played: Played): string {
 /** The recorded rows by the names of their nights. */
 export function readRows(file = FILE): Map<string, string> {
   const lines = existsSync(file) ? readFileSync(file, 'utf8').split(/\r?\n/) : [];
-  const [, ...rows] = lines.filter((line) => line.startsWith('| '));
+  const rows = lines.filter((line, at) => line.startsWith('| ') && !lines[at + 1]?.startsWith('|---'));
   return new Map(rows.map((row) => [row.split(' ')[1] ?? '', row]));
 }
 

@@ -1,0 +1,111 @@
+import { VCPUS } from '../../../sim/eks/auto-scaling-groups.ts';
+import type { FaultRule } from '../../../sim/eks/faults.ts';
+import type { Karpenter } from '../../../sim/eks/karpenter.ts';
+import { ZONES } from '../../beds/scaler-workloads.ts';
+import type { NightBed } from '../../nights/bed.ts';
+import type { App } from '../../nights/night.ts';
+import type { Ticker } from './ticker.ts';
+
+/** A webhook for new pods outside kube-system that fails closed. The cause `webhook` needs it among the applications. */
+export const POLICY: App = {
+  name: 'policy',
+  namespace: 'kube-system',
+  replicas: 2,
+  cpu: 100,
+  webhooks: [
+    {
+      name: 'policy.example.com',
+      failsClosed: true,
+      namespaces: [['kubernetes.io/metadata.name', 'NotIn', 'kube-system']],
+    },
+  ],
+};
+
+type Repair = () => void;
+
+/** Each begins an outage, and returns the function that ends it. */
+export const CAUSES = {
+  /** Machines that start meanwhile join after the repair. */
+  'join-late': ({ cluster }) => cluster.machines.delayJoins(),
+
+  /** Machines that start meanwhile never join. They pass EC2's health checks, and node repair is off, as by default. */
+  'join-never'(bed) {
+    const { machines } = bed.cluster;
+    machines.failNextJoins(Number.POSITIVE_INFINITY);
+    return together(failKarpenter(bed, 'join'), () => machines.failNextJoins(0));
+  },
+
+  /** The nodes of the first zone cannot reach the API server. Kubernetes deletes their pods after five minutes. */
+  'silent-zone': ({ cluster }) => cluster.silentNodes.cutOff(ZONES[0]),
+
+  /** No node can reach the API server, so Kubernetes deletes no pod. */
+  'silent-nodes': ({ cluster }) => cluster.silentNodes.cutOff(),
+
+  /** The pods of `POLICY` crash. After the repair, a controller may still pause for 17 minutes. */
+  webhook({ workloads }) {
+    const healthy = workloads.named(POLICY.name);
+    workloads.apply({ ...healthy, crashes: true });
+    return () => workloads.apply(healthy);
+  },
+
+  /** The application's pods are refused in the same way, but no pod or webhook shows why. */
+  'refused-pods'({ workloads: { webhooks } }) {
+    webhooks.refusedNamespaces.add('default');
+    return () => webhooks.refusedNamespaces.delete('default');
+  },
+
+  /** The vCPU quota leaves room for one more machine of a group, and for none of Karpenter. */
+  quota(bed) {
+    const { groups } = bed.world.outside;
+    return together(change(groups, 'vcpuQuota', groups.usedVcpus() + VCPUS), failKarpenter(bed, 'launch'));
+  },
+
+  /** Every request to Kubernetes fails, no machine joins, and the controllers and the scheduler stop. */
+  'api-server': (bed, ticker) =>
+    together(
+      failRequests(bed, ticker, { service: 'kubernetes', fault: { kind: 'reject', code: 'ServiceUnavailable' } }),
+      bed.cluster.machines.delayJoins(),
+      change(bed.cluster, 'areControllersStopped', true),
+    ),
+
+  /** Every request to Auto Scaling fails. */
+  'auto-scaling': (bed, ticker) =>
+    failRequests(bed, ticker, {
+      service: 'autoscaling',
+      fault: { kind: 'reject', code: 'InternalFailure', status: 500 },
+    }),
+
+  /** Every request to DynamoDB fails. */
+  dynamodb: ({ world }) => change(world.scaler.leases, 'failing', 'all'),
+
+  /** DynamoDB fails in the middle of each tick, which gets its lease but cannot write a ledger. */
+  'ledger-writes': ({ world }) => change(world.scaler.leases, 'failing', 'ledgers'),
+
+  /** The function is not invoked. */
+  function: (_, ticker) => change(ticker, 'isStopped', true),
+} satisfies Record<string, (bed: NightBed, ticker: Ticker) => Repair>;
+
+export type Cause = keyof typeof CAUSES;
+
+function failRequests({ world }: NightBed, ticker: Ticker, rule: FaultRule): Repair {
+  const removeFault = world.outside.faults.add({ ...rule, times: Number.POSITIVE_INFINITY });
+  return together(removeFault, change(ticker, 'meetsFaults', true));
+}
+
+function failKarpenter({ karpenter }: NightBed, failure: Karpenter['failure']): Repair {
+  return karpenter === undefined ? () => undefined : change(karpenter, 'failure', failure);
+}
+
+function change<Owner, Key extends keyof Owner>(owner: Owner, key: Key, value: Owner[Key]): Repair {
+  const before = owner[key];
+  owner[key] = value;
+  return () => {
+    owner[key] = before;
+  };
+}
+
+function together(...repairs: readonly Repair[]): Repair {
+  return () => {
+    for (const repair of repairs) repair();
+  };
+}

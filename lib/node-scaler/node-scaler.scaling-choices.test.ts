@@ -15,9 +15,9 @@ import {
 import { SCALER } from '../settings/settings.ts';
 import type { EpochMs } from '../time.ts';
 import { planRemovals } from './plan/drain.ts';
+import { checkJoins } from './plan/join-check.ts';
 import { chooseNodesToDrain } from './plan/node-order.ts';
 import { planUp } from './plan/scale-up.ts';
-import { checkJoins } from './plan/warnings.ts';
 import type { Selection } from './state/membership.ts';
 import { classify } from './state/node-pool.ts';
 import { isProtected } from './state/sessions.ts';

@@ -95,6 +95,8 @@ export const BUILT_IN: readonly ResourceType[] = [
   builtIn('', 'PersistentVolume', ['pv'], { status: true }),
   builtIn('', 'ConfigMap', ['cm'], { namespaced: true }),
   builtIn('', 'Event', ['ev'], { namespaced: true, schema: EVENT }),
+  builtIn('apps', 'ReplicaSet', ['rs'], { namespaced: true, status: true }),
+  builtIn('apps', 'StatefulSet', ['sts'], { namespaced: true, status: true }),
   builtIn('policy', 'PodDisruptionBudget', ['pdb'], { namespaced: true, status: true }),
   builtIn('coordination.k8s.io', 'Lease', [], { namespaced: true }),
   builtIn('apiextensions.k8s.io', 'CustomResourceDefinition', ['crd', 'crds'], { status: true }),

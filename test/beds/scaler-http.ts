@@ -58,10 +58,12 @@ export class LocalScaler {
     this.#clients?.autoScaling.destroy();
   }
 
-  /** True if a ledger says that the instance is about to be ended. */
+  /** True if a ledger says that the instance is about to be ended, or has no Node that a crash could leave behind. */
   readonly isIntended = (instance: string): boolean => {
     const ledgers = this.leases.clusters.get(this.cluster)?.ledgers.values() ?? [];
-    return [...ledgers].some(({ pendingDeletions }) => pendingDeletions.some((one) => one.instance === instance));
+    return [...ledgers].some(({ pendingDeletions, unjoined = [] }) =>
+      [...pendingDeletions, ...unjoined].some((one) => one.instance === instance),
+    );
   };
 
   store(event: object | undefined): void {

@@ -3,6 +3,7 @@ import { reconcilePools } from '../../lib/node-scaler/reconcile-pools.ts';
 import { registrationsIn } from '../../lib/node-scaler/registration/sync.ts';
 import type { ObjectOutcome } from '../../lib/node-scaler/report/accept.ts';
 import { NODE_ANNOTATIONS } from '../../lib/node-scaler/state/annotations.ts';
+import type { PoolMemory } from '../../lib/node-scaler/state/memory.ts';
 import type { ObservedGameServer, ObservedNode, ObservedPod } from '../../lib/node-scaler/state/observation.ts';
 import type { NodeRegistry } from '../../lib/node-scaler/state/ports.ts';
 import type { EpochMs } from '../../lib/time.ts';
@@ -25,6 +26,8 @@ export class ScalerBed {
   extra: Record<string, unknown> = {};
   /** The registry of Berth's nodes. Undefined: the tick gets none. */
   registry: NodeRegistry | undefined;
+  /** Set this to `{}` to let each tick pass its memory to the next. */
+  memory: PoolMemory | undefined;
   #made = 0;
 
   constructor(kind: WorldKind, replicas: number) {
@@ -128,10 +131,12 @@ export class ScalerBed {
         cluster: this.world.cluster,
         portsOf: () => ({ ledger: this.world.ledgerStore, provider: () => this.world.provider }),
         registrations: registrationsIn(this.registry),
+        memories: this.memory && new Map([['', this.memory]]),
         times: cronTimes,
         clock: () => this.now,
         deadline: (this.now + deadlineMs) as EpochMs,
       });
+      this.memory &&= outcome?.memory ?? this.memory;
       return outcome;
     } catch (error) {
       if (error instanceof Killed) return undefined;

@@ -12,16 +12,22 @@ import {
   type TickContext,
   tryCall,
 } from '../state/tick-context.ts';
+import { protectBeforeTermination } from './protection.ts';
 
 const DISCARD_REASONS = { failed: 'its launch failed, and it never joined', stopped: 'it is stopped' } as const;
 
-/** Deletes failed and stopped machines without draining them, because no kubelet is left to terminate their pods. */
+type Discarded = Readonly<Record<'node' | 'instance' | 'why', string>>;
+
+/**
+ * Terminates failed and stopped machines without draining them, because no kubelet is left to terminate their pods. It
+ * reads the cluster again first, and spares a machine that has joined or started since the tick began.
+ */
 export async function discardMachines(context: TickContext, machines: readonly DeadMachine[]): Promise<void> {
   const { operations } = context.provider;
-  if (operations === undefined || isGroupBusy(context) || !mayBegin(context, 'endMachine')) return;
+  if (isGroupBusy(context) || !mayBegin(context, 'endMachine')) return;
   const fresh = await attempt(context, 'read', context.object, () => context.cluster.snapshot());
   if (!fresh.ok) return;
-  const toDelete: { readonly node: string; readonly instance: string; readonly why: string }[] = [];
+  const toDelete: Discarded[] = [];
   for (const deadMachine of machines.filter((machine) => mayDiscard(machine, { ...context, snapshot: fresh.value }))) {
     const node = fresh.value.nodes.find((other) => instanceOf(other) === deadMachine.instance);
     if (node !== undefined && !(await cordonBeforeDeletion(context, node, deadMachine))) continue;
@@ -32,12 +38,21 @@ export async function discardMachines(context: TickContext, machines: readonly D
     });
   }
   if (toDelete.length === 0 || !mayBegin(context, 'endMachine')) return;
+  if (operations === undefined) return terminateEach(context, toDelete);
   const instances = toDelete.map(({ instance }) => instance);
   const result = await tryCall(() => operations.endMachines(instances, (all) => rememberOperations(context, all)));
   for (const one of toDelete) {
     const error = result.ok ? result.value.get(one.instance) : result.error;
     if (error === undefined) context.actions.push({ kind: 'machine-ended', ...one });
     else recordError(context, 'endMachine', one.node, error);
+  }
+}
+
+async function terminateEach(context: TickContext, machines: readonly Discarded[]): Promise<void> {
+  for (const { node, instance, why } of machines) {
+    if (!(await protectBeforeTermination(context, node, instance)) || !mayBegin(context, 'endMachine')) continue;
+    const result = await attempt(context, 'endMachine', node, () => context.provider.endMachine({ node, instance }));
+    if (result.ok) context.actions.push({ kind: 'machine-ended', node, instance, why });
   }
 }
 

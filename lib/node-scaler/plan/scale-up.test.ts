@@ -17,9 +17,9 @@ import {
 import { cronTimes } from '../../cron/croner.ts';
 import { SCALER } from '../../settings/settings.ts';
 import { NODE_ANNOTATIONS } from '../state/annotations.ts';
+import { checkJoins } from './join-check.ts';
 import { planTick } from './plan.ts';
 import { planUp } from './scale-up.ts';
-import { checkJoins } from './warnings.ts';
 
 /** Tests how a pool is brought up to its target, and the plan of a whole tick. */
 

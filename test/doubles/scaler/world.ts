@@ -273,7 +273,9 @@ export class ScalerWorld {
     const isGoing = this.#isGoing(node, instance);
     // The adapter of AWS sends no request then. A hook gets one and does nothing.
     if (isGoing && this.group !== undefined) return;
-    const isIntended = this.ledger.pendingDeletions.some((entry) => entry.node === node);
+    const { pendingDeletions, unjoined = [] } = this.ledger;
+    const isIntended =
+      pendingDeletions.some((one) => one.node === node) || unjoined.some((one) => one.instance === node);
     const isAboveMinimum = seen && seen.desired > seen.min;
     const machine = instance ?? node;
     const change = { kind: 'machine ended', machine, isIntended, isAboveMinimum, ...this.#removalOf(node) } as const;

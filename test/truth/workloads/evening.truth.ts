@@ -196,16 +196,66 @@ test('with maxReplicas, a group shrinks as far as its volumes allow, and takes b
   expect(said).toContain('kube-system/ledger0-0 could not be moved');
 });
 
-/** Gives the node scaler the role of release 0.7.3, until the manifests are applied again. */
-async function forbidListingVolumes(): Promise<void> {
+/** Takes the rule for a resource from the node scaler's role, as in an older release, until the manifests are applied again. */
+async function forbid(resource: string, refusedPath: string): Promise<void> {
   const path = '/apis/rbac.authorization.k8s.io/v1/clusterroles/berth-node-scaler';
   const all: { resources: string[] }[] = (await client.ask({ path })).body.rules;
-  const rules = all.filter(({ resources }) => !resources.includes('persistentvolumes'));
+  const rules = all.filter(({ resources }) => !resources.includes(resource));
   await client.ask(patch(path, MERGE, { rules }));
-  await expect
-    .poll(() => client.ask({ path: '/api/v1/persistentvolumes', as: 'scaler' }))
-    .toMatchObject({ status: 403 });
+  await expect.poll(() => client.ask({ path: refusedPath, as: 'scaler' })).toMatchObject({ status: 403 });
 }
+
+/** Four nodes with two pods each begin to shrink in steps, while a quota refuses every new pod. */
+async function shrinkUnderQuota() {
+  for (const objects of synthesizedManifests()) await apply(...objects);
+  await expect.poll(() => client.ask({ path: POOLS, as: 'scaler' })).toMatchObject({ status: 200 });
+  const change = (spec: object) => client.ask(patch(`${POOLS}/workers`, MERGE, { spec }));
+  const { kubelets, machines, ready, pass } = await openOffice(client);
+  onTestFinished(async () => {
+    await kubectl.say('delete', 'gsn,quota,deployments,nodes,pods', '--all', '--all-namespaces', '--force');
+  });
+  async function allowPods(pods: string): Promise<void> {
+    const metadata = { namespace: 'default', name: 'pods' };
+    await apply({ apiVersion: 'v1', kind: 'ResourceQuota', metadata, spec: { hard: { pods } } });
+    await expect.poll(() => kubelets.list('/api/v1/resourcequotas')).toMatchObject([{ status: { hard: { pods } } }]);
+  }
+  await apply(NETWORK);
+  await change({ replicas: 4, schedules: [] });
+  await pass(5);
+  await apply(workload('Deployment', 'default/api', { replicas: 8, template: template('api', '400m') }));
+  await expect.poll(() => kubelets.list(PODS)).toHaveLength(8);
+  await pass(2);
+  await allowPods('0');
+  await change({ replicas: 2, maxReplicas: 4, loadBalancerSeconds: 0 });
+  const state = async () => ({ machines: machines().length, pods: (await ready()).api });
+  const said = async () => JSON.stringify((await client.ask({ path: `${POOLS}/workers` })).body.status.conditions);
+  return { kubelets, pass, allowPods, state, said };
+}
+
+test('while a quota refuses new pods, a group stops after one step, and goes on once the quota is raised', async () => {
+  const { kubelets, pass, allowPods, state, said } = await shrinkUnderQuota();
+  await pass(20);
+  expect(await state()).toEqual({ machines: 3, pods: 6 });
+  expect(await said()).toMatch(/have not been created again, .*ReplicaSet default\/api-\w+/);
+
+  await allowPods('20');
+  // The controller pauses on the real clock, until its ReplicaSet changes.
+  await kubectl.say('annotate', 'replicasets', '--all', 'retry=now');
+  await expect.poll(() => kubelets.list(PODS)).toHaveLength(8);
+  await pass(8);
+  await expect.poll(() => kubelets.list(PODS)).toHaveLength(8);
+  await pass(2);
+  expect(await state()).toEqual({ machines: 2, pods: 8 });
+  expect(await said()).not.toContain('DrainBlocked');
+});
+
+test('a role that may not read the owners of pods lets the steps go on under a quota', async () => {
+  const { pass, state, said } = await shrinkUnderQuota();
+  await forbid('replicasets', '/apis/apps/v1/namespaces/default/replicasets/api');
+  await pass(10);
+  expect(await state()).toEqual({ machines: 2, pods: 4 });
+  expect(await said()).not.toContain('AccessDenied');
+});
 
 test.each([
   ["only the one in a volume's zone grows", { mayList: true, grown: ['c'] }],
@@ -218,7 +268,7 @@ test.each([
     await kubectl.say('delete', 'gsn,statefulsets,nodes,pods', '--all', '--all-namespaces', '--force');
     await kubectl.say('delete', 'pvc,pv', '--all', '--all-namespaces');
   });
-  if (!mayList) await forbidListingVolumes();
+  if (!mayList) await forbid('persistentvolumes', '/api/v1/persistentvolumes');
   const { apiVersion, kind } = (await client.ask({ path: `${POOLS}/workers` })).body;
   const day = {
     name: 'day',

@@ -1,0 +1,99 @@
+import { describe, expect, it } from 'vitest';
+import type { ScalerBed } from '../../../test/beds/scaler.ts';
+import { isInService, launchMissing } from '../../../test/beds/scaler-joins.ts';
+import { aGroup, aNode, aPoolState, aSnapshot, aSpec } from '../../../test/beds/scaler-plain.ts';
+import { afterCall, changeGroup, did, nextTick, settledPool } from '../../../test/beds/scaler-pool.ts';
+import { pass } from '../../../test/beds/scaler-registered.ts';
+import { rememberJoined } from './unjoined.ts';
+
+/** A pool of one node. The last tick was the first to see its second machine, i-101, which has no Node. */
+async function withNewMachine(extra = {}) {
+  const bed = settledPool(1, 2, extra);
+  bed.memory = {};
+  await nextTick(bed);
+  launchMissing(bed);
+  await nextTick(bed);
+  return bed;
+}
+
+/** Runs a tick every twenty minutes, and one at the end. */
+async function tickFor(bed: ScalerBed, minutes: number): ReturnType<typeof nextTick> {
+  pass(bed, Math.min(minutes, 20) - 1);
+  const tick = await nextTick(bed);
+  return minutes > 20 ? tickFor(bed, minutes - 20) : tick;
+}
+
+const join = (bed: ScalerBed, instance = 'i-101') => bed.addNode({ grow: false, instance });
+
+describe('a machine that has never joined', () => {
+  it.each([
+    [{}, 60],
+    [{ joinSeconds: 3600 }, 120],
+  ])('with %j is replaced after %i minutes', async (extra, minutes) => {
+    const bed = await withNewMachine(extra);
+    expect((await tickFor(bed, minutes - 1)).degraded).toContain(`terminates each after ${minutes} minutes`);
+    expect([await did(bed), await did(bed)]).toEqual([['machine-ended i-101'], ['increased 1']]);
+  });
+
+  it('is spared if it joins during the tick that would terminate it', async () => {
+    const bed = await withNewMachine();
+    await tickFor(bed, 59);
+    const joinsLate = afterCall('snapshot', () => join(bed));
+    expect(await did(bed, joinsLate)).toEqual([]);
+  });
+
+  it('stays while the group is paused', async () => {
+    const bed = await withNewMachine();
+    bed.extra = { paused: true };
+    await tickFor(bed, 120);
+    bed.extra = {};
+    expect(await did(bed)).toEqual(['machine-ended i-101']);
+  });
+
+  it('is replaced although another machine has lost its Node', async () => {
+    const bed = await withNewMachine();
+    bed.world.nodes.delete('n1');
+    await tickFor(bed, 120);
+    expect([isInService(bed, 'i-1'), isInService(bed, 'i-101')]).toEqual([true, false]);
+  });
+
+  it.each<[string, (bed: ScalerBed) => unknown]>([
+    ['no tick has run for half an hour', (bed) => pass(bed, 30)],
+    ['the memory was lost', (bed) => Object.assign(bed, { memory: {} })],
+    ['the group is at its minimum', (bed) => changeGroup(bed, { min: 2 })],
+  ])('stays if %s, and the alarm gives the command', async (_, change) => {
+    const bed = await withNewMachine();
+    change(bed);
+    const { degraded } = await tickFor(bed, 120);
+    expect(degraded).toContain('terminate-instance-in-auto-scaling-group --instance-id i-101');
+    expect(isInService(bed, 'i-101')).toBe(true);
+  });
+
+  it('is reported without a gap until a replacement has joined', async () => {
+    const bed = await withNewMachine();
+    await tickFor(bed, 59);
+    for (let minute = 0; minute < 20; minute++) {
+      expect((await nextTick(bed)).status.degraded).toEqual(['NodesNotJoining']);
+      launchMissing(bed);
+    }
+    join(bed, 'i-102');
+    expect((await nextTick(bed)).degraded).toBe('AsExpected: ');
+  });
+
+  it('is neither replaced nor reported further if it is no longer needed', async () => {
+    const bed = await withNewMachine();
+    bed.replicas = 1;
+    expect((await tickFor(bed, 60)).did).toEqual(['machine-ended i-101']);
+    expect(await nextTick(bed)).toMatchObject({ did: [], degraded: 'AsExpected: ' });
+  });
+});
+
+it('a self-managed group is watched from its first Node on, even through its sleep', () => {
+  const specOf = (autoScalingGroup: string) => aSpec({ provider: 'asg', config: { autoScalingGroup } });
+  const state = aPoolState({ spec: specOf('ours'), group: aGroup(['n1']) });
+  expect(rememberJoined(state)).toBeUndefined();
+  const joined = rememberJoined({ ...state, snapshot: aSnapshot({ nodes: [aNode('n1')] }) });
+  const nextDay = { ...state, group: aGroup(['n2']), memory: { joined } };
+  expect(rememberJoined(nextDay)?.hashes).toEqual([]);
+  expect(rememberJoined({ ...nextDay, spec: specOf('theirs') })).toBeUndefined();
+});

@@ -26,6 +26,19 @@ function only(folder, allowed, comment) {
   };
 }
 
+/** The lower folders of the node scaler, from the bottom up. */
+const SCALER_LAYERS = ['gameservernode', 'state', 'fit', 'keep', 'context', 'plan'];
+
+function scalerLayer(folder, index) {
+  return {
+    name: 'scaler-imports-point-down',
+    comment: `Each of these folders imports only those before it: ${SCALER_LAYERS.join(', ')}.`,
+    severity: 'error',
+    from: { path: `^lib/node-scaler/${folder}/`, pathNot: TEST },
+    to: { path: '^lib/node-scaler/', pathNot: `^lib/node-scaler/(${SCALER_LAYERS.slice(0, index + 1).join('|')})/` },
+  };
+}
+
 /** @type {import('dependency-cruiser').IConfiguration} */
 module.exports = {
   forbidden: [
@@ -35,7 +48,7 @@ module.exports = {
     only(
       'infra',
       [
-        '^lib/(schema|nulls|text|time|store/(tables|chunks)|aws/requests|node-scaler/state/(cluster-settings|shared-group))\\.ts$',
+        '^lib/(schema|nulls|text|time|store/(tables|chunks)|aws/requests|node-scaler/(clusters/cluster-settings|state/shared-group))\\.ts$',
         '^lib/(ids|cron/croner|model/(agent-group|chosen-ports|definition|targets)|store/agent-group-items|node-scaler/gameservernode/(spec|spec-warnings|asked-sizes|window-fields|generated-names|shared-spec))\\.ts$',
         '^lib/(settings|input|installation)/',
       ],
@@ -88,6 +101,7 @@ module.exports = {
       from: { path: `^lib/(${JOBS})/`, pathNot: TEST },
       to: { path: `^lib/(${JOBS})/`, pathNot: '^lib/$1/' },
     },
+    ...SCALER_LAYERS.map(scalerLayer),
     {
       name: 'scaling-uses-no-forecast',
       comment: 'The forecasts of berth scaler check are estimates for people. No tick may decide or act by them.',

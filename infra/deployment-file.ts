@@ -2,7 +2,7 @@ import { basename, resolve } from 'node:path';
 import { BadInputError, fileBytes, whyUnreadable } from '../lib/input/bytes.ts';
 import { type InputDocument, onlyDocumentIn, withLines } from '../lib/input/documents.ts';
 import { FILE_KINDS } from '../lib/input/limits.ts';
-import { type ClusterSettings, clusterIdOf } from '../lib/node-scaler/state/cluster-settings.ts';
+import { type ClusterSettings, clusterIdOf } from '../lib/node-scaler/clusters/cluster-settings.ts';
 import { withoutOptionalNulls } from '../lib/nulls.ts';
 import { type Deployment, deploymentOf, deploymentSchema } from './deployment.ts';
 import { fromProjectRoot } from './project-root.ts';

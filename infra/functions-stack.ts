@@ -2,7 +2,7 @@ import { CfnOutput, Fn, Stack } from 'aws-cdk-lib';
 import * as kms from 'aws-cdk-lib/aws-kms';
 import * as sns from 'aws-cdk-lib/aws-sns';
 import type { Construct } from 'constructs';
-import { clustersJson } from '../lib/node-scaler/state/cluster-settings.ts';
+import { clustersJson } from '../lib/node-scaler/clusters/cluster-settings.ts';
 import { CLUSTERS_ENV } from '../lib/store/tables.ts';
 import { addAccessEntries } from './constructs/access-entries.ts';
 import { BerthFunction } from './constructs/berth-function.ts';

@@ -5,7 +5,7 @@ import { fromTemporaryCredentials } from '@aws-sdk/credential-providers';
 import { limitedClient, providerRequestHandler } from '../../lib/aws/requests.ts';
 import { type AgentsConnection, agentTables } from '../../lib/client/registry/agent-tables.ts';
 import type { Template } from '../../lib/model/template.ts';
-import { type ClusterSettings, clusterIdOf, isOnEks } from '../../lib/node-scaler/state/cluster-settings.ts';
+import { type ClusterSettings, clusterIdOf, isOnEks } from '../../lib/node-scaler/clusters/cluster-settings.ts';
 import type { CloudMemory } from '../../lib/providers/clouds/reach.ts';
 import { reachAgents } from '../../lib/providers/reach-agents.ts';
 import { type ConnectedCluster, reachThroughEks } from '../../lib/providers/reach-cluster.ts';

@@ -1,11 +1,11 @@
 import type { Logger } from '@aws-lambda-powertools/logger';
 import { CallError, isStoreError } from '../../lib/errors.ts';
+import type { OrphanOutcome } from '../../lib/node-scaler/context/tick-context.ts';
 import type { ClusterOutcome } from '../../lib/node-scaler/reconcile-cluster.ts';
 import type { ObjectOutcome } from '../../lib/node-scaler/report/accept.ts';
 import { textsOf } from '../../lib/node-scaler/report/events.ts';
 import type { Action, TickError } from '../../lib/node-scaler/state/actions.ts';
 import { keptProtectedText } from '../../lib/node-scaler/state/kept-protected.ts';
-import type { OrphanOutcome } from '../../lib/node-scaler/state/tick-context.ts';
 import { clip } from '../../lib/schema.ts';
 
 /** The result of a tick for one cluster, and how long it took. `failure` is an error that was thrown instead. */

@@ -1,6 +1,6 @@
 import { CfnCondition, CfnResource, Fn, Stack } from 'aws-cdk-lib';
 import { Construct } from 'constructs';
-import { type ClusterSettings, isOwnEks } from '../../lib/node-scaler/state/cluster-settings.ts';
+import { type ClusterSettings, isOwnEks } from '../../lib/node-scaler/clusters/cluster-settings.ts';
 import type { CommonSettings } from './common-settings.ts';
 
 /**

@@ -1,5 +1,5 @@
 import type * as iam from 'aws-cdk-lib/aws-iam';
-import { type ClusterSettings, isOwnEks } from '../../lib/node-scaler/state/cluster-settings.ts';
+import { type ClusterSettings, isOwnEks } from '../../lib/node-scaler/clusters/cluster-settings.ts';
 import { EVENTS } from '../../lib/settings/stored-events.ts';
 import { BY_NODE_INDEX, BY_SERVICE_INDEX, type QueueName, type TableName } from '../../lib/store/tables.ts';
 import { allow } from './berth-function.ts';

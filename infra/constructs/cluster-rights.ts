@@ -1,7 +1,7 @@
 import { Token } from 'aws-cdk-lib';
 import type * as iam from 'aws-cdk-lib/aws-iam';
 import { AGENT_GROUP_TAG } from '../../lib/model/agent-group.ts';
-import type { ClusterSettings } from '../../lib/node-scaler/state/cluster-settings.ts';
+import type { ClusterSettings } from '../../lib/node-scaler/clusters/cluster-settings.ts';
 import { DISCOVERY_TAG } from '../../lib/node-scaler/state/shared-group.ts';
 import { allow } from './berth-function.ts';
 

@@ -1,7 +1,12 @@
 import * as z from 'zod/mini';
 import { AGENTS_CLUSTER } from '../../lib/model/agent-group.ts';
 import { TARGET_GROUP_ARN, TARGET_GROUP_EXPECTED } from '../../lib/model/targets.ts';
-import { clusterIdOf, clustersSchema, isOwnEks, readClusters } from '../../lib/node-scaler/state/cluster-settings.ts';
+import {
+  clusterIdOf,
+  clustersSchema,
+  isOwnEks,
+  readClusters,
+} from '../../lib/node-scaler/clusters/cluster-settings.ts';
 import { flag, integer, listOf, objectOf, oneOf, type Problem } from '../../lib/schema.ts';
 import { EMAIL } from '../../lib/settings/email.ts';
 import { DEFAULT_PREFIX, PREFIX, PREFIX_EXPECTED } from '../../lib/store/tables.ts';

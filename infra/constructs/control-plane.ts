@@ -13,7 +13,7 @@ import {
   type ClusterSettings,
   clusterIdOf,
   clustersJson,
-} from '../../lib/node-scaler/state/cluster-settings.ts';
+} from '../../lib/node-scaler/clusters/cluster-settings.ts';
 import { shown } from '../../lib/schema.ts';
 import { CLUSTERS_ENV, QUEUE_ENV, type QueueName, TABLES, type TableName } from '../../lib/store/tables.ts';
 import { addAccessEntries } from './access-entries.ts';

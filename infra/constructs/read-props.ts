@@ -1,6 +1,6 @@
 import { Annotations, Stack, Token } from 'aws-cdk-lib';
 import type { Construct } from 'constructs';
-import { type ClusterSettings, isOnEks, NON_EKS_KEYS } from '../../lib/node-scaler/state/cluster-settings.ts';
+import { type ClusterSettings, isOnEks, NON_EKS_KEYS } from '../../lib/node-scaler/clusters/cluster-settings.ts';
 import { type Problem, problemsOf, shown } from '../../lib/schema.ts';
 import { SCALER } from '../../lib/settings/settings.ts';
 import { type CommonSettings, commonProblems, commonSchema } from './common-settings.ts';

@@ -1,6 +1,6 @@
 import type * as iam from 'aws-cdk-lib/aws-iam';
 import { logGroupNameOf } from '../../lib/model/agent-group.ts';
-import type { ClusterSettings } from '../../lib/node-scaler/state/cluster-settings.ts';
+import type { ClusterSettings } from '../../lib/node-scaler/clusters/cluster-settings.ts';
 import { BY_NODE_INDEX, BY_SERVICE_INDEX, type QueueName, type TableName } from '../../lib/store/tables.ts';
 import { allow } from './berth-function.ts';
 import { scalerOperatorStatements } from './client-rights.ts';

@@ -1,4 +1,4 @@
-import { clusterIdOf } from '../../lib/node-scaler/state/cluster-settings.ts';
+import { clusterIdOf } from '../../lib/node-scaler/clusters/cluster-settings.ts';
 import { BERTH_JOBS, type BerthJob, jobsOf } from '../constructs/job-names.ts';
 import type { Deployment } from '../deployment.ts';
 import type { Loss } from './losses.ts';

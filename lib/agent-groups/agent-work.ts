@@ -1,8 +1,13 @@
 import type { NodeId } from '../ids.ts';
+import {
+  attempt,
+  type PreparedPool,
+  type Registrations,
+  type TickContext,
+} from '../node-scaler/context/tick-context.ts';
 import { exactOverridesAt } from '../node-scaler/gameservernode/target.ts';
 import { isLongNotReady } from '../node-scaler/state/health.ts';
 import type { ClusterSnapshot, ObservedNode } from '../node-scaler/state/observation.ts';
-import { attempt, type PreparedPool, type Registrations, type TickContext } from '../node-scaler/state/tick-context.ts';
 import type { EpochMs } from '../time.ts';
 import { syncNodesAndMoves } from './catch-up.ts';
 import { decidePoolDemands, type GroupDecision } from './demand.ts';

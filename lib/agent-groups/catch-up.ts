@@ -1,7 +1,7 @@
+import { type PreparedPool, tryCall } from '../node-scaler/context/tick-context.ts';
 import { registrationFailure } from '../node-scaler/registration/plan.ts';
 import type { Action, Finding } from '../node-scaler/state/actions.ts';
 import type { ClusterSnapshot, ObservedNode } from '../node-scaler/state/observation.ts';
-import { type PreparedPool, tryCall } from '../node-scaler/state/tick-context.ts';
 import { findStaleAnnotationRecords, syncNodesWithMachines } from './machines.ts';
 import { advanceMoves } from './moves/follow.ts';
 import { groupOf } from './nodes.ts';

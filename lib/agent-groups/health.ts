@@ -2,7 +2,7 @@ import type { NodeId, PoolName, ServiceId } from '../ids.ts';
 import type { Definition } from '../model/definition.ts';
 import { isLive, type Task } from '../model/task.ts';
 import type { Template } from '../model/template.ts';
-import { onlyOnce } from '../node-scaler/state/tick-context.ts';
+import { onlyOnce } from '../node-scaler/context/tick-context.ts';
 import { budgetOf } from '../scheduler/reconcile/budget.ts';
 import { isUnderWay } from '../scheduler/reconcile/rollout.ts';
 import { type SlotTask, slotTasksOf } from '../scheduler/reconcile/slot-view.ts';

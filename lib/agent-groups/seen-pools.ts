@@ -1,8 +1,8 @@
+import type { PreparedPool } from '../node-scaler/context/tick-context.ts';
 import type { CronTimes } from '../node-scaler/gameservernode/cron-times.ts';
 import { exactOverridesAt, targetAt } from '../node-scaler/gameservernode/target.ts';
 import { classify } from '../node-scaler/state/node-pool.ts';
 import type { ClusterSnapshot, Group } from '../node-scaler/state/observation.ts';
-import type { PreparedPool } from '../node-scaler/state/tick-context.ts';
 import type { Clock, EpochMs } from '../time.ts';
 import type { AgentCluster, PoolSnapshot } from './agent-cluster.ts';
 import { findReplacementHalt, type ObservedAgentGroup } from './group.ts';

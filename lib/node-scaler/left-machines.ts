@@ -1,5 +1,6 @@
 import { groupBy } from '../group-by.ts';
 import { canonicalJson } from '../hash.ts';
+import { type OrphanOutcome, tryCall } from './context/tick-context.ts';
 import type { CronTimes } from './gameservernode/cron-times.ts';
 import { type GameServerNodeSpec, readSpec } from './gameservernode/spec.ts';
 import { sessionRulesIn, withProtection } from './plan/protection.ts';
@@ -12,7 +13,6 @@ import type { Memories } from './state/memory.ts';
 import type { ClusterSnapshot, GameServerNodeObject, Ledger } from './state/observation.ts';
 import type { LedgerStore, Provider } from './state/ports.ts';
 import { loadOf, nodeOf, type SessionRules, sessionsOn } from './state/sessions.ts';
-import { type OrphanOutcome, tryCall } from './state/tick-context.ts';
 
 /**
  * Machines that still have Berth's scale-in protection after their GameServerNode was deleted or pointed at another

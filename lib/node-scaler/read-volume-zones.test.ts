@@ -12,8 +12,8 @@ import {
 } from '../../test/beds/scaler-plain.ts';
 import { cronTimes } from '../cron/croner.ts';
 import { CallError } from '../errors.ts';
+import { ZONE_LABEL } from './fit/pod-fit.ts';
 import { readVolumeZones } from './read-volume-zones.ts';
-import { ZONE_LABEL } from './state/pod-fit.ts';
 
 const VOLUME = {
   claim: 'default/data',

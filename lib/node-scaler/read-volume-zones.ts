@@ -1,14 +1,14 @@
 import { SCALER } from '../settings/settings.ts';
 import type { Clock, EpochMs } from '../time.ts';
+import { tryCall } from './context/tick-context.ts';
+import { ZONE_LABEL } from './fit/pod-fit.ts';
+import { withVolumeZones } from './fit/volume-zones.ts';
+import { hasUnreadyClaim, mayBelongTo, type WaitingPod } from './fit/waiting-pods.ts';
 import type { CronTimes } from './gameservernode/cron-times.ts';
 import { maxReplicasAt, targetAt } from './gameservernode/target.ts';
 import { membershipOf } from './state/membership.ts';
 import type { ClusterSnapshot, PoolState } from './state/observation.ts';
-import { ZONE_LABEL } from './state/pod-fit.ts';
 import type { Cluster } from './state/ports.ts';
-import { tryCall } from './state/tick-context.ts';
-import { withVolumeZones } from './state/volume-zones.ts';
-import { hasUnreadyClaim, mayBelongTo, type WaitingPod } from './state/waiting-pods.ts';
 
 type ScaledGroup = Pick<PoolState, 'spec' | 'group' | 'ledger'>;
 

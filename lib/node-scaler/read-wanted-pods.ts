@@ -1,8 +1,8 @@
 import { SCALER } from '../settings/settings.ts';
+import { tryCall } from './context/tick-context.ts';
 import { ownersLackingPods, ownerText } from './plan/moved-owners.ts';
 import type { ClusterSnapshot, PodOwner, PoolState } from './state/observation.ts';
 import type { Cluster } from './state/ports.ts';
-import { tryCall } from './state/tick-context.ts';
 
 /**
  * Asks the owners that have fewer pods since a shrink step how many they want. The permission is optional, so an owner

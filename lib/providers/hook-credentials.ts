@@ -2,7 +2,7 @@ import { createSecureContext } from 'node:tls';
 import { awsError } from '../aws/call-errors.ts';
 import { abortable, limitedClient } from '../aws/requests.ts';
 import { CallError } from '../errors.ts';
-import type { HookSettings } from '../node-scaler/state/cluster-settings.ts';
+import type { HookSettings } from '../node-scaler/clusters/cluster-settings.ts';
 import type { Clock } from '../time.ts';
 
 /** What shows a hook that Berth is calling: a bearer token, or a client certificate with its key in one PEM text. */

@@ -1,7 +1,7 @@
 import { CallError } from '../errors.ts';
+import { onlyOnce } from '../node-scaler/context/tick-context.ts';
 import type { KarpenterPool } from '../node-scaler/state/observation.ts';
 import type { KarpenterPools, Provider } from '../node-scaler/state/ports.ts';
-import { onlyOnce } from '../node-scaler/state/tick-context.ts';
 import { SCALER } from '../settings/settings.ts';
 import { listed } from '../text.ts';
 import { minikube } from './minikube.ts';

@@ -11,6 +11,7 @@ const rules = createRequire(import.meta.url)('../../.dependency-cruiser.cjs') as
 const TARGETS: Files = {
   'lib/settings/settings.ts': 'export const LIMIT = 1;\n',
   'lib/node-scaler/check/check-groups.ts': 'export const check = 1;\n',
+  'lib/node-scaler/keep/workloads.ts': 'export const kept = 1;\n',
   'lib/store/tables.ts': 'export const TABLES = 1;\n',
   'lib/store/put.ts': 'export interface Put {\n  a: 1;\n}\nexport const put = 1;\n',
   'lib/client/index.ts': "import { put } from '../store/put.ts';\nexport const submit = put;\n",
@@ -76,6 +77,9 @@ const WRONG: readonly (readonly [file: string, imported: string, rule: string])[
   ['lib/plan-applier/to-store.ts', '../store/put.ts', 'pure-imports-no-adapter'],
   ['lib/task-reaper/to-client.ts', '../client/index.ts', 'pure-imports-no-adapter'],
   ['lib/model/to-kubernetes.ts', '../kubernetes/pods.ts', 'pure-imports-no-adapter'],
+  ['lib/node-scaler/state/to-keep.ts', '../keep/workloads.ts', 'scaler-imports-point-down'],
+  ['lib/node-scaler/fit/to-keep.ts', '../keep/workloads.ts', 'scaler-imports-point-down'],
+  ['lib/node-scaler/plan/to-check.ts', '../check/check-groups.ts', 'scaler-imports-point-down'],
   ['lib/node-scaler/plan/to-check.ts', '../check/check-groups.ts', 'scaling-uses-no-forecast'],
   ['lib/node-scaler/act/to-check.ts', '../check/check-groups.ts', 'scaling-uses-no-forecast'],
   ['lib/node-scaler/to-aws.ts', '../aws/groups.ts', 'pure-imports-no-adapter'],
@@ -142,7 +146,7 @@ describe('imports between the folders', () => {
   it('has a forbidden import here for every rule', () => {
     const elsewhere = ['no-cycle', 'no-orphan'];
     const shown = new Set([...WRONG.map(([, , rule]) => rule), ...elsewhere]);
-    expect([...shown].sort()).toEqual((rules.forbidden ?? []).map(({ name }) => name).sort());
+    expect(shown).toEqual(new Set(rules.forbidden?.map(({ name }) => name)));
   });
 
   // dependency-cruiser reports nothing if it cannot read TypeScript, as with version 7 of the compiler.

@@ -1,6 +1,6 @@
 import { cronTimes } from '../../lib/cron/croner.ts';
+import type { ClusterSettings } from '../../lib/node-scaler/clusters/cluster-settings.ts';
 import { type ClusterOutcome, reconcileCluster } from '../../lib/node-scaler/reconcile-cluster.ts';
-import type { ClusterSettings } from '../../lib/node-scaler/state/cluster-settings.ts';
 import { type CloudMemory, type CloudReach, reachOutsideEks } from '../../lib/providers/clouds/reach.ts';
 import { SCALER } from '../../lib/settings/settings.ts';
 import type { EpochMs } from '../../lib/time.ts';

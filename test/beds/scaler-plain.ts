@@ -1,4 +1,5 @@
 import { cronTimes } from '../../lib/cron/croner.ts';
+import type { WaitingPod } from '../../lib/node-scaler/fit/waiting-pods.ts';
 import { readSpec } from '../../lib/node-scaler/gameservernode/spec.ts';
 import { NODE_ANNOTATIONS } from '../../lib/node-scaler/state/annotations.ts';
 import type { GroupNodes, PoolNode } from '../../lib/node-scaler/state/node-pool.ts';
@@ -10,7 +11,6 @@ import type {
   ObservedPod,
   PoolState,
 } from '../../lib/node-scaler/state/observation.ts';
-import type { WaitingPod } from '../../lib/node-scaler/state/waiting-pods.ts';
 import type { EpochMs } from '../../lib/time.ts';
 
 /** Builders for the plain data that a tick decides from. Each makes one thing, and `fields` overrides its defaults. */

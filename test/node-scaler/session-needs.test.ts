@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { cronTimes } from '../../lib/cron/croner.ts';
+import { RemainingRoom } from '../../lib/node-scaler/keep/remaining-room.ts';
 import { reconcilePools } from '../../lib/node-scaler/reconcile-pools.ts';
 import { type ObservedPod, POD_ANNOTATIONS } from '../../lib/node-scaler/state/observation.ts';
-import { RemainingRoom } from '../../lib/node-scaler/state/remaining-room.ts';
 import { SCALER } from '../../lib/settings/settings.ts';
 import type { EpochMs } from '../../lib/time.ts';
 import type { ScalerBed } from '../beds/scaler.ts';

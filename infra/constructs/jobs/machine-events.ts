@@ -6,7 +6,7 @@ import {
   accountOfCluster,
   type ClusterSettings,
   isAwsRegion,
-} from '../../../lib/node-scaler/state/cluster-settings.ts';
+} from '../../../lib/node-scaler/clusters/cluster-settings.ts';
 import { chunksOf } from '../../../lib/store/chunks.ts';
 import { acknowledge } from '../acknowledge.ts';
 

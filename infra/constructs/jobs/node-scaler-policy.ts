@@ -1,5 +1,5 @@
 import type * as iam from 'aws-cdk-lib/aws-iam';
-import { type ClusterSettings, ENTRA_EXCHANGE, isOwnEks } from '../../../lib/node-scaler/state/cluster-settings.ts';
+import { type ClusterSettings, ENTRA_EXCHANGE, isOwnEks } from '../../../lib/node-scaler/clusters/cluster-settings.ts';
 import { BY_NODE_INDEX } from '../../../lib/store/tables.ts';
 import { allow, type FunctionResources } from '../berth-function.ts';
 import { type AccountPlace, changing, reading, seeingGroups } from '../cluster-rights.ts';

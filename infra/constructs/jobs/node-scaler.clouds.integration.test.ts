@@ -1,7 +1,7 @@
 import { App, CfnParameter, Stack } from 'aws-cdk-lib';
 import { Template } from 'aws-cdk-lib/assertions';
 import { expect, test } from 'vitest';
-import { readClusters } from '../../../lib/node-scaler/state/cluster-settings.ts';
+import { readClusters } from '../../../lib/node-scaler/clusters/cluster-settings.ts';
 import { AKS, GKE } from '../../../sim/clouds/identities.ts';
 import { BerthControlPlane } from '../control-plane.ts';
 import type { BerthCluster } from '../props.ts';

@@ -1,7 +1,7 @@
 import { Duration, Stack } from 'aws-cdk-lib';
 import type * as lambda from 'aws-cdk-lib/aws-lambda';
 import { Construct } from 'constructs';
-import { type ClusterSettings, clustersJson } from '../../../lib/node-scaler/state/cluster-settings.ts';
+import { type ClusterSettings, clustersJson } from '../../../lib/node-scaler/clusters/cluster-settings.ts';
 import { CLUSTERS_ENV, MONITORING_ENV, type TableName } from '../../../lib/store/tables.ts';
 import { allow, BerthFunction, type VpcSettings } from '../berth-function.ts';
 import { nodeScalerRoleName } from '../names.ts';

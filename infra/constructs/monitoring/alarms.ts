@@ -1,6 +1,6 @@
 import * as cloudwatch from 'aws-cdk-lib/aws-cloudwatch';
 import type * as lambda from 'aws-cdk-lib/aws-lambda';
-import type { ClusterSettings } from '../../../lib/node-scaler/state/cluster-settings.ts';
+import type { ClusterSettings } from '../../../lib/node-scaler/clusters/cluster-settings.ts';
 import { LATE_STREAM_SECONDS } from '../../../lib/settings/alarm-metrics.ts';
 import type { TableName } from '../../../lib/store/tables.ts';
 import { deadEventsPhysicalName, type QueueName } from '../names.ts';

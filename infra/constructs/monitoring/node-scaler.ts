@@ -1,7 +1,7 @@
 import { type Duration, Token } from 'aws-cdk-lib';
 import * as cloudwatch from 'aws-cdk-lib/aws-cloudwatch';
 import type * as lambda from 'aws-cdk-lib/aws-lambda';
-import { type ClusterSettings, clusterIdOf } from '../../../lib/node-scaler/state/cluster-settings.ts';
+import { type ClusterSettings, clusterIdOf } from '../../../lib/node-scaler/clusters/cluster-settings.ts';
 import { type BerthAlarm, graph, MINUTE, math, sumOf } from './parts.ts';
 
 /** The function of the node scaler, and its clusters. */

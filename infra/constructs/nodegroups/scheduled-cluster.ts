@@ -2,7 +2,7 @@ import { Names, Stack, Token } from 'aws-cdk-lib';
 import { Construct } from 'constructs';
 import { objectsIn } from '../../../lib/installation/manifest-objects.ts';
 import { manifestText, PERMISSION_MANIFESTS } from '../../../lib/installation/manifests.ts';
-import type { ClusterSettings } from '../../../lib/node-scaler/state/cluster-settings.ts';
+import type { ClusterSettings } from '../../../lib/node-scaler/clusters/cluster-settings.ts';
 import type { Problem } from '../../../lib/schema.ts';
 import { accessEntryOf } from '../access-entries.ts';
 import { AddedGroups } from './added-groups.ts';

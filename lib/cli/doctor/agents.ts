@@ -2,7 +2,7 @@ import { type Reached, reach, scalerRecords } from '../../client/answers/groups/
 import { groupNoteText } from '../../client/answers/groups/group-notes.ts';
 import { type PoolView, poolView } from '../../client/answers/groups/group-view.ts';
 import type { ClusterRecords } from '../../client/answers/groups/over-clusters.ts';
-import { type ClusterSettings, clusterIdOf } from '../../node-scaler/state/cluster-settings.ts';
+import { type ClusterSettings, clusterIdOf } from '../../node-scaler/clusters/cluster-settings.ts';
 import { systemClock } from '../../time.ts';
 import type { CommandRun } from '../frame/context.ts';
 import { dryTick } from '../scaler/check.ts';

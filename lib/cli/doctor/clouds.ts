@@ -1,10 +1,10 @@
 import { cronTimes } from '../../cron/croner.ts';
 import type { KubernetesApi } from '../../kubernetes/api.ts';
+import type { ClusterSettings } from '../../node-scaler/clusters/cluster-settings.ts';
 import { usesNodepoolKey } from '../../node-scaler/gameservernode/original-design.ts';
 import { readSpec } from '../../node-scaler/gameservernode/spec.ts';
 import { limitWarnings } from '../../node-scaler/plan/warnings.ts';
 import type { ReachedCluster } from '../../node-scaler/reconcile-cluster.ts';
-import type { ClusterSettings } from '../../node-scaler/state/cluster-settings.ts';
 import type { EpochMs } from '../../time.ts';
 import type { Manifest } from '../scaler/installed.ts';
 import {

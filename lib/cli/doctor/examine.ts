@@ -3,7 +3,7 @@ import { clustersOf, knownClusters } from '../../client/answers/groups/clusters.
 import { tickedClusters } from '../../client/answers/groups/ticked-clusters.ts';
 import { readScalerPresence, unknownScalerText } from '../../client/answers/status/scaler-presence.ts';
 import { fromPackageRoot } from '../../installation/root.ts';
-import type { ClusterSettings } from '../../node-scaler/state/cluster-settings.ts';
+import type { ClusterSettings } from '../../node-scaler/clusters/cluster-settings.ts';
 import { CLUSTERS_ENV, QUEUE_ENV, TABLES } from '../../store/tables.ts';
 import type { CommandRun } from '../frame/context.ts';
 import { BadInputError, EXIT, type ExitStatus } from '../frame/io.ts';

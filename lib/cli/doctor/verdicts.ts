@@ -1,6 +1,6 @@
 import type { AccessEntry, Cluster } from '@aws-sdk/client-eks';
 import { haveTicksStopped } from '../../client/stored/ticks.ts';
-import type { ClusterSettings } from '../../node-scaler/state/cluster-settings.ts';
+import type { ClusterSettings } from '../../node-scaler/clusters/cluster-settings.ts';
 import type { StoredClusterState } from '../../store/scaler-store.ts';
 import { ageText, listed } from '../../text.ts';
 import type { EpochMs } from '../../time.ts';

@@ -1,8 +1,8 @@
+import { tryCall } from '../../node-scaler/context/tick-context.ts';
 import { KARPENTER_POOL_LABEL } from '../../node-scaler/gameservernode/karpenter-spec.ts';
 import { nodePoolOf } from '../../node-scaler/gameservernode/pool-targets.ts';
 import { isKarpenterController, openPoolCommand } from '../../node-scaler/state/karpenter.ts';
 import type { Cluster } from '../../node-scaler/state/ports.ts';
-import { tryCall } from '../../node-scaler/state/tick-context.ts';
 
 /** Warns of each closed NodePool that none of `objects` names, as after Berth was removed at night. */
 export async function checkClosedPools(

@@ -6,7 +6,7 @@ import { SCOPES } from '../../../sim/clouds/identities.ts';
 import { type BerthBed, startBerthBed } from '../../../test/beds/berth.ts';
 import { CLOUD_SETTINGS, CLOUDS, CloudBed, type CloudName } from '../../../test/beds/scaler-clouds.ts';
 import { berthCommand } from '../../../test/support/command.ts';
-import { clusterIdOf, clustersJson } from '../../node-scaler/state/cluster-settings.ts';
+import { clusterIdOf, clustersJson } from '../../node-scaler/clusters/cluster-settings.ts';
 import { scalerStore } from '../../store/scaler-store.ts';
 import { systemClock } from '../../time.ts';
 

@@ -1,7 +1,7 @@
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { cordonsIn, readClusterNodes } from '../../client/answers/groups/cordons.ts';
 import { overClusters, statusOf } from '../../client/answers/groups/over-clusters.ts';
-import { readClusters } from '../../node-scaler/state/cluster-settings.ts';
+import { readClusters } from '../../node-scaler/clusters/cluster-settings.ts';
 import { CLUSTERS_ENV } from '../../store/tables.ts';
 import type { Cli } from '../frame/context.ts';
 import { BadInputError } from '../frame/io.ts';

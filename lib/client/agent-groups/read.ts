@@ -1,7 +1,7 @@
 import type { StoredAgentGroup } from '../../agent-groups/ports.ts';
 import { isStoreError } from '../../errors.ts';
 import { AGENTS_CLUSTER } from '../../model/agent-group.ts';
-import { clusterIdOf, readClusters } from '../../node-scaler/state/cluster-settings.ts';
+import { clusterIdOf, readClusters } from '../../node-scaler/clusters/cluster-settings.ts';
 import { readAgentGroups } from '../../store/agent-group-items.ts';
 import { scalerStore } from '../../store/scaler-store.ts';
 import { CLUSTERS_ENV, TABLES } from '../../store/tables.ts';

@@ -1,7 +1,7 @@
 import { CallError } from '../../errors.ts';
 import { BadInputError } from '../../input/bytes.ts';
+import { clusterIdOf } from '../../node-scaler/clusters/cluster-settings.ts';
 import { NODE_ANNOTATIONS } from '../../node-scaler/state/annotations.ts';
-import { clusterIdOf } from '../../node-scaler/state/cluster-settings.ts';
 import type { GameServerNodeObject } from '../../node-scaler/state/observation.ts';
 import type { InspectableCluster } from '../../providers/reach-cluster.ts';
 import { SCALER } from '../../settings/settings.ts';

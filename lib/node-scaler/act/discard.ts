@@ -1,7 +1,3 @@
-import { cordonAnnotations, isPendingDelete, NODE_ANNOTATIONS } from '../state/annotations.ts';
-import { mayDiscard } from '../state/dead-machines.ts';
-import { instanceOf } from '../state/membership.ts';
-import type { DeadMachine, ObservedNode } from '../state/observation.ts';
 import {
   attempt,
   isGroupBusy,
@@ -11,7 +7,11 @@ import {
   rememberOperations,
   type TickContext,
   tryCall,
-} from '../state/tick-context.ts';
+} from '../context/tick-context.ts';
+import { cordonAnnotations, isPendingDelete, NODE_ANNOTATIONS } from '../state/annotations.ts';
+import { mayDiscard } from '../state/dead-machines.ts';
+import { instanceOf } from '../state/membership.ts';
+import type { DeadMachine, ObservedNode } from '../state/observation.ts';
 import { protectBeforeTermination } from './protection.ts';
 
 const DISCARD_REASONS = { failed: 'its launch failed, and it never joined', stopped: 'it is stopped' } as const;

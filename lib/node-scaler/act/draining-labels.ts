@@ -1,8 +1,8 @@
 import { SCALER } from '../../settings/settings.ts';
+import { attempt, type TickContext } from '../context/tick-context.ts';
 import { cordonerOf, isOnHold } from '../state/annotations.ts';
 import type { ClusterSnapshot, ObservedGameServer, ObservedNode } from '../state/observation.ts';
 import { nodeOf } from '../state/sessions.ts';
-import { attempt, type TickContext } from '../state/tick-context.ts';
 
 /** Agones's allocator never looks at nodes. A label lets an allocation avoid the servers on those that are draining. */
 

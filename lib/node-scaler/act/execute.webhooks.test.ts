@@ -1,7 +1,8 @@
 import { expect, it } from 'vitest';
 import { did, settledPool } from '../../../test/beds/scaler-pool.ts';
+import { NAMESPACE_NAME } from '../keep/webhook-matches.ts';
 import type { ObservedPod } from '../state/observation.ts';
-import { NAMESPACE_NAME, type PodWebhook } from '../state/webhooks.ts';
+import type { PodWebhook } from '../state/webhooks.ts';
 
 const POLICY: PodWebhook = {
   name: 'policy',

@@ -1,6 +1,6 @@
+import { attempt, mayBegin, type ObjectContext, type TickContext, updateLedger } from '../context/tick-context.ts';
 import { type Annotations, NODE_ANNOTATIONS } from '../state/annotations.ts';
 import { type KarpenterPool, type Ledger, type ObservedNode, POD_ANNOTATIONS } from '../state/observation.ts';
-import { attempt, mayBegin, type ObjectContext, type TickContext, updateLedger } from '../state/tick-context.ts';
 
 /**
  * Stops Karpenter from launching machines for a NodePool. The pool is first recorded in the ledger, so that it is

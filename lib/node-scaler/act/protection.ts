@@ -1,10 +1,10 @@
+import { attempt, mayBegin, type TickContext, updateLedger } from '../context/tick-context.ts';
 import { machinesToProtect, pendingTerminations, sessionRulesToStore, withProtection } from '../plan/protection.ts';
 import type { PlannedAction } from '../state/actions.ts';
 import { hasLasted } from '../state/annotations.ts';
 import { liveMachines } from '../state/node-pool.ts';
 import type { Group } from '../state/observation.ts';
 import { sessionsOn } from '../state/sessions.ts';
-import { attempt, mayBegin, type TickContext, updateLedger } from '../state/tick-context.ts';
 import { machinesInOverfullZones, scalingGroupsOf, withoutMachines } from '../state/zones.ts';
 
 type Protect = Extract<PlannedAction, { kind: 'protect' }>;

@@ -1,6 +1,6 @@
+import { attempt, mayBegin, type TickContext } from '../context/tick-context.ts';
 import { unwarnedSessionsOn } from '../plan/announcements.ts';
 import type { PoolNode } from '../state/node-pool.ts';
-import { attempt, mayBegin, type TickContext } from '../state/tick-context.ts';
 
 /** Annotates the node's GameServers that have a session, to warn them that AWS is about to terminate the machine. */
 export async function warnSessions(context: TickContext, node: PoolNode): Promise<void> {

@@ -1,10 +1,10 @@
 import { groupBy } from '../../group-by.ts';
+import { zoneOf } from '../fit/room.ts';
+import { zonesOfVolume } from '../fit/volume-zones.ts';
 import type { Warning } from '../report/warning.ts';
 import type { PoolNode } from '../state/node-pool.ts';
 import type { ObservedPod } from '../state/observation.ts';
 import type { ClaimedVolume } from '../state/ports.ts';
-import { zoneOf } from '../state/room.ts';
-import { zonesOfVolume } from '../state/volume-zones.ts';
 import type { CheckedGroup } from './coming-drains.ts';
 import { isZonal } from './missing-zones.ts';
 import { workloadNamesOf } from './workload-names.ts';

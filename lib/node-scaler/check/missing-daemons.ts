@@ -1,8 +1,8 @@
+import { mayRunOn } from '../fit/pod-fit.ts';
+import { outranks } from '../fit/preemption.ts';
+import { fits, occupy, podsByNodeIn, roomOn, uncordoned, zoneOf } from '../fit/room.ts';
 import type { Warning } from '../report/warning.ts';
 import type { ObservedPod } from '../state/observation.ts';
-import { mayRunOn } from '../state/pod-fit.ts';
-import { outranks } from '../state/preemption.ts';
-import { fits, occupy, podsByNodeIn, roomOn, uncordoned, zoneOf } from '../state/room.ts';
 import { type CheckedGroup, everScalesToZero } from './coming-drains.ts';
 import { workloadNamesOf } from './workload-names.ts';
 

@@ -1,13 +1,13 @@
 import type { EpochMs } from '../../time.ts';
+import { emptyNodesOf, templateNodesOf } from '../fit/node-templates.ts';
+import { findSleepingGroups, isAtZero, type KnownGroup, knownTaintsOf } from '../fit/sleeping-groups.ts';
+import { podsIn, podsThatNeedNodes, type WaitingPod } from '../fit/waiting-pods.ts';
 import type { CronTimes } from '../gameservernode/cron-times.ts';
 import { maxReplicasAt, targetAt } from '../gameservernode/target.ts';
 import { planPodDemand } from '../plan/pod-demand.ts';
 import type { Warning, WarningsByObject } from '../report/warning.ts';
 import { classify } from '../state/node-pool.ts';
-import { emptyNodesOf, templateNodesOf } from '../state/node-templates.ts';
 import type { PoolState } from '../state/observation.ts';
-import { findSleepingGroups, isAtZero, type KnownGroup, knownTaintsOf } from '../state/sleeping-groups.ts';
-import { podsIn, podsThatNeedNodes, type WaitingPod } from '../state/waiting-pods.ts';
 import { asKnownGroup, asPending, type CheckedGroup, targetChangeTimes } from './coming-drains.ts';
 import { findSleepingPods, withoutNodes } from './coming-removals.ts';
 import { workloadNamesOf } from './workload-names.ts';

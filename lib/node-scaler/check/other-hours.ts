@@ -1,8 +1,8 @@
 import type { EpochMs } from '../../time.ts';
+import { asksForNoNode, GroupHours } from '../fit/group-hours.ts';
 import type { CronTimes } from '../gameservernode/cron-times.ts';
 import { rememberedTimes } from '../gameservernode/remembered-times.ts';
 import { maxReplicasAt } from '../gameservernode/target.ts';
-import { asksForNoNode, GroupHours } from '../state/group-hours.ts';
 import { type CheckedGroup, targetChangeTimes } from './coming-drains.ts';
 
 /** True if `other` can grow while `home` is awake, at some time of the coming week, and would then change the hours of its pods. */

@@ -1,8 +1,8 @@
 import { groupBy } from '../../group-by.ts';
 import { listed } from '../../text.ts';
+import { ownerKeyOf } from '../keep/workloads.ts';
 import type { ObservedPod } from '../state/observation.ts';
-import { workloadNameOf } from '../state/waiting-pods.ts';
-import { ownerKeyOf } from '../state/workloads.ts';
+import { workloadNameOf } from '../state/sessions.ts';
 
 const MAX_WORKLOADS_IN_MESSAGE = 10;
 

@@ -1,5 +1,6 @@
 import { SCALER } from '../../settings/settings.ts';
 import type { EpochMs } from '../../time.ts';
+import { countPendingServers, serversPerNodeByRequests } from '../fit/places.ts';
 import type { CronTimes } from '../gameservernode/cron-times.ts';
 import type { GameServerNodeSpec } from '../gameservernode/spec.ts';
 import { exactOverridesAt, mayShrinkAt, type Target, targetAt } from '../gameservernode/target.ts';
@@ -8,7 +9,6 @@ import { hasLasted } from '../state/annotations.ts';
 import type { BufferMemory } from '../state/memory.ts';
 import { type GroupNodes, nodesOf, type PoolNode } from '../state/node-pool.ts';
 import type { PoolState } from '../state/observation.ts';
-import { countPendingServers, serversPerNodeByRequests } from '../state/places.ts';
 import { classifyServer } from '../state/sessions.ts';
 import { recentPeaksAbove } from './hold-down.ts';
 

@@ -1,20 +1,14 @@
 import { SCALER } from '../../settings/settings.ts';
 import type { EpochMs } from '../../time.ts';
+import { GroupHours } from '../fit/group-hours.ts';
+import { mayHaveZonalVolume, volumeZonesIn } from '../fit/volume-zones.ts';
+import { type EquivalentPods, podsIn, podsThatNeedNodes, type WaitingPod, waitingPodsOf } from '../fit/waiting-pods.ts';
 import type { CronTimes } from '../gameservernode/cron-times.ts';
 import { maxReplicasAt } from '../gameservernode/target.ts';
 import { hasLasted } from '../state/annotations.ts';
-import { GroupHours } from '../state/group-hours.ts';
 import { classify, nodesOf } from '../state/node-pool.ts';
 import type { Group, PoolState } from '../state/observation.ts';
 import { perSnapshot } from '../state/per-snapshot.ts';
-import { mayHaveZonalVolume, volumeZonesIn } from '../state/volume-zones.ts';
-import {
-  type EquivalentPods,
-  podsIn,
-  podsThatNeedNodes,
-  type WaitingPod,
-  waitingPodsOf,
-} from '../state/waiting-pods.ts';
 import { findGivenUpPods, mayNeedZone } from './pod-rounds.ts';
 import { withinSpread } from './spread-share.ts';
 import { findSkippedZones } from './zone-probes.ts';

@@ -9,7 +9,7 @@ import {
   aPoolState,
   nodesInZones,
 } from '../../../test/beds/scaler-plain.ts';
-import type { WaitingPod } from '../state/waiting-pods.ts';
+import type { WaitingPod } from '../fit/waiting-pods.ts';
 import { planScaleUpRound } from './pod-rounds.ts';
 
 const WEB = aPendingPod('web', {}, { since: ago(9) });

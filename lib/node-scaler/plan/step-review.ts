@@ -1,16 +1,16 @@
 import { SCALER } from '../../settings/settings.ts';
 import type { EpochMs } from '../../time.ts';
+import { mayRunOn } from '../fit/pod-fit.ts';
+import { fits, podsByNodeIn, roomOn, uncordoned } from '../fit/room.ts';
+import { findSleepingGroupFor, isExpendable, podsIn, unschedulableIn, type WaitingPod } from '../fit/waiting-pods.ts';
+import { hasRoomOn } from '../keep/workloads.ts';
 import { hasLasted } from '../state/annotations.ts';
 import type { StepMemory } from '../state/memory.ts';
 import { type GroupNodes, nodesOf, type PoolNode } from '../state/node-pool.ts';
 import type { ObservedPod, PoolState } from '../state/observation.ts';
-import { mayRunOn } from '../state/pod-fit.ts';
 import { refusalsOf } from '../state/refusals.ts';
-import { fits, podsByNodeIn, roomOn, uncordoned } from '../state/room.ts';
 import { hasOnlyEvictablePods, wouldLoseWork } from '../state/sessions.ts';
 import { isInShrinkStep, podsOf, replacementKeyOf, workloadsMovingFrom, workloadsNotYetMoved } from '../state/steps.ts';
-import { findSleepingGroupFor, isExpendable, podsIn, unschedulableIn, type WaitingPod } from '../state/waiting-pods.ts';
-import { hasRoomOn } from '../state/workloads.ts';
 import { mayBeUncordoned } from './scale-up.ts';
 
 /** Cancels shrink steps whose pods could not be moved, and records which workloads to leave alone for a while. */

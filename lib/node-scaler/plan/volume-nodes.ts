@@ -1,6 +1,6 @@
+import { fits, occupy, podsByNodeIn, type Room, roomOn, zoneOf } from '../fit/room.ts';
 import type { PoolNode } from '../state/node-pool.ts';
 import type { ClusterSnapshot, ObservedPod } from '../state/observation.ts';
-import { fits, occupy, podsByNodeIn, type Room, roomOn, zoneOf } from '../state/room.ts';
 
 /**
  * Finds the draining nodes without which a pod with a volume would stay Pending, because it fits on no active node of

@@ -1,14 +1,14 @@
-import { type GroupNodes, missingMachines, overdueParts } from '../state/node-pool.ts';
-import type { Group, PoolState } from '../state/observation.ts';
-import { countNodesFor } from '../state/packing.ts';
-import { volumeZonesIn } from '../state/volume-zones.ts';
+import { countNodesFor } from '../fit/packing.ts';
+import { volumeZonesIn } from '../fit/volume-zones.ts';
 import {
   type EquivalentPods,
   onlyPods,
   podsThatNeedNodes,
   type WaitingPod,
   waitingPodsOf,
-} from '../state/waiting-pods.ts';
+} from '../fit/waiting-pods.ts';
+import { type GroupNodes, missingMachines, overdueParts } from '../state/node-pool.ts';
+import type { Group, PoolState } from '../state/observation.ts';
 
 /**
  * The further machines that each node group of a list needs for the Pending pods whose volumes it is the first to reach.

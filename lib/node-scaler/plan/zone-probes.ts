@@ -1,12 +1,12 @@
 import { SCALER } from '../../settings/settings.ts';
+import { zonesOfPool } from '../fit/node-templates.ts';
+import { zoneOf } from '../fit/room.ts';
+import { volumeZonesIn } from '../fit/volume-zones.ts';
+import type { WaitingPod } from '../fit/waiting-pods.ts';
 import { hasLasted } from '../state/annotations.ts';
 import type { ZoneProbe } from '../state/memory.ts';
 import { type GroupNodes, isUnused, nodesOf } from '../state/node-pool.ts';
-import { zonesOfPool } from '../state/node-templates.ts';
 import type { PoolState } from '../state/observation.ts';
-import { zoneOf } from '../state/room.ts';
-import { volumeZonesIn } from '../state/volume-zones.ts';
-import type { WaitingPod } from '../state/waiting-pods.ts';
 import { mayBeUncordoned } from './scale-up.ts';
 
 /** Tries a zone again that had no capacity when pods needed it. Auto Scaling then launches elsewhere, and reports no shortage. */

@@ -1,4 +1,3 @@
-import type { NodeRegistry } from '../state/ports.ts';
 import {
   type ObjectContext,
   type OrphanOutcome,
@@ -6,7 +5,8 @@ import {
   type RegisteredOrphan,
   recordError,
   tryCall,
-} from '../state/tick-context.ts';
+} from '../context/tick-context.ts';
+import type { NodeRegistry } from '../state/ports.ts';
 import { registrationFailure } from './plan.ts';
 import { hasTime, PoolSync } from './pool-sync.ts';
 

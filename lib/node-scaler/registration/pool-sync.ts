@@ -1,7 +1,7 @@
+import { attempt, type ObjectContext, recordError, updateLedger } from '../context/tick-context.ts';
 import type { GroupNodes } from '../state/node-pool.ts';
 import type { InstanceLocation, Ledger, ObservedNode, RegisteredNode, Registration } from '../state/observation.ts';
 import type { NodeRegistry } from '../state/ports.ts';
-import { attempt, type ObjectContext, recordError, updateLedger } from '../state/tick-context.ts';
 import { isAllowed, notAllowedToLeave } from './allowed-pools.ts';
 import { type FateView, machineFateOf, machinesToLocate } from './machine-fate.ts';
 import { BERTH_LABELS, compareMachine, isRegisteredBy, type PresentNode, registrarOf } from './node-spec.ts';

@@ -1,8 +1,8 @@
+import { attempt, type CallResult, type TickContext, tryCall } from '../context/tick-context.ts';
 import type { GameServerNodeSpec } from '../gameservernode/spec.ts';
 import { membershipOf, unknownInstances } from '../state/membership.ts';
 import type { ClusterSnapshot, Group, InstanceLocation, RegisteredNode } from '../state/observation.ts';
 import type { NodeRegistry } from '../state/ports.ts';
-import { attempt, type CallResult, type TickContext, tryCall } from '../state/tick-context.ts';
 import { isAllowed } from './allowed-pools.ts';
 import { isMachineOf } from './node-spec.ts';
 

@@ -1,7 +1,7 @@
+import type { Registrations, TickContext } from '../context/tick-context.ts';
 import type { GroupNodes } from '../state/node-pool.ts';
 import type { PoolState } from '../state/observation.ts';
 import type { NodeRegistry } from '../state/ports.ts';
-import type { Registrations, TickContext } from '../state/tick-context.ts';
 import { isAllowed, notAllowed } from './allowed-pools.ts';
 import { unregisterDeletedObjects } from './deleted-objects.ts';
 import { registrationFailure } from './plan.ts';

@@ -1,8 +1,8 @@
 import { isoTime } from '../../time.ts';
+import { mayBegin, type TickContext, tryCall } from '../context/tick-context.ts';
 import { isCloudProvider, nodegroupsOf } from '../gameservernode/config.ts';
 import { hasLasted } from '../state/annotations.ts';
 import type { Ledger, PoolState } from '../state/observation.ts';
-import { mayBegin, type TickContext, tryCall } from '../state/tick-context.ts';
 
 /** Facts that only EKS knows about a node group. They are only reported, so a failure to read them stops nothing. */
 

@@ -1,11 +1,11 @@
 import { SCALER } from '../../settings/settings.ts';
 import type { Clock, EpochMs } from '../../time.ts';
+import { tryCall } from '../context/tick-context.ts';
 import type { TickError } from '../state/actions.ts';
 import { hasLasted } from '../state/annotations.ts';
 import type { Memories, PoolMemory } from '../state/memory.ts';
 import type { GameServerNodeObject } from '../state/observation.ts';
 import type { ClusterEvent, Objects } from '../state/ports.ts';
-import { tryCall } from '../state/tick-context.ts';
 import type { ObjectOutcome } from './accept.ts';
 import { actionEvents, conditionEvents, targetEvents } from './events.ts';
 import { isSameJson, statusJson } from './status-json.ts';

@@ -2,8 +2,7 @@ import { groupBy } from '../../group-by.ts';
 import { type Annotations, NODE_ANNOTATIONS } from './annotations.ts';
 import type { ClusterSnapshot, ObservedNode, ObservedPod } from './observation.ts';
 import { perSnapshot } from './per-snapshot.ts';
-import { fullName, isBatchPod, isRunning } from './sessions.ts';
-import { workloadNameOf } from './waiting-pods.ts';
+import { fullName, isBatchPod, isRunning, workloadNameOf } from './sessions.ts';
 
 /**
  * A *step* is one round of shrinking a group with `spec.maxReplicas`. It drains nodes whose pods are estimated to fit

@@ -1,9 +1,9 @@
 import { CallError } from '../../errors.ts';
+import { tryCall } from '../../node-scaler/context/tick-context.ts';
 import { taintsOf } from '../../node-scaler/gameservernode/config.ts';
 import { instanceOf } from '../../node-scaler/state/membership.ts';
 import type { CloudOperation, Group } from '../../node-scaler/state/observation.ts';
 import type { RecordOperations } from '../../node-scaler/state/ports.ts';
-import { tryCall } from '../../node-scaler/state/tick-context.ts';
 import type { Problem } from '../../schema.ts';
 import { errorOf, hasFailed, isFailedResize, isFailureOf, markOf } from './aks-failure.ts';
 import type { AgentPool, AzureApi } from './azure-api.ts';

@@ -2,7 +2,7 @@ import * as z from 'zod/mini';
 import { CallError } from '../../errors.ts';
 import type { BearerToken } from '../../kubernetes/api.ts';
 import type { Endpoint } from '../../kubernetes/exchange.ts';
-import { onlyOnce } from '../../node-scaler/state/tick-context.ts';
+import { onlyOnce } from '../../node-scaler/context/tick-context.ts';
 import { errorWithCode } from './error-text.ts';
 import { allPages, type CloudAnswer, type CloudCall, type CloudRequest, unlessNotFound } from './https.ts';
 

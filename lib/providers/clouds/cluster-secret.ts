@@ -4,7 +4,7 @@ import { CallError } from '../../errors.ts';
 import { withoutMark } from '../../json-syntax.ts';
 import type { BearerToken } from '../../kubernetes/api.ts';
 import type { Endpoint } from '../../kubernetes/exchange.ts';
-import type { KubernetesSettings } from '../../node-scaler/state/cloud-settings.ts';
+import type { KubernetesSettings } from '../../node-scaler/clusters/cloud-settings.ts';
 import type { Clock } from '../../time.ts';
 import { readSecret, SECRET_KEPT_MS } from '../hook-credentials.ts';
 

@@ -1,9 +1,9 @@
 import { randomUUID } from 'node:crypto';
 import { CallError } from '../../errors.ts';
+import { tryCall } from '../../node-scaler/context/tick-context.ts';
 import { lifecyclePhaseOf } from '../../node-scaler/state/node-pool.ts';
 import { type CloudOperation, type Group, WITHOUT_MACHINE } from '../../node-scaler/state/observation.ts';
 import type { RecordOperations } from '../../node-scaler/state/ports.ts';
-import { tryCall } from '../../node-scaler/state/tick-context.ts';
 import { autoscalerProblem, CloudPool, type OperationState, type PoolOf, type PoolReading } from './cloud-pool.ts';
 import { errorLine } from './error-text.ts';
 import { errorsText, type GoogleApi, type ManagedInstance, type NodePool, type ZoneGroup } from './google-api.ts';

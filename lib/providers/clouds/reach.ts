@@ -1,8 +1,8 @@
 import { type BearerToken, connectToApi, type KubernetesApi } from '../../kubernetes/api.ts';
 import type { Endpoint } from '../../kubernetes/exchange.ts';
 import { serviceAddress } from '../../kubernetes/services.ts';
+import type { ClusterSettings } from '../../node-scaler/clusters/cluster-settings.ts';
 import { CLOUD_PROVIDERS, type CloudProvider } from '../../node-scaler/gameservernode/config.ts';
-import type { ClusterSettings } from '../../node-scaler/state/cluster-settings.ts';
 import type { Provider } from '../../node-scaler/state/ports.ts';
 import { CustomProvider, type HooksWithoutSize } from '../custom.ts';
 import { hookCredentials } from '../hook-credentials.ts';

@@ -22,7 +22,7 @@ const TESTS: Readonly<Record<string, string>> = {
     'lib/plan-applier/{apply-plans,batch,check-plan,evaluate-*,events,moves,open-plan,plan-message*}.test.ts',
   'lib/node-scaler/gameservernode': 'lib/node-scaler/gameservernode/*.test.ts',
   'lib/node-scaler/registration': 'lib/node-scaler/registration/*.test.ts',
-  'lib/node-scaler': 'lib/node-scaler/{,plan/,act/,report/,state/}*.test.ts',
+  'lib/node-scaler': 'lib/node-scaler/{,plan/,act/,report/,state/,fit/,keep/,clusters/}*.test.ts',
   'lib/scheduler':
     'lib/scheduler/**/*.test.ts test/scheduler/!(*histories*|linear*|round-ahead*|*.integration).test.ts',
   'lib/agent-groups': 'lib/agent-groups/*.test.ts test/agent-groups/!(*histories*|*.database|*.integration).test.ts',

@@ -8,8 +8,8 @@ import { poolSpecSchema } from '../../../lib/model/pool.ts';
 import { NODE_REJECTION_CODES, PLAN_REJECTION_CODES } from '../../../lib/model/rejection-codes.ts';
 import { planResultSchema } from '../../../lib/model/result.ts';
 import { taskSchema } from '../../../lib/model/task.ts';
+import { REGION_PATTERN } from '../../../lib/node-scaler/clusters/cluster-settings.ts';
 import { CLOUD_PROVIDERS } from '../../../lib/node-scaler/gameservernode/config.ts';
-import { REGION_PATTERN } from '../../../lib/node-scaler/state/cluster-settings.ts';
 import { BOUNDS } from '../../../lib/settings/settings.ts';
 import { nodeReportSchema, reportsSchema, taskReportSchema } from '../../../lib/task-reporter/report.ts';
 import { NOTES, type Schema } from './compatibility.ts';
@@ -110,8 +110,8 @@ const PUBLISHED: Readonly<Record<string, Published>> = {
     schema: deploymentSchema,
     io: 'input',
     sources: [
-      'lib/node-scaler/state/cloud-settings.ts',
-      'lib/node-scaler/state/cluster-settings.ts',
+      'lib/node-scaler/clusters/cloud-settings.ts',
+      'lib/node-scaler/clusters/cluster-settings.ts',
       'infra/constructs/common-settings.ts',
       'infra/constructs/vpc-ids.ts',
       'infra/deployment.ts',

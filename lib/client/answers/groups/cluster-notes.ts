@@ -1,4 +1,4 @@
-import { accountOfCluster, type ClusterSettings, isAwsRegion } from '../../../node-scaler/state/cluster-settings.ts';
+import { accountOfCluster, type ClusterSettings, isAwsRegion } from '../../../node-scaler/clusters/cluster-settings.ts';
 import type { StoredClusterState } from '../../../store/scaler-store.ts';
 import { ageText } from '../../../text.ts';
 import type { EpochMs } from '../../../time.ts';

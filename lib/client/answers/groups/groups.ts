@@ -1,4 +1,4 @@
-import { readClusters } from '../../../node-scaler/state/cluster-settings.ts';
+import { readClusters } from '../../../node-scaler/clusters/cluster-settings.ts';
 import { CLUSTERS_ENV, TABLES } from '../../../store/tables.ts';
 import type { Connection, Env } from '../../connection.ts';
 import type { NodeGroups } from '../answers.ts';

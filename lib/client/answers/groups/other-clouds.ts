@@ -1,7 +1,7 @@
 import { execFile } from 'node:child_process';
 import { CallError } from '../../../errors.ts';
 import type { KubernetesApi } from '../../../kubernetes/api.ts';
-import { type ClusterSettings, clusterIdOf, isOnEks } from '../../../node-scaler/state/cluster-settings.ts';
+import { type ClusterSettings, clusterIdOf, isOnEks } from '../../../node-scaler/clusters/cluster-settings.ts';
 import { reachOutsideEks } from '../../../providers/clouds/reach.ts';
 import type { TokenSource } from '../../../providers/clouds/tokens.ts';
 import { oneLine } from '../../../schema.ts';

@@ -1,6 +1,6 @@
 import { ScanCommand } from '@aws-sdk/lib-dynamodb';
 import { AGENTS_CLUSTER } from '../../../model/agent-group.ts';
-import type { ClusterSettings } from '../../../node-scaler/state/cluster-settings.ts';
+import type { ClusterSettings } from '../../../node-scaler/clusters/cluster-settings.ts';
 import { scalerKey } from '../../../store/keys.ts';
 import { pagesOf } from '../../../store/pages.ts';
 import { TABLES } from '../../../store/tables.ts';

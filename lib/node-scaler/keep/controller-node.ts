@@ -1,13 +1,13 @@
 import type { EpochMs } from '../../time.ts';
+import { mayRunOn } from '../fit/pod-fit.ts';
+import { podsByNodeIn } from '../fit/room.ts';
+import { findOwner, isAtZero, type KnownGroup } from '../fit/sleeping-groups.ts';
 import type { CronTimes } from '../gameservernode/cron-times.ts';
-import { isPendingDelete } from './annotations.ts';
-import { isKarpenterController } from './karpenter.ts';
-import { isSelected } from './membership.ts';
-import type { ClusterSnapshot, ControllerNode, ObservedNode, ObservedPod } from './observation.ts';
-import { mayRunOn } from './pod-fit.ts';
-import { podsByNodeIn } from './room.ts';
-import { isRunning } from './sessions.ts';
-import { findOwner, isAtZero, type KnownGroup } from './sleeping-groups.ts';
+import { isPendingDelete } from '../state/annotations.ts';
+import { isKarpenterController } from '../state/karpenter.ts';
+import { isSelected } from '../state/membership.ts';
+import type { ClusterSnapshot, ControllerNode, ObservedNode, ObservedPod } from '../state/observation.ts';
+import { isRunning } from '../state/sessions.ts';
 import { isCritical, Workloads } from './workloads.ts';
 
 /**

@@ -1,14 +1,14 @@
 import { groupBy } from '../../group-by.ts';
 import { SCALER } from '../../settings/settings.ts';
 import type { EpochMs } from '../../time.ts';
-import { hasLasted } from './annotations.ts';
-import { isLongNotReady } from './health.ts';
-import type { Memories, PoolMemory } from './memory.ts';
-import type { GroupNodes, PoolNode } from './node-pool.ts';
-import type { ClusterSnapshot, ObservedNode, ObservedPod, PoolState } from './observation.ts';
-import { mayRunOn } from './pod-fit.ts';
-import { fits, podsByNodeIn, roomOn } from './room.ts';
-import { fullName, isBatchPod, isRunning } from './sessions.ts';
+import { mayRunOn } from '../fit/pod-fit.ts';
+import { fits, podsByNodeIn, roomOn } from '../fit/room.ts';
+import { hasLasted } from '../state/annotations.ts';
+import { isLongNotReady } from '../state/health.ts';
+import type { Memories, PoolMemory } from '../state/memory.ts';
+import type { GroupNodes, PoolNode } from '../state/node-pool.ts';
+import type { ClusterSnapshot, ObservedNode, ObservedPod, PoolState } from '../state/observation.ts';
+import { fullName, isBatchPod, isRunning } from '../state/sessions.ts';
 
 /** What a drain knows about the applications behind ordinary pods. */
 

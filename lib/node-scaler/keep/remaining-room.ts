@@ -1,6 +1,5 @@
 import { groupBy } from '../../group-by.ts';
 import { SCALER } from '../../settings/settings.ts';
-import type { ClusterSnapshot, ObservedNode, ObservedPod } from './observation.ts';
 import {
   fits,
   mayMoveTo,
@@ -11,8 +10,9 @@ import {
   type Room,
   roomOn,
   uncordoned,
-} from './room.ts';
-import { isRunning } from './sessions.ts';
+} from '../fit/room.ts';
+import type { ClusterSnapshot, ObservedNode, ObservedPod } from '../state/observation.ts';
+import { isRunning } from '../state/sessions.ts';
 import { acceptsPods } from './workloads.ts';
 
 /**

@@ -1,15 +1,16 @@
 import { groupBy } from '../../group-by.ts';
 import { SCALER } from '../../settings/settings.ts';
 import type { EpochMs } from '../../time.ts';
+import { podsByNodeIn } from '../fit/room.ts';
+import { findOwner, type KnownGroup } from '../fit/sleeping-groups.ts';
 import type { GameServerNodeSpec } from '../gameservernode/spec.ts';
-import { cordonedAtOf, cordonerOf, hasLasted, isOnHold, isPendingDelete, stageStartOf } from './annotations.ts';
-import { isLongNotReady } from './health.ts';
-import { isKarpenterController } from './karpenter.ts';
-import type { ClusterSnapshot, ControllerNode, ObservedNode, ObservedPod, PoolState } from './observation.ts';
-import { podsByNodeIn } from './room.ts';
-import { forbidsDisruption, neverEnds, type PodRole, podRoles } from './sessions.ts';
-import { findOwner, type KnownGroup } from './sleeping-groups.ts';
-import { matchPod, type PodWebhook, podsOfUnreadyWebhook, servesWebhook } from './webhooks.ts';
+import { cordonedAtOf, cordonerOf, hasLasted, isOnHold, isPendingDelete, stageStartOf } from '../state/annotations.ts';
+import { isLongNotReady } from '../state/health.ts';
+import { isKarpenterController } from '../state/karpenter.ts';
+import type { ClusterSnapshot, ControllerNode, ObservedNode, ObservedPod, PoolState } from '../state/observation.ts';
+import { forbidsDisruption, neverEnds, type PodRole, podRoles } from '../state/sessions.ts';
+import { type PodWebhook, podsOfUnreadyWebhook, servesWebhook } from '../state/webhooks.ts';
+import { matchPod } from './webhook-matches.ts';
 import { acceptsPods, awaitedWork, isCritical, startedDuringDrain, type Workloads } from './workloads.ts';
 
 /** A pod on another draining node that may still depend on a critical pod or a webhook. */

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import { aGroup, aPendingPod, aPoolState, aSnapshot, NOW, nodesInZones } from '../../../test/beds/scaler-plain.ts';
-import { memorySchema } from './memory.ts';
-import { classify } from './node-pool.ts';
-import type { ObservedPod, PoolState } from './observation.ts';
+import { memorySchema } from '../state/memory.ts';
+import { classify } from '../state/node-pool.ts';
+import type { ObservedPod, PoolState } from '../state/observation.ts';
 import { countNodesFor } from './packing.ts';
 import { podsThatNeedNodes, waitingPodsOf } from './waiting-pods.ts';
 

@@ -1,11 +1,11 @@
 import { groupBy } from '../../group-by.ts';
 import { SCALER } from '../../settings/settings.ts';
-import { hasLasted } from './annotations.ts';
-import { classify, type GroupNodes, nodesOf } from './node-pool.ts';
+import { hasLasted } from '../state/annotations.ts';
+import { classify, type GroupNodes, nodesOf } from '../state/node-pool.ts';
+import type { ObservedPod, PoolState } from '../state/observation.ts';
+import { podRoles } from '../state/sessions.ts';
 import { type EmptyNode, emptyNodesOf, isDevice } from './node-templates.ts';
-import type { ObservedPod, PoolState } from './observation.ts';
 import { mayRunOn } from './pod-fit.ts';
-import { podRoles } from './sessions.ts';
 
 /** Calculates how many pods fit on a node template, and which Pending game servers a new node could run. */
 

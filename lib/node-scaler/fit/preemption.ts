@@ -1,9 +1,9 @@
 import { groupBy } from '../../group-by.ts';
-import type { ClusterSnapshot, ObservedNode, ObservedPod } from './observation.ts';
-import { perSnapshot } from './per-snapshot.ts';
+import type { ClusterSnapshot, ObservedNode, ObservedPod } from '../state/observation.ts';
+import { perSnapshot } from '../state/per-snapshot.ts';
+import { fullName, isProtected, podRoles, type SessionRules } from '../state/sessions.ts';
 import { mayRunOn } from './pod-fit.ts';
 import { fits, occupy, podsByNodeIn, roomOn, uncordoned } from './room.ts';
-import { fullName, isProtected, podRoles, type SessionRules } from './sessions.ts';
 
 /**
  * The scheduler makes room for a pod by deleting pods of a lower priority. It does so even against a disruption budget,

@@ -1,6 +1,6 @@
-import type { Constraints, Group, ObservedPod } from './observation.ts';
+import type { Constraints, Group, ObservedPod } from '../state/observation.ts';
+import type { ClaimedVolume } from '../state/ports.ts';
 import { ZONE_LABEL } from './pod-fit.ts';
-import type { ClaimedVolume } from './ports.ts';
 
 /** Finds the zones in which a Pending pod can reach its volumes. */
 

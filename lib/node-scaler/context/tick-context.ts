@@ -4,11 +4,13 @@ import { SCALER } from '../../settings/settings.ts';
 import { countedNoun } from '../../text.ts';
 import type { Clock, EpochMs } from '../../time.ts';
 import type { GameServerNodeSpec } from '../gameservernode/spec.ts';
-import type { Action, Finding, Operation, Report, TickError } from './actions.ts';
-import { hasLasted } from './annotations.ts';
-import type { UnfinishedWork } from './closing-work.ts';
-import type { NeededPods } from './needed-pods.ts';
-import type { GroupNodes, PoolNode } from './node-pool.ts';
+import type { UnfinishedWork } from '../keep/closing-work.ts';
+import type { NeededPods } from '../keep/needed-pods.ts';
+import type { SessionHold, SessionNeeds } from '../keep/session-needs.ts';
+import type { Workloads } from '../keep/workloads.ts';
+import type { Action, Finding, Operation, Report, TickError } from '../state/actions.ts';
+import { hasLasted } from '../state/annotations.ts';
+import type { GroupNodes, PoolNode } from '../state/node-pool.ts';
 import type {
   CloudOperation,
   ClusterSnapshot,
@@ -20,11 +22,9 @@ import type {
   ObservedNode,
   ObservedPod,
   PoolState,
-} from './observation.ts';
-import type { Cluster, LedgerStore, NodePatch, Provider } from './ports.ts';
-import type { SessionHold, SessionNeeds } from './session-needs.ts';
-import type { PodWebhooks } from './webhooks.ts';
-import type { Workloads } from './workloads.ts';
+} from '../state/observation.ts';
+import type { Cluster, LedgerStore, NodePatch, Provider } from '../state/ports.ts';
+import type { PodWebhooks } from '../state/webhooks.ts';
 
 /**
  * The state that all actions for one GameServerNode share in a tick: the clients, the deadline, and the results so far.

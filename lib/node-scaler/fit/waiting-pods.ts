@@ -1,15 +1,15 @@
 import { groupBy } from '../../group-by.ts';
 import { SCALER } from '../../settings/settings.ts';
 import { nodegroupsOf, taintsOf } from '../gameservernode/config.ts';
-import { hasLasted } from './annotations.ts';
-import { isStartupTaint, taintText } from './health.ts';
-import type { GroupNodes } from './node-pool.ts';
+import { hasLasted } from '../state/annotations.ts';
+import { isStartupTaint, taintText } from '../state/health.ts';
+import type { GroupNodes } from '../state/node-pool.ts';
+import type { ObservedNode, ObservedPod, PoolState, Taint, UnschedulableState } from '../state/observation.ts';
+import { perSnapshot } from '../state/per-snapshot.ts';
+import { podRoles } from '../state/sessions.ts';
 import { besideVolumes, type EmptyNode, emptyNodesIn, newNodesOf } from './node-templates.ts';
-import type { ObservedNode, ObservedPod, PoolState, Taint, UnschedulableState } from './observation.ts';
-import { perSnapshot } from './per-snapshot.ts';
 import { countPlacesFor } from './places.ts';
 import { mayRunOn } from './pod-fit.ts';
-import { podRoles } from './sessions.ts';
 import { volumeZonesIn } from './volume-zones.ts';
 
 /** Finds the Pending pods that a node group should run, and whether a new node would fit them. */
@@ -139,12 +139,4 @@ export function podsIn(waiting: readonly EquivalentPods[]): WaitingPod[] {
 
 export function onlyPods(waiting: readonly EquivalentPods[], isKept: (pod: WaitingPod) => boolean): EquivalentPods[] {
   return waiting.map((alike) => ({ ...alike, pods: alike.pods.filter(isKept) })).filter(({ pods }) => pods.length > 0);
-}
-
-/**
- * `namespace/name` of a pod's workload. Each StatefulSet pod counts as its own, because it has its own volume. The Jobs
- * of a CronJob count as one, so their timestamp suffix is removed.
- */
-export function workloadNameOf({ namespace, name, ownerKind, ownerName = name }: ObservedPod): string {
-  return `${namespace}/${ownerKind === 'StatefulSet' ? name : ownerName.replace(/-\d{8}$/, '')}`;
 }

@@ -1,13 +1,13 @@
 import { groupBy } from '../../group-by.ts';
 import { amountOfQuantity } from '../../model/quantity.ts';
 import { SCALER } from '../../settings/settings.ts';
-import { hasLasted } from './annotations.ts';
-import type { PodDemandMemory } from './memory.ts';
-import { type GroupNodes, nodesOf } from './node-pool.ts';
-import type { Group, ObservedNode, PoolState, UnschedulableState } from './observation.ts';
-import { perSnapshot } from './per-snapshot.ts';
+import { hasLasted } from '../state/annotations.ts';
+import type { PodDemandMemory } from '../state/memory.ts';
+import { type GroupNodes, nodesOf } from '../state/node-pool.ts';
+import type { Group, ObservedNode, PoolState, UnschedulableState } from '../state/observation.ts';
+import { perSnapshot } from '../state/per-snapshot.ts';
+import { isRunning } from '../state/sessions.ts';
 import { ZONE_LABEL } from './pod-fit.ts';
-import { isRunning } from './sessions.ts';
 import { volumeZonesIn } from './volume-zones.ts';
 
 /** Builds node templates, which predict a group's next node from its present nodes, or from the last one that it had. */

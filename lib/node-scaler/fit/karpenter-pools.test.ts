@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { poolAccepts } from './karpenter.ts';
-import type { KarpenterPool } from './observation.ts';
+import type { KarpenterPool } from '../state/observation.ts';
+import { poolAccepts } from './karpenter-pools.ts';
 
 const ARCH = 'kubernetes.io/arch';
 const template = {

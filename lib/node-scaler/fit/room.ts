@@ -1,9 +1,9 @@
 import { groupBy } from '../../group-by.ts';
 import { amountOfQuantity } from '../../model/quantity.ts';
-import type { ObservedNode, ObservedPod } from './observation.ts';
-import { perSnapshot } from './per-snapshot.ts';
+import type { ObservedNode, ObservedPod } from '../state/observation.ts';
+import { perSnapshot } from '../state/per-snapshot.ts';
+import { isRunning } from '../state/sessions.ts';
 import { CORDON_TAINT, collides, mayRunOn, ZONE_LABEL } from './pod-fit.ts';
-import { isRunning } from './sessions.ts';
 
 /** Estimates the room on nodes as the scheduler counts it: by the requests, the number and the host ports of their pods. */
 

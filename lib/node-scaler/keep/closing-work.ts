@@ -1,11 +1,11 @@
 import { SCALER } from '../../settings/settings.ts';
 import type { EpochMs } from '../../time.ts';
-import { cordonedAtOf, hasLasted, isOnHold } from './annotations.ts';
+import { podsByNodeIn } from '../fit/room.ts';
+import { findOwner, type KnownGroup } from '../fit/sleeping-groups.ts';
+import { cordonedAtOf, hasLasted, isOnHold } from '../state/annotations.ts';
+import { type ClusterSnapshot, type ObservedPod, POD_ANNOTATIONS } from '../state/observation.ts';
+import { isSafeToEvict, podRoles } from '../state/sessions.ts';
 import { canBeDrained } from './needed-pods.ts';
-import { type ClusterSnapshot, type ObservedPod, POD_ANNOTATIONS } from './observation.ts';
-import { podsByNodeIn } from './room.ts';
-import { isSafeToEvict, podRoles } from './sessions.ts';
-import { findOwner, type KnownGroup } from './sleeping-groups.ts';
 import { awaitedWork } from './workloads.ts';
 
 /**

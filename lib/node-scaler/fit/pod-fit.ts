@@ -1,4 +1,4 @@
-import type { Constraints, ObservedNode, ObservedPod, Requirement, Taint } from './observation.ts';
+import type { Constraints, ObservedNode, ObservedPod, Requirement, Taint } from '../state/observation.ts';
 
 type Host = Pick<ObservedNode, 'labels' | 'taints'>;
 

@@ -3,15 +3,15 @@ import { askedSizes } from '../gameservernode/asked-sizes.ts';
 import { nodegroupsOf } from '../gameservernode/config.ts';
 import type { CronTimes } from '../gameservernode/cron-times.ts';
 import { followsPods, maxReplicasAt, nextTransition, overridesAt } from '../gameservernode/target.ts';
-import { hasLasted } from './annotations.ts';
+import { hasLasted } from '../state/annotations.ts';
+import { taintText } from '../state/health.ts';
+import { membershipOf } from '../state/membership.ts';
+import type { PoolMemory } from '../state/memory.ts';
+import type { GroupNodes } from '../state/node-pool.ts';
+import type { Ledger, ObservedNode, PoolState, SleepingGroup, Taint } from '../state/observation.ts';
 import { asksForNoNode, GroupHours } from './group-hours.ts';
-import { taintText } from './health.ts';
-import { poolAccepts } from './karpenter.ts';
-import { membershipOf } from './membership.ts';
-import type { PoolMemory } from './memory.ts';
-import type { GroupNodes } from './node-pool.ts';
+import { poolAccepts } from './karpenter-pools.ts';
 import { besideVolumes, type EmptyNode, emptyNodesOf, inEachZone, zonesOfPool } from './node-templates.ts';
-import type { Ledger, ObservedNode, PoolState, SleepingGroup, Taint } from './observation.ts';
 import { findFittingNode, NODEGROUP_LABEL, permanentTaints } from './waiting-pods.ts';
 
 /**

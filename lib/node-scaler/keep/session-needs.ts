@@ -1,12 +1,12 @@
+import { firstVictims, fitsByPreemption, outranks, sessionPodsAmong } from '../fit/preemption.ts';
+import { mayMoveTo, type PodToMove, podToMoveFrom } from '../fit/room.ts';
 import type { GameServerNodeSpec } from '../gameservernode/spec.ts';
-import { isPendingDelete } from './annotations.ts';
-import { announcementOf } from './health.ts';
-import type { ClusterSnapshot, ObservedGameServer, ObservedNode, ObservedPod } from './observation.ts';
-import { firstVictims, fitsByPreemption, outranks, sessionPodsAmong } from './preemption.ts';
+import { isPendingDelete } from '../state/annotations.ts';
+import { announcementOf } from '../state/health.ts';
+import type { ClusterSnapshot, ObservedGameServer, ObservedNode, ObservedPod } from '../state/observation.ts';
+import { fullName, isBatchPod, isRunning, isRunningGamePod, neverEnds, podRoles } from '../state/sessions.ts';
+import { isInShrinkStep, isStateful } from '../state/steps.ts';
 import { RemainingRoom, type RoomVerdict } from './remaining-room.ts';
-import { mayMoveTo, type PodToMove, podToMoveFrom } from './room.ts';
-import { fullName, isBatchPod, isRunning, isRunningGamePod, neverEnds, podRoles } from './sessions.ts';
-import { isInShrinkStep, isStateful } from './steps.ts';
 import { acceptsPods, isCritical, type Workloads } from './workloads.ts';
 
 /**

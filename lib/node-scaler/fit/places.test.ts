@@ -2,8 +2,8 @@ import { expect, test } from 'vitest';
 import { aGamePod, aGroup, aNode, aPoolState, aSnapshot } from '../../../test/beds/scaler-plain.ts';
 import { PODS } from '../../kubernetes/pod-shape.ts';
 import { readObject } from '../../kubernetes/read-object.ts';
-import { classify } from './node-pool.ts';
-import type { ObservedNode, ObservedPod } from './observation.ts';
+import { classify } from '../state/node-pool.ts';
+import type { ObservedNode, ObservedPod } from '../state/observation.ts';
 import { countPendingServers, serversPerNodeByRequests } from './places.ts';
 
 const ALLOCATABLE = { cpu: '4', memory: '8Gi', pods: '30' };

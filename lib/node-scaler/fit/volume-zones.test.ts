@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { EpochMs } from '../../time.ts';
-import type { Constraints } from './observation.ts';
+import type { Constraints } from '../state/observation.ts';
 import { withVolumeZones } from './volume-zones.ts';
 
 const is = (key: string, ...values: string[]) => ({ key, operator: 'In', values });

@@ -1,4 +1,4 @@
-// An EKS cluster whose nodes follow the pods on weekdays, and sleep otherwise. See ../../docs/node-groups.md.
+// An EKS cluster whose nodes follow the pods on weekdays, and sleep otherwise. See ../../docs/install-node-scaler.md.
 // Only the nodes sleep. The cluster and its two NAT gateways are billed all night: see ../../docs/reference/cost.md#at-rest.
 import { KubectlV36Layer } from '@aws-cdk/lambda-layer-kubectl-v36';
 import { Annotations, App, Stack } from 'aws-cdk-lib';

@@ -226,7 +226,7 @@ export class BerthControlPlane extends Construct {
 
   /**
    * Adds a managed node group to a cluster of `aws-eks` or `aws-eks-v2`, and scales it. Its limits follow from the
-   * schedules, and no `cdk deploy` lowers its size. See `docs/node-groups.md`.
+   * schedules, and no `cdk deploy` lowers its size. See `docs/install-node-scaler.md`.
    *
    * @throws SettingsError with everything that would keep the schedule from working
    */
@@ -241,7 +241,7 @@ export class BerthControlPlane extends Construct {
   /**
    * Scales a managed node group that exists already. For a new one, use `addNodegroup`. This adds its cluster to the node scaler, with the access
    * entry, the custom resource definition, its permissions and the group's object. It never changes the group's sizes or
-   * the cluster's authentication mode. See `docs/node-groups.md`.
+   * the cluster's authentication mode. See `docs/install-node-scaler.md`.
    *
    * @returns the construct that applies the object. Let it depend on whatever needs nodes during the first `cdk deploy`
    * @throws SettingsError with everything that would keep the schedule from working

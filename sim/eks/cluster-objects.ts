@@ -92,7 +92,7 @@ export function isCordoned(node: KubeObject): boolean {
   return node.spec?.unschedulable === true;
 }
 
-/** True if a node scaler has cordoned the node: it writes its annotations in the same patch (docs/node-groups.md). */
+/** True if a node scaler has cordoned the node: it writes its annotations in the same patch (docs/reference/node-groups.md). */
 export function isCordonedByScaler({ metadata }: KubeObject): boolean {
   return metadata.annotations?.['stable.agones.dev/cordoned-by'] !== undefined;
 }

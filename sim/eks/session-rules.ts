@@ -1,7 +1,7 @@
 import type { KubeObject } from '../kubernetes/kube-object.ts';
 import { isBeingDeleted, isReady, isRunningGame, stateOf } from './cluster-objects.ts';
 
-/** The sessions that a node scaler must not end, as docs/node-groups.md states them. `pools` are the GameServerNodes. */
+/** The sessions that a node scaler must not end, as docs/reference/node-groups.md states them. `pools` are the GameServerNodes. */
 
 /** True if a pod is a game of Agones or of another framework, or is marked to stay. */
 export function isKept(pod: KubeObject, pools: readonly KubeObject[]): boolean {

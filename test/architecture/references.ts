@@ -69,10 +69,11 @@ function resolves(path: string, text: string, target: string): boolean {
   return anchor === undefined || anchorsOf(file === '' ? text : read(there)).has(anchor);
 }
 
-/** The anchors that GitHub gives the headings of a page: the second of the same name ends in `-1`. */
+/** The anchors that GitHub gives the headings of a page: the second of the same name ends in `-1`. An `<a id>` counts too. */
 export function anchorsOf(text: string): Set<string> {
   const anchors = new Set<string>();
   for (const line of prose('page.md', text)) {
+    for (const [, id = ''] of line.matchAll(/<a id="([\w-]+)">/g)) anchors.add(id);
     const [, heading] = /^#{1,6} +(.*?)\s*$/.exec(line) ?? [];
     if (heading === undefined) continue;
     const words = heading.replace(/\[([^\]]*)\]\([^)]*\)/g, '$1').toLowerCase();

@@ -230,9 +230,8 @@ describe('the README and the first steps', () => {
 
   it('schedule the node group of the example app', async () => {
     const call = blockWith(README, 'js', 'addNodegroup');
-    expect(blockWith('docs/node-groups.md', 'js', 'addNodegroup')).toBe(call);
     const existing = `const nodegroup = cluster.addNodegroupCapacity('Old', { minSize: 0, desiredSize: 3, maxSize: 10 });
-      ${blockWith('docs/node-groups.md', 'js', 'scheduleNodegroup')}`;
+      ${blockWith('docs/install-node-scaler.md', 'js', 'scheduleNodegroup')}`;
     const file = await synthesizeExample(withCdk, (app) => app.replace(/^const berth.*/ms, call + existing));
     expect(readFileSync(file, 'utf8').match(/"ScalingConfig": {[^}]*}/g)).toEqual([
       expect.not.stringContaining('Desired'),

@@ -5,9 +5,10 @@ import { blockWith } from './code-blocks.ts';
 import { berthCommand } from './command.ts';
 import { Kubectl } from './kubectl.ts';
 
-const PAGE = 'docs/node-groups.md';
+const PAGE = 'docs/install-node-scaler.md';
+export const GUIDE = 'docs/node-groups.md';
 
-/** The override with which the page's last step tests the permission to order machines. */
+/** An override that tests the permission to order machines. */
 export const OVERRIDE = 'berth scaler override office-hours --replicas 10 --for 30m --prefix Berth';
 
 /** The settings of the page's first step, for a cluster in `region`. */
@@ -16,7 +17,7 @@ export const settingsOfPage = (region: string) =>
 
 /** The node group as the page's prerequisites leave it. No simulator takes that command itself. */
 export function groupOfPage() {
-  const line = blockWith(PAGE, 'sh', 'update-nodegroup-config');
+  const line = blockWith(GUIDE, 'sh', 'update-nodegroup-config');
   const [, name = '', min, max] = /--nodegroup-name (\S+) .*minSize=(\d+),maxSize=(\d+)/.exec(line) ?? [];
   return { name, min: Number(min), max: Number(max) };
 }
@@ -68,7 +69,7 @@ export function followPage({ folder, kubeconfig, env, now, more = [] }: Reader) 
 
   /** The outcomes of the doctor's checks that are not `ok` or `skipped`, with their mends. */
   async function complaints(): Promise<{ check: string; outcome: string; mend: string }[]> {
-    const { out, err } = await berth(`${linesWith('berth doctor')[0]} --json`);
+    const { out, err } = await berth(`${blockWith(GUIDE, 'sh', 'berth doctor').trim()} --json`);
     expect(out, err).not.toBe('');
     return JSON.parse(out).findings.filter(({ mend }: { mend?: string }) => mend !== undefined);
   }

@@ -8,7 +8,11 @@ import { acknowledge } from '../acknowledge.ts';
 export function addAlarmEmail(scope: Construct, endpoint: string, given: sns.ITopic | undefined): sns.ITopic {
   const topic = given ?? (new sns.Topic(scope, 'Alarms', { enforceSSL: true }) as sns.ITopic);
   if (given === undefined) allowAlarms(topic);
-  const email = new sns.Subscription(scope, 'AlarmEmail', { topic, protocol: sns.SubscriptionProtocol.EMAIL, endpoint });
+  const email = new sns.Subscription(scope, 'AlarmEmail', {
+    topic,
+    protocol: sns.SubscriptionProtocol.EMAIL,
+    endpoint,
+  });
   acknowledge(email, {
     id: 'Serverless-SNSRedrivePolicy',
     reason: 'CloudWatch keeps the history of each alarm, so an undelivered email holds nothing to recover.',

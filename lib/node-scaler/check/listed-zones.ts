@@ -34,7 +34,7 @@ export function warnOfListedZones({ group, spec, pool }: CheckedGroup, volumes: 
   });
   if (pods.length === 0) return [];
   const message = `this list of node groups may order too few machines in the zones of these pods' volumes, so they can stay Pending once their nodes are gone: ${workloadNamesOf(pods)}`;
-  const fix = 'Give each zone a group with its own object and maxReplicas (docs/node-groups.md#several-groups)';
+  const fix = 'Give each zone a group with its own object and maxReplicas (docs/several-groups.md)';
   return [{ kind: 'missing-zone', message, fix }];
 }
 

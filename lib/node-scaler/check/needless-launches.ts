@@ -71,7 +71,7 @@ function warnOfLaunch(morning: PoolState, { withFloor, withRange }: Opening, tim
   const alternative = homes.some(({ object }) => withRange.includes(object))
     ? `delete its object and apply it again during its hours, so that ${names} is older and grows first`
     : 'open it ten minutes later';
-  const fix = `Unless it is there for overflow, ${taint}. Or ${alternative} (docs/node-groups.md#several-groups)`;
+  const fix = `Unless it is there for overflow, ${taint}. Or ${alternative} (docs/several-groups.md)`;
   return [{ kind: 'needless-launch', message, fix }];
 }
 

@@ -2,7 +2,7 @@ import { part as kubernetes, startKubernetes } from '../kubernetes/part.ts';
 import { part as moto } from '../node-groups/part.ts';
 import type { Part } from '../part.ts';
 
-/** The five steps of docs/node-groups.md, on an API server in which nothing is installed and a node group of moto. */
+/** The five steps of docs/install-node-scaler.md, on an API server in which nothing is installed and a node group of moto. */
 export const part: Part = {
   name: 'office-hours',
   beside: `${moto.beside} and ${kubernetes.beside}`,

@@ -122,7 +122,7 @@ export function webhookOf(app: WebhookApp, port: number, caPem: string): object[
     failurePolicy: app === 'policy' ? 'Fail' : 'Ignore',
     sideEffects: 'None',
     admissionReviewVersions: ['v1'],
-    ...parse(blockWith('docs/node-groups.md', 'yaml', 'namespaceSelector')),
+    ...parse(blockWith('docs/prepare-workloads.md', 'yaml', 'namespaceSelector')),
   };
   const kind = `${app === 'policy' ? 'Validating' : 'Mutating'}WebhookConfiguration`;
   return [

@@ -7,11 +7,13 @@ import type { AwsCalls } from './aws-calls.ts';
  * Ends `instances` of the group `name`, one after the other, each lowering the group's desired capacity by one. All are
  * looked up first, because Auto Scaling would end an instance of any group. Instances that are gone or terminating
  * count as ended. Returns the failures by instance; one failure does not stop the others.
+ * @param keepsSize true to leave the desired capacity as it is
  */
 export async function endMachines(
   calls: Pick<AwsCalls, 'instances' | 'terminate'>,
   name: string,
   instances: readonly string[],
+  keepsSize = false,
 ): Promise<ReadonlyMap<string, CallError>> {
   const found = await calls.instances(instances);
   const failures = new Map<string, CallError>();
@@ -31,15 +33,19 @@ export async function endMachines(
       failures.set(instance, new CallError('rejected', 'InstanceHeld', message));
       continue;
     }
-    const failure = await terminate(calls, instance);
+    const failure = await terminate(calls, instance, keepsSize);
     if (failure !== undefined) failures.set(instance, failure);
   }
   return failures;
 }
 
-async function terminate(calls: Pick<AwsCalls, 'terminate'>, instance: string): Promise<CallError | undefined> {
+async function terminate(
+  calls: Pick<AwsCalls, 'terminate'>,
+  instance: string,
+  keepsSize: boolean,
+): Promise<CallError | undefined> {
   try {
-    await calls.terminate(instance);
+    await calls.terminate(instance, keepsSize);
     return undefined;
   } catch (error) {
     const ours = awsError(error);

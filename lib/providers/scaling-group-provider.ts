@@ -1,6 +1,7 @@
 import { CallError } from '../errors.ts';
 import type { NodegroupMatch } from '../node-scaler/gameservernode/generated-names.ts';
 import type { GameServerNodeSpec } from '../node-scaler/gameservernode/spec.ts';
+import type { MachineToEnd } from '../node-scaler/state/actions.ts';
 import type { Group, GroupUpdate, InstanceLocation } from '../node-scaler/state/observation.ts';
 import type { Provider, Validation } from '../node-scaler/state/ports.ts';
 import type { Problem } from '../schema.ts';
@@ -125,12 +126,12 @@ export class ScalingGroupProvider implements Provider {
     await this.#calls.setDesired(name, desired + by);
   }
 
-  async endMachine({ node, instance }: { readonly node: string; readonly instance?: string }): Promise<void> {
+  async endMachine({ node, instance, keepsSize }: MachineToEnd): Promise<void> {
     if (instance === undefined) {
       const message = `node ${node} has no provider id of an instance (aws:///zone/i-…), so its machine is not terminated: set spec.providerID of the node`;
       throw new CallError('rejected', 'InstanceUnknown', message);
     }
-    const failures = await endMachines(this.#calls, await this.#groupName(), [instance]);
+    const failures = await endMachines(this.#calls, await this.#groupName(), [instance], keepsSize);
     const failure = failures.get(instance);
     if (failure !== undefined) throw failure;
   }

@@ -1,9 +1,10 @@
-import { afterEach, describe, expect, it } from 'vitest';
+import { afterEach, describe, expect, it, onTestFinished } from 'vitest';
 import { CallError } from '../../lib/errors.ts';
 import type { EpochMs } from '../../lib/time.ts';
 import type { KubeObject } from '../../sim/kubernetes/kube-object.ts';
 import { ScalerBed } from '../beds/scaler.ts';
 import { HttpWorld } from '../beds/scaler-http.ts';
+import { WorkloadBed } from '../beds/scaler-workloads.ts';
 import { failingOnce } from '../doubles/scaler/faults.ts';
 import type { Intercept } from '../doubles/scaler/world.ts';
 
@@ -267,4 +268,20 @@ describe('over HTTP', () => {
     });
     expect(world.outside.violations).toEqual([]);
   });
+});
+
+it('Auto Scaling replaces a machine that never joins a group at its minimum', async () => {
+  const bed = await WorkloadBed.start(2, [], 1, { min: 2, max: 2 });
+  onTestFinished(() => bed.world.close());
+  const { machines, groups } = bed.world.outside;
+  bed.put({ replicas: 2 });
+  await bed.run(1);
+  machines.failNextJoins(1);
+  groups.replaceUnhealthy(machines.list()[0]?.instance ?? '');
+  for (let minute = 0; minute < 90; minute += 5) {
+    bed.pass(300);
+    await bed.tick();
+  }
+  expect(machines.list().filter(({ running }) => running)).toMatchObject([{ joined: true }, { joined: true }]);
+  expect([bed.alarms(), bed.message(), bed.harm()]).toEqual([['NodesNotJoining'], '', []]);
 });

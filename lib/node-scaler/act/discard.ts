@@ -12,6 +12,7 @@ import { cordonAnnotations, isPendingDelete, NODE_ANNOTATIONS } from '../state/a
 import { mayDiscard } from '../state/dead-machines.ts';
 import { instanceOf } from '../state/membership.ts';
 import type { DeadMachine, ObservedNode } from '../state/observation.ts';
+import { scalingGroupsOf, surplusOf } from '../state/zones.ts';
 import { protectBeforeTermination } from './protection.ts';
 
 const DISCARD_REASONS = { failed: 'its launch failed, and it never joined', stopped: 'it is stopped' } as const;
@@ -51,9 +52,20 @@ export async function discardMachines(context: TickContext, machines: readonly D
 async function terminateEach(context: TickContext, machines: readonly Discarded[]): Promise<void> {
   for (const { node, instance, why } of machines) {
     if (!(await protectBeforeTermination(context, node, instance)) || !mayBegin(context, 'endMachine')) continue;
-    const result = await attempt(context, 'endMachine', node, () => context.provider.endMachine({ node, instance }));
-    if (result.ok) context.actions.push({ kind: 'machine-ended', node, instance, why });
+    const machine = { node, instance, keepsSize: mustKeepSize(context, instance) };
+    const result = await attempt(context, 'endMachine', node, () => context.provider.endMachine(machine));
+    if (result.ok) context.actions.push({ kind: 'machine-ended', ...machine, why });
   }
+}
+
+/**
+ * A group cannot go below its minimum, so Auto Scaling launches the replacement there. If a group has more machines than
+ * it desires, a lower size would cost it a working one too.
+ */
+function mustKeepSize({ group }: TickContext, instance: string): boolean {
+  return scalingGroupsOf(group).some(
+    (one) => one.instances.has(instance) && (one.desired <= one.min || surplusOf(one) > 0),
+  );
 }
 
 /**

@@ -60,13 +60,30 @@ describe('a machine that has never joined', () => {
   it.each<[string, (bed: ScalerBed) => unknown]>([
     ['no tick has run for half an hour', (bed) => pass(bed, 30)],
     ['the memory was lost', (bed) => Object.assign(bed, { memory: {} })],
-    ['the group is at its minimum', (bed) => changeGroup(bed, { min: 2 })],
+    ['terminations are suspended', (bed) => changeGroup(bed, { terminateSuspended: true })],
   ])('stays if %s, and the alarm gives the command', async (_, change) => {
     const bed = await withNewMachine();
     change(bed);
     const { degraded } = await tickFor(bed, 120);
     expect(degraded).toContain('terminate-instance-in-auto-scaling-group --instance-id i-101');
     expect(isInService(bed, 'i-101')).toBe(true);
+  });
+
+  it('is terminated after a long gap between ticks if no game may run', async () => {
+    const bed = await withNewMachine({ sessions: 'none' });
+    pass(bed, 60);
+    expect(await did(bed)).toEqual(['machine-ended i-101']);
+  });
+
+  it.each([
+    ['is at its minimum', { min: 2, desired: 2 }],
+    ['has more machines than it desires', { desired: 1 }],
+  ])('leaves the size as it is if the group %s', async (_, sizes) => {
+    const bed = await withNewMachine({ protectFromScaleIn: false });
+    bed.replicas = sizes.desired;
+    changeGroup(bed, sizes);
+    expect((await tickFor(bed, 60)).did).toEqual(['machine-ended i-101']);
+    expect([bed.world.group?.desired, bed.memory?.sizes?.desired[0]?.[1]]).toEqual([sizes.desired, sizes.desired]);
   });
 
   it('is reported without a gap until a replacement has joined', async () => {

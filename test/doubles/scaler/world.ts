@@ -266,22 +266,21 @@ export class ScalerWorld {
     this.log.changed.push(change);
   }
 
-  #endMachine(
-    { node, instance }: { readonly node: string; readonly instance?: string },
-    seen: Group | undefined,
-  ): void {
+  #endMachine({ node, instance, keepsSize }: Parameters<Provider['endMachine']>[0], seen: Group | undefined): void {
     const isGoing = this.#isGoing(node, instance);
     // The adapter of AWS sends no request then. A hook gets one and does nothing.
     if (isGoing && this.group !== undefined) return;
     const { pendingDeletions, unjoined = [] } = this.ledger;
     const isIntended =
       pendingDeletions.some((one) => one.node === node) || unjoined.some((one) => one.instance === node);
-    const isAboveMinimum = seen && seen.desired > seen.min;
+    const isAboveMinimum = keepsSize ? undefined : seen && seen.desired > seen.min;
     const machine = instance ?? node;
     const change = { kind: 'machine ended', machine, isIntended, isAboveMinimum, ...this.#removalOf(node) } as const;
     if (!isGoing) this.log.judge(change);
     if (this.group === undefined) {
       this.ended.add(node);
+    } else if (keepsSize) {
+      this.setInstance(machine, 'Terminating');
     } else {
       if (this.group.desired <= this.group.min) throw new CallError('rejected', 'ValidationError', 'at min size');
       const instances = new Map(this.group.instances).set(machine, 'Terminating');

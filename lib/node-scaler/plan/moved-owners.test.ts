@@ -65,16 +65,3 @@ it('an owner that always lacks pods is not asked once it has as many as before t
   replace();
   expect([await goesOn(), read.mock.calls]).toEqual([true, []]);
 });
-
-it.each([
-  ['default', ['cordoned n5']],
-  ['other', []],
-])('half a day after a step has lost a pod, a new pod in the namespace %s allows %j', async (namespace, expected) => {
-  const { bed, goesOn } = await afterOneStep(async () => 4);
-  await did(bed);
-  bed.addPod(bed.addNode(), 'api', { namespace, ownerName: 'api', ready: true, startedAt: bed.now });
-  bed.addPod('n5', 'cache', { ownerName: 'cache', ready: true });
-  expect(await goesOn()).toBe(false);
-  pass(bed, 720);
-  expect(await nextTick(bed)).toMatchObject({ did: expected, degraded: expect.stringMatching(/^DrainBlocked/) });
-});

@@ -1,6 +1,5 @@
 import { groupBy } from '../../group-by.ts';
 import { SCALER } from '../../settings/settings.ts';
-import { hasLasted } from '../state/annotations.ts';
 import type { MovedOwner } from '../state/memory.ts';
 import type { GroupNodes } from '../state/node-pool.ts';
 import type { ClusterSnapshot, ObservedPod, PodOwner, PoolState } from '../state/observation.ts';
@@ -45,36 +44,15 @@ export function ownersLackingPods({ memory, snapshot }: Pick<PoolState, 'memory'
   });
 }
 
-/**
- * False once an owner has long lacked pods while its namespace has admitted others, as when another workload took its
- * share of a quota. It then keeps only its own nodes, or the group might never shrink again.
- */
-export function stopsAllSteps({ namespace, since, at }: MovedOwner, { snapshot, now }: PoolState): boolean {
-  if (!hasLasted(at, SCALER.missingPodsSeconds, now)) return true;
-  return !snapshot.pods.some((pod) => pod.namespace === namespace && (pod.startedAt ?? 0) >= since);
-}
-
-/** Returns a predicate for the pods whose owner lacks others since a step. */
-export function lacksReplicasIn(state: PoolState): (pod: ObservedPod) => boolean {
-  const lacking = new Set(ownersLackingPods(state).map(ownerText));
-  return (pod) => ownerOf(pod).some((owner) => lacking.has(ownerText(owner)));
-}
-
 /** The owners for the next tick to watch: those that lack pods, and those that a step is moving. */
 export function rememberMovedOwners(state: PoolState, pool: GroupNodes): MovedOwner[] | undefined {
   const { memory, snapshot, now } = state;
-  const before = new Map(memory?.movedOwners?.map((owner) => [ownerText(owner), owner]));
+  const before = new Map(memory?.movedOwners?.map((owner) => [ownerText(owner), owner.pods]));
   const moving = nodesInSteps(pool)
     .flatMap(({ plainPods = [] }) => plainPods)
     .filter((pod) => pod.deleting || mustBeRescheduled(pod, state))
     .flatMap(ownerOf)
-    .map((owner) => ({
-      ...owner,
-      pods: countPodsOf(owner, snapshot),
-      since: now,
-      ...before.get(ownerText(owner)),
-      at: now,
-    }));
+    .map((owner) => ({ ...owner, pods: before.get(ownerText(owner)) ?? countPodsOf(owner, snapshot), at: now }));
   const all = new Map([...ownersLackingPods(state), ...moving].map((owner) => [ownerText(owner), owner]));
   return all.size > 0 ? [...all.values()].slice(0, SCALER.ownersRemembered) : undefined;
 }

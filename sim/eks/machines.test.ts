@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, test } from 'vitest';
-import { isReady } from './cluster-objects.ts';
+import { isCordoned, isReady } from './cluster-objects.ts';
 import { ClusterTestBed, cordon, instanceOn, names, nodes, nodesOf } from './cluster-test-bed.ts';
 
 let bed: ClusterTestBed;
@@ -60,6 +60,22 @@ describe('machines', () => {
     expect(cluster.store.list('pods').map(({ spec }) => spec.nodeName)).toContain(node);
     bed.pass(61);
     expect(cluster.store.list('pods').map(({ spec }) => spec.nodeName)).not.toContain(node);
+  });
+
+  test('a hook can keep a machine that has no Node, and does not drain the Node that joins meanwhile', () => {
+    const cluster = bed.running(0, { nodegroups: [{ name: 'games', max: 1, hookSecondsWithoutNode: 1800 }] });
+    const letJoin = cluster.machines.delayJoins();
+    bed.groups.setDesiredCapacity('eks-games', 1);
+    bed.pass(600);
+    const [machine] = cluster.machines.list();
+    bed.groups.terminate(machine?.instance ?? '', true);
+    bed.pass(600);
+    letJoin();
+    bed.pass(1199);
+    expect(nodes(cluster).map((node) => [isReady(node), isCordoned(node)])).toEqual([[true, false]]);
+    expect(bed.groups.find(machine?.instance ?? '')?.instance.state).toBe('Terminating:Wait');
+    bed.pass(61);
+    expect(machine?.running).toBe(false);
   });
 
   test('a failed machine becomes Unknown and is replaced after the health check', () => {

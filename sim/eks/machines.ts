@@ -233,22 +233,27 @@ export class Machines {
     if (machine !== undefined) machine.ending ??= cause;
     // An instance that was added to a group as initial content has no machine, but leaves the group all the same.
     else if (group.cluster !== this.#settings.cluster) return;
-    if (machine !== undefined && group.hasHook) this.#holdInHook(machine, instance);
+    if (machine !== undefined && group.hasHook) this.#holdInHook(machine, instance, group);
     else this.#shutDown(instance, this.#timings.terminateSeconds);
   }
 
-  #holdInHook(machine: Machine, instance: Instance): void {
+  #holdInHook(machine: Machine, instance: Instance, { hookSecondsWithoutNode }: ScalingGroup): void {
     const { store, agenda } = this.#settings;
     if (agenda.dynamics) instance.state = 'Terminating:Wait';
     this.announce(instance.id, 'lifecycle');
+    const onEnd = (): void => {
+      instance.state = 'Terminating:Proceed';
+      this.#shutDown(instance, this.#timings.terminateSeconds - TIMINGS.pollSeconds);
+    };
+    if (hookSecondsWithoutNode > 0 && this.#nodeOf(machine) === undefined) {
+      agenda.after(hookSecondsWithoutNode, onEnd);
+      return;
+    }
     const isInterrupted = (): boolean => machine.interruptedAt !== undefined;
     drainNode(store, agenda, {
       node: () => (isInterrupted() && !machine.running ? undefined : this.#nodeOf(machine)),
       mayBegin: () => isInterrupted() || !this.#isStarting(instance.replacement),
-      onEnd: () => {
-        instance.state = 'Terminating:Proceed';
-        this.#shutDown(instance, this.#timings.terminateSeconds - TIMINGS.pollSeconds);
-      },
+      onEnd,
     });
   }
 

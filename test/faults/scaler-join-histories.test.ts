@@ -3,16 +3,23 @@ import { type JoinStep, joinHistory, playJoins } from '../models/scaler-join-his
 import { forHistories, UNHURRIED } from '../support/for-histories.ts';
 import { TICK_HISTORIES } from '../support/tries.ts';
 
-it('machines that never join are replaced, but none that has had a Node or has just joined', UNHURRIED, async () => {
-  const wait: JoinStep = { happens: 'nothing', minutes: 20, call: 0 };
-  const examples = (['a machine joins', 'a crash'] as const).flatMap((happens) =>
-    [...Array(9).keys()].map((call): [JoinStep[]] => [[wait, wait, wait, wait, { ...wait, happens, call }]]),
-  );
-  await forHistories(
-    joinHistory,
-    async (steps) => {
-      expect(await playJoins(steps)).toEqual([]);
-    },
-    { examples, numRuns: examples.length + TICK_HISTORIES },
-  );
-});
+it(
+  'machines that never join are replaced, but none that works, and none takes players while it ends',
+  UNHURRIED,
+  async () => {
+    const wait: JoinStep = { happens: 'nothing', minutes: 20, call: 0 };
+    const joinsInHook: JoinStep = { ...wait, happens: 'a terminated machine joins' };
+    const examples = (['a machine joins', 'a machine takes over a Node', 'a crash'] as const).flatMap((happens) =>
+      [...Array(9).keys()].map((call): [JoinStep[]] => [
+        [wait, wait, wait, wait, { ...wait, happens, call }, joinsInHook],
+      ]),
+    );
+    await forHistories(
+      joinHistory,
+      async (steps) => {
+        expect(await playJoins(steps)).toEqual([]);
+      },
+      { examples, numRuns: examples.length + TICK_HISTORIES },
+    );
+  },
+);

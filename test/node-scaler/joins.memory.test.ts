@@ -285,3 +285,22 @@ it('Auto Scaling replaces a machine that never joins a group at its minimum', as
   expect(machines.list().filter(({ running }) => running)).toMatchObject([{ joined: true }, { joined: true }]);
   expect([bed.alarms(), bed.message(), bed.harm()]).toEqual([['NodesNotJoining'], '', []]);
 });
+
+it('a machine that joins while a hook delays its termination is cordoned, and the group reaches its size', async () => {
+  const bed = await WorkloadBed.start(1, [], 1, { hookSecondsWithoutNode: 1800 });
+  onTestFinished(() => bed.world.close());
+  const { machines, store } = bed.world.outside.cluster();
+  const letJoin = machines.delayJoins();
+  bed.put({ replicas: 2 });
+  for (let minute = 0; minute < 70; minute += 5) {
+    bed.pass(300);
+    await bed.tick();
+  }
+  const late = machines.list().find(({ ending }) => ending !== undefined);
+  letJoin();
+  await bed.run(1);
+  expect(store.get('nodes', late?.node ?? '')?.spec.unschedulable).toBe(true);
+  await bed.run(30);
+  expect(machines.list().filter(({ running }) => running)).toMatchObject([{ joined: true }, { joined: true }]);
+  expect([late?.running, bed.message(), bed.harm()]).toEqual([false, '', []]);
+});

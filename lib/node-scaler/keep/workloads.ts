@@ -134,8 +134,8 @@ export class Workloads {
 
   /**
    * The workloads that the drains of a node group have left with one ready replica, or are about to. If a quota or a
-   * webhook rejects the replacements, no pod shows that there should be several, and the scaler may not read their
-   * owners. They are noted from the cordon on, because a tick that evicts may die before it stores its memory.
+   * webhook rejects the replacements, no pod shows that there should be several, and the permission to read their
+   * owners is optional. They are noted from the cordon on, because a tick that evicts may die before it stores its memory.
    */
   reducedBy(
     { nodes }: GroupNodes,

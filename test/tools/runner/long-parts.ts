@@ -46,6 +46,8 @@ export const KEPT_CLEAN: readonly string[] = [
   'lib/model/rejection-window.ts',
   'lib/model/races.ts',
   'lib/model/fit.ts',
+  'lib/node-scaler/plan/unjoined.ts',
+  'lib/node-scaler/plan/may-have-joined.ts',
 ];
 
 /** The imports that give a test a size or a seed. Any other test would only repeat what the two suites show. */

@@ -1,0 +1,35 @@
+import { mkdtempSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, it, onTestFinished } from 'vitest';
+import { parseAllDocuments } from 'yaml';
+import { blockWith } from '../support/code-blocks.ts';
+import { NightBed } from './bed.ts';
+import { MADE_UP } from './cases/apps.ts';
+import type { App } from './night.ts';
+
+const PAGE = 'docs/several-groups.md';
+
+it("the check accepts the guide's two objects, and finds no problem if the pods have its selectors", async () => {
+  const [staysUp, sleeps] = parseAllDocuments(blockWith(PAGE, 'yaml', 'nodeSelector')).map(
+    (document): Pick<App, 'nodeSelector'> => document.toJS(),
+  );
+  const bed = await NightBed.start({
+    name: 'several-groups',
+    source: MADE_UP,
+    groups: { workers: { nodes: 6, replicas: 6 }, system: { nodes: 2, replicas: 2 } },
+    apps: [
+      { name: 'ingress', replicas: 2, cpu: 500, ...staysUp },
+      { name: 'web', replicas: 18, cpu: 900, ...sleeps },
+    ],
+  });
+  onTestFinished(() => bed.world.close());
+  const file = join(mkdtempSync(join(tmpdir(), 'berth-guide-')), 'berth.yaml');
+  writeFileSync(file, blockWith(PAGE, 'yaml', 'GameServerNode'));
+
+  const output = await bed.check('-f', file);
+
+  expect(output.match(/ Accepted$/gm)).toHaveLength(2);
+  expect(output).toContain('system: no shrink is expected; this estimate found no problems.');
+  expect(output).toMatch(/workers: the next shrink is due .* 19:00 .* to 0 nodes; this estimate found no problems/);
+});

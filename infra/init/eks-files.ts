@@ -143,9 +143,16 @@ function poolObjectOf(nodepool: string, nodegroup: string | undefined): string {
     .replace('  nodepool: default\n', `  nodepool: "${nodepool}"\n`);
 }
 
-/** What the schedules drain, as the object of a sentence. */
-export function describeDrained({ nodegroup, nodepool }: EksTarget): string {
-  return [nodegroup && 'the group', nodepool && 'the NodePool'].filter(Boolean).join(' and ');
+/** Stands between the check and the command that applies the schedule, so that pasting one block stops at the check. */
+export function drainWarning({ nodegroup, nodepool }: EksTarget): string[] {
+  const drained = [nodegroup && 'the group', nodepool && 'the NodePool'].filter(Boolean).join(' and ');
+  return [
+    '',
+    `Outside of its schedule, Berth drains ${drained} as soon as you apply ${SCHEDULE_FILE}, and the data on`,
+    "the nodes' own disks is lost, including every emptyDir and hostPath. The check does not find all such data.",
+    "Read its warnings and Berth's docs/node-groups.md#before-you-scale-to-zero. Then switch the schedule on:",
+    '',
+  ];
 }
 
 /** What the user must know before the first command. */
@@ -153,10 +160,9 @@ export function eksPreparation(target: EksTarget): string[] {
   const ofGroup = (...lines: string[]): string[] => (target.nodegroup === undefined ? [] : lines);
   return [
     'Before you start:',
-    `  * Edit berth.yaml. Outside of its schedule, Berth drains ${describeDrained(target)} as soon as you apply it.`,
+    '  * Set your own hours and time zone in berth.yaml.',
     ...ofGroup(
-      '  * These steps are for a managed node group. For a self-managed one, follow the comments in berth.yaml and app.ts,',
-      '    and set the minimum of its Auto Scaling group instead.',
+      '  * These steps are for a managed node group. For a self-managed one, follow the comments in berth.yaml and app.ts.',
     ),
     '  * Give the cluster the authentication mode API or API_AND_CONFIG_MAP.',
     "  * If the cluster's endpoint is private or admits only listed addresses, set vpc in app.ts, and add a rule to the",
@@ -169,15 +175,15 @@ export function eksPreparation(target: EksTarget): string[] {
 }
 
 /** The commands that follow the deployment. */
-export function eksSteps({ cluster, nodegroup, nodepool }: EksTarget): string[] {
-  const minimum = `  aws eks update-nodegroup-config --cluster-name ${cluster} --nodegroup-name ${nodegroup} --scaling-config minSize=0`;
+export function eksSteps(target: EksTarget): string[] {
+  const { cluster, nodepool } = target;
   return [
     // Without --silent, npm would send its own lines to kubectl.
     `  npm run --silent berth -- scaler manifests${nodepool === undefined ? '' : ' --karpenter'} | kubectl apply -f -`,
     `  ${WAIT_FOR_DEFINITION}`,
-    ...(nodegroup === undefined ? [] : [minimum]),
-    `  npm run berth -- scaler check -f berth.yaml --prefix Berth --cluster ${cluster}   # read its warnings before you go on`,
+    `  npm run berth -- scaler check -f berth.yaml --prefix Berth --cluster ${cluster}`,
+    ...drainWarning(target),
     '  kubectl apply -f berth.yaml',
-    '  npm run berth -- doctor --prefix Berth   # prints any missing step',
+    '  npm run berth -- doctor --prefix Berth   # a minute later; prints any missing step',
   ];
 }

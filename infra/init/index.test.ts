@@ -17,6 +17,7 @@ import { cronTimes } from '../../lib/cron/croner.ts';
 import { objectsIn } from '../../lib/installation/manifest-objects.ts';
 import { DRAIN_JOBS_SECONDS, LOAD_BALANCER_SECONDS, manifestText } from '../../lib/installation/manifests.ts';
 import { readSpec } from '../../lib/node-scaler/gameservernode/spec.ts';
+import { EKS_FORMS, expectDrainWarning } from '../../test/support/init-forms.ts';
 import { fromProjectRoot } from '../project-root.ts';
 import { InitError, initApp } from './index.ts';
 
@@ -81,10 +82,18 @@ describe('for an existing node group', () => {
     expect(readSpec((object as { spec: unknown }).spec, cronTimes)).toMatchObject({ spec: { provider: 'asg' } });
   });
 
-  test('the steps come in their order, and install the kind and the minimum before the object', () => {
+  test('the steps come in their order, and install the kind before the object', () => {
     expect(init({ eks: 'live', nodegroup: 'spot' })).toMatch(
-      /Before you start.*self-managed.*npm install.*-- deploy.*manifests \| kubectl.*kubectl wait.*-name live .*-name spot .*minSize=0\n.*scaler check.* --cluster live .*\n +kubectl apply -f berth.yaml\n.*doctor/s,
+      /Before you start.*self-managed.*minimum to 0.*npm install.*-- deploy.*manifests \| kubectl.*kubectl wait.*scaler check.* --cluster live\n.*\n +kubectl apply -f berth.yaml\n.*doctor/s,
     );
+  });
+
+  test('no step updates the group, because the check says that Berth would do nothing during an update', () => {
+    expect(init({ eks: 'live', nodegroup: 'spot' })).not.toContain('update-nodegroup-config');
+  });
+
+  test.each(EKS_FORMS)('the steps for $name stop at the check, and then warn of lost data', ({ options, drained }) => {
+    expectDrainWarning(init({ eks: 'live', ...options }), readFileSync(at('app/berth.yaml'), 'utf8'), drained);
   });
 
   test('--cluster-autoscaler writes a valid shared group', () => {
@@ -103,11 +112,11 @@ describe('for an existing node group', () => {
       spec: { provider: 'karpenter', config: { nodepool: 'gpu.large' } },
     });
     expect(steps).toContain('scaler manifests --karpenter | kubectl apply');
-    expect(steps).not.toMatch(/minSize|the group|undefined/);
+    expect(steps).not.toMatch(/minimum|the group|undefined/);
   });
 
   test("with a NodePool, the controller's group has the same hours and does not follow pods", () => {
-    expect(init({ eks: 'live', nodegroup: 'main', nodepool: 'main' })).toMatch(/--karpenter.*-name main .*minSize=0/s);
+    expect(init({ eks: 'live', nodegroup: 'main', nodepool: 'main' })).toMatch(/minimum to 0.*--karpenter/s);
     const [group, pool] = objectsIn(readFileSync(at('app/berth.yaml'), 'utf8')) as { spec: { schedules: object[] } }[];
     expect([group, pool]).toMatchObject([{ metadata: { name: 'main' } }, { metadata: { name: 'main-pool' } }]);
     expect(group?.spec.schedules).toEqual([{ ...pool?.spec.schedules[0], replicas: 2 }]);

@@ -19,6 +19,7 @@ import { built } from '../../lib/installation/built.ts';
 import { objectsIn } from '../../lib/installation/manifest-objects.ts';
 import { INSTALLED_MANIFESTS, KARPENTER_MANIFEST, manifestText } from '../../lib/installation/manifests.ts';
 import { PACKAGE_ROOT } from '../../lib/installation/root.ts';
+import { EKS_FORMS, expectDrainWarning } from '../../test/support/init-forms.ts';
 import { GENERATED } from './generated.ts';
 import { InitError, type InitOptions, initApp } from './index.ts';
 
@@ -115,6 +116,10 @@ describe('a new module', () => {
     );
     expect(steps).toMatch(/cluster_name = "live".*terraform apply.*manifests.yaml.*kubectl wait.*berth.yaml.*doctor/s);
     expect(steps).toContain('Alarms notify nobody yet');
+  });
+
+  test.each(EKS_FORMS)('for $name has steps that stop at the check, and then warn of lost data', (form) => {
+    expectDrainWarning(init({ nodegroup: undefined, ...form.options }), read('berth.yaml'), form.drained);
   });
 
   test.each([

@@ -1,6 +1,6 @@
 import { isAbsolute, join, normalize, sep } from 'node:path';
 import { shellWord } from '../../lib/text.ts';
-import { CONTROLLER_NODES, describeDrained, type EksTarget, SCHEDULE_FILE, WAIT_FOR_DEFINITION } from './eks-files.ts';
+import { CONTROLLER_NODES, drainWarning, type EksTarget, SCHEDULE_FILE, WAIT_FOR_DEFINITION } from './eks-files.ts';
 import { isTopicArn, notifyAdvice } from './shared-parts.ts';
 import { CODE_FILE, IGNORE_FILE, MANIFESTS_FILE, type WrittenModule } from './terraform-module.ts';
 
@@ -18,7 +18,7 @@ export function moduleSteps(directory: string, written: WrittenModule, target: E
     ...ignoreAdvice(directory, written),
     notifyAdvice(notify, { file: 'the module block', command: 'terraform apply' }),
     '',
-    `1. Edit ${schedule}. Outside of its schedule, Berth drains ${describeDrained(target)} as soon as you apply it.`,
+    `1. Set your own hours and time zone in ${schedule}.`,
     '',
     '2. Add this to the Terraform configuration of the cluster. The source is relative to that configuration.',
     '',
@@ -32,7 +32,8 @@ export function moduleSteps(directory: string, written: WrittenModule, target: E
     '  terraform apply',
     `  kubectl apply -f ${fileIn(directory, MANIFESTS_FILE)}`,
     `  ${WAIT_FOR_DEFINITION}`,
-    `  berth scaler check -f ${schedule} --prefix Berth --cluster ${target.cluster}   # read its warnings before you go on`,
+    `  berth scaler check -f ${schedule} --prefix Berth --cluster ${target.cluster}`,
+    ...drainWarning(target),
     `  kubectl apply -f ${schedule}`,
     '  berth doctor --prefix Berth   # a minute later; prints any missing step',
     '',

@@ -1,4 +1,5 @@
-# Change the time zone, the hours and the numbers. Outside of the schedule, Berth starts moving pods as soon as you apply this.
+# Change the time zone, the hours and the numbers. Outside of the schedule, Berth starts to drain nodes as soon as you apply this,
+# and the data on their own disks is lost. Read docs/node-groups.md#before-you-scale-to-zero first.
 apiVersion: stable.agones.dev/v1alpha1
 kind: GameServerNode
 metadata:

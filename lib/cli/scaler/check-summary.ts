@@ -70,7 +70,7 @@ function problemsText(count: number): string {
 }
 
 const NO_STEPS =
-  ', but only nodes that are already empty go, because moving pods needs a spec.maxReplicas above that lower end';
+  '. Nodes above that range are drained. Within it, only empty nodes go, because moving pods needs a spec.maxReplicas above its lower end';
 const WAITS = { resume: ' if you resume the group', 'shrink-window': ' but waits for a shrink window' } as const;
 
 function shrinkText(shrink: Shrink | undefined): string {

@@ -24,7 +24,7 @@ async function startCluster(folder: string) {
   jumpTo('2026-01-16T09:30:00+01:00');
   const settings = settingsOfPage('us-east-1');
   const access = { secretOf: (id: string) => (id === 'local' ? 'local' : undefined) };
-  const nodegroups = [{ ...groupOfPage(), desired: 3 }];
+  const nodegroups = [{ ...groupOfPage(), desired: 2 }];
   const eks = await startSimulatedEks({
     clock: now,
     clusters: [{ ...settings.clusters[0], access, nodegroups, manifests: [] }],

@@ -1,10 +1,11 @@
 import { describe, expect, it } from 'vitest';
 import { isInService, join, tickFor, withNewMachine } from '../../../test/beds/scaler-joins.ts';
-import { aGroup, aNode, aPoolState, aSnapshot, aSpec } from '../../../test/beds/scaler-plain.ts';
+import { aGroup, ago, aNode, aPoolState, aSnapshot, aSpec } from '../../../test/beds/scaler-plain.ts';
 import { changeGroup, did } from '../../../test/beds/scaler-pool.ts';
 import { pass } from '../../../test/beds/scaler-registered.ts';
+import type { GroupDemand } from '../state/demand.ts';
 import type { ObservedNode } from '../state/observation.ts';
-import { rememberJoined } from './may-have-joined.ts';
+import { nodesThatMayRunOn, rememberJoined } from './may-have-joined.ts';
 
 describe('a machine that no Node names', () => {
   it('stays if a deleted Node without a provider id may have been its own', async () => {
@@ -87,4 +88,30 @@ describe('in a group without a selector, a machine that no Node names', () => {
     bed.world.nodes.set('n9', aNode('n9'));
     expect((await tickFor(bed, 60)).did).toEqual(['machine-ended i-101']);
   });
+});
+
+describe('the record of machines that have had a Node', () => {
+  const snapshot = aSnapshot({ nodes: [aNode('n1')] });
+
+  it('begins before the first Node of a managed group, and takes four characters for each machine', () => {
+    expect(rememberJoined(aPoolState({ group: aGroup(['n1']) }))?.hashes).toEqual([expect.stringMatching(/^.{4}$/)]);
+  });
+
+  it('is not kept for an agent group, or without a group', () => {
+    const ofAgents = aPoolState({ group: aGroup(['n1']), snapshot: { ...snapshot, demand: {} as GroupDemand } });
+    expect([rememberJoined(ofAgents), rememberJoined(aPoolState({ snapshot }))]).toEqual([undefined, undefined]);
+  });
+
+  it("does not make a machine suspect that has moved to another group and has that group's labels", () => {
+    const before = aPoolState({ group: aGroup(['n1']), snapshot });
+    const moved = aSnapshot({ nodes: [aNode('n1', { labels: { 'eks.amazonaws.com/nodegroup': 'other' } })] });
+    const state = { ...before, group: aGroup(['n2']), snapshot: moved, memory: { joined: rememberJoined(before) } };
+    expect(nodesThatMayRunOn([{ instance: 'i-2', since: ago(60) }], state)).toEqual([]);
+  });
+});
+
+it('a Node without an id may be that of a machine which was first seen less than joinSeconds after it', () => {
+  const nodes = [74, 75].map((minutes) => aNode(`n${minutes}`, { providerId: '', createdAt: ago(minutes) }));
+  const machines = [60, 20].map((minutes) => ({ instance: `i-${minutes}`, since: ago(minutes) }));
+  expect(nodesThatMayRunOn(machines, aPoolState({ snapshot: aSnapshot({ nodes }) }))).toMatchObject([{ name: 'n74' }]);
 });

@@ -1,6 +1,6 @@
 import type { EpochMs } from '../../time.ts';
-import { asksForNoNode, GroupHours } from '../fit/group-hours.ts';
 import type { CronTimes } from '../gameservernode/cron-times.ts';
+import { asksForNoNode, GroupHours } from '../gameservernode/group-hours.ts';
 import { rememberedTimes } from '../gameservernode/remembered-times.ts';
 import { maxReplicasAt } from '../gameservernode/target.ts';
 import { type CheckedGroup, targetChangeTimes } from './coming-drains.ts';

@@ -1,8 +1,8 @@
 import type { EpochMs } from '../../time.ts';
-import { asksForNoNode } from '../fit/group-hours.ts';
 import { podsByNodeIn } from '../fit/room.ts';
 import { findOwner, isAtZero, type KnownGroup } from '../fit/sleeping-groups.ts';
 import type { CronTimes } from '../gameservernode/cron-times.ts';
+import { asksForNoNode } from '../gameservernode/group-hours.ts';
 import { isCritical } from '../keep/workloads.ts';
 import type { Warning, WarningsByObject } from '../report/warning.ts';
 import type { ClusterSnapshot, ObservedPod } from '../state/observation.ts';

@@ -102,3 +102,16 @@ export function uncordoned(node: ObservedNode): ObservedNode {
     taints: node.taints.filter(({ key }) => key !== CORDON_TAINT.key),
   };
 }
+
+/** True if evicted pods can go to the node and stay there. */
+export function acceptsPods({ ready, unschedulable, deleting, announced }: ObservedNode): boolean {
+  return ready && !unschedulable && !deleting && announced?.kind !== 'ending';
+}
+
+export function hasRoomOn(
+  node: ObservedNode,
+  pod: ObservedPod,
+  residents: readonly ObservedPod[] | undefined,
+): boolean {
+  return acceptsPods(node) && mayRunOn(node, pod.constraints) && fits(pod, roomOn(node, residents));
+}

@@ -1,7 +1,7 @@
 import { groupBy } from '../../group-by.ts';
 import { SCALER } from '../../settings/settings.ts';
 import type { EpochMs } from '../../time.ts';
-import { podsByNodeIn } from '../fit/room.ts';
+import { acceptsPods, podsByNodeIn } from '../fit/room.ts';
 import { findOwner, type KnownGroup } from '../fit/sleeping-groups.ts';
 import type { GameServerNodeSpec } from '../gameservernode/spec.ts';
 import { cordonedAtOf, cordonerOf, hasLasted, isOnHold, isPendingDelete, stageStartOf } from '../state/annotations.ts';
@@ -11,7 +11,7 @@ import type { ClusterSnapshot, ControllerNode, ObservedNode, ObservedPod, PoolSt
 import { forbidsDisruption, neverEnds, type PodRole, podRoles } from '../state/sessions.ts';
 import { type PodWebhook, podsOfUnreadyWebhook, servesWebhook } from '../state/webhooks.ts';
 import { matchPod } from './webhook-matches.ts';
-import { acceptsPods, awaitedWork, isCritical, startedDuringDrain, type Workloads } from './workloads.ts';
+import { awaitedWork, isCritical, startedDuringDrain, type Workloads } from './workloads.ts';
 
 /** A pod on another draining node that may still depend on a critical pod or a webhook. */
 export interface Dependent {

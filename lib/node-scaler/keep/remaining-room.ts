@@ -1,6 +1,7 @@
 import { groupBy } from '../../group-by.ts';
 import { SCALER } from '../../settings/settings.ts';
 import {
+  acceptsPods,
   fits,
   mayMoveTo,
   noRoom,
@@ -13,7 +14,6 @@ import {
 } from '../fit/room.ts';
 import type { ClusterSnapshot, ObservedNode, ObservedPod } from '../state/observation.ts';
 import { isRunning } from '../state/sessions.ts';
-import { acceptsPods } from './workloads.ts';
 
 /**
  * Whether a pod fits elsewhere. `contested` means that replacements of already evicted pods may take the room first.

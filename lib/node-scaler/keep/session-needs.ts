@@ -1,5 +1,5 @@
 import { firstVictims, fitsByPreemption, outranks, sessionPodsAmong } from '../fit/preemption.ts';
-import { mayMoveTo, type PodToMove, podToMoveFrom } from '../fit/room.ts';
+import { acceptsPods, mayMoveTo, type PodToMove, podToMoveFrom } from '../fit/room.ts';
 import type { GameServerNodeSpec } from '../gameservernode/spec.ts';
 import { isPendingDelete } from '../state/annotations.ts';
 import { announcementOf } from '../state/health.ts';
@@ -7,7 +7,7 @@ import type { ClusterSnapshot, ObservedGameServer, ObservedNode, ObservedPod } f
 import { fullName, isBatchPod, isRunning, isRunningGamePod, neverEnds, podRoles } from '../state/sessions.ts';
 import { isInShrinkStep, isStateful } from '../state/steps.ts';
 import { RemainingRoom, type RoomVerdict } from './remaining-room.ts';
-import { acceptsPods, isCritical, type Workloads } from './workloads.ts';
+import { isCritical, type Workloads } from './workloads.ts';
 
 /**
  * Why a pod's eviction is delayed to protect game sessions. `isBrief` means only until earlier evicted pods are

@@ -2,7 +2,7 @@ import { groupBy } from '../../group-by.ts';
 import { SCALER } from '../../settings/settings.ts';
 import type { EpochMs } from '../../time.ts';
 import { mayRunOn } from '../fit/pod-fit.ts';
-import { fits, podsByNodeIn, roomOn } from '../fit/room.ts';
+import { acceptsPods, hasRoomOn, podsByNodeIn } from '../fit/room.ts';
 import { hasLasted } from '../state/annotations.ts';
 import { isLongNotReady } from '../state/health.ts';
 import type { Memories, PoolMemory } from '../state/memory.ts';
@@ -49,19 +49,6 @@ export function secondsToStop({ graceSeconds = 0 }: ObservedPod, spec: PoolState
   const ownGrace = Math.min(graceSeconds, drainJobsSeconds);
   const getsOwnGrace = !isToZero && evictionSeconds === SCALER.evictionSeconds && ownGrace > evictionSeconds;
   return getsOwnGrace ? ownGrace + SCALER.settleSeconds : evictionSeconds;
-}
-
-/** True if evicted pods can go to the node and stay there. */
-export function acceptsPods({ ready, unschedulable, deleting, announced }: ObservedNode): boolean {
-  return ready && !unschedulable && !deleting && announced?.kind !== 'ending';
-}
-
-export function hasRoomOn(
-  node: ObservedNode,
-  pod: ObservedPod,
-  residents: readonly ObservedPod[] | undefined,
-): boolean {
-  return acceptsPods(node) && mayRunOn(node, pod.constraints) && fits(pod, roomOn(node, residents));
 }
 
 const WITHOUT_REPLICAS: ReadonlySet<string | undefined> = new Set(['Job', 'DaemonSet', 'GameServer', 'Node']);

@@ -1,9 +1,9 @@
 import { SCALER } from '../../settings/settings.ts';
 import type { EpochMs } from '../../time.ts';
-import { GroupHours } from '../fit/group-hours.ts';
 import { mayHaveZonalVolume, volumeZonesIn } from '../fit/volume-zones.ts';
 import { type EquivalentPods, podsIn, podsThatNeedNodes, type WaitingPod, waitingPodsOf } from '../fit/waiting-pods.ts';
 import type { CronTimes } from '../gameservernode/cron-times.ts';
+import { GroupHours } from '../gameservernode/group-hours.ts';
 import { maxReplicasAt } from '../gameservernode/target.ts';
 import { hasLasted } from '../state/annotations.ts';
 import { classify, nodesOf } from '../state/node-pool.ts';

@@ -1,9 +1,8 @@
 import { SCALER } from '../../settings/settings.ts';
 import type { EpochMs } from '../../time.ts';
 import { mayRunOn } from '../fit/pod-fit.ts';
-import { fits, podsByNodeIn, roomOn, uncordoned } from '../fit/room.ts';
+import { fits, hasRoomOn, podsByNodeIn, roomOn, uncordoned } from '../fit/room.ts';
 import { findSleepingGroupFor, isExpendable, podsIn, unschedulableIn, type WaitingPod } from '../fit/waiting-pods.ts';
-import { hasRoomOn } from '../keep/workloads.ts';
 import { hasLasted } from '../state/annotations.ts';
 import type { StepMemory } from '../state/memory.ts';
 import { type GroupNodes, nodesOf, type PoolNode } from '../state/node-pool.ts';

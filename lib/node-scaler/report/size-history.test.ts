@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import type { HistoryEvent } from '../../model/history.ts';
 import type { EpochMs } from '../../time.ts';
-import { actionEvents } from '../report/events.ts';
+import { actionEvents } from './events.ts';
 import { withSizeEvents } from './size-history.ts';
 
 it('a cancelled move of tasks is stored as a warning for berth events, and a cordon is not', async () => {

@@ -4,7 +4,7 @@ import { describeTarget } from '../../model/group-target.ts';
 import type { GroupSize, HistoryEvent } from '../../model/history.ts';
 import { historyEvent } from '../../model/history-event.ts';
 import type { Clock, EpochMs } from '../../time.ts';
-import type { Objects } from './ports.ts';
+import type { Objects } from '../state/ports.ts';
 
 const statusSchema = z.object({
   effectiveTarget: z.number(),

@@ -1,8 +1,8 @@
 import { SCALER } from '../../settings/settings.ts';
 import type { EpochMs } from '../../time.ts';
-import type { CronTimes } from '../gameservernode/cron-times.ts';
-import type { GameServerNodeSpec } from '../gameservernode/spec.ts';
-import { boundaries, maxReplicasAt, targetAt } from '../gameservernode/target.ts';
+import type { CronTimes } from './cron-times.ts';
+import type { GameServerNodeSpec } from './spec.ts';
+import { boundaries, maxReplicasAt, targetAt } from './target.ts';
 
 /** True if the spec asks for no nodes now, although the cloud group's minimum may keep some. */
 export function asksForNoNode(

@@ -1,6 +1,6 @@
 import type { Logger } from '@aws-lambda-powertools/logger';
 import { CallError, isStoreError } from '../../lib/errors.ts';
-import type { OrphanOutcome } from '../../lib/node-scaler/context/tick-context.ts';
+import type { OrphanOutcome } from '../../lib/node-scaler/context/registrations.ts';
 import type { ClusterOutcome } from '../../lib/node-scaler/reconcile-cluster.ts';
 import type { ObjectOutcome } from '../../lib/node-scaler/report/accept.ts';
 import { textsOf } from '../../lib/node-scaler/report/events.ts';

@@ -1,10 +1,6 @@
 import type { NodeId } from '../ids.ts';
-import {
-  attempt,
-  type PreparedPool,
-  type Registrations,
-  type TickContext,
-} from '../node-scaler/context/tick-context.ts';
+import type { PreparedPool, Registrations } from '../node-scaler/context/registrations.ts';
+import { attempt, type TickContext } from '../node-scaler/context/tick-context.ts';
 import { exactOverridesAt } from '../node-scaler/gameservernode/target.ts';
 import { isLongNotReady } from '../node-scaler/state/health.ts';
 import type { ClusterSnapshot, ObservedNode } from '../node-scaler/state/observation.ts';

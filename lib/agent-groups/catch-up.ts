@@ -1,4 +1,5 @@
-import { type PreparedPool, tryCall } from '../node-scaler/context/tick-context.ts';
+import type { PreparedPool } from '../node-scaler/context/registrations.ts';
+import { tryCall } from '../node-scaler/context/tick-context.ts';
 import { registrationFailure } from '../node-scaler/registration/plan.ts';
 import type { Action, Finding } from '../node-scaler/state/actions.ts';
 import type { ClusterSnapshot, ObservedNode } from '../node-scaler/state/observation.ts';

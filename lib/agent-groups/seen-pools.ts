@@ -1,4 +1,4 @@
-import type { PreparedPool } from '../node-scaler/context/tick-context.ts';
+import type { PreparedPool } from '../node-scaler/context/registrations.ts';
 import type { CronTimes } from '../node-scaler/gameservernode/cron-times.ts';
 import { exactOverridesAt, targetAt } from '../node-scaler/gameservernode/target.ts';
 import { classify } from '../node-scaler/state/node-pool.ts';

@@ -1,6 +1,7 @@
 import { groupBy } from '../group-by.ts';
 import { canonicalJson } from '../hash.ts';
-import { type OrphanOutcome, tryCall } from './context/tick-context.ts';
+import type { OrphanOutcome } from './context/registrations.ts';
+import { tryCall } from './context/tick-context.ts';
 import type { CronTimes } from './gameservernode/cron-times.ts';
 import { type GameServerNodeSpec, readSpec } from './gameservernode/spec.ts';
 import { sessionRulesIn, withProtection } from './plan/protection.ts';

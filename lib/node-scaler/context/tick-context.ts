@@ -8,14 +8,13 @@ import type { UnfinishedWork } from '../keep/closing-work.ts';
 import type { NeededPods } from '../keep/needed-pods.ts';
 import type { SessionHold, SessionNeeds } from '../keep/session-needs.ts';
 import type { Workloads } from '../keep/workloads.ts';
-import type { Action, Finding, Operation, Report, TickError } from '../state/actions.ts';
+import type { Action, Finding, Operation, TickError } from '../state/actions.ts';
 import { hasLasted } from '../state/annotations.ts';
 import type { GroupNodes, PoolNode } from '../state/node-pool.ts';
 import type {
   CloudOperation,
   ClusterSnapshot,
   Group,
-  InstanceLocation,
   Ledger,
   LedgerNotes,
   ObservedGameServer,
@@ -86,6 +85,19 @@ export interface TickContext extends ObjectContext {
   terminationBatch?: PendingTermination[];
   /** All servers of the cluster. They are listed once, after all cordons of the tick. */
   servers?: readonly ObservedGameServer[];
+}
+
+/** The registrations as they were at the start of a tick. */
+export interface RegisteredPools {
+  /** The cluster snapshot, with Berth's task counts and eligibility added to the nodes that `spec` registers. */
+  snapshotFor(spec: GameServerNodeSpec): ClusterSnapshot;
+  /**
+   * Reads the registry again, and returns why a machine must not be terminated. Undefined if it has no task and can get
+   * none.
+   */
+  reasonToKeepMachine(context: TickContext, node: string): Promise<string | undefined>;
+  /** Updates the registrations of one group's nodes after its actions. Failures are reported in its status. */
+  sync(context: TickContext, poolState: PoolState, pool: GroupNodes): Promise<void>;
 }
 
 /**
@@ -297,54 +309,6 @@ export async function removePendingDeletion(context: TickContext, uid: string): 
     ...ledger,
     pendingDeletions: ledger.pendingDeletions.filter((entry) => entry.uid !== uid),
   }));
-}
-
-/** A deleted GameServerNode whose nodes are still registered with Berth. */
-export interface RegisteredOrphan {
-  readonly object: string;
-  readonly ledger: Ledger;
-}
-
-export interface OrphanPorts {
-  readonly cluster: Cluster;
-  ledgerOf(object: string): LedgerStore;
-  /** Looks up whether each instance is still in a group. */
-  locate(instances: readonly string[]): Promise<ReadonlyMap<string, InstanceLocation>>;
-  readonly clock: Clock;
-  readonly deadline: EpochMs;
-}
-
-/** The result of a tick's cleanup after a deleted GameServerNode. */
-export interface OrphanOutcome {
-  readonly name: string;
-  readonly report: Report;
-}
-
-/** A GameServerNode whose spec is valid, and whose provider has been read. */
-export interface PreparedPool extends Pick<PoolState, 'spec' | 'group' | 'ledger' | 'memory'> {
-  readonly name: string;
-  readonly provider: Provider;
-}
-
-/** Keeps Kubernetes nodes registered in Berth's pools. A tick uses `registration/` only through this interface. */
-export interface Registrations {
-  /** Reads the registrations of all `objects` with one request. */
-  read(objects: readonly PreparedPool[], snapshot: ClusterSnapshot): Promise<RegisteredPools>;
-  /** Unregisters the nodes of deleted GameServerNodes. */
-  leave(orphans: readonly RegisteredOrphan[], ports: OrphanPorts): Promise<OrphanOutcome[]>;
-}
-
-/** The registrations as they were at the start of a tick. */
-export interface RegisteredPools {
-  /** The cluster snapshot, with Berth's task counts and eligibility added to the nodes that `spec` registers. */
-  snapshotFor(spec: GameServerNodeSpec): ClusterSnapshot;
-  /**
-   * Reads the registry again, and returns why a machine must not be terminated. Undefined if it has no task and can get
-   * none.
-   */
-  reasonToKeepMachine(context: TickContext, node: string): Promise<string | undefined>;
-  /** Updates the registrations of one group's nodes after its actions. Failures are reported in its status. */
-  sync(context: TickContext, poolState: PoolState, pool: GroupNodes): Promise<void>;
 }
 
 /** All servers of the cluster, listed once a tick. Undefined if they could not be listed. */

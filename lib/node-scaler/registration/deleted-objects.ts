@@ -1,11 +1,5 @@
-import {
-  type ObjectContext,
-  type OrphanOutcome,
-  type OrphanPorts,
-  type RegisteredOrphan,
-  recordError,
-  tryCall,
-} from '../context/tick-context.ts';
+import type { OrphanOutcome, OrphanPorts, RegisteredOrphan } from '../context/registrations.ts';
+import { type ObjectContext, recordError, tryCall } from '../context/tick-context.ts';
 import type { NodeRegistry } from '../state/ports.ts';
 import { registrationFailure } from './plan.ts';
 import { hasTime, PoolSync } from './pool-sync.ts';

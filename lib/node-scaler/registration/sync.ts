@@ -1,4 +1,5 @@
-import type { Registrations, TickContext } from '../context/tick-context.ts';
+import type { Registrations } from '../context/registrations.ts';
+import type { TickContext } from '../context/tick-context.ts';
 import type { GroupNodes } from '../state/node-pool.ts';
 import type { PoolState } from '../state/observation.ts';
 import type { NodeRegistry } from '../state/ports.ts';

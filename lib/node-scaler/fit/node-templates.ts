@@ -19,7 +19,7 @@ import { volumeZonesIn } from './volume-zones.ts';
  * future node, and in doubt a pod fits, or it would never get a machine. `Room` counts what is left on a real node, where
  * a device or disk that is not reported is absent, or a drain would evict a pod that has nowhere to go.
  */
-export interface EmptyNode extends Pick<ObservedNode, 'labels' | 'taints'> {
+export interface NodeTemplate extends Pick<ObservedNode, 'labels' | 'taints'> {
   readonly cpu: number;
   readonly memory: number;
   readonly pods: number;
@@ -36,7 +36,10 @@ const daemonsByNode = perSnapshot(({ pods }) =>
   ),
 );
 
-export function emptyNodesOf({ snapshot }: Pick<PoolState, 'snapshot'>, nodes: readonly ObservedNode[]): EmptyNode[] {
+export function emptyNodesOf(
+  { snapshot }: Pick<PoolState, 'snapshot'>,
+  nodes: readonly ObservedNode[],
+): NodeTemplate[] {
   const daemons = daemonsByNode(snapshot);
   return nodes.map((node) => {
     const daemonPods = daemons.get(node.name) ?? [];
@@ -95,22 +98,27 @@ export function templateNodesOf(pool: GroupNodes): ObservedNode[] {
 }
 
 /** The stored template comes last, so it serves only the pods that no present node could run. */
-export function newNodesOf(state: PoolState, pool: GroupNodes): EmptyNode[] {
+export function newNodesOf(state: PoolState, pool: GroupNodes): NodeTemplate[] {
   const present = emptyNodesOf(state, templateNodesOf(pool));
-  const inZones = (model?: EmptyNode): EmptyNode[] => (model ? inEachZone(model, zonesOfPool(state, pool)) : []);
+  const inZones = (template?: NodeTemplate): NodeTemplate[] =>
+    template ? inEachZone(template, zonesOfPool(state, pool)) : [];
   return [...inZones(present[0]), ...present, ...inZones(state.memory?.podDemand?.model?.node)];
 }
 
-export function inEachZone(model: EmptyNode, zones: readonly string[]): EmptyNode[] {
-  return [model, ...zones.map((zone) => inZone(model, zone))];
+export function inEachZone(template: NodeTemplate, zones: readonly string[]): NodeTemplate[] {
+  return [template, ...zones.map((zone) => inZone(template, zone))];
 }
 
-export function inZone(model: EmptyNode, zone: string): EmptyNode {
-  return { ...model, labels: { ...model.labels, [ZONE_LABEL]: zone } };
+export function inZone(template: NodeTemplate, zone: string): NodeTemplate {
+  return { ...template, labels: { ...template.labels, [ZONE_LABEL]: zone } };
 }
 
 /** Moves a group's node templates to those of its zones that have a pod's volumes, if these are known. */
-export function besideVolumes(waiting: UnschedulableState, nodes: EmptyNode[], group: Group | undefined): EmptyNode[] {
+export function besideVolumes(
+  waiting: UnschedulableState,
+  nodes: NodeTemplate[],
+  group: Group | undefined,
+): NodeTemplate[] {
   return volumeZonesIn(group, waiting)?.flatMap((zone) => nodes.map((node) => inZone(node, zone))) ?? nodes;
 }
 

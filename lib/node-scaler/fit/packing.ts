@@ -1,10 +1,10 @@
-import { type EmptyNode, inZone } from './node-templates.ts';
+import { inZone, type NodeTemplate } from './node-templates.ts';
 import { countPlacesFor } from './places.ts';
 import { collides, mayRunOn, ZONE_LABEL } from './pod-fit.ts';
 import type { EquivalentPods, WaitingPod } from './waiting-pods.ts';
 
 /** A node that has not been launched yet, with the room that its pods will leave. */
-interface PlannedNode extends EmptyNode {
+interface PlannedNode extends NodeTemplate {
   readonly taken: readonly string[];
   /** True once a pod's volume has settled its zone. */
   readonly hasVolume?: boolean;
@@ -22,12 +22,12 @@ export function countNodesFor(waiting: readonly EquivalentPods[]): number {
 
 function countInOrder(waiting: Iterable<EquivalentPods>): number {
   const nodes: PlannedNode[] = [];
-  for (const { pods, node: model } of waiting) {
-    if (model === undefined) return 1;
+  for (const { pods, node: template } of waiting) {
+    if (template === undefined) return 1;
     const pod = pods[0] as WaitingPod;
     for (let at = 0, left = pods.length; left > 0; at++) {
-      const node = preparedFor(pod, nodes[at] ?? { ...model, taken: [] }, model);
-      const count = Math.min(pod.exclusive?.length ? 1 : left, countPlacesFor(pod, node, model));
+      const node = preparedFor(pod, nodes[at] ?? { ...template, taken: [] }, template);
+      const count = Math.min(pod.exclusive?.length ? 1 : left, countPlacesFor(pod, node, template));
       if (count < 1 || collides(pod, node.taken) || !mayRunOn(node, pod.waiting)) continue;
       nodes[at] = withPods(node, pod, count);
       left -= count;
@@ -40,10 +40,10 @@ function countInOrder(waiting: Iterable<EquivalentPods>): number {
  * A planned node has the template of its first pod. It can still move to the zone of a later pod's volume, and it gets
  * the devices of that pod's template, because the first may be of a node whose device plugin has not started.
  */
-function preparedFor({ waiting }: WaitingPod, planned: PlannedNode, model: EmptyNode): PlannedNode {
-  const node = { ...planned, deviceCounts: { ...model.deviceCounts, ...planned.deviceCounts } };
+function preparedFor({ waiting }: WaitingPod, planned: PlannedNode, template: NodeTemplate): PlannedNode {
+  const node = { ...planned, deviceCounts: { ...template.deviceCounts, ...planned.deviceCounts } };
   if (waiting.volumeZones === undefined || node.hasVolume) return node;
-  return { ...node, ...inZone(node, model.labels[ZONE_LABEL] ?? ''), hasVolume: true };
+  return { ...node, ...inZone(node, template.labels[ZONE_LABEL] ?? ''), hasVolume: true };
 }
 
 function withPods(node: PlannedNode, pod: WaitingPod, count: number): PlannedNode {

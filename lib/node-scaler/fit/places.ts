@@ -4,12 +4,12 @@ import { hasLasted } from '../state/annotations.ts';
 import { classify, type GroupNodes, nodesOf } from '../state/node-pool.ts';
 import type { ObservedPod, PoolState } from '../state/observation.ts';
 import { podRoles } from '../state/sessions.ts';
-import { type EmptyNode, emptyNodesOf, isDevice } from './node-templates.ts';
+import { emptyNodesOf, isDevice, type NodeTemplate } from './node-templates.ts';
 import { mayRunOn } from './pod-fit.ts';
 
 /** Calculates how many pods fit on a node template, and which Pending game servers a new node could run. */
 
-function emptyActiveNodes(state: PoolState, pool: GroupNodes): EmptyNode[] {
+function emptyActiveNodes(state: PoolState, pool: GroupNodes): NodeTemplate[] {
   return emptyNodesOf(
     state,
     nodesOf(pool, 'active').map(({ node }) => node),
@@ -30,14 +30,14 @@ export function devicesOf({ otherRequests = {} }: ObservedPod): [name: string, a
  * How many pods like this one fit on a node. A resource sets no limit unless the node's amount is known. Nor do disk
  * and huge pages if even the `empty` node has too little, because a changed launch template may give the next one more.
  */
-export function countPlacesFor(pod: ObservedPod, node: EmptyNode, empty = node): number {
+export function countPlacesFor(pod: ObservedPod, node: NodeTemplate, empty = node): number {
   const byOthers = Object.entries(pod.otherRequests ?? {})
     .filter(([name, amount]) => amount > 0 && (isDevice(name) || amount <= (empty.deviceCounts?.[name] ?? 0)))
     .map(([name, amount]) => (node.deviceCounts?.[name] ?? Number.POSITIVE_INFINITY) / amount);
   return Math.floor(Math.min(countPodsThatFit(node, pod.requests), ...byOthers));
 }
 
-function countPodsThatFit(node: EmptyNode, requests: ObservedPod['requests']): number {
+function countPodsThatFit(node: NodeTemplate, requests: ObservedPod['requests']): number {
   const by = (resource: 'cpu' | 'memory') =>
     requests?.[resource] ? node[resource] / requests[resource] : Number.POSITIVE_INFINITY;
   return Math.floor(Math.min(by('cpu'), by('memory'), node.pods));
@@ -91,6 +91,6 @@ function podsThatFit(state: PoolState, pool: GroupNodes, pods: readonly Observed
   return [...kinds.values()].filter(([pod]) => pod !== undefined && nodes.some((node) => canRun(node, pod))).flat();
 }
 
-function canRun(node: EmptyNode, { waiting, requests }: ObservedPod): boolean {
+function canRun(node: NodeTemplate, { waiting, requests }: ObservedPod): boolean {
   return waiting !== undefined && countPodsThatFit(node, requests) >= 1 && mayRunOn(node, waiting);
 }

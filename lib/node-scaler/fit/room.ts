@@ -7,7 +7,7 @@ import { CORDON_TAINT, collides, mayRunOn, ZONE_LABEL } from './pod-fit.ts';
 
 /** Estimates the room on nodes as the scheduler counts it: by the requests, the number and the host ports of their pods. */
 
-/** What is left on a node that exists. `EmptyNode` models a future node, and says why the two differ. */
+/** What is left on a node that exists. `NodeTemplate` models a future node, and says why the two differ. */
 export interface Room {
   /** The host ports and anti-affinity keys that the node's pods occupy. See `ObservedPod.exclusive`. */
   readonly taken: string[];

@@ -11,7 +11,7 @@ import type { PoolMemory } from '../state/memory.ts';
 import type { GroupNodes } from '../state/node-pool.ts';
 import type { Ledger, ObservedNode, PoolState, SleepingGroup, Taint } from '../state/observation.ts';
 import { poolAccepts } from './karpenter-pools.ts';
-import { besideVolumes, type EmptyNode, emptyNodesOf, inEachZone, zonesOfPool } from './node-templates.ts';
+import { besideVolumes, emptyNodesOf, inEachZone, type NodeTemplate, zonesOfPool } from './node-templates.ts';
 import { findFittingNode, NODEGROUP_LABEL, permanentTaints } from './waiting-pods.ts';
 
 /**
@@ -120,7 +120,7 @@ export function findOwner(objects: readonly KnownGroup[], node: ObservedNode): K
  * Templates of the nodes that a group at zero will have. If none was ever seen, only the group's name and taints are
  * known.
  */
-export function nodesAfterWaking(knownGroup: KnownGroup): EmptyNode[] {
+export function nodesAfterWaking(knownGroup: KnownGroup): NodeTemplate[] {
   const { spec, memory } = knownGroup;
   const zones = zonesOfPool(knownGroup, { nodes: [] });
   if (memory?.asleep?.node !== undefined) return inEachZone(memory.asleep.node, zones);

@@ -7,7 +7,7 @@ import type { GroupNodes } from '../state/node-pool.ts';
 import type { ObservedNode, ObservedPod, PoolState, Taint, UnschedulableState } from '../state/observation.ts';
 import { perSnapshot } from '../state/per-snapshot.ts';
 import { podRoles } from '../state/sessions.ts';
-import { besideVolumes, type EmptyNode, emptyNodesIn, newNodesOf } from './node-templates.ts';
+import { besideVolumes, emptyNodesIn, type NodeTemplate, newNodesOf } from './node-templates.ts';
 import { countPlacesFor } from './places.ts';
 import { mayRunOn } from './pod-fit.ts';
 import { volumeZonesIn } from './volume-zones.ts';
@@ -22,7 +22,7 @@ export type WaitingPod = ObservedPod & { readonly waiting: UnschedulableState };
 export interface EquivalentPods {
   readonly pods: readonly WaitingPod[];
   /** A template of a new node that could run one of the pods. Undefined if none could, or the group has no template. */
-  readonly node?: EmptyNode | undefined;
+  readonly node?: NodeTemplate | undefined;
   /** Why no new node would run them: they ask for more than it has, their claim is not ready, or their volume is elsewhere. */
   readonly unschedulableReason?: 'size' | 'claim' | 'zone' | undefined;
   /**
@@ -97,7 +97,7 @@ export function isExpendable({ priority = 0 }: ObservedPod): boolean {
  * Finds a node template that fits a Pending pod. A node without a device, such as a GPU, is ruled out only if the
  * scheduler's message names that device, because nodes do not report all that a pod can request.
  */
-export function findFittingNode(pod: WaitingPod, nodes: readonly EmptyNode[]): EmptyNode | undefined {
+export function findFittingNode(pod: WaitingPod, nodes: readonly NodeTemplate[]): NodeTemplate | undefined {
   const { waiting } = pod;
   const devices = waiting.message?.match(/(?<=Insufficient )[\w.-]+\/[\w.-]*\w/g) ?? [];
   return nodes.find(

@@ -26,8 +26,20 @@ function only(folder, allowed, comment) {
   };
 }
 
-/** The lower folders of the node scaler, from the bottom up. */
-const SCALER_LAYERS = ['gameservernode', 'state', 'fit', 'keep', 'context', 'plan'];
+/** The folders of the node scaler, from the bottom up. */
+const SCALER_LAYERS = [
+  'gameservernode',
+  'state',
+  'fit',
+  'keep',
+  'context',
+  'plan',
+  'act',
+  'report',
+  'check',
+  'registration',
+  'clusters',
+];
 
 function scalerLayer(folder, index) {
   return {

@@ -81,6 +81,7 @@ const WRONG: readonly (readonly [file: string, imported: string, rule: string])[
   ['lib/node-scaler/fit/to-keep.ts', '../keep/workloads.ts', 'scaler-imports-point-down'],
   ['lib/node-scaler/plan/to-check.ts', '../check/check-groups.ts', 'scaler-imports-point-down'],
   ['lib/node-scaler/plan/to-check.ts', '../check/check-groups.ts', 'scaling-uses-no-forecast'],
+  ['lib/node-scaler/act/to-check.ts', '../check/check-groups.ts', 'scaler-imports-point-down'],
   ['lib/node-scaler/act/to-check.ts', '../check/check-groups.ts', 'scaling-uses-no-forecast'],
   ['lib/node-scaler/to-aws.ts', '../aws/groups.ts', 'pure-imports-no-adapter'],
   ['lib/time.ts', './store/put.ts', 'pure-imports-no-adapter'],

@@ -1,4 +1,4 @@
-import { mkdtempSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
@@ -24,7 +24,9 @@ it("the check accepts the guide's two objects, and finds no problem if the pods 
     ],
   });
   onTestFinished(() => bed.world.close());
-  const file = join(mkdtempSync(join(tmpdir(), 'berth-guide-')), 'berth.yaml');
+  const folder = mkdtempSync(join(tmpdir(), 'berth-guide-'));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const file = join(folder, 'berth.yaml');
   writeFileSync(file, blockWith(PAGE, 'yaml', 'GameServerNode'));
 
   const output = await bed.check('-f', file);

@@ -1,6 +1,7 @@
 import { fork } from 'node:child_process';
 import { cpus } from 'node:os';
 import { built } from '../../lib/installation/built.ts';
+import { DEFAULT_PREFIX, tablePhysicalName } from '../../lib/store/tables.ts';
 import { clock, count, type Measure, median } from '../figure.ts';
 import { fitTestsAfterRoom } from './fit-tests.ts';
 import type { Load, Outcome, Work } from './loads.ts';
@@ -14,7 +15,8 @@ const SMALL_SERVICES: Work = { services: 80, replicas: 2 };
 
 interface Rate {
   readonly what: string;
-  readonly load: Pick<Load, 'warmUp' | 'work' | 'ends'>;
+  /** Runs on `POOL`, unless it names its own number of nodes. */
+  readonly load: Pick<Load, 'warmUp' | 'work' | 'ends'> & Partial<Pick<Load, 'nodes'>>;
   /** The figure is the median of this many runs. Default: 1. */
   readonly runs?: number;
   readonly atLeast: number;
@@ -51,6 +53,12 @@ const RATES: Readonly<Record<string, Rate>> = {
     load: { warmUp: SMALL_SERVICES, work: { services: 500, replicas: 10 } },
     atLeast: 1_500,
   },
+  // The nodes and the size of a job are those of https://www.hashicorp.com/c1m, which had 1,000 such jobs.
+  'large-services': {
+    what: '20 services of 1,000 replicas on 5,000 nodes',
+    load: { nodes: 5_000, warmUp: SMALL_SERVICES, work: { services: 20, replicas: 1_000 } },
+    atLeast: 3_750,
+  },
 };
 
 const ROWS: Readonly<Record<string, Row>> = {
@@ -74,6 +82,22 @@ const ROWS: Readonly<Record<string, Row>> = {
     const ratio = (await cpuOn(5_000)) / (await cpuOn(200));
     const what = "the scheduler's CPU for 1,000 replicas on 5,000 nodes, as a multiple of 200 nodes";
     return [{ ...count(what, ratio, { atMost: 3 }), aim: 1.5 }];
+  },
+
+  /** An account names each service on its node, and a write is charged for the size of the whole item. */
+  async 'full-nodes'(onProgress) {
+    const nodes = 20;
+    const unitsWith = async (services: number): Promise<Measure> => {
+      // Placements on one node can share a write, so the measured service has one replica for each node.
+      const [warmUp, work] = [
+        { services, replicas: nodes },
+        { services: 1, replicas: nodes },
+      ];
+      const { writeUnits } = await outcomeOf({ ...POOL, nodes, warmUp, work, countsCpu: false }, onProgress);
+      const units = writeUnits[tablePhysicalName(DEFAULT_PREFIX, 'nodes')] ?? Number.NaN;
+      return count(`write units for the account of a node, with services on it: ${services}`, units / nodes);
+    };
+    return [await unitsWith(1), await unitsWith(100)];
   },
 
   async fits() {

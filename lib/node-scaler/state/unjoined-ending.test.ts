@@ -1,7 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import type { ScalerBed } from '../../../test/beds/scaler.ts';
 import { join, tickFor, withNewMachine } from '../../../test/beds/scaler-joins.ts';
+import { aGroup, aNode, aPoolState, aSnapshot, aSpec } from '../../../test/beds/scaler-plain.ts';
 import { changeGroup, did, nextTick } from '../../../test/beds/scaler-pool.ts';
+import { planInterruptionWarnings } from '../plan/announcements.ts';
+import { classify } from './node-pool.ts';
 
 function joinInHook(bed: ScalerBed): string {
   const node = join(bed);
@@ -69,4 +72,25 @@ describe('a machine that joins while a hook delays its termination', () => {
     await nextTick(bed);
     expect(bed.memory?.unjoinedEnding).toBeUndefined();
   });
+});
+
+it('a machine that joined in time during a pause is not called late when it is terminated', async () => {
+  const bed = await withNewMachine();
+  bed.extra = { paused: true };
+  join(bed);
+  await tickFor(bed, 60);
+  bed.world.setInstance('i-101', 'Terminating:Wait');
+  bed.extra = {};
+  const tick = await nextTick(bed);
+  expect([tick.did, tick.degraded]).toEqual([[], 'AsExpected: ']);
+});
+
+it('on GKE, the report of such a machine does not name AWS', () => {
+  const state = aPoolState({
+    spec: aSpec({ provider: 'gke', config: { nodepool: 'games' } }),
+    group: aGroup([], { instances: new Map([['vm-1', 'Terminating']]) }),
+    snapshot: aSnapshot({ nodes: [aNode('n1', { providerId: 'gce://project/zone/vm-1' })] }),
+    memory: { unjoinedEnding: ['vm-1'] },
+  });
+  expect(planInterruptionWarnings(state, classify(state)).findings[0]?.message).toMatch(/^The cloud is terminating/);
 });

@@ -48,6 +48,8 @@ export function nodeInput(settings: NodeSettings): ObjectInput {
       name,
       labels: {
         'kubernetes.io/hostname': name,
+        'kubernetes.io/os': 'linux',
+        'kubernetes.io/arch': 'amd64',
         ...(zone === undefined ? {} : { [ZONE_LABEL]: zone }),
         ...(nodegroup === undefined ? {} : { [NODEGROUP_LABEL]: nodegroup }),
         ...settings.labels,

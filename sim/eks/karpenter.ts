@@ -67,7 +67,8 @@ export function nodePoolInput({ name, labels, taints, limits }: PoolSettings): O
 
 /**
  * Launches one machine at a time for the pods that wait, and ends the machines of deleted Nodes. It does not consolidate. It
- * works only while a pod of its controller and one of the cluster's DNS are ready, if the cluster has any.
+ * works only while a pod of its controller and one of the cluster's DNS are ready, if the cluster has any. A controller with
+ * `dnsPolicy: Default` needs no DNS.
  */
 export class Karpenter {
   /** The pool of each running machine, by the name of its node. */
@@ -75,6 +76,8 @@ export class Karpenter {
   launches = 0;
   /** What goes wrong with new machines: EC2 refuses them, or they never join. */
   failure: 'launch' | 'join' | undefined;
+  /** True while a cluster is being built, so that its DNS can get a first node from a NodePool. */
+  isBootstrapping = false;
   readonly #cluster: SimulatedCluster;
   /** The machine that has not joined yet. */
   #starting: StartingMachine | undefined;
@@ -90,7 +93,7 @@ export class Karpenter {
     const { store, areControllersStopped } = this.#cluster;
     if (areControllersStopped) return;
     const hasJoined = this.#join();
-    if (this.#isDown('app.kubernetes.io/name', 'karpenter') || this.#isDown('k8s-app', 'kube-dns')) return;
+    if (!this.#canWork()) return;
     this.#giveUpUnjoined();
     for (const node of store.list('nodes'))
       if (isBeingDeleted(node) && this.machines.has(node.metadata.name)) this.#end(node);
@@ -118,9 +121,14 @@ export class Karpenter {
     this.#starting = undefined;
   }
 
-  #isDown(label: string, value: string): boolean {
-    const pods = this.#cluster.store.list('pods').filter(({ metadata }) => metadata.labels?.[label] === value);
-    return pods.length > 0 && !pods.some((pod) => isReady(pod) && !isBeingDeleted(pod));
+  #canWork(): boolean {
+    const podsWith = (label: string, value: string): KubeObject[] =>
+      this.#cluster.store.list('pods').filter(({ metadata }) => metadata.labels?.[label] === value);
+    const isUp = (pods: readonly KubeObject[]): boolean =>
+      pods.length === 0 || pods.some((pod) => isReady(pod) && !isBeingDeleted(pod));
+    const controllers = podsWith('app.kubernetes.io/name', 'karpenter');
+    const needsDns = !this.isBootstrapping && controllers[0]?.spec.dnsPolicy !== 'Default';
+    return isUp(controllers) && (!needsDns || isUp(podsWith('k8s-app', 'kube-dns')));
   }
 
   #launchIfNeeded({ metadata: { name: pool }, spec: { template } }: KubeObject): void {

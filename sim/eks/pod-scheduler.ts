@@ -1,5 +1,6 @@
 import type { KubeObject } from '../kubernetes/kube-object.ts';
-import { isBeingDeleted, isCordoned, isReady, taintsOf } from './cluster-objects.ts';
+import { isBeingDeleted, isCordoned, isReady, type Taint, taintsOf } from './cluster-objects.ts';
+import type { Toleration } from './workload.ts';
 
 /** The choice of kube-scheduler for a pod as `podOf` writes it, and its words if there is none. */
 
@@ -42,7 +43,7 @@ function objectionTo(
   const { allocatable } = node.status;
   const tainted = objectionByTaints(node, pod);
   if (tainted !== undefined) return tainted;
-  if (!hasLabels(node, pod.spec.nodeSelector)) return "node(s) didn't match Pod's node affinity/selector";
+  if (!isSelected(node, pod)) return "node(s) didn't match Pod's node affinity/selector";
   if (residents.length >= Number(allocatable.pods)) return 'Too many pods';
   const lacking = Object.keys(pod.spec.containers[0].resources?.requests ?? {}).find(
     (resource) => requested([pod, ...residents], resource) > thousandthsOf(allocatable[resource]),
@@ -53,12 +54,27 @@ function objectionTo(
 }
 
 function objectionByTaints(node: KubeObject, { spec }: KubeObject): string | undefined {
-  const tolerations: readonly { readonly key?: string; readonly effect?: string }[] = spec.tolerations ?? [];
-  const tolerates = (effect = 'NoSchedule'): boolean =>
-    effect === 'PreferNoSchedule' || tolerations.some((one) => !one.key && (one.effect ?? effect) === effect);
-  if (isCordoned(node) && !tolerates()) return 'node(s) were unschedulable';
-  const isTolerated = (isReady(node) || tolerates()) && taintsOf(node).every(({ effect }) => tolerates(effect));
-  return isTolerated ? undefined : 'node(s) had untolerated taint(s)';
+  const tolerations: readonly Toleration[] = spec.tolerations ?? [];
+  const tolerates = ({ key, value = '', effect = 'NoSchedule' }: Taint): boolean =>
+    effect === 'PreferNoSchedule' ||
+    tolerations.some(
+      (one) =>
+        (one.key || key) === key &&
+        (one.effect ?? effect) === effect &&
+        (one.operator === 'Exists' || (one.value ?? '') === value),
+    );
+  if (isCordoned(node) && !tolerates({ key: 'node.kubernetes.io/unschedulable' })) return 'node(s) were unschedulable';
+  const mayStart = isReady(node) || tolerates({ key: 'node.kubernetes.io/not-ready' });
+  return mayStart && taintsOf(node).every(tolerates) ? undefined : 'node(s) had untolerated taint(s)';
+}
+
+/** True if the node meets the pod's nodeSelector and its required node affinity. */
+function isSelected(node: KubeObject, { spec }: KubeObject): boolean {
+  const [term] = spec.affinity?.nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution.nodeSelectorTerms ?? [];
+  const expressions: readonly { readonly key: string; readonly values: readonly unknown[] }[] =
+    term?.matchExpressions ?? [];
+  const labels = node.metadata.labels ?? {};
+  return hasLabels(node, spec.nodeSelector) && expressions.every(({ key, values }) => values.includes(labels[key]));
 }
 
 function hasLabels({ metadata }: KubeObject, labels: Readonly<Record<string, string>> = {}): boolean {
@@ -79,7 +95,7 @@ function spreadTest(
   const [spread] = pod.spec.topologySpreadConstraints ?? [];
   if (spread === undefined) return () => true;
   const counted = nodes
-    .filter((node) => hasLabels(node, pod.spec.nodeSelector))
+    .filter((node) => isSelected(node, pod))
     .filter((node) => spread.nodeTaintsPolicy !== 'Honor' || objectionByTaints(node, pod) === undefined);
   const domainOf = ({ metadata }: KubeObject): string | undefined => metadata.labels?.[spread.topologyKey];
   const domains = new Map(counted.map((node) => [node.metadata.name, domainOf(node)]));

@@ -6,6 +6,14 @@ type Texts = Readonly<Record<string, string>>;
 
 export const HOST_LABEL = 'kubernetes.io/hostname';
 
+export interface Toleration {
+  readonly key?: string;
+  /** Default: Equal. */
+  readonly operator?: 'Exists' | 'Equal';
+  readonly value?: string;
+  readonly effect?: string | undefined;
+}
+
 /** The pods of one owner, and how they behave. Other workloads are referred to by name, which is unique in a cluster. */
 export interface Workload {
   readonly name: string;
@@ -39,8 +47,14 @@ export interface Workload {
   /** Default: Never for a Job or a Workflow, and otherwise Always. */
   readonly restartPolicy?: 'Always' | 'OnFailure' | 'Never';
   readonly nodeSelector?: Texts;
+  /** Its required node affinity: a node needs each of these labels, with one of the values. */
+  readonly nodeAffinity?: Readonly<Record<string, readonly string[]>>;
   /** It tolerates every taint, or all of one effect. */
   readonly tolerates?: 'all' | 'NoSchedule' | 'NoExecute';
+  /** Its tolerations of single taints. */
+  readonly tolerations?: readonly Toleration[];
+  /** Default: ClusterFirst. */
+  readonly dnsPolicy?: 'Default';
   /** The workload with which it must not share a node. That may be itself. */
   readonly avoids?: string;
   /** The node label over which it has to be spread evenly. */
@@ -110,28 +124,37 @@ export function podOf(workload: Workload, name: string, nodeName: string | undef
         { name: 'main', image: 'example.com/main', resources: requests && { requests }, ...workload.container },
       ],
       restartPolicy: workload.restartPolicy ?? (kind === 'Job' || kind === 'Workflow' ? 'Never' : 'Always'),
+      dnsPolicy: workload.dnsPolicy,
       volumes: volumeOf(workload) === 'none' ? undefined : [{ name: 'data', persistentVolumeClaim: { claimName } }],
       terminationGracePeriodSeconds: workload.graceSeconds ?? 30,
     },
   };
 }
 
-function placementOf({
-  name,
-  nodeSelector,
-  priority,
-  tolerates,
-  avoids,
-  spreadBy,
-  nodeTaintsPolicy,
-}: Workload): object {
-  const apart = { topologyKey: HOST_LABEL, labelSelector: { matchLabels: { app: avoids } } };
+function placementOf(workload: Workload): object {
+  const { name, nodeSelector, priority, spreadBy, nodeTaintsPolicy } = workload;
   const spread = { topologyKey: spreadBy, labelSelector: { matchLabels: { app: name } }, nodeTaintsPolicy };
   return {
     nodeSelector,
     priority,
-    tolerations: tolerates && [{ operator: 'Exists', effect: tolerates === 'all' ? undefined : tolerates }],
-    affinity: avoids && { podAntiAffinity: { requiredDuringSchedulingIgnoredDuringExecution: [apart] } },
+    tolerations: tolerationsOf(workload),
+    affinity: affinityOf(workload),
     topologySpreadConstraints: spreadBy && [{ ...spread, maxSkew: 1, whenUnsatisfiable: 'DoNotSchedule' }],
+  };
+}
+
+function tolerationsOf({ tolerates, tolerations }: Workload): readonly Toleration[] | undefined {
+  if (tolerates === undefined) return tolerations;
+  return [...(tolerations ?? []), { operator: 'Exists', effect: tolerates === 'all' ? undefined : tolerates }];
+}
+
+function affinityOf({ nodeAffinity, avoids }: Workload): object | undefined {
+  if (nodeAffinity === undefined && avoids === undefined) return undefined;
+  const matchExpressions = Object.entries(nodeAffinity ?? {}).map(([key, values]) => ({ key, operator: 'In', values }));
+  const nodes = { nodeSelectorTerms: [{ matchExpressions }] };
+  const apart = { topologyKey: HOST_LABEL, labelSelector: { matchLabels: { app: avoids } } };
+  return {
+    nodeAffinity: nodeAffinity && { requiredDuringSchedulingIgnoredDuringExecution: nodes },
+    podAntiAffinity: avoids && { requiredDuringSchedulingIgnoredDuringExecution: [apart] },
   };
 }

@@ -44,6 +44,7 @@ export class NightBed {
       for (const app of bed.apps.filter((one) => startOf(one) === start)) bed.workloads.apply(bed.#workloadOf(app));
       while (bed.minute < start + (start === INSTALLED ? 14 : 4)) bed.advanceTo(bed.minute + 0.5);
     }
+    if (bed.karpenter) bed.karpenter.isBootstrapping = false;
     bed.advanceTo(-1);
     if (night.startsNodesInTurn) bed.workloads.nodesReadyAtOnce = 1;
     return bed;
@@ -63,6 +64,7 @@ export class NightBed {
       this.autoscaler = new ClusterAutoscaler(world.outside);
     if (hasNodePool) {
       this.karpenter = installKarpenter(this.cluster);
+      this.karpenter.isBootstrapping = true;
       this.#install(poolObjectFor('apps', { schedules: [HOURS], ignoreBudgetsAtZero: true }));
     }
   }

@@ -85,11 +85,16 @@ export function inGroup(name: string): Pick<App, 'nodeSelector'> {
   return { nodeSelector: { 'eks.amazonaws.com/nodegroup': name } };
 }
 
+/** The taint of a group that is reserved for some pods, and what those pods need to run there. */
+export const RESERVED: Pick<Group, 'taints'> = { taints: [{ key: 'reserved' }] };
+export const TOLERATES_RESERVED: Pick<App, 'tolerations'> = { tolerations: [{ key: 'reserved', operator: 'Exists' }] };
+
 /** The numbers of the first `count` nodes. */
 export function each(count: number): number[] {
   return [...Array(count).keys()];
 }
 
+/** It is placed as in EKS's add-on (eksctl's coredns-1.34.json), without the preferences for other nodes and zones. */
 export const COREDNS: App = {
   name: 'coredns',
   namespace: 'kube-system',
@@ -98,6 +103,12 @@ export const COREDNS: App = {
   cpu: 100,
   priority: CRITICAL,
   labels: { 'k8s-app': 'kube-dns' },
+  nodeAffinity: { 'kubernetes.io/os': ['linux'], 'kubernetes.io/arch': ['amd64', 'arm64'] },
+  tolerations: [
+    { key: 'node-role.kubernetes.io/control-plane', effect: 'NoSchedule' },
+    { key: 'CriticalAddonsOnly', operator: 'Exists' },
+  ],
+  dnsPolicy: 'Default',
 };
 
 const DAEMON = { namespace: 'kube-system', kind: 'DaemonSet', priority: NODE_CRITICAL, tolerates: 'all' } as const;

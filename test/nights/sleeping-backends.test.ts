@@ -61,6 +61,16 @@ it.each<[string, Layout]>([
   expect(kindsOfWarning(await (await start(layout)).check('--json'))).not.toContain(KIND);
 });
 
+it('the check names the backends of groups that close on different days', async () => {
+  const upOn = (days: string): Group =>
+    group(1, 0, { schedules: [{ ...HOURS, days, from: '00:00', to: '24:00', replicas: 1, leadSeconds: 0 }] });
+  const groups = { backend: upOn('Mon-Fri'), chat: upOn('Sat-Wed'), games: ALWAYS };
+  const bed = await start({ groups });
+  bed.workloads.apply({ name: 'chat', replicas: 1, ...inGroup('chat') });
+  for (const minute of [-0.4, -0.3]) bed.advanceTo(minute);
+  expect((await bed.check()).match(/(?<=a game's backend: )[\w/]+/g)).toEqual(['default/api', 'default/chat']);
+});
+
 it('the warning changes no exit status, reaches no status of a tick, and does not advise safe-to-evict', async () => {
   const bed = await start({ groups: EQUAL });
   const outcomes = await bed.tick();

@@ -14,6 +14,12 @@ import { awaitedWork } from './workloads.ts';
 const NEVER_IDLE_OWNERS: ReadonlySet<string | undefined> = new Set(['Job', 'Workflow', 'TaskRun', 'SparkApplication']);
 
 /**
+ * Jenkins's Kubernetes plugin puts this label on every agent, and by default deletes the agent after one build. One that
+ * is kept idle looks the same, and delays drains like a build unless it is safe to evict.
+ */
+const JENKINS_AGENT_LABEL = 'jenkins/label';
+
+/**
  * The oldest unfinished run-once pods in groups that are scaling to zero. Drains keep the pods that these may depend
  * on.
  */
@@ -52,9 +58,10 @@ export function findUnfinishedWork(
   };
 }
 
-/** True for a pod that exists only while it has work to do. That includes GitLab's build pods, which have no owner. */
-export function isNeverIdle({ ownerKind, annotations }: ObservedPod): boolean {
-  return NEVER_IDLE_OWNERS.has(ownerKind) || annotations?.[POD_ANNOTATIONS.gitlabJob] !== undefined;
+/** True for a pod that exists only while it has work to do. That includes the builds of GitLab and Jenkins. */
+export function isNeverIdle({ ownerKind, annotations, labels }: ObservedPod): boolean {
+  const isBuild = annotations?.[POD_ANNOTATIONS.gitlabJob] !== undefined || JENKINS_AGENT_LABEL in labels;
+  return NEVER_IDLE_OWNERS.has(ownerKind) || isBuild;
 }
 
 /**

@@ -84,11 +84,11 @@ export const APPLICATIONS: readonly AddOn[] = [
   {
     name: 'jenkins',
     namespace: 'jenkins',
-    source: 'github.com/jenkinsci/kubernetes-plugin DefaultRestartPolicy (a82d78a0 2026-03-25)',
+    source: 'github.com/jenkinsci/kubernetes-plugin DefaultRestartPolicy (a82d78a0 2026-03-25), PodTemplate.java',
     assumed: 'one build is running; the controller is from memory',
     apps: [
       { name: 'jenkins', kind: 'StatefulSet' },
-      { name: 'agent', kind: 'none', work: [40, 25] },
+      { name: 'agent', kind: 'none', labels: { 'jenkins/label': 'maven' }, work: [40, 25] },
     ],
   },
   {

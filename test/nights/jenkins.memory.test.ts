@@ -1,0 +1,55 @@
+import { expect, it } from 'vitest';
+import { MADE_UP } from './cases/apps.ts';
+import { type App, COREDNS, type Group, group, inGroup, SAFE_TO_EVICT } from './night.ts';
+import { type Played, play } from './play.ts';
+
+const AGENT: App = {
+  name: 'agent',
+  namespace: 'ci',
+  kind: 'none',
+  restartPolicy: 'Never',
+  startsOnce: true,
+  labels: { 'jenkins/label': 'maven' },
+  ...inGroup('agents'),
+};
+const QUICK = { loadBalancerSeconds: 0, drainJobsSeconds: 1200 };
+
+/** An agent and a proxy in different namespaces and groups, which close together. */
+function evening(agent: App, agents: Partial<Group> = {}): Promise<Played> {
+  return play({
+    name: 'jenkins',
+    source: MADE_UP,
+    groups: { services: group(2, 0, QUICK), agents: group(1, 0, { ...QUICK, ...agents }) },
+    apps: [
+      { ...COREDNS, minAvailable: undefined },
+      { name: 'proxy', namespace: 'cache', on: [0, 1], ...inGroup('services') },
+      agent,
+    ],
+  });
+}
+
+it('a build of Jenkins keeps its proxy in another namespace, and the cluster sleeps after it', async () => {
+  const { harm, alarms, machines, minutes } = await evening({ ...AGENT, work: [10, 10], uses: 'proxy' });
+  expect([harm, alarms, machines.night]).toEqual([[], [], 0]);
+  expect(minutes).toBeLessThan(20);
+});
+
+it('another pod without an owner does not keep that proxy', async () => {
+  const { harm } = await evening({ ...AGENT, labels: {}, work: [10, 10], uses: 'proxy' });
+  expect(harm).toEqual([expect.stringContaining('agent without proxy')]);
+});
+
+it.each([0, 1])('an idle agent delays drains for drainJobsSeconds, in a group with a minimum of %i', async (min) => {
+  const { alarms, machines, machineMinutes, minutes, warnings } = await evening(AGENT, { min });
+  expect([alarms, machines.night]).toEqual([[], min]);
+  expect(machineMinutes).toBeGreaterThanOrEqual(3 * 20);
+  expect(minutes).toBeGreaterThanOrEqual(20);
+  expect(minutes).toBeLessThan(30);
+  expect(warnings).toContain('lasting-work');
+});
+
+it('an idle agent that is safe to evict delays nothing', async () => {
+  const { machines, minutes, warnings } = await evening({ ...AGENT, annotations: SAFE_TO_EVICT });
+  expect([machines.night, warnings]).toEqual([0, []]);
+  expect(minutes).toBeLessThan(10);
+});

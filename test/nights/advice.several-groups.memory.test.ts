@@ -10,7 +10,7 @@ import type { App } from './night.ts';
 
 const PAGE = 'docs/several-groups.md';
 
-it("the check accepts the guide's two objects, and finds no problem if the pods have its selectors", async () => {
+it("the check accepts the guide's object, and finds no problem if the pods have its selectors", async () => {
   const [staysUp, sleeps] = parseAllDocuments(blockWith(PAGE, 'yaml', 'nodeSelector')).map(
     (document): Pick<App, 'nodeSelector'> => document.toJS(),
   );
@@ -24,6 +24,8 @@ it("the check accepts the guide's two objects, and finds no problem if the pods 
     ],
   });
   onTestFinished(() => bed.world.close());
+  // The guide gives the group that stays up no object.
+  bed.cluster.store.delete('gameservernodes', 'system');
   const folder = mkdtempSync(join(tmpdir(), 'berth-guide-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   const file = join(folder, 'berth.yaml');
@@ -31,7 +33,7 @@ it("the check accepts the guide's two objects, and finds no problem if the pods 
 
   const output = await bed.check('-f', file);
 
-  expect(output.match(/ Accepted$/gm)).toHaveLength(2);
-  expect(output).toContain('system: no shrink is expected; this estimate found no problems.');
+  expect(output.match(/ Accepted$/gm)).toHaveLength(1);
+  expect(output).not.toMatch(/^system: /m);
   expect(output).toMatch(/workers: the next shrink is due .* 19:00 .* to 0 nodes; this estimate found no problems/);
 });

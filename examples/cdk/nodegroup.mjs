@@ -35,7 +35,7 @@ const berth = new BerthControlPlane(stack, 'Berth', {
   // alarmEmail: 'you@example.com',
   jobs: ['node-scaler'],
 });
-// Outside of its schedule, the group drains as soon as you deploy, and the data on its nodes is lost.
+// Nodes above the target drain as soon as you deploy, also by day, and their data is lost.
 // Read ../../docs/node-groups.md#before-you-scale-to-zero first.
 berth.addNodegroup(cluster, 'Workers', {
   // An account on the free plan may start this type, and two fit into the quota of a new account, which is 5 vCPUs.

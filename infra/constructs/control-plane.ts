@@ -228,7 +228,7 @@ export class BerthControlPlane extends Construct {
    * Adds a managed node group to a cluster of `aws-eks` or `aws-eks-v2`, and scales it. Its limits follow from the
    * schedules, and no `cdk deploy` lowers its size. See `docs/install-node-scaler.md`.
    *
-   * Outside of its schedules, the group drains as soon as you deploy, and the data on each removed node is lost. Read
+   * Nodes above the target drain as soon as you deploy, also by day, and their data is lost. Read
    * `docs/node-groups.md#before-you-scale-to-zero` first.
    *
    * @throws SettingsError with everything that would keep the schedule from working
@@ -246,7 +246,7 @@ export class BerthControlPlane extends Construct {
    * entry, the custom resource definition, its permissions and the group's object. It never changes the group's sizes or
    * the cluster's authentication mode. See `docs/install-node-scaler.md`.
    *
-   * Outside of its schedules, the group drains as soon as you deploy, and the data on each removed node is lost. Read
+   * Nodes above the target drain as soon as you deploy, also by day, and their data is lost. Read
    * `docs/node-groups.md#before-you-scale-to-zero` first.
    *
    * @returns the construct that applies the object. Let it depend on whatever needs nodes during the first `cdk deploy`

@@ -148,11 +148,18 @@ export function drainWarning({ nodegroup, nodepool }: EksTarget): string[] {
   const drained = [nodegroup && 'the group', nodepool && 'the NodePool'].filter(Boolean).join(' and ');
   return [
     '',
-    `Outside of its schedule, Berth drains ${drained} as soon as you apply ${SCHEDULE_FILE}, and the data on`,
-    "the nodes' own disks is lost, including every emptyDir and hostPath. The check does not find all such data.",
-    "Read its warnings and Berth's docs/node-groups.md#before-you-scale-to-zero. Then switch the schedule on:",
+    `Nodes above the target drain as soon as you apply ${SCHEDULE_FILE}, also by day, and the data on their`,
+    'own disks is lost, including every emptyDir and hostPath. The check does not find all such data.',
+    `As written, the file drains all nodes of ${drained} outside of the schedule.`,
+    "Read the check's warnings and Berth's docs/node-groups.md#before-you-scale-to-zero. Then switch the schedule on:",
     '',
   ];
+}
+
+/** The example's sizes need a look as much as its hours: a group that is larger today shrinks at once. */
+export function editStep({ nodepool }: EksTarget, file: string): string {
+  const ofPool = nodepool === undefined ? '' : ' For a NodePool, 0 means asleep and 1 means awake.';
+  return `Set your own hours, time zone and sizes in ${file}.${ofPool}`;
 }
 
 /** What the user must know before the first command. */
@@ -160,7 +167,7 @@ export function eksPreparation(target: EksTarget): string[] {
   const ofGroup = (...lines: string[]): string[] => (target.nodegroup === undefined ? [] : lines);
   return [
     'Before you start:',
-    '  * Set your own hours and time zone in berth.yaml.',
+    `  * ${editStep(target, SCHEDULE_FILE)}`,
     ...ofGroup(
       '  * These steps are for a managed node group. For a self-managed one, follow the comments in berth.yaml and app.ts.',
     ),

@@ -1,6 +1,13 @@
 import { isAbsolute, join, normalize, sep } from 'node:path';
 import { shellWord } from '../../lib/text.ts';
-import { CONTROLLER_NODES, drainWarning, type EksTarget, SCHEDULE_FILE, WAIT_FOR_DEFINITION } from './eks-files.ts';
+import {
+  CONTROLLER_NODES,
+  drainWarning,
+  type EksTarget,
+  editStep,
+  SCHEDULE_FILE,
+  WAIT_FOR_DEFINITION,
+} from './eks-files.ts';
 import { isTopicArn, notifyAdvice } from './shared-parts.ts';
 import { CODE_FILE, IGNORE_FILE, MANIFESTS_FILE, type WrittenModule } from './terraform-module.ts';
 
@@ -18,7 +25,7 @@ export function moduleSteps(directory: string, written: WrittenModule, target: E
     ...ignoreAdvice(directory, written),
     notifyAdvice(notify, { file: 'the module block', command: 'terraform apply' }),
     '',
-    `1. Set your own hours and time zone in ${schedule}.`,
+    `1. ${editStep(target, schedule)}`,
     '',
     '2. Add this to the Terraform configuration of the cluster. The source is relative to that configuration.',
     '',

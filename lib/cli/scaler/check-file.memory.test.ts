@@ -35,7 +35,7 @@ describe('berth scaler check -f without a cluster', () => {
       expect.stringMatching(
         /^a: the next shrink is due on .* 13:00 .*, to 1 node; this estimate found no problems in the file/,
       ),
-      'b: no shrink is expected; this estimate found 1 problem in the file, but has not read the cluster.',
+      'b: no shrink is expected; this estimate found 1 warning in the file, but has not read the cluster.',
     ]);
   });
 

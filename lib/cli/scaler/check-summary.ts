@@ -27,7 +27,7 @@ export function offlineSummary(
   const read = readSpec(spec, cronTimes, true);
   if (course === undefined || 'problems' in read) return [];
   const shrink = findNextShrink({ spec: withKarpenterTargets(read.spec) }, course.from, cronTimes);
-  const summary = `${shrinkText(shrink)}; this estimate found ${problemsText(warnings.length)} in the file, but has not read the cluster`;
+  const summary = `${shrinkText(shrink)}; this estimate found ${findingsText(0, warnings.length)} in the file, but has not read the cluster`;
   return [sentenceOf(object, summary, columns)];
 }
 
@@ -54,7 +54,8 @@ function summaryOf(
 ): string {
   if (status?.nodes === undefined || problems.length > 0)
     return `there is no estimate of the next shrink, because the state is ${state}`;
-  const count = warnings.filter(({ kind }) => kind !== 'unchecked').length + Number(!well) + problemsOfCluster;
+  const warningCount = warnings.filter(({ kind }) => kind !== 'unchecked').length;
+  const findings = findingsText(Number(!well) + problemsOfCluster, warningCount);
   const pendingPods = status.nodes.active ? nextShrink?.pendingPods : undefined;
   const gaps = [
     ...(isPartial ? ['could not read everything'] : []),
@@ -62,11 +63,16 @@ function summaryOf(
     ...(pendingPods ? [`has not counted ${countedNoun(pendingPods, 'Pending pod')}`] : []),
   ];
   const limits = gaps.length > 0 ? `, but ${gaps.join(' and ')}` : '';
-  return `${shrinkText(nextShrink)}; this estimate found ${problemsText(count)}${limits}`;
+  return `${shrinkText(nextShrink)}; this estimate found ${findings}${limits}`;
 }
 
-function problemsText(count: number): string {
-  return count === 0 ? 'no problems' : countedNoun(count, 'problem');
+/** Counts warnings apart from problems, as `berth doctor` does. */
+function findingsText(problems: number, warnings: number): string {
+  const counts = [
+    ...(problems > 0 ? [countedNoun(problems, 'problem')] : []),
+    ...(warnings > 0 ? [countedNoun(warnings, 'warning')] : []),
+  ];
+  return counts.length > 0 ? counts.join(' and ') : 'no problems';
 }
 
 const NO_STEPS =

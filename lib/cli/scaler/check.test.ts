@@ -31,6 +31,18 @@ it('wraps a warning in a terminal, but not a command', () => {
   ).toEqual(['- a: warning: it waits;', '  for long', '  fix: Run', '       `kubectl get pods -A`', '       now']);
 });
 
+it.each([
+  { well: true, warnings: [], found: 'no problems' },
+  { well: true, warnings: [SLOW], found: '1 warning' },
+  { well: false, warnings: [], found: '1 problem' },
+  { well: false, warnings: [LOST, SLOW], found: '1 problem and 2 warnings' },
+])('counts warnings apart from problems in the last sentence: $found', ({ well, warnings, found }) => {
+  const status = { conditions: [], nodes: { active: 1, pending: 0, draining: 0, held: 0, notReady: 0 } };
+  const pools = [{ ...poolView('a', status, undefined, 0 as EpochMs), well, warnings, would: [] }];
+  const lines = checkedClustersText([{ cluster: 'live', pools }], undefined).split('\n');
+  expect(lines.at(-1)).toBe(`a: no shrink is expected; this estimate found ${found}.`);
+});
+
 it('wraps the last sentence in a terminal', () => {
   const pools = [{ ...checked('a'), state: 'Unknown', would: [] }];
   const lines = checkedClustersText([{ cluster: 'live', pools }], 50).split('\n');

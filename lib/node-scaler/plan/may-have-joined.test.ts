@@ -14,8 +14,9 @@ describe('a machine that no Node names', () => {
     bed.changeNode(node, { providerId: '' });
     await tickFor(bed, 20);
     bed.world.nodes.delete(node);
-    await tickFor(bed, 120);
+    const { degraded } = await tickFor(bed, 120);
     expect(isInService(bed, 'i-101')).toBe(true);
+    expect(degraded).toMatch(/will not terminate i-101.*`sudo ctr -n k8s.io tasks list`.*decrement-desired-capacity`/);
   });
 
   it.each<[string, Partial<ObservedNode>]>([
@@ -26,7 +27,8 @@ describe('a machine that no Node names', () => {
     const bed = await withNewMachine();
     const node = join(bed);
     bed.changeNode(node, fields);
-    expect((await tickFor(bed, 120)).degraded).toMatch(/terminates none while .*n2\. If i-101 runs no pods/);
+    const { degraded } = await tickFor(bed, 120);
+    expect(degraded).toMatch(/terminates none while .*n2\. If i-101 runs no pods \(`sudo ctr -n k8s.io tasks list`/);
     bed.changeNode(node, { ready: false, conditions: [{ type: 'Ready', status: 'Unknown', since: bed.now }] });
     expect([(await tickFor(bed, 4)).did, await did(bed)]).toEqual([[], ['machine-ended i-101']]);
   });

@@ -1,5 +1,5 @@
 import type { VNode } from 'preact';
-import type { GroupSummary, GroupUsage, HistoryEvent } from '../../lib/client/index.ts';
+import type { GroupSummary, GroupUsage, HistoryEvent, StatusProblem } from '../../lib/client/index.ts';
 import { useAnswer } from '../answers.ts';
 import {
   clockWithZone,
@@ -28,7 +28,7 @@ const SPANS = [
 ] as const;
 
 /** The answers of `berth scaler status` and `berth scaler timetable`, after the stored scalings. */
-export function Groups({ query }: ViewProps): VNode {
+export function Groups({ status, query }: ViewProps): VNode {
   const [span, , back, forth] = SPANS.find(([name]) => name === query.span) ?? SPANS[0];
   const answer = useAnswer('groups', {});
   const history = useAnswer(
@@ -74,6 +74,7 @@ export function Groups({ query }: ViewProps): VNode {
               <Group
                 key={`${group.cluster} ${group.group}`}
                 group={group}
+                isNew={isNewGroup(group, status.problems)}
                 events={history.value?.events ?? []}
                 usage={usage.value?.groups.find((one) => one.cluster === group.cluster && one.group === group.group)}
                 range={{ from: now - back, now, until: now + forth }}
@@ -86,14 +87,23 @@ export function Groups({ query }: ViewProps): VNode {
   );
 }
 
+/** True while a group waits for its first tick. The status reports a problem once that tick is overdue. */
+function isNewGroup({ cluster, group, state }: GroupSummary, problems: readonly StatusProblem[]): boolean {
+  const hasProblem = problems.some(
+    ({ subject }) => subject.kind === 'group' && subject.cluster === cluster && subject.group === group,
+  );
+  return state === 'NotSeenYet' && !hasProblem;
+}
+
 interface GroupProps {
   readonly group: GroupSummary;
+  readonly isNew: boolean;
   readonly events: readonly HistoryEvent[];
   readonly usage: GroupUsage | undefined;
   readonly range: Readonly<Record<'from' | 'now' | 'until', number>>;
 }
 
-function Group({ group: summary, events, usage, range }: GroupProps): VNode {
+function Group({ group: summary, isNew, events, usage, range }: GroupProps): VNode {
   const { cluster, group, provider, state, well, size, targetSource, lastTick, drains, notes, ahead } = summary;
   const { times, active, draining, target, planned } = groupTimeline(summary, events, range);
   const [present] = ahead;
@@ -102,10 +112,11 @@ function Group({ group: summary, events, usage, range }: GroupProps): VNode {
   // The target of a NodePool is no number of nodes.
   const hasSize = provider !== 'karpenter';
   const isAtTarget = hasSize ? size?.active === size?.target : state === 'AtTarget';
+  const isSettled = well && isAtTarget && drains.length === 0;
   return (
     <section class="card">
       <h2>
-        {group} <Badge state={state} tone={!well ? 'bad' : isAtTarget && drains.length === 0 ? 'good' : 'busy'} />{' '}
+        {group} <Badge state={state} tone={isSettled ? 'good' : well || isNew ? 'busy' : 'bad'} />{' '}
         <span class="soft">
           {cluster}
           {provider && `, ${provider}`},{' '}

@@ -28,7 +28,7 @@ export function Service({ pool, service, search }: ServiceProps): VNode {
             <h2>
               {service} <Badge state={value.condition} />
             </h2>
-            {(isWell || !why.value) && <p>{value.summary}</p>}
+            {(isWell || !why.value) && <p>{inLocalTime(value.summary)}</p>}
             <Progress service={value} />
             <Rollout service={value} />
             <p class="soft">

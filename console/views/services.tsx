@@ -1,6 +1,6 @@
 import type { VNode } from 'preact';
 import type { ServiceSummary } from '../../lib/client/index.ts';
-import { emptyText, matches, number } from '../format.ts';
+import { emptyText, inLocalTime, matches, number } from '../format.ts';
 import { Badge, Choice, Filter } from '../parts/basics.tsx';
 import { Table } from '../parts/table.tsx';
 import { href } from '../route.ts';
@@ -70,7 +70,7 @@ export function ServiceTable({
           </div>
         ),
         'Placed by': ({ placedBy }) => placedBy,
-        Summary: ({ remark = '' }) => remark,
+        Summary: ({ remark = '' }) => inLocalTime(remark),
       }}
     />
   );

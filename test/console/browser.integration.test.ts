@@ -2,7 +2,9 @@ import { request } from 'node:http';
 import axe from 'axe-core';
 import type { Browser, BrowserContext, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import type { Answers } from '../../lib/console/questions.ts';
 import { type RunningConsole, startConsole } from '../../lib/console/server.ts';
+import type { Reading } from '../../lib/console/shared-answers.ts';
 import { startEngine } from '../../local/engine.ts';
 import { berthCommand } from '../support/command.ts';
 import { startBrowser } from './browser.ts';
@@ -41,6 +43,20 @@ async function open(view = '', { url } = site): Promise<Page> {
   });
   await page.goto(`${url}#/${view}`);
   return page;
+}
+
+/** Loads the page again, and from then on gives it a changed answer to one question. */
+async function changeAnswer<Name extends keyof Answers>(
+  page: Page,
+  name: Name,
+  change: (answer: Answers[Name]) => Answers[Name],
+): Promise<void> {
+  await page.route(`**/api/${name}*`, async (route) => {
+    const reading = (await (await fetch(route.request().url())).json()) as Reading<Answers[Name]>;
+    await route.fulfill({ json: { ...reading, value: reading.value && change(reading.value) } });
+  });
+  onTestFinished(() => page.unrouteAll({ behavior: 'ignoreErrors' }));
+  await page.reload();
 }
 
 const shows = (page: Page, text: string | RegExp) =>
@@ -105,6 +121,57 @@ describe('each view', () => {
       expect(await page.evaluate('document.documentElement.scrollWidth'), view).toBe(options.viewport.width);
     }
   });
+});
+
+describe('on a phone', () => {
+  const viewport = { width: 390, height: 740 };
+
+  it('wraps the badge of a repeated event', async () => {
+    const page = await open('events');
+    await page.setViewportSize(viewport);
+    await changeAnswer(page, 'events', (answer) => ({
+      ...answer,
+      repeats: answer.events.map(({ id, at }) => ({ id, times: 4, nodes: 3, since: at })),
+    }));
+    await shows(page, '4 times on 3 nodes since');
+    expect(await page.evaluate('document.documentElement.scrollWidth')).toBe(viewport.width);
+  });
+
+  it('keeps the label Heartbeats on one line', async () => {
+    const page = await open('problems');
+    await page.setViewportSize(viewport);
+    await shows(page, 'Backlog');
+    const label = `getComputedStyle(document.querySelector('td[data-heading="Heartbeats"]'), '::before')`;
+    expect(await page.evaluate(`Math.round(parseFloat(${label}.height) / parseFloat(${label}.lineHeight))`)).toBe(1);
+  });
+});
+
+it("shows the time in a service's summary in local form", async () => {
+  const summary = 'Restart 2 is scheduled on node-3 at 2027-01-04T08:30:00.000Z.';
+  const local = /node-3 at Mon,? 4 Jan,? 08:30:00/;
+  const list = await open('services');
+  await changeAnswer(list, 'status', (status) => ({
+    ...status,
+    services: status.services.map((service) => ({ ...service, remark: summary })),
+  }));
+  await shows(list, local);
+  const details = await open(`services?pool=${POOL}&service=web`);
+  await changeAnswer(details, 'service', (service) => ({ ...service, summary }));
+  await shows(details, local);
+});
+
+it('shows a group that no tick has seen in red only once the status reports a problem with it', async () => {
+  const page = await open('groups');
+  const tone = () => page.locator('.badge', { hasText: 'NotSeenYet' }).getAttribute('class');
+  await changeAnswer(page, 'groups', (answer) => ({
+    ...answer,
+    groups: answer.groups.map((group) => ({ ...group, state: 'NotSeenYet', well: false })),
+  }));
+  expect(await tone()).toBe('badge busy');
+  const subject = { kind: 'group', cluster: 'us-east-1/local', group: 'game' } as const;
+  const problems = [{ code: 'group-degraded', subject, message: 'It was not processed.', next: 'berth doctor' }];
+  await changeAnswer(page, 'status', (status) => ({ ...status, problems }));
+  expect(await tone()).toBe('badge bad');
 });
 
 it('shows the exit code of a task, as berth task show does', async () => {

@@ -56,7 +56,19 @@ const BEFORE_1_36: Reason['requests'] = {
   'creating a GameServerNode': ['with a number beyond int32'],
 };
 
+/** Newer servers answer these with other `details.causes`, as 1.37.3 does. Berth reads only the cause `DisruptionBudget`. */
+const SINCE_1_37: Reason['requests'] = {
+  // They name FieldValueRequired instead of FieldValueInvalid, and the owner's index in the field.
+  'creating a node': ['with an owner without a uid'],
+  // They name FieldValueInvalid instead of FieldValueForbidden for spec.providerID.
+  'a merge patch of a node': ['that changes the provider id'],
+  'updating a node': ['without its provider id'],
+};
+
 /** The requests of a theme that a server of this version, such as `1.34.3`, may answer otherwise than the simulated one. */
 export function differingByVersion(theme: string, version: string): readonly string[] {
-  return Number(version.split('.')[1]) < 36 ? (BEFORE_1_36[theme] ?? []) : [];
+  const minor = Number(version.split('.')[1]);
+  if (minor < 36) return BEFORE_1_36[theme] ?? [];
+  if (minor >= 37) return SINCE_1_37[theme] ?? [];
+  return [];
 }

@@ -1,15 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { anchorsOf, brokenLinks, brokenReferences, missingPathsAmong } from './references.ts';
-import { read, readJson, repositoryFiles } from './repository.ts';
-
-/** Known exceptions to these checks. Both lists should become empty. */
-interface KnownGaps {
-  /** `file: name`, for a name that a comment or a page gives and that does not exist. */
-  readonly references: readonly string[];
-  /** The names that test files should have, by the names that they have. */
-  readonly testNames: Readonly<Record<string, string>>;
-}
-const gaps = readJson<KnownGaps>('test/architecture/known-gaps.json');
+import { read, repositoryFiles } from './repository.ts';
 
 /** Names of files that are not in the repository: users write them, tools make them, or SwarmKit has them. */
 const ELSEWHERE = new Set([
@@ -34,7 +25,7 @@ const ELSEWHERE = new Set([
 describe('comments and pages', () => {
   it('name only files that exist, and link only to headings that exist', () => {
     const broken = brokenReferences().filter((one) => !ELSEWHERE.has(one.split(': ')[1] ?? ''));
-    expect(broken.filter((one) => !gaps.references.includes(one.replace(/:\d+:/, ':')))).toEqual([]);
+    expect(broken).toEqual([]);
   });
 });
 
@@ -101,6 +92,6 @@ describe('a test outside of test/', () => {
       return subjects.some((one) => files.has(`${folder}/${one}.ts`) || folder.split('/').at(-1) === one);
     };
     const tests = [...files].filter((path) => path.endsWith('.test.ts') && !path.startsWith('test/'));
-    expect(tests.filter((path) => !isBeside(path) && !(path in gaps.testNames))).toEqual([]);
+    expect(tests.filter((path) => !isBeside(path))).toEqual([]);
   });
 });

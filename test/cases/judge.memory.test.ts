@@ -5,7 +5,7 @@ import { coreKey, portKey, volumeKey } from '../../lib/model/claims.ts';
 import type { PlanResult } from '../../lib/model/result.ts';
 import type { Task } from '../../lib/model/task.ts';
 import { CONTENT, type Content, NOW, place, problemsOf } from '../beds/judged-case.ts';
-import { judged, settled } from './judge.ts';
+import { judged } from './judge.ts';
 import type { CaseOutcome, Way } from './outcome.ts';
 import { PURE_WAY } from './pure-way.ts';
 
@@ -230,14 +230,6 @@ describe('a case of kind plan', () => {
     expect(await problemsOf({ ...CONTENT, nodes: [{ ...node, comment: 'old' }, ...nodes] })).toEqual([
       'not a case of kind plan: nodes[0].comment: the runner does not know this key',
     ]);
-  });
-});
-
-describe('a case that is expected to fail', () => {
-  it('is no problem while it fails, and is one when it passes', () => {
-    expect(settled(['status'], 'a feature')).toEqual({ problems: [], expected: 'a feature' });
-    expect(settled([], 'a feature')).toEqual({ problems: [expect.stringContaining('it passes, but')] });
-    expect(settled(['status'], undefined)).toEqual({ problems: ['status'] });
   });
 });
 

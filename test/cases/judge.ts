@@ -1,7 +1,6 @@
 import type { EpochMs } from '../../lib/time.ts';
 import type { AnyCase } from './case-file.ts';
 import { differences } from './expectation.ts';
-import { EXPECTED_FAILURES } from './expected-failures.ts';
 import type { Way } from './outcome.ts';
 import { planCaseOf, renamedCase } from './plan-case.ts';
 import { reaperCaseOf } from './reaper/case.ts';
@@ -12,10 +11,8 @@ import { scalerCaseOf } from './scaler/case.ts';
 export interface CaseVerdict {
   readonly id: string;
   readonly way: string;
-  /** Why the case fails; empty if it passes or is expected to fail. */
+  /** Why the case fails; empty if it passes. */
   readonly problems: readonly string[];
-  /** Why the case is expected to fail, and did; undefined: it is not. */
-  readonly expected?: string | undefined;
 }
 
 /**
@@ -31,23 +28,8 @@ export async function* judged(
   const judge = JUDGES[kindOf(one)];
   for (const way of ways) {
     const problems = await tried(() => judge(one, { prefix: `case-${at}.`, way, now }));
-    yield { id: one.id, way: way.name, ...settled(problems, expectedFailureOf(one.id)) };
+    yield { id: one.id, way: way.name, problems };
   }
-}
-
-function expectedFailureOf(id: string): string | undefined {
-  const matches = (key: string) => (key.endsWith('*') ? id.startsWith(key.slice(0, -1)) : id === key);
-  return Object.entries(EXPECTED_FAILURES).find(([key]) => matches(key))?.[1];
-}
-
-/** `problems` as a verdict on a case that is expected to fail for the reason `expected`. */
-export function settled(
-  problems: readonly string[],
-  expected: string | undefined,
-): Pick<CaseVerdict, 'problems' | 'expected'> {
-  if (expected === undefined) return { problems };
-  if (problems.length > 0) return { problems: [], expected };
-  return { problems: [`it passes, but expected-failures.ts expects it to fail (${expected}): take it off that list`] };
 }
 
 /** True if the local engine can run `one`. */

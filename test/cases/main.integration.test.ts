@@ -55,7 +55,7 @@ describe('npm run cases', () => {
         expect.stringMatching(/^FAILED R1 \(engine\): not covered yet: /),
         expect.stringMatching(/^FAILED R2 \(pure\): not covered yet: /),
         expect.stringMatching(/^FAILED R2 \(engine\): not covered yet: /),
-        '2 passed, 6 failed, 0 expected to fail',
+        '2 passed, 6 failed',
       ],
     });
   });
@@ -66,7 +66,7 @@ describe('npm run cases', () => {
     expect(lines.at(-2)).toMatch(
       /^FAILED P \(engine\): it could not be run: the local engine did not start: .*127\.0\.0\.1:9/,
     );
-    expect({ status, last: lines.at(-1) }).toEqual({ status: 1, last: '1 passed, 1 failed, 0 expected to fail' });
+    expect({ status, last: lines.at(-1) }).toEqual({ status: 1, last: '1 passed, 1 failed' });
   });
 
   it('runs nothing if one of its files cannot be read', async () => {
@@ -78,7 +78,7 @@ describe('npm run cases', () => {
   it('exits with 0 if a case passes through the pure code and through the engine', async () => {
     expect(await cases([file('plan.json')])).toMatchObject({
       status: 0,
-      lines: ['2 passed, 0 failed, 0 expected to fail'],
+      lines: ['2 passed, 0 failed'],
     });
   });
 });

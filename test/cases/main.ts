@@ -30,19 +30,18 @@ async function main(args: readonly string[]): Promise<number> {
   const command = new Command('npm run cases --')
     .description('Runs cases against the product, through the pure code and through the local engine.')
     .argument('<FILE...>', 'files of cases, each a JSON array')
-    .addHelpText('after', '\nExit status: 0 no case failed that is not expected to, 1 some did, 2 nothing was run.')
+    .addHelpText('after', '\nExit status: 0 no case failed, 1 some did, 2 nothing was run.')
     .showHelpAfterError()
     .exitOverride();
   const files = command.parse(args, { from: 'user' }).args;
   const cases = files.flatMap((file) => readCaseFile(file));
   const verdicts = await runAll(cases);
   const failed = verdicts.filter(({ problems }) => problems.length > 0);
-  const expected = verdicts.filter((verdict) => verdict.expected !== undefined);
   for (const { id, way, problems } of failed) {
     console.log(`FAILED ${id} (${way}): ${problems.join('; ')}`.replaceAll(/\s*\n\s*/g, ' '));
   }
-  const passed = verdicts.length - failed.length - expected.length;
-  console.log(`${passed} passed, ${failed.length} failed, ${expected.length} expected to fail`);
+  const passed = verdicts.length - failed.length;
+  console.log(`${passed} passed, ${failed.length} failed`);
   return failed.length === 0 ? 0 : 1;
 }
 

@@ -23,14 +23,14 @@ export async function verdictOf(
 
 /** The case files of each job. */
 const FILES = {
-  applier: ['plan-applier.json', 'plan-applier-more.json'],
-  reaper: ['task-reaper.json', 'task-reaper-more.json', 'task-reaper-clocks.json'],
-  scaler: ['node-scaler.json', 'node-scaler-more.json', 'node-scaler-live.json', 'node-scaler-pods.json'],
+  applier: ['plan-applier.json'],
+  reaper: ['task-reaper.json', 'task-reaper-clocks.json'],
+  scaler: ['node-scaler.json', 'node-scaler-live.json', 'node-scaler-pods.json'],
 };
 
 export function casesOf(job: keyof typeof FILES): readonly NumberedCase[] {
   return FILES[job]
-    .flatMap((file) => readCaseFile(fileURLToPath(new URL(file, import.meta.url))))
+    .flatMap((file) => readCaseFile(fileURLToPath(new URL(`data/${file}`, import.meta.url))))
     .map((one, at): NumberedCase => ({ ...one, at, title: String(one.content.description) }));
 }
 

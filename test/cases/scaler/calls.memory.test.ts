@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { callDifferences } from './calls.ts';
 import { type CallCase, scalerCaseOf } from './case.ts';
 
-const FILE = new URL('../node-scaler.json', import.meta.url);
+const FILE = new URL('../data/node-scaler.json', import.meta.url);
 const CONTENTS = JSON.parse(readFileSync(FILE, 'utf8')) as { readonly id: string; readonly expect: object }[];
 
 /** The case whose id begins with `prefix`, with `expected` over its expectations. */

@@ -3,7 +3,7 @@ import { AWS_EVENT_KINDS } from '../../../sim/eks/aws-events.ts';
 import { AWS_STATUSES, grpcCode, KUBERNETES_REASONS } from '../../doubles/scaler/faults.ts';
 import { caseObject, type Misshapen, prepared, shaped } from '../shape.ts';
 
-/** The format of the cases in `test/cases/node-scaler.json` and `test/cases/node-scaler-more.json`. */
+/** The format of the cases in `test/cases/data/node-scaler.json`. */
 
 const text = z.optional(z.string());
 const flag = z.optional(z.boolean());

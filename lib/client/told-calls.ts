@@ -1,6 +1,6 @@
 import type { ReadCalls } from './answers/calls.ts';
 import { ofNode, ofPool, ofService, ofStoppedTask } from './changes/subjects.ts';
-import { type Change, telling } from './changes/tell.ts';
+import { type Change, withChangeEvent } from './changes/tell.ts';
 import type { Connection } from './connection.ts';
 import type { OperatorCalls, PooledHistoryCalls } from './operator-calls.ts';
 import type { SchedulerCalls } from './services/calls.ts';
@@ -13,7 +13,7 @@ export function toldCalls(connection: Connection, calls: Calls): Partial<Calls> 
   const told =
     <A extends unknown[], T>(call: (...given: A) => Promise<T>, changeOf: (answer: T, ...given: A) => Change | false) =>
     (...given: A): Promise<T> =>
-      telling(
+      withChangeEvent(
         connection,
         () => call(...given),
         (answer) => changeOf(answer, ...given),

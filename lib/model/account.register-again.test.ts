@@ -36,11 +36,11 @@ describe('a node that is registered again', () => {
     expect(again(held, {})).toEqual({ ...held, profile: held.profile + 1, version: held.version + 1 });
   });
 
-  it('has as much more free as its capacity grew', () => {
+  it('gains free resources by the amount that its capacity grew', () => {
     expect(again(held, { capacity: { cpu: 1500, gpu: 1 } }).free).toEqual({ cpu: 900, gpu: 0, 'max-tasks': 2 });
   });
 
-  it('has as much less free as its capacity shrank, even below zero', () => {
+  it('loses free resources by the amount that its capacity shrank, and may end with a negative amount', () => {
     const account = again(held, { capacity: { cpu: 500, gpu: 1 }, maxTasks: 0 });
     expect(account.free).toEqual({ cpu: -100, gpu: 0, 'max-tasks': -1 });
     expect(without(account).free).toEqual({ cpu: 500, gpu: 1, 'max-tasks': 0 });

@@ -82,13 +82,13 @@ export interface Account {
   /**
    * What the latest commits allocated on this node, oldest first. It shows whether a rejected plan only lost a race.
    */
-  readonly taken?: readonly Taken[] | undefined;
+  readonly taken?: readonly CommitAllocation[] | undefined;
   /** The index of the latest commit that may be missing from `taken`. */
   readonly forgotten?: number | undefined;
 }
 
 /** What one commit allocated on a node. */
-export interface Taken {
+export interface CommitAllocation {
   readonly index: number;
   readonly at: EpochMs;
   /** The resources that the commit allocated, minus those that it released. */

@@ -1,4 +1,4 @@
-import { type Account, claimBytesOf, type Holding, type ResourceChange, type Taken } from './account.ts';
+import { type Account, type CommitAllocation, claimBytesOf, type Holding, type ResourceChange } from './account.ts';
 import { type ClaimKey, isPort, portOf, portsOverlap } from './claims.ts';
 import { sumResources } from './fit.ts';
 
@@ -26,7 +26,7 @@ export interface ConditionalChange {
   /** The tasks that stop sharing a volume or a port. For a port, a condition checks that they did share it. */
   readonly leaves: ReadonlyMap<ClaimKey, ReadonlySet<string>>;
   /** The new value of the account's `taken`, which lists its recent allocations. */
-  readonly taken?: readonly Taken[] | undefined;
+  readonly taken?: readonly CommitAllocation[] | undefined;
   /** The last commit that `taken` lacks. If it is undefined, `taken` lacks all earlier commits. */
   readonly forgotten?: number | undefined;
   /**

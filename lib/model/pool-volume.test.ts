@@ -23,7 +23,7 @@ it.each([
   expect(findVolumeFitFailure(volume, { gives: [first('a')], takes })).toBeUndefined();
 });
 
-it('one id in many slots is many sharers, up to a bound', () => {
+it('tasks with the same id in different slots each count towards the limit of tasks that share a volume', () => {
   const full = heldBy(...Array.from({ length: BOUNDS.sharersPerPoolVolume }, (_, slot) => reader('a', slot)));
   expect(findVolumeFitFailure(full, { gives: [], takes: [reader('b')] })?.message).toMatch(/^at most 1000 tasks/);
   expect(findVolumeFitFailure(full, { gives: [reader('a')], takes: [reader('b')] })).toBeUndefined();

@@ -1,6 +1,12 @@
 import { RACES } from '../settings/settings.ts';
 import type { EpochMs } from '../time.ts';
-import { type Account, type ReleasedHolding, type ResourceChange, type Taken, withResourceChange } from './account.ts';
+import {
+  type Account,
+  type CommitAllocation,
+  type ReleasedHolding,
+  type ResourceChange,
+  withResourceChange,
+} from './account.ts';
 import { claimsWithout, holderHash } from './claims.ts';
 import { findFitFailure, sumResources } from './fit.ts';
 import { holdingOf } from './holding.ts';
@@ -28,7 +34,12 @@ export function withRecentAllocation(
   const amounts = [...sumResources([sameCommit?.amounts ?? {}, ...takes.map(({ resources }) => resources)])]
     .map(([name, amount]) => [name, amount - (released.get(name) ?? 0)] as const)
     .filter(([, amount]) => amount > 0 && Number.isSafeInteger(amount));
-  const entry: Taken = { ...sameCommit, index, at: now, amounts: Object.fromEntries(amounts.slice(0, RACES.names)) };
+  const entry: CommitAllocation = {
+    ...sameCommit,
+    index,
+    at: now,
+    amounts: Object.fromEntries(amounts.slice(0, RACES.names)),
+  };
   const all = withHolders([...earlier.filter((one) => one !== sameCommit), entry], { gives, takes });
   const taken = trimAllocations(all, now);
   return { taken, forgotten: Math.max(forgotten, all.findLast((one) => !taken.includes(one))?.index ?? 0) };
@@ -38,7 +49,10 @@ export function withRecentAllocation(
  * Adds the tasks that get claims to the last of `commits`. A claim that passes from one task to the next was never free, so
  * its new holder belongs to the commit of the old one.
  */
-function withHolders(commits: readonly Taken[], { gives, takes }: ResourceChange): readonly Taken[] {
+function withHolders(
+  commits: readonly CommitAllocation[],
+  { gives, takes }: ResourceChange,
+): readonly CommitAllocation[] {
   const claims = takes.flatMap((take) => take.claims);
   if (claims.length === 0) return commits;
   const previousHolders = new Map(
@@ -57,12 +71,12 @@ function withHolders(commits: readonly Taken[], { gives, takes }: ResourceChange
 }
 
 /** True if a commit's entry has reached its size limit, and so may omit some allocations. */
-function isFull({ amounts, holders = [] }: Taken): boolean {
+function isFull({ amounts, holders = [] }: CommitAllocation): boolean {
   return holders.length >= RACES.holders || Object.keys(amounts).length >= RACES.names;
 }
 
 /** Trims the recent allocations. The oldest two entries are kept longest, as they reveal a worker's stale snapshot. */
-function trimAllocations(list: readonly Taken[], now: EpochMs): readonly Taken[] {
+function trimAllocations(list: readonly CommitAllocation[], now: EpochMs): readonly CommitAllocation[] {
   const lastOld = list.findLastIndex(({ at }) => at < now - RACES.keptSeconds * 1000);
   const kept = list.slice(Math.max(0, lastOld));
   return kept.length > RACES.commits ? [...kept.slice(0, 2), ...kept.slice(2 - RACES.commits)] : kept;
@@ -102,7 +116,7 @@ export function isLostRace(
   const missed = taken.filter(({ index }) => index > snapshotIndex);
   if (snapshotIndex === 0 || missed.length === 0) return false;
   const oldest = sentAt - RACES.excusedSeconds * 1000;
-  const visibleAt = ({ index, at }: Taken): EpochMs =>
+  const visibleAt = ({ index, at }: CommitAllocation): EpochMs =>
     delayed && delayed.from <= index && index <= delayed.to ? delayed.endedAt : at;
   if (missed.some((commit) => visibleAt(commit) < oldest)) return false;
   const takenByOthers = forgotten > snapshotIndex || missed.some(isFull) ? heldByAll(account) : heldBy(account, missed);
@@ -133,7 +147,7 @@ function heldByAll({ capacity, claims, sharers }: Account): ReleasedHolding {
 }
 
 /** Returns the resources and claims that `commits` allocated on the node. */
-function heldBy(account: Account, commits: readonly Taken[]): ReleasedHolding {
+function heldBy(account: Account, commits: readonly CommitAllocation[]): ReleasedHolding {
   const winners = new Set(commits.flatMap(({ holders = [] }) => holders));
   return {
     resources: Object.fromEntries(sumResources(commits.map(({ amounts }) => amounts))),

@@ -2,7 +2,7 @@ import { type Command, InvalidArgumentError, Option } from 'commander';
 import { taskSummaryOf } from '../../client/answers/inventory/task-items.ts';
 import { isReplaced, isStopped, ofWholeId, stopTask } from '../../client/answers/inventory/tasks.ts';
 import { ofStoppedTask } from '../../client/changes/subjects.ts';
-import { telling } from '../../client/changes/tell.ts';
+import { withChangeEvent } from '../../client/changes/tell.ts';
 import type { StoppedTask, Task, TaskFilter, TaskList, TaskState } from '../../client/index.ts';
 import { systemTime } from '../../client/system-time.ts';
 import { slotNameOf } from '../../model/task.ts';
@@ -141,7 +141,7 @@ export function stopCommand(cli: Cli): Command {
       io.err('nothing was stopped\n');
       return EXIT.no;
     }
-    const outcome = await telling(connection, () => stopTask(berth, task), ofStoppedTask);
+    const outcome = await withChangeEvent(connection, () => stopTask(berth, task), ofStoppedTask);
     print(outcome, () => stoppedText(outcome, then));
     return outcome.stopped ? undefined : EXIT.no;
   });

@@ -30,7 +30,7 @@ const RESTING = new WeakMap<object, number>();
  * Returns what `call` returns, and stores the change that it has made, if any, as an event. That never fails the call: a
  * role with the policy of an earlier release may not write events.
  */
-export async function telling<T>(
+export async function withChangeEvent<T>(
   connection: Connection,
   call: () => Promise<T>,
   changeOf: (answer: T) => Change | false | undefined,

@@ -7,7 +7,7 @@ import type { InspectableCluster } from '../../providers/reach-cluster.ts';
 import { SCALER } from '../../settings/settings.ts';
 import { listed } from '../../text.ts';
 import type { ClusterOptions, ClusterReader } from '../answers/groups/clusters.ts';
-import { telling } from '../changes/tell.ts';
+import { withChangeEvent } from '../changes/tell.ts';
 import type { Connection } from '../connection.ts';
 import { type ClusterWords, wordsOf } from './cluster-words.ts';
 import type { GroupChange, GroupChanges } from './results.ts';
@@ -73,7 +73,7 @@ export function changeObjects(
     const { patch, ...changed } = change(object, words);
     const did = `changed node group ${name}: ${change(object, wordsOf(id)).message}`;
     const code = 'paused' in patch ? 'pause' : 'override';
-    await telling(
+    await withChangeEvent(
       connection,
       () => reached.patchSpec(object, patch),
       () => Object.keys(patch).length > 0 && { kind: 'group-changed', cluster: id, group: name, code, did },
@@ -93,7 +93,7 @@ export function holdNodes(
     if (node === undefined)
       return { outcome: 'failed', message: `there is no such node: ${words.listNodes} lists them` };
     const did = reason === null ? `released the hold on node ${name}` : `held node ${name}`;
-    await telling(
+    await withChangeEvent(
       connection,
       () => cluster.patchNode(node, { annotations: { [NODE_ANNOTATIONS.hold]: reason } }),
       () => ({ kind: 'node-changed', cluster: id, nodeId: name, code: 'hold', did }),

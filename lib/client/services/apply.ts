@@ -9,7 +9,7 @@ import { clip, InvalidInputError } from '../../schema.ts';
 import { sideBySide } from '../../side-by-side.ts';
 import { reservationWarnings } from '../agent-groups/warnings.ts';
 import { ofService } from '../changes/subjects.ts';
-import { type Change, telling } from '../changes/tell.ts';
+import { type Change, withChangeEvent } from '../changes/tell.ts';
 import type { Connection } from '../connection.ts';
 import { registerPool } from '../operator/pools.ts';
 import { readService, removeService, setService } from '../retention/services.ts';
@@ -127,14 +127,14 @@ export async function apply(
     // A service that was renamed needs the ports of its earlier self.
     for (const { serviceId } of pruned) {
       const remove = () => removeService(connection, { pool: name, serviceId });
-      await telling(connection, remove, () => ofService(name, serviceId, 'remove', `pruned ${serviceId}`));
+      await withChangeEvent(connection, remove, () => ofService(name, serviceId, 'remove', `pruned ${serviceId}`));
       notApplied.delete(serviceId);
     }
     // A global service needs room on every node, whereas the others can go wherever room is left.
     const rank = ({ service }: Step): number => (service.mode.startsWith('global') ? 0 : 1);
     for (const step of steps.toSorted((a, b) => rank(a) - rank(b))) {
       const write = () => carryOut(connection, step, options);
-      changes.set(step, await telling(connection, write, (change) => toldChange(name, change)));
+      changes.set(step, await withChangeEvent(connection, write, (change) => toldChange(name, change)));
       notApplied.delete(step.service.serviceId);
     }
   };

@@ -3,7 +3,7 @@ import { type Dependency, isAwaited } from '../../model/dependency.ts';
 import { isWell, type ServiceStatus } from '../../model/service-status.ts';
 import type { ServiceRef } from '../../model/task.ts';
 import { ofService } from '../changes/subjects.ts';
-import { telling } from '../changes/tell.ts';
+import { withChangeEvent } from '../changes/tell.ts';
 import { checkedService } from '../names.ts';
 import { removeService } from '../retention/services.ts';
 import { readDefinition, ServiceNotFoundError } from '../stored/definitions.ts';
@@ -195,7 +195,7 @@ class OrderedRelease {
     const going = isLast ? leaving : await predecessorsOf(connection, pool, services, leaving);
     for (const change of this.#toPrune.filter(({ serviceId }) => going.includes(serviceId))) {
       const remove = () => removeService(connection, this.#refOf(change.serviceId));
-      await telling(connection, remove, () =>
+      await withChangeEvent(connection, remove, () =>
         ofService(pool, change.serviceId, 'remove', `removed ${change.serviceId}`),
       );
       this.#changes.set(change.serviceId, change);

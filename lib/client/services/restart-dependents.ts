@@ -3,7 +3,7 @@ import type { PoolName } from '../../ids.ts';
 import { isWell, type ServiceStatus } from '../../model/service-status.ts';
 import type { ServiceRef } from '../../model/task.ts';
 import { ofService } from '../changes/subjects.ts';
-import { telling } from '../changes/tell.ts';
+import { withChangeEvent } from '../changes/tell.ts';
 import type { Connection } from '../connection.ts';
 import { checkedPool, checkedService, checkedServiceRef } from '../names.ts';
 import { passOver } from '../passed-over.ts';
@@ -62,7 +62,7 @@ export async function restartDependents(
 /** Restarts a service, with an event that says why. Returns its new template. */
 export function restartDependent(connection: Connection, ref: ServiceRef): Promise<string> {
   const { pool, serviceId } = ref;
-  return telling(
+  return withChangeEvent(
     connection,
     () => restartService(connection, ref),
     () => ofService(pool, serviceId, 'restart', `restarted ${serviceId} after a service that it depends on`),

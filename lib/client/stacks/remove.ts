@@ -2,7 +2,7 @@ import { PermanentError } from '../../errors.ts';
 import type { PoolName } from '../../ids.ts';
 import { oneLine } from '../../schema.ts';
 import { ofService } from '../changes/subjects.ts';
-import { telling } from '../changes/tell.ts';
+import { withChangeEvent } from '../changes/tell.ts';
 import { passOver } from '../passed-over.ts';
 import { removeService } from '../retention/services.ts';
 import type { Scheduled } from '../services/apply.ts';
@@ -49,7 +49,7 @@ export async function removeStack(
     }
     const event = ofService(pool, serviceId, 'remove', `removed ${serviceId} with stack ${stack}`);
     const remove = (): Promise<string> => removeService(connection, { pool, serviceId });
-    sweepIds.push(await telling(connection, remove, () => event));
+    sweepIds.push(await withChangeEvent(connection, remove, () => event));
     onRemoved?.(serviceId);
   }
   if (left.length > 0) {

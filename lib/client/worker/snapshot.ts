@@ -107,11 +107,11 @@ export async function takeSnapshot(
   { since, nodes, maxAgeMs, ...wait }: SnapshotOptions = {},
 ): Promise<PoolSnapshot> {
   const refresh = parsed(refreshSchema, { nodes, maxAgeMs }, 'an option of the snapshot');
-  checkSince(reader, since);
+  assertSamePool(reader, since);
   return snapshotAt(reader, await headAtLeast(reader, wait), { ...refresh, since });
 }
 
-export function checkSince({ name }: PoolReader, since: PoolSnapshot | undefined): void {
+export function assertSamePool({ name }: PoolReader, since: PoolSnapshot | undefined): void {
   if (!since || since.pool === name) return;
   const message = `expected a snapshot of pool ${name}, got one of pool ${since.pool}`;
   throw new InvalidInputError('the options of the snapshot', [{ path: 'since', message }]);

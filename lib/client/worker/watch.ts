@@ -7,7 +7,14 @@ import { integer, objectOf, parsed, quantity } from '../../schema.ts';
 import { batchGet } from '../stored/table-reads.ts';
 import { commitsAfter, readHead, withEarlierCommits } from './changes.ts';
 import { outcomeOf } from './results.ts';
-import { checkSince, maxAgeSchema, type NodeView, type PoolReader, type PoolSnapshot, snapshotAt } from './snapshot.ts';
+import {
+  assertSamePool,
+  maxAgeSchema,
+  type NodeView,
+  type PoolReader,
+  type PoolSnapshot,
+  snapshotAt,
+} from './snapshot.ts';
 
 /**
  * A difference of a node between two snapshots. `registered`: it is new, or has registered again. `room`: more of a resource
@@ -60,7 +67,7 @@ export async function* watchPool(
 ): AsyncGenerator<PoolUpdate, never> {
   const { connection, name } = reader;
   let last = typeof since === 'object' ? since : undefined;
-  checkSince(reader, last);
+  assertSamePool(reader, last);
   const options = parsed(optionsSchema, { ...rest, since: last?.index ?? since }, 'an option of the watch');
   for (;;) {
     signal?.throwIfAborted();

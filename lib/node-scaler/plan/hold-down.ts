@@ -29,7 +29,10 @@ export function replacementHoldIn(history: SizeHistory | undefined, state: PoolS
   );
 }
 
-/** The history, or, in the tick in which the group has replaced another, only a hold on the old group's size. */
+/**
+ * Returns the recent peak sizes. If the spec has just switched to another node group, it returns only the largest, and
+ * holds that size for `replacementHoldSeconds` from now.
+ */
 function withReplacementHold(history: SizeHistory | undefined, state: PoolState, pool: GroupNodes): SizeHistory {
   const { now } = state;
   const peaks = history ?? [{ nodes: nodesOf(pool, 'active').length + pool.pending, at: now }];

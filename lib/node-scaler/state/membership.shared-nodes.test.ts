@@ -36,7 +36,7 @@ describe('a GameServerNode conflicts over nodes', () => {
     expect(sharedNodes([old, unlabelled], nodes).size).toBe(0);
   });
 
-  it('with no other if its spec is too invalid to select any', () => {
+  it('with no object whose spec is invalid, because such an object selects no nodes', () => {
     expect(sharedNodes([{ name: 'wrong', spec: undefined }, byHook('new', 'role=game')], nodes).size).toBe(0);
   });
 });

@@ -51,7 +51,7 @@ let testing = 0;
 async function test({ name, suites = [] }: Part, env: Running['env']) {
   testing += 1;
   const files = [`${FOLDER}/${name}/**/*.truth.ts`, ...suites];
-  const tested = await commands.runVitest(['--config', 'vitest.truth.config.ts'], {
+  const tested = await commands.runVitest(['--config', `${FOLDER}/vitest.truth.config.ts`], {
     ...process.env,
     // Some variables, such as NODE_EXTRA_CA_CERTS, count only from the start. `vitest.config.ts` removes others again.
     ...env,

@@ -9,6 +9,7 @@ import { parseArgs } from 'node:util';
 import { loadStryker } from './load-stryker.ts';
 import { type MutationReport, mutantsIn, reasonOf, scoreOf, tablesOf } from './report.ts';
 
+const CONFIG = 'test/tools/mutants/stryker.config.json';
 /** Results of earlier runs. Stryker tests a mutant again only if its code or its tests have changed. */
 const RESULTS = 'out/mutants';
 const PAGE = `${RESULTS}/results.md`;
@@ -57,7 +58,7 @@ async function run(target: string, concurrency: number): Promise<number> {
   const runner = ['lib/scheduler', 'lib/agent-groups'].includes(folder) ? BUNDLED : {};
   const Stryker = await loadStryker();
   const options = { mutate, concurrency, incrementalFile: resultsOf(folder), ...WITH_TSX, ...runner };
-  await new Stryker(options).runMutationTest();
+  await new Stryker({ configFile: CONFIG, ...options }).runMutationTest();
 
   const mutants = readMutants(folder).filter(({ file }) => file.startsWith(target));
   console.log(`\n${target}: tests notice ${scoreOf(mutants)} of ${mutants.length} mutants`);

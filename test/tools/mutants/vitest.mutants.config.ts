@@ -1,7 +1,7 @@
 import { defineConfig } from 'vitest/config';
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
-import { keptWorker } from './test/tools/mutants/kept-worker.ts';
-import base, { settings } from './vitest.config.ts';
+import base, { settings } from '../../../vitest.config.ts';
+import { keptWorker } from './kept-worker.ts';
 
 /** The first test that fails ends the run of a mutant, so tests with random values come last: they take longest. */
 class ExamplesFirst extends BaseSequencer {

@@ -1,5 +1,5 @@
 import { defineConfig } from 'vitest/config';
-import base, { SHARING, SLOW_POLLS, settings } from './vitest.config.ts';
+import base, { SHARING, SLOW_POLLS, settings } from '../../vitest.config.ts';
 
 /** The comparisons of `npm run truth`, which starts the servers first and passes their addresses on (`test/truth/main.ts`). */
 export default defineConfig({

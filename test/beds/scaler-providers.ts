@@ -65,19 +65,21 @@ export function gkePool(nodes: number, replicas: number): BatchingPool {
 export interface Protection {
   /** Each request, as `protect i-1 i-2` or `unprotect i-1`. */
   readonly requests: string[];
-  /** Set this to let every request fail. */
+  /** Set this to let the requests fail, beginning with number `failsFrom`. */
   failure?: CallErrorKind | undefined;
+  failsFrom: number;
 }
 
 /** Spreads a group over the zones a and b, with a letter for each of i-1, i-2, …, and lets it protect its machines. */
 export function inZones(bed: ScalerBed, letters: string): Protection {
   const ofInstances = new Map([...letters].map((zone, at) => [`i-${at + 1}`, zone]));
   changeGroup(bed, { zones: { enabled: ['a', 'b'], ofInstances } });
-  const protection: Protection = { requests: [] };
+  const protection: Protection = { requests: [], failsFrom: 1 };
   changeProvider(bed, {
     async protect(instances, isProtected) {
-      protection.requests.push([isProtected ? 'protect' : 'unprotect', ...instances].join(' '));
-      if (protection.failure !== undefined) throw new CallError(protection.failure, 'Refused', 'AWS refused it');
+      const { requests, failure, failsFrom } = protection;
+      requests.push([isProtected ? 'protect' : 'unprotect', ...instances].join(' '));
+      if (failure && requests.length >= failsFrom) throw new CallError(failure, 'Refused', 'AWS refused it');
       const others = protectedIn(bed).filter((instance) => !instances.includes(instance));
       changeGroup(bed, { protectedInstances: new Set(isProtected ? [...others, ...instances] : others) });
     },

@@ -127,6 +127,7 @@ describe('a termination that leaves the zones uneven', () => {
   it('protects the machines above a lowered size too if the tick has raised it again', async () => {
     const { bed } = zonedPool('aaaB');
     changeGroup(bed, { desired: 3 });
+    bed.addServer('n3', 'Allocated');
     recordRemoval(bed, 'n4');
     bed.replicas = 4;
     expect(await did(bed)).toContain('machine-ended n4');
@@ -136,6 +137,13 @@ describe('a termination that leaves the zones uneven', () => {
 
 it('a termination that leaves the zones even protects nothing', async () => {
   expect(await did(zonedPool('abB').bed)).toEqual(removalOf('n3'));
+});
+
+it('the ledger forgets that the zones were uneven once they are even', async () => {
+  const { bed } = zonedPool('ab');
+  changeLedger(bed, { unbalanced: true });
+  await nextTick(bed);
+  expect(bed.world.ledger).toEqual({ version: 1, pendingDeletions: [] });
 });
 
 it('the Node of a machine that is terminating already is deleted whatever the zones are', async () => {
@@ -222,6 +230,13 @@ describe('with protectFromScaleIn: true', () => {
     expect([protectedIn(bed), bed.world.ledger.protectedMachines, times('writeLedger')]).toEqual([['i-1'], ['i-1'], 1]);
   });
 
+  it('a machine with a session is protected also in a tick that orders machines', async () => {
+    const { bed } = withSession();
+    bed.replicas = 3;
+    expect(await did(bed)).toContain('increased 1');
+    expect(protectedIn(bed)).toEqual(['i-1']);
+  });
+
   it('a machine loses its protection after its session, with one write to the ledger', async () => {
     const { bed } = afterSession();
     const { intercept, times } = watching();
@@ -260,11 +275,14 @@ describe('with protectFromScaleIn: true', () => {
     expect([protection.requests, bed.world.ledger.protectedMachines]).toEqual([['protect i-1'], ['i-2', 'i-1']]);
   });
 
-  it('a protection that cannot be removed stays in the ledger, for the next tick', async () => {
+  it('a protection that cannot be removed stays in the ledger, which is not written again', async () => {
     const { bed, protection } = afterSession();
+    bed.addServer('n1', 'Allocated');
     protection.failure = 'unknown';
-    expect(await did(bed)).toEqual([]);
-    expect(bed.world.ledger.protectedMachines).toEqual(['i-2']);
+    protection.failsFrom = 2;
+    const { report } = await nextTick(bed);
+    expect(report.actions).toEqual([{ kind: 'protected', instances: ['i-1'] }]);
+    expect(bed.world.ledger).toMatchObject({ version: 1, protectedMachines: ['i-2', 'i-1'] });
   });
 
   it.each([
@@ -308,5 +326,16 @@ describe('a tick that begins with the last machine of a zone, whose Node is gone
     protection.failure = 'throttled';
     expect(await did(bed)).toEqual([]);
     expect(protection.requests).toEqual(['protect i-2']);
+    expect(bed.world.ledger.protectedMachines).toEqual(['i-1', 'i-2']);
+  });
+
+  it('still knows that the zones will be uneven if a session too needs the throttled protection', async () => {
+    const { bed, protection } = lastOfZone();
+    bed.extra.protectFromScaleIn = true;
+    bed.addServer('n2', 'Allocated');
+    protectedByBerth(bed, 'i-1', 'i-9');
+    protection.failure = 'throttled';
+    await nextTick(bed);
+    expect(bed.world.ledger.unbalanced).toBe(true);
   });
 });

@@ -83,7 +83,8 @@ describe('a drained node whose machine AWS is terminating', () => {
   it('is reported as removed by a later tick if its Node cannot be deleted now', async () => {
     const bed = drainingPool();
     terminateByAws(bed, 'i-2');
-    expect(await did(bed, failing('deleteNode', 'unknown').intercept)).toEqual([]);
+    const tick = await nextTick(bed, failing('deleteNode', 'unknown').intercept);
+    expect([tick.did, tick.status.drains]).toMatchObject([[], [{ node: 'n2' }]]);
     expect(bed.world.ledger.pendingDeletions).toEqual([
       { node: 'n2', uid: 'uid-n2', instance: 'i-2', since: bed.now, endedAt: bed.now },
     ]);
@@ -179,6 +180,31 @@ describe('a drained node', () => {
     const { degraded } = await nextTick(bed, failing('providerDelete', 'unknown').intercept);
     expect(degraded).toBe('Unknown: it is not known if the machine of node n2 was terminated: providerDelete failed');
     expect([inLedger(bed), pendingDeleteOf(bed, 'n2')]).toEqual([['n2'], 'i-2']);
+  });
+
+  it('is reported only as AccessDenied if the permission to terminate is missing', async () => {
+    const { report } = await nextTick(drainingPool(), failing('providerDelete', 'denied').intercept);
+    expect(report.findings.map(({ reason }) => reason)).toEqual(['AccessDenied']);
+  });
+
+  it('is not confused with another one in the ledger, whose machine would then count as terminated', async () => {
+    const bed = settledPool(3, 1);
+    for (const name of ['n2', 'n3']) bed.drain(name);
+    recordRemoval(bed, 'n3');
+    bed.addServer('n3', 'Allocated');
+    await nextTick(bed, failing('deleteNode', 'unknown').intercept);
+    expect(bed.world.ledger.pendingDeletions.map(({ node, endedAt }) => [node, endedAt])).toEqual([
+      ['n3', undefined],
+      ['n2', bed.now],
+    ]);
+  });
+
+  it('still shows the minimum that keeps one of its servers, if its removal does not get through', async () => {
+    const bed = drainingPool({ minReadyServers: 1 });
+    bed.world.pods.delete(`default/${bed.addServer('n2', 'Ready')}`);
+    const { status, report } = await nextTick(bed, failing('annotate', 'conflict').intercept);
+    expect(report.errors).toMatchObject([{ operation: 'annotate' }]);
+    expect(status.drains?.[0]?.waitsFor).toContain('minReadyServers');
   });
 
   it('is reported with its machine, and without a reason that only broken machines have', async () => {

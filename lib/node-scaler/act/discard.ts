@@ -1,13 +1,5 @@
-import {
-  attempt,
-  isGroupBusy,
-  mayBegin,
-  patchNode,
-  recordError,
-  rememberOperations,
-  type TickContext,
-  tryCall,
-} from '../context/tick-context.ts';
+import { terminateOne, terminateTogether } from '../context/terminations.ts';
+import { attempt, isGroupBusy, mayBegin, patchNode, type TickContext } from '../context/tick-context.ts';
 import { cordonAnnotations, isPendingDelete, NODE_ANNOTATIONS } from '../state/annotations.ts';
 import { mayDiscard } from '../state/dead-machines.ts';
 import { instanceOf } from '../state/membership.ts';
@@ -17,7 +9,10 @@ import { protectBeforeTermination } from './protection.ts';
 
 const DISCARD_REASONS = { failed: 'its launch failed, and it never joined', stopped: 'it is stopped' } as const;
 
-type Discarded = Readonly<Record<'node' | 'instance' | 'why', string>>;
+interface Discarded {
+  readonly machine: { readonly node: string; readonly instance: string };
+  readonly why: string;
+}
 
 /**
  * Terminates failed and stopped machines without draining them, because no kubelet is left to terminate their pods. It
@@ -33,28 +28,20 @@ export async function discardMachines(context: TickContext, machines: readonly D
     const node = fresh.value.nodes.find((other) => instanceOf(other) === deadMachine.instance);
     if (node !== undefined && !(await cordonBeforeDeletion(context, node, deadMachine))) continue;
     toDelete.push({
-      node: node?.name ?? deadMachine.instance,
-      instance: deadMachine.instance,
+      machine: { node: node?.name ?? deadMachine.instance, instance: deadMachine.instance },
       why: DISCARD_REASONS[deadMachine.why],
     });
   }
   if (toDelete.length === 0 || !mayBegin(context, 'endMachine')) return;
   if (operations === undefined) return terminateEach(context, toDelete);
-  const instances = toDelete.map(({ instance }) => instance);
-  const result = await tryCall(() => operations.endMachines(instances, (all) => rememberOperations(context, all)));
-  for (const one of toDelete) {
-    const error = result.ok ? result.value.get(one.instance) : result.error;
-    if (error === undefined) context.actions.push({ kind: 'machine-ended', ...one });
-    else recordError(context, 'endMachine', one.node, error);
-  }
+  await terminateTogether(context, operations, toDelete);
 }
 
 async function terminateEach(context: TickContext, machines: readonly Discarded[]): Promise<void> {
-  for (const { node, instance, why } of machines) {
+  for (const { machine, why } of machines) {
+    const { node, instance } = machine;
     if (!(await protectBeforeTermination(context, node, instance)) || !mayBegin(context, 'endMachine')) continue;
-    const machine = { node, instance, keepsSize: mustKeepSize(context, instance) };
-    const result = await attempt(context, 'endMachine', node, () => context.provider.endMachine(machine));
-    if (result.ok) context.actions.push({ kind: 'machine-ended', ...machine, why });
+    await terminateOne(context, { machine: { ...machine, keepsSize: mustKeepSize(context, instance) }, why });
   }
 }
 

@@ -8,7 +8,7 @@ import type { UnfinishedWork } from '../keep/closing-work.ts';
 import type { NeededPods } from '../keep/needed-pods.ts';
 import type { SessionHold, SessionNeeds } from '../keep/session-needs.ts';
 import type { Workloads } from '../keep/workloads.ts';
-import type { Action, Finding, Operation, TickError } from '../state/actions.ts';
+import type { Action, Finding, MachineToEnd, Operation, TickError } from '../state/actions.ts';
 import { hasLasted } from '../state/annotations.ts';
 import type { GroupNodes, PoolNode } from '../state/node-pool.ts';
 import type {
@@ -96,15 +96,24 @@ export interface RegisteredPools {
    * none.
    */
   reasonToKeepMachine(context: TickContext, node: string): Promise<string | undefined>;
-  /** Updates the registrations of one group's nodes after its actions. Failures are reported in its status. */
+  /**
+   * Updates the registrations of one group's nodes after its actions. For an agent group, it terminates the stopped and
+   * unhealthy machines. Failures are reported in the status.
+   */
   sync(context: TickContext, poolState: PoolState, pool: GroupNodes): Promise<void>;
+}
+
+/** A machine to terminate. `why` is set if it does not work, and is therefore not drained. */
+export interface Termination {
+  readonly machine: MachineToEnd;
+  readonly why?: string;
 }
 
 /**
  * A drained node whose termination is recorded in the ledger and in an annotation. `isOurIntent` is true if this tick
  * wrote the entry.
  */
-export interface PendingTermination {
+export interface PendingTermination extends Termination {
   readonly planned: PoolNode;
   readonly annotated: ObservedNode;
   readonly isOurIntent: boolean;

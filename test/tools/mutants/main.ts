@@ -14,6 +14,10 @@ const CONFIG = 'test/tools/mutants/stryker.config.json';
 const RESULTS = 'out/mutants';
 const PAGE = `${RESULTS}/results.md`;
 
+const SCALER_TESTS = 'lib/node-scaler/{,plan/,act/,report/,state/,fit/,keep/,clusters/}*.test.ts';
+/** Only a whole tick shows what an action does, so the quick tests of `test/node-scaler` count too. */
+const ACTION_TESTS = `${SCALER_TESTS} test/node-scaler/!(*.memory|*.database|*.integration).test.ts`;
+
 /** The folders and files, and the tests that notice the mutants of each. A subfolder with its own tests comes first. */
 const TESTS: Readonly<Record<string, string>> = {
   'lib/model': 'lib/model/*.test.ts',
@@ -23,7 +27,9 @@ const TESTS: Readonly<Record<string, string>> = {
     'lib/plan-applier/{apply-plans,batch,check-plan,evaluate-*,events,moves,open-plan,plan-message*}.test.ts',
   'lib/node-scaler/gameservernode': 'lib/node-scaler/gameservernode/*.test.ts',
   'lib/node-scaler/registration': 'lib/node-scaler/registration/*.test.ts',
-  'lib/node-scaler': 'lib/node-scaler/{,plan/,act/,report/,state/,fit/,keep/,clusters/}*.test.ts',
+  'lib/node-scaler/act': ACTION_TESTS,
+  'lib/node-scaler/context': ACTION_TESTS,
+  'lib/node-scaler': SCALER_TESTS,
   'lib/scheduler':
     'lib/scheduler/**/*.test.ts test/scheduler/!(*histories*|linear*|round-ahead*|*.integration).test.ts',
   'lib/agent-groups': 'lib/agent-groups/*.test.ts test/agent-groups/!(*histories*|*.database|*.integration).test.ts',

@@ -37,7 +37,10 @@ export const LONG_TRUTH_PARTS: readonly string[] = Object.keys(TRUTH_RUNS);
 
 export const LONG_PARTS: readonly string[] = [...Object.keys(PATHS), ...LONG_TRUTH_PARTS];
 
-/** The targets of the part `mutants`. They admit or delete tasks, or take nodes out of use, so survivors need a reason. */
+/**
+ * The targets of the part `mutants`. They admit or delete tasks, take nodes out of use, or terminate machines, so
+ * survivors need a reason.
+ */
 export const KEPT_CLEAN: readonly string[] = [
   'lib/task-reaper',
   'lib/plan-applier/evaluate-plan.ts',
@@ -48,6 +51,10 @@ export const KEPT_CLEAN: readonly string[] = [
   'lib/model/fit.ts',
   'lib/node-scaler/plan/unjoined.ts',
   'lib/node-scaler/plan/may-have-joined.ts',
+  'lib/node-scaler/act/terminate.ts',
+  'lib/node-scaler/act/discard.ts',
+  'lib/node-scaler/act/protection.ts',
+  'lib/node-scaler/context/terminations.ts',
 ];
 
 /** The imports that give a test a size or a seed. Any other test would only repeat what the two suites show. */

@@ -7,7 +7,8 @@ import { type AccountPlace, changing, reading, seeingGroups } from '../cluster-r
 type TableArn = FunctionResources['tableArn'];
 
 /**
- * All permissions of the node scaler besides logs and traces. For a cluster that has a role of its own, the function
+ * The permissions of the node scaler for its clusters. `agentGroupStatements` adds those for agent groups, and every
+ * function gets those for logs, traces and the History table. For a cluster that has a role of its own, the function
  * may only assume that role; the role has the permissions that are listed here for the other clusters.
  */
 export function nodeScalerStatements(

@@ -15,6 +15,7 @@ const IN_CI = [
   ...['range-memory', 'range-rising-load', 'range-long-jobs', 'range-two-volumes', 'range-anti-affinity'],
   ...['range-tolerant-add-on', 'range-slow-workers', 'range-quorum', 'range-night-window'],
   ...['aws-rebalancing', 'aws-declined'],
+  ...['dev-tainted-group-loses-dns', 'karpenter-waits-for-dns'],
   ...['work-build-with-service', 'work-busy-notebook', 'work-flink-batch'],
   ...['calico', 'load-balancer-controller-and-istio', 's3-csi', 'linkerd', 'airflow', 'cloudnative-pg'],
   ...['github-runners', 'jupyterhub-marked', 'longhorn-1.11.0', 'rabbitmq-production'],

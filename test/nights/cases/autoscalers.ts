@@ -1,6 +1,6 @@
 import { AUTOSCALER_LABELS } from '../../../sim/eks/cluster-autoscaler.ts';
 import { CONTROLLER, IN_POOL } from '../../beds/scaler-karpenter.ts';
-import { type App, CRITICAL, type Group, group, inGroup, type Night } from '../night.ts';
+import { type App, CRITICAL, type Group, group, inGroup, type Night, RESERVED, TOLERATES_RESERVED } from '../night.ts';
 import { DB, IDLE_RUNNER, JOB, MADE_UP } from './apps.ts';
 
 const WEB: App = { name: 'web', replicas: 3, cpu: 2000, minAvailable: 1 };
@@ -25,6 +25,10 @@ export const WITH_AUTOSCALERS: readonly Night[] = [
   karpenter('karpenter-job', [{ ...JOB, uses: 'db' }]),
   karpenter('karpenter-idle-runner', [IDLE_RUNNER]),
   karpenter('karpenter-ebs-driver', [], [{ name: 'ebs', replicas: 2, priority: CRITICAL, isVolumeDriver: true }]),
+  {
+    ...karpenter('karpenter-waits-for-dns', [], [{ ...CONTROLLER, ...inGroup('system'), ...TOLERATES_RESERVED }]),
+    groups: { system: group(2, 0, RESERVED) },
+  },
   shared('autoscaler', group(3, 0)),
   shared('autoscaler-job', group(3, 0), [{ ...JOB, uses: 'db' }]),
   shared('autoscaler-minimum', group(3, 0, { min: 1 })),

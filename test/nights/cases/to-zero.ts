@@ -9,6 +9,8 @@ import {
   inGroup,
   type Night,
   README_GROUP,
+  RESERVED,
+  TOLERATES_RESERVED,
 } from '../night.ts';
 import { CRON, DB, IDLE_RUNNER, JOB, MADE_UP } from './apps.ts';
 
@@ -81,6 +83,13 @@ export const TO_ZERO: readonly Night[] = [
       { ...JOB, on: [3], uses: 'proxy' },
     ],
     { system: group(1, 0, { min: 1 }) },
+  ),
+  dev(
+    'dev-tainted-group-loses-dns',
+    [{ name: 'ingress', uses: 'coredns', ...inGroup('system'), ...TOLERATES_RESERVED }],
+    {
+      system: { nodes: 1, replicas: 1, ...RESERVED },
+    },
   ),
   morning('morning-full-zone', group(3, 0)),
   morning('morning-full-zone-grows', README_GROUP),

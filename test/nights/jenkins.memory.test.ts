@@ -39,13 +39,32 @@ it('another pod without an owner does not keep that proxy', async () => {
   expect(harm).toEqual([expect.stringContaining('agent without proxy')]);
 });
 
-it.each([0, 1])('an idle agent delays drains for drainJobsSeconds, in a group with a minimum of %i', async (min) => {
-  const { alarms, machines, machineMinutes, minutes, warnings } = await evening(AGENT, { min });
-  expect([alarms, machines.night]).toEqual([[], min]);
+it('an idle agent keeps all draining nodes for drainJobsSeconds, and the check says so', async () => {
+  const { alarms, machines, machineMinutes, minutes, warnings } = await evening(AGENT);
+  expect([alarms, machines.night]).toEqual([[], 0]);
   expect(machineMinutes).toBeGreaterThanOrEqual(3 * 20);
-  expect(minutes).toBeGreaterThanOrEqual(20);
   expect(minutes).toBeLessThan(30);
   expect(warnings).toContain('lasting-work');
+});
+
+it('a build that is older than drainJobsSeconds keeps its proxy while its own node drains', async () => {
+  const build: App = { ...AGENT, on: [2, 3], work: [90, 10], uses: 'proxy' };
+  expect((await evening(build, { ...group(2, 0), min: 1 })).harm).toEqual([]);
+});
+
+it('a new build keeps its proxy if a minimum keeps its node', async () => {
+  expect((await evening({ ...AGENT, work: [5, 10], uses: 'proxy' }, { min: 1 })).harm).toEqual([]);
+});
+
+it('an idle agent on a node that a minimum keeps does not delay each step of another group', async () => {
+  const { machines, minutes } = await play({
+    name: 'jenkins',
+    source: MADE_UP,
+    groups: { services: group(3, 1, { ...QUICK, maxReplicas: 3 }), agents: group(1, 0, { ...QUICK, min: 1 }) },
+    apps: [{ name: 'shop', on: [0, 1, 2], ...inGroup('services') }, AGENT],
+  });
+  expect(machines.night).toBe(2);
+  expect(minutes).toBeLessThan(20);
 });
 
 it('an idle agent that is safe to evict delays nothing', async () => {

@@ -53,7 +53,7 @@ export function findUnfinishedWork(
     .filter((pod) => !isSafeToEvict(pod) && !isStuck(pod, now))
     .sort((a, b) => (b.startedAt ?? now) - (a.startedAt ?? now));
   return {
-    job: oldestLast.findLast(isNeverIdle),
+    job: oldestLast.findLast((pod) => isNeverIdle(pod) && !isLingeringAgent(pod, closing, snapshot, now)),
     byNamespace: new Map(oldestLast.map((pod) => [pod.namespace, pod])),
   };
 }
@@ -62,6 +62,22 @@ export function findUnfinishedWork(
 export function isNeverIdle({ ownerKind, annotations, labels }: ObservedPod): boolean {
   const isBuild = annotations?.[POD_ANNOTATIONS.gitlabJob] !== undefined || JENKINS_AGENT_LABEL in labels;
   return NEVER_IDLE_OWNERS.has(ownerKind) || isBuild;
+}
+
+/**
+ * True for an agent of Jenkins that is older than `drainJobsSeconds`, on a node that its group's minimum may keep. It may
+ * be idle, and without a cordon its time would never end, so each step of another group's shrink would wait anew.
+ */
+function isLingeringAgent(
+  { labels, nodeName, startedAt }: ObservedPod,
+  closing: readonly KnownGroup[],
+  snapshot: ClusterSnapshot,
+  now: EpochMs,
+): boolean {
+  const node = JENKINS_AGENT_LABEL in labels ? snapshot.nodes.find(({ name }) => name === nodeName) : undefined;
+  if (node === undefined || cordonedAtOf(node, now) !== undefined) return false;
+  const owner = findOwner(closing, node);
+  return Boolean(owner?.group?.min) && hasLasted(startedAt, owner?.spec.drainJobsSeconds ?? 0, now);
 }
 
 /**

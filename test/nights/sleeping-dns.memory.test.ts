@@ -33,7 +33,18 @@ const open = (hours: Partial<typeof HOURS>, more: Partial<Group> = RESERVED): Gr
   group(1, 0, { schedules: [{ ...HOURS, ...hours, replicas: 1 }], ...more });
 const AT_NIGHT = { ...open({ from: '22:00', to: '05:00' }, {}), nodes: 0 };
 
+const fromZero = (hours: Partial<typeof HOURS>): Group =>
+  group(0, 0, { schedules: [{ ...HOURS, ...hours, leadSeconds: 0, replicas: 0, maxReplicas: 2 }] });
+
 const unschedule = (name: string) => (bed: NightBed) => bed.cluster.store.delete('gameservernodes', name);
+
+function reschedulePool(hours: object): (bed: NightBed) => unknown {
+  return ({ cluster }) =>
+    cluster.content.change('gameservernodes', 'apps', (one) => ({
+      ...one,
+      spec: { ...one.spec, schedules: [{ ...one.spec.schedules[0], ...hours }] },
+    }));
+}
 
 /** Adds a node outside of all groups, and binds a copy of an application to it. */
 function onOwnNode(node: object, app: App): (bed: NightBed) => void {
@@ -44,8 +55,8 @@ function onOwnNode(node: object, app: App): (bed: NightBed) => void {
   };
 }
 
-async function passEvening(bed: NightBed): Promise<void> {
-  for (let minute = 0; minute < 12; minute++) {
+async function passEvening(bed: NightBed, minutes = 12): Promise<void> {
+  for (let minute = 0; minute < minutes; minute++) {
     bed.advanceTo(minute);
     await bed.tick();
   }
@@ -67,6 +78,11 @@ it.each<[string, Layout, string]>([
   ['it closes an hour later', { groups: { system: open({ to: '20:00' }) } }, 'default/ingress'],
   ['it opens an hour earlier', { groups: { system: open({ from: '07:00' }) } }, 'default/ingress'],
   ['it also opens on Saturdays', { groups: { system: open({ days: 'Mon-Sat' }) } }, 'default/ingress'],
+  [
+    'the untainted group is empty, and its range begins at 0',
+    { groups: { ...TAINTED, small: fromZero({ days: 'Mon-Sun', from: '00:00', to: '24:00' }) } },
+    'default/ingress',
+  ],
   ['CoreDNS is asleep already', { groups: TAINTED, change: passEvening }, 'default/ingress'],
   ['an application runs on Fargate', { groups: {}, apps: [], change: onOwnNode(FARGATE, INGRESS) }, 'default/copy'],
   [
@@ -85,6 +101,16 @@ it.each<[string, Layout, string]>([
 });
 
 const ONLY_CRITICAL = { key: 'CriticalAddonsOnly', value: 'true' };
+const LATE_POOL: Layout = {
+  groups: {},
+  hasNodePool: true,
+  apps: [
+    { ...DNS, ...inGroup('workers') },
+    { ...CONTROLLER, ...inGroup('workers') },
+    { name: 'web', nodeSelector: IN_POOL },
+  ],
+  change: reschedulePool({ to: '22:00' }),
+};
 
 it.each<[string, Layout]>([
   ['the whole cluster sleeps', { groups: { system: open({}) } }],
@@ -98,26 +124,30 @@ it.each<[string, Layout]>([
   ['the tainted group closes five minutes later', { groups: { system: open({ to: '19:05' }) } }],
   ['the tainted group has a longer lead', { groups: { system: open({ leadSeconds: 1200 }) } }],
   ['an untainted group opens at night, and has no node now', { groups: { night: AT_NIGHT }, apps: [] }],
+  [
+    'an untainted group can grow from 0 in the hours of a tainted night group',
+    { groups: { night: { ...AT_NIGHT, ...RESERVED }, small: fromZero({ from: '22:00', to: '05:00' }) }, apps: [] },
+  ],
   ["the pods use their node's resolver", { groups: TAINTED, apps: [{ ...INGRESS, dnsPolicy: 'Default' }] }],
   ['CoreDNS runs on Fargate', { groups: TAINTED, change: onOwnNode(FARGATE, DNS) }],
   ['the pods run on a node of Auto Mode', { groups: {}, apps: [], change: onOwnNode(AUTO_MODE, INGRESS) }],
   ['the cluster has no CoreDNS', { groups: TAINTED, apps: [INGRESS, { ...DNS, replicas: 0 }] }],
   ['a NodePool without a schedule accepts CoreDNS', { groups: TAINTED, hasNodePool: true, change: unschedule('apps') }],
+  ["the group of Karpenter's controller keeps a node for a NodePool that closes later", LATE_POOL],
+  ['that NodePool opens only at night', { ...LATE_POOL, change: reschedulePool({ from: '22:00', to: '05:00' }) }],
   [
-    "the group of Karpenter's controller keeps a node for a NodePool that closes later",
+    'a NodePool stays closed',
+    { groups: { system: open({}) }, hasNodePool: true, apps: [KARPENTER], change: reschedulePool({ suspend: true }) },
+  ],
+  [
+    "Karpenter's controller is Pending, because all groups sleep",
     {
-      groups: {},
-      hasNodePool: true,
-      apps: [
-        { ...DNS, ...inGroup('workers') },
-        { ...CONTROLLER, ...inGroup('workers') },
-        { name: 'web', nodeSelector: IN_POOL },
-      ],
-      change: ({ cluster }) =>
-        cluster.content.change('gameservernodes', 'apps', (one) => ({
-          ...one,
-          spec: { ...one.spec, schedules: [{ ...one.spec.schedules[0], to: '22:00' }] },
-        })),
+      ...LATE_POOL,
+      async change(bed) {
+        await passEvening(bed, 24);
+        LATE_POOL.change?.(bed);
+        bed.advanceTo(240);
+      },
     },
   ],
 ])('the check does not warn of DNS if %s', async (_, layout) => {
@@ -133,6 +163,15 @@ it.each<[string, App[], boolean]>([
 ])('the check warns that Karpenter cannot wake exactly if it needs its own nodes: %s', async (_, apps, isWarned) => {
   const bed = await start({ groups: { system: open({}) }, hasNodePool: true, apps });
   expect(kindsOfWarning(await bed.check('--json'))).toEqual(isWarned ? ['no-wake'] : []);
+});
+
+it.each([
+  ['is parked at 0', { nodes: 0, replicas: 0 }],
+  ['opens only at night', AT_NIGHT],
+])('the check warns that Karpenter cannot wake if the only node group that accepts CoreDNS %s', async (_, workers) => {
+  const apps = [KARPENTER, { ...DNS, on: [], replicas: 2 }];
+  const bed = await start({ groups: { workers, system: open({}) }, hasNodePool: true, apps });
+  expect(kindsOfWarning(await bed.check('--json'))).toContain('no-wake');
 });
 
 it.each<[string, Layout]>([

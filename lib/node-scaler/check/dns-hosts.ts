@@ -68,7 +68,7 @@ function hasNodeFor(constraints: Constraints | undefined, nodes: readonly Observ
   return nodes.some((node) => acceptsPods(node) && mayRunOn(node, constraints));
 }
 
-function groupAccepts(group: CheckedGroup, constraints: Constraints | undefined): boolean {
+export function groupAccepts(group: CheckedGroup, constraints: Constraints | undefined): boolean {
   if (group.karpenter) return poolAccepts(group.karpenter, constraints);
   const nodes = nodesIn(group);
   return nodes.some(acceptsPods) ? hasNodeFor(constraints, nodes) : emptyGroupMayAccept(group, constraints);

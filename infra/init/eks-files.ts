@@ -150,7 +150,7 @@ export function drainWarning({ nodegroup, nodepool }: EksTarget): string[] {
     '',
     `Nodes above the target drain as soon as you apply ${SCHEDULE_FILE}, also by day, and the data on their`,
     'own disks is lost, including every emptyDir and hostPath. The check does not find all such data.',
-    `As written, the file drains all nodes of ${drained} outside of the schedule.`,
+    `The file sets that target. As written, it also drains all nodes of ${drained} outside of the schedule.`,
     "Read the check's warnings and Berth's docs/node-groups.md#before-you-scale-to-zero. Then switch the schedule on:",
     '',
   ];

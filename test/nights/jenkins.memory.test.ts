@@ -1,6 +1,8 @@
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished } from 'vitest';
+import { CONTROLLER, IN_POOL } from '../beds/scaler-karpenter.ts';
+import { NightBed } from './bed.ts';
 import { MADE_UP } from './cases/apps.ts';
-import { type App, COREDNS, type Group, group, inGroup, SAFE_TO_EVICT } from './night.ts';
+import { type App, COREDNS, type Group, group, inGroup, type Night, SAFE_TO_EVICT } from './night.ts';
 import { type Played, play } from './play.ts';
 
 const AGENT: App = {
@@ -15,8 +17,9 @@ const AGENT: App = {
 const QUICK = { loadBalancerSeconds: 0, drainJobsSeconds: 1200 };
 
 /** An agent and a proxy in different namespaces and groups, which close together. */
-function evening(agent: App, agents: Partial<Group> = {}): Promise<Played> {
+function evening(agent: App, agents: Partial<Group> = {}, more: Partial<Night> = {}): Promise<Played> {
   return play({
+    ...more,
     name: 'jenkins',
     source: MADE_UP,
     groups: { services: group(2, 0, QUICK), agents: group(1, 0, { ...QUICK, ...agents }) },
@@ -52,6 +55,14 @@ it('a build that is older than drainJobsSeconds keeps its proxy while its own no
   expect((await evening(build, { ...group(2, 0), min: 1 })).harm).toEqual([]);
 });
 
+it.each<[string, Pick<Night, 'hasNodePool'>, Partial<Group>, Partial<App>]>([
+  ['is shared with Cluster Autoscaler', {}, { clusterAutoscaler: true }, {}],
+  ['is a NodePool', { hasNodePool: true }, {}, { nodeSelector: IN_POOL }],
+])('such a build keeps its proxy until the cordon, if its group %s', async (_, night, agents, place) => {
+  const build: App = { ...AGENT, work: [90, 10], uses: 'proxy', ...place };
+  expect((await evening(build, agents, night)).harm).toEqual([]);
+});
+
 it('a new build keeps its proxy if a minimum keeps its node', async () => {
   expect((await evening({ ...AGENT, work: [5, 10], uses: 'proxy' }, { min: 1 })).harm).toEqual([]);
 });
@@ -65,6 +76,23 @@ it('an idle agent on a node that a minimum keeps does not delay each step of ano
   });
   expect(machines.night).toBe(2);
   expect(minutes).toBeLessThan(20);
+});
+
+it("neither does one on the node that is kept for Karpenter's controller", async () => {
+  const bed = await NightBed.start({
+    name: 'jenkins',
+    source: MADE_UP,
+    groups: { services: group(3, 1, { ...QUICK, maxReplicas: 3 }), agents: group(1, 0, QUICK) },
+    hasNodePool: true,
+    apps: [{ name: 'shop', on: [0, 1, 2], ...inGroup('services') }, { ...CONTROLLER, ...inGroup('agents') }, AGENT],
+  });
+  onTestFinished(() => bed.world.close());
+  bed.cluster.content.change('gameservernodes', 'apps', (one) => ({ ...one, spec: { ...one.spec, replicas: 1 } }));
+  for (let minute = 0; minute < 20; minute += 0.5) {
+    bed.advanceTo(minute);
+    if (Number.isInteger(minute)) await bed.tick();
+  }
+  expect([bed.workloads.available(bed.workloads.named('agent')), bed.machines()]).toEqual([1, 2]);
 });
 
 it('an idle agent that is safe to evict delays nothing', async () => {

@@ -2,6 +2,7 @@ import { SCALER } from '../../settings/settings.ts';
 import type { EpochMs } from '../../time.ts';
 import { podsByNodeIn } from '../fit/room.ts';
 import { findOwner, type KnownGroup } from '../fit/sleeping-groups.ts';
+import { isShared } from '../gameservernode/shared-spec.ts';
 import { cordonedAtOf, hasLasted, isOnHold } from '../state/annotations.ts';
 import { type ClusterSnapshot, type ObservedPod, POD_ANNOTATIONS } from '../state/observation.ts';
 import { isSafeToEvict, podRoles } from '../state/sessions.ts';
@@ -65,8 +66,8 @@ export function isNeverIdle({ ownerKind, annotations, labels }: ObservedPod): bo
 }
 
 /**
- * True for an agent of Jenkins that is older than `drainJobsSeconds`, on a node that its group's minimum may keep. It may
- * be idle, and without a cordon its time would never end, so each step of another group's shrink would wait anew.
+ * True for an agent of Jenkins that is older than `drainJobsSeconds`, on a node that is not cordoned. It may be idle
+ * while a minimum or Karpenter's controller keeps its node, and each step of another group's shrink would then wait anew.
  */
 function isLingeringAgent(
   { labels, nodeName, startedAt }: ObservedPod,
@@ -77,7 +78,9 @@ function isLingeringAgent(
   const node = JENKINS_AGENT_LABEL in labels ? snapshot.nodes.find(({ name }) => name === nodeName) : undefined;
   if (node === undefined || cordonedAtOf(node, now) !== undefined) return false;
   const owner = findOwner(closing, node);
-  return Boolean(owner?.group?.min) && hasLasted(startedAt, owner?.spec.drainJobsSeconds ?? 0, now);
+  // A group that is shared with Cluster Autoscaler is cordoned a few minutes after it closes.
+  if (owner === undefined || (isShared(owner.spec) && !owner.group?.min)) return false;
+  return hasLasted(startedAt, owner.spec.drainJobsSeconds ?? 0, now);
 }
 
 /**

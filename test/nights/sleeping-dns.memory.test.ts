@@ -128,6 +128,16 @@ it.each<[string, Layout]>([
     'an untainted group can grow from 0 in the hours of a tainted night group',
     { groups: { night: { ...AT_NIGHT, ...RESERVED }, small: fromZero({ from: '22:00', to: '05:00' }) }, apps: [] },
   ],
+  [
+    'a group whose range begins at 0 will grow for a pod of its own',
+    {
+      groups: { system: open({ to: '22:00' }), main: fromZero({ to: '22:00' }) },
+      change(bed) {
+        bed.workloads.apply({ name: 'web', replicas: 1, ...inGroup('main') });
+        bed.advanceTo(-0.5);
+      },
+    },
+  ],
   ["the pods use their node's resolver", { groups: TAINTED, apps: [{ ...INGRESS, dnsPolicy: 'Default' }] }],
   ['CoreDNS runs on Fargate', { groups: TAINTED, change: onOwnNode(FARGATE, DNS) }],
   ['the pods run on a node of Auto Mode', { groups: {}, apps: [], change: onOwnNode(AUTO_MODE, INGRESS) }],
@@ -170,7 +180,9 @@ it.each([
   ['opens only at night', AT_NIGHT],
 ])('the check warns that Karpenter cannot wake if the only node group that accepts CoreDNS %s', async (_, workers) => {
   const apps = [KARPENTER, { ...DNS, on: [], replicas: 2 }];
-  const bed = await start({ groups: { workers, system: open({}) }, hasNodePool: true, apps });
+  // The second replica of the controller finds no node, and selects none that the check could rule out.
+  const spare = { ...CONTROLLER, name: 'spare', nodeSelector: { role: 'system' } };
+  const bed = await start({ groups: { workers, system: open({}) }, hasNodePool: true, apps: [...apps, spare] });
   expect(kindsOfWarning(await bed.check('--json'))).toContain('no-wake');
 });
 

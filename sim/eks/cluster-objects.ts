@@ -17,6 +17,14 @@ export interface Taint {
   readonly effect?: string;
 }
 
+export interface Toleration {
+  readonly key?: string;
+  /** Default: Equal. */
+  readonly operator?: 'Exists' | 'Equal';
+  readonly value?: string;
+  readonly effect?: string | undefined;
+}
+
 export interface NodeSettings {
   readonly name: string;
   /** For example `aws:///eu-central-1a/i-1`. Default: none. */

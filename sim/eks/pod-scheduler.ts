@@ -1,6 +1,5 @@
 import type { KubeObject } from '../kubernetes/kube-object.ts';
-import { isBeingDeleted, isCordoned, isReady, type Taint, taintsOf } from './cluster-objects.ts';
-import type { Toleration } from './workload.ts';
+import { isBeingDeleted, isCordoned, isReady, type Taint, type Toleration, taintsOf } from './cluster-objects.ts';
 
 /** The choice of kube-scheduler for a pod as `podOf` writes it, and its words if there is none. */
 

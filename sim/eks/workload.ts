@@ -1,18 +1,10 @@
 import type { ObjectInput } from '../kubernetes/kube-object.ts';
-import { podInput } from './cluster-objects.ts';
+import { podInput, type Toleration } from './cluster-objects.ts';
 import type { Webhook } from './webhooks.ts';
 
 type Texts = Readonly<Record<string, string>>;
 
 export const HOST_LABEL = 'kubernetes.io/hostname';
-
-export interface Toleration {
-  readonly key?: string;
-  /** Default: Equal. */
-  readonly operator?: 'Exists' | 'Equal';
-  readonly value?: string;
-  readonly effect?: string | undefined;
-}
 
 /** The pods of one owner, and how they behave. Other workloads are referred to by name, which is unique in a cluster. */
 export interface Workload {

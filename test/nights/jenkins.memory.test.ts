@@ -15,6 +15,10 @@ const AGENT: App = {
   ...inGroup('agents'),
 };
 const QUICK = { loadBalancerSeconds: 0, drainJobsSeconds: 1200 };
+const OWN_OR_SHARED: [string, Partial<Group>][] = [
+  ['an ordinary group', {}],
+  ['a shared group', { clusterAutoscaler: true }],
+];
 
 /** An agent and a proxy in different namespaces and groups, which close together. */
 function evening(agent: App, agents: Partial<Group> = {}, more: Partial<Night> = {}): Promise<Played> {
@@ -50,10 +54,13 @@ it('an idle agent keeps all draining nodes for drainJobsSeconds, and the check s
   expect(warnings).toContain('lasting-work');
 });
 
-it('a build that is older than drainJobsSeconds keeps its proxy while its own node drains', async () => {
-  const build: App = { ...AGENT, on: [2, 3], work: [90, 10], uses: 'proxy' };
-  expect((await evening(build, { ...group(2, 0), min: 1 })).harm).toEqual([]);
-});
+it.each(OWN_OR_SHARED)(
+  'a build that is older than drainJobsSeconds keeps its proxy while its node in %s drains',
+  async (_, more) => {
+    const build: App = { ...AGENT, on: [2, 3], work: [90, 10], uses: 'proxy' };
+    expect((await evening(build, { ...group(2, 0), min: 1, ...more })).harm).toEqual([]);
+  },
+);
 
 it.each<[string, Pick<Night, 'hasNodePool'>, Partial<Group>, Partial<App>]>([
   ['is shared with Cluster Autoscaler', {}, { clusterAutoscaler: true }, {}],
@@ -67,22 +74,28 @@ it('a new build keeps its proxy if a minimum keeps its node', async () => {
   expect((await evening({ ...AGENT, work: [5, 10], uses: 'proxy' }, { min: 1 })).harm).toEqual([]);
 });
 
-it('an idle agent on a node that a minimum keeps does not delay each step of another group', async () => {
-  const { machines, minutes } = await play({
-    name: 'jenkins',
-    source: MADE_UP,
-    groups: { services: group(3, 1, { ...QUICK, maxReplicas: 3 }), agents: group(1, 0, { ...QUICK, min: 1 }) },
-    apps: [{ name: 'shop', on: [0, 1, 2], ...inGroup('services') }, AGENT],
-  });
-  expect(machines.night).toBe(2);
-  expect(minutes).toBeLessThan(20);
-});
+it.each(OWN_OR_SHARED)(
+  'an idle agent that the minimum of %s keeps does not delay each step of another group',
+  async (_, more) => {
+    const { machines, minutes } = await play({
+      name: 'jenkins',
+      source: MADE_UP,
+      groups: {
+        services: group(3, 1, { ...QUICK, maxReplicas: 3 }),
+        agents: group(1, 0, { ...QUICK, min: 1, ...more }),
+      },
+      apps: [{ name: 'shop', on: [0, 1, 2], ...inGroup('services') }, AGENT],
+    });
+    expect(machines.night).toBe(2);
+    expect(minutes).toBeLessThan(20);
+  },
+);
 
-it("neither does one on the node that is kept for Karpenter's controller", async () => {
+it.each(OWN_OR_SHARED)("neither does one on the node that %s keeps for Karpenter's controller", async (_, more) => {
   const bed = await NightBed.start({
     name: 'jenkins',
     source: MADE_UP,
-    groups: { services: group(3, 1, { ...QUICK, maxReplicas: 3 }), agents: group(1, 0, QUICK) },
+    groups: { services: group(3, 1, { ...QUICK, maxReplicas: 3 }), agents: group(1, 0, { ...QUICK, ...more }) },
     hasNodePool: true,
     apps: [{ name: 'shop', on: [0, 1, 2], ...inGroup('services') }, { ...CONTROLLER, ...inGroup('agents') }, AGENT],
   });

@@ -1,8 +1,7 @@
 import { SCALER } from '../../settings/settings.ts';
 import type { EpochMs } from '../../time.ts';
 import { podsByNodeIn } from '../fit/room.ts';
-import { findOwner, type KnownGroup } from '../fit/sleeping-groups.ts';
-import { isShared } from '../gameservernode/shared-spec.ts';
+import { findOwner, isWaitingForAutoscaler, type KnownGroup } from '../fit/sleeping-groups.ts';
 import { cordonedAtOf, hasLasted, isOnHold } from '../state/annotations.ts';
 import { type ClusterSnapshot, type ObservedPod, POD_ANNOTATIONS } from '../state/observation.ts';
 import { isSafeToEvict, podRoles } from '../state/sessions.ts';
@@ -78,8 +77,7 @@ function isLingeringAgent(
   const node = JENKINS_AGENT_LABEL in labels ? snapshot.nodes.find(({ name }) => name === nodeName) : undefined;
   if (node === undefined || cordonedAtOf(node, now) !== undefined) return false;
   const owner = findOwner(closing, node);
-  // A group that is shared with Cluster Autoscaler is cordoned a few minutes after it closes.
-  if (owner === undefined || (isShared(owner.spec) && !owner.group?.min)) return false;
+  if (owner === undefined || isWaitingForAutoscaler(owner, now)) return false;
   return hasLasted(startedAt, owner.spec.drainJobsSeconds ?? 0, now);
 }
 

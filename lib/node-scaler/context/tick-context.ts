@@ -103,7 +103,7 @@ export interface RegisteredPools {
   sync(context: TickContext, poolState: PoolState, pool: GroupNodes): Promise<void>;
 }
 
-/** A machine to terminate. `why` is set if it does not work, and is therefore not drained. */
+/** A machine to terminate. `why` is set for a broken machine, which is not drained first, and names its fault. */
 export interface Termination {
   readonly machine: MachineToEnd;
   readonly why?: string;

@@ -125,10 +125,6 @@ it.each<[string, Layout]>([
   ['the tainted group has a longer lead', { groups: { system: open({ leadSeconds: 1200 }) } }],
   ['an untainted group opens at night, and has no node now', { groups: { night: AT_NIGHT }, apps: [] }],
   [
-    'an untainted group can grow from 0 in the hours of a tainted night group',
-    { groups: { night: { ...AT_NIGHT, ...RESERVED }, small: fromZero({ from: '22:00', to: '05:00' }) }, apps: [] },
-  ],
-  [
     'a group whose range begins at 0 will grow for a pod of its own',
     {
       groups: { system: open({ to: '22:00' }), main: fromZero({ to: '22:00' }) },
@@ -162,6 +158,22 @@ it.each<[string, Layout]>([
   ],
 ])('the check does not warn of DNS if %s', async (_, layout) => {
   expect(await (await start(layout)).check()).not.toContain("the cluster's DNS");
+});
+
+it.each([
+  ['22:00', '05:00', true],
+  ['19:05', '07:45', true],
+  ['19:00', '05:00', false],
+  ['22:00', '08:00', false],
+])('the check agrees with the night if a group may grow from 0 between %s and %s', async (from, to, hasDns) => {
+  const bed = await start({ groups: { night: { ...AT_NIGHT, ...RESERVED }, small: fromZero({ from, to }) }, apps: [] });
+  const isSilent = !(await bed.check()).includes("the cluster's DNS");
+  for (const first of [0, 180])
+    for (let minute = first; minute < first + 10; minute++) {
+      bed.advanceTo(minute);
+      await bed.tick();
+    }
+  expect([isSilent, bed.workloads.available(bed.workloads.named('coredns')) > 0]).toEqual([hasDns, hasDns]);
 });
 
 const POOLED_DNS: App = { ...DNS, on: [], replicas: 2, nodeSelector: IN_POOL };

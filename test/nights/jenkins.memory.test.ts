@@ -70,12 +70,12 @@ it.each<[string, Pick<Night, 'hasNodePool'>, Partial<Group>, Partial<App>]>([
   expect((await evening(build, agents, night)).harm).toEqual([]);
 });
 
-it('a new build keeps its proxy if a minimum keeps its node', async () => {
-  expect((await evening({ ...AGENT, work: [5, 10], uses: 'proxy' }, { min: 1 })).harm).toEqual([]);
+it.each([5, 15, 90])('a build that began %i minutes ago keeps its proxy if a minimum keeps its node', async (age) => {
+  expect((await evening({ ...AGENT, work: [age, 10], uses: 'proxy' }, { min: 1 })).harm).toEqual([]);
 });
 
 it.each(OWN_OR_SHARED)(
-  'an idle agent that the minimum of %s keeps does not delay each step of another group',
+  'an idle agent that the minimum of %s keeps delays only the first step of another group',
   async (_, more) => {
     const { machines, minutes } = await play({
       name: 'jenkins',
@@ -87,11 +87,12 @@ it.each(OWN_OR_SHARED)(
       apps: [{ name: 'shop', on: [0, 1, 2], ...inGroup('services') }, AGENT],
     });
     expect(machines.night).toBe(2);
-    expect(minutes).toBeLessThan(20);
+    expect(minutes).toBeGreaterThan(20);
+    expect(minutes).toBeLessThan(40);
   },
 );
 
-it.each(OWN_OR_SHARED)("neither does one on the node that %s keeps for Karpenter's controller", async (_, more) => {
+it.each(OWN_OR_SHARED)("so does one on the node that %s keeps for Karpenter's controller", async (_, more) => {
   const bed = await NightBed.start({
     name: 'jenkins',
     source: MADE_UP,
@@ -101,11 +102,15 @@ it.each(OWN_OR_SHARED)("neither does one on the node that %s keeps for Karpenter
   });
   onTestFinished(() => bed.world.close());
   bed.cluster.content.change('gameservernodes', 'apps', (one) => ({ ...one, spec: { ...one.spec, replicas: 1 } }));
-  for (let minute = 0; minute < 20; minute += 0.5) {
+  for (let minute = 0; minute < 39; minute += 0.5) {
     bed.advanceTo(minute);
     if (Number.isInteger(minute)) await bed.tick();
   }
   expect([bed.workloads.available(bed.workloads.named('agent')), bed.machines()]).toEqual([1, 2]);
+});
+
+it('the check warns of an idle agent whose node a minimum keeps', async () => {
+  expect((await evening(AGENT, { min: 1 })).warnings).toContain('lasting-work');
 });
 
 it('an idle agent that is safe to evict delays nothing', async () => {

@@ -1,10 +1,8 @@
-import { SCALER } from '../../settings/settings.ts';
 import type { EpochMs } from '../../time.ts';
 import { askedSizes } from '../gameservernode/asked-sizes.ts';
 import { nodegroupsOf } from '../gameservernode/config.ts';
 import type { CronTimes } from '../gameservernode/cron-times.ts';
 import { asksForNoNode, GroupHours } from '../gameservernode/group-hours.ts';
-import { isShared } from '../gameservernode/shared-spec.ts';
 import { followsPods, maxReplicasAt, nextTransition, overridesAt } from '../gameservernode/target.ts';
 import { hasLasted } from '../state/annotations.ts';
 import { taintText } from '../state/health.ts';
@@ -112,15 +110,6 @@ function isAsleep(knownGroup: KnownGroup, now: EpochMs, times: CronTimes): boole
 /** True if the group is to have no node now. */
 export function isAtZero(knownGroup: KnownGroup, now: EpochMs, times: CronTimes): boolean {
   return (knownGroup.group?.min ?? 0) === 0 && asksForNoNode(knownGroup, now, times);
-}
-
-/**
- * True while a shared group has yet to cordon its nodes, because Cluster Autoscaler first has to notice that its tag is
- * gone.
- */
-export function isWaitingForAutoscaler({ spec, ledger }: KnownGroup, now: EpochMs): boolean {
-  const seconds = SCALER.autoscalerNoticeSeconds + 2 * SCALER.tickSeconds;
-  return isShared(spec) && !hasLasted(ledger?.sharedGroup?.closedAt, seconds, now);
 }
 
 export function findOwner(objects: readonly KnownGroup[], node: ObservedNode): KnownGroup | undefined {

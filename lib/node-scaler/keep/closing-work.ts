@@ -1,7 +1,7 @@
 import { SCALER } from '../../settings/settings.ts';
 import type { EpochMs } from '../../time.ts';
 import { podsByNodeIn } from '../fit/room.ts';
-import { findOwner, isWaitingForAutoscaler, type KnownGroup } from '../fit/sleeping-groups.ts';
+import { findOwner, type KnownGroup } from '../fit/sleeping-groups.ts';
 import { cordonedAtOf, hasLasted, isOnHold } from '../state/annotations.ts';
 import { type ClusterSnapshot, type ObservedPod, POD_ANNOTATIONS } from '../state/observation.ts';
 import { isSafeToEvict, podRoles } from '../state/sessions.ts';
@@ -33,10 +33,12 @@ export interface UnfinishedWork {
   readonly byNamespace: ReadonlyMap<string, ObservedPod>;
 }
 
+/** @param hasJustClosed whether a group's agents of Jenkins still count at any age */
 export function findUnfinishedWork(
   closing: readonly KnownGroup[],
   snapshot: ClusterSnapshot,
   now: EpochMs,
+  hasJustClosed: (group: KnownGroup) => boolean,
 ): UnfinishedWork {
   const awaited = snapshot.nodes.flatMap((node) => {
     const spec = findOwner(closing, node)?.spec;
@@ -52,8 +54,12 @@ export function findUnfinishedWork(
   const oldestLast = awaited
     .filter((pod) => !isSafeToEvict(pod) && !isStuck(pod, now))
     .sort((a, b) => (b.startedAt ?? now) - (a.startedAt ?? now));
+  const isLingering = (pod: ObservedPod): boolean => {
+    const group = groupOfOldAgent(pod, closing, snapshot, now);
+    return group !== undefined && !hasJustClosed(group);
+  };
   return {
-    job: oldestLast.findLast((pod) => isNeverIdle(pod) && !isLingeringAgent(pod, closing, snapshot, now)),
+    job: oldestLast.findLast((pod) => isNeverIdle(pod) && !isLingering(pod)),
     byNamespace: new Map(oldestLast.map((pod) => [pod.namespace, pod])),
   };
 }
@@ -65,20 +71,19 @@ export function isNeverIdle({ ownerKind, annotations, labels }: ObservedPod): bo
 }
 
 /**
- * True for an agent of Jenkins that is older than `drainJobsSeconds`, on a node that is not cordoned. It may be idle
- * while a minimum or Karpenter's controller keeps its node, and each step of another group's shrink would then wait anew.
+ * The group of an agent of Jenkins that is older than `drainJobsSeconds`, on a node that is not cordoned. The agent may be
+ * idle while a minimum or Karpenter's controller keeps its node, and each step of another group's shrink would wait anew.
  */
-function isLingeringAgent(
+function groupOfOldAgent(
   { labels, nodeName, startedAt }: ObservedPod,
   closing: readonly KnownGroup[],
   snapshot: ClusterSnapshot,
   now: EpochMs,
-): boolean {
+): KnownGroup | undefined {
   const node = JENKINS_AGENT_LABEL in labels ? snapshot.nodes.find(({ name }) => name === nodeName) : undefined;
-  if (node === undefined || cordonedAtOf(node, now) !== undefined) return false;
+  if (node === undefined || cordonedAtOf(node, now) !== undefined) return undefined;
   const owner = findOwner(closing, node);
-  if (owner === undefined || isWaitingForAutoscaler(owner, now)) return false;
-  return hasLasted(startedAt, owner.spec.drainJobsSeconds ?? 0, now);
+  return hasLasted(startedAt, owner?.spec.drainJobsSeconds ?? 0, now) ? owner : undefined;
 }
 
 /**

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { CONTROLLER } from '../beds/scaler-karpenter.ts';
 import { ZONES } from '../beds/scaler-workloads.ts';
 import { ranged, startBeforeMorning } from './mornings.ts';
-import { type App, type Group, group, inGroup } from './night.ts';
+import { type App, COREDNS, type Group, group, inGroup } from './night.ts';
 import { WAKES } from './play.ts';
 
 const WEB: App = { name: 'web', replicas: 4, cpu: 1000 };
@@ -62,7 +62,8 @@ it.each<Layout>([
   [
     'a night group takes CoreDNS',
     { workers, gpu: IDLE, night: { ...ranged(1, { from: '19:10', to: '09:00' }), nodes: 0 } },
-    [PINNED],
+    // The architecture of an empty group is unknown, so the check cannot tell that it meets the affinity of EKS's CoreDNS.
+    [PINNED, { ...COREDNS, minAvailable: undefined, nodeAffinity: { 'kubernetes.io/os': ['linux'] } }],
   ],
   ['the pods wait for a group that still sleeps', { workers, gpu: IDLE, late: ranged(1, { from: '12:00' }) }],
 ])('the check is silent about a group that then launches nothing, if %s', async (_, groups, apps) => {

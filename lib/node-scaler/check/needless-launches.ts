@@ -7,7 +7,7 @@ import { maxReplicasAt, targetAt } from '../gameservernode/target.ts';
 import { planPodDemand } from '../plan/pod-demand.ts';
 import type { Warning, WarningsByObject } from '../report/warning.ts';
 import { classify } from '../state/node-pool.ts';
-import type { PoolState, Requirement } from '../state/observation.ts';
+import type { PoolState } from '../state/observation.ts';
 import { asKnownGroup, asPending, type CheckedGroup, targetChangeTimes } from './coming-drains.ts';
 import { findSleepingPods, withoutNodes } from './coming-removals.ts';
 import { workloadNamesOf } from './workload-names.ts';
@@ -30,8 +30,6 @@ interface Opening {
   readonly withRange: readonly string[];
 }
 
-const ARCH_LABEL = 'kubernetes.io/arch';
-const ALWAYS_MET: Requirement = { key: ARCH_LABEL, operator: 'NotIn', values: [] };
 const KINDS_THAT_KEEP_PODS: readonly Warning['kind'][] = ['blocking-budgets', 'marked-pods', 'taken-pods'];
 
 /** @param earlier the results of the other checks */
@@ -113,28 +111,13 @@ function forecastStates(groups: readonly Group[], at: EpochMs, times: CronTimes)
   const pending = [...findSleepingPods(emptied)]
     .filter(({ ownerKind }) => ownerKind !== undefined)
     .map((pod) => asPending(pod, present.now))
-    .filter((pod) => !nightGroups.some(({ wouldRun }) => wouldRun(withoutArchitecture(pod))));
+    .filter((pod) => !nightGroups.some(({ wouldRun }) => wouldRun(pod)));
   const removed = emptied.flatMap(({ pool }) => pool.nodes);
   const snapshot = { ...withoutNodes(present.snapshot, removed), pods: pending };
   const later = groups.map((one) => (asleep.includes(one) ? afterSleep(one, at) : one));
   const sleeping = findSleepingGroups(later, at, times);
   const states = later.map((one) => ({ ...one, snapshot, sleeping, now: at }));
   return states.map((one, index) => ({ ...one, olderWithMaxReplicas: states.slice(0, index) }));
-}
-
-/**
- * Drops an affinity that allows both architectures, as that of EKS's CoreDNS does. Every node meets it, but the
- * architecture of a group is unknown until Berth has seen one of its nodes.
- */
-function withoutArchitecture(pod: WaitingPod): WaitingPod {
-  const affinity = pod.waiting.affinity?.map((term) =>
-    term.map((one) => (allowsBothArchitectures(one) ? ALWAYS_MET : one)),
-  );
-  return { ...pod, waiting: { ...pod.waiting, affinity } };
-}
-
-function allowsBothArchitectures({ key, operator, values }: Requirement): boolean {
-  return key === ARCH_LABEL && operator === 'In' && values.includes('amd64') && values.includes('arm64');
 }
 
 /** A group remembers only its zones and its last node over a night. A shortage of today is assumed to have ended. */

@@ -75,9 +75,9 @@ it.each([5, 15, 90])('a build that began %i minutes ago keeps its proxy if a min
 });
 
 it.each(OWN_OR_SHARED)(
-  'an idle agent that the minimum of %s keeps delays only the first step of another group',
+  'an idle agent that the minimum of %s keeps delays only the first step of another group, and the check says so',
   async (_, more) => {
-    const { machines, minutes } = await play({
+    const { machines, minutes, warnings } = await play({
       name: 'jenkins',
       source: MADE_UP,
       groups: {
@@ -89,6 +89,7 @@ it.each(OWN_OR_SHARED)(
     expect(machines.night).toBe(2);
     expect(minutes).toBeGreaterThan(20);
     expect(minutes).toBeLessThan(40);
+    expect(warnings).toContain('lasting-work');
   },
 );
 

@@ -103,7 +103,7 @@ export interface RegisteredPools {
   sync(context: TickContext, poolState: PoolState, pool: GroupNodes): Promise<void>;
 }
 
-/** A machine to terminate. `why` is set for a broken machine, which is not drained first, and names its fault. */
+/** A machine to terminate. If it is broken, it is terminated without a drain, and `why` says what is wrong with it. */
 export interface Termination {
   readonly machine: MachineToEnd;
   readonly why?: string;

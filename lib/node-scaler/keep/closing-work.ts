@@ -33,7 +33,10 @@ export interface UnfinishedWork {
   readonly byNamespace: ReadonlyMap<string, ObservedPod>;
 }
 
-/** @param hasJustClosed whether a group's agents of Jenkins still count at any age */
+/**
+ * @param hasJustClosed whether a group's target became 0 only recently. While that is true, drains wait even for its old
+ * Jenkins agents on nodes that stay, because these may be running a long build.
+ */
 export function findUnfinishedWork(
   closing: readonly KnownGroup[],
   snapshot: ClusterSnapshot,

@@ -8,6 +8,9 @@ const CHOSEN_PORTS_DELAY_SECONDS = 5;
 /** A target group drains for 300 seconds unless it says otherwise, and Berth needs a moment before and after that. */
 const DRAIN_DEADLINE_SECONDS = 360;
 
+/** The longest time for which a stopped container serves while its successor pulls. It is half the default progress deadline. */
+export const LONGEST_PULL_WAIT_SECONDS = 300;
+
 export function stopDelaySecondsOf({ stopDelaySeconds, chosenPorts }: Template): number {
   return stopDelaySeconds ?? (chosenPorts?.length ? CHOSEN_PORTS_DELAY_SECONDS : 0);
 }
@@ -35,4 +38,9 @@ export function longestStopDelaySecondsOf(template: Template): number {
 /** The longest time from a task's stop signal until it is killed. The children of a process may get a second grace period. */
 export function longestGraceSecondsOf({ driver, stopGraceSeconds }: Template): number {
   return driver === 'process' ? 2 * stopGraceSeconds : stopGraceSeconds;
+}
+
+/** The longest time from the stop of a task until it is killed, if no successor has to pull an image. */
+export function longestStopSecondsOf(template: Template): number {
+  return longestStopDelaySecondsOf(template) + longestGraceSecondsOf(template);
 }

@@ -22,6 +22,14 @@ describe('decideReport', () => {
     }
   });
 
+  it('notes the first report of a stop signal, and neither ends the task nor releases anything', () => {
+    const task = taskOf('t1', {}, { state: 'running', message: 'up' });
+    const image = { ...task, version: task.version + 1, endsAs: 'failed', signalledAt: NOW, message: 'sick' } as const;
+    const decide = (one: Task) => decideReport(one, { state: 'running', endsAs: 'failed', message: 'sick' }, NOW);
+    expect(decide(task)).toEqual({ kind: 'write', image });
+    expect([decide(image), decide({ ...task, state: 'failed' })]).toEqual(Array(2).fill({ kind: 'unchanged' }));
+  });
+
   it('moves a task to the reported state, with its time', () => {
     const task = taskOf('t1', {}, { state: 'starting', stateTimes: { assigned: at(-5) } });
     expect(decideReport(task, { state: 'running', reportedAt: at(-1), message: 'up' }, NOW)).toEqual({

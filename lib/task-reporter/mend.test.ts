@@ -22,6 +22,7 @@ it.each([
   [{ ranSeconds: -3 }, {}],
   [{ ranSeconds: '30s' }, {}],
   [{ reportedAt: -1, signal: 3 }, {}],
+  [{ endsAs: 'soon' }, {}],
   [{ exitCode: 3 }, { exitCode: 3 }],
   [{ exitCode: 'three' }, {}],
 ])('an end counts in spite of a field that decides nothing (%#)', (fields, kept) => {

@@ -12,7 +12,7 @@ import type { SchedulerContext, SchedulerNode, SchedulerSnapshot } from './ports
 import { readDrained, readTemplates } from './reads.ts';
 import { replicasOf, slotsFor } from './reconcile/replicas.ts';
 import { isUnderWay } from './reconcile/rollout.ts';
-import type { Slot } from './reconcile/round.ts';
+import type { RoundInput, Slot } from './reconcile/round.ts';
 import { isWanted, slotTasksOf } from './reconcile/slot-view.ts';
 import { replacedAmong, runningTemplatesOf, type ServingOptions, type ServingTask, servingTasksOf } from './serving.ts';
 import type { Progress } from './state/progress.ts';
@@ -26,7 +26,7 @@ export interface RoundReading {
   readonly snapshot: SchedulerSnapshot;
   readonly templates: ReadonlyMap<string, Template>;
   readonly volumes: Volumes;
-  readonly drained: ReadonlySet<NodeId>;
+  readonly drained: RoundInput['drained'];
 }
 
 /** The minimum number of new slots for which the by-service index, with its eight queries, saves requests. */

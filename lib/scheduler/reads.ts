@@ -1,6 +1,6 @@
 import type { NodeId, PoolName } from '../ids.ts';
 import { type Definition, evalIdOf } from '../model/definition.ts';
-import { isLive } from '../model/task.ts';
+import { isLive, isStopping, type Task } from '../model/task.ts';
 import { scheduledPayload, type Template } from '../model/template.ts';
 import { isOutranked, isPinnedByVolume, PRIORITY_GAP } from './placement/demand.ts';
 import { type CapacityReservation, capacityReservationsOf, reservesCapacity } from './placement/holds.ts';
@@ -27,14 +27,22 @@ export async function readTemplates(
   return new Map(read.flatMap(([hash, template]) => (template ? [[hash, template]] : [])));
 }
 
-/** Returns the draining nodes on which only global tasks still hold resources. */
+/**
+ * Returns the draining nodes on which only global tasks still hold resources, each with its other tasks that are still
+ * stopping.
+ */
 export async function readDrained(
   store: SchedulerStore,
   pool: PoolName,
   draining: readonly NodeId[],
-): Promise<Set<NodeId>> {
-  const tasks = await Promise.all(draining.map((nodeId) => store.readTasksOfNode(pool, nodeId)));
-  return new Set(draining.filter((_, at) => tasks[at]?.every((task) => task.released || task.toleratesDrain)));
+): Promise<Map<NodeId, Task[]>> {
+  const read = await Promise.all(draining.map((nodeId) => store.readTasksOfNode(pool, nodeId)));
+  return new Map(
+    draining.flatMap((nodeId, at) => {
+      const others = (read[at] ?? []).filter(({ toleratesDrain }) => !toleratesDrain);
+      return others.every(({ released }) => released) ? [[nodeId, others.filter(isStopping)] as const] : [];
+    }),
+  );
 }
 
 /** Returns the capacity reservations of global services, and of slots that are pinned to a node. */

@@ -169,8 +169,8 @@ export class Bed extends World {
   /** Lets the agents report the tasks that have stayed up. Answers when the others will have. */
   #reportUptime(): number[] {
     return this.unended.flatMap((task) => {
-      const { nodeId, state, stayedUp, stateTimes } = task;
-      if (state !== 'running' || stayedUp) return [];
+      const { nodeId, state, stayedUp, endsAs, stateTimes } = task;
+      if (state !== 'running' || stayedUp || endsAs) return [];
       const at = (stateTimes.running ?? 0) + STAYED_UP_SECONDS * 1000;
       if (at > this.now) return at;
       const isHeard = this.accounts.get(nodeId)?.status === 'ready' && !this.silent.has(nodeId);

@@ -113,7 +113,7 @@ describe('the status of a service', () => {
       { restart: { maxAttempts: 1 } },
       [end('failed'), run(5), end('failed'), run()],
       'failing 0/0/1',
-      'web#1: Its task failed on n1. It has reached its restart limit of 1.',
+      'web#1: Its task failed on n1. It has reached its restart limit of 1, and stays down until you run berth service restart.',
     ],
     [
       'that is not restarted',
@@ -135,7 +135,7 @@ describe('the status of a service', () => {
       [idle, V2, run()],
       'updating 0/2/2',
       'Slots are moving to new tasks.',
-      'web#1: Its task is waiting for the previous task to stop. That task keeps running until n1 has pulled the new image.',
+      'web#1: Its task is waiting for the previous task to stop. That task gets its stop signal once n1 has the new image.',
       'web#2: It runs an earlier template until the rollout reaches it.',
     ],
     [

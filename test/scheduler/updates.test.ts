@@ -84,7 +84,8 @@ describe('an update', () => {
     const bed = await withWeb({ replicas: 2, progressDeadlineSeconds: 1_000 });
     bed.agent = (_task, usual) => (usual === 'shutdown' ? undefined : usual);
     bed.define('web', { image: 'v2' });
-    expect((await bed.run(999)).status('web').condition).toBe('updating');
+    // The old task's grace period of ten seconds does not count.
+    expect((await bed.run(1_009)).status('web').condition).toBe('updating');
     expect((await bed.run(1)).status('web').summary).toContain('the new task of web#1 did not run within 1000 seconds');
     expect(bed.live('web#1')).toMatchObject([{ desiredState: 'ready' }]);
     expect(bed.running('web')).toEqual(['v1', 'v1']);

@@ -189,3 +189,37 @@ it(`holds no more after ${ROUNDS} rounds of apply and remove than after 5, and k
   });
   expectNoFailedRemovals();
 }, 1_800_000);
+
+it('replaces a start-first task that crashes or hangs while older containers are still stopping', async () => {
+  const file = join(dir, 'slow.yaml');
+  const release = async (build: string): Promise<string> => {
+    await push(build);
+    await berth(`apply --timeout 2m -f ${file} --force`);
+    return (await containers())[(await builds()).indexOf(build)] as string;
+  };
+  writeFileSync(
+    file,
+    `
+name: shop
+services:
+  web:
+    image: ${TAG}
+    command: [sh, -c, 'trap "" TERM; touch /well; sleep 3600']
+    healthcheck: { test: [CMD, sh, -c, 'test -e /well'], interval: 1s, retries: 2 }
+    stop_grace_period: 1h
+    volumes: [data:/data]
+    deploy: { restart_policy: { delay: 0s }, update_config: { order: start-first, monitor: 0s } }
+volumes: { data: {} }
+`,
+  );
+  const old = await release('old');
+  const crashing = await release('new');
+  await docker(runtime, 'kill', crashing);
+  const others = async () => (await containers()).filter((id) => id !== old && id !== crashing);
+  await until(others).toHaveLength(1);
+  await until(() => berth('service list')).toMatch(/1 of 1|1\/1/);
+  const [hanging] = await others();
+  await docker(runtime, 'exec', hanging as string, 'sh', '-c', 'rm /well');
+  await until(async () => (await builds()).sort()).toEqual(['new', 'new', 'old']);
+  await docker(runtime, 'kill', old, hanging as string);
+});

@@ -1,0 +1,42 @@
+import type { NodeId } from '../../ids.ts';
+import { isJob } from '../../model/definition.ts';
+import type { Template } from '../../model/template.ts';
+import { policyOf } from './budget.ts';
+import type { Round, Slot } from './round.ts';
+import { mayLinger, mayRun, type SlotTask } from './slot-view.ts';
+
+/** Decides whether a slot's next task may start while an earlier one has not ended. */
+
+/** True if a successor must not start before this task has ended. */
+export function mustEndFirst(round: Round, slot: Slot, task: SlotTask): boolean {
+  const mayBeAlive = mayRun(task, round.nodes) || mayLinger(task, round.nodes);
+  return mayBeAlive && task.preemptedBy === undefined && !mayOverlap(round, slot, task);
+}
+
+/**
+ * Start-first allows two tasks in a slot, whatever the reason for the new one. A task of a release that is rolled back
+ * follows the rollback's order, until a task of another release has been allowed to run in its slot.
+ */
+function mayOverlap({ definition, progress: { rollout } }: Round, { tasks }: Slot, task: SlotTask): boolean {
+  const isReplaced = tasks.some((other) => other.template !== task.template && other.desiredState === 'running');
+  const { order } =
+    task.template === rollout.template && !isReplaced ? policyOf(definition, rollout) : definition.update;
+  return order === 'start-first' && !isJob(definition.mode);
+}
+
+/** The nodes on which a task that could start at once would wait for an earlier one to leave its fixed port. */
+export function nodesWithPortInUse(round: Round, slot: Slot, { ports }: Template): ReadonlySet<NodeId> {
+  const hasPort = (task: SlotTask): boolean =>
+    task.ports.some(({ value }) => ports.some(({ published }) => published === value));
+  const holders = slot.tasks.filter(
+    (task) => mayLinger(task, round.nodes) && hasPort(task) && !mustEndFirst(round, slot, task),
+  );
+  return new Set(holders.map(({ nodeId }) => nodeId));
+}
+
+/** True if an agent may hold back a task of this template until a stopping task has left a port, a GPU or a volume. */
+export function mayWaitOnNode({ ports, reservations, mounts }: Template): boolean {
+  return (
+    ports.length > 0 || (reservations.gpu ?? 0) > 0 || mounts.some(({ type, source }) => type === 'volume' && source)
+  );
+}

@@ -2,16 +2,15 @@ import { isSchedulable } from '../../../model/account.ts';
 import { lastIneligibilityIn } from '../../../model/eligibility-events.ts';
 import { isSetByReport, lastSetAt } from '../../../model/field-times.ts';
 import type { Pool } from '../../../model/pool.ts';
-import { isLive, slotNameOf, type Task } from '../../../model/task.ts';
-import { scheduledPayload, startDueAt } from '../../../model/template.ts';
+import { slotNameOf, type Task } from '../../../model/task.ts';
 import { runtimeStatusOf } from '../../../scheduler/placement/constraints.ts';
-import { LATE_START_SECONDS } from '../../../settings/scheduler.ts';
 import { ageText } from '../../../text.ts';
 import type { EpochMs } from '../../../time.ts';
 import { isEndedByScaler } from '../../agent-groups/nodes.ts';
 import { type Avoidance, avoidanceText } from '../inventory/avoided-nodes.ts';
 import type { SeenNode } from '../inventory/node-summary.ts';
 import { newestFirst } from '../inventory/task-items.ts';
+import { isStartOverdue, isStopOverdue, type StopLimits } from './late-tasks.ts';
 
 /** Decides what is wrong with a node. `status`, `why` and the console only put these verdicts into words. */
 
@@ -19,6 +18,7 @@ export interface NodeFacts {
   readonly pool: Pool;
   readonly node: SeenNode;
   readonly tasks: readonly Task[];
+  readonly stopLimits?: StopLimits | undefined;
   /** Its last sign of life, or else when the wait for the first one began. */
   readonly quietSince: EpochMs | undefined;
   readonly avoidance: Avoidance | undefined;
@@ -103,38 +103,13 @@ function checkAvoidance({ node, avoidance, now }: NodeFacts): NodeVerdict | unde
   return avoidance && isSchedulable(node) ? { cause: avoidanceText(avoidance, now) } : undefined;
 }
 
-/** Milliseconds that a task may wait for its agent, and that it may take over each later step, such as a pull. */
-const START_MS = { assigned: 60_000, later: 600_000 } as const;
-
-/** Milliseconds that a task may take to drain from its load balancer and to end. */
-const STOP_MS = 3_600_000;
-
-export function isStartOverdue(task: Task, now: EpochMs): boolean {
-  const { state, desiredState, appliedAt, desiredAt } = task;
-  if (!isLive(task) || state === 'running' || (desiredState === 'ready' && state === 'ready')) return false;
-  // Berth's agent reports this state when a start is late already.
-  if (
-    state === 'preparing' &&
-    appliedAt - startDueAt(task) >= LATE_START_SECONDS * 1000 &&
-    scheduledPayload(task.payload)
-  )
-    return true;
-  return now - Math.max(appliedAt, desiredAt, startDueAt(task)) > START_MS[state === 'assigned' ? state : 'later'];
-}
-
-/** Its agent has not confirmed the end, so it may still run. */
-export function isStopOverdue({ state, desiredState, desiredAt }: Task, now: EpochMs): boolean {
-  const isStopped = desiredState === 'shutdown' || desiredState === 'remove';
-  return isStopped && state === 'running' && now - desiredAt > STOP_MS;
-}
-
 /** A node that is lost is a problem of its own, so none of its tasks is late. */
-function lateTasks({ node, tasks, now }: NodeFacts, isLate: (task: Task, now: EpochMs) => boolean): Task[] {
-  return isLost(node) ? [] : tasks.filter((task) => isLate(task, now)).sort((a, b) => newestFirst(b, a));
+function lateTasks({ node, tasks }: NodeFacts, isLate: (task: Task) => boolean): Task[] {
+  return isLost(node) ? [] : tasks.filter(isLate).sort((a, b) => newestFirst(b, a));
 }
 
 function checkStarts(facts: NodeFacts): NodeVerdict | undefined {
-  const tasks = lateTasks(facts, isStartOverdue);
+  const tasks = lateTasks(facts, (task) => isStartOverdue(task, facts.now, facts.tasks));
   const [oldest] = tasks;
   if (!oldest) return undefined;
   const { state, appliedAt: since } = oldest;
@@ -146,7 +121,7 @@ function checkStarts(facts: NodeFacts): NodeVerdict | undefined {
 }
 
 function checkStops(facts: NodeFacts): NodeVerdict | undefined {
-  const tasks = lateTasks(facts, isStopOverdue);
+  const tasks = lateTasks(facts, (task) => isStopOverdue(task, facts.now, facts.stopLimits));
   const [oldest] = tasks;
   if (!oldest) return undefined;
   const since = oldest.desiredAt;

@@ -9,6 +9,7 @@ import { ageText, countedNoun, listed, shellWord } from '../../../text.ts';
 import type { EpochMs } from '../../../time.ts';
 import type { StoredTaskKey } from '../../stored/node-tasks.ts';
 import type { ServiceSummary, StatusProblem } from '../answers.ts';
+import type { StopLimits } from '../checks/late-tasks.ts';
 import { NODE_TROUBLE_CODES, type NodeTrouble, nodeTroublesOf } from '../checks/node-checks.ts';
 import { isServiceStalled, isServiceTroubled } from '../checks/service-checks.ts';
 import type { Avoidance } from '../inventory/avoided-nodes.ts';
@@ -119,12 +120,17 @@ export function damageProblems(pool: string, damaged: readonly StoredTaskKey[]):
   return [{ code: 'task-damaged', subject: { kind: 'pool', pool }, message, next: berth('audit', '--pool', pool) }];
 }
 
+interface SchedulerFacts {
+  readonly avoidances?: ReadonlyMap<string, Avoidance>;
+  readonly stopLimits?: StopLimits | undefined;
+}
+
 /** `tasks` may include those of other pools. */
 export function nodeProblems(
   seen: HeardNodes,
   now: EpochMs,
   tasks: readonly Task[] = [],
-  avoidances?: ReadonlyMap<string, Avoidance>,
+  { avoidances, stopLimits }: SchedulerFacts = {},
 ): StatusProblem[] {
   const {
     pool: { pool },
@@ -150,7 +156,15 @@ export function nodeProblems(
     const { nodeId } = node;
     const quietSince = seen.heard.get(nodeId) ?? seen.awaited.get(nodeId);
     const avoidance = avoidances?.get(nodeId);
-    return nodeTroublesOf({ pool: seen.pool, node, tasks: byNode.get(nodeId) ?? [], quietSince, avoidance, now });
+    return nodeTroublesOf({
+      pool: seen.pool,
+      node,
+      tasks: byNode.get(nodeId) ?? [],
+      stopLimits,
+      quietSince,
+      avoidance,
+      now,
+    });
   });
   const byCode = groupBy(troubles, ({ code }) => code);
   return [...problems, ...NODE_TROUBLE_CODES.flatMap((code) => ofNodes(seen, byCode.get(code) ?? [], now))];

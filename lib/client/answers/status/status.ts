@@ -12,6 +12,7 @@ import { PoolNotFoundError } from '../../stored/pools.ts';
 import { unheardNodes } from '../../stored/unheard.ts';
 import { systemTime } from '../../system-time.ts';
 import type { BerthStatus, ServiceSummary, StatusProblem, Unread } from '../answers.ts';
+import { readStopLimits } from '../checks/late-tasks.ts';
 import { readUnfinishedReleases, unfinishedReleaseProblem } from '../checks/stack-checks.ts';
 import { byName, ifDeployed, noDeploymentError, Parts } from '../deployment.ts';
 import { readGroups } from '../groups/groups.ts';
@@ -109,7 +110,11 @@ async function readPoolStatus(connection: Connection, reader: StatusReader, all:
     seen.push(nodes);
     // The exercise of the doctor causes trouble in its pool on purpose.
     const problems = isExercisePool(nodes.pool) ? [] : reader.problems;
-    problems.push(...nodeProblems(nodes, now, scan?.tasks, avoidancesOf(suspectsIn(definitions), now)));
+    const avoidances = avoidancesOf(suspectsIn(definitions), now);
+    const stopLimits = await reader.read(`the templates of pool ${name}`, () =>
+      readStopLimits(connection, name, scan?.tasks ?? []),
+    );
+    problems.push(...nodeProblems(nodes, now, scan?.tasks, { avoidances, stopLimits }));
     if (!scan) continue;
     const read = async () => {
       const unheard = definitions?.size ? await unheardNodes(connection, nodes.pool) : [];

@@ -16,6 +16,7 @@ import { heartbeatsCommand } from '../../services/apply.ts';
 import { readPool } from '../../stored/pools.ts';
 import { systemTime } from '../../system-time.ts';
 import type { ExplainedRejection, Explanation } from '../answers.ts';
+import { mayWaitForStop, readStopLimits } from '../checks/late-tasks.ts';
 import { type NodeTrouble, nodeTroublesOf } from '../checks/node-checks.ts';
 import { readAvoidance } from '../inventory/avoided-nodes.ts';
 import { taskWords } from '../inventory/holders.ts';
@@ -51,11 +52,12 @@ export async function explainNode(
   known?: NodeDetails,
 ): Promise<Explanation> {
   const [details, pool] = await Promise.all([known ?? inspectNode(connection, name, node), readPool(connection, name)]);
-  const [{ heardAt, quietSince }, explained, member, avoidance] = await Promise.all([
+  const [{ heardAt, quietSince }, explained, member, avoidance, stopLimits] = await Promise.all([
     readSignOfLife(connection, pool, node),
     explainRejections(connection, details),
     membershipOf(connection, name, details),
     readAvoidance(connection, name, node),
+    readStopLimits(connection, name, details.tasks),
   ]);
   const { account, profile, events, tasks } = details;
   const now = systemTime(connection);
@@ -64,6 +66,7 @@ export async function explainNode(
     pool,
     node: { ...profile, ...account, events },
     tasks,
+    stopLimits,
     quietSince,
     avoidance,
     now,
@@ -167,7 +170,8 @@ function tasksLeft({ tasks }: Seen): Finding | undefined {
 function unstarted(seen: Seen): Finding | undefined {
   const due = seen.tasks.filter((task) => isLive(task) && startDueAt(task) <= Math.max(seen.now, task.createdAt));
   const waiting = due.filter(
-    ({ state, desiredState }) => desiredState !== 'ready' && compareStates(state, 'running') < 0,
+    (task) =>
+      task.desiredState !== 'ready' && compareStates(task.state, 'running') < 0 && !mayWaitForStop(task, seen.tasks),
   );
   return waiting.length === 0 ? undefined : notStarted(seen, waiting);
 }

@@ -4,10 +4,11 @@ import { listed } from '../../../text.ts';
 import type { Connection } from '../../connection.ts';
 import { readPlanRecord } from '../../operator/inspect.ts';
 import type { Scheduled } from '../../services/apply.ts';
+import { tasksOfNode } from '../../stored/node-tasks.ts';
 import { systemTime } from '../../system-time.ts';
 import type { VolumeCalls } from '../../volumes/calls.ts';
 import type { Explanation } from '../answers.ts';
-import { isStartOverdue, isStopOverdue } from '../checks/node-checks.ts';
+import { isStartOverdue, isStopOverdue, readStopLimits } from '../checks/late-tasks.ts';
 import { readEvents } from '../events/events.ts';
 import { unlessNoHistory } from '../events/events-table.ts';
 import { openPlanProblems } from '../status/pool-problems.ts';
@@ -51,6 +52,17 @@ export async function planFindings(connection: Connection, name: PlanId): Promis
   ];
 }
 
+async function overdueStepOf(connection: Connection, task: Task): Promise<'started' | 'stopped' | undefined> {
+  const now = systemTime(connection);
+  if (isStopOverdue(task, now, await readStopLimits(connection, task.pool, [task]))) return 'stopped';
+  if (!isStartOverdue(task, now)) return undefined;
+  const neighbours: Task[] = [];
+  // A damaged task is no reason to wait, and the status of the pool reports it.
+  for await (const page of tasksOfNode(connection, task.pool, task.nodeId, { onDamaged: () => undefined }))
+    neighbours.push(...page);
+  return isStartOverdue(task, now, neighbours) ? 'started' : undefined;
+}
+
 export async function explainTask(client: Scheduled, task: Task): Promise<Explanation> {
   const { connection } = client;
   const { pool, taskId, state, nodeId, message, createdAt } = task;
@@ -66,8 +78,7 @@ export async function explainTask(client: Scheduled, task: Task): Promise<Explan
     trouble: hasFailed || !explanation.well,
     next: [`berth task show ${taskId} --pool ${pool}`, ...explanation.next],
   };
-  const now = systemTime(connection);
-  const verb = isStartOverdue(task, now) ? 'started' : isStopOverdue(task, now) ? 'stopped' : undefined;
+  const verb = await overdueStepOf(connection, task);
   const late = verb
     ? [
         {

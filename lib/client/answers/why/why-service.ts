@@ -18,7 +18,7 @@ import { readPool } from '../../stored/pools.ts';
 import { retrying } from '../../stored/retrying.ts';
 import { systemTime } from '../../system-time.ts';
 import type { ExplainedRejection, Explanation } from '../answers.ts';
-import { isStartOverdue } from '../checks/node-checks.ts';
+import { isStartOverdue } from '../checks/late-tasks.ts';
 import { isServiceTroubled } from '../checks/service-checks.ts';
 import { readUnfinishedReleases, unfinishedReleaseProblem } from '../checks/stack-checks.ts';
 import { readEvents } from '../events/events.ts';

@@ -53,8 +53,16 @@ export interface Container {
   startedAt?: number;
   /** True if its machine was broken when its agent tried to start it. */
   isDoomed?: boolean;
+  /** True while it is due to start, and the scheduler does not let it. */
+  isHeldBack?: boolean;
+  /** When its stop delay is over, once it has been told to stop. */
+  signalAt?: number;
+  /** How and when it has ceased to serve. For a task that is stopped or hangs, that is its stop signal. */
   end?: End;
   endedAt?: number;
+  /** When its process is gone, or will be. */
+  goneAt?: number;
+  isSignalReported?: true;
   isEndReported?: true;
   /** When Berth asked for its stop, or acknowledged its end. */
   dismissedAt?: number;
@@ -78,6 +86,10 @@ export interface Facts {
   readonly services: ReadonlyMap<string, Service>;
   /** For each volume, when each machine got its copy. */
   readonly copies: ReadonlyMap<string, ReadonlyMap<Machine, number>>;
+  /** The most seconds that a stop can take. */
+  readonly longestStop: number;
+  /** The tasks whose processes exist, including those of removed services. */
+  readonly alive: readonly Container[];
   /** The machine on which a slot last started with a volume. */
   homeOf(slot: string, volume: string | undefined): Machine | undefined;
   /** Its free CPU. */
@@ -107,8 +119,8 @@ export function seemsToServe({ startedAt, lostAt }: Container): boolean {
 }
 
 /** True if Berth still expects the task to run, now or later. */
-export function isExpected({ dismissedAt, isEndReported, machine }: Container): boolean {
-  return dismissedAt === undefined && !isEndReported && machine.known !== 'down';
+export function isExpected({ dismissedAt, isSignalReported, isEndReported, machine }: Container): boolean {
+  return dismissedAt === undefined && !isSignalReported && !isEndReported && machine.known !== 'down';
 }
 
 /** True if it has ended by a fault of its release or of its machine. */

@@ -5,6 +5,7 @@ import { BrokenNodes } from './promises/broken-nodes.ts';
 import { Data } from './promises/data.ts';
 import { NoStorms } from './promises/no-storms.ts';
 import { Serving } from './promises/serving.ts';
+import { SlowStops } from './promises/slow-stops.ts';
 import { TrueStatus } from './promises/true-status.ts';
 import { type Action, FILLER, type Story } from './story.ts';
 
@@ -15,6 +16,7 @@ const WATCHERS = {
   'broken nodes': BrokenNodes,
   'true status': TrueStatus,
   'no storms': NoStorms,
+  'slow stops': SlowStops,
 } as const;
 
 export type PromiseName = keyof typeof WATCHERS | 'recovery' | 'no errors';
@@ -28,6 +30,8 @@ export interface Outcome {
 
 /** Longer than the longest restart delay and the progress deadline of an update together. */
 const RECOVERY_SECONDS = 1_000;
+/** The most replicas of a service, which stop one after the other, and one stop that is under way. */
+const STOPS_IN_RECOVERY = 7;
 /** The next step follows early after this many new tasks, because the rest of a crash loop takes time and shows nothing new. */
 const TASKS_PER_STEP = 8;
 const REBOOT_SECONDS = 30;
@@ -130,14 +134,15 @@ class History implements Outcome {
       if (release.quality !== 'good') pool.applyService(eased, pool.newRelease('good', sketch.volume));
       else if (sketch.avoids !== undefined || sketch.name === FILLER) pool.applyService(eased, release);
     }
-    await pool.wait(RECOVERY_SECONDS);
+    const seconds = RECOVERY_SECONDS + STOPS_IN_RECOVERY * pool.longestStop;
+    await pool.wait(seconds);
     for (const service of pool.services.values()) {
       const { condition } = pool.shownStatus(service);
       if (condition !== 'paused' && condition !== 'rolled-back') continue;
       const { sketch, release } = service;
       this.note(() => `>>> ${sketch.name} is ${condition}, so it is applied again`);
       pool.applyService(sketch, condition === 'paused' ? release : pool.newRelease('good', release.volume));
-      await pool.wait(RECOVERY_SECONDS);
+      await pool.wait(seconds);
     }
     for (const service of pool.services.values()) this.#checkRecovered(service);
   }

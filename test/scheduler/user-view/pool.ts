@@ -30,6 +30,8 @@ const JOB_SECONDS = 40;
 /** The machine whose agent does not say how long its tasks have run. */
 const OLDER_AGENT = 'n2';
 const STAYED_UP_SECONDS = 600;
+/** An agent reports a stop signal only if the grace period is longer than this default. */
+const DEFAULT_GRACE_SECONDS = 10;
 /** The news about a node goes through the queue twice, and a decision about it may need one more message. */
 const HOPS = 3;
 
@@ -51,20 +53,33 @@ export class Pool extends Bed implements Facts {
   readonly #releases = new Map<string, Release>();
   /** Those whose end is not yet both reported and acknowledged. */
   #open: Container[] = [];
-  readonly #settings: Pick<Story, 'lag' | 'historyLimit'>;
+  readonly #settings: Pick<Story, 'lag' | 'historyLimit' | 'slowness'>;
   readonly #listener: Listener;
   readonly #turbulence: Dice | undefined;
+  readonly #stops: Dice;
   #contested: Machine | undefined;
 
   constructor(settings: Omit<Story, 'steps'>, listener: Listener) {
     super({ nodes: 0, allowance: settings.turbulence === undefined ? 100 : 5 });
     this.#turbulence = settings.turbulence === undefined ? undefined : new Dice(settings.turbulence);
+    this.#stops = new Dice(settings.slowness?.seed ?? 0);
     this.#settings = settings;
     this.#listener = listener;
   }
 
   get time(): number {
     return (this.now - NOW) / 1000;
+  }
+
+  get longestStop(): number {
+    const { delay = 0, grace = 0 } = this.#settings.slowness ?? {};
+    return delay + grace;
+  }
+
+  get alive(): Container[] {
+    return this.#open.filter(
+      ({ startedAt, goneAt }) => startedAt !== undefined && (goneAt === undefined || this.time < goneAt),
+    );
   }
 
   override send(...[evaluation, delaySeconds = 0]: Parameters<Bed['send']>): void {
@@ -119,6 +134,7 @@ export class Pool extends Bed implements Facts {
     for (const container of here) {
       if (container.startedAt !== undefined) this.#end(container, 'interrupted');
       container.dueAt = undefined;
+      container.goneAt &&= Math.min(container.goneAt, this.time);
     }
   }
 
@@ -131,12 +147,14 @@ export class Pool extends Bed implements Facts {
   /** What `berth apply` does. */
   applyService(sketch: ServiceSketch, release: Release): void {
     const { name, mode, replicas, cpu, movable = false, update = {}, avoids } = sketch;
+    const { slowness } = this.#settings;
     const before = this.services.get(name);
     const changes = { sketch, release, changedAt: this.time };
     if (before && !before.isRemoved) Object.assign(before, changes);
     else this.services.set(name, { ...changes, isRemoved: false, containers: [] });
     this.define(name, {
       ...{ mode, replicas, cpu, movable, update },
+      ...(slowness && { stopDelaySeconds: slowness.delay, stopGraceSeconds: slowness.grace }),
       image: `r${release.number}`,
       mounts: release.volume === undefined ? [] : [{ type: 'volume', source: release.volume, target: '/data' }],
       constraints: avoids === undefined ? [] : [{ key: 'node.id', is: '!=', value: avoids }],
@@ -156,7 +174,12 @@ export class Pool extends Bed implements Facts {
       await this.#settle();
       this.#listener.settled();
       if (this.now >= end || this.placed.size >= enough) return;
-      const ofTasks = this.#open.flatMap(({ dueAt, startedAt }) => [dueAt, startedAt && startedAt + STAYED_UP_SECONDS]);
+      const ofTasks = this.#open.flatMap(({ dueAt, startedAt, signalAt, goneAt }) => [
+        dueAt,
+        signalAt,
+        goneAt,
+        startedAt && startedAt + STAYED_UP_SECONDS,
+      ]);
       const times = [...ofTasks, ...[...this.machines.values()].map(nextNews)];
       const moments = [...this.queue.map(({ at }) => at), ...times.map((time) => NOW + (time ?? 0) * 1000)];
       this.now = moments.reduce((next, at) => (at > this.now ? Math.min(next, at) : next), end);
@@ -233,7 +256,9 @@ export class Pool extends Bed implements Facts {
     for (const container of dismissed) {
       container.dismissedAt = this.time;
       container.lostAt ??= this.time;
-      if (container.end === undefined) this.#note(container, 'is told to stop');
+      if (container.end !== undefined) continue;
+      container.signalAt = this.time + (container.startedAt === undefined ? 0 : this.#upTo('delay'));
+      this.#note(container, 'is told to stop');
     }
     for (const container of placed) {
       this.#note(container, `is placed, with a delay of ${this.placed.get(container.taskId)?.delaySeconds} s`);
@@ -259,12 +284,13 @@ export class Pool extends Bed implements Facts {
   #tend(container: Container): void {
     const { machine, startedAt, end } = container;
     const task = this.placed.get(container.taskId);
-    if (!task || end !== undefined || machine.fault === 'off') return;
-    if (container.dismissedAt !== undefined) {
-      this.#end(container, 'stopped');
+    if (!task || machine.fault === 'off') return;
+    if (end !== undefined) this.#reportEnd(container);
+    else if (this.time >= (container.signalAt ?? Number.POSITIVE_INFINITY)) {
+      this.#end(container, 'stopped', startedAt === undefined ? 0 : this.#upTo('grace'));
       if (startedAt === undefined) this.#reportEnd(container, true);
     } else if (startedAt !== undefined) {
-      if (this.time >= (container.dueAt ?? Number.POSITIVE_INFINITY)) this.#end(container, fateOf(container).end);
+      if (this.time >= (container.dueAt ?? Number.POSITIVE_INFINITY)) this.#meetFate(container);
       else if (machine.name !== OLDER_AGENT) this.report(task, 'running', undefined, this.time - startedAt);
     } else if (machine.fault !== 'dead-runtime') {
       container.dueAt ??= this.time + task.delaySeconds + START_SECONDS;
@@ -272,10 +298,41 @@ export class Pool extends Bed implements Facts {
     }
   }
 
+  /** Anything from no time to the whole delay or grace period. */
+  #upTo(limit: 'delay' | 'grace'): number {
+    const most = this.#settings.slowness?.[limit] ?? 0;
+    return this.#stops.pick([0, this.#stops.random.integer(0, most), most]);
+  }
+
+  #reportsSignals({ name }: Machine): boolean {
+    return name !== OLDER_AGENT && (this.#settings.slowness?.grace ?? 0) > DEFAULT_GRACE_SECONDS;
+  }
+
+  /** Some crashes are hangs, in which the task fails its health check and is slow to obey its stop signal. */
+  #meetFate(container: Container): void {
+    const { end } = fateOf(container);
+    const hangs = end === 'crashed' && this.#reportsSignals(container.machine) && this.#stops.oneIn(3);
+    // An agent reports any exit of a task that was told to stop as a shutdown.
+    this.#end(container, container.signalAt === undefined ? end : 'stopped', hangs ? this.#upTo('grace') : 0);
+  }
+
+  /** True if a stopping task on its machine has its volume, and no task of its service has used it beside that one. */
+  #waitsForVolume({ machine, volume, service }: Container): boolean {
+    const hasVolume = (one: Container) => volume !== undefined && one.machine === machine && one.volume === volume;
+    const users = service.containers.filter((one) => hasVolume(one) && one.startedAt !== undefined);
+    return this.alive.some(
+      (other) =>
+        hasVolume(other) &&
+        (other.dismissedAt ?? other.endedAt) !== undefined &&
+        !users.some((one) => one !== other && (one.goneAt ?? Number.POSITIVE_INFINITY) > (other.startedAt ?? 0)),
+    );
+  }
+
   #start(container: Container, isReleased: boolean): void {
     const { machine, release, volume, slot } = container;
     const isRejected = machine.fault === 'rejects' || release.quality === 'missing-image';
-    if (!isRejected && !isReleased) return;
+    container.isHeldBack = !isRejected && !isReleased;
+    if (!isRejected && (!isReleased || this.#waitsForVolume(container))) return;
     container.isDoomed = machine.fault !== undefined;
     if (!isRejected) container.startedAt = this.time;
     this.#listener.starting(container);
@@ -296,24 +353,34 @@ export class Pool extends Bed implements Facts {
     else this.#end(container, end);
   }
 
-  #end(container: Container, end: End): void {
+  /** Its process goes on for `lingers` seconds. */
+  #end(container: Container, end: End, lingers = 0): void {
     if (container.end !== undefined) return;
-    Object.assign(container, { end, endedAt: this.time, dueAt: undefined });
+    Object.assign(container, { end, endedAt: this.time, goneAt: this.time + lingers, dueAt: undefined });
+    if (lingers > 0) this.#signal(container, lingers);
     if (end !== 'stopped')
       this.#note(container, end === 'rejected' || end === 'interrupted' ? `is ${end}` : `has ${end}`);
     this.#reportEnd(container);
   }
 
+  #signal(container: Container, lingers: number): void {
+    this.#note(container, `gets its stop signal, and needs ${lingers} s to end`);
+    if (!this.#reportsSignals(container.machine)) return;
+    container.isSignalReported = true;
+    container.lostAt ??= this.time;
+    this.reportSignal(this.placed.get(container.taskId), container.end === 'crashed' ? 'failed' : 'shutdown');
+  }
+
   /** An agent whose runtime is dead can only report the end of a task that never started. */
   #reportEnd(container: Container, needsNoRuntime = false): void {
-    const { end, isEndReported, machine } = container;
-    if (end === undefined || isEndReported || machine.fault === 'off') return;
+    const { end, goneAt = 0, isEndReported, machine } = container;
+    if (end === undefined || this.time < goneAt || isEndReported || machine.fault === 'off') return;
     if (machine.fault === 'dead-runtime' && !needsNoRuntime) return;
     container.isEndReported = true;
     container.lostAt ??= this.time;
-    const { startedAt, endedAt = this.time } = container;
+    const { startedAt } = container;
     const hasOlderAgent = machine.name === OLDER_AGENT;
-    const ranSeconds = startedAt === undefined || hasOlderAgent ? undefined : endedAt - startedAt;
+    const ranSeconds = startedAt === undefined || hasOlderAgent ? undefined : goneAt - startedAt;
     this.report(this.placed.get(container.taskId), REPORTED_AS[end], undefined, ranSeconds);
   }
 

@@ -41,7 +41,16 @@ export interface Story {
   readonly historyLimit: number;
   /** If set, plans take the way of large ones, some lose a race, and some evaluations are killed, all drawn by this seed. */
   readonly turbulence?: number | undefined;
+  /** If set, stops take time, and some crashes are hangs. Otherwise a task ends as soon as it is stopped. */
+  readonly slowness?: Slowness | undefined;
   readonly steps: readonly Step[];
+}
+
+/** The stop delay and grace period of all services, in seconds. `seed` draws how much of them each stop takes. */
+export interface Slowness {
+  readonly delay: number;
+  readonly grace: number;
+  readonly seed: number;
 }
 
 export const NODE_CPU = 12;
@@ -51,7 +60,21 @@ export const FILLER = 'filler';
 const WAITS = [0, 3, 20, 20, 70, 200, 200, 700];
 const QUALITIES: readonly Quality[] = ['good', 'good', 'good', 'good', 'missing-image', 'vanishes', 0, 8, 8, 45, 240];
 
+/** Three of four stories have slow stops, and in half of those every service is `start-first`. */
 export function drawStory(seed: number): Story {
+  const story = drawQuickStory(seed);
+  const dice = new Dice(seed + 1);
+  if (dice.oneIn(4)) return story;
+  const slowness = { delay: dice.pick([0, 0, 5, 300]), grace: dice.pick([10, 60, 900]), seed };
+  return { ...story, slowness, steps: dice.oneIn(2) ? story.steps.map(asStartFirst) : story.steps };
+}
+
+function asStartFirst(step: Step): Step {
+  if (step.do !== 'create' || step.service.name === FILLER) return step;
+  return { ...step, service: { ...step.service, update: { ...step.service.update, order: 'start-first' } } };
+}
+
+export function drawQuickStory(seed: number): Story {
   const dice = new Dice(seed);
   const nodes = dice.pick([2, 3, 3]);
   const drill = seed % 4 === 0 ? drawDrill(dice, seed / 4) : undefined;

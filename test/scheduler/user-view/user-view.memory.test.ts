@@ -2,10 +2,10 @@ import { expect, it } from 'vitest';
 import { RUN_SEED, USER_HISTORIES, USER_HISTORIES_MS } from '../../support/tries.ts';
 import { type PromiseName, play } from './history.ts';
 import { reportOf } from './report.ts';
-import { drawStory } from './story.ts';
+import { drawQuickStory, drawStory } from './story.ts';
 
 // To play one history again: SEED=… HISTORIES=1 npx vitest run test/scheduler/user-view
-it('random histories keep the five promises, and recover when the faults end', {
+it('random histories keep the promises, and recover when the faults end', {
   timeout: USER_HISTORIES_MS,
 }, async () => {
   const seeds = new Map<PromiseName, number[]>();
@@ -22,15 +22,15 @@ it('random histories keep the five promises, and recover when the faults end', {
 });
 
 it('a bad release blames no node although a slot has given up its move to it, and is healthy', async () => {
-  expect([...(await play(drawStory(821_383_426))).breaches.keys()]).toEqual([]);
+  expect([...(await play(drawQuickStory(821_383_426))).breaches.keys()]).toEqual([]);
 });
 
 it('the last replica is spared for a restart whose slot matches no node any more', async () => {
-  expect([...(await play(drawStory(196_823_023))).breaches.keys()]).toEqual([]);
+  expect([...(await play(drawQuickStory(196_823_023))).breaches.keys()]).toEqual([]);
 });
 
 it('a drained node does not hide that a global service has only one replica left', async () => {
-  expect([...(await play(drawStory(1_811_183_259))).breaches.keys()]).toEqual([]);
+  expect([...(await play(drawQuickStory(1_811_183_259))).breaches.keys()]).toEqual([]);
 });
 
 it.each([
@@ -42,5 +42,5 @@ it.each([
   ['a scale-down keeps the lowest slot although only a higher one has started', 1_277_234_779],
   ['a node whose runtime is down does not hide that a global service has only one replica left', 1_084_400_619],
 ])('%s', async (_name, seed) => {
-  expect([...(await play(drawStory(seed))).breaches.keys()]).toEqual([]);
+  expect([...(await play(drawQuickStory(seed))).breaches.keys()]).toEqual([]);
 });

@@ -72,13 +72,15 @@ export class Serving implements Watcher {
 
   /** The first bad release of a service that has served is taken back, if nothing else has got in its way. */
   *#checkRollback(service: Service): Iterable<string> {
-    const { time, machines } = this.#facts;
+    const { time, machines, longestStop } = this.#facts;
     const { sketch, release, containers, changedAt } = service;
     const { quality, appliedAt } = release;
     if (sketch.update?.failureAction !== 'rollback' || quality === 'good' || changedAt > appliedAt) return;
     const first = containers.find((one) => one.release === release);
     const failsAfter = typeof quality === 'number' ? 2 * quality : quality === 'vanishes' ? DEADLINE_SECONDS : 0;
-    const due = (first?.placedAt ?? time) + ROLLBACK_SECONDS + failsAfter;
+    // Each replica may be stopped on the way there and back, and hang twice.
+    const stops = (2 * sketch.replicas + 2) * longestStop;
+    const due = (first?.placedAt ?? time) + ROLLBACK_SECONDS + failsAfter + stops;
     if (time < due || [...machines.values()].some(({ hasDrained }) => hasDrained) || sketch.avoids) return;
     const earlier = containers.filter((one) => one.release !== release);
     const hasServed = earlier.some(

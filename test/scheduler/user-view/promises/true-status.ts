@@ -11,6 +11,9 @@ import {
   type Watcher,
 } from '../facts.ts';
 
+/** Seconds within which a stopped task gets its stop signal, even if its successor's image takes longer. */
+const SIGNAL_SECONDS = 300;
+
 /** Promise 4: the status is true. */
 export class TrueStatus implements Watcher {
   readonly #facts: Facts;
@@ -27,7 +30,7 @@ export class TrueStatus implements Watcher {
       const isJob = mode === 'replicated-job';
       const hasFinished = ({ end, release }: Container) => end === 'finished' && release === service.release;
       const real = slotsOf(service.containers.filter(isJob ? hasFinished : seemsToServe)).size;
-      const most = isJob ? real : slotsOf(service.containers.filter(seemsToRun)).size;
+      const most = isJob ? real : slotsOf(service.containers.filter((one) => seemsToRun(one, this.#facts.time))).size;
       if (running > most) yield `${name} shows ${running} ${isJob ? 'complete' : 'running'}, and has ${most}`;
       if (condition !== 'running' && condition !== 'complete') continue;
       if (mode !== 'global' && real < replicas) yield `${name} is shown as ${condition} with ${real} of ${replicas}`;
@@ -53,10 +56,11 @@ export class TrueStatus implements Watcher {
   }
 }
 
-/** A stopped task also runs while its successor waits on the same machine, until Berth can know that it has ended. */
-function seemsToRun(container: Container): boolean {
+/** A stopped task also runs while its successor waits on the same machine, until Berth can know of its stop signal. */
+function seemsToRun(container: Container, time: number): boolean {
   if (seemsToServe(container)) return true;
-  const { startedAt, isEndReported, machine, slot, service } = container;
+  const { startedAt, dismissedAt = time, isSignalReported, isEndReported, machine, slot, service } = container;
+  if (isSignalReported || time > dismissedAt + SIGNAL_SECONDS) return false;
   const isSuccessor = (one: Container) =>
     one.slot === slot && one.machine === machine && one.startedAt === undefined && isExpected(one);
   return (

@@ -1,0 +1,40 @@
+import type { Container, Facts, Service, Watcher } from '../facts.ts';
+
+/** A task that stops slowly holds up the next one if the order asks for that, and is otherwise in nobody's way. */
+export class SlowStops implements Watcher {
+  readonly #facts: Facts;
+
+  constructor(facts: Facts) {
+    this.#facts = facts;
+  }
+
+  *starting(container: Container): Iterable<string> {
+    const { slot, service, startedAt } = container;
+    if (startedAt === undefined || mayOverlap(service)) return;
+    const other = this.#facts.alive.find((one) => one !== container && one.slot === slot);
+    if (other) yield `${slot} starts while its task on ${other.machine.name} has not ended`;
+  }
+
+  *settled(): Iterable<string> {
+    const facts = this.#facts;
+    const hadFault = [...facts.machines.values()].some(({ brokeAt }) => brokeAt !== undefined);
+    for (const service of facts.services.values()) {
+      if (service.isRemoved) continue;
+      const held = mayOverlap(service) && service.containers.find(isHeldNeedlessly);
+      if (held) yield `${held.slot} is held back for a stopping task, though it is start-first`;
+      if (hadFault || service.containers.some(({ release }) => release.quality !== 'good')) continue;
+      const { condition, summary } = facts.shownStatus(service);
+      if (/paused|roll/.test(condition)) yield `the good release of ${service.sketch.name} has failed: ${summary}`;
+    }
+  }
+}
+
+function mayOverlap({ sketch: { mode, update } }: Service): boolean {
+  return update?.order === 'start-first' && mode !== 'replicated-job';
+}
+
+/** A rollback has an order of its own, which is stop-first. */
+function isHeldNeedlessly({ isHeldBack, dismissedAt, end, release, service }: Container): boolean {
+  const isRollback = service.sketch.update?.failureAction === 'rollback' && release !== service.release;
+  return isHeldBack === true && dismissedAt === undefined && end === undefined && !isRollback;
+}

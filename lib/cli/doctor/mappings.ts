@@ -72,7 +72,9 @@ export function fixText(mapping: Mapping): string {
   if (isStarting(mapping)) return 'wait a few minutes, and try again';
   if (found && found.state !== 'Deleting')
     return `aws lambda update-event-source-mapping --uuid ${found.uuid} --enabled`;
-  const leftOut =
-    job === 'plan applier' ? '' : `. If you have removed the ${job} from the deployment, delete its queues and tables`;
+  // The finding may name the table of tasks or of nodes, which the other jobs still need.
+  const own =
+    job === 'scheduler' ? 'its queues and the Scheduler table, but no other table' : 'its queues, but no table';
+  const leftOut = job === 'plan applier' ? '' : `. If you have removed the ${job} from the deployment, delete ${own}`;
   return `deploy the functions. If the mapping was deleted, npx cdk drift reports it${leftOut}`;
 }

@@ -103,9 +103,10 @@ function dnsGapOf(proxy: NamedService, server: NamedService): string | undefined
   const { template, imageDefaults } = server.service;
   // The image may have a health check of which the file says nothing.
   const isInDns = template.dnsAliases || template.resolveBeforeHealthy || imageDefaults?.healthcheck === false;
+  const global = '`deploy: { mode: global }`, which runs a task with its own volumes on every node';
   const gaps = [
     ...(isInDns ? [] : [['tasks with a health check', '`x-berth: { dns_aliases: true }`']]),
-    ...(isAlwaysBeside(server.service, proxy.service) ? [] : [['tasks on other nodes', '`deploy: { mode: global }`']]),
+    ...(isAlwaysBeside(server.service, proxy.service) ? [] : [['tasks on other nodes', global]]),
   ];
   if (gaps.length === 0) return undefined;
   const [missing, lines] = [0, 1].map((part) => gaps.map((gap) => gap[part]).join(' and '));

@@ -30,6 +30,15 @@ it.each([
   expect(unreachable(client, `  db: { image: db, ${db} }\nnetworks: { back: {} }`)).toEqual([]);
 });
 
+it('advises a constraint that ends the warning, and says what it costs', () => {
+  const [warning = ''] = read(
+    web('restart: always\nports: ["80:80"]', '  db: { image: db, restart: always }'),
+  ).defaultWarnings.filter((line) => line.includes('cannot reach'));
+  expect(warning).toContain('stay down if that node is lost');
+  const advised = `deploy: { placement: { constraints: [${/constraint `(.*?)`/.exec(warning)?.[1]}] } }`;
+  expect(unreachable(advised, `  db: { image: db, ${advised} }`)).toEqual([]);
+});
+
 it('names many services in one warning', () => {
   const services = [...'abcdefghij'].map((name) => `  ${name}: { image: x }`);
   expect(unreachable('', services.join('\n'))).toEqual(['a, b, c, d, e, f, g, h and 2 more']);

@@ -90,7 +90,7 @@ export function warnOfTwoWriters(
     if (!written || order !== 'start-first' || !own.isThere) continue;
     own.note(
       findings,
-      `the old task and the new one write to the volume ${written.source} at the same time: use stop-first, unless the program allows that`,
+      `the old task and the new one write to the volume ${written.source} at the same time: unless the program allows that, use stop-first, which takes each replica down while it is replaced`,
     );
   }
 }

@@ -49,8 +49,8 @@ export function lengthRule(error: string) {
 }
 
 /** A text of `min` to `max` characters. A character is a code point, as in JSON Schema. */
-export function text(min: number, max: number) {
-  const expected = `a string of ${min} to ${max} characters`;
+export function text(min: number, max: number, example?: string) {
+  const expected = `a string of ${min} to ${max} characters${example === undefined ? '' : `, such as ${example}`}`;
   return z.string({ error: expected }).check(
     z.minLength(min, lengthRule(expected)),
     z.maxLength(max, lengthRule(expected)),

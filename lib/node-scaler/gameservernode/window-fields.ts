@@ -17,7 +17,7 @@ const time = z
 
 export const windowFields = {
   name: text(1, 63),
-  timezone: text(1, 64),
+  timezone: text(1, 64, 'Europe/Berlin'),
   days: z.optional(z.string({ error: DAYS }).check(z.maxLength(128, lengthRule(DAYS)))),
   from: z.optional(time),
   to: z.optional(time),

@@ -234,6 +234,17 @@ describe('a drain', () => {
     expect((await tick(bed, 120, 10)).where('proxy')).toEqual(bed.where('web'));
   });
 
+  it('moves a start-first service in that order again once it has been rolled back', async () => {
+    const bed = await slowWeb({ update: { ...START_FIRST, failureAction: 'rollback' } });
+    cannotStart(bed, (task) => bed.imageOf(task) === 'v2', 'failed');
+    bed.define('web', { image: 'v2' });
+    expect((await bed.run(60)).status('web').condition).toBe('rolled-back');
+    const [node] = bed.where('web');
+    bed.changeNode(node as string, { drain: true });
+    expect(liveStates(await bed.run(10))).toEqual(['v1 running']);
+    expect(bed.where('web')).not.toContain(node);
+  });
+
   it('takes a global service out of its target group without that wait', async () => {
     const bed = new BalancedBed();
     await drained(bed, { ...CHOSEN, targetGroups: [{ arn: bed.elb.create('proxy'), port: 80 }] });

@@ -12,8 +12,9 @@ import type { Rollout } from '../state/record.ts';
 /** The maximum number of slots that are updated or relocated at once, so that restarts are never starved. */
 const MAX_CONCURRENT_MOVES = 50;
 
-export function policyOf(definition: Definition, { template, target }: Rollout): RolloutPolicy {
-  return target === template ? definition.update : definition.rollback;
+/** The policy of a rollback applies only until it has finished. Later drains follow that of an update again. */
+export function policyOf(definition: Definition, { template, target, state }: Rollout): RolloutPolicy {
+  return target === template || state === 'rolled-back' ? definition.update : definition.rollback;
 }
 
 /**

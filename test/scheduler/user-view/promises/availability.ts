@@ -118,8 +118,15 @@ function isReplaced({ dismissedAt, service }: Container): boolean {
   return dismissedAt === undefined || dismissedAt === service.containers.at(-1)?.placedAt;
 }
 
-function* checkRollback({ service, slot, release, previous }: Container, { proven }: Memory): Iterable<string> {
-  const goesBack = previous && release !== service.release && release.number < previous.release.number;
+function* checkRollback(
+  { service, slot, release, previous, placedAt }: Container,
+  { proven }: Memory,
+): Iterable<string> {
+  // After a start-first move was called off, `previous` is its new task, and the slot still has its own release.
+  const isRestart = service.containers.some(
+    (one) => one.slot === slot && one.release === release && one.dismissedAt === placedAt,
+  );
+  const goesBack = !isRestart && previous && release !== service.release && release.number < previous.release.number;
   if (!goesBack || !proven || proven === service.release || service.sketch.update?.failureAction !== 'rollback') return;
   if (release.number < proven.number)
     yield `${slot} goes back to r${release.number}, though r${proven.number} has stayed up`;

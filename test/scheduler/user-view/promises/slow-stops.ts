@@ -1,4 +1,4 @@
-import type { Container, Facts, Service, Watcher } from '../facts.ts';
+import { type Container, type Facts, hasFailed, type Service, type Watcher } from '../facts.ts';
 
 /** A task that stops slowly holds up the next one if the order asks for that, and is otherwise in nobody's way. */
 export class SlowStops implements Watcher {
@@ -35,6 +35,7 @@ function mayOverlap({ sketch: { mode, update } }: Service): boolean {
 
 /** A rollback has an order of its own, which is stop-first. */
 function isHeldNeedlessly({ isHeldBack, dismissedAt, end, release, service }: Container): boolean {
-  const isRollback = service.sketch.update?.failureAction === 'rollback' && release !== service.release;
+  const isBad = service.containers.some((one) => one.release === service.release && hasFailed(one));
+  const isRollback = service.sketch.update?.failureAction === 'rollback' && (isBad || release !== service.release);
   return isHeldBack === true && dismissedAt === undefined && end === undefined && !isRollback;
 }

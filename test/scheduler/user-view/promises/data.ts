@@ -16,7 +16,9 @@ export class Data implements Watcher {
     for (const { volume, service } of placed) {
       if (volume !== undefined && (service.sketch.replicas > 1 || service.sketch.movable)) this.#spreadable.add(volume);
     }
-    for (const { service, slot, startedAt } of dismissed) {
+    for (const { service, slot, startedAt, machine } of dismissed) {
+      // A slot whose machine is down can be left without a task. It waits for that machine all the same.
+      if (machine.known === 'down') continue;
       const { replicas } = service.sketch;
       const hasData = startedAt !== undefined && service.containers.every(({ volume }) => volume !== undefined);
       if (hasData && !service.isRemoved && Number(slot.split('#')[1]) <= replicas && !keptSlots(service).has(slot))

@@ -13,7 +13,7 @@ import { readDrained, readTemplates } from './reads.ts';
 import { replicasOf, slotsFor } from './reconcile/replicas.ts';
 import { isUnderWay } from './reconcile/rollout.ts';
 import type { RoundInput, Slot } from './reconcile/round.ts';
-import { isWanted, slotTasksOf } from './reconcile/slot-view.ts';
+import { asEnded, isWanted, slotTasksOf } from './reconcile/slot-view.ts';
 import { replacedAmong, runningTemplatesOf, type ServingOptions, type ServingTask, servingTasksOf } from './serving.ts';
 import type { Progress } from './state/progress.ts';
 import { ascending, byKey, isNumbered, keyOfNode, range } from './state/slot-keys.ts';
@@ -124,7 +124,7 @@ export class RoundReader {
     const tasks = found.flatMap((slot) => slot.tasks);
     const hashes = [rollout.target, stable, ...[...tasks, ...moves.values()].map(({ template }) => template)];
     // If the rollback target has crashed, the rollback may go to the release before it, so read that template too.
-    if (tasks.some(({ template, state }) => template === stable && state === 'failed')) hashes.push(fallback);
+    if (tasks.some((task) => task.template === stable && asEnded(task).state === 'failed')) hashes.push(fallback);
     const [snapshot, templates] = await Promise.all([this.#snapshotFor(found), readTemplates(store, pool, hashes)]);
     if (!snapshot) return undefined;
     if (!removed && !templates.has(rollout.target)) {

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import type { Bed } from './bed.ts';
+import { Bed } from './bed.ts';
 import { BalancedBed, CHOSEN } from './load-balancers/balanced-bed.ts';
-import { cannotStart, PORT_80, START_FIRST, tick, withWeb } from './services.ts';
+import { cannotStart, extremes, PORT_80, START_FIRST, tick, withWeb } from './services.ts';
 import type { ServiceSetup, Setup } from './world.ts';
 
 const GRACE = 900;
@@ -71,21 +71,25 @@ describe('while an old task stops slowly, the next one', () => {
     expect(bed.live('web#1').map((task) => [bed.imageOf(task), task.desiredState])).toEqual([['v1', 'ready']]);
   });
 
-  it('does not wait for a bad task that never took the place of the good one', async () => {
-    const bed = new BalancedBed();
-    const targetGroups = [{ arn: bed.elb.create('web'), port: 80 }];
-    const update = { ...START_FIRST, failureAction: 'rollback' } as const;
-    bed.define('web', { ...CHOSEN, targetGroups, update, progressDeadlineSeconds: 100 });
-    await bed.run(60);
-    bed.define('web', { image: 'sick' });
-    expect((await bed.run(110)).status('web').condition).toBe('rolled-back');
-    expect((await crash(bed)).running('web')).toEqual(['sick', 'v1']);
+  it('does not wait in such a rollback for a bad task that never took the place of the good one', async () => {
+    const bed = await slowWeb({ replicas: 2, update: { ...START_FIRST, failureAction: 'rollback' } });
+    bed.define('web', { image: 'v2' });
+    expect((await hang(await bed.run(6))).status('web').condition).toBe('rolling-back');
+    bed.report(bed.live('web#2')[0], 'failed');
+    expect((await bed.run(20)).running('web#2')).toEqual(['v2', 'v1']);
+  });
+
+  it('of a stop-first service stays on its node, although its fixed port is in use', async () => {
+    const bed = await slowWeb({ ports: PORT_80 });
+    const before = bed.where('web');
+    expect((await hang(bed)).where('web')).toEqual(before);
   });
 });
 
 describe('the progress deadline', () => {
   it.each([
     ['stop-first', {}, {}],
+    ['stop-first in a full pool that frees room at the end', { replicas: 2, cpu: 10 }, { stopRelease: 'terminal' }],
     ['start-first in a pool that frees room at the end', { update: START_FIRST, cpu: 5 }, { stopRelease: 'terminal' }],
   ] as const)('leaves out the wait for an old task (%s)', async (_order, service, settings) => {
     const bed = await slowWeb({ replicas: 3, ...service }, { settings });
@@ -107,6 +111,7 @@ describe('the progress deadline', () => {
   it.each([
     ['the old task ends early', {}, 100],
     ['the new task waits for nothing', { update: START_FIRST }, 0],
+    ['the new task needs a port that no stopping task has', { update: START_FIRST, ports: PORT_80 }, 0],
   ])('is not put off by the grace period if %s', async (_case, service, waited) => {
     const bed = await slowWeb(service, {}, 100);
     const { agent } = bed;
@@ -141,6 +146,33 @@ describe('a task that has failed its health check, and ignores its stop signal,'
     const bed = await hang(await slowWeb({ update: START_FIRST }));
     expect(bed.live('web')).toMatchObject([{ state: 'running', failures: 1 }]);
     expect(bed.running('web')).toHaveLength(2);
+  });
+
+  it('has at most one other such task beside it', async () => {
+    const bed = await hang(await hang(await slowWeb({ update: START_FIRST })));
+    expect(liveStates(await bed.run(60))).toEqual(['v1 assigned']);
+    expect(liveStates(await bed.run(GRACE - 65))).toEqual(['v1 running']);
+  });
+
+  it('does not push its successor away from a bind mount in a pool that frees ports at the end', async () => {
+    const mounts = [{ type: 'bind' as const, source: '/srv/data', target: '/data' }];
+    const bed = await hang(await slowWeb({ mounts, ports: PORT_80 }, { settings: { stopRelease: 'terminal' } }));
+    const before = bed.history('web')[0];
+    bed.report(before, 'failed');
+    expect((await bed.run(10)).where('web')).toEqual([before?.nodeId]);
+  });
+
+  it('sends a rollback one release further back if it is of the release that was being restored', async () => {
+    const bed = await slowWeb({ update: { ...START_FIRST, failureAction: 'rollback' } }, {}, 0);
+    await bed.run(700);
+    bed.define('web', { image: 'v2' });
+    (await bed.run(60)).reap();
+    cannotStart(bed, (task) => bed.imageOf(task) === 'v3', 'failed');
+    bed.define('web', { image: 'v3' });
+    (await bed.run(10)).reap();
+    await hang(bed);
+    await hang(await bed.run(1));
+    expect(liveStates(await bed.run(60))).toEqual(['v1 running']);
   });
 
   it('is waited for with stop-first, and no longer counts as running', async () => {
@@ -216,7 +248,8 @@ describe('the status counts a replaced task', () => {
 });
 
 describe('a drain', () => {
-  async function drained(bed: Bed, proxy: ServiceSetup): Promise<Bed> {
+  async function drained(proxy: ServiceSetup = {}): Promise<Bed> {
+    const bed = new Bed();
     bed.define('proxy', { mode: 'global', ...proxy });
     bed.define('web', { update: START_FIRST, stopGraceSeconds: GRACE });
     await bed.run(60);
@@ -229,7 +262,7 @@ describe('a drain', () => {
   }
 
   it('keeps a global service until the other tasks of the node have ended', async () => {
-    const bed = await drained(new BalancedBed(), {});
+    const bed = await drained();
     expect((await bed.run(GRACE - 20)).where('proxy')).toEqual(['n1', 'n2']);
     expect((await tick(bed, 120, 10)).where('proxy')).toEqual(bed.where('web'));
   });
@@ -240,14 +273,21 @@ describe('a drain', () => {
     bed.define('web', { image: 'v2' });
     expect((await bed.run(60)).status('web').condition).toBe('rolled-back');
     const [node] = bed.where('web');
+    const serving = extremes(bed, () => bed.live('web').filter(({ state }) => state === 'running').length);
     bed.changeNode(node as string, { drain: true });
-    expect(liveStates(await bed.run(10))).toEqual(['v1 running']);
+    await bed.run(10);
+    expect(serving).toEqual({ least: 1, most: 2 });
     expect(bed.where('web')).not.toContain(node);
   });
 
-  it('takes a global service out of its target group without that wait', async () => {
-    const bed = new BalancedBed();
-    await drained(bed, { ...CHOSEN, targetGroups: [{ arn: bed.elb.create('proxy'), port: 80 }] });
+  it('still updates that service meanwhile', async () => {
+    const bed = await drained();
+    bed.define('proxy', { image: 'v2' });
+    expect((await bed.run(30)).status('proxy')).toMatchObject({ condition: 'running', updated: 2 });
+  });
+
+  it('stops a global service that publishes a port without that wait', async () => {
+    const bed = await drained({ ports: PORT_80 });
     expect(bed.where('proxy')).toEqual(bed.where('web'));
   });
 });

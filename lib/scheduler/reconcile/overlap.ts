@@ -1,16 +1,22 @@
 import type { NodeId } from '../../ids.ts';
 import { isJob } from '../../model/definition.ts';
+import { longestStopSecondsOf } from '../../model/stop-delay.ts';
 import type { Template } from '../../model/template.ts';
 import { policyOf } from './budget.ts';
-import type { Round, Slot } from './round.ts';
+import type { Round, Slot, SlotAction } from './round.ts';
 import { mayLinger, mayRun, type SlotTask } from './slot-view.ts';
 
 /** Decides whether a slot's next task may start while an earlier one has not ended. */
 
+/** With this many tasks that are slow to stop after failed health checks, a slot waits, so that they cannot fill their node. */
+const MAX_HUNG_TASKS = 2;
+
 /** True if a successor must not start before this task has ended. */
 export function mustEndFirst(round: Round, slot: Slot, task: SlotTask): boolean {
   const mayBeAlive = mayRun(task, round.nodes) || mayLinger(task, round.nodes);
-  return mayBeAlive && task.preemptedBy === undefined && !mayOverlap(round, slot, task);
+  if (!mayBeAlive || task.preemptedBy !== undefined) return false;
+  const hung = slot.tasks.filter((one) => one.endsAs === 'failed' && mayLinger(one, round.nodes));
+  return hung.length >= MAX_HUNG_TASKS || !mayOverlap(round, slot, task);
 }
 
 /**
@@ -35,8 +41,17 @@ export function nodesWithPortInUse(round: Round, slot: Slot, { ports }: Template
 }
 
 /** True if an agent may hold back a task of this template until a stopping task has left a port, a GPU or a volume. */
-export function mayWaitOnNode({ ports, reservations, mounts }: Template): boolean {
-  return (
-    ports.length > 0 || (reservations.gpu ?? 0) > 0 || mounts.some(({ type, source }) => type === 'volume' && source)
-  );
+function hasExclusiveNeeds({ ports, reservations, mounts }: Template): boolean {
+  const hasVolume = mounts.some(({ type, source }) => type === 'volume' && source);
+  return ports.length > 0 || (reservations.gpu ?? 0) > 0 || hasVolume;
+}
+
+/** Keeps `progress.heldUntil` up to date with the tasks that a slot's action stops. */
+export function noteStops({ progress, templates, now }: Round, { tasks }: Slot, { stops = [] }: SlotAction): void {
+  for (const task of tasks) {
+    const template = templates.get(task.template);
+    const isStopped = task.state === 'running' && stops.some(({ taskId }) => taskId === task.taskId);
+    if (!isStopped || !template || !hasExclusiveNeeds(template)) continue;
+    progress.heldUntil = Math.max(progress.heldUntil ?? 0, now + longestStopSecondsOf(template) * 1000);
+  }
 }

@@ -2,6 +2,7 @@ import { type Definition, isJob } from '../../model/definition.ts';
 import { brokenConstraint, mismatchOf } from '../placement/constraints.ts';
 import { isGlobal, taskCountOn } from '../placement/demand.ts';
 import type { SchedulerNode } from '../state/node.ts';
+import { isDrained } from './drained.ts';
 import { isSurplus } from './replicas.ts';
 import type { HealthPass, Slot } from './round.ts';
 import { isOfCurrentRun, isWanted, type SlotTask } from './slot-view.ts';
@@ -21,7 +22,7 @@ export type SlotSituation =
   | 'closed';
 
 export function situationOf(round: HealthPass, slot: Slot): SlotSituation {
-  const { definition, progress, nodes, drained } = round;
+  const { definition, progress, nodes } = round;
   const { mode, removed } = definition;
   const usual = isJob(mode) ? 'job' : 'service';
   const node = slot.nodeId && nodes.get(slot.nodeId);
@@ -32,7 +33,7 @@ export function situationOf(round: HealthPass, slot: Slot): SlotSituation {
     const begun = slot.tasks.filter((task) => isWanted(task) && task.desiredState !== 'ready');
     return isJob(mode) && begun.some((task) => isOfCurrentRun(task, definition)) ? 'finishing' : 'surplus';
   }
-  if (drained.has(node.nodeId)) return 'drained';
+  if (isDrained(round, node.nodeId)) return 'drained';
   return isOpenToGlobal(mode, node) ? usual : 'closed';
 }
 

@@ -20,7 +20,7 @@ export class SlowStops implements Watcher {
     const hadFault = [...facts.machines.values()].some(({ brokeAt }) => brokeAt !== undefined);
     for (const service of facts.services.values()) {
       if (service.isRemoved) continue;
-      const held = mayOverlap(service) && service.containers.find(isHeldNeedlessly);
+      const held = mayOverlap(service) && service.containers.find((one) => isHeldNeedlessly(facts, one));
       if (held) yield `${held.slot} is held back for a stopping task, though it is start-first`;
       if (hadFault || service.containers.some(({ release }) => release.quality !== 'good')) continue;
       const { condition, summary } = facts.shownStatus(service);
@@ -33,9 +33,15 @@ function mayOverlap({ sketch: { mode, update } }: Service): boolean {
   return update?.order === 'start-first' && mode !== 'replicated-job';
 }
 
-/** A rollback has an order of its own, which is stop-first. */
-function isHeldNeedlessly({ isHeldBack, dismissedAt, end, release, service }: Container): boolean {
+/** A rollback has an order of its own, which is stop-first. A slot also waits while two of its tasks hang. */
+function isHeldNeedlessly(facts: Facts, { isHeldBack, dismissedAt, end, release, service, slot }: Container): boolean {
+  if (!isHeldBack || service.containers.filter((one) => one.slot === slot && seemsToHang(facts, one)).length > 1)
+    return false;
   const isBad = service.containers.some((one) => one.release === service.release && hasFailed(one));
   const isRollback = service.sketch.update?.failureAction === 'rollback' && (isBad || release !== service.release);
-  return isHeldBack === true && dismissedAt === undefined && end === undefined && !isRollback;
+  return dismissedAt === undefined && end === undefined && !isRollback;
+}
+
+function seemsToHang(facts: Facts, { end, isSignalReported, isEndReported, goneAt = 0 }: Container): boolean {
+  return end === 'crashed' && isSignalReported === true && !(isEndReported && facts.isKnown(goneAt));
 }

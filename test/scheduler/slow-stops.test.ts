@@ -163,15 +163,14 @@ describe('a task that has failed its health check, and ignores its stop signal,'
   });
 
   it('sends a rollback one release further back if it is of the release that was being restored', async () => {
-    const bed = await slowWeb({ update: { ...START_FIRST, failureAction: 'rollback' } }, {}, 0);
+    const bed = await slowWeb({ update: { failureAction: 'rollback' } }, {}, 0);
     await bed.run(700);
     bed.define('web', { image: 'v2' });
     (await bed.run(60)).reap();
     cannotStart(bed, (task) => bed.imageOf(task) === 'v3', 'failed');
     bed.define('web', { image: 'v3' });
-    (await bed.run(10)).reap();
+    (await bed.run(1)).reap();
     await hang(bed);
-    await hang(await bed.run(1));
     expect(liveStates(await bed.run(60))).toEqual(['v1 running']);
   });
 
@@ -190,10 +189,10 @@ describe('a task that has failed its health check, and ignores its stop signal,'
     expect(bed.status('web')).toMatchObject({ condition: 'failing', running: 0 });
   });
 
-  it('leaves its target group', async () => {
+  it.each(['none', 'any'] as const)('leaves its target group (restart condition %s)', async (condition) => {
     const bed = new BalancedBed();
     const arn = bed.elb.create('web');
-    bed.define('web', { ...CHOSEN, targetGroups: [{ arn, port: 80 }], restart: { condition: 'none' } });
+    bed.define('web', { ...CHOSEN, targetGroups: [{ arn, port: 80 }], restart: { condition } });
     expect((await bed.run(60)).states(arn)).toEqual(['healthy']);
     await hang(bed);
     expect(bed.states(arn)).toEqual(['draining']);

@@ -113,7 +113,7 @@ describe('the status of a service', () => {
       { restart: { maxAttempts: 1 } },
       [end('failed'), run(5), end('failed'), run()],
       'failing 0/0/1',
-      'web#1: Its task failed on n1. It has reached its restart limit of 1, and stays down until you run berth service restart.',
+      'web#1: Its task failed on n1. It has reached its restart limit of 1. To try again, run: berth service restart web --pool prod',
     ],
     [
       'that is not restarted',

@@ -44,3 +44,11 @@ it('names a task that outlives a short grace period within minutes, and not the 
   await apply('v2', 10);
   expect(await lateAfter(7)).toEqual(NOT_STOPPED);
 });
+
+it('says that a removed service is still stopping', async () => {
+  await apply('v1', 3_600);
+  await bed.berth.removeService('prod', 'worker');
+  await bed.pass(2);
+  for (const line of ['why worker --pool prod', 'service show worker --pool prod'])
+    expect((await bed.command(line)).out).toContain('It was removed, and its tasks are still stopping.');
+});

@@ -1,7 +1,7 @@
 import { groupBy } from '../../../group-by.ts';
 import { isJob } from '../../../model/definition.ts';
 import type { ServiceStatus } from '../../../model/service-status.ts';
-import { isLive, type ServiceRef, slotNameOf, type Task } from '../../../model/task.ts';
+import { isLive, isStopping, type ServiceRef, slotNameOf, type Task } from '../../../model/task.ts';
 import { isTerminal, TASK_STATES } from '../../../model/task-states.ts';
 import { scheduledPayload } from '../../../model/template.ts';
 import { describeEnd } from '../../../scheduler/reconcile/slot-view.ts';
@@ -75,6 +75,12 @@ function slotsOf({ tasks, status, unplaced }: ServiceFacts): [slot: string, task
   return [...slots].sort(([a], [b]) => byName(a, b));
 }
 
+/** The scheduler deletes a removed service before its tasks have ended. Undefined for the tasks of any other service. */
+export function removalTextOf(tasks: readonly Task[]): string | undefined {
+  const isRemoved = tasks.every(({ desiredState, payload }) => desiredState === 'remove' && scheduledPayload(payload));
+  return isRemoved && tasks.some(isStopping) ? 'It was removed, and its tasks are still stopping.' : undefined;
+}
+
 export function serviceSummaryOf(facts: ServiceFacts): ServiceSummary {
   const { pool, serviceId, status } = facts;
   const slots = slotsOf(facts).map(([slot, tasks]) => ({ slot, task: presentOf(tasks) }));
@@ -107,7 +113,11 @@ export function serviceSummaryOf(facts: ServiceFacts): ServiceSummary {
   const worst = standings.find(({ kind, reason }) => kind === condition && reason !== undefined);
   const running = slots.filter(({ task }) => task && runs(task, facts)).length;
   // The sentence of a rejection names its slot.
-  const cause = worst && (condition === 'blocked' ? worst.reason : `${worst.slot}: ${worst.reason}`);
+  const cause = worst
+    ? condition === 'blocked'
+      ? worst.reason
+      : `${worst.slot}: ${worst.reason}`
+    : removalTextOf(facts.tasks);
   const failed = condition === 'failing' ? slots.find(({ slot }) => slot === worst?.slot)?.task : undefined;
   const since = failed && isTerminal(failed.state) ? failed.appliedAt : worst && facts.rejectedAt?.get(worst.slot);
   const summary = `${running} running.${cause ? ` ${cause}` : ''}`;

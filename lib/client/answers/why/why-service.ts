@@ -26,7 +26,7 @@ import { NO_REJECTIONS, unlessNoHistory } from '../events/events-table.ts';
 import { withHolders } from '../inventory/holders.ts';
 import { nodesUpIn } from '../inventory/node-summary.ts';
 import { nodeItems, readDescribedNodes } from '../inventory/nodes.ts';
-import { presentOf, standingOfTask } from '../inventory/service-summary.ts';
+import { presentOf, removalTextOf, standingOfTask } from '../inventory/service-summary.ts';
 import { newestFirst } from '../inventory/task-items.ts';
 import { type UnplacedSlot, unplacedSlots } from '../inventory/unplaced.ts';
 import { stalledProblems } from '../status/pool-problems.ts';
@@ -163,8 +163,9 @@ async function ofWorker(client: Scheduled, stored: Pool, subject: Subject): Prom
     const running = new Set(
       tasks.filter((task) => standingOfTask({ nodesUp, now }, task).kind === 'running').map(slotNameOf),
     ).size;
+    const origin = removalTextOf(tasks) ?? 'Your own worker places it.';
     findings.push({
-      says: `${name} runs in ${running} of ${countedNoun(bySlot.length, 'slot')}. Your own worker places it.`,
+      says: `${name} runs in ${running} of ${countedNoun(bySlot.length, 'slot')}. ${origin}`,
     });
   }
   if (tasks.length === 0 && unplaced.length === 0) {

@@ -8,6 +8,14 @@ const FINALIZER = 'karpenter.sh/termination';
 /** Karpenter gives up a machine that has not joined after this time. */
 const REGISTRATION_MS = 900_000;
 
+const AUTO_MODE_CLASS = { group: 'eks.amazonaws.com', kind: 'NodeClass', name: 'default' };
+/** Some of the labels that EKS Auto Mode gives a node, although its NodePool does not name them. */
+export const AUTO_MODE_LABELS = {
+  'eks.amazonaws.com/compute-type': 'auto',
+  'eks.amazonaws.com/nodeclass': 'default',
+  'eks.amazonaws.com/instance-category': 'm',
+};
+
 /** As much of the definition of NodePool as Berth needs. Its limits are a map, whose entries have owners of their own. */
 export const NODE_POOL_DEFINITION: ObjectInput = {
   apiVersion: 'apiextensions.k8s.io/v1',
@@ -51,6 +59,8 @@ export interface PoolSettings {
   readonly labels?: Readonly<Record<string, string>>;
   readonly taints?: readonly Taint[];
   readonly limits?: Readonly<Record<string, string>>;
+  /** True if it has the default NodeClass of EKS Auto Mode. */
+  readonly isAutoMode?: boolean | undefined;
 }
 
 interface StartingMachine {
@@ -60,8 +70,10 @@ interface StartingMachine {
   readonly isBroken: boolean;
 }
 
-export function nodePoolInput({ name, labels, taints, limits }: PoolSettings): ObjectInput {
-  const template = { metadata: { labels }, spec: { taints: taints?.map((one) => ({ effect: 'NoSchedule', ...one })) } };
+export function nodePoolInput({ name, labels, taints, limits, isAutoMode }: PoolSettings): ObjectInput {
+  const nodeClassRef = isAutoMode ? AUTO_MODE_CLASS : undefined;
+  const spec = { nodeClassRef, taints: taints?.map((one) => ({ effect: 'NoSchedule', ...one })) };
+  const template = { metadata: { labels }, spec };
   return { apiVersion: 'karpenter.sh/v1', kind: 'NodePool', metadata: { name }, spec: { template, limits } };
 }
 
@@ -134,7 +146,8 @@ export class Karpenter {
   #launchIfNeeded({ metadata: { name: pool }, spec: { template } }: KubeObject): void {
     const { store } = this.#cluster;
     const name = `${pool}-${this.launches + 1}`;
-    const labels = { ...template.metadata?.labels, [POOL_LABEL]: pool };
+    const isAutoMode = template.spec?.nodeClassRef?.group === AUTO_MODE_CLASS.group;
+    const labels = { ...template.metadata?.labels, ...(isAutoMode && AUTO_MODE_LABELS), [POOL_LABEL]: pool };
     const input = nodeInput({ name, labels, taints: template.spec?.taints ?? [] });
     const node = { ...input, metadata: { ...input.metadata, finalizers: [FINALIZER] } };
     const waits = (pod: KubeObject): boolean =>

@@ -3,8 +3,9 @@ import type { KarpenterPool } from '../state/observation.ts';
 import { poolAccepts } from './karpenter-pools.ts';
 
 const ARCH = 'kubernetes.io/arch';
-const template = {
+const template: KarpenterPool['template'] = {
   labels: { team: 'web' },
+  chosenPrefix: 'karpenter.k8s.aws/',
   requirements: [{ key: ARCH, operator: 'In', values: ['amd64', 'arm64'] }],
   taints: [],
 };

@@ -47,6 +47,15 @@ test.each([
   expect(bed.verdicts.killedSessions).toMatchObject(killed);
 });
 
+test('a pod gets ready startSeconds after it has started on its node', () => {
+  const web = { name: 'web', replicas: 1, startSeconds: 120 };
+  const { deployments, pass } = running(web);
+  pass(1);
+  expect(deployments.available(web)).toBe(0);
+  pass(1);
+  expect(deployments.available(web)).toBe(1);
+});
+
 test('Agones removes a server that has ended only while a pod of its controller runs', () => {
   const agones = { name: 'agones', replicas: 1, labels: CONTROLLER_LABELS };
   const { cluster, deployments, pass } = running(agones);

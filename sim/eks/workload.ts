@@ -25,6 +25,8 @@ export interface Workload {
   readonly minAvailable?: number | undefined;
   /** Default 30. */
   readonly graceSeconds?: number;
+  /** How long a pod runs on its node before it is ready. Default 0. */
+  readonly startSeconds?: number;
   /** How long a pod takes to stop. Default: its whole grace period. */
   readonly stopSeconds?: number;
   /** True if a pod takes its whole grace period while another replica is away. */

@@ -1,14 +1,20 @@
 import { describe, expect, it } from 'vitest';
+import { cronTimes } from '../../lib/cron/croner.ts';
 import { ADMISSION_DENIED, CallError } from '../../lib/errors.ts';
+import { reconcilePools } from '../../lib/node-scaler/reconcile-pools.ts';
 import { NODE_ANNOTATIONS } from '../../lib/node-scaler/state/annotations.ts';
 import { POD_ANNOTATIONS } from '../../lib/node-scaler/state/observation.ts';
-import type { ScalerBed } from '../beds/scaler.ts';
+import type { EpochMs } from '../../lib/time.ts';
+import { OBJECT, type ScalerBed } from '../beds/scaler.ts';
+import { waitOn } from '../beds/scaler-drains.ts';
 import { did, nextTick, removalOf, settledPool } from '../beds/scaler-pool.ts';
+import { drainingNodePool } from '../beds/scaler-providers.ts';
 import { pass } from '../beds/scaler-registered.ts';
 import { aWebhook } from '../doubles/scaler/webhooks.ts';
 import type { Intercept, WorldCall } from '../doubles/scaler/world.ts';
 
 const INJECTOR = { labels: { app: 'injector' }, ownerName: 'injector', ready: true };
+const CRITICAL = { priority: 2_000_000_000, ready: true };
 const MARKED = { annotations: { [POD_ANNOTATIONS.safeToEvict]: 'false' } };
 
 /** Three nodes, of which those beyond `replicas` have been draining for ten minutes. The injector runs on n3. */
@@ -46,6 +52,34 @@ describe("a webhook's pod", () => {
     );
     bed.removeServer('web');
     expect(await did(bed)).toContain('pod-evicted injector');
+  });
+
+  it.each([
+    ['an eviction is throttled', 'evictPod', 1, {}],
+    ['the wait for a replica cannot be timed', 'annotate', 2, { ownerName: 'dns' }],
+    ['the pods cannot be listed again', 'podsOn', 2, {}],
+  ] as const)('is still named in the status if, for the critical pods beside it, %s', async (_, call, nth, owner) => {
+    const bed = evening(1);
+    bed.addPod('n2', 'web', { deleting: true, deletedAt: bed.now });
+    bed.annotate('n2', NODE_ANNOTATIONS.evictingSince, new Date(bed.now).toISOString());
+    for (const name of ['dns1', 'dns2']) bed.addPod('n3', name, { ...CRITICAL, ...owner });
+    let calls = 0;
+    const broken: Intercept = async ({ operation, subject }, act) => {
+      if (operation === call && subject !== 'n2' && ++calls === nth)
+        throw new CallError('throttled', '429', 'slow down');
+      return act();
+    };
+    const tick = await nextTick(bed, broken);
+    expect(tick.report.errors).toMatchObject([{ code: '429' }]);
+    expect(waitOn(tick, 'n3')).toContain('other pods need default/injector');
+  });
+
+  it('is not named in the status in place of a refused eviction', async () => {
+    const bed = evening(1);
+    bed.addPod('n2', 'web');
+    bed.addPod('n3', 'dns', CRITICAL);
+    bed.world.budgeted.add('dns');
+    expect(waitOn(await nextTick(bed), 'n3')).toContain('a disruption budget prevents the eviction');
   });
 
   it('goes at once if another replica is ready on a node that remains', async () => {
@@ -126,6 +160,98 @@ describe("a webhook's pod", () => {
   });
 });
 
+describe("a webhook's pod that is starting on a draining node", () => {
+  function starting(webNode: string, replicas = 0, extra: object = {}): ScalerBed {
+    const bed = evening(replicas, extra);
+    bed.addPod('n3', 'injector', { ...INJECTOR, ready: false, startedAt: bed.now });
+    bed.addPod(webNode, 'web');
+    return bed;
+  }
+
+  const evictions = async (bed: ScalerBed): Promise<string[]> =>
+    (await did(bed)).filter((action) => action.startsWith('pod-evicted'));
+
+  it.each(['n2', 'n3'])('stays, and holds back the evictions on %s until it is ready', async (node) => {
+    const bed = starting(node);
+    expect(await evictions(bed)).toEqual([]);
+    bed.addPod('n3', 'injector', INJECTOR);
+    expect(await evictions(bed)).toEqual(['pod-evicted web']);
+  });
+
+  it.each([180, 900])('is evicted if it is not ready after an evictionSeconds of %i', async (seconds) => {
+    const bed = starting('n2', 0, { evictionSeconds: seconds });
+    expect(await evictions(bed)).toEqual([]);
+    pass(bed, seconds / 60 - 3);
+    expect(await evictions(bed)).toEqual([]);
+    expect((await evictions(bed)).sort()).toEqual(['pod-evicted injector', 'pod-evicted web']);
+  });
+
+  it('holds a node back for evictionSeconds at most, even if it is replaced meanwhile', async () => {
+    const bed = starting('n2');
+    expect(await evictions(bed)).toEqual([]);
+    pass(bed, 9);
+    bed.addPod('n3', 'injector', { ...INJECTOR, ready: false, startedAt: bed.now });
+    expect(await evictions(bed)).toEqual(['pod-evicted web']);
+  });
+
+  it.each(['n2', 'n3'])('does not hold back the evictions on n2 if %s is not ready', async (node) => {
+    const bed = starting('n2', 1);
+    bed.setReady(node, false);
+    expect(await evictions(bed)).toContain('pod-evicted web');
+  });
+
+  it('does not hold back a node that has only critical pods left', async () => {
+    const bed = starting('n2');
+    bed.addPod('n2', 'web', CRITICAL);
+    expect(await evictions(bed)).toContain('pod-evicted web');
+  });
+
+  it('does not stay if it is merely critical, and serves no webhook', async () => {
+    const bed = starting('n2');
+    bed.addPod('n3', 'injector', { priority: 2_000_000_000, startedAt: bed.now });
+    expect(await evictions(bed)).toContain('pod-evicted injector');
+  });
+});
+
+describe('while a NodePool goes to sleep', () => {
+  it('a critical pod stays until the volumes are detached', async () => {
+    const bed = drainingNodePool();
+    bed.addPod('n1', 'driver', CRITICAL);
+    bed.changeNode('n1', { attachedVolumes: 1 });
+    const tick = await nextTick(bed);
+    expect([tick.did, waitOn(tick, 'n1')]).toEqual([
+      [],
+      'default/driver stays until the volumes of node n1 are detached',
+    ]);
+    bed.changeNode('n1', { attachedVolumes: 0 });
+    expect(await did(bed)).toEqual(['pod-evicted driver']);
+  });
+
+  it("Karpenter's controller stays on its group's draining node until the machines have ended", async () => {
+    const [group, pool] = [evening(0), drainingNodePool()];
+    group.addPod('n2', 'karpenter', { labels: { 'app.kubernetes.io/name': 'karpenter' }, ready: true });
+    const objects = [
+      { name: OBJECT, createdAt: group.now, spec: group.spec() },
+      { name: 'apps', createdAt: group.now, spec: pool.spec() },
+    ];
+    const outcomes = await reconcilePools(objects, {
+      cluster: group.world.cluster,
+      portsOf: (name) => {
+        const { world } = name === OBJECT ? group : pool;
+        return { ledger: world.ledgerStore, provider: () => world.provider };
+      },
+      times: cronTimes,
+      clock: () => group.now,
+      deadline: (group.now + 50_000) as EpochMs,
+    });
+    const outcome = outcomes.find(({ name }) => name === OBJECT);
+    expect(outcome && waitOn(outcome, 'n2')).toMatch(
+      /^it holds Karpenter's controller.*until its machines have ended$/,
+    );
+    expect(group.world.pods.get('default/karpenter')).not.toHaveProperty('deleting');
+  });
+});
+
 describe('the webhooks', () => {
   it('are read once in a tick that has pods to evict, and in no other', async () => {
     let reads = 0;
@@ -134,11 +260,30 @@ describe('the webhooks', () => {
       return act();
     };
     await did(evening(3), counting);
+    const emptied = evening(2);
+    emptied.addPod('n3', 'injector', { ...INJECTOR, deleting: true });
+    await did(emptied, counting);
     expect(reads).toBe(0);
     const bed = evening(0);
     bed.addPod('n2', 'web');
     await did(bed, counting);
     expect(reads).toBe(1);
+  });
+
+  it('that cannot be read are one error, however many drains wait for them and whatever else has failed', async () => {
+    const bed = evening(0);
+    bed.memory = {};
+    for (const node of ['n1', 'n2']) bed.addPod(node, `web-${node}`);
+    const { report } = await nextTick(bed, async ({ operation, subject }, act) => {
+      const fails = operation === 'readPodWebhooks' || (operation === 'podsOn' && subject === 'n1');
+      if (fails) throw new CallError('rejected', '500', 'etcd is down');
+      return act();
+    });
+    expect(report.errors.map(({ operation, subject }) => `${operation} ${subject}`)).toEqual([
+      'read n1',
+      'read webhooks',
+    ]);
+    expect(bed.memory.toldBlocks).toMatchObject([{ causes: ['error'] }, { causes: ['error'] }]);
   });
 
   it('that cannot be read hold up a drain for evictionSeconds at most', async () => {

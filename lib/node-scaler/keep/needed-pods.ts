@@ -1,7 +1,7 @@
 import { groupBy } from '../../group-by.ts';
 import { SCALER } from '../../settings/settings.ts';
 import type { EpochMs } from '../../time.ts';
-import { acceptsPods, podsByNodeIn } from '../fit/room.ts';
+import { acceptsPods, podsByNodeIn, uncordoned } from '../fit/room.ts';
 import { findOwner, type KnownGroup } from '../fit/sleeping-groups.ts';
 import type { GameServerNodeSpec } from '../gameservernode/spec.ts';
 import { cordonedAtOf, cordonerOf, hasLasted, isOnHold, isPendingDelete, stageStartOf } from '../state/annotations.ts';
@@ -69,13 +69,14 @@ export class NeededPods {
   /**
    * Finds a pod that still depends on `needed`, and so delays its eviction. If `needed` can move to another node, its
    * short absence harms no Job or session. A webhook must still stay to admit the replacements of pods that are being
-   * evicted.
+   * evicted, even if it is not ready yet, for `startSeconds` from its start.
    */
-  findDependent(needed: ObservedPod, now: EpochMs): Dependent | undefined {
+  findDependent(needed: ObservedPod, startSeconds: number, now: EpochMs): Dependent | undefined {
     const { snapshot, workloads } = this.#cluster;
-    if (!needed.ready || workloads.otherReplicasOf(needed).some((one) => this.#staysReady(one))) return undefined;
-    const canMove = isCritical(needed) ? workloads.hasNodeFor(needed) : workloads.hasRoomFor(needed);
     const isWebhook = this.#isWebhook(needed);
+    const mayServe = needed.ready || (isWebhook && this.#isStarting(needed, startSeconds, now));
+    if (!mayServe || workloads.otherReplicasOf(needed).some((one) => this.#staysReady(one))) return undefined;
+    const canMove = isCritical(needed) ? workloads.hasNodeFor(needed) : workloads.hasRoomFor(needed);
     if (canMove && !isWebhook) return undefined;
     for (const { name } of snapshot.nodes) {
       const dependent = name === needed.nodeName ? undefined : this.#dependentOn(name, now);
@@ -110,13 +111,9 @@ export class NeededPods {
 
   /** Finds a pod that started less than `seconds` ago and serves a webhook that has no ready pod yet. */
   findStartingWebhook(seconds: number, now: EpochMs): ObservedPod | undefined {
-    const { snapshot, nodeNamed } = this.#cluster;
+    const { snapshot } = this.#cluster;
     this.#unready ??= this.#webhooks.flatMap((webhook) => podsOfUnreadyWebhook(webhook, snapshot.pods) ?? []);
-    const isStarting = ({ nodeName, startedAt }: ObservedPod): boolean => {
-      const node = nodeNamed(nodeName);
-      return node !== undefined && acceptsPods(node) && !hasLasted(startedAt, seconds, now);
-    };
-    return this.#unready.find(isStarting);
+    return this.#unready.find((pod) => this.#isStarting(pod, seconds, now));
   }
 
   /**
@@ -132,6 +129,13 @@ export class NeededPods {
 
   #isWebhook(pod: ObservedPod): boolean {
     return this.#webhooks.some((webhook) => servesWebhook(pod, webhook));
+  }
+
+  /** True if a pod that is not ready may soon be. A cordon does not prevent that, and a drain evicts webhooks last. */
+  #isStarting({ nodeName, startedAt }: ObservedPod, seconds: number, now: EpochMs): boolean {
+    const node = this.#cluster.nodeNamed(nodeName);
+    const mayStart = node !== undefined && acceptsPods(uncordoned(node));
+    return mayStart && !hasLasted(startedAt, seconds, now);
   }
 
   #staysReady(pod: ObservedPod): boolean {

@@ -50,7 +50,8 @@ export class NightBed {
     return bed;
   }
 
-  private constructor(world: HttpWorld, { apps, groups = { workers: README_GROUP }, hasNodePool, aws, gpus }: Night) {
+  private constructor(world: HttpWorld, night: Night) {
+    const { apps, groups = { workers: README_GROUP }, hasNodePool, isAutoMode, aws, gpus } = night;
     this.world = world;
     this.groups = groups;
     this.aws = aws;
@@ -63,7 +64,7 @@ export class NightBed {
     if (Object.values(groups).some((one) => one.clusterAutoscaler))
       this.autoscaler = new ClusterAutoscaler(world.outside);
     if (hasNodePool) {
-      this.karpenter = installKarpenter(this.cluster);
+      this.karpenter = installKarpenter(this.cluster, { isAutoMode });
       this.karpenter.isBootstrapping = true;
       this.#install(poolObjectFor('apps', { schedules: [HOURS], ignoreBudgetsAtZero: true }));
     }

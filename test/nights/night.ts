@@ -14,6 +14,8 @@ export interface Night {
   readonly groups?: Readonly<Record<string, Group>>;
   /** True if Karpenter has the NodePool `apps`, with the same hours. */
   readonly hasNodePool?: boolean;
+  /** True if that NodePool belongs to EKS Auto Mode. */
+  readonly isAutoMode?: boolean;
   /** True if the morning's nodes get ready one after another, beginning in zone a. */
   readonly startsNodesInTurn?: boolean;
   /** What AWS does in these minutes after 19:00, and to which of the machines that it is not ending yet. */

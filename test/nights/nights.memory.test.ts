@@ -14,6 +14,7 @@ const IN_CI = [
   ...['stage-slow-workers', 'karpenter-job', 'autoscaler-job', 'autoscaler-minimum'],
   ...['range-memory', 'range-rising-load', 'range-long-jobs', 'range-two-volumes', 'range-anti-affinity'],
   ...['range-tolerant-add-on', 'range-slow-workers', 'range-quorum', 'range-night-window'],
+  ...['prod-slow-starts', 'dev-slow-injector', 'auto-mode-beside-empty-group'],
   ...['aws-rebalancing', 'aws-declined'],
   ...['dev-tainted-group-loses-dns', 'karpenter-waits-for-dns'],
   ...['work-build-with-service', 'work-busy-notebook', 'work-flink-batch'],

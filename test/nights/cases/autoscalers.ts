@@ -1,9 +1,21 @@
 import { AUTOSCALER_LABELS } from '../../../sim/eks/cluster-autoscaler.ts';
 import { CONTROLLER, IN_POOL } from '../../beds/scaler-karpenter.ts';
-import { type App, CRITICAL, type Group, group, inGroup, type Night, RESERVED, TOLERATES_RESERVED } from '../night.ts';
+import {
+  type App,
+  COREDNS,
+  CRITICAL,
+  type Group,
+  group,
+  HOURS,
+  inGroup,
+  type Night,
+  RESERVED,
+  TOLERATES_RESERVED,
+} from '../night.ts';
 import { DB, IDLE_RUNNER, JOB, MADE_UP } from './apps.ts';
 
 const WEB: App = { name: 'web', replicas: 3, cpu: 2000, minAvailable: 1 };
+const ALL_DAY = { ...HOURS, name: 'always', days: 'Mon-Sun', from: '0:00', to: '24:00' };
 
 /** The applications run in a NodePool, and its controller in a group of two nodes. */
 function karpenter(name: string, apps: readonly App[], addOns: readonly App[] = []): Night {
@@ -11,6 +23,11 @@ function karpenter(name: string, apps: readonly App[], addOns: readonly App[] = 
   const pooled = [WEB, DB, ...apps].map((app) => ({ ...app, nodeSelector: IN_POOL }));
   const groups = { system: group(2, 0) };
   return { name, source: MADE_UP, groups, hasNodePool: true, apps: [controller, ...pooled, ...addOns] };
+}
+
+/** Each pod needs 90 seconds to get ready. */
+function slowlyStarting(night: Night): Night {
+  return { ...night, apps: night.apps.map((app) => ({ ...app, startSeconds: 90 })) };
 }
 
 /** The group is shared with Cluster Autoscaler, which runs in it. */
@@ -28,6 +45,18 @@ export const WITH_AUTOSCALERS: readonly Night[] = [
   {
     ...karpenter('karpenter-waits-for-dns', [], [{ ...CONTROLLER, ...inGroup('system'), ...TOLERATES_RESERVED }]),
     groups: { system: group(2, 0, RESERVED) },
+  },
+  slowlyStarting(karpenter('karpenter-slow-starts', [], [COREDNS])),
+  {
+    name: 'auto-mode-beside-empty-group',
+    source: 'docs.aws.amazon.com/eks/latest/userguide/associate-workload.html',
+    groups: {
+      system: group(1, 0, { min: 1 }),
+      batch: group(0, 0, { schedules: [{ ...ALL_DAY, replicas: 0, maxReplicas: 5 }] }),
+    },
+    hasNodePool: true,
+    isAutoMode: true,
+    apps: [WEB, DB].map((app) => ({ ...app, nodeSelector: { 'eks.amazonaws.com/compute-type': 'auto' } })),
   },
   shared('autoscaler', group(3, 0)),
   shared('autoscaler-job', group(3, 0), [{ ...JOB, uses: 'db' }]),

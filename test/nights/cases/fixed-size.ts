@@ -52,6 +52,10 @@ export const FIXED_SIZE: readonly Night[] = [
     'prod-zone-spread',
     [WEB, API].map((app) => ({ ...app, spreadBy: ZONE_LABEL, minAvailable: 11 })),
   ),
+  prod('prod-slow-starts', [
+    { ...WEB, spreadBy: ZONE_LABEL, minAvailable: 11, startSeconds: 90 },
+    ...['db', 'cache', 'metrics'].map((name, node) => ({ ...DB, name, on: [node] })),
+  ]),
   prod('prod-host-spread', [OVER_HOSTS]),
   prod('prod-host-spread-and-runners', [OVER_HOSTS, RUNNERS]),
   prod('prod-two-spreads', TWO_SPREADS),

@@ -72,6 +72,11 @@ export const TO_ZERO: readonly Night[] = [
     { ...WEB, injectedBy: 'injector' },
     { ...IDLE_RUNNER, on: [3], injectedBy: 'injector' },
   ]),
+  // The injector is restarted as the evening begins.
+  dev('dev-slow-injector', [
+    { name: 'injector', namespace: 'mesh', isInjector: true, startSeconds: 90, load: { [-1]: 0, 0: 1 } },
+    { ...WEB, injectedBy: 'injector' },
+  ]),
   dev('dev-late-group', [{ ...WEB, cpu: 3000 }], { late: group(0, 0, { schedules: [LATE] }) }),
   dev('dev-late-group-grows', [{ ...WEB, cpu: 3000 }], {
     late: group(0, 0, { schedules: [{ ...LATE, maxReplicas: 10 }] }),

@@ -105,6 +105,22 @@ describe("a webhook's pod", () => {
   });
 
   it.each([
+    ['have stopped moving', {}, 20],
+    ['have moved for drainWarningSeconds', { drainWarningSeconds: 900 }, 15],
+  ])('stays for a pod that waits its turn under a budget, until the replicas %s', async (_, extra, minutes) => {
+    const bed = evening(1, extra);
+    const web = { ownerName: 'web', ready: true };
+    bed.addPod('n2', 'web', web);
+    bed.world.budgeted.add('web');
+    await did(bed);
+    pass(bed, 9);
+    bed.addPod('n1', 'moved', { ...web, startedAt: (bed.now + 60_000) as EpochMs });
+    pass(bed, minutes - 11);
+    expect(await did(bed)).not.toContain('pod-evicted injector');
+    expect(await did(bed)).toContain('pod-evicted injector');
+  });
+
+  it.each([
     ['a Job', (bed: ScalerBed) => bed.addPod('n2', 'build', { ownerKind: 'Job' })],
     ['a session', (bed: ScalerBed) => bed.addServer('n2', 'Allocated')],
   ])('stays for %s only if no node remains for it', async (_, add) => {

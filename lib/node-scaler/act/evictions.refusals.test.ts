@@ -28,6 +28,7 @@ function addBudgeted(bed: ScalerBed, name: string, fields: Partial<ObservedPod> 
 describe('a drain that a budget has held up for evictionSeconds', () => {
   type Replica = Partial<ObservedPod> & { readonly minutesOld?: number };
   const STARTING: Replica = { ready: false, minutesOld: 1 };
+  const MOVING: Replica[] = [{ minutesOld: 4 }, STARTING];
 
   /** Beside the refused pod on n2, the workload has an old replica on n1, and `others`. */
   async function heldUp(others: readonly Replica[], bed = drainingPool(), isStep = false): Promise<ScalerBed> {
@@ -44,8 +45,12 @@ describe('a drain that a budget has held up for evictionSeconds', () => {
   }
 
   it.each<[string, Replica[]]>([
-    ['a new replica is starting', [STARTING]],
-    ['one replica has moved, and the next is stopping', [{ minutesOld: 8 }, { deleting: true }]],
+    ['one replica has moved, and the next is starting', MOVING],
+    ['one replica has moved, and the next has no node yet', [{ minutesOld: 4 }, { ready: false }]],
+    [
+      'one replica has moved, and the next is stopping',
+      [{ minutesOld: 8 }, { deleting: true, ready: false, minutesOld: 60 }],
+    ],
   ])('waits its turn if %s', async (_, others) => {
     const bed = await heldUp(others);
     expect([(await nextTick(bed)).degraded, await isStuck(bed)]).toEqual(['AsExpected: ', false]);
@@ -53,6 +58,8 @@ describe('a drain that a budget has held up for evictionSeconds', () => {
 
   it.each<[string, Replica[]]>([
     ['the new replica has not got ready in that time', [{ ready: false, minutesOld: 10 }]],
+    ['new replicas start, but none gets ready', [STARTING]],
+    ['a replica keeps crashing while the workload grows', [...MOVING, { ready: false, minutesOld: 30 }]],
     ['the new replica has not started', [{ ready: false }]],
     ['no pod may leave although all replicas are ready', [{ minutesOld: 1 }]],
   ])('is blocked if %s', async (_, others) => {
@@ -64,23 +71,23 @@ describe('a drain that a budget has held up for evictionSeconds', () => {
   });
 
   it('is blocked if the pod of another workload cannot move', async () => {
-    const bed = await heldUp([STARTING]);
+    const bed = await heldUp(MOVING);
     addBudgeted(bed, 'db');
     expect((await nextTick(bed)).degraded).toMatch(/^DrainBlocked/);
   });
 
   it('is blocked if a webhook refuses the eviction too', async () => {
-    const bed = await heldUp([STARTING]);
+    const bed = await heldUp(MOVING);
     expect((await nextTick(bed, refusing('refused', DENIED))).status.degraded).toContain('DrainBlocked');
   });
 
   it('is reported after drainWarningSeconds although the replicas still move', async () => {
-    const bed = await heldUp([STARTING], drainingPool({ drainWarningSeconds: 1200 }));
+    const bed = await heldUp(MOVING, drainingPool({ drainWarningSeconds: 1200 }));
     expect((await nextTick(bed)).degraded).toMatch(/^DrainBlocked/);
   });
 
   it('is stuck in a shrink step although the replicas still move', async () => {
-    expect(await isStuck(await heldUp([STARTING], drainingPool(), true))).toBe(true);
+    expect(await isStuck(await heldUp(MOVING, drainingPool(), true))).toBe(true);
   });
 });
 

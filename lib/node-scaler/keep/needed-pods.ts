@@ -173,7 +173,10 @@ export class NeededPods {
       // A StatefulSet creates the replacement only after the pod has terminated, so wait for that for up to
       // `evictionSeconds`.
       if (pod.deletedAt !== undefined && !hasLasted(pod.deletedAt, spec.evictionSeconds, now)) return true;
-      return !hasLasted(since, spec.evictionSeconds + SCALER.overruledPodSeconds, now);
+      if (!hasLasted(since, spec.evictionSeconds + SCALER.overruledPodSeconds, now)) return true;
+      // Under a budget, a pod may wait its turn for longer.
+      const mayStillWait = !pod.deleting && !hasLasted(since, spec.drainWarningSeconds, now);
+      return mayStillWait && this.#cluster.workloads.areReplicasMoving(pod, spec.evictionSeconds, now);
     };
     const pod = plainPods.find(isLeaving);
     return pod && { pod, kind: 'ordinary' };

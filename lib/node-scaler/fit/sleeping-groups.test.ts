@@ -26,3 +26,26 @@ test('a pod waits for a sleeping group only if that has the zone of its volume',
     false,
   ]);
 });
+
+const GPU = 'eks.amazonaws.com/instance-gpu-name';
+const naming = (key: string, value: string) => [{ key, operator: 'In', values: [value] }];
+
+test.each([
+  ['names that GPU', [], naming(GPU, 'l40s'), 1, false],
+  ['names that GPU, but is at zero too', [], naming(GPU, 'l40s'), 0, true],
+  ['names another GPU', [], naming(GPU, 't4'), 1, true],
+  ['names no GPU', [], [], 1, true],
+  ['names that GPU, as the sleeping one does', naming(GPU, 'l40s'), naming(GPU, 'l40s'), 1, true],
+])(
+  'whether a pod that selects a GPU waits for a sleeping NodePool, if another %s',
+  (_, own, others, replicas, waits) => {
+    const poolWith = (requirements: object[]) =>
+      ({ template: { labels: {}, taints: [], chosenPrefix: 'eks.amazonaws.com/instance-', requirements } }) as never;
+    const groups = [
+      { name: 'evening', spec: anOfficeSpec({ from: '17:00' }), karpenter: poolWith(own) },
+      { name: 'other', spec: aSpec({ replicas }), karpenter: poolWith(others) },
+    ];
+    const [sleeper] = findSleepingGroups(groups, NOW, cronTimes);
+    expect(sleeper?.wouldRun(aPendingPod('model', {}, { nodeSelector: { [GPU]: 'l40s' } }))).toBe(waits);
+  },
+);

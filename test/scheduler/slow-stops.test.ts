@@ -246,6 +246,12 @@ describe('the status counts a replaced task', () => {
   });
 });
 
+it('the status explains a wait for the room of an old task', async () => {
+  const bed = await slowWeb({ cpu: 10 }, { nodes: 1, settings: { stopRelease: 'terminal' } });
+  bed.define('web', { image: 'v2' });
+  expect(reasonOf(await bed.run(60))).toBe('It is waiting for its previous task to stop and free its room.');
+});
+
 describe('a drain', () => {
   async function drained(proxy: ServiceSetup = {}): Promise<Bed> {
     const bed = new Bed();

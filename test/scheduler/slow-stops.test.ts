@@ -154,6 +154,12 @@ describe('a task that has failed its health check, and ignores its stop signal,'
     expect(liveStates(await bed.run(GRACE - 65))).toEqual(['v1 running']);
   });
 
+  it('does not hold back the release that may fix it', async () => {
+    const bed = await hang(await hang(await slowWeb({ update: START_FIRST })));
+    bed.define('web', { image: 'v2' });
+    expect(liveStates(await bed.run(10))).toEqual(['v2 running']);
+  });
+
   it('does not push its successor away from a bind mount in a pool that frees ports at the end', async () => {
     const mounts = [{ type: 'bind' as const, source: '/srv/data', target: '/data' }];
     const bed = await hang(await slowWeb({ mounts, ports: PORT_80 }, { settings: { stopRelease: 'terminal' } }));

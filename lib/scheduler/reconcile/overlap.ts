@@ -8,15 +8,25 @@ import { mayLinger, mayRun, type SlotTask } from './slot-view.ts';
 
 /** Decides whether a slot's next task may start while an earlier one has not ended. */
 
-/** With this many tasks that are slow to stop after failed health checks, a slot waits, so that they cannot fill their node. */
+/**
+ * A slot waits while this many of its tasks are still stopping after failed health checks, so that they cannot fill their
+ * node. Another release does not wait for them, because it may be the fix.
+ */
 const MAX_HUNG_TASKS = 2;
 
-/** True if a successor must not start before this task has ended. */
-export function mustEndFirst(round: Round, slot: Slot, task: SlotTask): boolean {
-  const mayBeAlive = mayRun(task, round.nodes) || mayLinger(task, round.nodes);
-  if (!mayBeAlive || task.preemptedBy !== undefined) return false;
-  const hung = slot.tasks.filter((one) => one.endsAs === 'failed' && mayLinger(one, round.nodes));
-  return hung.length >= MAX_HUNG_TASKS || !mayOverlap(round, slot, task);
+/** A slot's next task. It has no id until it is placed. */
+interface Successor {
+  readonly template: string;
+  readonly taskId?: string;
+}
+
+/** True if `next` must not start before another task of its slot has ended. */
+export function mustWait(round: Round, slot: Slot, next: Successor): boolean {
+  const { nodes } = round;
+  const others = slot.tasks.filter(({ taskId, preemptedBy }) => taskId !== next.taskId && preemptedBy === undefined);
+  const alive = others.filter((task) => mayRun(task, nodes) || mayLinger(task, nodes));
+  const hung = alive.filter(({ endsAs, template }) => endsAs === 'failed' && template === next.template);
+  return hung.length >= MAX_HUNG_TASKS || alive.some((task) => !mayOverlap(round, slot, task));
 }
 
 /**
@@ -31,13 +41,12 @@ function mayOverlap({ definition, progress: { rollout } }: Round, { tasks }: Slo
 }
 
 /** The nodes on which a task that could start at once would wait for an earlier one to leave its fixed port. */
-export function nodesWithPortInUse(round: Round, slot: Slot, { ports }: Template): ReadonlySet<NodeId> {
+export function nodesWithPortInUse(round: Round, slot: Slot, template: string): ReadonlySet<NodeId> {
+  const { ports = [] } = round.templates.get(template) ?? {};
   const hasPort = (task: SlotTask): boolean =>
     task.ports.some(({ value }) => ports.some(({ published }) => published === value));
-  const holders = slot.tasks.filter(
-    (task) => mayLinger(task, round.nodes) && hasPort(task) && !mustEndFirst(round, slot, task),
-  );
-  return new Set(holders.map(({ nodeId }) => nodeId));
+  const holders = slot.tasks.filter((task) => mayLinger(task, round.nodes) && hasPort(task));
+  return new Set(mustWait(round, slot, { template }) ? [] : holders.map(({ nodeId }) => nodeId));
 }
 
 /** True if an agent may hold back a task of this template until a stopping task has left a port, a GPU or a volume. */

@@ -33,9 +33,13 @@ function mayOverlap({ sketch: { mode, update } }: Service): boolean {
   return update?.order === 'start-first' && mode !== 'replicated-job';
 }
 
-/** A rollback has an order of its own, which is stop-first. A slot also waits while two of its tasks hang. */
+/** A rollback has an order of its own, which is stop-first. A slot also waits while two of its tasks of that release hang. */
 function isHeldNeedlessly(facts: Facts, { isHeldBack, dismissedAt, end, release, service, slot }: Container): boolean {
-  if (!isHeldBack || service.containers.filter((one) => one.slot === slot && seemsToHang(facts, one)).length > 1)
+  if (
+    !isHeldBack ||
+    service.containers.filter((one) => one.slot === slot && one.release === release && seemsToHang(facts, one)).length >
+      1
+  )
     return false;
   const isBad = service.containers.some((one) => one.release === service.release && hasFailed(one));
   const isRollback = service.sketch.update?.failureAction === 'rollback' && (isBad || release !== service.release);

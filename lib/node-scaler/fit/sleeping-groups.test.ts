@@ -34,6 +34,7 @@ test.each([
   ['names that GPU', [], naming(GPU, 'l40s'), 1, false],
   ['names that GPU, but is at zero too', [], naming(GPU, 'l40s'), 0, true],
   ['names another GPU', [], naming(GPU, 't4'), 1, true],
+  ['only rules out another GPU', [], [{ key: GPU, operator: 'NotIn', values: ['k80'] }], 1, true],
   ['names no GPU', [], [], 1, true],
   ['names that GPU, as the sleeping one does', naming(GPU, 'l40s'), naming(GPU, 'l40s'), 1, true],
 ])(

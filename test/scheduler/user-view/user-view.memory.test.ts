@@ -44,3 +44,12 @@ it.each([
 ])('%s', async (_name, seed) => {
   expect([...(await play(drawQuickStory(seed))).breaches.keys()]).toEqual([]);
 });
+
+it.each([
+  ['a drain moves a rolled-back service in the order of its updates', 1_353_414_399],
+  ['a drain during a rollback follows the order of the rollback', 44_226_744],
+  ['the hung tasks of a removed service count when it is applied again', 44_228_584],
+  ['a start-first move that was called off begins with the first delay again', 44_229_151],
+])('%s', async (_name, seed) => {
+  expect([...(await play(drawStory(seed))).breaches.keys()]).toEqual([]);
+});

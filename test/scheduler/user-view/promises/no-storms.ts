@@ -55,10 +55,17 @@ export class NoStorms implements Watcher {
   }
 }
 
-/** The slot's failures in a row. A change of the service, or a task that was stopped while it waited, ends the row. */
-function failuresBefore({ previous, release, service }: Container): number {
+/**
+ * The slot's failures in a row. A change of the service ends the row. So does a task that was stopped while it waited, and
+ * a start-first move that was called off.
+ */
+function failuresBefore(container: Container): number {
+  const { release, service } = container;
+  const isStartFirst = service.sketch.update?.order === 'start-first';
+  const beforeOf = ({ previous, placedAt }: Container) =>
+    isStartFirst && (previous?.dismissedAt ?? placedAt) < placedAt ? undefined : previous;
   let failures = 0;
   const counts = (one: Container) => hasFailed(one) && one.release === release && one.placedAt > service.changedAt;
-  for (let one = previous; one && counts(one); one = one.previous) failures++;
+  for (let one = beforeOf(container); one && counts(one); one = beforeOf(one)) failures++;
   return failures;
 }

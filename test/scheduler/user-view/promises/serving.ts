@@ -29,15 +29,16 @@ export class Serving implements Watcher {
   }
 
   *decided({ dismissed }: Decision): Iterable<string> {
-    for (const { service, slot, release } of dismissed.filter(servesWell)) {
+    for (const { service, slot } of dismissed.filter(servesWell)) {
       const { mode, replicas, update = {} } = service.sketch;
       const kept = keptSlots(service);
       if (service.isRemoved || mode === 'replicated-job' || !kept.has(slot)) continue;
       const left = service.containers.filter((one) => one.dismissedAt === undefined);
       if (left.some((one) => one.slot === slot && one.startedAt !== undefined)) continue;
-      // A rollback has an order of its own, which is stop-first.
-      const isRolledBack = left.some((one) => one.slot === slot && one.release.number < release.number);
-      if (update.order === 'start-first' && !isRolledBack) yield `${slot} is stopped before its new task serves`;
+      // A rollback has an order of its own, which is stop-first. A drain follows it too until the rollback has finished.
+      const isRollback =
+        update.failureAction === 'rollback' && /rolling-back|paused/.test(this.#facts.shownStatus(service).condition);
+      if (update.order === 'start-first' && !isRollback) yield `${slot} is stopped before its new task serves`;
       const others = [...kept].filter((other) => other !== slot);
       const isLast = others.every((other) => isKnownDown(this.#facts, service, other));
       const awaited = left.find((one) => one.slot !== slot && isExpected(one) && !one.machine.isDraining);

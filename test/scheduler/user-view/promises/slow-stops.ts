@@ -35,11 +35,9 @@ function mayOverlap({ sketch: { mode, update } }: Service): boolean {
 
 /** A rollback has an order of its own, which is stop-first. A slot also waits while two of its tasks of that release hang. */
 function isHeldNeedlessly(facts: Facts, { isHeldBack, dismissedAt, end, release, service, slot }: Container): boolean {
-  if (
-    !isHeldBack ||
-    service.containers.filter((one) => one.slot === slot && one.release === release && seemsToHang(facts, one)).length >
-      1
-  )
+  if (!isHeldBack) return false;
+  const earlier = [...new Set([...service.containers, ...facts.alive])];
+  if (earlier.filter((one) => one.slot === slot && one.release === release && seemsToHang(facts, one)).length > 1)
     return false;
   const isBad = service.containers.some((one) => one.release === service.release && hasFailed(one));
   const isRollback = service.sketch.update?.failureAction === 'rollback' && (isBad || release !== service.release);

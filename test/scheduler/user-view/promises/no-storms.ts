@@ -57,13 +57,15 @@ export class NoStorms implements Watcher {
 
 /**
  * The slot's failures in a row. A change of the service ends the row. So does a task that was stopped while it waited, and
- * a start-first move that was called off.
+ * a start-first move that was called off for lack of room.
  */
 function failuresBefore(container: Container): number {
   const { release, service } = container;
   const isStartFirst = service.sketch.update?.order === 'start-first';
-  const beforeOf = ({ previous, placedAt }: Container) =>
-    isStartFirst && (previous?.dismissedAt ?? placedAt) < placedAt ? undefined : previous;
+  const beforeOf = ({ previous, placedAt }: Container) => {
+    const mayHaveLackedRoom = (previous?.dismissedAt ?? placedAt) < placedAt || previous?.machine.hasDrained;
+    return isStartFirst && mayHaveLackedRoom ? undefined : previous;
+  };
   let failures = 0;
   const counts = (one: Container) => hasFailed(one) && one.release === release && one.placedAt > service.changedAt;
   for (let one = beforeOf(container); one && counts(one); one = beforeOf(one)) failures++;

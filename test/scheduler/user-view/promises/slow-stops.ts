@@ -23,8 +23,9 @@ export class SlowStops implements Watcher {
       const held = mayOverlap(service) && service.containers.find((one) => isHeldNeedlessly(facts, one));
       if (held) yield `${held.slot} is held back for a stopping task, though it is start-first`;
       if (hadFault || service.containers.some(({ release }) => release.quality !== 'good')) continue;
-      const { condition, summary } = facts.shownStatus(service);
-      if (/paused|roll/.test(condition)) yield `the good release of ${service.sketch.name} has failed: ${summary}`;
+      const { summary } = facts.shownStatus(service);
+      if (summary.includes('did not run within'))
+        yield `the good release of ${service.sketch.name} has missed its deadline: ${summary}`;
     }
   }
 }

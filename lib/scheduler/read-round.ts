@@ -136,8 +136,7 @@ export class RoundReader {
     const mayHideStoppedTasks = snapshot.settings.stopRelease === 'terminal' && isUnderWay(rollout);
     const isNeeded = (node: SchedulerNode): boolean =>
       slots.some(({ nodeId }) => nodeId === node.nodeId) || (mayHideStoppedTasks && taskCountOn(node, serviceId) > 0);
-    const draining =
-      mode === 'global' ? snapshot.nodes.flatMap((node) => (node.drain && isNeeded(node) ? node.nodeId : [])) : [];
+    const draining = mode === 'global' ? snapshot.nodes.filter((node) => node.drain && isNeeded(node)) : [];
     const [drained, volumes] = await Promise.all([
       readDrained(store, pool, draining),
       this.#readVolumes(slotVolumeNames(serviceId, slots, templates)),

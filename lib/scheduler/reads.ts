@@ -29,18 +29,19 @@ export async function readTemplates(
 
 /**
  * Returns the draining nodes on which only global tasks still hold resources, each with its other tasks that are still
- * stopping.
+ * stopping. A node that is down has none, because nobody would report their ends.
  */
 export async function readDrained(
   store: SchedulerStore,
   pool: PoolName,
-  draining: readonly NodeId[],
+  draining: SchedulerSnapshot['nodes'],
 ): Promise<Map<NodeId, Task[]>> {
-  const read = await Promise.all(draining.map((nodeId) => store.readTasksOfNode(pool, nodeId)));
+  const read = await Promise.all(draining.map(({ nodeId }) => store.readTasksOfNode(pool, nodeId)));
   return new Map(
-    draining.flatMap((nodeId, at) => {
+    draining.flatMap(({ nodeId, status }, at) => {
       const others = (read[at] ?? []).filter(({ toleratesDrain }) => !toleratesDrain);
-      return others.every(({ released }) => released) ? [[nodeId, others.filter(isStopping)] as const] : [];
+      const stopping = status === 'down' ? [] : others.filter(isStopping);
+      return others.every(({ released }) => released) ? [[nodeId, stopping] as const] : [];
     }),
   );
 }

@@ -291,6 +291,13 @@ describe('a drain', () => {
     expect(bed.where('web')).not.toContain(node);
   });
 
+  it('waits for nothing on a node that goes down', async () => {
+    const bed = await drained();
+    bed.changeNode(bed.nodes.find(({ drain }) => drain)?.nodeId as string, { status: 'down' });
+    expect((await bed.run(60)).where('proxy')).toEqual(bed.where('web'));
+    expect((await bed.run(GRACE)).queue).toEqual([]);
+  });
+
   it('still updates that service meanwhile', async () => {
     const bed = await drained();
     bed.define('proxy', { image: 'v2' });

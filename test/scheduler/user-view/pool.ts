@@ -133,7 +133,7 @@ export class Pool extends Bed implements Facts {
     if (!NOTICED_AFTER[fault]) return;
     for (const container of here) {
       if (container.startedAt !== undefined) this.#end(container, 'interrupted');
-      container.dueAt = undefined;
+      Object.assign(container, { dueAt: undefined, isHeldBack: false });
       container.goneAt &&= Math.min(container.goneAt, this.time);
     }
   }

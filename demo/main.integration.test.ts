@@ -56,12 +56,20 @@ async function trace(nodes: string, tasks: string): Promise<[string, string, str
   return ['--nodes', nodesFile, '--tasks', tasksFile];
 }
 
-test('without options, prints the lines that the manual quotes and ends with the next command', async () => {
+test('without options, says what each job has done, and ends with the next command', async () => {
   const { status, stdout, stderr } = await start().ended;
   expect(status, stdout + stderr).toBe(0);
-  const page = await readFile(join(import.meta.dirname, '../docs/getting-started.md'), 'utf8');
-  const quoted = (/```text\n(1\. .*?)\n```/s.exec(page)?.[1] ?? '').split('\n');
-  expect(stdout.split('\n').filter((line) => quoted.includes(line))).toEqual(quoted);
+  const expected = [
+    '1. The plan applier never gives a node more than it can hold',
+    '   > 60 tasks ran at once, and the fullest node had 4 of its 4 CPUs in use.',
+    '2. The plan applier takes a node out of use when plans for it keep being rejected',
+    '   > After 40 rejected plans, bad-node is ineligible for new tasks.',
+    '3. The task reaper deletes old tasks, so that their history stays within a limit',
+    '   > Old tasks stored after each crash: 1, 2, 3, 3, 3, 3, 3, 3.',
+    '4. The node scaler sizes a Kubernetes node group by a schedule, and waits for running games',
+    '   > 18:11  Berth removes 2 nodes. It keeps 1, with 1 game still running.',
+  ];
+  expect(stdout.split('\n').filter((line) => expected.includes(line))).toEqual(expected);
   expect(stdout).toMatch(/ npm run berth -- up --write-env berth.env --kubeconfig kubeconfig.yaml --no-agones\n$/);
   expect(await leftBehind()).toEqual([]);
 });

@@ -57,6 +57,7 @@ const ARGUMENTS: Readonly<Record<string, string>> = {
   'scaler override': 'workers --replicas 0 --for 1h',
   'scaler pause': 'workers',
   'scaler resume': 'workers',
+  'service restart': 's_web --detach',
   'service rollback': 's_web --detach',
   'service show': 's_web',
   'task history': 's_web#1',

@@ -291,6 +291,20 @@ describe('a drain', () => {
     expect(bed.where('web')).not.toContain(node);
   });
 
+  it('goes by the ports of the release that a global service was rolled back to', async () => {
+    const bed = await slowWeb({ update: START_FIRST });
+    const { agent: slow } = bed;
+    bed.agent = (task, usual) => (task.serviceId === 'web' ? slow(task, usual) : usual);
+    cannotStart(bed, (task) => bed.imageOf(task) === 'v2', 'failed');
+    bed.define('proxy', { mode: 'global', ports: PORT_80, update: { failureAction: 'rollback' } });
+    await bed.run(60);
+    bed.define('proxy', { image: 'v2' });
+    expect((await bed.run(60)).status('proxy').condition).toBe('rolled-back');
+    bed.reap();
+    bed.changeNode(bed.where('web')[0] as string, { drain: true });
+    expect((await bed.run(10)).where('proxy')).toEqual(bed.where('web'));
+  });
+
   it('waits for nothing on a node that goes down', async () => {
     const bed = await drained();
     bed.changeNode(bed.nodes.find(({ drain }) => drain)?.nodeId as string, { status: 'down' });

@@ -22,6 +22,7 @@ import type { Intercept } from '../../../test/doubles/scaler/world.ts';
 import { CallError } from '../../errors.ts';
 import { SCALER } from '../../settings/settings.ts';
 import type { EpochMs } from '../../time.ts';
+import { ZONE_LABEL } from '../fit/pod-fit.ts';
 import { NODE_ANNOTATIONS } from '../state/annotations.ts';
 
 const pendingDeleteOf = ({ world }: ScalerBed, node: string): string | undefined =>
@@ -452,5 +453,22 @@ describe('a drained machine whose Node is gone', () => {
     const { intercept, times } = failing(operation, 'throttled', from);
     expect(await did(bed, intercept)).toEqual([]);
     expect(times(operation)).toBe(from);
+  });
+});
+
+describe('a node that is not ready, and has the only volume of its zone,', () => {
+  it.each([
+    ['keeps the desired capacity for a successor', ['a', 'b'], 2],
+    ['lowers the desired capacity if its group has left that zone', ['a', 'c'], 1],
+  ])('%s', async (_, launchZones, desired) => {
+    const bed = drainingPool();
+    const labels = { ...bed.world.nodes.get('n2')?.labels, [ZONE_LABEL]: 'b' };
+    bed.changeNode('n2', { labels });
+    changeGroup(bed, { launchZones });
+    bed.setReady('n2', false);
+    bed.addPod('n2', 'db', { hasClaim: true, deleting: true, deletedAt: (bed.now - 3_600_000) as EpochMs });
+    pass(bed, 20);
+    expect(await did(bed)).toEqual(removalOf('n2'));
+    expect(bed.world.group?.desired).toBe(desired);
   });
 });

@@ -1,0 +1,183 @@
+import { describe, expect, it } from 'vitest';
+import {
+  aGamePod,
+  aGroup,
+  ago,
+  aNode,
+  aPendingPod,
+  aPool,
+  aPoolNode,
+  aPoolState,
+  aSnapshot,
+  aSpec,
+} from '../../../test/beds/scaler-plain.ts';
+import { ZONE_LABEL } from '../fit/pod-fit.ts';
+import { NOT_TO_BE_SCALED_DOWN } from '../state/annotations.ts';
+import { sumOfGroups } from '../state/node-groups.ts';
+import type { PoolNode } from '../state/node-pool.ts';
+import type { ObservedNode, PoolState } from '../state/observation.ts';
+import { withSuccessors } from './replaced-zones.ts';
+import { planDown } from './scale-down.ts';
+
+function inZone(
+  name: string,
+  zone: string,
+  fields: Partial<PoolNode> = {},
+  node: Partial<ObservedNode> = {},
+): PoolNode {
+  const labels = { [ZONE_LABEL]: zone };
+  return aPoolNode(name, { node: aNode(name, { labels, allocatable: { cpu: '4' }, ...node }), ...fields });
+}
+
+const DATABASE = { plainPods: [aGamePod('any', { ownerKind: 'StatefulSet', labels: {}, hasClaim: true })] };
+const GAME = { protectedServers: 1 };
+const DRAINING = { class: 'draining', cordonedAt: ago(10) } as const;
+const AT_RISK = { ...DRAINING, trouble: { kind: 'at-risk', what: 'scheduled maintenance' } } as const;
+const NEW = { createdAt: ago(12) };
+const ROTATES = { spec: aSpec({ rotate: { olderThanSeconds: 3600 } }) };
+const ZONES = { launchZones: ['a', 'b', 'c'] };
+const GROUP = aGroup(['n1', 'n2', 'n3', 'n4', 'n5'], ZONES);
+
+const waitsFor = (zone: string) => aPendingPod('db', { hasClaim: true }, { volumeZones: [zone] });
+
+describe('the termination of a drained node', () => {
+  interface Scene extends Partial<PoolState> {
+    readonly leaving?: readonly PoolNode[];
+    readonly active?: readonly PoolNode[];
+    readonly pods?: PoolState['snapshot']['pods'];
+    readonly target?: number;
+  }
+
+  /** By default, n3 in zone c has been replaced by n4 in zone a, and a database waits for zone c. */
+  function nodesWithSuccessors({
+    leaving = [inZone('n3', 'c', AT_RISK)],
+    active = [inZone('n1', 'a', DATABASE), inZone('n2', 'b', DATABASE), inZone('n4', 'a', {}, NEW)],
+    pods = [waitsFor('c')],
+    target = active.length,
+    ...fields
+  }: Scene): string[] {
+    const state = aPoolState({ group: GROUP, snapshot: aSnapshot({ pods }), ...fields });
+    const removals = { planned: leaving.map((node) => ({ kind: 'remove', node }) as const), findings: [] };
+    const { planned } = withSuccessors(removals, state, aPool([...active, ...leaving]), target);
+    expect(planned).toMatchObject(removals.planned);
+    return planned.flatMap((action) => (action.kind === 'remove' && action.keepsSize ? [action.node.node.name] : []));
+  }
+
+  const listed = (ownZones: readonly string[], otherZones: readonly string[]) => {
+    const own = aGroup(['n3'], { launchZones: ownZones });
+    const other = aGroup(['n1', 'n2', 'n4'], { launchZones: otherZones });
+    return sumOfGroups(new Map(Object.entries({ other, own })));
+  };
+  const awayFrom = (name: string) =>
+    aSpec({ config: { nodegroups: 'other,own' }, rotate: { awayFrom: name, olderThanSeconds: 86_400 } });
+
+  it.each<[string, Scene]>([
+    ['it was at risk, and a database waits for its zone', {}],
+    ['it was rotated', { leaving: [inZone('n3', 'c', DRAINING)], ...ROTATES }],
+    ['its database has not been evicted yet', { leaving: [inZone('n3', 'c', { ...AT_RISK, ...DATABASE })], pods: [] }],
+    [
+      'it is not ready, and still has its database',
+      { leaving: [inZone('n3', 'c', { ...DRAINING, ...DATABASE }, { ready: false })], pods: [] },
+    ],
+    ['its group is one of a list', { group: listed(['c'], ['a', 'b']), spec: awayFrom('other') }],
+    ['it is new, but its replacement is newer', { leaving: [inZone('n3', 'c', AT_RISK, { createdAt: ago(13) })] }],
+    ['it is new, but so is a node that came with it', { leaving: [inZone('n3', 'c', AT_RISK, NEW)] }],
+    [
+      'it is the newest node, and has served for joinSeconds',
+      { leaving: [inZone('n3', 'c', AT_RISK, { createdAt: ago(25) })], active: [inZone('n1', 'a')] },
+    ],
+    [
+      'another database can move to a node with a game',
+      { active: [inZone('n1', 'a', DATABASE), inZone('n4', 'a', GAME)] },
+    ],
+  ])('has a successor launched if %s', (_, scene) => {
+    expect(nodesWithSuccessors(scene)).toEqual(['n3']);
+  });
+
+  it.each<[string, Scene]>([
+    ['no pod has a volume in its zone', { pods: [waitsFor('b')] }],
+    ['the waiting pod has no volume', { pods: [aPendingPod('web')] }],
+    ['the waiting pod deserves no node', { pods: [{ ...waitsFor('c'), priority: -100 }] }],
+    [
+      'the waiting pod does not tolerate the group',
+      { group: { ...GROUP, taints: [{ key: 'gpu', effect: 'NoSchedule' }] } },
+    ],
+    ['it goes only because the group shrinks', { leaving: [inZone('n3', 'c', { ...DRAINING, ...DATABASE })] }],
+    [
+      'it goes because it is unusable',
+      { leaving: [inZone('n3', 'c', { ...DRAINING, trouble: { kind: 'unusable', what: 'a taint' } })] },
+    ],
+    ['its database fits on the replacement', { leaving: [inZone('n3', 'a', { ...AT_RISK, ...DATABASE })], pods: [] }],
+    ['the group has only one zone', { group: { ...GROUP, launchZones: ['c'] } }],
+    ['the provider has no group', { group: undefined }],
+    ['the group has left its zone', { group: { ...GROUP, launchZones: ['a', 'b'] } }],
+    ['only another group of the list has its zone', { group: listed(['a'], ['b', 'c']) }],
+    ['its group is being emptied', { group: listed(['c'], ['a', 'b']), spec: awayFrom('own') }],
+    ["the day's machine hours are spent", { budgetSpent: true }],
+    [
+      'it is the newest node, and was cordoned soon after it joined',
+      { leaving: [inZone('n3', 'c', AT_RISK, { createdAt: ago(24) })], active: [inZone('n1', 'a')] },
+    ],
+    [
+      'each other node has a database in its own zone',
+      { active: [inZone('n1', 'a', DATABASE), inZone('n2', 'b', DATABASE)] },
+    ],
+    ['each other node has a game', { active: [inZone('n1', 'a', { ...GAME, ...DATABASE }), inZone('n4', 'a', GAME)] }],
+    [
+      'the only other node must not be removed',
+      { active: [inZone('n1', 'a', {}, { annotations: { [NOT_TO_BE_SCALED_DOWN]: 'true' } })] },
+    ],
+    ['the spare node has to go anyway', { target: 2 }],
+    ['the spare node has not joined yet', { active: [inZone('n1', 'a', DATABASE)], target: 2 }],
+  ])('lowers the desired capacity if %s', (_, scene) => {
+    expect(nodesWithSuccessors(scene)).toEqual([]);
+  });
+
+  it.each([
+    [0, []],
+    [2, ['n3']],
+    [3, ['n3', 'n5']],
+  ])('has as many successors launched as a target of %i has spare nodes', (target, names) => {
+    const leaving = [inZone('n3', 'c', AT_RISK), inZone('n5', 'c', AT_RISK)];
+    const active = [inZone('n1', 'a', DATABASE), inZone('n2', 'a'), inZone('n4', 'a')];
+    expect(nodesWithSuccessors({ leaving, active, target })).toEqual(names);
+  });
+
+  it('does not count a spare node twice because it has both a game and a database', () => {
+    const active = [
+      inZone('n1', 'a', { ...GAME, plainPods: [{ ...waitsFor('a'), requests: { cpu: 5000, memory: 0 } }] }),
+    ];
+    expect(nodesWithSuccessors({ active: [...active, inZone('n4', 'b')] })).toEqual(['n3']);
+  });
+});
+
+describe('a new, empty node above the target', () => {
+  function cordoned(fields: Partial<PoolState>, node: Partial<ObservedNode> = NEW, target = 1): string[] {
+    const pool = aPool([inZone('n1', 'a', DATABASE), inZone('n2', 'c', {}, node)]);
+    const state = aPoolState({
+      group: aGroup(['n1', 'n2'], ZONES),
+      snapshot: aSnapshot({ pods: [waitsFor('c')] }),
+      ...fields,
+    });
+    return planDown(state, pool, target).planned.flatMap((action) => ('node' in action ? [action.node.node.name] : []));
+  }
+
+  const large = { ...waitsFor('c'), requests: { cpu: 5000, memory: 0 } };
+  const resident = aGamePod('n2', { ownerKind: 'DaemonSet', requests: { cpu: 3500, memory: 0 } });
+
+  it('stays while a pod with a volume in its zone waits for it, and no other node goes meanwhile', () => {
+    expect(cordoned({ snapshot: aSnapshot({ pods: [large, waitsFor('c')] }) })).toEqual([]);
+  });
+
+  it.each<[string, Partial<PoolState>, Partial<ObservedNode>?]>([
+    ['the pod has not come within joinSeconds', {}, { createdAt: ago(15) }],
+    ['the pod does not fit on it', { snapshot: aSnapshot({ pods: [waitsFor('c'), resident] }) }],
+    ['the group has only one zone', { group: aGroup(['n1', 'n2'], { launchZones: ['c'] }) }],
+  ])('is drained if %s', (_, fields, node) => {
+    expect(cordoned(fields, node)).toEqual(['n2']);
+  });
+
+  it('is drained with all others at a target of 0', () => {
+    expect(cordoned({}, NEW, 0)).toEqual(['n2', 'n1']);
+  });
+});

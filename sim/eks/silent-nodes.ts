@@ -37,13 +37,22 @@ export class SilentNodes {
 
   /** Cuts off one zone or all, where no machine can join either. The nodes' leases expire now. Returns the repair. */
   cutOff(zone?: string): () => void {
-    const { store, agenda, machines } = this.#parts;
-    const allowJoins = machines.delayJoins(zone);
-    const nodes = () => store.list('nodes').filter((node) => zone === undefined || zoneOf(node) === zone);
+    const allowJoins = this.#parts.machines.delayJoins(zone);
+    const reconnect = this.silence((node) => zone === undefined || zoneOf(node) === zone);
+    return () => {
+      allowJoins();
+      reconnect();
+    };
+  }
+
+  /** Cuts off only the nodes that match, as when their kubelets hang. Returns the repair. */
+  silence(matches: (node: KubeObject) => boolean): () => void {
+    const { store, agenda } = this.#parts;
+    const nodes = () => store.list('nodes').filter(matches);
     let isOver = false;
     const monitor = (): boolean => {
       if (isOver) return true;
-      for (const node of nodes()) if (isReady(node) || !this.has(node.metadata.name)) this.#silence(node);
+      for (const node of nodes()) if (isReady(node) || !this.has(node.metadata.name)) this.#expireLease(node);
       for (const node of nodes()) this.#taintAndEvict(node);
       return false;
     };
@@ -51,12 +60,11 @@ export class SilentNodes {
     agenda.repeat(TIMINGS.pollSeconds, monitor);
     return () => {
       isOver = true;
-      allowJoins();
       for (const node of nodes()) this.#recover(node);
     };
   }
 
-  #silence(node: KubeObject): void {
+  #expireLease(node: KubeObject): void {
     const { store, agenda } = this.#parts;
     this.#names.add(node.metadata.name);
     this.#setReady(node, 'Unknown');

@@ -21,6 +21,9 @@ const OUTAGES_IN_CI = [
   'outage/data/drain/api-server/4',
   'outage/data/drain/auto-scaling/4',
   'outage/data/drain/dynamodb/4',
+  'outage/databases/peak/maintenance/90',
+  'outage/databases/peak/rotation/90',
+  'outage/databases/peak/not-ready/90',
 ];
 const rows = readRows(TABLE);
 const sample = CASES.filter(

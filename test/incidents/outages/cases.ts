@@ -15,7 +15,8 @@ type Moment = keyof typeof MOMENTS;
 type LayoutName = keyof typeof LAYOUTS;
 type Choice = readonly [layout: LayoutName, moment: Moment, causes: readonly Cause[], minutes: readonly number[]];
 
-const ALL = Object.keys(CAUSES) as Cause[];
+const REPLACEMENTS: Cause[] = ['maintenance', 'rotation', 'not-ready'];
+const ALL = (Object.keys(CAUSES) as Cause[]).filter((cause) => !REPLACEMENTS.includes(cause));
 const JOINS: Cause[] = ['join-late', 'join-never'];
 const SILENCES: Cause[] = ['silent-zone', 'silent-nodes'];
 const REFUSALS: Cause[] = ['webhook', 'refused-pods'];
@@ -23,7 +24,7 @@ const SERVICES: Cause[] = ['api-server', 'auto-scaling', 'dynamodb', 'ledger-wri
 /** From the evening until an hour after the wake. */
 const OVERNIGHT = 840;
 
-/** All combinations would take hours. One layout meets every cause, and the others meet those that they make harder. */
+/** All combinations would take hours. One layout meets every outage, and the others meet those that they make harder. */
 const CHOICES: readonly Choice[] = [
   ['data', 'wake', ALL, [30]],
   ['data', 'peak', ALL, [30]],
@@ -55,6 +56,8 @@ const CHOICES: readonly Choice[] = [
   ['karpenter', 'peak', ['join-never', 'silent-zone', 'quota'], [30]],
   ['karpenter', 'drain', SILENCES, [4, 30]],
   ['karpenter', 'drain', ['api-server', 'webhook'], [30]],
+  ['databases', 'peak', REPLACEMENTS, [90]],
+  ['full-databases', 'peak', REPLACEMENTS, [180]],
 ];
 
 export interface OutageCase {

@@ -21,7 +21,11 @@ export const POLICY: App = {
   ],
 };
 
+/** The cause `rotation` needs a group that rotates the nodes with this annotation. */
+export const ROTATE = 'example.com/rotate';
+
 type Repair = () => void;
+const NO_REPAIR: Repair = () => undefined;
 
 /** Each begins an outage, and returns the function that ends it. */
 export const CAUSES = {
@@ -83,6 +87,28 @@ export const CAUSES = {
 
   /** The function is not invoked. */
   function: (_, ticker) => change(ticker, 'isStopped', true),
+
+  /** AWS schedules maintenance for the machine of the last zone. The simulator prefers the other zones in a tie. */
+  maintenance({ cluster: { machines } }) {
+    for (const { instance, zone } of machines.list())
+      if (zone === ZONES[2]) machines.announce(instance, 'scheduled-change');
+    return NO_REPAIR;
+  },
+
+  /** Every node gets the annotation `ROTATE`, as for a new AMI. */
+  rotation({ cluster: { store } }) {
+    for (const { metadata, ...node } of store.list('nodes')) {
+      const annotations = { ...metadata.annotations, [ROTATE]: 'true' };
+      store.update('nodes', { ...node, metadata: { ...metadata, annotations } });
+    }
+    return NO_REPAIR;
+  },
+
+  /** The kubelet of the last zone's node hangs, and its machine passes EC2's health checks. New machines join as usual. */
+  'not-ready'({ cluster: { machines, silentNodes } }) {
+    const hung = machines.list().find(({ zone }) => zone === ZONES[2]);
+    return silentNodes.silence(({ metadata }) => metadata.name === hung?.node);
+  },
 } satisfies Record<string, (bed: NightBed, ticker: Ticker) => Repair>;
 
 export type Cause = keyof typeof CAUSES;
@@ -93,7 +119,7 @@ function failRequests({ world }: NightBed, ticker: Ticker, rule: FaultRule): Rep
 }
 
 function failKarpenter({ karpenter }: NightBed, failure: Karpenter['failure']): Repair {
-  return karpenter === undefined ? () => undefined : change(karpenter, 'failure', failure);
+  return karpenter === undefined ? NO_REPAIR : change(karpenter, 'failure', failure);
 }
 
 function change<Owner, Key extends keyof Owner>(owner: Owner, key: Key, value: Owner[Key]): Repair {

@@ -2,6 +2,7 @@ import { CONTROLLER, IN_POOL } from '../../beds/scaler-karpenter.ts';
 import { ZONES } from '../../beds/scaler-workloads.ts';
 import { type App, each, type Group, group, HOURS, inGroup } from '../../nights/night.ts';
 import { minuteOf } from '../calendar.ts';
+import { ROTATE } from './causes.ts';
 import type { Job } from './jobs.ts';
 import type { OutageScene } from './play.ts';
 
@@ -44,6 +45,19 @@ const JOBS: readonly Job[] = [
   { name: 'report', from: minuteOf(TUESDAY, '18:50'), minutes: 35 },
 ];
 
+/** An exact size in three zones, with a database on each node. All pods need 90 seconds to start. */
+function databases(nodes: number, cpu: number): Layout {
+  const apps = [
+    ...each(nodes).map((at) => ({ ...DB, name: `db-${at}`, on: [at], cpu })),
+    { name: 'web', on: each(nodes) },
+  ];
+  return {
+    groups: { workers: { nodes, replicas: nodes, rotate: { annotation: ROTATE }, replaceNotReady: true } },
+    apps: apps.map((app) => ({ ...app, startSeconds: 90 })),
+    servesAllDay: true,
+  };
+}
+
 export const LAYOUTS = {
   plain: { groups: { workers: office(3) }, apps: [WEB] },
   data: { groups: { workers: office(3) }, apps: APPS, jobs: JOBS },
@@ -81,6 +95,9 @@ export const LAYOUTS = {
     apps: APPS,
     jobs: JOBS,
   },
+  databases: databases(3, 1100),
+  /** No node has room for a second database. */
+  'full-databases': databases(6, 2200),
   /** The only controller runs in the first zone. The NodePool's nodes have no zone, so `silent-zone` spares them. */
   karpenter: {
     groups: { system: group(2, 0) },

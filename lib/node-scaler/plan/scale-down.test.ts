@@ -77,7 +77,7 @@ describe("the number of cordoned nodes is limited by the group's minimum size", 
   it('minus machines that are being removed and have no node', () => {
     const nodes = active(3);
     const orphans = [{ node: 'n9', uid: 'uid-n9', instance: instanceOn('n9'), since: NOW }];
-    expect(cordonedOf(poolStateOf(nodes, { desired: 3, min: 2 }), nodes, 2, { orphans })).toEqual([]);
+    expect(cordonedOf(poolStateOf(nodes, { desired: 4, min: 3 }), nodes, 2, { orphans })).toEqual([]);
   });
 
   it('except with a provider that has no minimum', () => {

@@ -62,6 +62,12 @@ describe('the evaluation of a pool', () => {
     expect((await messagesOf(bed)).sort()).toEqual(['early early#1 n1', 'high high#1 n1', 'last last#1 n1']);
   });
 
+  it('wakes only as many replicas as fit on the first node of an empty pool', async () => {
+    const bed = await withWeb({ replicas: 20, cpu: 5 }, { nodes: 0 });
+    bed.register('n1');
+    expect(await messagesOf(bed, { nodes: ['n1'] })).toEqual(['web web#1 web#2 n1']);
+  });
+
   it('leaves the room of a global service out', async () => {
     const bed = await withWeb({ replicas: 2, cpu: 5 }, { nodes: 0 });
     bed.define('logs', { mode: 'global', cpu: 1 });

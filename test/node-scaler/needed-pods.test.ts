@@ -136,6 +136,11 @@ describe("a webhook's pod", () => {
     ['the hold annotation', (bed: ScalerBed) => bed.annotate('n2', NODE_ANNOTATIONS.hold, 'core dump')],
     ["a Deployment's do-not-evict pod", (bed: ScalerBed) => bed.addPod('n2', 'pinned', MARKED)],
     [
+      "a Deployment's do-not-evict pod that is stuck in Terminating",
+      (bed: ScalerBed) =>
+        bed.addPod('n2', 'pinned', { ...MARKED, deleting: true, deletedAt: (bed.now - 3_600_000) as EpochMs }),
+    ],
+    [
       'the cordon of a deleted GameServerNode',
       (bed: ScalerBed) => bed.annotate('n2', NODE_ANNOTATIONS.cordonedBy, 'other'),
     ],

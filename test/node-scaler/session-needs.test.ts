@@ -244,6 +244,14 @@ describe.each([
     expect(actions.filter((action) => action.startsWith('machine-ended'))).toHaveLength(1);
   });
 
+  it("does not stay for a Deployment's do-not-evict pod that is stuck in Terminating", async () => {
+    const bed = shrinking(2, 0);
+    const annotations = { [POD_ANNOTATIONS.doNotDisrupt]: 'true' };
+    bed.addPod('n1', 'worker', { annotations, deleting: true, deletedAt: (bed.now - 60 * MINUTE_MS) as EpochMs });
+    bed.addPod('n2', 'only', fields);
+    expect(await did(bed)).toEqual(['pod-evicted only']);
+  });
+
   it('is evicted if a remaining node has room for it', async () => {
     const bed = shrinking(3, 1);
     addGame(bed, 'n2');

@@ -5,7 +5,9 @@ import { afterAll, expect, onTestFinished, test } from 'vitest';
 import { BerthControlPlane } from '../../../infra/constructs/index.ts';
 import { initApp } from '../../../infra/init/index.ts';
 import { PACKAGE_ROOT } from '../../../lib/installation/root.ts';
+import { clusterOf } from '../../../lib/kubernetes/cluster.ts';
 import type { Machine } from '../../../sim/eks/machines.ts';
+import type { KubeObject } from '../../../sim/kubernetes/kube-object.ts';
 import { kubeconfigText } from '../../../sim/kubernetes/kubeconfig.ts';
 import { clusterIn, manifestsOf } from '../../beds/nodegroup-app.ts';
 import { runIn } from '../../package/packed.ts';
@@ -14,6 +16,7 @@ import { temporaryFolder } from '../command.ts';
 import { clientOf } from '../kubernetes/client.ts';
 import { Games } from '../kubernetes/games.ts';
 import { MERGE, NODES, PODS, POOLS, patch, post, SERVERS } from '../kubernetes/objects.ts';
+import { scalerApi } from '../kubernetes/real-pool.ts';
 import { realServer } from '../kubernetes/servers.ts';
 import {
   APPLICATIONS,
@@ -378,6 +381,22 @@ test('Jobs on nodes above the minimum of a range survive a wake in the middle of
   expect(machines(), 'after the wake').toEqual([]);
 });
 
+/** A replica of `web` that started at 18:06 fails its probe at 18:15, and passes it again at 18:30. */
+async function expectReadinessToBeRead({ kubelets, jumpTo }: Office): Promise<void> {
+  const cluster = clusterOf(scalerApi());
+  const pod = (await kubelets.pods()).find((one) => appOf(one) === 'web') as KubeObject;
+  const read = async () => (await cluster.snapshot()).pods.find(({ name }) => name === pod.metadata.name);
+  const at = (time: string) => Date.parse(`2060-01-15T${time}:00+01:00`);
+  const startedAt = at('18:06');
+  expect(await read(), 'a pod that was ready at once').toMatchObject({ startedAt, readySince: startedAt });
+  jumpTo(18.25);
+  await kubelets.setPhase(pod, 'Running', false);
+  expect(await read(), 'a pod that fails its probe').toMatchObject({ startedAt, readySince: undefined });
+  jumpTo(18.5);
+  await kubelets.setPhase(pod, 'Running');
+  expect(await read(), 'a pod that is ready again').toMatchObject({ startedAt, readySince: at('18:30') });
+}
+
 test('the applications run through the evening, sleep at night, and come back in the morning with their sidecars', async () => {
   for (const objects of synthesizedManifests()) await apply(...objects);
   await expect.poll(() => client.ask({ path: POOLS, as: 'scaler' })).toMatchObject({ status: 200 });
@@ -393,6 +412,7 @@ test('the applications run through the evening, sleep at night, and come back in
   await pass(2);
   await apply(...office.webhooks);
   expect(await state(), 'by day').toEqual({ machines: 6, ...running });
+  await expectReadinessToBeRead(office);
 
   jumpTo(19);
   const fewest = await pass(15);

@@ -23,7 +23,7 @@ export class Kubelets {
   readonly #clock: () => number;
   readonly #registered = new Set<string>();
 
-  /** `FastClock` moves a real time to the last minute that was played in its second, so a pod's start is written on `clock`. */
+  /** `FastClock` moves a real time to the last minute that was played in its second, so a pod's times are written on `clock`. */
   constructor(client: Client, clock: () => number = Date.now) {
     this.#clock = clock;
     this.#client = client;
@@ -57,9 +57,10 @@ export class Kubelets {
     }
   }
 
-  setPhase(pod: KubeObject, phase: 'Running' | 'Succeeded' | 'Failed'): Promise<void> {
+  /** @param ready false for a running pod that fails its readiness probe */
+  setPhase(pod: KubeObject, phase: 'Running' | 'Succeeded' | 'Failed', ready = phase === 'Running'): Promise<void> {
     const { startTime = new Date(this.#clock()).toISOString() } = pod.status;
-    const status = { phase, startTime, conditions: readiness(phase === 'Running') };
+    const status = { phase, startTime, conditions: readiness(ready, this.#clock()) };
     return this.#send(patch(`${pathOf(pod)}/status`, STRATEGIC, { status }));
   }
 
@@ -86,6 +87,6 @@ export class Kubelets {
   }
 }
 
-function readiness(ready: boolean): object[] {
-  return [{ type: 'Ready', status: ready ? 'True' : 'False', lastTransitionTime: new Date().toISOString() }];
+function readiness(ready: boolean, since = Date.now()): object[] {
+  return [{ type: 'Ready', status: ready ? 'True' : 'False', lastTransitionTime: new Date(since).toISOString() }];
 }

@@ -466,7 +466,12 @@ describe('a node that is not ready, and has the only volume of its zone,', () =>
     bed.changeNode('n2', { labels });
     changeGroup(bed, { launchZones });
     bed.setReady('n2', false);
-    bed.addPod('n2', 'db', { hasClaim: true, deleting: true, deletedAt: (bed.now - 3_600_000) as EpochMs });
+    bed.addPod('n2', 'db', {
+      hasClaim: true,
+      claims: ['data'],
+      deleting: true,
+      deletedAt: (bed.now - 3_600_000) as EpochMs,
+    });
     pass(bed, 20);
     expect(await did(bed)).toEqual(removalOf('n2'));
     expect(bed.world.group?.desired).toBe(desired);

@@ -8,6 +8,7 @@ import {
   aPool,
   aPoolNode,
   aPoolState,
+  aServer,
   aSnapshot,
   aSpec,
 } from '../../../test/beds/scaler-plain.ts';
@@ -15,21 +16,32 @@ import { ZONE_LABEL } from '../fit/pod-fit.ts';
 import { NOT_TO_BE_SCALED_DOWN } from '../state/annotations.ts';
 import { sumOfGroups } from '../state/node-groups.ts';
 import type { PoolNode } from '../state/node-pool.ts';
-import type { ObservedNode, PoolState } from '../state/observation.ts';
+import type { Group, ObservedNode, PoolState } from '../state/observation.ts';
 import { withSuccessors } from './replaced-zones.ts';
 import { planDown } from './scale-down.ts';
 
-function inZone(
-  name: string,
-  zone: string,
-  fields: Partial<PoolNode> = {},
-  node: Partial<ObservedNode> = {},
-): PoolNode {
-  const labels = { [ZONE_LABEL]: zone };
-  return aPoolNode(name, { node: aNode(name, { labels, allocatable: { cpu: '4' }, ...node }), ...fields });
+/** What a node runs: a database with a volume of its own, or a pod with a file system that others share. */
+interface Load extends Partial<PoolNode> {
+  readonly databaseCpu?: number;
+  readonly filesCpu?: number;
 }
 
-const DATABASE = { plainPods: [aGamePod('any', { ownerKind: 'StatefulSet', labels: {}, hasClaim: true })] };
+function inZone(name: string, zone: string, load: Load = {}, node: Partial<ObservedNode> = {}): PoolNode {
+  const { databaseCpu, filesCpu, ...fields } = load;
+  const plainPods = Object.entries({ [`data-${name}`]: databaseCpu, files: filesCpu }).flatMap(([claim, cpu]) =>
+    cpu === undefined ? [] : aGamePod(name, { hasClaim: true, claims: [claim], requests: { cpu, memory: 0 } }),
+  );
+  const labels = { [ZONE_LABEL]: zone };
+  return aPoolNode(name, { node: aNode(name, { labels, allocatable: { cpu: '4' }, ...node }), plainPods, ...fields });
+}
+
+const podsOn = (nodes: readonly PoolNode[]) => nodes.flatMap(({ plainPods = [] }) => plainPods);
+const notReadySince = (minutes: number) => ({
+  ready: false,
+  conditions: [{ type: 'Ready', status: 'False', since: ago(minutes) }],
+});
+
+const DATABASE = { databaseCpu: 500 };
 const GAME = { protectedServers: 1 };
 const DRAINING = { class: 'draining', cordonedAt: ago(10) } as const;
 const AT_RISK = { ...DRAINING, trouble: { kind: 'at-risk', what: 'scheduled maintenance' } } as const;
@@ -56,7 +68,11 @@ describe('the termination of a drained node', () => {
     target = active.length,
     ...fields
   }: Scene): string[] {
-    const state = aPoolState({ group: GROUP, snapshot: aSnapshot({ pods }), ...fields });
+    const state = aPoolState({
+      group: GROUP,
+      snapshot: aSnapshot({ pods: [...pods, ...podsOn([...active, ...leaving])] }),
+      ...fields,
+    });
     const removals = { planned: leaving.map((node) => ({ kind: 'remove', node }) as const), findings: [] };
     const { planned } = withSuccessors(removals, state, aPool([...active, ...leaving]), target);
     expect(planned).toMatchObject(removals.planned);
@@ -78,6 +94,18 @@ describe('the termination of a drained node', () => {
     [
       'it is not ready, and still has its database',
       { leaving: [inZone('n3', 'c', { ...DRAINING, ...DATABASE }, { ready: false })], pods: [] },
+    ],
+    ['it is not ready, and its database is Pending', { leaving: [inZone('n3', 'c', DRAINING, notReadySince(20))] }],
+    [
+      'it is the newest node, and had served for joinSeconds when it became unready',
+      {
+        leaving: [inZone('n3', 'c', DRAINING, { createdAt: ago(35), ...notReadySince(20) })],
+        active: [inZone('n1', 'a')],
+      },
+    ],
+    [
+      'the other nodes of a zone are full of pods that share a file system',
+      { active: [inZone('n1', 'a', { ...DATABASE, filesCpu: 2500 }), inZone('n4', 'a', { filesCpu: 2500 })] },
     ],
     ['its group is one of a list', { group: listed(['c'], ['a', 'b']), spec: awayFrom('other') }],
     ['it is new, but its replacement is newer', { leaving: [inZone('n3', 'c', AT_RISK, { createdAt: ago(13) })] }],
@@ -108,6 +136,28 @@ describe('the termination of a drained node', () => {
       { leaving: [inZone('n3', 'c', { ...DRAINING, trouble: { kind: 'unusable', what: 'a taint' } })] },
     ],
     ['its database fits on the replacement', { leaving: [inZone('n3', 'a', { ...AT_RISK, ...DATABASE })], pods: [] }],
+    [
+      'its pod only shares a file system',
+      {
+        leaving: [inZone('n3', 'c', { ...AT_RISK, filesCpu: 0 })],
+        active: [inZone('n1', 'a', { filesCpu: 0 })],
+        pods: [],
+      },
+    ],
+    [
+      'it is the newest node, and has never been ready',
+      {
+        leaving: [inZone('n3', 'c', DRAINING, { createdAt: ago(30), ...notReadySince(30) })],
+        active: [inZone('n1', 'a')],
+      },
+    ],
+    [
+      'it has never been ready, and neither has the only newer node',
+      {
+        leaving: [inZone('n3', 'c', DRAINING, { createdAt: ago(30), ...notReadySince(30) })],
+        active: [inZone('n1', 'a'), inZone('n4', 'c', {}, { createdAt: ago(20), ...notReadySince(20) })],
+      },
+    ],
     ['the group has only one zone', { group: { ...GROUP, launchZones: ['c'] } }],
     ['the provider has no group', { group: undefined }],
     ['the group has left its zone', { group: { ...GROUP, launchZones: ['a', 'b'] } }],
@@ -144,9 +194,7 @@ describe('the termination of a drained node', () => {
   });
 
   it('does not count a spare node twice because it has both a game and a database', () => {
-    const active = [
-      inZone('n1', 'a', { ...GAME, plainPods: [{ ...waitsFor('a'), requests: { cpu: 5000, memory: 0 } }] }),
-    ];
+    const active = [inZone('n1', 'a', { ...GAME, databaseCpu: 3000 })];
     expect(nodesWithSuccessors({ active: [...active, inZone('n4', 'b')] })).toEqual(['n3']);
   });
 });
@@ -179,5 +227,38 @@ describe('a new, empty node above the target', () => {
 
   it('is drained with all others at a target of 0', () => {
     expect(cordoned({}, NEW, 0)).toEqual(['n2', 'n1']);
+  });
+});
+
+describe('the shrink after a successor has joined in zone c', () => {
+  const IDLE = { servers: [aServer('idle', 'any')] };
+
+  /** The successor n5 has a database, and n1 and n4 share zone a. */
+  function cordoned(n1: Load, n4: Load, successor: Partial<ObservedNode> = NEW, group = GROUP): string[] {
+    const nodes = [inZone('n1', 'a', n1), inZone('n4', 'a', n4), inZone('n5', 'c', DATABASE, successor)];
+    const state = aPoolState({
+      group,
+      snapshot: aSnapshot({ pods: podsOn(nodes), nodes: nodes.map(({ node }) => node) }),
+    });
+    return planDown(state, aPool(nodes), 2).planned.flatMap((action) =>
+      'node' in action ? [action.node.node.name] : [],
+    );
+  }
+
+  it.each<[string, Load, Load, string]>([
+    ['idle servers', IDLE, { servers: [...IDLE.servers, ...IDLE.servers] }, 'n1'],
+    ['a game that has begun meanwhile', { ...GAME, gamePods: 2, protectedServers: 2 }, GAME, 'n4'],
+    ['a database that fits on the node of another', { ...DATABASE, ...IDLE }, { ...DATABASE, ...GAME }, 'n1'],
+    ['a database that fits on a node with a game', { ...DATABASE, ...IDLE }, GAME, 'n1'],
+    ['a shared file system', { ...DATABASE, filesCpu: 3300 }, { ...IDLE, filesCpu: 3600 }, 'n4'],
+  ])('takes a node that no volume needs, even one with %s', (_, n1, n4, name) => {
+    expect(cordoned(n1, n4)).toEqual([name]);
+  });
+
+  it.each<[string, Partial<ObservedNode>, Group]>([
+    ['after joinSeconds', { createdAt: ago(15) }, GROUP],
+    ['in a group of one zone', NEW, { ...GROUP, launchZones: ['c'] }],
+  ])('spares games first, like any other shrink, %s', (_, successor, group) => {
+    expect(cordoned(GAME, GAME, successor, group)).toEqual(['n5']);
   });
 });

@@ -1,0 +1,30 @@
+import { hasRoomOn, podsByNodeIn } from '../fit/room.ts';
+import { isWithinJoinTime } from '../state/health.ts';
+import { type GroupNodes, nodesOf, type PoolNode } from '../state/node-pool.ts';
+import type { PoolState } from '../state/observation.ts';
+import { launchesInSeveralZones } from '../state/zones.ts';
+import { byUncordonOrder } from './node-order.ts';
+import { findNeededForVolumes, needsZoneIn, podsWaitingForZoneOf } from './volume-nodes.ts';
+
+/** A successor (`replaced-zones.ts`) leaves the group with a node too many. The shrink that follows must not undo it. */
+
+/** True if a new node has room for a pod that waits for its zone. The pod can start once the node's storage driver has. */
+export function isAwaitedByVolume({ node }: PoolNode, state: PoolState): boolean {
+  if (!launchesInSeveralZones(state.group) || !isWithinJoinTime(node, state)) return false;
+  const residents = podsByNodeIn(state.snapshot).get(node.name);
+  return podsWaitingForZoneOf(node, state).some((pod) => hasRoomOn(node, pod, residents));
+}
+
+/**
+ * The nodes that volumes need, if one of them is new and so may be a successor. Otherwise it is empty, because an ordinary
+ * shrink cares more about games and idle servers.
+ */
+export function findKeptWithSuccessor(pool: GroupNodes, state: PoolState): ReadonlySet<PoolNode> {
+  if (!launchesInSeveralZones(state.group)) return new Set();
+  const needsZone = needsZoneIn(state.snapshot);
+  const active = nodesOf(pool, 'active').sort(byUncordonOrder);
+  const withVolumes = new Set(active.filter(({ plainPods }) => plainPods?.some(needsZone)));
+  const others = active.filter((poolNode) => !withVolumes.has(poolNode));
+  const needed = findNeededForVolumes([...withVolumes], others, state.snapshot, needsZone);
+  return [...needed].some(({ node }) => isWithinJoinTime(node, state)) ? needed : new Set();
+}

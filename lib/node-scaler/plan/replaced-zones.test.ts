@@ -172,6 +172,10 @@ describe('the termination of a drained node', () => {
       'each other node has a database in its own zone',
       { active: [inZone('n1', 'a', DATABASE), inZone('n2', 'b', DATABASE)] },
     ],
+    [
+      'those databases run beside pods that could leave their zones',
+      { active: ['a', 'b'].map((zone, at) => inZone(`n${at + 1}`, zone, { ...DATABASE, filesCpu: 0 })) },
+    ],
     ['each other node has a game', { active: [inZone('n1', 'a', { ...GAME, ...DATABASE }), inZone('n4', 'a', GAME)] }],
     [
       'the only other node must not be removed',
@@ -250,6 +254,7 @@ describe('the shrink after a successor has joined in zone c', () => {
     ['a game that has begun meanwhile', { ...GAME, gamePods: 2, protectedServers: 2 }, GAME, 'n4'],
     ['a database that fits on the node of another', { ...DATABASE, ...IDLE }, { ...DATABASE, ...GAME }, 'n1'],
     ['a database that fits on a node with a game', { ...DATABASE, ...IDLE }, GAME, 'n1'],
+    ['a database that fits on a node with idle servers', DATABASE, { ...IDLE, plainPods: undefined }, 'n1'],
     ['a shared file system', { ...DATABASE, filesCpu: 3300 }, { ...IDLE, filesCpu: 3600 }, 'n4'],
   ])('takes a node that no volume needs, even one with %s', (_, n1, n4, name) => {
     expect(cordoned(n1, n4)).toEqual([name]);

@@ -9,3 +9,11 @@ it('does not let two pods with volumes count on the same free room', () => {
   const needed = findNeededForVolumes(draining, [active], aSnapshot());
   expect([...needed].map(({ node }) => node.name)).toEqual(['n3']);
 });
+
+it('needs no node for a pod without a volume, and counts on the room of a node that comes back before', () => {
+  const draining = [
+    aDrainingNode('n1', 10, { plainPods: [aGamePod('n1')] }),
+    aDrainingNode('n2', 10, { plainPods: [aGamePod('n2', { hasClaim: true })] }),
+  ];
+  expect(findNeededForVolumes(draining, [], aSnapshot()).size).toBe(0);
+});

@@ -221,6 +221,14 @@ describe('a new, empty node above the target', () => {
     expect(cordoned({ snapshot: aSnapshot({ pods: [large, waitsFor('c')] }) })).toEqual([]);
   });
 
+  it('also stays in a group whose taint that pod tolerates', () => {
+    const taints = [{ key: 'games', effect: 'NoSchedule' }];
+    const tolerations = [{ key: 'games', operator: 'Exists', value: '', effect: '' }];
+    const pods = [aPendingPod('db', { hasClaim: true }, { volumeZones: ['c'], tolerations })];
+    const group = aGroup(['n1', 'n2'], { ...ZONES, taints });
+    expect(cordoned({ group, snapshot: aSnapshot({ pods }) }, { ...NEW, taints })).toEqual([]);
+  });
+
   it.each<[string, Partial<PoolState>, Partial<ObservedNode>?]>([
     ['the pod has not come within joinSeconds', {}, { createdAt: ago(15) }],
     ['the pod does not fit on it', { snapshot: aSnapshot({ pods: [waitsFor('c'), resident] }) }],

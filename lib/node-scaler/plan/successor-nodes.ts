@@ -1,4 +1,4 @@
-import { hasRoomOn, podsByNodeIn } from '../fit/room.ts';
+import { fits, podsByNodeIn, roomOn } from '../fit/room.ts';
 import { isWithinJoinTime } from '../state/health.ts';
 import { type GroupNodes, nodesOf, type PoolNode } from '../state/node-pool.ts';
 import type { PoolState } from '../state/observation.ts';
@@ -11,8 +11,8 @@ import { findNeededForVolumes, needsZoneIn, podsWaitingForZoneOf } from './volum
 /** True if a new node has room for a pod that waits for its zone. The pod can start once the node's storage driver has. */
 export function isAwaitedByVolume({ node }: PoolNode, state: PoolState): boolean {
   if (!launchesInSeveralZones(state.group) || !isWithinJoinTime(node, state)) return false;
-  const residents = podsByNodeIn(state.snapshot).get(node.name);
-  return podsWaitingForZoneOf(node, state).some((pod) => hasRoomOn(node, pod, residents));
+  const room = roomOn(node, podsByNodeIn(state.snapshot).get(node.name));
+  return podsWaitingForZoneOf(node, state).some((pod) => fits(pod, room));
 }
 
 /**

@@ -461,7 +461,7 @@ describe('a node that is not ready, and has the only volume of its zone,', () =>
     ['keeps the desired capacity for a successor', ['a', 'b'], 2],
     ['lowers the desired capacity if its group has left that zone', ['a', 'c'], 1],
   ])('%s', async (_, launchZones, desired) => {
-    const bed = drainingPool();
+    const bed = drainingPool({ replaceNotReady: true });
     const labels = { ...bed.world.nodes.get('n2')?.labels, [ZONE_LABEL]: 'b' };
     bed.changeNode('n2', { labels });
     changeGroup(bed, { launchZones });

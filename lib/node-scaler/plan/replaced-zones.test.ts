@@ -70,6 +70,7 @@ describe('the termination of a drained node', () => {
   }: Scene): string[] {
     const state = aPoolState({
       group: GROUP,
+      spec: aSpec({ replaceNotReady: true }),
       snapshot: aSnapshot({ pods: [...pods, ...podsOn([...active, ...leaving])] }),
       ...fields,
     });
@@ -93,11 +94,11 @@ describe('the termination of a drained node', () => {
     ['its database has not been evicted yet', { leaving: [inZone('n3', 'c', { ...AT_RISK, ...DATABASE })], pods: [] }],
     [
       'it is not ready, and still has its database',
-      { leaving: [inZone('n3', 'c', { ...DRAINING, ...DATABASE }, { ready: false })], pods: [] },
+      { leaving: [inZone('n3', 'c', { ...DRAINING, ...DATABASE }, notReadySince(20))], pods: [] },
     ],
     ['it is not ready, and its database is Pending', { leaving: [inZone('n3', 'c', DRAINING, notReadySince(20))] }],
     [
-      'it is the newest node, and had served for joinSeconds when it became unready',
+      'it had served for joinSeconds when it became unready',
       {
         leaving: [inZone('n3', 'c', DRAINING, { createdAt: ago(35), ...notReadySince(20) })],
         active: [inZone('n1', 'a')],
@@ -145,18 +146,12 @@ describe('the termination of a drained node', () => {
       },
     ],
     [
-      'it is the newest node, and has never been ready',
-      {
-        leaving: [inZone('n3', 'c', DRAINING, { createdAt: ago(30), ...notReadySince(30) })],
-        active: [inZone('n1', 'a')],
-      },
+      'it became unready soon after it joined, although its replacement is newer',
+      { leaving: [inZone('n3', 'c', DRAINING, { createdAt: ago(34), ...notReadySince(20) })] },
     ],
     [
-      'it has never been ready, and neither has the only newer node',
-      {
-        leaving: [inZone('n3', 'c', DRAINING, { createdAt: ago(30), ...notReadySince(30) })],
-        active: [inZone('n1', 'a'), inZone('n4', 'c', {}, { createdAt: ago(20), ...notReadySince(20) })],
-      },
+      'it is not ready, and nothing would replace a successor that fails too',
+      { leaving: [inZone('n3', 'c', DRAINING, notReadySince(20))], spec: aSpec() },
     ],
     ['the group has only one zone', { group: { ...GROUP, launchZones: ['c'] } }],
     ['the provider has no group', { group: undefined }],

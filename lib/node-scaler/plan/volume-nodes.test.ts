@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { aDrainingNode, aGamePod, aNode, aPoolNode, aSnapshot } from '../../../test/beds/scaler-plain.ts';
-import { findNeededForVolumes } from './volume-nodes.ts';
+import { findNeededForVolumes, needsZoneIn } from './volume-nodes.ts';
 
 it('does not let two pods with volumes count on the same free room', () => {
   const active = aPoolNode('n1', { node: aNode('n1', { allocatable: { cpu: '4' } }) });
@@ -16,4 +16,13 @@ it('needs no node for a pod without a volume, and counts on the room of a node t
     aDrainingNode('n2', 10, { plainPods: [aGamePod('n2', { hasClaim: true })] }),
   ];
   expect(findNeededForVolumes(draining, [], aSnapshot()).size).toBe(0);
+});
+
+it.each([
+  ['on the same node', 'n1', true],
+  ['Pending', undefined, true],
+  ['on another node', 'n2', false],
+])('a claim counts as shared only if another node uses it, and here its other pod is %s', (_, nodeName, needsZone) => {
+  const pod = aGamePod('n1', { hasClaim: true, claims: ['data'] });
+  expect(needsZoneIn(aSnapshot({ pods: [pod, { ...pod, name: 'other', nodeName }] }))(pod)).toBe(needsZone);
 });

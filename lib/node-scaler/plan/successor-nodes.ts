@@ -8,7 +8,10 @@ import { findNeededForVolumes, needsZoneIn, podsWaitingForZoneOf } from './volum
 
 /** A successor (`replaced-zones.ts`) leaves the group with a node too many. The shrink that follows must not undo it. */
 
-/** True if a new node has room for a pod that waits for its zone. The pod can start once the node's storage driver has. */
+/**
+ * True if a new node has room for a Pending pod whose volume is in its zone. The pod may not be scheduled there yet, because
+ * the node's storage driver is still starting.
+ */
 export function isAwaitedByVolume({ node }: PoolNode, state: PoolState): boolean {
   if (!launchesInSeveralZones(state.group) || !isWithinJoinTime(node, state)) return false;
   const room = roomOn(node, podsByNodeIn(state.snapshot).get(node.name));

@@ -10,7 +10,12 @@ const pod = aGamePod('n1', { name: 'web' });
 
 /** The part of a tick's context that a request for an eviction uses. */
 function contextWith(cluster: Partial<Cluster>, throttled: readonly string[] = []): TickContext {
-  const results = { actions: [], errors: [], workloads: { evicted: new Set() }, throttled: new Set(throttled) };
+  const results = {
+    actions: [],
+    errors: [],
+    workloads: { evictionRequests: new Map(), evicted: new Set() },
+    throttled: new Set(throttled),
+  };
   return { cluster, clock: () => NOW, deadline: NOW + 1, ...results } as unknown as TickContext;
 }
 

@@ -9,6 +9,7 @@ import { isLongNotReady } from '../state/health.ts';
 import { isKarpenterController } from '../state/karpenter.ts';
 import type { ClusterSnapshot, ControllerNode, ObservedNode, ObservedPod, PoolState } from '../state/observation.ts';
 import { forbidsDisruption, neverEnds, type PodRole, podRoles } from '../state/sessions.ts';
+import { isInShrinkStep } from '../state/steps.ts';
 import { type PodWebhook, podsOfUnreadyWebhook, servesWebhook } from '../state/webhooks.ts';
 import { matchPod } from './webhook-matches.ts';
 import { awaitedWork, isCritical, startedDuringDrain, type Workloads } from './workloads.ts';
@@ -79,7 +80,7 @@ export class NeededPods {
     const canMove = isCritical(needed) ? workloads.hasNodeFor(needed) : workloads.hasRoomFor(needed);
     if (canMove && !isWebhook) return undefined;
     for (const { name } of snapshot.nodes) {
-      const dependent = name === needed.nodeName ? undefined : this.#dependentOn(name, now);
+      const dependent = name === needed.nodeName ? undefined : this.#dependentOn(name, needed, now);
       if (dependent === undefined || (canMove && dependent.kind !== 'ordinary')) continue;
       // For sessions, `SessionNeeds` keeps one replica of each critical workload, so that the other nodes can go.
       if (isWebhook || dependent.kind !== 'session') return dependent;
@@ -153,7 +154,7 @@ export class NeededPods {
    * Finds a pod to wait for on a draining node. Critical and webhook pods do not count, or two could wait for each
    * other.
    */
-  #dependentOn(name: string, now: EpochMs): Dependent | undefined {
+  #dependentOn(name: string, needed: ObservedPod, now: EpochMs): Dependent | undefined {
     const node = this.#cluster.nodeNamed(name);
     const spec = node && this.#findDrain(node);
     if (node === undefined || spec === undefined || !canBeDrained(node, { spec, now })) return undefined;
@@ -174,12 +175,23 @@ export class NeededPods {
       // `evictionSeconds`.
       if (pod.deletedAt !== undefined && !hasLasted(pod.deletedAt, spec.evictionSeconds, now)) return true;
       if (!hasLasted(since, spec.evictionSeconds + SCALER.overruledPodSeconds, now)) return true;
+      if (!pod.deleting && this.#isStepMoving(node, needed, spec, now)) return true;
       // Under a budget, a pod may wait its turn for longer.
       const mayStillWait = !pod.deleting && !hasLasted(since, spec.drainWarningSeconds, now);
       return mayStillWait && this.#cluster.workloads.areReplicasMoving(pod, spec.evictionSeconds, now);
     };
     const pod = plainPods.find(isLeaving);
     return pod && { pod, kind: 'ordinary' };
+  }
+
+  /**
+   * True if a shrink step is still moving pods off `node`, which may take hours. Only another node of a step waits that
+   * long, so that no step delays a group that shrinks to an exact size or goes to sleep.
+   */
+  #isStepMoving(node: ObservedNode, needed: ObservedPod, spec: GameServerNodeSpec, now: EpochMs): boolean {
+    const waiting = this.#cluster.nodeNamed(needed.nodeName);
+    if (waiting === undefined || !isInShrinkStep(waiting) || !isInShrinkStep(node)) return false;
+    return !hasLasted(stageStartOf(node, 'awaitingSince', now), spec.evictionSeconds, now);
   }
 
   /**

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { aGamePod, aSpec } from '../../../test/beds/scaler-plain.ts';
-import { secondsToStop } from './workloads.ts';
+import { aGamePod, aSnapshot, aSpec } from '../../../test/beds/scaler-plain.ts';
+import { secondsToStop, Workloads } from './workloads.ts';
 
 it.each([
   [599, 599],
@@ -11,4 +11,16 @@ it.each([
 ])('with an evictionSeconds of %i, a pod with a grace period of 1,800 seconds gets %i', (evictionSeconds, seconds) => {
   const spec = aSpec({ evictionSeconds, drainJobsSeconds: 3600 });
   expect(secondsToStop(aGamePod('n1', { graceSeconds: 1800 }), spec, false)).toBe(seconds);
+});
+
+it.each([
+  ['counts as the move of a replica once it is accepted', 'default/db-1', undefined, true],
+  ['does not count if it is refused', 'default/db-1', { by: 'budget' }, false],
+  ['does not count for another workload', 'default/web', undefined, false],
+])('an eviction by another group %s', async (_, name, refusal, expected) => {
+  const pod = (name: string, ownerName: string) => aGamePod('n1', { name, ownerName, ownerKind: 'StatefulSet' });
+  const waiting = pod('db-0', 'db');
+  const workloads = new Workloads(aSnapshot({ pods: [waiting, pod('db-1', 'db'), pod('web', 'web')] }));
+  workloads.evictionRequests.set(name, Promise.resolve(refusal));
+  expect(await workloads.wasReplicaEvicted([waiting])).toBe(expected);
 });

@@ -1,0 +1,50 @@
+import { SCALER } from '../../settings/settings.ts';
+import type { DrainWait, TickContext } from '../context/tick-context.ts';
+import { hasLasted, stageStartOf } from '../state/annotations.ts';
+import type { ObservedPod } from '../state/observation.ts';
+import { isInShrinkStep, replacementKeyOf, workloadsMovingFrom } from '../state/steps.ts';
+import { type Drain, isPastEvictionSeconds } from './drain-state.ts';
+
+/**
+ * A shrink step goes on for as long as it moves pods, which a StatefulSet or a budget may allow only one at a time. While
+ * pods wait for their turn, the node's timer `awaitingSince` holds the time of the last move. Only evictions count as moves,
+ * because an autoscaler may keep starting replicas forever.
+ */
+
+/** Like `isPastEvictionSeconds`, but a shrink step whose pods wait for their turn is timed from its last move. */
+export function isPastTurn({ spec, clock }: TickContext, { node, since }: Drain): boolean {
+  const lastMove = isInShrinkStep(node) ? stageStartOf(node, 'awaitingSince', clock()) : undefined;
+  return hasLasted(lastMove ?? since, spec.evictionSeconds, clock());
+}
+
+/**
+ * True if a shrink step has made a move in this tick. Nodes take turns, so an eviction from any node of the group counts,
+ * and so does another group's eviction of a replica. Nothing counts if an earlier pod has gone without a replacement.
+ */
+export async function hasStepAdvanced(
+  { actions, snapshot, workloads }: TickContext,
+  { node, pods }: Drain,
+): Promise<boolean> {
+  if (!isInShrinkStep(node)) return false;
+  const hasMoved = actions.some(({ kind }) => kind === 'pod-evicted') || (await workloads.wasReplicaEvicted(pods));
+  if (!hasMoved) return false;
+  const present = new Set(snapshot.pods.map(replacementKeyOf));
+  return workloadsMovingFrom(node).every((workload) => present.has(workload));
+}
+
+/**
+ * True if a shrink step should give up on a pod that waits for another replica: the step has made no move for
+ * `evictionSeconds`, or a replica has been stopping or starting for that long.
+ */
+export function hasStepStalled(context: TickContext, drain: Drain, pod: ObservedPod): boolean {
+  const { spec, workloads, clock } = context;
+  if (isPastTurn(context, drain)) return true;
+  return isPastEvictionSeconds(context, drain) && workloads.hasOverdueReplica(pod, spec.evictionSeconds, clock());
+}
+
+/** A shrink step that keeps moving pods may outlast `drainWarningSeconds`, so its wait is reported only after a day. */
+export function withStepWarning({ spec, clock }: TickContext, { node }: Drain, wait: DrainWait): DrainWait {
+  if (!isInShrinkStep(node) || wait.isStuck) return wait;
+  const hasStopped = hasLasted(stageStartOf(node, 'awaitingSince', clock()), spec.evictionSeconds, clock());
+  return hasStopped ? wait : { warningSeconds: SCALER.drainWarningSeconds, ...wait };
+}

@@ -81,6 +81,15 @@ test('the pod of a StatefulSet returns only to the zone of its volume', () => {
   expect(cluster.store.get('nodes', node)?.status.volumesAttached).toHaveLength(0);
 });
 
+test.each(['StatefulSet', 'Job'])('a volume that exists already shows its zone while the pod of a %s waits', (kind) => {
+  const { cluster, waiting } = running({ name: 'db', kind, replicas: 1, volumeZone: 'zone-c' });
+  expect(waiting()[0].message).toContain("2 node(s) didn't match PersistentVolume's node affinity");
+  const nodeAffinity = { required: { nodeSelectorTerms: [{ matchExpressions: [{ values: ['zone-c'] }] }] } };
+  expect(cluster.store.list('persistentvolumes')).toMatchObject([
+    { spec: { nodeAffinity, claimRef: { namespace: 'default', name: 'data-db-0' } } },
+  ]);
+});
+
 test('a Job completes once, and loses the work of a pod that is deleted', () => {
   const job: Workload = { name: 'job', kind: 'Job', replicas: 2, runSeconds: 300 };
   const { cluster, deployments, pass } = running(job);

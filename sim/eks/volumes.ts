@@ -10,7 +10,7 @@ const KINDS = {
   longhorn: { source: { csi: { driver: 'driver.longhorn.io' } }, labels: [] },
 } as const;
 
-/** Provisions a volume where its pod is first scheduled, and attaches it to the node of that pod. */
+/** Provisions a volume in its `volumeZone` or where its pod is first scheduled, and attaches it to the node of that pod. */
 export class Volumes {
   readonly #cluster: SimulatedCluster;
   /** By the name of the claim. */
@@ -20,18 +20,20 @@ export class Volumes {
     this.#cluster = cluster;
   }
 
-  affinityOf(pod: KubeObject, { volumeZone }: Workload): VolumeAffinity | undefined {
-    return this.#affinities.get(claimOf(pod)) ?? (volumeZone === undefined ? undefined : { [ZONE_LABEL]: volumeZone });
+  affinityOf(pod: KubeObject): VolumeAffinity | undefined {
+    return this.#affinities.get(claimOf(pod));
   }
 
-  /** Does nothing if the pod, which has its node, needs no volume or has it already. */
+  /** Does nothing if the pod needs no volume, has it already, or has neither a node nor a `volumeZone` yet. */
   provision(pod: KubeObject, workload: Workload): void {
     const [kind, name] = [volumeOf(workload), claimOf(pod)];
     if (kind === 'none' || this.#affinities.has(name)) return;
+    const { volumeZone } = workload;
+    if (volumeZone === undefined && pod.spec.nodeName === undefined) return;
     const { store, content } = this.#cluster;
     const { source, labels } = KINDS[kind];
-    const ofNode = Object.entries(store.get('nodes', pod.spec.nodeName)?.metadata.labels ?? {});
-    const affinity = ofNode.filter(([key]) => labels.some((label) => label === key));
+    const place = volumeZone ? { [ZONE_LABEL]: volumeZone } : store.get('nodes', pod.spec.nodeName)?.metadata.labels;
+    const affinity = Object.entries(place ?? {}).filter(([key]) => labels.some((label) => label === key));
     this.#affinities.set(name, Object.fromEntries(affinity));
     const matchExpressions = affinity.map(([key, value]) => ({ key, operator: 'In', values: [value] }));
     const nodeAffinity = affinity.length > 0 ? { required: { nodeSelectorTerms: [{ matchExpressions }] } } : undefined;

@@ -60,7 +60,7 @@ export interface Workload {
   readonly annotations?: Texts;
   /** Each pod's volume stays in the zone of its first node, on that node, or in the cluster. Default: `ebs` for a StatefulSet. */
   readonly volume?: 'ebs' | 'local' | 'longhorn' | 'none';
-  /** The zone of volumes that exist already. */
+  /** The zone of EBS volumes that exist already. Each has its PersistentVolume as soon as its pod is created. */
   readonly volumeZone?: string;
   /** How long a pod runs until it has finished. Default: for ever. */
   readonly runSeconds?: number;
@@ -90,8 +90,8 @@ export function namespaceOf({ namespace = 'default' }: Workload): string {
   return namespace;
 }
 
-export function volumeOf({ kind, volume }: Workload): NonNullable<Workload['volume']> {
-  return volume ?? (kind === 'StatefulSet' ? 'ebs' : 'none');
+export function volumeOf({ kind, volume, volumeZone }: Workload): NonNullable<Workload['volume']> {
+  return volume ?? (kind === 'StatefulSet' || volumeZone !== undefined ? 'ebs' : 'none');
 }
 
 /** True if its owner waits until a pod is gone, and then makes another of that name. Operators of databases do so too. */

@@ -24,6 +24,9 @@ const OUTAGES_IN_CI = [
   'outage/databases/peak/maintenance/90',
   'outage/databases/peak/rotation/90',
   'outage/databases/peak/not-ready/90',
+  'outage/databases/peak/disk-pressure/6',
+  'outage/databases/peak/zone-shortage/180',
+  'outage/shrinking-databases/closing/jobs-in-one-zone/30',
 ];
 const rows = readRows(TABLE);
 const sample = CASES.filter(

@@ -16,7 +16,9 @@ type LayoutName = keyof typeof LAYOUTS;
 type Choice = readonly [layout: LayoutName, moment: Moment, causes: readonly Cause[], minutes: readonly number[]];
 
 const REPLACEMENTS: Cause[] = ['maintenance', 'rotation', 'not-ready'];
-const ALL = (Object.keys(CAUSES) as Cause[]).filter((cause) => !REPLACEMENTS.includes(cause));
+/** These matter only where a volume needs every zone. */
+const ZONE_LOSSES: Cause[] = [...REPLACEMENTS, 'zone-shortage', 'disk-pressure', 'jobs-in-one-zone'];
+const ALL = (Object.keys(CAUSES) as Cause[]).filter((cause) => !ZONE_LOSSES.includes(cause));
 const JOINS: Cause[] = ['join-late', 'join-never'];
 const SILENCES: Cause[] = ['silent-zone', 'silent-nodes'];
 const REFUSALS: Cause[] = ['webhook', 'refused-pods'];
@@ -57,7 +59,10 @@ const CHOICES: readonly Choice[] = [
   ['karpenter', 'drain', SILENCES, [4, 30]],
   ['karpenter', 'drain', ['api-server', 'webhook'], [30]],
   ['databases', 'peak', REPLACEMENTS, [90]],
+  ['databases', 'peak', ['disk-pressure'], [6]],
+  ['databases', 'peak', ['zone-shortage'], [180]],
   ['full-databases', 'peak', REPLACEMENTS, [180]],
+  ['shrinking-databases', 'closing', ['jobs-in-one-zone'], [30]],
 ];
 
 export interface OutageCase {

@@ -1,9 +1,10 @@
 import { VCPUS } from '../../../sim/eks/auto-scaling-groups.ts';
 import type { FaultRule } from '../../../sim/eks/faults.ts';
 import type { Karpenter } from '../../../sim/eks/karpenter.ts';
+import { kubeTime } from '../../../sim/kubernetes/object-store.ts';
 import { ZONES } from '../../beds/scaler-workloads.ts';
 import type { NightBed } from '../../nights/bed.ts';
-import type { App } from '../../nights/night.ts';
+import { type App, MARKED } from '../../nights/night.ts';
 import type { Ticker } from './ticker.ts';
 
 /** A webhook for new pods outside kube-system that fails closed. The cause `webhook` needs it among the applications. */
@@ -89,9 +90,29 @@ export const CAUSES = {
   function: (_, ticker) => change(ticker, 'isStopped', true),
 
   /** AWS schedules maintenance for the machine of the last zone. The simulator prefers the other zones in a tie. */
-  maintenance({ cluster: { machines } }) {
-    for (const { instance, zone } of machines.list())
-      if (zone === ZONES[2]) machines.announce(instance, 'scheduled-change');
+  maintenance: scheduleMaintenance,
+
+  /** The same maintenance comes while that zone has no capacity, so every new machine starts in another. */
+  'zone-shortage'(bed) {
+    const { groups } = bed.world.outside;
+    const shortages = groups.list().map((group) => change(group, 'shortZones', [ZONES[2]]));
+    return together(...shortages, scheduleMaintenance(bed), () => {
+      for (const group of groups.list()) groups.converge(group);
+    });
+  },
+
+  /** The disk of the last zone's node fills up. Its kubelet deletes unused images, and evicts no pod. */
+  'disk-pressure'(bed) {
+    const { node = '' } = bed.cluster.machines.list().find(({ zone }) => zone === ZONES[2]) ?? {};
+    reportDiskPressure(bed, node, true);
+    return () => reportDiskPressure(bed, node, false);
+  },
+
+  /** Each node of the first zone starts a Job of half an hour. A shrink keeps those nodes, and so empties another zone. */
+  'jobs-in-one-zone'({ cluster: { machines }, workloads }) {
+    const firstNodes = machines.list().flatMap(({ zone, node }) => (zone === ZONES[0] ? [node] : []));
+    const job = { name: 'export', kind: 'Job', runSeconds: 1800, annotations: MARKED };
+    workloads.apply({ ...job, replicas: firstNodes.length, firstNodes });
     return NO_REPAIR;
   },
 
@@ -112,6 +133,22 @@ export const CAUSES = {
 } satisfies Record<string, (bed: NightBed, ticker: Ticker) => Repair>;
 
 export type Cause = keyof typeof CAUSES;
+
+function scheduleMaintenance({ cluster: { machines } }: NightBed): Repair {
+  for (const { instance, zone } of machines.list())
+    if (zone === ZONES[2]) machines.announce(instance, 'scheduled-change');
+  return NO_REPAIR;
+}
+
+/** Sets the condition as the kubelet does, and the taint as the node controller does. */
+function reportDiskPressure({ cluster }: NightBed, name: string, isFull: boolean): void {
+  const [type, key] = ['DiskPressure', 'node.kubernetes.io/disk-pressure'];
+  const taints = isFull ? [{ key, effect: 'NoSchedule' }] : [];
+  const node = cluster.content.change('nodes', name, (one) => ({ ...one, spec: { ...one.spec, taints } }));
+  const others = node.status.conditions.filter((one: { type: string }) => one.type !== type);
+  const condition = { type, status: isFull ? 'True' : 'False', lastTransitionTime: kubeTime(cluster.now()) };
+  cluster.store.updateStatus('nodes', { ...node, status: { ...node.status, conditions: [...others, condition] } });
+}
 
 function failRequests({ world }: NightBed, ticker: Ticker, rule: FaultRule): Repair {
   const removeFault = world.outside.faults.add({ ...rule, times: Number.POSITIVE_INFINITY });

@@ -98,6 +98,8 @@ export const LAYOUTS = {
   databases: databases(3, 1100),
   /** No node has room for a second database. */
   'full-databases': databases(6, 2200),
+  /** It shrinks from six nodes to exactly three each evening. */
+  'shrinking-databases': { ...databases(3, 1100), groups: { workers: group(6, 3) } },
   /** The only controller runs in the first zone. The NodePool's nodes have no zone, so `silent-zone` spares them. */
   karpenter: {
     groups: { system: group(2, 0) },

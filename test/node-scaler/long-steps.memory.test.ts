@@ -1,0 +1,134 @@
+import { describe, expect, it, onTestFinished } from 'vitest';
+import type { Workload } from '../../sim/eks/deployments.ts';
+import { speedUpTicks } from '../beds/scaler-direct.ts';
+import { WorkloadBed, ZONES } from '../beds/scaler-workloads.ts';
+import { each, inGroup, MARKED } from '../nights/night.ts';
+
+/** It has the default `evictionSeconds` of ten minutes, and `drainWarningSeconds` of thirty. */
+const RANGE = { replicas: 1, maxReplicas: 6, sessions: 'none', loadBalancerSeconds: 0 };
+
+/** A replica needs three minutes to start. */
+const SLOW = { startSeconds: 180, requests: { cpu: '50m' } };
+const stateful = (name: string, replicas: number): Workload => ({ ...SLOW, name, replicas, kind: 'StatefulSet' });
+const budgeted = (name: string, replicas: number): Workload => ({
+  ...SLOW,
+  name,
+  replicas,
+  minAvailable: replicas - 1,
+});
+
+/** Groups of two nodes in one zone. A marked pod keeps the first node of each, so a step empties the second. */
+async function groupsOfTwo(names: readonly string[]) {
+  const bed = await WorkloadBed.start(2, [], 1);
+  onTestFinished(async () => {
+    await bed.world.close();
+    expect(bed.harm()).toEqual([]);
+  });
+  speedUpTicks(bed.world);
+  const cluster = bed.world.outside.cluster();
+  for (const name of names.slice(1)) cluster.addNodegroup({ name, max: 12, desired: 2, zones: [ZONES[0]] });
+  for (const _ of each(3)) bed.passMinute();
+  const nodesOf = (group: string): string[] =>
+    [...(cluster.nodegroups.get(group)?.group?.instances.keys() ?? [])].flatMap(
+      (instance) => cluster.machines.get(instance)?.node ?? [],
+    );
+  for (const name of names)
+    bed.workloads.apply({ name: `anchor-${name}`, replicas: 1, annotations: MARKED, firstNodes: nodesOf(name) });
+  return {
+    bed,
+    size: (group: string) => nodesOf(group).length,
+    /** Spreads the replicas over the second nodes of `groups`. */
+    place(workload: Workload, ...groups: string[]): void {
+      const nodes = groups.flatMap((group) => nodesOf(group).slice(1));
+      const firstNodes = each(workload.replicas).flatMap((at) => nodes[at % nodes.length] ?? []);
+      bed.workloads.apply({ ...workload, firstNodes });
+    },
+    /** Lets the replicas start, and then lets the groups shrink. */
+    open(): void {
+      for (const _ of each(20)) bed.passMinute();
+      for (const name of names) bed.put(RANGE, name);
+    },
+    closeBudget(app: string): void {
+      const spec = { minAvailable: 100, selector: { matchLabels: { app } } };
+      cluster.content.change('poddisruptionbudgets', app, (one) => ({ ...one, spec }), 'default');
+    },
+    /** The ticks in which the object of a group did that. */
+    minutesOf: (group: string, kind: string): number[] =>
+      bed.outcomes.flatMap((outcome, minute) => {
+        const own = outcome.kind === 'done' ? outcome.objects.find(({ name }) => name === group) : undefined;
+        return own?.report.actions.flatMap((action) => (action.kind === kind ? [minute] : [])) ?? [];
+      }),
+    alarmsOf: (group: string) => [
+      ...new Set(bed.objectOutcomes().flatMap(({ name, status }) => (name === group && status.degraded) || [])),
+    ],
+  };
+}
+
+it.each([
+  ['a StatefulSet', stateful('slow', 10)],
+  ['a Deployment with a budget', budgeted('slow', 10)],
+])('a step moves ten slow replicas of %s once each, and fires no alarm although it takes long', async (_, slow) => {
+  const { bed, place, open, size, minutesOf } = await groupsOfTwo(['a']);
+  place(slow, 'a');
+  open();
+  await bed.run(65);
+  const moves = minutesOf('a', 'pod-evicted');
+  expect([moves.length, size('a'), bed.workloads.available(slow), bed.alarms()]).toEqual([10, 1, 10, []]);
+  expect(Math.max(...moves) - Math.min(...moves)).toBeGreaterThan(30);
+});
+
+it('a blocked step whose node has maintenance cannot be cancelled, so it is reported after drainWarningSeconds', async () => {
+  const { bed, place, open, closeBudget, minutesOf } = await groupsOfTwo(['a']);
+  const { machines } = bed.world.outside;
+  bed.world.storeEvents();
+  place(budgeted('web', 6), 'a');
+  open();
+  await bed.run(4);
+  closeBudget('web');
+  machines.announce(machines.list()[1]?.instance ?? '', 'scheduled-change');
+  await bed.run(28);
+  expect([minutesOf('a', 'uncordoned'), bed.alarms()]).toEqual([[], expect.arrayContaining(['DrainBlocked'])]);
+});
+
+describe('of two groups that take a step at once', () => {
+  it.each([
+    ['a', 'b'],
+    ['b', 'a'],
+  ])(
+    '%s gives up evictionSeconds after its last move, while %s keeps moving without an alarm',
+    async (blocked, moving) => {
+      const { bed, place, open, size, closeBudget, minutesOf, alarmsOf } = await groupsOfTwo(['a', 'b']);
+      const web = { ...budgeted('web', 8), ...inGroup(blocked) };
+      place(web, blocked);
+      place({ ...stateful('db', 10), ...inGroup(moving) }, moving);
+      open();
+      while (minutesOf(blocked, 'pod-evicted').length < 3 && bed.outcomes.length < 30) await bed.run(1);
+      // Its budget closes for good, while an autoscaler keeps starting replicas.
+      closeBudget('web');
+      for (const added of each(17)) {
+        bed.workloads.apply({ ...web, replicas: web.replicas + added + 1 });
+        await bed.run(3);
+      }
+      const moves = minutesOf(blocked, 'pod-evicted');
+      const [givenUpAt = Number.POSITIVE_INFINITY] = minutesOf(blocked, 'uncordoned');
+      expect([moves.length, size(blocked)]).toEqual([3, 2]);
+      expect(givenUpAt - Math.max(...moves)).toBeOneOf([10, 11, 12]);
+      expect([minutesOf(moving, 'pod-evicted').length, size(moving), alarmsOf(moving)]).toEqual([10, 1, []]);
+    },
+  );
+
+  it.each([
+    ['a StatefulSet', stateful('shared', 12)],
+    ['a Deployment with a budget', budgeted('shared', 12)],
+  ])('at least one shrinks if %s spans both, and only one replica is away at a time', async (_, shared) => {
+    const { bed, place, open, size } = await groupsOfTwo(['a', 'b']);
+    place(shared, 'a', 'b');
+    open();
+    let fewest = shared.replicas;
+    for (const _ of each(40)) {
+      await bed.run(1);
+      fewest = Math.min(fewest, bed.workloads.available(shared));
+    }
+    expect([Math.min(size('a'), size('b')), fewest, bed.alarms()]).toEqual([1, 11, []]);
+  });
+});

@@ -67,6 +67,7 @@ async function groupsOfTwo(names: readonly string[]) {
 it.each([
   ['a StatefulSet', stateful('slow', 10)],
   ['a Deployment with a budget', budgeted('slow', 10)],
+  ['a StatefulSet that stops at once', { ...stateful('slow', 10), graceSeconds: 0 }],
 ])('a step moves ten slow replicas of %s once each, and fires no alarm although it takes long', async (_, slow) => {
   const { bed, place, open, size, minutesOf } = await groupsOfTwo(['a']);
   place(slow, 'a');
@@ -120,15 +121,15 @@ describe('of two groups that take a step at once', () => {
   it.each([
     ['a StatefulSet', stateful('shared', 12)],
     ['a Deployment with a budget', budgeted('shared', 12)],
-  ])('at least one shrinks if %s spans both, and only one replica is away at a time', async (_, shared) => {
+  ])('both shrink if %s spans them, and only one replica is away at a time', async (_, shared) => {
     const { bed, place, open, size } = await groupsOfTwo(['a', 'b']);
     place(shared, 'a', 'b');
     open();
     let fewest = shared.replicas;
-    for (const _ of each(40)) {
+    for (const _ of each(65)) {
       await bed.run(1);
       fewest = Math.min(fewest, bed.workloads.available(shared));
     }
-    expect([Math.min(size('a'), size('b')), fewest, bed.alarms()]).toEqual([1, 11, []]);
+    expect([size('a'), size('b'), fewest, bed.alarms()]).toEqual([1, 1, 11, []]);
   });
 });

@@ -64,7 +64,7 @@ test('PodsPending says that a successor follows the drain of the node in the zon
 test.each<[string, Scene]>([
   ['it has been ordered', { group: { desired: 4 } }],
   ['it has been launched', unjoinedFor(14)],
-  ['its node is not ready yet', { zones: 'aabc', fourthNode: { ready: false, createdAt: ago(1), allocatable: {} } }],
+  ['its node is not ready yet', { zones: 'aabc', fourthNode: { ready: false, createdAt: ago(1) } }],
   ['its node has room, and has only just joined', { zones: 'aabc', fourthNode: { createdAt: ago(1) } }],
   ['Auto Scaling does not say in which zone', { zones: 'aabc', group: { zones: undefined } }],
   ['the pod could also use another zone', { zones: 'aabc', pod: waitsFor(['b', 'c']) }],

@@ -37,7 +37,7 @@ export function comingNodeTextsIn(state: PoolState, plan: TickPlan): (pod: Waiti
  */
 function zonesOfStartingMachines(state: PoolState, { pool }: TickPlan): readonly string[] {
   const { spec, ledger, now } = state;
-  const started = pool.nodes.filter((one) => one.class !== 'joining' && !isAwaitedByVolume(one, state));
+  const started = pool.nodes.filter((one) => !isAwaitedByVolume(one, state));
   const overdue = ledger.unjoined?.filter(({ since }) => hasLasted(since, spec.joinSeconds, now)) ?? [];
   const others = new Set([...started, ...overdue].map(({ instance }) => instance));
   return scalingGroupsOf(state.group).flatMap((group) => {

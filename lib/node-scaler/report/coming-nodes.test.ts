@@ -69,7 +69,7 @@ test.each<[string, Scene]>([
   ['Auto Scaling does not say in which zone', { zones: 'aabc', group: { zones: undefined } }],
   ['the pod could also use another zone', { zones: 'aabc', pod: waitsFor(['b', 'c']) }],
 ])('PodsPending says that a successor is on its way if %s', (_, scene) => {
-  expect(message(scene)).toMatch(/c\. A successor or another new node is on its way$/);
+  expect(message(scene)).toMatch(/c\. A successor or another node is on its way$/);
 });
 
 test.each<[string, Scene]>([
@@ -84,6 +84,10 @@ test.each<[string, Scene, string?]>([
   ['the drained node gets no successor', { ...DRAINS, plan: drainOfFourth(false) }],
   ['the successor has started in another zone', { zones: 'aabb' }],
   ['it has not joined within joinSeconds', unjoinedFor(15)],
+  [
+    'the node in its zone has just come under DiskPressure',
+    { zones: 'aabc', fourthNode: { conditions: [{ type: 'DiskPressure', status: 'True', since: ago(6) }] } },
+  ],
   ['launches are failing', { group: { desired: 4, shortage: 'no capacity' } }],
   ['launches are suspended', { group: { desired: 4, replacementSuspended: ['Launch'] } }],
   ['the group has only one zone', { zones: 'cccc', group: { launchZones: ['c'] } }],

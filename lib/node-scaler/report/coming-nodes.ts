@@ -4,7 +4,7 @@ import type { WaitingPod } from '../fit/waiting-pods.ts';
 import type { TickPlan } from '../plan/plan.ts';
 import { isAwaitedByVolume } from '../plan/successor-nodes.ts';
 import { hasLasted } from '../state/annotations.ts';
-import { liveMachines, missingMachines } from '../state/node-pool.ts';
+import { liveMachines, missingMachines, type PoolNode } from '../state/node-pool.ts';
 import type { Group, PoolState } from '../state/observation.ts';
 import { launchesInSeveralZones, scalingGroupsOf, underfullZones } from '../state/zones.ts';
 
@@ -24,7 +24,7 @@ export function comingNodeTextsIn(state: PoolState, plan: TickPlan): (pod: Waiti
     const needsOneOf = (zones: readonly string[]) => volumeZones?.some((zone) => zones.includes(zone));
     if (needsOneOf(afterDrain))
       return 'Berth is draining a node there, and Auto Scaling will then launch its successor';
-    if (needsOneOf(starting)) return 'A successor or another new node is on its way';
+    if (needsOneOf(starting)) return 'A successor or another node is on its way';
     // Once the new machine has evened out the zones, a tick no longer reads those of the volumes.
     if (released === undefined || !(needsOneOf(underfull) ?? mayHaveZonalVolume(pod))) return undefined;
     return `Berth has released machine ${released} from scale-in protection, so that Auto Scaling replaces it with one in the emptiest zone as soon as that has capacity`;
@@ -37,7 +37,8 @@ export function comingNodeTextsIn(state: PoolState, plan: TickPlan): (pod: Waiti
  */
 function zonesOfStartingMachines(state: PoolState, { pool }: TickPlan): readonly string[] {
   const { spec, ledger, now } = state;
-  const started = pool.nodes.filter((one) => !isAwaitedByVolume(one, state));
+  const isComing = (one: PoolNode) => ['joining', 'active'].includes(one.class) && isAwaitedByVolume(one, state);
+  const started = pool.nodes.filter((one) => !isComing(one));
   const overdue = ledger.unjoined?.filter(({ since }) => hasLasted(since, spec.joinSeconds, now)) ?? [];
   const others = new Set([...started, ...overdue].map(({ instance }) => instance));
   return scalingGroupsOf(state.group).flatMap((group) => {

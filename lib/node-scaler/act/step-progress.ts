@@ -2,8 +2,9 @@ import { SCALER } from '../../settings/settings.ts';
 import type { DrainWait, TickContext } from '../context/tick-context.ts';
 import { hasLasted, stageStartOf } from '../state/annotations.ts';
 import type { ObservedPod } from '../state/observation.ts';
+import { fullName } from '../state/sessions.ts';
 import { isInShrinkStep, replacementKeyOf, workloadsMovingFrom } from '../state/steps.ts';
-import { type Drain, isPastEvictionSeconds } from './drain-state.ts';
+import { type Drain, isPastEvictionSeconds, podsToEvict } from './drain-state.ts';
 
 /**
  * A shrink step goes on for as long as it moves pods, which a StatefulSet or a budget may allow only one at a time. While
@@ -40,6 +41,20 @@ export function hasStepStalled(context: TickContext, drain: Drain, pod: Observed
   const { spec, workloads, clock } = context;
   if (isPastTurn(context, drain)) return true;
   return isPastEvictionSeconds(context, drain) && workloads.hasOverdueReplica(pod, spec.evictionSeconds, clock());
+}
+
+/**
+ * A step is optional, so after `evictionSeconds` it gives way. It takes no turn from another drain, which would delay that
+ * group's evening, and moves no pod while a webhook could miss it. It is cancelled if that lasts.
+ */
+export function giveWayInLongStep(context: TickContext, drain: Drain): DrainWait | undefined {
+  if (!isInShrinkStep(drain.node) || !isPastEvictionSeconds(context, drain)) return undefined;
+  const { ordinary } = podsToEvict(drain);
+  if (ordinary.length === 0) return undefined;
+  const awaited = drain.needed?.findAbsentWebhook() ?? drain.needed?.findReplicaInOtherDrain(ordinary);
+  if (awaited === undefined) return undefined;
+  const what = `its pods stay until ${fullName(awaited)} is ready on a node that stays, for at most evictionSeconds`;
+  return { what, isStuck: isPastTurn(context, drain) };
 }
 
 /** A shrink step that keeps moving pods may outlast `drainWarningSeconds`, so its wait is reported only after a day. */

@@ -8,7 +8,7 @@ import { cordonedAtOf, cordonerOf, hasLasted, isOnHold, isPendingDelete, stageSt
 import { isLongNotReady } from '../state/health.ts';
 import { isKarpenterController } from '../state/karpenter.ts';
 import type { ClusterSnapshot, ControllerNode, ObservedNode, ObservedPod, PoolState } from '../state/observation.ts';
-import { forbidsDisruption, neverEnds, type PodRole, podRoles } from '../state/sessions.ts';
+import { forbidsDisruption, isRunning, neverEnds, type PodRole, podRoles } from '../state/sessions.ts';
 import { isInShrinkStep } from '../state/steps.ts';
 import { type PodWebhook, podsOfUnreadyWebhook, servesWebhook } from '../state/webhooks.ts';
 import { matchPod } from './webhook-matches.ts';
@@ -128,6 +128,21 @@ export class NeededPods {
     return pods.find((pod) => failed.some((one) => matchPod(one, pod) !== 'no'));
   }
 
+  /** Finds a pod of a webhook that has no ready pod, or only ones that another drain is about to evict. */
+  findAbsentWebhook(): ObservedPod | undefined {
+    const isThere = (pod: ObservedPod) => pod.ready && !pod.deleting && !this.#isInOtherDrain(pod);
+    return this.#webhooks.flatMap((webhook) => {
+      const serving = this.#cluster.snapshot.pods.filter((pod) => servesWebhook(pod, webhook) && isRunning(pod));
+      return serving.some(isThere) ? [] : serving;
+    })[0];
+  }
+
+  /** Finds another replica of one of `pods` that a drain other than a shrink step has yet to evict. */
+  findReplicaInOtherDrain(pods: readonly ObservedPod[]): ObservedPod | undefined {
+    const replicas = pods.flatMap((pod) => this.#cluster.workloads.otherReplicasOf(pod));
+    return replicas.find((one) => !one.deleting && this.#isInOtherDrain(one));
+  }
+
   #isWebhook(pod: ObservedPod): boolean {
     return this.#webhooks.some((webhook) => servesWebhook(pod, webhook));
   }
@@ -175,7 +190,7 @@ export class NeededPods {
       // `evictionSeconds`.
       if (pod.deletedAt !== undefined && !hasLasted(pod.deletedAt, spec.evictionSeconds, now)) return true;
       if (!hasLasted(since, spec.evictionSeconds + SCALER.overruledPodSeconds, now)) return true;
-      if (!pod.deleting && this.#isStepMoving(node, needed, spec, now)) return true;
+      if (isInShrinkStep(node)) return !pod.deleting && this.#waitsForStep(needed, node, spec, now);
       // Under a budget, a pod may wait its turn for longer.
       const mayStillWait = !pod.deleting && !hasLasted(since, spec.drainWarningSeconds, now);
       return mayStillWait && this.#cluster.workloads.areReplicasMoving(pod, spec.evictionSeconds, now);
@@ -185,13 +200,19 @@ export class NeededPods {
   }
 
   /**
-   * True if a shrink step is still moving pods off `node`, which may take hours. Only another node of a step waits that
-   * long, so that no step delays a group that shrinks to an exact size or goes to sleep.
+   * True while a shrink step is still moving pods off `node`, which may take hours. Only a pod in a step waits that long.
+   * In any other drain it goes, and the step gives way.
    */
-  #isStepMoving(node: ObservedNode, needed: ObservedPod, spec: GameServerNodeSpec, now: EpochMs): boolean {
-    const waiting = this.#cluster.nodeNamed(needed.nodeName);
-    if (waiting === undefined || !isInShrinkStep(waiting) || !isInShrinkStep(node)) return false;
-    return !hasLasted(stageStartOf(node, 'awaitingSince', now), spec.evictionSeconds, now);
+  #waitsForStep(needed: ObservedPod, node: ObservedNode, spec: GameServerNodeSpec, now: EpochMs): boolean {
+    return (
+      !this.#isInOtherDrain(needed) && !hasLasted(stageStartOf(node, 'awaitingSince', now), spec.evictionSeconds, now)
+    );
+  }
+
+  /** True if a pod's node is being drained, but not by a shrink step. */
+  #isInOtherDrain({ nodeName }: ObservedPod): boolean {
+    const node = this.#cluster.nodeNamed(nodeName);
+    return node !== undefined && !isInShrinkStep(node) && this.#findDrain(node) !== undefined;
   }
 
   /**

@@ -48,10 +48,11 @@ export function hasStepStalled(context: TickContext, drain: Drain, pod: Observed
  * group's evening, and moves no pod while a webhook could miss it. It is cancelled if that lasts.
  */
 export function giveWayInLongStep(context: TickContext, drain: Drain): DrainWait | undefined {
-  if (!isInShrinkStep(drain.node) || !isPastEvictionSeconds(context, drain)) return undefined;
+  // The tick in which `evictionSeconds` ends may still make the last move.
+  const isLong = hasLasted(drain.since, context.spec.evictionSeconds + SCALER.tickSeconds, context.clock());
+  if (!isInShrinkStep(drain.node) || !isLong) return undefined;
   const { ordinary } = podsToEvict(drain);
-  if (ordinary.length === 0) return undefined;
-  const awaited = drain.needed?.findAbsentWebhook() ?? drain.needed?.findReplicaInOtherDrain(ordinary);
+  const awaited = drain.needed?.findAbsentWebhook(ordinary) ?? drain.needed?.findReplicaInOtherDrain(ordinary);
   if (awaited === undefined) return undefined;
   const what = `its pods stay until ${fullName(awaited)} is ready on a node that stays, for at most evictionSeconds`;
   return { what, isStuck: isPastTurn(context, drain) };

@@ -11,7 +11,7 @@ import type { ClusterSnapshot, ControllerNode, ObservedNode, ObservedPod, PoolSt
 import { forbidsDisruption, isRunning, neverEnds, type PodRole, podRoles } from '../state/sessions.ts';
 import { isInShrinkStep } from '../state/steps.ts';
 import { type PodWebhook, podsOfUnreadyWebhook, servesWebhook } from '../state/webhooks.ts';
-import { matchPod } from './webhook-matches.ts';
+import { matchPod, mayMatchPod } from './webhook-matches.ts';
 import { awaitedWork, isCritical, startedDuringDrain, type Workloads } from './workloads.ts';
 
 /** A pod on another draining node that may still depend on a critical pod or a webhook. */
@@ -128,10 +128,14 @@ export class NeededPods {
     return pods.find((pod) => failed.some((one) => matchPod(one, pod) !== 'no'));
   }
 
-  /** Finds a pod of a webhook that has no ready pod, or only ones that another drain is about to evict. */
-  findAbsentWebhook(): ObservedPod | undefined {
+  /**
+   * Finds a pod of a webhook that could miss the replacements of `pods`, because it has no ready pod, or only ones that
+   * another drain is about to evict.
+   */
+  findAbsentWebhook(pods: readonly ObservedPod[]): ObservedPod | undefined {
     const isThere = (pod: ObservedPod) => pod.ready && !pod.deleting && !this.#isInOtherDrain(pod);
-    return this.#webhooks.flatMap((webhook) => {
+    const relevant = this.#webhooks.filter((webhook) => pods.some((pod) => mayMatchPod(webhook, pod)));
+    return relevant.flatMap((webhook) => {
       const serving = this.#cluster.snapshot.pods.filter((pod) => servesWebhook(pod, webhook) && isRunning(pod));
       return serving.some(isThere) ? [] : serving;
     })[0];

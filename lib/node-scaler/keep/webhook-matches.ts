@@ -30,3 +30,9 @@ export function matchPod(
   if (results.includes(false)) return 'no';
   return results.includes(undefined) || hasConditions ? 'maybe' : 'yes';
 }
+
+/** Unlike `matchPod`, this allows for an unknown label of the namespace that opts the pod in, as Istio's does. */
+export function mayMatchPod(webhook: PodWebhook, pod: PodToMatch): boolean {
+  const namespaceSelector = webhook.namespaceSelector.filter(({ key }) => key === NAMESPACE_NAME);
+  return matchPod({ ...webhook, namespaceSelector }, pod) !== 'no';
+}

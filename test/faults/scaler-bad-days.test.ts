@@ -53,6 +53,14 @@ it('a machine whose game has just ended is not reported as a problem once an old
   expect(await playBadDay('gke', { machines: 4, steps: [...steps] })).toEqual([]);
 });
 
+it('a node that somebody cordons just as an older surplus goes is not reported as a problem yet', async () => {
+  const steps = [
+    ...lasting('refusesToTerminate', 3).steps,
+    { target: 3, failure: 'foreignCordon', recovers: true, games: 1, gamesEnd: false, minutes: 10 },
+  ] as const;
+  expect(await playBadDay('eks', { machines: 5, steps: [...steps] })).toEqual([]);
+});
+
 it('with the off-target check disabled, a group that is stuck in an upgrade stays too large without an alarm', async () => {
   const rule = vi.mocked(offTarget).mockReturnValue({ findings: [], memory: undefined });
   onTestFinished(() => void rule.mockReset());

@@ -45,7 +45,10 @@ class Play {
   readonly #alarmIsDue: number[] = [];
   readonly #failures: string[] = [];
   readonly #cordoned = new Set<string>();
-  /** The nodes that have waited for a game since the surplus began, and so have not been part of it all along. */
+  /**
+   * The nodes that have waited for a game, or that somebody else has cordoned, since the surplus began. They have not been
+   * part of it all along.
+   */
   readonly #haveWaited = new Set<string>();
   #away = { below: 0, above: 0 };
   #target = 0;
@@ -98,7 +101,11 @@ class Play {
       brokenImage: () => {
         this.#isImageBroken = true;
       },
-      foreignCordon: (node) => this.#cordoned.add(node) && this.#setCordon(node, true),
+      foreignCordon: (node) => {
+        this.#cordoned.add(node);
+        this.#haveWaited.add(node);
+        this.#setCordon(node, true);
+      },
       none: () => undefined,
     };
     const names = Object.keys(failures);

@@ -12,7 +12,10 @@ import { type Drain, isPastEvictionSeconds, podsToEvict } from './drain-state.ts
  * because an autoscaler may keep starting replicas forever.
  */
 
-/** Like `isPastEvictionSeconds`, but a shrink step whose pods wait for their turn is timed from its last move. */
+/**
+ * True if the node's pods have waited for `evictionSeconds`. In a shrink step, that counts from its last move. In any other
+ * drain, it counts from the start of the evictions.
+ */
 export function isPastTurn({ spec, clock }: TickContext, { node, since }: Drain): boolean {
   const lastMove = isInShrinkStep(node) ? stageStartOf(node, 'awaitingSince', clock()) : undefined;
   return hasLasted(lastMove ?? since, spec.evictionSeconds, clock());
@@ -44,8 +47,9 @@ export function hasStepStalled(context: TickContext, drain: Drain, pod: Observed
 }
 
 /**
- * A step is optional, so after `evictionSeconds` it gives way. It takes no turn from another drain, which would delay that
- * group's evening, and moves no pod while a webhook could miss it. It is cancelled if that lasts.
+ * Pauses a step that has outlasted `evictionSeconds`, in two cases. If another kind of drain has replicas of the same
+ * workload, the step would use up their disruption budget and delay that drain. If a webhook is down or about to be evicted,
+ * it would miss the pods that move. The step is cancelled `evictionSeconds` after its last move.
  */
 export function giveWayInLongStep(context: TickContext, drain: Drain): DrainWait | undefined {
   // The tick in which `evictionSeconds` ends may still make the last move.

@@ -12,7 +12,7 @@ import type { PoolState } from '../state/observation.ts';
  * would undo each other's work for as long as the new machines of a zone are at risk or broken.
  */
 
-/** The tries in a row to give a zone a machine. */
+/** How often Berth has lately tried to get a machine into a volume's zone. A try counts once a machine has been replaced. */
 export type Tries = Omit<Rebalancing, 'released'>;
 
 export function noTries(now: EpochMs): Tries {
@@ -23,14 +23,17 @@ export function withOneMoreTry({ count }: Tries, now: EpochMs): Tries {
   return { count: count + 1, at: now, awaitedAt: now };
 }
 
-/** A new node that is already at risk may be a successor, and so counts as the first try. */
+/**
+ * True if nothing has been tried yet, but a new node already has a rebalance recommendation or scheduled maintenance. It may
+ * be the successor of a replaced node (`replaced-zones.ts`), and a rebalancing would only launch another like it.
+ */
 export function hasFirstTryFailed({ count }: Tries, pool: GroupNodes, state: PoolState): boolean {
   return (
     count === 0 && pool.nodes.some(({ node, trouble }) => trouble?.kind === 'at-risk' && isWithinJoinTime(node, state))
   );
 }
 
-/** The tries to remember while no pod waits. They are kept for an hour, in case the new machine fails after all. */
+/** Forgets the tries once no pod has waited for an hour. Until then they count, because the new machine may still fail. */
 export function unlessExpired(tries: Tries, now: EpochMs): Tries | undefined {
   return tries.count === 0 || hasLasted(tries.awaitedAt, SCALER.firstRetrySeconds, now) ? undefined : tries;
 }

@@ -25,7 +25,7 @@ export function comingNodeTextsIn(state: PoolState, plan: TickPlan): (pod: Waiti
     if (needsOneOf(afterDrain))
       return 'Berth is draining a node there, and Auto Scaling will then launch its successor';
     if (needsOneOf(starting)) return 'A successor or another node is on its way';
-    // Once the new machine has evened out the zones, a tick no longer reads those of the volumes.
+    // Ticks stop reading the volumes once the new machine has evened out the zones, so a pod's zone may be unknown.
     if (released === undefined || !(needsOneOf(underfull) ?? mayHaveZonalVolume(pod))) return undefined;
     return `Berth has released machine ${released} from scale-in protection, so that Auto Scaling replaces it with one in the emptiest zone as soon as that has capacity`;
   };

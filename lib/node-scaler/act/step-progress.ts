@@ -55,8 +55,9 @@ export function giveWayInLongStep(context: TickContext, drain: Drain): DrainWait
   // The tick in which `evictionSeconds` ends may still make the last move.
   const isLong = hasLasted(drain.since, context.spec.evictionSeconds + SCALER.tickSeconds, context.clock());
   if (!isInShrinkStep(drain.node) || !isLong) return undefined;
-  const { ordinary } = podsToEvict(drain);
-  const awaited = drain.needed?.findAbsentWebhook(ordinary) ?? drain.needed?.findReplicaInOtherDrain(ordinary);
+  const { ordinary, needed } = podsToEvict(drain);
+  const awaited =
+    drain.needed?.findAbsentWebhook([...ordinary, ...needed]) ?? drain.needed?.findReplicaInOtherDrain(ordinary);
   if (awaited === undefined) return undefined;
   const what = `its pods stay until ${fullName(awaited)} is ready on a node that stays, for at most evictionSeconds`;
   return { what, isStuck: isPastTurn(context, drain) };

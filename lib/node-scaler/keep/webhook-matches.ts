@@ -31,8 +31,11 @@ export function matchPod(
   return results.includes(undefined) || hasConditions ? 'maybe' : 'yes';
 }
 
-/** Unlike `matchPod`, this allows for an unknown label of the namespace that opts the pod in, as Istio's does. */
+/**
+ * False only if a webhook excludes the pod's namespace by name. An unknown label of the namespace may opt the pod in, as
+ * Istio's does, and the pod's replacement lacks the labels that webhooks have added.
+ */
 export function mayMatchPod(webhook: PodWebhook, pod: PodToMatch): boolean {
   const namespaceSelector = webhook.namespaceSelector.filter(({ key }) => key === NAMESPACE_NAME);
-  return matchPod({ ...webhook, namespaceSelector }, pod) !== 'no';
+  return matchPod({ ...webhook, namespaceSelector, objectSelector: [] }, pod) !== 'no';
 }

@@ -54,13 +54,31 @@ it('events that cannot be sent before the deadline wait for the next tick, and n
   const { bed, slowDown } = await slowBed('gke', 10);
   bed.cloud.fleets.add({ name: 'f', replicas: 40 });
   const reach = bed.reach.bind(bed);
-  bed.reach = () => {
+  bed.reach = async () => {
     const [cutOff, end] = [new AbortController(), bed.now + 52_000];
-    slowDown(1_000, () => bed.now >= end && cutOff.abort());
-    return reach({ signal: cutOff.signal });
+    const cutOffIfLate = () => bed.now >= end && cutOff.abort();
+    slowDown(1_000, cutOffIfLate);
+    const reached = await reach({ signal: cutOff.signal });
+    const createEvent = reached.objects.createEvent.bind(reached.objects);
+    // Events are sent side by side, so their seconds overlap instead of adding up.
+    reached.objects.createEvent = async (event) => {
+      const answeredAt = bed.now + 1_000;
+      slowDown(0, () => {
+        bed.now = Math.max(bed.now, answeredAt) as EpochMs;
+        cutOffIfLate();
+      });
+      await createEvent(event);
+    };
+    return reached;
   };
   bed.retarget(0);
-  for (let count = 0; count < 12; count++) expect(await bed.tick()).toMatchObject({ kind: 'done', errors: [] });
-  const reasons = bed.cloud.store.list('events').map(({ reason }) => reason);
-  expect(reasons.filter((reason) => reason === 'ServerDeleted')).toHaveLength(40);
+  const sent = () => bed.cloud.store.list('events').filter(({ reason }) => reason === 'ServerDeleted').length;
+  const deleted = () => 40 - bed.cloud.store.list('gameservers').filter(({ status }) => status?.nodeName).length;
+  const waiting: number[] = [];
+  for (let count = 0; count < 12; count++) {
+    expect(await bed.tick()).toMatchObject({ kind: 'done', errors: [] });
+    waiting.push(deleted() - sent());
+  }
+  expect(Math.max(...waiting)).toBeGreaterThan(0);
+  expect(sent()).toBe(40);
 });

@@ -4,7 +4,7 @@ import type { ClusterSettings } from '../../node-scaler/clusters/cluster-setting
 import type { StoredClusterState } from '../../store/scaler-store.ts';
 import { ageText, listed } from '../../text.ts';
 import type { EpochMs } from '../../time.ts';
-import { additionsOf, describeOptionalPermissions, type Manifest, OPTIONAL_PERMISSIONS } from '../scaler/installed.ts';
+import { additionsOf, describeMissingPermissions, isOptionalPermission, type Manifest } from '../scaler/installed.ts';
 import { ok, problem, type Verdict, warning } from './finding.ts';
 
 /** What `berth doctor` makes of the stacks and of the access to a cluster; pure. */
@@ -104,9 +104,9 @@ export function installedVerdicts(
   for (const [wanted, found] of pairs) {
     const name = `${wanted.kind} ${wanted.metadata.name}`;
     const missing = found && additionsOf(wanted, found);
-    const optional = describeOptionalPermissions(missing ?? []);
+    const optional = describeMissingPermissions(missing?.filter(isOptionalPermission) ?? []);
     if (optional !== undefined) verdicts.push(warning(optional, APPLY));
-    const additions = missing?.filter((one) => !OPTIONAL_PERMISSIONS.includes(one));
+    const additions = missing?.filter((one) => !isOptionalPermission(one));
     const added = additions && listed(additions, 10);
     if (added === '') continue;
     if (added === undefined) problems.push(`${name} is not installed`);

@@ -4,7 +4,8 @@ import { cronTimes } from '../../cron/croner.ts';
 import { findNextShrink, type Shrink } from '../../node-scaler/gameservernode/next-shrink.ts';
 import { withKarpenterTargets } from '../../node-scaler/gameservernode/pool-targets.ts';
 import { readSpec } from '../../node-scaler/gameservernode/spec.ts';
-import { countedNoun } from '../../text.ts';
+import { SCALER } from '../../settings/settings.ts';
+import { countedNoun, listed } from '../../text.ts';
 import { localTime } from '../../time.ts';
 import { wrapped } from '../frame/wrap.ts';
 import { checksText, type PoolCheck } from './check.ts';
@@ -85,12 +86,17 @@ function shrinkText(shrink: Shrink | undefined): string {
   const unscheduled = method === 'exact' ? 'is due now' : 'can come at any time';
   const when = at === undefined ? unscheduled : `is due on ${localTime(Date.parse(at), timezone)}`;
   const sooner = mayComeSooner && !waitsFor ? ', and nodes can go sooner if the load falls' : '';
-  return `the next shrink ${when}${waitsFor ? WAITS[waitsFor] : ''}, to ${sizeText(shrink)}${sooner}`;
+  return `the next shrink ${when}${waitsFor ? WAITS[waitsFor] : ''}, to ${sizeText(shrink)}${keptText(shrink)}${method === 'empty-nodes' ? NO_STEPS : ''}${sooner}`;
+}
+
+function keptText({ keptNodes }: Shrink): string {
+  const named = keptNodes?.map(({ node, reason }) => `${node} (${reason})`);
+  return named ? `, and keeps ${listed(named, SCALER.namesInMessage)}` : '';
 }
 
 function sizeText({ method, replicas, maxReplicas, fewestNodes }: Shrink): string {
-  if (method === 'exact') return countedNoun(replicas, 'node');
   if (method === 'demand') return `${countedNoun(replicas, 'node')} or as many as demand needs`;
+  if (replicas === maxReplicas) return countedNoun(replicas, 'node');
   const fewest = fewestNodes === undefined ? '' : ` (at least ${fewestNodes} with today's requests)`;
-  return `between ${replicas} and ${maxReplicas} nodes${fewest}${method === 'empty-nodes' ? NO_STEPS : ''}`;
+  return `between ${replicas} and ${maxReplicas} nodes${fewest}`;
 }

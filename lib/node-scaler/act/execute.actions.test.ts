@@ -33,6 +33,7 @@ async function carryOut(bed: ScalerBed, plan: Plan, intercept = untouched, earli
     ...{ clock: () => bed.now, deadline: (now + 50_000) as EpochMs, halted: false, outOfTime: false },
     ...{ actions: [], errors: [], findings: [], throttled: new Set(), missingPermissions: new Set() },
     ...{ changed: new Map(), waits: new Map(), blockedNodes: new Map(), registered: undefined },
+    readVolumes: async () => ({ ok: true, value: [] }),
     ...createSharedState([{ name: OBJECT, spec }], snapshot, undefined, { cluster, now, times: cronTimes }),
     ...earlier,
   };

@@ -15,11 +15,15 @@ export interface QuietTick {
   readonly outcomes: readonly ObjectOutcome[];
 }
 
-/** Runs ticks that only read, in memory. `specs` has the objects by name. */
+/**
+ * Runs ticks in memory, each on the same cluster. `specs` has the objects by name.
+ * @param moreCalls makes the calls that a tick needs besides the reads of nodes and pods
+ */
 export async function measureQuietTick(
   specs: Readonly<Record<string, object>>,
   { nodes, pods }: Pick<ClusterSnapshot, 'nodes' | 'pods'>,
   runs = 5,
+  moreCalls: () => Partial<Cluster> = () => ({}),
 ): Promise<QuietTick> {
   const byName = new Map(nodes.map((node) => [node.name, node]));
   const residents = groupBy(pods, ({ nodeName }) => nodeName);
@@ -46,7 +50,7 @@ export async function measureQuietTick(
     };
     const begin = process.cpuUsage();
     const outcomes = await reconcilePools(objects, {
-      cluster: cluster as Cluster,
+      cluster: { ...cluster, ...moreCalls() } as Cluster,
       portsOf: () => ({
         ledger: { read: async () => ({ version: 1, pendingDeletions: [] }), write: async (ledger) => ledger },
         provider: () => provider as Provider,

@@ -14,6 +14,7 @@ import { requestsOf } from './bed.ts';
 import { clock, count, type Measure } from './figure.ts';
 import { closing } from './scaler-closing.ts';
 import { type Crowd, crowd, poolsOf } from './scaler-crowd.ts';
+import { doubling } from './scaler-doubling.ts';
 import { DRAINED, drain } from './scaler-drain.ts';
 import { manyGroups } from './scaler-groups.ts';
 import { packed } from './scaler-packed.ts';
@@ -57,6 +58,8 @@ async function measured(assembly: string, onProgress: (step: string) => void): P
   figures.push(...(await withCrowd(DRAINED, assembly, drain)));
   onProgress('scaler: a closing cluster with many Jobs');
   figures.push(...(await closing()));
+  onProgress('scaler: drains of 2,500 and 5,000 nodes');
+  figures.push(...(await doubling()));
   onProgress('scaler: a night of many groups');
   figures.push(...(await manyGroups()));
   onProgress('scaler: a large group in which no node can go');

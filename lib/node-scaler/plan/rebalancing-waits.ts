@@ -35,7 +35,7 @@ export function hasFirstTryFailed({ count }: Tries, pool: GroupNodes, state: Poo
 
 /** Forgets the tries once no pod has waited for an hour. Until then they count, because the new machine may still fail. */
 export function unlessExpired(tries: Tries, now: EpochMs): Tries | undefined {
-  return tries.count === 0 || hasLasted(tries.awaitedAt, SCALER.firstRetrySeconds, now) ? undefined : tries;
+  return tries.count === 0 || hasLasted(tries.awaitedAt, SCALER.rebalancingsRememberedSeconds, now) ? undefined : tries;
 }
 
 /**
@@ -43,6 +43,6 @@ export function unlessExpired(tries: Tries, now: EpochMs): Tries | undefined {
  * at once, as long as the last one works.
  */
 export function mayTryIn(zone: string, { count, at }: Tries, pool: GroupNodes, { spec, now }: PoolState): boolean {
-  if (count === 0 || hasLasted(at, SCALER.longestRetrySeconds * 2 ** (count - 1), now)) return true;
+  if (count === 0 || hasLasted(at, SCALER.rebalancingWaitSeconds * 2 ** (count - 1), now)) return true;
   return nodesOf(pool, 'active').some(({ node }) => zoneOf(node) === zone && isWithinJoinTime(node, { spec, now: at }));
 }

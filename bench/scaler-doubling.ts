@@ -1,0 +1,116 @@
+import { groupBy } from '../lib/group-by.ts';
+import { NODE_ANNOTATIONS } from '../lib/node-scaler/state/annotations.ts';
+import type { ObservedNode, ObservedPod } from '../lib/node-scaler/state/observation.ts';
+import type { ClaimedVolume, Cluster } from '../lib/node-scaler/state/ports.ts';
+import { stepAnnotations } from '../lib/node-scaler/state/steps.ts';
+import { isoTime } from '../lib/time.ts';
+import { aCordonedNode, ago, aNode, OBJECT } from '../test/beds/scaler-plain.ts';
+import { aWebhook } from '../test/doubles/scaler/webhooks.ts';
+import { clock, type Measure } from './figure.ts';
+import { measureQuietTick } from './scaler-quiet-tick.ts';
+
+const SPEC = { provider: 'eks', config: { nodegroup: 'games' }, sessions: 'none' };
+const HOSTNAME = 'kubernetes.io/hostname';
+const RUNS = 5;
+const WEBHOOKS = 10;
+
+/** Shows that the CPU time of a tick that drains grows with the cluster, and not with its square. */
+export async function doubling(): Promise<Measure[]> {
+  const ratio = async (what: string, cpuTimeOf: (nodes: number) => Promise<number>): Promise<Measure> => {
+    const [large, small] = [await cpuTimeOf(5_000), await cpuTimeOf(2_500)];
+    return clock(`CPU time of ${what}, with 5,000 nodes against 2,500`, large / small, { unit: 'times', atMost: 2.5 });
+  };
+  return [
+    await ratio('a draining tick with as many local volumes as nodes', withLocalVolumes),
+    await ratio('a tick in a long step', inLongStep),
+  ];
+}
+
+/** A group goes to zero. Half of its nodes have two local volumes each, and the others wait for a Job. */
+async function withLocalVolumes(size: number): Promise<number> {
+  const isKept = (at: number): boolean => at % 2 === 0;
+  const nodes = each(size).map((at) => {
+    const node = isKept(at) ? aNode(`n${at}`) : aCordonedNode(`n${at}`);
+    return { ...node, labels: { ...node.labels, [HOSTNAME]: node.name } };
+  });
+  const volumes = each(size).map(
+    (at): ClaimedVolume => ({
+      claim: `default/data-${at}`,
+      isLocal: true,
+      driver: undefined,
+      affinity: [[{ key: HOSTNAME, operator: 'In', values: [`n${at - (at % 2)}`] }]],
+    }),
+  );
+  const pods = each(size).map((at) => ({
+    ...podOf(`pod-${at}`, at, `owner-${at}`),
+    ownerKind: isKept(at) ? 'StatefulSet' : 'Job',
+  }));
+  const calls = (): Partial<Cluster> => ({ listClaimedVolumes: async () => volumes });
+  const { cpu, outcomes } = await measureQuietTick(
+    { [OBJECT]: { ...SPEC, replicas: 0 } },
+    { nodes, pods },
+    RUNS,
+    calls,
+  );
+  const { holds, drains } = outcomes[0]?.status ?? {};
+  if (!holds?.length || !drains?.length) throw new Error('no node was kept, or none drains');
+  return cpu;
+}
+
+/** A tenth of the nodes have been in a step for 20 minutes. Each has two replicas of a Deployment whose budget allows one move. */
+async function inLongStep(size: number): Promise<number> {
+  const going = size / 10;
+  const pods = [
+    ...each(2 * size).map((at) => podOf(`big-${at}`, at % size, 'big')),
+    ...each(18 * size).map((at) => podOf(`pod-${at}`, going + (at % (size - going)), `owner-${Math.floor(at / 10)}`)),
+    ...each(WEBHOOKS).map((at) => podOf(`hook-${at}`, size - 1 - at, `hook-${at}`)),
+  ];
+  const residents = groupBy(pods, ({ nodeName }) => nodeName);
+  const inStep = (name: string): ObservedNode => {
+    const node = aCordonedNode(name);
+    const annotations = {
+      ...node.annotations,
+      ...stepAnnotations(residents.get(name) ?? []),
+      [NODE_ANNOTATIONS.cordonedAt]: isoTime(ago(20)),
+      [NODE_ANNOTATIONS.evictingSince]: isoTime(ago(19)),
+      [NODE_ANNOTATIONS.awaitingSince]: isoTime(ago(2)),
+    };
+    return { ...node, annotations };
+  };
+  const allocatable = { cpu: '4', memory: '16Gi', pods: '110' };
+  const nodes = each(size).map((at) => ({ ...(at < going ? inStep : aNode)(`n${at}`), allocatable }));
+  const webhooks = each(WEBHOOKS).map((at) =>
+    aWebhook({ name: `hook-${at}`, service: { namespace: 'default', name: 'hook', selector: { app: `hook-${at}` } } }),
+  );
+  const calls = (): Partial<Cluster> => {
+    let evictions = 0;
+    return {
+      readPodWebhooks: async () => ({ webhooks, denied: [] }),
+      evictPod: async () => (evictions++ === 0 ? 'evicted' : 'blocked'),
+      patchNode: async (node) => node,
+    };
+  };
+  const spec = { ...SPEC, replicas: 1, maxReplicas: size };
+  const { cpu, outcomes } = await measureQuietTick({ [OBJECT]: spec }, { nodes, pods }, RUNS, calls);
+  if (!outcomes[0]?.report.actions.some(({ kind }) => kind === 'pod-evicted'))
+    throw new Error('the step has made no move');
+  return cpu;
+}
+
+function podOf(name: string, node: number, ownerName: string): ObservedPod {
+  return {
+    ...{
+      namespace: 'default',
+      name,
+      nodeName: `n${node}`,
+      labels: { app: ownerName },
+      ownerKind: 'ReplicaSet',
+      ownerName,
+    },
+    ...{ phase: 'Running', ready: true, startedAt: ago(30), requests: { cpu: 50, memory: 0 } },
+  };
+}
+
+function each(count: number): number[] {
+  return [...Array(count).keys()];
+}

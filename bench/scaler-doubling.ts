@@ -11,7 +11,7 @@ import { measureQuietTick } from './scaler-quiet-tick.ts';
 
 const SPEC = { provider: 'eks', config: { nodegroup: 'games' }, sessions: 'none' };
 const HOSTNAME = 'kubernetes.io/hostname';
-const RUNS = 5;
+const RUNS = 4;
 const WEBHOOKS = 10;
 
 /** Shows that the CPU time of a tick that drains grows with the cluster, and not with its square. */

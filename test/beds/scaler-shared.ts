@@ -24,7 +24,7 @@ export async function startSharedGroup(workloads: readonly Workload[] = [AUTOSCA
   const autoscaler = new ClusterAutoscaler(eks);
   bed.controllers.push(autoscaler);
   function share(replicas: number, spec: object = {}, nodegroup = 'a', name = nodegroup): void {
-    const rules = { sessions: 'none', drainJobsSeconds: 3600, ignoreBudgetsAtZero: true };
+    const rules = { sessions: 'none', loadBalancerSeconds: 60, ignoreBudgetsAtZero: true };
     bed.put({ replicas, ...rules, config: { nodegroup, clusterAutoscaler: 'true' }, ...spec }, name);
   }
   function state(group = bed.group) {

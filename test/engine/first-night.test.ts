@@ -79,15 +79,17 @@ test('the guide to node groups prints what it shows, and its group sleeps throug
     await pass(minutesAfterFirst);
     return unwrapped(second === undefined ? printed : await run(second));
   }
-  const [paused, checked, asleep] = blocksOf(GUIDE, 'text').map(unwrapped);
+  const [checked, paused, asleep] = blocksOf(GUIDE, 'text').map(unwrapped);
   const file = join(folder, 'berth.yaml');
   const schedule = readFileSync(file, 'utf8');
 
   await step('scaler manifests');
+  expect(unwrapped(await run(linesWith('scaler check').join().replace('eu-central-1', 'us-east-1')))).toContain(
+    checked,
+  );
   writeFileSync(file, schedule.replace('spec:\n', blockWith(GUIDE, 'yaml', 'paused')));
   expect(await step('apply -f berth.yaml')).toContain(paused);
   writeFileSync(file, schedule);
-  expect(await step('scaler check')).toContain(checked);
   await step('apply -f berth.yaml');
   expect(await step('berth doctor')).toContain('problems: 0,');
   expect(await step('scaler sleep', 20)).toContain(asleep);

@@ -102,7 +102,7 @@ describe('Berth does not wait for the hook', () => {
 
   it('after its own drain in the evening', async () => {
     const aws = await startBesideAws({ nodes: 2, apps: [{ name: 'web', on: [0, 1] }] }, { replicas: 0 });
-    await aws.run(3);
+    await aws.run(7);
     expect([aws.cluster.store.list('nodes'), aws.harm(), aws.alarms()]).toEqual([[], [], []]);
   });
 });

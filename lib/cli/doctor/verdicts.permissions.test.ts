@@ -10,7 +10,11 @@ import { installedVerdicts } from './verdicts.ts';
 const RIGHTS = objectsIn(manifestText('rbac'));
 
 const [ROLE, ...OTHERS] = RIGHTS as Manifest[];
-const OLDER = [{ ...ROLE, rules: ROLE?.rules?.filter(({ resources }) => !resources?.includes('services')) }, ...OTHERS];
+const without = (resource: string) => [
+  { ...ROLE, rules: ROLE?.rules?.filter(({ resources }) => !resources?.includes(resource)) },
+  ...OTHERS,
+];
+const OLDER = without('services');
 
 function clusterWith(objects: readonly unknown[]): KubernetesApi {
   const request = async ({ path }: { path: string[] }) =>
@@ -25,12 +29,14 @@ test.each([
   ['those of addNodegroup', withOwnNames(RIGHTS), 'ok'],
   ['a part of each', [...withOwnNames(RIGHTS).slice(1), ...RIGHTS.slice(1)], 'problem'],
   ['all but one that a drain can do without', OLDER, 'warning'],
+  ['all but the list of volumes, without which no node goes', without('persistentvolumes'), 'problem'],
 ])('the rights of a cluster that has %s', async (_, objects, outcome) => {
   expect(installedVerdicts(await readInstalled(clusterWith(objects), 'rbac'))).toMatchObject([{ outcome }]);
 });
 
 test.each([
   [clusterWith(OLDER), 'the node scaler may not get services'],
+  [clusterWith(without('persistentvolumes')), 'may not list persistentvolumes. It removes no node'],
   [{ request: () => Promise.reject(new CallError('denied', '403', 'forbidden')) }, 'were not checked: forbidden'],
 ])('scaler check warns of rights that are missing or unreadable, and keeps the group well', async (api, text) => {
   const pools = await withPermissionWarning([{ object: 'a', well: true, notes: [] } as never], { api } as never);

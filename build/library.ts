@@ -5,17 +5,20 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import type { BuildOptions } from 'esbuild';
 import { fromPackageRoot } from '../lib/installation/root.ts';
+import manifest from '../package.json' with { type: 'json' };
 import { bundleInto } from './bundle.ts';
 
 /** What `exports` of package.json offers: the name of each bundle, and its source. */
 const ENTRIES = { client: 'lib/client/index.ts', agent: 'lib/agent/run-agent.ts', cdk: 'infra/constructs/index.ts' };
 
 /**
- * Compiles what users import, with its types. Packages stay outside, so that a program has one copy of each. There is a
- * CommonJS form too, since `cdk init` makes such projects and their Jest cannot load an ES module.
+ * Compiles what users import, with its types. Dependencies stay outside, so that a program has one copy of each. There is a
+ * CommonJS form too, since `cdk init` makes such projects and their Jest cannot load an ES module. So a package that is
+ * only an ES module, such as `@exodus/bytes`, belongs in `devDependencies`, which are bundled.
  */
 export async function buildLibrary(folder: string): Promise<void> {
-  const common: BuildOptions = { entryPoints: ENTRIES, outdir: folder, packages: 'external', banner: {} };
+  const external = Object.keys({ ...manifest.dependencies, ...manifest.peerDependencies });
+  const common: BuildOptions = { entryPoints: ENTRIES, outdir: folder, external, banner: {} };
   // Without chunks, the packages of a module that is loaded on demand would be imported at once.
   const modules: BuildOptions = { ...common, splitting: true };
   const commonJs: BuildOptions = {

@@ -156,6 +156,19 @@ users: [{ name: unused }, { name: u, user: { token: s3cret } }]
     expect(await authorization(await write({ cluster, user }))).toBe('Bearer from a file');
   });
 
+  it('may name a certificate with a comment in Latin-1, and a token that PowerShell has written', async () => {
+    await writeFile(join(folder, 'ca.pem'), `# Zürich\n${server.caPem}`, 'latin1');
+    await writeFile(join(folder, 'token'), '\uFEFFs3cret\r\n', 'utf16le');
+    const cluster = { 'certificate-authority-data': undefined, 'certificate-authority': 'ca.pem' };
+    expect(await authorization(await write({ cluster, user: { tokenFile: 'token' } }))).toBe('Bearer s3cret');
+  });
+
+  it('is rejected if its token file is UTF-16 without a mark', async () => {
+    await writeFile(join(folder, 'token'), 's3cret', 'utf16le');
+    const file = await write({ user: { tokenFile: 'token' } });
+    await expect(authorization(file)).rejects.toThrow(/token:1 is not UTF-8: .* save the file as UTF-8/);
+  });
+
   it('with a token file gives the new token after the file has changed', async () => {
     await writeFile(join(folder, 'token'), 'old');
     const api = await connectToKubeconfig(await write({ user: { tokenFile: 'token' } }));

@@ -261,6 +261,7 @@ describe('a context value', () => {
   test.each([
     ['Clusters', [{ name: 'game', region: 'eu-central-1' }], '"clusters": [{"name":"game","region":"eu-central-1"}]'],
     ['Prefix', 'Staging', '"prefix": "Staging"'],
+    ['prefix', 'Staging', '"prefix": "Staging"'],
     ['alarmTopic', 'arn', '"alarmTopicArn"'],
     ['deletionProtection', 'true', '"deletionProtection": true'],
   ])(
@@ -277,6 +278,12 @@ describe('a context value', () => {
       /write -- before it, as in npm run diff -- -c settings=staging\.json/,
     );
     expect(checkSwallowedOption({ npm_config_call: 'cdk deploy' })).toBeUndefined();
+  });
+
+  test('that Berth does not know may have created something, so its setting must move before it is removed', () => {
+    expect(() => quickApp({ context: { scalerVpc: { subnetIds: ['subnet-0a1b2c3d'] } } })).toThrow(
+      /scalerVpc is unknown.* would remove what it created: find its setting .* into berth\.json first\. Then /,
+    );
   });
 
   test('that Berth does not know is rejected, and all such values are listed', () => {

@@ -5,7 +5,7 @@ export const MAX_PORT = 65_535;
 
 export const PROTOCOLS = ['tcp', 'udp', 'sctp'] as const;
 
-/** Removes port 0 from a list of port ranges, so that `0-1023` becomes `1-1023`. Older versions of Berth reject it. */
+/** Removes port 0 from a list of port ranges, so that `0-1023` becomes `1-1023`. A running agent may send such a range. */
 export function withoutPortZero(text: string): string {
   const parts = text.split(',').filter((part) => !/^\s*0+\s*(-\s*0+\s*)?$/.test(part));
   return parts.map((part) => part.replace(/^(\s*)0+(?=\s*-)/, '$11')).join(',');

@@ -25,7 +25,7 @@ function ownAppNamePrefix(prefix: string): string {
   return `${prefix}Functions-Monitoring`;
 }
 
-/** The alarms of earlier releases lack the mark. */
+/** A deployment may be older than this client, and its alarms then lack the mark. */
 function isOf(prefix: string, { AlarmName = '', AlarmDescription = '' }: MetricAlarm): boolean {
   return AlarmDescription.includes(alarmMark(prefix)) || AlarmName.startsWith(ownAppNamePrefix(prefix));
 }

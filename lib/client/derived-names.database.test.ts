@@ -104,6 +104,7 @@ const CALLS: Record<Exclude<keyof Berth, 'close'>, () => Promise<unknown>> = {
   deadLetters: () => berth.deadLetters.list(),
   deadReports: () => berth.deadReports.list(),
   status: () => berth.status(),
+  searchTasks: () => berth.searchTasks('t'),
   pulse: () => berth.pulse(['q']),
   events: () => berth.events({ since: 0 }),
   followEvents: () => firstOf(berth.followEvents({ since: 0 })),

@@ -177,6 +177,7 @@ export class ClientCalls {
     await this.#berth.nodeMap('prod');
     await this.#berth.node('prod', 'n6');
     await this.#berth.serviceSummaries('prod');
+    await this.#berth.searchTasks(taskId);
     await this.#berth.serviceDetails('prod', 'web');
     await this.#berth.serviceStatuses('prod');
     await this.#berth.volumes('prod');

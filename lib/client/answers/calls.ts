@@ -12,6 +12,7 @@ import {
   listTasks,
   ofWholeId,
   type StoppedTask,
+  searchTasks,
   stopTask,
   type TaskFilter,
   type TaskHint,
@@ -42,6 +43,8 @@ export interface ReadCalls {
   listTasks(pool: string, filter?: TaskFilter): Promise<TaskList>;
   /** The task with this id, or the only one whose id begins so. Throws PoolNotFoundError, TaskNotFoundError. */
   findTask(pool: string, idOrPrefix: string, hint?: TaskHint): Promise<Task>;
+  /** Up to 100 tasks of all pools whose ids begin so, those with exactly this id first. It scans the Tasks table once. */
+  searchTasks(idOrPrefix: string): Promise<TaskList>;
   /**
    * Stops the task with this whole id by a plan, and waits for its result. For a task that has ended, that confirms its
    * end. Throws like `findTask` and `submit`.
@@ -70,6 +73,7 @@ export function readCalls(connection: Connection, worker: WorkerCalls): ReadCall
     serviceDetails: async (pool, service) => serviceDetails(connection, checkedServiceRef(pool, service)),
     listTasks: async (pool, filter) => listTasks(connection, checkedPool(pool), filter),
     findTask: find,
+    searchTasks: async (id) => searchTasks(connection, parsed(taskId, id, 'the id of the task')),
     stopTask: async (pool, id, hint) => stopTask(worker, ofWholeId(await find(pool, id, hint), id)),
     nodeMap: async (pool) => nodeMap(connection, checkedPool(pool)),
     pulse: async (pools) => pulse(connection, pools.map(checkedPool)),

@@ -29,7 +29,7 @@ function tasksOf(items: readonly Item[], cut: boolean): ReadTasks {
 
 interface ScanOptions {
   readonly pool?: PoolName | undefined;
-  /** The start of the task's id. It needs `pool`. */
+  /** The start of the task's id. */
   readonly prefix?: string;
   readonly most?: number;
 }
@@ -42,10 +42,11 @@ export async function scannedTasks(
   { dynamo, tables }: Connection,
   { pool, prefix, most = MOST_TASKS }: ScanOptions,
 ): Promise<ReadTasks> {
-  const filter: Partial<ScanCommandInput> | undefined = pool && {
-    FilterExpression: `#pool = :pool${prefix ? ' AND begins_with(taskId, :prefix)' : ''}`,
-    ExpressionAttributeNames: { '#pool': 'pool' },
-    ExpressionAttributeValues: { ':pool': pool, ...(prefix ? { ':prefix': prefix } : {}) },
+  const conditions = [pool && '#pool = :pool', prefix && 'begins_with(taskId, :prefix)'].filter(Boolean);
+  const filter: Partial<ScanCommandInput> | false = conditions.length > 0 && {
+    FilterExpression: conditions.join(' AND '),
+    ...(pool && { ExpressionAttributeNames: { '#pool': 'pool' } }),
+    ExpressionAttributeValues: { ...(pool && { ':pool': pool }), ...(prefix && { ':prefix': prefix }) },
   };
   const scan = (ExclusiveStartKey: Item | undefined, Limit: number) =>
     orStoreError(dynamo.send(new ScanCommand({ ...filter, TableName: tables.tasks, Limit, ExclusiveStartKey })));

@@ -83,6 +83,22 @@ export async function listTasks(connection: Connection, pool: PoolName, given: T
   };
 }
 
+/** Most tasks that a search returns. */
+const MOST_FOUND = 100;
+
+export async function searchTasks(connection: Connection, prefix: TaskId): Promise<TaskList> {
+  const { tasks, cut } = await scannedTasks(connection, { prefix });
+  // The task `t1` must not be crowded out by `t10` and its like.
+  const found = tasks.toSorted(
+    (a, b) => Number(b.taskId === prefix) - Number(a.taskId === prefix) || newestFirst(a, b),
+  );
+  return {
+    tasks: found.slice(0, MOST_FOUND).map(taskSummaryOf),
+    more: cut || found.length > MOST_FOUND,
+    ...(cut ? { cut } : {}),
+  };
+}
+
 /** Thrown when no task has an id, or several begin with it. */
 export class TaskNotFoundError extends BerthError {
   static override readonly brand = 'TaskNotFoundError';

@@ -173,16 +173,20 @@ export interface GroupSummary {
   readonly drains: readonly { readonly node: string; readonly since?: EpochMs; readonly heldBy: string }[];
   /** What else `berth scaler status` says of it, one line each. */
   readonly notes: readonly string[];
-  /** Its target now, and each change of it in the days that were asked for. */
+  /** Its target now, and each change of it in the days that were asked for. Empty unless a tick has accepted the group. */
   readonly ahead: readonly {
     readonly at: EpochMs;
     readonly target: number;
     /** The size up to which it may grow for pods. Left out unless that is above `target`. */
     readonly maxReplicas?: number;
     readonly source: string;
+    /** That of the schedule that causes the change, if one does. */
+    readonly timezone?: string;
   }[];
   /** The changes of `maxReplicas` alone in those days, which `ahead` does not list. Left out if there are none. */
   readonly maxChanges?: GroupSummary['ahead'];
+  /** Each schedule with its name, hours and time zone, one line each. Left out if `ahead` is empty. */
+  readonly schedules?: readonly string[];
 }
 
 export interface KeptAwake {

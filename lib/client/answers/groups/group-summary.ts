@@ -1,3 +1,4 @@
+import type { GameServerNodeSpec, Schedule } from '../../../node-scaler/gameservernode/spec.ts';
 import type { TargetChange } from '../../../node-scaler/gameservernode/timeline.ts';
 import { countedNoun } from '../../../text.ts';
 import type { EpochMs } from '../../../time.ts';
@@ -18,14 +19,22 @@ function drainOf({ node, since, protectedServers = 0, gamePods = 0, waitsFor }: 
   return { node, ...(begun === undefined || Number.isNaN(begun) ? {} : { since: begun as EpochMs }), heldBy };
 }
 
-function stepOf({ at, target }: Pick<TargetChange, 'at' | 'target'>): GroupSummary['ahead'][number] {
+function stepOf({ at, target, windows }: Omit<TargetChange, 'from'>): GroupSummary['ahead'][number] {
   const { replicas, ...rest } = target;
-  return { at, target: replicas, ...rest };
+  const timezone = windows.find((one) => one.timezone)?.timezone;
+  return { at, target: replicas, ...rest, ...(timezone && { timezone }) };
+}
+
+function scheduleText(schedule: Schedule): string {
+  const { name, days = 'every day', from, to, cron, durationMinutes, timezone, leadSeconds, suspend } = schedule;
+  const hours = cron === undefined ? `${days} from ${from} to ${to}` : `cron ${cron} for ${durationMinutes} min`;
+  const early = leadSeconds > 0 ? `, opens ${leadSeconds} s early` : '';
+  return `${name}: ${hours}, ${timezone}${early}${suspend ? ', suspended' : ''}`;
 }
 
 function aheadOf(timeline: PoolTimetable['course']): GroupSummary['ahead'] {
   if (timeline === undefined) return [];
-  const steps = [{ at: timeline.from, target: timeline.start }, ...timeline.changes];
+  const steps = [{ at: timeline.from, target: timeline.start, windows: [] }, ...timeline.changes];
   return steps.map(stepOf);
 }
 
@@ -33,6 +42,7 @@ export function groupSummaryOf(
   { cluster, lastTick }: { readonly cluster: string; readonly lastTick?: EpochMs | undefined },
   { object, status, state, well, notes, keptAwake }: PoolView,
   timeline: PoolTimetable['course'],
+  spec?: Pick<GameServerNodeSpec, 'schedules' | 'paused'>,
 ): GroupSummary {
   const { provider, effectiveTarget: target, targetSource, nodes, drains = [] } = status ?? {};
   const { active = 0, pending = 0, draining = 0 } = nodes ?? {};
@@ -43,7 +53,7 @@ export function groupSummaryOf(
     ...(provider ? { provider: provider.name } : {}),
     state,
     well,
-    ...(notes.some(({ kind }) => kind === 'paused') && { paused: true }),
+    ...((spec?.paused || notes.some(({ kind }) => kind === 'paused')) && { paused: true }),
     ...(keptAwake && { keptAwake }),
     ...(following && targetSource === 'demand' && { keptByPods: following.message }),
     ...(target === undefined || nodes === undefined ? {} : { size: { target, active, pending, draining } }),
@@ -53,5 +63,6 @@ export function groupSummaryOf(
     notes: notes.filter(({ kind }) => kind !== 'drain').map(groupNoteText),
     ahead: aheadOf(timeline),
     ...(timeline?.maxChanges.length ? { maxChanges: timeline.maxChanges.map(stepOf) } : {}),
+    ...(spec && { schedules: spec.schedules.map(scheduleText) }),
   };
 }

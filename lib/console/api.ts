@@ -1,7 +1,17 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type Berth, type ConnectOptions, connect } from '../client/index.ts';
-import { QUESTIONS, type Question } from './questions.ts';
+import {
+  type Berth,
+  type BerthStatus,
+  type ConnectOptions,
+  connect,
+  NodeNotFoundError,
+  PoolNotFoundError,
+  RetryError,
+  ServiceNotFoundError,
+  TaskNotFoundError,
+} from '../client/index.ts';
+import { failedParts, QUESTIONS, type Question } from './questions.ts';
 import { CONSOLE } from './settings.ts';
 import { type Outcome, type Reading, SharedAnswers } from './shared-answers.ts';
 
@@ -21,6 +31,23 @@ export interface ConsoleApi {
 
 /** Pools that one request of the pulse reads. A change of a further one shows at the quiet pace. */
 const PULSED_POOLS = 50;
+
+/** The errors that say that the subject of a question does not exist. */
+const NOT_FOUND = Object.entries({
+  pool: PoolNotFoundError,
+  node: NodeNotFoundError,
+  service: ServiceNotFoundError,
+  task: TaskNotFoundError,
+});
+
+/** True if the status costs so little that it can be read often. Slots count too, since their ended tasks are read. */
+function isSmall({ pools, services, groups }: BerthStatus): boolean {
+  const sum = (counts: readonly number[]): number => counts.reduce((a, b) => a + b, 0);
+  const nodes = sum([...pools.map((pool) => pool.nodes.all), ...groups.map(({ size }) => size?.active ?? 0)]);
+  const slots = sum(services.flatMap(({ states }) => Object.values(states)));
+  const tasks = Math.max(slots, sum(pools.map((pool) => pool.tasks)));
+  return pools.length <= CONSOLE.small.pools && nodes + groups.length + services.length + tasks <= CONSOLE.small.things;
+}
 
 export function openApi({
   env = process.env,
@@ -44,27 +71,33 @@ export function openApi({
   const berth: Berth = connect({ env, clock, onRequest, onWarning, onEveryWarning });
   let hasPulseFailed = false;
   let pools: readonly string[] = [];
-  const pulse = async () =>
-    pools.length === 0
-      ? undefined
-      : berth.pulse(pools).catch((error: unknown) => {
-          if (!hasPulseFailed) onWarning?.(`pages refresh slowly while the pools cannot be watched: ${explain(error)}`);
-          hasPulseFailed = true;
-          throw error;
-        });
+  async function pulse(): Promise<string | undefined> {
+    try {
+      if (pools.length > 0) return await berth.pulse(pools);
+      // Without a pool, this is the cheapest request that shows whether Berth answers.
+      await berth.events({ since: Date.now(), limit: 1 });
+    } catch (error) {
+      if (error instanceof RetryError) throw error;
+      if (pools.length === 0 || hasPulseFailed) return undefined;
+      onWarning?.(`pages refresh slowly while the pools cannot be watched: ${explain(error)}`);
+      hasPulseFailed = true;
+    }
+    return undefined;
+  }
   const answers = new SharedAnswers(pulse, () => performance.now());
 
   async function outcomeOf(question: Question, query: Record<string, string>): Promise<Outcome> {
     const count = { requests: 0, warnings: [] };
     try {
       const value = await meter.run(count, () => question.read(berth, query, { now: Date.now(), prefix }));
-      if (question === QUESTIONS.status) {
-        const status = value as Awaited<ReturnType<Berth['status']>>;
-        pools = status.pools.slice(0, PULSED_POOLS).map(({ pool }) => pool);
-      }
-      return { value, ...count };
+      const isPartial = failedParts(value as Pick<Partial<BerthStatus>, 'unread'>).length > 0;
+      if (question !== QUESTIONS.status) return { value, isPartial, ...count };
+      const status = value as BerthStatus;
+      pools = status.pools.slice(0, PULSED_POOLS).map(({ pool }) => pool);
+      return { value, isPartial, mostMs: isSmall(status) ? CONSOLE.smallMs : undefined, ...count };
     } catch (error) {
-      return { error: explain(error), ...count };
+      const [missing] = NOT_FOUND.find(([, type]) => error instanceof type) ?? [];
+      return { ...(missing === undefined ? { error: explain(error) } : { missing }), ...count };
     }
   }
 

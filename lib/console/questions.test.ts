@@ -4,7 +4,10 @@ import { QUESTIONS } from './questions.ts';
 
 const why = async () => ({ next: ['berth status'] });
 const berth = {
-  status: async () => ({ problems: [{ next: 'berth status' }, { next: 'berth --version' }, { next: 'aws sqs help' }] }),
+  status: async () => ({
+    groups: [],
+    problems: [{ next: 'berth status' }, { next: 'berth --version' }, { next: 'aws sqs help' }],
+  }),
   explainNode: why,
   explainService: why,
   quarantine: { list: async () => [{ messageId: 'm' }] },
@@ -22,4 +25,19 @@ it.each([
   const read = (prefix?: string) => QUESTIONS[name].read(berth, {}, { now: 0, prefix });
   expect(await read('Live')).toMatchObject(answer);
   expect(JSON.stringify(await read())).not.toContain('--prefix');
+});
+
+it.each([
+  ['status', { what: 'the pools' }, {}, 'rejected'],
+  ['status', { what: 'the pools' }, { problems: [{ next: 'berth migrate' }] }, 'fulfilled'],
+  ['status', { what: 'the pools' }, { groups: [{ group: 'game' }] }, 'fulfilled'],
+  ['status', { what: 'queue plans' }, {}, 'fulfilled'],
+  ['groups', { what: 'the node groups' }, {}, 'rejected'],
+  ['groups', { what: 'the node groups', cut: true }, {}, 'fulfilled'],
+  ['groups', { what: 'cluster far' }, { groups: [{ group: 'game' }] }, 'fulfilled'],
+] as const)('%s without %j and with %j is %s', async (name, part, rest, outcome) => {
+  const answer = async () => ({ groups: [], problems: [], unread: [{ ...part, reason: 'refused' }], ...rest });
+  const client = { status: answer, nodeGroups: answer } as unknown as Berth;
+  const [settled] = await Promise.allSettled([QUESTIONS[name].read(client, {}, { now: 0, prefix: undefined })]);
+  expect(settled.status).toBe(outcome);
 });

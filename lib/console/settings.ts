@@ -8,8 +8,16 @@ export const CONSOLE = {
   pulseMs: 2_500,
   /** Milliseconds after a change for which the pools count as busy: the tasks of a plan take that long to start. */
   busyMs: 15_000,
+  /** Milliseconds for which such a check may go unanswered before Berth counts as unreachable. */
+  silentMs: 10_000,
+  /** A small installation has at most so many pools, and so many nodes, node groups, services and tasks together. */
+  small: { pools: 3, things: 60 },
+  /** Most milliseconds between two reads of its status. No check sees a new pool, or a service that is blocked. */
+  smallMs: 10_000,
   /** No answer is read more often than this, in milliseconds. */
   shortestMs: 1_500,
+  /** An answer shares the requests for so many milliseconds after a page has asked for it. Pages ask every second. */
+  shownMs: 3_000,
   /** An answer that no page has asked for in so many milliseconds is forgotten. */
   wantedMs: 20_000,
   /** Milliseconds for which a page waits for a first answer before it is told to ask again. */

@@ -6,14 +6,18 @@ import { type Outcome, SharedAnswers } from './shared-answers.ts';
 /** A console whose pools change when `mark` does. */
 function bed() {
   const state = { now: 0, requests: 0, mark: 0, failing: false };
+  /** What the next pulses wait for, and what the next reads find. */
+  const next: { pulse?: () => Promise<void>; outcome?: Outcome } = {};
   const pulse = async () => {
     state.requests += 1;
+    await next.pulse?.();
     return `${state.mark}`;
   };
   const answers = new SharedAnswers(pulse, () => state.now);
   const ask = async (key: string, requests: number, { fresh = false, once = false } = {}) => {
     const read = async (): Promise<Outcome> => {
       state.requests += requests;
+      if (next.outcome) return next.outcome;
       return state.failing ? { error: 'denied', requests } : { value: state.now, requests };
     };
     const { reading } = answers.ask({ key, read, fresh, once });
@@ -28,7 +32,7 @@ function bed() {
     }
     return [...times];
   };
-  return { state, ask, watch };
+  return { state, next, ask, watch };
 }
 
 it('costs less than two requests a second on a quiet pool, whatever the tabs ask, and starves none', async () => {
@@ -76,6 +80,44 @@ it('gives the whole budget to the view that is still open', async () => {
   const { ask, watch } = bed();
   await ask('nodes', 6);
   expect((await ask('status', 6)).everyMs).toBe(10_000);
-  await watch(30, 'status', 6);
+  await watch(4, 'status', 6);
   expect((await ask('status', 6)).everyMs).toBe(5_000);
+});
+
+it('says after 13 s that Berth does not answer, however rare the reads are, and reads soon once it is back', async () => {
+  const { state, next, ask, watch } = bed();
+  await watch(30, 'status', 240);
+  let answer = (): void => undefined;
+  next.pulse = () => new Promise((resolve) => (answer = resolve));
+  await watch(9, 'status', 240);
+  expect(await ask('status', 240)).not.toHaveProperty('unreachable');
+  await watch(4, 'status', 240);
+  expect(await ask('status', 240)).toMatchObject({ value: 0, unreachable: true });
+  delete next.pulse;
+  answer();
+  await turn();
+  expect(await ask('status', 240)).toEqual({ value: state.now, ageMs: 0, everyMs: 20_000 });
+});
+
+it('keeps the last answer if Berth has gone in the middle of a read, but not if only a part is denied', async () => {
+  const { state, next, ask } = bed();
+  await ask('status', 1);
+  next.outcome = { value: 'fragment', isPartial: true, requests: 1 };
+  next.pulse = () => Promise.reject(new Error('refused'));
+  state.now = 5_000;
+  expect(await ask('status', 1)).toMatchObject({ value: 0, ageMs: 5_000, unreachable: true });
+  delete next.pulse;
+  state.now = 10_000;
+  expect(await ask('status', 1)).toEqual({ value: 'fragment', ageMs: 0, everyMs: 1_500 });
+});
+
+it('drops the answer about something that no longer exists, until it is there again', async () => {
+  const { state, next, ask } = bed();
+  await ask('node', 1);
+  next.outcome = { missing: 'node', requests: 1 };
+  state.now = 5_000;
+  expect(await ask('node', 1)).toEqual({ missing: 'node', everyMs: 1_500 });
+  delete next.outcome;
+  state.now = 10_000;
+  expect(await ask('node', 1)).toEqual({ value: 10_000, ageMs: 0, everyMs: 1_500 });
 });

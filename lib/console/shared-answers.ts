@@ -1,6 +1,6 @@
 import { CONSOLE } from './settings.ts';
 
-/** An answer as a page gets it. It has neither `value` nor `error` until its first read has ended. */
+/** An answer as a page gets it. It has no `value`, `error` or `missing` until its first read has ended. */
 export interface Reading<T = unknown> {
   /** Of the last read that succeeded. */
   readonly value?: T;
@@ -10,15 +10,29 @@ export interface Reading<T = unknown> {
   readonly ageMs?: number;
   /** Why the last read failed. */
   readonly error?: string;
+  /** Set if the last read has found that its subject does not exist: `pool`, `node`, `service` or `task`. */
+  readonly missing?: string;
+  /** Set while Berth does not answer at all. */
+  readonly unreachable?: true;
   /** Milliseconds between two reads at present. Undefined if it is read only when a person asks. */
   readonly everyMs?: number;
 }
 
 /** The outcome of a read, and the requests that it took. */
 export type Outcome = { readonly requests: number } & (
-  | { readonly value: unknown; readonly warnings?: readonly string[] }
+  | Found
+  | { readonly missing: string }
   | { readonly error: string }
 );
+
+interface Found {
+  readonly value: unknown;
+  readonly warnings?: readonly string[];
+  /** True if the read of some part has failed. */
+  readonly isPartial?: boolean;
+  /** Most milliseconds until it is read again, whatever its share of the requests is. */
+  readonly mostMs?: number | undefined;
+}
 
 export interface Wanted {
   /** The same for all who want the same answer. */
@@ -36,13 +50,14 @@ interface Entry {
   askedAt: number;
   triedAt: number;
   requests: number;
-  good?: { readonly value: unknown; readonly at: number; readonly warnings: readonly string[] };
+  good?: (Found & { readonly at: number }) | undefined;
+  missing?: string | undefined;
   error?: string | undefined;
   reading?: Promise<void> | undefined;
 }
 
 /**
- * The answers that all tabs share. Each answer that some tab wants gets an equal part of one budget of requests, so more
+ * The answers that all tabs share. Each answer that some tab shows gets an equal part of one budget of requests, so more
  * tabs or a larger pool make the reads rarer, and never more. Nothing is read while no tab asks.
  */
 export class SharedAnswers {
@@ -50,10 +65,14 @@ export class SharedAnswers {
   readonly #now: () => number;
   readonly #pulse: () => Promise<string | undefined>;
   #last: { readonly at: number; readonly mark?: string | undefined } = { at: Number.NEGATIVE_INFINITY };
-  #pulsing = false;
+  #pulsingSince: number | undefined;
+  #hasPulseFailed = false;
   #busyUntil = Number.NEGATIVE_INFINITY;
 
-  /** `pulse` returns a text that changes whenever a pool does, if it knows any. `now` is in milliseconds since any fixed moment. */
+  /**
+   * `pulse` returns a text that changes whenever a pool does, if it knows any, and rejects if Berth cannot be reached. `now`
+   * is in milliseconds since any fixed moment.
+   */
   constructor(pulse: () => Promise<string | undefined>, now: () => number) {
     this.#pulse = pulse;
     this.#now = now;
@@ -68,15 +87,17 @@ export class SharedAnswers {
     this.#entries.delete(key);
     this.#entries.set(key, entry);
     this.#takePulse(now);
-    const isFirst = entry.good === undefined && entry.error === undefined;
+    const isFirst = (entry.good ?? entry.error ?? entry.missing) === undefined;
     const pause = fresh || isFirst ? CONSOLE.shortestMs : once ? Number.POSITIVE_INFINITY : this.#everyMs(entry);
     if (entry.reading === undefined && now - entry.triedAt >= pause) entry.reading = this.#read(entry, read);
     return {
       settled: (fresh || isFirst ? entry.reading : undefined) ?? Promise.resolve(),
       reading: () => ({
         ...(entry.good && { value: entry.good.value, ageMs: Math.round(this.#now() - entry.good.at) }),
-        ...(entry.good && entry.good.warnings.length > 0 && { warnings: entry.good.warnings }),
+        ...(!!entry.good?.warnings?.length && { warnings: entry.good.warnings }),
         ...(entry.error !== undefined && { error: entry.error }),
+        ...(entry.missing !== undefined && { missing: entry.missing }),
+        ...(this.#isUnreachable() && { unreachable: true }),
         ...(!once && { everyMs: Math.round(this.#everyMs(entry)) }),
       }),
     };
@@ -87,29 +108,55 @@ export class SharedAnswers {
     entry.triedAt = at;
     const outcome = await read();
     entry.requests = outcome.requests;
-    entry.error = 'error' in outcome ? outcome.error : undefined;
-    if ('value' in outcome) entry.good = { value: outcome.value, at, warnings: outcome.warnings ?? [] };
+    if ('error' in outcome) entry.error = outcome.error;
+    else if ('missing' in outcome)
+      Object.assign(entry, { good: undefined, error: undefined, missing: outcome.missing });
+    // If Berth went away in the middle of a read, the last whole answer says more than the fragment.
+    else if (!(outcome.isPartial && entry.good) || (await this.#answers(entry))) {
+      Object.assign(entry, { good: { ...outcome, at }, error: undefined, missing: undefined });
+    }
     entry.reading = undefined;
   }
 
-  #everyMs({ requests }: Entry): number {
-    const rate = this.#now() < this.#busyUntil ? CONSOLE.busyRate : CONSOLE.quietRate;
-    const sharers = [...this.#entries.values()].filter(({ once }) => !once).length;
-    return Math.max(CONSOLE.shortestMs, (1000 * requests * sharers) / rate);
+  /** True if Berth answers now. The request is charged to `entry`. */
+  #answers(entry: Entry): Promise<boolean> {
+    const begun = this.#now();
+    entry.requests += 1;
+    return this.#pulse().then(
+      () => this.#now() - begun < CONSOLE.silentMs,
+      () => false,
+    );
+  }
+
+  #everyMs({ requests, good }: Entry): number {
+    const now = this.#now();
+    const rate = now < this.#busyUntil ? CONSOLE.busyRate : CONSOLE.quietRate;
+    const shown = [...this.#entries.values()].filter(({ once, askedAt }) => !once && now - askedAt <= CONSOLE.shownMs);
+    const share = (1000 * requests * Math.max(1, shown.length)) / rate;
+    return Math.max(CONSOLE.shortestMs, Math.min(share, good?.mostMs ?? share));
+  }
+
+  /** The client tries a request again for minutes, so its failure would come too late. */
+  #isUnreachable(): boolean {
+    const now = this.#now();
+    return this.#hasPulseFailed || now - (this.#pulsingSince ?? now) >= CONSOLE.silentMs;
   }
 
   #takePulse(now: number): void {
-    if (this.#pulsing || now - this.#last.at < CONSOLE.pulseMs) return;
-    this.#pulsing = true;
+    if (this.#pulsingSince !== undefined || now - this.#last.at < CONSOLE.pulseMs) return;
+    this.#pulsingSince = now;
     const before = this.#last.mark;
-    // Without a pulse the answers are still read, at the quiet pace, and their errors say what is wrong.
-    void this.#pulse()
-      .catch(() => before)
-      .then((mark) => {
-        if (before !== undefined && mark !== before) this.#busyUntil = this.#now() + CONSOLE.busyMs;
-        this.#last = { at: now, mark };
-        this.#pulsing = false;
-      });
+    const end = (mark: string | undefined, hasFailed: boolean): void => {
+      const isBack = !hasFailed && this.#isUnreachable();
+      if (isBack || (before !== undefined && mark !== before)) this.#busyUntil = this.#now() + CONSOLE.busyMs;
+      this.#last = { at: now, mark };
+      this.#hasPulseFailed = hasFailed;
+      this.#pulsingSince = undefined;
+    };
+    void this.#pulse().then(
+      (mark) => end(mark, false),
+      () => end(before, true),
+    );
   }
 
   /** The entries are in the order in which they were last asked for. */

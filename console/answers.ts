@@ -16,11 +16,33 @@ export interface Answer<T> {
   readonly readAt?: number | undefined;
   /** Why `value` is missing, or not new. */
   readonly trouble?: string | undefined;
+  /** True if that trouble is the whole page's: Berth or the console's server does not answer. */
+  readonly isCutOff?: boolean | undefined;
+  /** What it is about, such as `node`, if that does not exist. */
+  readonly missing?: string | undefined;
   /** What `value` lacks, and why. */
   readonly warnings?: readonly string[] | undefined;
 }
 
 const REFRESH = 'berth-refresh';
+const CHANGED = 'berth-answers';
+const UNREACHABLE = 'Berth cannot be reached. Check your network and credentials, or whether berth up is running.';
+const SLOW = 'Berth is slow to respond.';
+
+/** The answers that the page shows now, by their users. */
+const shown = new Map<symbol, Answer<unknown>>();
+
+/** All answers that the page shows now. */
+export function useShownAnswers(): readonly Answer<unknown>[] {
+  const [answers, setAnswers] = useState<readonly Answer<unknown>[]>([]);
+  useEffect(() => {
+    const follow = (): void => setAnswers([...shown.values()]);
+    addEventListener(CHANGED, follow);
+    follow();
+    return () => removeEventListener(CHANGED, follow);
+  }, []);
+  return answers;
+}
 
 /** Has every answer on the page read again. */
 export function refresh(): void {
@@ -34,6 +56,7 @@ export function useAnswer<K extends keyof Answers>(name: K, query: Query | undef
   useEffect(() => {
     if (path === undefined) return undefined;
     let last: Answer<Answers[K]> = {};
+    const user = Symbol(path);
     let [asking, ended, fresh] = [false, false, false];
     const ask = async (): Promise<void> => {
       if (asking || document.hidden) return;
@@ -42,9 +65,11 @@ export function useAnswer<K extends keyof Answers>(name: K, query: Query | undef
       fresh = false;
       const next = await fetched(target, last);
       asking = false;
-      if (ended || (next.value === last.value && next.readAt === last.readAt && next.trouble === last.trouble)) return;
+      if (ended || (['value', 'readAt', 'trouble', 'missing'] as const).every((key) => next[key] === last[key])) return;
       last = next;
       setState({ ...next, path });
+      shown.set(user, next);
+      dispatchEvent(new Event(CHANGED));
     };
     const poll = (): void => void ask();
     const renew = (): void => {
@@ -58,6 +83,8 @@ export function useAnswer<K extends keyof Answers>(name: K, query: Query | undef
       ended = true;
       clearInterval(timer);
       removeEventListener(REFRESH, renew);
+      shown.delete(user);
+      dispatchEvent(new Event(CHANGED));
     };
   }, [path]);
   return state.path === path ? state : {};
@@ -66,15 +93,24 @@ export function useAnswer<K extends keyof Answers>(name: K, query: Query | undef
 async function fetched<T>(target: string, last: Answer<T>): Promise<Answer<T>> {
   try {
     const response = await fetch(target, { signal: AbortSignal.timeout(TIMEOUT_MS) });
-    if (!response.ok) return { ...last, trouble: await response.text() };
-    const { value, ageMs, error, everyMs, warnings } = (await response.json()) as Reading<T>;
-    if (ageMs === undefined) return { ...last, trouble: error };
-    const readAt = Date.now() - ageMs;
+    if (!response.ok) return { ...last, trouble: await response.text(), isCutOff: true };
+    const reading = (await response.json()) as Reading<T>;
+    const next = dataOf(reading, last);
+    const { error, everyMs, unreachable } = reading;
+    const ageMs = Date.now() - (next.readAt ?? Date.now());
     const isLate = everyMs !== undefined && ageMs > 2 * everyMs + GRACE_MS;
-    const trouble = error ?? (isLate ? 'Berth is slow to respond.' : undefined);
-    // The same read keeps its object, so that a map of thousands of nodes is not drawn again.
-    return Math.abs(readAt - (last.readAt ?? 0)) < ASK_MS ? { ...last, trouble } : { value, readAt, trouble, warnings };
+    const trouble = unreachable ? UNREACHABLE : (error ?? (isLate ? SLOW : undefined));
+    return { ...next, trouble, isCutOff: unreachable };
   } catch {
-    return { ...last, trouble: 'The console is not responding. Start berth console again, and open its new address.' };
+    const trouble = 'The console is not responding. Start berth console again, and open its new address.';
+    return { ...last, trouble, isCutOff: true };
   }
+}
+
+function dataOf<T>({ value, ageMs, warnings, missing }: Reading<T>, last: Answer<T>): Answer<T> {
+  if (missing !== undefined) return { missing };
+  if (ageMs === undefined) return last;
+  const readAt = Date.now() - ageMs;
+  // The same read keeps its object, so that a map of thousands of nodes is not drawn again.
+  return Math.abs(readAt - (last.readAt ?? 0)) < ASK_MS ? last : { value, readAt, warnings };
 }

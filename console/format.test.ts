@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { clock, describeTarget, emptyText, inLocalTime } from './format.ts';
+import { amount, clock, describeTarget, exactAmount, inLocalTime, percent } from './format.ts';
 
 it('shows the times in a sentence by the clock of the page', () => {
   const at = '2027-01-15T18:00:00.000Z';
@@ -7,9 +7,24 @@ it('shows the times in a sentence by the clock of the page', () => {
   expect(inLocalTime('at 2027-13-45T18:00:00Z')).toBe('at 2027-13-45T18:00:00Z');
 });
 
-it('does not call a list empty after a failed read', () => {
-  expect(emptyText([], 'No node group was found.')).toBe('No node group was found.');
-  expect(emptyText([{ what: 'the node groups' }], 'No node group was found.')).toMatch(/could not be read/);
+it.each([
+  ['cpu', 3995, 4000, '3.995 of 4 cores', '3.995 of 4 cores'],
+  ['cpu', 4000, 4000, '4 of 4 cores', '4 of 4 cores'],
+  ['cpu', 1234, 1_234_000, '1.23 of 1,234 cores', '1.234 of 1,234 cores'],
+  ['cpu', 500, 1000, '0.5 of 1 core', '0.5 of 1 core'],
+  ['cpu', 21_000, undefined, '21 cores', '21 cores'],
+  ['memory', 64, 16_384, '64 MiB of 16 GiB', '64 MiB of 16 GiB'],
+  ['memory', 0, 16_384, '0 of 16 GiB', '0 of 16 GiB'],
+  ['memory', 16_380, 16_384, '16,380 MiB of 16 GiB', '16,380 MiB of 16 GiB'],
+  ['memory', 1536, 7800, '1.5 of 7.62 GiB', '1.5 GiB of 7,800 MiB'],
+  ['disk', 2 ** 20 + 1024, undefined, '1 TiB', '1,025 GiB'],
+  ['gpu', 1234, 2000, '1,234 of 2,000', '1,234 of 2,000'],
+])('shows %s %i of %s as %s, and exactly as %s', (resource, value, of, rounded, exact) => {
+  expect([amount(resource, value, of), exactAmount(resource, value, of)]).toEqual([rounded, exact]);
+});
+
+it('rounds no share to empty or to full', () => {
+  expect([0, 0.001, 0.504, 0.999, 1, 1.001].map(percent)).toEqual([0, 1, 50, 99, 100, 101]);
 });
 
 it('the target of a NodePool is no number', () => {

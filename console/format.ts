@@ -1,3 +1,5 @@
+import type { TaskSummary } from '../lib/client/index.ts';
+
 /** Words and numbers as the page shows them. */
 
 export const HOUR_MS = 3_600_000;
@@ -29,9 +31,12 @@ export function clock(at: number): string {
   return CLOCK.format(at);
 }
 
-/** The same with the name of that zone, for a time that people compare with a schedule in another. */
-export function clockWithZone(at: number): string {
-  return `${clock(at)} ${CLOCK.resolvedOptions().timeZone}`;
+/** The same with the name of that zone. If the zone of a schedule has another time then, that follows. */
+export function clockWithZone(at: number, timeZone?: string): string {
+  const timeIn = (zone: string | undefined): string =>
+    new Date(at).toLocaleString('en-GB', { weekday: 'short', hour: '2-digit', minute: '2-digit', timeZone: zone });
+  const other = timeIn(timeZone) === timeIn(undefined) ? '' : ` (${timeIn(timeZone)} ${timeZone})`;
+  return `${clock(at)} ${CLOCK.resolvedOptions().timeZone}${other}`;
 }
 
 /** A sentence of Berth with its times in the browser's time zone, like all other times on the page. */
@@ -39,11 +44,6 @@ export function inLocalTime(text: string): string {
   return text.replace(/\b\d{4}-\d\d-\d\dT[\d:.]{8,12}Z/g, (time) =>
     Date.parse(time) ? clock(Date.parse(time)) : time,
   );
-}
-
-/** What an empty list says. It may only look empty if a part could not be read. */
-export function emptyText(unread: readonly unknown[], text: string): string {
-  return unread.length > 0 ? 'Nothing to show, because some data could not be read.' : text;
 }
 
 /** A name, or a sentence, without the domain that EC2 gives every machine of a region. */
@@ -55,14 +55,55 @@ export function resourceName(resource: string): string {
   return resource === 'cpu' ? 'CPU' : resource === 'memory' ? 'Memory' : resource === 'disk' ? 'Disk' : resource;
 }
 
-/** An amount with its unit. With `of`, both in the unit that suits the larger: `0.5 of 8 cores`. */
+/** An amount with its unit, rounded unless that would hide what is left: `0.5 of 8 cores`, `64 MiB of 16 GiB`. */
 export function amount(resource: string, value: number, of?: number): string {
-  const isBytes = resource === 'memory' || resource === 'disk';
-  const larger = Math.max(value, of ?? 0);
-  const bytes: [number, string] = larger >= 2 ** 20 ? [2 ** 20, ' TiB'] : larger >= 1024 ? [1024, ' GiB'] : [1, ' MiB'];
-  const [scale, unit] = resource === 'cpu' ? [1000, larger === 1000 ? ' core' : ' cores'] : isBytes ? bytes : [1, ''];
-  const shown = (one: number): string => (one / scale).toLocaleString('en', { maximumSignificantDigits: 3 });
-  return `${shown(value)}${of === undefined ? '' : ` of ${shown(of)}`}${unit}`;
+  const [part, whole] = [measured(resource, value, false), measured(resource, of ?? value, false)];
+  const looksFull = of !== undefined && value !== of && part.join() === whole.join();
+  return looksFull ? exactAmount(resource, value, of) : amountText(part, of === undefined ? undefined : whole);
+}
+
+/** The same without rounding: `3.995 of 4 cores`, `1,025 MiB of 16 GiB`. */
+export function exactAmount(resource: string, value: number, of?: number): string {
+  return amountText(measured(resource, value, true), of === undefined ? undefined : measured(resource, of, true));
+}
+
+type Measured = readonly [number: string, unit: string];
+
+const BYTE_UNITS = [
+  [2 ** 20, ' TiB'],
+  [1024, ' GiB'],
+] as const;
+const EXACT = new Intl.NumberFormat('en', { maximumFractionDigits: 6 });
+const ROUNDED = new Intl.NumberFormat('en', {
+  ...{ maximumSignificantDigits: 3, maximumFractionDigits: 0 },
+  roundingPriority: 'morePrecision',
+});
+
+function measured(resource: string, value: number, isExact: boolean): Measured {
+  const { format } = isExact ? EXACT : ROUNDED;
+  if (resource === 'cpu') return [format(value / 1000), ' cores'];
+  if (resource !== 'memory' && resource !== 'disk') return [format(value), ''];
+  const fits = ([size]: readonly [number, string]): boolean => value >= size && (!isExact || value % (size / 4) === 0);
+  const [size, unit] = BYTE_UNITS.find(fits) ?? [1, ' MiB'];
+  return [format(value / size), unit];
+}
+
+function amountText([part, unit]: Measured, whole: Measured | undefined): string {
+  const text =
+    whole === undefined ? part + unit : `${part}${unit === whole[1] || part === '0' ? '' : unit} of ${whole.join('')}`;
+  return text.replace(/(^| )1 cores$/, '$11 core');
+}
+
+/** A share in percent. Only what is empty has 0, and only what is full has 100. */
+export function percent(share: number): number {
+  const rounded = Math.round(100 * share);
+  if (rounded === 0) return share > 0 ? 1 : 0;
+  return rounded === 100 ? 100 + Math.sign(share - 1) : rounded;
+}
+
+/** The state of a task. One that a plan has stopped keeps its state until its agent reports the end. */
+export function taskState({ state, desiredState, endedAt }: TaskSummary): string {
+  return endedAt === undefined && ['shutdown', 'remove'].includes(desiredState) ? `${state}, told to stop` : state;
 }
 
 /** True if each word of `search` is in one of `texts`, in any case. */

@@ -5,7 +5,9 @@ import './map.css';
 import { render, type VNode } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { refresh, useAnswer } from './answers.ts';
-import { Ago, Loaded } from './parts/basics.tsx';
+import { Loaded } from './parts/basics.tsx';
+import { PageAge, StaleNotice } from './parts/freshness.tsx';
+import { keepPlaces, presentPlace, returnTo } from './place.ts';
 import { href, useRoute } from './route.ts';
 import { Events } from './views/events.tsx';
 import { Groups } from './views/groups.tsx';
@@ -46,6 +48,7 @@ function App(): VNode {
   const problems = status.value?.causes.length ?? 0;
   const main = useRef<HTMLElement>(null);
   const shown = useRef(`${view} ${query.service}`);
+  const place = presentPlace();
   useEffect(() => {
     document.title = `${problems > 0 ? `(${problems}) ` : ''}${title} · Berth`;
   }, [title, problems]);
@@ -58,6 +61,7 @@ function App(): VNode {
     }
     shown.current = now;
   }, [view, query.service]);
+  useEffect(() => place.scroll && returnTo(place.scroll), [place]);
   return (
     <>
       <header>
@@ -72,13 +76,9 @@ function App(): VNode {
             </a>
           ))}
         </nav>
-        <SearchBox />
+        <SearchBox searched={view === 'search' ? (query.q ?? '') : undefined} />
         <div class="tools">
-          {status.readAt !== undefined && (
-            <span class="soft">
-              Read <Ago at={status.readAt} />
-            </span>
-          )}
+          <PageAge />
           <button type="button" onClick={refresh}>
             Refresh
           </button>
@@ -87,6 +87,7 @@ function App(): VNode {
       </header>
       <main ref={main} tabIndex={-1}>
         <h1>{title}</h1>
+        <StaleNotice />
         <Loaded answer={status}>{(value) => <View status={value} query={query} />}</Loaded>
       </main>
     </>
@@ -97,8 +98,12 @@ function NoView(): VNode {
   return <p class="empty">This page does not exist. Choose a view above.</p>;
 }
 
-function SearchBox(): VNode {
+/** `searched` is the text whose results are shown, if any are. */
+function SearchBox({ searched }: { readonly searched: string | undefined }): VNode {
   const input = useRef<HTMLInputElement>(null);
+  useEffect(() => {
+    if (input.current && searched !== undefined) input.current.value = searched;
+  }, [searched]);
   useEffect(() => {
     const onKey = (event: KeyboardEvent): void => {
       if (event.key !== '/' || (event.target as Element).matches('input, select')) return;
@@ -144,4 +149,5 @@ function ThemeButton(): VNode {
   );
 }
 
+keepPlaces();
 render(<App />, document.getElementById('app') as HTMLElement);

@@ -16,15 +16,15 @@ function isAsleep({ target, maxReplicas = target }: Step): boolean {
 export function describeNextChange(group: GroupSummary): string {
   const { ahead, paused, keptAwake, provider } = group;
   const [present] = ahead;
-  if (present === undefined) return '';
   if (paused) return 'It neither sleeps nor wakes until you resume it.';
+  if (present === undefined) return '';
   const changes = scheduledChanges(group);
   const turn = keptAwake ? undefined : changes.find((change) => isAsleep(change) !== isAsleep(present));
-  if (turn) return `Next ${isAsleep(present) ? 'wakes' : 'sleeps'} on ${clockWithZone(turn.at)}.`;
+  if (turn) return `Next ${isAsleep(present) ? 'wakes' : 'sleeps'} on ${clockWithZone(turn.at, turn.timezone)}.`;
   const next = changes.find(
     ({ target, maxReplicas }) => target !== present.target || maxReplicas !== present.maxReplicas,
   );
   if (next === undefined) return 'Its schedule has no change in the week ahead.';
   const size = describeTarget(next.target, provider, next.maxReplicas);
-  return `Its scheduled size becomes ${size} on ${clockWithZone(next.at)}.`;
+  return `Its scheduled size becomes ${size} on ${clockWithZone(next.at, next.timezone)}.`;
 }

@@ -26,7 +26,7 @@ function present(): Route {
 /** Changes some parameters of the present view. It adds nothing to the browser's history, since typing calls it. */
 export function change(query: Query): void {
   const route = present();
-  history.replaceState(null, '', href(route.view, { ...route.query, ...query }));
+  history.replaceState(history.state, '', href(route.view, { ...route.query, ...query }));
   dispatchEvent(new Event('hashchange'));
 }
 

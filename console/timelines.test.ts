@@ -18,6 +18,12 @@ it('draws the stored sizes of one group up to now, and its schedule from now on'
   });
 });
 
+it('draws no earlier size if the events were not read', () => {
+  const group = { size: size(5, 4), ahead: [] } as unknown as GroupSummary;
+  const range = { from: 0, now: 100, until: 200 };
+  expect([[], undefined].map((events) => groupTimeline(group, events, range).active[0])).toEqual([5, null]);
+});
+
 it('counts each event once, also at the ends of the range', () => {
   const { all, warnings } = histogram([event(0, {}), event(5, { level: 'warning' }), event(600, {})], 0, 600);
   expect([all[0], warnings[0], all[59], all.reduce((a, b) => a + b)]).toEqual([2, 1, 1, 3]);

@@ -11,19 +11,19 @@ export interface GroupTimeline {
   readonly planned: (number | null)[];
 }
 
-/** A node group from `from` to `until`: its stored sizes, its size at `now`, and its schedule. */
+/** A node group from `from` to `until`: its stored sizes, its size at `now`, and its schedule. `events` is undefined if they were not read. */
 export function groupTimeline(
   { cluster, group, size, ahead }: GroupSummary,
-  events: readonly HistoryEvent[],
+  events: readonly HistoryEvent[] | undefined,
   { from, now, until }: Readonly<Record<'from' | 'now' | 'until', number>>,
 ): GroupTimeline {
-  const past = events.filter(
+  const past = (events ?? []).filter(
     (event) => event.cluster === cluster && event.group === group && event.at > from && event.at < now,
   );
   const later = ahead.filter(({ at }) => at > now && at < until);
   const present = ahead.findLast(({ at }) => at <= now) ?? ahead[0];
   const points: { at: number; size?: GroupSize | undefined; planned?: number | undefined }[] = [
-    { at: from, size: past.length > 0 ? past[0]?.sizeBefore : size },
+    { at: from, size: past.length > 0 ? past[0]?.sizeBefore : events && size },
     ...past,
     { at: now, size, planned: present?.target },
     ...later.map(({ at, target }) => ({ at, planned: target })),

@@ -2,7 +2,7 @@ import type { ComponentChildren, VNode } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import type { TaskSummary } from '../../lib/client/index.ts';
 import type { Answer } from '../answers.ts';
-import { amount, clock, duration, nodeName, resourceName } from '../format.ts';
+import { amount, clock, duration, exactAmount, nodeName, percent, resourceName, taskState } from '../format.ts';
 import { change, href } from '../route.ts';
 
 export type Tone = 'good' | 'busy' | 'warn' | 'bad' | 'plain';
@@ -23,10 +23,9 @@ export function Badge({ state, tone = toneOf(state) }: { readonly state: string;
   return <span class={`badge ${tone}`}>{state}</span>;
 }
 
-/** The state of a task. One that a plan has stopped keeps its state until its agent reports the end. */
 export function TaskBadge({ task }: { readonly task: TaskSummary }): VNode {
-  const isStopping = task.endedAt === undefined && ['shutdown', 'remove'].includes(task.desiredState);
-  return isStopping ? <Badge state={`${task.state}, told to stop`} tone="busy" /> : <Badge state={task.state} />;
+  const state = taskState(task);
+  return <Badge state={state} tone={state === task.state ? toneOf(state) : 'busy'} />;
 }
 
 /** How long ago something was. It counts on by itself. */
@@ -48,22 +47,33 @@ interface LoadedProps<T> {
   readonly children: (value: T) => ComponentChildren;
 }
 
-/** Shows an answer, and says if it is not there yet, could not be read, or is stale. */
-export function Loaded<T>({ answer: { value, readAt, trouble, warnings }, children }: LoadedProps<T>): VNode {
+/** Shows an answer, or why there is none. `StaleNotice` says if it is out of date. */
+export function Loaded<T>({ answer, children }: LoadedProps<T>): VNode {
+  const { value, trouble, isCutOff, missing, warnings } = answer;
+  if (missing !== undefined) {
+    return (
+      <p class="notice plain" role="status">
+        <strong>This {missing} no longer exists,</strong> or the address is wrong.
+      </p>
+    );
+  }
+  if (value === undefined) {
+    if (trouble === undefined) return <p class="loading">Reading…</p>;
+    if (isCutOff) return <p class="empty">This could not be read.</p>;
+    return (
+      <p class="notice bad" role="alert">
+        <strong>Could not be read.</strong> {trouble}
+      </p>
+    );
+  }
   return (
     <>
-      {trouble !== undefined && (
-        <p class="notice bad" role="alert">
-          <strong>{readAt === undefined ? 'Could not be read.' : `Out of date: last updated ${clock(readAt)}.`}</strong>{' '}
-          {trouble}
-        </p>
-      )}
       {warnings?.map((warning) => (
         <p key={warning} class="notice warn">
           <strong>Warning:</strong> {warning}
         </p>
       ))}
-      {value !== undefined ? children(value) : trouble === undefined && <p class="loading">Reading…</p>}
+      {children(value)}
     </>
   );
 }
@@ -86,17 +96,18 @@ interface MeterProps {
   readonly resource: string;
   readonly reserved: number;
   readonly capacity: number;
+  readonly isExact?: boolean;
 }
 
 /** What is reserved of a resource. */
-export function Meter({ resource, reserved, capacity }: MeterProps): VNode {
+export function Meter({ resource, reserved, capacity, isExact }: MeterProps): VNode {
   const share = capacity > 0 ? reserved / capacity : 0;
   return (
     <div class="meter">
       <span>
-        {resourceName(resource)} <b>{Math.round(100 * share)} %</b>
+        {resourceName(resource)} <b>{percent(share)} %</b>
       </span>
-      <span class="soft">{amount(resource, reserved, capacity)}</span>
+      <span class="soft">{(isExact ? exactAmount : amount)(resource, reserved, capacity)}</span>
       <span class="bar">
         <i style={{ width: `${Math.min(100, 100 * share)}%` }} />
       </span>
@@ -149,6 +160,24 @@ export function NodeLink({ pool, node }: { readonly pool: string; readonly node:
     <a class="name" href={href('nodes', { pool, node })} title={node}>
       {nodeName(node)}
     </a>
+  );
+}
+
+export function TaskLink({ task: { pool, serviceId, taskId }, text = taskId }: TaskLinkProps): VNode {
+  return <a href={href('task', { pool, service: serviceId, task: taskId })}>{text}</a>;
+}
+
+interface TaskLinkProps {
+  readonly task: TaskSummary;
+  readonly text?: string;
+}
+
+/** Says that the address narrows a view to one subject. `all` is the address without it. */
+export function Only({ what, all }: { readonly what: string; readonly all: string }): VNode {
+  return (
+    <p class="notice plain">
+      Only {what}. <a href={all}>Show all</a>
+    </p>
   );
 }
 

@@ -46,11 +46,18 @@ export function Chart({ label, times, series, height }: ChartProps): VNode {
   return <div class="chart" ref={box} role="img" aria-label={label} />;
 }
 
+function styleOf(colour: string, percent: number): string {
+  return `color-mix(in srgb, var(--${colour}) ${percent}%, transparent)`;
+}
+
+/** How much of its colour fills a series, in percent. */
+const FILLS = { area: 20, bars: 100, line: 0, dashes: 0 } as const;
+
 /** The colour in the present theme. A canvas cannot resolve `light-dark()`, so an element does. */
 function colourOf(name: string, percent = 100): () => string {
   return () => {
     const probe = document.body.appendChild(document.createElement('i'));
-    probe.style.color = `color-mix(in srgb, var(--${name}) ${percent}%, transparent)`;
+    probe.style.color = styleOf(name, percent);
     const { color } = getComputedStyle(probe);
     probe.remove();
     return color;
@@ -68,7 +75,15 @@ function tickText(seconds: number): string {
 function optionsOf(series: readonly Series[]): Omit<Plot.Options, 'width' | 'height'> {
   const axis = { stroke: colourOf('soft'), grid: { stroke: colourOf('line'), width: 1 }, ticks: { show: false } };
   const steps = [0, 1, 2, 3, 4].flatMap((power) => [1, 2, 5].map((step) => step * 10 ** power));
+  // The legend is made only once, so it gets the style sheet's colours, which follow the theme.
+  const marker = (index: number, isFill: boolean): string => {
+    const { colour, draw } = series[index - 1] as Series;
+    return styleOf(colour, isFill ? FILLS[draw] : 100);
+  };
   return {
+    legend: {
+      markers: { stroke: (_plot, index) => marker(index, false), fill: (_plot, index) => marker(index, true) },
+    },
     cursor: { drag: { x: false, y: false }, y: false },
     scales: { y: { range: (_plot, _least, most) => [0, Math.max(1, Math.ceil((most ?? 0) * 1.1))] } },
     axes: [
@@ -88,7 +103,7 @@ function optionsOf(series: readonly Series[]): Omit<Plot.Options, 'width' | 'hei
           value: (_plot, value) => value ?? '',
           ...(paths && { paths }),
           ...(draw === 'dashes' && { dash: [6, 4] }),
-          ...((draw === 'area' || draw === 'bars') && { fill: colourOf(colour, draw === 'area' ? 20 : 100) }),
+          ...(FILLS[draw] > 0 && { fill: colourOf(colour, FILLS[draw]) }),
         };
       }),
     ],

@@ -1,6 +1,7 @@
 import type { ComponentChildren, VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import { number } from '../format.ts';
+import { presentPlace } from '../place.ts';
 
 interface TableProps<T> {
   readonly label: string;
@@ -16,7 +17,11 @@ const ROWS_AT_ONCE = 200;
 
 /** On a phone each row becomes a card, whose cells carry their headings. */
 export function Table<T>({ label, rows, keyOf, columns, empty }: TableProps<T>): VNode {
-  const [shown, setShown] = useState(ROWS_AT_ONCE);
+  const [shown, setShown] = useState(() => presentPlace().rows.get(label) ?? ROWS_AT_ONCE);
+  const showMore = (): void => {
+    presentPlace().rows.set(label, shown + ROWS_AT_ONCE);
+    setShown(shown + ROWS_AT_ONCE);
+  };
   if (rows.length === 0) return <p class="empty">{empty}</p>;
   return (
     <div class="table">
@@ -43,7 +48,7 @@ export function Table<T>({ label, rows, keyOf, columns, empty }: TableProps<T>):
         </tbody>
       </table>
       {rows.length > shown && (
-        <button type="button" onClick={() => setShown(shown + ROWS_AT_ONCE)}>
+        <button type="button" onClick={showMore}>
           Show more ({number(rows.length - shown)} left)
         </button>
       )}

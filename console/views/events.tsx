@@ -1,9 +1,9 @@
 import type { VNode } from 'preact';
 import type { HistoryEvent, HistoryKind } from '../../lib/client/index.ts';
 import { useAnswer } from '../answers.ts';
-import { hoursIn, timeIn } from '../event-range.ts';
+import { hoursIn, instantOf, localOf, timeIn } from '../event-range.ts';
 import { clock, counted, HOUR_MS, inLocalTime, matches } from '../format.ts';
-import { Badge, Choice, Filter, Loaded, NodeLink } from '../parts/basics.tsx';
+import { Badge, Choice, Filter, Loaded, NodeLink, Only } from '../parts/basics.tsx';
 import { Chart } from '../parts/chart.tsx';
 import { Table } from '../parts/table.tsx';
 import { change, href } from '../route.ts';
@@ -39,14 +39,14 @@ const KINDS: Readonly<Record<string, readonly HistoryKind[]>> = {
 
 /** The answer of `berth events`. */
 export function Events({ status, query }: ViewProps): VNode {
-  const { pool = '', about = '', q } = query;
+  const { pool = '', about = '', q, service, task } = query;
   const hours = String(hoursIn(query.hours));
   const [since, until] = [query.from, query.until].map(timeIn);
   const last = Number(hours) * HOUR_MS;
   const kinds = Object.entries(KINDS).find(([name]) => name === about)?.[1];
   const begin = since ?? (until === undefined ? undefined : until - last);
   const range = begin === undefined ? { last: String(last) } : { since: String(begin), until: until?.toString() };
-  const answer = useAnswer('events', { ...range, pool, kind: kinds?.join(',') });
+  const answer = useAnswer('events', { ...range, pool, service, kind: kinds?.join(',') });
   const end = until ?? answer.readAt ?? 0;
   return (
     <>
@@ -71,9 +71,16 @@ export function Events({ status, query }: ViewProps): VNode {
           name="pool"
           value={pool}
           options={[['', 'all'], ...status.pools.map((one) => [one.pool, one.pool] as const)]}
+          clears={['service', 'task']}
         />
         <Filter value={q} hint="service, node or text" />
       </div>
+      {(task ?? service) !== undefined && (
+        <Only
+          what={`the events of ${task === undefined ? `service ${service}` : `task ${task}`}`}
+          all={href('events', { ...query, service: '', task: '' })}
+        />
+      )}
       {since !== undefined && since > end && until !== undefined && (
         <p class="notice warn">Until is earlier than From: swap the two.</p>
       )}
@@ -81,9 +88,11 @@ export function Events({ status, query }: ViewProps): VNode {
         {({ events, repeats, more, keptDays }) => {
           const repeatsOf = new Map(repeats.map((one) => [one.id, one]));
           // A filter may match only one of the repeats, such as by its task.
-          const isFolded = !q;
-          const shown = events.filter((one) =>
-            matches(q, one.kind, one.message, one.serviceId, one.slot, one.nodeId, one.taskId, one.group),
+          const isFolded = !q && task === undefined;
+          const shown = events.filter(
+            (one) =>
+              (task === undefined || one.taskId === task) &&
+              matches(q, one.kind, one.message, one.serviceId, one.slot, one.nodeId, one.taskId, one.group),
           );
           const { times, all, warnings } = histogram(shown, begin ?? end - last, end);
           return (
@@ -114,7 +123,7 @@ export function Events({ status, query }: ViewProps): VNode {
                 rows={shown.filter(({ id }) => !isFolded || repeatsOf.has(id)).toReversed()}
                 keyOf={({ at, id }) => `${at} ${id}`}
                 empty={
-                  q || about || pool
+                  q || about || pool || service || task
                     ? 'No events in this range match the filters.'
                     : 'No events are recorded for this range.'
                 }
@@ -166,17 +175,21 @@ function Moment({
       {label}
       <input
         type="datetime-local"
-        value={value}
-        onChange={({ currentTarget }) => change({ [name]: currentTarget.value })}
+        value={localOf(value)}
+        onChange={({ currentTarget }) => change({ [name]: instantOf(currentTarget.value) })}
       />
     </label>
   );
 }
 
-function Subject({ event: { pool = '', serviceId, slot, nodeId, group } }: { readonly event: HistoryEvent }): VNode {
+function Subject({
+  event: { pool = '', serviceId, slot, nodeId, cluster, group },
+}: {
+  readonly event: HistoryEvent;
+}): VNode {
   if (group !== undefined)
     return (
-      <a class="name" href={href('groups', { q: group })}>
+      <a class="name" href={href('groups', { cluster, group })}>
         {group}
       </a>
     );

@@ -1,21 +1,14 @@
 import type { VNode } from 'preact';
 import type { GroupSummary, GroupUsage, HistoryEvent, StatusProblem } from '../../lib/client/index.ts';
 import { useAnswer } from '../answers.ts';
-import {
-  clockWithZone,
-  counted,
-  DAY_MS,
-  describeTarget,
-  emptyText,
-  inLocalTime,
-  matches,
-  nodeName,
-} from '../format.ts';
+import { clockWithZone, counted, DAY_MS, describeTarget, inLocalTime, matches, nodeName } from '../format.ts';
 import { describeNextChange, scheduledChanges } from '../next-change.ts';
-import { Ago, Badge, Choice, Filter, Loaded } from '../parts/basics.tsx';
+import { Ago, Badge, Choice, Filter, Loaded, Only } from '../parts/basics.tsx';
 import { Chart } from '../parts/chart.tsx';
 import { Table } from '../parts/table.tsx';
+import { href } from '../route.ts';
 import { groupTimeline } from '../timelines.ts';
+import { emptyText, isWhole, unreadOf } from '../unread.ts';
 import { MachineHours } from './machine-hours.tsx';
 import { UnreadParts } from './problems.tsx';
 import type { ViewProps } from './view.ts';
@@ -46,19 +39,26 @@ export function Groups({ status, query }: ViewProps): VNode {
               The node scaler is not deployed, or has no cluster. Add one to "clusters" in berth.json.
             </p>
           );
-        const shown = groups.filter(({ cluster, group }) => matches(query.q, group, cluster));
+        const shown = groups.filter(
+          ({ cluster, group }) =>
+            cluster === (query.cluster ?? cluster) &&
+            group === (query.group ?? group) &&
+            matches(query.q, group, cluster),
+        );
         return (
           <>
             <div class="controls">
               <Choice label="Time" name="span" value={span} options={SPANS.map(([name, text]) => [name, text])} />
               <Filter value={query.q} hint="node group or cluster" />
             </div>
+            {(query.group ?? query.cluster) !== undefined && (
+              <Only
+                what={query.group === undefined ? `cluster ${query.cluster}` : `node group ${query.group}`}
+                all={href('groups', { ...query, cluster: '', group: '' })}
+              />
+            )}
             <UnreadParts
-              unread={[
-                ...unread,
-                ...(history.trouble === undefined ? [] : [{ what: 'earlier sizes', reason: history.trouble }]),
-                ...(usage.trouble === undefined ? [] : [{ what: 'machine hours', reason: usage.trouble }]),
-              ]}
+              unread={[...unread, ...unreadOf('earlier sizes', history), ...unreadOf('machine hours', usage)]}
             />
             {history.value?.more && (
               <p class="notice plain">
@@ -66,16 +66,14 @@ export function Groups({ status, query }: ViewProps): VNode {
               </p>
             )}
             {shown.length === 0 && (
-              <p class="empty">
-                {emptyText(unread, groups.length === 0 ? 'No node group was found.' : 'No node group matches.')}
-              </p>
+              <p class="empty">{emptyText(isWhole(unread, 'groups'), noneText(query.group, groups))}</p>
             )}
             {shown.map((group) => (
               <Group
                 key={`${group.cluster} ${group.group}`}
                 group={group}
                 isNew={isNewGroup(group, status.problems)}
-                events={history.value?.events ?? []}
+                events={history.value?.events}
                 usage={usage.value?.groups.find((one) => one.cluster === group.cluster && one.group === group.group)}
                 range={{ from: now - back, now, until: now + forth }}
               />
@@ -85,6 +83,13 @@ export function Groups({ status, query }: ViewProps): VNode {
       }}
     </Loaded>
   );
+}
+
+function noneText(named: string | undefined, groups: readonly GroupSummary[]): string {
+  if (named !== undefined && !groups.some(({ group }) => group === named)) {
+    return 'This node group no longer exists, or the address is wrong.';
+  }
+  return groups.length === 0 ? 'No node group was found.' : 'No node group matches.';
 }
 
 /** True while a group waits for its first tick. The status reports a problem once that tick is overdue. */
@@ -98,25 +103,30 @@ function isNewGroup({ cluster, group, state }: GroupSummary, problems: readonly 
 interface GroupProps {
   readonly group: GroupSummary;
   readonly isNew: boolean;
-  readonly events: readonly HistoryEvent[];
+  readonly events: readonly HistoryEvent[] | undefined;
   readonly usage: GroupUsage | undefined;
   readonly range: Readonly<Record<'from' | 'now' | 'until', number>>;
 }
 
 function Group({ group: summary, isNew, events, usage, range }: GroupProps): VNode {
   const { cluster, group, provider, state, well, size, targetSource, lastTick, drains, notes, ahead } = summary;
+  const { paused, schedules = [] } = summary;
   const { times, active, draining, target, planned } = groupTimeline(summary, events, range);
-  const [present] = ahead;
+  // The timetable of a group that is paused or invalid does not apply.
+  const present = paused ? undefined : ahead[0];
   const changes = scheduledChanges(summary);
   const hasRange = [...ahead, ...changes].some(({ maxReplicas }) => maxReplicas !== undefined);
   // The target of a NodePool is no number of nodes.
   const hasSize = provider !== 'karpenter';
   const isAtTarget = hasSize ? size?.active === size?.target : state === 'AtTarget';
   const isSettled = well && isAtTarget && drains.length === 0;
+  const tone = !well && !isNew ? 'bad' : paused ? 'warn' : isSettled ? 'good' : 'busy';
+  const scheduled = !hasSize ? 'Scheduled (1 is awake)' : hasRange ? 'Scheduled minimum' : 'Scheduled';
   return (
     <section class="card">
       <h2>
-        {group} <Badge state={state} tone={isSettled ? 'good' : well || isNew ? 'busy' : 'bad'} />{' '}
+        {group} <Badge state={state} tone={tone} />{' '}
+        {paused && state !== 'Paused' && <Badge state="Paused" tone="warn" />}{' '}
         <span class="soft">
           {cluster}
           {provider && `, ${provider}`},{' '}
@@ -141,6 +151,11 @@ function Group({ group: summary, isNew, events, usage, range }: GroupProps): VNo
           `It may now have ${describeTarget(present.target, provider, present.maxReplicas)} nodes. `}
         {describeNextChange(summary)}
       </p>
+      {schedules.map((schedule) => (
+        <p key={schedule} class="soft">
+          Schedule {schedule}
+        </p>
+      ))}
       {notes.map((note) => (
         <p key={note} class={`notice ${well ? 'plain' : 'warn'}`}>
           {inLocalTime(note)}
@@ -153,17 +168,8 @@ function Group({ group: summary, isNew, events, usage, range }: GroupProps): VNo
         series={[
           { label: 'Active', colour: 'fill', draw: 'area', values: active },
           { label: 'Draining', colour: 'warn', draw: 'line', values: draining },
-          ...(hasSize
-            ? ([
-                { label: 'Target', colour: 'text', draw: 'line', values: target },
-                {
-                  label: hasRange ? 'Scheduled minimum' : 'Scheduled',
-                  colour: 'good',
-                  draw: 'dashes',
-                  values: planned,
-                },
-              ] as const)
-            : ([{ label: 'Scheduled (1 is awake)', colour: 'good', draw: 'dashes', values: planned }] as const)),
+          ...(hasSize ? ([{ label: 'Target', colour: 'text', draw: 'line', values: target }] as const) : []),
+          ...(present ? ([{ label: scheduled, colour: 'good', draw: 'dashes', values: planned }] as const) : []),
         ]}
       />
       {drains.length > 0 && (
@@ -187,20 +193,22 @@ function Group({ group: summary, isNew, events, usage, range }: GroupProps): VNo
         </>
       )}
       {usage && <MachineHours usage={usage} />}
-      <details>
-        <summary>{counted(changes.length, 'scheduled change')} in the week ahead</summary>
-        <Table
-          label={`Schedule of ${group}`}
-          rows={changes}
-          keyOf={({ at }) => String(at)}
-          empty="The target does not change."
-          columns={{
-            Time: ({ at }) => clockWithZone(at),
-            Target: (change) => describeTarget(change.target, provider, change.maxReplicas),
-            'Set by': ({ source }) => source,
-          }}
-        />
-      </details>
+      {present && (
+        <details>
+          <summary>{counted(changes.length, 'scheduled change')} in the week ahead</summary>
+          <Table
+            label={`Schedule of ${group}`}
+            rows={changes}
+            keyOf={({ at }) => String(at)}
+            empty="The target does not change."
+            columns={{
+              Time: ({ at, timezone }) => clockWithZone(at, timezone),
+              Target: (change) => describeTarget(change.target, provider, change.maxReplicas),
+              'Set by': ({ source }) => source,
+            }}
+          />
+        </details>
+      )}
     </section>
   );
 }

@@ -33,6 +33,7 @@ export function MachineHours({ usage }: { readonly usage: GroupUsage }): VNode {
           </>
         )}
       </p>
+      <p class="soft">Machine hours are stored once an hour, so the last hour may be missing.</p>
       <Chart
         label={`Machine hours of ${group} on each day`}
         height={140}

@@ -2,9 +2,9 @@ import type { VNode } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
 import type { MapNode } from '../../lib/client/index.ts';
 import { useAnswer } from '../answers.ts';
-import { amount, byName } from '../format.ts';
+import { byName, exactAmount } from '../format.ts';
 import { resourcesOf, stateOf } from '../node-sections.ts';
-import { Ago, Badge, Loaded, Meter, TaskBadge } from '../parts/basics.tsx';
+import { Ago, Badge, Loaded, Meter, TaskBadge, TaskLink } from '../parts/basics.tsx';
 import { Rejections, Why } from '../parts/why.tsx';
 import { href } from '../route.ts';
 
@@ -18,8 +18,10 @@ interface PanelProps {
 }
 
 /** A node with the answer of `berth why`, its tasks and its rejections. */
-export function NodePanel({ pool, nodeId, node, close }: PanelProps): VNode {
+export function NodePanel({ pool, nodeId, node: mapped, close }: PanelProps): VNode {
   const why = useAnswer('whyNode', { pool, node: nodeId });
+  // The map may have been read before the node was removed.
+  const node = why.missing ? undefined : mapped;
   const tasks = useAnswer('tasks', node && { pool, node: nodeId });
   const panel = useRef<HTMLElement>(null);
   useEffect(() => panel.current?.focus(), []);
@@ -35,7 +37,13 @@ export function NodePanel({ pool, nodeId, node, close }: PanelProps): VNode {
       {node && (
         <>
           {resourcesOf([node]).map((name) => (
-            <Meter key={name} resource={name} reserved={node.reserved[name] ?? 0} capacity={node.capacity[name] ?? 0} />
+            <Meter
+              key={name}
+              resource={name}
+              reserved={node.reserved[name] ?? 0}
+              capacity={node.capacity[name] ?? 0}
+              isExact
+            />
           ))}
           {node.heardAt !== undefined && (
             <p>
@@ -59,18 +67,19 @@ export function NodePanel({ pool, nodeId, node, close }: PanelProps): VNode {
                     .map((task) => (
                       <li key={task.taskId}>
                         <span>
-                          {task.serviceId ? (
+                          {task.serviceId && (
                             <a href={href('services', { pool, service: task.serviceId })}>{task.slot}</a>
-                          ) : (
-                            task.taskId
                           )}{' '}
                           <TaskBadge task={task} />{' '}
                           <small class="soft">
                             {['cpu', 'memory']
-                              .flatMap((name) => (task.resources[name] ? amount(name, task.resources[name]) : []))
+                              .flatMap((name) => (task.resources[name] ? exactAmount(name, task.resources[name]) : []))
                               .join(', ')}
                           </small>
                         </span>
+                        <small>
+                          <TaskLink task={task} />
+                        </small>
                       </li>
                     ))}
                 </ul>

@@ -1,6 +1,6 @@
 import type { VNode } from 'preact';
 import type { MapNode, TaskSummary } from '../../lib/client/index.ts';
-import { amount, byName, counted, nodeName, resourceName } from '../format.ts';
+import { amount, byName, counted, nodeName, percent, resourceName } from '../format.ts';
 import { resourcesOf, shareOf, stateOf } from '../node-sections.ts';
 import { Badge, toneOf } from '../parts/basics.tsx';
 
@@ -71,8 +71,8 @@ export function NodeCard({ node, href, chosen, tasks, palette }: CardProps): VNo
 /** A node of a large pool. One that is not ready has the first letters of its state, and not only a colour. */
 export function NodeCell({ node, href, chosen, resource }: TileProps & { readonly resource: string }): VNode {
   const state = stateOf(node);
-  const percent = Math.round(100 * shareOf(node, resource));
-  const text = `${node.nodeId}: ${state}, ${counted(node.tasks, 'task')}, ${resourceName(resource)} ${percent} %`;
+  const filled = percent(shareOf(node, resource));
+  const text = `${node.nodeId}: ${state}, ${counted(node.tasks, 'task')}, ${resourceName(resource)} ${filled} %`;
   return (
     <a
       class={`node-cell ${toneOf(state)}`}
@@ -80,7 +80,7 @@ export function NodeCell({ node, href, chosen, resource }: TileProps & { readonl
       aria-current={chosen}
       title={text}
       data-mark={state === 'ready' ? '' : state.slice(0, 2)}
-      style={{ '--filled': `${percent}%` }}
+      style={{ '--filled': `${filled}%` }}
     >
       <span class="unseen">{text}</span>
     </a>

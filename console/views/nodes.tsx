@@ -1,12 +1,14 @@
 import type { VNode } from 'preact';
 import type { MapNode, NodeMap, TaskSummary } from '../../lib/client/index.ts';
 import { useAnswer } from '../answers.ts';
-import { byName, counted, emptyText, number, resourceName } from '../format.ts';
+import { byName, counted, number, percent, resourceName } from '../format.ts';
 import { groupingLabels, isMatch, NODE_STATES, resourcesOf, sectionsOf, stateOf, total } from '../node-sections.ts';
 import { Choice, Filter, Loaded, Meter, toneOf } from '../parts/basics.tsx';
 import { change, href, type Query } from '../route.ts';
+import { emptyText, isWhole, unreadOf } from '../unread.ts';
 import { NodePanel } from './node-panel.tsx';
 import { NodeCard, NodeCell, type Palette } from './node-tiles.tsx';
+import { UnreadParts } from './problems.tsx';
 import type { ViewProps } from './view.ts';
 
 /** Up to so many nodes each has a card with its tasks. More are drawn as cells. */
@@ -22,18 +24,24 @@ export function Nodes({ status, query }: ViewProps): VNode {
   const map = useAnswer('nodes', pool === undefined ? undefined : { pool });
   const held = map.value?.nodes.reduce((sum, { tasks }) => sum + tasks, 0) ?? 0;
   const isSmall = held > 0 && held <= MOST_TASKS && (map.value?.nodes.length ?? 0) <= MOST_CARDS;
-  const tasks = useAnswer('tasks', isSmall ? { pool } : undefined).value?.tasks ?? [];
+  const tasks = useAnswer('tasks', isSmall ? { pool } : undefined);
   if (pool === undefined)
     return (
       <p class="empty">
-        {emptyText(status.unread, "There are no pools. The node scaler's machines are listed under Node groups.")}
+        {emptyText(
+          isWhole(status.unread, 'pools'),
+          "There are no pools. The node scaler's machines are listed under Node groups.",
+        )}
       </p>
     );
   const pools = [...new Set([...status.pools.map((one) => one.pool), pool])];
   return (
-    <Loaded answer={map}>
-      {(value) => <PoolMap map={value} pools={pools} tasks={tasks} query={{ ...query, pool }} />}
-    </Loaded>
+    <>
+      <UnreadParts unread={unreadOf('the tasks on the map', tasks)} />
+      <Loaded answer={map}>
+        {(value) => <PoolMap map={value} pools={pools} tasks={tasks.value?.tasks ?? []} query={{ ...query, pool }} />}
+      </Loaded>
+    </>
   );
 }
 
@@ -148,7 +156,7 @@ function PoolMap({ map: { pool, nodes, damaged }, pools, tasks, query }: MapProp
 function sectionText(nodes: readonly MapNode[], resources: readonly string[]): string {
   const shares = resources.map((name) => {
     const share = total(nodes, 'reserved', name) / (total(nodes, 'capacity', name) || 1);
-    return `${resourceName(name)} ${Math.round(100 * share)} %`;
+    return `${resourceName(name)} ${percent(share)} %`;
   });
   return [
     counted(nodes.length, 'node'),

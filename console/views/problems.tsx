@@ -1,9 +1,10 @@
 import type { VNode } from 'preact';
 import type { BerthStatus, ProblemSubject, Unread } from '../../lib/client/index.ts';
-import { clock, counted, emptyText, inLocalTime, nodeName, number } from '../format.ts';
+import { clock, counted, inLocalTime, nodeName, number } from '../format.ts';
 import { Badge, CommandLine, Meter } from '../parts/basics.tsx';
 import { Table } from '../parts/table.tsx';
 import { href } from '../route.ts';
+import { countText, emptyText, isWhole } from '../unread.ts';
 import type { ViewProps } from './view.ts';
 
 /** The answer of `berth status`. */
@@ -51,8 +52,8 @@ export function Problems({ status }: ViewProps): VNode {
 }
 
 /** True for those who use only the node scaler. They need no pool. */
-export function hasOnlyGroups({ pools, groups }: BerthStatus): boolean {
-  return pools.length === 0 && groups.length > 0;
+export function hasOnlyGroups({ pools, groups, unread }: BerthStatus): boolean {
+  return pools.length === 0 && isWhole(unread, 'pools') && groups.length > 0;
 }
 
 function Placement({ status: { pools, backlog, unread } }: { readonly status: BerthStatus }): VNode {
@@ -63,7 +64,10 @@ function Placement({ status: { pools, backlog, unread } }: { readonly status: Be
         label="Pools"
         rows={pools}
         keyOf={({ pool }) => pool}
-        empty={emptyText(unread, 'There are no pools. To create one, run: berth pool set NAME --create')}
+        empty={emptyText(
+          isWhole(unread, 'pools'),
+          'There are no pools. To create one, run: berth pool set NAME --create',
+        )}
         columns={{
           Pool: ({ pool }) => <a href={href('nodes', { pool })}>{pool}</a>,
           Nodes: ({ nodes }) => `${number(nodes.schedulable)} of ${number(nodes.all)} accept tasks`,
@@ -85,7 +89,11 @@ function Placement({ status: { pools, backlog, unread } }: { readonly status: Be
         label="Backlog"
         rows={backlog.filter(({ waiting, inFlight }) => waiting + inFlight > 0)}
         keyOf={({ queue }) => queue}
-        empty={backlog.length === 0 ? 'No queue was read.' : 'No messages are waiting in any queue.'}
+        empty={
+          backlog.length === 0
+            ? 'No queue was read.'
+            : emptyText(isWhole(unread, 'backlog'), 'No messages are waiting in any queue.')
+        }
         columns={{
           Queue: ({ queue }) => (queue === 'quarantine' ? <a href={href('quarantine')}>{queue}</a> : queue),
           Waiting: ({ waiting, parked }) => `${number(waiting)}${parked ? ' (needs attention)' : ''}`,
@@ -120,7 +128,7 @@ function SubjectLink({ subject }: { readonly subject: ProblemSubject }): VNode {
       );
     case 'group':
       return (
-        <a href={href('groups', { q: subject.group ?? subject.cluster })}>
+        <a href={href('groups', { cluster: subject.cluster, group: subject.group })}>
           {subject.group === undefined ? `Cluster ${subject.cluster}` : `Node group ${subject.group}`}
         </a>
       );
@@ -136,25 +144,34 @@ function SubjectLink({ subject }: { readonly subject: ProblemSubject }): VNode {
 }
 
 function Tiles({ status }: { readonly status: BerthStatus }): VNode {
-  const { pools, services, groups } = status;
+  const { pools, services, groups, unread } = status;
   const sum = (values: readonly number[]): number => values.reduce((a, b) => a + b, 0);
   const running = services.filter(({ condition }) => condition === 'running' || condition === 'complete');
+  const hasSizes = isWhole(unread, 'groups') && groups.every(({ size }) => size);
   const tiles = [
     [
       'nodes',
+      'pools',
       sum(pools.map(({ nodes }) => nodes.all)),
       'node',
       `${number(sum(pools.map(({ nodes }) => nodes.schedulable)))} accepting tasks`,
     ],
-    ['services', services.length, 'service', `${number(running.length)} running or complete`],
-    ['nodes', sum(pools.map(({ tasks }) => tasks)), 'task', `in ${counted(pools.length, 'pool')}`],
-    ['groups', groups.length, 'node group', counted(sum(groups.map(({ size }) => size?.active ?? 0)), 'active node')],
+    ['services', 'services', services.length, 'service', `${number(running.length)} running or complete`],
+    ['nodes', 'pools', sum(pools.map(({ tasks }) => tasks)), 'task', `in ${counted(pools.length, 'pool')}`],
+    [
+      'groups',
+      'groups',
+      groups.length,
+      'node group',
+      countText(hasSizes, sum(groups.map(({ size }) => size?.active ?? 0)), 'active node'),
+    ],
   ] as const;
   return (
     <div class="tiles">
-      {tiles.slice(hasOnlyGroups(status) ? -1 : 0).map(([view, count, noun, more]) => (
+      {tiles.slice(hasOnlyGroups(status) ? -1 : 0).map(([view, list, count, noun, more]) => (
         <a key={noun} href={href(view)}>
-          <b>{counted(count, noun)}</b> <span class="soft">{more}</span>
+          <b>{countText(isWhole(unread, list), count, noun)}</b>{' '}
+          <span class="soft">{isWhole(unread, list) ? more : 'some data was not read'}</span>
         </a>
       ))}
     </div>

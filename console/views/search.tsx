@@ -1,30 +1,32 @@
 import type { VNode } from 'preact';
 import { useAnswer } from '../answers.ts';
-import { counted, emptyText, matches } from '../format.ts';
+import { counted, matches } from '../format.ts';
 import { isMatch, stateOf } from '../node-sections.ts';
-import { Badge, Loaded, NodeLink } from '../parts/basics.tsx';
+import { Badge, Loaded, NodeLink, TaskBadge, TaskLink } from '../parts/basics.tsx';
 import { Table } from '../parts/table.tsx';
 import { href } from '../route.ts';
+import { emptyText, isWhole } from '../unread.ts';
 import { ServiceTable } from './services.tsx';
 import type { ViewProps } from './view.ts';
 
 /** The nodes of so many pools are searched. */
 const MOST_POOLS = 20;
 
-/** Services, node groups and nodes by their names, states and labels. A slot finds its service. */
+/** Services, node groups and nodes by their names, states and labels, and tasks by their ids. A slot finds its service. */
 export function Search({ status: { services, groups, pools, unread }, query: { q = '' } }: ViewProps): VNode {
   const name = q.replace(/[#@]\S*/g, '');
   return (
     <>
       <p>
-        What matches <b>{q || 'anything'}</b>. Messages and task ids can be found in the{' '}
+        What matches <b>{q || 'anything'}</b>. Messages and deleted tasks can be found in the{' '}
         <a href={href('events', { q, hours: '168' })}>events of the last week</a>.
       </p>
       <h2>Services</h2>
       <ServiceTable
         services={services.filter(({ serviceId, condition, pool }) => matches(name, serviceId, condition, pool))}
-        empty={emptyText(unread, 'No service matches.')}
+        empty={emptyText(isWhole(unread, 'services'), 'No service matches.')}
       />
+      {pools.length > 0 && q.trim() && <TasksFound id={q.trim()} />}
       <h2>Node groups</h2>
       <Table
         label="Node groups"
@@ -32,9 +34,9 @@ export function Search({ status: { services, groups, pools, unread }, query: { q
           matches(q, group, cluster, state, ...drains.map(({ node }) => node)),
         )}
         keyOf={({ cluster, group }) => `${cluster} ${group}`}
-        empty={emptyText(unread, 'No node group matches.')}
+        empty={emptyText(isWhole(unread, 'groups'), 'No node group matches.')}
         columns={{
-          'Node group': ({ group }) => <a href={href('groups', { q: group })}>{group}</a>,
+          'Node group': ({ cluster, group }) => <a href={href('groups', { cluster, group })}>{group}</a>,
           Cluster: ({ cluster }) => cluster,
           State: ({ state }) => state,
         }}
@@ -47,6 +49,39 @@ export function Search({ status: { services, groups, pools, unread }, query: { q
           The nodes of {counted(pools.length - MOST_POOLS, 'more pool')} are not searched: filter them under Nodes.
         </p>
       )}
+    </>
+  );
+}
+
+function TasksFound({ id }: { readonly id: string }): VNode {
+  const found = useAnswer('foundTasks', { id });
+  return (
+    <>
+      <h2>Tasks</h2>
+      <Loaded answer={found}>
+        {({ tasks, more, cut }) => (
+          <>
+            <Table
+              label="Tasks"
+              rows={tasks}
+              keyOf={({ pool, slot, taskId }) => `${pool} ${slot} ${taskId}`}
+              empty={emptyText(!cut, "No task's id begins with this.")}
+              columns={{
+                Task: (task) => <TaskLink task={task} />,
+                State: (task) => <TaskBadge task={task} />,
+                Slot: ({ slot }) => <span class="name">{slot}</span>,
+                Pool: ({ pool }) => <span class="name">{pool}</span>,
+                Node: ({ pool, nodeId }) => <NodeLink pool={pool} node={nodeId} />,
+              }}
+            />
+            {more && (
+              <p class="soft">
+                {cut ? 'Too many tasks are stored to search them all.' : 'More tasks match. Type more of the id.'}
+              </p>
+            )}
+          </>
+        )}
+      </Loaded>
     </>
   );
 }

@@ -2,7 +2,7 @@ import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import type { Answers } from '../../lib/console/questions.ts';
 import { useAnswer } from '../answers.ts';
-import { clock } from '../format.ts';
+import { clock, inLocalTime } from '../format.ts';
 import { Facts, Loaded, NodeLink } from '../parts/basics.tsx';
 import { Table } from '../parts/table.tsx';
 
@@ -27,7 +27,7 @@ function Parts({ pool, overview }: { readonly pool: string; readonly overview: A
   const { facts, endpoints, releases, rollbackSays } = overview;
   return (
     <>
-      <Facts facts={facts} />
+      <Facts facts={facts.map(([name, text]) => [name, name === 'changed' ? inLocalTime(text) : text])} />
       <h2>Endpoints</h2>
       <Table
         label="Endpoints"

@@ -1,8 +1,8 @@
 import type { VNode } from 'preact';
 import type { ServiceDetails, ServiceSummary, SlotDetails, TaskSummary } from '../../lib/client/index.ts';
 import { useAnswer } from '../answers.ts';
-import { counted, duration, inLocalTime, matches, number } from '../format.ts';
-import { Ago, Badge, Filter, Loaded, NodeLink, TaskBadge } from '../parts/basics.tsx';
+import { counted, duration, inLocalTime, matches, number, taskState } from '../format.ts';
+import { Ago, Badge, Filter, Loaded, NodeLink, TaskBadge, TaskLink } from '../parts/basics.tsx';
 import { Table } from '../parts/table.tsx';
 import { Rejections, Why } from '../parts/why.tsx';
 import { presentOf } from '../present-task.ts';
@@ -34,7 +34,7 @@ export function Service({ pool, service, search }: ServiceProps): VNode {
             <p class="soft">
               In pool <a href={href('nodes', { pool, service })}>{pool}</a>, placed by{' '}
               {value.placedBy === 'scheduler' ? 'the scheduler' : 'a worker'}. See its{' '}
-              <a href={href('events', { pool, q: service })}>events</a>.
+              <a href={href('events', { pool, service })}>events</a>.
             </p>
           </section>
           {!isWell && <Loaded answer={why}>{(answer) => <Why why={answer} />}</Loaded>}
@@ -43,15 +43,11 @@ export function Service({ pool, service, search }: ServiceProps): VNode {
             <Filter value={search} hint="slot, node or state" />
           </div>
           <Slots
-            slots={value.slots.filter(({ slot, reason, tasks }) =>
-              matches(
-                search,
-                slot,
-                reason,
-                presentOf(tasks)?.state,
-                ...tasks.flatMap((task) => [task.nodeId, task.taskId]),
-              ),
-            )}
+            slots={value.slots.filter(({ slot, reason, tasks }) => {
+              const present = presentOf(tasks);
+              const names = tasks.flatMap((task) => [task.nodeId, task.taskId]);
+              return matches(search, slot, reason, present && taskState(present), ...names);
+            })}
           />
           {value.placedBy === 'scheduler' && <Overview pool={pool} service={service} />}
           {why.value && why.value.rejections.length > 0 && (
@@ -87,7 +83,7 @@ function Slots({ slots }: { readonly slots: readonly SlotDetails[] }): VNode {
       keyOf={({ slot }) => slot}
       empty="No slot matches."
       columns={{
-        Slot: ({ slot, task }) => <b class="name">{task ? <a href={taskHref(task)}>{slot}</a> : slot}</b>,
+        Slot: ({ slot, task }) => <b class="name">{task ? <TaskLink task={task} text={slot} /> : slot}</b>,
         State: ({ task, updated }) => (
           <>
             {task ? <TaskBadge task={task} /> : <Badge state="no task" tone="warn" />}{' '}
@@ -102,10 +98,6 @@ function Slots({ slots }: { readonly slots: readonly SlotDetails[] }): VNode {
       }}
     />
   );
-}
-
-function taskHref({ pool, serviceId, taskId }: TaskSummary): string {
-  return href('task', { pool, service: serviceId, task: taskId });
 }
 
 function History({ tasks }: { readonly tasks: readonly TaskSummary[] }): VNode {
@@ -123,7 +115,7 @@ function History({ tasks }: { readonly tasks: readonly TaskSummary[] }): VNode {
             </span>
             {task.message && task.endedAt !== undefined && <span>{task.message}</span>}
             <small>
-              <a href={taskHref(task)}>{task.taskId}</a>
+              <TaskLink task={task} />
             </small>
           </li>
         ))}

@@ -1,9 +1,10 @@
 import type { VNode } from 'preact';
 import type { ServiceSummary } from '../../lib/client/index.ts';
-import { emptyText, inLocalTime, matches, number } from '../format.ts';
+import { inLocalTime, matches, number } from '../format.ts';
 import { Badge, Choice, Filter } from '../parts/basics.tsx';
 import { Table } from '../parts/table.tsx';
 import { href } from '../route.ts';
+import { emptyText, isWhole } from '../unread.ts';
 import { Progress, Service } from './service.tsx';
 import type { ViewProps } from './view.ts';
 
@@ -28,10 +29,13 @@ export function Services({ status, query }: ViewProps): VNode {
         />
         <Filter value={q} hint="name or condition" />
       </div>
+      {rows.length > 0 && !isWhole(status.unread, 'services') && (
+        <p class="notice warn">Some services may be missing, because some data could not be read.</p>
+      )}
       <ServiceTable
         services={rows}
         empty={emptyText(
-          status.unread,
+          isWhole(status.unread, 'services'),
           status.services.length === 0
             ? 'There are no services. To start some, run: berth apply -f compose.yaml'
             : 'No service matches.',

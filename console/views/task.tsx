@@ -2,43 +2,49 @@ import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import type { TaskSummary } from '../../lib/client/index.ts';
 import { useAnswer } from '../answers.ts';
-import { amount, clock, duration, resourceName } from '../format.ts';
-import { Badge, Facts, Loaded, NodeLink } from '../parts/basics.tsx';
+import { clock, duration, exactAmount, resourceName } from '../format.ts';
+import { Facts, Loaded, NodeLink, TaskBadge } from '../parts/basics.tsx';
 import { href } from '../route.ts';
+import { unreadOf } from '../unread.ts';
+import { UnreadParts } from './problems.tsx';
 import type { ViewProps } from './view.ts';
 
 /** The answer of `berth task show`, with what the task printed if it has failed. */
-export function Task({ query: { pool = '', service = '', task: id } }: ViewProps): VNode {
-  const details = useAnswer('service', { pool, service });
-  return (
-    <Loaded answer={details}>
-      {({ slots }) => {
-        const task = slots.flatMap(({ tasks }) => tasks).find(({ taskId }) => taskId === id);
-        if (task) return <Found key={id} task={task} />;
-        return (
-          <p class="empty">
-            <a href={href('services', { pool, service })}>{service}</a> has no task {id}. Old tasks are deleted, but{' '}
-            <a href={href('events', { pool, q: id, hours: '168' })}>its events</a> may still be there.
-          </p>
-        );
-      }}
-    </Loaded>
-  );
+export function Task({ query: { pool = '', service, task: id } }: ViewProps): VNode {
+  const details = useAnswer('service', service === undefined ? undefined : { pool, service });
+  // Only a search finds a task that has no service.
+  const found = useAnswer('foundTasks', service === undefined ? { id } : undefined);
+  const among = (tasks: readonly TaskSummary[], isCut = false): VNode => {
+    const task = tasks.find((one) => one.pool === pool && one.taskId === id);
+    if (task) return <Found key={id} task={task} />;
+    if (isCut) return <p class="empty">Too many tasks are stored to find this one.</p>;
+    return (
+      <p class="empty">
+        Task {id} no longer exists, or the address is wrong. Old tasks are deleted, but{' '}
+        <a href={href('events', { pool, task: id, hours: '168' })}>its events</a> may still be there.
+      </p>
+    );
+  };
+  if (service === undefined) return <Loaded answer={found}>{({ tasks, cut }) => among(tasks, cut)}</Loaded>;
+  return <Loaded answer={details}>{({ slots }) => among(slots.flatMap(({ tasks }) => tasks))}</Loaded>;
 }
 
 function Found({ task }: { readonly task: TaskSummary }): VNode {
-  const { pool, serviceId, slot, taskId, nodeId, state, desiredState, resources, createdAt, startedAt, endedAt } = task;
-  const reserved = Object.entries(resources).map(([name, value]) => `${resourceName(name)} ${amount(name, value)}`);
+  const { pool, serviceId, slot, taskId, nodeId, desiredState, resources, createdAt, startedAt, endedAt } = task;
+  const reserved = Object.entries(resources).map(
+    ([name, value]) => `${resourceName(name)} ${exactAmount(name, value)}`,
+  );
   const ranFor = startedAt === undefined || endedAt === undefined ? '' : `, after ${duration(endedAt - startedAt)}`;
   return (
     <>
       <section class="card">
         <h2>
-          {slot} <Badge state={state} />
+          {serviceId ? slot : taskId} <TaskBadge task={task} />
         </h2>
         {task.message && <p>{task.message}</p>}
         <p class="soft">
-          A task of <a href={href('services', { pool, service: serviceId })}>{serviceId}</a>, on node{' '}
+          A task of{' '}
+          {serviceId ? <a href={href('services', { pool, service: serviceId })}>{serviceId}</a> : 'no service'}, on node{' '}
           <NodeLink pool={pool} node={nodeId} />.
         </p>
       </section>
@@ -64,6 +70,7 @@ function LastLines({ task: { pool, slot, taskId, createdAt } }: { readonly task:
   const lines = answer.value?.events.find((event) => event.taskId === taskId)?.lastLines;
   return (
     <>
+      <UnreadParts unread={unreadOf('the last log lines', answer)} />
       {lines !== undefined && <h2>Last log lines</h2>}
       {lines !== undefined && <pre class="output">{lines}</pre>}
     </>

@@ -20,6 +20,7 @@ export const BAD_NODE = 'node-12';
 
 export interface Troubles {
   readonly engine: Engine;
+  readonly eks: SimulatedEks;
   readonly berth: Berth;
   /** Places a task of a user's worker, and reports that it runs. */
   run(serviceId: string, slot: number, nodeId: string): Promise<void>;
@@ -59,7 +60,7 @@ export async function stageTroubles(message: string = MARKUP): Promise<Troubles>
     await stop();
     throw error;
   }
-  return { engine, berth, run, stop };
+  return { engine, eks, berth, run, stop };
 }
 
 async function until(holds: () => Promise<boolean>): Promise<void> {

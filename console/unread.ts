@@ -1,0 +1,35 @@
+import type { Unread } from '../lib/client/index.ts';
+import type { Answer } from './answers.ts';
+import { counted } from './format.ts';
+
+/** What a page says in the place of data that was not read. */
+
+/** The parts of the status that each of its lists depends on, by their names. */
+const PARTS = {
+  pools: /^(the pools$|pool |the nodes$|the nodes of pool )/,
+  services:
+    /^(the pools$|pool |the nodes$|the nodes of pool |service |some tasks|the (.+ )?services\b|the settings of )/,
+  groups: /^(the node groups$|cluster )/,
+  backlog: /^queue /,
+} as const;
+
+/** True if nothing can be missing from that list of the status. */
+export function isWhole(unread: readonly Unread[], list: keyof typeof PARTS): boolean {
+  return !unread.some(({ what }) => PARTS[list].test(what));
+}
+
+/** What an empty list says. Unless it is whole, it may only look empty. */
+export function emptyText(whole: boolean, text: string): string {
+  return whole ? text : 'Nothing to show, because some data could not be read.';
+}
+
+/** The number of things in a list, which is only a lower bound unless the list is whole. */
+export function countText(whole: boolean, count: number, noun: string): string {
+  if (whole) return counted(count, noun);
+  return count === 0 ? `${noun}s not known` : `at least ${counted(count, noun)}`;
+}
+
+/** An answer that a view can do without, if it has never been read. The page's own notice covers the other troubles. */
+export function unreadOf(what: string, { value, trouble, isCutOff }: Answer<unknown>): Unread[] {
+  return value === undefined && trouble !== undefined && !isCutOff ? [{ what, reason: trouble }] : [];
+}

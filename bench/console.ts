@@ -6,7 +6,6 @@ import { count, type Measure } from './figure.ts';
 import { PRICES } from './prices.ts';
 
 const POOL = 'watched';
-const NODES = 100;
 const TABS = 20;
 const SECONDS = 120;
 
@@ -19,12 +18,23 @@ const VIEWS = [
   ['events?last=86400000'],
 ];
 
-/** The requests and the price of a console with many tabs on a quiet pool of 100 nodes and 300 tasks. */
+/** Each node has three tasks. The second is about the largest installation whose status is read every ten seconds. */
+const SIZES = [
+  { name: '100 nodes', nodes: 100, emptyPools: 0, mostRequests: 2 },
+  { name: '3 pools, 14 nodes', nodes: 14, emptyPools: 2, mostRequests: 5 },
+] as const;
+
+/** The requests and the price of a console with many tabs on a quiet installation. */
 export async function openConsole(onProgress: (step: string) => void): Promise<Measure[]> {
+  return (await Promise.all(SIZES.map((size) => measure(size, onProgress)))).flat();
+}
+
+async function measure(size: (typeof SIZES)[number], onProgress: (step: string) => void): Promise<Measure[]> {
   const bed = await startBed(onProgress, { scheduler: true });
   try {
-    const ids = Array.from({ length: NODES }, (_, at) => at);
+    const ids = Array.from({ length: size.nodes }, (_, at) => at);
     await bed.berth.registerPool({ pool: POOL });
+    for (let at = 0; at < size.emptyPools; at++) await bed.berth.registerPool({ pool: `empty${at}` });
     await bed.berth.registerNodes(ids.map((at) => ({ pool: POOL, nodeId: `n${at}`, capacity: { cpu: 4000 } })));
     const plans = ids.map((slot) => ({
       ...{ planId: `p${slot}`, pool: POOL },
@@ -47,12 +57,12 @@ export async function openConsole(onProgress: (step: string) => void): Promise<M
       const dynamo = totalUsage(usageBetween(before, bed.engine.meter.read()).client ?? {});
       const dollars = dynamo.readUnits * PRICES.readUnit + (requests - opening - dynamo.requests) * PRICES.fifoRequest;
       return [
-        count('requests to open the five views', opening),
-        count(`requests of a console with ${TABS} tabs`, (requests - opening) / seconds, {
+        count(`${size.name}: requests to open the five views`, opening),
+        count(`${size.name}: requests of a console with ${TABS} tabs`, (requests - opening) / seconds, {
           unit: 'a second',
-          atMost: 2,
+          atMost: size.mostRequests,
         }),
-        count('its price', (100 * dollars * 3600) / seconds, { unit: 'cents an hour' }),
+        count(`${size.name}: its price`, (100 * dollars * 3600) / seconds, { unit: 'cents an hour', atMost: 0.4 }),
       ];
     } finally {
       await site.close();

@@ -88,7 +88,7 @@ module.exports = {
         '^sim/',
         '^local/',
         '^demo/',
-        '^test/((scheduler|agent-groups)/bed|beds/scaler-plain|nights/(bed|night|play))\\.ts$',
+        '^test/((scheduler|agent-groups)/bed|beds/scaler-plain|doubles/scaler/webhooks|nights/(bed|night|play))\\.ts$',
       ],
       "A benchmark measures anything but tests. It may borrow the scheduler's tables in memory, and the node scaler's plain values and nights.",
     ),

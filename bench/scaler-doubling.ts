@@ -11,7 +11,8 @@ import { measureQuietTick } from './scaler-quiet-tick.ts';
 
 const SPEC = { provider: 'eks', config: { nodegroup: 'games' }, sessions: 'none' };
 const HOSTNAME = 'kubernetes.io/hostname';
-const RUNS = 4;
+/** The quickest run counts. A short tick needs more runs, because one garbage collection can double its time. */
+const RUNS = { short: 20, long: 4 } as const;
 const WEBHOOKS = 10;
 
 /** Shows that the CPU time of a tick that drains grows with the cluster, and not with its square. */
@@ -49,7 +50,7 @@ async function withLocalVolumes(size: number): Promise<number> {
   const { cpu, outcomes } = await measureQuietTick(
     { [OBJECT]: { ...SPEC, replicas: 0 } },
     { nodes, pods },
-    RUNS,
+    RUNS.short,
     calls,
   );
   const { holds, drains } = outcomes[0]?.status ?? {};
@@ -91,7 +92,7 @@ async function inLongStep(size: number): Promise<number> {
     };
   };
   const spec = { ...SPEC, replicas: 1, maxReplicas: size };
-  const { cpu, outcomes } = await measureQuietTick({ [OBJECT]: spec }, { nodes, pods }, RUNS, calls);
+  const { cpu, outcomes } = await measureQuietTick({ [OBJECT]: spec }, { nodes, pods }, RUNS.long, calls);
   if (!outcomes[0]?.report.actions.some(({ kind }) => kind === 'pod-evicted'))
     throw new Error('the step has made no move');
   return cpu;

@@ -22,3 +22,11 @@ test.each<[string, boolean, { hasClaim?: boolean; ownerKind?: string; min?: numb
     expect(lateNodesIn(aPoolState({ group, ledger }), aPool([late, other]), () => strands)(late)).toBe(expected);
   },
 );
+
+test.each([
+  [true, true],
+  [false, undefined],
+])('several groups reuse machines if one of them does: %s', (reusesMachines, expected) => {
+  const parts = { warm: aGroup(['n1'], { reusesMachines }), plain: aGroup(['n2']) };
+  expect(sumOfGroups(new Map(Object.entries(parts))).reusesMachines).toBe(expected);
+});

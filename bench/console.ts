@@ -18,7 +18,7 @@ const VIEWS = [
   ['events?last=86400000'],
 ];
 
-/** Each node has three tasks. The second is about the largest installation whose status is read every ten seconds. */
+/** Each node has three tasks. The second is small enough for its status to be read every twelve seconds. */
 const SIZES = [
   { name: '100 nodes', nodes: 100, emptyPools: 0, mostRequests: 2 },
   { name: '3 pools, 14 nodes', nodes: 14, emptyPools: 2, mostRequests: 5 },

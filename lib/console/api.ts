@@ -46,7 +46,10 @@ function isSmall({ pools, services, groups }: BerthStatus): boolean {
   const nodes = sum([...pools.map((pool) => pool.nodes.all), ...groups.map(({ size }) => size?.active ?? 0)]);
   const slots = sum(services.flatMap(({ states }) => Object.values(states)));
   const tasks = Math.max(slots, sum(pools.map((pool) => pool.tasks)));
-  return pools.length <= CONSOLE.small.pools && nodes + groups.length + services.length + tasks <= CONSOLE.small.things;
+  const { small } = CONSOLE;
+  return (
+    pools.length <= small.pools && services.length <= small.services && nodes + groups.length + tasks <= small.things
+  );
 }
 
 export function openApi({

@@ -10,10 +10,10 @@ export const CONSOLE = {
   busyMs: 15_000,
   /** Milliseconds for which such a check may go unanswered before Berth counts as unreachable. */
   silentMs: 10_000,
-  /** A small installation has at most so many pools, and so many nodes, node groups, services and tasks together. */
-  small: { pools: 3, things: 60 },
+  /** A small installation has at most so many pools and services, and so many nodes, node groups and tasks together. */
+  small: { pools: 3, services: 12, things: 60 },
   /** Most milliseconds between two reads of its status. No check sees a new pool, or a service that is blocked. */
-  smallMs: 10_000,
+  smallMs: 12_000,
   /** No answer is read more often than this, in milliseconds. */
   shortestMs: 1_500,
   /** An answer shares the requests for so many milliseconds after a page has asked for it. Pages ask every second. */

@@ -1,11 +1,22 @@
 import type { VNode } from 'preact';
 import type { BerthStatus, ProblemSubject, Unread } from '../../lib/client/index.ts';
+import { useShownAnswers } from '../answers.ts';
 import { clock, counted, inLocalTime, nodeName, number } from '../format.ts';
 import { Badge, CommandLine, Meter } from '../parts/basics.tsx';
 import { Table } from '../parts/table.tsx';
 import { href } from '../route.ts';
 import { countText, emptyText, isWhole } from '../unread.ts';
 import type { ViewProps } from './view.ts';
+
+function NoProblems({ isWhollyRead }: { readonly isWhollyRead: boolean }): VNode {
+  const isStale = useShownAnswers().some(({ trouble }) => trouble !== undefined);
+  const ofWhole = isStale ? 'No problems were found at the last update.' : 'All is well.';
+  return (
+    <p class={`notice ${isWhollyRead && !isStale ? 'good' : 'plain'}`}>
+      <strong>{isWhollyRead ? ofWhole : 'No problems were found in the data that could be read.'}</strong>
+    </p>
+  );
+}
 
 /** The answer of `berth status`. */
 export function Problems({ status }: ViewProps): VNode {
@@ -14,13 +25,7 @@ export function Problems({ status }: ViewProps): VNode {
     <>
       <Tiles status={status} />
       <UnreadParts unread={unread} />
-      {problems.length === 0 && (
-        <p class={`notice ${unread.length === 0 ? 'good' : 'plain'}`}>
-          <strong>
-            {unread.length === 0 ? 'All is well.' : 'No problems were found in the data that could be read.'}
-          </strong>
-        </p>
-      )}
+      {problems.length === 0 && <NoProblems isWhollyRead={unread.length === 0} />}
       {causes.length > 0 && (
         <ul class="problems" aria-label="Problems">
           {causes.map(({ problem: { code, subject, message, cause, next, severity = 'warning', since }, effects }) => (

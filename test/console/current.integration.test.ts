@@ -104,6 +104,20 @@ it('a separate console that loses Berth gives one notice, in view and above the 
   for (const { page } of pages) await expect.poll(() => page.getByRole('alert').count()).toBe(0);
 }, 400_000);
 
+it('does not say that all is well while Berth cannot be reached', async () => {
+  const page = await open('problems');
+  let unreachable = false;
+  await page.route('**/api/status*', async (route) => {
+    const { value, ...reading } = (await (await route.fetch()).json()) as { value: object };
+    const well = { ...value, problems: [], causes: [], unread: [] };
+    await route.fulfill({ json: { ...reading, value: well, unreachable } });
+  });
+  await showsRefreshed(page, 'All is well.');
+  unreachable = true;
+  await shows(page, /Berth cannot be reached.*No problems were found at the last update\./s);
+  await page.unrouteAll({ behavior: 'ignoreErrors' });
+});
+
 describe('with the permissions of a viewer', () => {
   const text = readFileSync(fromPackageRoot('docs/policies/viewer.json'), 'utf8');
   // The policy names another cluster than the engine's, so the node groups are denied.

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { aGamePod, aGroup, aNode, aPoolState, aSnapshot, aSpec, OBJECT } from '../../../test/beds/scaler-plain.ts';
 import { cronTimes } from '../../cron/croner.ts';
+import { NODE_ANNOTATIONS } from '../state/annotations.ts';
 import { classify } from '../state/node-pool.ts';
 import type { ObservedPod } from '../state/observation.ts';
 import type { CheckedGroup } from './coming-drains.ts';
@@ -39,6 +40,16 @@ describe('the forecast', () => {
       keptNodes: [{ node: 'n2', reason: 'it holds the local volume of n2' }],
     });
     expect(estimateNextShrink(aCheckedGroup({ replicas: 0 }, []), cronTimes)).not.toHaveProperty('keptNodes');
+  });
+
+  it.each([
+    [false, [{ node: 'n1', reason: 'it is on hold' }]],
+    [true, undefined],
+  ])('counts a node on hold, unless it is cordoned: %s', (unschedulable, keptNodes) => {
+    const group = aCheckedGroup({ replicas: 0 }, []);
+    const held = aNode('n1', { unschedulable, annotations: { [NODE_ANNOTATIONS.hold]: 'core dump' } });
+    const state = { ...group, snapshot: aSnapshot({ nodes: [held, aNode('n2')] }) };
+    expect(estimateNextShrink({ ...state, pool: classify(state) }, cronTimes)?.keptNodes).toEqual(keptNodes);
   });
 
   it('lets no step take a kept node', () => {

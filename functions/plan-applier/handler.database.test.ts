@@ -96,7 +96,6 @@ describe('the plan applier', () => {
     expect((await bed.berth.snapshot(pool)).nodes[0]?.free.cpu).toBe(2);
     expect(applier.events.slice(before).map(({ detail }) => (detail as { planId: string }).planId)).toEqual([
       list[1]?.planId,
-      list[1]?.planId,
     ]);
   });
 

@@ -7,12 +7,14 @@ import type { ObjectStore } from '../../sim/kubernetes/object-store.ts';
 import { CloudBed } from './scaler-clouds.ts';
 import { HttpWorld } from './scaler-http.ts';
 
-/** A node group with a default spec on each simulated cloud, and the ways in which that cloud fails. */
+/** A node group on each simulated cloud, and the ways in which that cloud fails. */
 
 export const PROVIDERS = ['eks', 'asg', 'gke', 'aks'] as const;
 export type ProviderName = (typeof PROVIDERS)[number];
 
 const HOURS = 3_600;
+/** With these, a group above its target is reported as early as one below it, which keeps a day short. */
+const SHORT_DRAINS = { drainJobsSeconds: 0, loadBalancerSeconds: 60 };
 
 export interface FailingCloud {
   readonly store: ObjectStore;
@@ -69,7 +71,8 @@ async function aws(provider: 'eks' | 'asg', desired: number): Promise<FailingClo
       setStatus('ACTIVE');
       outside.groups.converge(group);
     },
-    retarget: (replicas) => outside.content.putGameServerNode({ name: 'game', spec: { replicas, provider, config } }),
+    retarget: (replicas) =>
+      outside.content.putGameServerNode({ name: 'game', spec: { replicas, provider, config, ...SHORT_DRAINS } }),
     async tick(minutes) {
       pass(minutes);
       return (await world.scaler.run().done) as ClusterOutcome;
@@ -143,7 +146,7 @@ function otherCloud(bed: CloudBed): FailingCloud {
       failedUpgrade: () => stoppedUpgrade('Failed'),
     },
     recover: () => void Object.assign(api, { quota: Number.POSITIVE_INFINITY, failure: undefined }),
-    retarget: (replicas) => bed.retarget(replicas),
+    retarget: (replicas) => bed.retarget(replicas, SHORT_DRAINS),
     tick: (minutes) => bed.tick(minutes),
     running: () => [...machines.running],
     launches: () => machines.launches,

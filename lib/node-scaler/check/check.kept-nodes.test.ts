@@ -48,8 +48,9 @@ describe('the forecast', () => {
   ])('counts a node on hold, unless it is cordoned: %s', (unschedulable, keptNodes) => {
     const group = aCheckedGroup({ replicas: 0 }, []);
     const held = aNode('n1', { unschedulable, annotations: { [NODE_ANNOTATIONS.hold]: 'core dump' } });
-    const state = { ...group, snapshot: aSnapshot({ nodes: [held, aNode('n2')] }) };
-    expect(estimateNextShrink({ ...state, pool: classify(state) }, cronTimes)?.keptNodes).toEqual(keptNodes);
+    const state = { ...group, snapshot: aSnapshot({ nodes: [held, aNode('n2'), aNode('n3')] }) };
+    const shrink = estimateNextShrink({ ...state, pool: classify(state) }, cronTimes);
+    expect([shrink?.replicas, shrink?.keptNodes]).toEqual([keptNodes?.length ?? 0, keptNodes]);
   });
 
   it('lets no step take a kept node', () => {

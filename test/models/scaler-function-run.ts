@@ -1,6 +1,7 @@
 import { CallError } from '../../lib/errors.ts';
 import { type ClusterOutcome, reconcileCluster } from '../../lib/node-scaler/reconcile-cluster.ts';
 import { isUnobserved } from '../../lib/node-scaler/report/status-json.ts';
+import { instanceOf } from '../../lib/node-scaler/state/membership.ts';
 import { lifecyclePhaseOf } from '../../lib/node-scaler/state/node-pool.ts';
 import { SCALER } from '../../lib/settings/settings.ts';
 import type { EpochMs } from '../../lib/time.ts';
@@ -190,12 +191,16 @@ export class FunctionRun {
     // A desired capacity that somebody has lowered starts no machine until it has passed those that run.
     const running = [...(group?.instances.values() ?? [])].filter((state) => lifecyclePhaseOf(state) === 'live').length;
     const surplus = Math.max(0, running - (group?.desired ?? 0));
+    // A machine that is already being terminated is no capacity, so its cordon takes none away.
+    const isTerminating = (name: string): boolean =>
+      nodes?.some((node) => node.name === name && group?.instances.get(instanceOf(node) ?? '') === 'Terminating') ===
+      true;
     this.#bed.world.log.judge({
       kind: 'run',
       changes,
       isBlind,
       added: Math.max(0, increaseBy - surplus) + uncordoned.length,
-      cordoned: cordoned.length,
+      cordoned: cordoned.filter((name) => !isTerminating(name)).length,
       pool: isRead ? countsOf({ replicas, nodes, ledger, now, group, extra: this.#bed.extra }) : undefined,
     });
   }

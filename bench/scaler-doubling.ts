@@ -12,13 +12,19 @@ import { measureQuietTick } from './scaler-quiet-tick.ts';
 const SPEC = { provider: 'eks', config: { nodegroup: 'games' }, sessions: 'none' };
 const HOSTNAME = 'kubernetes.io/hostname';
 /** The quickest run counts. A short tick needs more runs, because one garbage collection can double its time. */
-const RUNS = { short: 20, long: 4 } as const;
+const RUNS = { short: 8, long: 2 } as const;
+/** The two sizes take turns, so that a slow spell of the machine affects both. */
+const ROUNDS = 4;
 const WEBHOOKS = 10;
 
 /** Shows that the CPU time of a tick that drains grows with the cluster, and not with its square. */
 export async function doubling(): Promise<Measure[]> {
   const ratio = async (what: string, cpuTimeOf: (nodes: number) => Promise<number>): Promise<Measure> => {
-    const [large, small] = [await cpuTimeOf(5_000), await cpuTimeOf(2_500)];
+    let [large, small] = [Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY];
+    for (let round = 0; round < ROUNDS; round++) {
+      large = Math.min(large, await cpuTimeOf(5_000));
+      small = Math.min(small, await cpuTimeOf(2_500));
+    }
     return clock(`CPU time of ${what}, with 5,000 nodes against 2,500`, large / small, { unit: 'times', atMost: 2.5 });
   };
   return [

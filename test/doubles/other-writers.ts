@@ -1,6 +1,7 @@
 import type { ServiceId } from '../../lib/ids.ts';
 import { accountOf, withResourceChange } from '../../lib/model/account.ts';
 import { decideNodeChange } from '../../lib/model/change-node.ts';
+import { NODE_FIELDS, withFieldTimes } from '../../lib/model/field-times.ts';
 import { holdingOf } from '../../lib/model/holding.ts';
 import type { Pool } from '../../lib/model/pool.ts';
 import { poolVolumesOf, volumeAfterChange } from '../../lib/model/pool-volume.ts';
@@ -34,7 +35,9 @@ export function writeAsOther(state: MemoryState, write: OtherWrite): boolean {
       return isTerminal(state.tasks.get(write.task)?.state ?? 'running') && state.tasks.delete(write.task);
     case 'register': {
       const { nodeId } = write.spec;
-      state.accounts.set(nodeId, accountOf(write.spec, state.accounts.get(nodeId), `since ${pool.index}`));
+      const account = accountOf(write.spec, state.accounts.get(nodeId), `since ${pool.index}`);
+      const report = { at: SENT_AT, place: 0, message: 'm' };
+      state.accounts.set(nodeId, write.byAgent ? withFieldTimes(account, NODE_FIELDS, report) : account);
       state.events.set(nodeId, state.events.get(nodeId) ?? []);
       return true;
     }

@@ -91,6 +91,12 @@ const MUTATIONS: readonly (readonly [Property, string, keyof typeof SEARCHES, Ed
   ],
   [
     'By the rules',
+    'a volume forgets a stopped writer that still runs',
+    'stoppingWriter',
+    ['working-state', 'this.#withStoppedTasks(volume, changes)', 'volume'],
+  ],
+  [
+    'By the rules',
     'an applier remembers items after a rival has committed',
     'slots',
     ['steps', 'pool !== undefined || isUndecided', 'isUndecided'],

@@ -20,6 +20,15 @@ it('a placement with ifNew releases no volume of the existing task for the rest 
   expect(rejectedNodes?.map(({ code }) => code)).toEqual(['task-conflict', 'volume-conflict']);
 });
 
+it('random histories claim the pool volume of a task that the same plan or an earlier one stops', () => {
+  const missing = new Set(['stop it in a plan of its own', 'place again when its end is reported']);
+  for (let seed = 1; seed <= 500 && missing.size > 0; seed++) {
+    const rejections = [...playHistory(seed).pool.committed.values()].flatMap(({ rejectedNodes }) => rejectedNodes);
+    for (const cure of missing) if (rejections.some(({ message }) => message.includes(cure))) missing.delete(cure);
+  }
+  expect([...missing]).toEqual([]);
+});
+
 it('random sequences of plans cover all kinds of rejections, and make nodes ineligible', () => {
   const missing = new Set([
     ...['applied', 'partial', 'rejected', 'invalid', 'marked', 'abandoned', 'stale-evaluation', 'service-removed'],

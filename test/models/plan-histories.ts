@@ -181,6 +181,9 @@ export function playHistory(seed: number): World {
   const scenario = randomScenario(dice);
   const odds = { fault: dice.pick([6, 20]), write: dice.pick([4, 10, 40]), change: dice.pick([2, 12]) };
   let world = worldOf(scenario);
+  // In every other history, agents have registered the nodes.
+  if (seed % 2 === 0)
+    for (const spec of scenario.nodes) world = written(world, { do: 'register', spec, byAgent: true });
   let cached: Pool | undefined;
   for (let step = 0; step < MOST_STEPS && hasWork(world); step++) {
     world = { ...world, now: (world.now + dice.pick([0, 1])) as EpochMs };

@@ -160,6 +160,19 @@ export const SEARCHES = {
     budget: { lostAnswers: 1, tornReads: 1 },
     large: [{ budget: TWO }],
   },
+  stoppingWriter: {
+    about: 'a volume of the pool that two plans claim on another node, while its stopped writer starts and ends',
+    ...FULL,
+    given: [plan('given', [place('T', 'n2', 1, POOL_VOLUME)])],
+    plans: [
+      plan('A', [place('U', 'n1', 1, POOL_VOLUME)], { stops: [task('T', 'n2')] }),
+      plan('B', [place('V', 'n1', 1, POOL_VOLUME)]),
+    ],
+    writes: [{ do: 'start', task: 'T#1 T' }, END_T],
+    ends: ['applied rejected', 'partial rejected', 'partial applied'],
+    budget: { lostAnswers: 1 },
+    large: [{ budget: { ...TWO, tornReads: 1 } }],
+  },
   volumeInPlace: {
     about: 'a volume of the pool that an update in place gives up while its task ends',
     ...FULL,

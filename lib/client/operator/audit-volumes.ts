@@ -55,11 +55,11 @@ export async function auditVolumes(
   const after = await readVolumes(connection, pool);
   const drifts: VolumeDrift[] = [];
   for (const volume of suspects) {
-    const { source, version } = volume;
+    const { source, version, stopped } = volume;
     const takes = second.get(source) ?? [];
     const drift = driftOfVolume(volume, takes);
     if (drift.length === 0 || (after.get(source)?.version ?? 0) !== version) continue;
-    const image = volumeAfterChange({ ...freeVolume(source), version: version + 1 }, { gives: [], takes });
+    const image = volumeAfterChange({ ...freeVolume(source), stopped, version: version + 1 }, { gives: [], takes });
     const mended = mend && drift.every(({ mendable }) => mendable) && (await writeVolume(connection, pool, image));
     drifts.push({ source, drift, mended });
   }

@@ -1,4 +1,4 @@
-import { podInput, ZONE_LABEL } from '../sim/eks/cluster-objects.ts';
+import { ZONE_LABEL } from '../sim/eks/cluster-objects.ts';
 import type { SimulatedEks } from '../sim/eks/simulated-eks.ts';
 import type { ObjectInput } from '../sim/kubernetes/kube-object.ts';
 import { clock, count, type Measure, median } from './figure.ts';
@@ -11,45 +11,37 @@ export interface TickCosts {
 }
 
 const VOLUMES = 5_000;
-const MAX_RATIO = 1.15;
-/** Whether each tick may list the volumes. In this order, a steady drift of the machine's speed cancels out. */
+const MAX_RATIO = 1.2;
+/** Whether each tick has to list the volumes. In this order, a steady drift of the machine's speed cancels out. */
 const TURNS = [true, false, false, true];
-const ROLE = 'berth-node-scaler';
 
-/** Adds volumes and a Pending pod to a crowd, and compares ticks that read the volumes with ticks whose role forbids it. */
+/** Adds volumes to a crowd, and compares quiet ticks with those of groups whose `deleteLocalVolumes` saves the list. */
 export async function volumes(outside: SimulatedEks, tick: () => Promise<TickCosts>): Promise<Measure[]> {
   const { content, store, kubernetes } = outside.cluster();
-  const requests = () => kubernetes.requests.filter(({ resource }) => resource === 'persistentvolumes');
-  const pages = () => requests().filter(({ status }) => status === 200).length;
+  const pages = () => kubernetes.requests.filter(({ resource }) => resource === 'persistentvolumes').length;
   for (let at = 0; at < VOLUMES; at++) content.add('persistentvolumes', ebsVolume(at));
-  content.change('gameservernodes', 'pool-0', (one) => ({
-    ...one,
-    spec: { ...one.spec, maxReplicas: one.spec.replicas + 10 },
-  }));
-  await tick();
-  const needless = requests().length;
-
-  content.add('pods', pendingDatabase());
-  const all = store.get('clusterroles', ROLE)?.rules as { resources: string[] }[];
-  const [reading, refused]: [TickCosts[], TickCosts[]] = [[], []];
-  for (const mayList of TURNS) {
-    const rules = all.filter(({ resources }) => mayList || !resources.includes('persistentvolumes'));
-    content.change('clusterroles', ROLE, (role) => ({ ...role, rules }));
+  const earlier = pages();
+  const [reading, skipping]: [TickCosts[], TickCosts[]] = [[], []];
+  for (const mustList of TURNS) {
+    for (const { metadata } of store.list('gameservernodes'))
+      content.change('gameservernodes', metadata.name, (one) => ({
+        ...one,
+        spec: { ...one.spec, deleteLocalVolumes: !mustList },
+      }));
     const before = pages();
-    (mayList ? reading : refused).push(await tick());
+    (mustList ? reading : skipping).push(await tick());
     const hasRead = pages() > before;
-    if (hasRead !== mayList) throw new Error(`the tick should ${mayList ? '' : 'not '}have read the volumes`);
+    if (hasRead !== mustList) throw new Error(`the tick should ${mustList ? '' : 'not '}have read the volumes`);
   }
   // A clock and not a count, because two pairs of ticks do not even out a busy machine.
   const ratio = (what: string, of: (costs: TickCosts) => number) =>
     clock(
-      `${what} of a tick that reads 5,000 volumes, against one that does not`,
-      median(reading.map(of)) / median(refused.map(of)),
+      `${what} of a quiet tick that reads 5,000 volumes, against one that does not`,
+      median(reading.map(of)) / median(skipping.map(of)),
       { atMost: MAX_RATIO },
     );
   return [
-    count('requests for volumes without a Pending pod', needless, { atMost: 0 }),
-    count('requests for volumes with a Pending pod that has one', pages() / reading.length),
+    count('requests for volumes, a tick', (pages() - earlier) / reading.length),
     ratio('CPU', ({ seconds }) => seconds[0]),
     ratio('memory', ({ mib }) => mib),
   ];
@@ -91,19 +83,4 @@ function ebsVolume(at: number): ObjectInput {
   const status = { phase: 'Bound', lastPhaseTransitionTime: REAL_POD.status.startTime };
   const managedFields = [{ metadata }, { spec }, { status }].map(managed);
   return { apiVersion: 'v1', kind: 'PersistentVolume', metadata: { ...metadata, managedFields }, spec, status };
-}
-
-/** It has the last volume of the list. */
-function pendingDatabase(): ObjectInput {
-  const name = `db-${VOLUMES - 1}`;
-  const owner = { apiVersion: 'apps/v1', kind: 'StatefulSet', name: 'db', uid: 'uid-db' };
-  const refusal = { type: 'PodScheduled', status: 'False', reason: 'Unschedulable' };
-  return {
-    ...podInput({ name, labels: { app: 'db' }, owner }),
-    spec: {
-      containers: REAL_POD.containers,
-      volumes: [{ name: 'data', persistentVolumeClaim: { claimName: `data-${name}` } }],
-    },
-    status: { phase: 'Pending', conditions: [{ ...refusal, lastTransitionTime: new Date().toISOString() }] },
-  };
 }

@@ -29,7 +29,8 @@ const LARGE: Crowd = { pools: 10, nodes: 5_000, pods: 100_000, gameServers: 50_0
 /** Numbers of pools at their target. */
 const IDLE_POOLS = [1, 25] as const;
 
-const MOST_LISTS = 3;
+/** Nodes, pods, game servers and volumes. */
+const MOST_LISTS = 4;
 /** A tick that needs longer to read the cluster starts no action. */
 const MOST_SECONDS = SETTINGS.timeoutSeconds - SETTINGS.reserveMs / 1000;
 const MOST_KIB = 2.2 * 1024;

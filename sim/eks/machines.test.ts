@@ -192,6 +192,14 @@ describe('the group itself', () => {
     expect(machines()).toEqual([false, true]);
   });
 
+  test('an update of the node group ends a machine that is protected from scale-in', () => {
+    const { cluster, machines, instance } = running();
+    bed.groups.protect('eks-games', [instance], true);
+    cluster.updateNodegroup('games');
+    bed.pass(1800);
+    expect([machines(), cluster.nodegroups.get('games')?.status]).toEqual([[false, true], 'ACTIVE']);
+  });
+
   test('replaces a detached machine, which runs on', () => {
     const { cluster, instance } = running();
     bed.groups.detach(instance, false);

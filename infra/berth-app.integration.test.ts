@@ -268,10 +268,15 @@ describe('a context value', () => {
     'with a setting of the deployment is rejected, since the next deployment would remove what it made: %s',
     (key, value, line) => {
       expect(() => quickApp({ context: { [key]: value } })).toThrow(
-        `context value ${key} is not used, because the next cdk deploy without it would remove what it created: write ${line} into berth.json`,
+        `context value ${key} is no longer read: write ${line} into berth.json, and then remove the value.`,
       );
     },
   );
+
+  test('with clusters that cannot be copied as they are names the field for their Auto Scaling groups', () => {
+    const clusters = [{ name: 'game', region: 'eu-central-1', autoScalingGroups: ['games'] }];
+    expect(() => quickApp({ context: { clusters } })).toThrow('Auto Scaling groups are its "groups"');
+  });
 
   test('that npm took for itself is told, since the command would use berth.json instead', () => {
     expect(() => checkSwallowedOption({ npm_config_call: 'settings=staging.json' })).toThrow(

@@ -35,7 +35,7 @@ const berth = new BerthControlPlane(stack, 'Berth', {
   // alarmEmail: 'you@example.com',
   jobs: ['node-scaler'],
 });
-// Nodes above the target drain as soon as you deploy, also by day, and their data is lost.
+// Nodes above the target drain as soon as you deploy, also by day, and can lose data.
 // Read ../../docs/node-groups.md#before-you-scale-to-zero first.
 berth.addNodegroup(cluster, 'Workers', {
   // An account on the free plan may start this type, and two fit into the quota of a new account, which is 5 vCPUs.

@@ -30,10 +30,10 @@ export function expectDrainWarning(steps: string, schedule: string, drained: str
   const applies = blocks.findIndex((block) => /kubectl apply -f \S*berth\.yaml/.test(block));
   const [check, warning = ''] = blocks.slice(applies - 2, applies);
   expect(check).toMatch(/scaler check .*$/);
-  expect(warning).toMatch(new RegExp(`^${DRAIN} berth.yaml, also by day, .* data .* is lost.*${LIST}`, 's'));
+  expect(warning).toMatch(new RegExp(`^${DRAIN} berth.yaml, also by day, and can lose data.*${LIST}`, 's'));
   expect(warning).toContain(`drains all nodes of ${drained} outside of the schedule`);
   for (const object of schedule.split('---\n')) {
-    expect(object).toMatch(new RegExp(`^# ${EDIT}\\. ${DRAIN} this, also by day,\\n# .* data .* is lost.*${LIST}`));
+    expect(object).toMatch(new RegExp(`^# ${EDIT}\\. ${DRAIN} this, also by day,\\n# and can lose data.*${LIST}`));
     // Scripts apply this file, and expect it to act.
     expect(object).not.toContain('paused');
   }

@@ -1,5 +1,5 @@
 # Set your own hours, time zone and sizes. Nodes above the target drain as soon as you apply this, also by day,
-# and their data outside PersistentVolumes is lost. Read docs/node-groups.md#before-you-scale-to-zero first.
+# and can lose data. Read docs/node-groups.md#before-you-scale-to-zero first.
 apiVersion: stable.agones.dev/v1alpha1
 kind: GameServerNode
 metadata:

@@ -20,8 +20,10 @@ interface Successor {
   readonly taskId?: string;
 }
 
+export type OverlapFacts = Pick<Round, 'definition' | 'progress' | 'nodes'>;
+
 /** True if `next` must not start before another task of its slot has ended. */
-export function mustWait(round: Round, slot: Slot, next: Successor): boolean {
+export function mustWait(round: OverlapFacts, slot: Pick<Slot, 'tasks'>, next: Successor): boolean {
   const { nodes } = round;
   const others = slot.tasks.filter(({ taskId, preemptedBy }) => taskId !== next.taskId && preemptedBy === undefined);
   const alive = others.filter((task) => mayRun(task, nodes) || mayLinger(task, nodes));
@@ -33,7 +35,11 @@ export function mustWait(round: Round, slot: Slot, next: Successor): boolean {
  * Start-first allows two tasks in a slot, whatever the reason for the new one. A task of a release that is rolled back
  * follows the rollback's order, until a task of another release has been allowed to run in its slot.
  */
-function mayOverlap({ definition, progress: { rollout } }: Round, { tasks }: Slot, task: SlotTask): boolean {
+function mayOverlap(
+  { definition, progress: { rollout } }: OverlapFacts,
+  { tasks }: Pick<Slot, 'tasks'>,
+  task: SlotTask,
+): boolean {
   const isReplaced = tasks.some((other) => other.template !== task.template && other.desiredState === 'running');
   const { order } =
     task.template === rollout.template && !isReplaced ? policyOf(definition, rollout) : definition.update;

@@ -14,9 +14,9 @@ describe('random histories', () => {
     expect(found).toEqual([]);
   });
 
-  it('have large and partly rejected plans, slots that are not read, and killed evaluations', async () => {
+  it('have large and partly rejected plans, slots that are not read, waits for memory, and killed evaluations', async () => {
     const met = new Set<string>();
-    for (let seed = 1; seed <= 200 && met.size < 5; seed++) {
+    for (let seed = 1; seed <= 200 && met.size < 7; seed++) {
       const history = await new History(seed).play(STEPS);
       expect(history.violations).toEqual([]);
       for (const kind of history.met) met.add(kind);
@@ -24,9 +24,11 @@ describe('random histories', () => {
     expect([...met].sort()).toEqual([
       'kill',
       'large plan',
+      'new replica waits for memory',
       'partly rejected plan',
       'stop without effect',
       'unread slot',
+      'update waits for memory',
     ]);
   });
 

@@ -37,9 +37,9 @@ export async function docker(command: string, ...words: string[]): Promise<strin
 /**
  * Starts a dockerd with its own socket, data, network, processes and `/run`, so that it touches no Docker of the machine.
  * It ends when this process ends. Needs root. With `nat` it has the usual firewall rules, in its own network, without which
- * its containers cannot reach another daemon.
+ * its containers cannot reach another daemon. With `cgroup`, all its containers are below that control group.
  */
-export async function startDockerd({ nat = false } = {}): Promise<Dockerd> {
+export async function startDockerd({ nat = false, cgroup = '' } = {}): Promise<Dockerd> {
   const path = `${process.env.PATH}:/usr/sbin:/sbin`;
   const needed = ['dockerd', 'containerd', 'docker', 'busybox', 'unshare', 'nsenter', 'ip'];
   const missing = [...needed, ...(nat ? ['iptables'] : [])].filter((name) => !findProgram(name, path));
@@ -54,7 +54,13 @@ export async function startDockerd({ nat = false } = {}): Promise<Dockerd> {
   writeFileSync(command, `#!/bin/sh\nunset DOCKER_CONTEXT\nexec ${client.map(shellWord).join(' ')} "$@"\n`, {
     mode: 0o700,
   });
-  const settings = { hosts: [host], 'data-root': `${dir}/data`, iptables: nat, 'log-level': 'warn' };
+  const settings = {
+    hosts: [host],
+    'data-root': `${dir}/data`,
+    iptables: nat,
+    'cgroup-parent': cgroup,
+    'log-level': 'warn',
+  };
   writeFileSync(config, JSON.stringify(settings));
   // The shell stays as the first process, which collects those that lose their parent.
   const inside = `mount -t tmpfs run /run && { [ ! -d /etc/docker ] || mount -t tmpfs etc /etc/docker; } &&

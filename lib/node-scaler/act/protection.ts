@@ -1,5 +1,6 @@
 import { attempt, mayBegin, type TickContext, updateLedger } from '../context/tick-context.ts';
-import { machinesToProtect, pendingTerminations, sessionRulesToStore, withProtection } from '../plan/protection.ts';
+import { pendingTerminations, sessionRulesToStore, withProtection } from '../plan/protection.ts';
+import { machinesToProtect } from '../plan/protection-rules.ts';
 import type { PlannedAction } from '../state/actions.ts';
 import { hasLasted } from '../state/annotations.ts';
 import { liveMachines } from '../state/node-pool.ts';

@@ -9,8 +9,7 @@ import {
   aSnapshot,
 } from '../../../test/beds/scaler-plain.ts';
 import type { ClusterSnapshot, ObservedNode } from '../state/observation.ts';
-import { reasonToStay } from '../state/staying.ts';
-import { keptNodesToUncordon, rememberLocalData } from './holding-nodes.ts';
+import { keptNodesToUncordon, rememberLocalData } from './kept-node-memory.ts';
 import { noCandidateText } from './shrink-messages.ts';
 
 const CONTROLLER = { keptBy: "Karpenter's controller" };
@@ -22,10 +21,6 @@ it("a draining node returns at once for Karpenter's controller, but not when its
     aDrainingNode(`n${at}`, 10, { node: aCordonedNode(`n${at}`, 10, fields) }),
   );
   expect([...keptNodesToUncordon(aPoolState(), aPool(draining)).values()]).toEqual(["it holds Karpenter's controller"]);
-});
-
-it("Karpenter's controller keeps its node on purpose, which a volume does not", () => {
-  expect([CONTROLLER, VOLUME].map((fields) => reasonToStay(aNode('n1', fields))?.kind)).toEqual(['needed', 'data']);
 });
 
 it('a failed list is remembered even if some machines go anyway', () => {

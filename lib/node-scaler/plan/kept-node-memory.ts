@@ -3,26 +3,17 @@ import { clamp } from '../gameservernode/target.ts';
 import type { Finding } from '../state/actions.ts';
 import { isAgentGroup } from '../state/demand.ts';
 import { isLongNotReady } from '../state/health.ts';
-import { hasLocalClaims, holdingText } from '../state/local-data.ts';
+import { hasLocalClaims } from '../state/local-data.ts';
 import type { PoolMemory } from '../state/memory.ts';
-import { type GroupNodes, isUnused, nodesOf, type PoolNode } from '../state/node-pool.ts';
+import { type GroupNodes, nodesOf, type PoolNode } from '../state/node-pool.ts';
 import type { PoolState } from '../state/observation.ts';
-import { hasOnlyEvictablePods, wouldLoseWork } from '../state/sessions.ts';
-import { reasonToStay } from '../state/staying.ts';
-import { Consolidation } from './consolidation.ts';
+import { HOLDS_SOMETHING, reasonToStay, staysFor } from '../state/staying.ts';
 import type { TargetDecision } from './decide-target.ts';
-import type { NextShrinkStep } from './next-step.ts';
 import { isOutage, rotationReasonOf } from './scale-down.ts';
 import { mayBeUncordoned } from './scale-up.ts';
 import type { NodesToUncordon } from './step-review.ts';
 
-/** Plans for the nodes that stay because they hold Karpenter's controller or a local volume. */
-
-interface Planned extends TargetDecision {
-  readonly pool: GroupNodes;
-  readonly step?: NextShrinkStep | undefined;
-  readonly idleReason?: string;
-}
+/** What a tick remembers about the nodes that stay for a local volume, and what the next tick concludes from it. */
 
 /**
  * The draining nodes that may not go after all. A volume has to be seen on its node in two ticks, because an ephemeral one
@@ -30,18 +21,25 @@ interface Planned extends TargetDecision {
  */
 export function keptNodesToUncordon(state: PoolState, { nodes }: GroupNodes): NodesToUncordon {
   const mustStay = ({ node }: PoolNode) =>
-    node.keptBy !== undefined || (hasLocalClaims(node) && state.memory?.watchedForData?.includes(node.name));
+    staysFor(node, ['needed']) || (hasLocalClaims(node) && state.memory?.watchedForData?.includes(node.name));
   const kept = isAgentGroup(state) ? [] : nodes.filter((one) => mustStay(one) && mayBeUncordoned(one, state));
-  return new Map(kept.map((one) => [one, `it ${holdingText(one.node)}`]));
+  return new Map(kept.map((one) => [one, `it ${reasonToStay(one.node, HOLDS_SOMETHING)?.text}`]));
 }
 
 /**
- * A node that is not ready gets a substitute only once the group would have given up a node, or an outage would double a group
- * that can never shrink again. A failed list counts only then too, or while it keeps machines protected.
+ * Remembers the kept nodes that are draining or not ready, and a failed list of the volumes.
+ *
+ * A node that is not ready gets a substitute once it is remembered. That happens only while the group would give up a node,
+ * because an outage would otherwise double a group that can never shrink again. A failed list is remembered only then too, or
+ * while it keeps machines protected.
  */
 export function rememberLocalData(
   state: PoolState,
-  { pool, floor, idleReason }: Planned,
+  {
+    pool,
+    floor,
+    idleReason,
+  }: Pick<TargetDecision, 'floor'> & { readonly pool: GroupNodes; readonly idleReason?: string },
 ): Pick<PoolMemory, 'watchedForData' | 'volumeListFailed'> {
   const { spec, group, ledger, memory } = state;
   const isDue = (one: PoolNode) =>
@@ -58,21 +56,6 @@ export function rememberLocalData(
     watchedForData: watched.length > 0 ? watched : undefined,
     volumeListFailed: (needsList && hasUnlistedVolumes(pool)) || undefined,
   };
-}
-
-/** The nodes of a range that run only for a local volume: they are empty, or a step could move their pods to the others now. */
-export function nodesRunningForData({ snapshot }: PoolState, { pool, podDemand, step }: Planned): PoolNode[] {
-  const active = nodesOf(pool, 'active');
-  const kept = active.filter(({ node }) => hasLocalClaims(node) && reasonToStay(node)?.kind === 'data');
-  if (kept.length === 0 || podDemand?.target.source !== 'demand') return [];
-  if (step === undefined || step.waitsFor !== undefined) return kept.filter(isUnused);
-  const movable = kept.filter(
-    (one) => hasOnlyEvictablePods(one) && !one.node.tasks && !one.plainPods?.some(wouldLoseWork),
-  );
-  const consolidation = new Consolidation(active, pool, snapshot);
-  return [...movable.filter(isUnused), ...movable.filter((one) => !isUnused(one))].filter(
-    (one) => consolidation.removeWherePossible([one]) > 0,
-  );
 }
 
 /** Reports that no node can be removed because the volumes cannot be listed. One failure alone is not reported. */

@@ -82,6 +82,15 @@ it('one warning names the local claims of all nodes in order', async () => {
   ]);
 });
 
+it('the warning about a NodePool says that Karpenter can still end the node of a local volume', async () => {
+  const affinity = [[{ key: 'metadata.name', operator: 'In', values: ['n1'] }]];
+  const value = [{ claim: 'shop/data', isLocal: true, driver: undefined, affinity }];
+  const group = aCheckedGroup({ replicas: 0 }, []);
+  const pool = { ...group, spec: { ...group.spec, provider: 'karpenter' } } as const;
+  const warnings = await warnOfVolumes([pool], new Set(), async () => ({ ok: true, value }), cronTimes);
+  expect(warnings.get(OBJECT)?.[0]?.message).toContain('but Karpenter can still end them');
+});
+
 it.each<[string, boolean, Partial<ObservedPod>, string?, object?, string[]?]>([
   ['share a node', true, {}],
   ['have a node each', false, {}, 'n2'],

@@ -30,7 +30,10 @@ it.each([{}, { [NOT_TO_BE_SCALED_DOWN]: 'false' }, PINNED])('a node with the ann
 
 it('a mark does not hide a volume from a caller that ignores marks', () => {
   const node = aNode('n1', { annotations: DISABLED, ...VOLUME });
-  expect([reasonToStay(node)?.kind, reasonToStay(node, HOLDS_SOMETHING)?.kind]).toEqual(['scale-down-disabled', 'data']);
+  expect([reasonToStay(node)?.kind, reasonToStay(node, HOLDS_SOMETHING)?.kind]).toEqual([
+    'scale-down-disabled',
+    'data',
+  ]);
 });
 
 it("somebody else's scale-down-disabled is not a pin of Berth", () => {

@@ -36,8 +36,10 @@ describe.each(SIZES)('a plan that claims the pool volume of a stopped task, $siz
 
   it('is rejected on another node until that task has ended, which counts against no node', async () => {
     const pool = await poolWithUser();
+    expect(pool.volumes.get('v')?.stopped).toBeUndefined();
     expect(await pool.verdicts({ ...claim, stops: [stop] })).toEqual(['partial volume-conflict']);
     expect([pool.task('old')?.released, pool.freeCpu('n2')]).toEqual([true, 10]);
+    expect(pool.volumes.get('v')?.stopped).toEqual(['web#1 old']);
     pool.now += 3_600_000;
     expect(await messageOf(pool, claim)).toBe(
       'volume v may still be in use by task old on node n2: place again when its end is reported, or mark that node down if it is lost',

@@ -13,6 +13,8 @@ beforeAll(async () => {
   bed = await startRunningBerth();
   await bed.addPool({ pool: 'prod' }, 2);
   await apply('well', 'serve', { constraints: [{ key: 'node.id', is: '==', value: 'n1' }] });
+  // The first apply turns heartbeats on, and scripted agents send none.
+  await bed.berth.changePool('prod', { heartbeatSeconds: null });
   await bed.berth.waitForServices('prod', ['well']);
 });
 afterAll(() => bed.stop());

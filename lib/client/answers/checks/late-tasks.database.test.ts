@@ -12,6 +12,8 @@ afterEach(() => bed.stop());
 async function apply(release: string, stopGraceSeconds: number): Promise<void> {
   const template = { driver: 'process' as const, command: ['worker', release], stopGraceSeconds };
   await bed.berth.apply('prod', [{ serviceId: 'worker', template }]);
+  // The first apply turns heartbeats on, and scripted agents send none.
+  await bed.berth.changePool('prod', { heartbeatSeconds: null });
   await bed.pass(2);
 }
 

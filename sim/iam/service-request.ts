@@ -10,6 +10,7 @@ export interface ServiceRequest {
 export type ServiceName =
   | 'autoscaling'
   | 'dynamodb'
+  | 'ec2'
   | 'eks'
   | 'elasticloadbalancing'
   | 'events'

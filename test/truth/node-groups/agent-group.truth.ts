@@ -79,7 +79,6 @@ it('a group of BerthAgents goes from 0 to 3 and back with its work, has logs, an
     AWS_REGION: 'eu-central-1',
     AWS_DEFAULT_REGION: 'eu-central-1',
     BERTH_CLUSTERS,
-    URL_SUFFIX: 'invalid',
   };
   for (const [name, value] of Object.entries(env)) vi.stubEnv(name, value);
   vi.stubEnv('POWERTOOLS_METRICS_NAMESPACE', 'Berth');

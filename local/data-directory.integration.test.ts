@@ -1,6 +1,6 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { chmodSync, mkdirSync, mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -122,4 +122,14 @@ test('a lock of format 1 counts only while its owner answers', async () => {
 test('a lock that cannot be written is not blamed on another engine', () => {
   mkdirSync(join(path, 'lock'), { recursive: true });
   expect(() => openDataDirectory(path)).toThrow(`${join(path, 'lock')} cannot be locked`);
+});
+
+test('only its owner can read a new directory, and an existing one keeps its mode', () => {
+  const modeAfterOpening = (): number => {
+    openDataDirectory(path).release();
+    return statSync(path).mode & 0o777;
+  };
+  expect(modeAfterOpening()).toBe(0o700);
+  chmodSync(path, 0o750);
+  expect(modeAfterOpening()).toBe(0o750);
 });

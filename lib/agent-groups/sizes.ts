@@ -50,6 +50,7 @@ export function computeGroupSizing(
   // not fit on it.
   const spare = added > 0 ? [] : [...due, ...moving('save')].filter((member) => !replaced.has(member.node.name));
   const staying = active.filter((member) => !replaced.has(member.node.name) && !spare.includes(member));
+  const keptOutdated = staying.filter((member) => member.load.data !== undefined && isOutdated(agentGroup, member));
   return {
     nodes: staying.length + added,
     machines,
@@ -60,10 +61,20 @@ export function computeGroupSizing(
       agentGroup.members.filter((member) => member.class === 'draining' && shouldStayCordoned(agentGroup, member)),
     ),
     idle: idle.map((member) => idleRecordOf(agentGroup, member, now)),
-    kept: staying.flatMap((member) => {
-      const reason = idle.includes(member) ? idleText(agentGroup, member, pool) : whyKept(agentGroup, member, pool);
-      return reason === undefined ? [] : [{ node: member.node.name, reason }];
-    }),
+    // These come first, because the status cuts a long list.
+    kept: [
+      ...keptOutdated.map(({ node, load }) => ({
+        node: node.name,
+        reason: `${OUTDATED_REASON}, but it holds ${load.data}`,
+        needsUpgrade: true,
+      })),
+      ...staying
+        .filter((member) => !keptOutdated.includes(member))
+        .flatMap((member) => {
+          const reason = idle.includes(member) ? idleText(agentGroup, member, pool) : whyKept(agentGroup, member, pool);
+          return reason === undefined ? [] : [{ node: member.node.name, reason }];
+        }),
+    ],
   };
 }
 
@@ -101,5 +112,5 @@ function whyKept(agentGroup: ObservedAgentGroup, member: GroupMember, { blockers
       ? `a move of its tasks was called off because ${move.why}, and is not tried again before ${isoTime(retryAt(move))}`
       : blockers.get(member);
   if (!isOutdated(agentGroup, member) || !node.ready) return blocker ?? whyNotDrained(member);
-  return whyStillOutdated(agentGroup, blocker ?? (load.data && whyNotDrained(member)));
+  return whyStillOutdated(agentGroup, blocker);
 }

@@ -34,6 +34,7 @@ export interface GroupSetup {
   readonly release?: string;
   readonly idleSeconds?: number;
   readonly spec?: Record<string, unknown>;
+  readonly localMounts?: string[] | undefined;
 }
 
 export interface Machine {
@@ -105,6 +106,7 @@ export class GroupsBed extends Bed {
       machine: { capacity, labels },
       idleSeconds,
       maxNodes: max,
+      localMounts: setup.localMounts,
     };
     const now = this.now as EpochMs;
     const before = this.groups.get(name);

@@ -1,5 +1,5 @@
 import { type Reached, reach, scalerRecords } from '../../client/answers/groups/clusters.ts';
-import { groupNoteText } from '../../client/answers/groups/group-notes.ts';
+import { groupNoteText, UPGRADE_ADVICE } from '../../client/answers/groups/group-notes.ts';
 import { type PoolView, poolView } from '../../client/answers/groups/group-view.ts';
 import type { ClusterRecords } from '../../client/answers/groups/over-clusters.ts';
 import { type ClusterSettings, clusterIdOf } from '../../node-scaler/clusters/cluster-settings.ts';
@@ -39,7 +39,7 @@ async function groupFindings(run: CommandRun, reached: Reached, records: Cluster
     const about = { check: 'groups', subject: `${clusterIdOf(records.settings)}/${name}` };
     const stored = poolView(name, status, undefined, records.now);
     const verdicts = agentVerdicts(stored, ticked.find(({ object }) => object === name) ?? stored);
-    return verdicts.map((verdict) => ({ ...about, ...verdict }));
+    return [...verdicts, ...outdatedVerdicts(stored)].map((verdict) => ({ ...about, ...verdict }));
   });
 }
 
@@ -58,4 +58,10 @@ function agentVerdicts(stored: PoolView, dry: PoolView): Verdict[] {
   if (dry.state !== 'ProviderUnreachable' || stored.state === dry.state) return poolVerdicts(stored, dry);
   // Only the user cannot reach Auto Scaling, which is so for every viewer. What the function saw still counts.
   return [...poolVerdicts(stored, stored), { outcome: 'unread', message: causeOf(dry), mend: IN_AWS }];
+}
+
+function outdatedVerdicts({ notes }: PoolView): Verdict[] {
+  return notes.flatMap((note) =>
+    note.kind === 'kept' && note.needsUpgrade ? warning(`node ${note.node} stays: ${note.reason}`, UPGRADE_ADVICE) : [],
+  );
 }

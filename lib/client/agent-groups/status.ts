@@ -13,7 +13,7 @@ export const demandSchema = z.object({
       isPinned: z.optional(z.boolean()),
     }),
   ),
-  kept: z.array(z.object({ node: z.string(), reason: z.string() })),
+  kept: z.array(z.object({ node: z.string(), reason: z.string(), needsUpgrade: z.optional(z.boolean()) })),
 });
 
 /** The parts of an agent group's status that say what it does for services. */

@@ -31,7 +31,14 @@ export interface DemandStatus {
   /** The services with replicas that cannot be placed. A long list is truncated. */
   readonly blocked: readonly BlockedService[];
   /** Why active nodes are not removed, except those that simply run services. A long list is truncated. */
-  readonly kept: readonly { readonly node: string; readonly reason: string }[];
+  readonly kept: readonly KeptNode[];
+}
+
+interface KeptNode {
+  readonly node: string;
+  readonly reason: string;
+  /** Set if the machine is outdated, and Berth will not replace it because of its data. */
+  readonly needsUpgrade?: boolean | undefined;
 }
 
 export interface BlockedService {

@@ -13,7 +13,7 @@ import type { BerthAgentsProps } from './props.ts';
 const ODD_LABEL = `it's "$HOME" and \`id\``;
 
 /** The real programs that the script may use. Every other one is a stand-in, so it reaches nothing outside. */
-const PROGRAMS = ['bash', 'sh', 'cat', 'chmod', 'cp', 'grep', 'ln', 'mkdir'];
+const PROGRAMS = ['bash', 'sh', 'cat', 'chmod', 'cp', 'grep', 'ln', 'mkdir', 'mv'];
 
 /** Each stand-in logs its call, and fails as often as the test says. */
 const STAND_INS: Readonly<Record<string, string>> = {
@@ -76,7 +76,7 @@ function boot(
     const STATE_DIRECTORY = join(root, 'var/lib', last('StateDirectory'));
     return { command: last('ExecStart'), env: { ...Object.fromEntries(variables), PATH, STATE_DIRECTORY } };
   };
-  return { status, errors: String(stderr), calls, read, service };
+  return { status, errors: String(stderr), calls, read, service, root, env };
 }
 
 async function stop(agent: ChildProcess): Promise<void> {
@@ -206,4 +206,18 @@ test('Docker gets the present login of each registry, and keeps those that the m
     status: 1,
     stderr: `berth: cannot log in to ${hub}: the secret hub-secret must be JSON with username and password\n`,
   });
+});
+
+test("the manual's command replaces the agent and restarts it, and changes nothing if the download fails", () => {
+  const manual = readFileSync(new URL('../../../docs/services/agent-groups.md', import.meta.url), 'utf8');
+  const { root, env, read } = boot();
+  const command = /^.*systemctl restart berth-agent$/m.exec(manual)?.[0].replace('/usr/local', `${root}/usr/local`);
+  const upgradeTo = (AGENT: string) => spawnSync('bash', ['-c', command ?? ''], { env: { ...env, AGENT }, cwd: root });
+  const installed = 'usr/local/bin/berth';
+  writeFileSync(join(root, installed), 'the old agent');
+  expect([upgradeTo('missing').status, read(installed)]).toEqual([1, 'the old agent']);
+  expect(read('calls')).not.toContain('restart');
+  expect(upgradeTo(env.AGENT).status).toBe(0);
+  expect(read('calls')).toMatch(/systemctl restart berth-agent\n$/);
+  expect(String(spawnSync(join(root, installed), ['agent', '--help'], { env }).stdout)).toContain('--state-dir');
 });

@@ -9,7 +9,7 @@ import {
   aSnapshot,
 } from '../../../test/beds/scaler-plain.ts';
 import type { ClusterSnapshot, ObservedNode } from '../state/observation.ts';
-import { keptNodesToUncordon, rememberLocalData } from './kept-node-memory.ts';
+import { keptNodesToUncordon, rememberLocalData, unlistedVolumeFindings } from './kept-node-memory.ts';
 import { noCandidateText } from './shrink-messages.ts';
 
 const CONTROLLER = { keptBy: "Karpenter's controller" };
@@ -27,6 +27,17 @@ it('a failed list is remembered even if some machines go anyway', () => {
   const pool = aPool([active('n1', { localData: { kind: 'unknown' } }), active('n2')]);
   const plan = { pool, floor: 1 } as Parameters<typeof rememberLocalData>[1];
   expect(rememberLocalData(aPoolState(), plan).volumeListFailed).toBe(true);
+});
+
+it('a group at its size remembers neither a failed list nor a dead node, even beside a machine that is ending', () => {
+  const dead = active('n1', { ready: false, localData: { kind: 'unknown' } });
+  const pool = aPool([dead, aPoolNode('n2', { live: false })]);
+  expect(rememberLocalData(aPoolState(), { pool, floor: 1 })).toEqual({});
+});
+
+it('a group whose volumes were listed gets no finding about them', () => {
+  const state = aPoolState({ memory: { volumeListFailed: true } });
+  expect(unlistedVolumeFindings(state, aPool([active('n1', VOLUME)]))).toEqual([]);
 });
 
 it('the reason for which no node is cordoned names only the nodes that hold something', () => {

@@ -109,3 +109,13 @@ it.each<[string, Partial<PoolNode>, boolean, string[]]>([
     expect(machinesToProtect(ofTwo({ desired: 1 }), new Set(), pool, 2)).toEqual(expected);
   },
 );
+
+it('a group above its desired capacity keeps the protection of the machine that it needs', () => {
+  expect(decide({ class: 'draining', ours: true }, ofTwo({ desired: 1 }), { target: 1 })).toEqual([[], ['i-2']]);
+});
+
+it('a drained machine with a recommendation stays protected until it has a replacement', () => {
+  const node = aNode('n1', { announced: { kind: 'at-risk', what: 'a notice', isRecommendation: true } });
+  const pool = aPool([aPoolNode('n1', { node, class: 'draining', ours: true }), aPoolNode('n2')]);
+  expect(machinesToProtect(ofTwo(), new Set(), pool, 2)).toEqual(['i-1', 'i-2']);
+});

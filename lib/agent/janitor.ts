@@ -1,8 +1,7 @@
 import { rm, writeFile } from 'node:fs/promises';
-import { findDeletableRecords } from './decide.ts';
 import type { Drivers, Launch } from './drivers/driver.ts';
 import { logFilesOf } from './drivers/process.ts';
-import { findRemovableContainers, hasNeverRun } from './leftovers.ts';
+import { findDeletableRecords, findRemovableContainers, hasNeverRun } from './leftovers.ts';
 import { AGENT } from './options.ts';
 import type { Problems } from './problems.ts';
 import type { TaskRecord } from './record.ts';

@@ -14,6 +14,7 @@ import { replicasOf, slotsFor } from './reconcile/replicas.ts';
 import { isUnderWay } from './reconcile/rollout.ts';
 import type { RoundInput, Slot } from './reconcile/round.ts';
 import { asEnded, isWanted, slotTasksOf } from './reconcile/slot-view.ts';
+import { crashedOnlyReplicaOf } from './reconcile/unnamed-volumes.ts';
 import { replacedAmong, runningTemplatesOf, type ServingOptions, type ServingTask, servingTasksOf } from './serving.ts';
 import type { Progress } from './state/progress.ts';
 import { ascending, byKey, isNumbered, keyOfNode, range } from './state/slot-keys.ts';
@@ -125,13 +126,17 @@ export class RoundReader {
     const hashes = [rollout.target, stable, ...[...tasks, ...moves.values()].map(({ template }) => template)];
     // If the rollback target has crashed, the rollback may go to the release before it, so read that template too.
     if (tasks.some((task) => task.template === stable && asEnded(task).state === 'failed')) hashes.push(fallback);
-    const [snapshot, templates] = await Promise.all([this.#snapshotFor(found), readTemplates(store, pool, hashes)]);
+    const [snapshot, templates, described] = await Promise.all([
+      this.#snapshotFor(found),
+      readTemplates(store, pool, hashes),
+      this.#withImageVolumes(found),
+    ]);
     if (!snapshot) return undefined;
     if (!removed && !templates.has(rollout.target)) {
       throw new PermanentError(`template ${rollout.target} of service ${serviceId} is missing: apply its file again`);
     }
     const nodes = new Map(keys.every(isNumbered) ? [] : snapshot.nodes.map((node) => [node.nodeId, node]));
-    const slots = found.filter(({ nodeId }) => nodeId === undefined || nodes.has(nodeId));
+    const slots = described.filter(({ nodeId }) => nodeId === undefined || nodes.has(nodeId));
     // With `stopRelease: terminal`, the snapshot cannot tell whether a task on a draining node is serving or stopping.
     const mayHideStoppedTasks = snapshot.settings.stopRelease === 'terminal' && isUnderWay(rollout);
     const isNeeded = (node: SchedulerNode): boolean =>
@@ -202,6 +207,18 @@ export class RoundReader {
       !mismatchOf(definition, driver, node) || taskCountOn(node, definition.serviceId) > 0;
     const matching = nodes.filter((node) => node.status !== 'down' && mayHaveTask(node));
     return ascending(matching.map(({ nodeId }) => keyOfNode(nodeId)));
+  }
+
+  #withImageVolumes(slots: readonly Slot[]): Promise<Slot[]> {
+    const described = slots.map(async (slot) => {
+      const crashed = crashedOnlyReplicaOf(this.#definition, slot);
+      if (!crashed) return slot;
+      return {
+        ...slot,
+        imageVolumes: await this.#context.store.readImageVolumes(this.#definition.pool, crashed.template),
+      };
+    });
+    return Promise.all(described);
   }
 
   #readVolumes(names: readonly string[]): Promise<Volumes> {

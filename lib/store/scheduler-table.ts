@@ -15,6 +15,7 @@ import type { Item } from './dynamo.ts';
 import { cancellationReasons, storeError } from './errors.ts';
 import { unlessDamaged } from './node-reads.ts';
 import { queryPartition } from './pages.ts';
+import { readRelease } from './release-item.ts';
 import {
   blockedFromItem,
   blockedItem,
@@ -49,6 +50,7 @@ export type SchedulerItems = Pick<
   SchedulerStore,
   | 'readService'
   | 'readTemplate'
+  | 'readImageVolumes'
   | 'readDefinitions'
   | 'readBlocked'
   | 'readNotices'
@@ -86,6 +88,7 @@ export function schedulerItems(db: SchedulerTable): SchedulerItems {
       templates.set(name, template);
       return template;
     },
+    readImageVolumes: async (pool, hash) => (await readRelease(db, pool, hash)).imageVolumes ?? [],
     readDefinitions: (pool) => all(pool, 'definitions', definitionFromItem),
     readDefinitionItems: (pool) => all(pool, 'definitions', (item) => item),
     readBlocked: (pool) => all(pool, 'blocked', blockedFromItem),

@@ -22,6 +22,7 @@ export async function scheduler(bed: BerthBed, log: RequestLog): Promise<void> {
   })();
   const definition = (await store.readService(ref)).definition as Definition;
   await store.readTemplate(pool, definition.template);
+  await store.readImageVolumes(pool, definition.template);
   await store.readDefinitions(pool);
   await store.readNotices(pool);
   await store.readTroubles(pool);

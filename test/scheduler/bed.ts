@@ -55,6 +55,7 @@ export class Bed extends World {
         record: this.records.get(serviceId),
       }),
       readTemplate: async (_pool, hash) => this.templates.get(hash),
+      readImageVolumes: async (_pool, hash) => this.imageVolumes.get(this.templates.get(hash)?.image ?? '') ?? [],
       readDefinitions: async () => [...this.definitions.values()],
       readBlocked: async () => [...this.blocked.values()],
       readNotices: async () => [...this.notices.values()],

@@ -70,7 +70,9 @@ async function remove({ berth, io, print }: CommandRun, stack: string, options: 
 function keptText(volumes: readonly VolumeSummary[], { pool, prefix }: RemoveOptions): string[] {
   if (volumes.length === 0) return [];
   const rows = volumes.flatMap(({ name, copies }) =>
-    copies.map(({ nodeId, nodeStatus }) => [name, nodeId, nodeStatus]),
+    copies.flatMap(({ nodeId, nodeStatus, separateVolumes = [] }) =>
+      [name, ...separateVolumes].map((volume) => [volume, nodeId, nodeStatus]),
+    ),
   );
   const forget = withPrefix(`berth volume forget VOLUME --pool ${pool}`, prefix);
   return [

@@ -71,7 +71,7 @@ async function readStatus(
     target === template || !release.imageVolumes
       ? found
       : await reading(connection, (items) => items.readTemplate(ref.pool, target));
-  const warnings = running ? imageVolumeWarnings(ref.serviceId, release, running) : [];
+  const warnings = running ? imageVolumeWarnings(definition, release, running) : [];
   return { definition, status: { ...status, ...(digest && { digest }), ...(warnings.length > 0 && { warnings }) } };
 }
 

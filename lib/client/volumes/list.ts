@@ -5,6 +5,7 @@ import { nodesWithCopy, type VolumeCopies } from '../../model/volume-copies.ts';
 import { readAllVolumes } from '../../store/volume-copies.ts';
 import type { Connection } from '../connection.ts';
 import type { WorkerCalls } from '../worker/calls.ts';
+import { readSeparateVolumes } from './separate.ts';
 import { withVolumeTable } from './stored.ts';
 
 /** The data of a named volume on one node. */
@@ -16,6 +17,8 @@ export interface VolumeCopy {
   readonly services: readonly string[];
   /** The slots whose data this copy is, such as `db#1`. Global services have none, and a `movable` slot may have left. */
   readonly slots: readonly string[];
+  /** The node's volumes that hold an image's `VOLUME` below this one. A backup needs them too. Omitted if there are none. */
+  readonly separateVolumes?: readonly string[];
 }
 
 export interface VolumeSummary {
@@ -38,6 +41,12 @@ export async function listVolumes(
   const statuses = new Map((await worker.snapshot(pool)).nodes.map(({ nodeId, status }) => [nodeId, status]));
   const damaged = new Set<string>();
   const stored = await withVolumeTable(connection, (db) => readAllVolumes(db, pool, (problem) => damaged.add(problem)));
+  const separateOf = await readSeparateVolumes(connection, pool, stored);
+  const describe = (volume: VolumeCopies, node: NodeId): VolumeCopy => {
+    const names = volume.uses.flatMap((use) => (use.nodeId === node ? separateOf(volume.name, use) : []));
+    const separateVolumes = [...new Set(names)].sort();
+    return { ...copyOn(volume, node, statuses.get(node)), ...(names.length > 0 && { separateVolumes }) };
+  };
   const volumes = stored
     .filter(({ uses }) => uses.length > 0)
     .sort((a, b) => (a.name < b.name ? -1 : 1))
@@ -45,7 +54,7 @@ export async function listVolumes(
       name: volume.name,
       copies: nodesWithCopy(volume)
         .sort()
-        .map((node) => copyOn(volume, node, statuses.get(node))),
+        .map((node) => describe(volume, node)),
     }));
   return { volumes, damaged: [...damaged] };
 }

@@ -6,6 +6,7 @@ import type { NodeId, PoolName, ServiceId } from '../../ids.ts';
 import { payloadText } from '../../model/template.ts';
 import { unknownVolume, withUse } from '../../model/volume-copies.ts';
 import { parsed } from '../../schema.ts';
+import { storeImageVolumes } from '../../store/release-item.ts';
 import { schedulerKey } from '../../store/scheduler-items.ts';
 import { readAllVolumes, writeVolume } from '../../store/volume-copies.ts';
 import { type ScheduledServiceInput, VolumeInUseError, VolumeNotFoundError } from '../index.ts';
@@ -77,6 +78,24 @@ it('lists each copy with the status of its node and its slots, beside a damaged 
     name: 'logs',
     copies: [{ nodeId: 'n1', nodeStatus: 'ready', services: ['ship'], slots: [] }],
   });
+});
+
+it('lists the volume of a VOLUME below a named one, also before an agent has reported on a new release', async () => {
+  const uses = { data: ['n1 db 1', 'n2 db 2'], logs: ['n1 ship'], other: ['n1 db 1'] };
+  const { pool, berth, definitions } = await poolWith(['n1', 'n2'], uses);
+  await bed.berth.apply(pool, [mounting('db', 'data'), mounting('ship', 'logs', { mode: 'global' })]);
+  for (const { template } of await definitions())
+    await withVolumeTable(bed.connection, (db) => storeImageVolumes(db, pool, template, ['/data/db', '/elsewhere']));
+  await bed.berth.apply(pool, [mounting('db', 'moved')]);
+  expect((await berth('list')).out.trim().replace(/ +/g, ' ').split('\n').slice(1)).toEqual([
+    'data n1 ready db#1',
+    'data.db.1 n1 ready a VOLUME below data',
+    'data n2 ready db#2',
+    'data.db.2 n2 ready a VOLUME below data',
+    'logs n1 ready ship',
+    'logs.db.0 n1 ready a VOLUME below logs',
+    'other n1 ready db#1',
+  ]);
 });
 
 describe('forgetting a volume', () => {

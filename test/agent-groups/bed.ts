@@ -106,7 +106,7 @@ export class GroupsBed extends Bed {
       machine: { capacity, labels },
       idleSeconds,
       maxNodes: max,
-      localMounts: setup.localMounts,
+      ...(setup.localMounts && { localMounts: setup.localMounts }),
     };
     const now = this.now as EpochMs;
     const before = this.groups.get(name);

@@ -7,7 +7,7 @@ import { built } from '../../../lib/installation/built.ts';
 import { fromPackageRoot } from '../../../lib/installation/root.ts';
 import { AgentsStack } from '../../beds/agents-stack.ts';
 import { completeTemplates, LAYOUTS } from '../../beds/complete-app.ts';
-import { linkedProject, NodegroupApp, synthesizeExample } from '../../beds/nodegroup-app.ts';
+import { linkedProject, NodegroupApp, synthesizeDatabaseExample, synthesizeExample } from '../../beds/nodegroup-app.ts';
 import { synthesized } from '../../beds/synthesized.ts';
 import { runIn } from '../../package/packed.ts';
 import { temporaryFolder } from '../command.ts';
@@ -34,13 +34,14 @@ it('cfn-lint finds nothing in the template of the Terraform module', () => {
   expect(findingsIn(join(built('terraform'), 'template.json'))).toEqual([]);
 });
 
-it('cfn-lint finds nothing in the example with a node group, or in the trial', async () => {
+it('cfn-lint finds nothing in the examples with a node group and a database, or in the trial', async () => {
   const project = linkedProject();
   onTestFinished(() => rmSync(project, { recursive: true }));
   cpSync(fromPackageRoot('examples/cdk/trial/app.mjs'), join(project, 'trial.mjs'));
   const values = { ALARM_EMAIL: 'you@example.com', ADMIN_ARN: 'arn:aws:iam::111122223333:user/me' };
   await runIn(project, ['node', 'trial.mjs'], { ...values, CDK_OUTDIR: 'trial' });
-  expect(findingsIn(await synthesizeExample(project), join(project, 'trial/BerthTrial.template.json'))).toEqual([]);
+  const examples = [await synthesizeExample(project), await synthesizeDatabaseExample(project)];
+  expect(findingsIn(...examples, join(project, 'trial/BerthTrial.template.json'))).toEqual([]);
 });
 
 it('cfn-lint finds nothing in both calls for node groups, with both modules, in one stack and in two', () => {

@@ -6,6 +6,7 @@ import { installedPrograms, PYTHON } from '../python.ts';
 
 const TOFU: CondaProgram = { program: 'tofu', package: 'opentofu', version: '1.11.5' };
 const PROVIDER: CondaPackage = { package: 'terraform-provider-aws', version: '6.46.0' };
+const ARCHIVE: CondaPackage = { package: 'terraform-provider-archive', version: '2.8.0' };
 const MICROMAMBA: Tool = { name: 'micromamba', proof: ['micromamba', '--version'] };
 const AWS_CLI: Tool = { name: 'AWS CLI (Debian: awscli)', proof: ['aws', '--version'] };
 
@@ -25,7 +26,8 @@ export const part: Part = {
       TRUTH_PROGRAMS: programs,
       TRUTH_PYTHON: join(programs, 'python'),
       TRUTH_TOFU: await located(TOFU, progress),
-      TRUTH_PROVIDERS: join(await installedPackage(PROVIDER, progress), 'plugins'),
+      TRUTH_PROVIDER_AWS: await installedPackage(PROVIDER, progress),
+      TRUTH_PROVIDER_ARCHIVE: await installedPackage(ARCHIVE, progress),
     };
     return { env, stop: async () => undefined };
   },

@@ -3,9 +3,9 @@ import { join } from 'node:path';
 import { runIn } from '../../package/packed.ts';
 import type { Account } from './account.ts';
 
-/** The mirror has the provider under the address of HashiCorp's registry. OpenTofu looks under that of its own. */
-const MIRRORED = 'registry.terraform.io/hashicorp/aws';
-const WANTED = 'registry.opentofu.org/hashicorp/aws';
+/** The mirror has each provider under the address of HashiCorp's registry. OpenTofu looks under that of its own. */
+const MIRRORED = 'registry.terraform.io/hashicorp';
+const WANTED = 'registry.opentofu.org/hashicorp';
 
 /** It has more default tags than an object of S3 can have. */
 const PROVIDER = `provider "aws" {
@@ -26,7 +26,7 @@ export class Tofu {
   constructor(folder: string, account: Account) {
     const mirror = join(folder, '.mirror');
     const settings = join(folder, '.tofurc');
-    linkProvider(mirror);
+    for (const name of ['aws', 'archive']) linkProvider(mirror, name);
     writeFileSync(settings, `provider_installation {\n  filesystem_mirror {\n    path = "${mirror}"\n  }\n}\n`);
     writeFileSync(join(folder, 'provider.tf'), PROVIDER);
     const proxy = account.env.TRUTH_PROXY ?? '';
@@ -72,12 +72,12 @@ export class Tofu {
 }
 
 /** OpenTofu follows only links to the folders VERSION/PLATFORM. */
-function linkProvider(mirror: string): void {
-  const installed = join(process.env.TRUTH_PROVIDERS ?? '', MIRRORED);
+function linkProvider(mirror: string, name: string): void {
+  const installed = join(process.env[`TRUTH_PROVIDER_${name.toUpperCase()}`] ?? '', 'plugins', MIRRORED, name);
   for (const version of readdirSync(installed)) {
-    mkdirSync(join(mirror, WANTED, version), { recursive: true });
+    mkdirSync(join(mirror, WANTED, name, version), { recursive: true });
     for (const platform of readdirSync(join(installed, version))) {
-      symlinkSync(join(installed, version, platform), join(mirror, WANTED, version, platform));
+      symlinkSync(join(installed, version, platform), join(mirror, WANTED, name, version, platform));
     }
   }
 }

@@ -17,6 +17,7 @@ import { EventSources } from './event-sources/event-sources.ts';
 import { mappedSources, ruleSources, scheduledSources } from './event-sources/start.ts';
 import { CheckpointStore } from './event-sources/stream-progress.ts';
 import { ENGINE_ENV, engineMark, type ForeignEndpoints, foreignEndpoints } from './foreign-endpoint.ts';
+import { readFormerPorts, storePorts } from './former-ports.ts';
 import { ACCOUNT_CONCURRENCY } from './functions/concurrency.ts';
 import type { FunctionRunner } from './functions/function-runner.ts';
 import type { MovableClock } from './functions/movable-clock.ts';
@@ -103,6 +104,8 @@ export interface Engine {
   readonly foreign: ForeignEndpoints;
   readonly region: string;
   readonly dataDir: string | undefined;
+  /** True if programs that have the variables of the data directory's last engine need the new ones. */
+  readonly hasMoved: boolean;
   /** Environment variables for clients: endpoints, credentials, names of tables and queues, and clusters. */
   readonly env: Readonly<Record<string, string>>;
   /** `env` for a session of the role `BERTH_AGENT_ROLE`, which may do what docs/policies/agent.json allows. */
@@ -128,7 +131,8 @@ export interface Engine {
 
 /**
  * Starts the whole system on this machine as the template says: DynamoDB, SQS, the functions and their event sources. All
- * ports are free ones of the loopback address, so several engines can run at a time. If this process ends without `stop`,
+ * ports are free ones of the loopback address, so several engines can run at a time. With a data directory, it prefers
+ * the ports that it had before. If this process ends without `stop`,
  * even by `kill -9`, only the data directory remains.
  *
  * @throws Error when the data directory is in use or cannot be migrated, there is no DynamoDB for this platform, or the engine does not support a
@@ -149,6 +153,7 @@ async function start(options: EngineOptions, cleanup: Cleanup): Promise<Engine> 
   const data = options.dataDir === undefined ? undefined : openData(options.dataDir, cleanup);
   const log = startLog(options, data, cleanup);
   const foreign = foreignServices(progress);
+  const former = data && readFormerPorts(data.portsFile, progress);
 
   progress('starting DynamoDB');
   const temporary = mkdtempSync(join(tmpdir(), 'berth-engine-'));
@@ -163,7 +168,7 @@ async function start(options: EngineOptions, cleanup: Cleanup): Promise<Engine> 
   progress('creating tables and queues');
   const access = options.eks?.access ?? new AccessControl(ACCOUNT);
   const queues = { endpoint: foreign.sqs, journalFile: data?.queuesFile, clock: options.clock ?? systemClock, access };
-  const startQueues = sqsOnDemand(resources, queues, cleanup);
+  const startQueues = sqsOnDemand(resources, { ...queues, preferredPort: former?.sqs }, cleanup);
   await migrateAtStart({ data, resources, url: dynamodb.url, sqs: startQueues }, progress);
   const streams = await createTables(resources, dynamodb.url, cleanup);
   const meter = await startMeter(resources, { ...options, url: dynamodb.url, streams, access }, cleanup);
@@ -201,10 +206,11 @@ async function start(options: EngineOptions, cleanup: Cleanup): Promise<Engine> 
   const checkpoints = new CheckpointStore(data?.checkpointsFile);
   const services = { resources, sqs, streams, checkpoints, functions: [...functions.values()] };
   const eventSources = startEventSources(options, services, log, cleanup);
-  const lambda = await startLambdaApi(eventSources.all, access);
+  const lambda = await startLambdaApi(eventSources.all, access, former?.lambda);
   cleanup.add(() => lambda.close());
 
-  const endpoints = { dynamodb: await meter.endpointFor('client'), sqs: sqs.url };
+  const endpoints = { dynamodb: await meter.endpointFor('client', former?.dynamodb), sqs: sqs.url };
+  const hasOtherPorts = data !== undefined && storePorts(data.portsFile, { ...endpoints, lambda: lambda.url }, former);
   const env = {
     ...clientEnvironment({ ...endpoints, eks }, REGION),
     AWS_ENDPOINT_URL_LAMBDA: lambda.url,
@@ -219,6 +225,8 @@ async function start(options: EngineOptions, cleanup: Cleanup): Promise<Engine> 
     foreign,
     region: REGION,
     dataDir: data?.path,
+    // A simulated cluster has new ports at each start.
+    hasMoved: hasOtherPorts || (former !== undefined && eks !== undefined),
     env,
     agentEnv: (session) => ({ ...env, AWS_ACCESS_KEY_ID: agentKey(access, session) }),
     access,

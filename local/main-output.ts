@@ -6,6 +6,7 @@ import { ENDPOINT_ENV } from './foreign-endpoint.ts';
 
 /** The parts of an engine that the summary shows. */
 type Started = Pick<Engine, 'endpoints' | 'queues' | 'dataDir' | 'foreign' | 'env'> & {
+  readonly hasMoved?: boolean;
   readonly eventSources: Pick<Engine['eventSources'], 'all'>;
 };
 
@@ -61,6 +62,12 @@ export function summary(engine: Started, written: WrittenFiles): string {
     ...table,
     '',
     ...env,
+    ...(engine.hasMoved
+      ? [
+          '',
+          `Some ports have changed, so restart running programs with the new ${envFile === undefined ? 'variables' : 'file'}.`,
+        ]
+      : []),
     // `npm run berth` is used where the command is not on the PATH.
     ...(process.env.npm_lifecycle_event === 'berth'
       ? ['', `To get the command, run: alias berth=${shellWord(command)}`]

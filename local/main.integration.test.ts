@@ -1,11 +1,14 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { GetQueueAttributesCommand, SQSClient } from '@aws-sdk/client-sqs';
-import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { afterEach, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
+import { startConsole } from '../lib/console/server.ts';
+import { serveOnLoopback } from '../sim/loopback-server.ts';
 import { berthCommand } from '../test/support/command.ts';
 import { cells, Kubectl } from '../test/support/kubectl.ts';
 import { makeOwnTmp } from '../test/support/own-tmp.ts';
@@ -95,7 +98,50 @@ describe('npm start', () => {
     expect(await ended).toBe(0);
     expect(printed.stdout).toMatch(/stopping\nstopped\n$/);
     expect(readdirSync(join(directory, 'tmp')).filter((name) => name.startsWith('berth-'))).toEqual([]);
-    expect(readdirSync(data).toSorted()).toEqual(['dynamodb.sqlite', 'engine.log', 'lock', 'queues.jsonl']);
+    expect(readdirSync(data).toSorted()).toEqual([
+      'dynamodb.sqlite',
+      'engine.log',
+      'lock',
+      'ports.json',
+      'queues.jsonl',
+    ]);
+  });
+
+  test('with --data, a separate console recovers after a restart, and the engine says if a former port is taken', async () => {
+    const [data, envFile] = [join(directory, 'data'), join(directory, 'env')];
+    const start = () => ready(run('--data', data, '--write-env', envFile, '--quiet'));
+    const MOVED = 'restart running programs with the new file';
+    let engine = await start();
+    const stop = () => {
+      engine.kill('SIGINT');
+      return engine.ended;
+    };
+    expect(engine.printed.stdout).not.toContain(MOVED);
+
+    // Another program of this machine can take a port while the engine is down, so this is tried a few times.
+    for (let tries = 1; ; tries++) {
+      const env = environmentIn(envFile);
+      const page = await startConsole({ env, explain: String });
+      onTestFinished(() => page.close());
+      const status = async () => (await fetch(`${page.url}api/status?fresh`)).text();
+      await stop();
+      await expect.poll(status).toContain('"unreachable":true');
+      engine = await start();
+      if (engine.printed.stdout.includes(MOVED) && tries < 5) continue;
+      expect(engine.printed.stdout).not.toContain(MOVED);
+      expect((await berthCommand(env, ['pool', 'set', 'afterwards', '--create'])).status).toBe(0);
+      await expect.poll(status).toMatch(/^(?!.*"unreachable":true).*"afterwards"/);
+      break;
+    }
+
+    const former = environmentIn(envFile).AWS_ENDPOINT_URL_SQS ?? '';
+    await stop();
+    const other = await serveOnLoopback(createServer(), Number(new URL(former).port));
+    onTestFinished(() => other.close());
+    engine = await start();
+    expect(engine.printed.stdout).toContain(MOVED);
+    expect(environmentIn(envFile).AWS_ENDPOINT_URL_SQS).not.toBe(former);
+    await stop();
   });
 
   test.each(['SIGTERM', 'SIGKILL'] as const)('ends everything when %s ends npm alone', async (signal) => {

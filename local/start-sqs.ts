@@ -16,6 +16,7 @@ export interface SqsOptions {
   readonly endpoint?: string | undefined;
   /** File that keeps the messages. Default: in memory. */
   readonly journalFile?: string | undefined;
+  readonly preferredPort?: number | undefined;
   readonly clock: Clock;
   readonly access: AccessControl;
 }
@@ -59,11 +60,15 @@ async function startSqs(resources: Resources, options: SqsOptions, cleanup: Clea
   return { url, client, queues, endWaits };
 }
 
-async function startOwn(resources: Resources, { journalFile, clock, access }: SqsOptions, cleanup: Cleanup) {
+async function startOwn(
+  resources: Resources,
+  { journalFile, preferredPort, clock, access }: SqsOptions,
+  cleanup: Cleanup,
+) {
   if (journalFile !== undefined) await migrateJournal(journalFile);
   const queues = await Queues.open({ ...resources.place, journalFile, clock });
   cleanup.add(() => queues.close());
-  const server = await startSqsServer(queues, access);
+  const server = await startSqsServer(queues, access, preferredPort);
   cleanup.add(() => server.close());
   return { url: server.url, endWaits: (name: string) => queues.endWaits(name) };
 }

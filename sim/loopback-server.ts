@@ -1,3 +1,4 @@
+import { once } from 'node:events';
 import type { IncomingMessage, RequestListener, Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 
@@ -15,8 +16,9 @@ export interface LoopbackServer {
   close(): Promise<void>;
 }
 
-export async function serveOnLoopback(server: Server): Promise<LoopbackServer> {
-  const url = await listenOnLoopback(server);
+/** @param preferredPort is taken if it is free */
+export async function serveOnLoopback(server: Server, preferredPort?: number): Promise<LoopbackServer> {
+  const url = await listenOnLoopback(server, preferredPort);
   return {
     url,
     close: () =>
@@ -31,16 +33,16 @@ export async function serveOnLoopback(server: Server): Promise<LoopbackServer> {
  * Makes `server` listen on a free port of the loopback address and returns its URL. Requests that a web page may have sent
  * are answered with 403, because every page in a browser on this machine can reach the port.
  */
-export function listenOnLoopback(server: Server): Promise<string> {
+export async function listenOnLoopback(server: Server, preferredPort = 0): Promise<string> {
   server.keepAliveTimeout = KEEP_ALIVE_MS;
-  return new Promise((resolve, reject) => {
-    server.once('error', reject);
-    server.listen(0, LOOPBACK, () => {
-      const host = `${LOOPBACK}:${(server.address() as AddressInfo).port}`;
-      rejectWebPages(server, host);
-      resolve(`http://${host}`);
-    });
+  const listen = (port: number): Promise<unknown> => once(server.listen(port, LOOPBACK), 'listening');
+  await listen(preferredPort).catch((error: unknown) => {
+    if (preferredPort === 0) throw error;
+    return listen(0);
   });
+  const host = `${LOOPBACK}:${(server.address() as AddressInfo).port}`;
+  rejectWebPages(server, host);
+  return `http://${host}`;
 }
 
 /** Puts a check in front of the listeners that the server has. */

@@ -65,7 +65,7 @@ export class Meter {
   }
 
   /** The URL at which requests are counted for `consumer`. */
-  async endpointFor(consumer: string): Promise<string> {
+  async endpointFor(consumer: string, preferredPort?: number): Promise<string> {
     const known = this.#consumers.get(consumer);
     if (known !== undefined) return known.url;
     const usage = new Map<string, OperationUsage>();
@@ -73,7 +73,7 @@ export class Meter {
       // The client sees a broken connection, as it would without the proxy.
       this.#serve(request, response, usage).catch(() => response.destroy());
     });
-    const running = await serveOnLoopback(server);
+    const running = await serveOnLoopback(server, preferredPort);
     this.#consumers.set(consumer, running);
     this.#usage.set(consumer, usage);
     return running.url;

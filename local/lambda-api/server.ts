@@ -35,7 +35,11 @@ function configurationOf([UUID, { mapping, isPaused }]: readonly [string, EventS
  * Serves `ListEventSourceMappings` of Lambda without its filters, and `UpdateEventSourceMapping` for `Enabled`. A source
  * that is paused is a disabled mapping.
  */
-export function startLambdaApi(sources: readonly EventSource[], access: AccessControl): Promise<LoopbackServer> {
+export function startLambdaApi(
+  sources: readonly EventSource[],
+  access: AccessControl,
+  preferredPort?: number,
+): Promise<LoopbackServer> {
   const mappings = new Map<string, EventSource>(sources.filter((one) => one.mapping).map((one) => [randomUUID(), one]));
 
   function list(query: URLSearchParams): Answer {
@@ -80,5 +84,6 @@ export function startLambdaApi(sources: readonly EventSource[], access: AccessCo
       const headers = { 'content-type': 'application/json', ...(error && { 'x-amzn-errortype': error }) };
       response.writeHead(status, headers).end(JSON.stringify(body));
     }),
+    preferredPort,
   );
 }

@@ -19,12 +19,16 @@ export type SqsServer = LoopbackServer;
  *
  * @param access who may do what. Default: everybody may do everything
  */
-export async function startSqsServer(queues: Queues, access = new AccessControl()): Promise<SqsServer> {
+export async function startSqsServer(
+  queues: Queues,
+  access = new AccessControl(),
+  preferredPort?: number,
+): Promise<SqsServer> {
   let baseUrl = '';
   const server = createServer((request, response) => {
     serve({ queues, baseUrl, access }, request, response).catch((error: unknown) => response.destroy(error as Error));
   });
-  const running = await serveOnLoopback(server);
+  const running = await serveOnLoopback(server, preferredPort);
   baseUrl = running.url;
   return running;
 }

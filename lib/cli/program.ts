@@ -9,7 +9,7 @@ import { addHabits } from './frame/habits.ts';
 import { arrangeHelp } from './frame/help.ts';
 import { BadInputError, EXIT, type ExitStatus, type Io, readableIo } from './frame/io.ts';
 import { rejectRepeats, withGlobalsMoved } from './frame/options.ts';
-import { withPool, withSettledPool } from './frame/pool-default.ts';
+import { setPool } from './frame/pool-default.ts';
 import { type Installation, listedTool } from './frame/tools.ts';
 import { nodeCommands, snapshotCommand } from './node/node-commands.ts';
 import { planCommands } from './plan/plan-commands.ts';
@@ -69,14 +69,14 @@ export async function run(argv: readonly string[], given: Io, installation?: Ins
     const { prefix, data } = command.optsWithGlobals();
     taken = hasOption(command, '--prefix') && (prefix ?? data) === undefined ? prefixOfEnvironment(io.env) : undefined;
     if (taken !== undefined) command.setOptionValue('prefix', taken);
+    return setPool(command, cli);
   });
   let words = argv;
   try {
     words = withGlobalsMoved(program, argv);
     rejectMisplacedCommand(words);
     if (words[0] === 'deploy') throw new BadInputError(NO_DEPLOY);
-    const line = await withSettledPool(program, words, cli);
-    await program.parseAsync(withPool(program, line, io), { from: 'user' });
+    await program.parseAsync(words, { from: 'user' });
     return status;
   } catch (error) {
     const failure = failureOf(error);

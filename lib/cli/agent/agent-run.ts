@@ -18,7 +18,7 @@ type Passed = 'address' | 'capacity' | 'runtime' | 'allowProcesses' | 'secretsDi
 interface ServeOptions
   extends CommonOptions,
     Pick<AgentOptions, Passed | 'endTasks' | 'endWhenRemoved' | 'dnsAliases' | 'sendLastLines' | 'logGroup'> {
-  readonly pool?: string;
+  readonly pool: string;
   readonly node?: string;
   readonly stateDir?: string;
   readonly label?: Record<string, string>;
@@ -29,7 +29,6 @@ interface ServeOptions
 /** Runs `berth agent`. Unlike other commands it waits for ever for a service that does not answer. */
 export async function serveAsAgent({ io }: Cli, options: ServeOptions): Promise<void> {
   const { pool, node = hostname(), runtime = 'auto', allowMount = [], secretsDir } = options;
-  if (pool === undefined) throw new BadInputError('the pool is missing: specify it, as in berth agent --pool prod');
   for (const dir of allowMount) expectDirectory('--allow-mount', dir);
   if (secretsDir !== undefined) expectDirectory('--secrets-dir', secretsDir);
   if (runtime !== 'auto' && runtime !== 'none' && !findProgram(runtime, io.env.PATH)) {

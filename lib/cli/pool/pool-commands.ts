@@ -55,7 +55,7 @@ function listCommand(cli: Cli): Command {
 
 function showCommand(cli: Cli): Command {
   return commandOf('show', 'show the settings of a pool, and the number of its nodes in each state')
-    .argument('<pool>')
+    .argument('[pool]')
     .action((name: string, options: CommonOptions) =>
       cli.run(options, async ({ berth, connection, print }) => {
         const { nodes, readAt: _when, readUnits: _units, wakeUps: _wakeUps, ...pool } = await berth.snapshot(name);
@@ -107,7 +107,7 @@ function setCommand(cli: Cli): Command {
     'set',
     'create a pool, or change the settings that you specify; changes take effect with the next batch of plans',
   )
-    .argument('<pool>')
+    .argument('[pool]')
     .option('--create', 'create the pool if it does not exist')
     .option(
       '--shards <n>',

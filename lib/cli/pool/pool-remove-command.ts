@@ -9,7 +9,7 @@ export function removeCommand(cli: Cli): Command {
     'remove',
     'remove a pool that has no nodes, tasks, services, agent groups or open plan; asks for confirmation',
   )
-    .argument('<pool>')
+    .argument('[pool]')
     .option('--yes', 'do not ask for confirmation')
     .option(...DRY_RUN)
     .action((pool: string, { yes, dryRun, ...options }: CommonOptions & DryRunOptions & { readonly yes?: true }) =>

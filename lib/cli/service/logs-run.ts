@@ -13,10 +13,10 @@ import type { CommandRun } from '../frame/context.ts';
 import { failureOf } from '../frame/failure.ts';
 import { BadInputError, type Io, NotThereError } from '../frame/io.ts';
 import { type Moment, timeOfMoment } from '../frame/moment.ts';
-import { chosenPool, type PoolOptions } from '../frame/pool-choice.ts';
+import type { PooledOptions } from '../frame/pool-choice.ts';
 import { time } from '../frame/table.ts';
 
-export interface LogOptions extends PoolOptions {
+export interface LogOptions extends PooledOptions {
   readonly follow?: true;
   readonly since?: Moment;
   readonly tail?: number;
@@ -34,7 +34,7 @@ const FOLLOW_MS = { cloudwatch: 2_000, agents: 500, events: 2_000 } as const;
 /** Runs `berth logs`. */
 export async function showLogs(run: CommandRun, name: string, options: LogOptions, tail: number): Promise<undefined> {
   const { connection, io } = run;
-  const pool = await chosenPool(run, options);
+  const { pool } = options;
   const known = await subjectOf(run, pool, name);
   const subject = known ?? { pool, serviceId: name.replace(/[#@].*/s, ''), ...(/[#@]/.test(name) && { slot: name }) };
   const query = { ...subject, tail, since: options.since ? timeOfMoment(options.since, systemTime(connection)) : 0 };

@@ -19,7 +19,7 @@ export function stackCommands(cli: Cli): Command {
     .action((options: PoolOptions) => cli.run(options, (run) => list(run, options)));
   const removeCommand = commandOf('remove', 'remove all services of a stack with their tasks; named volumes are kept')
     .argument('<stack>')
-    .requiredOption('--pool <pool>', 'the pool')
+    .option('--pool <pool>', 'the pool')
     .option(...DRY_RUN)
     .action((stack: string, options: RemoveOptions) =>
       cli.run(options, (run) => remove(run, stack, options), ['sweep']),

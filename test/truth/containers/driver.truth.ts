@@ -3,14 +3,16 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, type TestContext } from 'vitest';
 import { docker, IMAGE } from '../../../bench/dockerd.ts';
 import type { AgentOptions } from '../../../lib/agent/options.ts';
-import { scheduledPayload } from '../../../lib/model/template.ts';
+import { readRecords } from '../../../lib/agent/state.ts';
+import { payloadText, type ScheduledPayload, scheduledPayload } from '../../../lib/model/template.ts';
 import { type AgentBed, nameOf, outputOf, startAgentBed } from '../../agent/bed.ts';
 import { ROLE, startSts } from '../../doubles/sts.ts';
 import { inspect, makeImage, NO_DIAL, runtime, SERVE, shell, wrapped } from './docker.ts';
 
+const OTHER_IMAGE = '127.0.0.1:9/other:1';
 let bed: AgentBed;
 beforeAll(async () => {
-  bed = await startAgentBed();
+  [bed] = await Promise.all([startAgentBed(), makeImage(OTHER_IMAGE)]);
 });
 afterAll(() => bed.stop());
 
@@ -149,6 +151,80 @@ describe.concurrent.each([
     await node.until(() => bed.berth.release(node.pool, hash)).toMatchObject({ imageVolumes: ['/lost'] });
     await docker(runtime, 'pause', nameOf(node.stateDir, 'a'));
     await node.reaches('a', 'failed', expect.stringContaining('paused'));
+  });
+
+  /** Runs the task `a`, which writes a row to an unnamed volume, and gives the function that places a restart of it. */
+  async function withFirstTask(test: TestContext) {
+    const node = await newNode(test);
+    const agent = node.start();
+    const line = `trap "until [ -e /may-end ]; do sleep 0.1; done; echo last >> /data/rows; exit" TERM; echo row >> /data/rows; cat /data/rows; sleep 600 & wait`;
+    const mounts = [{ type: 'volume', target: '/data' }];
+    await node.place('a', shell(line, { mounts, stopGraceSeconds: 60 }));
+    await node.reaches('a', 'running');
+    await node.until(() => outputOf(node.stateDir)).toBe('row\n');
+    const first = scheduledPayload((await node.task('a'))?.payload) as ScheduledPayload;
+    const container = nameOf(node.stateDir, 'a');
+    return {
+      ...{ node, agent, container },
+      restart: (taskId: string, desiredState = 'running') =>
+        node.place(taskId, payloadText({ ...first, restartOf: 'a' }), { slot: 1, desiredState }),
+      async crash(task = 'a') {
+        await docker(runtime, 'kill', nameOf(node.stateDir, task));
+        await node.reaches(task, 'failed');
+      },
+    };
+  }
+
+  it('waits for the task whose volumes it takes over, also once Berth lets it start', async (test) => {
+    const { node, container, restart, crash } = await withFirstTask(test);
+    await node.stop('a');
+    await restart('b', 'ready');
+    const recordOfB = () => readRecords(node.stateDir).find(({ task }) => task.taskId === 'b');
+    await node.until(recordOfB).toMatchObject({ volumesFrom: container });
+    await restart('b');
+    await node.until(recordOfB).toMatchObject({ task: { desiredState: 'running' } });
+    // A task that is placed later shows that the agent has had its chance to start this one.
+    await node.place('later', shell('true'), { slot: 2 });
+    await node.reaches('later', 'complete');
+    await docker(runtime, 'exec', container, 'touch', '/may-end');
+    await node.reaches('b', 'running');
+    await node.until(() => outputOf(node.stateDir)).toBe('row\nlast\nrow\n');
+    await crash('b');
+  });
+
+  it('keeps the volumes through six rejected tasks', async (test) => {
+    const { node, agent, restart, crash } = await withFirstTask(test);
+    await crash();
+    await agent.stop();
+    // Only the command line can be made to fail, so the rejections come from that driver.
+    const refusing = node.start({
+      runtime: wrapped(node.dir, `[ "$1" = create ] && echo full >&2 && exit 1\n${NO_DIAL}`),
+    });
+    for (const task of 'bcdefg') {
+      await restart(task);
+      await node.reaches(task, 'rejected', 'full');
+    }
+    await refusing.stop();
+    wrapped(node.dir, prelude);
+    node.start();
+    await restart('h');
+    await node.reaches('h', 'running');
+    await node.until(() => outputOf(node.stateDir)).toBe('row\nrow\n');
+    await crash('h');
+  });
+
+  it.for<[string, string[]?]>([
+    ['was pruned'],
+    ['has another image', [OTHER_IMAGE]],
+    ["has an older agent's tmpfs", ['--mount=type=tmpfs,target=/t', IMAGE]],
+  ])('starts from its image and says so if the earlier container %s', async ([, standIn], test) => {
+    const { node, container, restart, crash } = await withFirstTask(test);
+    await crash();
+    await docker(runtime, 'rm', '--volumes', container);
+    if (standIn) await docker(runtime, 'create', `--name=${container}`, ...standIn, 'true');
+    await restart('b');
+    await node.reaches('b', 'running', expect.stringContaining('it had to start without the unnamed volumes'));
+    await crash('b');
   });
 
   it('adopts by name, also without its state, and starts no container again', async (test) => {

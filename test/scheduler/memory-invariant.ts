@@ -26,7 +26,9 @@ function patienceMsOf(world: World, task: SlotTask): number {
   if (!others.some(isWanted)) return MINUTE_MS;
   const stopMs = (world.templates.get(template)?.stopGraceSeconds ?? 0) * 1000;
   const isFix = urgent.size > 0 || down.has(key) || failing.has(key);
-  const isSlowRollback = stopMs > MINUTE_MS && others.some((old) => old.template === rollout.target);
+  const hadTarget = others.some((old) => old.template === rollout.target);
+  const isReturn = hadTarget || rollout.isReturn || rollout.state === 'rolling-back';
+  const isSlowRollback = stopMs > MINUTE_MS && isReturn;
   return isFix || isSlowRollback ? 0 : MINUTE_MS + stopMs;
 }
 

@@ -73,6 +73,16 @@ describe('no task waits for memory', () => {
     expect(imagesOf(await tick(bed, 240, 10))).toEqual(['v1', 'v1', 'v1', 'v1']);
   });
 
+  it('in a rollback, also in the slots that never ran the earlier release', async () => {
+    const bed = await poolWith({ web: { ...web, replicas: 2 } }, 300);
+    bed.define('web', { image: 'v2' });
+    await tick(bed, 400, 10);
+    bed.define('web', { replicas: 4 });
+    expect(imagesOf(await tick(bed, 20))).toEqual(['v2', 'v2', 'v2', 'v2']);
+    bed.define('web', { image: 'v1' });
+    expect(imagesOf(await tick(bed, 40))).toEqual(['v1', 'v1', 'v1', 'v1']);
+  });
+
   it('while a node of its service drains', async () => {
     const bed = await poolWith({ web }, 300);
     bed.define('web', { image: 'v2' });

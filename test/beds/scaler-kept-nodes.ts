@@ -9,13 +9,17 @@ import { type App, COREDNS, type Group } from '../nights/night.ts';
 export const LOCAL_DB: App = { name: 'db', kind: 'StatefulSet', volume: 'local', cpu: 200, on: [0] };
 
 /** The group `workers` with three nodes and no schedule, for tests of the nodes that stay. Its drains take few ticks. */
-export async function startWithKeptNode(apps: readonly App[], more: Partial<Group> = {}) {
+export async function startWithKeptNode(
+  apps: readonly App[],
+  more: Partial<Group> = {},
+  others: Record<string, Group> = {},
+) {
   const workers = { nodes: 3, replicas: 3, ignoreBudgetsAtZero: true, loadBalancerSeconds: 0, ...more };
   const dns = { ...COREDNS, minAvailable: undefined };
   const bed = await NightBed.start({
     name: 'kept',
     source: MADE_UP,
-    groups: { workers },
+    groups: { workers, ...others },
     apps: [dns, ...apps],
     aws: {},
   });

@@ -182,3 +182,32 @@ it('the tick for a Spot interruption cordons the node before it lists any volume
   expect(requests.find((one) => one === 'patch nodes' || one === 'list persistentvolumes')).toBe('patch nodes');
   expect(bed.cluster.store.get('nodes', first[0].node)?.spec.unschedulable).toBe(true);
 });
+
+describe('an object that lists two groups', () => {
+  const withTwoGroups = (more = {}) =>
+    startWithKeptNode(
+      [LOCAL_DB],
+      { nodes: 2, replicas: 4, ...more },
+      { second: { nodes: 2, replicas: 0, listedBy: 'workers', ...more } },
+    );
+
+  it('does not stall the deletion of one of them in a pause', async () => {
+    const { bed, first, edit, run, protectedMachines } = await withTwoGroups();
+    await run(2);
+    expect(protectedMachines()).toEqual([first[0].instance]);
+    edit({ paused: true });
+    bed.cluster.deleteNodegroup('workers');
+    await run(8, 2);
+    expect(bed.machines()).toBe(2);
+  });
+
+  it('gets no advice that would not end its alarm, for a kept machine that Berth has replaced', async () => {
+    const { scaling, first, recommend, run, alarm } = await withTwoGroups({ capacityType: 'SPOT' });
+    scaling.spot.hasBetterPool = false;
+    await run(2);
+    recommend(first[0]);
+    await run(6, 2);
+    await run(120, 15);
+    expect(alarm()).toMatch(/^AboveTarget.*To let such a node go(?!.*kubectl annotate)/);
+  });
+});

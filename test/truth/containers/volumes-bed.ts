@@ -51,7 +51,7 @@ export async function startStack(
     client.close();
     rmSync(dir, { recursive: true });
   });
-  const until = <T>(read: () => T) => expect.poll(read, { timeout: 120_000 });
+  const until = <T>(read: () => T) => expect.poll(read);
   await until(async () => (await client.snapshot(stack)).nodes).toHaveLength(1);
   const lines = (name: string): string[] =>
     existsSync(join(out, name)) ? readFileSync(join(out, name), 'utf8').split('\n').filter(Boolean) : [];

@@ -28,7 +28,7 @@ function manualCommands(volume: string): string[] {
 describe.concurrent.each([
   { how: 'the Engine API', prelude: '' },
   { how: 'a command that lacks dial-stdio', prelude: NO_DIAL },
-])('with $how', { timeout: 300_000 }, ({ prelude }) => {
+])('with $how', ({ prelude }) => {
   const newStack = (test: TestContext) => startStack(engine, `volumes${stacks++}`, prelude, test);
 
   it('unnamed volumes survive a crash and failed starts, and go with their service', async (test) => {

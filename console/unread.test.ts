@@ -2,18 +2,15 @@ import { expect, it } from 'vitest';
 import { countText, emptyText, isWhole } from './unread.ts';
 
 it.each([
-  ['the pools', ['pools', 'services']],
-  ['the nodes of pool prod', ['pools', 'services']],
-  ['the tasks and services', ['services']],
-  ['some tasks', ['services']],
-  ['cluster us-east-1/services', ['groups']],
-  ['the nodes of cluster us-east-1/local', []],
-  ['the node groups', ['groups']],
-  ['queue plans', ['backlog']],
-  ['the alarms', []],
-])('without %s, these lists may lack something: %j', (what, lists) => {
+  ['pools', ['pools', 'services']],
+  ['pool', ['pools', 'services']],
+  ['services', ['services']],
+  ['groups', ['groups']],
+  ['queue', ['backlog']],
+  ['details', []],
+] as const)('without %s, these lists may lack something: %j', (kind, lists) => {
   const all = ['pools', 'services', 'groups', 'backlog'] as const;
-  expect(all.filter((list) => !isWhole([{ what, reason: 'denied' }], list))).toEqual(lists);
+  expect(all.filter((list) => !isWhole([{ kind, what: 'something', reason: 'denied' }], list))).toEqual(lists);
 });
 
 it('neither calls such a list empty, nor gives its length as the whole', () => {

@@ -4,18 +4,17 @@ import { counted } from './format.ts';
 
 /** What a page says in the place of data that was not read. */
 
-/** The parts of the status that each of its lists depends on, by their names. */
-const PARTS = {
-  pools: /^(the pools$|pool |the nodes$|the nodes of pool )/,
-  services:
-    /^(the pools$|pool |the nodes$|the nodes of pool |service |some tasks|the (.+ )?services\b|the settings of )/,
-  groups: /^(the node groups$|cluster )/,
-  backlog: /^queue /,
-} as const;
+/** The kinds of unread parts that leave each list of the status incomplete. */
+const KINDS: Readonly<Record<'pools' | 'services' | 'groups' | 'backlog', readonly Unread['kind'][]>> = {
+  pools: ['pools', 'pool'],
+  services: ['pools', 'pool', 'services'],
+  groups: ['groups'],
+  backlog: ['queue'],
+};
 
 /** True if nothing can be missing from that list of the status. */
-export function isWhole(unread: readonly Unread[], list: keyof typeof PARTS): boolean {
-  return !unread.some(({ what }) => PARTS[list].test(what));
+export function isWhole(unread: readonly Unread[], list: keyof typeof KINDS): boolean {
+  return !unread.some(({ kind }) => KINDS[list].includes(kind));
 }
 
 /** What an empty list says. Unless it is whole, it may only look empty. */

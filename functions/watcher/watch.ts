@@ -31,11 +31,11 @@ export interface WatchResult {
 export async function watch(connection: Connection, watched: Watched): Promise<WatchResult> {
   const reads = new Parts();
   const [ofPools = [], ofMappings = [], ofQueues] = await Promise.all([
-    reads.read('the pools', () => poolProblems(connection, reads)),
-    reads.read('the event source mappings', () => mappingCauses(connection, watched)),
+    reads.read('pools', 'the pools', () => poolProblems(connection, reads)),
+    reads.read('details', 'the event source mappings', () => mappingCauses(connection, watched)),
     checkQueues(connection, watched, reads),
   ]);
-  const ofMetrics = await reads.read('the metrics', () => metricCauses(connection, watched, ofQueues.busy));
+  const ofMetrics = await reads.read('details', 'the metrics', () => metricCauses(connection, watched, ofQueues.busy));
   return {
     problems: [...ofPools, ...ofQueues.problems],
     causes: [...ofMappings, ...ofQueues.causes, ...(ofMetrics ?? [])],
@@ -83,13 +83,13 @@ async function checkQueues(
     const known = backlog.find(({ queue }) => queue === label);
     const count = known
       ? known.waiting + known.inFlight
-      : messagesOf(await reads.read(`queue ${label}`, () => countsOf(connection, name)));
+      : messagesOf(await reads.read('queue', `queue ${label}`, () => countsOf(connection, name)));
     if (count > 0) busy.add(name);
     if (count >= mostMessages) causes.push({ code: 'queue-full', subject: label });
   }
   if (
     deadEventsUrl &&
-    messagesOf(await reads.read('the queue of dead events', () => countsAt(connection, deadEventsUrl)))
+    messagesOf(await reads.read('queue', 'the queue of dead events', () => countsAt(connection, deadEventsUrl)))
   ) {
     causes.push({ code: 'events-dead', subject: deadEventsUrl.slice(deadEventsUrl.lastIndexOf('/') + 1) });
   }

@@ -96,3 +96,12 @@ it('finds the tasks of all pools with one request, the whole id first, and none 
   const sent = vi.mocked(DynamoDBDocumentClient.prototype.send).mock.calls;
   expect(sent.filter(([{ input }]) => JSON.stringify(input).includes('begins_with(taskId'))).toHaveLength(1);
 });
+
+it.each([
+  ['01JAB', '01jab'],
+  ['web-1', 'WEB'],
+  ['Web-1', 'Web'],
+])('finds the task %s by %s', async (taskId, id) => {
+  await placed(bed, { taskId, slot: 1, nodeId: 'n1' });
+  expect((await ask<Answers['foundTasks']>(`foundTasks?id=${id}`))?.value?.tasks).toMatchObject([{ taskId }]);
+});

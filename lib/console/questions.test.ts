@@ -28,15 +28,20 @@ it.each([
 });
 
 it.each([
-  ['status', { what: 'the pools' }, {}, 'rejected'],
-  ['status', { what: 'the pools' }, { problems: [{ next: 'berth migrate' }] }, 'fulfilled'],
-  ['status', { what: 'the pools' }, { groups: [{ group: 'game' }] }, 'fulfilled'],
-  ['status', { what: 'queue plans' }, {}, 'fulfilled'],
-  ['groups', { what: 'the node groups' }, {}, 'rejected'],
-  ['groups', { what: 'the node groups', cut: true }, {}, 'fulfilled'],
-  ['groups', { what: 'cluster far' }, { groups: [{ group: 'game' }] }, 'fulfilled'],
+  ['status', { kind: 'pools' }, {}, 'rejected'],
+  ['status', { kind: 'pools' }, { problems: [{ next: 'berth migrate' }] }, 'fulfilled'],
+  ['status', { kind: 'pools' }, { groups: [{ group: 'game' }] }, 'fulfilled'],
+  ['status', { kind: 'queue' }, {}, 'fulfilled'],
+  ['groups', { kind: 'groups' }, {}, 'rejected'],
+  ['groups', { kind: 'groups', cut: true }, {}, 'fulfilled'],
+  ['groups', { kind: 'groups' }, { groups: [{ group: 'game' }] }, 'fulfilled'],
 ] as const)('%s without %j and with %j is %s', async (name, part, rest, outcome) => {
-  const answer = async () => ({ groups: [], problems: [], unread: [{ ...part, reason: 'refused' }], ...rest });
+  const answer = async () => ({
+    groups: [],
+    problems: [],
+    unread: [{ ...part, what: 'it', reason: 'refused' }],
+    ...rest,
+  });
   const client = { status: answer, nodeGroups: answer } as unknown as Berth;
   const [settled] = await Promise.allSettled([QUESTIONS[name].read(client, {}, { now: 0, prefix: undefined })]);
   expect(settled.status).toBe(outcome);

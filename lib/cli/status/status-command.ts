@@ -50,7 +50,7 @@ const SERVICE_ROWS = 40;
 
 function statusText(status: BerthStatus): string {
   const { pools, backlog, services, groups, notDeployed, unread, at } = status;
-  const ofPools = unread.find(({ what }) => what === 'the pools');
+  const ofPools = unread.find(({ kind }) => kind === 'pools');
   if (ofPools && status.problems.length + backlog.length + groups.length === 0) {
     const isLocal = /ECONNREFUSED (127\.|::1)/.test(ofPools.reason);
     const advice = isLocal ? ': check the endpoint, and that the local engine is running (berth up)' : '';

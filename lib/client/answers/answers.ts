@@ -37,6 +37,11 @@ export interface StatusProblem {
 
 /** A part that could not be read. */
 export interface Unread {
+  /**
+   * For scripts, what may be missing: the list of all `pools`, one `pool` or its nodes, `services`, node `groups`, a
+   * `queue`, or only `details` of what is listed. A pool that is missing takes its services with it. Berth always sets it.
+   */
+  readonly kind?: 'pools' | 'pool' | 'services' | 'groups' | 'queue' | 'details';
   readonly what: string;
   readonly reason: string;
   /** Set if nothing failed, but there is more than one answer reads. */
@@ -187,6 +192,10 @@ export interface GroupSummary {
   readonly maxChanges?: GroupSummary['ahead'];
   /** Each schedule with its name, hours and time zone, one line each. Left out if `ahead` is empty. */
   readonly schedules?: readonly string[];
+  /** The entries of each schedule's `except` that fall into the days of `ahead`. Left out if there are none. */
+  readonly skipped?: readonly { readonly schedule: string; readonly dates: readonly string[] }[];
+  /** The next change that `berth scaler status` shows. If the spec is invalid, it comes from the last valid one. */
+  readonly nextChange?: Omit<GroupSummary['ahead'][number], 'source'>;
 }
 
 export interface KeptAwake {
@@ -227,6 +236,8 @@ export interface ExplainedRejection {
   readonly slot?: string;
   /** The cause as a sentence, with the service and slot of a holder. */
   readonly message: string;
+  /** The same for rejections with one cause, whose messages may differ in their amounts. If left out, `message` is. */
+  readonly causeKey?: string;
 }
 
 /** The answer of `berth why`, for a node, a service or a slot. */

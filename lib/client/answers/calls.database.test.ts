@@ -125,7 +125,10 @@ describe('status', () => {
       return isDenied ? 'AccessDeniedException' : undefined;
     });
     const { unread, pools } = await berth.status();
-    expect(unread.map(({ what }) => what)).toEqual(['queue plans', 'the tasks and services']);
+    expect(unread).toMatchObject([
+      { kind: 'queue', what: 'queue plans' },
+      { kind: 'services', what: 'the tasks and services' },
+    ]);
     expect(pools[0]?.nodes.all).toBe(2);
   });
 
@@ -141,7 +144,7 @@ describe('status', () => {
     });
     expect(await statusIf(undefined)).toMatchObject({
       notDeployed: ['node scaler'],
-      unread: [{ what: "the scheduler's services of pool prod" }],
+      unread: [{ kind: 'services', what: "the scheduler's services of pool prod" }],
     });
   });
 

@@ -43,7 +43,10 @@ export interface ReadCalls {
   listTasks(pool: string, filter?: TaskFilter): Promise<TaskList>;
   /** The task with this id, or the only one whose id begins so. Throws PoolNotFoundError, TaskNotFoundError. */
   findTask(pool: string, idOrPrefix: string, hint?: TaskHint): Promise<Task>;
-  /** Up to 100 tasks of all pools whose ids begin so, those with exactly this id first. It scans the Tasks table once. */
+  /**
+   * Up to 100 tasks of all pools whose ids begin with this text as it is, in upper case or in lower case. Those with
+   * exactly this id come first. It scans the Tasks table once.
+   */
   searchTasks(idOrPrefix: string): Promise<TaskList>;
   /**
    * Stops the task with this whole id by a plan, and waits for its result. For a task that has ended, that confirms its

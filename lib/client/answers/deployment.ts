@@ -58,23 +58,25 @@ export async function ifDeployed<T>(
   }
 }
 
+export type UnreadKind = NonNullable<Unread['kind']>;
+
 /** Collects what could not be read, so that one part does not fail the others. */
 export class Parts {
   readonly #unread: Unread[] = [];
 
-  async read<T>(what: string, read: () => Promise<T>): Promise<T | undefined> {
+  async read<T>(kind: UnreadKind, what: string, read: () => Promise<T>): Promise<T | undefined> {
     try {
       return await read();
     } catch (error) {
-      this.failed(what, error);
+      this.failed(kind, what, error);
       return undefined;
     }
   }
 
-  failed(what: string, error: unknown): void {
+  failed(kind: UnreadKind, what: string, error: unknown): void {
     const message = error instanceof Error ? error.message || error.name : String(error);
     // The SDK begins its time-outs with the name of its package.
-    this.add({ what, reason: oneLine(message.replace(/@smithy\/[\w-]+ - (\[\w+\] )?/, ''), 500) });
+    this.add({ kind, what, reason: oneLine(message.replace(/@smithy\/[\w-]+ - (\[\w+\] )?/, ''), 500) });
   }
 
   add(unread: Unread): void {

@@ -38,12 +38,25 @@ function aheadOf(timeline: PoolTimetable['course']): GroupSummary['ahead'] {
   return steps.map(stepOf);
 }
 
+/** Without a change by its spec, only the group's status knows what the last valid spec does next. */
+function nextChangeOf({ nextChange, status }: PoolView): GroupSummary['nextChange'] {
+  if (nextChange) {
+    const { at, replicas: target, maxReplicas = target, timezone } = nextChange;
+    return { at: Date.parse(at) as EpochMs, target, ...(maxReplicas > target && { maxReplicas }), timezone };
+  }
+  const next = status?.nextTransition;
+  const at = new Date(next?.at ?? Number.NaN).getTime() as EpochMs;
+  return next === undefined || Number.isNaN(at) ? undefined : { at, target: next.target.replicas };
+}
+
 export function groupSummaryOf(
   { cluster, lastTick }: { readonly cluster: string; readonly lastTick?: EpochMs | undefined },
-  { object, status, state, well, notes, keptAwake }: PoolView,
+  view: PoolView,
   timeline: PoolTimetable['course'],
   spec?: Pick<GameServerNodeSpec, 'schedules' | 'paused'>,
 ): GroupSummary {
+  const { object, status, state, well, notes, keptAwake, skipped = [] } = view;
+  const nextChange = nextChangeOf(view);
   const { provider, effectiveTarget: target, targetSource, nodes, drains = [] } = status ?? {};
   const { active = 0, pending = 0, draining = 0 } = nodes ?? {};
   const following = status?.conditions.find(({ type }) => type === 'FollowsPods');
@@ -64,5 +77,7 @@ export function groupSummaryOf(
     ahead: aheadOf(timeline),
     ...(timeline?.maxChanges.length ? { maxChanges: timeline.maxChanges.map(stepOf) } : {}),
     ...(spec && { schedules: spec.schedules.map(scheduleText) }),
+    ...(timeline && skipped.length > 0 && { skipped }),
+    ...(nextChange && { nextChange }),
   };
 }

@@ -29,8 +29,8 @@ function tasksOf(items: readonly Item[], cut: boolean): ReadTasks {
 
 interface ScanOptions {
   readonly pool?: PoolName | undefined;
-  /** The start of the task's id. */
-  readonly prefix?: string;
+  /** The task's id begins with one of these. */
+  readonly prefixes?: readonly string[];
   readonly most?: number;
 }
 
@@ -40,13 +40,15 @@ interface ScanOptions {
  */
 export async function scannedTasks(
   { dynamo, tables }: Connection,
-  { pool, prefix, most = MOST_TASKS }: ScanOptions,
+  { pool, prefixes = [], most = MOST_TASKS }: ScanOptions,
 ): Promise<ReadTasks> {
-  const conditions = [pool && '#pool = :pool', prefix && 'begins_with(taskId, :prefix)'].filter(Boolean);
+  const starts = prefixes.map((prefix, at) => [`:prefix${at}`, prefix]);
+  const begins = starts.map(([name]) => `begins_with(taskId, ${name})`).join(' OR ');
+  const conditions = [pool && '#pool = :pool', starts.length > 1 ? `(${begins})` : begins].filter(Boolean);
   const filter: Partial<ScanCommandInput> | false = conditions.length > 0 && {
     FilterExpression: conditions.join(' AND '),
     ...(pool && { ExpressionAttributeNames: { '#pool': 'pool' } }),
-    ExpressionAttributeValues: { ...(pool && { ':pool': pool }), ...(prefix && { ':prefix': prefix }) },
+    ExpressionAttributeValues: { ...(pool && { ':pool': pool }), ...Object.fromEntries(starts) },
   };
   const scan = (ExclusiveStartKey: Item | undefined, Limit: number) =>
     orStoreError(dynamo.send(new ScanCommand({ ...filter, TableName: tables.tasks, Limit, ExclusiveStartKey })));

@@ -87,11 +87,12 @@ export async function listTasks(connection: Connection, pool: PoolName, given: T
 const MOST_FOUND = 100;
 
 export async function searchTasks(connection: Connection, prefix: TaskId): Promise<TaskList> {
-  const { tasks, cut } = await scannedTasks(connection, { prefix });
+  // A filter of DynamoDB cannot ignore case.
+  const prefixes = [...new Set([prefix, prefix.toUpperCase(), prefix.toLowerCase()])];
+  const { tasks, cut } = await scannedTasks(connection, { prefixes });
+  const isWhole = ({ taskId }: Task): number => Number(prefixes.includes(taskId));
   // The task `t1` must not be crowded out by `t10` and its like.
-  const found = tasks.toSorted(
-    (a, b) => Number(b.taskId === prefix) - Number(a.taskId === prefix) || newestFirst(a, b),
-  );
+  const found = tasks.toSorted((a, b) => isWhole(b) - isWhole(a) || newestFirst(a, b));
   return {
     tasks: found.slice(0, MOST_FOUND).map(taskSummaryOf),
     more: cut || found.length > MOST_FOUND,
@@ -126,7 +127,7 @@ export async function findTask(
   { slot }: TaskHint = {},
 ): Promise<Task> {
   const { tasks, cut } = await (slot === undefined
-    ? scannedTasks(connection, { pool, prefix })
+    ? scannedTasks(connection, { pool, prefixes: [prefix] })
     : slotTasks(connection, pool, slot));
   const exact = tasks.filter(({ taskId }) => taskId === prefix);
   // A task that was not read may begin the same way.

@@ -97,6 +97,7 @@ export async function readAlarms(connection: Connection, parts: Parts): Promise<
   const { prefix, alarms, isCut } = await searchAlarms(connection, { StateValue: 'ALARM' }, MOST_PAGES.firing);
   if (isCut)
     parts.add({
+      kind: 'details',
       what: 'some alarms',
       reason: `more than ${MOST_PAGES.firing * 100} are firing in this account`,
       cut: true,
@@ -105,7 +106,9 @@ export async function readAlarms(connection: Connection, parts: Parts): Promise<
     withCloudWatch(connection, async (client) =>
       readAlarmCauses(client, { prefix, region: await client.config.region() }, systemTime(connection)),
     );
-  const causes = alarms.some(hasRecordedCauses) ? await parts.read('the causes of the alarms', readCauses) : [];
+  const causes = alarms.some(hasRecordedCauses)
+    ? await parts.read('details', 'the causes of the alarms', readCauses)
+    : [];
   return [...(causes ?? []), ...alarms.map((alarm) => problemOf(prefix, alarm))].sort((a, b) =>
     byName(a.message, b.message),
   );

@@ -62,7 +62,9 @@ export async function readBacklog(
   const asked = QUEUES.filter(({ job }) => withScheduler || job !== 'scheduler');
   const read = await Promise.all(
     asked.map(async (queue) => {
-      const counts = await parts.read(`queue ${queueLabel(queue.name)}`, () => countsOf(connection, queue.name));
+      const counts = await parts.read('queue', `queue ${queueLabel(queue.name)}`, () =>
+        countsOf(connection, queue.name),
+      );
       return { ...queue, counts };
     }),
   );
@@ -71,7 +73,7 @@ export async function readBacklog(
   for (const { job, counts } of read) if (Array.isArray(counts)) deployed.add(job);
   const missing = read.filter(({ counts }) => counts === 'absent');
   for (const { name, job } of missing.filter((one) => deployed.has(one.job))) {
-    parts.failed(`queue ${queueLabel(name)}`, `it does not exist, but the ${job} needs it: deploy again`);
+    parts.failed('queue', `queue ${queueLabel(name)}`, `it does not exist, but the ${job} needs it: deploy again`);
   }
   return {
     backlog: read.flatMap(({ name, parked, counts }) =>

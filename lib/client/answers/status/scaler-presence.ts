@@ -42,7 +42,7 @@ export function unknownScalerText(reason: string): string {
 
 /** The deployment may be healthy, so this fails no command. */
 export function unknownScaler(reason: string): Unread {
-  return { what: 'the node groups', reason: unknownScalerText(reason), cut: true };
+  return { kind: 'groups', what: 'the node groups', reason: unknownScalerText(reason), cut: true };
 }
 
 /** The groups as a client gets them. A node scaler that has never run is not reported as missing. */
@@ -52,5 +52,9 @@ export async function readNodeGroups(connection: Connection, days: number): Prom
   const presence = await readScalerPresence(connection);
   if (presence.kind === 'absent') return { deployed: false, groups, unread };
   if (presence.kind === 'unknown') return { deployed: true, groups, unread: [unknownScaler(presence.reason)] };
-  return { deployed: true, groups, unread: [{ what: 'the node groups', reason: 'no tick has run; see berth doctor' }] };
+  return {
+    deployed: true,
+    groups,
+    unread: [{ kind: 'groups', what: 'the node groups', reason: 'no tick has run; see berth doctor' }],
+  };
 }

@@ -14,7 +14,7 @@ import { systemTime } from '../../system-time.ts';
 import type { BerthStatus, ServiceSummary, StatusProblem, Unread } from '../answers.ts';
 import { readStopLimits } from '../checks/late-tasks.ts';
 import { readUnfinishedReleases, unfinishedReleaseProblem } from '../checks/stack-checks.ts';
-import { byName, ifDeployed, noDeploymentError, Parts } from '../deployment.ts';
+import { byName, ifDeployed, noDeploymentError, Parts, type UnreadKind } from '../deployment.ts';
 import { readGroups } from '../groups/groups.ts';
 import { avoidancesOf } from '../inventory/avoided-nodes.ts';
 import { type PoolNodes, poolSummaryOf } from '../inventory/node-summary.ts';
@@ -40,10 +40,10 @@ class StatusReader extends Parts {
   readonly problems: StatusProblem[] = [];
   readonly notDeployed = new Set<string>();
 
-  override failed(what: string, error: unknown): void {
+  override failed(kind: UnreadKind, what: string, error: unknown): void {
     const isKnown = this.problems.some(({ code }) => code === 'upgrade-unfinished');
     if (error instanceof FormatError && !isKnown) this.problems.push(upgradeProblem(error));
-    super.failed(what, error);
+    super.failed(kind, what, error);
   }
 }
 
@@ -58,8 +58,8 @@ export async function readEveryPool({ dynamo, tables }: Connection, TableName: s
   checkFormatOf(items.find(({ pool }) => pool === FORMAT_KEY) ?? {});
   const pools = new Map<string, Pool | undefined>();
   for (const item of items.filter(({ pool }) => isId(pool)).sort((a, b) => byName(a.pool, b.pool))) {
-    if (await reader.read(`pool ${item.pool}`, () => isRemovedPool({ dynamo, tables }, item))) continue;
-    pools.set(item.pool, await reader.read(`pool ${item.pool}`, async () => poolFromItem(item)));
+    if (await reader.read('pool', `pool ${item.pool}`, () => isRemovedPool({ dynamo, tables }, item))) continue;
+    pools.set(item.pool, await reader.read('pool', `pool ${item.pool}`, async () => poolFromItem(item)));
   }
   return pools;
 }
@@ -71,30 +71,32 @@ async function readPoolStatus(connection: Connection, reader: StatusReader, all:
   const services: ServiceSummary[] = [];
   if (pools.length === 0) {
     // No pool has this name. The answer tells whether the table exists.
-    const asked = await reader.read('the scheduler', async () => [
+    const asked = await reader.read('details', 'the scheduler', async () => [
       await readDefinitions(connection, '#none' as PoolName),
     ]);
     if (asked && !asked[0]) reader.notDeployed.add('scheduler');
     return { seen, services };
   }
   const onMalformed = ({ key, problem }: { readonly key: string; readonly problem: string }): void => {
-    if (only === undefined || key.includes(` ${only}#`)) reader.failed(`the settings of ${key}`, problem);
+    if (only === undefined || key.includes(` ${only}#`)) reader.failed('services', `the settings of ${key}`, problem);
   };
   const [items, settings = []] = await Promise.all([
-    reader.read('the nodes', () => nodeItems(connection)),
-    reader.read('the settings of services', () => readServices(connection, { onMalformed })),
+    reader.read('pool', 'the nodes', () => nodeItems(connection)),
+    reader.read('services', 'the settings of services', () => readServices(connection, { onMalformed })),
   ]);
   const readings = await Promise.all(
     pools.map(async (pool) => {
       const name = pool.pool;
       const [nodes, defined, unplaced = []] = await Promise.all([
-        items && reader.read(`the nodes of pool ${name}`, () => readPoolNodes(connection, items, pool)),
-        reader.read(`the scheduler's services of pool ${name}`, async () => [await readDefinitions(connection, name)]),
-        reader.read(`the rejected placements of pool ${name}`, () => unplacedSlots(connection, name)),
+        items && reader.read('pool', `the nodes of pool ${name}`, () => readPoolNodes(connection, items, pool)),
+        reader.read('services', `the scheduler's services of pool ${name}`, async () => [
+          await readDefinitions(connection, name),
+        ]),
+        reader.read('services', `the rejected placements of pool ${name}`, () => unplacedSlots(connection, name)),
       ]);
       if (defined && !defined[0]) reader.notDeployed.add('scheduler');
       if (defined?.[0]?.size) {
-        const unfinished = await reader.read(`the releases of pool ${name}`, () =>
+        const unfinished = await reader.read('details', `the releases of pool ${name}`, () =>
           readUnfinishedReleases(connection, name),
         );
         reader.problems.push(...(unfinished ?? []).map((release) => unfinishedReleaseProblem(name, release)));
@@ -102,7 +104,7 @@ async function readPoolStatus(connection: Connection, reader: StatusReader, all:
       return { name, nodes, definitions: defined?.[0], unplaced };
     }),
   );
-  const scan = await reader.read('the tasks and services', () => scannedTasks(connection, { pool: only }));
+  const scan = await reader.read('services', 'the tasks and services', () => scannedTasks(connection, { pool: only }));
   if (scan?.cut) reader.add(CUT_TASKS);
   const now = systemTime(connection);
   for (const { name, nodes, definitions, unplaced } of readings) {
@@ -111,7 +113,7 @@ async function readPoolStatus(connection: Connection, reader: StatusReader, all:
     // The exercise of the doctor causes trouble in its pool on purpose.
     const problems = isExercisePool(nodes.pool) ? [] : reader.problems;
     const avoidances = avoidancesOf(suspectsIn(definitions), now);
-    const stopLimits = await reader.read(`the templates of pool ${name}`, () =>
+    const stopLimits = await reader.read('details', `the templates of pool ${name}`, () =>
       readStopLimits(connection, name, scan?.tasks ?? []),
     );
     problems.push(...nodeProblems(nodes, now, scan?.tasks, { avoidances, stopLimits }));
@@ -121,7 +123,7 @@ async function readPoolStatus(connection: Connection, reader: StatusReader, all:
       const reading = { pool: name, nodes: nodes.nodes, unheard, definitions, settings, unplaced };
       return summariesOf(connection, reading, scan, (unread) => reader.add(unread));
     };
-    const own = (await reader.read(`the services of pool ${name}`, read)) ?? [];
+    const own = (await reader.read('services', `the services of pool ${name}`, read)) ?? [];
     for (const service of own) services.push(service);
     problems.push(
       ...damageProblems(name, scan.damaged),
@@ -138,7 +140,7 @@ async function readPlacementStatus(
   reader: StatusReader,
   only: PoolName | undefined,
 ): Promise<Pick<BerthStatus, 'pools' | 'backlog' | 'services'>> {
-  const read = await reader.read('the pools', async () => [
+  const read = await reader.read('pools', 'the pools', async () => [
     await ifDeployed(connection, 'pools', (table) => readEveryPool(connection, table, reader)),
   ]);
   const all = read?.[0];
@@ -174,13 +176,13 @@ export async function readStatus(connection: Connection, only: PoolName | undefi
   const [placement, { deployed, groups, clusters, unread, hasNoTicks }, alarms = []] = await Promise.all([
     readPlacementStatus(connection, reader, only),
     readGroups(connection, 0),
-    reader.read('the alarms', () => readAlarms(connection, reader)),
+    reader.read('details', 'the alarms', () => readAlarms(connection, reader)),
   ]);
   for (const one of unread) reader.add(one);
   if (hasNoTicks) await judgeMissingTicks(connection, reader);
   else if (!deployed) {
     if (reader.notDeployed.has('plan applier')) throw noDeploymentError(connection);
-    if (!reader.unread.some(({ what }) => what === 'the pools')) reader.notDeployed.add('node scaler');
+    if (!reader.unread.some(({ kind }) => kind === 'pools')) reader.notDeployed.add('node scaler');
   }
   return {
     at: systemTime(connection),
@@ -200,7 +202,7 @@ export async function readEveryService(
   only: string | undefined,
 ): Promise<{ readonly summaries: ServiceSummary[]; readonly unread: Unread[] }> {
   const reader = new StatusReader();
-  const summaries = await reader.read('the tasks of services', async () => {
+  const summaries = await reader.read('services', 'the tasks of services', async () => {
     const all = await readEveryPool(connection, connection.tables.pools, reader);
     if (only !== undefined && !all.has(only)) throw new PoolNotFoundError(only);
     return (await readPoolStatus(connection, reader, all, only as PoolName | undefined)).services;

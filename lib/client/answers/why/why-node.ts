@@ -86,8 +86,9 @@ export async function explainNode(
       ];
   const findings = troubles.map((one) => ({ ...WORDS[one.code](seen, one), trouble: true }));
   const rejections = explained.map((one): ExplainedRejection => {
-    const { at, code, planId } = one;
-    return { at, code, planId, nodeId: details.account.nodeId, message: rejectionText('A task', one) };
+    const { at, code, planId, serviceId, holder } = one;
+    const causeKey = [serviceId, code, holder].join(' ');
+    return { at, code, planId, nodeId: details.account.nodeId, message: rejectionText('A task', one), causeKey };
   });
   const damage = damageProblems(name, details.damagedTasks ?? []).map(findingOfProblem);
   return explanationOf([...findings, ...damage, ...notes.flatMap((note) => note || [])], rejections);

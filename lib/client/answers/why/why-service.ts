@@ -1,6 +1,7 @@
 import { groupBy } from '../../../group-by.ts';
 import { isId, type PoolName, type ServiceId } from '../../../ids.ts';
 import type { Pool } from '../../../model/pool.ts';
+import { NODE_REJECTION_CODES, PLAN_REJECTION_CODES } from '../../../model/rejection-codes.ts';
 import type { ServiceStatus } from '../../../model/service-status.ts';
 import { isLive, NO_SERVICE, placeOfSlot, slotKeyOfName, slotNameOf, type Task } from '../../../model/task.ts';
 import { InvalidInputError, shown } from '../../../schema.ts';
@@ -205,7 +206,20 @@ async function rejectionsOf(connection: Connection, { pool, serviceId, slot }: S
 function newestOf(told: readonly ExplainedRejection[], unplaced: readonly UnplacedSlot[]): ExplainedRejection[] {
   const all = [...told, ...unplaced.map(({ rejection }) => rejection)];
   const once = new Map(all.map((one) => [`${one.planId} ${one.slot}`, one]));
-  return [...once.values()].sort((a, b) => b.at - a.at).slice(0, MOST);
+  return [...once.values()]
+    .sort((a, b) => b.at - a.at)
+    .slice(0, MOST)
+    .map(withCauseKey);
+}
+
+/** Any other code names an exhausted resource. */
+const RULES: readonly string[] = [...NODE_REJECTION_CODES, ...PLAN_REJECTION_CODES];
+
+/** The message of a shortage has amounts, which change from plan to plan. */
+function withCauseKey(rejection: ExplainedRejection): ExplainedRejection {
+  const { code, slot, nodeId } = rejection;
+  const isShortage = code === 'max-tasks' || !RULES.includes(code);
+  return isShortage ? { ...rejection, causeKey: [slot, nodeId, code].join(' ') } : rejection;
 }
 
 function ofUnplaced(

@@ -6,7 +6,7 @@ import { type Query, queryText } from './route.ts';
 /** Milliseconds between two questions to the console's server. They cost nothing: the server paces its own reads. */
 const ASK_MS = 1_000;
 const TIMEOUT_MS = 15_000;
-/** Milliseconds by which an answer may be late before it counts as stale. */
+/** Milliseconds by which a read may outlast the time between two reads before Berth counts as slow. */
 const GRACE_MS = 20_000;
 
 /** An answer as a view has it. */
@@ -26,7 +26,9 @@ export interface Answer<T> {
 
 const REFRESH = 'berth-refresh';
 const CHANGED = 'berth-answers';
-const UNREACHABLE = 'Berth cannot be reached. Check your network and credentials, or whether berth up is running.';
+const UNREACHABLE =
+  'Berth cannot be reached. Check your network and credentials, or whether berth up is running. ' +
+  'If berth up was started again on other ports, load the new berth.env and restart berth console.';
 const SLOW = 'Berth is slow to respond.';
 
 /** The answers that the page shows now, by their users. */
@@ -42,6 +44,12 @@ export function useShownAnswers(): readonly Answer<unknown>[] {
     return () => removeEventListener(CHANGED, follow);
   }, []);
   return answers;
+}
+
+/** When the oldest of these answers was read. */
+export function oldestRead(answers: readonly Answer<unknown>[]): number | undefined {
+  const times = answers.flatMap(({ readAt }) => readAt ?? []);
+  return times.length === 0 ? undefined : Math.min(...times);
 }
 
 /** Has every answer on the page read again. */
@@ -94,17 +102,21 @@ async function fetched<T>(target: string, last: Answer<T>): Promise<Answer<T>> {
   try {
     const response = await fetch(target, { signal: AbortSignal.timeout(TIMEOUT_MS) });
     if (!response.ok) return { ...last, trouble: await response.text(), isCutOff: true };
-    const reading = (await response.json()) as Reading<T>;
-    const next = dataOf(reading, last);
-    const { error, everyMs, unreachable } = reading;
-    const ageMs = Date.now() - (next.readAt ?? Date.now());
-    const isLate = everyMs !== undefined && ageMs > 2 * everyMs + GRACE_MS;
-    const trouble = unreachable ? UNREACHABLE : (error ?? (isLate ? SLOW : undefined));
-    return { ...next, trouble, isCutOff: unreachable };
+    return answerOf((await response.json()) as Reading<T>, last);
   } catch {
     const trouble = 'The console is not responding. Start berth console again, and open its new address.';
     return { ...last, trouble, isCutOff: true };
   }
+}
+
+/** The answer that follows `last` when the console's server has sent `reading`. */
+export function answerOf<T>(reading: Reading<T>, last: Answer<T>): Answer<T> {
+  const next = dataOf(reading, last);
+  const { error, everyMs, readingMs = 0, unreachable } = reading;
+  // The age of the data is no sign of trouble: the pace may just have risen, or the tab may have been hidden.
+  const isLate = next.readAt !== undefined && everyMs !== undefined && readingMs > everyMs + GRACE_MS;
+  const trouble = unreachable ? UNREACHABLE : (error ?? (isLate ? SLOW : undefined));
+  return { ...next, trouble, isCutOff: unreachable };
 }
 
 function dataOf<T>({ value, ageMs, warnings, missing }: Reading<T>, last: Answer<T>): Answer<T> {

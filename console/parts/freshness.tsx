@@ -1,12 +1,7 @@
 import type { VNode } from 'preact';
-import { type Answer, useShownAnswers } from '../answers.ts';
+import { oldestRead, useShownAnswers } from '../answers.ts';
 import { clock } from '../format.ts';
 import { Ago } from './basics.tsx';
-
-function oldestRead(answers: readonly Answer<unknown>[]): number | undefined {
-  const times = answers.flatMap(({ readAt }) => readAt ?? []);
-  return times.length === 0 ? undefined : Math.min(...times);
-}
 
 /** The age of the oldest data on the page. */
 export function PageAge(): VNode | null {

@@ -72,7 +72,7 @@ export function openApi({
     if (!warnings.includes(message)) warnings.push(message);
   };
   const berth: Berth = connect({ env, clock, onRequest, onWarning, onEveryWarning });
-  let hasPulseFailed = false;
+  let hasWarned = false;
   let pools: readonly string[] = [];
   async function pulse(): Promise<string | undefined> {
     try {
@@ -81,9 +81,9 @@ export function openApi({
       await berth.events({ since: Date.now(), limit: 1 });
     } catch (error) {
       if (error instanceof RetryError) throw error;
-      if (pools.length === 0 || hasPulseFailed) return undefined;
+      if (pools.length === 0 || hasWarned) return undefined;
       onWarning?.(`pages refresh slowly while the pools cannot be watched: ${explain(error)}`);
-      hasPulseFailed = true;
+      hasWarned = true;
     }
     return undefined;
   }

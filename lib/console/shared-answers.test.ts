@@ -65,7 +65,7 @@ it('keeps the last answer beside an error, until a read succeeds', async () => {
   const { state, ask } = bed();
   await ask('status', 1);
   Object.assign(state, { now: 5_000, failing: true });
-  expect(await ask('status', 1)).toEqual({ value: 0, ageMs: 5_000, error: 'denied', everyMs: 1_500 });
+  expect(await ask('status', 1)).toEqual({ value: 0, ageMs: 5_000, error: 'denied', everyMs: 1_667 });
   Object.assign(state, { now: 9_000, failing: false });
   expect(await ask('status', 1)).toEqual({ value: 9_000, ageMs: 0, everyMs: 1_500 });
 });
@@ -109,6 +109,24 @@ it('keeps the last answer if Berth has gone in the middle of a read, but not if 
   delete next.pulse;
   state.now = 10_000;
   expect(await ask('status', 1)).toEqual({ value: 'fragment', ageMs: 0, everyMs: 1_500 });
+});
+
+it.each<Outcome>([
+  { error: 'socket hang up', requests: 1 },
+  { value: 'fragment', warnings: ['socket hang up'], requests: 1 },
+])('passes on no error of an outage, neither before it is noticed nor after its end: %j', async (outcome) => {
+  const { state, next, ask } = bed();
+  await ask('status', 1);
+  const back = { resolve: (): void => undefined };
+  const outage = new Promise<void>((resolve) => (back.resolve = resolve));
+  Object.assign(next, { outcome, pulse: () => outage });
+  const readings = [];
+  for (state.now = 5_000; state.now < 20_000; state.now += 1000) readings.push(await ask('status', 1));
+  expect(readings.at(-1)).toMatchObject({ value: 0, unreachable: true });
+  back.resolve();
+  readings.push(await ask('status', 1));
+  expect(readings.at(-1)).not.toHaveProperty('unreachable');
+  expect(JSON.stringify(readings)).not.toContain('socket');
 });
 
 it('drops the answer about something that no longer exists, until it is there again', async () => {

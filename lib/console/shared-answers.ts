@@ -8,7 +8,7 @@ export interface Reading<T = unknown> {
   readonly warnings?: readonly string[];
   /** Milliseconds since that read began. */
   readonly ageMs?: number;
-  /** Why the last read failed. */
+  /** Why the last read failed, unless Berth did not respond at all. */
   readonly error?: string;
   /** Set if the last read has found that its subject does not exist: `pool`, `node`, `service` or `task`. */
   readonly missing?: string;
@@ -16,6 +16,8 @@ export interface Reading<T = unknown> {
   readonly unreachable?: true;
   /** Milliseconds between two reads at present. Undefined if it is read only when a person asks. */
   readonly everyMs?: number;
+  /** Milliseconds for which the next read has been under way, if it is. */
+  readonly readingMs?: number;
 }
 
 /** The outcome of a read, and the requests that it took. */
@@ -56,9 +58,21 @@ interface Entry {
   reading?: Promise<void> | undefined;
 }
 
+function hasErrors(outcome: Outcome): boolean {
+  return 'error' in outcome || ('value' in outcome && Boolean(outcome.isPartial || outcome.warnings?.length));
+}
+
+/** What a read that began at `at` changes in its entry. A failure keeps the last answer. */
+function stateAfter(outcome: Outcome, at: number): Pick<Entry, 'good' | 'error' | 'missing'> {
+  if ('error' in outcome) return { error: outcome.error };
+  if ('missing' in outcome) return { good: undefined, error: undefined, missing: outcome.missing };
+  return { good: { ...outcome, at }, error: undefined, missing: undefined };
+}
+
 /**
  * The answers that all tabs share. Each answer that some tab shows gets an equal part of one budget of requests, so more
- * tabs or a larger pool make the reads rarer, and never more. Nothing is read while no tab asks.
+ * tabs or a larger pool make the reads rarer. First reads, those that a person asks for, and those of an answer with
+ * `mostMs` can exceed that budget. Nothing is read while no tab asks.
  */
 export class SharedAnswers {
   readonly #entries = new Map<string, Entry>();
@@ -68,6 +82,8 @@ export class SharedAnswers {
   #pulsingSince: number | undefined;
   #hasPulseFailed = false;
   #busyUntil = Number.NEGATIVE_INFINITY;
+  /** When Berth last became reachable again. */
+  #backAt = Number.NEGATIVE_INFINITY;
 
   /**
    * `pulse` returns a text that changes whenever a pool does, if it knows any, and rejects if Berth cannot be reached. `now`
@@ -99,6 +115,7 @@ export class SharedAnswers {
         ...(entry.missing !== undefined && { missing: entry.missing }),
         ...(this.#isUnreachable() && { unreachable: true }),
         ...(!once && { everyMs: Math.round(this.#everyMs(entry)) }),
+        ...(entry.reading && { readingMs: Math.round(this.#now() - entry.triedAt) }),
       }),
     };
   }
@@ -108,18 +125,14 @@ export class SharedAnswers {
     entry.triedAt = at;
     const outcome = await read();
     entry.requests = outcome.requests;
-    if ('error' in outcome) entry.error = outcome.error;
-    else if ('missing' in outcome)
-      Object.assign(entry, { good: undefined, error: undefined, missing: outcome.missing });
-    // If Berth went away in the middle of a read, the last whole answer says more than the fragment.
-    else if (!(outcome.isPartial && entry.good) || (await this.#answers(entry))) {
-      Object.assign(entry, { good: { ...outcome, at }, error: undefined, missing: undefined });
-    }
+    // If Berth went away during the read, its errors and fragments say less than the last answer and `unreachable`.
+    const isOutage = hasErrors(outcome) && (!(await this.#berthResponds(entry)) || at < this.#backAt);
+    if (!isOutage) Object.assign(entry, stateAfter(outcome, at));
     entry.reading = undefined;
   }
 
-  /** True if Berth answers now. The request is charged to `entry`. */
-  #answers(entry: Entry): Promise<boolean> {
+  /** True if Berth responds now. The request is charged to `entry`. */
+  #berthResponds(entry: Entry): Promise<boolean> {
     const begun = this.#now();
     entry.requests += 1;
     return this.#pulse().then(
@@ -148,6 +161,7 @@ export class SharedAnswers {
     const before = this.#last.mark;
     const end = (mark: string | undefined, hasFailed: boolean): void => {
       const isBack = !hasFailed && this.#isUnreachable();
+      if (isBack) this.#backAt = this.#now();
       if (isBack || (before !== undefined && mark !== before)) this.#busyUntil = this.#now() + CONSOLE.busyMs;
       this.#last = { at: now, mark };
       this.#hasPulseFailed = hasFailed;

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { amount, clock, describeTarget, exactAmount, inLocalTime, percent } from './format.ts';
+import { amount, clock, describeTarget, exactAmount, hours, inLocalTime, percent } from './format.ts';
 
 it('shows the times in a sentence by the clock of the page', () => {
   const at = '2027-01-15T18:00:00.000Z';
@@ -21,6 +21,10 @@ it.each([
   ['gpu', 1234, 2000, '1,234 of 2,000', '1,234 of 2,000'],
 ])('shows %s %i of %s as %s, and exactly as %s', (resource, value, of, rounded, exact) => {
   expect([amount(resource, value, of), exactAmount(resource, value, of)]).toEqual([rounded, exact]);
+});
+
+it('rounds hours as berth scaler usage does', () => {
+  expect([12.85, 12.86, 8, 1234.5].map(hours)).toEqual(['12.8', '12.9', '8.0', '1,234.5']);
 });
 
 it('rounds no share to empty or to full', () => {

@@ -9,6 +9,15 @@ export function number(value: number): string {
   return value.toLocaleString('en', { maximumFractionDigits: 1 });
 }
 
+/** Rounds as `berth scaler usage` does. `number` would make 12.9 of 12.85. */
+export function roundedHours(value: number): number {
+  return Number(value.toFixed(1));
+}
+
+export function hours(value: number): string {
+  return roundedHours(value).toLocaleString('en', { minimumFractionDigits: 1 });
+}
+
 export function counted(count: number, noun: string): string {
   return `${number(count)} ${noun}${count === 1 ? '' : 's'}`;
 }

@@ -3,12 +3,12 @@ import './theme.css';
 import './layout.css';
 import './map.css';
 import { render, type VNode } from 'preact';
-import { useEffect, useRef, useState } from 'preact/hooks';
+import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { refresh, useAnswer } from './answers.ts';
 import { Loaded } from './parts/basics.tsx';
 import { PageAge, StaleNotice } from './parts/freshness.tsx';
-import { keepPlaces, presentPlace, returnTo } from './place.ts';
-import { href, useRoute } from './route.ts';
+import { isFocusLost, keepPlaces, presentPlace, returnTo } from './place.ts';
+import { change, href, useRoute } from './route.ts';
 import { Events } from './views/events.tsx';
 import { Groups } from './views/groups.tsx';
 import { Nodes } from './views/nodes.tsx';
@@ -39,29 +39,30 @@ function firstViewOf(status: ViewProps['status']): string {
 function App(): VNode {
   const { view: named, query } = useRoute();
   const status = useAnswer('status', {});
-  // It is chosen once, so that the page does not change while somebody reads it.
-  const first = useRef<string | undefined>(undefined);
-  first.current ??= status.value && firstViewOf(status.value);
-  const view = named || (first.current ?? 'problems');
+  const view = named || (status.value ? firstViewOf(status.value) : 'problems');
+  // The address keeps that choice, so that the page does not change while somebody reads it.
+  useLayoutEffect(() => {
+    if (!named && status.value) change({}, view);
+  }, [named, status.value]);
   const hidden = status.value && hasOnlyGroups(status.value) ? OF_POOLS : [];
   const [title, View] = VIEWS.get(view) ?? ['No such view', NoView];
   const problems = status.value?.causes.length ?? 0;
   const main = useRef<HTMLElement>(null);
-  const shown = useRef(`${view} ${query.service}`);
+  // Each service and task has a page of its own. In other views, these parameters are only filters.
+  const page = ['services', 'task'].includes(view) ? `${view} ${query.service} ${query.task}` : view;
   const place = presentPlace();
+  const shown = useRef({ page, place });
   useEffect(() => {
     document.title = `${problems > 0 ? `(${problems}) ` : ''}${title} · Berth`;
   }, [title, problems]);
   // A link changes the page without loading one, so the keyboard has to be taken to what is new.
   useEffect(() => {
-    const now = `${view} ${query.service}`;
-    if (shown.current !== now) {
-      main.current?.focus({ preventScroll: true });
-      scrollTo(0, 0);
-    }
-    shown.current = now;
-  }, [view, query.service]);
-  useEffect(() => place.scroll && returnTo(place.scroll), [place]);
+    const before = shown.current;
+    shown.current = { page, place };
+    if (before.page !== page || (before.place !== place && isFocusLost())) main.current?.focus({ preventScroll: true });
+    if (before.page !== page) scrollTo(0, 0);
+  }, [page, place]);
+  useEffect(() => place.scroll && returnTo(place.scroll, place.link), [place]);
   return (
     <>
       <header>

@@ -15,6 +15,7 @@ it.each([
     `Its scheduled size becomes 3 to 20 on ${clockWithZone(1)}.`,
   ],
   [[0], { maxChanges: [{ at: 1, target: 0, maxReplicas: 5 }] }, `Next wakes on ${clockWithZone(1)}.`],
+  [[], { nextChange: { at: 1, target: 4 } }, `Its scheduled size becomes 4 on ${clockWithZone(1)}.`],
   [[3], {}, 'Its schedule has no change in the week ahead.'],
 ])('describes the targets %j of a group with %j', (targets, more, text) => {
   const ahead = targets.map((target, at) => ({ at: at * HOUR_MS, target, source: 'schedule' }));

@@ -14,10 +14,10 @@ function isAsleep({ target, maxReplicas = target }: Step): boolean {
 
 /** Says when a group next sleeps or wakes, or else when its size changes, and to what. */
 export function describeNextChange(group: GroupSummary): string {
-  const { ahead, paused, keptAwake, provider } = group;
+  const { ahead, paused, keptAwake, provider, nextChange } = group;
   const [present] = ahead;
   if (paused) return 'It neither sleeps nor wakes until you resume it.';
-  if (present === undefined) return '';
+  if (present === undefined) return nextChange ? describeChange(nextChange, provider) : '';
   const changes = scheduledChanges(group);
   const turn = keptAwake ? undefined : changes.find((change) => isAsleep(change) !== isAsleep(present));
   if (turn) return `Next ${isAsleep(present) ? 'wakes' : 'sleeps'} on ${clockWithZone(turn.at, turn.timezone)}.`;
@@ -25,6 +25,9 @@ export function describeNextChange(group: GroupSummary): string {
     ({ target, maxReplicas }) => target !== present.target || maxReplicas !== present.maxReplicas,
   );
   if (next === undefined) return 'Its schedule has no change in the week ahead.';
-  const size = describeTarget(next.target, provider, next.maxReplicas);
-  return `Its scheduled size becomes ${size} on ${clockWithZone(next.at, next.timezone)}.`;
+  return describeChange(next, provider);
+}
+
+function describeChange({ at, target, maxReplicas, timezone }: Omit<Step, 'source'>, provider?: string): string {
+  return `Its scheduled size becomes ${describeTarget(target, provider, maxReplicas)} on ${clockWithZone(at, timezone)}.`;
 }

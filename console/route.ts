@@ -23,10 +23,9 @@ function present(): Route {
   return { view, query: Object.fromEntries(new URLSearchParams(query)) };
 }
 
-/** Changes some parameters of the present view. It adds nothing to the browser's history, since typing calls it. */
-export function change(query: Query): void {
-  const route = present();
-  history.replaceState(history.state, '', href(route.view, { ...route.query, ...query }));
+/** Changes some parameters of the present address. It adds nothing to the browser's history, since typing calls it. */
+export function change(query: Query, view: string = present().view): void {
+  history.replaceState(history.state, '', href(view, { ...present().query, ...query }));
   dispatchEvent(new Event('hashchange'));
 }
 

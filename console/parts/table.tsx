@@ -1,5 +1,5 @@
 import type { ComponentChildren, VNode } from 'preact';
-import { useState } from 'preact/hooks';
+import { useRef, useState } from 'preact/hooks';
 import { number } from '../format.ts';
 import { presentPlace } from '../place.ts';
 
@@ -18,7 +18,10 @@ const ROWS_AT_ONCE = 200;
 /** On a phone each row becomes a card, whose cells carry their headings. */
 export function Table<T>({ label, rows, keyOf, columns, empty }: TableProps<T>): VNode {
   const [shown, setShown] = useState(() => presentPlace().rows.get(label) ?? ROWS_AT_ONCE);
+  const lastRow = useRef<HTMLTableRowElement>(null);
   const showMore = (): void => {
+    // The button leaves the page with the last rows, so the keyboard continues where the new ones begin.
+    if (rows.length <= shown + ROWS_AT_ONCE) lastRow.current?.focus({ preventScroll: true });
     presentPlace().rows.set(label, shown + ROWS_AT_ONCE);
     setShown(shown + ROWS_AT_ONCE);
   };
@@ -36,8 +39,12 @@ export function Table<T>({ label, rows, keyOf, columns, empty }: TableProps<T>):
           </tr>
         </thead>
         <tbody>
-          {rows.slice(0, shown).map((row) => (
-            <tr key={keyOf(row)}>
+          {rows.slice(0, shown).map((row, at) => (
+            <tr
+              key={keyOf(row)}
+              ref={at === shown - 1 ? lastRow : null}
+              tabIndex={(at + 1) % ROWS_AT_ONCE === 0 ? -1 : undefined}
+            >
               {Object.entries(columns).map(([heading, cell]) => (
                 <td key={heading} data-heading={heading}>
                   {cell(row)}

@@ -1,5 +1,5 @@
 import type { VNode } from 'preact';
-import type { Explanation } from '../../lib/client/index.ts';
+import type { ExplainedRejection, Explanation } from '../../lib/client/index.ts';
 import { counted, inLocalTime } from '../format.ts';
 import { Ago, CommandLine } from './basics.tsx';
 
@@ -29,18 +29,21 @@ export function Why({ why: { well, says, next, lastFailure } }: { readonly why: 
 /** A worker mostly tries the same again, so rejections for one cause share a line. */
 export function Rejections({ why: { rejections } }: { readonly why: Explanation }): VNode {
   if (rejections.length === 0) return <p class="empty">No rejections are recorded.</p>;
-  const newest = rejections.filter(({ message }, at) => rejections.findIndex((one) => one.message === message) === at);
+  const causeOf = ({ causeKey, message }: ExplainedRejection): string => causeKey ?? message;
   return (
     <ul class="lines">
-      {newest.map(({ at, planId, message }) => (
-        <li key={message}>
-          {message}
-          <small class="soft">
-            {counted(rejections.filter((one) => one.message === message).length, 'time')}, last <Ago at={at} /> in plan{' '}
-            {planId}
-          </small>
-        </li>
-      ))}
+      {[...new Set(rejections.map(causeOf))].map((cause) => {
+        const same = rejections.filter((one) => causeOf(one) === cause);
+        const { at, planId, message } = same[0] as ExplainedRejection;
+        return (
+          <li key={cause}>
+            {message}
+            <small class="soft">
+              {counted(same.length, 'time')}, last <Ago at={at} /> in plan {planId}
+            </small>
+          </li>
+        );
+      })}
     </ul>
   );
 }

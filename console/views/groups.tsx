@@ -74,7 +74,7 @@ export function Groups({ status, query }: ViewProps): VNode {
                 group={group}
                 isNew={isNewGroup(group, status.problems)}
                 events={history.value?.events}
-                usage={usage.value?.groups.find((one) => one.cluster === group.cluster && one.group === group.group)}
+                usages={usage.value?.groups}
                 range={{ from: now - back, now, until: now + forth }}
               />
             ))}
@@ -104,13 +104,14 @@ interface GroupProps {
   readonly group: GroupSummary;
   readonly isNew: boolean;
   readonly events: readonly HistoryEvent[] | undefined;
-  readonly usage: GroupUsage | undefined;
+  /** Of all groups. Undefined if they were not read. */
+  readonly usages: readonly GroupUsage[] | undefined;
   readonly range: Readonly<Record<'from' | 'now' | 'until', number>>;
 }
 
-function Group({ group: summary, isNew, events, usage, range }: GroupProps): VNode {
+function Group({ group: summary, isNew, events, usages, range }: GroupProps): VNode {
   const { cluster, group, provider, state, well, size, targetSource, lastTick, drains, notes, ahead } = summary;
-  const { paused, schedules = [] } = summary;
+  const { paused, schedules = [], skipped = [] } = summary;
   const { times, active, draining, target, planned } = groupTimeline(summary, events, range);
   // The timetable of a group that is paused or invalid does not apply.
   const present = paused ? undefined : ahead[0];
@@ -156,6 +157,11 @@ function Group({ group: summary, isNew, events, usage, range }: GroupProps): VNo
           Schedule {schedule}
         </p>
       ))}
+      {skipped.map(({ schedule, dates }) => (
+        <p key={schedule} class="soft">
+          Schedule {schedule} skips {dates.join(', ')}.
+        </p>
+      ))}
       {notes.map((note) => (
         <p key={note} class={`notice ${well ? 'plain' : 'warn'}`}>
           {inLocalTime(note)}
@@ -192,7 +198,7 @@ function Group({ group: summary, isNew, events, usage, range }: GroupProps): VNo
           />
         </>
       )}
-      {usage && <MachineHours usage={usage} />}
+      {usages && <MachineHours usage={usages.find((one) => one.cluster === cluster && one.group === group)} />}
       {present && (
         <details>
           <summary>{counted(changes.length, 'scheduled change')} in the week ahead</summary>

@@ -1,13 +1,22 @@
 import type { VNode } from 'preact';
 import type { GroupUsage, UsageDay } from '../../lib/client/index.ts';
-import { counted, nodeName, number } from '../format.ts';
+import { counted, hours, nodeName, roundedHours } from '../format.ts';
 import { Chart } from '../parts/chart.tsx';
 import { Table } from '../parts/table.tsx';
 
 const DAYS = 30;
 
 /** The answer of `berth scaler usage` for one group. */
-export function MachineHours({ usage }: { readonly usage: GroupUsage }): VNode {
+export function MachineHours({ usage }: { readonly usage: GroupUsage | undefined }): VNode {
+  const heading = <h3>Machine hours of the last {DAYS} days</h3>;
+  if (usage === undefined) {
+    return (
+      <>
+        {heading}
+        <p class="empty">No usage is recorded in this period. A node group gets its first record within an hour.</p>
+      </>
+    );
+  }
   const { group, baseline, days, total } = usage;
   const noted = days.filter(({ cause, unobservedHours }) => cause || unobservedHours > 0);
   // A bar reaches to the next time, so the chart ends with tomorrow.
@@ -17,17 +26,17 @@ export function MachineHours({ usage }: { readonly usage: GroupUsage }): VNode {
   const bars = (isLate: boolean): (number | null)[] =>
     offsets.map((offset) => {
       const day = days[days.length - 1 + offset];
-      return day?.recorded && Boolean(day.cause) === isLate ? day.machineHours : null;
+      return day?.recorded && Boolean(day.cause) === isLate ? roundedHours(day.machineHours) : null;
     });
   return (
     <>
-      <h3>Machine hours of the last {DAYS} days</h3>
+      {heading}
       <p>
-        <b>{number(total.machineHours)}</b> machine hours · <b>{number(total.asleepHours)}</b> hours asleep
+        <b>{hours(total.machineHours)}</b> machine hours · <b>{hours(total.asleepHours)}</b> hours asleep
         {baseline && (
           <>
             {' '}
-            · <b>{number(total.savedHours)}</b> machine hours saved, compared with never going below{' '}
+            · <b>{hours(total.savedHours)}</b> machine hours saved, compared with never going below{' '}
             {baseline.least < baseline.most && `${baseline.least} to `}
             {counted(baseline.most, 'machine')}
           </>
@@ -58,8 +67,8 @@ export function MachineHours({ usage }: { readonly usage: GroupUsage }): VNode {
 
 function describeDay({ cause, lateHours, unobservedHours }: UsageDay): string {
   const notes = [
-    unobservedHours > 0 && `${number(unobservedHours)} h not observed`,
-    cause && `up ${number(lateHours)} h too long: ${nodeName(cause)}`,
+    unobservedHours > 0 && `${hours(unobservedHours)} h not observed`,
+    cause && `up ${hours(lateHours)} h too long: ${nodeName(cause)}`,
   ];
   return notes.filter(Boolean).join('; ');
 }

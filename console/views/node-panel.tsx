@@ -1,11 +1,12 @@
 import type { VNode } from 'preact';
-import { useEffect, useRef } from 'preact/hooks';
+import { useLayoutEffect, useRef } from 'preact/hooks';
 import type { MapNode } from '../../lib/client/index.ts';
 import { useAnswer } from '../answers.ts';
 import { byName, exactAmount } from '../format.ts';
 import { resourcesOf, stateOf } from '../node-sections.ts';
 import { Ago, Badge, Loaded, Meter, TaskBadge, TaskLink } from '../parts/basics.tsx';
 import { Rejections, Why } from '../parts/why.tsx';
+import { isFocusLost } from '../place.ts';
 import { href } from '../route.ts';
 
 interface PanelProps {
@@ -17,6 +18,23 @@ interface PanelProps {
   readonly close: string;
 }
 
+/** When the panel of the node `chosen` closes, this takes the reader back to that node on the map. */
+export function useReturnFromPanel(chosen: string | undefined, linkTo: (node: string) => string): void {
+  const last = useRef<{ node?: string | undefined; y?: number | undefined }>({});
+  // This is read before a new panel moves the page. It is a position on the bare map only if no panel is open.
+  const y = scrollY;
+  useLayoutEffect(() => {
+    const before = last.current;
+    last.current = { node: chosen, y: before.node === undefined ? y : undefined };
+    if (chosen !== undefined || before.node === undefined || !isFocusLost()) return;
+    const tile = document.querySelector<HTMLElement>(`main a[href="${CSS.escape(linkTo(before.node))}"]`);
+    // Beside the map, the panel has not taken the reader anywhere.
+    const isBeside = getComputedStyle(document.querySelector('.panel') ?? document.body).position === 'sticky';
+    if (!isBeside && before.y !== undefined) scrollTo(0, before.y);
+    tile?.focus({ preventScroll: isBeside });
+  }, [chosen]);
+}
+
 /** A node with the answer of `berth why`, its tasks and its rejections. */
 export function NodePanel({ pool, nodeId, node: mapped, close }: PanelProps): VNode {
   const why = useAnswer('whyNode', { pool, node: nodeId });
@@ -24,7 +42,14 @@ export function NodePanel({ pool, nodeId, node: mapped, close }: PanelProps): VN
   const node = why.missing ? undefined : mapped;
   const tasks = useAnswer('tasks', node && { pool, node: nodeId });
   const panel = useRef<HTMLElement>(null);
-  useEffect(() => panel.current?.focus(), []);
+  useLayoutEffect(() => panel.current?.focus(), []);
+  useLayoutEffect(() => {
+    const onKey = ({ key, target }: KeyboardEvent): void => {
+      if (key === 'Escape' && !(target as Element).matches('input, select')) location.hash = close;
+    };
+    addEventListener('keydown', onKey);
+    return () => removeEventListener('keydown', onKey);
+  }, [close]);
   return (
     <section class="card panel" aria-label={`Node ${nodeId}`} ref={panel} tabIndex={-1}>
       <a class="close" href={close}>

@@ -1,4 +1,5 @@
 import type { VNode } from 'preact';
+import { useLayoutEffect } from 'preact/hooks';
 import type { MapNode, NodeMap, TaskSummary } from '../../lib/client/index.ts';
 import { useAnswer } from '../answers.ts';
 import { byName, counted, number, percent, resourceName } from '../format.ts';
@@ -6,7 +7,7 @@ import { groupingLabels, isMatch, NODE_STATES, resourcesOf, sectionsOf, stateOf,
 import { Choice, Filter, Loaded, Meter, toneOf } from '../parts/basics.tsx';
 import { change, href, type Query } from '../route.ts';
 import { emptyText, isWhole, unreadOf } from '../unread.ts';
-import { NodePanel } from './node-panel.tsx';
+import { NodePanel, useReturnFromPanel } from './node-panel.tsx';
 import { NodeCard, NodeCell, type Palette } from './node-tiles.tsx';
 import { UnreadParts } from './problems.tsx';
 import type { ViewProps } from './view.ts';
@@ -25,6 +26,10 @@ export function Nodes({ status, query }: ViewProps): VNode {
   const held = map.value?.nodes.reduce((sum, { tasks }) => sum + tasks, 0) ?? 0;
   const isSmall = held > 0 && held <= MOST_TASKS && (map.value?.nodes.length ?? 0) <= MOST_CARDS;
   const tasks = useAnswer('tasks', isSmall ? { pool } : undefined);
+  // The address keeps the pool that was chosen, so that the page does not change while somebody reads it.
+  useLayoutEffect(() => {
+    if (query.pool === undefined && pool !== undefined) change({ pool });
+  }, [query.pool, pool]);
   if (pool === undefined)
     return (
       <p class="empty">
@@ -38,33 +43,90 @@ export function Nodes({ status, query }: ViewProps): VNode {
   return (
     <>
       <UnreadParts unread={unreadOf('the tasks on the map', tasks)} />
+      <Controls pool={pool} pools={pools} nodes={map.value?.nodes ?? []} query={query} />
       <Loaded answer={map}>
-        {(value) => <PoolMap map={value} pools={pools} tasks={tasks.value?.tasks ?? []} query={{ ...query, pool }} />}
+        {(value) => <PoolMap map={value} tasks={tasks.value?.tasks ?? []} query={{ ...query, pool }} />}
       </Loaded>
     </>
   );
 }
 
+interface Layout {
+  /** The labels by which the nodes can be grouped. */
+  readonly labels: readonly string[];
+  readonly by: string;
+  readonly resources: readonly string[];
+  /** The one that fills the cells. */
+  readonly resource: string;
+  readonly shown: readonly MapNode[];
+  readonly asCards: boolean;
+}
+
+/** How the address wants these nodes drawn. */
+function layoutOf(nodes: readonly MapNode[], query: Query): Layout {
+  const labels = groupingLabels(nodes);
+  const zone = labels.find((key) => /(^|[./-])zone$/.test(key));
+  const resources = resourcesOf(nodes);
+  const { by = zone === undefined ? 'none' : `label:${zone}`, resource = resources[0] ?? 'cpu', state, q } = query;
+  const shown = nodes.filter((node) => isMatch(node, q) && (!state || stateOf(node) === state));
+  return { labels, by, resources, resource, shown, asCards: shown.length <= MOST_CARDS };
+}
+
+interface ControlsProps {
+  readonly pool: string;
+  readonly pools: readonly string[];
+  readonly nodes: readonly MapNode[];
+  readonly query: Query;
+}
+
+/** They stay on the page while another pool is read, and so keep the focus. */
+function Controls({ pool, pools, nodes, query }: ControlsProps): VNode {
+  const { labels, by, resources, resource, asCards } = layoutOf(nodes, query);
+  const { state = '', q } = query;
+  const options = (values: readonly string[]) => values.map((value) => [value, value] as const);
+  return (
+    <div class="controls">
+      <Choice
+        label="Pool"
+        name="pool"
+        value={pool}
+        options={options(pools)}
+        clears={['node', 'by', 'service', 'resource']}
+      />
+      <Choice
+        label="Group by"
+        name="by"
+        value={by}
+        options={[['none', 'nothing'], ['state', 'state'], ...labels.map((key) => [`label:${key}`, key] as const)]}
+      />
+      <Choice label="State" name="state" value={state} options={[['', 'any'], ...options(NODE_STATES)]} />
+      {!asCards && (
+        <Choice
+          label="Fill by"
+          name="resource"
+          value={resource}
+          options={resources.map((name) => [name, resourceName(name)])}
+        />
+      )}
+      <Filter value={q} hint="name or label=value" />
+    </div>
+  );
+}
+
 interface MapProps {
   readonly map: NodeMap;
-  readonly pools: readonly string[];
   readonly tasks: readonly TaskSummary[];
   readonly query: Query;
 }
 
-function PoolMap({ map: { pool, nodes, damaged }, pools, tasks, query }: MapProps): VNode {
-  const labels = groupingLabels(nodes);
-  const zone = labels.find((key) => /(^|[./-])zone$/.test(key));
-  const { by = zone === undefined ? 'none' : `label:${zone}`, state = '', q, service } = query;
-  const resources = resourcesOf(nodes);
-  const resource = query.resource ?? resources[0] ?? 'cpu';
-  const shown = nodes.filter((node) => isMatch(node, q) && (state === '' || stateOf(node) === state));
-  const asCards = shown.length <= MOST_CARDS;
+function PoolMap({ map: { pool, nodes, damaged }, tasks, query }: MapProps): VNode {
+  const { by, resources, resource, shown, asCards } = layoutOf(nodes, query);
+  const { service } = query;
   const services = [...new Set(tasks.map(({ serviceId }) => serviceId))].sort(byName);
   const palette: Palette = (name) =>
     `s${services.indexOf(name) % COLOURS}${service && service !== name ? ' faded' : ''}`;
-  const options = (values: readonly string[]) => values.map((value) => [value, value] as const);
   const linkTo = (node: string | undefined): string => href('nodes', { ...query, node });
+  useReturnFromPanel(query.node, linkTo);
   const tile = (node: MapNode): VNode => {
     const common = { node, href: linkTo(node.nodeId), chosen: node.nodeId === query.node };
     if (!asCards) return <NodeCell key={node.nodeId} {...common} resource={resource} />;
@@ -73,31 +135,6 @@ function PoolMap({ map: { pool, nodes, damaged }, pools, tasks, query }: MapProp
   };
   return (
     <>
-      <div class="controls">
-        <Choice
-          label="Pool"
-          name="pool"
-          value={pool}
-          options={options(pools)}
-          clears={['node', 'by', 'service', 'resource']}
-        />
-        <Choice
-          label="Group by"
-          name="by"
-          value={by}
-          options={[['none', 'nothing'], ['state', 'state'], ...labels.map((key) => [`label:${key}`, key] as const)]}
-        />
-        <Choice label="State" name="state" value={state} options={[['', 'any'], ...options(NODE_STATES)]} />
-        {!asCards && (
-          <Choice
-            label="Fill by"
-            name="resource"
-            value={resource}
-            options={resources.map((name) => [name, resourceName(name)])}
-          />
-        )}
-        <Filter value={q} hint="name or label=value" />
-      </div>
       {damaged.length > 0 && <p class="notice bad">These nodes cannot be read: {damaged.join(', ')}.</p>}
       <div class="with-panel">
         {query.node === undefined ? (

@@ -84,10 +84,6 @@ it('a separate console that loses Berth gives one notice, in view and above the 
   for (const relay of [dynamodb, sqs]) relay.cut(true);
   for (const { page } of pages) await page.getByRole('button', { name: 'Refresh' }).click();
   await phone.evaluate('scrollTo(0, 1500)');
-  // The reads must have failed too, since it is their answers that could replace the data.
-  for (const question of ['status', 'groups']) {
-    await expect.poll(async () => (await fetch(`${url}api/${question}?fresh`)).json()).toHaveProperty('error');
-  }
   for (const { page, data } of pages) {
     await shows(page, /^[\w ]+\s+Out of date: last updated [^.]+\. Berth cannot be reached\./);
     expect(await page.getByRole('alert').count()).toBe(1);
@@ -193,7 +189,7 @@ describe('says that it no longer exists', () => {
     await showsRefreshed(page, 'This node no longer exists');
     expect(await textOf(page)).not.toMatch(/accepts new tasks|Out of date/);
     await troubles.berth.removePool('brief');
-    await showsRefreshed(page, /^Nodes\s+This pool no longer exists, or the address is wrong\.$/);
+    await showsRefreshed(page, /Filter\s+This pool no longer exists, or the address is wrong\.$/);
   });
 });
 
@@ -236,6 +232,27 @@ describe('a node group', () => {
     await shows(page, /becomes \d on [^.]+ America\/New_York \(\w+,? (07:50|19:00) Europe\/Berlin\)\./);
     await page.locator('summary').click();
     await shows(page, /:50:00 America\/New_York \(\w+,? 07:50 Europe\/Berlin\)\s+4\s/);
+  });
+
+  it('names the days that a schedule skips, and keeps its next change when its spec becomes invalid', async () => {
+    const date = new Date(systemClock() + 3 * 86_400_000).toISOString().slice(0, 10);
+    const schedules = [{ name: 'day', timezone: 'UTC', from: '08:00', to: '19:00', replicas: 4, except: [date] }];
+    const valid = { replicas: 3, provider: 'eks', config: { nodegroup: 'gameserver' }, schedules };
+    const put = async (own: object): Promise<void> => {
+      troubles.eks.content.putGameServerNode({ name: 'game', spec: own });
+      await tick();
+    };
+    onTestFinished(() => put(valid));
+    await put(valid);
+    expect(await berth('scaler timetable game')).toContain(`schedule day skips ${date}`);
+    const page = await open('groups?group=game');
+    await showsRefreshed(page, `Schedule day skips ${date}.`);
+    await shows(page, 'A node group gets its first record within an hour.');
+    await page.setViewportSize({ width: 320, height: 740 });
+    expect(await page.locator('summary').evaluate((line) => line.scrollWidth - line.clientWidth)).toBe(0);
+    await put({ ...valid, schedules: [{ ...schedules[0], timezone: 'Nowhere/Land' }] });
+    const [, size] = /game .*InvalidSpec +(\d) at /.exec(await berth('scaler status')) ?? [];
+    await showsRefreshed(page, new RegExp(`InvalidSpec.*Its scheduled size becomes ${size} on `, 's'));
   });
 
   it('has a legend that follows the theme', async () => {

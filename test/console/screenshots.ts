@@ -89,7 +89,10 @@ async function pictureOffice(engine: Engine): Promise<void> {
     await page.clock.setFixedTime(now);
     await page.goto(office.url);
     await page.locator('h3').waitFor();
-    await page.waitForLoadState('networkidle');
+    // The page asks every second, so by the second answer with the earlier sizes it has drawn the first.
+    for (let answers = 0; answers < 2; answers++) {
+      await page.waitForResponse(async (one) => one.url().includes('api/events') && 'value' in (await one.json()));
+    }
     const path = join(folder, 'console-usage.png');
     await page.screenshot({ path, fullPage: true });
     console.log(`wrote ${path}`);

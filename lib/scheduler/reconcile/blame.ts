@@ -14,6 +14,7 @@ import { isFinished, isUnderWay } from './rollout.ts';
 import type { HealthPass, Slot } from './round.ts';
 import { isWanted, mayRun, type SlotTask } from './slot-view.ts';
 import { blameNode, clearNode, isAvoided } from './suspects.ts';
+import { needsExternalVolume } from './volume-search.ts';
 
 /** Decides whether the failure of a task is its node's fault. */
 
@@ -22,6 +23,8 @@ const FAILED_NODES_TO_BLAME_RELEASE = { unproven: 2, lasted: 3, running: MAX_FAI
 
 export function updateSuspectNodes(round: HealthPass, slots: readonly Slot[]): void {
   const { definition, progress, now } = round;
+  // A healthy node rejects such a task too, if it lacks the volume.
+  if (needsExternalVolume(definition)) return;
   const running = runningReleases(progress);
   const currentTasks = slots.flatMap(({ tasks }) => tasks.findLast(isWanted) ?? []);
   for (const head of currentTasks) {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { Bed } from './bed.ts';
-import { cannotStart, crashAfter, PORT_80, START_FIRST, tick } from './services.ts';
+import { cannotStart, crashAfter, PORT_80, START_FIRST, tick, VOLUME } from './services.ts';
 import type { ServiceSetup } from './world.ts';
 
 /** Runs `web` on three nodes. The image `db` declares a VOLUME. */
@@ -91,7 +91,7 @@ it.each<[ServiceSetup, string[] | undefined]>([
   [{ movable: true }, undefined],
   [{ mode: 'global' }, undefined],
 ])('a task of %j is told which of its volumes must exist', async (service, externalMounts) => {
-  const bed = await withService({ ...service, externalMounts: ['/data'] });
+  const bed = await withService({ ...service, mounts: VOLUME, externalMounts: ['/data'] });
   expect(bed.live('web').map((task) => task.externalMounts)[0]).toEqual(externalMounts);
   expect(bed.running('web')).toContain('v1');
 });

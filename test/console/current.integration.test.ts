@@ -257,7 +257,9 @@ describe('a node group', () => {
 
   it('has a legend that follows the theme', async () => {
     const page = await open('groups?group=game');
-    await shows(page, 'Target');
+    // The legend gets another entry once the page has the timetable.
+    await showsRefreshed(page, 'scheduled change');
+    await expect.poll(() => page.locator('.u-legend').first().innerText()).toContain('Scheduled');
     const markers = () =>
       page.evaluate(`[...document.querySelectorAll('.u-marker')].map((one) => getComputedStyle(one).borderColor)`);
     const light = await markers();

@@ -40,6 +40,13 @@ export function localVolume(node: string): Volume {
   return { source: { local: { path: '/mnt/data' } }, label: ['kubernetes.io/hostname', node] };
 }
 
+export const RACK = 'example.com/rack';
+
+/** A volume on the storage of a rack, which only the nodes with that label can reach. */
+export function rackVolume(rack: string): Volume {
+  return { source: { nfs: { server: `${rack}.example.com`, path: '/data' } }, label: [RACK, rack] };
+}
+
 /** A StatefulSet of one pod, and its volume. */
 export function database(fullName: string, cpu: string, { source, label: [key, value] }: Volume): object[] {
   const [namespace, name = ''] = fullName.split('/');

@@ -115,5 +115,6 @@ test('a buffer goes on after a mistake that the server cannot see, and its statu
   const methods: string[] = [];
   pool.meanwhile = ({ method }) => methods.push(method);
   await pool.ticks(1);
-  expect(methods).toEqual(['GET', 'GET', 'GET', 'GET']);
+  // It lists the objects, nodes, pods, game servers and volumes, and writes nothing.
+  expect(methods).toEqual(['GET', 'GET', 'GET', 'GET', 'GET']);
 });

@@ -259,7 +259,7 @@ describe('a node group', () => {
     const page = await open('groups?group=game');
     // The legend gets another entry once the page has the timetable.
     await showsRefreshed(page, 'scheduled change');
-    await expect.poll(() => page.locator('.u-legend').first().innerText()).toContain('Scheduled');
+    await expect.poll(() => page.locator('.u-legend').first().textContent()).toContain('Scheduled');
     const markers = () =>
       page.evaluate(`[...document.querySelectorAll('.u-marker')].map((one) => getComputedStyle(one).borderColor)`);
     const light = await markers();

@@ -1,5 +1,6 @@
 import { type DrainNote, type GroupNote, groupNoteText } from '../../client/answers/groups/group-notes.ts';
-import type { PoolView, TimedChange } from '../../client/answers/groups/group-view.ts';
+import { nextChangeOf } from '../../client/answers/groups/group-summary.ts';
+import type { PoolView } from '../../client/answers/groups/group-view.ts';
 import { describeTarget } from '../../model/group-target.ts';
 import type { Action } from '../../node-scaler/state/actions.ts';
 import { mentionsBlockedDrain } from '../../node-scaler/state/condition-texts.ts';
@@ -13,7 +14,8 @@ const HEAD = ['object', 'provider', 'target', 'active', 'pending', 'draining', '
 
 /** The pools of a cluster as a table, followed by the notes of each. */
 export function poolsText(pools: readonly PoolView[]): string {
-  const rows = pools.map(({ object, status, state, nextChange }): (Cell | NumberText)[] => {
+  const rows = pools.map((pool): (Cell | NumberText)[] => {
+    const { object, status, state } = pool;
     const { provider, effectiveTarget, nodes, targetSource } = status ?? {};
     const source = targetSource === undefined || targetSource === 'base' ? '' : ` (${targetSource})`;
     return [
@@ -22,7 +24,7 @@ export function poolsText(pools: readonly PoolView[]): string {
       effectiveTarget === undefined ? '-' : { number: `${describeTarget(effectiveTarget, provider?.name)}${source}` },
       ...[nodes?.active, nodes?.pending, nodes?.draining, nodes?.held].map((value) => value ?? '-'),
       state,
-      nextText(status, nextChange),
+      nextText(pool),
     ];
   });
   const lines = pools.flatMap((pool) =>
@@ -63,16 +65,11 @@ function limitsText({ name, min, max, desired }: NonNullable<Status['provider']>
   return min === undefined || max === undefined ? name : `${name}, group of ${desired ?? '?'} (${min} to ${max})`;
 }
 
-/** Without `change` the spec is invalid, and only the status knows the last valid one. */
-function nextText(status: Status | undefined, change: TimedChange | undefined): string {
-  const shown = (replicas: number, max?: number): string => describeTarget(replicas, status?.provider?.name, max);
-  if (change) {
-    const { replicas, maxReplicas, at, timezone } = change;
-    return `${shown(replicas, maxReplicas)} at ${localTime(Date.parse(at), timezone)}`;
-  }
-  const next = status?.nextTransition;
-  const at = new Date(next?.at ?? Number.NaN).getTime();
-  return next === undefined || Number.isNaN(at) ? '-' : `${shown(next.target.replicas)} at ${localTime(at, 'UTC')}`;
+function nextText(view: PoolView): string {
+  const next = nextChangeOf(view);
+  if (!next) return '-';
+  const { target, maxReplicas, at, timezone = 'UTC' } = next;
+  return `${describeTarget(target, view.status?.provider?.name, maxReplicas)} at ${localTime(at, timezone)}`;
 }
 
 /** An action of a tick as a line of text. */

@@ -1,4 +1,5 @@
 import { boundDataOn } from '../../agent-groups/load.ts';
+import type { AgentNode } from '../../agent-groups/ports.ts';
 import type { PoolName, ServiceId } from '../../ids.ts';
 import { AGENT_GROUP_LABELS } from '../../model/agent-group.ts';
 import { isPinnedByVolume, localDataPaths } from '../../scheduler/placement/demand.ts';
@@ -31,6 +32,7 @@ async function bindDataWarnings(
   const groups = (await storedGroupsIn(connection, pool)).map(({ declared }) => declared);
   if (groups.length === 0) return [];
   const warnings: string[] = [];
+  let nodes: readonly AgentNode[] | undefined;
   for (const serviceId of serviceIds) {
     const definition = await readDefinition(connection, { pool, serviceId });
     if (!definition) continue;
@@ -39,7 +41,8 @@ async function bindDataWarnings(
     if (!template || isPinnedByVolume(definition, template)) continue;
     if (localDataPaths(definition, template).length === 0) continue;
     const work = { definitions: [definition], templates: new Map([[definition.template, template]]) };
-    for (const node of await agentTables(connection).readNodes(pool)) {
+    nodes ??= await agentTables(connection).readNodes(pool);
+    for (const node of nodes) {
       const group = groups.find(({ name }) => name === node.labels[AGENT_GROUP_LABELS.group]);
       const data = group && boundDataOn(node, work, group);
       if (!data) continue;

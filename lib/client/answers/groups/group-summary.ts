@@ -39,7 +39,7 @@ function aheadOf(timeline: PoolTimetable['course']): GroupSummary['ahead'] {
 }
 
 /** Without a change by its spec, only the group's status knows what the last valid spec does next. */
-function nextChangeOf({ nextChange, status }: PoolView): GroupSummary['nextChange'] {
+export function nextChangeOf({ nextChange, status }: PoolView): GroupSummary['nextChange'] {
   if (nextChange) {
     const { at, replicas: target, maxReplicas = target, timezone } = nextChange;
     return { at: Date.parse(at) as EpochMs, target, ...(maxReplicas > target && { maxReplicas }), timezone };

@@ -33,7 +33,9 @@ const TESTS: Readonly<Record<string, string>> = {
   'lib/scheduler':
     'lib/scheduler/**/*.test.ts test/scheduler/!(*histories*|linear*|round-ahead*|*.integration).test.ts',
   'lib/agent-groups': 'lib/agent-groups/*.test.ts test/agent-groups/!(*histories*|*.database|*.integration).test.ts',
-  'lib/agent/decide.ts': 'lib/agent/{decide,supervisor}.test.ts',
+  'lib/agent/decide.ts': 'lib/agent/{decide,supervisor,takeover,uptime}.test.ts',
+  'lib/agent/takeover.ts': 'lib/agent/takeover.test.ts',
+  'lib/agent/drivers/kept-volumes.ts': 'lib/agent/drivers/kept-volumes.test.ts',
   'lib/compose': 'lib/compose/*.test.ts',
 };
 /** The tests of the scheduler and of agent groups each cover most of the code, which would take Vitest many hours. */

@@ -3,13 +3,13 @@ import type { Definition } from '../../model/definition.ts';
 import type { Template } from '../../model/template.ts';
 import { isGlobal } from '../placement/demand.ts';
 import type { PlacementRequest } from '../placement/placer.ts';
-import { MAX_FAILED_NODES } from './restart.ts';
+import { isSearchingForVolume, MAX_FAILED_NODES } from './restart.ts';
 import { neighboursOf, type Round, type Slot } from './round.ts';
 
 /**
  * Only its agent knows whether a node has an `external` volume, so a slot tries one node after the other. The placer chooses
- * the first ones, and their rejections are no failures (`isSearchingForVolume`). A slot remembers only so many, so it takes any
- * further nodes in the order of their ids.
+ * the first ones, and their rejections are no failures (`isSearchingForVolume`). Once a node has rejected the slot twice, or the
+ * slot can remember no more of them, it takes the nodes in the order of their ids. The placer would keep choosing the emptiest.
  */
 
 /** False for a global or `movable` service, which expects an empty volume on each new node. */
@@ -27,7 +27,8 @@ export function externalMountsOf(definition: Definition, { mounts }: Template): 
 /** The node that follows the one which has rejected the slot's last task. Undefined if the placer chooses, or no node fits. */
 export function nextNodeToTry(round: Round, { tasks }: Slot, request: PlacementRequest): NodeId | undefined {
   const last = tasks.at(-1);
-  if (last?.state !== 'rejected' || (last.failedOn?.length ?? 0) < MAX_FAILED_NODES - 1) return undefined;
+  if (last?.state !== 'rejected') return undefined;
+  if (isSearchingForVolume(last) && (last.failedOn?.length ?? 0) < MAX_FAILED_NODES - 1) return undefined;
   if (request.pin !== undefined || !externalMountsOf(round.definition, request.template)) return undefined;
   const { unheard } = neighboursOf(round);
   const ids = [...round.nodes.keys()].filter((id) => !unheard.has(id)).sort();

@@ -1,6 +1,7 @@
 import type { NodeId } from '../../ids.ts';
 import type { Definition } from '../../model/definition.ts';
 import type { Template } from '../../model/template.ts';
+import { lacksVolumeText, type VolumeCopies } from '../../model/volume-copies.ts';
 import { isGlobal } from '../placement/demand.ts';
 import type { PlacementRequest } from '../placement/placer.ts';
 import { isSearchingForVolume, MAX_FAILED_NODES } from './restart.ts';
@@ -22,6 +23,18 @@ export function externalMountsOf(definition: Definition, { mounts }: Template): 
   const paths = needsExternalVolume(definition) ? definition.externalMounts : undefined;
   const mounted = paths?.filter((path) => mounts.some(({ type, target }) => type === 'volume' && target === path));
   return mounted?.length ? mounted : undefined;
+}
+
+/**
+ * Drops the claims of each service that is about to try a node which lacks an external volume that it shares with the slot. The
+ * two would follow each other back there. Any other claim can still become a copy, and to ignore it would split a shared volume.
+ */
+export function withoutFutileClaims(volumes: readonly VolumeCopies[], { tasks }: Slot): VolumeCopies[] {
+  const lacks = (node: NodeId, volume: string): boolean =>
+    tasks.some(({ nodeId, message }) => nodeId === node && message?.startsWith(lacksVolumeText(volume)));
+  const futile = volumes.flatMap(({ name, claims }) => claims.filter(({ nodeId }) => lacks(nodeId, name)));
+  const services = new Set(futile.map(({ serviceId }) => serviceId));
+  return volumes.map((one) => ({ ...one, claims: one.claims.filter(({ serviceId }) => !services.has(serviceId)) }));
 }
 
 /** The node that follows the one which has rejected the slot's last task. Undefined if the placer chooses, or no node fits. */

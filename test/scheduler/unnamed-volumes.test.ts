@@ -72,6 +72,15 @@ describe('an only replica with unnamed volumes', () => {
     expect((await bed.run(300)).running('web')).toEqual(['v1']);
   });
 
+  it('may leave them for the update that follows its crashes', async () => {
+    const bed = await withService({ image: 'db' });
+    const [first] = bed.live('web');
+    cannotStart(bed, ({ nodeId }) => nodeId === first?.nodeId);
+    bed.report(first, 'failed');
+    (await bed.run(60)).define('web', { mounts: [{ type: 'volume', target: '/cache' }] });
+    expect([(await tick(bed, 120, 5)).running('web'), nodesTried(bed).length]).toEqual([['db'], 2]);
+  });
+
   it('starts from its image after an update', async () => {
     const bed = await withService({ image: 'db' });
     bed.define('web', { image: 'v2' });
@@ -94,4 +103,11 @@ it.each<[ServiceSetup, string[] | undefined]>([
   const bed = await withService({ ...service, mounts: VOLUME, externalMounts: ['/data'] });
   expect(bed.live('web').map((task) => task.externalMounts)[0]).toEqual(externalMounts);
   expect(bed.running('web')).toContain('v1');
+});
+
+it('a job with unnamed volumes leaves a node on which it keeps failing', async () => {
+  const bed = new Bed({ nodes: 2 });
+  crashAfter(bed, 5, ({ nodeId }) => nodeId === nodesTried(bed)[0]);
+  bed.define('web', { mode: 'replicated-job', mounts: [{ type: 'volume', target: '/data' }] });
+  expect(nodesTried(await tick(bed, 120, 5))).toHaveLength(2);
 });

@@ -1,12 +1,11 @@
 import { describe, expect, it } from 'vitest';
 import type { Definition } from '../../model/definition.ts';
 import { templateSchema } from '../../model/template.ts';
-import { lacksVolumesText, unknownVolume, type VolumeCopies } from '../../model/volume-copies.ts';
 import type { PlacementRequest } from '../placement/placer.ts';
 import { isSearchingForVolume } from './restart.ts';
 import type { Round, Slot } from './round.ts';
 import type { SlotTask } from './slot-view.ts';
-import { externalMountsOf, nextNodeToTry, searchDelayOf, withoutFutileClaims } from './volume-search.ts';
+import { externalMountsOf, nextNodeToTry, searchDelayOf } from './volume-search.ts';
 
 const externalMounts = ['/data'];
 const definition = { externalMounts, mode: 'replicated', restart: { delaySeconds: 5 } } as Definition;
@@ -75,30 +74,4 @@ describe('the next node to try', () => {
 
 it('a search backs off when it has failed as often as the pool has nodes', () => {
   expect([3, 4].map((failures) => searchDelayOf(roundWith(), failures, 40))).toEqual([5, 40]);
-});
-
-describe('the claims of a service that shares the volumes `data` and `files` with a slot', () => {
-  const claimed = (name: string, ...services: string[]) =>
-    ({ ...unknownVolume(name), claims: services.map((serviceId) => ({ serviceId, nodeId: 'n1' })) }) as VolumeCopies;
-  const volumes = [claimed('data', 'backup'), claimed('files', 'backup', 'web')];
-  const ALL = ['backup', 'backup', 'web'];
-
-  const lacking = (...names: string[]) => ({ message: `${lacksVolumesText(names)} create it` });
-  const onN1 = rejectedOn('n1', [], lacking('data'));
-
-  it.each<[string, SlotTask[], string[]]>([
-    ['are dropped if their node lacks `data`, unlike those of others', [onN1], ['web']],
-    ['are dropped if it lacks a further volume', [rejectedOn('n1', [], lacking('logs', 'data'))], ['web']],
-    ['are dropped while a node is left to try', [onN1, rejectedOn('n3', ['n1', 'n2'])], ['web']],
-    ['stay once the last node has been tried', [onN1, rejectedOn('n4', ['n1', 'n2', 'n3'])], ALL],
-    ['stay once a node has been tried twice', [onN1, rejectedOn('n2', ['n1', 'n2'])], ALL],
-    ['are then dropped for the newest answer', [onN1, onN1, rejectedOn('n1', ['n1'], lacking('data'))], ['web']],
-    ['stay if another node lacks it', [rejectedOn('n2', [], lacking('data'))], ALL],
-    ['stay if their node lacks another volume', [rejectedOn('n1', [], lacking('data2'))], ALL],
-    ['stay if their node has another reason', [rejectedOn('n1', [], { message: 'data: no such image' })], ALL],
-    ['stay if the slot has had no task', [], ALL],
-  ])('%s', (_what, tasks, left) => {
-    const claims = withoutFutileClaims(roundWith(), slotOf(...tasks), volumes).flatMap((volume) => volume.claims);
-    expect(claims.map(({ serviceId }) => serviceId)).toEqual(left);
-  });
 });

@@ -1,18 +1,24 @@
 import type { NodeId } from '../../ids.ts';
 import type { Definition } from '../../model/definition.ts';
 import type { Template } from '../../model/template.ts';
-import { lackedVolumesOf, type VolumeCopies } from '../../model/volume-copies.ts';
-import { isGlobal } from '../placement/demand.ts';
+import { LACKS_VOLUME, type VolumeCopies } from '../../model/volume-copies.ts';
+import { isGlobal, taskCountOn } from '../placement/demand.ts';
+import { claimedNodes } from '../placement/homes.ts';
 import type { PlacementRequest } from '../placement/placer.ts';
-import { isSearchingForVolume, MAX_FAILED_NODES } from './restart.ts';
-import { neighboursOf, type Round, type Slot } from './round.ts';
-import type { SlotTask } from './slot-view.ts';
+import { isSearchingForVolume, LONGEST_DELAY_SECONDS, MAX_FAILED_NODES } from './restart.ts';
+import { neighboursOf, type Round, type Slot, type SlotAction } from './round.ts';
 
 /**
  * Only its agent knows whether a node has an `external` volume, so a slot tries one node after the other. The placer chooses
  * the first ones, and their rejections are no failures (`isSearchingForVolume`). Once a node has rejected the slot twice, or the
  * slot can remember no more of them, it takes the nodes in the order of their ids. The placer would keep choosing the emptiest.
  */
+
+/** How long another service's task may take to start or be rejected, apart from its back-off. */
+const TRY_MS = 60_000;
+const SHORTEST_POLL_MS = 2_000;
+/** A poll is due after this share of the time that the slot has waited. */
+const POLL_SHARE = 0.1;
 
 /** False for a global or `movable` service, which expects an empty volume on each new node. */
 export function needsExternalVolume({ externalMounts, movable, mode }: Definition): boolean {
@@ -27,35 +33,43 @@ export function externalMountsOf(definition: Definition, { mounts }: Template): 
 }
 
 /**
- * Drops the claims of each service that is about to try a node which lacks an external volume that it shares with the slot. The
- * two would follow each other back there. Any other claim can still become a copy, and to ignore it would split a shared volume.
+ * The nodes that other services are trying with the slot's volumes. Services that share a volume search together, however often
+ * they fail, or each could end up with a copy of its own. Undefined unless a node has just said that it lacks an external volume.
  */
-export function withoutFutileClaims({ nodes }: Round, { tasks }: Slot, volumes: VolumeCopies[]): VolumeCopies[] {
+export function claimsDuringSearch(round: Round, { tasks }: Slot, volumes: VolumeCopies[]): NodeId[] | undefined {
+  const { definition, nodes, now } = round;
   const last = tasks.at(-1);
-  const hasNodesLeft = last && isSearchingForVolume(last) && nodesTriedBefore(last) + 1 < nodes.size;
-  // Once every node has been tried, the user may create the volume at any time, so only the newest answer counts.
-  const answers = hasNodesLeft ? tasks : tasks.slice(-1);
-  const lacks = (node: NodeId, volume: string): boolean =>
-    answers.some(({ nodeId, message }) => nodeId === node && lackedVolumesOf(message).includes(volume));
-  const futile = volumes.flatMap(({ name, claims }) => claims.filter(({ nodeId }) => lacks(nodeId, name)));
-  const services = new Set(futile.map(({ serviceId }) => serviceId));
-  return volumes.map((one) => ({ ...one, claims: one.claims.filter(({ serviceId }) => !services.has(serviceId)) }));
+  if (!last?.message?.startsWith(LACKS_VOLUME)) return undefined;
+  // A service that has given up can leave a claim behind, on a node where its earlier release still runs.
+  const since = now - TRY_MS - (isSearchingForVolume(last) ? 0 : LONGEST_DELAY_SECONDS * 1000);
+  const tried = nodes.get(last.nodeId);
+  const isOpen = ({ nodeId, serviceId, at }: VolumeCopies['claims'][number]): boolean =>
+    at > since && (nodeId !== tried?.nodeId || taskCountOn(tried, serviceId) > 0);
+  const open = volumes.map((volume) => ({ ...volume, claims: volume.claims.filter(isOpen) }));
+  return claimedNodes(open, definition.serviceId, nodes, now);
+}
+
+/**
+ * Waits while another service still tries the node that has rejected the slot. It may start there, and the slot must then join it.
+ * If both went back there instead, neither would ever leave. The last one to be rejected chooses the next node.
+ */
+export function waitForSharers(round: Round, slot: Slot, volumes: VolumeCopies[]): SlotAction | undefined {
+  const last = slot.tasks.at(-1);
+  if (!last || !claimsDuringSearch(round, slot, volumes)?.includes(last.nodeId)) return undefined;
+  // The end of another service's task triggers no check of this slot.
+  return { recheckAt: round.now + Math.max((round.now - last.appliedAt) * POLL_SHARE, SHORTEST_POLL_MS) };
 }
 
 /** The node that follows the one which has rejected the slot's last task. Undefined if the placer chooses, or no node fits. */
 export function nextNodeToTry(round: Round, { tasks }: Slot, request: PlacementRequest): NodeId | undefined {
   const last = tasks.at(-1);
   if (last?.state !== 'rejected') return undefined;
-  if (isSearchingForVolume(last) && nodesTriedBefore(last) < MAX_FAILED_NODES - 1) return undefined;
+  if (isSearchingForVolume(last) && (last.failedOn?.length ?? 0) < MAX_FAILED_NODES - 1) return undefined;
   if (request.pin !== undefined || !externalMountsOf(round.definition, request.template)) return undefined;
   const { unheard } = neighboursOf(round);
   const ids = [...round.nodes.keys()].filter((id) => !unheard.has(id)).sort();
   const inTurn = [...ids.filter((id) => id > last.nodeId), ...ids.filter((id) => id <= last.nodeId)];
   return inTurn.find((pin) => round.placer.choose({ ...request, pin }) !== undefined);
-}
-
-function nodesTriedBefore({ failedOn }: SlotTask): number {
-  return failedOn?.length ?? 0;
 }
 
 /** A search backs off only when it has tried as many nodes as the pool has. */

@@ -2,10 +2,10 @@ import type { NodeId } from '../../ids.ts';
 import type { Definition } from '../../model/definition.ts';
 import type { Template } from '../../model/template.ts';
 import { LACKS_VOLUME, type VolumeCopies } from '../../model/volume-copies.ts';
-import { isGlobal, taskCountOn } from '../placement/demand.ts';
+import { hasTaskOn, isGlobal } from '../placement/demand.ts';
 import { claimedNodes } from '../placement/homes.ts';
 import type { PlacementRequest } from '../placement/placer.ts';
-import { isSearchingForVolume, LONGEST_DELAY_SECONDS, MAX_FAILED_NODES } from './restart.ts';
+import { isSearchingForVolume, MAX_FAILED_NODES } from './restart.ts';
 import { neighboursOf, type Round, type Slot, type SlotAction } from './round.ts';
 
 /**
@@ -14,9 +14,10 @@ import { neighboursOf, type Round, type Slot, type SlotAction } from './round.ts
  * slot can remember no more of them, it takes the nodes in the order of their ids. The placer would keep choosing the emptiest.
  */
 
-/** How long another service's task may take to start or be rejected, apart from its back-off. */
-const TRY_MS = 60_000;
+/** How long a claim counts without its task, whose plan may be in flight. Each node of a search can take that much longer. */
+const IN_FLIGHT_MS = 5_000;
 const SHORTEST_POLL_MS = 2_000;
+const LONGEST_POLL_MS = 60_000;
 /** A poll is due after this share of the time that the slot has waited. */
 const POLL_SHARE = 0.1;
 
@@ -38,13 +39,11 @@ export function externalMountsOf(definition: Definition, { mounts }: Template): 
  */
 export function claimsDuringSearch(round: Round, { tasks }: Slot, volumes: VolumeCopies[]): NodeId[] | undefined {
   const { definition, nodes, now } = round;
-  const last = tasks.at(-1);
-  if (!last?.message?.startsWith(LACKS_VOLUME)) return undefined;
-  // A service that has given up can leave a claim behind, on a node where its earlier release still runs.
-  const since = now - TRY_MS - (isSearchingForVolume(last) ? 0 : LONGEST_DELAY_SECONDS * 1000);
-  const tried = nodes.get(last.nodeId);
-  const isOpen = ({ nodeId, serviceId, at }: VolumeCopies['claims'][number]): boolean =>
-    at > since && (nodeId !== tried?.nodeId || taskCountOn(tried, serviceId) > 0);
+  if (!tasks.at(-1)?.message?.startsWith(LACKS_VOLUME)) return undefined;
+  const isOpen = ({ nodeId, serviceId, at, holder = '' }: VolumeCopies['claims'][number]): boolean => {
+    const node = nodes.get(nodeId);
+    return now < at + IN_FLIGHT_MS || (node !== undefined && hasTaskOn(node, serviceId, holder));
+  };
   const open = volumes.map((volume) => ({ ...volume, claims: volume.claims.filter(isOpen) }));
   return claimedNodes(open, definition.serviceId, nodes, now);
 }
@@ -57,7 +56,8 @@ export function waitForSharers(round: Round, slot: Slot, volumes: VolumeCopies[]
   const last = slot.tasks.at(-1);
   if (!last || !claimsDuringSearch(round, slot, volumes)?.includes(last.nodeId)) return undefined;
   // The end of another service's task triggers no check of this slot.
-  return { recheckAt: round.now + Math.max((round.now - last.appliedAt) * POLL_SHARE, SHORTEST_POLL_MS) };
+  const pollMs = Math.max((round.now - last.appliedAt) * POLL_SHARE, SHORTEST_POLL_MS);
+  return { recheckAt: round.now + Math.min(pollMs, LONGEST_POLL_MS) };
 }
 
 /** The node that follows the one which has rejected the slot's last task. Undefined if the placer chooses, or no node fits. */

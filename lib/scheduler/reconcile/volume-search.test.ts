@@ -109,6 +109,15 @@ describe('a slot that n1 has rejected for lack of a volume', () => {
     expect(waitForSharers(round, rejected(0), volumes) !== undefined).toBe(waits);
   });
 
+  it.each<[string, string[], number, boolean]>([
+    ['waits for a task on a node that it has tried before', ['n2'], 59_999, true],
+    ['follows it there after a minute', ['n2'], 60_000, false],
+    ['follows it there at once if it is failing already', ['n2', 'n1'], 0, false],
+  ])('%s', (_what, before, agoMs, waits) => {
+    const slot = slotOf(rejectedOn('n1', before, { message: LACKS_VOLUME, appliedAt: NOW - agoMs }));
+    expect(waitForSharers(round, slot, claimed('n2', 0)) !== undefined).toBe(waits);
+  });
+
   it('polls less often the longer it waits', () => {
     const polls = [0, 100_000, 900_000].map((agoMs) => waitForSharers(round, rejected(agoMs), claimed('n1', 0)));
     expect(polls).toEqual([2_000, 10_000, 60_000].map((ms) => ({ recheckAt: NOW + ms })));

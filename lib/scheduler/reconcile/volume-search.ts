@@ -16,6 +16,8 @@ import { neighboursOf, type Round, type Slot, type SlotAction } from './round.ts
 
 /** How long a claim counts without its task, whose plan may be in flight. Each node of a search can take that much longer. */
 const IN_FLIGHT_MS = 5_000;
+/** A search that waits longer for a service with the same volume is failing, because that service may never leave its node. */
+export const LONGEST_SEARCH_PAUSE_MS = 60_000;
 const SHORTEST_POLL_MS = 2_000;
 const LONGEST_POLL_MS = 60_000;
 /** A poll is due after this share of the time that the slot has waited. */
@@ -54,7 +56,12 @@ export function claimsDuringSearch(round: Round, { tasks }: Slot, volumes: Volum
  */
 export function waitForSharers(round: Round, slot: Slot, volumes: VolumeCopies[]): SlotAction | undefined {
   const last = slot.tasks.at(-1);
-  if (!last || !claimsDuringSearch(round, slot, volumes)?.includes(last.nodeId)) return undefined;
+  if (!last) return undefined;
+  // A service that has joined later may try a node that this slot has tried. A second rejection there would count as a failure.
+  const avoidsRepeat = isSearchingForVolume(last) && round.now < last.appliedAt + LONGEST_SEARCH_PAUSE_MS;
+  const tried = avoidsRepeat ? [last, ...(last.failedOn ?? [])] : [last];
+  const claims = claimsDuringSearch(round, slot, volumes);
+  if (!tried.some(({ nodeId }) => claims?.includes(nodeId))) return undefined;
   // The end of another service's task triggers no check of this slot.
   const pollMs = Math.max((round.now - last.appliedAt) * POLL_SHARE, SHORTEST_POLL_MS);
   return { recheckAt: round.now + Math.min(pollMs, LONGEST_POLL_MS) };

@@ -5,6 +5,7 @@ import type { Definition } from '../../model/definition.ts';
 import { templateSchema } from '../../model/template.ts';
 import { LACKS_VOLUME, unknownVolume, type VolumeCopies } from '../../model/volume-copies.ts';
 import { markerVolumeOf } from '../placement/demand.ts';
+import { claimedNodes } from '../placement/homes.ts';
 import type { PlacementRequest } from '../placement/placer.ts';
 import { isSearchingForVolume } from './restart.ts';
 import type { Round, Slot } from './round.ts';
@@ -126,4 +127,11 @@ describe('a slot that n1 has rejected for lack of a volume', () => {
   it('is the only one that waits', () => {
     expect(waitForSharers(round, rejected(0, 'no such image'), claimed('n1', 0))).toBeUndefined();
   });
+});
+
+it('a service that joins a search follows the newest claim', () => {
+  const claims = ['n1', 'n3', 'n2'].map((nodeId, at) => ({ nodeId, serviceId: `on-${nodeId}`, at: [1, 3, 2][at] }));
+  const nodes = new Map(claims.map(({ nodeId }) => [nodeId, { sharers: new Map() }])) as unknown as Round['nodes'];
+  const volumes = [{ ...unknownVolume('data'), claims }] as VolumeCopies[];
+  expect(claimedNodes(volumes, 'db' as ServiceId, nodes, 4)).toEqual(['n3', 'n2', 'n1']);
 });

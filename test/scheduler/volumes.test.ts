@@ -134,6 +134,20 @@ describe('another service', () => {
     expect((await bed.run()).where('backup')).toEqual(bed.where('db'));
   });
 
+  it.each<[string, ServiceSetup]>([
+    ['has left it after failures', { image: 'typo' }],
+    ['is movable', { movable: true }],
+  ])('meets the first during its pull, although a second one %s', async (_, second) => {
+    const bed = new Bed({ nodes: 3 });
+    bed.agent = () => undefined;
+    cannotStart(bed, (task) => bed.imageOf(task) === 'typo');
+    bed.define('db', { mounts: VOLUME });
+    (await bed.run(1)).define('cron', { mounts: VOLUME, ...second });
+    expect((await bed.run(25)).where('cron')).not.toEqual(bed.where('db'));
+    bed.define('backup', { mounts: VOLUME });
+    expect((await bed.run(1)).where('backup')).toEqual(bed.where('db'));
+  });
+
   it('leaves a broken node with the first', async () => {
     const bed = new Bed({ nodes: 1 });
     cannotStart(bed, ({ nodeId }) => nodeId === 'n1');

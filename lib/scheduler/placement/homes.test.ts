@@ -22,8 +22,8 @@ it.each<[string, string, string, number, number, boolean]>([
 ])('a claim stands for other services %s', (_name, nodeId, status, ...[tasks, now, stands]) => {
   const sharers = new Map([[volumeKey(markerVolumeOf('db' as ServiceId)), new Set(Array(tasks).keys())]]);
   const nodes = new Map([[nodeId, { status, sharers }]]) as unknown as Nodes;
-  expect(claimedNodes([volume], 'backup' as ServiceId, nodes, now)).toEqual(stands ? ['n1'] : []);
-  expect(claimedNodes([volume], 'db' as ServiceId, nodes, now)).toEqual([]);
+  expect(claimedNodes(volume.claims, 'backup' as ServiceId, nodes, now)).toEqual(stands ? ['n1'] : []);
+  expect(claimedNodes(volume.claims, 'db' as ServiceId, nodes, now)).toEqual([]);
 });
 
 it('a service has one claim, its newest', () => {

@@ -5,12 +5,18 @@ import type { Definition } from '../../model/definition.ts';
 import { templateSchema } from '../../model/template.ts';
 import { LACKS_VOLUME, unknownVolume, type VolumeCopies } from '../../model/volume-copies.ts';
 import { markerVolumeOf } from '../placement/demand.ts';
-import { claimedNodes } from '../placement/homes.ts';
 import type { PlacementRequest } from '../placement/placer.ts';
 import { isSearchingForVolume } from './restart.ts';
 import type { Round, Slot } from './round.ts';
 import type { SlotTask } from './slot-view.ts';
-import { claimsDuringSearch, externalMountsOf, nextNodeToTry, searchDelayOf, waitForSharers } from './volume-search.ts';
+import {
+  claimsDuringSearch,
+  claimsToFollow,
+  externalMountsOf,
+  nextNodeToTry,
+  searchDelayOf,
+  waitForSharers,
+} from './volume-search.ts';
 
 const externalMounts = ['/data'];
 const definition = { externalMounts, mode: 'replicated', restart: { delaySeconds: 5 } } as Definition;
@@ -129,9 +135,11 @@ describe('a slot that n1 has rejected for lack of a volume', () => {
   });
 });
 
-it('a service that joins a search follows the newest claim', () => {
+it.each<[string, Partial<Definition>, string[]]>([
+  ['the newest claim if it needs an external volume', {}, ['n3', 'n2', 'n1']],
+  ['the first claim otherwise', { externalMounts: undefined }, ['n1', 'n3', 'n2']],
+])('a service follows %s', (_what, more, expected) => {
   const claims = ['n1', 'n3', 'n2'].map((nodeId, at) => ({ nodeId, serviceId: `on-${nodeId}`, at: [1, 3, 2][at] }));
-  const nodes = new Map(claims.map(({ nodeId }) => [nodeId, { sharers: new Map() }])) as unknown as Round['nodes'];
   const volumes = [{ ...unknownVolume('data'), claims }] as VolumeCopies[];
-  expect(claimedNodes(volumes, 'db' as ServiceId, nodes, 4)).toEqual(['n3', 'n2', 'n1']);
+  expect(claimsToFollow({ ...definition, ...more }, volumes).map(({ nodeId }) => nodeId)).toEqual(expected);
 });

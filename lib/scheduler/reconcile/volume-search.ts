@@ -36,6 +36,15 @@ export function externalMountsOf(definition: Definition, { mounts }: Template): 
 }
 
 /**
+ * The claims on a service's volumes, in the order in which it follows them. The first one to claim a volume usually creates it.
+ * In a search, the newest claim comes first, because the service of an older one may have been rejected, and will follow it too.
+ */
+export function claimsToFollow(definition: Definition, volumes: readonly VolumeCopies[]): VolumeCopies['claims'] {
+  const claims = volumes.flatMap((volume) => volume.claims);
+  return needsExternalVolume(definition) ? claims.sort((a, b) => b.at - a.at) : claims;
+}
+
+/**
  * The nodes that other services are trying with the slot's volumes. Services that share a volume search together, however often
  * they fail, or each could end up with a copy of its own. Undefined unless a node has just said that it lacks an external volume.
  */
@@ -46,8 +55,7 @@ export function claimsDuringSearch(round: Round, { tasks }: Slot, volumes: Volum
     const node = nodes.get(nodeId);
     return now < at + IN_FLIGHT_MS || (node !== undefined && hasTaskOn(node, serviceId, holder));
   };
-  const open = volumes.map((volume) => ({ ...volume, claims: volume.claims.filter(isOpen) }));
-  return claimedNodes(open, definition.serviceId, nodes, now);
+  return claimedNodes(claimsToFollow(definition, volumes).filter(isOpen), definition.serviceId, nodes, now);
 }
 
 /**

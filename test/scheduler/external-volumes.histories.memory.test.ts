@@ -63,3 +63,15 @@ it(
   },
   USER_HISTORIES_MS,
 );
+
+it('a service that is applied just after the volume was created joins those that search for it', async () => {
+  const bed = await new Bed({ nodes: 3 }).run(10);
+  const createdAt = bed.now + 12_000;
+  rejectWhereMissing(bed, () => bed.now >= createdAt);
+  for (const [service, seconds] of Object.entries({ db: 3, cron: 9, backup: 120 })) {
+    bed.define(service, { mounts: VOLUME, externalMounts: ['/data'] });
+    for (let second = 0; second < seconds; second++) await bed.run(1);
+  }
+  expect(bed.where('db')).toHaveLength(1);
+  expect([bed.where('cron'), bed.where('backup')]).toEqual([bed.where('db'), bed.where('db')]);
+});

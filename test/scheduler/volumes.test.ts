@@ -134,17 +134,20 @@ describe('another service', () => {
     expect((await bed.run()).where('backup')).toEqual(bed.where('db'));
   });
 
-  it.each<[string, ServiceSetup]>([
-    ['has left it after failures', { image: 'typo' }],
-    ['is movable', { movable: true }],
-  ])('meets the first during its pull, although a second one %s', async (_, second) => {
+  const external = { externalMounts: ['/data'] };
+  it.each<[string, ServiceSetup, ServiceSetup]>([
+    ['has left it after failures', { image: 'typo' }, {}],
+    ['is movable', { movable: true }, {}],
+    ['has left it after failures, with an external volume', { image: 'typo' }, external],
+    ['is movable, with an external volume', { movable: true }, external],
+  ])('meets the first during its pull, although a second one %s', async (_, second, all) => {
     const bed = new Bed({ nodes: 3 });
     bed.agent = () => undefined;
     cannotStart(bed, (task) => bed.imageOf(task) === 'typo');
-    bed.define('db', { mounts: VOLUME });
-    (await bed.run(1)).define('cron', { mounts: VOLUME, ...second });
+    bed.define('db', { mounts: VOLUME, ...all });
+    (await bed.run(1)).define('cron', { mounts: VOLUME, ...all, ...second });
     expect((await bed.run(25)).where('cron')).not.toEqual(bed.where('db'));
-    bed.define('backup', { mounts: VOLUME });
+    bed.define('backup', { mounts: VOLUME, ...all });
     expect((await bed.run(1)).where('backup')).toEqual(bed.where('db'));
   });
 

@@ -136,10 +136,11 @@ describe('a slot that n1 has rejected for lack of a volume', () => {
 });
 
 it.each<[string, Partial<Definition>, string[]]>([
-  ['the newest claim if it needs an external volume', {}, ['n3', 'n2', 'n1']],
+  ['the newest of the claims that nobody tries if it needs an external volume', {}, ['n3', 'n2', 'n1']],
   ['the first claim otherwise', { externalMounts: undefined }, ['n1', 'n3', 'n2']],
 ])('a service follows %s', (_what, more, expected) => {
   const claims = ['n1', 'n3', 'n2'].map((nodeId, at) => ({ nodeId, serviceId: `on-${nodeId}`, at: [1, 3, 2][at] }));
   const volumes = [{ ...unknownVolume('data'), claims }] as VolumeCopies[];
-  expect(claimsToFollow({ ...definition, ...more }, volumes).map(({ nodeId }) => nodeId)).toEqual(expected);
+  const later = { definition: { ...definition, ...more }, nodes: new Map(), now: 60_000 } as unknown as Round;
+  expect(claimsToFollow(later, volumes).map(({ nodeId }) => nodeId)).toEqual(expected);
 });

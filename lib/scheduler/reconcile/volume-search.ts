@@ -35,13 +35,25 @@ export function externalMountsOf(definition: Definition, { mounts }: Template): 
   return mounted?.length ? mounted : undefined;
 }
 
+type Claim = VolumeCopies['claims'][number];
+
+const newestFirst = (a: Claim, b: Claim): number => b.at - a.at;
+
+/** Whether the service of a claim is still trying that node. */
+function isOpen({ nodes, now }: Round, { nodeId, serviceId, at, holder = '' }: Claim): boolean {
+  const node = nodes.get(nodeId);
+  return now < at + IN_FLIGHT_MS || (node !== undefined && hasTaskOn(node, serviceId, holder));
+}
+
 /**
  * The claims on a service's volumes, in the order in which it follows them. The first one to claim a volume usually creates it.
- * In a search, the newest claim comes first, because the service of an older one may have been rejected, and will follow it too.
+ * With an external volume, a service that no longer tries its node may have been rejected there, so its claim comes last.
  */
-export function claimsToFollow(definition: Definition, volumes: readonly VolumeCopies[]): VolumeCopies['claims'] {
+export function claimsToFollow(round: Round, volumes: readonly VolumeCopies[]): Claim[] {
   const claims = volumes.flatMap((volume) => volume.claims);
-  return needsExternalVolume(definition) ? claims.sort((a, b) => b.at - a.at) : claims;
+  if (!needsExternalVolume(round.definition)) return claims;
+  const open = claims.filter((claim) => isOpen(round, claim));
+  return [...open, ...claims.filter((claim) => !open.includes(claim)).sort(newestFirst)];
 }
 
 /**
@@ -51,11 +63,9 @@ export function claimsToFollow(definition: Definition, volumes: readonly VolumeC
 export function claimsDuringSearch(round: Round, { tasks }: Slot, volumes: VolumeCopies[]): NodeId[] | undefined {
   const { definition, nodes, now } = round;
   if (!tasks.at(-1)?.message?.startsWith(LACKS_VOLUME)) return undefined;
-  const isOpen = ({ nodeId, serviceId, at, holder = '' }: VolumeCopies['claims'][number]): boolean => {
-    const node = nodes.get(nodeId);
-    return now < at + IN_FLIGHT_MS || (node !== undefined && hasTaskOn(node, serviceId, holder));
-  };
-  return claimedNodes(claimsToFollow(definition, volumes).filter(isOpen), definition.serviceId, nodes, now);
+  const open = volumes.flatMap(({ claims }) => claims).filter((claim) => isOpen(round, claim));
+  // The service of an older claim may be rejected next, and will then follow the newest one too.
+  return claimedNodes(open.sort(newestFirst), definition.serviceId, nodes, now);
 }
 
 /**

@@ -1,4 +1,5 @@
 import type { TaskState } from '../../lib/model/task-states.ts';
+import { LACKS_VOLUME } from '../../lib/model/volume-copies.ts';
 import type { SlotTask } from '../../lib/scheduler/reconcile/slot-view.ts';
 import { Bed } from './bed.ts';
 import type { ServiceSetup, Setup } from './world.ts';
@@ -29,6 +30,16 @@ export function extremes(bed: Bed, measure: () => number): { least: number; most
 export function cannotStart(bed: Bed, test: (task: SlotTask) => boolean, state: TaskState = 'rejected'): void {
   const { agent } = bed;
   bed.agent = (task, usual) => (usual === 'running' && test(task) ? state : agent(task, usual));
+}
+
+/** The nodes of the tasks for which `test` holds reject them for lack of an external volume. */
+export function lacksVolumeFor(bed: Bed, test: (task: SlotTask) => boolean): void {
+  const { agent } = bed;
+  bed.agent = (task, usual) => {
+    if (usual !== 'running' || !test(task)) return agent(task, usual);
+    bed.report(task, 'rejected', `${LACKS_VOLUME} data`);
+    return 'rejected';
+  };
 }
 
 /** Tasks for which `test` holds end as `state` when they have run for `seconds`. It needs `tick`. */

@@ -26,7 +26,7 @@ const volumeAt = (target: string) => ({ type: 'volume', source: target.slice(1),
 const rejectedOn = (nodeId: string, before: string[], more: object = {}) =>
   ({
     state: 'rejected',
-    externalMounts,
+    message: `${LACKS_VOLUME} data`,
     nodeId,
     failedOn: before.map((one) => ({ nodeId: one })),
     ...more,
@@ -56,6 +56,7 @@ it.each<[string, SlotTask, boolean]>([
   ['the eighth node has rejected it', rejectedOn('n1', otherNodes(7)), true],
   ['the ninth has', rejectedOn('n1', otherNodes(8)), false],
   ['a node has rejected it again', rejectedOn('n1', ['n1', 'n2']), false],
+  ['its image is missing', rejectedOn('n1', [], { message: 'no such image' }), false],
   ['it has crashed', rejectedOn('n1', [], { state: 'failed' }), false],
 ])('the end of a task belongs to the free search, or not, if %s', (_what, task, isSearching) => {
   expect(isSearchingForVolume(task)).toBe(isSearching);
@@ -75,6 +76,12 @@ describe('the next node to try', () => {
     ['is the same if no other has room', againOn('n2'), { full: 'n1 n3 n4' }, 'n2'],
   ])('%s', (_what, last, pool, next) => {
     expect(nextNodeToTry(roundWith(pool), slotOf(last), request)).toBe(next);
+  });
+
+  it('follows a broken node by its id, but only in a search', () => {
+    const broken = rejectedOn('n2', ['n1'], { message: 'the volumes cannot be listed' });
+    expect(nextNodeToTry(roundWith(), slotOf(rejectedOn('n1', []), broken), request)).toBe('n3');
+    expect(nextNodeToTry(roundWith(), slotOf(broken), request)).toBeUndefined();
   });
 
   it('is left to the placer if a volume pins the slot', () => {

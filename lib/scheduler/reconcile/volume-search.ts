@@ -1,11 +1,11 @@
 import type { NodeId } from '../../ids.ts';
 import type { Definition } from '../../model/definition.ts';
 import type { Template } from '../../model/template.ts';
-import { LACKS_VOLUME, type VolumeCopies } from '../../model/volume-copies.ts';
+import type { VolumeCopies } from '../../model/volume-copies.ts';
 import { hasTaskOn, isGlobal } from '../placement/demand.ts';
 import { claimedNodes } from '../placement/homes.ts';
 import type { PlacementRequest } from '../placement/placer.ts';
-import { isSearchingForVolume, MAX_FAILED_NODES } from './restart.ts';
+import { isSearchingForVolume, lacksVolume, MAX_FAILED_NODES } from './restart.ts';
 import { neighboursOf, type Round, type Slot, type SlotAction } from './round.ts';
 
 /**
@@ -62,7 +62,7 @@ export function claimsToFollow(round: Round, volumes: readonly VolumeCopies[]): 
  */
 export function claimsDuringSearch(round: Round, { tasks }: Slot, volumes: VolumeCopies[]): NodeId[] | undefined {
   const { definition, nodes, now } = round;
-  if (!tasks.at(-1)?.message?.startsWith(LACKS_VOLUME)) return undefined;
+  if (!tasks.slice(-1).some(lacksVolume)) return undefined;
   const open = volumes.flatMap(({ claims }) => claims).filter((claim) => isOpen(round, claim));
   // The service of an older claim may be rejected next, and will then follow the newest one too.
   return claimedNodes(open.sort(newestFirst), definition.serviceId, nodes, now);
@@ -88,7 +88,8 @@ export function waitForSharers(round: Round, slot: Slot, volumes: VolumeCopies[]
 /** The node that follows the one which has rejected the slot's last task. Undefined if the placer chooses, or no node fits. */
 export function nextNodeToTry(round: Round, { tasks }: Slot, request: PlacementRequest): NodeId | undefined {
   const last = tasks.at(-1);
-  if (last?.state !== 'rejected') return undefined;
+  // A search also goes on past a node that is broken. Without a search, such a rejection is an ordinary failure.
+  if (last?.state !== 'rejected' || !tasks.some(lacksVolume)) return undefined;
   if (isSearchingForVolume(last) && (last.failedOn?.length ?? 0) < MAX_FAILED_NODES - 1) return undefined;
   if (request.pin !== undefined || !externalMountsOf(round.definition, request.template)) return undefined;
   const { unheard } = neighboursOf(round);

@@ -1,5 +1,14 @@
 import { describe, expect, it } from 'vitest';
-import { aGroup, aNode, aPool, aPoolNode, aPoolState, aSnapshot, aSpec } from '../../../test/beds/scaler-plain.ts';
+import {
+  aGroup,
+  aNode,
+  aPendingPod,
+  aPool,
+  aPoolNode,
+  aPoolState,
+  aSnapshot,
+  aSpec,
+} from '../../../test/beds/scaler-plain.ts';
 import type { PoolNode } from '../state/node-pool.ts';
 import type { Group, LocalData } from '../state/observation.ts';
 import { decideProtection, machinesToProtect } from './protection-rules.ts';
@@ -119,3 +128,18 @@ it('a drained machine with a recommendation stays protected until it has a repla
   const pool = aPool([aPoolNode('n1', { node, class: 'draining', ours: true }), aPoolNode('n2')]);
   expect(machinesToProtect(ofTwo(), new Set(), pool, 2)).toEqual(['i-1', 'i-2']);
 });
+
+it.each<[string, boolean, boolean[], string, boolean]>([
+  ['needs it, in an overfull zone', true, [], 'a', true],
+  ['has one pod with a volume, in an overfull zone', false, [false, true], 'a', true],
+  ['has no pod with a volume, in an overfull zone', false, [false], 'a', false],
+  ['has a pod with a volume, in even zones', false, [true], 'b', false],
+])(
+  'a machine whose recommendation Berth ignores keeps its protection, or not, if it %s',
+  (_, needsProtection, claims, secondZone, isProtected) => {
+    const plainPods = claims.map((hasClaim) => aPendingPod('db', { hasClaim }));
+    const pool = aPool([aPoolNode('n1', { ignoredRecommendation: { needsProtection }, plainPods }), aPoolNode('n2')]);
+    const zones = { enabled: ['a', 'b'], ofInstances: new Map(Object.entries({ 'i-1': 'a', 'i-2': secondZone })) };
+    expect(machinesToProtect(ofTwo({ zones }), new Set(), pool, 2).includes('i-1')).toBe(isProtected);
+  },
+);

@@ -136,9 +136,9 @@ describe('another service', () => {
 
   const external = { externalMounts: ['/data'] };
   it.each<[string, ServiceSetup, ServiceSetup]>([
-    ['has left it after failures', { image: 'typo' }, {}],
+    ['keeps failing', { image: 'typo' }, {}],
     ['is movable', { movable: true }, {}],
-    ['has left it after failures, with an external volume', { image: 'typo' }, external],
+    ['keeps failing, with an external volume', { image: 'typo' }, external],
     ['is movable, with an external volume', { movable: true }, external],
   ])('meets the first during its pull, although a second one %s', async (_, second, all) => {
     const bed = new Bed({ nodes: 3 });
@@ -146,8 +146,7 @@ describe('another service', () => {
     cannotStart(bed, (task) => bed.imageOf(task) === 'typo');
     bed.define('db', { mounts: VOLUME, ...all });
     (await bed.run(1)).define('cron', { mounts: VOLUME, ...all, ...second });
-    expect((await bed.run(25)).where('cron')).not.toEqual(bed.where('db'));
-    bed.define('backup', { mounts: VOLUME, ...all });
+    (await bed.run(25)).define('backup', { mounts: VOLUME, ...all });
     expect((await bed.run(1)).where('backup')).toEqual(bed.where('db'));
   });
 

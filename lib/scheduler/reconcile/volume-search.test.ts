@@ -1,22 +1,12 @@
 import { describe, expect, it } from 'vitest';
-import type { ServiceId } from '../../ids.ts';
-import { volumeKey } from '../../model/claims.ts';
 import type { Definition } from '../../model/definition.ts';
 import { templateSchema } from '../../model/template.ts';
-import { LACKS_VOLUME, unknownVolume, type VolumeCopies } from '../../model/volume-copies.ts';
-import { markerVolumeOf } from '../placement/demand.ts';
+import { LACKS_VOLUME } from '../../model/volume-copies.ts';
 import type { PlacementRequest } from '../placement/placer.ts';
 import { isSearchingForVolume } from './restart.ts';
 import type { Round, Slot } from './round.ts';
 import type { SlotTask } from './slot-view.ts';
-import {
-  claimsDuringSearch,
-  claimsToFollow,
-  externalMountsOf,
-  nextNodeToTry,
-  searchDelayOf,
-  waitForSharers,
-} from './volume-search.ts';
+import { externalMountsOf, nextNodeToTry, searchDelayOf } from './volume-search.ts';
 
 const externalMounts = ['/data'];
 const definition = { externalMounts, mode: 'replicated', restart: { delaySeconds: 5 } } as Definition;
@@ -84,6 +74,11 @@ describe('the next node to try', () => {
     expect(nextNodeToTry(roundWith(), slotOf(broken), request)).toBeUndefined();
   });
 
+  it('is left to the placer once a task has found the volume', () => {
+    const crashed = rejectedOn('n2', ['n1'], { state: 'failed' });
+    expect(nextNodeToTry(roundWith(), slotOf(rejectedOn('n1', []), crashed), request)).toBeUndefined();
+  });
+
   it('is left to the placer if a volume pins the slot', () => {
     const pinned = { ...request, pin: 'n1' } as PlacementRequest;
     expect(nextNodeToTry(roundWith(), slotOf(againOn('n1')), pinned)).toBeUndefined();
@@ -92,62 +87,4 @@ describe('the next node to try', () => {
 
 it('a search backs off when it has failed as often as the pool has nodes', () => {
   expect([3, 4].map((failures) => searchDelayOf(roundWith(), failures, 40))).toEqual([5, 40]);
-});
-
-describe('a slot that n1 has rejected for lack of a volume', () => {
-  const NOW = 1_000_000;
-  const sharers = new Map([[volumeKey(markerVolumeOf('backup' as ServiceId)), new Set(['present'])]]);
-  const nodes = new Map<string, object>([
-    ['n1', { sharers }],
-    ['n2', { sharers }],
-    ['empty', { sharers: new Map() }],
-  ]);
-  const round = { definition, nodes, now: NOW } as unknown as Round;
-  const rejected = (agoMs: number, message = `${LACKS_VOLUME} data`) =>
-    slotOf(rejectedOn('n3', []), rejectedOn('n2', []), rejectedOn('n1', [], { message, appliedAt: NOW - agoMs }));
-  const claimed = (nodeId: string, agoMs: number, holder?: string) =>
-    [
-      { ...unknownVolume('data'), claims: [{ nodeId, serviceId: 'backup', at: NOW - agoMs, holder }] },
-    ] as VolumeCopies[];
-
-  it.each<[string, VolumeCopies[], string[], boolean]>([
-    ['waits for a task that is still there, however long', claimed('n1', 900_000, 'present'), ['n1'], true],
-    ['waits for a plan that may be in flight', claimed('n1', 4_999, 'coming'), ['n1'], true],
-    ['does not wait for other tasks of that service', claimed('n1', 5_000, 'ended'), [], false],
-    ['does not wait for a claim that names no task', claimed('n1', 5_000), [], false],
-    ['follows a task to another node', claimed('n2', 900_000, 'present'), ['n2'], false],
-    ['does not follow one that has ended', claimed('empty', 5_000, 'ended'), [], false],
-    ['does not follow to a node that is gone', claimed('gone', 5_000, 'present'), [], false],
-  ])('%s', (_what, volumes, followed, waits) => {
-    expect(claimsDuringSearch(round, rejected(0), volumes)).toEqual(followed);
-    expect(waitForSharers(round, rejected(0), volumes) !== undefined).toBe(waits);
-  });
-
-  it.each<[string, string[], number, boolean]>([
-    ['waits for a task on a node that it has tried before', ['n2'], 59_999, true],
-    ['follows it there after a minute', ['n2'], 60_000, false],
-    ['follows it there at once if it is failing already', ['n2', 'n1'], 0, false],
-  ])('%s', (_what, before, agoMs, waits) => {
-    const slot = slotOf(rejectedOn('n1', before, { message: LACKS_VOLUME, appliedAt: NOW - agoMs }));
-    expect(waitForSharers(round, slot, claimed('n2', 0)) !== undefined).toBe(waits);
-  });
-
-  it('polls less often the longer it waits', () => {
-    const polls = [0, 100_000, 900_000].map((agoMs) => waitForSharers(round, rejected(agoMs), claimed('n1', 0)));
-    expect(polls).toEqual([2_000, 10_000, 60_000].map((ms) => ({ recheckAt: NOW + ms })));
-  });
-
-  it('is the only one that waits', () => {
-    expect(waitForSharers(round, rejected(0, 'no such image'), claimed('n1', 0))).toBeUndefined();
-  });
-});
-
-it.each<[string, Partial<Definition>, string[]]>([
-  ['the newest of the claims that nobody tries if it needs an external volume', {}, ['n3', 'n2', 'n1']],
-  ['the first claim otherwise', { externalMounts: undefined }, ['n1', 'n3', 'n2']],
-])('a service follows %s', (_what, more, expected) => {
-  const claims = ['n1', 'n3', 'n2'].map((nodeId, at) => ({ nodeId, serviceId: `on-${nodeId}`, at: [1, 3, 2][at] }));
-  const volumes = [{ ...unknownVolume('data'), claims }] as VolumeCopies[];
-  const later = { definition: { ...definition, ...more }, nodes: new Map(), now: 60_000 } as unknown as Round;
-  expect(claimsToFollow(later, volumes).map(({ nodeId }) => nodeId)).toEqual(expected);
 });

@@ -1,0 +1,97 @@
+import { describe, expect, it } from 'vitest';
+import type { ServiceId } from '../../ids.ts';
+import { volumeKey } from '../../model/claims.ts';
+import { LACKS_VOLUME, unknownVolume, type VolumeCopies } from '../../model/volume-copies.ts';
+import { markerVolumeOf } from '../placement/demand.ts';
+import { FRESH_START, type Restart } from './restart.ts';
+import type { Round, Slot } from './round.ts';
+import { nodeToJoin, waitForSharers } from './volume-claims.ts';
+
+const NOW = 1_000_000;
+const sharers = new Map([[volumeKey(markerVolumeOf('backup' as ServiceId)), new Set(['present'])]]);
+const nodes = new Map<string, object>([
+  ['n1', { sharers }],
+  ['n2', { sharers }],
+  ['empty', { sharers: new Map() }],
+]);
+const round = { definition: { serviceId: 'db' }, nodes, now: NOW } as unknown as Round;
+
+/** A slot whose last task n1 has rejected, after the nodes of `before`. */
+function rejected(agoMs: number, message = `${LACKS_VOLUME} data`, before: string[] = []): Slot {
+  const failedOn = before.map((nodeId) => ({ nodeId }));
+  const last = { state: 'rejected', nodeId: 'n1', failedOn, message, appliedAt: NOW - agoMs };
+  return { tasks: [{ state: 'failed', nodeId: 'n3' }, last] } as unknown as Slot;
+}
+
+/** A volume that the service `backup` has claimed. Its task `present` is still on n1 and n2. */
+const claimed = (nodeId: string, agoMs: number, holder?: string) =>
+  [{ ...unknownVolume('data'), claims: [{ nodeId, serviceId: 'backup', at: NOW - agoMs, holder }] }] as VolumeCopies[];
+
+describe('a slot that n1 has rejected for lack of a volume', () => {
+  it.each<[string, VolumeCopies[], string | undefined, boolean]>([
+    ['waits for a task that is still there, however long', claimed('n1', 900_000, 'present'), 'n1', true],
+    ['waits for a plan that may be in flight', claimed('n1', 4_999, 'coming'), 'n1', true],
+    ['does not wait for other tasks of that service', claimed('n1', 5_000, 'ended'), undefined, false],
+    ['does not wait for a claim that names no task', claimed('n1', 5_000), undefined, false],
+    ['follows a task to another node', claimed('n2', 900_000, 'present'), 'n2', false],
+    ['does not follow one that has ended', claimed('empty', 5_000, 'ended'), undefined, false],
+    ['does not follow to a node that is gone', claimed('gone', 5_000, 'present'), undefined, false],
+  ])('%s', (_what, volumes, followed, waits) => {
+    expect(nodeToJoin(round, rejected(0), volumes, FRESH_START)).toBe(followed);
+    expect(waitForSharers(round, rejected(0), volumes, FRESH_START) !== undefined).toBe(waits);
+  });
+
+  it('follows the newest of two tasks', () => {
+    const volumes = [...claimed('n2', 2_000), ...claimed('empty', 1_000)];
+    expect(nodeToJoin(round, rejected(0), volumes, FRESH_START)).toBe('empty');
+  });
+
+  it.each<[string, string[], number, boolean]>([
+    ['waits for a task on a node that it has tried before', ['n2'], 59_999, true],
+    ['follows it there after a minute', ['n2'], 60_000, false],
+    ['follows it there at once if it is failing already', ['n2', 'n1'], 0, false],
+  ])('%s', (_what, before, agoMs, waits) => {
+    const slot = rejected(agoMs, LACKS_VOLUME, before);
+    expect(waitForSharers(round, slot, claimed('n2', 0), FRESH_START) !== undefined).toBe(waits);
+  });
+
+  it('polls less often the longer it waits', () => {
+    const pollAfter = (agoMs: number) => waitForSharers(round, rejected(agoMs), claimed('n1', 0), FRESH_START);
+    expect([0, 100_000, 900_000].map(pollAfter)).toEqual(
+      [2_000, 10_000, 60_000].map((ms) => ({ recheckAt: NOW + ms })),
+    );
+  });
+});
+
+describe('a slot whose pull has failed on n1 ten seconds ago', () => {
+  const slot = rejected(10_000, 'no such image');
+  const failedOn = [
+    { nodeId: 'empty', at: 0 },
+    { nodeId: 'n1', at: NOW - 10_000 },
+  ];
+  const failed = (failures: number) => ({ failures, failedOn }) as Restart;
+
+  it.each<[string, number, VolumeCopies[], string | undefined, boolean]>([
+    ['goes back to another task there after two failures', 2, claimed('n1', 20_000, 'present'), 'n1', false],
+    ['waits for that task after three', 3, claimed('n1', 20_000, 'present'), undefined, true],
+    ['is free once that task has ended', 3, claimed('n1', 20_000, 'ended'), undefined, false],
+    ['follows the next task of that service', 3, claimed('n1', 10_000, 'present'), 'n1', false],
+    ['follows a task to a node where it has not failed', 3, claimed('n2', 20_000, 'present'), 'n2', false],
+  ])('%s', (_what, failures, volumes, followed, waits) => {
+    expect(nodeToJoin(round, slot, volumes, failed(failures))).toBe(followed);
+    expect(waitForSharers(round, slot, volumes, failed(failures)) !== undefined).toBe(waits);
+  });
+
+  it('does not wait if its service is movable', () => {
+    const movable = { ...round, definition: { ...round.definition, movable: true } };
+    expect(waitForSharers(movable, slot, claimed('n1', 20_000, 'present'), failed(3))).toBeUndefined();
+  });
+});
+
+it.each<[string, VolumeCopies[][], string]>([
+  ['the first of two tasks', [claimed('n1', 9_000, 'present'), claimed('n2', 8_000, 'present')], 'n1'],
+  ['a task before any claim without one', [claimed('empty', 8_000), claimed('n2', 9_000, 'present')], 'n2'],
+  ['the newest of the claims without a task', [claimed('n1', 9_000), claimed('n2', 8_000)], 'n2'],
+])('a new slot follows %s', (_what, volumes, expected) => {
+  expect(nodeToJoin(round, { tasks: [] } as unknown as Slot, volumes.flat(), FRESH_START)).toBe(expected);
+});

@@ -1,0 +1,81 @@
+import type { NodeId } from '../../ids.ts';
+import type { VolumeCopies } from '../../model/volume-copies.ts';
+import { hasTaskOn } from '../placement/demand.ts';
+import { claimedNodes } from '../placement/homes.ts';
+import { FAILURES_BEFORE_WIDER_SEARCH, isSearchingForVolume, lacksVolume, type Restart } from './restart.ts';
+import type { Round, Slot, SlotAction } from './round.ts';
+
+/**
+ * Until a volume has its first copy, the services that share it must try the same node, or each could start with a copy of its
+ * own. A service that gives up on a node therefore waits for the others there, and the last one to fail chooses the next node.
+ */
+
+/** How long a claim counts without its task, whose plan may be in flight. Each node of a search can take that much longer. */
+const IN_FLIGHT_MS = 5_000;
+/** A search that waits longer for a service with the same volume is failing, because that service may never leave its node. */
+export const LONGEST_SEARCH_PAUSE_MS = 60_000;
+const SHORTEST_POLL_MS = 2_000;
+const LONGEST_POLL_MS = 60_000;
+/** A poll is due after this share of the time that the slot has waited. */
+const POLL_SHARE = 0.1;
+
+type Claim = VolumeCopies['claims'][number];
+type Failures = Pick<Restart, 'failures' | 'failedOn'>;
+
+const newestFirst = (a: Claim, b: Claim): number => b.at - a.at;
+
+/** Whether the service of a claim is still trying that node. */
+function isOpen({ nodes, now }: Round, { nodeId, serviceId, at, holder = '' }: Claim): boolean {
+  const node = nodes.get(nodeId);
+  return now < at + IN_FLIGHT_MS || (node !== undefined && hasTaskOn(node, serviceId, holder));
+}
+
+/** True if the slot keeps failing, and has failed on a claim's node since that claim was made. */
+function isGivenUp({ failures, failedOn = [] }: Failures, claim: Claim): boolean {
+  const hasFailedSince = failedOn.some(({ nodeId, at }) => nodeId === claim.nodeId && at > claim.at);
+  return failures >= FAILURES_BEFORE_WIDER_SEARCH && hasFailedSince;
+}
+
+/** The claims on a slot's volumes, by whether their services still try those nodes. */
+function claimsOf(round: Round, volumes: readonly VolumeCopies[]): { open: Claim[]; ended: Claim[] } {
+  const claims = volumes.flatMap((volume) => volume.claims);
+  return { open: claims.filter((one) => isOpen(round, one)), ended: claims.filter((one) => !isOpen(round, one)) };
+}
+
+function nodesOf({ definition, nodes, now }: Round, claims: readonly Claim[]): NodeId[] {
+  return claimedNodes(claims, definition.serviceId, nodes, now);
+}
+
+/** The node on which another service is about to make the first copy of one of the slot's volumes. */
+export function nodeToJoin(round: Round, slot: Slot, volumes: VolumeCopies[], restart: Failures): NodeId | undefined {
+  const { open, ended } = claimsOf(round, volumes);
+  // In a search, the service of an older claim may be rejected next, and will then follow the newest one too.
+  if (slot.tasks.slice(-1).some(lacksVolume)) return nodesOf(round, open.sort(newestFirst))[0];
+  // The first one to claim a volume usually creates it. A service that no longer tries its node may have been rejected there.
+  const claims = [...open, ...ended.sort(newestFirst)].filter((claim) => !isGivenUp(restart, claim));
+  return nodesOf(round, claims)[0];
+}
+
+/**
+ * Waits while another service still tries a node that the slot has given up. It may start there, and the slot must then join it.
+ * If both went back there instead, neither would ever leave.
+ */
+export function waitForSharers(
+  round: Round,
+  slot: Slot,
+  volumes: VolumeCopies[],
+  restart: Failures,
+): SlotAction | undefined {
+  const last = slot.tasks.at(-1);
+  if (!last || round.definition.movable) return undefined;
+  // A service that has joined later may try a node that this slot has tried. A second rejection there would count as a failure.
+  const avoidsRepeat = isSearchingForVolume(last) && round.now < last.appliedAt + LONGEST_SEARCH_PAUSE_MS;
+  const tried = avoidsRepeat ? [last, ...(last.failedOn ?? [])] : [last];
+  const awaited = claimsOf(round, volumes).open.filter((claim) =>
+    lacksVolume(last) ? tried.some(({ nodeId }) => nodeId === claim.nodeId) : isGivenUp(restart, claim),
+  );
+  if (nodesOf(round, awaited).length === 0) return undefined;
+  // The end of another service's task triggers no check of this slot.
+  const pollMs = Math.max((round.now - last.appliedAt) * POLL_SHARE, SHORTEST_POLL_MS);
+  return { recheckAt: round.now + Math.min(pollMs, LONGEST_POLL_MS) };
+}

@@ -5,7 +5,7 @@ import { LACKS_VOLUME, unknownVolume, type VolumeCopies } from '../../model/volu
 import { markerVolumeOf } from '../placement/demand.ts';
 import { FRESH_START, type Restart } from './restart.ts';
 import type { Round, Slot } from './round.ts';
-import { nodeToJoin, waitForSharers } from './volume-claims.ts';
+import { backOffLeft, nodeToJoin, waitForSharers } from './volume-claims.ts';
 
 const NOW = 1_000_000;
 const sharers = new Map([[volumeKey(markerVolumeOf('backup' as ServiceId)), new Set(['present'])]]);
@@ -19,8 +19,8 @@ const round = { definition: { serviceId: 'db' }, nodes, now: NOW } as unknown as
 /** A slot whose last task n1 has rejected, after the nodes of `before`. */
 function rejected(agoMs: number, message = `${LACKS_VOLUME} data`, before: string[] = []): Slot {
   const failedOn = before.map((nodeId) => ({ nodeId }));
-  const last = { state: 'rejected', nodeId: 'n1', failedOn, message, appliedAt: NOW - agoMs };
-  return { tasks: [{ state: 'failed', nodeId: 'n3' }, last] } as unknown as Slot;
+  const last = { state: 'rejected', nodeId: 'n1', failedOn, message, stateTimes: {}, appliedAt: NOW - agoMs };
+  return { tasks: [{ state: 'rejected', nodeId: 'n3', message: LACKS_VOLUME }, last] } as unknown as Slot;
 }
 
 /** A volume that the service `backup` has claimed. Its task `present` is still on n1 and n2. */
@@ -69,17 +69,38 @@ describe('a slot whose pull has failed on n1 ten seconds ago', () => {
     { nodeId: 'empty', at: 0 },
     { nodeId: 'n1', at: NOW - 10_000 },
   ];
-  const failed = (failures: number) => ({ failures, failedOn }) as Restart;
+  const failed = (failures: number, delaySeconds = 20) => ({ failures, failedOn, delaySeconds }) as Restart;
 
   it.each<[string, number, VolumeCopies[], string | undefined, boolean]>([
     ['goes back to another task there after two failures', 2, claimed('n1', 20_000, 'present'), 'n1', false],
-    ['waits for that task after three', 3, claimed('n1', 20_000, 'present'), undefined, true],
+    ['waits for that task after three', 3, claimed('n1', 20_000, 'present'), 'n1', true],
     ['is free once that task has ended', 3, claimed('n1', 20_000, 'ended'), undefined, false],
+    ['follows a later claim whose plan is slow', 3, claimed('n1', 9_000, 'coming'), 'n1', false],
     ['follows the next task of that service', 3, claimed('n1', 10_000, 'present'), 'n1', false],
     ['follows a task to a node where it has not failed', 3, claimed('n2', 20_000, 'present'), 'n2', false],
   ])('%s', (_what, failures, volumes, followed, waits) => {
     expect(nodeToJoin(round, slot, volumes, failed(failures))).toBe(followed);
     expect(waitForSharers(round, slot, volumes, failed(failures)) !== undefined).toBe(waits);
+  });
+
+  it('waits no longer than its own back-off', () => {
+    const waitWith = (seconds: number) =>
+      waitForSharers(round, slot, claimed('n1', 20_000, 'present'), failed(3, seconds));
+    expect([11, 10].map(waitWith)).toEqual([{ recheckAt: NOW + 1_000 }, undefined]);
+  });
+
+  const endedAs = (more: object) => ({ tasks: [{ ...slot.tasks.at(-1), ...more }] }) as Slot;
+  it.each<[string, Slot, Restart, VolumeCopies[], number]>([
+    ['counts that time toward its back-off', slot, failed(3), claimed('n1', 0), 10],
+    ['has none left after a longer time', slot, failed(3, 5), claimed('n1', 0), 0],
+    ['counts no time that lies ahead of its clock', rejected(-500, 'no such image'), failed(3), claimed('n1', 0), 20],
+    ['keeps all of it after two failures', slot, failed(2), claimed('n1', 0), 20],
+    ['keeps all of it without a volume', slot, failed(3), [], 20],
+    ['keeps all of it in a search', rejected(10_000), failed(3), claimed('n1', 0), 20],
+    ['keeps all of it if its next task is replaced', endedAs({ state: 'assigned' }), failed(3), claimed('n1', 0), 20],
+    ['keeps all of it if its next task has run', endedAs({ state: 'complete' }), failed(3), claimed('n1', 0), 20],
+  ])('%s', (_what, which, restart, volumes, seconds) => {
+    expect(backOffLeft(round, which, volumes, restart)).toBe(seconds);
   });
 
   it('does not wait if its service is movable', () => {

@@ -4,6 +4,7 @@ import { hasTaskOn } from '../placement/demand.ts';
 import { claimedNodes } from '../placement/homes.ts';
 import { FAILURES_BEFORE_WIDER_SEARCH, isSearchingForVolume, lacksVolume, type Restart } from './restart.ts';
 import type { Round, Slot, SlotAction } from './round.ts';
+import { hasExited, hasStarted, type SlotTask } from './slot-view.ts';
 
 /**
  * Until a volume has its first copy, the services that share it must try the same node, or each could start with a copy of its
@@ -20,7 +21,6 @@ const LONGEST_POLL_MS = 60_000;
 const POLL_SHARE = 0.1;
 
 type Claim = VolumeCopies['claims'][number];
-type Failures = Pick<Restart, 'failures' | 'failedOn'>;
 
 const newestFirst = (a: Claim, b: Claim): number => b.at - a.at;
 
@@ -31,9 +31,17 @@ function isOpen({ nodes, now }: Round, { nodeId, serviceId, at, holder = '' }: C
 }
 
 /** True if the slot keeps failing, and has failed on a claim's node since that claim was made. */
-function isGivenUp({ failures, failedOn = [] }: Failures, claim: Claim): boolean {
+function isGivenUp({ failures, failedOn = [] }: Restart, claim: Claim): boolean {
   const hasFailedSince = failedOn.some(({ nodeId, at }) => nodeId === claim.nodeId && at > claim.at);
   return failures >= FAILURES_BEFORE_WIDER_SEARCH && hasFailedSince;
+}
+
+/** True if a search, whose last task is `last`, should not go to a claim's node now. */
+function isSearched(last: SlotTask, claim: Claim, now: number): boolean {
+  // A service that has joined later may try a node that this slot has tried. A second rejection there would count as a failure.
+  const avoidsRepeat = isSearchingForVolume(last) && now < last.appliedAt + LONGEST_SEARCH_PAUSE_MS;
+  const tried = avoidsRepeat ? [last, ...(last.failedOn ?? [])] : [last];
+  return tried.some(({ nodeId }) => nodeId === claim.nodeId);
 }
 
 /** The claims on a slot's volumes, by whether their services still try those nodes. */
@@ -47,35 +55,42 @@ function nodesOf({ definition, nodes, now }: Round, claims: readonly Claim[]): N
 }
 
 /** The node on which another service is about to make the first copy of one of the slot's volumes. */
-export function nodeToJoin(round: Round, slot: Slot, volumes: VolumeCopies[], restart: Failures): NodeId | undefined {
+export function nodeToJoin(round: Round, slot: Slot, volumes: VolumeCopies[], restart: Restart): NodeId | undefined {
   const { open, ended } = claimsOf(round, volumes);
   // In a search, the service of an older claim may be rejected next, and will then follow the newest one too.
   if (slot.tasks.slice(-1).some(lacksVolume)) return nodesOf(round, open.sort(newestFirst))[0];
   // The first one to claim a volume usually creates it. A service that no longer tries its node may have been rejected there.
-  const claims = [...open, ...ended.sort(newestFirst)].filter((claim) => !isGivenUp(restart, claim));
-  return nodesOf(round, claims)[0];
+  return nodesOf(round, [...open, ...ended.filter((claim) => !isGivenUp(restart, claim)).sort(newestFirst)])[0];
 }
 
 /**
  * Waits while another service still tries a node that the slot has given up. It may start there, and the slot must then join it.
- * If both went back there instead, neither would ever leave.
+ * If both went straight back, neither would ever leave. Except in a search, the wait ends with the slot's own back-off.
  */
 export function waitForSharers(
   round: Round,
   slot: Slot,
   volumes: VolumeCopies[],
-  restart: Failures,
+  restart: Restart,
 ): SlotAction | undefined {
+  const { definition, now } = round;
   const last = slot.tasks.at(-1);
-  if (!last || round.definition.movable) return undefined;
-  // A service that has joined later may try a node that this slot has tried. A second rejection there would count as a failure.
-  const avoidsRepeat = isSearchingForVolume(last) && round.now < last.appliedAt + LONGEST_SEARCH_PAUSE_MS;
-  const tried = avoidsRepeat ? [last, ...(last.failedOn ?? [])] : [last];
-  const awaited = claimsOf(round, volumes).open.filter((claim) =>
-    lacksVolume(last) ? tried.some(({ nodeId }) => nodeId === claim.nodeId) : isGivenUp(restart, claim),
-  );
-  if (nodesOf(round, awaited).length === 0) return undefined;
+  if (!last || definition.movable) return undefined;
+  const isSearch = lacksVolume(last);
+  const until = isSearch ? Number.POSITIVE_INFINITY : last.appliedAt + restart.delaySeconds * 1000;
+  const { open } = claimsOf(round, volumes);
+  const awaited = open.filter((claim) => (isSearch ? isSearched(last, claim, now) : isGivenUp(restart, claim)));
+  if (now >= until || nodesOf(round, awaited).length === 0) return undefined;
   // The end of another service's task triggers no check of this slot.
-  const pollMs = Math.max((round.now - last.appliedAt) * POLL_SHARE, SHORTEST_POLL_MS);
-  return { recheckAt: round.now + Math.min(pollMs, LONGEST_POLL_MS) };
+  const pollMs = Math.max((now - last.appliedAt) * POLL_SHARE, SHORTEST_POLL_MS);
+  return { recheckAt: Math.min(now + Math.min(pollMs, LONGEST_POLL_MS), until) };
+}
+
+/** The slot's back-off, less the time that it may have spent in `waitForSharers`. */
+export function backOffLeft({ now }: Round, slot: Slot, volumes: VolumeCopies[], restart: Restart): number {
+  const { failures, delaySeconds } = restart;
+  const last = slot.tasks.at(-1);
+  const hasFailedToStart = last && hasExited(last) && !hasStarted(last) && !lacksVolume(last);
+  if (!hasFailedToStart || failures < FAILURES_BEFORE_WIDER_SEARCH || volumes.length === 0) return delaySeconds;
+  return Math.max(0, delaySeconds - Math.floor(Math.max(0, now - last.appliedAt) / 1000));
 }

@@ -10,11 +10,11 @@ import { backOffLeft, nodeToJoin, waitForSharers } from './volume-claims.ts';
 const NOW = 1_000_000;
 const sharers = new Map([[volumeKey(markerVolumeOf('backup' as ServiceId)), new Set(['present'])]]);
 const nodes = new Map<string, object>([
-  ['n1', { sharers }],
-  ['n2', { sharers }],
-  ['empty', { sharers: new Map() }],
+  ['n1', { nodeId: 'n1', sharers }],
+  ['n2', { nodeId: 'n2', sharers }],
+  ['empty', { nodeId: 'empty', sharers: new Map() }],
 ]);
-const round = { definition: { serviceId: 'db' }, nodes, now: NOW } as unknown as Round;
+const round = { definition: { serviceId: 'db', constraints: [] }, nodes, now: NOW } as unknown as Round;
 
 /** A slot whose last task n1 has rejected, after the nodes of `before`. */
 function rejected(agoMs: number, message = `${LACKS_VOLUME} data`, before: string[] = []): Slot {
@@ -75,21 +75,21 @@ describe('a slot whose pull has failed on n1 ten seconds ago', () => {
     ['goes back to another task there after two failures', 2, claimed('n1', 20_000, 'present'), 'n1', false],
     ['waits for that task after three', 3, claimed('n1', 20_000, 'present'), 'n1', true],
     ['is free once that task has ended', 3, claimed('n1', 20_000, 'ended'), undefined, false],
-    ['follows a later claim whose plan is slow', 3, claimed('n1', 9_000, 'coming'), 'n1', false],
-    ['follows the next task of that service', 3, claimed('n1', 10_000, 'present'), 'n1', false],
+    ['follows a later claim whose plan is slow', 3, claimed('n1', 10_000, 'coming'), 'n1', false],
+    ['waits for the next task there too', 3, claimed('n1', 9_000, 'present'), 'n1', true],
     ['follows a task to a node where it has not failed', 3, claimed('n2', 20_000, 'present'), 'n2', false],
   ])('%s', (_what, failures, volumes, followed, waits) => {
     expect(nodeToJoin(round, slot, volumes, failed(failures))).toBe(followed);
     expect(waitForSharers(round, slot, volumes, failed(failures)) !== undefined).toBe(waits);
   });
 
-  it('waits no longer than its own back-off', () => {
-    const waitWith = (seconds: number) =>
-      waitForSharers(round, slot, claimed('n1', 20_000, 'present'), failed(3, seconds));
-    expect([11, 10].map(waitWith)).toEqual([{ recheckAt: NOW + 1_000 }, undefined]);
+  it('waits for ten minutes at most', () => {
+    const waitAfter = (agoMs: number) =>
+      waitForSharers(round, rejected(agoMs, 'no such image'), claimed('n1', 900_000, 'present'), failed(3));
+    expect([599_999, 600_000].map((agoMs) => waitAfter(agoMs) !== undefined)).toEqual([true, false]);
   });
 
-  const endedAs = (more: object) => ({ tasks: [{ ...slot.tasks.at(-1), ...more }] }) as Slot;
+  const endedAs = (more: object) => ({ tasks: [{ ...slot.tasks.at(-1), ...more }] }) as unknown as Slot;
   it.each<[string, Slot, Restart, VolumeCopies[], number]>([
     ['counts that time toward its back-off', slot, failed(3), claimed('n1', 0), 10],
     ['has none left after a longer time', slot, failed(3, 5), claimed('n1', 0), 0],
@@ -103,9 +103,13 @@ describe('a slot whose pull has failed on n1 ten seconds ago', () => {
     expect(backOffLeft(round, which, volumes, restart)).toBe(seconds);
   });
 
-  it('does not wait if its service is movable', () => {
-    const movable = { ...round, definition: { ...round.definition, movable: true } };
-    expect(waitForSharers(movable, slot, claimed('n1', 20_000, 'present'), failed(3))).toBeUndefined();
+  it.each<[string, object, boolean]>([
+    ['does not wait if its service is movable', { movable: true }, false],
+    ['does not wait if it may run nowhere else', { constraints: [{ key: 'node.id', is: '==', value: 'n1' }] }, false],
+    ['waits if it may run on one other node', { constraints: [{ key: 'node.id', is: '!=', value: 'n2' }] }, true],
+  ])('%s', (_what, more, waits) => {
+    const other = { ...round, definition: { ...round.definition, ...more } };
+    expect(waitForSharers(other, slot, claimed('n1', 20_000, 'present'), failed(3)) !== undefined).toBe(waits);
   });
 });
 

@@ -1,5 +1,6 @@
 import type { NodeId } from '../../ids.ts';
 import type { VolumeCopies } from '../../model/volume-copies.ts';
+import { brokenConstraint } from '../placement/constraints.ts';
 import { hasTaskOn } from '../placement/demand.ts';
 import { claimedNodes } from '../placement/homes.ts';
 import { FAILURES_BEFORE_WIDER_SEARCH, isSearchingForVolume, lacksVolume, type Restart } from './restart.ts';
@@ -15,6 +16,11 @@ import { hasExited, hasStarted, type SlotTask } from './slot-view.ts';
 const IN_FLIGHT_MS = 5_000;
 /** A search that waits longer for a service with the same volume is failing, because that service may never leave its node. */
 export const LONGEST_SEARCH_PAUSE_MS = 60_000;
+/**
+ * How long a slot waits for another service's try, which a long restart delay can put off for a day. It must outlast the longest
+ * back-off and a slow pull, or services that fail in turn would keep each other on a broken node.
+ */
+const LONGEST_WAIT_MS = 600_000;
 const SHORTEST_POLL_MS = 2_000;
 const LONGEST_POLL_MS = 60_000;
 /** A poll is due after this share of the time that the slot has waited. */
@@ -36,12 +42,17 @@ function isGivenUp({ failures, failedOn = [] }: Restart, claim: Claim): boolean 
   return failures >= FAILURES_BEFORE_WIDER_SEARCH && hasFailedSince;
 }
 
-/** True if a search, whose last task is `last`, should not go to a claim's node now. */
-function isSearched(last: SlotTask, claim: Claim, now: number): boolean {
-  // A service that has joined later may try a node that this slot has tried. A second rejection there would count as a failure.
-  const avoidsRepeat = isSearchingForVolume(last) && now < last.appliedAt + LONGEST_SEARCH_PAUSE_MS;
-  const tried = avoidsRepeat ? [last, ...(last.failedOn ?? [])] : [last];
-  return tried.some(({ nodeId }) => nodeId === claim.nodeId);
+/** The nodes to which a slot, whose last task is `last`, does not follow another service yet. */
+function nodesToLeave({ definition, nodes, now }: Round, last: SlotTask, { failures }: Restart): NodeId[] {
+  if (lacksVolume(last)) {
+    // A service that has joined later may try a node that this slot has tried. A second rejection there would count as a failure.
+    const avoidsRepeat = isSearchingForVolume(last) && now < last.appliedAt + LONGEST_SEARCH_PAUSE_MS;
+    return [last, ...(avoidsRepeat ? (last.failedOn ?? []) : [])].map(({ nodeId }) => nodeId);
+  }
+  if (definition.movable || failures < FAILURES_BEFORE_WIDER_SEARCH || now >= last.appliedAt + LONGEST_WAIT_MS)
+    return [];
+  const others = [...nodes.values()].filter(({ nodeId }) => nodeId !== last.nodeId);
+  return others.some((node) => !brokenConstraint(definition, node)) ? [last.nodeId] : [];
 }
 
 /** The claims on a slot's volumes, by whether their services still try those nodes. */
@@ -65,7 +76,7 @@ export function nodeToJoin(round: Round, slot: Slot, volumes: VolumeCopies[], re
 
 /**
  * Waits while another service still tries a node that the slot has given up. It may start there, and the slot must then join it.
- * If both went straight back, neither would ever leave. Except in a search, the wait ends with the slot's own back-off.
+ * If both went straight back, neither would ever leave.
  */
 export function waitForSharers(
   round: Round,
@@ -73,17 +84,12 @@ export function waitForSharers(
   volumes: VolumeCopies[],
   restart: Restart,
 ): SlotAction | undefined {
-  const { definition, now } = round;
   const last = slot.tasks.at(-1);
-  if (!last || definition.movable) return undefined;
-  const isSearch = lacksVolume(last);
-  const until = isSearch ? Number.POSITIVE_INFINITY : last.appliedAt + restart.delaySeconds * 1000;
-  const { open } = claimsOf(round, volumes);
-  const awaited = open.filter((claim) => (isSearch ? isSearched(last, claim, now) : isGivenUp(restart, claim)));
-  if (now >= until || nodesOf(round, awaited).length === 0) return undefined;
+  const tried = nodesOf(round, claimsOf(round, volumes).open);
+  if (!last || !tried.some((node) => nodesToLeave(round, last, restart).includes(node))) return undefined;
   // The end of another service's task triggers no check of this slot.
-  const pollMs = Math.max((now - last.appliedAt) * POLL_SHARE, SHORTEST_POLL_MS);
-  return { recheckAt: Math.min(now + Math.min(pollMs, LONGEST_POLL_MS), until) };
+  const pollMs = Math.max((round.now - last.appliedAt) * POLL_SHARE, SHORTEST_POLL_MS);
+  return { recheckAt: round.now + Math.min(pollMs, LONGEST_POLL_MS) };
 }
 
 /** The slot's back-off, less the time that it may have spent in `waitForSharers`. */

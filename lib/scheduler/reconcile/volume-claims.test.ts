@@ -74,7 +74,9 @@ describe('a slot whose pull has failed on n1 ten seconds ago', () => {
   it.each<[string, number, VolumeCopies[], string | undefined, boolean]>([
     ['goes back to another task there after two failures', 2, claimed('n1', 20_000, 'present'), 'n1', false],
     ['waits for that task after three', 3, claimed('n1', 20_000, 'present'), 'n1', true],
-    ['is free once that task has ended', 3, claimed('n1', 20_000, 'ended'), undefined, false],
+    ['goes back after two failures although that task has ended', 2, claimed('n1', 20_000, 'ended'), 'n1', false],
+    ['follows a task that has just ended on another node', 3, claimed('n2', 20_000, 'ended'), 'n2', false],
+    ['is free after three once that task has ended', 3, claimed('n1', 20_000, 'ended'), undefined, false],
     ['follows a later claim whose plan is slow', 3, claimed('n1', 10_000, 'coming'), 'n1', false],
     ['waits for the next task there too', 3, claimed('n1', 9_000, 'present'), 'n1', true],
     ['follows a task to a node where it has not failed', 3, claimed('n2', 20_000, 'present'), 'n2', false],

@@ -1,20 +1,20 @@
 import type { NodeId } from '../../ids.ts';
 import type { VolumeCopies } from '../../model/volume-copies.ts';
-import { brokenConstraint } from '../placement/constraints.ts';
 import { hasTaskOn } from '../placement/demand.ts';
 import { claimedNodes } from '../placement/homes.ts';
 import { FAILURES_BEFORE_WIDER_SEARCH, isSearchingForVolume, lacksVolume, type Restart } from './restart.ts';
-import type { Round, Slot, SlotAction } from './round.ts';
+import { allowsOtherNode, type Round, type Slot, type SlotAction } from './round.ts';
 import { hasExited, hasStarted, type SlotTask } from './slot-view.ts';
 
 /**
+ * A claim records that a service has placed a task which will create a volume on a node.
  * Until a volume has its first copy, the services that share it must try the same node, or each could start with a copy of its
  * own. A service that gives up on a node therefore waits for the others there, and the last one to fail chooses the next node.
  */
 
-/** How long a claim counts without its task, whose plan may be in flight. Each node of a search can take that much longer. */
+/** A new claim counts for this long even if its task is not on the node yet, because the plan may still be queued. */
 const IN_FLIGHT_MS = 5_000;
-/** A search that waits longer for a service with the same volume is failing, because that service may never leave its node. */
+/** A slot that looks for an `external` volume is reported as failing once it has waited this long for another service. */
 export const LONGEST_SEARCH_PAUSE_MS = 60_000;
 /**
  * How long a slot waits for another service's try, which a long restart delay can put off for a day. It must outlast the longest
@@ -23,7 +23,7 @@ export const LONGEST_SEARCH_PAUSE_MS = 60_000;
 const LONGEST_WAIT_MS = 600_000;
 const SHORTEST_POLL_MS = 2_000;
 const LONGEST_POLL_MS = 60_000;
-/** A poll is due after this share of the time that the slot has waited. */
+/** A waiting slot checks again after this fraction of the time that it has waited so far. */
 const POLL_SHARE = 0.1;
 
 type Claim = VolumeCopies['claims'][number];
@@ -42,8 +42,9 @@ function isGivenUp({ failures, failedOn = [] }: Restart, claim: Claim): boolean 
   return failures >= FAILURES_BEFORE_WIDER_SEARCH && hasFailedSince;
 }
 
-/** The nodes to which a slot, whose last task is `last`, does not follow another service yet. */
-function nodesToLeave({ definition, nodes, now }: Round, last: SlotTask, { failures }: Restart): NodeId[] {
+/** The nodes that the slot has failed on and wants to leave. It waits while another service has a task on one of them. */
+function nodesToLeave(round: Round, last: SlotTask, { failures }: Restart): NodeId[] {
+  const { definition, now } = round;
   if (lacksVolume(last)) {
     // A service that has joined later may try a node that this slot has tried. A second rejection there would count as a failure.
     const avoidsRepeat = isSearchingForVolume(last) && now < last.appliedAt + LONGEST_SEARCH_PAUSE_MS;
@@ -51,11 +52,10 @@ function nodesToLeave({ definition, nodes, now }: Round, last: SlotTask, { failu
   }
   if (definition.movable || failures < FAILURES_BEFORE_WIDER_SEARCH || now >= last.appliedAt + LONGEST_WAIT_MS)
     return [];
-  const others = [...nodes.values()].filter(({ nodeId }) => nodeId !== last.nodeId);
-  return others.some((node) => !brokenConstraint(definition, node)) ? [last.nodeId] : [];
+  return allowsOtherNode(round, last.nodeId) ? [last.nodeId] : [];
 }
 
-/** The claims on a slot's volumes, by whether their services still try those nodes. */
+/** Splits the claims on a slot's volumes into those whose task is still on its node, and the rest. */
 function claimsOf(round: Round, volumes: readonly VolumeCopies[]): { open: Claim[]; ended: Claim[] } {
   const claims = volumes.flatMap((volume) => volume.claims);
   return { open: claims.filter((one) => isOpen(round, one)), ended: claims.filter((one) => !isOpen(round, one)) };

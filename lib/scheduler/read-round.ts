@@ -144,7 +144,7 @@ export class RoundReader {
     const draining = mode === 'global' ? snapshot.nodes.filter((node) => node.drain && isNeeded(node)) : [];
     const [drained, volumes] = await Promise.all([
       readDrained(store, pool, draining),
-      this.#readVolumes(slotVolumeNames(serviceId, slots, templates)),
+      this.#readVolumes(slotVolumeNames(this.#definition, slots, templates)),
     ]);
     return { slots, snapshot, templates, volumes, drained };
   }

@@ -115,6 +115,14 @@ describe('another service', () => {
     expect((await bed.run()).where('web#2')).not.toEqual(['n2']);
   });
 
+  it('joins one of several copies with its first replica, and spreads the others', async () => {
+    const bed = await withWeb({ replicas: 2, mounts: VOLUME }, { nodes: 6 });
+    const copies = copiesOf(bed);
+    bed.define('backup', { replicas: 6, mounts: VOLUME });
+    expect(copies).toContain((await bed.run()).where('backup#1')[0]);
+    expect(new Set(bed.where('backup')).size).toBe(6);
+  });
+
   it('goes anywhere if there are several', async () => {
     const bed = await withWeb({ mode: 'global', mounts: VOLUME });
     bed.define('backup', { replicas: 2, mounts: VOLUME });
@@ -171,6 +179,51 @@ describe('another service', () => {
     for (const node of ['n2', 'n3']) bed.register(node);
     const places = (await bed.run(200)).where('db');
     expect([bed.where('backup'), copiesOf(bed)]).toEqual([places, places]);
+  });
+});
+
+describe('services whose volumes a third one mounts together', () => {
+  const DB = { mounts: mountsOf('data'), relatedVolumes: ['files'] };
+  const WEB = { mounts: mountsOf('files'), relatedVolumes: ['data'] };
+  const BACKUP = { mounts: mountsOf('data', 'files') };
+
+  it.each(['at once', 'while the first pulls', 'once the first runs'])('start on one node, applied %s', async (how) => {
+    const bed = new Bed({ nodes: 5 });
+    const { agent } = bed;
+    if (how !== 'once the first runs') bed.agent = () => undefined;
+    bed.define('db', DB);
+    if (how !== 'at once') await bed.run(100);
+    bed.define('web', WEB);
+    await Promise.all(bed.receive().map((message) => bed.evaluate(message)));
+    bed.define('backup', BACKUP);
+    bed.agent = agent;
+    const home = (await bed.run(10)).where('db');
+    expect([bed.where('backup'), copiesOf(bed), copiesOf(bed, 'files')]).toEqual([home, home, home]);
+  });
+
+  it('run apart if one node has no room for both, and the third is blocked instead of starting empty', async () => {
+    const bed = new Bed({ nodes: 2 });
+    const { agent } = bed;
+    bed.agent = (task, usual) => (task.serviceId === 'backup' ? usual : undefined);
+    for (const [name, setup] of Object.entries({ db: { ...DB, cpu: 6 }, web: { ...WEB, cpu: 6 }, backup: BACKUP })) {
+      bed.define(name, setup);
+      await bed.run(1);
+    }
+    const [other] = bed.where('web');
+    expect(bed.status('backup').cause).toContain(`another service is creating its volume files on ${other}`);
+    bed.agent = agent;
+    expect((await bed.run(10)).status('backup').cause).toContain(`its volume files is on ${other}`);
+    expect([bed.running('db'), bed.running('web'), bed.history('backup')]).toEqual([['v1'], ['v1'], []]);
+  });
+
+  it('keep an earlier release running if their data is on two nodes already', async () => {
+    const bed = new Bed({ nodes: 2 });
+    bed.define('db', { ...DB, ...only('n1') });
+    bed.define('web', { ...WEB, ...only('n2') });
+    (await bed.run(900)).agent = (task, usual) => (task.serviceId === 'db' && usual === 'running' ? undefined : usual);
+    bed.define('db', { image: 'v2', mounts: mountsOf('data', 'dumps') });
+    (await bed.run(1)).define('web', { image: 'v2', mounts: mountsOf('files', 'dumps') });
+    expect([(await bed.run(10)).status('web').condition, bed.running('web')]).toEqual(['blocked', ['v1']]);
   });
 });
 

@@ -1,7 +1,7 @@
 import type { NodeId } from '../../ids.ts';
 import type { VolumeCopies } from '../../model/volume-copies.ts';
-import { hasTaskOn } from '../placement/demand.ts';
-import { claimedNodes } from '../placement/homes.ts';
+import { hasTaskOn, taskCountOn } from '../placement/demand.ts';
+import { claimedNodes, relatedVolumesOf, type VolumeLocation } from '../placement/homes.ts';
 import { FAILURES_BEFORE_WIDER_SEARCH, isSearchingForVolume, lacksVolume, type Restart } from './restart.ts';
 import { allowsOtherNode, type Round, type Slot, type SlotAction } from './round.ts';
 import { hasExited, hasStarted, type SlotTask } from './slot-view.ts';
@@ -30,7 +30,7 @@ type Claim = VolumeCopies['claims'][number];
 
 const newestFirst = (a: Claim, b: Claim): number => b.at - a.at;
 
-/** Whether the service of a claim is still trying that node. */
+/** True if the task that was placed with a claim is still on its node, or on its way there. */
 function isOpen({ nodes, now }: Round, { nodeId, serviceId, at, holder = '' }: Claim): boolean {
   const node = nodes.get(nodeId);
   return now < at + IN_FLIGHT_MS || (node !== undefined && hasTaskOn(node, serviceId, holder));
@@ -75,6 +75,42 @@ export function nodeToJoin(round: Round, slot: Slot, volumes: VolumeCopies[], re
 }
 
 /**
+ * The volumes that other services are about to create on other nodes than `pin`. An only replica that started on `pin` now would
+ * get an empty copy of each.
+ */
+export function volumesClaimedElsewhere(round: Round, volumes: VolumeCopies[], pin?: NodeId): VolumeLocation[] {
+  const { definition, nodes } = round;
+  const node = pin && definition.replicas === 1 ? nodes.get(pin) : undefined;
+  if (!node) return [];
+  return volumes.flatMap((volume) => {
+    const others = claimsOf(round, [volume]).open.filter(({ serviceId }) => serviceId !== definition.serviceId);
+    const isMet = others.some(({ nodeId, serviceId }) => nodeId === pin || taskCountOn(node, serviceId) > 0);
+    const [nodeId] = isMet ? [] : nodesOf(round, others);
+    return nodeId ? { volume: volume.name, nodeId } : [];
+  });
+}
+
+/**
+ * The nodes of the other replicas, for a slot that has failed while another service waits for the same new volume. If the replicas
+ * spread out now, they would make several copies, and that service could share only one of them.
+ */
+export function nodesOfReplicas({ definition, nodes }: Round, slot: Slot, volumes: VolumeCopies[]): NodeId[] {
+  const { serviceId, replicas, movable } = definition;
+  const last = slot.tasks.at(-1);
+  const isShared = volumes.some(({ claims }) => claims.some((claim) => claim.serviceId !== serviceId));
+  if (!last || !hasFailedToStart(last) || !isShared || replicas === 1 || movable) return [];
+  // The first replica must go where its related volumes are, and the others do not know them.
+  if (relatedVolumesOf(definition, slot.key).length > 0) return [];
+  const others = [...nodes.values()].filter((node) => node.nodeId !== last.nodeId && taskCountOn(node, serviceId) > 0);
+  return others.map(({ nodeId }) => nodeId);
+}
+
+/** True if a task has ended without a start, for another reason than a missing `external` volume. */
+function hasFailedToStart(task: SlotTask): boolean {
+  return hasExited(task) && !hasStarted(task) && !lacksVolume(task);
+}
+
+/**
  * Waits while another service still tries a node that the slot has given up. It may start there, and the slot must then join it.
  * If both went straight back, neither would ever leave.
  */
@@ -96,7 +132,7 @@ export function waitForSharers(
 export function backOffLeft({ now }: Round, slot: Slot, volumes: VolumeCopies[], restart: Restart): number {
   const { failures, delaySeconds } = restart;
   const last = slot.tasks.at(-1);
-  const hasFailedToStart = last && hasExited(last) && !hasStarted(last) && !lacksVolume(last);
-  if (!hasFailedToStart || failures < FAILURES_BEFORE_WIDER_SEARCH || volumes.length === 0) return delaySeconds;
+  if (!last || !hasFailedToStart(last) || failures < FAILURES_BEFORE_WIDER_SEARCH || volumes.length === 0)
+    return delaySeconds;
   return Math.max(0, delaySeconds - Math.floor(Math.max(0, now - last.appliedAt) / 1000));
 }

@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import type { ServiceId } from '../../ids.ts';
+import type { NodeId, ServiceId } from '../../ids.ts';
 import { volumeKey } from '../../model/claims.ts';
 import { LACKS_VOLUME, unknownVolume, type VolumeCopies } from '../../model/volume-copies.ts';
 import { markerVolumeOf } from '../placement/demand.ts';
 import { FRESH_START, type Restart } from './restart.ts';
 import type { Round, Slot } from './round.ts';
-import { backOffLeft, nodeToJoin, waitForSharers } from './volume-claims.ts';
+import { backOffLeft, nodesOfReplicas, nodeToJoin, volumesClaimedElsewhere, waitForSharers } from './volume-claims.ts';
 
 const NOW = 1_000_000;
 const sharers = new Map([[volumeKey(markerVolumeOf('backup' as ServiceId)), new Set(['present'])]]);
@@ -20,7 +20,9 @@ const round = { definition: { serviceId: 'db', constraints: [] }, nodes, now: NO
 function rejected(agoMs: number, message = `${LACKS_VOLUME} data`, before: string[] = []): Slot {
   const failedOn = before.map((nodeId) => ({ nodeId }));
   const last = { state: 'rejected', nodeId: 'n1', failedOn, message, stateTimes: {}, appliedAt: NOW - agoMs };
-  return { tasks: [{ state: 'rejected', nodeId: 'n3', message: LACKS_VOLUME }, last] } as unknown as Slot;
+  return {
+    tasks: [{ state: 'rejected', nodeId: 'n3', message: LACKS_VOLUME }, { state: 'complete' }, last],
+  } as unknown as Slot;
 }
 
 /** A volume that the service `backup` has claimed. Its task `present` is still on n1 and n2. */
@@ -121,4 +123,39 @@ it.each<[string, VolumeCopies[][], string]>([
   ['the newest of the claims without a task', [claimed('n1', 9_000), claimed('n2', 8_000)], 'n2'],
 ])('a new slot follows %s', (_what, volumes, expected) => {
   expect(nodeToJoin(round, { tasks: [] } as unknown as Slot, volumes.flat(), FRESH_START)).toBe(expected);
+});
+
+const roundOf = (definition: object) => ({ ...round, definition: { ...round.definition, ...definition } });
+const claimedBy = (...claims: [string, string][]) =>
+  [
+    { ...unknownVolume('data'), claims: claims.map(([serviceId, nodeId]) => ({ serviceId, nodeId, at: NOW })) },
+  ] as VolumeCopies[];
+
+it.each<[string, string, VolumeCopies[], number, string[]]>([
+  ['another node', 'empty', claimedBy(['backup', 'n1']), 1, ['n1']],
+  ['another node, and the slot is one of two', 'empty', claimedBy(['backup', 'n1']), 2, []],
+  ['its node, by a plan in flight, and another', 'empty', claimedBy(['backup', 'n1'], ['cron', 'empty']), 1, []],
+  ['another node, by a service that is on its node too', 'n2', claimedBy(['backup', 'n1']), 1, []],
+  ['another node, and by itself on its own', 'empty', claimedBy(['db', 'empty'], ['backup', 'n1']), 1, ['n1']],
+])("a slot's volume that is claimed on %s blocks it, or not", (_what, pin, volumes, replicas, expected) => {
+  const found = volumesClaimedElsewhere(roundOf({ replicas }), volumes, pin as NodeId);
+  expect(found).toEqual(expected.map((nodeId) => ({ volume: 'data', nodeId })));
+});
+
+describe('a replica whose pull has failed on n1', () => {
+  const failed = { ...rejected(0, 'no such image'), key: 1 };
+  const shared = claimedBy(['backup', 'n1'], ['db', 'n1']);
+
+  it.each<[string, object, Slot, VolumeCopies[], string[]]>([
+    ['joins the replica on another node', {}, failed, shared, ['n2']],
+    ['does not if no other service claims the volume', {}, failed, claimedBy(['backup', 'n1']), []],
+    ['does not if it is the only one', { replicas: 1 }, failed, shared, []],
+    ['does not if it is movable', { movable: true }, failed, shared, []],
+    ['does not if it must find related volumes', { relatedVolumes: ['files'] }, failed, shared, []],
+    ['does if only the first must find those', { relatedVolumes: ['files'] }, { ...failed, key: 2 }, shared, ['n2']],
+    ['does not in a search for an external volume', {}, rejected(0), shared, []],
+    ['does not before its first try', {}, { ...failed, tasks: [] }, shared, []],
+  ])('%s', (_what, more, slot, volumes, expected) => {
+    expect(nodesOfReplicas(roundOf({ serviceId: 'backup', replicas: 2, ...more }), slot, volumes)).toEqual(expected);
+  });
 });

@@ -78,9 +78,9 @@ export function nodeToJoin(round: Round, slot: Slot, volumes: VolumeCopies[], re
  * The volumes that other services are about to create on other nodes than `pin`. An only replica that started on `pin` now would
  * get an empty copy of each.
  */
-export function volumesClaimedElsewhere(round: Round, volumes: VolumeCopies[], pin?: NodeId): VolumeLocation[] {
+export function volumesClaimedElsewhere(round: Round, volumes: VolumeCopies[], pin: NodeId): VolumeLocation[] {
   const { definition, nodes } = round;
-  const node = pin && definition.replicas === 1 ? nodes.get(pin) : undefined;
+  const node = definition.replicas === 1 ? nodes.get(pin) : undefined;
   if (!node) return [];
   return volumes.flatMap((volume) => {
     const others = claimsOf(round, [volume]).open.filter(({ serviceId }) => serviceId !== definition.serviceId);

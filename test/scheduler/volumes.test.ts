@@ -201,6 +201,43 @@ describe('services whose volumes a third one mounts together', () => {
     expect([bed.where('backup'), copiesOf(bed), copiesOf(bed, 'files')]).toEqual([home, home, home]);
   });
 
+  it('start on one node if five of them are placed at the same moment', async () => {
+    const bed = new Bed({ nodes: 5 });
+    (await bed.run()).define('other', { mounts: mountsOf('logs') });
+    await bed.run();
+    const names = ['a', 'b', 'c', 'd', 'e'];
+    for (const name of names.toReversed())
+      bed.define(name, { mounts: mountsOf(name), relatedVolumes: names.filter((other) => other !== name) });
+    await Promise.all(bed.receive().map((message) => bed.evaluate(message)));
+    await bed.run(10);
+    expect(new Set(names.flatMap((name) => copiesOf(bed, name))).size).toBe(1);
+  });
+
+  it.each<[string, ServiceSetup | undefined]>([
+    ['alone', undefined],
+    ['although the third cannot', BACKUP],
+  ])('leave the node of the first if their pulls fail there for ten minutes, %s', async (_how, backup) => {
+    const bed = new Bed({ nodes: 3 });
+    bed.define('db', { ...DB, ...only('n2') });
+    cannotStart(await bed.run(10), ({ nodeId }) => nodeId === 'n2');
+    bed.define('web', WEB);
+    if (backup) bed.define('backup', backup);
+    expect(new Set((await bed.run(599)).history('web').map(({ nodeId }) => nodeId))).toEqual(new Set(['n2']));
+    expect((await bed.run(900)).running('web')).toEqual(['v1']);
+  });
+
+  it.each<[string, ServiceSetup | undefined, ServiceSetup]>([
+    ['already runs', {}, {}],
+    ['needs an external volume', undefined, { externalMounts: ['/files'] }],
+  ])('leave one alone that %s', async (_what, before, more) => {
+    const bed = new Bed({ nodes: 2 });
+    bed.define('db', { ...DB, ...only('n2') });
+    await bed.run();
+    if (before) bed.define('web', before);
+    (await bed.run(900)).define('web', { ...WEB, ...more });
+    expect([(await bed.run(60)).where('web'), copiesOf(bed, 'files')]).toEqual([['n1'], ['n1']]);
+  });
+
   it('run apart if one node has no room for both, and the third is blocked instead of starting empty', async () => {
     const bed = new Bed({ nodes: 2 });
     const { agent } = bed;

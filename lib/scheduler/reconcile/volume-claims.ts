@@ -57,7 +57,10 @@ function nodesToLeave(round: Round, last: SlotTask, { failures }: Restart): Node
 
 /** Splits the claims on a slot's volumes into those whose task is still on its node, and the rest. */
 function claimsOf(round: Round, volumes: readonly VolumeCopies[]): { open: Claim[]; ended: Claim[] } {
-  const claims = volumes.flatMap((volume) => volume.claims);
+  // A claim on a related volume only bridges the moment until its service has claimed its own volumes.
+  const claims = volumes.flatMap((volume) =>
+    volume.claims.filter(({ isRelated, at }) => !isRelated || round.now < at + IN_FLIGHT_MS),
+  );
   return { open: claims.filter((one) => isOpen(round, one)), ended: claims.filter((one) => !isOpen(round, one)) };
 }
 
@@ -75,12 +78,17 @@ export function nodeToJoin(round: Round, slot: Slot, volumes: VolumeCopies[], re
 }
 
 /**
- * The volumes that other services are about to create on other nodes than `pin`. An only replica that started on `pin` now would
- * get an empty copy of each.
+ * The volumes that other services are about to create on other nodes than `pin`. A slot that started on `pin` now would get an
+ * empty copy of each. That is accepted for a running service with several replicas, which cannot all be on those nodes.
  */
-export function volumesClaimedElsewhere(round: Round, volumes: VolumeCopies[], pin: NodeId): VolumeLocation[] {
+export function volumesClaimedElsewhere(
+  round: Round,
+  slot: Slot,
+  volumes: VolumeCopies[],
+  pin: NodeId,
+): VolumeLocation[] {
   const { definition, nodes } = round;
-  const node = definition.replicas === 1 ? nodes.get(pin) : undefined;
+  const node = definition.replicas === 1 || !slot.tasks.some(hasStarted) ? nodes.get(pin) : undefined;
   if (!node) return [];
   return volumes.flatMap((volume) => {
     const others = claimsOf(round, [volume]).open.filter(({ serviceId }) => serviceId !== definition.serviceId);
@@ -121,11 +129,21 @@ export function waitForSharers(
   restart: Restart,
 ): SlotAction | undefined {
   const last = slot.tasks.at(-1);
+  // If one of the volumes has a copy, the slot goes back to that node anyway.
+  if (!last || (!lacksVolume(last) && volumes.some(({ uses }) => uses.length > 0))) return undefined;
   const tried = nodesOf(round, claimsOf(round, volumes).open);
-  if (!last || !tried.some((node) => nodesToLeave(round, last, restart).includes(node))) return undefined;
-  // The end of another service's task triggers no check of this slot.
-  const pollMs = Math.max((round.now - last.appliedAt) * POLL_SHARE, SHORTEST_POLL_MS);
-  return { recheckAt: round.now + Math.min(pollMs, LONGEST_POLL_MS) };
+  if (!tried.some((node) => nodesToLeave(round, last, restart).includes(node))) return undefined;
+  return { recheckAt: nextPollOf(round, last.appliedAt) };
+}
+
+/** When a slot that has waited for another service `since` then checks again. That service's tasks trigger no check of it. */
+export function nextPollOf({ now }: Round, since: number): number {
+  return now + Math.min(Math.max((now - since) * POLL_SHARE, SHORTEST_POLL_MS), LONGEST_POLL_MS);
+}
+
+/** True if a slot keeps failing ten minutes after its service was applied. Its node is then a likelier cause than a late image. */
+export function hasFailedForLong({ definition, now }: Round, { failures }: Restart): boolean {
+  return failures >= FAILURES_BEFORE_WIDER_SEARCH && now >= definition.changedAt + LONGEST_WAIT_MS;
 }
 
 /** The slot's back-off, less the time that it may have spent in `waitForSharers`. */

@@ -221,9 +221,9 @@ describe('services whose volumes a third one mounts together', () => {
     bed.define('db', { ...DB, ...only('n2') });
     cannotStart(await bed.run(10), ({ nodeId }) => nodeId === 'n2');
     bed.define('web', WEB);
-    if (backup) bed.define('backup', backup);
-    expect(new Set((await bed.run(599)).history('web').map(({ nodeId }) => nodeId))).toEqual(new Set(['n2']));
-    expect((await bed.run(900)).running('web')).toEqual(['v1']);
+    if (backup) (await bed.run(7)).define('backup', backup);
+    expect(new Set((await bed.run(590)).history('web').map(({ nodeId }) => nodeId))).toEqual(new Set(['n2']));
+    expect((await bed.run(1_200)).running('web')).toEqual(['v1']);
   });
 
   it.each<[string, ServiceSetup | undefined, ServiceSetup]>([

@@ -5,7 +5,14 @@ import { LACKS_VOLUME, unknownVolume, type VolumeCopies } from '../../model/volu
 import { markerVolumeOf } from '../placement/demand.ts';
 import { FRESH_START, type Restart } from './restart.ts';
 import type { Round, Slot } from './round.ts';
-import { backOffLeft, nodesOfReplicas, nodeToJoin, volumesClaimedElsewhere, waitForSharers } from './volume-claims.ts';
+import {
+  backOffLeft,
+  hasFailedForLong,
+  nodesOfReplicas,
+  nodeToJoin,
+  volumesClaimedElsewhere,
+  waitForSharers,
+} from './volume-claims.ts';
 
 const NOW = 1_000_000;
 const sharers = new Map([[volumeKey(markerVolumeOf('backup' as ServiceId)), new Set(['present'])]]);
@@ -87,6 +94,12 @@ describe('a slot whose pull has failed on n1 ten seconds ago', () => {
     expect(waitForSharers(round, slot, volumes, failed(failures)) !== undefined).toBe(waits);
   });
 
+  it('does not wait if another of its volumes has a copy, unless it looks for an external one', () => {
+    const volumes = [...claimed('n1', 20_000, 'present'), { claims: [], uses: [{}] }] as VolumeCopies[];
+    const waits = (which: Slot) => waitForSharers(round, which, volumes, failed(3)) !== undefined;
+    expect([slot, rejected(0)].map(waits)).toEqual([false, true]);
+  });
+
   it('waits for ten minutes at most', () => {
     const waitAfter = (agoMs: number) =>
       waitForSharers(round, rejected(agoMs, 'no such image'), claimed('n1', 900_000, 'present'), failed(3));
@@ -165,4 +178,23 @@ describe('a replica whose pull has failed on n1', () => {
   ])('%s', (_what, more, slot, volumes, expected) => {
     expect(nodesOfReplicas(roundOf({ serviceId: 'backup', replicas: 2, ...more }), slot, volumes)).toEqual(expected);
   });
+});
+
+it('a claim on a related volume is followed for five seconds', () => {
+  const followedAfter = (agoMs: number) => {
+    const volumes = claimed('n1', agoMs, 'present').map((volume) => ({
+      ...volume,
+      claims: volume.claims.map((claim) => ({ ...claim, isRelated: true })),
+    }));
+    return nodeToJoin(round, { tasks: [] } as unknown as Slot, volumes, FRESH_START);
+  };
+  expect([4_999, 5_000].map(followedAfter)).toEqual(['n1', undefined]);
+});
+
+it.each([
+  [3, 600_000, true],
+  [2, 600_000, false],
+  [3, 599_999, false],
+])('%i failures, %i ms after the apply, count as long: %s', (failures, agoMs, isLong) => {
+  expect(hasFailedForLong(roundOf({ changedAt: NOW - agoMs }), { ...FRESH_START, failures })).toBe(isLong);
 });

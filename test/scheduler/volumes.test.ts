@@ -238,6 +238,25 @@ describe('services whose volumes a third one mounts together', () => {
     expect([(await bed.run(60)).where('web'), copiesOf(bed, 'files')]).toEqual([['n1'], ['n1']]);
   });
 
+  it('follow the first replica of a service, and not its further ones', async () => {
+    const bed = new Bed({ nodes: 5 });
+    bed.agent = () => undefined;
+    bed.define('db', { ...DB, replicas: 3 });
+    (await bed.run(1)).define('web', WEB);
+    expect((await bed.run(10)).where('web')).toEqual(bed.where('db#1'));
+  });
+
+  it('stay together in each slot if they share a volume for each', async () => {
+    const bed = new Bed({ nodes: 5 });
+    bed.agent = () => undefined;
+    const shared = { type: 'volume', source: 'd{{.Task.Slot}}', target: '/d' } as const;
+    bed.define('db', { replicas: 3, mounts: [shared], relatedVolumes: ['cache'] });
+    (await bed.run(1)).define('side', { replicas: 3, mounts: [shared, ...mountsOf('cache')] });
+    await bed.run(1);
+    const placesOf = (service: string) => [1, 2, 3].map((slot) => bed.where(`${service}#${slot}`));
+    expect([placesOf('side'), new Set(bed.where('db')).size]).toEqual([placesOf('db'), 3]);
+  });
+
   it('run apart if one node has no room for both, and the third is blocked instead of starting empty', async () => {
     const bed = new Bed({ nodes: 2 });
     const { agent } = bed;

@@ -20,19 +20,15 @@ const roundWith = (definition: object, data: object = {}) =>
 const FREE = roundWith({});
 const CONSTRAINED = roundWith({ constraints: [{ key: 'node.id', is: '==', value: 'n1' }] });
 const PINNED = roundWith({}, { uses: [{ serviceId: 'db', nodeId: 'n1', slots: [1] }] });
-const RELATED = roundWith({ relatedVolumes: ['files'] });
 
-it.each<[string, Round, number, string, number, boolean]>([
-  ['the first replica with related volumes', RELATED, 1, 'no such image', 0, true],
-  ['a further one', RELATED, 2, 'no such image', 0, false],
-  ['a further one without related volumes', FREE, 2, 'no such image', 0, true],
-  ['a slot that has failed for long', FREE, 1, 'no such image', 3, true],
-  ['such a slot with a constraint to its node', CONSTRAINED, 1, 'no such image', 3, false],
-  ['such a slot with data on its node', PINNED, 1, 'no such image', 3, false],
-  ['a slot with data on its node that has just begun to fail', PINNED, 1, 'no such image', 2, true],
-  ['a slot with data on a node that lacks its external volume', PINNED, 1, LACKS_VOLUME, 0, false],
-])('others follow %s, or not', (_what, round, key, message, failures, isFollowed) => {
-  const slot = { key, tasks: [{ state: 'rejected', nodeId: 'n1', message }] } as unknown as Slot;
+it.each<[string, Round, string, number, boolean]>([
+  ['a slot that has failed for long', FREE, 'no such image', 3, true],
+  ['such a slot with a constraint to its node', CONSTRAINED, 'no such image', 3, false],
+  ['such a slot with data on its node', PINNED, 'no such image', 3, false],
+  ['a slot with data on its node that has just begun to fail', PINNED, 'no such image', 2, true],
+  ['a slot with data on a node that lacks its external volume', PINNED, LACKS_VOLUME, 0, false],
+])('others follow %s, or not', (_what, round, message, failures, isFollowed) => {
+  const slot = { key: 1, tasks: [{ state: 'rejected', nodeId: 'n1', message }] } as unknown as Slot;
   expect(makesClaim(round, slot, { ...FRESH_START, failures, template: 'v1' })).toBe(isFollowed);
 });
 

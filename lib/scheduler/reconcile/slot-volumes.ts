@@ -35,8 +35,6 @@ export function withRelatedVolumes(round: Round, slot: Slot, options: NextTask):
 
 /** False if other services must not follow the slot's next task. */
 export function makesClaim(round: Round, slot: Slot, options: NextTask): boolean {
-  // A further replica does not look at the related volumes, so it would lead the others away from them.
-  if (slot.key > 1 && round.definition.relatedVolumes?.length) return false;
   // A slot that cannot leave a node which is broken, or lacks its external volume, would hold the others there.
   const last = slot.tasks.at(-1);
   if (!last || !(lacksVolume(last) || hasFailedForLong(round, options))) return true;

@@ -144,11 +144,12 @@ const claimedBy = (...claims: [string, string][]) =>
     { ...unknownVolume('data'), claims: claims.map(([serviceId, nodeId]) => ({ serviceId, nodeId, at: NOW })) },
   ] as VolumeCopies[];
 
-const hasRun = { tasks: [{ state: 'complete', stateTimes: {} }] } as unknown as Slot;
+const FIRST = { key: 1 } as Slot;
+const OWN_DATA = { claims: [], uses: [{ serviceId: 'db', nodeId: 'empty', slots: [1] }] } as unknown as VolumeCopies;
 
 it('a new slot of a service with several replicas is blocked by a claim on another node', () => {
-  const [slot, volumes] = [{ tasks: [] } as unknown as Slot, claimedBy(['backup', 'n1'])];
-  expect(volumesClaimedElsewhere(roundOf({ replicas: 2 }), slot, volumes, 'empty' as NodeId)).toHaveLength(1);
+  const volumes = claimedBy(['backup', 'n1']);
+  expect(volumesClaimedElsewhere(roundOf({ replicas: 2 }), FIRST, volumes, 'empty' as NodeId)).toHaveLength(1);
 });
 
 it.each<[string, string, VolumeCopies[], number, string[]]>([
@@ -158,7 +159,7 @@ it.each<[string, string, VolumeCopies[], number, string[]]>([
   ['another node, by a service that is on its node too', 'n2', claimedBy(['backup', 'n1']), 1, []],
   ['another node, and by itself on its own', 'empty', claimedBy(['db', 'empty'], ['backup', 'n1']), 1, ['n1']],
 ])("a slot's volume that is claimed on %s blocks it, or not", (_what, pin, volumes, replicas, expected) => {
-  const found = volumesClaimedElsewhere(roundOf({ replicas }), hasRun, volumes, pin as NodeId);
+  const found = volumesClaimedElsewhere(roundOf({ replicas }), FIRST, [OWN_DATA, ...volumes], pin as NodeId);
   expect(found).toEqual(expected.map((nodeId) => ({ volume: 'data', nodeId })));
 });
 

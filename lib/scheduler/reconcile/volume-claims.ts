@@ -1,5 +1,5 @@
 import type { NodeId } from '../../ids.ts';
-import type { VolumeCopies } from '../../model/volume-copies.ts';
+import { homeOfSlot, type VolumeCopies } from '../../model/volume-copies.ts';
 import { hasTaskOn, taskCountOn } from '../placement/demand.ts';
 import { claimedNodes, relatedVolumesOf, type VolumeLocation } from '../placement/homes.ts';
 import { FAILURES_BEFORE_WIDER_SEARCH, isSearchingForVolume, lacksVolume, type Restart } from './restart.ts';
@@ -79,7 +79,7 @@ export function nodeToJoin(round: Round, slot: Slot, volumes: VolumeCopies[], re
 
 /**
  * The volumes that other services are about to create on other nodes than `pin`. A slot that started on `pin` now would get an
- * empty copy of each. That is accepted for a running service with several replicas, which cannot all be on those nodes.
+ * empty copy of each. That is accepted for one of several replicas if its own data ties it to `pin`.
  */
 export function volumesClaimedElsewhere(
   round: Round,
@@ -88,7 +88,8 @@ export function volumesClaimedElsewhere(
   pin: NodeId,
 ): VolumeLocation[] {
   const { definition, nodes } = round;
-  const node = definition.replicas === 1 || !slot.tasks.some(hasStarted) ? nodes.get(pin) : undefined;
+  const hasHome = volumes.some((volume) => homeOfSlot(volume, definition.serviceId, slot.key));
+  const node = definition.replicas === 1 || !hasHome ? nodes.get(pin) : undefined;
   if (!node) return [];
   return volumes.flatMap((volume) => {
     const others = claimsOf(round, [volume]).open.filter(({ serviceId }) => serviceId !== definition.serviceId);

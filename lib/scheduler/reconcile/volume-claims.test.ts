@@ -181,15 +181,19 @@ describe('a replica whose pull has failed on n1', () => {
   });
 });
 
-it('a claim on a related volume is followed for five seconds', () => {
-  const followedAfter = (agoMs: number) => {
+it('a claim on a related volume is followed for five seconds, and only if there is no other', () => {
+  const followedAfter = (agoMs: number, others: VolumeCopies[] = []) => {
     const volumes = claimed('n1', agoMs, 'present').map((volume) => ({
       ...volume,
       claims: volume.claims.map((claim) => ({ ...claim, isRelated: true })),
     }));
-    return nodeToJoin(round, { tasks: [] } as unknown as Slot, volumes, FRESH_START);
+    return nodeToJoin(round, { tasks: [] } as unknown as Slot, [...volumes, ...others], FRESH_START);
   };
-  expect([4_999, 5_000].map(followedAfter)).toEqual(['n1', undefined]);
+  expect([followedAfter(4_999), followedAfter(5_000), followedAfter(0, claimed('n2', 0))]).toEqual([
+    'n1',
+    undefined,
+    'n2',
+  ]);
 });
 
 it.each([

@@ -57,10 +57,10 @@ function nodesToLeave(round: Round, last: SlotTask, { failures }: Restart): Node
 
 /** Splits the claims on a slot's volumes into those whose task is still on its node, and the rest. */
 function claimsOf(round: Round, volumes: readonly VolumeCopies[]): { open: Claim[]; ended: Claim[] } {
-  // A claim on a related volume only bridges the moment until its service has claimed its own volumes.
-  const claims = volumes.flatMap((volume) =>
-    volume.claims.filter(({ isRelated, at }) => !isRelated || round.now < at + IN_FLIGHT_MS),
-  );
+  const all = volumes.flatMap((volume) => volume.claims);
+  // A claim on a related volume only bridges the moment until its service has claimed its own volumes, so it comes last.
+  const bridging = all.filter(({ isRelated, at }) => isRelated && round.now < at + IN_FLIGHT_MS);
+  const claims = [...all.filter(({ isRelated }) => !isRelated), ...bridging];
   return { open: claims.filter((one) => isOpen(round, one)), ended: claims.filter((one) => !isOpen(round, one)) };
 }
 

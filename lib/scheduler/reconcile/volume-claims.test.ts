@@ -147,9 +147,10 @@ const claimedBy = (...claims: [string, string][]) =>
 const FIRST = { key: 1 } as Slot;
 const OWN_DATA = { claims: [], uses: [{ serviceId: 'db', nodeId: 'empty', slots: [1] }] } as unknown as VolumeCopies;
 
-it('a new slot of a service with several replicas is blocked by a claim on another node', () => {
-  const volumes = claimedBy(['backup', 'n1']);
-  expect(volumesClaimedElsewhere(roundOf({ replicas: 2 }), FIRST, volumes, 'empty' as NodeId)).toHaveLength(1);
+it('of several new replicas, only the first is blocked by a claim on another node', () => {
+  const claimsAgainst = (key: number) =>
+    volumesClaimedElsewhere(roundOf({ replicas: 2 }), { key } as Slot, claimedBy(['backup', 'n1']), 'empty' as NodeId);
+  expect([1, 2].map((key) => claimsAgainst(key).length)).toEqual([1, 0]);
 });
 
 it.each<[string, string, VolumeCopies[], number, string[]]>([

@@ -79,7 +79,7 @@ export function nodeToJoin(round: Round, slot: Slot, volumes: VolumeCopies[], re
 
 /**
  * The volumes that other services are about to create on other nodes than `pin`. A slot that started on `pin` now would get an
- * empty copy of each. That is accepted for one of several replicas if its own data ties it to `pin`.
+ * empty copy of each. Several replicas cannot all be there, so only the first one waits, and only if it has no data yet.
  */
 export function volumesClaimedElsewhere(
   round: Round,
@@ -89,7 +89,7 @@ export function volumesClaimedElsewhere(
 ): VolumeLocation[] {
   const { definition, nodes } = round;
   const hasHome = volumes.some((volume) => homeOfSlot(volume, definition.serviceId, slot.key));
-  const node = definition.replicas === 1 || !hasHome ? nodes.get(pin) : undefined;
+  const node = definition.replicas === 1 || (slot.key === 1 && !hasHome) ? nodes.get(pin) : undefined;
   if (!node) return [];
   return volumes.flatMap((volume) => {
     const others = claimsOf(round, [volume]).open.filter(({ serviceId }) => serviceId !== definition.serviceId);

@@ -40,6 +40,17 @@ const KNOWN: [ScalerHistory][] = [
       ],
     },
   ],
+  // A tick dies after it has recorded a termination, and somebody then fixes the group at its size.
+  [
+    {
+      ...{ isLeased: false, kind: 'eks', nodes: 4, replicas: 0, min: 0, span: 0, limit: undefined, servers: [] },
+      steps: [
+        step(0, [due()]),
+        step(2, [due({ kind: 'killed-after', call: 20 })]),
+        { ...step(0, [due()]), events: [{ kind: 'limits', min: 3, span: 0 }] },
+      ],
+    },
+  ],
   // A tick ends both machines of a full group. Only the repeated tick has room to order two.
   [
     {

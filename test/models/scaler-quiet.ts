@@ -25,11 +25,24 @@ export async function afterQuietTicks(bed: LeaseBed): Promise<string[]> {
   }
   const { active, target, held } = countsOf(seenIn(bed));
   const room = world.group === undefined ? Number.POSITIVE_INFINITY : world.group.max - held;
-  const draining = [...world.nodes.values()].filter((node) => Object.keys(node.annotations).length > 0);
+  const undone = world.ledger.pendingDeletions.filter(({ node }) => !isKeptByLimits(bed, node));
+  const draining = [...world.nodes.values()].filter(
+    ({ name, annotations }) => Object.keys(annotations).length > 0 && !isKeptByLimits(bed, name),
+  );
   if (bed.kind === 'minikube') return problems;
   if (active !== Math.min(target, room))
     problems.push(`${active} are active of ${target}, ${held} are held, room ${room}`);
   if (draining.length > 0) problems.push(`nodes are left draining: ${draining.map(({ name }) => name).join(', ')}`);
-  if (world.ledger.pendingDeletions.length > 0) problems.push('the ledger is not empty');
+  if (undone.length > 0) problems.push('the ledger is not empty');
   return problems;
+}
+
+/**
+ * True if the group was fixed at its size after a node's termination had been recorded. Berth can then neither end the node
+ * nor replace it, and its status must say so.
+ */
+function isKeptByLimits({ world: { group, ledger }, objects }: LeaseBed, name: string | undefined): boolean {
+  const isFixed = group !== undefined && group.desired <= group.min && group.desired >= group.max;
+  const isReported = JSON.stringify(objects ?? []).includes(`node ${name} is empty but is kept because`);
+  return isFixed && isReported && ledger.pendingDeletions.some(({ node }) => node === name);
 }

@@ -19,7 +19,7 @@ afterAll(() => engine.stop());
 
 /** The commands that the manual's backup and restore run on the node. */
 function manualCommands(volume: string): string[] {
-  const page = readFileSync('docs/services/README.md', 'utf8');
+  const page = readFileSync('docs/services/volumes.md', 'utf8');
   return [...page.matchAll(/^# On the node, once .*\n([\s\S]*?)^berth /gm)].map(([, lines = '']) =>
     lines.replaceAll('shop_data', volume).replaceAll('busybox', IMAGE),
   );

@@ -26,11 +26,11 @@ export function identityVerdict({ gke, aks, kubernetes }: ClusterSettings, role:
   if (isReached) return ok('the node scaler has access');
   const mends = [
     gke &&
-      `${gke.identityProvider} must trust the role ${role}, the role must be allowed to act as ${gke.serviceAccount}, and that account needs its permissions in the project and the cluster (docs/clouds.md#gke)`,
+      `${gke.identityProvider} must trust the role ${role}, the role must be allowed to act as ${gke.serviceAccount}, and that account needs its permissions in the project and the cluster (docs/gke-and-aks.md#gke)`,
     aks &&
-      `AWS must issue tokens (aws iam enable-outbound-web-identity-federation), a federated credential of ${aks.clientId} must trust the role ${role}, and that identity needs its Azure and Kubernetes permissions for the cluster (docs/clouds.md#aks)`,
+      `AWS must issue tokens (aws iam enable-outbound-web-identity-federation), a federated credential of ${aks.clientId} must trust the role ${role}, and that identity needs its Azure and Kubernetes permissions for the cluster (docs/gke-and-aks.md#aks)`,
     kubernetes &&
-      `the function must reach ${kubernetes.endpoint}, and ${kubernetes.secretArn} must hold its certificate and a token that is bound to berth-node-scaler (docs/clouds.md#other-clusters)`,
+      `the function must reach ${kubernetes.endpoint}, and ${kubernetes.secretArn} must hold its certificate and a token that is bound to berth-node-scaler (docs/other-clusters.md#other-clusters)`,
   ];
   return problem('no tick has succeeded', mends.find(Boolean) ?? 'see the finding about ticks');
 }

@@ -63,7 +63,7 @@ describe.each(CLOUDS)('on %s', (name) => {
     const { findings } = JSON.parse((await run(['doctor', '--json', '--kubeconfig', kubeconfig])).out);
     const of = (wanted: string) => findings.filter(({ check }: { check: string }) => check === wanted);
     expect(of('identity')).toMatchObject([
-      { outcome: 'problem', mend: expect.stringContaining(`docs/clouds.md#${name}`) },
+      { outcome: 'problem', mend: expect.stringContaining(`docs/gke-and-aks.md#${name}`) },
     ]);
     expect(of('CRD')).toMatchObject([{ outcome: 'ok' }]);
     expect(of('bounds')).toMatchObject([{ outcome: 'problem', message: expect.stringContaining('maximum of 2') }]);

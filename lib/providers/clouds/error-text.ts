@@ -24,6 +24,6 @@ export function errorWithCode(code: string | null | undefined, message: string):
   const named = code?.endsWith('AuthorizationFailed') ? (message.match(AZURE_RIGHT) ?? []) : [];
   // This error first names the right that the caller has.
   const missing = code?.startsWith('Linked') && named.length > 1 ? named.slice(1) : named;
-  const advice = missing.length === 0 ? '' : `grant ${[...new Set(missing)].join(', ')} (docs/clouds.md). `;
+  const advice = missing.length === 0 ? '' : `grant ${[...new Set(missing)].join(', ')} (docs/gke-and-aks.md). `;
   return `${code}: ${advice}${message}`;
 }

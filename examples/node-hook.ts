@@ -4,7 +4,7 @@
  *
  *   node --import tsx examples/node-hook.ts --cert hook.pem --key hook.key --port 8443
  *
- * Whoever reaches it can end machines, unless it has `--token-file` or `--client-ca` (docs/clouds.md).
+ * Whoever reaches it can end machines, unless it has `--token-file` or `--client-ca` (docs/other-clusters.md).
  *
  * Without commands it only keeps a list, which is enough to try it out. With commands, each call makes or ends one machine.
  * The variable MACHINE holds its name, which must become the name of the node, since Delete gets names of nodes:

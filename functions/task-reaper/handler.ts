@@ -25,7 +25,16 @@ const checkFormat = formatGate();
 const shards = new Map<PoolName, number>();
 const settingsCache: SettingsCache = new Map();
 
-/** Deletes tasks of the slots that changed in this batch of the stream. Examines each slot once and reads no others. */
+/**
+ * Deletes tasks of the slots that changed in this batch of the stream. Examines each slot once and reads no others.
+ *
+ * The stream's filter (`infra/constructs/jobs/stream-filters.ts`) lets a record through only in these cases:
+ * - A task has become old or removable (`lib/task-reaper/phase.ts`), or was created that way.
+ * - An old task that was never assigned has ended.
+ * - The desired state of an old task has become `complete` or `shutdown`, so its end has been dealt with.
+ *
+ * Other changes never arrive here, and neither do deletions.
+ */
 export async function handler(event: DynamoDBStreamEvent, context: Context): Promise<DynamoDBBatchResponse> {
   logger.addContext(context);
   const { signal, deadline } = timeLeft(context, REAPER);

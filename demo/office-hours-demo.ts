@@ -17,10 +17,11 @@ export interface OfficeHoursDemo extends DisplayOptions, Pick<DemoOptions, 'json
 /** Plays the week, prints its summary, and writes the files that the user asked for. Answers the exit status. */
 export async function officeHoursDemo(options: OfficeHoursDemo): Promise<0 | 1> {
   const { days = 7, signal, output } = options;
-  const display = displayOf<OfficeSample>(options, ({ minute, target, machines }) => [
+  const display = displayOf<OfficeSample>(options, ({ minute }) => [
     minute,
     days * DAY_MINUTES,
-    `${weekTime(minute)}: target ${target}, ${counted(machines, 'machine')}`,
+    // Only the day, because a count of machines from the middle of a shrink would read as a fault.
+    weekTime(minute - (minute % DAY_MINUTES)),
   ]);
   display.step(
     `running ${counted(days, 'day')} on a simulated EKS cluster: ${DAY_NODES} to ${PEAK} nodes in office hours, none at night`,

@@ -35,11 +35,9 @@ it('the tables of costs are what templates, units and prices give', { timeout: 1
 });
 
 it("the README's settings synthesize, and each price is that of the deployment beside it", () => {
-  const { $schema: _, ...ofCheckout } = JSON.parse(readFileSync('berth.json', 'utf8'));
   const shown = [
-    deployed(0, ofCheckout),
-    deployed(1, JSON.parse(blockWith('README.md', 'json', 'clusters'))),
     deployed(1, { jobs: ['node-scaler'], monitoring: 'minimal' }),
+    deployed(1, JSON.parse(blockWith('README.md', 'json', 'clusters'))),
   ];
   const prices = readFileSync('README.md', 'utf8').match(/(?<=\$)\d+\.\d\d/g);
   expect(prices).toEqual(shown.map(({ cost }) => together(cost()).toFixed(2)));

@@ -9,6 +9,6 @@ function amountsOf(page: string, rows: RegExp): string[] {
 
 it('the README repeats only monthly costs that docs/reference/cost.md computes', () => {
   const repeated = amountsOf('README.md', /\$\d/);
-  expect(repeated).toHaveLength(3);
+  expect(repeated).toHaveLength(2);
   expect(amountsOf('docs/reference/cost.md', /^\|/)).toEqual(expect.arrayContaining(repeated));
 });

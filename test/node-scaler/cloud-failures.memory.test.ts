@@ -51,6 +51,26 @@ describe.each(CLOUDS)('a node pool on %s', (name) => {
     expect(await run(bed, 1)).toEqual([]);
   });
 
+  it('keeps a stopped machine that has a local volume, and reports it', async () => {
+    const bed = await start(3);
+    const { api, machines, store } = bed.cloud;
+    const [home = '', other = ''] = machines.running;
+    const nodeSelectorTerms = [{ matchFields: [{ key: 'metadata.name', operator: 'In', values: [home] }] }];
+    const claimRef = { namespace: 'default', name: 'data-db-0' };
+    const spec = { hostPath: { path: '/db' }, claimRef, nodeAffinity: { required: { nodeSelectorTerms } } };
+    const volume = { apiVersion: 'v1', kind: 'PersistentVolume', metadata: { name: 'db' }, spec };
+    store.updateStatus('persistentvolumes', {
+      ...store.create('persistentvolumes', volume),
+      status: { phase: 'Bound' },
+    });
+    bed.retarget(3, { sessions: 'none' });
+    await run(bed, 1, 20);
+    for (const one of [home, other]) api.stopMachine(one);
+    expect(await run(bed, 12)).toEqual(['NodesNotReady']);
+    const names = store.list('nodes').map(({ metadata }) => metadata.name);
+    expect([names.includes(home), names.includes(other), machines.running.size]).toEqual([true, false, 3]);
+  });
+
   it('replaces stopped machines and deletes them, except one that is on hold', async () => {
     const bed = await start(4);
     const { api, machines, store, fleets } = bed.cloud;

@@ -1,4 +1,5 @@
 import type { NodeId } from '../ids.ts';
+import { volumeText } from '../model/volume-copies.ts';
 import type { PreparedPool, Registrations } from '../node-scaler/context/registrations.ts';
 import { attempt, type TickContext } from '../node-scaler/context/tick-context.ts';
 import { exactOverridesAt } from '../node-scaler/gameservernode/target.ts';
@@ -117,7 +118,7 @@ async function rejectEnd(ports: AgentPorts, context: TickContext, node: NodeId):
       if (!isSilent) return `${tasks} ${tasks === 1 ? 'task has' : 'tasks have'} not ended`;
     }
     const volume = volumesByNode(await tables.readWork(pool), clock()).get(node);
-    return volume && `it holds the volume ${volume}`;
+    return volume && `it holds the ${volumeText(volume)}`;
   });
   return answer.ok ? answer.value : `its tasks could not be read: ${answer.error.message}`;
 }

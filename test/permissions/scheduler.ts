@@ -36,6 +36,7 @@ export async function scheduler(bed: BerthBed, log: RequestLog): Promise<void> {
   ]);
   await store.readUnheard(pool);
   for (const volume of await store.readVolumes(pool, ['data'])) await store.writeVolume(pool, volume);
+  await store.readAllVolumes(pool, () => undefined);
   await store.snapshot(pool);
   const plan = { planId: ulid(), pool, placements: [{ taskId: 't', serviceId, slot: 1, nodeId: 'n1' }] };
   await store.submit(plan, 500);

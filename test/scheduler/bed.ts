@@ -62,6 +62,7 @@ export class Bed extends World {
       readTroubles: async () => [...this.troubles.values()],
       readUnheard: async () => [...this.unheard] as NodeId[],
       readVolumes: async (_pool, names) => names.map((name) => this.volumeCopies.get(name) ?? unknownVolume(name)),
+      readAllVolumes: async () => [...this.volumeCopies.values()],
       writeVolume: async (_pool, volume) => {
         if ((this.volumeCopies.get(volume.name)?.version ?? 0) !== volume.version) return false;
         this.volumeCopies.set(

@@ -1,5 +1,7 @@
 import { Command } from 'commander';
 import type { StackSummary, VolumeSummary } from '../../client/index.ts';
+import { checkedPool } from '../../client/names.ts';
+import { readStacks } from '../../client/stored/stacks.ts';
 import { groupBy } from '../../group-by.ts';
 import { listed, withPrefix } from '../../text.ts';
 import { type Cli, type CommandRun, type CommonOptions, commandOf } from '../frame/context.ts';
@@ -7,6 +9,7 @@ import { DRY_RUN, type DryRunOptions } from '../frame/loss-text.ts';
 import type { PoolOptions } from '../frame/pool-choice.ts';
 import { poolNames } from '../frame/pool-search.ts';
 import { table } from '../frame/table.ts';
+import { warnOfKeptMachines } from './kept-machine-warnings.ts';
 
 interface RemoveOptions extends CommonOptions, DryRunOptions {
   readonly pool: string;
@@ -17,7 +20,10 @@ export function stackCommands(cli: Cli): Command {
   const listCommand = commandOf('list', 'list the stacks, with the condition of their services')
     .option('--pool <pool>', 'show only the stacks of this pool')
     .action((options: PoolOptions) => cli.run(options, (run) => list(run, options)));
-  const removeCommand = commandOf('remove', 'remove all services of a stack with their tasks; named volumes are kept')
+  const removeCommand = commandOf(
+    'remove',
+    'remove all services of a stack with their tasks; named volumes and bind mounts are kept',
+  )
     .argument('<stack>')
     .option('--pool <pool>', 'the pool')
     .option(...DRY_RUN)
@@ -57,8 +63,11 @@ function rowOf({ pool, stack, services, notApplied }: StackSummary): string[] {
   return [pool, stack, counts.join(', '), notApplied.length > 0 ? listed(notApplied, 3) : '-'];
 }
 
-async function remove({ berth, io, print }: CommandRun, stack: string, options: RemoveOptions): Promise<undefined> {
+async function remove(run: CommandRun, stack: string, options: RemoveOptions): Promise<undefined> {
+  const { berth, connection, io, print } = run;
   const { pool, dryRun } = options;
+  const stacks = await readStacks(connection, checkedPool(pool));
+  await warnOfKeptMachines(run, stacks.get(stack) ?? [], options);
   const onRemoved = (service: string): void => io.err(`removed service ${service}\n`);
   const removed = await berth.removeStack(pool, stack, { dryRun, onRemoved });
   const first = dryRun
@@ -77,6 +86,6 @@ function keptText(volumes: readonly VolumeSummary[], { pool, prefix }: RemoveOpt
   const forget = withPrefix(`berth volume forget VOLUME --pool ${pool}`, prefix);
   return [
     table(['kept volume', 'node', 'node status'], rows, ''),
-    `An agent group keeps a machine that has a volume. If you no longer need the data, run: ${forget}`,
+    `An agent group keeps a machine that has a volume or a bind mount, unless its service was movable. If you no longer need the data, run: ${forget}`,
   ];
 }

@@ -8,7 +8,7 @@ import type { WorkerCalls } from '../worker/calls.ts';
 import { readSeparateVolumes } from './separate.ts';
 import { withVolumeTable } from './stored.ts';
 
-/** The data of a named volume on one node. */
+/** The data of a named volume on one node, or that of a bind mount on a machine of an agent group. */
 export interface VolumeCopy {
   readonly nodeId: string;
   /** `removed` if the pool no longer has the node. */
@@ -19,9 +19,12 @@ export interface VolumeCopy {
   readonly slots: readonly string[];
   /** The node's volumes that hold an image's `VOLUME` below this one. A backup needs them too. Omitted if there are none. */
   readonly separateVolumes?: readonly string[];
+  /** The bind mounts that its services have written on the same machine of an agent group. Omitted if there are none. */
+  readonly bindMounts?: readonly string[];
 }
 
 export interface VolumeSummary {
+  /** For a bind mount, this is its path, which begins with a slash. */
   readonly name: string;
   readonly copies: readonly VolumeCopy[];
 }
@@ -61,10 +64,12 @@ export async function listVolumes(
 
 export function copyOn(volume: VolumeCopies, nodeId: NodeId, status: NodeStatus | undefined): VolumeCopy {
   const uses = volume.uses.filter((use) => use.nodeId === nodeId);
+  const bindMounts = [...new Set(uses.flatMap((use) => use.bindMounts ?? []))];
   return {
     nodeId,
     nodeStatus: status ?? 'removed',
     services: uses.map(({ serviceId }) => serviceId),
     slots: uses.flatMap((use) => use.slots.toSorted((a, b) => a - b).map((slot) => slotNameOf({ ...use, slot }))),
+    ...(bindMounts.length > 0 && { bindMounts }),
   };
 }

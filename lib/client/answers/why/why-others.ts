@@ -1,5 +1,6 @@
 import type { PlanId, PoolName } from '../../../ids.ts';
 import { slotNameOf, type Task } from '../../../model/task.ts';
+import { isBindMount } from '../../../model/volume-copies.ts';
 import { listed } from '../../../text.ts';
 import type { Connection } from '../../connection.ts';
 import { readPlanRecord } from '../../operator/inspect.ts';
@@ -30,7 +31,9 @@ export async function poolFindings(connection: Connection, pool: PoolName): Prom
 export async function volumeFindings(berth: VolumeCalls, pool: string, name: string): Promise<Finding[]> {
   const copies = (await berth.volumes(pool)).volumes.find((one) => one.name === name)?.copies ?? [];
   return copies.map(({ nodeId, nodeStatus, services }) => ({
-    says: `Volume ${name} has a copy on node ${nodeId}, which is ${nodeStatus}. It is used by ${listed(services, 10)}.`,
+    says: isBindMount(name)
+      ? `The bind mount ${name} has data of ${listed(services, 10)} on node ${nodeId}, which is ${nodeStatus}. Unless that service is movable, its agent group keeps the machine until you run berth volume forget.`
+      : `Volume ${name} has a copy on node ${nodeId}, which is ${nodeStatus}. It is used by ${listed(services, 10)}.`,
     trouble: nodeStatus !== 'ready',
     next: nodeStatus === 'ready' ? [] : [`berth volume list --pool ${pool}`],
   }));

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { brokenLinks } from '../architecture/references.ts';
 import { read } from '../architecture/repository.ts';
 
-/** The links in the messages, manifests, examples and generated files of 0.8.0. Deployments go on printing them. */
+/** The links in the messages, manifests, examples and generated files of 0.8.0 and 0.11.0. Deployments go on printing them. */
 const RELEASED = [
   'docs/alarms.md',
   'docs/clouds.md',
@@ -14,10 +14,15 @@ const RELEASED = [
   'docs/clouds.md#running-the-example-hook',
   'docs/clouds.md#your-own-provider',
   'docs/cluster-autoscaler.md',
+  'docs/cluster-autoscaler.md#stop-sharing',
   'docs/first-run.md',
   'docs/games.md#keep-games-and-add-ons-apart',
+  'docs/games.md#keep-the-backend-awake',
   'docs/getting-started.md',
+  'docs/install-node-scaler.md',
   'docs/karpenter.md',
+  'docs/karpenter.md#let-the-whole-cluster-sleep',
+  'docs/karpenter.md#limits',
   'docs/limits.md',
   'docs/limits.md#speed',
   'docs/node-groups.md',
@@ -26,6 +31,9 @@ const RELEASED = [
   'docs/node-groups.md#prerequisites',
   'docs/node-groups.md#several-groups',
   'docs/node-groups.md#volumes-and-zones',
+  'docs/prepare-workloads.md',
+  'docs/prepare-workloads.md#a-group-that-stays-up',
+  'docs/production-groups.md',
   'docs/protocol.md',
   'docs/reference/agents.md#running-the-agent-in-your-own-program',
   'docs/reference/commands.md',
@@ -41,12 +49,18 @@ const RELEASED = [
   'docs/reference/node-groups.md#conditions',
   'docs/reference/node-groups.md#pods-that-wait',
   'docs/reference/operations.md',
+  'docs/reference/settings.md',
   'docs/reference/tables.md',
   'docs/remove.md#node-groups-and-nodepools',
   'docs/services/README.md',
   'docs/services/README.md#what-berth-promises',
   'docs/services/agent-groups.md',
+  'docs/services/agent-groups.md#machines-with-volumes',
   'docs/services/applications.md',
+  'docs/services/applications.md#reach-a-service-on-another-node',
+  'docs/several-groups.md',
+  'docs/several-groups.md#volumes-and-zones',
+  'docs/sleeping-database.md',
   'docs/terraform.md',
   'docs/workers.md',
   'docs/workers.md#start-with-the-job-queue',

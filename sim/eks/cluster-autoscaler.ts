@@ -162,7 +162,7 @@ function newNodeOf({ name, nodegroup = '', labels, taints, zones }: ScalingGroup
 
 /** Adds a copy of the pod on one of `nodes` to `pods`. False if none has room. */
 function place(pod: KubeObject, nodes: readonly KubeObject[], pods: KubeObject[]): boolean {
-  const choice = schedule(pod, nodes, pods, undefined);
+  const choice = schedule(pod, nodes, pods);
   if ('node' in choice) pods.push({ ...pod, spec: { ...pod.spec, nodeName: choice.node.metadata.name } });
   return 'node' in choice;
 }

@@ -153,7 +153,7 @@ export class Karpenter {
     const waits = (pod: KubeObject): boolean =>
       pod.spec.nodeName === undefined &&
       pod.status.conditions !== undefined &&
-      'node' in schedule(pod, [node as KubeObject], [], undefined);
+      'node' in schedule(pod, [node as KubeObject], []);
     if (this.failure === 'launch' || !store.list('pods').some(waits)) return;
     this.launches += 1;
     this.machines.set(name, pool);

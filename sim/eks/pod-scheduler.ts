@@ -1,4 +1,5 @@
 import type { KubeObject } from '../kubernetes/kube-object.ts';
+import { objectSelector } from '../kubernetes/selectors.ts';
 import { isBeingDeleted, isCordoned, isReady, type Taint, type Toleration, taintsOf } from './cluster-objects.ts';
 
 /** The choice of kube-scheduler for a pod as `podOf` writes it, and its words if there is none. */
@@ -115,27 +116,62 @@ interface Choice {
   readonly victims: readonly KubeObject[];
 }
 
-/** Takes all pods of a lower priority off the node, and puts back as many as still fit, the highest first. */
-function preemptionOn(node: KubeObject, pod: KubeObject, residents: readonly KubeObject[], filter: Filter): Choice[] {
-  const lower = residents.filter((one) => priorityOf(one) < priorityOf(pod));
-  const staying = residents.filter((one) => !lower.includes(one));
-  if (lower.length === 0 || objectionTo(node, pod, staying, filter) !== undefined) return [];
-  const victims: KubeObject[] = [];
-  for (const one of lower.sort((a, b) => priorityOf(b) - priorityOf(a))) {
-    (objectionTo(node, pod, [...staying, one], filter) === undefined ? staying : victims).push(one);
-  }
-  return [{ node, victims }];
+/** What the scheduler knows besides nodes and pods. */
+interface Surroundings {
+  readonly volume?: VolumeAffinity | undefined;
+  readonly budgets?: readonly KubeObject[];
+}
+
+function startOf({ status }: KubeObject): number {
+  return status?.startTime === undefined ? Number.MAX_SAFE_INTEGER : Date.parse(status.startTime);
+}
+
+/** The higher priority first, and then the pod that has run longer. */
+function byImportance(a: KubeObject, b: KubeObject): number {
+  return priorityOf(b) - priorityOf(a) || startOf(a) - startOf(b);
+}
+
+/** The pods whose deletion would break a disruption budget, if all were deleted in this order. */
+function breakingBudgets(pods: readonly KubeObject[], budgets: readonly KubeObject[]): KubeObject[] {
+  const breaking = budgets.flatMap(({ metadata, spec, status }) => {
+    const selects = objectSelector(spec?.selector);
+    const covered = pods.filter(
+      ({ metadata: { namespace, labels = {}, name } }) =>
+        namespace === metadata.namespace && selects(labels) && !(name in (status?.disruptedPods ?? {})),
+    );
+    return covered.slice(status?.disruptionsAllowed ?? 0);
+  });
+  return pods.filter((pod) => breaking.includes(pod));
 }
 
 /**
- * The emptiest node that can run the pod, else the one with the least important victims, else the message of its
+ * Takes all pods of a lower priority off the node, and puts back as many as still fit: first those whose budget allows no
+ * disruption, whatever their priority, and then the others. Undefined if the pod would not fit anyway.
+ */
+function preemptionOn(
+  residents: readonly KubeObject[],
+  priority: number,
+  fitsBeside: (staying: readonly KubeObject[]) => boolean,
+  budgets: readonly KubeObject[],
+): { readonly victims: readonly KubeObject[]; readonly brokenBudgets: number } | undefined {
+  const lower = residents.filter((one) => priorityOf(one) < priority).sort(byImportance);
+  const staying = residents.filter((one) => !lower.includes(one));
+  if (lower.length === 0 || !fitsBeside(staying)) return undefined;
+  const breaking = breakingBudgets(lower, budgets);
+  const victims: KubeObject[] = [];
+  for (const one of new Set([...breaking, ...lower])) (fitsBeside([...staying, one]) ? staying : victims).push(one);
+  return { victims: victims.sort(byImportance), brokenBudgets: victims.filter((one) => breaking.includes(one)).length };
+}
+
+/**
+ * The emptiest node that can run the pod, else the one whose victims break the fewest budgets and matter least, else the message of its
  * condition PodScheduled.
  */
 export function schedule(
   pod: KubeObject,
   nodes: readonly KubeObject[],
   pods: readonly KubeObject[],
-  volume: VolumeAffinity | undefined,
+  { volume, budgets = [] }: Surroundings = {},
 ): Choice | { readonly message: string } {
   if (nodes.length === 0) return { message: 'no nodes available to schedule pods' };
   const keepsSpread = spreadTest(pod, nodes, pods);
@@ -155,9 +191,15 @@ export function schedule(
     );
   if (best !== undefined) return { node: best.node, victims: [] };
   const highest = ({ victims }: Choice): number => Math.max(...victims.map(priorityOf));
+  const sum = ({ victims }: Choice): number => victims.reduce((total, one) => total + priorityOf(one) + 2 ** 31, 0);
+  const start = ({ victims: [first] }: Choice): number => (first ? startOf(first) : 0);
   const [preemption] = judged
-    .flatMap(({ node, residents }) => preemptionOn(node, pod, residents, filter))
-    .sort((a, b) => highest(a) - highest(b) || a.victims.length - b.victims.length);
+    .flatMap(({ node, residents }) => {
+      const fitsBeside = (staying: readonly KubeObject[]) => objectionTo(node, pod, staying, filter) === undefined;
+      const found = preemptionOn(residents, priorityOf(pod), fitsBeside, budgets);
+      return found ? [{ node, ...found }] : [];
+    })
+    .sort((a, b) => a.brokenBudgets - b.brokenBudgets || highest(a) - highest(b) || sum(a) - sum(b) || start(b) - start(a));
   if (preemption !== undefined) return preemption;
   const objections = judged.map(({ objection }) => objection);
   const counted = [...new Set(objections)].map((one) => `${objections.filter((other) => other === one).length} ${one}`);

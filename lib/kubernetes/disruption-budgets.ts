@@ -1,5 +1,5 @@
 import * as z from 'zod/mini';
-import type { DisruptionBudget } from '../node-scaler/state/ports.ts';
+import type { DisruptionBudget } from '../node-scaler/state/observation.ts';
 import type { KubernetesApi } from './api.ts';
 import { list, name, shape, shapeOf, text } from './fields.ts';
 import { labelSelector, toRequirements } from './label-selector.ts';

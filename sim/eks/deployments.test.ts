@@ -122,3 +122,20 @@ test.each([
   expect(deployments.available(web)).toBe(2);
   expect(names(deployments.podsOf(web)).filter((name) => before.includes(name))).toHaveLength(survivors);
 });
+
+test.each([
+  [5, [2, 5]],
+  [0, [1, 6]],
+])('pods of a lower priority are preempted first, unless their budget is exhausted: it allows %i', (allowed, left) => {
+  const spread = { requests: { cpu: '980m' }, spreadBy: 'topology.kubernetes.io/zone' };
+  const db = { name: 'db', replicas: 2, priority: 10, ...spread };
+  const web = { name: 'web', replicas: 6, minAvailable: 6 - allowed, ...spread };
+  const { cluster, deployments, pass } = running(db);
+  deployments.apply(web);
+  pass(3);
+  for (const budget of cluster.store.list('poddisruptionbudgets'))
+    cluster.store.updateStatus('poddisruptionbudgets', { ...budget, status: { disruptionsAllowed: allowed } });
+  deployments.apply({ name: 'dns', replicas: 1, priority: 1_000, requests: { cpu: '100m' } });
+  pass(1);
+  expect([deployments.available(db), deployments.available(web)]).toEqual(left);
+});

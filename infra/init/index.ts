@@ -64,8 +64,7 @@ function initCdkApp(options: InitOptions, target: EksTarget | undefined): string
   const { directory, packageRoot, from, agents, notify, isLocalTerminal } = options;
   const source = from === undefined ? sourceOfInstalled(packageRoot) : sourceNamed(from, process.cwd());
   const berth = dependencyOn(source, realPathOf(resolve(directory)));
-  const app = { folder: basename(resolve(directory)), hasAgents: agents, notify };
-  const files = { ...appFiles(packageRoot, berth, app), ...(target && eksFiles(target, notify)) };
+  const files = { ...appFiles(packageRoot, berth, agents, notify), ...(target && eksFiles(target, notify)) };
   writeNew(directory, files);
   return [
     `Wrote a CDK app into ${directory}: ${Object.keys(files).join(', ')}.`,

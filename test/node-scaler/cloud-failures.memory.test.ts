@@ -66,7 +66,8 @@ describe.each(CLOUDS)('a node pool on %s', (name) => {
     bed.retarget(3, { sessions: 'none' });
     await run(bed, 1, 20);
     for (const one of [home, other]) api.stopMachine(one);
-    expect(await run(bed, 12)).toEqual(['NodesNotReady']);
+    await run(bed, 6);
+    expect(await run(bed, 6, 30)).toEqual(['NodesNotReady']);
     const names = store.list('nodes').map(({ metadata }) => metadata.name);
     expect([names.includes(home), names.includes(other), machines.running.size]).toEqual([true, false, 3]);
   });

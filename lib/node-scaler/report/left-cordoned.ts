@@ -3,7 +3,7 @@ import { ageText, listed } from '../../text.ts';
 import type { Finding } from '../state/actions.ts';
 import { cordonerOf, hasLasted, isInFuture, isOnHold } from '../state/annotations.ts';
 import { isAgentGroup } from '../state/demand.ts';
-import { hasRemovalTaint } from '../state/health.ts';
+import { hasRemovalTaint, isStopped } from '../state/health.ts';
 import type { PoolMemory } from '../state/memory.ts';
 import type { GroupNodes, PoolNode } from '../state/node-pool.ts';
 import type { PoolState } from '../state/observation.ts';
@@ -13,12 +13,12 @@ import type { PoolState } from '../state/observation.ts';
  * touches them, so their machines would run forever. If there are many, only the oldest are tracked.
  */
 export function leftCordoned(
-  { object, spec, memory, snapshot, now }: PoolState,
+  { object, spec, group, memory, snapshot, now }: PoolState,
   pool: GroupNodes,
 ): { readonly findings: readonly Finding[]; readonly memory: PoolMemory['foreignCordons'] } {
   const known = new Map(memory?.foreignCordons?.map(({ uid, since }) => [uid, isInFuture(since, now) ? now : since]));
   const tracked = pool.nodes
-    .filter((one) => isCordonedByOthers(one, object))
+    .filter((one) => isCordonedByOthers(one, object) && !isStopped(one.node, { spec, group }))
     .map(({ node: { name, uid } }) => ({ name, uid, since: known.get(uid) ?? now }))
     .sort((a, b) => a.since - b.since || (a.name < b.name ? -1 : 1))
     .slice(0, SCALER.undoneCordonsRemembered);

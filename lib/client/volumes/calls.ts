@@ -1,3 +1,4 @@
+import { recordNameOf } from '../../model/volume-copies.ts';
 import { flag, parsed, text } from '../../schema.ts';
 import { checkedNode, checkedPool } from '../names.ts';
 import { type ForgottenVolume, forgetVolume, type VolumeClient } from './forget.ts';
@@ -28,7 +29,7 @@ export function volumeCalls(client: VolumeClient): VolumeCalls {
     async forgetVolume(pool, volume, { node, dryRun = false } = {}) {
       const which = {
         pool: checkedPool(pool),
-        name: parsed(text(1, 8_192), volume, 'the name of the volume'),
+        name: recordNameOf(parsed(text(1, 8_192), volume, 'the name of the volume')),
         node: node === undefined ? undefined : checkedNode(node),
       };
       return forgetVolume(client, which, parsed(flag, dryRun, 'dryRun'));

@@ -1,7 +1,7 @@
 import type { NodeId, PoolName } from '../../ids.ts';
 import type { NodeStatus } from '../../model/node.ts';
 import { slotNameOf } from '../../model/task.ts';
-import { nodesWithCopy, type VolumeCopies } from '../../model/volume-copies.ts';
+import { nodesWithCopy, recordNameOf, type VolumeCopies } from '../../model/volume-copies.ts';
 import { readAllVolumes } from '../../store/volume-copies.ts';
 import type { Connection } from '../connection.ts';
 import type { WorkerCalls } from '../worker/calls.ts';
@@ -60,6 +60,17 @@ export async function listVolumes(
         .map((node) => describe(volume, node)),
     }));
   return { volumes, damaged: [...damaged] };
+}
+
+/** The copies of a volume or a bind mount, each with the name under which it is recorded. */
+export function copiesNamed(
+  { volumes }: VolumeList,
+  asked: string,
+): { readonly name: string; readonly copy: VolumeCopy }[] {
+  const wanted = recordNameOf(asked);
+  return volumes.flatMap(({ name, copies }) =>
+    copies.filter(({ bindMounts }) => name === wanted || bindMounts?.includes(wanted)).map((copy) => ({ name, copy })),
+  );
 }
 
 export function copyOn(volume: VolumeCopies, nodeId: NodeId, status: NodeStatus | undefined): VolumeCopy {

@@ -1,13 +1,14 @@
 import type { PlanId, PoolName } from '../../../ids.ts';
 import { slotNameOf, type Task } from '../../../model/task.ts';
 import { isBindMount } from '../../../model/volume-copies.ts';
-import { listed } from '../../../text.ts';
+import { listed, shellWord } from '../../../text.ts';
 import type { Connection } from '../../connection.ts';
 import { readPlanRecord } from '../../operator/inspect.ts';
 import type { Scheduled } from '../../services/apply.ts';
 import { tasksOfNode } from '../../stored/node-tasks.ts';
 import { systemTime } from '../../system-time.ts';
 import type { VolumeCalls } from '../../volumes/calls.ts';
+import { copiesNamed } from '../../volumes/list.ts';
 import type { Explanation } from '../answers.ts';
 import { isStartOverdue, isStopOverdue, readStopLimits } from '../checks/late-tasks.ts';
 import { readEvents } from '../events/events.ts';
@@ -28,11 +29,10 @@ export async function poolFindings(connection: Connection, pool: PoolName): Prom
   return findings.length > 0 ? findings : [{ says: `Pool ${pool} has no problems.` }];
 }
 
-export async function volumeFindings(berth: VolumeCalls, pool: string, name: string): Promise<Finding[]> {
-  const copies = (await berth.volumes(pool)).volumes.find((one) => one.name === name)?.copies ?? [];
-  return copies.map(({ nodeId, nodeStatus, services }) => ({
-    says: isBindMount(name)
-      ? `The bind mount ${name} has data of ${listed(services, 10)} on node ${nodeId}, which is ${nodeStatus}. Unless that service is movable, its agent group keeps the machine until you run berth volume forget.`
+export async function volumeFindings(berth: VolumeCalls, pool: string, asked: string): Promise<Finding[]> {
+  return copiesNamed(await berth.volumes(pool), asked).map(({ name, copy: { nodeId, nodeStatus, services } }) => ({
+    says: isBindMount(asked)
+      ? `The bind mount ${asked} has data of ${listed(services, 10)} on node ${nodeId}, which is ${nodeStatus}. Unless that service is movable, its agent group keeps the machine until you run: berth volume forget ${shellWord(name)}`
       : `Volume ${name} has a copy on node ${nodeId}, which is ${nodeStatus}. It is used by ${listed(services, 10)}.`,
     trouble: nodeStatus !== 'ready',
     next: nodeStatus === 'ready' ? [] : [`berth volume list --pool ${pool}`],

@@ -56,6 +56,18 @@ describe('an only replica with unnamed volumes', () => {
     expect(bed.live('web')).toMatchObject([{ nodeId: first?.nodeId, restartOf: first?.taskId }]);
   });
 
+  it.each(['pause', 'rollback'] as const)(
+    'finds them again if an update with the action %s cannot pull its image',
+    async (failureAction) => {
+      const bed = await withService({ image: 'db', update: { failureAction } });
+      const [first] = bed.live('web');
+      cannotStart(bed, (task) => bed.imageOf(task) === 'typo');
+      bed.define('web', { image: 'typo' });
+      await tick(bed, 120, 5);
+      expect(bed.live('web')).toMatchObject([{ nodeId: first?.nodeId, restartOf: first?.taskId, state: 'running' }]);
+    },
+  );
+
   it('leaves a node that is drained while it crashes', async () => {
     const bed = await withService({ image: 'db' });
     const [first] = bed.live('web');

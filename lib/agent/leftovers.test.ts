@@ -32,6 +32,15 @@ it.each<[string, TaskRecord[], number, string[]]>([
   expect(findRemovableContainers(records, now).map(({ name }) => name)).toEqual(names);
 });
 
+it.each<[string, number, string, string[]]>([
+  ['keeps them while its slot waits for the node', AGENT.keptImageMs - 1, 'running', []],
+  ['removes them after three days', AGENT.keptImageMs, 'running', ['t3']],
+  ['removes them at once with the service', 0, 'remove', ['t3']],
+])('if an ended container has unnamed volumes, an agent %s', (_what, afterMs, desiredState, names) => {
+  const record = { ...recordOf(3, 0, desiredState), imageVolumes: ['/data'] };
+  expect(findRemovableContainers([record], NOW + afterMs).map(({ name }) => name)).toEqual(names);
+});
+
 const idsOf = (uses: ImageUse[]) => uses.map(({ imageId }) => imageId);
 
 it('an agent keeps the last image that ran stably, however many releases fail after it', () => {

@@ -44,6 +44,19 @@ describe('an only replica with unnamed volumes', () => {
     expect(bed.history('web').at(-1)?.restartOf).toBe(first?.taskId);
   });
 
+  it('is told how to leave a node that keeps rejecting it', async () => {
+    const bed = await withService({ image: 'db' });
+    const [first] = bed.live('web');
+    cannotStart(bed, ({ nodeId }) => nodeId === first?.nodeId);
+    bed.report(first, 'failed');
+    expect((await bed.run(1)).status('web').cause).not.toContain('berth service restart');
+    expect((await bed.run(1_800)).status('web').cause).toContain(
+      '`berth service restart web --pool prod` lets it move',
+    );
+    bed.define('web', { forced: 'now' });
+    expect([(await tick(bed, 120, 5)).running('web'), nodesTried(bed).length]).toEqual([['db'], 2]);
+  });
+
   it('returns to them at its first crash after a start-first update has failed on another node', async () => {
     const bed = await withService({ image: 'db', ports: PORT_80, update: START_FIRST });
     const [first] = bed.live('web');

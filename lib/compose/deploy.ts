@@ -1,4 +1,5 @@
-import { type Constraint, MACHINE_LABELS, SERVICE_MODES, type ServicePolicyInput } from '../model/definition.ts';
+import type { Constraint } from '../model/constraint.ts';
+import { MACHINE_LABELS, SERVICE_MODES, type ServicePolicyInput } from '../model/definition.ts';
 import type { TemplateInput } from '../model/template.ts';
 import { type Field, given } from './field.ts';
 

@@ -150,7 +150,9 @@ export class Field {
       if (other?.isIgnored) field.ignore(other.reason);
       else if (other) {
         if (!asksForNothing(name, field.unlessEmpty().value)) field.refuse(`is refused: ${other.reason}`);
-      } else if (name === 'x-berth') field.ignore('it belongs directly under a service');
+      } else if (name === 'x-berth') field.ignore('it belongs directly under a service, or at the top of the file');
+      else if (this.#place.path.join() === 'x-berth')
+        field.ignore('only `together` belongs here, and the rest under a service');
       else if (!name.startsWith('x-')) field.refuse('is not a known key here: check its spelling and its indentation');
     }
     return Object.fromEntries(names.map((name) => [name, this.at(name)])) as Record<K, Field>;

@@ -4,6 +4,7 @@ import { historyEvent } from '../model/history-event.ts';
 import { listed } from '../text.ts';
 import type { EpochMs } from '../time.ts';
 import { isFinished } from './reconcile/rollout.ts';
+import { waitsForClaim } from './state/needs.ts';
 import type { Rollout, SchedulerRecord } from './state/record.ts';
 
 type EventDraft = readonly [HistoryEvent['kind'], HistoryEvent['level'], string];
@@ -17,8 +18,9 @@ export function historyOfRecord(
 ): HistoryEvent[] {
   const drafts =
     isJob(mode) || removed || !after.rollout ? [] : rolloutEventsOf(serviceId, before, after, after.rollout);
-  if (before.blockedSince === undefined && after.blockedSince !== undefined && !removed) {
-    const reason = after.needs[0]?.exclusions[0]?.reason ?? 'the pool has no nodes';
+  const [blockedBefore, blocked] = [before, after].map(({ needs }) => needs.find((need) => !waitsForClaim(need)));
+  if (blocked && !blockedBefore && !removed) {
+    const reason = blocked.exclusions[0]?.reason ?? 'the pool has no nodes';
     drafts.push(['service-blocked', 'warning', `${serviceId} has a task that no node can run: ${reason}.`]);
   }
   const relocated = after.moves.filter(

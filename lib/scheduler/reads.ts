@@ -3,6 +3,7 @@ import { type Definition, evalIdOf } from '../model/definition.ts';
 import { isLive, isStopping, type Task } from '../model/task.ts';
 import { scheduledPayload, type Template } from '../model/template.ts';
 import { isOutranked, isPinnedByVolume, PRIORITY_GAP } from './placement/demand.ts';
+import { findIncompleteGroups, reservationForMissing } from './placement/group-room.ts';
 import { type CapacityReservation, capacityReservationsOf, reservesCapacity } from './placement/holds.ts';
 import { type PreemptibleService, preemptionCandidates, type Victim } from './placement/preemption.ts';
 import { nodesAt } from './placement/room.ts';
@@ -46,17 +47,23 @@ export async function readDrained(
   );
 }
 
-/** Returns the capacity reservations of global services, and of slots that are pinned to a node. */
+/** Returns the capacity reservations of global services, of slots that are pinned to a node, and of members that are still to come. */
 export async function readCapacityReservations(
-  store: Pick<SchedulerStore, 'readTemplate'>,
+  store: Pick<SchedulerStore, 'readTemplate' | 'readVolumes'>,
   pool: PoolName,
   definitions: readonly Definition[],
   notices: readonly Notice[],
 ): Promise<CapacityReservation[]> {
   const homes = new Map(notices.map((notice) => [notice.serviceId, notice.homes]));
   const holders = definitions.filter((definition) => reservesCapacity(definition, homes));
-  const hashes = holders.map(({ template }) => template);
-  return capacityReservationsOf(holders, await readTemplates(store, pool, hashes), homes);
+  const incomplete = findIncompleteGroups(definitions);
+  const names = incomplete.map(({ record }) => record);
+  const records = names.length > 0 ? await store.readVolumes(pool, names) : [];
+  const growing = incomplete.filter(({ record }) => records.some((one) => one.name === record && one.expectsMembers));
+  const hashes = [...holders, ...growing.flatMap(({ defined }) => defined)].map(({ template }) => template);
+  const templates = await readTemplates(store, pool, hashes);
+  const ofGroups = growing.flatMap((group) => reservationForMissing(group, templates) ?? []);
+  return [...capacityReservationsOf(holders, templates, homes), ...ofGroups];
 }
 
 /**

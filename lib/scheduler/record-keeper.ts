@@ -39,7 +39,7 @@ export class RecordKeeper {
   }
 
   get hasNewNeeds(): boolean {
-    return !isSame(groupBlockedSlots(this.progress.blocked), this.#stored.needs);
+    return !isSame(listedOf(groupBlockedSlots(this.progress.blocked)), listedOf(this.#stored.needs));
   }
 
   get #hasNewName(): boolean {
@@ -57,8 +57,9 @@ export class RecordKeeper {
     progress.blockedSince = progress.blocked.size > 0 ? (progress.blockedSince ?? this.#context.clock()) : undefined;
     const record = recordOf(progress);
     if (isSame(record, this.#stored)) return;
-    const { needs, blockedSince: since, homes, suspects, version } = record;
-    const blocked = since === undefined ? null : { serviceId, since, needs };
+    const { blockedSince: since, homes, suspects, version } = record;
+    const needs = listedOf(record.needs);
+    const blocked = since === undefined || needs.length === 0 ? null : { serviceId, since, needs };
     const notice = homes.length + suspects.length === 0 ? null : { serviceId, homes, suspects };
     const hasNewNotice = hasNewHomes || !isSame(suspects, this.#stored.suspects);
     const next = { ...record, version: version + 1 };
@@ -124,6 +125,11 @@ export class RecordKeeper {
     await Promise.all([store.stampNames(pool, newId()), store.send({ pool, serviceId })]);
     this.progress.nameUntold = undefined;
   }
+}
+
+/** The blocked slots that the pool's evaluation must know. A member that waits for its group's claim is woken by its holder. */
+function listedOf(needs: SchedulerRecord['needs']): SchedulerRecord['needs'] {
+  return needs.filter(({ because }) => because !== 'group-claim');
 }
 
 function isSame(a: unknown, b: unknown): boolean {

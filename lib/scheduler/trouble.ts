@@ -1,4 +1,5 @@
 import type { Definition } from '../model/definition.ts';
+import { waitsForClaim } from './state/needs.ts';
 import type { Progress } from './state/progress.ts';
 import type { Trouble } from './state/record.ts';
 
@@ -28,7 +29,7 @@ function healthOf(progress: Progress): Trouble['health'] | undefined {
   if (broken.size > 0) return 'failing';
   if (unknown.size > 0 || isUnheard) return 'unknown';
   // A slot that waits for room to move may get it from the moves that are under way.
-  const isBlocked = [...blocked.values()].some(({ moving }) => !moving || moves.size === 0);
+  const isBlocked = [...blocked.values()].some((need) => !waitsForClaim(need) && (!need.moving || moves.size === 0));
   return isBlocked || isUnmatched ? 'blocked' : undefined;
 }
 

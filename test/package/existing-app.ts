@@ -20,7 +20,7 @@ export async function installOldest(project: string, copy: string): Promise<void
 
 /** It uses every construct, and the props for which Berth changes the app's own resources. */
 const APP = `
-  import { App, aws_ec2 as ec2, aws_eks as eks, aws_kms as kms, aws_lambda as lambda, aws_sns as sns, Stack } from 'aws-cdk-lib';
+  import { App, aws_ec2 as ec2, aws_eks as eks, aws_kms as kms, aws_lambda as lambda, aws_rds as rds, aws_sns as sns, Stack } from 'aws-cdk-lib';
   import { BerthAgents, BerthControlPlane } from 'berth/cdk';
   const stack = new Stack(new App(), 'Mine');
   const vpc = new ec2.Vpc(stack, 'Vpc');
@@ -42,7 +42,10 @@ const APP = `
   const schedules = [{ name: 'weekdays', days: 'Mon-Fri', from: '08:00', to: '19:00', timezone: 'Europe/Berlin', replicas: 3 }];
   const nodegroup = cluster.addNodegroupCapacity('Workers', { minSize: 0, maxSize: 10 });
   berth.scheduleNodegroup(nodegroup, { replicas: 0, schedules, omitDesiredSize: true });
-  berth.addNodegroup(cluster, 'BerthAdded', { nodegroup: { diskSize: 40 }, replicas: 0, schedules });`;
+  const added = berth.addNodegroup(cluster, 'BerthAdded', { nodegroup: { diskSize: 40 }, replicas: 0, schedules });
+  const writer = rds.ClusterInstance.provisioned('Writer');
+  const database = new rds.DatabaseCluster(stack, 'Database', { engine: rds.DatabaseClusterEngine.AURORA_MYSQL, writer, vpc });
+  berth.scheduleDatabase(database, { groups: [added] });`;
 
 /** Compiles the app in `project`, with `others` beside it. Returns its JavaScript. */
 export async function compileApp(project: string, others: readonly string[]): Promise<string> {

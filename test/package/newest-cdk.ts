@@ -1,6 +1,6 @@
 /**
  * Installs the packed file that the argument names beside the newest aws-cdk-lib and cdk-nag, and synthesizes the README's
- * snippet. It fails if cdk-nag has a finding for Berth's resources. The weekly workflow runs it, and no suite does,
+ * snippet and the example with a database. It fails if cdk-nag has a finding for Berth's resources. The weekly workflow runs it, and no suite does,
  * because its result changes without a commit.
  */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -37,7 +37,12 @@ try {
   await runIn(project, ['npm', 'install', resolve(packed), ...newest]);
   console.log(await runIn(project, ['npm', 'ls']));
   await runIn(project, ['node', 'app.mjs'], { CDK_OUTDIR: 'out', CDK_VALIDATION: 'true' });
-  console.log("The app synthesizes, and cdk-nag has no finding for Berth's resources.");
+  writeFileSync(
+    join(project, 'database.mjs'),
+    readFileSync(fromPackageRoot('examples/cdk/database.mjs'), 'utf8') + CHECK,
+  );
+  await runIn(project, ['node', 'database.mjs'], { CDK_OUTDIR: 'database', CDK_VALIDATION: 'true' });
+  console.log("The apps synthesize, and cdk-nag has no finding for Berth's resources.");
 } finally {
   rmSync(project, { recursive: true, force: true });
 }

@@ -16,5 +16,8 @@ export async function readBudgets(
   if (!snapshot.pods.some(({ isTied }) => isTied)) return snapshot;
   const read = await tryCall(async () => (await cluster.listDisruptionBudgets?.()) ?? []);
   if (read.ok) return { ...snapshot, budgets: read.value };
-  return isDry ? snapshot : { ...snapshot, budgetErrorCode: read.error.code };
+  if (isDry) return snapshot;
+  // After a passing failure, evictions wait for the next tick. A missing permission lasts, and would keep groups awake in vain.
+  const budgetErrorCode = read.error.code;
+  return { ...snapshot, budgetErrorCode, budgets: budgetErrorCode === '403' ? [] : 'unknown' };
 }

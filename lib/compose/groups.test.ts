@@ -10,6 +10,7 @@ it.each([
   ['depends_on: [db]', ''],
   ['depends_on: [db]', 'ports: ["127.0.0.1:5432:5432"]'],
   ['environment: { DB_HOST: db }', ''],
+  ['depends_on: [db]\ndeploy: { update_config: { order: start-first } }', ''],
   ['environment: { DB_HOST: db }', 'ports: ["8080:80"]'],
   ['environment: { DB_HOST: db }\ndeploy: { replicas: 3 }', ''],
   ['environment: { DB: "db:5432" }', 'ports: ["9187:9187"]'],
@@ -27,6 +28,7 @@ it.each([
   ['depends_on: [db]', 'ports: ["8080:80", "127.0.0.1:81:81"]'],
   ['depends_on: [db]', 'ports: ["5432"]'],
   ['depends_on: [db]', 'restart: "no"'],
+  ['depends_on: [db]\nports: ["80:80"]\ndeploy: { update_config: { order: start-first } }', ''],
   ['depends_on: [db]\ndeploy: { replicas: 20 }', ''],
   ['depends_on: [db]', 'x-berth: { movable: true }'],
   ['depends_on: [db]', 'deploy: { mode: global }'],
@@ -35,6 +37,17 @@ it.each([
   ['depends_on: [db]\nports: ["80:80"]\ndeploy: { replicas: 2 }', ''],
 ])('a service with "%s" is free of one with "%s"', (client, db) => {
   expect(isGrouped(client, db)).toBe(false);
+});
+
+it('a `depends_on` on the same image is no call', () => {
+  expect(read(web('depends_on: [app]', '  app: { image: "web:1" }')).groups).toEqual([]);
+});
+
+it('the replicas of a caller spread if its server has several, although those stay with a shared volume', () => {
+  const rest = '  backup: { image: b, volumes: ["data:/data"] }\nvolumes: { data: {} }';
+  const client = 'environment: { DB_HOST: db }\ndeploy: { replicas: 2 }';
+  const { services } = read(fileOf(client, 'volumes: ["data:/data"], deploy: { replicas: 2 }', rest));
+  expect(services.map(({ colocation }) => colocation !== undefined)).toEqual([false, true, true]);
 });
 
 it('describes each group with its reasons', () => {

@@ -49,7 +49,8 @@ export function reservationForMissing(
   const ofFirst = templates.get(first.template);
   if (!ofFirst) return undefined;
   const whole = withWholeGroup(ofFirst, first.colocation);
-  let reservations = tasksWithGroup(first, true) > 0 ? whole.reservations : first.colocation.reservations;
+  let reservations =
+    tasksWithGroup(first, first.colocation.spreads) > 0 ? whole.reservations : first.colocation.reservations;
   let { ports } = whole;
   for (const member of defined) {
     const own = templates.get(member.template) ?? { reservations: {}, ports: [] };

@@ -36,6 +36,7 @@ const TESTS: Readonly<Record<string, string>> = {
   'lib/agent/decide.ts': 'lib/agent/{decide,supervisor,takeover,uptime}.test.ts',
   'lib/agent/takeover.ts': 'lib/agent/takeover.test.ts',
   'lib/agent/drivers/kept-volumes.ts': 'lib/agent/drivers/kept-volumes.test.ts',
+  'lib/client/services/colocation.ts': 'lib/client/services/colocation.test.ts lib/compose/groups.test.ts',
   'lib/compose': 'lib/compose/*.test.ts',
 };
 /** The tests of the scheduler and of agent groups each cover most of the code, which would take Vitest many hours. */

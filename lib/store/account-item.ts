@@ -117,9 +117,6 @@ const accountSchema = z.object({
   forgotten: z.catch(z.optional(z.int()), undefined),
 });
 
-/** Compiled at its first use, because many commands read no account. */
-let compiledSchema: typeof accountSchema | undefined;
-
 /** Attributes that `accountItem` computes. */
 const DERIVED_ATTRIBUTES = new Set(['poolShard', 'schedulable', 'namedBytes', 'reservedNumbers']);
 const isDerived = (name: string): boolean => DERIVED_ATTRIBUTES.has(name) || CLAIM_SET_NAME.test(name);
@@ -128,8 +125,7 @@ const isDerived = (name: string): boolean => DERIVED_ATTRIBUTES.has(name) || CLA
 export function accountFromItem(item: Readonly<Record<string, unknown>>): Account {
   checkFormatOf({ format: formatOfAccount(item) });
   const what = `account of node ${String(item.nodeId)}`;
-  compiledSchema ??= z.compile(accountSchema);
-  const stored = withUnknownAttributes(fromItem(compiledSchema, item, what), item, isDerived);
+  const stored = withUnknownAttributes(fromItem(accountSchema, item, what), item, isDerived);
   const claims = new Map(Object.entries(stored.claims) as [ClaimKey, string][]);
   const sharers = new Map<ClaimKey, Set<string>>();
   const damaged = (name: string) =>

@@ -42,10 +42,22 @@ function byNodePartition(task: Omit<Task, 'serviceId'>): string | undefined {
   return needsCleanupWithNode(task) ? nodeHistoryKey(task.pool, task.nodeId) : undefined;
 }
 
-export function taskFromItem({ poolNode: _key, poolService: _partition, phase: _derived, ...item }: Item): Task {
+/** It reads an item as it is, because copying the item without its derived attributes takes longer than parsing it. */
+const storedTaskSchema = z.object({
+  ...taskSchema.shape,
+  serviceId: z._default(taskSchema.shape.serviceId, NO_SERVICE),
+});
+
+/** True for the attributes that `taskItem` computes. */
+function isDerivedFromTask(name: string): boolean {
+  return name === 'poolNode' || name === 'poolService' || name === 'phase';
+}
+
+export function taskFromItem(item: Item): Task {
   return withUnknownAttributes(
-    fromItem(taskSchema, { serviceId: NO_SERVICE, ...item }, `task ${String(item.taskId)}`),
+    fromItem(storedTaskSchema, item, `task ${String(item.taskId)}`),
     item,
+    isDerivedFromTask,
   );
 }
 

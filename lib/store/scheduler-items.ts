@@ -1,3 +1,4 @@
+import * as z from 'zod/mini';
 import type { PoolName } from '../ids.ts';
 import { restoreUnknownAttributes, withUnknownAttributes } from '../model/additions.ts';
 import { type Definition, definitionSchema } from '../model/definition.ts';
@@ -64,9 +65,13 @@ export function definitionItem(definition: Definition): Item {
   };
 }
 
+/** Not strict, so that an item can be parsed with its key. */
+const storedDefinitionSchema = z.object(definitionSchema.shape);
+
 /** Throws PermanentError if the item is damaged, like the other readers here. */
-export function definitionFromItem({ poolKind: _partition, name, ...item }: Item): Definition {
-  return withUnknownAttributes(fromItem(definitionSchema, item, `definition of service ${String(name)}`), item);
+export function definitionFromItem(item: Item): Definition {
+  const definition = fromItem(storedDefinitionSchema, item, `definition of service ${String(item.name)}`);
+  return withUnknownAttributes(definition, item, (name) => name === 'poolKind' || name === 'name');
 }
 
 /** Builds a template's item. It is stored as a JSON string, since users choose the names of variables and labels. */

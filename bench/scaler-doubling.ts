@@ -30,7 +30,36 @@ export async function doubling(): Promise<Measure[]> {
   return [
     await ratio('a draining tick with as many local volumes as nodes', withLocalVolumes),
     await ratio('a tick in a long step', inLongStep),
+    await tenfold(),
   ];
+}
+
+async function tenfold(): Promise<Measure> {
+  const [large, small] = [await withKeptRange(5_000), await withKeptRange(500)];
+  const what = 'CPU time of a tick in a range whose nodes are all kept, with 5,000 nodes against 500';
+  return clock(what, large / small, { unit: 'times', atMost: 15 });
+}
+
+/** Each node of a range has a local volume that no pod uses, and ten small pods that would fit on the others. */
+export async function withKeptRange(size: number): Promise<number> {
+  const allocatable = { cpu: '4', memory: '16Gi', pods: '110' };
+  const nodes = each(size).map((at) => {
+    const node = aNode(`n${at}`);
+    return { ...node, allocatable, labels: { ...node.labels, [HOSTNAME]: node.name } };
+  });
+  const volumes = each(size).map((at) => volumeOn(at, at));
+  const pods = each(10 * size).map((at) => podOf(`pod-${at}`, at % size, `owner-${Math.floor(at / 10)}`));
+  const calls = (): Partial<Cluster> => ({ listClaimedVolumes: async () => volumes });
+  const spec = { ...SPEC, replicas: 1, maxReplicas: size };
+  const { cpu, outcomes } = await measureQuietTick({ [OBJECT]: spec }, { nodes, pods }, RUNS.short, calls);
+  if (!JSON.stringify(outcomes[0]?.status).includes('Pods and local volumes'))
+    throw new Error('no node runs for its data');
+  return cpu;
+}
+
+function volumeOn(node: number, at: number): ClaimedVolume {
+  const affinity: ClaimedVolume['affinity'] = [[{ key: HOSTNAME, operator: 'In', values: [`n${node}`] }]];
+  return { claim: `default/data-${at}`, isLocal: true, driver: undefined, affinity };
 }
 
 /** A group goes to zero. Half of its nodes have two local volumes each, and the others wait for a Job. */
@@ -40,14 +69,7 @@ async function withLocalVolumes(size: number): Promise<number> {
     const node = isKept(at) ? aNode(`n${at}`) : aCordonedNode(`n${at}`);
     return { ...node, labels: { ...node.labels, [HOSTNAME]: node.name } };
   });
-  const volumes = each(size).map(
-    (at): ClaimedVolume => ({
-      claim: `default/data-${at}`,
-      isLocal: true,
-      driver: undefined,
-      affinity: [[{ key: HOSTNAME, operator: 'In', values: [`n${at - (at % 2)}`] }]],
-    }),
-  );
+  const volumes = each(size).map((at) => volumeOn(at - (at % 2), at));
   const pods = each(size).map((at) => ({
     ...podOf(`pod-${at}`, at, `owner-${at}`),
     ownerKind: isKept(at) ? 'StatefulSet' : 'Job',

@@ -6,8 +6,17 @@ import type { PoolState } from '../state/observation.ts';
 import { hasOnlyEvictablePods, wouldLoseWork } from '../state/sessions.ts';
 import { reasonToStay } from '../state/staying.ts';
 
+/** The status and the alarms each ask for the estimate of a plan. */
+const estimates = new WeakMap<TickPlan, readonly PoolNode[]>();
+
 /** The nodes of a range that run only for a local volume: they are empty, or a step could move their pods to the others now. */
-export function nodesRunningForData({ snapshot }: PoolState, { pool, podDemand, step }: TickPlan): PoolNode[] {
+export function nodesRunningForData(state: PoolState, plan: TickPlan): readonly PoolNode[] {
+  const nodes = estimates.get(plan) ?? estimate(state, plan);
+  estimates.set(plan, nodes);
+  return nodes;
+}
+
+function estimate({ snapshot }: PoolState, { pool, podDemand, step }: TickPlan): PoolNode[] {
   const active = nodesOf(pool, 'active');
   const kept = active.filter(({ node }) => hasLocalClaims(node) && reasonToStay(node)?.kind === 'data');
   if (kept.length === 0 || podDemand?.target.source !== 'demand') return [];

@@ -123,6 +123,8 @@ export class Deployment {
     if (operation === 'PutEvents') {
       return { FailedEntryCount: 0, Entries: (input.Entries as unknown[]).map(() => ({ EventId: randomUUID() })) };
     }
+    // Only the status asks, when the queues are empty.
+    if (operation === 'GetQueueAttributes') return { Attributes: { ApproximateNumberOfMessages: '0' } };
     const queue = String(input.QueueUrl).slice(NOWHERE.length + 1);
     if (operation === 'SendMessage') return this.#send(queue, input as unknown as SendMessageRequest);
     if (operation === 'SendMessageBatch') {

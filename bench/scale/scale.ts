@@ -5,6 +5,7 @@ import { DEFAULT_PREFIX, tablePhysicalName } from '../../lib/store/tables.ts';
 import { clock, count, type Measure, median } from '../figure.ts';
 import { fitTestsAfterRoom } from './fit-tests.ts';
 import type { Load, Outcome, Work } from './loads.ts';
+import type { ReadTimes } from './reads.ts';
 
 type OnProgress = (step: string) => void;
 type Row = (onProgress: OnProgress) => Promise<Measure[]>;
@@ -68,6 +69,9 @@ const ROWS: Readonly<Record<string, Row>> = {
       [`${name}-cpu`, (onProgress) => rateOf(rate, true, onProgress)],
     ]),
   ),
+
+  reads: (onProgress) => readTimes(500, onProgress),
+  'large-reads': (onProgress) => readTimes(5_000, onProgress),
 
   async timeouts(onProgress) {
     const load = { ...POOL, warmUp: SMALL_SERVICES, work: { services: 80, replicas: 100 }, countsCpu: false };
@@ -137,20 +141,32 @@ async function rateOf(rate: Rate, countsCpu: boolean, onProgress: OnProgress): P
   ];
 }
 
-/** Runs a load in a process of its own. The logs of its functions are dropped, except for warnings and errors. */
-async function outcomeOf(load: Load, onProgress: OnProgress): Promise<Outcome> {
-  const outcome = await new Promise<Outcome>((resolve, reject) => {
-    let answer: Outcome | undefined;
+async function readTimes(nodes: number, onProgress: OnProgress): Promise<Measure[]> {
+  const times = await inOwnProcess<ReadTimes[]>({ nodes }, onProgress);
+  return times.flatMap(({ name, ms, readsMs }) => [
+    clock(`${name} with ${nodes} nodes: CPU time`, ms, { unit: 'ms' }),
+    clock('the same, for its reads alone', readsMs, { unit: 'ms' }),
+  ]);
+}
+
+/** The logs of the load's functions are dropped, except for warnings and errors. */
+function inOwnProcess<T>(load: object, onProgress: OnProgress): Promise<T> {
+  return new Promise<T>((resolve, reject) => {
+    let answer: T | undefined;
     fork(new URL('load-process.ts', import.meta.url), [JSON.stringify({ ...load, bundles: built('functions') })], {
       stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
     })
       .on('message', (message) => {
         if (typeof message === 'string') onProgress(`  ${message}`);
-        else answer = message as Outcome;
+        else answer = message as T;
       })
       .on('error', reject)
       .on('close', (status) => (answer ? resolve(answer) : reject(new Error(`the load ended with status ${status}`))));
   });
+}
+
+async function outcomeOf(load: Load, onProgress: OnProgress): Promise<Outcome> {
+  const outcome = await inOwnProcess<Outcome>(load, onProgress);
   const { placements, plans, seconds, schedulerCpuMs, applierCpuMs, writeUnits, throttled } = outcome;
   const units = Object.entries(writeUnits).map(([table, sum]) => `${table} ${(sum / placements).toFixed(1)}`);
   const busy = Object.entries(throttled).map(([name, requests]) => `${requests} on ${name}`);

@@ -20,6 +20,8 @@ export function argumentProblems(plane: Construct, database: unknown, props: Ber
     .filter((name) => !PROPS.includes(name))
     .map((path) => ({ path, message: `there is no such prop: expected ${PROPS.join(', ')}` }));
   const refuse = (path: string, message: string): number => problems.push({ path, message });
+  if (String(instanceIdentifier ?? clusterIdentifier).startsWith('arn:'))
+    refuse('database', 'its identifier is an ARN: import it by its name, which is the last part of the ARN');
   if (!Array.isArray(groups) || groups.length === 0) refuse('groups', 'expected a list of one or more groups');
   const { min, max } = ALARM_MINUTES;
   if (!Number.isInteger(alarmMinutes) || alarmMinutes < min || alarmMinutes > max)

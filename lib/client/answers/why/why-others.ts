@@ -30,13 +30,19 @@ export async function poolFindings(connection: Connection, pool: PoolName): Prom
 }
 
 export async function volumeFindings(berth: VolumeCalls, pool: string, asked: string): Promise<Finding[]> {
-  return copiesNamed(await berth.volumes(pool), asked).map(({ name, copy: { nodeId, nodeStatus, services } }) => ({
-    says: isBindMount(asked)
-      ? `The bind mount ${asked} has data of ${listed(services, 10)} on node ${nodeId}, which is ${nodeStatus}. Unless that service is movable, its agent group keeps the machine until you run: berth volume forget ${shellWord(name)}`
-      : `Volume ${name} has a copy on node ${nodeId}, which is ${nodeStatus}. It is used by ${listed(services, 10)}.`,
-    trouble: nodeStatus !== 'ready',
-    next: nodeStatus === 'ready' ? [] : [`berth volume list --pool ${pool}`],
-  }));
+  return copiesNamed(await berth.volumes(pool), asked).map(({ name, copy: { nodeId, nodeStatus, services } }) => {
+    const subject = isBindMount(asked) ? `The bind mount ${asked} has data` : `Volume ${name} has a copy`;
+    const forget = `berth volume forget ${shellWord(name)} --node ${nodeId} --pool ${pool}`;
+    const effect =
+      nodeStatus === 'removed'
+        ? 'If its machine is gone, so is that data.'
+        : `Unless the service is movable, an agent group keeps that machine, and it is billed, even after the service is removed. To give up the data, run: ${forget}`;
+    return {
+      says: `${subject} on node ${nodeId}, which is ${nodeStatus}. It has been used by ${listed(services, 10)}. ${effect}`,
+      trouble: nodeStatus !== 'ready',
+      next: nodeStatus === 'ready' ? [] : [`berth volume list --pool ${pool}`],
+    };
+  });
 }
 
 /** Undefined if no plan has this id. */

@@ -79,7 +79,7 @@ it('checkGroup advises commands of EKS for a managed group', () => {
   ]);
   expect(managed({ Tags: [{ Key: 'k8s.io/cluster-autoscaler/enabled' }] })).toEqual([]);
   expect(managed({}, { nodeRepairConfig: { enabled: true } })).toEqual([
-    expect.stringMatching(/if the group has sessions, .*--node-repair-config enabled=false/),
+    expect.stringMatching(/local volumes: .* sessions or local volumes, .*--node-repair-config enabled=false/),
   ]);
 });
 

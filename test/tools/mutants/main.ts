@@ -32,12 +32,14 @@ const TESTS: Readonly<Record<string, string>> = {
   'lib/node-scaler': SCALER_TESTS,
   'lib/scheduler':
     'lib/scheduler/**/*.test.ts test/scheduler/!(*histories*|linear*|round-ahead*|*.integration).test.ts',
+  'lib/agent-groups/bind-data.ts': 'lib/agent-groups/bind-data.test.ts',
   'lib/agent-groups': 'lib/agent-groups/*.test.ts test/agent-groups/!(*histories*|*.database|*.integration).test.ts',
   'lib/agent/decide.ts': 'lib/agent/{decide,supervisor,takeover,uptime}.test.ts',
   'lib/agent/takeover.ts': 'lib/agent/takeover.test.ts',
   'lib/agent/drivers/kept-volumes.ts': 'lib/agent/drivers/kept-volumes.test.ts',
   'lib/client/services/colocation.ts': 'lib/client/services/colocation.test.ts lib/compose/groups.test.ts',
   'lib/compose': 'lib/compose/*.test.ts',
+  'functions/database-switch': 'functions/database-switch/*.test.ts',
 };
 /** The tests of the scheduler and of agent groups each cover most of the code, which would take Vitest many hours. */
 const BUNDLED = {

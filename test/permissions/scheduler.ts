@@ -45,7 +45,7 @@ export async function scheduler(bed: BerthBed, log: RequestLog): Promise<void> {
   await store.snapshot(pool);
   await store.readSlots(pool, ['web#1']);
   await store.readTasksOfNode(pool, 'n1' as NodeId);
-  await store.readTasksOfNode(pool, 'n1' as NodeId, 'listed');
+  await store.readListedTasks(pool, ['n1' as NodeId]);
   await store.writeRecord(ref, { version: 1 } as never, undefined, { blocked: null, notice: null, name: null });
   await store.stampNames(pool, 'stamp');
   await store.writeTargets(ref, { serviceId, version: 1, checkAt: 0, groups: [] }, undefined);

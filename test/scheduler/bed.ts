@@ -105,10 +105,10 @@ export class Bed extends World {
         new Map(names.map((name) => [name, this.damaged.has(name) ? 'damaged' : this.slot(name)] as const)),
       readUsedSlots: async ({ serviceId }) =>
         new Set([...this.tasks.values()].flatMap((task) => (task.serviceId === serviceId ? (task.slot ?? []) : []))),
-      readTasksOfNode: async (_pool, node, _which, inSlotsOf = () => true) => {
-        const tasks = [...this.tasks.values()].filter(({ nodeId, state }) => nodeId === node && !isTerminal(state));
-        return tasks.filter(({ slotKey }) => tasks.some((task) => task.slotKey === slotKey && inSlotsOf(task)));
-      },
+      readTasksOfNode: async (_pool, node) =>
+        [...this.tasks.values()].filter(({ nodeId, state }) => nodeId === node && !isTerminal(state)),
+      readListedTasks: async (_pool, nodes) =>
+        [...this.tasks.values()].filter(({ nodeId, state }) => nodes.includes(nodeId) && !isTerminal(state)),
       snapshot: async () => ({ ...this.item, nodes: this.nodes }),
       submit: (plan, _waitMs, onSent) => {
         this.sent.push(plan);

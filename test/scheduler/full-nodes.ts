@@ -34,7 +34,8 @@ export const WAITING = 'Its task is waiting for memory on n1 that a stopping tas
 
 export const imagesOf = (bed: Bed): (string | undefined)[] =>
   bed.live('web').flatMap((task) => (task.state === 'running' ? bed.imageOf(task) : []));
-export const nodeReadsOf = (bed: Bed): number => bed.calls.filter((call) => call === 'readTasksOfNode').length;
+export const nodeReadsOf = (bed: Bed): number =>
+  bed.calls.filter((call) => ['readTasksOfNode', 'readListedTasks'].includes(call)).length;
 
 /** Four replicas behind a load balancer, which leave room for one more on their node. */
 export async function balancedWeb(): Promise<{ bed: BalancedBed; arn: string }> {

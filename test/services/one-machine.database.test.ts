@@ -1,4 +1,6 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
+import { checkedServiceRef } from '../../lib/client/names.ts';
+import { readDefinition } from '../../lib/client/stored/definitions.ts';
 import { type RunningBerth, startRunningBerth } from '../beds/running-berth.ts';
 
 let bed: RunningBerth;
@@ -37,4 +39,23 @@ it('a stack that is split already stays as it is when it gets a group, and `appl
   expect([status, out.match(/unchanged/g)?.length, await tasksOf('old')]).toEqual([0, 2, before]);
   expect(err).toMatch(/already run on several \(s_\w+ on n1; s_\w+ on n2\)/);
   expect((await apply('old', 5_000, true)).err).toContain('already run on several');
+});
+
+it('a removed member no longer counts in the room that its group needs, and nothing restarts', async () => {
+  await bed.addPool({ pool: 'left' }, 2);
+  const service = { command: 'serve', restart: 'always', mem_reservation: '1000m', 'x-berth': { driver: 'process' } };
+  const file = { services: { db: service, web: service, worker: service }, 'x-berth': { together: true } };
+  await bed.command('apply -f - --stack s --pool left', { input: JSON.stringify(file) });
+  const before = await tasksOf('left');
+  const colocationAfter = async (removed: string) => {
+    await bed.berth.removeService('left', removed);
+    await bed.pass(30);
+    return (await readDefinition(bed.connection, checkedServiceRef('left', 's_db')))?.colocation;
+  };
+  expect(await colocationAfter('s_worker')).toMatchObject({
+    services: ['s_db', 's_web'],
+    reservations: { memory: 1_000 },
+  });
+  expect(await tasksOf('left')).toEqual(before);
+  expect(await colocationAfter('s_web')).toBeUndefined();
 });

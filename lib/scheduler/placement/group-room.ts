@@ -49,9 +49,7 @@ export function reservationForMissing(
   const ofFirst = templates.get(first.template);
   if (!ofFirst) return undefined;
   const whole = withWholeGroup(ofFirst, first.colocation);
-  let reservations =
-    tasksWithGroup(first, first.colocation.spreads) > 0 ? whole.reservations : first.colocation.reservations;
-  let { ports } = whole;
+  let { reservations, ports } = whole;
   for (const member of defined) {
     const own = templates.get(member.template) ?? { reservations: {}, ports: [] };
     reservations = withAmounts(reservations, own.reservations, -tasksWithGroup(member, member.colocation.spreads));

@@ -42,7 +42,7 @@ function anchorIn({ mounts = [], copies = {}, placed = [], spreads = false, foun
     nodes: new Map(['n1', 'n2', 'n3'].map((id) => [id, nodeOf(id)])),
     templates: new Map([['v1', templateSchema.parse({ image: 'web', mounts: volumes })]]),
     volumes: new Map(['#s', 'data', 'files', 'own'].map((name) => [name, volumeOf(name)])),
-    progress: { blocked: new Map() },
+    progress: { blocked: new Map(), rollout: {} },
     recalls: new Map(),
     ...more.round,
   };
@@ -146,6 +146,11 @@ it.each<[string, Case, string]>([
     'has a volume, and its task was stopped',
     { mounts: ['own'], slot: ranOn('n1', { ...PULLING, desiredState: 'shutdown' }) },
     'first',
+  ],
+  [
+    'is new in a service that is older than such a group',
+    { founded: [], round: { progress: { blocked: new Map(), rollout: { proven: true } } } },
+    'free',
   ],
   ['is older than a group that is nowhere', { slot: ranOn('n1'), founded: [] }, 'free'],
   ["must avoid its group's node", { ...DB_DATA, definition: avoids('n2') }, 'free'],

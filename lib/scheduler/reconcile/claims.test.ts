@@ -78,10 +78,20 @@ it.each<[object, number | undefined]>([
 describe('a claim', () => {
   const placement = { taskId: 't1', serviceId: 'web', slot: 1, nodeId: 'n1' } as Placement;
   const own = { serviceId: 'web', slot: 1, nodeId: 'n1', at: NOW, holder: holderOf(placement) };
+  const NEW_SLOT = { tasks: [] } as never;
+
+  it('of a slot that has run before expects no further members', () => {
+    const round = roundWith({ '#s': {} });
+    const slot = {
+      tasks: [{ stateTimes: {} }, { state: 'shutdown', stateTimes: { starting: NOW, running: NOW } }],
+    } as never;
+    takeClaims(round, slot, [...round.volumes.values()], placement);
+    expect(round.volumes.get('#s')).toEqual({ ...unknownVolume('#s'), claims: [own], members: ['db', 'web'] });
+  });
 
   it("replaces its service's last one, and only that on a group records the members", () => {
     const round = roundWith({ '#': claimed(), '#s': { members: ['old', 'db'] }, data: claimed({ serviceId: 'web' }) });
-    takeClaims(round, [...round.volumes.values()], placement);
+    takeClaims(round, NEW_SLOT, [...round.volumes.values()], placement);
     expect([...round.volumes.values()]).toEqual([
       { ...unknownVolume('#'), claims: [...claimed().claims, own] },
       { ...unknownVolume('#s'), claims: [own], members: ['db', 'web', 'old'], expectsMembers: true },
@@ -94,7 +104,7 @@ describe('a claim', () => {
     [Array.from({ length: 500 }, (_, at) => `old${at}`), 500],
   ])('keeps the list of members bounded (%#)', (members, length) => {
     const round = roundWith({ '#s': { members } });
-    takeClaims(round, [...round.volumes.values()], placement);
+    takeClaims(round, NEW_SLOT, [...round.volumes.values()], placement);
     expect(round.volumes.get('#s')?.members).toHaveLength(length);
   });
 

@@ -210,7 +210,8 @@ async function start(options: EngineOptions, cleanup: Cleanup): Promise<Engine> 
   cleanup.add(() => lambda.close());
 
   const endpoints = { dynamodb: await meter.endpointFor('client', former?.dynamodb), sqs: sqs.url };
-  const hasOtherPorts = data !== undefined && storePorts(data.portsFile, { ...endpoints, lambda: lambda.url }, former);
+  const hasMoved =
+    data !== undefined && storePorts(data.portsFile, { ...endpoints, ...eks, lambda: lambda.url }, former);
   const env = {
     ...clientEnvironment({ ...endpoints, eks }, REGION),
     AWS_ENDPOINT_URL_LAMBDA: lambda.url,
@@ -225,8 +226,7 @@ async function start(options: EngineOptions, cleanup: Cleanup): Promise<Engine> 
     foreign,
     region: REGION,
     dataDir: data?.path,
-    // A simulated cluster has new ports at each start.
-    hasMoved: hasOtherPorts || (former !== undefined && eks !== undefined),
+    hasMoved,
     env,
     agentEnv: (session) => ({ ...env, AWS_ACCESS_KEY_ID: agentKey(access, session) }),
     access,

@@ -38,6 +38,8 @@ export function clientEnvironment(
 export interface EksEndpoints {
   readonly eks: string;
   readonly autoScaling: string;
+  /** The API server of its cluster. Clients learn it from EKS, or from a kubeconfig. */
+  readonly kubernetes?: string;
   readonly access: AccessControl;
 }
 

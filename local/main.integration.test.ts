@@ -109,7 +109,9 @@ describe('npm start', () => {
 
   test('with --data, a separate console recovers after a restart, and the engine says if a former port is taken', async () => {
     const [data, envFile] = [join(directory, 'data'), join(directory, 'env')];
-    const start = () => ready(run('--data', data, '--write-env', envFile, '--quiet'));
+    const kubeconfig = join(directory, 'kubeconfig');
+    const start = () => ready(run('--data', data, '--write-env', envFile, '--kubeconfig', kubeconfig, '--quiet'));
+    const apiServer = () => /server: (\S+)/.exec(readFileSync(kubeconfig, 'utf8'))?.[1];
     const MOVED = 'restart running programs with the new file';
     let engine = await start();
     const stop = () => {
@@ -120,7 +122,7 @@ describe('npm start', () => {
 
     // Another program of this machine can take a port while the engine is down, so this is tried a few times.
     for (let tries = 1; ; tries++) {
-      const env = environmentIn(envFile);
+      const [env, server] = [environmentIn(envFile), apiServer()];
       const page = await startConsole({ env, explain: String });
       onTestFinished(() => page.close());
       const status = async () => (await fetch(`${page.url}api/status?fresh`)).text();
@@ -129,8 +131,13 @@ describe('npm start', () => {
       engine = await start();
       if (engine.printed.stdout.includes(MOVED) && tries < 5) continue;
       expect(engine.printed.stdout).not.toContain(MOVED);
+      expect(apiServer()).toBe(server);
       expect((await berthCommand(env, ['pool', 'set', 'afterwards', '--create'])).status).toBe(0);
       await expect.poll(status).toMatch(/^(?!.*"unreachable":true).*"afterwards"/);
+      const kubectl = new Kubectl(directory);
+      kubectl.use(readFileSync(kubeconfig, 'utf8'));
+      await kubectl.say('apply', '-f', EXAMPLE);
+      await expect.poll(status).toMatch(/"group":"game".*"unread":\[\]/);
       break;
     }
 

@@ -2,6 +2,7 @@ import { type EpochMs, systemClock } from '../lib/time.ts';
 import { Deployments } from '../sim/eks/deployments.ts';
 import { play } from '../sim/eks/players.ts';
 import { type SimulatedEks, startSimulatedEks } from '../sim/eks/simulated-eks.ts';
+import type { Ports } from './former-ports.ts';
 import { CREDENTIALS } from './local-environment.ts';
 
 /** The cluster that `synthesize` configures for the node scaler. */
@@ -56,12 +57,13 @@ export function withoutAgones(eks: SimulatedEks): (now: EpochMs) => void {
  * Starts a simulated EKS cluster that runs in real time, with 2 machines. With Agones it has the node group `gameserver`
  * (0 to 40) and the fleet `game`, on which games are played; without, the node group `workers` (0 to 40) and ordinary pods.
  */
-export async function startStandingCluster(agones = true): Promise<SimulatedEks> {
+export async function startStandingCluster(agones = true, preferredPorts?: Ports): Promise<SimulatedEks> {
   let ago = PAST_MS;
   const clock = () => (systemClock() - ago) as EpochMs;
   const secretOf = (id: string) => (id === CREDENTIALS.accessKeyId ? CREDENTIALS.secretAccessKey : undefined);
   const eks = await startSimulatedEks({
     clock,
+    preferredPorts,
     clusters: [{ ...CLUSTER, access: { secretOf }, ...(agones ? WITH_GAMES : WITH_PODS) }],
   });
   admitClients(eks);

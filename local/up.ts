@@ -6,7 +6,7 @@ import type { RunningConsole } from '../lib/console/server.ts';
 import { AGENTS_DIR_ENV } from '../lib/model/log-lines.ts';
 import { systemClock } from '../lib/time.ts';
 import type { SimulatedEks } from '../sim/eks/simulated-eks.ts';
-import { openDataDirectory } from './data-directory.ts';
+import { type DataDirectory, openDataDirectory } from './data-directory.ts';
 import type { DevPool } from './dev.ts';
 import type { DevMachines } from './dev-machines.ts';
 import type { Engine } from './engine.ts';
@@ -109,10 +109,11 @@ async function run(options: Options, stopRequested: Promise<void>): Promise<numb
   const { data: dataDir, writeEnv, kubeconfig, agones } = options;
   // The engine takes seconds to load, so a path that cannot be used is rejected first.
   await checkEngineFiles(options);
-  if (dataDir !== undefined) openDataDirectory(dataDir).release();
+  const data = dataDir === undefined ? undefined : openDataDirectory(dataDir);
+  data?.release();
   const { startEngine } = await import('./engine.ts');
   const { exportLines, summary } = await import('./main-output.ts');
-  const cluster = kubeconfig === undefined ? undefined : await startCluster(kubeconfig, agones, progress);
+  const cluster = kubeconfig === undefined ? undefined : await startCluster(kubeconfig, agones, data, progress);
   const machines = options.machines && (await (await import('./dev-machines.ts')).startDevMachines());
   const engine = await startEngine({
     awsEvents: cluster?.machines,
@@ -183,11 +184,14 @@ async function startDev(
 async function startCluster(
   kubeconfig: string,
   agones: boolean,
+  data: DataDirectory | undefined,
   progress: (step: string) => void,
 ): Promise<SimulatedEks> {
   progress('starting a simulated cluster');
   const { startStandingCluster } = await import('./standing-cluster.ts');
-  const cluster = await startStandingCluster(agones);
+  const { readFormerPorts } = await import('./former-ports.ts');
+  // The engine reads the same file, and reports if it is unreadable.
+  const cluster = await startStandingCluster(agones, data && readFormerPorts(data.portsFile, () => undefined));
   writeKubeconfig(kubeconfig, cluster.kubernetes.kubeconfig());
   return cluster;
 }

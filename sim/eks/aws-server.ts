@@ -35,6 +35,8 @@ export interface AwsServerSettings {
   readonly access?: AccessControl;
   /** Finds the group whose tags a permission depends on. */
   readonly groupOf?: Account['groupOf'] | undefined;
+  /** Is taken if it is free. */
+  readonly preferredPort?: number | undefined;
   /** Runs everything that is due by the clock. Called before each request is read. */
   settle(): void;
   /** Called before each request takes effect. */
@@ -46,7 +48,7 @@ export function startAwsServer(protocol: AwsProtocol, settings: AwsServerSetting
   const server = createServer((request, response) => {
     serve(protocol, settings, request, response).catch((error: unknown) => response.destroy(error as Error));
   });
-  return serveOnLoopback(server);
+  return serveOnLoopback(server, settings.preferredPort);
 }
 
 async function serve(

@@ -28,6 +28,9 @@ export interface SimulatedClusterSettings extends SimulatedClusterParts {
   readonly access?: Access;
 }
 
+/** `kubernetes` is the API server of the first cluster. */
+type Server = 'eks' | 'autoScaling' | 'kubernetes';
+
 export interface SimulatedEksSettings {
   readonly clock: Clock;
   /** What the functions of an engine may do. Default: one of its own, which `endpoints` hands to the engine. */
@@ -39,6 +42,8 @@ export interface SimulatedEksSettings {
    * Terminating and the desired capacity changes, but nothing follows from that. Default true.
    */
   readonly dynamics?: boolean;
+  /** Each is taken if it is free. Default: any free ones. */
+  readonly preferredPorts?: { readonly [server in Server]?: number | undefined } | undefined;
   /** Makes uids and generated names the same in every run. */
   readonly seed?: string;
   /** True if the scaler has stored that it is about to end the instance. Default: unknown. */
@@ -48,8 +53,8 @@ export interface SimulatedEksSettings {
 export type SimulatedEksCluster = SimulatedCluster & { readonly kubernetes: SimulatedKubernetesApi };
 
 export interface SimulatedEks {
-  /** Values for AWS_ENDPOINT_URL_EKS and AWS_ENDPOINT_URL_AUTO_SCALING, and who may do what there. */
-  readonly endpoints: { readonly eks: string; readonly autoScaling: string; readonly access: AccessControl };
+  /** The URLs of the servers, and who may do what there. */
+  readonly endpoints: Readonly<Record<Server, string>> & { readonly access: AccessControl };
   /** The Auto Scaling groups of all clusters. */
   readonly groups: AutoScalingGroups;
   readonly faults: Faults;
@@ -86,6 +91,7 @@ export async function startSimulatedEks(settings: SimulatedEksSettings): Promise
     accessControl: access = new AccessControl(),
     dynamics = true,
     seed,
+    preferredPorts: ports = {},
     clusters: wanted = [{ name: 'game' }],
   } = settings;
   const agenda = new Agenda({ clock, dynamics });
@@ -100,10 +106,14 @@ export async function startSimulatedEks(settings: SimulatedEksSettings): Promise
   const world = { agenda, groups, verdicts, seed };
 
   const clusters: SimulatedEksCluster[] = [];
-  for (const one of wanted) clusters.push(await startCluster(one, { world, faults, clock, roles: access }));
+  for (const one of wanted) {
+    const preferredPort = one === wanted[0] ? ports.kubernetes : undefined;
+    clusters.push(await startCluster(one, { world, faults, clock, roles: access, preferredPort }));
+  }
   const known = new Map(clusters.map((one) => [one.name, one]));
-  const autoScaling = await startAutoScalingServer(groups, { faults, settle, prepare, access });
-  const eks = await startEksServer(known, { faults, settle, access });
+  const shared = { faults, settle, access };
+  const autoScaling = await startAutoScalingServer(groups, { ...shared, prepare, preferredPort: ports.autoScaling });
+  const eks = await startEksServer(known, { ...shared, preferredPort: ports.eks });
 
   const cluster = (name = wanted[0].name): SimulatedEksCluster => {
     const found = known.get(name);
@@ -112,7 +122,7 @@ export async function startSimulatedEks(settings: SimulatedEksSettings): Promise
   };
   const { kubernetes, machines, fleets, content } = cluster();
   return {
-    endpoints: { eks: eks.url, autoScaling: autoScaling.url, access },
+    endpoints: { eks: eks.url, autoScaling: autoScaling.url, kubernetes: kubernetes.url, access },
     groups,
     faults,
     requests: faults.requests,
@@ -145,11 +155,12 @@ interface ClusterSurroundings {
   readonly faults: Faults;
   readonly clock: Clock;
   readonly roles: AccessControl;
+  readonly preferredPort: number | undefined;
 }
 
 async function startCluster(
   settings: SimulatedClusterSettings,
-  { world, faults, clock, roles }: ClusterSurroundings,
+  { world, faults, clock, roles, preferredPort }: ClusterSurroundings,
 ): Promise<SimulatedEksCluster> {
   const { name, access, manifests = DEPLOYED } = settings;
   const cluster = new SimulatedCluster(settings, world);
@@ -159,6 +170,7 @@ async function startCluster(
     clock,
     cluster: name,
     manifests,
+    preferredPort,
     kubelets: world.agenda.dynamics,
     authenticate:
       secretOf && ((token) => eksIdentity(token, { cluster: name, clock, secretOf, groups: SCALER_GROUPS })),

@@ -46,6 +46,8 @@ export interface KubernetesApiOptions {
   /** True if a simulated kubelet ends the pods that are marked as deleted. Default false: deleted pods vanish at once. */
   readonly kubelets?: boolean;
   readonly evictionWebhook?: EvictionWebhook | undefined;
+  /** Is taken if it is free. */
+  readonly preferredPort?: number | undefined;
 }
 
 export interface SimulatedKubernetesApi {
@@ -156,7 +158,7 @@ export async function startKubernetesApi(options: KubernetesApiOptions): Promise
   const server = createServer({ key: keyPem, cert: certificatePem }, (message, response) => {
     serve(message, response).catch((error: unknown) => send(response, failed(error)));
   });
-  const running = await serveOnLoopback(server);
+  const running = await serveOnLoopback(server, options.preferredPort);
   const url = running.url.replace('http:', 'https:');
   return {
     url,

@@ -27,7 +27,7 @@ export interface Answer<T> {
 const REFRESH = 'berth-refresh';
 const CHANGED = 'berth-answers';
 const UNREACHABLE =
-  'Berth cannot be reached. Check your network and credentials, or whether berth up is running. ' +
+  'Berth cannot be reached. Check your network, or whether berth up is running. ' +
   'If berth up was started again on other ports, load the new berth.env and restart berth console.';
 const SLOW = 'Berth is slow to respond.';
 
@@ -112,10 +112,10 @@ async function fetched<T>(target: string, last: Answer<T>): Promise<Answer<T>> {
 /** The answer that follows `last` when the console's server has sent `reading`. */
 export function answerOf<T>(reading: Reading<T>, last: Answer<T>): Answer<T> {
   const next = dataOf(reading, last);
-  const { error, everyMs, readingMs = 0, unreachable } = reading;
+  const { error, everyMs, readingMs = 0, unreachable, refusal } = reading;
   // The age of the data is no sign of trouble: the pace may just have risen, or the tab may have been hidden.
   const isLate = next.readAt !== undefined && everyMs !== undefined && readingMs > everyMs + GRACE_MS;
-  const trouble = unreachable ? UNREACHABLE : (error ?? (isLate ? SLOW : undefined));
+  const trouble = unreachable ? (refusal ?? UNREACHABLE) : (error ?? (isLate ? SLOW : undefined));
   return { ...next, trouble, isCutOff: unreachable };
 }
 

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { countText, emptyText, isWhole } from './unread.ts';
+import { byReason, countText, emptyText, isWhole } from './unread.ts';
 
 it.each([
   ['pools', ['pools', 'services']],
@@ -20,4 +20,12 @@ it('neither calls such a list empty, nor gives its length as the whole', () => {
   ]);
   const counts = [countText(true, 0, 'node'), countText(false, 0, 'node'), countText(false, 2, 'node')];
   expect(counts).toEqual(['0 nodes', 'nodes not known', 'at least 2 nodes']);
+});
+
+it('gives one notice for each cause', () => {
+  const unread = [...'abcde'].map((pool) => ({ what: `pool ${pool}`, reason: 'silent' }));
+  expect(byReason([...unread, { what: 'the alarms', reason: 'denied' }])).toEqual([
+    { what: 'pool a, pool b, pool c and 2 more', reason: 'silent' },
+    { what: 'the alarms', reason: 'denied' },
+  ]);
 });

@@ -32,3 +32,15 @@ export function countText(whole: boolean, count: number, noun: string): string {
 export function unreadOf(what: string, { value, trouble, isCutOff }: Answer<unknown>): Unread[] {
   return value === undefined && trouble !== undefined && !isCutOff ? [{ what, reason: trouble }] : [];
 }
+
+/** Most parts that one notice names. */
+const MOST_NAMED = 3;
+
+/** Joins the parts that were not read for the same reason, so that one cause gives one notice. */
+export function byReason(unread: readonly Unread[]): Unread[] {
+  return [...new Set(unread.map(({ reason }) => reason))].map((reason) => {
+    const names = unread.filter((part) => part.reason === reason).map(({ what }) => what);
+    const more = names.length > MOST_NAMED ? ` and ${names.length - MOST_NAMED} more` : '';
+    return { what: names.slice(0, MOST_NAMED).join(', ') + more, reason };
+  });
+}

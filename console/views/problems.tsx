@@ -5,7 +5,7 @@ import { clock, counted, inLocalTime, nodeName, number } from '../format.ts';
 import { Badge, CommandLine, Meter } from '../parts/basics.tsx';
 import { Table } from '../parts/table.tsx';
 import { href } from '../route.ts';
-import { countText, emptyText, isWhole } from '../unread.ts';
+import { byReason, countText, emptyText, isWhole } from '../unread.ts';
 import type { ViewProps } from './view.ts';
 
 function NoProblems({ isWhollyRead }: { readonly isWhollyRead: boolean }): VNode {
@@ -112,8 +112,8 @@ function Placement({ status: { pools, backlog, unread } }: { readonly status: Be
 export function UnreadParts({ unread }: { readonly unread: readonly Unread[] }): VNode {
   return (
     <>
-      {unread.map(({ what, reason }) => (
-        <p key={what} class="notice warn">
+      {byReason(unread).map(({ what, reason }) => (
+        <p key={reason} class="notice warn">
           <strong>Not read: {what}.</strong> {reason}
         </p>
       ))}

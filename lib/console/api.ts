@@ -11,6 +11,7 @@ import {
   ServiceNotFoundError,
   TaskNotFoundError,
 } from '../client/index.ts';
+import { plainWordsOf, refusalOf } from './plain-errors.ts';
 import { failedParts, QUESTIONS, type Question } from './questions.ts';
 import { CONSOLE } from './settings.ts';
 import { type Outcome, type Reading, SharedAnswers } from './shared-answers.ts';
@@ -69,7 +70,9 @@ export function openApi({
   // The terminal gets a warning once, and a page for as long as it applies.
   const onEveryWarning = (message: string): void => {
     const { warnings = [] } = meter.getStore() ?? {};
-    if (!warnings.includes(message)) warnings.push(message);
+    const words = plainWordsOf(message);
+    const warning = words === undefined ? message : `Some data was not read. ${words}`;
+    if (!warnings.includes(warning)) warnings.push(warning);
   };
   const berth: Berth = connect({ env, clock, onRequest, onWarning, onEveryWarning });
   let hasWarned = false;
@@ -80,7 +83,7 @@ export function openApi({
       // Without a pool, this is the cheapest request that shows whether Berth answers.
       await berth.events({ since: Date.now(), limit: 1 });
     } catch (error) {
-      if (error instanceof RetryError) throw error;
+      if (error instanceof RetryError || refusalOf(error) !== undefined) throw error;
       if (pools.length === 0 || hasWarned) return undefined;
       onWarning?.(`pages refresh slowly while the pools cannot be watched: ${explain(error)}`);
       hasWarned = true;
@@ -100,7 +103,7 @@ export function openApi({
       return { value, isPartial, mostMs: isSmall(status) ? CONSOLE.smallMs : undefined, ...count };
     } catch (error) {
       const [missing] = NOT_FOUND.find(([, type]) => error instanceof type) ?? [];
-      return { ...(missing === undefined ? { error: explain(error) } : { missing }), ...count };
+      return { ...(missing === undefined ? { error: plainWordsOf(error) ?? explain(error) } : { missing }), ...count };
     }
   }
 

@@ -6,6 +6,7 @@ const why = async () => ({ next: ['berth status'] });
 const berth = {
   status: async () => ({
     groups: [],
+    unread: [],
     problems: [{ next: 'berth status' }, { next: 'berth --version' }, { next: 'aws sqs help' }],
   }),
   explainNode: why,

@@ -129,6 +129,17 @@ it.each<Outcome>([
   expect(JSON.stringify(readings)).not.toContain('socket');
 });
 
+it('passes on no error of a read that ends after Berth is back, but before that has been noticed', async () => {
+  const { state, next, ask, watch } = bed();
+  await ask('status', 1);
+  next.pulse = () => new Promise(() => undefined);
+  await watch(15, 'status', 1);
+  delete next.pulse;
+  next.outcome = { value: 'fragment', isPartial: true, requests: 1 };
+  state.now += 5_000;
+  expect(await ask('status', 1)).toMatchObject({ value: expect.any(Number), unreachable: true });
+});
+
 it('drops the answer about something that no longer exists, until it is there again', async () => {
   const { state, next, ask } = bed();
   await ask('node', 1);

@@ -1,3 +1,4 @@
+import { refusalOf } from './plain-errors.ts';
 import { CONSOLE } from './settings.ts';
 
 /** An answer as a page gets it. It has no `value`, `error` or `missing` until its first read has ended. */
@@ -14,6 +15,8 @@ export interface Reading<T = unknown> {
   readonly missing?: string;
   /** Set while Berth does not answer at all. */
   readonly unreachable?: true;
+  /** Why it does not, if AWS refuses every request. */
+  readonly refusal?: string;
   /** Milliseconds between two reads at present. Undefined if it is read only when a person asks. */
   readonly everyMs?: number;
   /** Milliseconds for which the next read has been under way, if it is. */
@@ -80,7 +83,8 @@ export class SharedAnswers {
   readonly #pulse: () => Promise<string | undefined>;
   #last: { readonly at: number; readonly mark?: string | undefined } = { at: Number.NEGATIVE_INFINITY };
   #pulsingSince: number | undefined;
-  #hasPulseFailed = false;
+  /** Set if the last pulse has failed. */
+  #failure: Pick<Reading, 'refusal'> | undefined;
   #busyUntil = Number.NEGATIVE_INFINITY;
   /** When Berth last became reachable again. */
   #backAt = Number.NEGATIVE_INFINITY;
@@ -113,7 +117,7 @@ export class SharedAnswers {
         ...(!!entry.good?.warnings?.length && { warnings: entry.good.warnings }),
         ...(entry.error !== undefined && { error: entry.error }),
         ...(entry.missing !== undefined && { missing: entry.missing }),
-        ...(this.#isUnreachable() && { unreachable: true }),
+        ...(this.#isUnreachable() && { unreachable: true, ...this.#failure }),
         ...(!once && { everyMs: Math.round(this.#everyMs(entry)) }),
         ...(entry.reading && { readingMs: Math.round(this.#now() - entry.triedAt) }),
       }),
@@ -126,7 +130,7 @@ export class SharedAnswers {
     const outcome = await read();
     entry.requests = outcome.requests;
     // If Berth went away during the read, its errors and fragments say less than the last answer and `unreachable`.
-    const isOutage = hasErrors(outcome) && (!(await this.#berthResponds(entry)) || at < this.#backAt);
+    const isOutage = hasErrors(outcome) && (!(await this.#berthResponds(entry)) || this.#wasUnreachableSince(at));
     if (!isOutage) Object.assign(entry, stateAfter(outcome, at));
     entry.reading = undefined;
   }
@@ -149,28 +153,32 @@ export class SharedAnswers {
     return Math.max(CONSOLE.shortestMs, Math.min(share, good?.mostMs ?? share));
   }
 
+  #wasUnreachableSince(at: number): boolean {
+    return this.#isUnreachable() || at < this.#backAt;
+  }
+
   /** The client tries a request again for minutes, so its failure would come too late. */
   #isUnreachable(): boolean {
     const now = this.#now();
-    return this.#hasPulseFailed || now - (this.#pulsingSince ?? now) >= CONSOLE.silentMs;
+    return this.#failure !== undefined || now - (this.#pulsingSince ?? now) >= CONSOLE.silentMs;
   }
 
   #takePulse(now: number): void {
     if (this.#pulsingSince !== undefined || now - this.#last.at < CONSOLE.pulseMs) return;
     this.#pulsingSince = now;
     const before = this.#last.mark;
-    const end = (mark: string | undefined, hasFailed: boolean): void => {
-      const isBack = !hasFailed && this.#isUnreachable();
+    const end = (mark: string | undefined, failure?: Pick<Reading, 'refusal'>): void => {
+      const isBack = !failure && this.#isUnreachable();
       if (isBack) this.#backAt = this.#now();
       if (isBack || (before !== undefined && mark !== before)) this.#busyUntil = this.#now() + CONSOLE.busyMs;
       this.#last = { at: now, mark };
-      this.#hasPulseFailed = hasFailed;
+      this.#failure = failure;
       this.#pulsingSince = undefined;
     };
-    void this.#pulse().then(
-      (mark) => end(mark, false),
-      () => end(before, true),
-    );
+    void this.#pulse().then(end, (error: unknown) => {
+      const refusal = refusalOf(error);
+      end(before, refusal === undefined ? {} : { refusal });
+    });
   }
 
   /** The entries are in the order in which they were last asked for. */

@@ -115,6 +115,11 @@ export function taskState({ state, desiredState, endedAt }: TaskSummary): string
   return endedAt === undefined && ['shutdown', 'remove'].includes(desiredState) ? `${state}, told to stop` : state;
 }
 
+/** The amounts that a task asks for, with a note if its node no longer holds them. */
+export function reservationsText({ released }: TaskSummary, amounts: readonly string[]): string {
+  return (released && amounts.length > 0 ? [...amounts, 'released'] : amounts).join(', ');
+}
+
 /** True if each word of `search` is in one of `texts`, in any case. */
 export function matches(search: string | undefined, ...texts: readonly (string | undefined)[]): boolean {
   const all = texts.join('\n').toLowerCase();

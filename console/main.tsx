@@ -49,7 +49,7 @@ function App(): VNode {
   const problems = status.value?.causes.length ?? 0;
   const main = useRef<HTMLElement>(null);
   // Each service and task has a page of its own. In other views, these parameters are only filters.
-  const page = ['services', 'task'].includes(view) ? `${view} ${query.service} ${query.task}` : view;
+  const page = ['services', 'task'].includes(view) ? `${view} ${query.service} ${query.slot} ${query.task}` : view;
   const place = presentPlace();
   const shown = useRef({ page, place });
   useEffect(() => {

@@ -1,4 +1,4 @@
-import type { MapNode } from '../lib/client/index.ts';
+import type { MapNode, TaskSummary } from '../lib/client/index.ts';
 import { byName, matches } from './format.ts';
 
 /** What the map calls a node, the worst first. */
@@ -59,4 +59,19 @@ export function sectionsOf(nodes: readonly MapNode[], by: string): [title: strin
   }
   const rank = (title: string): number => (NODE_STATES as readonly string[]).indexOf(title);
   return [...sections].sort(([a], [b]) => rank(a) - rank(b) || byName(a, b));
+}
+
+/**
+ * The tasks that have a part in a node's bar of `resource`, and the rest of what is reserved. Nodes and tasks are read at
+ * different times. If the tasks add up to more than the node holds, it is not known which have left, so none has a part.
+ */
+export function barOf<T extends Pick<TaskSummary, 'resources'>>(
+  { reserved }: Pick<MapNode, 'reserved'>,
+  resource: string,
+  tasks: readonly T[],
+): { readonly parts: readonly T[]; readonly rest: number } {
+  const held = reserved[resource] ?? 0;
+  const parts = tasks.filter(({ resources }) => resources[resource]);
+  const rest = parts.reduce((left, { resources }) => left - (resources[resource] ?? 0), held);
+  return rest < 0 ? { parts: [], rest: held } : { parts, rest };
 }

@@ -16,6 +16,8 @@ interface Place {
   link?: Link;
   /** The rows that each table shows, by its label. */
   readonly rows: Map<string, number>;
+  /** The names of the parts that the reader has opened. */
+  readonly opened: Set<string>;
 }
 
 const places = new Map<number, Place>();
@@ -23,7 +25,7 @@ const places = new Map<number, Place>();
 /** That of the present entry. */
 export function presentPlace(): Place {
   if (typeof history.state !== 'number') history.replaceState(Math.random(), '');
-  const place = places.get(history.state) ?? { rows: new Map() };
+  const place = places.get(history.state) ?? { rows: new Map(), opened: new Set() };
   places.set(history.state, place);
   return place;
 }

@@ -6,6 +6,7 @@ export type Query = Readonly<Record<string, string | undefined>>;
 export interface Route {
   /** Empty if the address names none. */
   readonly view: string;
+  /** A parameter without a value is left out. */
   readonly query: Query;
 }
 
@@ -20,7 +21,7 @@ export function href(view: string, query: Query = {}): string {
 
 function present(): Route {
   const [, view = '', query = ''] = /^#?\/?([^?]*)\??(.*)$/s.exec(location.hash) ?? [];
-  return { view, query: Object.fromEntries(new URLSearchParams(query)) };
+  return { view, query: Object.fromEntries([...new URLSearchParams(query)].filter(([, value]) => value)) };
 }
 
 /** Changes some parameters of the present address. It adds nothing to the browser's history, since typing calls it. */

@@ -3,6 +3,7 @@ import { useEffect, useState } from 'preact/hooks';
 import type { TaskSummary } from '../../lib/client/index.ts';
 import type { Answer } from '../answers.ts';
 import { amount, clock, duration, exactAmount, nodeName, percent, resourceName, taskState } from '../format.ts';
+import { presentPlace } from '../place.ts';
 import { change, href } from '../route.ts';
 
 export type Tone = 'good' | 'busy' | 'warn' | 'bad' | 'plain';
@@ -125,13 +126,15 @@ interface ChoiceProps {
   readonly clears?: readonly string[];
 }
 
+/** A value of the address that is none of the options becomes one, so that the list shows what the view goes by. */
 export function Choice({ label, name, value, options, clears = [] }: ChoiceProps): VNode {
   const cleared = Object.fromEntries(clears.map((key) => [key, '']));
+  const offered = options.some(([key]) => key === value) ? options : [...options, [value, value] as const];
   return (
     <label>
       {label}
       <select value={value} onChange={({ currentTarget }) => change({ ...cleared, [name]: currentTarget.value })}>
-        {options.map(([key, text]) => (
+        {offered.map(([key, text]) => (
           <option key={key} value={key}>
             {text}
           </option>
@@ -163,13 +166,34 @@ export function NodeLink({ pool, node }: { readonly pool: string; readonly node:
   );
 }
 
-export function TaskLink({ task: { pool, serviceId, taskId }, text = taskId }: TaskLinkProps): VNode {
-  return <a href={href('task', { pool, service: serviceId, task: taskId })}>{text}</a>;
+export function TaskLink({ task: { pool, serviceId, slot, taskId }, text = taskId }: TaskLinkProps): VNode {
+  return <a href={href('task', { pool, service: serviceId, slot, task: taskId })}>{text}</a>;
 }
 
 interface TaskLinkProps {
   readonly task: TaskSummary;
   readonly text?: string;
+}
+
+interface DisclosureProps {
+  /** Tells it from the others of its page. */
+  readonly name: string;
+  readonly summary: string;
+  readonly children: ComponentChildren;
+}
+
+/** A part that the reader opens. It is open again when the reader comes back to the page. */
+export function Disclosure({ name, summary, children }: DisclosureProps): VNode {
+  const { opened } = presentPlace();
+  return (
+    <details
+      open={opened.has(name)}
+      onToggle={({ currentTarget }) => opened[currentTarget.open ? 'add' : 'delete'](name)}
+    >
+      <summary>{summary}</summary>
+      {children}
+    </details>
+  );
 }
 
 /** Says that the address narrows a view to one subject. `all` is the address without it. */

@@ -17,6 +17,13 @@ const RANGES: readonly (readonly [hours: string, text: string])[] = [
   ['168', 'the last week'],
 ];
 
+/** The ranges on offer, with that of the address. */
+function rangesWith(hours: string): typeof RANGES {
+  return RANGES.some(([one]) => one === hours)
+    ? RANGES
+    : [...RANGES, [hours, `the last ${counted(Number(hours), 'hour')}`]];
+}
+
 const KINDS: Readonly<Record<string, readonly HistoryKind[]>> = {
   tasks: ['task-failed', 'tasks-orphaned', 'tasks-preempted', 'tasks-moving', 'placement-rejected', 'service-blocked'],
   rollouts: ['rollout-started', 'rollout-finished', 'rollout-paused', 'rolled-back'],
@@ -39,11 +46,11 @@ const KINDS: Readonly<Record<string, readonly HistoryKind[]>> = {
 
 /** The answer of `berth events`. */
 export function Events({ status, query }: ViewProps): VNode {
-  const { pool = '', about = '', q, service, task } = query;
+  const { pool = '', q, service, task } = query;
   const hours = String(hoursIn(query.hours));
   const [since, until] = [query.from, query.until].map(timeIn);
   const last = Number(hours) * HOUR_MS;
-  const kinds = Object.entries(KINDS).find(([name]) => name === about)?.[1];
+  const [about = '', kinds] = Object.entries(KINDS).find(([name]) => name === query.about) ?? [];
   const begin = since ?? (until === undefined ? undefined : until - last);
   const range = begin === undefined ? { last: String(last) } : { since: String(begin), until: until?.toString() };
   const answer = useAnswer('events', { ...range, pool, service, kind: kinds?.join(',') });
@@ -55,7 +62,7 @@ export function Events({ status, query }: ViewProps): VNode {
           label="Time"
           name="hours"
           value={begin === undefined ? hours : ''}
-          options={begin === undefined ? RANGES : [['', 'custom range'], ...RANGES]}
+          options={begin === undefined ? rangesWith(hours) : [['', 'custom range'], ...RANGES]}
           clears={['from', 'until']}
         />
         <Moment label="From" name="from" value={query.from} />
@@ -73,7 +80,7 @@ export function Events({ status, query }: ViewProps): VNode {
           options={[['', 'all'], ...status.pools.map((one) => [one.pool, one.pool] as const)]}
           clears={['service', 'task']}
         />
-        <Filter value={q} hint="service, node or text" />
+        <Filter value={q} hint="pool, name or text" />
       </div>
       {(task ?? service) !== undefined && (
         <Only
@@ -90,9 +97,7 @@ export function Events({ status, query }: ViewProps): VNode {
           // A filter may match only one of the repeats, such as by its task.
           const isFolded = !q && task === undefined;
           const shown = events.filter(
-            (one) =>
-              (task === undefined || one.taskId === task) &&
-              matches(q, one.kind, one.message, one.serviceId, one.slot, one.nodeId, one.taskId, one.group),
+            (one) => (task === undefined || one.taskId === task) && matches(q, one.kind, one.message, ...namesIn(one)),
           );
           const { times, all, warnings } = histogram(shown, begin ?? end - last, end);
           return (
@@ -159,6 +164,10 @@ export function Events({ status, query }: ViewProps): VNode {
       </Loaded>
     </>
   );
+}
+
+function namesIn({ pool, serviceId, slot, nodeId, taskId, cluster, group }: HistoryEvent): (string | undefined)[] {
+  return [pool, serviceId, slot, nodeId, taskId, cluster, group];
 }
 
 function Moment({

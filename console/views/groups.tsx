@@ -3,7 +3,7 @@ import type { GroupSummary, GroupUsage, HistoryEvent, StatusProblem } from '../.
 import { useAnswer } from '../answers.ts';
 import { clockWithZone, counted, DAY_MS, describeTarget, inLocalTime, matches, nodeName } from '../format.ts';
 import { describeNextChange, scheduledChanges } from '../next-change.ts';
-import { Ago, Badge, Choice, Filter, Loaded, Only } from '../parts/basics.tsx';
+import { Ago, Badge, Choice, Disclosure, Filter, Loaded, Only } from '../parts/basics.tsx';
 import { Chart } from '../parts/chart.tsx';
 import { Table } from '../parts/table.tsx';
 import { href } from '../route.ts';
@@ -200,8 +200,10 @@ function Group({ group: summary, isNew, events, usages, range }: GroupProps): VN
       )}
       {usages && <MachineHours usage={usages.find((one) => one.cluster === cluster && one.group === group)} />}
       {present && (
-        <details>
-          <summary>{counted(changes.length, 'scheduled change')} in the week ahead</summary>
+        <Disclosure
+          name={`${cluster} ${group}`}
+          summary={`${counted(changes.length, 'scheduled change')} in the week ahead`}
+        >
           <Table
             label={`Schedule of ${group}`}
             rows={changes}
@@ -213,7 +215,7 @@ function Group({ group: summary, isNew, events, usages, range }: GroupProps): VN
               'Set by': ({ source }) => source,
             }}
           />
-        </details>
+        </Disclosure>
       )}
     </section>
   );

@@ -1,8 +1,8 @@
 import type { VNode } from 'preact';
 import { useLayoutEffect, useRef } from 'preact/hooks';
-import type { MapNode } from '../../lib/client/index.ts';
+import type { MapNode, TaskSummary } from '../../lib/client/index.ts';
 import { useAnswer } from '../answers.ts';
-import { byName, exactAmount } from '../format.ts';
+import { byName, exactAmount, reservationsText } from '../format.ts';
 import { resourcesOf, stateOf } from '../node-sections.ts';
 import { Ago, Badge, Loaded, Meter, TaskBadge, TaskLink } from '../parts/basics.tsx';
 import { Rejections, Why } from '../parts/why.tsx';
@@ -33,6 +33,10 @@ export function useReturnFromPanel(chosen: string | undefined, linkTo: (node: st
     if (!isBeside && before.y !== undefined) scrollTo(0, before.y);
     tile?.focus({ preventScroll: isBeside });
   }, [chosen]);
+}
+
+function amountsOf({ resources }: TaskSummary): string[] {
+  return ['cpu', 'memory'].flatMap((name) => (resources[name] ? exactAmount(name, resources[name]) : []));
 }
 
 /** A node with the answer of `berth why`, its tasks and its rejections. */
@@ -90,17 +94,13 @@ export function NodePanel({ pool, nodeId, node: mapped, close }: PanelProps): VN
                   {rows
                     .toSorted((a, b) => byName(a.slot, b.slot) || byName(a.taskId, b.taskId))
                     .map((task) => (
-                      <li key={task.taskId}>
+                      <li key={`${task.slot} ${task.taskId}`}>
                         <span>
                           {task.serviceId && (
                             <a href={href('services', { pool, service: task.serviceId })}>{task.slot}</a>
                           )}{' '}
                           <TaskBadge task={task} />{' '}
-                          <small class="soft">
-                            {['cpu', 'memory']
-                              .flatMap((name) => (task.resources[name] ? exactAmount(name, task.resources[name]) : []))
-                              .join(', ')}
-                          </small>
+                          <small class="soft">{reservationsText(task, amountsOf(task))}</small>
                         </span>
                         <small>
                           <TaskLink task={task} />

@@ -1,7 +1,7 @@
 import type { VNode } from 'preact';
 import type { MapNode, TaskSummary } from '../../lib/client/index.ts';
 import { amount, byName, counted, nodeName, percent, resourceName } from '../format.ts';
-import { resourcesOf, shareOf, stateOf } from '../node-sections.ts';
+import { barOf, resourcesOf, shareOf, stateOf } from '../node-sections.ts';
 import { Badge, toneOf } from '../parts/basics.tsx';
 
 /** The classes that colour the tasks of a service. */
@@ -14,7 +14,7 @@ interface TileProps {
 }
 
 interface CardProps extends TileProps {
-  /** Empty if they were not read. */
+  /** Those that the node holds. Empty if they were not read. */
   readonly tasks: readonly TaskSummary[];
   readonly palette: Palette;
 }
@@ -35,8 +35,7 @@ export function NodeCard({ node, href, chosen, tasks, palette }: CardProps): VNo
         .slice(0, 3)
         .map((name) => {
           const [capacity = 0, reserved = 0] = [node.capacity[name], node.reserved[name]];
-          const parts = ordered.filter(({ resources }) => resources[name]);
-          const rest = reserved - parts.reduce((sum, { resources }) => sum + (resources[name] ?? 0), 0);
+          const { parts, rest } = barOf(node, name, ordered);
           const width = (value = 0) => ({ width: `${(100 * value) / Math.max(1, capacity, reserved)}%` });
           return (
             <span key={name} class="meter">
@@ -45,7 +44,7 @@ export function NodeCard({ node, href, chosen, tasks, palette }: CardProps): VNo
               <span class="bar">
                 {parts.map(({ taskId, serviceId, slot, resources }) => (
                   <i
-                    key={taskId}
+                    key={`${slot} ${taskId}`}
                     class={palette(serviceId)}
                     style={width(resources[name])}
                     title={`${slot}: ${amount(name, resources[name] ?? 0)}`}
@@ -59,7 +58,7 @@ export function NodeCard({ node, href, chosen, tasks, palette }: CardProps): VNo
       {unreserved.length > 0 && (
         <span class="unreserved soft">
           {unreserved.map(({ taskId, serviceId, slot }) => (
-            <i key={taskId} class={palette(serviceId)} title={slot} />
+            <i key={`${slot} ${taskId}`} class={palette(serviceId)} title={slot} />
           ))}
           {unreserved.length} without a reservation
         </span>

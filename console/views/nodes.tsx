@@ -18,6 +18,8 @@ const MOST_CARDS = 120;
 const MOST_TASKS = 1_500;
 /** Colours for services that the style sheet has. */
 const COLOURS = 8;
+/** Stands in the address for the tasks without a service. No service can have this name. */
+const NO_SERVICE = '@';
 
 /** The map of a pool's nodes by what is reserved. */
 export function Nodes({ status, query }: ViewProps): VNode {
@@ -39,14 +41,13 @@ export function Nodes({ status, query }: ViewProps): VNode {
         )}
       </p>
     );
-  const pools = [...new Set([...status.pools.map((one) => one.pool), pool])];
+  const pools = status.pools.map((one) => one.pool);
+  const holders = tasks.value?.tasks.filter(({ released }) => !released) ?? [];
   return (
     <>
       <UnreadParts unread={unreadOf('the tasks on the map', tasks)} />
       <Controls pool={pool} pools={pools} nodes={map.value?.nodes ?? []} query={query} />
-      <Loaded answer={map}>
-        {(value) => <PoolMap map={value} tasks={tasks.value?.tasks ?? []} query={{ ...query, pool }} />}
-      </Loaded>
+      <Loaded answer={map}>{(value) => <PoolMap map={value} tasks={holders} query={{ ...query, pool }} />}</Loaded>
     </>
   );
 }
@@ -121,10 +122,10 @@ interface MapProps {
 
 function PoolMap({ map: { pool, nodes, damaged }, tasks, query }: MapProps): VNode {
   const { by, resources, resource, shown, asCards } = layoutOf(nodes, query);
-  const { service } = query;
+  const service = query.service === NO_SERVICE ? '' : query.service;
   const services = [...new Set(tasks.map(({ serviceId }) => serviceId))].sort(byName);
   const palette: Palette = (name) =>
-    `s${services.indexOf(name) % COLOURS}${service && service !== name ? ' faded' : ''}`;
+    `s${services.indexOf(name) % COLOURS}${service !== undefined && service !== name ? ' faded' : ''}`;
   const linkTo = (node: string | undefined): string => href('nodes', { ...query, node });
   useReturnFromPanel(query.node, linkTo);
   const tile = (node: MapNode): VNode => {
@@ -156,7 +157,7 @@ function PoolMap({ map: { pool, nodes, damaged }, tasks, query }: MapProps): VNo
                   key={name}
                   type="button"
                   aria-pressed={name === service}
-                  onClick={() => change({ service: name === service ? '' : name })}
+                  onClick={() => change({ service: name === service ? '' : name || NO_SERVICE })}
                 >
                   <i class={palette(name)} /> {name || 'no service'}
                 </button>

@@ -1,4 +1,5 @@
 import type { VNode } from 'preact';
+import type { TaskSummary } from '../../lib/client/index.ts';
 import { useAnswer } from '../answers.ts';
 import { counted, matches } from '../format.ts';
 import { isMatch, stateOf } from '../node-sections.ts';
@@ -12,9 +13,13 @@ import type { ViewProps } from './view.ts';
 /** The nodes of so many pools are searched. */
 const MOST_POOLS = 20;
 
-/** Services, node groups and nodes by their names, states and labels, and tasks by their ids. A slot finds its service. */
+/**
+ * Services, node groups and nodes by their names, states and labels, and tasks by their ids. A slot finds its service, and
+ * one without a service, such as `@n1`, finds its node and its tasks.
+ */
 export function Search({ status: { services, groups, pools, unread }, query: { q = '' } }: ViewProps): VNode {
-  const name = q.replace(/[#@]\S*/g, '');
+  const name = q.replace(/(?<=\S)[#@]\S*/g, '');
+  const [, slotNode] = /^@(\S+)$/.exec(q.trim()) ?? [];
   return (
     <>
       <p>
@@ -26,7 +31,7 @@ export function Search({ status: { services, groups, pools, unread }, query: { q
         services={services.filter(({ serviceId, condition, pool }) => matches(name, serviceId, condition, pool))}
         empty={emptyText(isWhole(unread, 'services'), 'No service matches.')}
       />
-      {pools.length > 0 && q.trim() && <TasksFound id={q.trim()} />}
+      {pools.length > 0 && q.trim() && slotNode === undefined && <TasksFound id={q.trim()} />}
       <h2>Node groups</h2>
       <Table
         label="Node groups"
@@ -42,7 +47,7 @@ export function Search({ status: { services, groups, pools, unread }, query: { q
         }}
       />
       {pools.slice(0, MOST_POOLS).map(({ pool }) => (
-        <NodesFound key={pool} pool={pool} search={q} />
+        <NodesFound key={pool} pool={pool} search={slotNode ?? q} slotNode={slotNode} />
       ))}
       {pools.length > MOST_POOLS && (
         <p class="soft">
@@ -61,19 +66,7 @@ function TasksFound({ id }: { readonly id: string }): VNode {
       <Loaded answer={found}>
         {({ tasks, more, cut }) => (
           <>
-            <Table
-              label="Tasks"
-              rows={tasks}
-              keyOf={({ pool, slot, taskId }) => `${pool} ${slot} ${taskId}`}
-              empty={emptyText(!cut, "No task's id begins with this.")}
-              columns={{
-                Task: (task) => <TaskLink task={task} />,
-                State: (task) => <TaskBadge task={task} />,
-                Slot: ({ slot }) => <span class="name">{slot}</span>,
-                Pool: ({ pool }) => <span class="name">{pool}</span>,
-                Node: ({ pool, nodeId }) => <NodeLink pool={pool} node={nodeId} />,
-              }}
-            />
+            <TaskTable label="Tasks" tasks={tasks} empty={emptyText(!cut, "No task's id begins with this.")} />
             {more && (
               <p class="soft">
                 {cut ? 'Too many tasks are stored to search them all.' : 'More tasks match. Type more of the id.'}
@@ -86,8 +79,60 @@ function TasksFound({ id }: { readonly id: string }): VNode {
   );
 }
 
-function NodesFound({ pool, search }: { readonly pool: string; readonly search: string }): VNode {
+/** The tasks in the slot `@node`. */
+function TasksWithoutService({ pool, node }: { readonly pool: string; readonly node: string }): VNode {
+  const answer = useAnswer('tasks', { pool, node });
+  const label = `Tasks without a service on ${node} of ${pool}`;
+  return (
+    <>
+      <h3>{label}</h3>
+      <Loaded answer={answer}>
+        {({ tasks }) => (
+          <TaskTable
+            label={label}
+            tasks={tasks.filter(({ serviceId }) => !serviceId)}
+            empty="None is running. Search for an ended task by its id."
+          />
+        )}
+      </Loaded>
+    </>
+  );
+}
+
+interface TaskTableProps {
+  readonly label: string;
+  readonly tasks: readonly TaskSummary[];
+  readonly empty: string;
+}
+
+function TaskTable({ label, tasks, empty }: TaskTableProps): VNode {
+  return (
+    <Table
+      label={label}
+      rows={tasks}
+      keyOf={({ pool, slot, taskId }) => `${pool} ${slot} ${taskId}`}
+      empty={empty}
+      columns={{
+        Task: (task) => <TaskLink task={task} />,
+        State: (task) => <TaskBadge task={task} />,
+        Slot: ({ slot }) => <span class="name">{slot}</span>,
+        Pool: ({ pool }) => <span class="name">{pool}</span>,
+        Node: ({ pool, nodeId }) => <NodeLink pool={pool} node={nodeId} />,
+      }}
+    />
+  );
+}
+
+interface NodesFoundProps {
+  readonly pool: string;
+  readonly search: string;
+  /** The node whose tasks without a service are searched for, if any. */
+  readonly slotNode: string | undefined;
+}
+
+function NodesFound({ pool, search, slotNode }: NodesFoundProps): VNode {
   const map = useAnswer('nodes', { pool });
+  const named = map.value?.nodes.find(({ nodeId }) => nodeId === slotNode);
   return (
     <>
       <h2>Nodes of {pool}</h2>
@@ -106,6 +151,7 @@ function NodesFound({ pool, search }: { readonly pool: string; readonly search: 
           />
         )}
       </Loaded>
+      {named && <TasksWithoutService pool={pool} node={named.nodeId} />}
     </>
   );
 }

@@ -32,7 +32,7 @@ function Parts({ pool, overview }: { readonly pool: string; readonly overview: A
       <Table
         label="Endpoints"
         rows={endpoints}
-        keyOf={({ taskId, port, protocol }) => `${taskId} ${port} ${protocol}`}
+        keyOf={({ slot, taskId, port, protocol }) => `${slot} ${taskId} ${port} ${protocol}`}
         empty="No task with a published port is running."
         columns={{
           Endpoint: ({ address, port }) => <code>{`${address.includes(':') ? `[${address}]` : address}:${port}`}</code>,

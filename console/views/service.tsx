@@ -1,8 +1,8 @@
 import type { VNode } from 'preact';
-import type { ServiceDetails, ServiceSummary, SlotDetails, TaskSummary } from '../../lib/client/index.ts';
+import type { ServiceDetails, ServiceSummary, SlotDetails } from '../../lib/client/index.ts';
 import { useAnswer } from '../answers.ts';
 import { counted, duration, inLocalTime, matches, number, taskState } from '../format.ts';
-import { Ago, Badge, Filter, Loaded, NodeLink, TaskBadge, TaskLink } from '../parts/basics.tsx';
+import { Ago, Badge, Disclosure, Filter, Loaded, NodeLink, TaskBadge, TaskLink } from '../parts/basics.tsx';
 import { Table } from '../parts/table.tsx';
 import { Rejections, Why } from '../parts/why.tsx';
 import { presentOf } from '../present-task.ts';
@@ -94,16 +94,15 @@ function Slots({ slots }: { readonly slots: readonly SlotDetails[] }): VNode {
         Since: ({ task }) => task && <Ago at={task.endedAt ?? task.startedAt ?? task.createdAt} />,
         Reason: ({ reason, task }) =>
           (reason && inLocalTime(reason)) ?? (task?.endedAt === undefined ? undefined : task.message),
-        Tasks: ({ tasks }) => tasks.length > 0 && <History tasks={tasks} />,
+        Tasks: ({ slot, tasks }) => tasks.length > 0 && <History slot={slot} tasks={tasks} />,
       }}
     />
   );
 }
 
-function History({ tasks }: { readonly tasks: readonly TaskSummary[] }): VNode {
+function History({ slot, tasks }: Pick<SlotDetails, 'slot' | 'tasks'>): VNode {
   return (
-    <details>
-      <summary>{counted(tasks.length, 'task')}</summary>
+    <Disclosure name={slot} summary={counted(tasks.length, 'task')}>
       <ul class="lines">
         {tasks.map((task) => (
           <li key={task.taskId}>
@@ -120,6 +119,6 @@ function History({ tasks }: { readonly tasks: readonly TaskSummary[] }): VNode {
           </li>
         ))}
       </ul>
-    </details>
+    </Disclosure>
   );
 }

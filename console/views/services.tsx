@@ -11,9 +11,10 @@ import type { ViewProps } from './view.ts';
 /** The answer of `berth service list`, or of `berth service show` if the address names a service. */
 export function Services({ status, query }: ViewProps): VNode {
   const { pool = '', service, q } = query;
+  if (service !== undefined && pool === '') return <PoolsOf service={service} status={status} />;
   if (service !== undefined) return <Service key={`${pool} ${service}`} pool={pool} service={service} search={q} />;
   const rows = status.services.filter(
-    (one) => (pool === '' || one.pool === pool) && matches(q, one.serviceId, one.condition, one.summary),
+    (one) => (pool === '' || one.pool === pool) && matches(q, one.serviceId, one.pool, one.condition, one.summary),
   );
   return (
     <>
@@ -32,14 +33,26 @@ export function Services({ status, query }: ViewProps): VNode {
       {rows.length > 0 && !isWhole(status.unread, 'services') && (
         <p class="notice warn">Some services may be missing, because some data could not be read.</p>
       )}
+      <ServiceTable services={rows} empty={emptyText(isWhole(status.unread, 'services'), noneText(status, pool))} />
+    </>
+  );
+}
+
+function noneText({ pools, services }: ViewProps['status'], pool: string): string {
+  if (pool !== '' && !pools.some((one) => one.pool === pool)) return `There is no pool ${pool}.`;
+  return services.length === 0
+    ? 'There are no services. To start some, run: berth apply -f compose.yaml'
+    : 'No service matches.';
+}
+
+/** The services of that name in all pools. */
+function PoolsOf({ service, status }: Pick<ViewProps, 'status'> & { readonly service: string }): VNode {
+  return (
+    <>
+      <p class="notice plain">The address names the service {service}, but not its pool.</p>
       <ServiceTable
-        services={rows}
-        empty={emptyText(
-          isWhole(status.unread, 'services'),
-          status.services.length === 0
-            ? 'There are no services. To start some, run: berth apply -f compose.yaml'
-            : 'No service matches.',
-        )}
+        services={status.services.filter(({ serviceId }) => serviceId === service)}
+        empty={emptyText(isWhole(status.unread, 'services'), 'No pool has a service of that name.')}
       />
     </>
   );

@@ -2,7 +2,7 @@ import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import type { TaskSummary } from '../../lib/client/index.ts';
 import { useAnswer } from '../answers.ts';
-import { clock, duration, exactAmount, resourceName } from '../format.ts';
+import { clock, duration, exactAmount, reservationsText, resourceName } from '../format.ts';
 import { Facts, Loaded, NodeLink, TaskBadge } from '../parts/basics.tsx';
 import { href } from '../route.ts';
 import { unreadOf } from '../unread.ts';
@@ -10,18 +10,36 @@ import { UnreadParts } from './problems.tsx';
 import type { ViewProps } from './view.ts';
 
 /** The answer of `berth task show`, with what the task printed if it has failed. */
-export function Task({ query: { pool = '', service, task: id } }: ViewProps): VNode {
+export function Task({ query: { pool, service, slot, task: id } }: ViewProps): VNode {
+  if (pool !== undefined && id !== undefined) return <NamedTask pool={pool} service={service} slot={slot} id={id} />;
+  return (
+    <p class="empty">
+      The address must name a task and its pool. To find a task, <a href={href('search', { q: id })}>search</a> for its
+      id.
+    </p>
+  );
+}
+
+interface TaskAddress {
+  readonly pool: string;
+  readonly service: string | undefined;
+  /** Tasks in different slots may have the same id. */
+  readonly slot: string | undefined;
+  readonly id: string;
+}
+
+function NamedTask({ pool, service, slot, id }: TaskAddress): VNode {
   const details = useAnswer('service', service === undefined ? undefined : { pool, service });
   // Only a search finds a task that has no service.
   const found = useAnswer('foundTasks', service === undefined ? { id } : undefined);
   const among = (tasks: readonly TaskSummary[], isCut = false): VNode => {
-    const task = tasks.find((one) => one.pool === pool && one.taskId === id);
-    if (task) return <Found key={id} task={task} />;
+    const task = tasks.find((one) => one.pool === pool && one.taskId === id && one.slot === (slot ?? one.slot));
+    if (task) return <Found key={`${task.slot} ${id}`} task={task} />;
     if (isCut) return <p class="empty">Too many tasks are stored to find this one.</p>;
     return (
       <p class="empty">
         Task {id} no longer exists, or the address is wrong. Old tasks are deleted, but{' '}
-        <a href={href('events', { pool, task: id, hours: '168' })}>its events</a> may still be there.
+        <a href={href('events', { pool, service: slot, task: id, hours: '168' })}>its events</a> may still be there.
       </p>
     );
   };
@@ -52,7 +70,7 @@ function Found({ task }: { readonly task: TaskSummary }): VNode {
         facts={[
           ['id', taskId],
           ['desired state', desiredState],
-          ['reservations', reserved.join(', ') || undefined],
+          ['reservations', reservationsText(task, reserved) || undefined],
           ['placed', clock(createdAt)],
           ['started', startedAt === undefined ? undefined : clock(startedAt)],
           ['ended', endedAt === undefined ? undefined : `${clock(endedAt)}${ranFor}`],

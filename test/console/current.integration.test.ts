@@ -1,7 +1,6 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
-import axe from 'axe-core';
 import type { Browser, BrowserContext, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { parse } from 'yaml';
@@ -11,7 +10,7 @@ import { isoTime, systemClock } from '../../lib/time.ts';
 import type { PolicyDocument, PolicyStatement } from '../../sim/iam/policy.ts';
 import { berthCommand } from '../support/command.ts';
 import { startBrowser } from './browser.ts';
-import { click, FINDINGS, openView, shows, textOf } from './pages.ts';
+import { click, expectAccessible, openView, shows, textOf } from './pages.ts';
 import { startRelay } from './relay.ts';
 import { POOL, stageTroubles, type Troubles } from './troubles.ts';
 
@@ -49,11 +48,6 @@ function showsRefreshed(page: Page, text: string | RegExp): Promise<void> {
     return textOf(page);
   };
   return expect.poll(refreshed, { interval: 500 }).toMatch(text);
-}
-
-async function expectAccessible(page: Page): Promise<void> {
-  await page.evaluate(axe.source);
-  expect(await page.evaluate(FINDINGS)).toEqual([]);
 }
 
 it('a separate console that loses Berth gives one notice, in view and above the last data, until it is back', async () => {

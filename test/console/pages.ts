@@ -1,3 +1,4 @@
+import axe from 'axe-core';
 import type { BrowserContext, Page } from 'playwright-core';
 import { expect, onTestFinished } from 'vitest';
 
@@ -30,3 +31,13 @@ export function click(page: Page, name: string): Promise<void> {
 
 /** Lists what axe-core finds, once its source has been evaluated in the page. */
 export const FINDINGS = `axe.run().then(({ violations }) => violations.map(({ id, nodes }) => id + ': ' + nodes[0].html))`;
+
+/** At the width of a phone and of a desk, axe-core finds nothing and the page fits. */
+export async function expectAccessible(page: Page): Promise<void> {
+  await page.evaluate(axe.source);
+  for (const width of [360, 1280]) {
+    await page.setViewportSize({ width, height: 740 });
+    expect(await page.evaluate(FINDINGS)).toEqual([]);
+    await expect.poll(() => page.evaluate('document.documentElement.scrollWidth')).toBe(width);
+  }
+}

@@ -105,6 +105,8 @@ export interface TaskSummary {
   readonly state: TaskState;
   readonly desiredState: DesiredState;
   readonly resources: Resources;
+  /** Set if it has not ended, but its node no longer holds its resources, because a plan has stopped it. */
+  readonly released?: true;
   readonly createdAt: EpochMs;
   readonly startedAt?: EpochMs;
   readonly endedAt?: EpochMs;

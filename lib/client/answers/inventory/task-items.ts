@@ -100,6 +100,7 @@ export function taskSummaryOf(task: Task): TaskSummary {
     state,
     desiredState,
     resources,
+    ...(task.released && !isTerminal(state) ? { released: true } : {}),
     createdAt,
     ...(stateTimes.running === undefined ? {} : { startedAt: stateTimes.running }),
     ...(isTerminal(state) ? { endedAt: task.appliedAt } : {}),

@@ -41,7 +41,7 @@ async function tenfold(): Promise<Measure> {
 }
 
 /** Each node of a range has a local volume that no pod uses, and ten small pods that would fit on the others. */
-export async function withKeptRange(size: number): Promise<number> {
+async function withKeptRange(size: number): Promise<number> {
   const allocatable = { cpu: '4', memory: '16Gi', pods: '110' };
   const nodes = each(size).map((at) => {
     const node = aNode(`n${at}`);

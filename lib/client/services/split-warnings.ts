@@ -6,7 +6,10 @@ import { clip } from '../../schema.ts';
 import type { WorkerCalls } from '../worker/calls.ts';
 import type { ScheduledService } from './spec.ts';
 
-/** Warns of each group whose members already have tasks, but no node in common. Reads nothing for a new group. */
+/**
+ * Warns of each group whose members already have tasks but no node in common, or of which a replica that needs the others runs
+ * without them. Reads nothing for a new group.
+ */
 export async function splitWarnings(
   worker: Pick<WorkerCalls, 'snapshot'>,
   pool: PoolName,
@@ -23,7 +26,10 @@ export async function splitWarnings(
       return present.length > 0 ? { nodeId: node.nodeId, present } : [];
     });
     const placed = new Set(places.flatMap(({ present }) => present));
-    if (placed.size === 0 || places.some(({ present }) => present.length === placed.size)) return [];
+    const partial = places.filter(({ present }) => present.length < placed.size);
+    const bound = new Set(group.flatMap(({ serviceId, colocation }) => (colocation?.spreads ? [] : serviceId)));
+    const hasStray = partial.some(({ present }) => present.some((name) => bound.has(name)));
+    if (placed.size === 0 || (partial.length < places.length && !hasStray)) return [];
     const where = places.map(({ nodeId, present }) => `${present.join(', ')} on ${nodeId}`).join('; ');
     return `services that need one node already run on several (${clip(where, 400)}), and Berth does not move them. Across nodes they share no volume, and reach each other only on ports that are published under the same number. See docs/services/applications.md#a-stack-that-is-split`;
   });

@@ -152,6 +152,14 @@ it.each<[string, Case, string]>([
     { founded: [], round: { progress: { blocked: new Map(), rollout: { proven: true } } } },
     'free',
   ],
+  [
+    'is new in such a service, and shares a volume',
+    {
+      ...{ mounts: ['data'], ...DB_DATA, slot: { key: 2 }, founded: [] },
+      round: { progress: { blocked: new Map(), rollout: { proven: true } } },
+    },
+    'group-volume pins n2',
+  ],
   ['is older than a group that is nowhere', { slot: ranOn('n1'), founded: [] }, 'free'],
   ["must avoid its group's node", { ...DB_DATA, definition: avoids('n2') }, 'free'],
   [

@@ -155,7 +155,7 @@ it.each<[string, Case, string]>([
   [
     'is new in such a service, and shares a volume',
     {
-      ...{ mounts: ['data'], ...DB_DATA, slot: { key: 2 }, founded: [] },
+      ...{ mounts: ['data'], copies: { data: ['web@n2', 'db@n2'] }, slot: { key: 2 }, founded: [] },
       round: { progress: { blocked: new Map(), rollout: { proven: true } } },
     },
     'group-volume pins n2',

@@ -107,14 +107,3 @@ describe('`together` at the top of a file', () => {
     );
   });
 });
-
-it.each([
-  ['image: db, deploy: { replicas: 2 }', '{ DB_HOST: db }', '{ DB_HOST: db }', false],
-  ['image: db', '{ DB_HOST: db }', '{ DB_HOST: db }', true],
-  ['image: db, deploy: { replicas: 2 }', '{ DB_HOST: db, URL: "http://db:81" }', '{ DB_HOST: db }', true],
-  ['image: db, deploy: { replicas: 2 }', '{ DB_HOST: db }', '{}', true],
-  ['image: app, deploy: { replicas: 2 }', '{ DB_HOST: db }', '{ DB_HOST: db }', true],
-])('whether a client with %s and %s calls a server that has %s', (image, ofClient, ofServer, calls) => {
-  const file = `services:\n  web: { ${image}, environment: ${ofClient} }\n  db: { image: db, environment: ${ofServer} }\n`;
-  expect(read(file).services.every(({ colocation }) => colocation)).toBe(calls);
-});

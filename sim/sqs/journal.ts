@@ -1,5 +1,4 @@
 import { closeSync, createReadStream, existsSync, openSync, renameSync, writeSync } from 'node:fs';
-import { createInterface } from 'node:readline';
 import type { QueueChange } from './queue-change.ts';
 
 export interface JournalEntry {
@@ -27,10 +26,9 @@ export class Journal {
    */
   async *read(): AsyncGenerator<JournalEntry> {
     if (!existsSync(this.#file)) return;
-    const lines = createInterface({ input: createReadStream(this.#file), crlfDelay: Number.POSITIVE_INFINITY });
     let number = 0;
     let unreadable: number | undefined;
-    for await (const line of lines) {
+    for await (const line of journalLines(this.#file)) {
       number += 1;
       if (unreadable !== undefined) throw this.#damaged(unreadable);
       const entries = parseLine(line);
@@ -73,4 +71,16 @@ function parseLine(line: string): JournalEntry[] | undefined {
   } catch {
     return undefined;
   }
+}
+
+/** The lines of a journal. `node:readline` would also end one at U+2028 or U+2029, which JSON leaves unescaped in a message. */
+export async function* journalLines(file: string): AsyncGenerator<string> {
+  let rest = '';
+  for await (const chunk of createReadStream(file, 'utf8') as AsyncIterable<string>) {
+    const lines = chunk.split('\n');
+    lines[0] = rest + lines[0];
+    rest = lines.pop() ?? '';
+    yield* lines;
+  }
+  if (rest !== '') yield rest;
 }

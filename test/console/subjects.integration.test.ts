@@ -175,3 +175,19 @@ describe('with servers behind relays', () => {
     await expectAccessible(page);
   });
 });
+
+it("a node's bar is no longer for many small tasks than their reservations", async () => {
+  await berth.registerPool({ pool: 'small', shards: 1 });
+  await berth.registerNodes([{ pool: 'small', nodeId: 'n1', capacity: { cpu: 32_000 } }]);
+  const task = { serviceId: 'tiny', nodeId: 'n1', resources: { cpu: 100 } };
+  const placements = Array.from({ length: 80 }, (_, at) => ({ ...task, taskId: `t${at}`, slot: at + 1 }));
+  await berth.submit({ planId: 'tiny', pool: 'small', placements });
+  const page = await open('nodes?pool=small');
+  const last = page.locator('.node-card .bar i').nth(79);
+  await last.waitFor({ state: 'attached' });
+  const share = await last.evaluate((part) => {
+    const bar = part.parentElement.getBoundingClientRect();
+    return (part.getBoundingClientRect().right - bar.left) / bar.width;
+  });
+  expect(share).toBeCloseTo(0.25, 1);
+});

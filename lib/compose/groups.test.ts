@@ -107,3 +107,9 @@ describe('`together` at the top of a file', () => {
     );
   });
 });
+
+it('a worker joins the service that it names, even if both have the same image and variables', () => {
+  const service = '{ image: flink, environment: { JOB_MANAGER_RPC_ADDRESS: manager } }';
+  const { services } = read(`services:\n  manager: ${service}\n  worker: ${service}\n`);
+  expect(services.map(({ colocation }) => colocation?.services.length)).toEqual([2, 2]);
+});

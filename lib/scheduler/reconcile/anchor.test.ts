@@ -125,6 +125,7 @@ it.each<[string, Case, string]>([
     { ...TWO, mounts: ['files'], copies: { files: ['web@n1@2'] }, placed: ['db@n2'] },
     'near-group prefers n2',
   ],
+  ['spreads, and another replica is there', { ...TWO, ...DB_DATA, placed: ['web@n2'] }, 'near-group prefers n2'],
   ['has a new group', { founded: [] }, 'first'],
   [
     'was recalled',

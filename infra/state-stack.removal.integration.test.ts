@@ -1,6 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
+import { templateWithGroup } from '../test/beds/agents-stack.ts';
 import { type Resource, synthesized } from '../test/beds/synthesized.ts';
 import type { DeploymentInput } from './deployment.ts';
 import { compare } from './diff/compare.ts';
@@ -33,6 +34,8 @@ function removalOf({ Type, Properties }: Resource): string[] {
       return [];
     case 'AWS::Events::EventBus':
       return [`events delete-event-bus --name ${Properties.Name}`];
+    case 'AWS::Logs::LogGroup':
+      return [`logs delete-log-group --log-group-name ${Properties.LogGroupName}`];
     case 'AWS::IAM::Role': {
       const [, parts] = (Properties.RoleName as { 'Fn::Join': [string, unknown[]] })['Fn::Join'];
       const role = `--role-name ${parts.map((part) => (typeof part === 'string' ? part : REGION)).join('')}`;
@@ -52,6 +55,7 @@ const STAND_INS = 'npx() { :; }; aws() { if [ "$2" = get-queue-url ]; then echo 
 
 test('the commands of "Remove Berth" delete everything that the stacks of any deployment leave behind, and nothing else', () => {
   const kept = DEPLOYMENTS.flatMap((deployment) => Object.values(synthesized(deployment)))
+    .concat(templateWithGroup())
     .flatMap(({ Resources }) => Object.values(Resources))
     .filter(({ DeletionPolicy }) => DeletionPolicy?.startsWith('Retain'));
   const sections = readFileSync(fromProjectRoot('docs/remove.md'), 'utf8').split(/\n#+ /);

@@ -1,13 +1,14 @@
 import { DynamoDBDocumentClient } from '@aws-sdk/lib-dynamodb';
 import { nodeNames, planOn } from '../../demo/run/load.ts';
 import { chunksOf } from '../../lib/chunks.ts';
+import { run } from '../../lib/cli/program.ts';
 import { berthOver } from '../../lib/client/berth.ts';
 import { openConnection } from '../../lib/client/connection.ts';
 import type { Berth } from '../../lib/client/index.ts';
 import { QUESTIONS } from '../../lib/console/questions.ts';
-import { berthCommandWith } from '../../test/support/command.ts';
 import { expectStatuses } from '../bed.ts';
 import { median } from '../figure.ts';
+import { SILENT } from '../input-readers.ts';
 import { Deployment } from './deployment.ts';
 import { Host, replace } from './process-clock.ts';
 
@@ -32,8 +33,8 @@ export interface ReadTimes {
 }
 
 async function command(line: string): Promise<void> {
-  const { status, err } = await berthCommandWith({ env: process.env }, line.split(' '));
-  if (status > 1) throw new Error(`berth ${line} has failed: ${err}`);
+  const status = await run(line.split(' '), { ...SILENT, env: process.env });
+  if (status > 1) throw new Error(`berth ${line} has ended with status ${status}`);
 }
 
 const CALLS: Readonly<Record<string, (berth: Berth) => Promise<unknown>>> = {

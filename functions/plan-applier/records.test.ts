@@ -15,7 +15,5 @@ it.each([
 ])('a plan with %j whose new message has the attributes %j is %s', async (limit, messageAttributes, status) => {
   const record = sqsRecordOf({ planId: 'p', pool: 'prod', ...limit }, { MessageGroupId: 'prod' });
   const { deliveries } = readMessage(planRecord({ ...record, messageAttributes }));
-  expect((await applyPlans(deliveries, new PoolInMemory().context())).decided).toMatchObject([
-    { result: { status } },
-  ]);
+  expect((await applyPlans(deliveries, new PoolInMemory().context())).decided).toMatchObject([{ result: { status } }]);
 });

@@ -199,7 +199,9 @@ export function schedule(
       const found = preemptionOn(residents, priorityOf(pod), fitsBeside, budgets);
       return found ? [{ node, ...found }] : [];
     })
-    .sort((a, b) => a.brokenBudgets - b.brokenBudgets || highest(a) - highest(b) || sum(a) - sum(b) || start(b) - start(a));
+    .sort(
+      (a, b) => a.brokenBudgets - b.brokenBudgets || highest(a) - highest(b) || sum(a) - sum(b) || start(b) - start(a),
+    );
   if (preemption !== undefined) return preemption;
   const objections = judged.map(({ objection }) => objection);
   const counted = [...new Set(objections)].map((one) => `${objections.filter((other) => other === one).length} ${one}`);

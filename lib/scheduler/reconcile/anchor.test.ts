@@ -126,6 +126,13 @@ it.each<[string, Case, string]>([
     'near-group prefers n2',
   ],
   ['spreads, and another replica is there', { ...TWO, ...DB_DATA, placed: ['web@n2'] }, 'near-group prefers n2'],
+  [
+    'follows its other replica',
+    { definition: { replicas: 2 }, ...DB_DATA, placed: ['web@n2'] },
+    'group-volume pins n2',
+  ],
+  ['spreads, and is being scaled to one', { spreads: true, ...DB_DATA, placed: ['web@n2'] }, 'group-volume pins n2'],
+  ['spreads, and has a group whose node is gone', { ...TWO, copies: { data: ['db@n9'] } }, 'group-volume pins n9'],
   ['has a new group', { founded: [] }, 'first'],
   [
     'was recalled',

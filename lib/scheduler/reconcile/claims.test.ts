@@ -43,6 +43,7 @@ it.each<[string, object, boolean]>([
 });
 
 const SIBLING = { data: claimed({ serviceId: 'web', slot: 2 }) };
+const SPREADS = { colocation: { ...GROUP, spreads: true } };
 
 it.each<[string, Round, object, boolean]>([
   ['follows a task of its group', roundWith({ '#s': claimed() }), { reason: 'group-task' }, true],
@@ -50,6 +51,9 @@ it.each<[string, Round, object, boolean]>([
   ['is pinned, and shares a new volume', roundWith({ data: claimed() }), PINNED, true],
   ["is pinned by its group's volume", roundWith({ '#s': claimed() }), PINNED, false],
   ['belongs to another group of the stack', roundWith({ '#s': claimed({ serviceId: 'other' }) }), FIRST, false],
+  ['is a further replica that spreads', roundWith({ '#s': claimed() }, SPREADS), FREE, true],
+  ['spreads, and is pinned', roundWith({ '#s': claimed() }, SPREADS), PINNED, false],
+  ['is free of its group', roundWith({ '#s': claimed() }), FREE, false],
   ['is movable', roundWith({ data: claimed() }, { movable: true }), FREE, false],
   ['makes a copy of its own', roundWith(SIBLING, { colocation: undefined }), FREE, false],
   ['is pinned, as its other replica is', roundWith(SIBLING), PINNED, false],

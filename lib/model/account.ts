@@ -113,8 +113,9 @@ export function isSchedulable({
 
 /** `account` as it is at `now`: eligible again if its `eligibleAt` has come. */
 export function accountAt(account: Account, now: EpochMs): Account {
-  const { eligibleAt, ...rest } = account;
-  return eligibleAt !== undefined && eligibleAt <= now ? { ...rest, eligibility: 'eligible' } : account;
+  if (account.eligibleAt === undefined || account.eligibleAt > now) return account;
+  const { eligibleAt: _passed, ...rest } = account;
+  return { ...rest, eligibility: 'eligible' };
 }
 
 /** Makes `account` ineligible until `eligibleAt`, or until an operator changes it if that is undefined. */

@@ -25,7 +25,7 @@ export function nodesAt(nodes: readonly SchedulerNode[], now: EpochMs, driver?: 
   const seen: Nodes = new Map();
   for (const stored of nodes.toSorted((a, b) => (a.nodeId < b.nodeId ? -1 : 1))) {
     const node = driver ? withRuntimeStatus(driver, stored) : stored;
-    seen.set(node.nodeId, node.eligibleAt === undefined ? node : (accountAt(node, now) as SchedulerNode));
+    seen.set(node.nodeId, accountAt(node, now) as SchedulerNode);
   }
   return seen;
 }

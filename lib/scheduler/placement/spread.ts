@@ -1,7 +1,7 @@
 import type { NodeId } from '../../ids.ts';
 import type { Definition } from '../../model/definition.ts';
 import { attributeOf } from './constraints.ts';
-import { taskCountOn } from './demand.ts';
+import { taskCounterOf } from './demand.ts';
 import type { DomainPath, SpreadDomain } from './ranking.ts';
 import type { Nodes } from './room.ts';
 
@@ -9,8 +9,9 @@ import type { Nodes } from './room.ts';
 export function domainPathsOf(nodes: Nodes, { spread, serviceId }: Definition): Map<NodeId, DomainPath> {
   const paths = new Map<NodeId, DomainPath>();
   const byName = new Map<string, SpreadDomain>();
+  const countTasks = taskCounterOf(serviceId);
   for (const node of nodes.values()) {
-    const tasks = taskCountOn(node, serviceId);
+    const tasks = countTasks(node);
     let name = '';
     const path = spread.map((key) => {
       name += JSON.stringify(attributeOf(node, key) ?? '');

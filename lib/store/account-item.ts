@@ -130,8 +130,9 @@ export function accountFromItem(item: Readonly<Record<string, unknown>>): Accoun
   const sharers = new Map<ClaimKey, Set<string>>();
   const damaged = (name: string) =>
     new PermanentError(`the stored ${what} is malformed: ${name} is not a set of claims`);
-  for (const [name, members] of Object.entries(item)) {
+  for (const name in item) {
     if (!CLAIM_SET_NAME.test(name)) continue;
+    const members = item[name];
     if (!isTextSet(members)) throw damaged(name);
     if (!isPort(name)) {
       sharers.set(name as ClaimKey, members);

@@ -57,15 +57,15 @@ export async function withCommits(
   commits: readonly Changes[],
 ): Promise<Item[]> {
   const least = new Map(commits.flatMap(({ index, nodes }) => nodes.map((node) => [node, index])));
-  const isBehind = ({ nodeId, index }: Item) => index < (least.get(nodeId) ?? 0);
+  const behind = new Set(accounts.filter(({ nodeId, index }) => index < (least.get(nodeId) ?? 0)));
   const again = await Promise.all(
-    accounts.filter(isBehind).map(async ({ nodeId }) => {
+    [...behind].map(async ({ nodeId }) => {
       const get = { TableName: tables.nodes, Key: accountKey(pool, shards, nodeId), ConsistentRead: true };
       const { Item } = await retrying(() => dynamo.send(new GetCommand(get)));
       return Item ? [Item] : [];
     }),
   );
-  return [...accounts.filter((account) => !isBehind(account)), ...again.flat()];
+  return [...accounts.filter((account) => !behind.has(account)), ...again.flat()];
 }
 
 /** Adds the profiles of `accounts` to the cache, unless it has the revisions that they name. */

@@ -56,6 +56,16 @@ describe('a snapshot', () => {
     expect(committed).toHaveLength(6);
   });
 
+  it('leaves out what the latest commits took, with and without an earlier snapshot', async () => {
+    const since = await bed.berth.snapshot(pool);
+    await place();
+    for (const options of [{}, { since }]) {
+      const { nodes } = await bed.berth.snapshot(pool, options);
+      expect(nodes.filter(({ free }) => free.cpu === 990)).toHaveLength(3);
+      expect(nodes.filter((node) => 'taken' in node)).toEqual([]);
+    }
+  });
+
   it('reads the index first, and everything consistently', async () => {
     const { dynamo } = bed.connection;
     const inputs: { ConsistentRead?: boolean | undefined }[] = [];

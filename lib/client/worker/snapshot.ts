@@ -174,6 +174,8 @@ async function nodesOf(reader: PoolReader, { pool, commits }: PoolHead, items: r
   const accounts: Account[] = [];
   const damaged: NodeId[] = [];
   for (const item of await withCommits(reader.connection, pool, items, commits)) {
+    // A view has no `taken`, and to validate it and then copy the account without it takes long.
+    delete item.taken;
     const account = unlessDamaged(accountFromItem, item);
     if (account) accounts.push(account);
     else damaged.push(item.nodeId);
@@ -196,7 +198,7 @@ async function viewsOf(
     const profile = profiles.get(stored.nodeId) ?? cached[at];
     // An account without a profile belongs to a node that was removed between the two reads.
     if (!profile) return [];
-    const { taken: _forTheTracker, ...account } = accountAt(stored, now);
+    const account = accountAt(stored, now);
     const { addresses, devices, labels, cores, reservedPorts } = profile;
     return { ...account, schedulable: isSchedulable(account), addresses, devices, labels, cores, reservedPorts };
   });

@@ -174,7 +174,7 @@ async function nodesOf(reader: PoolReader, { pool, commits }: PoolHead, items: r
   const accounts: Account[] = [];
   const damaged: NodeId[] = [];
   for (const item of await withCommits(reader.connection, pool, items, commits)) {
-    // A view has no `taken`, and to validate it and then copy the account without it takes long.
+    // A `NodeView` omits `taken`. Removing it before parsing saves its validation and a copy of the account.
     delete item.taken;
     const account = unlessDamaged(accountFromItem, item);
     if (account) accounts.push(account);

@@ -30,14 +30,40 @@ export async function doubling(): Promise<Measure[]> {
   return [
     await ratio('a draining tick with as many local volumes as nodes', withLocalVolumes),
     await ratio('a tick in a long step', inLongStep),
-    await tenfold(),
+    await tenfold('a tick in a range whose nodes are all kept', withKeptRange),
+    await tenfold('a tick that drains half the nodes, whose pods have selectors', (size) => drainingHalf(size, true)),
+    await tenfold('a tick that drains half the nodes, whose pods compete for room', (size) =>
+      drainingHalf(size, false),
+    ),
   ];
 }
 
-async function tenfold(): Promise<Measure> {
-  const [large, small] = [await withKeptRange(5_000), await withKeptRange(500)];
-  const what = 'CPU time of a tick in a range whose nodes are all kept, with 5,000 nodes against 500';
-  return clock(what, large / small, { unit: 'times', atMost: 15 });
+async function tenfold(what: string, cpuTimeOf: (nodes: number) => Promise<number>): Promise<Measure> {
+  const [large, small] = [await cpuTimeOf(5_000), await cpuTimeOf(500)];
+  return clock(`CPU time of ${what}, with 5,000 nodes against 500`, large / small, { unit: 'times', atMost: 15 });
+}
+
+/** A group goes to zero beside as many nodes that stay, which have room for half of its pods. Every 16th node runs CoreDNS. */
+export async function drainingHalf(size: number, hasSelectors: boolean): Promise<number> {
+  const half = size / 2;
+  const label = 'eks.amazonaws.com/nodegroup';
+  const draining = each(half).map((at) => aCordonedNode(`n${at}`, 1));
+  const staying = each(half).map((at) => aNode(`n${half + at}`, { labels: { [label]: 'system' } }));
+  const evicting = { [NODE_ANNOTATIONS.evictingSince]: isoTime(ago(1)) };
+  const nodes = [
+    ...draining.map((node) => ({ ...node, annotations: { ...node.annotations, ...evicting } })),
+    ...staying.map((node) => ({ ...node, allocatable: { cpu: '250m', memory: '16Gi', pods: '110' } })),
+  ];
+  const applications = each(half).flatMap((owner) => {
+    const constraints = hasSelectors ? { nodeSelector: { [label]: 'games' }, tolerations: [] } : undefined;
+    return each(10).map((at) => ({ ...podOf(`pod-${owner}-${at}`, (owner + at) % half, `app-${owner}`), constraints }));
+  });
+  const dns = each(Math.floor(half / 16)).map((at) => ({ ...podOf(`dns-${at}`, 16 * at, 'dns'), priority: 2e9 }));
+  const calls = (): Partial<Cluster> => ({ evictPod: async () => 'evicted', patchNode: async (node) => node });
+  const cluster = { nodes, pods: [...applications, ...dns] };
+  const { cpu, outcomes } = await measureQuietTick({ [OBJECT]: { ...SPEC, replicas: 0 } }, cluster, 4, calls);
+  if (!outcomes[0]?.report.actions.some(({ kind }) => kind === 'pod-evicted')) throw new Error('no pod was evicted');
+  return cpu;
 }
 
 /** Each node of a range has a local volume that no pod uses, and ten small pods that would fit on the others. */

@@ -1,6 +1,6 @@
 import { groupBy } from '../../group-by.ts';
 import { amountOfQuantity } from '../../model/quantity.ts';
-import type { ObservedNode, ObservedPod } from '../state/observation.ts';
+import type { Constraints, ObservedNode, ObservedPod } from '../state/observation.ts';
 import { perSnapshot } from '../state/per-snapshot.ts';
 import { isRunning } from '../state/sessions.ts';
 import { CORDON_TAINT, collides, mayRunOn, ZONE_LABEL } from './pod-fit.ts';
@@ -46,6 +46,16 @@ export function podToMoveFrom(pod: ObservedPod, from: ObservedNode): PodToMove {
 export function mayMoveTo(node: ObservedNode, { pod, zone }: PodToMove): boolean {
   const host = node.unschedulable ? { labels: node.labels, taints: [...node.taints, CORDON_TAINT] } : node;
   return (zone === undefined || zone === zoneOf(node)) && mayRunOn(host, pod.constraints);
+}
+
+/** The pods of a workload share their constraints, so each is turned into text once. */
+const constraintKeys = new WeakMap<Constraints, string>();
+
+/** A key that is equal for pods for which `mayMoveTo` gives the same result on every node. */
+export function placementKeyOf({ pod: { constraints }, zone }: PodToMove): string {
+  if (constraints && !constraintKeys.has(constraints)) constraintKeys.set(constraints, JSON.stringify(constraints));
+  const key = (constraints && constraintKeys.get(constraints)) ?? '';
+  return zone === undefined ? key : `${zone}/${key}`;
 }
 
 /** The pods that use each node's capacity, by node name. Terminating pods are included. */

@@ -134,6 +134,9 @@ function byImportance(a: KubeObject, b: KubeObject): number {
 /** The pods whose deletion would break a disruption budget, if all were deleted in this order. */
 function breakingBudgets(pods: readonly KubeObject[], budgets: readonly KubeObject[]): KubeObject[] {
   const breaking = budgets.flatMap(({ metadata, spec, status }) => {
+    // The scheduler skips a budget whose selector is empty, although evictions honour it.
+    const { matchLabels = {}, matchExpressions = [] } = spec?.selector ?? {};
+    if (Object.keys(matchLabels).length + matchExpressions.length === 0) return [];
     const selects = objectSelector(spec?.selector);
     const covered = pods.filter(
       ({ metadata: { namespace, labels = {}, name } }) =>

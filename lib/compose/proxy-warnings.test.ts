@@ -58,3 +58,14 @@ it.each([
   const { defaultWarnings } = read(web('restart: always', front));
   expect(defaultWarnings.filter((one) => one.includes('restart: true } }` to front'))).toHaveLength(times);
 });
+
+it.each([
+  ['deploy: { restart_policy: { condition: none } }', 'service_started', 0],
+  ['restart: "no"', 'service_started', 0],
+  ['restart: "no"\nhealthcheck: { test: x }', 'service_healthy', 1],
+  ['restart: on-failure', 'service_started', 1],
+])('advises a restart for a dependency with %s and %s %i times', (server, condition, times) => {
+  const front = `  front: { image: nginx, restart: always, depends_on: { web: { condition: ${condition} } } }`;
+  const { defaultWarnings } = read(web(server, front));
+  expect(defaultWarnings.filter((one) => one.includes('restart: true } }` to front'))).toHaveLength(times);
+});

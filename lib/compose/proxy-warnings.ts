@@ -42,12 +42,16 @@ function warnOfUnseenConfig(
   if (!/nginx|openresty/.test(names) || names.includes('exporter') || isJob(proxy.service.mode)) return;
   for (const { on, restarts, until } of dependencies.filter((one) => one.serviceId === serviceId)) {
     const server = services.find(({ service }) => service.serviceId === on);
-    if (!server || restarts || until === 'complete' || isJob(server.service.mode) || server.service.template.dnsAliases)
-      continue;
+    if (!server || restarts || runsOnce(server, until) || server.service.template.dnsAliases) continue;
     proxy.field
       .at('depends_on')
       .note(findings, `if it passes requests to ${server.name}: ${staleProblemOf(proxy, server)}`);
   }
+}
+
+/** A service that is never restarted is taken for a step that ends, such as a migration, unless its health is awaited. */
+function runsOnce({ service: { mode, restart } }: NamedService, until: Dependency['until']): boolean {
+  return until === 'complete' || isJob(mode) || (restart.condition === 'none' && until !== 'healthy');
 }
 
 /** Under Compose, `SERVICE.NETWORK` and the names of containers also resolve. */

@@ -115,9 +115,10 @@ export function taskState({ state, desiredState, endedAt }: TaskSummary): string
   return endedAt === undefined && ['shutdown', 'remove'].includes(desiredState) ? `${state}, told to stop` : state;
 }
 
-/** The amounts that a task asks for, with a note if its node no longer holds them. */
-export function reservationsText({ released }: TaskSummary, amounts: readonly string[]): string {
-  return (released && amounts.length > 0 ? [...amounts, 'released'] : amounts).join(', ');
+/** The amounts that a task asks for, with a note if its node no longer holds them. A task's end releases them too. */
+export function reservationsText({ released, endedAt }: TaskSummary, amounts: readonly string[]): string {
+  const isReleased = released || endedAt !== undefined;
+  return (isReleased && amounts.length > 0 ? [...amounts, 'released'] : amounts).join(', ');
 }
 
 /** True if each word of `search` is in one of `texts`, in any case. */

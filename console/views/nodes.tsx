@@ -1,4 +1,4 @@
-import type { VNode } from 'preact';
+import { Fragment, type VNode } from 'preact';
 import { useLayoutEffect } from 'preact/hooks';
 import type { MapNode, NodeMap, TaskSummary } from '../../lib/client/index.ts';
 import { useAnswer } from '../answers.ts';
@@ -8,7 +8,7 @@ import { Choice, Filter, Loaded, Meter, toneOf } from '../parts/basics.tsx';
 import { change, href, type Query } from '../route.ts';
 import { emptyText, isWhole, unreadOf } from '../unread.ts';
 import { NodePanel, useReturnFromPanel } from './node-panel.tsx';
-import { NodeCard, NodeCell, type Palette } from './node-tiles.tsx';
+import { MoreResources, NodeCard, NodeCell, type Palette } from './node-tiles.tsx';
 import { UnreadParts } from './problems.tsx';
 import type { ViewProps } from './view.ts';
 
@@ -16,6 +16,8 @@ import type { ViewProps } from './view.ts';
 const MOST_CARDS = 120;
 /** Up to so many tasks of a pool are read to colour the cards by service. */
 const MOST_TASKS = 1_500;
+/** The totals have a bar for so many resources. */
+const MOST_TOTALS = 8;
 /** Colours for services that the style sheet has. */
 const COLOURS = 8;
 /** Stands in the address for the tasks without a service. No service can have this name. */
@@ -23,6 +25,23 @@ const NO_SERVICE = '@';
 
 /** The map of a pool's nodes by what is reserved. */
 export function Nodes({ status, query }: ViewProps): VNode {
+  const subject = query.node === undefined ? query.service && `service ${query.service}` : `node ${query.node}`;
+  if (query.pool !== undefined || !subject || status.pools.length < 2) return <NodesOfPool {...{ status, query }} />;
+  return (
+    <p class="notice plain">
+      The address names the {subject}, but not its pool. Look in{' '}
+      {status.pools.map(({ pool }, at) => (
+        <Fragment key={pool}>
+          {at > 0 && ', '}
+          <a href={href('nodes', { ...query, pool })}>{pool}</a>
+        </Fragment>
+      ))}
+      .
+    </p>
+  );
+}
+
+function NodesOfPool({ status, query }: ViewProps): VNode {
   const pool = query.pool ?? status.pools.find(({ nodes }) => nodes.all > 0)?.pool ?? status.pools[0]?.pool;
   const map = useAnswer('nodes', pool === undefined ? undefined : { pool });
   const held = map.value?.nodes.reduce((sum, { tasks }) => sum + tasks, 0) ?? 0;
@@ -43,13 +62,28 @@ export function Nodes({ status, query }: ViewProps): VNode {
     );
   const pools = status.pools.map((one) => one.pool);
   const holders = tasks.value?.tasks.filter(({ released }) => !released) ?? [];
+  const service = serviceOf(query);
+  // The tasks of a pool that holds none are not read, and neither are those of a large one.
+  const areAllKnown = (map.value !== undefined && held === 0) || tasks.value?.more === false;
+  const holdsNothing = service !== undefined && areAllKnown && !holders.some(({ serviceId }) => serviceId === service);
   return (
     <>
       <UnreadParts unread={unreadOf('the tasks on the map', tasks)} />
       <Controls pool={pool} pools={pools} nodes={map.value?.nodes ?? []} query={query} />
+      {holdsNothing && (
+        <p class="notice plain">
+          {service ? `The service ${service} holds` : 'Tasks without a service hold'} nothing on these nodes.{' '}
+          <a href={href('nodes', { ...query, service: undefined })}>Show all services</a>
+        </p>
+      )}
       <Loaded answer={map}>{(value) => <PoolMap map={value} tasks={holders} query={{ ...query, pool }} />}</Loaded>
     </>
   );
+}
+
+/** The id of the service that the address highlights, which is empty for the tasks without one. */
+function serviceOf({ service }: Query): string | undefined {
+  return service === NO_SERVICE ? '' : service;
 }
 
 interface Layout {
@@ -122,7 +156,7 @@ interface MapProps {
 
 function PoolMap({ map: { pool, nodes, damaged }, tasks, query }: MapProps): VNode {
   const { by, resources, resource, shown, asCards } = layoutOf(nodes, query);
-  const service = query.service === NO_SERVICE ? '' : query.service;
+  const service = serviceOf(query);
   const services = [...new Set(tasks.map(({ serviceId }) => serviceId))].sort(byName);
   const palette: Palette = (name) =>
     `s${services.indexOf(name) % COLOURS}${service !== undefined && service !== name ? ' faded' : ''}`;
@@ -223,7 +257,7 @@ function Totals({ nodes, of, resources }: TotalsProps): VNode {
           </span>
         ))}
       </p>
-      {resources.slice(0, 8).map((name) => (
+      {resources.slice(0, MOST_TOTALS).map((name) => (
         <Meter
           key={name}
           resource={name}
@@ -231,6 +265,7 @@ function Totals({ nodes, of, resources }: TotalsProps): VNode {
           capacity={total(nodes, 'capacity', name)}
         />
       ))}
+      <MoreResources names={resources.slice(MOST_TOTALS)} />
       <p class="soft">These are reservations, not actual usage. Select a node to see its tasks and rejections.</p>
     </section>
   );

@@ -46,6 +46,9 @@ export function Search({ status: { services, groups, pools, unread }, query: { q
           State: ({ state }) => state,
         }}
       />
+      {groups.length > 0 && (
+        <p class="soft">The machines of a Kubernetes node group are not searched unless they drain.</p>
+      )}
       {pools.slice(0, MOST_POOLS).map(({ pool }) => (
         <NodesFound key={pool} pool={pool} search={slotNode ?? q} slotNode={slotNode} />
       ))}

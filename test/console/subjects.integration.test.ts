@@ -28,7 +28,7 @@ beforeAll(async () => {
     { taskId: 'same', serviceId: 'shop_api', slot: 1, nodeId: 'web-1', resources: { cpu: 1200 } },
     { taskId: 'same', serviceId: 'shop_api', slot: 2, nodeId: 'web-10', resources: { cpu: 400 } },
     { taskId: 'loose', serviceId: '', nodeId: 'web-10', resources: { cpu: 800 } },
-    failed,
+    { ...failed, resources: { cpu: 200 } },
   ];
   await berth.submit({ planId: 'place', pool: 'prod', placements });
   for (const task of [stopped, failed]) await berth.reportTask({ ...task, pool: 'prod' }, { state: 'running' });
@@ -60,6 +60,20 @@ it("draws on a node's bar only what the node holds, although a stopped task has 
   await expectAccessible(page);
   await page.getByRole('link', { name: 'old' }).click();
   await shows(page, /reservations\s+CPU 1 core, released/);
+});
+
+it("marks a failed task's reservations as released, and not those of a task that holds them", async () => {
+  await shows(await open('task?pool=prod&service=mailer&task=crash'), /reservations\s+CPU 0.2 cores, released/);
+  await shows(await open('task?pool=prod&service=shop_api&task=same&slot=shop_api%232'), /CPU 0.4 cores\n/);
+});
+
+it('says that a service whose tasks have ended holds nothing in its pool', async () => {
+  const page = await open('services?pool=prod&service=mailer');
+  await page.locator('p', { hasText: 'In pool' }).getByRole('link', { name: 'prod' }).click();
+  await shows(page, 'The service mailer holds nothing on these nodes.');
+  await expectAccessible(page);
+  await page.getByRole('button', { name: 'shop_api' }).click();
+  await expect.poll(() => textOf(page)).not.toContain('holds nothing');
 });
 
 it('opens each of two tasks that have the same id', async () => {
@@ -190,4 +204,51 @@ it("a node's bar is no longer for many small tasks than their reservations", asy
     return (part.getBoundingClientRect().right - bar.left) / bar.width;
   });
   expect(share).toBeCloseTo(0.25, 1);
+});
+
+describe('with a second pool', () => {
+  const [pool, nodeId, serviceId] = [`z${'p'.repeat(59)}`, 'n'.repeat(117), 's'.repeat(117)];
+  const label = 'k'.repeat(60);
+  const taskId = 't'.repeat(117);
+
+  beforeAll(async () => {
+    await berth.registerPool({ pool, shards: 1 });
+    const capacity = { cpu: 4000, memory: 4096, disk: 1024, gpu: 2 };
+    await berth.registerNodes([
+      { pool, nodeId: 'web-2', capacity },
+      { pool, nodeId, capacity: { cpu: 4000 }, labels: { [label]: 'v' } },
+    ]);
+    const task = { taskId, serviceId, slot: 1, nodeId };
+    await berth.submit({ planId: 'long', pool, placements: [{ ...task, resources: { cpu: 100 } }] });
+    await berth.reportTask({ ...task, pool }, { state: 'running' });
+  });
+
+  it("a node's address without a pool offers the pools", async () => {
+    const page = await open('nodes?node=web-2');
+    await shows(page, 'The address names the node web-2, but not its pool.');
+    await page.getByRole('link', { name: pool }).click();
+    await shows(page, /web-2 ready.*No tasks are running here/s);
+  });
+
+  it("a node's card says how many resources it leaves out", async () => {
+    const page = await open(`nodes?pool=${pool}`);
+    const cards = () => page.locator('.node-card').allInnerTexts();
+    await expect.poll(cards).toEqual([expect.not.stringContaining('more'), expect.stringMatching(/1 more resource$/)]);
+  });
+
+  it.each([
+    ['the map', `nodes?pool=${pool}&by=label:${label}`, serviceId],
+    ["a node's panel", `nodes?pool=${pool}&node=${nodeId}`, taskId],
+    ['the list of services', 'services', serviceId],
+    ['a service', `services?pool=${pool}&service=${serviceId}`, 'Slots'],
+    ['a task', `task?pool=${pool}&service=${serviceId}&task=${taskId}`, 'reservations'],
+    ['the search', 'search?q=ttt', taskId],
+    ['the nodes that a search finds', `search?q=${label}`, 'nnnn'],
+    ['the events', `events?pool=${pool}`, 'newest first'],
+    ['the problems', 'problems', 'nodes'],
+  ])('long names and labels do not widen %s', async (_, view, text) => {
+    const page = await open(view);
+    await shows(page, text);
+    await expectAccessible(page);
+  });
 });

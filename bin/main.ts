@@ -23,7 +23,7 @@ const tools: readonly Tool[] = [
   },
   {
     name: 'demo',
-    summary: 'watch the three jobs of Berth at work on this machine',
+    summary: 'watch nodes sleep and wake in a simulation on this machine',
     command: async () => (await import('../demo/options.ts')).demoCommand('demo'),
     run: async (argv) => (await import('../demo/demo-command.ts')).demoCommand(argv, 'berth demo'),
   },

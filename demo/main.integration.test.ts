@@ -4,6 +4,7 @@ import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { PITCH } from '../lib/installation/pitch.ts';
 import { makeOwnTmp } from '../test/support/own-tmp.ts';
 
 let folder: string;
@@ -60,14 +61,19 @@ test('without options, says what each job has done, and ends with the next comma
   const { status, stdout, stderr } = await start().ended;
   expect(status, stdout + stderr).toBe(0);
   const expected = [
-    '1. The plan applier never gives a node more than it can hold',
-    '   > 60 tasks ran at once, and the fullest node had 4 of its 4 CPUs in use.',
-    '2. The plan applier takes a node out of use when plans for it keep being rejected',
-    '   > After 40 rejected plans, bad-node is ineligible for new tasks.',
-    '3. The task reaper deletes old tasks, so that their history stays within a limit',
-    '   > Old tasks stored after each crash: 1, 2, 3, 3, 3, 3, 3, 3.',
-    '4. The node scaler sizes a Kubernetes node group by a schedule, and waits for running games',
+    PITCH,
+    "1. The node scaler lets an office's nodes sleep at night, and waits for a late Job",
+    '   > 19:00  Berth begins to drain 3 nodes.',
+    '   > 19:13  The Job finishes.',
+    '   > 07:50  Berth orders 3 machines.',
+    '2. The node scaler also waits for running games',
     '   > 18:11  Berth removes 2 nodes. It keeps 1, with 1 game still running.',
+    '3. The plan applier never gives a node more than it can hold',
+    '   > 60 tasks ran at once, and the fullest node had 4 of its 4 CPUs in use.',
+    '4. The plan applier takes a node out of use when plans for it keep being rejected',
+    '   > After 40 rejected plans, bad-node is ineligible for new tasks.',
+    '5. The task reaper deletes old tasks, so that their history stays within a limit',
+    '   > Old tasks stored after each crash: 1, 2, 3, 3, 3, 3, 3, 3.',
   ];
   expect(stdout.split('\n').filter((line) => expected.includes(line))).toEqual(expected);
   expect(stdout).toMatch(/ npm run berth -- up --write-env berth.env --kubeconfig kubeconfig.yaml --no-agones\n$/);

@@ -1,5 +1,6 @@
 import { counted } from './numbers.ts';
-import { type OfficeSample, playWeek } from './office-hours/play.ts';
+import type { OfficeSample } from './office-hours/office.ts';
+import { playWeek } from './office-hours/play.ts';
 import { officePage, officeParts, weekBars } from './office-hours/report.ts';
 import { officeSummaryOf } from './office-hours/summary.ts';
 import { DAY_MINUTES, DAY_NODES, PEAK, weekTime } from './office-hours/week.ts';

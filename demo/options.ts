@@ -74,7 +74,7 @@ export function demoCommand(name: string): Command {
     'show an evening and a night of the node scaler instead, with a simulated EKS cluster: a node group grows from 3 nodes to 12 and shrinks again';
   return new Command(name)
     .description(
-      'Starts Berth on this machine. Without options, shows what the plan applier, the task reaper and the node scaler do.',
+      'Starts Berth on this machine. Without options, shows how nodes sleep at night and wait for a Job or a game, how plans are checked, and how old tasks are deleted.',
     )
     .addOption(
       new Option(

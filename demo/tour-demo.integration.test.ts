@@ -41,6 +41,7 @@ test('each chapter fails if its job does not do its work', async () => {
   expect(status).toBe(1);
   expect(lines).toEqual(
     expect.arrayContaining([
+      'FAILED: expected that the group is empty at night',
       'FAILED: expected that no node is overcommitted',
       'FAILED: expected that the node becomes ineligible at the limit',
       'FAILED: expected that the history stays within its limit',

@@ -1,15 +1,18 @@
 import { once } from 'node:events';
 import { connect } from '../lib/client/index.ts';
+import { PITCH } from '../lib/installation/pitch.ts';
 import { printable } from '../lib/schema.ts';
 import { type EngineOptions, startEngine } from '../local/engine.ts';
 import { untilStopped } from './engine-signal.ts';
 import { counted } from './numbers.ts';
 import type { Chapter, EngineStage, PlayedChapter } from './tour/chapter.ts';
 import { CRASHING_TASK } from './tour/crashing-task.ts';
+import { OFFICE_NIGHT } from './tour/office-night.ts';
 import { RACING_WORKERS } from './tour/racing-workers.ts';
 import { REJECTING_NODE } from './tour/rejecting-node.ts';
 import { SCHEDULED_GROUP } from './tour/scheduled-group.ts';
 
+const GROUP_CHAPTERS: readonly Chapter<EngineStage>[] = [OFFICE_NIGHT, SCHEDULED_GROUP];
 const POOL_CHAPTERS: readonly Chapter[] = [RACING_WORKERS, REJECTING_NODE, CRASHING_TASK];
 
 /** One fault can break an invariant for every task, so a chapter lists only its first problems. */
@@ -22,21 +25,23 @@ export interface TourDemo extends Pick<EngineOptions, 'assembly'> {
   readonly signal: AbortSignal;
 }
 
-/** Shows Berth's three jobs in four chapters. Answers the exit status. */
+/** Shows Berth's three jobs in five chapters. Answers the exit status. */
 export async function tourDemo(options: TourDemo): Promise<0 | 1> {
   const { command, print } = options;
-  print('Berth is a cluster control plane with three jobs: a plan applier, a task reaper and a node scaler.');
-  print('This demo runs their Lambda functions on this machine, with simulated nodes and no AWS account.');
+  print(PITCH);
+  print('If you write your own scheduler, it can also check each placement, so that no machine is overbooked.');
+  print("This demo runs Berth's Lambda functions on this machine, with simulated nodes and no AWS account.");
   const stage = stageOf(options);
-  const played = await tellPoolChapters(stage, print);
-  played.push(await tellChapter(SCHEDULED_GROUP, played.length + 1, stage, print));
+  const played: PlayedChapter[] = [];
+  for (const chapter of GROUP_CHAPTERS) played.push(await tellChapter(chapter, played.length + 1, stage, print));
+  played.push(...(await tellPoolChapters(stage, played.length + 1, print)));
   const failed = played.filter(({ problems }) => problems.length > 0).length;
   if (failed > 0) {
     print(`\nThe demo failed in ${counted(failed, 'chapter')}. See the lines that begin with FAILED.`);
     return 1;
   }
   print(
-    '\nAll three jobs did their work. Next, start Berth with a simulated cluster, and scale a node group yourself:',
+    '\nBerth did its work in every chapter. Next, start Berth with a simulated cluster, and scale a node group yourself:',
   );
   print(`\n   ${command} up --write-env berth.env --kubeconfig kubeconfig.yaml --no-agones`);
   return 0;
@@ -59,6 +64,7 @@ function stageOf({ assembly, print, signal }: TourDemo): EngineStage {
 
 async function tellPoolChapters(
   { signal: stopped, ...options }: EngineStage,
+  firstNumber: number,
   print: TourDemo['print'],
 ): Promise<PlayedChapter[]> {
   // More processes would only compile the same code again.
@@ -70,7 +76,7 @@ async function tellPoolChapters(
       const played: PlayedChapter[] = [];
       for (const chapter of POOL_CHAPTERS) {
         signal.throwIfAborted();
-        const told = tellChapter(chapter, played.length + 1, { engine, berth, signal }, print);
+        const told = tellChapter(chapter, firstNumber + played.length, { engine, berth, signal }, print);
         played.push(await Promise.race([told, aborted]));
       }
       return played;

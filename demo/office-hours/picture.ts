@@ -1,4 +1,4 @@
-import type { OfficeSample } from './play.ts';
+import type { OfficeSample } from './office.ts';
 import { savingTexts } from './report.ts';
 import type { OfficeSummary } from './summary.ts';
 import { DAY_MINUTES, PEAK, weekTime } from './week.ts';

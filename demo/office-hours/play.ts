@@ -1,34 +1,15 @@
 import { connect } from '../../lib/client/index.ts';
 import { USAGE } from '../../lib/settings/usage.ts';
-import { isoTime } from '../../lib/time.ts';
-import { type Engine, startEngine } from '../../local/engine.ts';
-import { MovableClock } from '../../local/functions/movable-clock.ts';
-import { CREDENTIALS } from '../../local/local-environment.ts';
-import { admitClients } from '../../local/standing-cluster.ts';
-import { Deployments } from '../../sim/eks/deployments.ts';
-import { type SimulatedEks, startSimulatedEks } from '../../sim/eks/simulated-eks.ts';
-import { untilStopped } from '../engine-signal.ts';
+import type { Engine } from '../../local/engine.ts';
 import { sumOf } from '../numbers.ts';
-import { SCALER } from '../scaler/environment.ts';
-import { nodeCounts, type SampledNodeClass } from '../scaler/sample.ts';
-import { buildsAt, DAY_MINUTES, DEPLOYMENTS, NODEGROUP, officeSpec, PEAK, timeAt, wantedAt } from './week.ts';
+import { inOffice, type Office, type OfficeSample, playMinute, tick } from './office.ts';
+import { DAY_MINUTES, DEPLOYMENTS, timeAt, wantedAt } from './week.ts';
 
 /**
  * While nothing moves, the demo leaves out the ticks of this many minutes: all 10,080 of a week would take too long.
  * The node scaler would not count a longer gap as saved.
  */
 const QUIET_MINUTES = USAGE.gapSeconds / 60;
-
-/** The cluster after a tick. It is counted in the cluster, not taken from the scaler's status. */
-export interface OfficeSample {
-  readonly minute: number;
-  readonly target: number;
-  readonly nodes: Readonly<Record<SampledNodeClass, number>>;
-  /** Machines that are paid for, those that boot or shut down included. */
-  readonly machines: number;
-  /** Pods that serve requests, in the order of `DEPLOYMENTS`. */
-  readonly available: readonly number[];
-}
 
 export interface PlayedWeek {
   readonly samples: readonly OfficeSample[];
@@ -46,82 +27,32 @@ interface WeekSettings {
   readonly onEnd?: (engine: Engine) => Promise<void>;
 }
 
-/** Starts the deployed node scaler and a simulated EKS, and plays the days from Monday on. */
-export async function playWeek(settings: WeekSettings): Promise<PlayedWeek> {
-  const clock = new MovableClock();
-  clock.set(timeAt(0));
-  const nodegroup = { name: NODEGROUP, min: 0, max: PEAK, desired: 0, zones: ['us-east-1a', 'us-east-1b'] as const };
-  const access = {
-    secretOf: (id: string) => (id === CREDENTIALS.accessKeyId ? CREDENTIALS.secretAccessKey : undefined),
-  };
-  const eks = await startSimulatedEks({
-    clock: () => clock.now(),
-    seed: 'office-hours',
-    clusters: [{ name: 'local', region: 'us-east-1', access, nodegroups: [nodegroup] }],
+/** Plays the days from Monday on. */
+export function playWeek(settings: WeekSettings): Promise<PlayedWeek> {
+  return inOffice({ minute: 0, signal: settings.signal }, async (office) => {
+    const samples = await playOn(office, settings);
+    const saving = await readSaving(office);
+    await settings.onEnd?.(office.engine);
+    return { samples, saving, violations: office.eks.violations };
   });
-  let engine: Engine | undefined;
-  try {
-    // So the API server of a cluster without Agones answers.
-    const fault = { kind: 'reject', code: 'NotFound' } as const;
-    eks.faults.add({ service: 'kubernetes', operation: 'list gameservers', times: Number.POSITIVE_INFINITY, fault });
-    admitClients(eks);
-    eks.content.putGameServerNode({ name: NODEGROUP, spec: officeSpec() });
-    engine = await startEngine({ eks: eks.endpoints, functionClock: clock });
-    const stage = { engine, eks, clock };
-    const samples = await untilStopped(engine, settings.signal, (signal) => playOn(stage, { ...settings, signal }));
-    const saving = await readSaving(stage);
-    await settings.onEnd?.(engine);
-    return { samples, saving, violations: eks.violations };
-  } finally {
-    await engine?.stop();
-    await eks.close();
-  }
 }
 
-interface Stage {
-  readonly engine: Engine;
-  readonly eks: SimulatedEks;
-  readonly clock: MovableClock;
-}
-
-async function playOn(
-  { engine, eks, clock }: Stage,
-  { days, signal, onSample }: WeekSettings,
-): Promise<OfficeSample[]> {
-  const deployments = new Deployments(eks.cluster(), DEPLOYMENTS);
+async function playOn(office: Office, { days, onSample }: WeekSettings): Promise<OfficeSample[]> {
   const samples: OfficeSample[] = [];
   const end = Math.round(days * DAY_MINUTES);
   for (let minute = 0; minute < end; ) {
-    signal.throwIfAborted();
-    clock.set(timeAt(minute));
-    eks.settle();
-    deployments.apply(buildsAt(minute));
-    deployments.advance(timeAt(minute));
-    await tick(engine, minute);
-    const sample: OfficeSample = {
-      minute,
-      target: wantedAt(minute),
-      nodes: nodeCounts(eks, [NODEGROUP]),
-      machines: eks.machines.list().filter(({ running }) => running).length,
-      available: DEPLOYMENTS.map((one) => deployments.available(one)),
-    };
+    const sample = await playMinute(office, minute);
     samples.push(sample);
     onSample(sample);
     minute = isAtRest(sample) ? afterQuiet(minute, end) : minute + 1;
   }
   // This tick stores the totals of the last hour.
-  clock.set(timeAt(end));
-  await tick(engine, end);
+  office.clock.set(timeAt(end));
+  await tick(office.engine, end);
   return samples;
 }
 
-async function tick(engine: Engine, minute: number): Promise<void> {
-  const event = { apiVersion: 'berth/v1', kind: 'ScalerTick', scheduledTime: isoTime(timeAt(minute)) };
-  const result = await engine.functions.get(SCALER)?.invoke(event);
-  if (result?.status !== 'returned') throw new Error(`a tick of the node scaler failed: ${JSON.stringify(result)}`);
-}
-
-async function readSaving({ engine, clock }: Stage): Promise<PlayedWeek['saving']> {
+async function readSaving({ engine, clock }: Office): Promise<PlayedWeek['saving']> {
   const berth = connect({ env: engine.env, clock: () => clock.now() });
   const [usage] = (await berth.groupUsage().finally(() => berth.close())).groups;
   if (usage?.baseline === undefined) throw new Error('the node scaler has stored no usage');

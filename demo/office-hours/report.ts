@@ -5,7 +5,7 @@ import type { Html } from '../report/html.ts';
 import { page, section } from '../report/page.ts';
 import type { Line, ReportPart } from '../report/parts.ts';
 import { NODE_COLOURS } from '../scaler/report.ts';
-import type { OfficeSample } from './play.ts';
+import type { OfficeSample } from './office.ts';
 import type { OfficeSummary } from './summary.ts';
 import { DAY_MINUTES, DAY_NODES, DEPLOYMENTS, PEAK, TIMEZONE, weekTime } from './week.ts';
 

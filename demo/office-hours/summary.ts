@@ -1,5 +1,6 @@
 import { largest, sumOf } from '../numbers.ts';
-import { isAtRest, type OfficeSample, type PlayedWeek } from './play.ts';
+import type { OfficeSample } from './office.ts';
+import { isAtRest, type PlayedWeek } from './play.ts';
 import { DAY_MINUTES, DAY_NODES, DEPLOYMENTS, PEAK, weekTime } from './week.ts';
 
 /** A change of the target that takes longer than this is a problem. */

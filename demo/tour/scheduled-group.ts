@@ -15,7 +15,7 @@ const timeText = (minute: number): string => clockTime(timeOfMinute(minute), TIM
 
 const SCENE: Scene = {
   id: 'games',
-  title: 'The node scaler sizes a Kubernetes node group by a schedule, and waits for running games',
+  title: 'The node scaler also waits for running games',
   groups: [{ name: 'games', desired: 0, max: NODES }],
   spec: {
     replicas: 0,

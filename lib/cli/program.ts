@@ -1,4 +1,5 @@
 import { Command } from 'commander';
+import { PITCH } from '../installation/pitch.ts';
 import { agentCommands } from './agent/agent-commands.ts';
 import { doctorCommand } from './doctor/command.ts';
 import { everyCommand, hasOption } from './frame/command-tree.ts';
@@ -93,7 +94,7 @@ export async function run(argv: readonly string[], given: Io, installation?: Ins
 export function programOf(cli: Cli, installation?: Installation): Command {
   const program = new Command('berth')
     .description(
-      'Runs and operates Berth, a cluster control plane that needs no servers. To try it on a simulated node group, run:\nberth up --write-env berth.env --kubeconfig kubeconfig.yaml --no-agones',
+      `${PITCH} It can also check the placements of your own scheduler. To try it on a simulated node group, run:\nberth up --write-env berth.env --kubeconfig kubeconfig.yaml --no-agones`,
     )
     .addHelpText('after', HELP)
     .addCommand(statusCommand(cli))

@@ -64,7 +64,7 @@ test('without options, says what each job has done, and ends with the next comma
     PITCH,
     "1. The node scaler lets an office's nodes sleep at night, and waits for a late Job",
     '   > 19:00  Berth begins to drain 3 nodes.',
-    '   > 19:13  The Job finishes.',
+    '   > 19:10  The Job finishes.',
     '   > 07:50  Berth orders 3 machines.',
     '2. The node scaler also waits for running games',
     '   > 18:11  Berth removes 2 nodes. It keeps 1, with 1 game still running.',

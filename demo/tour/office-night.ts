@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import type { Workload } from '../../sim/eks/deployments.ts';
 import { clockTime, counted, sumOf } from '../numbers.ts';
 import { inOffice, type Office, type OfficeSample, playMinute } from '../office-hours/office.ts';
@@ -10,7 +11,9 @@ const CLOSES = 19 * 60;
 const OPENS = DAY_MINUTES + 8 * 60;
 /** The evening is played until the group is empty, but no further than this. */
 const LATEST = CLOSES + 60;
-const JOB_MINUTES = 15;
+const JOB_MINUTES = 12;
+/** While the drain waits, ticks are this many minutes apart, because they take most of the chapter's time. */
+const WAITING_MINUTES = 3;
 
 /** If its pod were evicted, it would have to begin again, and would find no node. */
 const REPORT: Workload = { name: 'report', kind: 'Job', replicas: 1, runSeconds: JOB_MINUTES * 60 };
@@ -47,10 +50,15 @@ async function play(office: Office): Promise<PlayedChapter> {
   };
 
   deployments.apply(REPORT);
-  let night = await visit(CLOSES - 3);
-  while (night.machines > 0 && night.minute < LATEST) night = await visit(night.minute + 1);
+  // The pods get their nodes in one minute, and start in the next.
+  for (const minute of [CLOSES - 3, CLOSES - 2]) await visit(minute);
+  let night = await visit(CLOSES);
+  while (night.machines > 0 && night.minute < LATEST) {
+    const isWaiting = isDeepStrictEqual({ ...samples.at(-2), minute: night.minute }, night);
+    night = await visit(night.minute + (isWaiting ? WAITING_MINUTES : 1));
+  }
   // The ticks of the night are left out. The schedule orders its machines ten minutes ahead.
-  let morning = await visit(OPENS - 11);
+  let morning = await visit(OPENS - 10);
   while (!(morning.target > 0 && isAtRest(morning)) && morning.minute < OPENS)
     morning = await visit(morning.minute + 1);
 

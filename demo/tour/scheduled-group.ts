@@ -9,7 +9,7 @@ const NODES = 3;
 /** The minutes after 18:00 at which the schedule's window opens and closes, and the scene ends. */
 const OPENS = 2;
 const CLOSES = 10;
-const MINUTES = 20;
+const MINUTES = 18;
 
 const timeText = (minute: number): string => clockTime(timeOfMinute(minute), TIMEZONE);
 

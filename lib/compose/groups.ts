@@ -1,3 +1,4 @@
+import { groupKeyOf } from '../model/colocation.ts';
 import {
   type Call,
   mayBeGrouped,
@@ -31,7 +32,7 @@ export function groupServices(
   const calls = together === undefined ? locals.filter(isLikelyCall) : [];
   const services = withColocations(all, { calls, together: together ? all : [] });
   const members = services.filter(({ colocation }) => colocation);
-  const groups = [...groupBy(members, ({ colocation }) => colocation?.services[0]).values()].map((group) => {
+  const groups = [...groupBy(members, ({ colocation }) => groupKeyOf(colocation)).values()].map((group) => {
     const names = group.map(({ serviceId }) => serviceId).sort();
     const reasons = together ? 'the file says so' : reasonsOf(group, calls).join(', ');
     return `${clip(names.join(', '), 300)} need one node, because ${clip(reasons, 300)}`;

@@ -1,3 +1,4 @@
+import { groupKeyOf } from '../../model/colocation.ts';
 import { groupBy } from '../../group-by.ts';
 import type { PoolName } from '../../ids.ts';
 import type { Definition } from '../../model/definition.ts';
@@ -20,7 +21,7 @@ export async function splitWarnings(
   const members = services.filter(({ serviceId, colocation }) => colocation && names.has(serviceId));
   if (members.length === 0) return [];
   const nodes = (await worker.snapshot(pool)).nodes.filter(({ status }) => status !== 'down');
-  return [...groupBy(members, ({ colocation }) => colocation?.services[0]).values()].flatMap((group) => {
+  return [...groupBy(members, ({ colocation }) => groupKeyOf(colocation)).values()].flatMap((group) => {
     const places = nodes.flatMap((node) => {
       const present = group.map(({ serviceId }) => serviceId).filter((name) => taskCountOn(node, name) > 0);
       return present.length > 0 ? { nodeId: node.nodeId, present } : [];

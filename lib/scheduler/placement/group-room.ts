@@ -1,6 +1,6 @@
 import { groupBy } from '../../group-by.ts';
 import type { ServiceId } from '../../ids.ts';
-import { type Colocation, groupRecordOf, portKeyOf, withAmounts, withWholeGroup } from '../../model/colocation.ts';
+import { type Colocation, groupRecordOf, portKeyOf, withAmounts, withWholeGroup, groupKeyOf } from '../../model/colocation.ts';
 import { type Definition, isJob } from '../../model/definition.ts';
 import type { Template } from '../../model/template.ts';
 import type { SchedulerNode } from '../state/node.ts';
@@ -31,7 +31,7 @@ export function tasksWithGroup(
 export function findIncompleteGroups(definitions: readonly Definition[]): IncompleteGroup[] {
   const names = new Set(definitions.map(({ serviceId }) => serviceId));
   const members = definitions.filter((one): one is Member => one.colocation !== undefined);
-  return [...groupBy(members, ({ colocation }) => colocation.services[0]).values()].flatMap((group) => {
+  return [...groupBy(members, ({ colocation }) => groupKeyOf(colocation)).values()].flatMap((group) => {
     const defined = group as [Member, ...Member[]];
     const [first] = defined;
     const missing = first.colocation.services.find((name) => !names.has(name));

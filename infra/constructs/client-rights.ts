@@ -1,7 +1,13 @@
 import type * as iam from 'aws-cdk-lib/aws-iam';
 import { type ClusterSettings, isOwnEks } from '../../lib/node-scaler/clusters/cluster-settings.ts';
 import { EVENTS } from '../../lib/settings/stored-events.ts';
-import { BY_NODE_INDEX, BY_SERVICE_INDEX, type QueueName, type TableName } from '../../lib/store/tables.ts';
+import {
+  BY_NODE_INDEX,
+  BY_SERVICE_INDEX,
+  DATABASE_TOPIC_ID,
+  type QueueName,
+  type TableName,
+} from '../../lib/store/tables.ts';
 import { allow } from './berth-function.ts';
 import { type AccountPlace, reading, seeingGroups } from './cluster-rights.ts';
 import { type DeployedJob, JOB_OF_QUEUE } from './job-names.ts';
@@ -162,4 +168,14 @@ export function agentFileStatement({
 }: AccountPlace & { readonly region: string }): iam.PolicyStatement {
   const bucket = `arn:${partition}:s3:::cdk-*-assets-${account}-${region}`;
   return allow('AgentFile', bucket, ['s3:ListBucket'], { StringLike: { 's3:prefix': '*.mjs' } });
+}
+
+/** Lets `berth doctor` count the subscriptions of the topic that a database's own stack has. It shows no address. */
+export function databaseTopicStatement({
+  partition,
+  account,
+  region,
+}: AccountPlace & { readonly region: string }): iam.PolicyStatement {
+  const topics = `arn:${partition}:sns:${region}:${account}:*${DATABASE_TOPIC_ID}*`;
+  return allow('DatabaseTopics', topics, ['sns:GetTopicAttributes']);
 }

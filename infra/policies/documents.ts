@@ -3,6 +3,7 @@ import { DEFAULT_PREFIX, queuePhysicalName, tablePhysicalName } from '../../lib/
 import {
   agentFileStatement,
   agentStatements,
+  databaseTopicStatement,
   doctorStatements,
   migrationStatements,
   operatorStatements,
@@ -57,6 +58,7 @@ export function policyDocuments(): Readonly<Record<string, object>> {
     doctor: ofIdentity([
       ...doctorStatements(PLACE, eventBusPhysicalName(DEFAULT_PREFIX), CLUSTERS),
       agentFileStatement(PLACE),
+      databaseTopicStatement(PLACE),
     ]),
     'scaler-cluster-role': ofIdentity([...reading(PLACE, CLUSTERS), ...changing(PLACE, CLUSTERS)]),
     'scaler-cluster-role-trust': ofResource([trust]),

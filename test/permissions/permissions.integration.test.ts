@@ -241,6 +241,7 @@ const FILES: Readonly<Record<string, Holder['needed']>> = {
       resource: 'arn:aws:s3:::cdk-hnb659fds-assets-111122223333-eu-central-1',
       keys: { 's3:prefix': '0a1b.mjs' },
     },
+    ...onBehalf(['sns:GetTopicAttributes'], 'arn:aws:sns:eu-central-1:111122223333:Data-BerthDatabaseAlarmsAlarms1A-x'),
     ...onBehalf(['lambda:ListEventSourceMappings'], '*'),
     ...onBehalf(['events:DescribeEventBus'], 'arn:aws:events:eu-central-1:111122223333:event-bus/Berth'),
     ...onBehalf(['eks:DescribeAccessEntry'], 'arn:aws:eks:eu-central-1:111122223333:access-entry/game/role/1/r/0'),

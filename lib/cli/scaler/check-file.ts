@@ -10,7 +10,7 @@ import { failureOf } from '../frame/failure.ts';
 import { EXIT, type ExitStatus } from '../frame/io.ts';
 import { countedNoun, table } from '../frame/table.ts';
 import { wrapped } from '../frame/wrap.ts';
-import { dryTick, type PoolCheck, withDefinitionWarning, withPermissionWarning } from './check.ts';
+import { checkPools, type PoolCheck, withDefinitionWarning } from './check.ts';
 import { checkedClustersText, offlineSummary } from './check-summary.ts';
 import { checkClosedPools } from './closed-pools.ts';
 import { type IgnoredObject, type ObjectFile, readObjectFile } from './file.ts';
@@ -73,7 +73,7 @@ export async function checkFileInCluster(run: CommandRun, options: CheckFileOpti
     existing = objects;
     if (reached.api) file = { ...file, objects: await withKeptFields(reached.api, file.objects, records.now) };
     const applied = withApplied(objects, file.objects, records.now);
-    const checked = await withPermissionWarning(await dryTick(applied, reached, records, run.connection), reached);
+    const checked = await checkPools(applied, reached, records, run.connection);
     return {
       pools: await withDefinitionWarning(checked, file.objects, reached),
       ...(await checkClosedPools(reached.cluster, applied)),

@@ -7,7 +7,7 @@ import type { Cli } from '../frame/context.ts';
 import { BadInputError } from '../frame/io.ts';
 import { fileOption, secondsOfDuration } from '../frame/options.ts';
 import { changeCommands } from './change-commands.ts';
-import { dryTick, withPermissionWarning } from './check.ts';
+import { checkPools } from './check.ts';
 import { checkedClustersText } from './check-summary.ts';
 import { checkClosedPools } from './closed-pools.ts';
 import { manifestsCommand } from './manifests.ts';
@@ -72,7 +72,7 @@ function checkCommand(cli: Cli): Command {
           const [objects, nodes] = await Promise.all([reached.objects.list(), readClusterNodes(reached)]);
           if (objects === undefined) return undefined;
           return {
-            pools: await withPermissionWarning(await dryTick(objects, reached, records, run.connection), reached),
+            pools: await checkPools(objects, reached, records, run.connection),
             ...(await checkClosedPools(reached.cluster, objects)),
             ...cordonsIn(nodes, objects, records.ledgers),
           };

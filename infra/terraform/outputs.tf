@@ -21,3 +21,8 @@ output "security_group_id" {
   description = "The security group of the node scaler, or null without subnet_ids."
   value       = one(aws_security_group.this[*].id)
 }
+
+output "alarm_topic_arn" {
+  description = "The topic that the alarms notify, or null without alarm_email and alarm_topic_arn."
+  value       = lookup(aws_cloudformation_stack.this.outputs, "AlarmTopicArn", null)
+}

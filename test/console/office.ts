@@ -1,9 +1,11 @@
+import { PutCommand } from '@aws-sdk/lib-dynamodb';
 import { TIMEZONE } from '../../demo/office-hours/week.ts';
 import { openConnection } from '../../lib/client/connection.ts';
 import { dateAt } from '../../lib/cron/time-zones.ts';
+import type { DatabaseRecord } from '../../lib/model/database-record.ts';
 import type { DayTotals } from '../../lib/model/usage.ts';
 import { HistoryWriter } from '../../lib/store/history-writer.ts';
-import { TABLES } from '../../lib/store/tables.ts';
+import { DATABASE_KEY_PREFIX, TABLES } from '../../lib/store/tables.ts';
 import { type EpochMs, isoTime, systemClock } from '../../lib/time.ts';
 import { type Engine, startEngine } from '../../local/engine.ts';
 import { dayTotals } from '../support/day-totals.ts';
@@ -28,6 +30,17 @@ export async function stageOffice(reason: string): Promise<{ readonly engine: En
   const yesterday = dayTotals(dateAt((systemClock() - DAY_MS) as EpochMs, 'UTC'));
   await storeDays(engine, [withHold(yesterday, 8, reason)]);
   return { engine, stop: () => engine.stop().finally(() => eks.close()) };
+}
+
+/** Stores what the function of a database that has run since the start of the hour would have recorded now. */
+export async function storeDatabase({ env }: Engine, name: string): Promise<void> {
+  const { dynamo, sqs } = openConnection({ env });
+  const [at, groups] = [systemClock(), ['workers']];
+  const observed: DatabaseRecord = { name, cluster: 'us-east-1/local', groups, awake: groups, state: 'running', at };
+  const Item = { pool: DATABASE_KEY_PREFIX + name, observed, firstSeen: at - (at % (HOUR * 1000)) };
+  await dynamo.send(new PutCommand({ TableName: env[TABLES.scaler.env], Item }));
+  dynamo.destroy();
+  sqs.destroy();
 }
 
 /** Stores made-up totals of the README's schedule for the four weeks before `monday`. On one night, a node was on hold. */

@@ -1,6 +1,13 @@
 import { groupBy } from '../../group-by.ts';
 import type { ServiceId } from '../../ids.ts';
-import { type Colocation, groupRecordOf, portKeyOf, withAmounts, withWholeGroup, groupKeyOf } from '../../model/colocation.ts';
+import {
+  type Colocation,
+  groupRecordOf,
+  portKeyOf,
+  withAmounts,
+  withWholeGroup,
+  groupKeyOf,
+} from '../../model/colocation.ts';
 import { type Definition, isJob } from '../../model/definition.ts';
 import type { Template } from '../../model/template.ts';
 import type { SchedulerNode } from '../state/node.ts';

@@ -1,9 +1,10 @@
 import { type DrainWait, mayBegin, type TickContext } from '../context/tick-context.ts';
 import { letsPodsGoFirst } from '../keep/going-first.ts';
 import type { NeededPods } from '../keep/needed-pods.ts';
+import { stageStartOf } from '../state/annotations.ts';
 import type { ObservedPod } from '../state/observation.ts';
 import { fullName, namesOf } from '../state/sessions.ts';
-import type { Drain } from './drain-state.ts';
+import { type Drain, type StopReason, setTimer } from './drain-state.ts';
 import { stillDrainingCheck, tryEviction } from './eviction-requests.ts';
 
 /** The first drain of a group evicts for all its nodes, and the others of that tick share the result. */
@@ -14,12 +15,24 @@ const waitsOfGroups = new WeakMap<TickContext, Promise<DrainWait | undefined>>()
  * whole group, because a node with sessions or work has no drain yet that would. A pod that this tick evicts is still awaited,
  * because its replacement may not be scheduled yet.
  */
-export async function evictFirstPods(context: TickContext, drain: Drain): Promise<DrainWait | undefined> {
+export async function evictFirstPods(context: TickContext, drain: Drain): Promise<StopReason | undefined> {
   const { needed, node, ignoresBudgets } = drain;
-  if (needed === undefined || !letsPodsGoFirst(node, context.spec, context.clock())) return undefined;
-  const wait = waitsOfGroups.get(context) ?? evictFromGroup(context, needed, ignoresBudgets);
-  waitsOfGroups.set(context, wait);
-  return wait;
+  const now = context.clock();
+  if (needed === undefined) return undefined;
+  const keepsOrder = letsPodsGoFirst(node, context.spec, now);
+  if (keepsOrder && !waitsOfGroups.has(context))
+    waitsOfGroups.set(context, evictFromGroup(context, needed, ignoresBudgets));
+  const wait = keepsOrder ? await waitsOfGroups.get(context) : undefined;
+  const yieldingSince = stageStartOf(node, 'yieldingSince', now);
+  if (wait !== undefined) {
+    if (yieldingSince === undefined) await setTimer(context, drain, 'yieldingSince', drain.since);
+    return wait;
+  }
+  if (yieldingSince === undefined || drain.since > yieldingSince) return undefined;
+  // The pods that have waited get their whole `evictionSeconds`, or `ignoreBudgetsAtZero` could cut a rolling move short.
+  if (!(await setTimer(context, drain, 'evictingSince', now))) return 'retry';
+  drain.since = now;
+  return undefined;
 }
 
 async function evictFromGroup(

@@ -1,4 +1,3 @@
-import { groupKeyOf } from '../model/colocation.ts';
 import {
   type Call,
   mayBeGrouped,
@@ -8,6 +7,7 @@ import {
 } from '../client/services/colocation.ts';
 import type { ScheduledService } from '../client/services/spec.ts';
 import { groupBy } from '../group-by.ts';
+import { groupKeyOf } from '../model/colocation.ts';
 import { isLoopback } from '../model/service-names.ts';
 import { clip } from '../schema.ts';
 import type { NamedService } from './dependencies.ts';

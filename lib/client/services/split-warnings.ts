@@ -1,6 +1,6 @@
-import { groupKeyOf } from '../../model/colocation.ts';
 import { groupBy } from '../../group-by.ts';
 import type { PoolName } from '../../ids.ts';
+import { groupKeyOf } from '../../model/colocation.ts';
 import type { Definition } from '../../model/definition.ts';
 import { taskCountOn } from '../../scheduler/placement/demand.ts';
 import { clip } from '../../schema.ts';

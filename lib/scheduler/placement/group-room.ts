@@ -2,11 +2,11 @@ import { groupBy } from '../../group-by.ts';
 import type { ServiceId } from '../../ids.ts';
 import {
   type Colocation,
+  groupKeyOf,
   groupRecordOf,
   portKeyOf,
   withAmounts,
   withWholeGroup,
-  groupKeyOf,
 } from '../../model/colocation.ts';
 import { type Definition, isJob } from '../../model/definition.ts';
 import type { Template } from '../../model/template.ts';

@@ -114,7 +114,7 @@ it.each([['status'], ['timetable'], ['check'], ['pause', '--all']])(
     write(`echo hello >&2\n${prints({ token: 't' })}`);
     const done = await berthCommand(host.env, ['scaler', ...words, '--kubeconfig', file, '--context', 'here']);
     expect(done).toMatchObject({ status: 0, err: expect.stringMatching(/^hello\n(berth: acting on .*\n)?$/) });
-    expect(done.out + done.err).toContain('cluster eu-west-1/staging');
+    expect(done.out + done.err).toMatch(/cluster (eu-west-1\/|arn:aws:eks:eu-west-1:\d+:cluster\/)staging/);
   },
 );
 

@@ -21,7 +21,7 @@ export function fitsByPreemption(pod: ObservedPod, node: ObservedNode, snapshot:
   return fits(pod, roomOn(node, staying));
 }
 
-function lowestInPriority(pods: readonly ObservedPod[]): ObservedPod | undefined {
+export function lowestInPriority(pods: readonly ObservedPod[]): ObservedPod | undefined {
   return pods.length === 0 ? undefined : pods.reduce((a, b) => ((b.priority ?? 0) < (a.priority ?? 0) ? b : a));
 }
 

@@ -1,5 +1,5 @@
 import type { PoolName } from '../../ids.ts';
-import { homeOfSlot, nodesWithCopy, unknownVolume, volumeNamesOf } from '../../model/volume-copies.ts';
+import { homeOfSlot, unknownVolume, volumeNamesOf } from '../../model/volume-copies.ts';
 import { clip } from '../../schema.ts';
 import { readAllVolumes } from '../../store/volume-copies.ts';
 import type { Connection } from '../connection.ts';
@@ -9,7 +9,7 @@ import { readDefinedServices, withVolumeTable } from './stored.ts';
 
 /**
  * Says why more replicas than `before` would split a volume that the service shares, and what to do. Undefined if they would
- * not. A service that has several copies is split already, and a slot that has had a copy returns to it.
+ * not. A slot that has had a copy returns to it.
  */
 export async function describeSplit(
   connection: Connection,
@@ -36,10 +36,9 @@ export async function describeSplit(
       (one) => mayBeGrouped(one) && volumeNamesOf(one.template, one.serviceId).includes(name),
     );
     const volume = volumes.find((one) => one.name === name) ?? unknownVolume(name);
-    const ownCopies = nodesWithCopy({ ...volume, uses: volume.uses.filter((use) => use.serviceId === serviceId) });
-    const hasCopies = ownCopies.length > 1 || slots.every((slot) => homeOfSlot(volume, serviceId, slot));
+    const hasCopies = slots.every((slot) => homeOfSlot(volume, serviceId, slot));
     if (sharers.length === 0 || hasCopies) continue;
-    return `service ${serviceId} shares volume ${name} with ${clip(sharers.map((one) => one.serviceId).join(', '), 200)}, but its replicas must spread, so a further one would get an empty copy or be blocked. To keep them beside the data, give none of these services several replicas together with a fixed port, a placement preference or max_replicas_per_node. If each node may have its own copy, give the volume another name in this service`;
+    return `service ${serviceId} shares volume ${name} with ${clip(sharers.map((one) => one.serviceId).join(', '), 200)}, but its replicas must spread, so a further one would get an empty copy or be blocked. To keep them beside the data, run only one replica of those that have a fixed port, a placement preference or max_replicas_per_node. If each node may have its own copy, give the volume another name in this service`;
   }
   return undefined;
 }

@@ -16,3 +16,10 @@ it.each(['read', 'start'])(
     await expect(startForRemoval(database, TIMING)).rejects.toBe(refusal);
   },
 );
+
+it('a repeated removal waits for the backup that follows the start of the first', async () => {
+  const statuses = ['backing-up', 'backing-up', 'available'];
+  const read = async () => ({ own: statuses.shift() ?? '', instances: [] });
+  await startForRemoval({ read, start: async () => 0, stop: async () => 0 }, TIMING);
+  expect(statuses).toEqual([]);
+});

@@ -388,7 +388,11 @@ describe('the clusters of berth scaler status', () => {
   it.each([
     [{ [CLUSTERS_ENV]: '' }, [], 'is not set or lists no clusters'],
     [{ [CLUSTERS_ENV]: '[{"name":"game"}]' }, [], '[0].region'],
-    [{}, ['--cluster', 'other'], '--cluster other: expected one of us-east-1/game'],
+    [
+      {},
+      ['--cluster', 'other'],
+      '--cluster other: expected one of us-east-1/game. For another cluster, unset BERTH_CLUSTERS',
+    ],
     [{ [CLUSTERS_ENV]: '' }, ['--cluster', 'a/b/c'], '--cluster a/b/c: expected REGION/NAME'],
   ])('are rejected if they cannot be found: %o %o', async (env, words, message) => {
     const { status, err } = await berthCommand({ ...environment(), ...env }, ['scaler', 'status', ...words]);

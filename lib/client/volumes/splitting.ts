@@ -38,7 +38,7 @@ export async function describeSplit(
     const volume = volumes.find((one) => one.name === name) ?? unknownVolume(name);
     const hasCopies = slots.every((slot) => homeOfSlot(volume, serviceId, slot));
     if (sharers.length === 0 || hasCopies) continue;
-    return `service ${serviceId} shares volume ${name} with ${clip(sharers.map((one) => one.serviceId).join(', '), 200)}, but its replicas must spread, so a further one would get an empty copy or be blocked. To keep them beside the data, run only one replica of those that have a fixed port, a placement preference or max_replicas_per_node. If each node may have its own copy, give the volume another name in this service`;
+    return `service ${serviceId} shares volume ${name} with ${clip(sharers.map((one) => one.serviceId).join(', '), 200)}, but its replicas must spread, so a further one would get an empty copy or be blocked. To keep them beside the data, run only one replica of those that have a fixed port, a placement preference or max_replicas_per_node. If every replica of these services may have its own copy, give the volume another name in each, so that they all spread`;
   }
   return undefined;
 }

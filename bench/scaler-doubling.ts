@@ -44,7 +44,7 @@ async function tenfold(what: string, cpuTimeOf: (nodes: number) => Promise<numbe
 }
 
 /** A group goes to zero beside as many nodes that stay, which have room for half of its pods. Every 16th node runs CoreDNS. */
-export async function drainingHalf(size: number, hasSelectors: boolean): Promise<number> {
+async function drainingHalf(size: number, hasSelectors: boolean): Promise<number> {
   const half = size / 2;
   const label = 'eks.amazonaws.com/nodegroup';
   const draining = each(half).map((at) => aCordonedNode(`n${at}`, 1));

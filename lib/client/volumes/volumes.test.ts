@@ -11,6 +11,7 @@ import { schedulerKey } from '../../store/scheduler-items.ts';
 import { readAllVolumes, writeVolume } from '../../store/volume-copies.ts';
 import { type ScheduledServiceInput, VolumeInUseError, VolumeNotFoundError } from '../index.ts';
 import { scheduledServicesSchema } from '../services/spec.ts';
+import { readMounts } from './mounts.ts';
 import { readDefinedServices, withVolumeTable } from './stored.ts';
 import { volumeWarnings } from './warnings.ts';
 
@@ -177,7 +178,9 @@ it("deletes the records with their pool, but not if the pool's removal is refuse
 
 describe('the warnings for a file', () => {
   const warnings = (pool: PoolName, services: ScheduledServiceInput[], pruned: string[] = []) =>
-    volumeWarnings(bed.connection, pool, parsed(scheduledServicesSchema, services, 'services'), pruned as ServiceId[]);
+    readMounts(bed.connection, pool, parsed(scheduledServicesSchema, services, 'services'), pruned as ServiceId[]).then(
+      volumeWarnings,
+    );
   const backup = mounting('backup', 'data');
 
   it('name a service that is new to a volume with several copies', async () => {

@@ -1,0 +1,131 @@
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { declareAgentGroup } from '../../lib/store/agent-group-items.ts';
+import { type RunningBerth, startRunningBerth } from '../beds/running-berth.ts';
+import { container, containerPool } from './container-pool.ts';
+
+/** Stacks in which replicas that must spread share a volume, through the commands. */
+
+let bed: RunningBerth;
+beforeEach(async () => {
+  bed = await startRunningBerth();
+});
+afterEach(() => bed.stop());
+
+const THREE = { replicas: 3 };
+const ALL_NODES = ['n1', 'n2', 'n3'];
+const REFUSED = { status: 1, err: expect.stringMatching(/nothing was changed: .*share volume s_files/s) };
+const WARNED = { status: 0, err: expect.stringContaining('share volume') };
+const BACKUP = container('restic', 'backup', { volumes: ['files:/data:ro'] });
+
+const site = (ofApp: object, ofProxy: object, { release = 1, more = [] as string[] } = {}) => ({
+  app: container('shop', `app ${release}`, { deploy: ofApp, volumes: ['files:/files', ...more] }),
+  nginx: container('nginx', 'nginx', { deploy: ofProxy, volumes: ['files:/files:ro'], ports: ['80:80'] }),
+});
+
+it('the refusal starts nothing, and names the safe cure, every volume that would be copied, and the guide', async () => {
+  const { apply, journal } = await containerPool(bed, 3);
+  const { status, err } = await apply(site({}, THREE, { more: ['uploads:/uploads'] }));
+  expect([status, journal]).toEqual([1, []]);
+  expect(err).toMatch(/give s_nginx `replicas: 1`.*its own s_files, s_uploads,.*#proxies-that-share-a-volume/s);
+});
+
+describe.each([false, true])('after a refusal of a stack that has run: %s,', (hasRun) => {
+  async function refused() {
+    const pool = await containerPool(bed, 5);
+    if (hasRun) await pool.apply(site({}, {}));
+    const [home] = await pool.nodesOf('app');
+    expect(await pool.apply(site(THREE, THREE))).toMatchObject(REFUSED);
+    return { ...pool, home };
+  }
+
+  it('one proxy keeps all replicas and the backup beside one copy', async () => {
+    const { apply, nodesOf, home } = await refused();
+    expect(await apply({ ...site(THREE, { replicas: 1 }), backup: BACKUP })).toMatchObject({ status: 0 });
+    const [node] = await nodesOf('backup');
+    expect([await nodesOf('app'), await nodesOf('nginx'), home ?? node]).toEqual([[node, node, node], [node], node]);
+  });
+
+  it('a global writer gives each proxy a backend', async () => {
+    const { apply, berth, nodesOf } = await refused();
+    if (hasRun) await berth('service remove s_app');
+    await apply(site({ mode: 'global' }, THREE));
+    await bed.pass(45);
+    expect([(await nodesOf('app')).length, (await nodesOf('nginx')).length]).toEqual([5, 3]);
+  });
+
+  it('another name in each service lets the proxies spread', async () => {
+    const { apply, nodesOf } = await refused();
+    const { app, nginx } = site({}, THREE);
+    expect(await apply({ app, nginx: { ...nginx, volumes: ['logs:/files'] } })).toMatchObject({ status: 0 });
+    expect(new Set(await nodesOf('nginx')).size).toBe(3);
+  });
+});
+
+describe('a stack that already has a copy on each node', () => {
+  async function paired(declared: object = {}) {
+    const pool = await containerPool(bed, 3);
+    await pool.apply(site({ ...THREE, placement: { max_replicas_per_node: 1 } }, THREE), '', declared);
+    const before = [...pool.journal];
+    expect(await pool.apply(site(THREE, THREE), '', declared)).toMatchObject(WARNED);
+    expect([await pool.nodesOf('app'), pool.journal]).toEqual([ALL_NODES, before]);
+    return pool;
+  }
+
+  it('gets a release that gives the volume a fresh name', async () => {
+    const { apply, nodesOf, journal } = await paired({ files: { name: 'files-1' } });
+    expect(await apply(site(THREE, THREE, { release: 2 }), '', { files: { name: 'files-2' } })).toMatchObject(WARNED);
+    expect(journal.filter((line) => line === 'app 2 starts')).toHaveLength(3);
+    expect([await nodesOf('app'), await nodesOf('nginx')]).toEqual([ALL_NODES, ALL_NODES]);
+  });
+
+  it.each(['scale', 'apply'])('returns from a scale to 0 by %s, although it has lost a copy', async (how) => {
+    const { apply, berth, nodesOf } = await paired();
+    for (const line of ['service scale s_app --replicas 0', 'node mark n3 down', 'volume forget s_files --node n3'])
+      expect(await berth(line)).toMatchObject({ status: 0 });
+    const back =
+      how === 'scale' ? berth('service scale s_app --replicas 3 --detach') : apply(site(THREE, THREE), '--detach');
+    expect(await back).toMatchObject(WARNED);
+    await bed.pass(5);
+    expect(await nodesOf('app')).toHaveLength(3);
+  });
+
+  it('gets no further worker on that volume', async () => {
+    const { apply, berth } = await paired();
+    const worker = container('shop', 'worker', { volumes: ['files:/files'] });
+    expect(await apply({ ...site(THREE, THREE), worker })).toMatchObject(WARNED);
+    expect(await berth('service scale s_worker --replicas 2')).toMatchObject(REFUSED);
+  });
+});
+
+it('running proxies get a release that adds a shared volume but no replica, with a warning', async () => {
+  const { apply } = await containerPool(bed, 3);
+  const { app, nginx } = site({}, THREE);
+  await apply({ app, nginx: { ...nginx, volumes: [] } });
+  expect(await apply({ app, nginx }, '--detach')).toMatchObject(WARNED);
+});
+
+describe.each([{ preferences: [{ spread: 'node.labels.zone' }] }, { max_replicas_per_node: 1 }])(
+  'an only replica with the placement %j, whose volume a backup reads,',
+  (placement) => {
+    const stack = (replicas: number) => ({ app: site({ replicas, placement }, {}).app, backup: BACKUP });
+
+    it('is refused a scale, and gets a warning if its file has more replicas', async () => {
+      const { apply, berth, nodesOf } = await containerPool(bed, 3);
+      await apply(stack(1));
+      expect(await berth('service scale s_app --replicas 3')).toMatchObject(REFUSED);
+      expect(await nodesOf('app')).toEqual(await nodesOf('backup'));
+      expect(await apply(stack(3), '--detach')).toMatchObject(WARNED);
+      expect((await apply(stack(3), '--detach')).err).not.toContain('must spread');
+    });
+  },
+);
+
+it('replicas that fit on the only node are accepted, unless an agent group can add another', async () => {
+  const { apply, pool } = await containerPool(bed, 1);
+  const stack = { app: site({ replicas: 2, placement: { max_replicas_per_node: 4 } }, {}).app, backup: BACKUP };
+  expect(await apply(stack, '--dry-run')).toMatchObject({ status: 0 });
+  const table = { dynamo: bed.connection.dynamo, table: bed.connection.schedulerTable() };
+  const group = { name: 'workers', pool, autoScalingGroup: 'asg', release: 'r1', spec: {} };
+  await declareAgentGroup(table, { ...group, machine: { capacity: {}, labels: {} } }, bed.now);
+  expect(await apply(stack, '--dry-run')).toMatchObject(REFUSED);
+});

@@ -1,4 +1,5 @@
 import type { CloudWatchLogsClient } from '@aws-sdk/client-cloudwatch-logs';
+import { placeOf } from '../aws/requests.ts';
 import { streamNameOf } from '../model/log-lines.ts';
 import { slotNameOf } from '../model/task.ts';
 import { waitAtMost } from './bell.ts';
@@ -71,7 +72,7 @@ export class LogGroup {
   async #createStream(logStreamName: string): Promise<string> {
     if (performance.now() < this.#backoffUntil) throw new Error('a request to CloudWatch Logs has just failed');
     const { CloudWatchLogsClient, CreateLogStreamCommand } = await import('@aws-sdk/client-cloudwatch-logs');
-    this.#client ??= new CloudWatchLogsClient({ ...this.#options.logs });
+    this.#client ??= new CloudWatchLogsClient({ ...(this.#options.logs ?? placeOf()) });
     const client = this.#client;
     const ended = new AbortController();
     const create = async (): Promise<string> => {

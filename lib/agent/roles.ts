@@ -1,3 +1,4 @@
+import { placeOf } from '../aws/requests.ts';
 import { chunksOf } from '../chunks.ts';
 import type { Launch } from './drivers/driver.ts';
 import { createRoleFiles, type RoleCredentials, readCredentials, writeCredentials } from './drivers/role-files.ts';
@@ -27,7 +28,7 @@ export async function provideRole({ name, task, template }: Launch, options: Age
     throw new TaskRejection(`it cannot assume the role ${template.role}: ${reasonOf(cause)}`, { cause });
   });
   const dir = secretsDirOf(options.stateDir, name);
-  createRoleFiles(dir, template, options.sts?.region ?? process.env.AWS_REGION);
+  createRoleFiles(dir, template, options.sts?.region ?? placeOf().region);
   writeCredentials(dir, credentials);
 }
 
@@ -76,7 +77,7 @@ export function isAllowed(role: string, patterns: readonly string[] = []): boole
   return patterns.some((pattern) => (pattern.endsWith('*') ? role.startsWith(pattern.slice(0, -1)) : role === pattern));
 }
 
-async function assumeRole(role: string, task: Launch['task'], options: AgentOptions): Promise<RoleCredentials> {
+export async function assumeRole(role: string, task: Launch['task'], options: AgentOptions): Promise<RoleCredentials> {
   if (!isAllowed(role, options.allowRoles)) throw new Error("the agent's --allow-role does not include it");
   const { fromTemporaryCredentials } = await import('@aws-sdk/credential-providers');
   // CloudTrail shows this name with each request of the task.
@@ -84,7 +85,7 @@ async function assumeRole(role: string, task: Launch['task'], options: AgentOpti
   const { accessKeyId, secretAccessKey, sessionToken, expiration } = await fromTemporaryCredentials({
     params: { RoleArn: role, RoleSessionName: session, DurationSeconds: SESSION_SECONDS },
     clientConfig: {
-      ...options.sts,
+      ...(options.sts ?? placeOf()),
       requestHandler: { connectionTimeout: 5_000, requestTimeout: 10_000, throwOnRequestTimeout: true },
     },
   })();

@@ -96,11 +96,11 @@ export function openApi({
     const count = { requests: 0, warnings: [] };
     try {
       const value = await meter.run(count, () => question.read(berth, query, { now: Date.now(), prefix }));
-      const isPartial = failedParts(value as Pick<Partial<BerthStatus>, 'unread'>).length > 0;
-      if (question !== QUESTIONS.status) return { value, isPartial, ...count };
+      const failures = failedParts(value as Pick<Partial<BerthStatus>, 'unread'>).map(({ reason }) => reason);
+      if (question !== QUESTIONS.status) return { value, failures, ...count };
       const status = value as BerthStatus;
       pools = status.pools.slice(0, PULSED_POOLS).map(({ pool }) => pool);
-      return { value, isPartial, mostMs: isSmall(status) ? CONSOLE.smallMs : undefined, ...count };
+      return { value, failures, mostMs: isSmall(status) ? CONSOLE.smallMs : undefined, ...count };
     } catch (error) {
       const [missing] = NOT_FOUND.find(([, type]) => error instanceof type) ?? [];
       return { ...(missing === undefined ? { error: plainWordsOf(error) ?? explain(error) } : { missing }), ...count };

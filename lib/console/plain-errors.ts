@@ -36,6 +36,11 @@ export function plainWordsOf(error: unknown): string | undefined {
   return refusalOf(error) ?? wordsOf(SILENCES, error);
 }
 
+/** True if `text` tells of a request without a response, either in plain words or in those of its error. */
+export function tellsOfSilence(text: string): boolean {
+  return text.includes(NO_RESPONSE) || wordsOf(SILENCES, text) !== undefined;
+}
+
 export function withPlainReasons<T extends { readonly unread: readonly Unread[] }>(answer: T): T {
   return {
     ...answer,

@@ -16,6 +16,11 @@ export const CONSOLE = {
   smallMs: 12_000,
   /** No answer is read more often than this, in milliseconds. */
   shortestMs: 1_500,
+  /**
+   * After a read in which something got no response: milliseconds until the next one, and the factor by which they grow while
+   * that lasts. A cluster that can never be reached so costs only about three more reads.
+   */
+  retry: { firstMs: 5_000, factor: 4 },
   /** An answer shares the requests for so many milliseconds after a page has asked for it. Pages ask every second. */
   shownMs: 3_000,
   /** An answer that no page has asked for in so many milliseconds is forgotten. */

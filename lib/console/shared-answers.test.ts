@@ -1,6 +1,7 @@
 import { setImmediate as turn } from 'node:timers/promises';
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
+import { plainWordsOf } from './plain-errors.ts';
 import { type Outcome, SharedAnswers } from './shared-answers.ts';
 
 /** A console whose pools change when `mark` does. */
@@ -102,7 +103,7 @@ it('says after 13 s that Berth does not answer, however rare the reads are, and 
 it('keeps the last answer if Berth has gone in the middle of a read, but not if only a part is denied', async () => {
   const { state, next, ask } = bed();
   await ask('status', 1);
-  next.outcome = { value: 'fragment', isPartial: true, requests: 1 };
+  next.outcome = { value: 'fragment', failures: ['denied'], requests: 1 };
   next.pulse = () => Promise.reject(new Error('refused'));
   state.now = 5_000;
   expect(await ask('status', 1)).toMatchObject({ value: 0, ageMs: 5_000, unreachable: true });
@@ -135,9 +136,60 @@ it('passes on no error of a read that ends after Berth is back, but before that 
   next.pulse = () => new Promise(() => undefined);
   await watch(15, 'status', 1);
   delete next.pulse;
-  next.outcome = { value: 'fragment', isPartial: true, requests: 1 };
+  next.outcome = { value: 'fragment', failures: ['denied'], requests: 1 };
   state.now += 5_000;
   expect(await ask('status', 1)).toMatchObject({ value: expect.any(Number), unreachable: true });
+});
+
+/** The seconds at which a status of 600 requests, whose share is 500 s, is read again if each read finds `outcome`. */
+async function readsAfter(outcome: Outcome, seconds: number): Promise<number[]> {
+  const { state, next, ask } = bed();
+  next.outcome = outcome;
+  const times = [];
+  for (; state.now < seconds * 1000; state.now += 1000) {
+    const before = state.requests;
+    await ask('status', 600);
+    if (state.now > 0 && state.requests - before >= 600) times.push(state.now / 1000);
+  }
+  return times;
+}
+
+const NO_RESPONSE = plainWordsOf('socket hang up') ?? '';
+
+it.each<[string, Outcome]>([
+  ['a part', { value: 'fragment', failures: ['denied', NO_RESPONSE], requests: 599 }],
+  ['a part that keeps the words of its error', { value: 'fragment', failures: ['socket hang up'], requests: 599 }],
+  ['a warning', { value: 'fragment', warnings: [`Some data was not read. ${NO_RESPONSE}`], requests: 599 }],
+  ['the whole read', { error: NO_RESPONSE, requests: 599 }],
+])('reads again soon if %s has got no response, and at the usual pace if that lasts', async (_, outcome) => {
+  expect(await readsAfter(outcome, 1_500)).toEqual([5, 25, 105, 425, 925, 1_425]);
+});
+
+it('reads no sooner because of a missing permission', async () => {
+  const outcome = { value: 'fragment', failures: ['AccessDeniedException'], warnings: ['denied'], requests: 599 };
+  expect(await readsAfter(outcome, 1_500)).toEqual([500, 1_000]);
+});
+
+it('returns to the usual pace after a whole answer, and reads soon again after the next restart', async () => {
+  const { next, ask, watch } = bed();
+  for (const restart of [0, 101_000]) {
+    next.outcome = { value: 'fragment', failures: [NO_RESPONSE], requests: 600 };
+    await ask('status', 600, { fresh: true });
+    delete next.outcome;
+    expect(await watch(101, 'status', 600)).toEqual(['fragment', restart + 5_000]);
+  }
+});
+
+it('makes up for a read that an outage has spoilt once Berth is back, and not before', async () => {
+  const { state, next, ask, watch } = bed();
+  await watch(10, 'status', 600);
+  next.outcome = { value: 'fragment', failures: [NO_RESPONSE], requests: 600 };
+  next.pulse = () => Promise.reject(new Error('refused'));
+  await ask('status', 600, { fresh: true });
+  delete next.outcome;
+  expect(await watch(20, 'status', 600)).toEqual([0]);
+  delete next.pulse;
+  expect([state.now, await watch(100, 'status', 600)]).toEqual([30_000, [0, 31_000]]);
 });
 
 it('drops the answer about something that no longer exists, until it is there again', async () => {

@@ -1,4 +1,4 @@
-import { refusalOf } from './plain-errors.ts';
+import { refusalOf, tellsOfSilence } from './plain-errors.ts';
 import { CONSOLE } from './settings.ts';
 
 /** An answer as a page gets it. It has no `value`, `error` or `missing` until its first read has ended. */
@@ -33,8 +33,8 @@ export type Outcome = { readonly requests: number } & (
 interface Found {
   readonly value: unknown;
   readonly warnings?: readonly string[];
-  /** True if the read of some part has failed. */
-  readonly isPartial?: boolean;
+  /** The errors of the parts that could not be read. */
+  readonly failures?: readonly string[];
   /** Most milliseconds until it is read again, whatever its share of the requests is. */
   readonly mostMs?: number | undefined;
 }
@@ -55,14 +55,23 @@ interface Entry {
   askedAt: number;
   triedAt: number;
   requests: number;
+  /** Most milliseconds until the next read. Set if something got no response in the last one. */
+  retryMs?: number | undefined;
   good?: (Found & { readonly at: number }) | undefined;
   missing?: string | undefined;
   error?: string | undefined;
   reading?: Promise<void> | undefined;
 }
 
-function hasErrors(outcome: Outcome): boolean {
-  return 'error' in outcome || ('value' in outcome && Boolean(outcome.isPartial || outcome.warnings?.length));
+function errorsOf(outcome: Outcome): readonly string[] {
+  if ('error' in outcome) return [outcome.error];
+  return 'value' in outcome ? [...(outcome.failures ?? []), ...(outcome.warnings ?? [])] : [];
+}
+
+/** A missing response is likely to pass. Any other error, such as a missing permission, is not worth an early read. */
+function retryAfter(errors: readonly string[], { retryMs }: Entry): number | undefined {
+  if (!errors.some(tellsOfSilence)) return undefined;
+  return retryMs === undefined ? CONSOLE.retry.firstMs : retryMs * CONSOLE.retry.factor;
 }
 
 /** What a read that began at `at` changes in its entry. A failure keeps the last answer. */
@@ -74,8 +83,8 @@ function stateAfter(outcome: Outcome, at: number): Pick<Entry, 'good' | 'error' 
 
 /**
  * The answers that all tabs share. Each answer that some tab shows gets an equal part of one budget of requests, so more
- * tabs or a larger pool make the reads rarer. First reads, those that a person asks for, and those of an answer with
- * `mostMs` can exceed that budget. Nothing is read while no tab asks.
+ * tabs or a larger pool make the reads rarer. First reads, those that a person asks for, those that follow a missing
+ * response, and those of an answer with `mostMs` can exceed that budget. Nothing is read while no tab asks.
  */
 export class SharedAnswers {
   readonly #entries = new Map<string, Entry>();
@@ -108,7 +117,7 @@ export class SharedAnswers {
     this.#entries.set(key, entry);
     this.#takePulse(now);
     const isFirst = (entry.good ?? entry.error ?? entry.missing) === undefined;
-    const pause = fresh || isFirst ? CONSOLE.shortestMs : once ? Number.POSITIVE_INFINITY : this.#everyMs(entry);
+    const pause = fresh || isFirst ? CONSOLE.shortestMs : once ? Number.POSITIVE_INFINITY : this.#pauseMs(entry);
     if (entry.reading === undefined && now - entry.triedAt >= pause) entry.reading = this.#read(entry, read);
     return {
       settled: (fresh || isFirst ? entry.reading : undefined) ?? Promise.resolve(),
@@ -129,9 +138,11 @@ export class SharedAnswers {
     entry.triedAt = at;
     const outcome = await read();
     entry.requests = outcome.requests;
+    const errors = errorsOf(outcome);
     // If Berth went away during the read, its errors and fragments say less than the last answer and `unreachable`.
-    const isOutage = hasErrors(outcome) && (!(await this.#berthResponds(entry)) || this.#wasUnreachableSince(at));
+    const isOutage = errors.length > 0 && (!(await this.#berthResponds(entry)) || this.#wasUnreachableSince(at));
     if (!isOutage) Object.assign(entry, stateAfter(outcome, at));
+    entry.retryMs = isOutage ? CONSOLE.retry.firstMs : retryAfter(errors, entry);
     entry.reading = undefined;
   }
 
@@ -143,6 +154,12 @@ export class SharedAnswers {
       () => this.#now() - begun < CONSOLE.silentMs,
       () => false,
     );
+  }
+
+  /** A read that fails near its end has used many requests, so its share alone would keep its errors for minutes. */
+  #pauseMs(entry: Entry): number {
+    const everyMs = this.#everyMs(entry);
+    return this.#isUnreachable() ? everyMs : Math.min(everyMs, entry.retryMs ?? everyMs);
   }
 
   #everyMs({ requests, good }: Entry): number {

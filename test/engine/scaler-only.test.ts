@@ -17,7 +17,7 @@ let engine: Engine;
 
 beforeAll(async () => {
   const access = { secretOf: (id: string) => (id === 'local' ? 'local' : undefined) };
-  const nodegroups = ['games', 'more'].map((name) => ({ name, max: 5, desired: 1 }));
+  const nodegroups = ['games', 'more', 'spare'].map((name) => ({ name, max: 5, desired: name === 'spare' ? 0 : 1 }));
   eks = await startSimulatedEks({ clock: () => clock.now(), clusters: [{ ...CLUSTER, access, nodegroups }] });
   const options = { eks: eks.endpoints, functionClock: clock, schedules: true };
   engine = await startDeployedEngine({ jobs: ['node-scaler'], clusters: [CLUSTER] }, options);
@@ -88,6 +88,24 @@ test('berth doctor --exercise says that there is nothing to exercise, and checks
   const { findings } = JSON.parse((await berthCommand(engine.env, ['doctor', '--exercise', '--json'])).out);
   expect(findings).toContainEqual(expect.objectContaining({ check: 'exercise', outcome: 'skipped' }));
   expect(findings).toContainEqual(expect.objectContaining({ check: 'ticks', subject: 'us-east-1/local' }));
+});
+
+test("berth scaler usage succeeds in a group's first hour, but not for a mistyped name", async () => {
+  // After a single tick a group has no record, even if an hour has just ended.
+  eks.content.putGameServerNode({
+    name: 'late',
+    spec: { replicas: 0, provider: 'eks', config: { nodegroup: 'spare' } },
+  });
+  clock.set((clock.now() + 60_000) as EpochMs);
+  await engine.eventSources.idle('NodeScaler');
+  const usage = (...words: string[]) => berthCommand(engine.env, ['scaler', 'usage', ...words]);
+  const err = expect.stringMatching(
+    /no usage is recorded for late in this period.* gets its first record within an hour/,
+  );
+  expect(await usage('late')).toEqual({ status: 0, out: expect.stringMatching(/^No usage is recorded/), err });
+  const asJson = await usage('late', '--json', '--prefix', 'Berth');
+  expect({ ...asJson, out: JSON.parse(asJson.out) }).toEqual({ status: 0, out: { groups: [] }, err });
+  expect(await usage('late', 'ltae')).toEqual({ status: 2, out: '', err: expect.stringContaining('ltae') });
 });
 
 test('berth scaler usage shows the machines once an hour has ended', async () => {

@@ -3,15 +3,20 @@ import { dateAt, isTimezone } from '../../cron/time-zones.ts';
 import { groupBy } from '../../group-by.ts';
 import { BadInputError } from '../../input/bytes.ts';
 import { dayTotalsSchema, type GroupTotals } from '../../model/usage.ts';
+import { clusterIdOf } from '../../node-scaler/clusters/cluster-settings.ts';
 import { epochMs, objectOf, oneLine, parsed } from '../../schema.ts';
 import { SCALER } from '../../settings/settings.ts';
 import { USAGE } from '../../settings/usage.ts';
 import { pagesOf } from '../../store/pages.ts';
+import { scalerStore } from '../../store/scaler-store.ts';
+import { TABLES } from '../../store/tables.ts';
 import { listed } from '../../text.ts';
 import type { EpochMs } from '../../time.ts';
-import { byName } from '../answers/deployment.ts';
+import { byName, ifDeployed } from '../answers/deployment.ts';
 import { historyPage } from '../answers/events/events-table.ts';
+import { tickedClusters } from '../answers/groups/ticked-clusters.ts';
 import type { Connection } from '../connection.ts';
+import { passOver } from '../passed-over.ts';
 import { groupUsageOf } from './usage-days.ts';
 import type { Usage, UsageOptions } from './usage-results.ts';
 
@@ -45,7 +50,7 @@ export async function readUsage(
   const stored = await readTotals(connection, firstDateIn(EARLIEST_ZONE));
   const inPeriod = stored.filter(({ totals }) => totals.date >= firstDateIn(totals.timezone));
   const named = inPeriod.filter(({ totals }) => names === 'all' || names.includes(totals.group));
-  if (names !== 'all') rejectUnknown(names, inPeriod);
+  if (names !== 'all') await reportUnrecorded(connection, names, inPeriod);
   const groups = [...groupBy(named, ({ cluster, totals }) => `${cluster} ${totals.group}`).values()].map((those) => {
     const newest = those.reduce((a, b) => (b.totals.until > a.totals.until ? b : a));
     const records = those.map(({ totals }) => totals);
@@ -54,14 +59,30 @@ export async function readUsage(
   return { groups: groups.sort((a, b) => byName(a.cluster, b.cluster) || byName(a.group, b.group)) };
 }
 
-function rejectUnknown(names: readonly string[], stored: readonly GroupTotals[]): void {
+/** Warns of a group whose first record is still to come, and rejects any other name without a record. */
+async function reportUnrecorded(
+  connection: Connection,
+  names: readonly string[],
+  stored: readonly GroupTotals[],
+): Promise<void> {
   const known = [...new Set(stored.map(({ totals }) => totals.group))].sort(byName);
-  const unknown = names.filter((name) => !known.includes(name));
-  if (unknown.length === 0) return;
+  const unrecorded = names.filter((name) => !known.includes(name));
+  if (unrecorded.length === 0) return;
   const others = known.length === 0 ? '' : `, only for ${listed(known, SCALER.namesInMessage)}`;
-  throw new BadInputError(
-    `no usage is recorded for ${oneLine(unknown.join(', '), 500)} in this period${others}. A new node group gets its first record within an hour`,
-  );
+  const message = `no usage is recorded for ${oneLine(unrecorded.join(', '), 500)} in this period${others}. A new node group gets its first record within an hour`;
+  const counted = await countedGroups(connection).catch(passOver(connection, 'new node groups were not looked for'));
+  if (!unrecorded.every((name) => counted?.includes(name))) throw new BadInputError(message);
+  connection.onWarning?.(message);
+}
+
+/** The groups whose usage the node scaler counts at present. It keeps their totals in its own table between two records. */
+async function countedGroups(connection: Connection): Promise<string[] | undefined> {
+  return ifDeployed(connection, 'scaler', async (scaler) => {
+    const clusters = await tickedClusters({ connection, env: { [TABLES.scaler.env]: scaler } });
+    const store = scalerStore(connection.dynamo, { scaler });
+    const states = await Promise.all(clusters.map((cluster) => store.read(clusterIdOf(cluster))));
+    return states.flatMap(({ memories }) => [...(memories?.values() ?? [])].flatMap(({ usage }) => usage?.group ?? []));
+  });
 }
 
 async function readTotals(connection: Connection, firstDate: string): Promise<GroupTotals[]> {

@@ -3,13 +3,15 @@ import { TIMEZONE } from '../../demo/office-hours/week.ts';
 import { openConnection } from '../../lib/client/connection.ts';
 import { dateAt } from '../../lib/cron/time-zones.ts';
 import type { DatabaseRecord } from '../../lib/model/database-record.ts';
+import type { HistoryEntries } from '../../lib/model/history.ts';
+import { historyEvent } from '../../lib/model/history-event.ts';
 import type { DayTotals } from '../../lib/model/usage.ts';
 import { HistoryWriter } from '../../lib/store/history-writer.ts';
 import { DATABASE_KEY_PREFIX, TABLES } from '../../lib/store/tables.ts';
 import { type EpochMs, isoTime, systemClock } from '../../lib/time.ts';
 import { type Engine, startEngine } from '../../local/engine.ts';
 import { dayTotals } from '../support/day-totals.ts';
-import { startCluster } from './troubles.ts';
+import { startCluster, type Troubles } from './troubles.ts';
 
 const [HOUR, DAY_MS] = [3600, 86_400_000];
 
@@ -55,20 +57,49 @@ export async function storeEarlierDays(engine: Engine, monday: EpochMs): Promise
   await storeDays(engine, days);
 }
 
+/**
+ * Stores made-up sizes of three evenings for the group `game`, which is only seconds old and so has no past to draw. After each
+ * evening, games kept nodes up for two hours.
+ */
+export async function storeEarlierEvenings({ engine, berth }: Troubles): Promise<void> {
+  const [game] = (await berth.nodeGroups({ days: 1 })).groups;
+  const next = game?.ahead.find(({ target }) => target === 12)?.at;
+  if (game === undefined || next === undefined) throw new Error('the group game has no evening ahead');
+  const steps = [
+    [0, { target: 12, active: 12, pending: 0, draining: 0 }],
+    [7, { target: 2, active: 2, pending: 0, draining: 7 }],
+    [8, { target: 2, active: 2, pending: 0, draining: 3 }],
+    [9, { target: 2, active: 2, pending: 0, draining: 0 }],
+  ] as const;
+  const subject = { cluster: game.cluster, group: game.group, kind: 'group-scaled', level: 'info' } as const;
+  const events = [3, 2, 1].flatMap((daysAgo) =>
+    steps.map(([hours, size], step) => {
+      const at = (next - daysAgo * DAY_MS + hours * HOUR * 1000) as EpochMs;
+      const message = `Node group game has the target ${size.target}.`;
+      return historyEvent({ ...subject, at, message, size, sizeBefore: (steps.at(step - 1) ?? steps[0])[1] });
+    }),
+  );
+  await storeHistory(engine, { events });
+}
+
 function withHold(day: DayTotals, hours: number, reason: string): DayTotals {
   const late = hours * HOUR;
   const cause = { kind: 'hold', text: `ip-10-0-0-14: on hold: ${reason}`, lead: 0 };
   return { ...day, ran: day.ran + late, saved: day.saved - late, asleep: day.asleep - late, late, cause };
 }
 
-async function storeDays({ env }: Engine, days: readonly DayTotals[]): Promise<void> {
+function storeDays(engine: Engine, days: readonly DayTotals[]): Promise<void> {
   const usage = days.map((totals) => ({ cluster: 'us-east-1/local', totals }));
+  return storeHistory(engine, { events: [], usage });
+}
+
+async function storeHistory({ env }: Engine, entries: HistoryEntries): Promise<void> {
   const { dynamo, sqs } = openConnection({ env });
   const onFailure = (error: Error): void => {
     throw error;
   };
   const table = env[TABLES.history.env] ?? '';
-  await new HistoryWriter({ dynamo, table, days: 1, clock: systemClock, onFailure }).write({ events: [], usage });
+  await new HistoryWriter({ dynamo, table, days: 14, clock: systemClock, onFailure }).write(entries);
   dynamo.destroy();
   sqs.destroy();
 }

@@ -4,21 +4,23 @@
  */
 import { join } from 'node:path';
 import { mock } from 'node:test';
+import type { Page } from 'playwright-core';
 import { playWeek } from '../../demo/office-hours/play.ts';
 import { DAY_MINUTES, TIMEZONE, timeAt } from '../../demo/office-hours/week.ts';
 import { startConsole } from '../../lib/console/server.ts';
 import { fromPackageRoot } from '../../lib/installation/root.ts';
 import type { Engine } from '../../local/engine.ts';
 import { startBrowser } from './browser.ts';
-import { storeEarlierDays } from './office.ts';
+import { storeEarlierDays, storeEarlierEvenings } from './office.ts';
 import { BAD_NODE, POOL, stageTroubles } from './troubles.ts';
 
 const folder = process.argv[2] ?? fromPackageRoot('docs/images');
 const isAll = process.argv[3] === '--all';
 const THURSDAY_AFTERNOON = 3 * DAY_MINUTES + 17 * 60;
 const OF_DOCS = [
-  { name: 'groups', view: 'groups', shows: 'canvas', colorScheme: 'light' },
-  { name: 'problems', view: 'problems', shows: '.problems', colorScheme: 'dark' },
+  // It ends above the machine hours, which the picture of the office shows.
+  { name: 'groups', view: 'groups', shows: 'canvas', colorScheme: 'light', height: 646 },
+  { name: 'problems', view: 'problems', shows: '.problems', colorScheme: 'dark', height: 800 },
 ] as const;
 const VIEWS = {
   problems: 'problems',
@@ -40,6 +42,7 @@ const ALL = Object.entries(VIEWS).flatMap(([name, view]) =>
     view,
     shows: 'h1',
     colorScheme,
+    height: 800,
   })),
 );
 
@@ -50,6 +53,7 @@ const [site, browser] = await Promise.all([
   startBrowser(),
 ]);
 try {
+  await storeEarlierEvenings(troubles);
   if (isAll) {
     await troubles.berth.registerPool({ pool: 'large' });
     const names = Array.from(
@@ -59,11 +63,12 @@ try {
     await troubles.berth.registerNodes(names.map((nodeId) => ({ pool: 'large', nodeId, capacity: { cpu: 4_000 } })));
     for (const nodeId of names.slice(40, 46)) await troubles.berth.setNodeStatus('large', nodeId, 'down');
   }
-  for (const { name, view, shows, colorScheme } of isAll ? ALL : OF_DOCS) {
-    const page = await browser.newPage({ viewport: { width: 1440, height: 800 }, colorScheme });
+  for (const { name, view, shows, colorScheme, height } of isAll ? ALL : OF_DOCS) {
+    const page = await browser.newPage({ viewport: { width: 1440, height }, colorScheme });
     await page.goto(`${site.url}#/${view}`);
     await page.locator(shows).first().waitFor();
     await page.locator('.loading').first().waitFor({ state: 'detached' });
+    if (view === 'groups') await earlierSizesDrawn(page);
     const path = join(folder, `console-${name}.png`);
     await page.screenshot({ path, fullPage: isAll });
     await page.close();
@@ -78,6 +83,13 @@ try {
   await troubles.stop();
 }
 
+/** The page asks every second, so by the second answer with the earlier sizes it has drawn the first. */
+async function earlierSizesDrawn(page: Page): Promise<void> {
+  for (let answers = 0; answers < 2; answers++) {
+    await page.waitForResponse(async (one) => one.url().includes('api/events') && 'value' in (await one.json()));
+  }
+}
+
 /** The console and the browser get the demo's date, so the picture is the same on every day. */
 async function pictureOffice(engine: Engine): Promise<void> {
   const now = timeAt(THURSDAY_AFTERNOON + 0.1);
@@ -89,10 +101,7 @@ async function pictureOffice(engine: Engine): Promise<void> {
     await page.clock.setFixedTime(now);
     await page.goto(office.url);
     await page.locator('h3').waitFor();
-    // The page asks every second, so by the second answer with the earlier sizes it has drawn the first.
-    for (let answers = 0; answers < 2; answers++) {
-      await page.waitForResponse(async (one) => one.url().includes('api/events') && 'value' in (await one.json()));
-    }
+    await earlierSizesDrawn(page);
     const path = join(folder, 'console-usage.png');
     await page.screenshot({ path, fullPage: true });
     console.log(`wrote ${path}`);

@@ -111,7 +111,7 @@ interface GroupProps {
 
 function Group({ group: summary, isNew, events, usages, range }: GroupProps): VNode {
   const { cluster, group, provider, state, well, size, targetSource, lastTick, drains, notes, ahead } = summary;
-  const { paused, schedules = [], skipped = [] } = summary;
+  const { paused, schedules = [], skipped = [], troubledDatabases = [] } = summary;
   const { times, active, draining, target, planned } = groupTimeline(summary, events, range);
   // The timetable of a group that is paused or invalid does not apply.
   const present = paused ? undefined : ahead[0];
@@ -121,7 +121,8 @@ function Group({ group: summary, isNew, events, usages, range }: GroupProps): VN
   const hasSize = provider !== 'karpenter';
   const isAtTarget = hasSize ? size?.active === size?.target : state === 'AtTarget';
   const isSettled = well && isAtTarget && drains.length === 0;
-  const tone = !well && !isNew ? 'bad' : paused ? 'warn' : isSettled ? 'good' : 'busy';
+  const needsAttention = paused || troubledDatabases.length > 0;
+  const tone = !well && !isNew ? 'bad' : needsAttention ? 'warn' : isSettled ? 'good' : 'busy';
   const scheduled = !hasSize ? 'Scheduled (1 is awake)' : hasRange ? 'Scheduled minimum' : 'Scheduled';
   return (
     <section class="card">
@@ -163,7 +164,7 @@ function Group({ group: summary, isNew, events, usages, range }: GroupProps): VN
         </p>
       ))}
       {notes.map((note) => (
-        <p key={note} class={`notice ${well ? 'plain' : 'warn'}`}>
+        <p key={note} class={`notice ${troubledDatabases.includes(note) ? 'bad' : well ? 'plain' : 'warn'}`}>
           {inLocalTime(note)}
         </p>
       ))}

@@ -9,6 +9,7 @@ import { RdsInstance } from '../doubles/rds-instance.ts';
 import { NightBed } from '../nights/bed.ts';
 import { group } from '../nights/night.ts';
 import { berthCommandWith } from '../support/command.ts';
+import { databaseProblemsIn } from '../support/database-problems.ts';
 
 /** The node scaler, the function of `scheduleDatabase` and the command, with simulated EKS and a model of RDS. */
 
@@ -41,7 +42,7 @@ async function startFortnight() {
   await writeFile(kubeconfig, bed.world.outside.kubernetes.kubeconfig());
   vi.spyOn(Date, 'now').mockImplementation(() => bed.world.now);
   const rds = new RdsInstance(() => bed.minute);
-  let isAwake = true;
+  let [isAwake, isOrdinary] = [true, true];
   let handler: (event: never, context: Context) => Promise<unknown>;
 
   async function deploy(changes: object = {}): Promise<void> {
@@ -49,6 +50,7 @@ async function startFortnight() {
     const quiet = { POWERTOOLS_METRICS_DISABLED: 'true', POWERTOOLS_LOG_LEVEL: 'SILENT' };
     const env = { ...tables.env, ...own, ...quiet, BERTH_GROUPS: 'workers', ...changes };
     for (const [name, value] of Object.entries(env)) vi.stubEnv(name, value);
+    isOrdinary = Object.keys(changes).length === 0;
     vi.resetModules();
     ({ handler } = await import('../../functions/database-switch/handler.ts'));
   }
@@ -60,7 +62,9 @@ async function startFortnight() {
   }
   const shown = async () => /database shop is (.*)/.exec((await berth('status')).out)?.[1];
 
-  /** After each tick, the status is unknown, or was true within the last five minutes. */
+  const problems = () => databaseProblemsIn(tables.env, CLUSTER, ['workers'], () => bed.world.now);
+
+  /** After each tick, the status is unknown, or was true within the last five minutes. An ordinary deployment has no problem. */
   async function tickAt(minute: number): Promise<void> {
     for (const next of [bed.minute + 0.5, minute]) bed.advanceTo(next);
     const event = sleepEventOf({ deployment: 'Berth', cluster: CLUSTER }, await bed.tick(), bed.world.now);
@@ -68,6 +72,7 @@ async function startFortnight() {
     await handler(event as never, {} as Context);
     const recent = [0, 1, 2, 3, 4, 5].map((ago) => rds.statusAt(minute - ago)).map((one) => STATES[one] ?? one);
     expect([...recent, 'unknown'], `minute ${minute}`).toContain(/\w+/.exec((await shown()) ?? '')?.[0]);
+    if (isOrdinary) expect(await problems(), `minute ${minute}`).toEqual([]);
   }
 
   /** Ticks each minute while the group is awake at night or RDS works, and otherwise at the edges of the schedule and every six hours. */
@@ -91,11 +96,11 @@ async function startFortnight() {
   }
 
   await deploy();
-  return { bed, deploy, berth, shown, runTo, remove, status: () => rds.statusAt(bed.minute) };
+  return { bed, deploy, berth, shown, problems, runTo, remove, status: () => rds.statusAt(bed.minute) };
 }
 
-it('for a fortnight, the status of a database is at most five minutes old, or unknown', async () => {
-  const { bed, deploy, berth, shown, runTo, remove, status } = await startFortnight();
+it('for a fortnight, the status of a database is at most five minutes old, or unknown, and only trouble is a problem', async () => {
+  const { bed, deploy, berth, shown, problems, runTo, remove, status } = await startFortnight();
   await runTo(at(1, 8, 5));
   expect(await shown()).toBe('running since 2026-01-20T06:58:00.000Z; needed by workers');
 
@@ -114,6 +119,7 @@ it('for a fortnight, the status of a database is at most five minutes old, or un
   await deploy({ BERTH_GROUPS: 'workers,wrokers' });
   await runTo(at(3, 3));
   expect(await shown()).toMatch(/^running .* in trouble: the node scaler reports no group wrokers$/);
+  expect(await problems()).toHaveLength(1);
   await deploy();
 
   // For a night, every write is refused. The database still stops and starts.
@@ -121,6 +127,7 @@ it('for a fortnight, the status of a database is at most five minutes old, or un
   await deploy({ BERTH_TABLE_SCALER: 'Missing' });
   await runTo(at(4, 3));
   expect([status(), await shown()]).toEqual(['stopped', expect.stringMatching(/^unknown/)]);
+  expect(await problems()).toHaveLength(1);
   await runTo(at(4, 12));
   await deploy();
   await runTo(at(4, 12, 1));
@@ -129,5 +136,5 @@ it('for a fortnight, the status of a database is at most five minutes old, or un
   await runTo(at(13, 23));
   expect(await shown()).toMatch(/^stopped since/);
   await remove();
-  expect([status(), await shown()]).toEqual(['available', undefined]);
+  expect([status(), await shown(), await problems()]).toEqual(['available', undefined, []]);
 }, 1_200_000);

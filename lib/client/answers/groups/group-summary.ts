@@ -60,6 +60,7 @@ export function groupSummaryOf(
   const { provider, effectiveTarget: target, targetSource, nodes, drains = [] } = status ?? {};
   const { active = 0, pending = 0, draining = 0 } = nodes ?? {};
   const following = status?.conditions.find(({ type }) => type === 'FollowsPods');
+  const troubled = notes.filter((note) => note.kind === 'database' && note.database.troubledSince !== undefined);
   return {
     cluster,
     group: object,
@@ -74,6 +75,7 @@ export function groupSummaryOf(
     ...(lastTick === undefined ? {} : { lastTick }),
     drains: drains.map(drainOf),
     notes: notes.filter(({ kind }) => kind !== 'drain').map(groupNoteText),
+    ...(troubled.length > 0 && { troubledDatabases: troubled.map(groupNoteText) }),
     ahead: aheadOf(timeline),
     ...(timeline?.maxChanges.length ? { maxChanges: timeline.maxChanges.map(stepOf) } : {}),
     ...(spec && { schedules: spec.schedules.map(scheduleText) }),

@@ -29,14 +29,18 @@ function isCauseOf({ code, subject }: StatusProblem, effect: StatusProblem): boo
   );
 }
 
-/** A cause is as bad as the worst of its effects. */
+/** A cause is as bad as the worst of its effects. A problem that is already critical stays so. */
 export function withCauses(problems: readonly StatusProblem[]): StatusProblem[] {
   const rootOf = (problem: StatusProblem): StatusProblem => {
     const cause = problems.find((other) => isCauseOf(other, problem));
     return cause ? rootOf(cause) : problem;
   };
   const roots = problems.map(rootOf);
-  const critical = new Set(problems.flatMap(({ code }, at) => (CRITICAL.has(code) ? [problems[at], roots[at]] : [])));
+  const critical = new Set(
+    problems.flatMap(({ code, severity }, at) =>
+      severity === 'critical' || CRITICAL.has(code) ? [problems[at], roots[at]] : [],
+    ),
+  );
   return problems.map((problem, at) => ({
     ...problem,
     severity: critical.has(problem) ? 'critical' : 'warning',

@@ -1,8 +1,11 @@
+import { MISSING_GROUP } from '../../../model/database-record.ts';
 import { withAdviceOnce } from '../../../node-scaler/state/condition-texts.ts';
 import { type FormatError, isEarlier } from '../../../store/format.ts';
 import { countedNoun, listed, shellWord } from '../../../text.ts';
+import type { EpochMs } from '../../../time.ts';
 import type { QueueBacklog, StatusProblem } from '../answers.ts';
 import { clusterNoteText } from '../groups/cluster-notes.ts';
+import { type DatabaseView, databaseText, poolsShowing } from '../groups/databases.ts';
 import { type GroupNote, groupNoteText } from '../groups/group-notes.ts';
 import type { PoolView } from '../groups/group-view.ts';
 import type { ClusterView } from '../groups/over-clusters.ts';
@@ -38,6 +41,7 @@ const WORST_FIRST = [
   'node-damaged',
   'task-damaged',
   'scaler-troubled',
+  'database-troubled',
   'group-degraded',
   'drain-held',
   'nodes-cordoned',
@@ -95,6 +99,36 @@ function causeOf(view: PoolView): string {
   return state === 'NotSeenYet' ? 'the node scaler has not processed it yet' : state;
 }
 
+function cureOf({ isStale, problem }: DatabaseView): string {
+  if (isStale)
+    return "If no events arrive there, read the node scaler's log. If you have removed the database's schedule, this ends by itself within a day";
+  if (problem?.startsWith(MISSING_GROUP))
+    return "It is not stopped until you restore that group, or correct the database's groups and deploy";
+  return "Berth tries again every minute. If the cause stays, repair the database in RDS, or its function's permissions";
+}
+
+/** A database has one problem, however many groups use it. */
+function databaseProblems({ cluster, pools = [], databases = [] }: ClusterView<PoolView>): StatusProblem[] {
+  return databases.flatMap((database): StatusProblem[] => {
+    const { troubledSince, logGroup, awake, state } = database;
+    if (troubledSince === undefined) return [];
+    const shown = poolsShowing(database, pools).map(({ object }) => object);
+    const group = shown.find((name) => awake.includes(name)) ?? shown[0];
+    return [
+      {
+        code: 'database-troubled',
+        subject: { kind: 'group', cluster, ...(group === undefined ? {} : { group }) },
+        message: `Cluster ${cluster}: ${databaseText(database).replace(/\.$/, '')}. ${cureOf(database)}.`,
+        next: logGroup
+          ? `aws logs tail ${shellWord(logGroup)} --since 1h`
+          : `berth scaler status --cluster ${shellWord(cluster)}`,
+        severity: awake.length > 0 && state !== 'running' && state !== 'starting' ? 'critical' : 'warning',
+        since: troubledSince as EpochMs,
+      },
+    ];
+  });
+}
+
 export function clusterProblems(view: ClusterView<PoolView>): StatusProblem[] {
   const { cluster, pools, notes = [], lastTick, withoutRecords, problem, leftCordoned = [] } = view;
   const [status, doctor] = ['scaler status', 'doctor'].map((name) => `berth ${name} --cluster ${shellWord(cluster)}`);
@@ -131,6 +165,7 @@ export function clusterProblems(view: ClusterView<PoolView>): StatusProblem[] {
       problems.push(of('machines-protected', message, status, object));
     }
   }
+  problems.push(...databaseProblems(view));
   const cordoned = leftCordoned.flatMap(({ nodes }) => nodes);
   if (cordoned.length === 0) return problems;
   const message = `Nodes of cluster ${cluster} are still cordoned by a node group that no longer exists: ${listed(cordoned, 3)}.`;

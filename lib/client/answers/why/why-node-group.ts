@@ -9,9 +9,10 @@ import { isoTime, localTime } from '../../../time.ts';
 import type { Connection } from '../../connection.ts';
 import { passOver } from '../../passed-over.ts';
 import { systemTime } from '../../system-time.ts';
-import type { GroupSummary } from '../answers.ts';
+import type { GroupSummary, StatusProblem } from '../answers.ts';
 import { readEvents } from '../events/events.ts';
 import { unlessNoHistory } from '../events/events-table.ts';
+import { type DatabaseView, databaseText } from '../groups/databases.ts';
 import { groupNoteText } from '../groups/group-notes.ts';
 import { groupSummaryOf } from '../groups/group-summary.ts';
 import type { PoolView, TimedChange } from '../groups/group-view.ts';
@@ -51,10 +52,11 @@ export function findingsIn(cluster: ClusterView<PoolView>, name: string, now: nu
   const problems = clusterProblems(cluster);
   return (cluster.pools ?? []).flatMap((view) => {
     const summary = groupSummaryOf(cluster, view, undefined);
-    const own = view.object === name ? describeGroup(summary, view) : describeDrain(summary, view, name, now);
     const itsProblems = problems.filter(
       ({ subject }) => subject.kind === 'group' && (subject.group ?? view.object) === view.object,
     );
+    const own =
+      view.object === name ? describeGroup(summary, view, itsProblems) : describeDrain(summary, view, name, now);
     // The answer to the question stays ahead of the problems of its group and cluster.
     const trouble = itsProblems.length > 0;
     const next = [...itsProblems.map((problem) => problem.next), eventsCommand(view.object)];
@@ -65,7 +67,7 @@ export function findingsIn(cluster: ClusterView<PoolView>, name: string, now: nu
 }
 
 /** It leaves out what the problems of the group say. */
-function describeGroup(summary: GroupSummary, view: PoolView): string[] {
+function describeGroup(summary: GroupSummary, view: PoolView, problems: readonly StatusProblem[]): string[] {
   const { group, cluster, provider, state, size, targetSource, drains, lastTick } = summary;
   const nodes =
     size &&
@@ -74,6 +76,8 @@ function describeGroup(summary: GroupSummary, view: PoolView): string[] {
   const { lastChange, nextChange, skipped = [] } = view;
   const isUnseen = lastChange !== undefined && Date.parse(lastChange.at) > (lastTick ?? Number.POSITIVE_INFINITY);
   const untold = drains.filter((drain) => !isToldAsProblem(drain, view));
+  const isTold = (database: DatabaseView): boolean =>
+    problems.some(({ message }) => message.includes(databaseText(database)));
   const notes = view.notes.filter(
     (note) => note.kind !== 'drain' && note.kind !== 'kept-protected' && note !== problemNoteOf(view),
   );
@@ -87,7 +91,7 @@ function describeGroup(summary: GroupSummary, view: PoolView): string[] {
     ...skipped.map(({ schedule, dates }) => `Schedule ${schedule} skips ${listed(dates, SCALER.namesInMessage)}.`),
     ...(nextChange ? [`Next change: ${changeText(nextChange, PRESENT, provider)}.`] : []),
     ...[...groupBy(untold, ({ heldBy }) => heldBy)].map(([heldBy, alike]) => drainsText(alike, heldBy)),
-    ...notes.map(groupNoteText),
+    ...notes.filter((note) => note.kind !== 'database' || !isTold(note.database)).map(groupNoteText),
   ];
 }
 

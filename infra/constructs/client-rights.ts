@@ -179,3 +179,15 @@ export function databaseTopicStatement({
   const topics = `arn:${partition}:sns:${region}:${account}:*${DATABASE_TOPIC_ID}*`;
   return allow('DatabaseTopics', topics, ['sns:GetTopicAttributes']);
 }
+
+/**
+ * The same for Berth's own topic, whose name begins like one of `names`. A reference to the topic would make the grantee's
+ * stack depend on Berth's.
+ */
+export function alarmTopicStatement(
+  { partition, account, region }: AccountPlace & { readonly region: string },
+  ...names: string[]
+): iam.PolicyStatement {
+  const topics = names.map((name) => `arn:${partition}:sns:${region}:${account}:${name}*`);
+  return allow('AlarmTopic', topics, ['sns:GetTopicAttributes']);
+}

@@ -29,6 +29,7 @@ const idsOf = (template: TemplateJson, type: string) => byType(template, type).m
 const dependenciesOf = (resource: object) => (resource as { DependsOn?: string[] }).DependsOn ?? [];
 
 const ofMinimal = /^cloudwatch:(GetMetricData|ListMetrics) /;
+const ofOwnTopic = /^sns:GetTopicAttributes \S*Functions-?Alarms/;
 
 type Statement = { Sid?: string; Action: string | string[]; Resource: string | string[]; Condition?: object };
 
@@ -96,7 +97,7 @@ describe('a control plane in a stack without env', () => {
     ['Viewer', ['viewer']],
     ['Operator', ['operator', 'scaler-operator', 'doctor']],
   ])('grants the %s what the documented policy allows', (role, files) => {
-    const documented = lines(files.map(policyFile)).filter((line) => !ofMinimal.test(line));
+    const documented = lines(files.map(policyFile)).filter((line) => !ofMinimal.test(line) && !ofOwnTopic.test(line));
     expect(rightsOf(template, role)).toEqual(documented);
   });
 
@@ -107,6 +108,21 @@ describe('a control plane in a stack without env', () => {
     minimal.grantOperator(roleIn(own, 'Operator'));
     const granted = ['Viewer', 'Operator'].flatMap((role) => rightsOf(templateOf(own), role));
     expect(granted.filter((line) => ofMinimal.test(line))).toHaveLength(4);
+  });
+
+  test.each([
+    [false, [expect.stringContaining(':*FunctionsAlarms* ')]],
+    [true, []],
+  ])('lets operators count the subscriptions of alarmEmail, unless a topic is given (%s)', (isGiven, expected) => {
+    const own = new Stack(strangersApp(), 'Mine');
+    const given = isGiven ? { alarmTopic: new sns.Topic(own, 'Pager') } : {};
+    const mailing = new BerthControlPlane(own, 'Berth', {
+      jobs: ['plan-applier'],
+      alarmEmail: 'a@example.com',
+      ...given,
+    });
+    mailing.grantOperator(roleIn(own, 'Operator'));
+    expect(rightsOf(templateOf(own), 'Operator').filter((line) => line.startsWith('sns:'))).toEqual(expected);
   });
 
   test('has the variables that a worker needs', () => {

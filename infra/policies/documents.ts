@@ -1,8 +1,15 @@
 import * as iam from 'aws-cdk-lib/aws-iam';
-import { DEFAULT_PREFIX, queuePhysicalName, tablePhysicalName } from '../../lib/store/tables.ts';
+import {
+  ALARM_TOPIC_ID,
+  DEFAULT_PREFIX,
+  ownAppTopicId,
+  queuePhysicalName,
+  tablePhysicalName,
+} from '../../lib/store/tables.ts';
 import {
   agentFileStatement,
   agentStatements,
+  alarmTopicStatement,
   databaseTopicStatement,
   doctorStatements,
   migrationStatements,
@@ -59,6 +66,7 @@ export function policyDocuments(): Readonly<Record<string, object>> {
       ...doctorStatements(PLACE, eventBusPhysicalName(DEFAULT_PREFIX), CLUSTERS),
       agentFileStatement(PLACE),
       databaseTopicStatement(PLACE),
+      alarmTopicStatement(PLACE, `*${ALARM_TOPIC_ID}`, ownAppTopicId(DEFAULT_PREFIX)),
     ]),
     'scaler-cluster-role': ofIdentity([...reading(PLACE, CLUSTERS), ...changing(PLACE, CLUSTERS)]),
     'scaler-cluster-role-trust': ofResource([trust]),

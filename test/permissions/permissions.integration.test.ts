@@ -242,6 +242,9 @@ const FILES: Readonly<Record<string, Holder['needed']>> = {
       keys: { 's3:prefix': '0a1b.mjs' },
     },
     ...onBehalf(['sns:GetTopicAttributes'], 'arn:aws:sns:eu-central-1:111122223333:Data-BerthDatabaseAlarmsAlarms1A-x'),
+    ...['Mine-BerthFunctionsAlarms1A-x', 'BerthFunctions-Alarms1A-x'].flatMap((topic) =>
+      onBehalf(['sns:GetTopicAttributes'], `arn:aws:sns:eu-central-1:111122223333:${topic}`),
+    ),
     ...onBehalf(['lambda:ListEventSourceMappings'], '*'),
     ...onBehalf(['events:DescribeEventBus'], 'arn:aws:events:eu-central-1:111122223333:event-bus/Berth'),
     ...onBehalf(['eks:DescribeAccessEntry'], 'arn:aws:eks:eu-central-1:111122223333:access-entry/game/role/1/r/0'),

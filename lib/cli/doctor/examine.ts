@@ -28,6 +28,7 @@ import {
 import { scalerLogAdvice } from './log-groups.ts';
 import { mappingFindings } from './mappings.ts';
 import { shardFindings } from './shards.ts';
+import { alarmEmailFindings } from './subscriptions.ts';
 import { missingTicksAdvice } from './verdicts.ts';
 
 export interface DoctorOptions extends OverOptions {
@@ -54,7 +55,7 @@ export async function examine(run: CommandRun, options: DoctorOptions): Promise<
   const isExercised = options.exercise && (await exerciseDeployment(run, prefix, options.timeout, add));
   // The checks of clusters need more permissions than the exercise does.
   if (!isExercised || isNamed) {
-    add(await deploymentFindings(env, prefix));
+    add([...(await deploymentFindings(env, prefix)), ...(await alarmEmailFindings(run.connection, prefix))]);
     if (!options.exercise) add(await mappingFindings(run, prefix));
     const ofShards = options.exercise ? [] : await shardFindings(run, prefix);
     if (ofShards.length > 0) add(ofShards);

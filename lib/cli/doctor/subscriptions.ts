@@ -1,8 +1,33 @@
 import type { DatabaseView } from '../../client/answers/groups/databases.ts';
+import { hasCloudWatch, listAlarms } from '../../client/answers/status/alarms.ts';
 import type { Connection } from '../../client/connection.ts';
+import { ALARM_TOPIC_ID, ownAppTopicId } from '../../store/tables.ts';
 import { shellWord } from '../../text.ts';
 import { type Finding, ok, reading, type Verdict, warning } from './finding.ts';
 import { signedGet } from './signed-get.ts';
+
+const check = 'subscription';
+
+/** Checks that somebody gets Berth's alarms, if it has made their topic. CloudFormation makes up its name, so the alarms are asked. */
+export async function alarmEmailFindings(connection: Connection, subject: string): Promise<Finding[]> {
+  if (!hasCloudWatch(connection.env ?? {})) return [];
+  const listed = await reading(() => listAlarms(connection));
+  if ('unread' in listed) {
+    const verdict = warning(
+      `the topic of Berth's monitoring could not be checked (${listed.unread})`,
+      'check the network, and allow cloudwatch:DescribeAlarms, as docs/policies/operator.json does',
+    );
+    return [{ check, subject, ...verdict }];
+  }
+  const { prefix, alarms } = listed.value;
+  const topic = alarms.flatMap(({ AlarmActions = [] }) => AlarmActions).find((arn) => isOwnTopic(prefix, arn));
+  return topic ? [{ check, subject, ...(await verdictOn(connection, "Berth's monitoring", topic)) }] : [];
+}
+
+/** A topic that the user gave may have subscribers of any kind, or lie in another account. */
+function isOwnTopic(prefix: string, arn: string): boolean {
+  return new RegExp(`:sns:.*(${ALARM_TOPIC_ID}|:${ownAppTopicId(prefix)})[0-9A-F]{8}-`).test(arn);
+}
 
 /** Checks that somebody gets the alarm of each database whose stack has its own topic. */
 export async function subscriptionFindings(
@@ -12,23 +37,24 @@ export async function subscriptionFindings(
 ): Promise<Finding[]> {
   const findings: Finding[] = [];
   for (const { name, ownTopic } of databases) {
-    if (ownTopic) findings.push({ check: 'subscription', subject, ...(await verdictOn(connection, name, ownTopic)) });
+    if (ownTopic)
+      findings.push({ check, subject, ...(await verdictOn(connection, `the alarm of database ${name}`, ownTopic)) });
   }
   return findings;
 }
 
-async function verdictOn(connection: Connection, name: string, topic: string): Promise<Verdict> {
+async function verdictOn(connection: Connection, sender: string, topic: string): Promise<Verdict> {
   const confirmed = await reading(() => countConfirmed(connection, topic));
   // A narrow policy may lack the permission, which is no fault of the deployment.
   if ('unread' in confirmed) {
     return warning(
-      `the topic of database ${name} could not be checked (${confirmed.unread})`,
+      `the topic of ${sender} could not be checked (${confirmed.unread})`,
       'check the network, and allow sns:GetTopicAttributes on that topic, as docs/policies/doctor.json does',
     );
   }
-  if (confirmed.value > 0) return ok(`the alarm of database ${name} has a confirmed subscription`);
+  if (confirmed.value > 0) return ok(`${sender} has a confirmed subscription`);
   return warning(
-    `the alarm of database ${name} mails nobody, because its topic has no confirmed subscription`,
+    `${sender} mails nobody, because its topic has no confirmed subscription`,
     `confirm the email from AWS. For a new one, run aws sns subscribe --topic-arn ${shellWord(topic)} --protocol email --notification-endpoint ADDRESS`,
   );
 }

@@ -89,12 +89,31 @@ describe('a stack that already has a copy on each node', () => {
     expect(await nodesOf('app')).toHaveLength(3);
   });
 
-  it('gets no further worker on that volume', async () => {
+  it('gets a rename and further workers, but no further proxy by a scale', async () => {
     const { apply, berth } = await paired();
+    const { app, nginx } = site(THREE, THREE);
     const worker = container('shop', 'worker', { volumes: ['files:/files'] });
-    expect(await apply({ ...site(THREE, THREE), worker })).toMatchObject(WARNED);
-    expect(await berth('service scale s_worker --replicas 2')).toMatchObject(REFUSED);
+    expect(await apply({ app, proxy: nginx, worker }, '--prune --detach')).toMatchObject(WARNED);
+    expect(await berth('service scale s_worker --replicas 2 --detach')).toMatchObject(WARNED);
+    const { status, err } = await berth('service scale s_proxy --replicas 4');
+    expect([status, err]).toEqual([1, expect.stringContaining('merge its 3 copies')]);
   });
+
+  it('gets a hotfix with a fresh volume after a scale-down', async () => {
+    const { apply, berth } = await paired({ files: { name: 'files-1' } });
+    for (const name of ['s_app', 's_nginx']) await berth(`service scale ${name} --replicas 2 --detach`);
+    expect(await apply(site(THREE, THREE), '--detach', { files: { name: 'files-2' } })).toMatchObject(WARNED);
+  });
+});
+
+it('a stack whose second proxy has never run starts again after its removal', async () => {
+  const { apply, berth, nodesOf } = await containerPool(bed, 1);
+  await apply(site({ replicas: 2, placement: { max_replicas_per_node: 1 } }, { replicas: 2 }), '--detach');
+  await bed.pass(5);
+  await berth('stack remove s');
+  expect(await apply(site({}, { replicas: 2 }), '--detach')).toMatchObject(WARNED);
+  await bed.pass(5);
+  expect([await nodesOf('app'), await nodesOf('nginx')]).toEqual([['n1'], ['n1']]);
 });
 
 it('running proxies get a release that adds a shared volume but no replica, with a warning', async () => {

@@ -29,12 +29,13 @@ it('the refusal starts nothing, and names the safe cure, every volume that would
   expect(err).toMatch(/give s_nginx `replicas: 1`.*its own s_files, s_uploads,.*#proxies-that-share-a-volume/s);
 });
 
-describe.each([false, true])('after a refusal of a stack that has run: %s,', (hasRun) => {
+describe.each([false, true])('after the refusal of a scale (%s) or else of a new stack,', (hasRun) => {
   async function refused() {
     const pool = await containerPool(bed, 5);
     if (hasRun) await pool.apply(site({}, {}));
     const [home] = await pool.nodesOf('app');
-    expect(await pool.apply(site(THREE, THREE))).toMatchObject(REFUSED);
+    const tried = hasRun ? pool.berth('service scale s_nginx --replicas 3') : pool.apply(site(THREE, THREE));
+    expect(await tried).toMatchObject(REFUSED);
     return { ...pool, home };
   }
 
@@ -101,7 +102,7 @@ describe('a stack that already has a copy on each node', () => {
 
   it('gets a hotfix with a fresh volume after a scale-down', async () => {
     const { apply, berth } = await paired({ files: { name: 'files-1' } });
-    for (const name of ['s_app', 's_nginx']) await berth(`service scale ${name} --replicas 2 --detach`);
+    for (const name of ['s_app', 's_nginx']) await berth(`service scale ${name} --replicas 1 --detach`);
     expect(await apply(site(THREE, THREE), '--detach', { files: { name: 'files-2' } })).toMatchObject(WARNED);
   });
 });
@@ -114,6 +115,15 @@ it('a stack whose second proxy has never run starts again after its removal', as
   expect(await apply(site({}, { replicas: 2 }), '--detach')).toMatchObject(WARNED);
   await bed.pass(5);
   expect([await nodesOf('app'), await nodesOf('nginx')]).toEqual([['n1'], ['n1']]);
+});
+
+it('a running stack whose file gains proxies gets a warning, and its uploads stay whole', async () => {
+  const { apply, nodesOf } = await containerPool(bed, 3);
+  await apply(site({}, {}));
+  const [home] = await nodesOf('app');
+  expect(await apply(site(THREE, THREE), '--detach')).toMatchObject(WARNED);
+  await bed.pass(10);
+  expect(await nodesOf('app')).toEqual([home, home, home]);
 });
 
 it('running proxies get a release that adds a shared volume but no replica, with a warning', async () => {

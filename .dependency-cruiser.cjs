@@ -60,7 +60,7 @@ module.exports = {
     only(
       'infra',
       [
-        '^lib/(schema|nulls|text|time|store/(tables|chunks)|aws/requests|node-scaler/(clusters/cluster-settings|state/shared-group))\\.ts$',
+        '^lib/(schema|nulls|text|time|store/(tables|chunks)|aws/(place|requests)|node-scaler/(clusters/cluster-settings|state/shared-group))\\.ts$',
         '^lib/(ids|cron/croner|model/(agent-group|chosen-ports|definition|targets)|store/agent-group-items|node-scaler/gameservernode/(spec|spec-warnings|asked-sizes|window-fields|generated-names|shared-spec))\\.ts$',
         '^lib/(settings|input|installation)/',
       ],
@@ -133,7 +133,8 @@ module.exports = {
       comment: 'The agent reaches Berth as a user does, so it needs no right that docs/policies/agent.json lacks.',
       severity: 'error',
       from: { path: '^lib/agent/', pathNot: TEST },
-      to: { path: '^lib/(store|aws|client)/', pathNot: '^lib/client/index\\.ts$' },
+      // The choice of a region and credentials makes no request.
+      to: { path: '^lib/(store|aws|client)/', pathNot: '^lib/(client/index|aws/place)\\.ts$' },
     },
     {
       name: 'console-uses-the-client',

@@ -1,5 +1,5 @@
 import type { CloudWatchLogsClient } from '@aws-sdk/client-cloudwatch-logs';
-import { placeOf } from '../aws-place.ts';
+import { placeOf } from '../aws/place.ts';
 import { streamNameOf } from '../model/log-lines.ts';
 import { slotNameOf } from '../model/task.ts';
 import { waitAtMost } from './bell.ts';

@@ -1,4 +1,4 @@
-import { placeOf } from '../aws-place.ts';
+import { placeOf } from '../aws/place.ts';
 import { chunksOf } from '../chunks.ts';
 import type { Launch } from './drivers/driver.ts';
 import { createRoleFiles, type RoleCredentials, readCredentials, writeCredentials } from './drivers/role-files.ts';

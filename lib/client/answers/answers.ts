@@ -180,7 +180,7 @@ export interface GroupSummary {
   readonly drains: readonly { readonly node: string; readonly since?: EpochMs; readonly heldBy: string }[];
   /** What else `berth scaler status` says of it, one line each. */
   readonly notes: readonly string[];
-  /** Those of `notes` whose database is a problem. Left out if there are none. */
+  /** The lines of `notes` that describe a database in trouble. Left out if there are none. */
   readonly troubledDatabases?: readonly string[];
   /** Its target now, and each change of it in the days that were asked for. Empty unless a tick has accepted the group. */
   readonly ahead: readonly {

@@ -17,12 +17,13 @@ export const container = (image: string, command: string, more: Services[string]
 export async function containerPool(bed: RunningBerth, nodes: number) {
   const pool = `containers${++pools}`;
   const { journal } = await bed.addPool({ pool }, 0);
-  for (let node = 1; node <= nodes; node++)
-    await bed.berth.registerNode({ pool, nodeId: `n${node}`, capacity: { cpu: 8_000, memory: 8_000 }, labels: LABELS });
+  const addNode = (nodeId: string) =>
+    bed.berth.registerNode({ pool, nodeId, capacity: { cpu: 8_000, memory: 8_000 }, labels: LABELS });
+  for (let node = 1; node <= nodes; node++) await addNode(`n${node}`);
   await bed.settle();
   const berth = (line: string, input = '') => bed.command(`${line} --pool ${pool}`, { input });
   return {
-    ...{ pool, journal, berth },
+    ...{ pool, journal, berth, addNode },
     /** The named volumes need no declaration. */
     apply(services: Services, options = '', declared: object = {}) {
       const sources = Object.values(services).flatMap(({ volumes = [] }) => volumes.map((one) => one.split(':')[0]));

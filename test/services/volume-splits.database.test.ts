@@ -29,13 +29,18 @@ it('the refusal starts nothing, and names the safe cure, every volume that would
   expect(err).toMatch(/give s_nginx `replicas: 1`.*its own s_files, s_uploads,.*#proxies-that-share-a-volume/s);
 });
 
-describe.each([false, true])('after the refusal of a scale (%s) or else of a new stack,', (hasRun) => {
+describe.each(['a new stack', 'a scale', 'a file that only scales'])('after the refusal of %s,', (what) => {
+  const hasRun = what !== 'a new stack';
+
   async function refused() {
     const pool = await containerPool(bed, 5);
     if (hasRun) await pool.apply(site({}, {}));
     const [home] = await pool.nodesOf('app');
-    const tried = hasRun ? pool.berth('service scale s_nginx --replicas 3') : pool.apply(site(THREE, THREE));
+    const before = [...pool.journal];
+    const tried =
+      what === 'a scale' ? pool.berth('service scale s_nginx --replicas 3') : pool.apply(site(THREE, THREE));
     expect(await tried).toMatchObject(REFUSED);
+    expect(pool.journal).toEqual(before);
     return { ...pool, home };
   }
 
@@ -63,14 +68,48 @@ describe.each([false, true])('after the refusal of a scale (%s) or else of a new
 });
 
 describe('a stack that already has a copy on each node', () => {
-  async function paired(declared: object = {}) {
+  async function paired(declared: object = {}, options = '') {
     const pool = await containerPool(bed, 3);
     await pool.apply(site({ ...THREE, placement: { max_replicas_per_node: 1 } }, THREE), '', declared);
     const before = [...pool.journal];
-    expect(await pool.apply(site(THREE, THREE), '', declared)).toMatchObject(WARNED);
+    expect(await pool.apply(site(THREE, THREE), options, declared)).toMatchObject(WARNED);
     expect([await pool.nodesOf('app'), pool.journal]).toEqual([ALL_NODES, before]);
     return pool;
   }
+
+  it.each(['', '--detach'])('moves a further pair together when its node is lost (%s)', async (options) => {
+    const { addNode, berth, nodesOf, pool } = await paired({}, options);
+    const { tasks } = await bed.berth.tasksByService(pool, 's_app');
+    const lost = tasks.find(({ slot }) => slot === 3)?.nodeId;
+    await addNode('n4');
+    for (const line of [`node mark ${lost} down`, `volume forget s_files --node ${lost}`]) await berth(line);
+    await bed.pass(45);
+    const left = [...ALL_NODES, 'n4'].filter((node) => node !== lost);
+    expect([await nodesOf('nginx'), await nodesOf('app')]).toEqual([left, left]);
+  });
+
+  it('gets a further pair from its file, with a warning that names only the proxy', async () => {
+    const { addNode, apply, nodesOf } = await paired();
+    await addNode('n4');
+    const { status, err } = await apply(site({ replicas: 4 }, { replicas: 4 }));
+    expect([status, err]).toEqual([0, expect.stringContaining('give s_nginx `replicas: 1`')]);
+    expect(await nodesOf('app')).toEqual([...ALL_NODES, 'n4']);
+  });
+
+  it('is told that a backup runs beside only one of the copies', async () => {
+    const { apply } = await paired();
+    const stack = { ...site(THREE, THREE), backup: BACKUP };
+    await apply(stack);
+    expect((await apply(stack, '--dry-run')).err).toContain('already run on several');
+  });
+
+  it('makes no further copy once it has one proxy', async () => {
+    const { addNode, apply, nodesOf } = await paired();
+    await addNode('n4');
+    expect(await apply(site({ replicas: 4 }, { replicas: 1 }))).toMatchObject({ status: 0 });
+    const nodes = await nodesOf('app');
+    expect([nodes.length, [...new Set(nodes)]]).toEqual([4, ALL_NODES]);
+  });
 
   it('gets a release that gives the volume a fresh name', async () => {
     const { apply, nodesOf, journal } = await paired({ files: { name: 'files-1' } });
@@ -117,13 +156,26 @@ it('a stack whose second proxy has never run starts again after its removal', as
   expect([await nodesOf('app'), await nodesOf('nginx')]).toEqual([['n1'], ['n1']]);
 });
 
-it('a running stack whose file gains proxies gets a warning, and its uploads stay whole', async () => {
-  const { apply, nodesOf } = await containerPool(bed, 3);
-  await apply(site({}, {}));
-  const [home] = await nodesOf('app');
-  expect(await apply(site(THREE, THREE), '--detach')).toMatchObject(WARNED);
-  await bed.pass(10);
-  expect(await nodesOf('app')).toEqual([home, home, home]);
+it.each([{}, { placement: { max_replicas_per_node: 1 } }])(
+  'an only replica with %j gets a release that adds proxies with a warning, and its uploads stay whole',
+  async (deploy) => {
+    const { apply, nodesOf } = await containerPool(bed, 3);
+    await apply(site(deploy, {}));
+    const [home] = await nodesOf('app');
+    expect(await apply(site(THREE, THREE, { release: 2 }), '--detach')).toMatchObject(WARNED);
+    await bed.pass(20);
+    expect(await nodesOf('app')).toEqual([home, home, home]);
+  },
+);
+
+it.each([
+  ['a new service', { backup: BACKUP }, {}, ''],
+  ['a removal', {}, { backup: BACKUP }, '--prune'],
+  ['another restart condition', { app: { ...site({}, {}).app, restart: 'on-failure' } }, {}, ''],
+])('a file that adds proxies is not refused if that would hold back %s', async (_, added, removed, options) => {
+  const { apply } = await containerPool(bed, 3);
+  await apply({ ...site({}, {}), ...removed });
+  expect(await apply({ ...site({}, THREE), ...added }, `${options} --dry-run`.trim())).toMatchObject(WARNED);
 });
 
 it('running proxies get a release that adds a shared volume but no replica, with a warning', async () => {

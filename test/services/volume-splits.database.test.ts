@@ -103,10 +103,28 @@ describe('a stack that already has a copy on each node', () => {
     expect((await apply(stack, '--dry-run')).err).toContain('already run on several');
   });
 
-  it('makes no further copy once it has one proxy', async () => {
+  it('keeps a backend beside each proxy when the application is renamed', async () => {
+    const { apply, nodesOf } = await paired();
+    const { app, nginx } = site(THREE, THREE);
+    expect(await apply({ web: app, nginx }, '--prune')).toMatchObject(WARNED);
+    expect(await nodesOf('web')).toEqual(ALL_NODES);
+  });
+
+  it.each([
+    ['has one proxy', site({ replicas: 4 }, { replicas: 1 })],
+    ['has other data', site({ replicas: 4 }, THREE, { more: ['uploads:/uploads'] })],
+    [
+      'calls a server',
+      {
+        ...site({}, THREE),
+        app: { ...site({ replicas: 4 }, {}).app, environment: { CACHE_URL: 'redis://cache:6379' } },
+        cache: container('redis', 'redis'),
+      },
+    ],
+  ])('makes no further copy once it %s', async (_, stack) => {
     const { addNode, apply, nodesOf } = await paired();
     await addNode('n4');
-    expect(await apply(site({ replicas: 4 }, { replicas: 1 }))).toMatchObject({ status: 0 });
+    await apply(stack);
     const nodes = await nodesOf('app');
     expect([nodes.length, [...new Set(nodes)]]).toEqual([4, ALL_NODES]);
   });
@@ -144,6 +162,16 @@ describe('a stack that already has a copy on each node', () => {
     for (const name of ['s_app', 's_nginx']) await berth(`service scale ${name} --replicas 1 --detach`);
     expect(await apply(site(THREE, THREE), '--detach', { files: { name: 'files-2' } })).toMatchObject(WARNED);
   });
+});
+
+it('the copies of the proxies alone do not spread an application whose uploads are whole', async () => {
+  const { apply, nodesOf } = await containerPool(bed, 3);
+  const { app, nginx } = site({}, THREE);
+  await apply({ nginx });
+  await apply({ app, nginx });
+  const [home] = await nodesOf('app');
+  expect(await apply(site(THREE, THREE))).toMatchObject(WARNED);
+  expect(await nodesOf('app')).toEqual([home, home, home]);
 });
 
 it('a stack whose second proxy has never run starts again after its removal', async () => {

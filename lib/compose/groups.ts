@@ -30,7 +30,10 @@ export function groupServices(
   const all = named.map(({ service }) => service);
   if (together) for (const one of named) refuseSpareNode(one);
   const calls = together === undefined ? locals.filter(isLikelyCall) : [];
-  const services = withColocations(all, { calls, together: together ? all : [] });
+  const callers = new Set(calls.filter(({ server }) => server.replicas <= 1).map(({ client }) => client.serviceId));
+  const services = withColocations(all, { calls, together: together ? all : [] }).map((one) =>
+    one.colocation && callers.has(one.serviceId) ? { ...one, callsGroup: true } : one,
+  );
   const members = services.filter(({ colocation }) => colocation);
   const groups = [...groupBy(members, ({ colocation }) => groupKeyOf(colocation)).values()].map((group) => {
     const names = group.map(({ serviceId }) => serviceId).sort();

@@ -96,6 +96,24 @@ describe('a stack that already has a copy on each node', () => {
     expect(await nodesOf('app')).toEqual([...ALL_NODES, 'n4']);
   });
 
+  it('gets a further pair although a worker calls a server', async () => {
+    const { addNode, apply, nodesOf } = await paired();
+    await addNode('n4');
+    const worker = container('shop', 'worker', {
+      volumes: ['files:/files'],
+      environment: { URL: 'redis://cache:6379' },
+    });
+    await apply({ ...site({ replicas: 4 }, { replicas: 4 }), worker, cache: container('redis', 'redis') });
+    expect(await nodesOf('app')).toEqual([...ALL_NODES, 'n4']);
+  });
+
+  it('is told to delete only the copy that it has forgotten', async () => {
+    const { berth } = await paired();
+    await berth('stack remove s');
+    await bed.pass(5);
+    expect((await berth('volume forget s_files --node n2')).out).toContain('run only on n2: docker volume rm s_files');
+  });
+
   it('is told that a backup runs beside only one of the copies', async () => {
     const { apply } = await paired();
     const stack = { ...site(THREE, THREE), backup: BACKUP };
@@ -167,8 +185,8 @@ describe('a stack that already has a copy on each node', () => {
 it('the copies of the proxies alone do not spread an application whose uploads are whole', async () => {
   const { apply, nodesOf } = await containerPool(bed, 3);
   const { app, nginx } = site({}, THREE);
-  await apply({ nginx });
-  await apply({ app, nginx });
+  await apply({ earlier: nginx });
+  await apply({ app, nginx }, '--prune');
   const [home] = await nodesOf('app');
   expect(await apply(site(THREE, THREE))).toMatchObject(WARNED);
   expect(await nodesOf('app')).toEqual([home, home, home]);

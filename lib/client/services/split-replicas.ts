@@ -15,38 +15,32 @@ export async function withSpreadKept(connection: Connection, pool: PoolName, ser
   return held.filter((one) => isSplit(one, services, mounts)).reduce(withSpreading, services);
 }
 
-/** False if a service has other data, or if its group has a member that it may call, because its replicas stay with those. */
+/** False if a service has other data or calls a server, because its replicas stay with those. */
 function isHeldOnlyByVolumesApart(service: Service, services: readonly Service[]): boolean {
-  if (service.replicas < 2 || !service.colocation || service.colocation.spreads) return false;
-  const group = groupOf(service, services);
-  const apart = group.filter(({ replicas, colocation }) => replicas > 1 && colocation?.spreads).flatMap(volumesOf);
-  const isApart = (name: string): boolean => apart.includes(name);
-  return volumesOf(service).every(isApart) && group.every((member) => volumesOf(member).some(isApart));
+  const { colocation, callsGroup, replicas } = service;
+  if (!colocation || colocation.spreads || callsGroup) return false;
+  const apart = services.filter((one) => one.colocation?.spreads && one.replicas > 1 && one.replicas <= replicas);
+  const names = volumesOf(service);
+  return names.length > 0 && apart.some((one) => names.every((name) => volumesOf(one).includes(name)));
 }
 
-/** A release may rename the volume or the service. The copies of the file's other services may be empty ones of a proxy. */
+/** A release may rename a volume. It may also rename the service, whose copies are then those of one that has left the file. */
 function isSplit(service: Service, services: readonly Service[], { live, volumes }: Mounts<Service>): boolean {
-  const names = [service, ...live.filter(({ serviceId }) => serviceId === service.serviceId)].flatMap(volumesOf);
-  const others = new Set(services.filter((one) => one !== service).map(({ serviceId }) => serviceId));
-  return volumes.some(
-    (volume) =>
-      names.includes(volume.name) &&
-      nodesWithCopy({ ...volume, uses: volume.uses.filter(({ serviceId }) => !others.has(serviceId)) }).length > 1,
-  );
-}
-
-function groupOf({ serviceId }: Service, services: readonly Service[]): Service[] {
-  return services.filter(({ colocation }) => colocation?.services.includes(serviceId));
+  const before = live.filter(({ serviceId }) => serviceId === service.serviceId);
+  const names = [service, ...before].flatMap(volumesOf);
+  return volumes.some((volume) => {
+    const own = volume.uses.filter(({ serviceId }) => serviceId === service.serviceId);
+    const left = volume.uses.filter((use) => !services.some(({ serviceId }) => serviceId === use.serviceId));
+    return names.includes(volume.name) && nodesWithCopy({ ...volume, uses: own.length > 0 ? own : left }).length > 1;
+  });
 }
 
 /** The whole group changes, because it then needs room for only one of those replicas. */
-function withSpreading(services: Service[], service: Service): Service[] {
+function withSpreading(services: Service[], { serviceId }: Service): Service[] {
   const marked = services.map((one) =>
-    one.serviceId === service.serviceId && one.colocation
-      ? { ...one, colocation: { ...one.colocation, spreads: true } }
-      : one,
+    one.serviceId === serviceId && one.colocation ? { ...one, colocation: { ...one.colocation, spreads: true } } : one,
   );
-  const colocations = remainingColocations(groupOf(service, marked));
+  const colocations = remainingColocations(marked.filter((one) => one.colocation?.services.includes(serviceId)));
   return marked.map((one) => {
     const colocation = colocations.get(one);
     return colocation ? { ...one, colocation } : one;

@@ -121,10 +121,10 @@ describe('a stack that already has a copy on each node', () => {
     expect((await apply(stack, '--dry-run')).err).toContain('already run on several');
   });
 
-  it('keeps a backend beside each proxy when the application is renamed', async () => {
+  it.each(['renamed', 'added'])('gives each proxy a replica of a service that is %s', async (how) => {
     const { apply, nodesOf } = await paired();
     const { app, nginx } = site(THREE, THREE);
-    expect(await apply({ web: app, nginx }, '--prune')).toMatchObject(WARNED);
+    expect(await apply({ ...(how === 'added' && { app }), web: app, nginx }, '--prune')).toMatchObject(WARNED);
     expect(await nodesOf('web')).toEqual(ALL_NODES);
   });
 

@@ -12,7 +12,8 @@ import type { ScheduledService as Service } from './spec.ts';
 export async function withSpreadKept(connection: Connection, pool: PoolName, services: Service[]): Promise<Service[]> {
   const held = services.filter((one) => isHeldOnlyByVolumesApart(one, services));
   const mounts = await readMounts(connection, pool, held);
-  return held.filter((one) => isSplit(one, services, mounts)).reduce(withSpreading, services);
+  const others = services.filter((one) => !held.includes(one));
+  return held.filter((one) => isSplit(one, others, mounts)).reduce(withSpreading, services);
 }
 
 /** False if a service has other data or calls a server, because its replicas stay with those. */
@@ -24,14 +25,14 @@ function isHeldOnlyByVolumesApart(service: Service, services: readonly Service[]
   return names.length > 0 && apart.some((one) => names.every((name) => volumesOf(one).includes(name)));
 }
 
-/** A release may rename a volume. It may also rename the service, whose copies are then those of one that has left the file. */
-function isSplit(service: Service, services: readonly Service[], { live, volumes }: Mounts<Service>): boolean {
+/** A release may rename a volume. A new or renamed service goes by all copies but those of `others`, such as the proxies. */
+function isSplit(service: Service, others: readonly Service[], { live, volumes }: Mounts<Service>): boolean {
   const before = live.filter(({ serviceId }) => serviceId === service.serviceId);
   const names = [service, ...before].flatMap(volumesOf);
   return volumes.some((volume) => {
     const own = volume.uses.filter(({ serviceId }) => serviceId === service.serviceId);
-    const left = volume.uses.filter((use) => !services.some(({ serviceId }) => serviceId === use.serviceId));
-    return names.includes(volume.name) && nodesWithCopy({ ...volume, uses: own.length > 0 ? own : left }).length > 1;
+    const rest = volume.uses.filter((use) => !others.some(({ serviceId }) => serviceId === use.serviceId));
+    return names.includes(volume.name) && nodesWithCopy({ ...volume, uses: own.length > 0 ? own : rest }).length > 1;
   });
 }
 

@@ -96,6 +96,17 @@ describe('a stack that already has a copy on each node', () => {
     expect(await nodesOf('app')).toEqual([...ALL_NODES, 'n4']);
   });
 
+  it('keeps another volume whole, which a second application shares with the proxies', async () => {
+    const { apply, nodesOf } = await paired();
+    const { app, nginx } = site(THREE, THREE);
+    const media = container('shop', 'media', { deploy: THREE, volumes: ['media:/media'] });
+    const proxy = { ...nginx, volumes: ['files:/files:ro', 'media:/media:ro'] };
+    expect(await apply({ app, media, nginx: proxy }, '--detach')).toMatchObject(WARNED);
+    await bed.pass(20);
+    const nodes = await nodesOf('media');
+    expect([nodes.length, new Set(nodes).size]).toEqual([3, 1]);
+  });
+
   it('gets a further pair although a worker calls a server', async () => {
     const { addNode, apply, nodesOf } = await paired();
     await addNode('n4');
@@ -121,10 +132,15 @@ describe('a stack that already has a copy on each node', () => {
     expect((await apply(stack, '--dry-run')).err).toContain('already run on several');
   });
 
-  it.each(['renamed', 'added'])('gives each proxy a replica of a service that is %s', async (how) => {
-    const { apply, nodesOf } = await paired();
+  it.each([
+    ['added', 'files-1'],
+    ['renamed', 'files-1'],
+    ['renamed', 'files-2'],
+  ])('gives each proxy a replica of a service that is %s, if files-1 is then called %s', async (how, name) => {
+    const { apply, nodesOf } = await paired({ files: { name: 'files-1' } });
     const { app, nginx } = site(THREE, THREE);
-    expect(await apply({ ...(how === 'added' && { app }), web: app, nginx }, '--prune')).toMatchObject(WARNED);
+    const stack = { ...(how === 'added' && { app }), web: app, nginx };
+    expect(await apply(stack, '--prune', { files: { name } })).toMatchObject(WARNED);
     expect(await nodesOf('web')).toEqual(ALL_NODES);
   });
 

@@ -2,7 +2,7 @@ import type { PoolName } from '../../ids.ts';
 import { nodesWithCopy } from '../../model/volume-copies.ts';
 import type { Connection } from '../connection.ts';
 import { type Mounts, readMounts } from '../volumes/mounts.ts';
-import { remainingColocations, volumesOf } from './colocation.ts';
+import { asksForSeveralNodes, remainingColocations, volumesOf } from './colocation.ts';
 import type { ScheduledService as Service } from './spec.ts';
 
 /**
@@ -12,8 +12,7 @@ import type { ScheduledService as Service } from './spec.ts';
 export async function withSpreadKept(connection: Connection, pool: PoolName, services: Service[]): Promise<Service[]> {
   const held = services.filter((one) => isHeldOnlyByVolumesApart(one, services));
   const mounts = await readMounts(connection, pool, held);
-  const others = services.filter((one) => !held.includes(one));
-  return held.filter((one) => isSplit(one, others, mounts)).reduce(withSpreading, services);
+  return held.filter((one) => isSplit(one, services, mounts)).reduce(withSpreading, services);
 }
 
 /** False if a service has other data or calls a server, because its replicas stay with those. */
@@ -25,15 +24,21 @@ function isHeldOnlyByVolumesApart(service: Service, services: readonly Service[]
   return names.length > 0 && apart.some((one) => names.every((name) => volumesOf(one).includes(name)));
 }
 
-/** A release may rename a volume. A new or renamed service goes by all copies but those of `others`, such as the proxies. */
-function isSplit(service: Service, others: readonly Service[], { live, volumes }: Mounts<Service>): boolean {
-  const before = live.filter(({ serviceId }) => serviceId === service.serviceId);
-  const names = [service, ...before].flatMap(volumesOf);
-  return volumes.some((volume) => {
-    const own = volume.uses.filter(({ serviceId }) => serviceId === service.serviceId);
-    const rest = volume.uses.filter((use) => !others.some(({ serviceId }) => serviceId === use.serviceId));
-    return names.includes(volume.name) && nodesWithCopy({ ...volume, uses: own.length > 0 ? own : rest }).length > 1;
-  });
+/** True if a member of its group has several copies of its volume. Those of a proxy may be empty, and do not count. */
+function isSplit(service: Service, services: readonly Service[], { live, volumes }: Mounts<Service>): boolean {
+  // The release may give a member or a volume a new name, so the group as it runs counts too.
+  const members = [...services, ...live].filter(
+    (one) =>
+      !asksForSeveralNodes(one) && service.colocation?.services.some((id) => one.colocation?.services.includes(id)),
+  );
+  const inFile = services.flatMap(volumesOf);
+  const isCandidate = (name: string): boolean => volumesOf(service).includes(name) || !inFile.includes(name);
+  return members.some((member) =>
+    volumes
+      .filter(({ name }) => isCandidate(name) && volumesOf(member).includes(name))
+      .map((volume) => ({ ...volume, uses: volume.uses.filter(({ serviceId }) => serviceId === member.serviceId) }))
+      .some((volume) => nodesWithCopy(volume).length > 1),
+  );
 }
 
 /** The whole group changes, because it then needs room for only one of those replicas. */

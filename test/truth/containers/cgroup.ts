@@ -1,14 +1,15 @@
 import { randomUUID } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, rmdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { vi } from 'vitest';
 
 const ROOT = '/sys/fs/cgroup';
 
 /** A control group whose processes share a limit on their memory, as those of a small machine do. */
 export interface Cgroup {
   readonly path: string;
-  /** Its processes must have ended. */
-  remove(): void;
+  /** Waits for its processes to end, which can take a moment after their daemon has stopped. */
+  remove(): Promise<void>;
 }
 
 /** Makes a control group with `memoryMiB` and no swap, in either version of cgroups. Needs root. */
@@ -24,8 +25,8 @@ export function limitedCgroup(memoryMiB: number): Cgroup {
   const hierarchies = isV2 ? [''] : readdirSync(ROOT);
   return {
     path: `/${name}`,
-    remove() {
-      for (const hierarchy of hierarchies) removeGroup(join(ROOT, hierarchy, name));
+    async remove() {
+      for (const hierarchy of hierarchies) await vi.waitFor(() => removeGroup(join(ROOT, hierarchy, name)), 8_000);
     },
   };
 }

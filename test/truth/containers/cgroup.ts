@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, rmdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { vi } from 'vitest';
+import { expect } from 'vitest';
 
 const ROOT = '/sys/fs/cgroup';
 
@@ -26,7 +26,8 @@ export function limitedCgroup(memoryMiB: number): Cgroup {
   return {
     path: `/${name}`,
     async remove() {
-      for (const hierarchy of hierarchies) await vi.waitFor(() => removeGroup(join(ROOT, hierarchy, name)), 8_000);
+      for (const hierarchy of hierarchies)
+        await expect.poll(() => removeGroup(join(ROOT, hierarchy, name))).toBeUndefined();
     },
   };
 }

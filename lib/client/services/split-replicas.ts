@@ -15,7 +15,10 @@ export async function withSpreadKept(connection: Connection, pool: PoolName, ser
   return held.filter((one) => isSplit(one, services, mounts)).reduce(withSpreading, services);
 }
 
-/** False if a service has other data or calls a server, because its replicas stay with those. */
+/**
+ * True if all that keeps the replicas together is volumes that they share with a service that spreads, such as a proxy.
+ * Replicas that have other volumes or call a server stay with those.
+ */
 function isHeldOnlyByVolumesApart(service: Service, services: readonly Service[]): boolean {
   const { colocation, callsGroup, replicas } = service;
   if (!colocation || colocation.spreads || callsGroup) return false;
@@ -24,9 +27,12 @@ function isHeldOnlyByVolumesApart(service: Service, services: readonly Service[]
   return names.length > 0 && apart.some((one) => names.every((name) => volumesOf(one).includes(name)));
 }
 
-/** True if a member of its group has several copies of its volume. Those of a proxy may be empty, and do not count. */
+/**
+ * True if the service, or another in its group, has used the service's volume on more than one node. Services that need
+ * several nodes anyway, such as proxies, do not count, because their further copies may be empty.
+ */
 function isSplit(service: Service, services: readonly Service[], { live, volumes }: Mounts<Service>): boolean {
-  // The release may give a member or a volume a new name, so the group as it runs counts too.
+  // The release may rename a service or a volume, so the running services count too, and so do volumes that leave the file.
   const members = [...services, ...live].filter(
     (one) =>
       !asksForSeveralNodes(one) && service.colocation?.services.some((id) => one.colocation?.services.includes(id)),
@@ -41,7 +47,7 @@ function isSplit(service: Service, services: readonly Service[], { live, volumes
   );
 }
 
-/** The whole group changes, because it then needs room for only one of those replicas. */
+/** Marks a service as spreading, and updates its group, whose node then needs room for only its first replica. */
 function withSpreading(services: Service[], { serviceId }: Service): Service[] {
   const marked = services.map((one) =>
     one.serviceId === serviceId && one.colocation ? { ...one, colocation: { ...one.colocation, spreads: true } } : one,

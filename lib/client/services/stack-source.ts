@@ -70,7 +70,7 @@ function changesRepository({ imageBefore, service: { template } }: Step): boolea
   return !!imageBefore && !!template.image && repositoryOf(imageBefore) !== repositoryOf(template.image);
 }
 
-export function repositoryOf(image: string): string {
+function repositoryOf(image: string): string {
   return image.replace(/(:[^:/@]*)?(@.*)?$/, '').replace(/^((index\.)?docker\.io\/)?(library\/)?/, '');
 }
 

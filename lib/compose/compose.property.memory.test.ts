@@ -175,8 +175,9 @@ describe('a small file that stands for very much', () => {
 
   it('has only its first problems and warnings listed', () => {
     expect(problemsOf(`x-a: &a [${'[],'.repeat(7_000)}]\n${many('{ image: x, cap_drop: *a }')}`)).toHaveLength(201);
-    const unset = Array.from({ length: 9_000 }, (_, at) => `$U${at}`).join('');
-    expect(read(web('env_file: a'), { a: `V=${unset}` }).warnings).toHaveLength(201);
+    const unset = Array.from({ length: 9_000 }, (_, at) => `V=$U${at}`).join('\n');
+    expect(read(web('env_file: a'), { a: unset }).warnings).toHaveLength(201);
+    expect(read(web(''), { '.env': unset }).warnings).toHaveLength(200);
   });
 
   it('is refused before its ranges, tokens or configs are spread out', () => {

@@ -9,30 +9,35 @@ const ESCAPES: Readonly<Record<string, string>> = {
   ...{ a: '\x07', b: '\b', f: '\f', n: '\n', r: '\r', t: '\t', v: '\v' },
   ...{ '"': '"', '\\': '\\', $: '$$' },
 };
+const UNSET = 'a variable is not set, and counts as empty. To keep a dollar sign, put the value in single quotes';
 
 export interface EnvFileOptions {
   /** They take precedence over the file's own in its values, and give a value to a name that stands alone. */
-  readonly variables: Variables;
+  readonly variables: Omit<Variables, 'onUnset'>;
   /** The variables of earlier files. The file's own take precedence over them. */
   readonly earlier?: ReadonlyMap<string, string> | undefined;
   /** True if values are taken as they stand, with quotes and dollar signs. */
   readonly raw?: boolean | undefined;
   /** The message never has the line's text, which may be a password. */
   onProblem(line: number, message: string): void;
+  /** A warning does not name the variable, which may be the rest of a password with a dollar sign. */
+  onWarning?(line: number, message: string): void;
 }
 
 /** The variables of a `.env` file, by the rules of Compose. */
 export function readEnvFile(content: string, options: EnvFileOptions): Map<string, string> {
-  const { variables, earlier, raw, onProblem } = options;
+  const { variables, earlier, raw, onProblem, onWarning } = options;
   const entry = raw ? RAW_ENTRY : ENTRY;
   const text = content.replace(/\r\n?/g, '\n');
   const found = new Map<string, string>();
+  let line = 1;
   const known: Variables = {
-    ...variables,
+    room: variables.room,
+    onUnset: () => onWarning?.(line, UNSET),
     get: (name) => variables.get(name) ?? found.get(name) ?? earlier?.get(name),
   };
   const lineEnd = (from: number): number => (text.indexOf('\n', from) + 1 || text.length + 1) - 1;
-  for (let at = 0, line = 1; at < text.length; line++) {
+  for (let at = 0; at < text.length; line++) {
     let end = lineEnd(at);
     try {
       if (/^\s*(#|$)/.test(text.slice(at, end))) continue;

@@ -177,7 +177,7 @@ export class Field {
     if (typeof this.value === 'object')
       return this.expected('a string (put it in quotes if it has ": " or begins with {)');
     try {
-      const text = interpolated(String(this.value), this.variables());
+      const text = interpolated(String(this.value), this.#variables());
       return text.includes('\0')
         ? this.refuse('contains the character U+0000, which cannot be passed to a program')
         : text;
@@ -187,7 +187,7 @@ export class Field {
     }
   }
 
-  variables(): Variables {
+  #variables(): Variables {
     const adviceFor = (name: string): string =>
       name.startsWith('BERTH_PORT_') ? `: for a shell in the task to fill it in, write $$${name}` : '';
     const onUnset = (name: string): void =>

@@ -58,6 +58,8 @@ jobs:
         run: .github/nest-cgroups.sh
       - name: Install the tools, and test with the fixed seed
         run: .ci/run --strict
+        env:
+          CI_SECONDS: 7200
       - name: Run every part at full size, with a fresh seed
         shell: bash
         run: |

@@ -14,6 +14,7 @@ import {
 import { GetQueueAttributesCommand, ReceiveMessageCommand, SendMessageCommand, SQSClient } from '@aws-sdk/client-sqs';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { type EpochMs, systemClock } from '../lib/time.ts';
+import { fillDiskForOneLine } from '../test/doubles/full-disk.ts';
 import { makeOwnTmp } from '../test/support/own-tmp.ts';
 import { openDataDirectory } from './data-directory.ts';
 import { totalUsage } from './dynamodb/usage.ts';
@@ -297,6 +298,13 @@ test('an engine reports that its database has ended', async () => {
   const engine = await start({ dataDir });
   for (const pid of processesWith(`--db-path ${dataDir}`)) process.kill(pid, 'SIGKILL');
   expect((await engine.failed).message).toContain('the local DynamoDB exited with status');
+});
+
+test('an engine reports that it cannot store a message, and does not acknowledge the retries', async () => {
+  const engine = await start({ dataDir: join(directory, 'data') });
+  fillDiskForOneLine();
+  await expect(send(engine, 'unstored')).rejects.toThrow('ENOSPC');
+  expect((await engine.failed).message).toContain('queues.jsonl cannot be written: ENOSPC');
 });
 
 /** Twelve hours: the longest that SQS offers, so that it does not pass while a slow machine runs the test. */

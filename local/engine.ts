@@ -241,7 +241,7 @@ async function start(options: EngineOptions, cleanup: Cleanup): Promise<Engine> 
     functions,
     eventSources,
     expire: () => streams.expire(clock?.now() ?? systemClock()),
-    failed: dynamodb.failed,
+    failed: Promise.race([dynamodb.failed, sqs.failed]),
     stop: () => cleanup.run(),
   };
 }

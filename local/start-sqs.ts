@@ -27,6 +27,8 @@ export interface Sqs {
   readonly queues: readonly CreatedQueue[];
   /** Answers the waiting receives of a queue with no messages. Has no effect if the engine did not start the SQS. */
   readonly endWaits: (queueName: string) => void;
+  /** Settles with the reason if the engine's own queues cannot be stored. */
+  readonly failed: Promise<Error>;
 }
 
 /** A function that starts SQS at its first call, and answers the same one from then on. */
@@ -41,10 +43,14 @@ export function sqsOnDemand(resources: Resources, options: SqsOptions, cleanup: 
 /** Starts SQS, or uses the one at `endpoint`, and creates the queues of the template. Defines their URLs. */
 async function startSqs(resources: Resources, options: SqsOptions, cleanup: Cleanup): Promise<Sqs> {
   const declared = declaredQueues(resources);
-  const { url, endWaits } =
+  const { url, endWaits, failed } =
     options.endpoint === undefined
       ? await startOwn(resources, options, cleanup)
-      : { url: checkEndpoint('AWS_ENDPOINT_URL_SQS', options.endpoint), endWaits: () => undefined };
+      : {
+          url: checkEndpoint('AWS_ENDPOINT_URL_SQS', options.endpoint),
+          endWaits: () => undefined,
+          failed: new Promise<Error>(() => undefined),
+        };
   const client = new SQSClient({
     endpoint: url,
     region: resources.place.region,
@@ -57,7 +63,7 @@ async function startSqs(resources: Resources, options: SqsOptions, cleanup: Clea
   for (const { declared: resource, name } of declared) {
     resources.define(resource, { ref: queues.find((queue) => queue.name === name)?.url, attributes: {} });
   }
-  return { url, client, queues, endWaits };
+  return { url, client, queues, endWaits, failed };
 }
 
 async function startOwn(
@@ -70,5 +76,5 @@ async function startOwn(
   cleanup.add(() => queues.close());
   const server = await startSqsServer(queues, access, preferredPort);
   cleanup.add(() => server.close());
-  return { url: server.url, endWaits: (name: string) => queues.endWaits(name) };
+  return { url: server.url, endWaits: (name: string) => queues.endWaits(name), failed: queues.failed };
 }

@@ -45,10 +45,18 @@ export class Journal {
     renameSync(fresh, this.#file);
   }
 
+  /** @throws Error if the line cannot be written. A part of it may be in the file then, so no other line may follow */
   append(entries: readonly JournalEntry[]): void {
     if (this.#descriptor === undefined) throw new Error(`the journal ${this.#file} is not open`);
     const line = Buffer.from(`${JSON.stringify(entries)}\n`);
-    for (let written = 0; written < line.length; ) written += writeSync(this.#descriptor, line, written);
+    try {
+      for (let written = 0; written < line.length; ) written += writeSync(this.#descriptor, line, written);
+    } catch (cause) {
+      throw new Error(
+        `${this.#file} cannot be written: ${(cause as Error).message}. Make room on its disk, and start again`,
+        { cause },
+      );
+    }
   }
 
   close(): void {

@@ -2,6 +2,7 @@ import { appendFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { fillDiskForOneLine } from '../../test/doubles/full-disk.ts';
 import type { EpochMs } from '../clock.ts';
 import { Queues } from './queues.ts';
 
@@ -105,6 +106,43 @@ describe('a journal', () => {
     expect(await bodies(after, 'q.fifo')).toEqual(['a1']);
     send(after, 'a2');
     expect((await start()).counts('q.fifo')).toEqual({ visible: 1, inFlight: 1, delayed: 0 });
+  });
+
+  test.each<[string, (queues: Queues, handle: string) => unknown]>([
+    ['a send', (queues) => send(queues, 'c1')],
+    ['a receive', (queues) => queues.receive('q.fifo', { max: 1 })],
+    ['a delete', (queues, handle) => queues.delete('q.fifo', handle)],
+    ['a change of visibility', (queues, handle) => queues.changeVisibility('q.fifo', handle, 0)],
+    ['a purge', (queues) => queues.purge('q.fifo')],
+    ['a change of attributes', (queues) => queues.setAttributes('q.fifo', { VisibilityTimeout: '5' })],
+  ])(
+    'that cannot store %s refuses its retry and all later work, and keeps what it has answered',
+    async (_, operation) => {
+      const before = await startWithQueue();
+      send(before, 'a1');
+      send(before, 'b1');
+      const handle = (await before.receive('q.fifo', { max: 1 }))[0]?.receiptHandle as string;
+      fillDiskForOneLine();
+      const cause = `${journalFile} cannot be written: ENOSPC`;
+      for (const _ of [1, 2]) expect(() => operation(before, handle)).toThrow(cause);
+      for (const body of ['d1', 'e1']) expect(() => send(before, body)).toThrow(cause);
+      expect((await before.failed).message).toContain(cause);
+      expect((await start()).counts('q.fifo')).toEqual({ visible: 1, inFlight: 1, delayed: 0 });
+    },
+  );
+
+  test('that cannot store a delivery to a waiting receive reports that, and delivers nothing', async () => {
+    const queues = await start();
+    queues.create('q', {});
+    queues.send('q', { body: 'a', attributes: {} });
+    await queues.receive('q', { max: 1, visibilitySeconds: 1 });
+    now = (now + 999) as EpochMs;
+    const waiting = queues.receive('q', { max: 1, waitSeconds: 20 });
+    now = (now + 1) as EpochMs;
+    fillDiskForOneLine();
+    await queues.failed;
+    queues.close();
+    expect(await waiting).toEqual([]);
   });
 
   test('with a damaged line causes an error that names the line', async () => {

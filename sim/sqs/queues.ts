@@ -42,6 +42,8 @@ interface Entry {
 export class Queues {
   readonly region: string;
   readonly account: string;
+  /** Settles with the reason if the journal cannot be written. The queues refuse all work from then on. */
+  readonly failed: Promise<Error>;
   readonly #clock: Clock;
   readonly #newId: () => string;
   readonly #journal: Journal | undefined;
@@ -49,6 +51,8 @@ export class Queues {
   #latest = 0 as EpochMs;
   /** Changes by the present operation. */
   #changes: JournalEntry[] = [];
+  #failure: Error | undefined;
+  #onFailure: (reason: Error) => void = () => undefined;
 
   private constructor(options: QueuesOptions) {
     this.region = options.region;
@@ -56,6 +60,9 @@ export class Queues {
     this.#clock = options.clock ?? systemClock;
     this.#newId = options.newId ?? randomUUID;
     this.#journal = options.journalFile === undefined ? undefined : new Journal(options.journalFile);
+    this.failed = new Promise((resolve) => {
+      this.#onFailure = resolve;
+    });
   }
 
   /**
@@ -192,12 +199,20 @@ export class Queues {
 
   /** Runs an operation at one point of time and writes its changes to the journal as one line. */
   #commit<T>(operation: () => T): T {
+    // The queues now hold more than the journal, so a repeated send would pass as a duplicate of a message that is not stored.
+    if (this.#failure !== undefined) throw this.#failure;
     // The system's clock may be set back, but a queue's time must not go backwards.
     this.#latest = Math.max(this.#latest, this.#clock()) as EpochMs;
     const result = operation();
     const changes = this.#changes;
     this.#changes = [];
-    if (changes.length > 0) this.#journal?.append(changes);
+    try {
+      if (changes.length > 0) this.#journal?.append(changes);
+    } catch (error) {
+      this.#failure = error as Error;
+      this.#onFailure(this.#failure);
+      throw error;
+    }
     return result;
   }
 
@@ -212,7 +227,16 @@ export class Queues {
     }
     if (entry.waiters.size === 0) return;
     const next = entry.queue.nextVisibleAt(this.#latest);
-    if (next !== undefined) entry.timer = setTimeout(() => this.#wake(name), Math.max(1, next - this.#latest));
+    if (next !== undefined) entry.timer = setTimeout(() => this.#wakeByTimer(name), Math.max(1, next - this.#latest));
+  }
+
+  #wakeByTimer(name: string): void {
+    try {
+      this.#wake(name);
+    } catch (error) {
+      // A timer has no caller, and `failed` has reported this error.
+      if (error !== this.#failure) throw error;
+    }
   }
 
   #set(name: string, settings: QueueSettings): void {

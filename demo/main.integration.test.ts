@@ -156,6 +156,14 @@ test('Ctrl-C during the demo of the node scaler does the same', async () => {
   expect(await leftBehind()).toEqual([]);
 });
 
+test('--scaler does not replace the kubeconfig of a real cluster', async () => {
+  const [file, text] = [join(folder, 'config'), 'clusters: [{name: prod, cluster: {server: https://example.com}}]\n'];
+  await writeFile(file, text);
+  const { status, stderr } = await start('--scaler', '--quiet', '--kubeconfig', file).ended;
+  expect(stderr).toMatch(/^--kubeconfig: .* exists and is not the kubeconfig of a simulated cluster; .*\n$/);
+  expect([status, await readFile(file, 'utf8'), await leftBehind()]).toEqual([2, text, []]);
+});
+
 describe('exits with 2 and without a stack trace before anything starts, given', () => {
   test.each([
     [

@@ -3,6 +3,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { checkOutputs, parseOptions } from './options.ts';
+import { page } from './report/page.ts';
+import { jsonText } from './report/written-file.ts';
 import { WorkloadFileError } from './workload/problems.ts';
 
 test('the options have defaults', () => {
@@ -69,10 +71,24 @@ describe('an output file', () => {
   });
   afterEach(() => rm(folder, { recursive: true }));
 
-  test('may exist already', async () => {
-    await writeFile(join(folder, 'old.json'), 'old');
-    await checkOutputs({ json: join(folder, 'old.json'), report: join(folder, 'new.html') });
+  test('may be new, empty, a device, or that of an earlier run', async () => {
+    const [json, report, empty] = [join(folder, 'old.json'), join(folder, 'old.html'), join(folder, 'empty')];
+    await checkOutputs({ json, report });
+    await writeFile(json, jsonText({ problems: [], exitStatus: 0 }));
+    await writeFile(report, page({ title: 'a week', lead: '', sections: [] }));
+    await writeFile(empty, '');
+    await checkOutputs({ json, report });
+    await checkOutputs({ json: '/dev/null', report: empty });
     await checkOutputs({});
+  });
+
+  test.each([
+    ['json', jsonText({ name: 'shop' })],
+    ['report', '<!doctype html>\n<title>Shop</title>\n'],
+  ])('of --%s is rejected if it is a file of the user', async (option, text) => {
+    const file = join(folder, 'mine');
+    await writeFile(file, text);
+    await expect(checkOutputs({ [option]: file })).rejects.toThrow(`${file}: this file was not written by berth demo`);
   });
 
   test('is rejected if it is a directory, or if its directory does not exist', async () => {

@@ -1,7 +1,7 @@
 import { Command, CommanderError, InvalidArgumentError, Option } from 'commander';
 import { rejectRepeats } from '../lib/cli/frame/options.ts';
 import { TRACKER_DEFAULTS } from '../lib/settings/settings.ts';
-import { anyTwice, whyUnwritable } from '../local/output-files.ts';
+import { anyTwice, isSomebodyElses, whyUnwritable } from '../local/output-files.ts';
 import { WorkloadFileError } from './workload/problems.ts';
 
 export interface DemoOptions {
@@ -146,11 +146,24 @@ function wholeNumber(min: number, max: number) {
   };
 }
 
-/** @throws BadInputError if an output file cannot be written: at the start, not after minutes of work. */
+/** What every summary and every page of a demo contains. */
+const OWN_TEXT = { json: /^ {2}"exitStatus": [01],?$/m, report: /^<title>Berth: /m };
+
+/** @throws BadInputError if an output file cannot be written, or is a file of the user: at the start, not after minutes of work. */
 export async function checkOutputs(options: Pick<DemoOptions, 'json' | 'report' | 'kubeconfig'>): Promise<void> {
   for (const option of ['json', 'report', 'kubeconfig'] as const) {
     const file = options[option];
     const why = file === undefined ? undefined : await whyUnwritable(file);
     if (why !== undefined) throw new WorkloadFileError(`--${option} ${file}: ${why}`);
+    // `writeKubeconfig` recognizes its own files.
+    if (
+      file !== undefined &&
+      option !== 'kubeconfig' &&
+      (await isSomebodyElses(file, (text) => OWN_TEXT[option].test(text)))
+    ) {
+      throw new WorkloadFileError(
+        `--${option} ${file}: this file was not written by berth demo --${option}; specify another, or remove it`,
+      );
+    }
   }
 }

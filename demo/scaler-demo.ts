@@ -1,5 +1,5 @@
-import { writeFile } from 'node:fs/promises';
 import { shellWord } from '../lib/text.ts';
+import { writeKubeconfig } from '../local/kubeconfig-file.ts';
 import { untilStopped } from './engine-signal.ts';
 import { clockTime, counted } from './numbers.ts';
 import type { DemoOptions } from './options.ts';
@@ -15,6 +15,7 @@ import { scalerSummaryOf } from './scaler/summary.ts';
 import { type PlayedScenes, playScenes, SCENES } from './scenes/play.ts';
 import { sceneParts, sceneProblems, sceneSection } from './scenes/report.ts';
 import { SCENE_MINUTES } from './scenes/scene-run.ts';
+import { WorkloadFileError } from './workload/problems.ts';
 
 export interface ScalerDemo extends DisplayOptions, Pick<DemoOptions, 'seed' | 'json' | 'report' | 'kubeconfig'> {
   readonly signal: AbortSignal;
@@ -33,8 +34,11 @@ export async function scalerDemo(options: ScalerDemo): Promise<0 | 1> {
   const environment = await startEnvironment(scenario, seed);
   try {
     if (kubeconfig !== undefined) {
-      // The file has the administrator's token.
-      await writeFile(kubeconfig, environment.eks.kubernetes.kubeconfig(), { mode: 0o600 });
+      try {
+        writeKubeconfig(kubeconfig, environment.eks.kubernetes.kubeconfig());
+      } catch (cause) {
+        throw new WorkloadFileError(`--kubeconfig: ${(cause as Error).message}`, { cause });
+      }
       display.step(`to watch the cluster: kubectl --kubeconfig ${shellWord(kubeconfig)} get gsn,nodes`);
     }
     display.step(

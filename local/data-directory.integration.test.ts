@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import Database from 'libsql';
 import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest';
-import { openDataDirectory } from './data-directory.ts';
+import { checkDataDirectory, openDataDirectory } from './data-directory.ts';
 
 let parentDirectory: string;
 let path: string;
@@ -51,6 +51,29 @@ test('creates the data directory, locks it for one engine, and releases it', () 
   );
   data.release();
   openDataDirectory(path).release();
+});
+
+test.each(['lock', 'ports.json', 'queues.jsonl', 'streams.json', 'engine.log'])(
+  "a directory with the user's own %s is refused",
+  (name) => {
+    writeFileSync(join(parentDirectory, name), '{"mine": 1}');
+    expect(() => checkDataDirectory(parentDirectory)).toThrow(
+      `the engine would replace ${name}, which it has not written`,
+    );
+  },
+);
+
+test('a new directory, one with other files, and one that an engine has used are accepted', () => {
+  checkDataDirectory(path);
+  writeFileSync(join(parentDirectory, 'notes.txt'), 'mine');
+  checkDataDirectory(parentDirectory);
+  const data = openDataDirectory(path);
+  data.release();
+  writeFileSync(data.portsFile, '{}');
+  checkDataDirectory(path);
+  rmSync(join(path, 'lock'));
+  writeFileSync(data.databaseFile, '');
+  checkDataDirectory(path);
 });
 
 test('a data directory is locked until the engine that holds it ends, also by kill -9', async () => {

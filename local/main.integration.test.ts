@@ -197,6 +197,13 @@ describe('npm start', () => {
     expect(readFileSync(file, 'utf8')).toContain('https://example.com');
   });
 
+  test('does not replace a file of the user in the directory of --data', async () => {
+    writeFileSync(join(directory, 'ports.json'), '{"web": 80}');
+    const { printed, ended } = run('--data', directory);
+    expect(await ended).toBe(1);
+    expect(printed.stderr).toContain('the engine would replace ports.json');
+  });
+
   test.each([
     { args: ['--nonsense'], message: "unknown option '--nonsense'" },
     { args: ['extra'], message: 'too many arguments' },

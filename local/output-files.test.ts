@@ -12,6 +12,7 @@ const saved = (name: string, text: string) => {
   writeFileSync(at(name), text);
   return at(name);
 };
+const LAST_RUN = 'export AWS_REGION=a\nexport BERTH_ENGINE=b\n';
 
 it.each([
   ['an empty path', { data: '' }, "--data needs a path, but got ''"],
@@ -20,6 +21,8 @@ it.each([
   ['a directory', { kubeconfig: folder }, 'this is a directory'],
   ['one file twice', { writeEnv: at('same'), kubeconfig: `${folder}/./same` }, 'need a different path'],
   ['a file of the user', { writeEnv: saved('.env', 'SECRET=1\n') }, 'this file was not written by berth up'],
+  ['the variables of a deployment', { writeEnv: saved('prod.env', 'export BERTH_PREFIX=a\n') }, 'not written by'],
+  ['a profile with its variables', { writeEnv: saved('.envrc', `${LAST_RUN}export SECRET=1\n`) }, 'not written by'],
 ])('the engine does not start with %s', async (_, files, message) => {
   await expect(checkEngineFiles(files)).rejects.toThrow(message);
 });
@@ -27,7 +30,7 @@ it.each([
 it.each([
   ['new files', { writeEnv: at('new.env'), kubeconfig: at('new.yaml') }],
   ['an empty file', { writeEnv: saved('empty', '') }],
-  ['the file of its last run', { writeEnv: saved('last', 'export AWS_REGION=a\nexport BERTH_TABLE_NODES=b\n') }],
+  ['the file of its last run', { writeEnv: saved('last', LAST_RUN) }],
   ['a device', { writeEnv: '/dev/null' }],
   ['a file in the data directory that it will make', { data: at('deep/data'), writeEnv: at('deep/data/berth.env') }],
 ])('the engine takes %s', async (_, files) => {

@@ -1,5 +1,6 @@
 import { access, constants, readFile, stat } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
+import { ENGINE_ENV } from './foreign-endpoint.ts';
 
 /** The reason why `file` cannot be written; undefined if it can. */
 export async function whyUnwritable(file: string): Promise<string | undefined> {
@@ -42,12 +43,19 @@ export async function checkEngineFiles({ data, writeEnv, kubeconfig }: EngineFil
   }
   if (anyTwice([data, writeEnv, kubeconfig]))
     throw new Error('--data, --write-env and --kubeconfig each need a different path');
-  if (writeEnv !== undefined && (await isSomebodyElses(writeEnv))) {
+  if (writeEnv !== undefined && (await isSomebodyElses(writeEnv, isEngineEnv))) {
     throw new Error(`--write-env ${writeEnv}: this file was not written by berth up; specify another, or remove it`);
   }
 }
 
-async function isSomebodyElses(envFile: string): Promise<boolean> {
-  const found = await stat(envFile).catch(() => undefined);
-  return found?.isFile() === true && found.size > 0 && !/^export BERTH_/m.test(await readFile(envFile, 'utf8'));
+/** A shell profile may set some of Berth's variables too, or have all of them among the user's own lines. */
+function isEngineEnv(text: string): boolean {
+  const lines = text.split('\n').filter((line) => line.trim() !== '');
+  return text.includes(`export ${ENGINE_ENV}=`) && lines.every((line) => /^export (AWS|BERTH)_\w+=/.test(line));
+}
+
+/** True if `file` has content that Berth has not written. A file that cannot be read counts as such. */
+export async function isSomebodyElses(file: string, isOwn: (text: string) => boolean): Promise<boolean> {
+  const found = await stat(file).catch(() => undefined);
+  return found?.isFile() === true && found.size > 0 && !(await readFile(file, 'utf8').then(isOwn, () => false));
 }

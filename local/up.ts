@@ -6,7 +6,7 @@ import type { RunningConsole } from '../lib/console/server.ts';
 import { AGENTS_DIR_ENV } from '../lib/model/log-lines.ts';
 import { systemClock } from '../lib/time.ts';
 import type { SimulatedEks } from '../sim/eks/simulated-eks.ts';
-import { type DataDirectory, openDataDirectory } from './data-directory.ts';
+import { checkDataDirectory, type DataDirectory, openDataDirectory } from './data-directory.ts';
 import type { DevPool } from './dev.ts';
 import type { DevMachines } from './dev-machines.ts';
 import type { Engine } from './engine.ts';
@@ -109,6 +109,7 @@ async function run(options: Options, stopRequested: Promise<void>): Promise<numb
   const { data: dataDir, writeEnv, kubeconfig, agones } = options;
   // The engine takes seconds to load, so a path that cannot be used is rejected first.
   await checkEngineFiles(options);
+  if (dataDir !== undefined) checkDataDirectory(dataDir);
   const data = dataDir === undefined ? undefined : openDataDirectory(dataDir);
   data?.release();
   const { startEngine } = await import('./engine.ts');

@@ -1,3 +1,4 @@
+import { readFileSync } from 'node:fs';
 import {
   CloudWatchClient,
   DescribeAlarmsCommand,
@@ -6,6 +7,7 @@ import {
 } from '@aws-sdk/client-cloudwatch';
 import { mockClient } from 'aws-sdk-client-mock';
 import { afterAll, beforeEach, expect, it } from 'vitest';
+import { fromPackageRoot } from '../../../installation/root.ts';
 import { alarmMark } from '../../../store/tables.ts';
 import type { Connection } from '../../connection.ts';
 import { Parts } from '../deployment.ts';
@@ -43,6 +45,23 @@ it('names the ringing alarms of this deployment from every page, and none of ano
   expect(await read()).toMatchObject([
     { message: 'Alarm PlanBacklog is firing: Many.', next: expect.stringMatching(/^aws cloudwatch describe-alarms/) },
     { message: 'Alarm ReaperLate is firing: Late.', next: LOGS },
+  ]);
+});
+
+it('reports the alarm of the Terraform example for a database, with the command that reads its log', async () => {
+  const module = readFileSync(fromPackageRoot('examples/terraform/database.tf'), 'utf8');
+  const values: Record<string, string> = {
+    'var.prefix': 'Prod',
+    'local.region': 'eu-west-1',
+    'aws_cloudwatch_log_group.this.name': 'Mine-Logs',
+  };
+  const MetricAlarms = [...module.matchAll(/alarm_description += (".*")/g)].map(([, quoted = '']) => ({
+    AlarmName: 'shop-switch-failing',
+    AlarmDescription: JSON.parse(quoted.replaceAll(/\$\{(.*?)\}/g, (_, name: string) => values[name] ?? '')),
+  }));
+  cloudWatch.on(DescribeAlarmsCommand).resolves({ MetricAlarms });
+  expect(await read()).toMatchObject([
+    { message: expect.stringContaining('shop-switch-failing is firing: The database does not follow'), next: LOGS },
   ]);
 });
 

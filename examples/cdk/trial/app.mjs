@@ -45,7 +45,7 @@ const berth = new BerthControlPlane(stack, 'Berth', {
   maxMemoryMiB: MEMORY_MIB,
   maxConcurrency: 10,
 });
-berth.addNodegroup(cluster, 'Workers', {
+const { nodegroup } = berth.addNodegroup(cluster, 'Workers', {
   // An account on the free plan may start this type, and two fit into the quota of a new account, which is 5 vCPUs.
   nodegroup: { instanceTypes: [new ec2.InstanceType('t3.small')] },
   replicas: 0,
@@ -57,5 +57,7 @@ berth.addNodegroup(cluster, 'Workers', {
   evictionSeconds: 60,
   loadBalancerSeconds: 0,
 });
+// The nodes reach the public endpoint through the NAT gateways, so `cdk destroy` must keep those until the nodes are drained.
+nodegroup.node.addDependency(cluster.vpc.selectSubnets().internetConnectivityEstablished);
 
 new CfnOutput(stack, 'Clusters', { description: 'BERTH_CLUSTERS', value: berth.operatorEnvironment.BERTH_CLUSTERS });

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { amount, clock, describeTarget, exactAmount, hours, inLocalTime, percent } from './format.ts';
+import { amount, amountsOf, clock, describeTarget, exactAmount, hours, inLocalTime, percent } from './format.ts';
 
 it('shows the times in a sentence by the clock of the page', () => {
   const at = '2027-01-15T18:00:00.000Z';
@@ -21,6 +21,12 @@ it.each([
   ['gpu', 1234, 2000, '1,234 of 2,000', '1,234 of 2,000'],
 ])('shows %s %i of %s as %s, and exactly as %s', (resource, value, of, rounded, exact) => {
   expect([amount(resource, value, of), exactAmount(resource, value, of)]).toEqual([rounded, exact]);
+});
+
+it('lists all resources of a task', () => {
+  expect(amountsOf({ resources: { gpu: 1 } })).toEqual(['gpu 1']);
+  const resources = { gpu: 2, disk: 2048, memory: 64, cpu: 500, licence: 0 };
+  expect(amountsOf({ resources })).toEqual(['0.5 cores', '64 MiB', 'Disk 2 GiB', 'gpu 2']);
 });
 
 it('rounds hours as berth scaler usage does', () => {

@@ -115,6 +115,15 @@ export function taskState({ state, desiredState, endedAt }: TaskSummary): string
   return endedAt === undefined && ['shutdown', 'remove'].includes(desiredState) ? `${state}, told to stop` : state;
 }
 
+/** All that a task reserves, for a list. The units of CPU and memory, which come first, say what they are. */
+export function amountsOf({ resources }: Pick<TaskSummary, 'resources'>): string[] {
+  const first = ['cpu', 'memory'];
+  return [...new Set([...first, ...Object.keys(resources).sort(byName)])].flatMap((name) => {
+    const text = resources[name] && exactAmount(name, resources[name]);
+    return !text ? [] : first.includes(name) ? text : `${resourceName(name)} ${text}`;
+  });
+}
+
 /** The amounts that a task asks for, with a note if its node no longer holds them. A task's end releases them too. */
 export function reservationsText({ released, endedAt }: TaskSummary, amounts: readonly string[]): string {
   const isReleased = released || endedAt !== undefined;

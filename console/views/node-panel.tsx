@@ -1,8 +1,8 @@
 import type { VNode } from 'preact';
 import { useLayoutEffect, useRef } from 'preact/hooks';
-import type { MapNode, TaskSummary } from '../../lib/client/index.ts';
+import type { MapNode } from '../../lib/client/index.ts';
 import { useAnswer } from '../answers.ts';
-import { byName, exactAmount, reservationsText } from '../format.ts';
+import { amountsOf, byName, reservationsText } from '../format.ts';
 import { resourcesOf, stateOf } from '../node-sections.ts';
 import { Ago, Badge, Loaded, Meter, TaskBadge, TaskLink } from '../parts/basics.tsx';
 import { Rejections, Why } from '../parts/why.tsx';
@@ -33,10 +33,6 @@ export function useReturnFromPanel(chosen: string | undefined, linkTo: (node: st
     if (!isBeside && before.y !== undefined) scrollTo(0, before.y);
     tile?.focus({ preventScroll: isBeside });
   }, [chosen]);
-}
-
-function amountsOf({ resources }: TaskSummary): string[] {
-  return ['cpu', 'memory'].flatMap((name) => (resources[name] ? exactAmount(name, resources[name]) : []));
 }
 
 /** A node with the answer of `berth why`, its tasks and its rejections. */

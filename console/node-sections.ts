@@ -1,5 +1,5 @@
 import type { MapNode, TaskSummary } from '../lib/client/index.ts';
-import { byName, matches } from './format.ts';
+import { byName, counted, matches } from './format.ts';
 
 /** What the map calls a node, the worst first. */
 export const NODE_STATES = ['down', 'disconnected', 'ineligible', 'draining', 'rejecting', 'ready'] as const;
@@ -25,8 +25,20 @@ export function shareOf({ capacity, reserved }: MapNode, resource: string): numb
   return capacity[resource] ? (reserved[resource] ?? 0) / capacity[resource] : 0;
 }
 
+/** A node that is down offers no room, so it counts only if all are down. */
+function nodesInTotal(nodes: readonly MapNode[]): readonly MapNode[] {
+  const others = nodes.filter(({ status }) => status !== 'down');
+  return others.length > 0 ? others : nodes;
+}
+
 export function total(nodes: readonly MapNode[], of: 'capacity' | 'reserved', resource: string): number {
-  return nodes.reduce((sum, node) => sum + (node.status === 'down' ? 0 : (node[of][resource] ?? 0)), 0);
+  return nodesInTotal(nodes).reduce((sum, node) => sum + (node[of][resource] ?? 0), 0);
+}
+
+/** Names the nodes that `total` leaves out, if there are any. */
+export function leftOutOfTotal(nodes: readonly MapNode[]): string | undefined {
+  const count = nodes.length - nodesInTotal(nodes).length;
+  return count === 0 ? undefined : `${counted(count, 'node')} that ${count === 1 ? 'is' : 'are'} down`;
 }
 
 /** Resources that some node has: CPU and memory first. */

@@ -3,7 +3,16 @@ import { useLayoutEffect } from 'preact/hooks';
 import type { MapNode, NodeMap, TaskSummary } from '../../lib/client/index.ts';
 import { useAnswer } from '../answers.ts';
 import { byName, counted, number, percent, resourceName } from '../format.ts';
-import { groupingLabels, isMatch, NODE_STATES, resourcesOf, sectionsOf, stateOf, total } from '../node-sections.ts';
+import {
+  groupingLabels,
+  isMatch,
+  leftOutOfTotal,
+  NODE_STATES,
+  resourcesOf,
+  sectionsOf,
+  stateOf,
+  total,
+} from '../node-sections.ts';
 import { Choice, Filter, Loaded, Meter, toneOf } from '../parts/basics.tsx';
 import { change, href, type Query } from '../route.ts';
 import { emptyText, isWhole, unreadOf } from '../unread.ts';
@@ -230,7 +239,8 @@ function sectionText(nodes: readonly MapNode[], resources: readonly string[]): s
     const share = total(nodes, 'reserved', name) / (total(nodes, 'capacity', name) || 1);
     return `${resourceName(name)} ${percent(share)} %`;
   });
-  return [
+  const leftOut = shares.length > 0 && leftOutOfTotal(nodes);
+  const text = [
     counted(nodes.length, 'node'),
     counted(
       nodes.reduce((sum, { tasks }) => sum + tasks, 0),
@@ -238,6 +248,7 @@ function sectionText(nodes: readonly MapNode[], resources: readonly string[]): s
     ),
     ...shares,
   ].join(' · ');
+  return leftOut ? `${text} (the percentages leave out ${leftOut})` : text;
 }
 
 interface TotalsProps {
@@ -247,6 +258,7 @@ interface TotalsProps {
 }
 
 function Totals({ nodes, of, resources }: TotalsProps): VNode {
+  const leftOut = leftOutOfTotal(nodes);
   return (
     <section class="card panel" aria-label="Totals">
       <h2>{nodes.length === of ? counted(of, 'node') : `${number(nodes.length)} of ${counted(of, 'node')}`}</h2>
@@ -266,6 +278,7 @@ function Totals({ nodes, of, resources }: TotalsProps): VNode {
         />
       ))}
       <MoreResources names={resources.slice(MOST_TOTALS)} />
+      {leftOut && <p class="soft">The totals leave out {leftOut}.</p>}
       <p class="soft">These are reservations, not actual usage. Select a node to see its tasks and rejections.</p>
     </section>
   );

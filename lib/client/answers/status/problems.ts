@@ -118,7 +118,7 @@ function databaseProblems({ cluster, pools = [], databases = [] }: ClusterView<P
       {
         code: 'database-troubled',
         subject: { kind: 'group', cluster, ...(group === undefined ? {} : { group }) },
-        message: `Cluster ${cluster}: ${databaseText(database).replace(/\.$/, '')}. ${cureOf(database)}.`,
+        message: `Cluster ${cluster}: ${databaseText(database)}. ${cureOf(database)}.`,
         next: logGroup
           ? `aws logs tail ${shellWord(logGroup)} --since 1h`
           : `berth scaler status --cluster ${shellWord(cluster)}`,

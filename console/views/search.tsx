@@ -1,7 +1,8 @@
 import type { VNode } from 'preact';
 import type { TaskSummary } from '../../lib/client/index.ts';
 import { useAnswer } from '../answers.ts';
-import { counted, matches } from '../format.ts';
+import { counted, inLocalTime, matches } from '../format.ts';
+import { problemsOfGroup } from '../group-problems.ts';
 import { isMatch, stateOf } from '../node-sections.ts';
 import { Badge, Loaded, NodeLink, TaskBadge, TaskLink } from '../parts/basics.tsx';
 import { Table } from '../parts/table.tsx';
@@ -17,7 +18,8 @@ const MOST_POOLS = 20;
  * Services, node groups and nodes by their names, states and labels, and tasks by their ids. A slot finds its service, and
  * one without a service, such as `@n1`, finds its node and its tasks.
  */
-export function Search({ status: { services, groups, pools, unread }, query: { q = '' } }: ViewProps): VNode {
+export function Search({ status, query: { q = '' } }: ViewProps): VNode {
+  const { services, groups, pools, problems, unread } = status;
   const name = q.replace(/(?<=\S)[#@]\S*/g, '');
   const [, slotNode] = /^@(\S+)$/.exec(q.trim()) ?? [];
   return (
@@ -43,7 +45,16 @@ export function Search({ status: { services, groups, pools, unread }, query: { q
         columns={{
           'Node group': ({ cluster, group }) => <a href={href('groups', { cluster, group })}>{group}</a>,
           Cluster: ({ cluster }) => cluster,
-          State: ({ state }) => state,
+          State: (group) => (
+            <>
+              {group.state}
+              {problemsOfGroup(group, problems).map((text) => (
+                <p key={text} class="notice bad">
+                  {inLocalTime(text)}
+                </p>
+              ))}
+            </>
+          ),
         }}
       />
       {groups.length > 0 && (

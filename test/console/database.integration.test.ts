@@ -53,6 +53,10 @@ it('shows a refused start under Problems, until RDS accepts one', async () => {
   expect(await page.locator('h2 .badge.warn').count()).toBe(1);
   await expectAccessible(page);
 
+  await page.evaluate("location.hash = '#/search?q=workers'");
+  await shows(page, /What matches workers.*database shop is stopped.*no capacity/s);
+  await expectAccessible(page);
+
   await click(page, 'Problems');
   await shows(page, 'aws logs tail its-log');
   rds.on(StartDBInstanceCommand).resolves({});

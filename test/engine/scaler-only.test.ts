@@ -102,7 +102,7 @@ test("berth scaler usage succeeds in a group's first hour, but not for a mistype
   const err = expect.stringMatching(
     /no usage is recorded for late in this period.* gets its first record within an hour/,
   );
-  expect(await usage('late')).toEqual({ status: 0, out: expect.stringMatching(/^No usage is recorded/), err });
+  expect(await usage('late')).toEqual({ status: 0, out: '', err });
   const asJson = await usage('late', '--json', '--prefix', 'Berth');
   expect({ ...asJson, out: JSON.parse(asJson.out) }).toEqual({ status: 0, out: { groups: [] }, err });
   expect(await usage('late', 'ltae')).toEqual({ status: 2, out: '', err: expect.stringContaining('ltae') });

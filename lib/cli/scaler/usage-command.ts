@@ -28,7 +28,9 @@ export function usageCommand(cli: Cli): Command {
         const { since: when, price } = options;
         const since = typeof when === 'object' ? timeOfMoment(when, connection.clock()) : when;
         const usage = await berth.groupUsage(names.length > 0 ? names : 'all', { since, price });
-        print(usage, () => usage.groups.map(groupText).join('\n\n') || NO_RECORDS);
+        // The client has already warned of each named group that has no record.
+        const isTold = names.length > 0 && usage.groups.length === 0;
+        if (options.json || !isTold) print(usage, () => usage.groups.map(groupText).join('\n\n') || NO_RECORDS);
         return EXIT.done;
       }),
     );

@@ -26,9 +26,9 @@ export function quantityOr(expected: (issue: z.core.$ZodRawIssue) => string | un
   return z.number({ error }).check(z.int({ error }), z.gte(0, { error }), z.lte(Number.MAX_SAFE_INTEGER, { error }));
 }
 
-/** A whole number from `min` to `max`, both included. */
-export function integer(min: number, max: number) {
-  const expected = `a whole number from ${min} to ${max}`;
+/** A whole number from `min` to `max`, both included. An option such as `--window 2d` needs the `unit` in its error. */
+export function integer(min: number, max: number, unit?: 'seconds' | 'milliseconds') {
+  const expected = `a whole number${unit ? ` of ${unit}` : ''} from ${min} to ${max}`;
   return z
     .number({ error: expected })
     .check(z.int({ error: expected }), z.gte(min, { error: expected }), z.lte(max, { error: expected }));

@@ -43,7 +43,7 @@ describe('a pool', () => {
     [{ tracker: { threshold: -3 } }, 'settings.tracker.threshold: expected a whole number from 1 to 10000, got -3'],
     [
       { tracker: { windowSeconds: 0 } },
-      'settings.tracker.windowSeconds: expected a whole number from 1 to 86400, got 0',
+      'settings.tracker.windowSeconds: expected a whole number of seconds from 1 to 86400, got 0',
     ],
     [
       { tracker: { markRatePerSecond: 0 } },
@@ -51,7 +51,10 @@ describe('a pool', () => {
     ],
     [{ tracker: { markBurst: 0.5 } }, 'settings.tracker.markBurst: expected a whole number from 1 to 10000, got 0.5'],
     [{ tracker: { enabled: 1 } }, 'settings.tracker.enabled: expected true or false, got 1'],
-    [{ ineligibleForSeconds: 0 }, 'settings.ineligibleForSeconds: expected a whole number from 1 to 31536000, got 0'],
+    [
+      { ineligibleForSeconds: 0 },
+      'settings.ineligibleForSeconds: expected a whole number of seconds from 1 to 31536000, got 0',
+    ],
     [{ stopRelease: 'never' }, 'settings.stopRelease: expected one of plan, terminal, got "never"'],
     [{ treshold: 1 }, 'settings.treshold: unknown field: remove it, or check its spelling'],
   ])('rejects the settings %j', (settings, problem) => {

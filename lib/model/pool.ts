@@ -23,7 +23,7 @@ const trackerSchema = objectOf({
   /** Rejections inside the window that make a node ineligible. Default 100. */
   threshold: z._default(integer(1, 10_000), TRACKER_DEFAULTS.threshold),
   /** Seconds that a rejection counts, both edges included. Default 300. */
-  windowSeconds: z._default(integer(1, 86_400), TRACKER_DEFAULTS.windowSeconds),
+  windowSeconds: z._default(integer(1, 86_400, 'seconds'), TRACKER_DEFAULTS.windowSeconds),
   /** Nodes that may be made ineligible per second in the long run. Default: 5 in 30 minutes. */
   markRatePerSecond: z._default(
     z.number({ error: RATE_EXPECTED }).check(z.gt(0, { error: RATE_EXPECTED }), z.lte(1000, { error: RATE_EXPECTED })),
@@ -42,7 +42,7 @@ const roleId = z
   .string({ error: ROLE_ID_EXPECTED })
   .check(z.regex(/^AROA[A-Z0-9]{12,124}$/, { error: ROLE_ID_EXPECTED }));
 
-const ineligibleSeconds = integer(1, 31_536_000);
+const ineligibleSeconds = integer(1, 31_536_000, 'seconds');
 
 /** Settings of a pool. They take effect with the next batch of plans. */
 export const poolSettingsSchema = objectOf({
@@ -61,11 +61,11 @@ export const poolSettingsSchema = objectOf({
   /** Ids of the IAM roles whose sessions may register the node that has the session's name. Default: none. */
   agentRoles: z.optional(listOf(roleId, 8)),
   /** Seconds without any report after which a node is `disconnected`. Default: silence is not detected. */
-  heartbeatSeconds: z.optional(integer(1, 86_400)),
+  heartbeatSeconds: z.optional(integer(1, 86_400, 'seconds')),
   /** Seconds that a silent node is `disconnected` before it is `down`. Default 300. */
-  downAfterSeconds: z.optional(integer(0, 31_536_000)),
+  downAfterSeconds: z.optional(integer(0, 31_536_000, 'seconds')),
   /** Seconds that a silent node is `down` before its tasks are orphaned. Default: only an operator orphans them. */
-  orphanAfterSeconds: z.optional(integer(0, 31_536_000)),
+  orphanAfterSeconds: z.optional(integer(0, 31_536_000, 'seconds')),
   /** If a larger share of the nodes that are not down is silent, none is marked, and an event is sent. Default 40. */
   maxLostPercent: z.optional(integer(1, 100)),
 });

@@ -41,7 +41,7 @@ export const serviceSpecSchema = objectOf({
    * Seconds after its end from which a sweep deletes a task, whatever the limits are, and even if it is the last trace of
    * its slot. Up to ten years. Default: age does not matter.
    */
-  ttlSecondsAfterFinished: z.optional(integer(0, 315_360_000)),
+  ttlSecondsAfterFinished: z.optional(integer(0, 315_360_000, 'seconds')),
   /** The job's current run: its complete tasks are the job's progress, those of other runs are history. Default 0. */
   jobIteration: z._default(quantity, 0),
 });

@@ -132,6 +132,10 @@ describe('options', () => {
       downAfterSeconds: 90,
       orphanAfterSeconds: 86_400,
     });
+    expect((await berth('service set web --pool prod --ttl-seconds-after-finished 4000d')).err).toContain(
+      'of seconds from 0',
+    );
+    expect((await berth('pool set new --create --ineligible-for 400d')).err).toContain('of seconds from 1');
     expect(await json('service set web --pool prod --ttl-seconds-after-finished 2h')).toMatchObject({
       ttlSecondsAfterFinished: 7200,
     });

@@ -79,7 +79,7 @@ describe('berth scaler check -f without a cluster', () => {
     [['check', '--offline'], 'specify one with --file'],
     [['check', '-f', '-', '--offline', '--cluster', 'game'], "'--offline' cannot be used with option '--cluster"],
     [['timetable', '-f', '-', '--cluster', 'game'], "'-f, --file <file>' cannot be used with option '--cluster"],
-    [['timetable', '-f', '-', '--days', '0'], 'A whole number from 1 to 366 is expected'],
+    [['timetable', '-f', '-', '--days', '0'], 'A whole number of days from 1 to 366 is expected'],
     [['timetable', '-f', '-', 'none'], 'standard input has no GameServerNode none; there is a\n'],
     [['check', '-f', '-', '--context', 'staging'], 'add --kubeconfig'],
     [['check', '-f', '-', '--kubeconfig', 'k'], 'cannot be read'],

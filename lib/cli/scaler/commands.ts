@@ -120,5 +120,5 @@ const MOST_DAYS = 366;
 function days(value: string): number {
   const count = /^[1-9]\d{0,2}$/.test(value) ? Number(value) : (secondsOfDuration(value) ?? 0) / 86_400;
   if (Number.isInteger(count) && count >= 1 && count <= MOST_DAYS) return count;
-  throw new InvalidArgumentError(`A whole number from 1 to ${MOST_DAYS} is expected.`);
+  throw new InvalidArgumentError(`A whole number of days from 1 to ${MOST_DAYS} is expected.`);
 }

@@ -97,6 +97,7 @@ describe('submit', () => {
 
   it('goes on waiting after a restart, and returns the stored result', async () => {
     const plan = newPlan();
+    await expect(bed.berth.submit(plan, { timeoutMs: 2 ** 31 })).rejects.toThrow('whole number of milliseconds from 0');
     await expect(bed.berth.submit(plan, { timeoutMs: 0 })).rejects.toBeInstanceOf(PlanTimeoutError);
     const restarted = faulty(() => undefined);
     const result = await restarted.submit(plan);

@@ -29,7 +29,7 @@ export class PlanTimeoutError extends BerthError {
 }
 
 /** A timer of more milliseconds would fire at once. */
-const timeoutSchema = integer(0, 2 ** 31 - 1);
+const timeoutSchema = integer(0, 2 ** 31 - 1, 'milliseconds');
 
 export interface TimeLimit {
   /** Aborts at the time-out (with PlanTimeoutError), with the caller's signal, and when the work has ended. */

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { aNode, aPool, aPoolNode, aPoolState, aSpec, NOW } from '../../../test/beds/scaler-plain.ts';
+import { aDrainingNode, aNode, aPool, aPoolNode, aPoolState, aSpec, NOW } from '../../../test/beds/scaler-plain.ts';
 import { cronTimes } from '../../cron/croner.ts';
 import type { TickPlan } from '../plan/plan.ts';
 import { sleepEventOf, sleepStateOf } from './sleep-events.ts';
@@ -20,6 +20,7 @@ it.each<[string, string, object, object?]>([
     { pool: aPool([aPoolNode('n1', { node: aNode('n1', { ready: false }) })]) },
   ],
   ['has a ready node whose machine is ending', 'awake', {}, { pool: ending(true) }],
+  ['has only a draining node', 'awake', {}, { pool: aPool([aDrainingNode('n1')]) }],
   ['has ordered a machine', 'awake', {}, { pool: aPool([], { pending: 1 }) }],
   ['has a minimum', 'awake', {}, { effectiveTarget: { replicas: 1 } }],
   ['is paused', 'awake', { spec: aSpec({ replicas: 0, paused: true }) }],

@@ -171,8 +171,15 @@ describe('a stack that already has a copy on each node', () => {
   });
 
   it.each(['scale', 'apply'])('returns from a scale to 0 by %s, although it has lost a copy', async (how) => {
-    const { apply, berth, nodesOf } = await paired();
-    for (const line of ['service scale s_app --replicas 0', 'node mark n3 down', 'volume forget s_files --node n3'])
+    const { apply, berth, nodesOf, pool } = await paired();
+    // The first replica stays with its group, so only a further one can lack a copy.
+    const { tasks } = await bed.berth.tasksByService(pool, 's_app');
+    const lost = tasks.find(({ slot }) => slot === 3)?.nodeId;
+    for (const line of [
+      'service scale s_app --replicas 0',
+      `node mark ${lost} down`,
+      `volume forget s_files --node ${lost}`,
+    ])
       expect(await berth(line)).toMatchObject({ status: 0 });
     const back =
       how === 'scale' ? berth('service scale s_app --replicas 3 --detach') : apply(site(THREE, THREE), '--detach');
@@ -196,6 +203,14 @@ describe('a stack that already has a copy on each node', () => {
     for (const name of ['s_app', 's_nginx']) await berth(`service scale ${name} --replicas 1 --detach`);
     expect(await apply(site(THREE, THREE), '--detach', { files: { name: 'files-2' } })).toMatchObject(WARNED);
   });
+});
+
+it('a new group keeps its replicas on one node, and is not told that they can spread', async () => {
+  const { apply, nodesOf } = await containerPool(bed, 3);
+  const { status, err } = await apply({ ...site(THREE, {}), backup: BACKUP });
+  expect([status, err]).toEqual([0, expect.not.stringContaining('can spread')]);
+  const [node] = await nodesOf('backup');
+  expect(await nodesOf('app')).toEqual([node, node, node]);
 });
 
 it('the copies of the proxies alone do not spread an application whose uploads are whole', async () => {

@@ -6,7 +6,8 @@ import { readAllVolumes } from '../../store/volume-copies.ts';
 import type { Connection } from '../connection.ts';
 import { readDefinedServices, withVolumeTable } from './stored.ts';
 
-export interface MountingService extends Pick<Definition, 'serviceId' | 'mode' | 'replicas'> {
+export interface MountingService
+  extends Pick<Definition, 'serviceId' | 'mode' | 'replicas' | 'colocation' | 'externalMounts'> {
   readonly template: Pick<Template, 'mounts'>;
 }
 

@@ -10,7 +10,7 @@ import { storeImageVolumes } from '../../store/release-item.ts';
 import { schedulerKey } from '../../store/scheduler-items.ts';
 import { readAllVolumes, writeVolume } from '../../store/volume-copies.ts';
 import { type ScheduledServiceInput, VolumeInUseError, VolumeNotFoundError } from '../index.ts';
-import { scheduledServicesSchema } from '../services/spec.ts';
+import { checkedServices, scheduledServicesSchema } from '../services/spec.ts';
 import { readMounts } from './mounts.ts';
 import { readDefinedServices, withVolumeTable } from './stored.ts';
 import { volumeWarnings } from './warnings.ts';
@@ -203,6 +203,52 @@ describe('the warnings for a file', () => {
       expect(await warnings(pool, [mounting('db', 'data'), backup])).toEqual([]);
     },
   );
+
+  describe('whose replicas belong to a group', () => {
+    const app = mounting('app', 'data', { replicas: 3 });
+    const withLogs = {
+      image: 'app',
+      mounts: ['data', 'logs'].map((source) => ({ type: 'volume' as const, source, target: `/${source}` })),
+    };
+    const onOld = [mounting('app', 'old', { replicas: 3 }), mounting('backup', 'old')];
+    const proxy = mounting('proxy', 'data', { replicas: 2, maxReplicasPerNode: 1 });
+
+    it.each<
+      [
+        string,
+        boolean,
+        {
+          more?: object;
+          others?: ScheduledServiceInput[];
+          earlier?: ScheduledServiceInput[];
+          copies?: Record<string, string[]>;
+        },
+      ]
+    >([
+      ['is new', false, {}],
+      ['has not started yet', false, { earlier: [app, backup] }],
+      ['has used only one copy', false, { earlier: [app], copies: { data: ['n1 app 1', 'n1 app 2'] } }],
+      ['leaves a whole volume', false, { earlier: onOld, copies: { old: ['n1 app 1'] } }],
+      ['leaves a split volume', true, { earlier: onOld, copies: { old: ['n1 app 1', 'n2 app 2'] } }],
+      ['already runs without a group', true, { earlier: [{ ...app, template: { image: 'app' } }] }],
+      ['also has a split volume', true, { more: { template: withLogs }, copies: { logs: ['n1 app 1', 'n2 app 2'] } }],
+      ['mounts an external volume', true, { more: { externalMounts: ['/data'] } }],
+      ['must spread', true, { more: { maxReplicasPerNode: 1 } }],
+      ['shares it with proxies that spread', true, { others: [proxy] }],
+    ])(
+      'say of a service that %s that it can spread: %s',
+      async (_, isWarned, { more, others = [], earlier, copies = {} }) => {
+        const { pool } = await poolWith([], copies);
+        if (earlier) await bed.berth.apply(pool, earlier);
+        const mounts = await readMounts(
+          bed.connection,
+          pool,
+          checkedServices([{ ...app, ...more }, backup, ...others]),
+        );
+        expect(volumeWarnings(mounts).join().includes('service app can spread')).toBe(isWarned);
+      },
+    );
+  });
 
   it('are empty if replicas mount a volume that exists on one node only, or each slot has its own volume', async () => {
     const { pool } = await poolWith([], { data: ['n1 db 1'] });

@@ -170,16 +170,14 @@ describe('a stack that already has a copy on each node', () => {
     expect([await nodesOf('app'), await nodesOf('nginx')]).toEqual([ALL_NODES, ALL_NODES]);
   });
 
-  it.each(['scale', 'apply'])('returns from a scale to 0 by %s, although it has lost a copy', async (how) => {
+  it.each(['scale', 'apply'])('returns from a scale to 0 by %s, although it has lost copies', async (how) => {
     const { apply, berth, nodesOf, pool } = await paired();
-    // The first replica stays with its group, so only a further one can lack a copy.
+    // A refusal needs a further replica without a copy. That of a file also needs a proxy that returns, and a single copy.
     const { tasks } = await bed.berth.tasksByService(pool, 's_app');
-    const lost = tasks.find(({ slot }) => slot === 3)?.nodeId;
-    for (const line of [
-      'service scale s_app --replicas 0',
-      `node mark ${lost} down`,
-      `volume forget s_files --node ${lost}`,
-    ])
+    const losses = tasks.flatMap(({ slot, nodeId }) =>
+      slot === 1 ? [] : [`node mark ${nodeId} down`, `volume forget s_files --node ${nodeId}`],
+    );
+    for (const line of ['service scale s_app --replicas 0', 'service scale s_nginx --replicas 0', ...losses])
       expect(await berth(line)).toMatchObject({ status: 0 });
     const back =
       how === 'scale' ? berth('service scale s_app --replicas 3 --detach') : apply(site(THREE, THREE), '--detach');
